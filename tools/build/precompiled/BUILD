@@ -1,0 +1,31 @@
+load(":precompiled.bzl", "precompiled_toolchain")
+
+package(default_visibility = ["//visibility:public"])
+
+precompiled_toolchain(
+    name = "clang",
+    variants = {
+        "optimized.pch": [
+            "-O1",
+            "-fmodules-strict-decluse",
+        ],
+        "plain.pch": ["-fmodules-strict-decluse"],
+    },
+)
+
+precompiled_toolchain(
+    name = "asan",
+    variants = {"asan.pch": [
+        "-O1",
+        "-fsanitize=address,undefined",
+        "-fno-sanitize=vptr,function",
+    ]},
+)
+
+precompiled_toolchain(
+    name = "tsan",
+    variants = {"tsan.pch": [
+        "-O1",
+        "-fsanitize=thread",
+    ]},
+)
