@@ -57,6 +57,7 @@ cc_library(
     srcs = [
         "chaos_run.cc",
         "clients.cc",
+        "duration_probes.cc",
         "faults.cc",
         "library_workers.cc",
         "verdict.cc",
@@ -64,6 +65,8 @@ cc_library(
     hdrs = [
         "chaos_run.h",
         "clients.h",
+        "duration_errors.h",
+        "duration_probes.h",
         "faults.h",
         "library_workers.h",
         "verdict.h",
@@ -71,6 +74,7 @@ cc_library(
     deps = [
         ":cluster",
         ":timeline",
+        "//base:monotonic_time",
         "//base:pure",
         "//base:status_macros",
         "//base/testing:flip_bit",

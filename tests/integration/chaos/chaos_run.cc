@@ -14,6 +14,7 @@
 #include "base/status_macros.h"
 #include "tests/integration/chaos/clients.h"
 #include "tests/integration/chaos/cluster.h"
+#include "tests/integration/chaos/duration_probes.h"
 #include "tests/integration/chaos/faults.h"
 #include "tests/integration/chaos/library_workers.h"
 #include "tests/integration/connection.h"
@@ -50,10 +51,12 @@ class Life {
     {
       traffic_begin_ = absl::Now();
       Clients clients(options_.clients, cluster_.get(), &random_, &shared_);
-      LibraryWorkers library_workers(Addresses());
+      LibraryWorkers library_workers(cluster_->Addresses());
+      DurationProbes probes(cluster_->Addresses());
       RETURN_IF_ERROR(InjectFaults());
       clients.Stop();
       RETURN_IF_ERROR(BecomeHealthy());
+      verdict_.durations = probes.Stop();
       library_workers.Stop();
       JudgeIdleness(library_workers);
       RETURN_IF_ERROR(Finish(&clients));
@@ -72,14 +75,6 @@ class Life {
       queues_made_ = true;
     }
     return absl::OkStatus();
-  }
-
-  std::vector<std::string> Addresses() const {
-    std::vector<std::string> addresses;
-    for (int node = 0; node < cluster_->size(); ++node) {
-      addresses.push_back(cluster_->AddressOf(node));
-    }
-    return addresses;
   }
 
   // A cluster whose syncs are ignored loses the workers' jobs as well.
@@ -168,7 +163,7 @@ class Life {
     verdict.writes_cut = cluster_->writes_cut();
     verdict.states_compared = cluster_->states_compared();
     for (const std::vector<Violation>& found :
-         {CheckAll(shared_.history, {}), cluster_->violations()}) {
+         {CheckAll(shared_.history, {}), cluster_->violations(), verdict.durations.Violations()}) {
       verdict.violations.insert(verdict.violations.end(), found.begin(), found.end());
     }
     const std::vector<int64_t> moments = AcknowledgedMicros(shared_.history.operations());

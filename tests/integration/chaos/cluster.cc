@@ -13,6 +13,7 @@
 #include <functional>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/synchronization/notification.h"
@@ -62,10 +63,16 @@ absl::StatusOr<std::unique_ptr<Cluster>> Cluster::Start(const ClusterOptions& op
   std::unique_ptr<Cluster> cluster(new Cluster(options, std::move(network)));
   if (cluster->small_node().has_value()) RETURN_IF_ERROR(cluster->MountSmallDisk());
   for (int node = 0; node < options.nodes; ++node) {
-    RETURN_IF_ERROR(cluster->SetClock(node, 0));
+    RETURN_IF_ERROR(cluster->SetClock(node, node == 0 ? options.first_clock_seconds : 0));
     RETURN_IF_ERROR(cluster->Start(node));
   }
   return cluster;
+}
+
+std::vector<std::string> Cluster::Addresses() const {
+  std::vector<std::string> addresses;
+  for (int node = 0; node < size(); ++node) addresses.push_back(AddressOf(node));
+  return addresses;
 }
 
 std::optional<int> Cluster::small_node() const {
@@ -202,6 +209,24 @@ absl::Status Cluster::Start(int node) {
   ASSIGN_OR_RETURN(at.process, Process::Start(options));
   NoteMajority();
   return absl::OkStatus();
+}
+
+absl::Status Cluster::RunUnmounted(int node) {
+  CHECK(!Running(node));
+  const TemporaryDirectory mount_point;
+  ProcessOptions options;
+  options.command = network_->Prefix(node);
+  options.command.insert(options.command.end(),
+                         {binary_, "serve", "--data-dir", mount_point.path() + "/data", "--node-id",
+                          absl::StrCat(node + 1), "--listen", AddressOf(node), "--listen-beanstalk",
+                          BeanstalkAddressOf(node)});
+  options.log_path = mount_point.path() + "/log";
+  ASSIGN_OR_RETURN(const std::unique_ptr<Process> process, Process::Start(options));
+  ASSIGN_OR_RETURN(const Exit exit, process->Wait(kStopTimeout));
+  const std::string log = process->Log();
+  if (!exit.signalled && absl::StrContains(log, "cluster replace")) return absl::OkStatus();
+  return absl::InternalError(absl::StrCat("without its disk, node ", node + 1, " ended with ",
+                                          exit.ToString(), ": ", End(log)));
 }
 
 void Cluster::Kill(const std::vector<int>& nodes) {

@@ -44,6 +44,7 @@ struct ClusterOptions {
   uint64_t small_disk_bytes = 0;
   // libfaketime.so.1: each node's wall clock can be set. Empty: none can. REQUIRES the sandbox.
   std::string clock_library = {};
+  int first_clock_seconds = 0;  // how far the first node's wall clock is ahead at the start
 };
 
 // Nodes count from 0; the node id is one more.
@@ -57,6 +58,7 @@ class Cluster {
   int size() const { return options_.nodes; }
   const ClusterOptions& options() const { return options_; }
   const std::string& AddressOf(int node) const { return network_->AddressOf(node); }
+  std::vector<std::string> Addresses() const;
   const std::string& BeanstalkAddressOf(int node) const {
     return network_->BeanstalkAddressOf(node);
   }
@@ -114,6 +116,9 @@ class Cluster {
   // What nodes are started with from now on.
   void UseBinary(const std::string& path) { binary_ = path; }
   absl::Status Start(int node);
+  // Runs it on an empty directory, without a word about the others, until it exits. INTERNAL or
+  // DEADLINE_EXCEEDED unless it refuses to serve there.
+  absl::Status RunUnmounted(int node);
   // What it starts with next is empty, and it then joins the others. It is not retired any more.
   void LoseDisk(int node);
   // All of them; also ends pauses and cuts, and sets clocks right.

@@ -185,6 +185,34 @@ absl::Status StepClockAndKill(Cluster* cluster, Prng* random) {
   return KillOne(cluster, random);
 }
 
+int DayEitherWay(Prng* random) { return (random->Chance(1, 2) ? 1 : -1) * 24 * 60 * 60; }
+
+// The same wrong time reaches all nodes, and then leaders change.
+absl::Status StepAllClocksByDay(Cluster* cluster, Prng* random) {
+  const int seconds = DayEitherWay(random);
+  for (const int node : cluster->All()) RETURN_IF_ERROR(cluster->SetClock(node, seconds));
+  RETURN_IF_ERROR(cluster->Rest(absl::Seconds(1) + SomeTime(*cluster, random)));
+  return KillOne(cluster, random);
+}
+
+// The restarted node hears only one other clock, and that one is wrong.
+absl::Status RestartBesideWrongClock(Cluster* cluster, Prng* random) {
+  const Nodes nodes = cluster->Some(3, random);
+  RETURN_IF_ERROR(cluster->SetClock(nodes[0], random->Chance(1, 2) ? -60 : DayEitherWay(random)));
+  cluster->Kill({nodes[1]});
+  RETURN_IF_ERROR(cluster->Rest(absl::Seconds(1) + SomeTime(*cluster, random)));
+  cluster->Kill({nodes[2]});
+  RETURN_IF_ERROR(cluster->Start(nodes[2]));
+  return cluster->Rest(absl::Seconds(2) + 3 * SomeTime(*cluster, random));
+}
+
+absl::Status DiskNotMounted(Cluster* cluster, Prng* random) {
+  const int node = cluster->Some(1, random)[0];
+  cluster->Kill({node});
+  RETURN_IF_ERROR(cluster->Rest(SomeTime(*cluster, random)));
+  return cluster->RunUnmounted(node);
+}
+
 absl::Status DiskFull(Cluster* cluster, Prng* random) {
   RETURN_IF_ERROR(cluster->FillDisk());
   RETURN_IF_ERROR(cluster->Rest(SomeTime(*cluster, random) * 2));
@@ -275,8 +303,11 @@ const std::vector<Fault>& AllFaults() {
       {"restart", "rolling restart", Needs::kNothing, RollingRestart},
       {"clock", "clock step", Needs::kClocks, StepClock},
       {"clock", "clock step, then kill one", Needs::kClocks, StepClockAndKill},
+      {"clock", "all clocks off by a day", Needs::kClocks, StepAllClocksByDay},
+      {"clock", "restart beside a wrong clock", Needs::kClocks, RestartBesideWrongClock},
       {"members", "wipe and replace", Needs::kNothing, ReplaceDisk},
       {"members", "remove and add", Needs::kNothing, RemoveAndAdd},
+      {"disk", "disk not mounted", Needs::kNothing, DiskNotMounted},
       {"disk", "disk full", Needs::kSmallDisk, DiskFull},
       {"disk", "disk full at start", Needs::kSmallDisk, DiskFullAtStart},
   };

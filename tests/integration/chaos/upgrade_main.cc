@@ -1,4 +1,5 @@
-// upgrade --old HOLDFAST --new HOLDFAST [--nodes N] [--seconds N] [--seed N]
+// upgrade --old HOLDFAST --new HOLDFAST [--nodes N] [--seconds N] [--seed N] [--clock-ahead
+// SECONDS]
 //
 // Rolls a cluster from one build to another and back, under load; tools/upgrade-test builds both
 // and starts it. Exit code 0 when every promise was kept, 1 when not, 2 when the run could not be
@@ -26,6 +27,9 @@ int main(int argc, char** argv) {  // NOLINT(bugprone-exception-escape)
       ->check(CLI::Range(1, 9));
   app.add_option("--seconds", seconds, "of load between restarts");
   app.add_option("--seed", options.seed, "of the random choices");
+  app.add_option("--clock-ahead", options.clock_ahead_seconds,
+                 "seconds by which the first node's wall clock is ahead")
+      ->check(CLI::NonNegativeNumber);
   CLI11_PARSE(app, argc, argv);
   options.load = absl::Seconds(seconds);
   if (const absl::Status entered = holdfast::testing::EnterSandbox(); !entered.ok()) {

@@ -12,6 +12,8 @@
 #include "base/prng.h"
 #include "base/status_macros.h"
 #include "tests/integration/chaos/cluster.h"
+#include "tests/integration/chaos/duration_probes.h"
+#include "tests/integration/chaos/sandbox.h"
 #include "tests/integration/connection.h"
 #include "tests/integration/workload.h"
 
@@ -35,6 +37,8 @@ class UpgradeRun {
     cluster.directory = options_.directory;
     cluster.network = options_.network;
     cluster.nodes = options_.nodes;
+    cluster.first_clock_seconds = options_.clock_ahead_seconds;
+    if (options_.clock_ahead_seconds != 0) cluster.clock_library = kClockLibrary;
     ASSIGN_OR_RETURN(cluster_, Cluster::Start(cluster));
     RETURN_IF_ERROR(cluster_->AwaitHealthy(kReadyWithin));
     ASSIGN_OR_RETURN(const auto connection, Connection::Open(cluster_->AddressOf(0)));
@@ -69,7 +73,10 @@ class UpgradeRun {
     RETURN_IF_ERROR(Step("old build again", load));
     RETURN_IF_ERROR(Step("rolling upgrade again", roll_to(newer)));
     RETURN_IF_ERROR(Step("holdfast cluster upgrade", [this] { return cluster_->RaiseLevel(); }));
-    return Step("new build, new level", load);
+    DurationProbes probes(cluster_->Addresses());
+    RETURN_IF_ERROR(Step("new build, new level", load));
+    verdict_.durations = probes.Stop();
+    return absl::OkStatus();
   }
 
   absl::Status Step(const std::string& name, const std::function<absl::Status()>& run) {
@@ -118,8 +125,14 @@ class UpgradeRun {
   }
 
   void Judge() {
+    CheckerOptions checks;
+    // No other clock corrects that of a single node.
+    if (options_.nodes == 1) {
+      checks.clock_difference_micros += int64_t{options_.clock_ahead_seconds} * 1'000'000;
+    }
     for (const std::vector<Violation>& found :
-         {CheckAll(shared_.history, {}), cluster_->violations()}) {
+         {CheckAll(shared_.history, checks), cluster_->violations(),
+          verdict_.durations.Violations()}) {
       verdict_.violations.insert(verdict_.violations.end(), found.begin(), found.end());
     }
     const std::vector<int64_t> moments = AcknowledgedMicros(shared_.history.operations());
@@ -149,7 +162,8 @@ std::string UpgradeVerdict::Table() const {
                           absl::ToDoubleSeconds(step.length), step.acknowledged, step.refused,
                           step.unknown, absl::ToDoubleSeconds(step.longest_gap));
   }
-  absl::StrAppend(&table, "violations: ", violations.size(), "\n",
+  absl::StrAppend(&table, "delays and leases measured: ", durations.Text(), "\n",
+                  "violations: ", violations.size(), "\n",
                   "the old build says of a directory of the new level: ", refusal, "\n");
   return table;
 }

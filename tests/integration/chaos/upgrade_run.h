@@ -14,6 +14,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "tests/integration/chaos/clients.h"
+#include "tests/integration/chaos/duration_errors.h"
 #include "tests/integration/chaos/network.h"
 #include "tests/integration/chaos/timeline.h"
 #include "tests/support/checkers.h"
@@ -29,6 +30,7 @@ struct UpgradeOptions {
   int nodes = 3;                            // 1: a node alone
   absl::Duration load = absl::Seconds(20);  // in each step without a restart
   ClientCounts clients;
+  int clock_ahead_seconds = 0;  // of the first node, throughout. Needs kNamespaces.
 };
 
 // What clients saw in one step.
@@ -44,7 +46,8 @@ struct UpgradeStep {
 struct UpgradeVerdict {
   std::vector<UpgradeStep> steps;
   std::vector<Violation> violations;
-  std::string refusal;  // what the old build said of a directory of the new level
+  DurationErrors durations;  // at the new level
+  std::string refusal;       // what the old build said of a directory of the new level
 
   // For people, of many lines.
   std::string Table() const;

@@ -38,6 +38,7 @@ void Verdict::Add(const Verdict& other) {
   states_compared += other.states_compared;
   gaps.TakeLonger(other.gaps);
   idle.TakeLonger(other.idle);
+  durations.Add(other.durations);
   violations.insert(violations.end(), other.violations.begin(), other.violations.end());
 }
 
@@ -73,6 +74,7 @@ std::string Verdict::Table() const {
            {"stale tokens accepted", "a stale token never succeeds"},
            {"handed out after acknowledged delete", "a delete is final"},
            {"handed out before the delay", "nothing is handed out before its delay"},
+           {"clusters with wrong durations", DurationErrors::kRule},
            {"counts that do not add up", "counts conserve"},
            {"replicas that differ", "replicas are equal"},
            {"workers idle for too long", "workers do not idle beside ready jobs"}}) {
@@ -83,6 +85,7 @@ std::string Verdict::Table() const {
   if (const int others = static_cast<int>(violations.size()) - told; others > 0) {
     row("other violations", others);
   }
+  row("delays and leases measured", durations.Text());
   row("states compared between replicas", states_compared);
   row("longest time without acknowledgement");
   row("  with a majority", Told(gaps.with_majority));

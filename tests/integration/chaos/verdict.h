@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "absl/time/time.h"
+#include "tests/integration/chaos/duration_errors.h"
 #include "tests/integration/chaos/timeline.h"
 #include "tests/support/checkers.h"
 
@@ -34,6 +35,7 @@ struct Verdict {
   uint64_t states_compared = 0;  // hashes of replicas at the same entry
   Timeline::Gaps gaps;
   Timeline::Gaps idle;  // longest pauses of a worker beside ready jobs
+  DurationErrors durations;
   std::vector<Violation> violations;
 
   // How many violations of the rule there are.
