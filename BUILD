@@ -5,5 +5,7 @@ exports_files([
     "CHANGELOG.md",
     "README.md",
     "WORKSPACE",
+    "tools/install",
+    "tools/package",
     "tools/run",
 ])

@@ -17,6 +17,7 @@ holdfast_python_test(
         "//proto/holdfast/v1:sources",
         "//server:holdfast",
         "//tools/build:json_value.py",
+        "//tools/build:release_binary",
     ],
     main = "pages_test.py",
     # The pages name fixed ports, so the test needs a network of its own.

@@ -20,7 +20,8 @@ from tests.readme.terminal import Terminal
 # The exit code of `holdfast cluster status`.
 _A_NODE_IS_MISSING = 6
 # What the commands need of a clone.
-_CLONED = ("tools/run", "tools/build/json_value.py", "proto/holdfast/v1", "proto/google/rpc")
+_CLONED = ("tools/run", "tools/build/json_value.py", "tools/build/release_binary",
+           "proto/holdfast/v1", "proto/google/rpc")
 # The programs that `tools/run` installs and builds with.
 _SETUP = "#!/bin/sh\n"
 _BAZEL = """#!/bin/sh

@@ -91,6 +91,7 @@ exports_files([
     "join_sources.py",
     "json_value.py",
     "python_test.sh",
+    "release_binary",
 ])
 
 holdfast_python_test(

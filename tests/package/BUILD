@@ -1,0 +1,33 @@
+load("//tools/build:python.bzl", "holdfast_python_test")
+
+# It changes its root, which Bazel's sandbox does not allow.
+holdfast_python_test(
+    name = "package_test",
+    size = "medium",
+    args = ["$(rootpath //server:holdfast)"],
+    data = [
+        "//:README.md",
+        "//:tools/install",
+        "//:tools/package",
+        "//deploy/container:files",
+        "//deploy/package:files",
+        "//proto/holdfast/v1:sources",
+        "//server:holdfast",
+        "//tools/packaging:files",
+    ],
+    main = "package_test.py",
+    tags = ["no-sandbox"],
+)
+
+# Takes the schemas from PyPI.
+holdfast_python_test(
+    name = "kubernetes_test",
+    size = "medium",
+    args = ["$(rootpath //server:holdfast)"],
+    data = [
+        "//deploy/container:files",
+        "//server:holdfast",
+    ],
+    main = "kubernetes_test.py",
+    tags = ["requires-network"],
+)

@@ -1,0 +1,113 @@
+"""Builds the packages, and checks their contents with the programs that will read them."""
+
+import os
+import pathlib
+import re
+import subprocess
+import sys
+import tarfile
+import tempfile
+import unittest
+
+HOLDFAST = os.path.abspath(sys.argv.pop(1))
+
+
+def output(*command, code=0, **options):
+    done = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+                          timeout=600, check=False, **options)
+    assert done.returncode == code, f"{command} exited with {done.returncode}: {done.stdout}"
+    return done.stdout
+
+
+def names(folder):
+    return sorted(path.name for path in folder.rglob("*") if path.is_file())
+
+
+class PackageTest(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.folder = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
+        os.environ["HOME"] = str(cls.folder)
+        cls.binary = cls.folder / "holdfast"
+        output("strip", "-o", cls.binary, HOLDFAST)
+        cls.deb, cls.tar, cls.rootfs = output(
+            "tools/package", "--binary", cls.binary, "--out", cls.folder, "--version", "v1.2.3"
+        ).splitlines()
+        cls.root = cls.folder / "root"
+        output("dpkg-deb", "--raw-extract", cls.deb, cls.root)
+        cls.share = cls.root / "usr/share"
+
+    def test_checksums_and_version_are_right(self):
+        self.assertEqual(output("sha256sum", "-c", "SHA256SUMS", cwd=self.folder).count(": OK"), 3)
+        self.assertIn("bin/holdfast: OK", output("md5sum", "-c", "DEBIAN/md5sums", cwd=self.root))
+        self.assertEqual(output("dpkg-deb", "--field", self.deb, "Version"), "1.2.3\n")
+
+    def test_archive_has_the_files_of_the_package(self):
+        output("tar", "--no-same-owner", "-xf", self.tar, cwd=self.folder)
+        self.assertEqual(names(self.folder / "holdfast-1.2.3"), names(self.root / "usr"))
+
+    def test_installed_unit_is_valid_and_hardened(self):
+        output("tools/install", "--binary", self.binary, "~/my 100% prefix/")
+        unit = self.folder / "my 100% prefix/lib/systemd/system/holdfast.service"
+        # The exit code is 0 even for an unknown key.
+        self.assertNotIn("holdfast", output("systemd-analyze", "verify", "--man=no", unit))
+        output("systemd-analyze", "security", "--offline=true", "--threshold=20", unit)
+
+    def test_unit_starts_the_node_with_valid_settings_even_if_all_are_uncommented(self):
+        unit = (self.root / "usr/lib/systemd/system/holdfast.service").read_text()
+        shipped = (self.root / "etc/holdfast/holdfast.conf").read_text()
+        settings = self.folder / "edited.conf"
+        arguments = re.search(r"ExecStart=\S+ (.*)", unit)[1]
+        arguments = arguments.replace("/etc/holdfast/holdfast.conf", str(settings)).split()
+        for text in (shipped, re.sub(r"(?m)^#(?=\w)", "", shipped)):
+            settings.write_text(text)
+            self.assertIn("/var/lib/holdfast", output(self.binary, *arguments, "--check"))
+
+    def test_manual_page_describes_nested_commands(self):
+        page = self.share / "man/man1/holdfast.1.gz"
+        self.assertEqual(output("mandoc", "-Tlint", "-Wwarning", page), "")
+        text = re.sub(".\b", "", output("mandoc", "-Tascii", page))
+        for expected in ("holdfast queue set", "--max-attempts", "--initial-cluster"):
+            self.assertIn(expected, text)
+
+    def test_shells_complete_commands_and_flags(self):
+        bash = ('. "$0"; COMP_WORDS=($1); COMP_CWORD=$((${#COMP_WORDS[@]} - 1)); _holdfast;'
+                'echo "${COMPREPLY[@]}"')
+        zsh = ('words=(${=1}); CURRENT=$#words; compadd() { print -- ${(M)@:#$words[-1]*} };'
+               '. "$0"')
+        fish = "source $argv[1]; complete -C $argv[2]"
+        for shell, program, script in (
+            ("bash", bash, "bash-completion/completions/holdfast"),
+            ("zsh", zsh, "zsh/vendor-completions/_holdfast"),
+            ("fish", fish, "fish/vendor_completions.d/holdfast.fish"),
+        ):
+            for typed, expected in {
+                "holdfast enq": "enqueue",
+                "holdfast --format json cluster repl": "replace",
+                "holdfast queue set mail --max-att": "--max-attempts",
+                "holdfast queue list --endp": "--endpoint",
+                "holdfast serve --initial": "--initial-cluster",
+            }.items():
+                with self.subTest(shell=shell, typed=typed):
+                    offered = output(shell, "-c", program, self.share / script, typed)
+                    self.assertEqual(offered.split(), [expected])
+
+    def test_container_needs_only_its_four_files(self):
+        with tarfile.open(self.rootfs) as tar:
+            self.assertEqual(sum(entry.isfile() for entry in tar), 4)
+            owner = tar.getmember("var/lib/holdfast").uid
+        self.assertIn(f"USER {owner}:", pathlib.Path("deploy/container/Containerfile").read_text())
+        root = self.folder / "container"
+        root.mkdir()
+        output("tar", "--no-same-owner", "-xf", self.rootfs, cwd=root)
+        self.assertEqual(output("unshare", "-r", "--root", root, "/usr/bin/holdfast", "version"),
+                         output(self.binary, "version"))
+
+    def test_mistakes_are_named(self):
+        self.assertIn("'latest' is not a", output("tools/package", "--version", "latest", code=2))
+        said = output("tools/install", "--binary", "absent", self.folder, code=1)
+        self.assertRegex(said, "^tools/install: .*No such file.*absent")
+
+
+if __name__ == "__main__":
+    unittest.main()

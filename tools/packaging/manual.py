@@ -1,0 +1,55 @@
+"""The manual page, holdfast(1): an introduction and the help of every command."""
+
+import re
+
+from tools.packaging.commands import Command
+
+_INTRODUCTION = r""".SH NAME
+holdfast \- a replicated job queue
+.SH SYNOPSIS
+.B holdfast
+.I command
+.RI [ options ]
+.SH DESCRIPTION
+Holdfast keeps every job on several machines, so a crash loses none.
+.B holdfast serve
+runs a node.
+Most other commands are clients of a running node.
+.SH EXAMPLES
+.nf
+holdfast enqueue mail hello
+holdfast work mail \-\-max\-jobs 1 \-\- xargs echo Sending
+.fi
+.SH FILES
+.TP
+.I /etc/holdfast/holdfast.conf
+The settings of the service.
+.TP
+.I /var/lib/holdfast
+The data of the service.
+.TP
+.I /usr/share/doc/holdfast
+The full manual.
+.SH COMMANDS
+"""
+
+
+def _escaped(text: str) -> str:
+    return r"\&" + text.strip().replace("\\", r"\e").replace("-", r"\-") + "\n"
+
+
+def _section(command: Command) -> str:
+    """Turns the help's two columns into tagged paragraphs, which fit any terminal."""
+    text = f".SS {command.name}\n"
+    for index, line in enumerate(filter(str.strip, command.help.splitlines())):
+        if entry := re.fullmatch(r" {1,2}(\S.*?)(?: {2,}(.*))?", line):
+            text += ".TP\n" + _escaped(entry[1]) + (_escaped(entry[2]) if entry[2] else "")
+        else:
+            text += ("" if index == 0 or line.startswith(" ") else ".PP\n") + _escaped(line)
+    return text
+
+
+def page(commands: list[Command], version: str, date: str) -> str:
+    """The page in roff. `date` is YYYY-MM-DD."""
+    title = f'.TH HOLDFAST 1 {date} "Holdfast {version}"\n'
+    return title + _INTRODUCTION + "".join(map(_section, commands))
