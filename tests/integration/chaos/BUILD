@@ -57,6 +57,7 @@ cc_library(
     srcs = [
         "chaos_run.cc",
         "clients.cc",
+        "clock_steps.cc",
         "duration_probes.cc",
         "faults.cc",
         "library_workers.cc",
@@ -65,6 +66,7 @@ cc_library(
     hdrs = [
         "chaos_run.h",
         "clients.h",
+        "clock_steps.h",
         "duration_errors.h",
         "duration_probes.h",
         "faults.h",

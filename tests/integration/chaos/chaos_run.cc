@@ -13,6 +13,7 @@
 #include "base/prng.h"
 #include "base/status_macros.h"
 #include "tests/integration/chaos/clients.h"
+#include "tests/integration/chaos/clock_steps.h"
 #include "tests/integration/chaos/cluster.h"
 #include "tests/integration/chaos/duration_probes.h"
 #include "tests/integration/chaos/faults.h"
@@ -163,7 +164,8 @@ class Life {
     verdict.writes_cut = cluster_->writes_cut();
     verdict.states_compared = cluster_->states_compared();
     for (const std::vector<Violation>& found :
-         {CheckAll(shared_.history, {}), cluster_->violations(), verdict.durations.Violations()}) {
+         {CheckAllWithoutClockSteps(shared_.history), cluster_->violations(),
+          verdict.durations.Violations()}) {
       verdict.violations.insert(verdict.violations.end(), found.begin(), found.end());
     }
     const std::vector<int64_t> moments = AcknowledgedMicros(shared_.history.operations());

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/status_macros.h"
 #include "base/testing/flip_bit.h"
+#include "tests/integration/chaos/clock_steps.h"
 #include "tests/integration/file_damage.h"
 
 namespace holdfast::testing {
@@ -172,9 +173,9 @@ absl::Status CutPowerWithOthersCutOff(Cluster* cluster, Prng* random) {
   return CutPowerWithOthersBehind(cluster, random, false);
 }
 
-// One node's wall clock is wrong by up to two minutes; it is set right again in the end.
+// One node's wall clock is wrong by up to ten minutes; it is set right again in the end.
 absl::Status StepClock(Cluster* cluster, Prng* random) {
-  const int seconds = static_cast<int>(random->Between(1, 120));
+  const int seconds = kClockStepSeconds * static_cast<int>(random->Between(1, 5));
   RETURN_IF_ERROR(
       cluster->SetClock(cluster->Some(1, random)[0], random->Chance(1, 2) ? seconds : -seconds));
   return cluster->Rest(absl::Seconds(1) + SomeTime(*cluster, random));
@@ -198,7 +199,8 @@ absl::Status StepAllClocksByDay(Cluster* cluster, Prng* random) {
 // The restarted node hears only one other clock, and that one is wrong.
 absl::Status RestartBesideWrongClock(Cluster* cluster, Prng* random) {
   const Nodes nodes = cluster->Some(3, random);
-  RETURN_IF_ERROR(cluster->SetClock(nodes[0], random->Chance(1, 2) ? -60 : DayEitherWay(random)));
+  RETURN_IF_ERROR(cluster->SetClock(
+      nodes[0], random->Chance(1, 2) ? -kClockStepSeconds : DayEitherWay(random)));
   cluster->Kill({nodes[1]});
   RETURN_IF_ERROR(cluster->Rest(absl::Seconds(1) + SomeTime(*cluster, random)));
   cluster->Kill({nodes[2]});

@@ -27,9 +27,9 @@ int main(int argc, char** argv) {  // NOLINT(bugprone-exception-escape)
       ->check(CLI::Range(1, 9));
   app.add_option("--seconds", seconds, "of load between restarts");
   app.add_option("--seed", options.seed, "of the random choices");
-  app.add_option("--clock-ahead", options.clock_ahead_seconds,
-                 "seconds by which the first node's wall clock is ahead")
-      ->check(CLI::NonNegativeNumber);
+  app.add_option("--clock-ahead", options.clock_ahead_hours,
+                 "hours by which the first node's wall clock is ahead")
+      ->check(CLI::Range(0, 10000));
   CLI11_PARSE(app, argc, argv);
   options.load = absl::Seconds(seconds);
   if (const absl::Status entered = holdfast::testing::EnterSandbox(); !entered.ok()) {

@@ -11,6 +11,7 @@
 #include "absl/time/clock.h"
 #include "base/prng.h"
 #include "base/status_macros.h"
+#include "tests/integration/chaos/clock_steps.h"
 #include "tests/integration/chaos/cluster.h"
 #include "tests/integration/chaos/duration_probes.h"
 #include "tests/integration/chaos/sandbox.h"
@@ -37,8 +38,8 @@ class UpgradeRun {
     cluster.directory = options_.directory;
     cluster.network = options_.network;
     cluster.nodes = options_.nodes;
-    cluster.first_clock_seconds = options_.clock_ahead_seconds;
-    if (options_.clock_ahead_seconds != 0) cluster.clock_library = kClockLibrary;
+    cluster.first_clock_seconds = options_.clock_ahead_hours * 60 * 60;
+    if (options_.clock_ahead_hours != 0) cluster.clock_library = kClockLibrary;
     ASSIGN_OR_RETURN(cluster_, Cluster::Start(cluster));
     RETURN_IF_ERROR(cluster_->AwaitHealthy(kReadyWithin));
     ASSIGN_OR_RETURN(const auto connection, Connection::Open(cluster_->AddressOf(0)));
@@ -125,13 +126,8 @@ class UpgradeRun {
   }
 
   void Judge() {
-    CheckerOptions checks;
-    // No other clock corrects that of a single node.
-    if (options_.nodes == 1) {
-      checks.clock_difference_micros += int64_t{options_.clock_ahead_seconds} * 1'000'000;
-    }
     for (const std::vector<Violation>& found :
-         {CheckAll(shared_.history, checks), cluster_->violations(),
+         {CheckAllWithoutClockSteps(shared_.history), cluster_->violations(),
           verdict_.durations.Violations()}) {
       verdict_.violations.insert(verdict_.violations.end(), found.begin(), found.end());
     }

@@ -30,7 +30,7 @@ struct UpgradeOptions {
   int nodes = 3;                            // 1: a node alone
   absl::Duration load = absl::Seconds(20);  // in each step without a restart
   ClientCounts clients;
-  int clock_ahead_seconds = 0;  // of the first node, throughout. Needs kNamespaces.
+  int clock_ahead_hours = 0;  // of the first node, throughout. Needs kNamespaces.
 };
 
 // What clients saw in one step.
