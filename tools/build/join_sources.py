@@ -1,67 +1,102 @@
-"""Joins the sources of a folder into a few files, so that their headers are read a few times only.
+"""Joins sources into a few files, so that each header and template is compiled only a few times.
 
     join_sources.py OUTPUT... -- SOURCE...
 
-Each output includes some of the sources. Two sources that define the same name in their unnamed
-namespaces go to different outputs. Outputs may stay empty.
+Each output includes some of the sources. A name that a source defines in its unnamed namespace must
+mean nothing else in the same output, so such sources go to different outputs. Outputs may stay
+empty. Run it in the root of the repository, where it reads the headers too.
 """
 
+import dataclasses
+import functools
 import pathlib
 import re
 import sys
 
-# Lines that a joined file should have at least: what a core compiles in about ten seconds.
-_LINES = 2500
+# Lines of a joined file at most: a core compiles them in about a minute, with under 2 GB of memory.
+_LINES = 5000
 
 _NAMESPACE = re.compile(r"^namespace \{$(.*?)^\}  // namespace$", re.DOTALL | re.MULTILINE)
-_TYPE = re.compile(r"^(?:template <.*> )?(?:struct|class|enum class|enum|union) (\w+)")
-_VALUE = re.compile(r"\b([A-Za-z_]\w*)(?:\(|\[| = |;|\{)")
+_TYPE = re.compile(r"(?:template <.*> )?(?:struct|class|enum class|enum|union|using) (\w+)\b(?!:)")
+_VALUE = re.compile(r"(?<!:)\b([A-Za-z_]\w*)(?:\(|\[| = |;|\{)")
 _MACRO = re.compile(r"^#define (\w+)", re.MULTILINE)
+_INCLUDE = re.compile(r'^#include "(.+)"', re.MULTILINE)
 
 
-def names_of(text: str) -> set[str]:
-    """What must not be defined again in the same translation unit."""
-    names = set(_MACRO.findall(text))
-    for body in _NAMESPACE.findall(text):
-        for line in body.splitlines():
-            if not re.match(r"[A-Za-z]", line) or line.startswith(("using ", "namespace ")):
-                continue
-            kind = _TYPE.match(line)
-            # What a value is set to is only used here.
+@dataclasses.dataclass
+class Unit:
+    """Sources that are compiled together."""
+
+    sources: list[str]
+    lines: int
+    private: set[str]  # the names in unnamed namespaces, and macros
+    public: set[str]  # the names in the included headers
+
+    def fits(self, other: "Unit") -> bool:
+        """Whether the two can be one."""
+        return self.lines + other.lines <= _LINES and not (
+            self.private & (other.private | other.public) or other.private & self.public
+        )
+
+    def add(self, other: "Unit") -> None:
+        """Takes the other's sources."""
+        self.sources += other.sources
+        self.lines += other.lines
+        self.private |= other.private
+        self.public |= other.public
+
+
+def declared_names(text: str) -> set[str]:
+    """The names that formatted C++ declares at namespace scope."""
+    names: set[str] = set()
+    for line in text.splitlines():
+        if kind := _TYPE.match(line):
+            names.add(kind.group(1))
+        elif re.match(r"(?!using |namespace |static_assert)[A-Za-z]", line):
             declared, equals, _ = line.partition(" = ")
-            names.update([kind.group(1)] if kind else _VALUE.findall(declared + equals))
+            names.update(_VALUE.findall(declared + equals))
     return names
 
 
-def join(sources: dict[str, str], outputs: int) -> list[list[str]]:
-    """Which sources go together."""
-    wanted = max(1, sum(text.count("\n") for text in sources.values()) // _LINES)
-    parts: list[list[str]] = [[] for _ in range(outputs)]
-    names: list[set[str]] = [set() for _ in parts]
-    lines = [0] * outputs
-    for source, text in sorted(sources.items()):
-        own = names_of(text)
-        fitting = [i for i in range(outputs) if not own & names[i]]
-        if not fitting:
-            raise SystemExit(f"{source} fits into none of {outputs} files: allow the folder more")
-        # Evenly into as many files as are wanted, into a further one only if it must be.
-        best = min(fitting, key=lambda i: (i >= wanted, lines[i] if i < wanted else i))
-        parts[best].append(source)
-        names[best] |= own
-        lines[best] += text.count("\n")
-    return parts
+@functools.cache
+def included_names(path: str) -> frozenset[str]:
+    """The names in our own headers that a file includes, directly or not."""
+    names: set[str] = set()
+    for header in _INCLUDE.findall(pathlib.Path(path).read_text(encoding="utf-8")):
+        if pathlib.Path(header).exists():
+            names |= declared_names(pathlib.Path(header).read_text(encoding="utf-8"))
+            names |= included_names(header)
+    return frozenset(names)
+
+
+def read_unit(source: str) -> Unit:
+    """One source alone."""
+    text = pathlib.Path(source).read_text(encoding="utf-8")
+    private = declared_names("".join(_NAMESPACE.findall(text))) | set(_MACRO.findall(text))
+    return Unit([source], text.count("\n"), private, set(included_names(source)))
+
+
+def join(sources: list[str]) -> list[Unit]:
+    """Puts each source into the first unit that it fits, so that a folder mostly stays together."""
+    units: list[Unit] = []
+    for alone in map(read_unit, sources):
+        if unit := next((unit for unit in units if unit.fits(alone)), None):
+            unit.add(alone)
+        else:
+            units.append(alone)
+    return units
 
 
 def main() -> None:
+    """Writes the outputs."""
     middle = sys.argv.index("--")
-    outputs, files = sys.argv[1:middle], sys.argv[middle + 1 :]
-    sources = {
-        name: pathlib.Path(name).read_text(encoding="utf-8")
-        for name in files
-        if name.endswith(".cc")
-    }
-    for output, part in zip(outputs, join(sources, len(outputs)), strict=True):
-        text = "".join(f'#include "{source}"\n' for source in part)
+    outputs = sys.argv[1:middle]
+    units = join([name for name in sys.argv[middle + 1 :] if name.endswith(".cc")])
+    if len(units) > len(outputs):
+        raise SystemExit(f"{len(units)} files are needed: raise _FILES in tools/build/joined.bzl")
+    for index, output in enumerate(outputs):
+        sources = units[index].sources if index < len(units) else []
+        text = "".join(f'#include "{source}"\n' for source in sources)
         pathlib.Path(output).write_text(text, encoding="utf-8")
 
 

@@ -1,8 +1,11 @@
-"""Joined sources: the release binary is compiled from a few files per folder.
+"""Joined sources: the release binary is compiled from a few large files.
 
 Most of the time of a clean build goes into headers, which every source includes again. With
 --config=opt //server:holdfast is therefore made of joined files; tests use the libraries.
 """
+
+# Joined files of one group at most.
+_FILES = 16
 
 def release_sources(exclude = []):
     """Declares :release_sources, what a package gives to the release binary.
@@ -19,30 +22,30 @@ def release_sources(exclude = []):
         visibility = ["//server:__pkg__"],
     )
 
-def joined_sources(name, folders, deps):
+def joined_sources(name, groups, deps):
     """Declares the files to compile, and :NAME_headers, which they need.
 
     Args:
       name: a filegroup.
-      folders: packages with :release_sources, and in how many files each may be joined; 0: it has
-        only headers.
+      groups: lists of packages with :release_sources, by a name for their files. The sources of one
+        group are joined, so they should include much the same libraries.
       deps: libraries that are not joined.
     """
+    labels = {
+        group: ["//%s:release_sources" % folder for folder in folders]
+        for group, folders in groups.items()
+    }
+    everything = [label for group in labels.values() for label in group]
     outs = []
-    for folder, files in folders.items():
-        if files == 0:
-            continue  # only headers
-        label = "//%s:release_sources" % folder
-        parts = ["%s/%s_%d.cc" % (name, folder.replace("/", "_"), i) for i in range(files)]
+    for group, sources in labels.items():
+        parts = ["%s/%s_%d.cc" % (name, group, i) for i in range(_FILES)]
         native.genrule(
-            name = "%s_%s" % (name, folder.replace("/", "_")),
-            srcs = [label],
+            name = "%s_%s" % (name, group),
+            srcs = everything,  # The headers of other groups are read too.
             outs = parts,
-            cmd = "/usr/bin/python3 $(location //tools/build:join_sources.py) $(OUTS) " +
-                  "-- $(locations %s)" % label,
-            # Their headers are read, too.
-            tools = ["//tools/build:join_sources.py"] +
-                    ["//%s:release_sources" % other for other in folders],
+            cmd = "/usr/bin/python3 $(location //tools/build:join_sources.py) $(OUTS) -- " +
+                  " ".join(["$(locations %s)" % label for label in sources]),
+            tools = ["//tools/build:join_sources.py"],
         )
         outs += parts
     native.filegroup(
@@ -51,6 +54,6 @@ def joined_sources(name, folders, deps):
     )
     native.cc_library(
         name = name + "_headers",
-        textual_hdrs = ["//%s:release_sources" % folder for folder in folders],
+        textual_hdrs = everything,
         deps = deps,
     )
