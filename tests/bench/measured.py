@@ -34,19 +34,20 @@ def free_port():
         return probe.getsockname()[1]
 
 
-def output(*command, environment=None):
-    """What a program prints."""
+def output(*command, environment=None, codes=(0,)):
+    """What a program prints. It must exit with one of the codes."""
     words = [str(word) for word in command]
     run = subprocess.run(words, env=environment, capture_output=True, text=True,
                          timeout=STEP_SECONDS_MAX, check=False)
-    if run.returncode != 0:
+    if run.returncode not in codes:
         raise Failed(f"{' '.join(words[1:])}: {run.stdout}{run.stderr}")
     return run.stdout
 
 
-def client(binary, endpoint, *arguments):
+def client(binary, endpoint, *arguments, codes=(0,)):
     """What a command of the client prints, as JSON."""
-    return json.loads(output(binary, *arguments, "--format", "json", "--endpoint", endpoint))
+    return json.loads(
+        output(binary, *arguments, "--format", "json", "--endpoint", endpoint, codes=codes))
 
 
 def bench(binary, endpoint, scenario, *arguments):
