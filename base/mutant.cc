@@ -59,6 +59,7 @@ constexpr std::array kNames = std::to_array<std::string_view>({
     "LossNotCounted",
     "RetriesTogether",
     "CompanyBuried",
+    "FailuresNotFlushed",
 });
 static_assert(kNames.size() == static_cast<size_t>(Mutant::kCount));
 

@@ -63,10 +63,11 @@ enum class Mutant : uint8_t {
   kWaiterGrantedTwice,
   kFlushMarksTooHigh,  // the flush mark names a later index than was flushed
   kDelayIgnoredAfterRestart,
-  kHolderForgotten,  // a late reserve of a closed holder is granted
-  kLossNotCounted,   // a job that kills its workers is never buried
-  kRetriesTogether,  // jobs that fail together come back in the same instant
-  kCompanyBuried,    // jobs are buried with the one that killed their worker
+  kHolderForgotten,     // a late reserve of a closed holder is granted
+  kLossNotCounted,      // a job that kills its workers is never buried
+  kRetriesTogether,     // jobs that fail together come back in the same instant
+  kCompanyBuried,       // jobs are buried with the one that killed their worker
+  kFailuresNotFlushed,  // failure records never reach the store
   kCount,
 };
 

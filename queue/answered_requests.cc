@@ -2,8 +2,13 @@
 
 #include <algorithm>
 
+#include "queue/request_share.h"
+
 namespace holdfast {
 namespace {
+
+// Ids that have ended should not count against a share, but one command does bounded work.
+constexpr size_t kCollectedWhenFull = 64;
 
 RequestMemory::Digest DigestIn(const RequestIdentity& request) {
   return {request.digest_high, request.digest_low};
@@ -23,12 +28,18 @@ Outcome Refusal(OutcomeCode code) {
 
 }  // namespace
 
-std::optional<Outcome> AnsweredRequests::AnswerUnique(const RequestIdentity& request, LogTime now,
+std::optional<Outcome> AnsweredRequests::AnswerUnique(const RequestIdentity& request,
+                                                      RequestShare share, LogTime now,
                                                       const Settings& settings) {
   if (const Outcome* earlier = unique_.Find(DigestIn(request), now)) return Replay(*earlier);
   unique_.Collect(now, 2);
-  if (unique_.Full(now, settings.requests_max)) return Refusal(OutcomeCode::kRequestTableFull);
-  return std::nullopt;
+  if (!unique_.Full(now, settings.requests_max)) return std::nullopt;
+  if (share != RequestShare()) {
+    unique_.Collect(now, kCollectedWhenFull);
+    const RequestCounts held = {.all = unique_.size(), .of_share = unique_.SizeOf(share)};
+    if (HasRoomForRequest(held, settings.requests_max)) return std::nullopt;
+  }
+  return Refusal(OutcomeCode::kRequestTableFull);
 }
 
 std::optional<Outcome> AnsweredRequests::AnswerInSession(const RequestIdentity& request,
@@ -52,9 +63,9 @@ void AnsweredRequests::KeepInSession(const RequestIdentity& request, const Outco
   if (sessions_.IsOpen(request.session, now)) sessions_.Remember(request, outcome);
 }
 
-void AnsweredRequests::KeepUnique(const RequestIdentity& request, const Outcome& outcome,
-                                  LogTime now) {
-  unique_.Remember(DigestIn(request), outcome, now, now + request.lifetime);
+void AnsweredRequests::KeepUnique(const RequestIdentity& request, RequestShare share,
+                                  const Outcome& outcome, LogTime now) {
+  unique_.Remember(DigestIn(request), {outcome, share}, now, now + request.lifetime);
 }
 
 bool AnsweredRequests::HasAnswer(const RequestIdentity& request, LogTime now,

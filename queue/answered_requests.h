@@ -23,18 +23,20 @@ class AnsweredRequests {
  public:
   // The answer of a request that must not be carried out: the earlier one, or a refusal because the
   // session has ended or there is no room to keep an answer. Nothing: carry it out, then Keep().
-  std::optional<Outcome> Answer(const RequestIdentity& request, LogTime now,
+  // `share` counts only for a unique id; with 0, a full table refuses every request.
+  std::optional<Outcome> Answer(const RequestIdentity& request, RequestShare share, LogTime now,
                                 const Settings& settings) {
     if (request.has_session()) return AnswerInSession(request, now, settings);
-    if (request.has_digest()) return AnswerUnique(request, now, settings);
+    if (request.has_digest()) return AnswerUnique(request, share, now, settings);
     return std::nullopt;
   }
-  void Keep(const RequestIdentity& request, const Outcome& outcome, LogTime now) {
+  void Keep(const RequestIdentity& request, RequestShare share, const Outcome& outcome,
+            LogTime now) {
     if (outcome.code == OutcomeCode::kNothingReady) return;
     if (request.has_session()) {
       KeepInSession(request, outcome, now);
     } else if (request.has_digest()) {
-      KeepUnique(request, outcome, now);
+      KeepUnique(request, share, outcome, now);
     }
   }
 
@@ -57,10 +59,11 @@ class AnsweredRequests {
  private:
   std::optional<Outcome> AnswerInSession(const RequestIdentity& request, LogTime now,
                                          const Settings& settings);
-  std::optional<Outcome> AnswerUnique(const RequestIdentity& request, LogTime now,
-                                      const Settings& settings);
+  std::optional<Outcome> AnswerUnique(const RequestIdentity& request, RequestShare share,
+                                      LogTime now, const Settings& settings);
   void KeepInSession(const RequestIdentity& request, const Outcome& outcome, LogTime now);
-  void KeepUnique(const RequestIdentity& request, const Outcome& outcome, LogTime now);
+  void KeepUnique(const RequestIdentity& request, RequestShare share, const Outcome& outcome,
+                  LogTime now);
 
   SessionTable sessions_;
   RequestMemory unique_;  // requests with an id that is unique by itself

@@ -3,9 +3,11 @@
 #ifndef HOLDFAST_QUEUE_CHANGE_SINK_H_
 #define HOLDFAST_QUEUE_CHANGE_SINK_H_
 
+#include <cstdint>
 #include <string_view>
 
 #include "base/types.h"
+#include "queue/failure_record.h"
 #include "queue/job.h"
 #include "queue/records.h"
 
@@ -18,6 +20,9 @@ class ChangeSink {
   // `before`: its places as of the last drain, nullptr if it is new since; `after`: nullptr if it
   // is gone. Never both nullptr (enqueued and deleted within one drain is not reported).
   virtual void JobChanged(JobId id, const JobPlaces* before, const Job* after) = 0;
+  // One slot of a job's failure records; nullptr: gone with its job. Called after all JobChanged
+  // calls of the drain, once for each change, in order.
+  virtual void FailureChanged(JobId id, uint32_t slot, const FailureRecord* after) = 0;
   // nullptr: gone. Counters and options; written whole.
   virtual void QueueChanged(QueueId id, const QueueRecord* after) = 0;
   virtual void DedupChanged(QueueId queue, std::string_view key, const DedupRecord* before,

@@ -16,6 +16,7 @@
 
 #include "absl/container/inlined_vector.h"
 #include "base/types.h"
+#include "queue/failure_record.h"
 #include "queue/feature_level.h"
 #include "queue/job.h"
 #include "queue/queue_options.h"
@@ -133,6 +134,7 @@ struct ReleaseCommand {
   ReleaseMode mode = ReleaseMode::kReturn;
   std::optional<uint32_t> priority;  // none: unchanged
   std::optional<LogDuration> delay;
+  FailureText failure = {};  // recorded with kFail only
 };
 
 // The lease starts anew at this entry's log time, for `lease` (0: as long as it was granted for).
@@ -144,6 +146,7 @@ struct TouchCommand {
 struct BuryCommand {
   LeaseRefs leases;
   std::optional<uint32_t> priority;
+  FailureText failure = {};  // empty: no record
 };
 
 // A grant that could not be delivered: as if it had never been, but for the token.
@@ -236,7 +239,7 @@ struct CloseSessionCommand {
 
 // Cluster settings that can change an outcome.
 struct Settings {
-  uint64_t requests_max = 1'000'000;  // remembered bare request ids in this shard
+  uint64_t requests_max = 1'000'000;  // bare request ids in this shard; see request_share.h
   uint64_t sessions_max = 10'000;
   uint64_t session_outcomes_max = 4096;  // remembered outcomes a session
   uint64_t queues_max = 10'000'000;

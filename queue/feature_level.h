@@ -28,7 +28,7 @@ using FeatureLevel = StrongInt<struct FeatureLevelTag, uint32_t>;
 
 inline constexpr FeatureLevel kFirstLevel(1);
 // What this build understands. At most 255: a command has one byte for it.
-inline constexpr FeatureLevel kNewestLevel(3);
+inline constexpr FeatureLevel kNewestLevel(4);
 
 // Replicas compare their states at marked entries (MarkStateCommand).
 inline constexpr FeatureLevel kLevelOfStateMarks(2);
@@ -38,6 +38,12 @@ inline constexpr FeatureLevel kLevelOfLosses(2);
 inline constexpr FeatureLevel kLevelOfRetrySpread(2);
 // Queues without a retry policy follow the cluster's default (GlobalsRow::default_retry).
 inline constexpr FeatureLevel kLevelOfDefaultRetry(3);
+// Leaders tell the other replicas log time, and not their wall clock.
+inline constexpr FeatureLevel kLevelOfToldLogTime(3);
+// Jobs keep records of why they failed (failure_record.h).
+inline constexpr FeatureLevel kLevelOfFailureRecords(4);
+// A full table of request ids refuses only those that fill it (request_share.h).
+inline constexpr FeatureLevel kLevelOfRequestShares(4);
 
 }  // namespace holdfast
 

@@ -9,6 +9,7 @@
 #include <cstdint>
 
 #include "base/types.h"
+#include "queue/failure_record.h"
 
 namespace holdfast {
 
@@ -83,7 +84,13 @@ struct Job {
   uint64_t payload_digest = 0;
   Holder holder;              // of the current lease
   LogDuration current_lease;  // length of the current lease; what a touch renews
+  FailureTally failure_records = {};
 };
+
+// What the job adds to its queue's bytes.
+inline uint64_t CountedBytesOf(const Job& job) {
+  return uint64_t{job.payload_size_bytes} + job.failure_records.bytes();
+}
 
 // A place in one of the machine's ordered sets: sorts by (key, id).
 struct SetKey {

@@ -1,5 +1,7 @@
 #include "queue/job_changes.h"
 
+#include <utility>
+
 #include "base/check.h"
 
 namespace holdfast {
@@ -7,6 +9,14 @@ namespace holdfast {
 void JobChanges::Removed(JobNode* node) {
   CHECK(node->change != 0);
   changes_[node->change - 1].node = nullptr;
+  for (uint32_t slot = 0; slot < node->job.failure_records.kept(); ++slot) {
+    slot_changes_.push_back({node->job.id, slot, std::nullopt});
+  }
+}
+
+void JobChanges::Recorded(JobId id, FailureRecord record) {
+  const uint32_t slot = FailureSlotOf(record.number);
+  slot_changes_.push_back({id, slot, std::move(record)});
 }
 
 void JobChanges::Drain(ChangeSink* sink) {
@@ -20,6 +30,9 @@ void JobChanges::Drain(ChangeSink* sink) {
     }
   }
   changes_.clear();
+  for (const SlotChange& change : std::exchange(slot_changes_, {})) {
+    sink->FailureChanged(change.id, change.slot, change.record ? &*change.record : nullptr);
+  }
   // The memory that a burst took is given back.
   if (changes_.capacity() > 100'000) changes_.shrink_to_fit();
 }

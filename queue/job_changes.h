@@ -7,10 +7,12 @@
 #define HOLDFAST_QUEUE_JOB_CHANGES_H_
 
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 #include "base/types.h"
 #include "queue/change_sink.h"
+#include "queue/failure_record.h"
 #include "queue/job.h"
 #include "queue/job_table.h"
 
@@ -26,8 +28,9 @@ class JobChanges {
   }
   // The job is about to leave memory for good. REQUIRES: it is marked as created or changing.
   void Removed(JobNode* node);
+  void Recorded(JobId id, FailureRecord record);
 
-  // Reports each changed job with its latest state.
+  // Reports each changed job with its latest state, then the changes of failure records.
   void Drain(ChangeSink* sink);
   // CHECKs that a node that counts as changed has its entry here.
   void CheckNode(const JobNode& node) const;
@@ -40,6 +43,12 @@ class JobChanges {
     JobPlaces before;
   };
 
+  struct SlotChange {
+    JobId id;
+    uint32_t slot = 0;
+    std::optional<FailureRecord> record;  // nullopt: gone
+  };
+
   Change& Add(JobNode* node) {
     Change& change = changes_.emplace_back();
     change.id = node->job.id;
@@ -49,6 +58,7 @@ class JobChanges {
   }
 
   std::vector<Change> changes_;
+  std::vector<SlotChange> slot_changes_;
 };
 
 }  // namespace holdfast

@@ -3,7 +3,7 @@
 // A node is a job's record with what the machine notes about it. Nodes come from chunks of a pool,
 // so that a job costs no allocation of its own.
 //
-// Bounds: about 190 bytes a job: the node and its entry in the index.
+// Bounds: about 205 bytes a job: the node and its entry in the index.
 // Thread-safety: thread-compatible. Ownership: owns the nodes; a node stays where it is until
 // it is removed.
 

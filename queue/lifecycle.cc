@@ -70,6 +70,24 @@ void Lifecycle::Link(QueueState* queue, JobNode* node) {
   windows_->KeepUntilFlushed(node);
 }
 
+void Lifecycle::RecordFailure(QueueState* queue, Job* job, FailureCause cause,
+                              const FailureText& text) {
+  if (globals_->level() < kLevelOfFailureRecords) return;
+  FailureTally& tally = job->failure_records;
+  if (tally.count < UINT32_MAX) ++tally.count;
+  uint16_t& slot_bytes = tally.text_bytes[FailureSlotOf(tally.count)];
+  queue->record.bytes -= slot_bytes;
+  slot_bytes = static_cast<uint16_t>(text.bytes());
+  queue->record.bytes += slot_bytes;
+  FailureRecord record = {.number = tally.count,
+                          .cause = cause,
+                          .time = globals_->now(),
+                          .attempt = job->attempts,
+                          .node = job->holder.node};
+  record.SetText(text);
+  changes_.Recorded(job->id, std::move(record));
+}
+
 void Lifecycle::MakeReady(QueueState* queue, JobNode* node) {
   SetUnreserved(JobState::kReady, BuriedReason::kNone, LogTime(), &node->job);
   Link(queue, node);
@@ -108,6 +126,7 @@ void Lifecycle::ExpireLease(QueueState* queue, JobNode* node) {
   ++job.failures;
   ++queue->record.total_timeouts;
   ++timeouts_;
+  RecordFailure(queue, &job, FailureCause::kLeaseExpired);
   Retry(queue, node);
 }
 
@@ -119,6 +138,7 @@ void Lifecycle::ReturnFromClosedHolder(QueueState* queue, JobNode* node) {
   Job& job = node->job;
   if (!holder.lost || MutantIs(Mutant::kLossNotCounted)) return MakeReady(queue, node);
   ++job.losses;
+  RecordFailure(queue, &job, FailureCause::kWorkerLost);
   const RetryPolicy& policy = globals_->RetryPolicyOf(queue->record.options);
   if (!job.last_try || !IsExhausted(policy, job)) return MakeReady(queue, node);
   if (holder.last_tries == 1 || MutantIs(Mutant::kCompanyBuried)) {
@@ -136,7 +156,7 @@ void Lifecycle::ExpireJob(QueueState* queue, JobNode* node) {
 
 void Lifecycle::Delete(QueueState* queue, JobNode* node) {
   Unlink(queue, node);
-  queue->record.bytes -= node->job.payload_size_bytes;
+  queue->record.bytes -= CountedBytesOf(node->job);
   if (!MutantIs(Mutant::kCountersNotConserved)) ++queue->record.total_deleted;
   windows_->Release(queue, 1);
   Forget(node);
@@ -188,7 +208,7 @@ void Lifecycle::DeletePurged(JobNode* node) {
   // The queue still counts the bytes and ttls of purged jobs, unless it was deleted too.
   if (QueueState* queue = tables_->queues.Find(job.queue)) {
     tables_->queues.MarkChanged(queue);
-    queue->record.bytes -= job.payload_size_bytes;
+    queue->record.bytes -= CountedBytesOf(job);
     if (places.expires != LogTime::Never()) {
       queue->Set(SetKind::kTtl).Remove(TtlPlaceOf(job));
       --queue->record.ttl_count;

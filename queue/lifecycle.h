@@ -26,6 +26,7 @@
 #include "base/types.h"
 #include "queue/change_sink.h"
 #include "queue/ended_lease.h"
+#include "queue/failure_record.h"
 #include "queue/globals.h"
 #include "queue/job.h"
 #include "queue/job_changes.h"
@@ -45,6 +46,9 @@ class Lifecycle {
   JobNode* Create(QueueState* queue, const Job& job);
   void Unlink(QueueState* queue, JobNode* node);
   void Link(QueueState* queue, JobNode* node);
+  // Adds a failure record, if the shard's level has them. REQUIRES: the job is unlinked and still
+  // reserved; text.fits().
+  void RecordFailure(QueueState* queue, Job* job, FailureCause cause, const FailureText& text = {});
 
   // --- These take an unlinked job, give it its new state and link it.
   void MakeReady(QueueState* queue, JobNode* node);

@@ -7,16 +7,17 @@
 #include "queue/commands.h"
 #include "queue/machine_parts.h"
 #include "queue/needs.h"
+#include "queue/request_share.h"
 #include "queue/state_hash.h"
 
 namespace holdfast {
 namespace {
 
 // Carries out a command whose request has no answer yet.
-Outcome ExecuteNew(const Command& command, MachineParts* machine) {
+Outcome ExecuteNew(const Command& command, RequestShare share, MachineParts* machine) {
   Outcome outcome =
       std::visit([=](const auto& body) { return Execute(body, machine); }, command.body);
-  machine->answered.Keep(command.request, outcome, machine->now());
+  machine->answered.Keep(command.request, share, outcome, machine->now());
   machine->windows.EvictOutsideIfMany();
   return outcome;
 }
@@ -71,9 +72,12 @@ Needs Machine::NeedsOf(const Command& command, LogTime now) const {
 
 Outcome Machine::Apply(const Command& command, LogTime now) {
   parts_->globals.AdvanceTo(now);
+  // A repeat's jobs may not be loaded, but then its share is not used.
+  const bool has_share = command.request.has_digest() && level() >= kLevelOfRequestShares;
+  const RequestShare share = has_share ? ShareOf(command.body, parts_->tables) : RequestShare();
   std::optional<Outcome> answer =
-      parts_->answered.Answer(command.request, now, parts_->globals.settings());
-  return answer.has_value() ? *std::move(answer) : ExecuteNew(command, parts_.get());
+      parts_->answered.Answer(command.request, share, now, parts_->globals.settings());
+  return answer.has_value() ? *std::move(answer) : ExecuteNew(command, share, parts_.get());
 }
 
 // --- What is in memory.

@@ -26,6 +26,7 @@ constexpr LogTime kStart = LogTime::FromMicros(1'700'000'000'000'000);
 class Flushes final : public ChangeSink {
  public:
   void JobChanged(JobId id, const JobPlaces*, const Job*) override { jobs.push_back(id); }
+  void FailureChanged(JobId, uint32_t, const FailureRecord*) override {}
   void QueueChanged(QueueId, const QueueRecord*) override {}
   void DedupChanged(QueueId, std::string_view, const DedupRecord*, const DedupRecord*) override {}
   void RowChanged(const SmallRowKey&, const SmallRow*) override {}

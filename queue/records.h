@@ -31,7 +31,7 @@ struct QueueRecord {
   uint64_t urgent = 0;               // ready with priority < 1024
   uint64_t ttl_count = 0;            // members of kTtl
   uint64_t dedup_count = 0;          // entries of kDedup
-  uint64_t bytes = 0;                // payload bytes of live jobs
+  uint64_t bytes = 0;                // payloads and failure texts of live jobs
   uint64_t hash_by_state[kJobStates] = {};
   // Totals since the queue came to be.
   uint64_t total_enqueued = 0;
@@ -103,8 +103,11 @@ struct HolderRow {
 struct NodeFloorRow {
   uint64_t lost_incarnation = 0;  // holders of this and earlier incarnations are closed
 };
+// Whose requests count together (request_share.h). 0: nobody's, below kLevelOfRequestShares.
+using RequestShare = StrongInt<struct RequestShareTag, uint64_t>;
 struct RequestRow {
   Outcome outcome;
+  RequestShare share = {};
 };
 struct SessionRow {
   LogDuration idle_limit;

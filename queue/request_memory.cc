@@ -33,13 +33,13 @@ const RequestRow* RequestMemory::FindRow(const RequestKey& key) const {
   return entry == nullptr || entry->expires != key.expires ? nullptr : &entry->row;
 }
 
-void RequestMemory::Remember(Digest digest, const Outcome& outcome, LogTime now, LogTime expires) {
+void RequestMemory::Remember(Digest digest, RequestRow row, LogTime now, LogTime expires) {
   // An ended entry of the same id may still wait to be collected.
   if (const Entry* old = FindEntry(digest)) {
     CHECK_GE(now, old->expires);
     Erase(KeyOf(old->expires, digest));
   }
-  Restore(KeyOf(expires, digest), RequestRow{outcome});
+  Restore(KeyOf(expires, digest), std::move(row));
   changed_.Mark(KeyOf(expires, digest));
 }
 
@@ -50,6 +50,7 @@ void RequestMemory::Restore(const RequestKey& key, RequestRow row) {
   const auto [place, inserted] = parts_[PartOf(digest)].emplace(digest, std::move(entry));
   CHECK(inserted);
   order_.insert(order_.end(), key);
+  ++share_sizes_[place->second->row.share];
   hash_ += HashOf(key, place->second->row);
 }
 
@@ -72,12 +73,19 @@ bool RequestMemory::Full(LogTime now, uint64_t max) const {
   return size() - ended >= max;
 }
 
+uint64_t RequestMemory::SizeOf(RequestShare share) const {
+  const auto it = share_sizes_.find(share);
+  return it == share_sizes_.end() ? 0 : it->second;
+}
+
 void RequestMemory::Erase(const RequestKey& key) {
   const Digest digest = DigestOf(key);
   Part& part = parts_[PartOf(digest)];
   const auto it = part.find(digest);
   CHECK(it != part.end());
   hash_ -= HashOf(key, it->second->row);
+  const auto share = share_sizes_.find(it->second->row.share);
+  if (--share->second == 0) share_sizes_.erase(share);
   part.erase(it);
   order_.erase(key);
   changed_.Mark(key);

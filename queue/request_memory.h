@@ -40,7 +40,7 @@ class RequestMemory {
   // The remembered outcome; nullptr if there is none.
   const Outcome* Find(Digest digest, LogTime now) const;
   // Remembers an outcome until `expires`. REQUIRES: Find(digest, now) == nullptr.
-  void Remember(Digest digest, const Outcome& outcome, LogTime now, LogTime expires);
+  void Remember(Digest digest, RequestRow row, LogTime now, LogTime expires);
   void Restore(const RequestKey& key, RequestRow row);
   // Forgets at most `limit` ended entries; returns how many.
   size_t Collect(LogTime now, size_t limit);
@@ -48,6 +48,8 @@ class RequestMemory {
   bool Full(LogTime now, uint64_t max) const;
 
   size_t size() const { return order_.size(); }
+  // Entries of the share, including ended ones that are not collected yet.
+  uint64_t SizeOf(RequestShare share) const;
   LogTime Earliest() const { return order_.empty() ? LogTime::Never() : order_.begin()->expires; }
   // The sum of the entries' hashes.
   uint64_t hash() const { return hash_; }
@@ -71,7 +73,8 @@ class RequestMemory {
   static size_t PartOf(Digest digest) { return digest.high >> (64 - kPartBits); }
 
   std::array<Part, 1 << kPartBits> parts_;
-  absl::btree_set<RequestKey> order_;  // one for each entry
+  absl::btree_set<RequestKey> order_;                        // one for each entry
+  absl::flat_hash_map<RequestShare, uint64_t> share_sizes_;  // none is 0
   ChangedKeys<RequestKey> changed_;
   uint64_t hash_ = 0;
 };

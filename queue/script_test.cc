@@ -36,6 +36,7 @@ class Subject {
   virtual bool FindQueue(const std::string& name, QueueRecord* queue) = 0;
   virtual bool FindJob(JobId id, Job* job) = 0;
   virtual std::vector<Job> Range(QueueId queue, JobState state) = 0;
+  virtual std::vector<FailureRecord> Failures(JobId id) = 0;
   virtual std::vector<std::string> QueueNames() = 0;
   virtual std::vector<Machine::EndedLease> TakeEndedLeases() = 0;
   // Null if it is an oracle.
@@ -60,6 +61,7 @@ class OracleSubject final : public Subject {
   }
   std::vector<std::string> QueueNames() override { return oracle_.QueueNames(); }
   std::vector<Machine::EndedLease> TakeEndedLeases() override { return oracle_.TakeEndedLeases(); }
+  std::vector<FailureRecord> Failures(JobId id) override { return oracle_.Failures(id); }
   MachineDriver* driver() override { return nullptr; }
 
  private:
@@ -85,6 +87,10 @@ class MachineSubject final : public Subject {
     return driver_.machine().ListQueues("", kListedMax);
   }
   std::vector<Machine::EndedLease> TakeEndedLeases() override { return driver_.TakeEndedLeases(); }
+  std::vector<FailureRecord> Failures(JobId id) override {
+    driver_.Drain();
+    return driver_.store().Failures(id);
+  }
   MachineDriver* driver() override { return &driver_; }
 
  private:
@@ -154,7 +160,7 @@ class Runner {
     return true;
   }
 
-  // stats QUEUE | job ID | jobs QUEUE | queues | ended | wakeups | totals
+  // stats QUEUE | job ID | failures ID | jobs QUEUE | queues | ended | wakeups | totals
   bool Query(const std::vector<std::string>& words, std::string* printed) {
     const std::string& verb = words[0];
     if ((verb == "stats" || verb == "jobs") && words.size() == 2) {
@@ -171,6 +177,9 @@ class Runner {
       const bool found = subject_->FindJob(id, &job);
       *printed =
           found ? JobText(job, full ? Detail::kFull : Detail::kBrief) + "\n" : "no such job\n";
+    } else if (verb == "failures" && words.size() == 2) {
+      const JobId id(std::strtoull(words[1].c_str(), nullptr, 10));
+      *printed = FailuresText(subject_->Failures(id));
     } else if (verb == "queues") {
       for (const std::string& name : subject_->QueueNames()) *printed += name + "\n";
     } else if (verb == "ended") {

@@ -52,7 +52,7 @@ Outcome Execute(const DeleteCommand& command, MachineParts* machine) {
 }
 
 Outcome Execute(const ReleaseCommand& command, MachineParts* machine) {
-  if (command.delay.has_value() && *command.delay < LogDuration()) {
+  if (command.delay.value_or(LogDuration()) < LogDuration() || !command.failure.fits()) {
     return Refused(OutcomeCode::kInvalidArgument);
   }
   Lifecycle& lifecycle = machine->lifecycle;
@@ -63,7 +63,10 @@ Outcome Execute(const ReleaseCommand& command, MachineParts* machine) {
     ++job.releases;
     if (command.priority.has_value()) job.priority = *command.priority;
     if (command.delay.has_value()) job.delay = *command.delay;
-    if (command.mode == ReleaseMode::kFail) ++job.failures;
+    if (command.mode == ReleaseMode::kFail) {
+      ++job.failures;
+      lifecycle.RecordFailure(queue, &job, FailureCause::kFailed, command.failure);
+    }
     const bool exhausted = IsExhausted(machine->globals.RetryPolicyOf(queue->record.options), job);
     if (command.mode == ReleaseMode::kFail && (exhausted || !command.delay.has_value())) {
       lifecycle.Retry(queue, node);
@@ -91,11 +94,15 @@ Outcome Execute(const TouchCommand& command, MachineParts* machine) {
 }
 
 Outcome Execute(const BuryCommand& command, MachineParts* machine) {
+  if (!command.failure.fits()) return Refused(OutcomeCode::kInvalidArgument);
   Lifecycle& lifecycle = machine->lifecycle;
   const auto bury = [&](QueueState* queue, JobNode* node, ItemOutcome* item) {
     lifecycle.NoteSettled(node->job);
     lifecycle.Unlink(queue, node);
     if (command.priority.has_value()) node->job.priority = *command.priority;
+    if (!command.failure.empty()) {
+      lifecycle.RecordFailure(queue, &node->job, FailureCause::kBuried, command.failure);
+    }
     lifecycle.Bury(queue, node, BuriedReason::kByWorker);
     item->state = node->job.state;
   };

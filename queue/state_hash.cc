@@ -55,6 +55,9 @@ uint64_t HashOf(const Job& job) {
       .Add(job.holder.n, Bits(job.current_lease));
   // Jobs of level 1 have neither.
   if (job.losses != 0 || job.last_try) hash.Add(job.losses, job.last_try);
+  const FailureTally& tally = job.failure_records;
+  for (uint32_t slot = 0; slot < tally.kept(); ++slot)
+    hash.Add(tally.count, tally.text_bytes[slot]);
   return hash.Finish();
 }
 
@@ -129,10 +132,10 @@ uint64_t HashOf(NodeId node, const NodeFloorRow& row) {
 }
 
 uint64_t HashOf(const RequestKey& key, const RequestRow& row) {
-  return RecordHash(8)
-      .Add(key.digest_high, key.digest_low)
-      .Add(Bits(key.expires), HashOf(row.outcome))
-      .Finish();
+  RecordHash hash(8);
+  hash.Add(key.digest_high, key.digest_low).Add(Bits(key.expires), HashOf(row.outcome));
+  if (row.share != RequestShare()) hash.Add(row.share.value(), 0);
+  return hash.Finish();
 }
 
 uint64_t HashOf(SessionId session, const SessionRow& row) {

@@ -81,6 +81,7 @@ std::string Text(const DeleteJobCommand& c) {
 }
 std::string Text(const ReleaseCommand& c) {
   return "release" + LeasesText(c.leases) + (c.mode == ReleaseMode::kFail ? " fail" : "") +
+         FailureWords(c.failure) +
          If(c.priority.has_value(), "priority", std::to_string(c.priority.value_or(0))) +
          If(c.delay.has_value(), "delay", DurationText(c.delay.value_or(LogDuration())));
 }
@@ -89,7 +90,7 @@ std::string Text(const TouchCommand& c) {
          If(c.lease != LogDuration(), "lease", DurationText(c.lease));
 }
 std::string Text(const BuryCommand& c) {
-  return "bury" + LeasesText(c.leases) +
+  return "bury" + LeasesText(c.leases) + FailureWords(c.failure) +
          If(c.priority.has_value(), "priority", std::to_string(c.priority.value_or(0)));
 }
 std::string Text(const ReturnUndeliveredCommand& c) { return "return" + LeasesText(c.leases); }
@@ -383,12 +384,18 @@ ReserveJobCommand ReadReserveJob(Words* words) {
   return c;
 }
 
+FailureText ReadFailureWords(Words* words) {
+  const auto word = [words](const char* name) { return Intern(words->Named(name).value_or("")); };
+  return {word("type"), word("message"), word("stack"), word("worker")};
+}
+
 ReleaseCommand ReadRelease(Words* words) {
   ReleaseCommand c;
   c.leases = words->Leases();
   if (words->Flag("fail")) c.mode = ReleaseMode::kFail;
   c.priority = words->OptionalNumber("priority");
   c.delay = words->OptionalDuration("delay");
+  c.failure = ReadFailureWords(words);
   return c;
 }
 
@@ -444,6 +451,7 @@ std::optional<CommandBody> ReadJobCommand(const std::string& verb, Words* words)
     BuryCommand c;
     c.leases = words->Leases();
     c.priority = words->OptionalNumber("priority");
+    c.failure = ReadFailureWords(words);
     return c;
   }
   if (verb == "return") return ReturnUndeliveredCommand{words->Leases()};

@@ -158,6 +158,11 @@ class OraclePair {
     for (const auto& [id, job] : oracle_.jobs()) {
       Job found;
       if (!driver_.FindJob(id, &found)) return "job " + std::to_string(id.value()) + " is lost";
+      driver_.Drain();
+      const std::string wrong =
+          Both("failures of job " + std::to_string(id.value()), FailuresText(oracle_.Failures(id)),
+               FailuresText(driver_.store().Failures(id)));
+      if (!wrong.empty()) return wrong;
     }
     return "";
   }

@@ -88,6 +88,11 @@ void MemoryColdStore::JobChanged(JobId id, const JobPlaces* before, const Job* a
   active_.jobs[id] = after == nullptr ? std::nullopt : std::optional<Job>(*after);
 }
 
+void MemoryColdStore::FailureChanged(JobId id, uint32_t slot, const FailureRecord* after) {
+  if (after == nullptr) CHECK(FindJob(id) == nullptr);
+  active_.failures[{id, slot}] = after == nullptr ? std::nullopt : std::optional(*after);
+}
+
 void MemoryColdStore::QueueChanged(QueueId id, const QueueRecord* after) {
   if (after != nullptr) CHECK_EQ(after->id, id);
   active_.queues[id] = after == nullptr ? std::nullopt : std::optional<QueueRecord>(*after);
@@ -133,6 +138,21 @@ std::vector<Job> MemoryColdStore::Jobs() const {
     if (job.has_value()) jobs.push_back(*job);
   }
   return jobs;
+}
+
+std::vector<FailureRecord> MemoryColdStore::Failures(JobId id) const {
+  std::vector<FailureRecord> records;
+  for (uint32_t slot = 0; slot < kFailureSlots; ++slot) {
+    for (const Slots* layer : {&active_.failures, &frozen_.failures, &failures_}) {
+      const auto* row = FindIn(*layer, std::pair(id, slot));
+      if (row == nullptr) continue;
+      if (row->has_value()) records.push_back(**row);
+      break;
+    }
+  }
+  std::sort(records.begin(), records.end(),
+            [](const auto& a, const auto& b) { return a.number < b.number; });
+  return records;
 }
 
 const DedupRecord* MemoryColdStore::FindDedup(const DedupKey& key) const {
@@ -256,6 +276,7 @@ MemoryColdStore::FlushedIds MemoryColdStore::CompleteFlush() {
     StoreJob(id, job);
     if (active_.jobs.count(id) == 0) flushed.jobs.push_back(id);
   }
+  for (const auto& [slot, record] : done.failures) failures_[slot] = record;
   for (const auto& [key, dedup] : done.dedups) {
     StoreDedup(key, dedup);
     if (active_.dedups.count(key) == 0) flushed.dedups.push_back({key.first, key.second});

@@ -26,6 +26,7 @@ namespace holdfast {
 class MemoryColdStore final : public ChangeSink {
  public:
   void JobChanged(JobId id, const JobPlaces* before, const Job* after) override;
+  void FailureChanged(JobId id, uint32_t slot, const FailureRecord* after) override;
   void QueueChanged(QueueId id, const QueueRecord* after) override;
   void DedupChanged(QueueId queue, std::string_view key, const DedupRecord* before,
                     const DedupRecord* after) override;
@@ -53,15 +54,19 @@ class MemoryColdStore final : public ChangeSink {
   const Job* FindJob(JobId id) const;
   // All latest rows, by id.
   std::vector<Job> Jobs() const;
+  // The latest failure records of a job that may be gone, by number.
+  std::vector<FailureRecord> Failures(JobId id) const;
   size_t durable_jobs() const { return jobs_.size(); }
   // Jobs and queues changed but not durable, oldest layer and newer one together.
   size_t unflushed_jobs() const { return frozen_.jobs.size() + active_.jobs.size(); }
 
  private:
   using DedupKey = std::pair<QueueId, std::string>;
+  using Slots = std::map<std::pair<JobId, uint32_t>, std::optional<FailureRecord>>;
   // std::nullopt: gone.
   struct Layer {
     std::map<JobId, std::optional<Job>> jobs;
+    Slots failures;
     std::map<QueueId, std::optional<QueueRecord>> queues;
     std::map<DedupKey, std::optional<DedupRecord>> dedups;
     std::map<std::string, std::pair<SmallRowKey, std::optional<SmallRow>>> rows;
@@ -78,6 +83,7 @@ class MemoryColdStore final : public ChangeSink {
   void StoreDedup(const DedupKey& key, const std::optional<DedupRecord>& dedup);
 
   std::map<JobId, Job> jobs_;
+  Slots failures_;
   std::map<SetRef, std::map<SetKey, JobId>> sets_;
   std::map<QueueId, QueueRecord> queues_;
   std::map<DedupKey, DedupRecord> dedups_;

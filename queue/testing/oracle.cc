@@ -73,6 +73,11 @@ const Job* Oracle::FindJob(JobId id) const {
   return it == jobs_.end() ? nullptr : &it->second;
 }
 
+std::vector<FailureRecord> Oracle::Failures(JobId id) const {
+  const auto it = failures_.find(id);
+  return it == failures_.end() ? std::vector<FailureRecord>() : it->second;
+}
+
 Job* Oracle::Find(JobId id) { return const_cast<Job*>(FindJob(id)); }
 
 QueueRecord* Oracle::Queue(std::string_view name) {
@@ -134,6 +139,7 @@ bool Oracle::FindQueue(std::string_view name, QueueRecord* record) const {
     if (job.queue != record->id) continue;
     ++record->counts[static_cast<int>(job.state)];
     record->bytes += job.payload_size_bytes;
+    for (const FailureRecord& failure : Failures(id)) record->bytes += failure.text().bytes();
     const bool waits = job.state == JobState::kReady || job.state == JobState::kDelayed;
     record->ttl_count += waits && job.expires != LogTime::Never();
     record->urgent += job.state == JobState::kReady && job.priority < kUrgentBelow;
@@ -221,11 +227,21 @@ void Oracle::Fail(Job* job, const std::optional<LogDuration>& delay) {
   MakeReadyOrDelayed(job, delay.value_or(backoff));
 }
 
+void Oracle::Record(const Job& job, FailureCause cause, const FailureText& text) {
+  if (level_ < FeatureLevel(4)) return;
+  std::vector<FailureRecord>& records = failures_[job.id];
+  const uint32_t number = records.empty() ? 1 : records.back().number + 1;
+  records.push_back({number, cause, now_, job.attempts, job.holder.node});
+  records.back().SetText(text);
+  if (records.size() > 5) records.erase(records.begin() + 1);
+}
+
 void Oracle::Return(Job* job) {
   const auto lost = lost_holders_.find(job->holder);
   LogDuration delay;
   if (lost != lost_holders_.end()) {
     ++job->losses;
+    Record(*job, FailureCause::kWorkerLost);
     const RetryPolicy retry = RetryOf(*job);
     const uint32_t most = retry.max_attempts;
     if (job->last_try && most != 0 && job->failures + job->losses >= most) {
@@ -249,6 +265,7 @@ void Oracle::KickJob(Job* job) {
 void Oracle::Remove(JobId id) {
   ++QueueOf(jobs_.at(id))->total_deleted;
   jobs_.erase(id);
+  failures_.erase(id);
 }
 
 void Oracle::EndLease(const Job& job, Machine::EndedLease::Why why) {
@@ -285,58 +302,6 @@ Outcome Oracle::Apply(const Command& command, LogTime now) {
   UpdateIdle();
   CollectWakeups(ready_before, open_before);
   resumed_.clear();
-  return outcome;
-}
-
-Outcome Oracle::ApplyOnce(const Command& command) {
-  if (command.request.has_session()) return ApplySession(command);
-  if (command.request.has_digest()) return ApplyDigest(command);
-  return Execute(command.body);
-}
-
-Outcome Oracle::ApplySession(const Command& command) {
-  const RequestIdentity& request = command.request;
-  const auto it = sessions_.find(request.session);
-  if (it == sessions_.end() || now_ >= it->second.expires) {
-    return Just(OutcomeCode::kSessionExpired);
-  }
-  Session& session = it->second;
-  session.expires = now_ + session.idle_limit;
-  session.floor = std::max(session.floor, request.floor);
-  session.outcomes.erase(session.outcomes.begin(), session.outcomes.upper_bound(session.floor));
-  if (request.sequence <= session.floor) return Just(OutcomeCode::kOutcomeForgotten);
-  if (const auto seen = session.outcomes.find(request.sequence); seen != session.outcomes.end()) {
-    Outcome outcome = seen->second;
-    outcome.replayed = true;
-    return outcome;
-  }
-  if (session.outcomes.size() >= settings_.session_outcomes_max) {
-    return Just(OutcomeCode::kRequestTableFull);
-  }
-  const Outcome outcome = Execute(command.body);
-  const auto still_open = sessions_.find(request.session);
-  if (still_open != sessions_.end() && outcome.code != OutcomeCode::kNothingReady) {
-    still_open->second.outcomes[request.sequence] = outcome;
-  }
-  return outcome;
-}
-
-Outcome Oracle::ApplyDigest(const Command& command) {
-  const auto key = std::pair(command.request.digest_high, command.request.digest_low);
-  const auto it = requests_.find(key);
-  if (it != requests_.end() && now_ < it->second.expires) {
-    Outcome outcome = it->second.outcome;
-    outcome.replayed = true;
-    return outcome;
-  }
-  // One that is over makes room for another.
-  const LogTime now = now_;
-  std::erase_if(requests_, [now](const auto& entry) { return entry.second.expires <= now; });
-  if (requests_.size() >= settings_.requests_max) return Just(OutcomeCode::kRequestTableFull);
-  const Outcome outcome = Execute(command.body);
-  if (outcome.code != OutcomeCode::kNothingReady) {
-    requests_[key] = Request{now_ + command.request.lifetime, outcome};
-  }
   return outcome;
 }
 
@@ -495,6 +460,7 @@ ItemOutcome Oracle::ReleaseOne(const ReleaseCommand& command, const LeaseRef& le
   job->delay = command.delay.value_or(job->delay);
   ++job->releases;
   if (command.mode == ReleaseMode::kFail) {
+    Record(*job, FailureCause::kFailed, command.failure);
     Fail(job, command.delay);
   } else {
     MakeReadyOrDelayed(job, command.delay.value_or(LogDuration()));
@@ -536,6 +502,7 @@ Outcome Oracle::Do(const BuryCommand& command) {
     }
     Settled(*job);
     job->priority = command.priority.value_or(job->priority);
+    if (!command.failure.empty()) Record(*job, FailureCause::kBuried, command.failure);
     BuryJob(job, BuriedReason::kByWorker);
     outcome.items.push_back(Done(*job));
   }

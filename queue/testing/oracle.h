@@ -12,9 +12,11 @@
 #define HOLDFAST_QUEUE_TESTING_ORACLE_H_
 
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <tuple>
+#include <utility>
 #include <vector>
 
 #include "base/types.h"
@@ -37,6 +39,8 @@ class Oracle {
   // nullptr: there is no such job.
   const Job* FindJob(JobId id) const;
   const std::map<JobId, Job>& jobs() const { return jobs_; }
+  // Oldest first.
+  std::vector<FailureRecord> Failures(JobId id) const;
   // Jobs of the queue in one state, in the order of the state's set.
   std::vector<Job> Range(QueueId queue, JobState state) const;
   // By name, with counts and sums made by scanning; epochs and hashes stay 0.
@@ -62,14 +66,17 @@ class Oracle {
     uint64_t floor = 0;
     std::map<uint64_t, Outcome> outcomes;
   };
+  using Share = std::pair<size_t, std::string>;  // kind of command, queue
   struct Request {
     LogTime expires;
     Outcome outcome;
+    std::optional<Share> share;
   };
 
   Outcome ApplyOnce(const Command& command);
   Outcome ApplySession(const Command& command);
   Outcome ApplyDigest(const Command& command);
+  std::optional<Share> ShareOf(const CommandBody& body);
   Outcome Execute(const CommandBody& body);
 
   Outcome Do(const EnqueueCommand& command);
@@ -118,6 +125,7 @@ class Oracle {
   Job* BestReady(const std::set<std::string_view>& names);
   void MakeReadyOrDelayed(Job* job, LogDuration delay);
   void Fail(Job* job, const std::optional<LogDuration>& delay);
+  void Record(const Job& job, FailureCause cause, const FailureText& text = {});
   // Its holder is closed.
   void Return(Job* job);
   void BuryJob(Job* job, BuriedReason reason);
@@ -155,6 +163,7 @@ class Oracle {
   uint64_t next_queue_ = 1;
   uint64_t next_session_ = 1;
   std::map<JobId, Job> jobs_;
+  std::map<JobId, std::vector<FailureRecord>> failures_;
   std::map<std::string, QueueRecord, std::less<>> queues_;
   std::map<std::pair<QueueId, std::string>, DedupRecord> dedups_;
   std::vector<Holder> closed_holders_;  // the longest closed first

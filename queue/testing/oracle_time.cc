@@ -16,6 +16,7 @@ bool Oracle::ExpireTimed(Job* job) {
     EndLease(*job, Machine::EndedLease::Why::kExpired);
     ++job->timeouts;
     ++QueueOf(*job)->total_timeouts;
+    Record(*job, FailureCause::kLeaseExpired);
     Fail(job, std::nullopt);
   } else if (job->state == JobState::kDelayed && job->due <= now_) {
     MakeReadyOrDelayed(job, LogDuration());

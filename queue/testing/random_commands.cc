@@ -337,13 +337,22 @@ class Generator {
     release.mode = static_cast<ReleaseMode>(prng_.Below(2));
     if (prng_.Chance(1, 2)) release.priority = Priority();
     if (prng_.Chance(1, 3)) release.delay = MaybeTicks(40);
+    release.failure = Failure();
     return release;
   }
   CommandBody Bury() {
     BuryCommand bury;
     bury.leases = DrawLeases();
     if (prng_.Chance(1, 2)) bury.priority = Priority();
+    bury.failure = Failure();
     return bury;
+  }
+  FailureText Failure() {
+    if (prng_.Chance(1, 3)) return {};
+    const auto some = [this](std::string_view text) {
+      return text.substr(prng_.Below(text.size() + 1));
+    };
+    return {some("Timeout"), some("no-answer"), some("send:12"), some("host:7")};
   }
   CommandBody Pause() {
     PauseQueueCommand pause;

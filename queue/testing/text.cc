@@ -166,6 +166,26 @@ std::string JobText(const Job& job, Detail detail) {
   return out.str();
 }
 
+std::string FailureWords(const FailureText& text) {
+  const auto word = [](const char* name, std::string_view value) {
+    return value.empty() ? std::string() : name + std::string(value);
+  };
+  return word(" type=", text.type) + word(" message=", text.message) + word(" stack=", text.stack) +
+         word(" worker=", text.worker);
+}
+
+std::string FailuresText(const std::vector<FailureRecord>& records) {
+  constexpr const char* kCauses[] = {"failed", "buried", "lease_expired", "worker_lost"};
+  std::ostringstream out;
+  for (const FailureRecord& record : records) {
+    out << record.number << " " << kCauses[static_cast<int>(record.cause)] << " "
+        << TimeText(record.time) << " attempt=" << record.attempt;
+    if (record.node != NodeId()) out << " node=" << record.node.value();
+    out << FailureWords(record.text()) << "\n";
+  }
+  return out.str();
+}
+
 std::string RetryText(const RetryPolicy& retry) {
   return std::to_string(retry.max_attempts) + ":" + DurationText(retry.backoff_min) + ":" +
          DurationText(retry.backoff_max) + ":" + std::to_string(retry.multiplier_percent);

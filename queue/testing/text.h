@@ -44,6 +44,10 @@ std::string HolderText(const Holder& holder);
 enum class Detail { kBrief, kFull };
 // kFull: every field that means something in the job's state.
 std::string JobText(const Job& job, Detail detail);
+// One line each.
+std::string FailuresText(const std::vector<FailureRecord>& records);
+// " type=T message=M stack=S worker=W", without the empty ones.
+std::string FailureWords(const FailureText& text);
 std::string QueueText(const QueueRecord& queue);
 // ATTEMPTS:MIN:MAX:PERCENT
 std::string RetryText(const RetryPolicy& retry);

@@ -41,7 +41,7 @@ std::optional<ClocksApart> FindClocksApart(const std::map<NodeId, ClockOffset>& 
 std::string WallClockText(int64_t ahead_micros) {
   return absl::StrFormat(
       "the wall clock is %.3f s %s the cluster's time: leases and delays last as long as they "
-      "should, and times of day in answers are the cluster's",
+      "should, and times of day in answers follow the wall clock",
       std::abs(static_cast<double>(ahead_micros)) / 1e6, ahead_micros > 0 ? "behind" : "ahead of");
 }
 

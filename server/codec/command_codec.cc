@@ -48,7 +48,7 @@ enum MoreJobFlag : uint8_t {
   kHasPast = 4,
   kAllMoreJobFlags = 7,
 };
-enum ChangeFlag : uint8_t { kSetsPriority = 1, kSetsDelay = 2 };
+enum ChangeFlag : uint8_t { kSetsPriority = 1, kSetsDelay = 2, kHasFailure = 4 };
 constexpr uint8_t kAllStates = 0xf;
 // Kind, flags.
 constexpr size_t kHeadBytesMin = 2;
@@ -176,20 +176,34 @@ bool ReadBody(ByteReader* in, DeleteJobCommand* body) {
   return ReadEnum(in, ReservedJobs::kCancel, &body->reserved) && ReadJobs(in, &body->jobs);
 }
 
+bool ReadFailure(ByteReader* in, FailureText* text) {
+  return field_codec::ReadFailureText(in, text) && !text->empty();
+}
+// nullptr if the command carries none.
+FailureText* FailureTextIn(CommandBody* body) {
+  FailureText* text = nullptr;
+  if (auto* release = std::get_if<ReleaseCommand>(body)) text = &release->failure;
+  if (auto* bury = std::get_if<BuryCommand>(body)) text = &bury->failure;
+  return text == nullptr || text->empty() ? nullptr : text;
+}
+
 void PutBody(std::string* out, const ReleaseCommand& body) {
   PutEnum(out, body.mode);
   PutFixed8(out, static_cast<uint8_t>((body.priority ? kSetsPriority : 0) |
-                                      (body.delay ? kSetsDelay : 0)));
+                                      (body.delay ? kSetsDelay : 0) |
+                                      (body.failure.empty() ? 0 : kHasFailure)));
   if (body.priority) Put(out, uint64_t{*body.priority});
   if (body.delay) Put(out, *body.delay);
+  if (!body.failure.empty()) field_codec::PutFailureText(out, body.failure);
   PutLeases(out, body.leases);
 }
 bool ReadBody(ByteReader* in, ReleaseCommand* body) {
   uint8_t flags = 0;
   return ReadEnum(in, ReleaseMode::kFail, &body->mode) &&
-         ReadFlags(in, kSetsPriority | kSetsDelay, &flags) &&
+         ReadFlags(in, kSetsPriority | kSetsDelay | kHasFailure, &flags) &&
          ((flags & kSetsPriority) == 0 || Read(in, &body->priority.emplace())) &&
          ((flags & kSetsDelay) == 0 || Read(in, &body->delay.emplace())) &&
+         ((flags & kHasFailure) == 0 || ReadFailure(in, &body->failure)) &&
          ReadLeases(in, &body->leases);
 }
 
@@ -202,14 +216,17 @@ bool ReadBody(ByteReader* in, TouchCommand* body) {
 }
 
 void PutBody(std::string* out, const BuryCommand& body) {
-  PutFixed8(out, body.priority ? kSetsPriority : 0);
+  PutFixed8(out, static_cast<uint8_t>((body.priority ? kSetsPriority : 0) |
+                                      (body.failure.empty() ? 0 : kHasFailure)));
   if (body.priority) Put(out, uint64_t{*body.priority});
+  if (!body.failure.empty()) field_codec::PutFailureText(out, body.failure);
   PutLeases(out, body.leases);
 }
 bool ReadBody(ByteReader* in, BuryCommand* body) {
   uint8_t flags = 0;
-  return ReadFlags(in, kSetsPriority, &flags) &&
+  return ReadFlags(in, kSetsPriority | kHasFailure, &flags) &&
          ((flags & kSetsPriority) == 0 || Read(in, &body->priority.emplace())) &&
+         ((flags & kHasFailure) == 0 || ReadFailure(in, &body->failure)) &&
          ReadLeases(in, &body->leases);
 }
 
@@ -337,6 +354,12 @@ FeatureLevel LevelOf(const RaiseLevelCommand& body) { return body.level; }
 FeatureLevel LevelOf(const CloseHolderCommand& body) {
   return body.end == HolderEnd::kOrderly ? kFirstLevel : kLevelOfLosses;
 }
+FeatureLevel LevelOf(const ReleaseCommand& body) {
+  return body.failure.empty() ? kFirstLevel : kLevelOfFailureRecords;
+}
+FeatureLevel LevelOf(const BuryCommand& body) {
+  return body.failure.empty() ? kFirstLevel : kLevelOfFailureRecords;
+}
 template <class Body>
 FeatureLevel LevelOf(const Body&) {
   if constexpr (requires { Body::kLevel; }) return Body::kLevel;
@@ -441,6 +464,16 @@ FeatureLevel LevelOf(std::string_view command) {
   FeatureLevel level;
   TakeLevel(&command, &level);
   return level;
+}
+
+void FitToLevel(FeatureLevel level, std::string* command) {
+  if (LevelOf(std::string_view(*command)) <= level) return;
+  DecodedCommand decoded;
+  if (!DecodeCommand(*command, &decoded).ok()) return;
+  FailureText* const text = FailureTextIn(&decoded.command.body);
+  if (text == nullptr) return;
+  *text = FailureText();
+  *command = EncodeCommand(decoded.command);
 }
 
 void AppendWithSession(std::string* out, std::string_view command, const RequestIdentity& request) {
@@ -576,7 +609,8 @@ absl::Status DecodeCommand(std::string_view bytes, DecodedCommand* out) {
     }
   }
   // One encoding of each command: no level where none is needed, and none missing.
-  if (ok && (level > kFirstLevel || kind > static_cast<uint8_t>(CommandKind::kPutClusterRecord))) {
+  if (ok && (level > kFirstLevel || kind > static_cast<uint8_t>(CommandKind::kPutClusterRecord) ||
+             FailureTextIn(&out->command.body) != nullptr)) {
     ok = level > kFirstLevel &&
          level == std::visit([](const auto& body) { return LevelOf(body); }, out->command.body);
   }

@@ -103,6 +103,9 @@ class EnqueueEncoder {
 
 // The feature level that replicas must have to read the command. Of bytes that are no command: any.
 FeatureLevel LevelOf(std::string_view command);
+// Removes what a shard of `level` cannot read and the command can do without: the failure text of a
+// release or bury. So new workers can settle jobs before the cluster is upgraded.
+void FitToLevel(FeatureLevel level, std::string* command);
 
 // Whether an encoded command has a session or a digest. REQUIRES: made by an encoder above.
 bool HasRequestIdentity(std::string_view command);

@@ -88,8 +88,23 @@ TEST(CommandCodec, ACommandOfALaterBuildNamesBothLevels) {
   raise.back() = static_cast<char>(kNewestLevel.value() + 1);
   const absl::Status status = DecodeCommand(raise).status();
   EXPECT_EQ(status.code(), absl::StatusCode::kFailedPrecondition);
-  EXPECT_NE(status.message().find("needs feature level 4"), std::string::npos) << status;
-  EXPECT_NE(status.message().find("supports 3"), std::string::npos) << status;
+  EXPECT_NE(status.message().find("needs feature level 5"), std::string::npos) << status;
+  EXPECT_NE(status.message().find("supports 4"), std::string::npos) << status;
+}
+
+TEST(CommandCodec, FailureTextNeedsItsLevelAndIsDroppedBelowIt) {
+  const RequestIdentity request = {SessionId(), 0, 0, 1, 2};
+  BuryCommand bury = {{{JobId(1), LeaseToken(2)}}, 7};
+  const std::string plain = EncodeCommand({request, bury});
+  bury.failure.message = "why";
+  std::string bytes = EncodeCommand({request, bury});
+  FitToLevel(kLevelOfFailureRecords, &bytes);
+  EXPECT_EQ(LevelOf(bytes), kLevelOfFailureRecords);
+  std::string unmarked = bytes.substr(0, bytes.size() - 1);
+  unmarked[1] = plain[1];
+  EXPECT_FALSE(DecodeCommand(unmarked).ok());
+  FitToLevel(FeatureLevel(3), &bytes);
+  EXPECT_EQ(bytes, plain);
 }
 
 TEST(CommandCodec, ASessionKeepsTheLevelOfItsCommand) {

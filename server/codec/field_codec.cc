@@ -41,6 +41,18 @@ bool ReadOptions(ByteReader* in, uint32_t fields, QueueOptions* options) {
          (skips(kFieldDedupWindow) || Read(in, &options->dedup_window));
 }
 
+void PutFailureText(std::string* out, const FailureText& text) {
+  CHECK(text.fits());
+  for (const std::string_view part : {text.type, text.message, text.stack, text.worker}) {
+    PutBytes(out, part);
+  }
+}
+
+bool ReadFailureText(ByteReader* in, FailureText* text) {
+  return in->Bytes(&text->type) && in->Bytes(&text->message) && in->Bytes(&text->stack) &&
+         in->Bytes(&text->worker) && text->fits();
+}
+
 void PutSettings(std::string* out, const Settings& settings) {
   Put(out, settings.requests_max);
   Put(out, settings.sessions_max);

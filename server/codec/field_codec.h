@@ -14,6 +14,7 @@
 #include "base/coding.h"
 #include "base/types.h"
 #include "queue/command.h"
+#include "queue/failure_record.h"
 #include "queue/job.h"
 #include "queue/queue_options.h"
 
@@ -103,6 +104,10 @@ bool ReadRetry(ByteReader* in, RetryPolicy* retry);
 // The options named by `fields`, in order of their bits.
 void PutOptions(std::string* out, const QueueOptions& options, uint32_t fields);
 bool ReadOptions(ByteReader* in, uint32_t fields, QueueOptions* options);
+
+// REQUIRES: text.fits().
+void PutFailureText(std::string* out, const FailureText& text);
+bool ReadFailureText(ByteReader* in, FailureText* text);
 
 void PutSettings(std::string* out, const Settings& settings);
 bool ReadSettings(ByteReader* in, Settings* settings);

@@ -248,13 +248,35 @@ Lines Keys() {
   };
 }
 
+Lines FailuresAndShares() {
+  const LeaseRefs leases = {{JobId(35), LeaseToken(9)}};
+  const FailureText text = {"Timeout", "no answer", "send:12", "host:7"};
+  FailureRecord record = {7, FailureCause::kBuried, kNow, 3, NodeId(1)};
+  record.SetText(text);
+  Job job = GoldenJob();
+  job.failure_records = {7, {300, 0, 29, 1, 2}};
+  const ReleaseCommand release = {leases, ReleaseMode::kFail, 7, LogDuration::Seconds(30), text};
+  return {
+      {"command.release_failure", EncodeCommand({{}, release})},
+      {"command.bury_failure", EncodeCommand({{}, BuryCommand{leases, 7, text}})},
+      {"key.failure", FailureRowKey(kShard, JobId(35), FailureSlotOf(record.number))},
+      {"row.failure", EncodeFailureRow(record)},
+      {"row.job_failed", EncodeJobRow(job)},
+      {"row.request_share", EncodeSmallRow(RequestRow{Outcome(), RequestShare(301)})},
+  };
+}
+
 // Rows that only a shard of a higher level writes, by their names. All others must be readable by
 // the first release.
 const std::map<std::string, FeatureLevel>& RowLevels() {
   static const auto* const kLevels =
       new std::map<std::string, FeatureLevel>{{"row.job_lost", kLevelOfLosses},
                                               {"row.holder_lost", kLevelOfLosses},
-                                              {"row.globals_retry", kLevelOfDefaultRetry}};
+                                              {"row.globals_retry", kLevelOfDefaultRetry},
+                                              {"key.failure", kLevelOfFailureRecords},
+                                              {"row.failure", kLevelOfFailureRecords},
+                                              {"row.job_failed", kLevelOfFailureRecords},
+                                              {"row.request_share", kLevelOfRequestShares}};
   return *kLevels;
 }
 
@@ -283,7 +305,7 @@ std::map<std::string, std::string> ReadLines(const std::string& path) {
 // gated (queue/feature_level.h).
 TEST(Golden, StoredBytesOfEachLevelHaveNotChanged) {
   std::map<FeatureLevel, std::map<std::string, std::string>> made;
-  for (Lines (*part)() : {&Payloads, &Commands, &Rows, &Keys}) {
+  for (Lines (*part)() : {&Payloads, &Commands, &Rows, &Keys, &FailuresAndShares}) {
     for (const auto& [name, bytes] : part()) made[LevelOfLine(name, bytes)][name] = Hex(bytes);
   }
   if (const char* directory = std::getenv("HOLDFAST_WRITE_GOLDEN"); directory != nullptr) {

@@ -25,7 +25,7 @@ auto Fields(const Job& v) {
   return std::tie(v.id, v.queue, v.state, v.buried_reason, v.priority, v.epoch, v.due, v.created,
                   v.expires, v.lease, v.delay, v.token, v.attempts, v.failures, v.reserves,
                   v.timeouts, v.releases, v.buries, v.kicks, v.payload_size_bytes, v.payload_digest,
-                  v.holder, v.current_lease, v.losses, v.last_try);
+                  v.holder, v.current_lease, v.losses, v.last_try, v.failure_records);
 }
 auto Fields(const ItemOutcome& v) {
   return std::tie(v.code, v.state, v.deduplicated, v.job, v.due);
@@ -62,13 +62,13 @@ bool SameBody(const DeleteJobCommand& a, const DeleteJobCommand& b) {
 }
 bool SameBody(const ReleaseCommand& a, const ReleaseCommand& b) {
   return SameLists(a.leases, b.leases) && a.mode == b.mode && a.priority == b.priority &&
-         a.delay == b.delay;
+         a.delay == b.delay && a.failure == b.failure;
 }
 bool SameBody(const TouchCommand& a, const TouchCommand& b) {
   return SameLists(a.leases, b.leases) && a.lease == b.lease;
 }
 bool SameBody(const BuryCommand& a, const BuryCommand& b) {
-  return SameLists(a.leases, b.leases) && a.priority == b.priority;
+  return SameLists(a.leases, b.leases) && a.priority == b.priority && a.failure == b.failure;
 }
 bool SameBody(const ReturnUndeliveredCommand& a, const ReturnUndeliveredCommand& b) {
   return SameLists(a.leases, b.leases);
@@ -129,7 +129,9 @@ bool SameRow(const HolderRow& a, const HolderRow& b) {
 bool SameRow(const NodeFloorRow& a, const NodeFloorRow& b) {
   return a.lost_incarnation == b.lost_incarnation;
 }
-bool SameRow(const RequestRow& a, const RequestRow& b) { return Same(a.outcome, b.outcome); }
+bool SameRow(const RequestRow& a, const RequestRow& b) {
+  return a.share == b.share && Same(a.outcome, b.outcome);
+}
 bool SameRow(const SessionRow& a, const SessionRow& b) {
   return a.idle_limit == b.idle_limit && a.expires == b.expires && a.floor == b.floor;
 }
@@ -266,6 +268,11 @@ Job RandomValues::AnyJob(JobId id) {
   job.current_lease = Duration();
   if (prng_.Chance(1, 2)) job.losses = Number32();
   job.last_try = prng_.Chance(1, 4);
+  FailureTally& tally = job.failure_records;
+  if (prng_.Chance(1, 2)) tally.count = Number32();
+  for (uint32_t slot = 0; slot < tally.kept(); ++slot) {
+    tally.text_bytes[slot] = static_cast<uint16_t>(Number32());
+  }
   return job;
 }
 
@@ -367,7 +374,7 @@ SmallRow RandomValues::Row(int kind) {
     case 2:
       return NodeFloorRow{Number()};
     case 3:
-      return RequestRow{AnyOutcome()};
+      return RequestRow{AnyOutcome(), RequestShare(prng_.Chance(1, 2) ? Number() : 0)};
     case 4:
       return SessionRow{Duration(), Time(), Number()};
     case 5:
@@ -449,6 +456,9 @@ CommandBody RandomValues::Body(size_t kind) {
     return prng_.Chance(1, 2) ? std::optional<uint32_t>(Number32()) : std::nullopt;
   };
   const auto name = [this] { return Bytes(kQueueNameBytesMax); };
+  const auto failure = [&] {
+    return prng_.Chance(1, 2) ? FailureText{name(), name(), name(), name()} : FailureText();
+  };
   switch (kind) {
     case 1: {
       ReserveCommand reserve{{}, Number32(), AnyHolder(), Duration()};
@@ -464,11 +474,11 @@ CommandBody RandomValues::Body(size_t kind) {
     case 5:
       return ReleaseCommand{
           Leases(), static_cast<ReleaseMode>(prng_.Below(2)), priority(),
-          prng_.Chance(1, 2) ? std::optional<LogDuration>(Duration()) : std::nullopt};
+          prng_.Chance(1, 2) ? std::optional<LogDuration>(Duration()) : std::nullopt, failure()};
     case 6:
       return TouchCommand{Leases(), Duration()};
     case 7:
-      return BuryCommand{Leases(), priority()};
+      return BuryCommand{Leases(), priority(), failure()};
     case 8:
       return ReturnUndeliveredCommand{Leases()};
     case 9:

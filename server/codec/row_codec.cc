@@ -25,6 +25,10 @@ constexpr uint8_t kHolderRowVersion2 = 2;
 constexpr uint8_t kHolderRowVersion3 = 3;
 // A job with losses, or on its last try.
 constexpr uint8_t kJobRowVersion2 = 2;
+// A job with failure records.
+constexpr uint8_t kJobRowVersion3 = 3;
+// A request with its share.
+constexpr uint8_t kRequestRowVersion2 = 2;
 constexpr uint8_t kAppliedRowVersion2 = 2;
 // The globals of a shard with a default retry policy.
 constexpr uint8_t kGlobalsRowVersion2 = 2;
@@ -67,15 +71,31 @@ enum JobField : uint16_t {
   kCurrentLease = 1 << 15,
 };
 
-// What rows of version 2 have at their end; never 0.
+// In rows of version 2, where it is never 0, and of version 3.
 uint64_t LossesOf(const Job& job) { return uint64_t{job.losses} << 1 | (job.last_try ? 1 : 0); }
 
 bool ReadLosses(ByteReader* in, Job* job) {
   uint64_t losses = 0;
-  if (!Read(in, &losses) || losses == 0 || losses >> 1 > UINT32_MAX) return false;
+  if (!Read(in, &losses) || losses >> 1 > UINT32_MAX) return false;
   job->losses = static_cast<uint32_t>(losses >> 1);
   job->last_try = (losses & 1) != 0;
   return true;
+}
+
+bool ReadTally(ByteReader* in, FailureTally* tally) {
+  if (!Read(in, &tally->count) || tally->count == 0) return false;
+  for (uint32_t slot = 0; slot < tally->kept(); ++slot) {
+    uint32_t bytes = 0;
+    if (!Read(in, &bytes) || bytes > UINT16_MAX) return false;
+    tally->text_bytes[slot] = static_cast<uint16_t>(bytes);
+  }
+  return true;
+}
+
+// The oldest version that can hold the job.
+uint8_t RowVersionOf(const Job& job) {
+  if (job.failure_records.count != 0) return kJobRowVersion3;
+  return LossesOf(job) != 0 ? kJobRowVersion2 : kRowVersion;
 }
 
 bool ReadJob(ByteReader* in, Job* job) {
@@ -83,7 +103,7 @@ bool ReadJob(ByteReader* in, Job* job) {
   uint8_t state = 0;
   uint8_t low = 0;
   uint8_t high = 0;
-  if (!in->Fixed8(&version) || version == 0 || version > kJobRowVersion2 || !in->Fixed8(&state) ||
+  if (!in->Fixed8(&version) || version == 0 || version > kJobRowVersion3 || !in->Fixed8(&state) ||
       (state & 0xf) >= kJobStates || (state >> 4) > static_cast<uint8_t>(BuriedReason::kExpired)) {
     return false;
   }
@@ -102,7 +122,9 @@ bool ReadJob(ByteReader* in, Job* job) {
          field(kReleases, &job->releases) && field(kBuries, &job->buries) &&
          field(kKicks, &job->kicks) && field(kHolder, &job->holder) &&
          field(kCurrentLease, &job->current_lease) &&
-         (version < kJobRowVersion2 || ReadLosses(in, job)) && in->Done();
+         (version < kJobRowVersion2 || ReadLosses(in, job)) &&
+         (version < kJobRowVersion3 || ReadTally(in, &job->failure_records)) &&
+         version == RowVersionOf(*job) && in->Done();
 }
 
 // --- Queue rows.
@@ -224,8 +246,22 @@ bool ReadRestAsOutcome(ByteReader* in, Outcome* outcome) {
   return true;
 }
 
-void PutRow(std::string* out, const RequestRow& row) { AppendOutcome(out, row.outcome); }
-bool ReadRow(ByteReader* in, RequestRow* row) { return ReadRestAsOutcome(in, &row->outcome); }
+void PutRow(std::string* out, const RequestRow& row) {
+  if (row.share != RequestShare()) Put(out, row.share);
+  AppendOutcome(out, row.outcome);
+}
+absl::StatusOr<SmallRow> DecodeRequestRow(std::string_view value) {
+  ByteReader in(value);
+  RequestRow row;
+  uint8_t version = 0;
+  bool ok = in.Fixed8(&version) && (version == kRowVersion || version == kRequestRowVersion2);
+  if (ok && version == kRequestRowVersion2)
+    ok = Read(&in, &row.share) && row.share != RequestShare();
+  if (!ok || !ReadRestAsOutcome(&in, &row.outcome)) {
+    return Malformed("request", value, in, kRequestRowVersion2);
+  }
+  return SmallRow(std::move(row));
+}
 
 void PutRow(std::string* out, const SessionRow& row) {
   Put(out, row.idle_limit);
@@ -302,9 +338,14 @@ size_t WriteJobRow(const Job& job, char* out) {
     p = WriteVarint(p, job.holder.n);
   }
   field(kCurrentLease, micros(job.current_lease));
-  const uint64_t losses = LossesOf(job);
-  if (losses != 0) p = WriteVarint(p, losses);
-  out[0] = static_cast<char>(losses == 0 ? kRowVersion : kJobRowVersion2);
+  const uint8_t version = RowVersionOf(job);
+  if (version >= kJobRowVersion2) p = WriteVarint(p, LossesOf(job));
+  if (version >= kJobRowVersion3) {
+    const FailureTally& tally = job.failure_records;
+    p = WriteVarint(p, tally.count);
+    for (uint32_t slot = 0; slot < tally.kept(); ++slot) p = WriteVarint(p, tally.text_bytes[slot]);
+  }
+  out[0] = static_cast<char>(version);
   out[1] = static_cast<char>(static_cast<uint8_t>(job.state) |
                              static_cast<uint8_t>(job.buried_reason) << 4);
   out[2] = static_cast<char>(fields & 0xff);
@@ -321,11 +362,38 @@ absl::StatusOr<Job> DecodeJobRow(JobId id, std::string_view value) {
   ByteReader in(value);
   Job job;
   job.id = id;
-  if (!ReadJob(&in, &job)) return Malformed("job", value, in, kJobRowVersion2);
+  if (!ReadJob(&in, &job)) return Malformed("job", value, in, kJobRowVersion3);
   if (MutantIs(Mutant::kDelayIgnoredAfterRestart) && job.state == JobState::kDelayed) {
     job.due = job.created;
   }
   return job;
+}
+
+std::string EncodeFailureRow(const FailureRecord& record) {
+  std::string out;
+  out.reserve(32 + record.text().bytes());
+  PutFixed8(&out, kRowVersion);
+  Put(&out, uint64_t{record.number});
+  field_codec::PutEnum(&out, record.cause);
+  Put(&out, record.time);
+  Put(&out, uint64_t{record.attempt});
+  Put(&out, record.node);
+  field_codec::PutFailureText(&out, record.text());
+  return out;
+}
+
+absl::StatusOr<FailureRecord> DecodeFailureRow(std::string_view value) {
+  ByteReader in(value);
+  FailureRecord record;
+  FailureText text;
+  if (!ReadVersion(&in) || !Read(&in, &record.number) || record.number == 0 ||
+      !field_codec::ReadEnum(&in, FailureCause::kWorkerLost, &record.cause) ||
+      !Read(&in, &record.time) || !Read(&in, &record.attempt) || !Read(&in, &record.node) ||
+      !field_codec::ReadFailureText(&in, &text) || !in.Done()) {
+    return Malformed("failure", value, in);
+  }
+  record.SetText(text);
+  return record;
 }
 
 std::string EncodeLayoutRow(uint32_t version) {
@@ -450,8 +518,10 @@ absl::StatusOr<DedupRecord> DecodeDedupIndexRow(QueueId queue, SetKey place,
 std::string EncodeSmallRow(const SmallRow& row) {
   if (const auto* holder = std::get_if<HolderRow>(&row)) return EncodeHolderRow(*holder);
   if (const auto* globals = std::get_if<GlobalsRow>(&row)) return EncodeGlobalsRow(*globals);
+  const auto* request = std::get_if<RequestRow>(&row);
+  const bool has_share = request != nullptr && request->share != RequestShare();
   std::string out;
-  PutFixed8(&out, kRowVersion);
+  PutFixed8(&out, has_share ? kRequestRowVersion2 : kRowVersion);
   const auto put = [&out](const auto& alternative) {
     if constexpr (!std::is_same_v<std::decay_t<decltype(alternative)>, HolderRow>) {
       PutRow(&out, alternative);
@@ -465,7 +535,7 @@ absl::StatusOr<SmallRow> DecodeSmallRow(const SmallRowKey& key, std::string_view
   if (std::holds_alternative<GlobalsKey>(key)) return DecodeGlobalsRow(value);
   if (std::holds_alternative<HolderKey>(key)) return DecodeHolderRow(value);
   if (std::holds_alternative<NodeFloorKey>(key)) return DecodeAs<NodeFloorRow>("node", value);
-  if (std::holds_alternative<RequestKey>(key)) return DecodeAs<RequestRow>("request", value);
+  if (std::holds_alternative<RequestKey>(key)) return DecodeRequestRow(value);
   if (std::holds_alternative<SessionKey>(key)) return DecodeAs<SessionRow>("session", value);
   if (std::holds_alternative<SessionOutcomeKey>(key)) {
     return DecodeAs<SessionOutcomeRow>("session outcome", value);

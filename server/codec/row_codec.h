@@ -19,6 +19,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "base/types.h"
+#include "queue/failure_record.h"
 #include "queue/job.h"
 #include "queue/records.h"
 
@@ -47,6 +48,9 @@ inline constexpr size_t kJobRowBytesMax = 240;
 size_t WriteJobRow(const Job& job, char* out);
 std::string EncodeJobRow(const Job& job);
 absl::StatusOr<Job> DecodeJobRow(JobId id, std::string_view value);
+// REQUIRES: record.text().fits().
+std::string EncodeFailureRow(const FailureRecord& record);
+absl::StatusOr<FailureRecord> DecodeFailureRow(std::string_view value);
 
 // --- The rest.
 std::string EncodeLayoutRow(uint32_t version);

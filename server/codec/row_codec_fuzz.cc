@@ -94,7 +94,7 @@ void DecodeRow(int kind, std::string_view bytes) {
       return DecodeKeys(bytes);
     case 7:
       (void)CheckLayoutRow(bytes);
-      return;
+      return Check(bytes, DecodeFailureRow, EncodeFailureRow);
     default:
       return Check(
           bytes, [&](std::string_view row) { return DecodeSmallRow(KeyOfKind(kind - 8), row); },

@@ -50,6 +50,8 @@ TEST(JobRow, LongestRowIsWithinTheBound) {
   job.holder = {NodeId(UINT64_MAX), UINT64_MAX, UINT64_MAX};
   job.losses = UINT32_MAX;
   job.last_try = true;
+  job.failure_records.count = UINT32_MAX;
+  job.failure_records.text_bytes.fill(UINT16_MAX);
   EXPECT_LE(EncodeJobRow(job).size(), kJobRowBytesMax);
   EXPECT_TRUE(Same(*DecodeJobRow(JobId(), EncodeJobRow(job)), job));
 }
@@ -78,6 +80,21 @@ TEST(JobRow, IsStrict) {
   }
   row[0] = 9;
   EXPECT_NE(DecodeJobRow(JobId(1), row).status().ToString().find("version 9"), std::string::npos);
+}
+
+TEST(FailureRow, RoundTripsAndIsStrict) {
+  const FailureRecord record = {7,
+                                FailureCause::kWorkerLost,
+                                LogTime::FromMicros(99),
+                                3,
+                                NodeId(2),
+                                "type",
+                                "message",
+                                "stack",
+                                "worker"};
+  const std::string row = EncodeFailureRow(record);
+  EXPECT_EQ(*DecodeFailureRow(row), record);
+  ExpectStrict(row, [](const std::string& bytes) { return DecodeFailureRow(bytes).status(); });
 }
 
 TEST(QueueRow, RoundTripsAndIsStrict) {

@@ -126,6 +126,7 @@ bool ReadSmallRowKey(ByteReader* in, MetaKind kind, SmallRowKey* out) {
     case MetaKind::kApplied:
     case MetaKind::kQueue:
     case MetaKind::kDedupByKey:
+    case MetaKind::kFailure:
       return false;
   }
   return false;
@@ -167,6 +168,14 @@ std::string DedupRowKey(ShardId shard, QueueId queue, std::string_view dedup_key
   std::string key = BeginMeta(shard, MetaKind::kDedupByKey, 8 + dedup_key.size());
   PutBigEndian64(&key, queue.value());
   key.append(dedup_key);
+  return key;
+}
+
+std::string FailureRowKey(ShardId shard, JobId job, uint32_t slot) {
+  CHECK_LT(slot, kFailureSlots);
+  std::string key = BeginMeta(shard, MetaKind::kFailure, 8 + 1);
+  PutBigEndian64(&key, job.value());
+  PutFixed8(&key, static_cast<uint8_t>(slot));
   return key;
 }
 

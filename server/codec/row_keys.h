@@ -26,7 +26,7 @@
 namespace holdfast {
 
 // What a kMeta row is; the byte after the shard. Numbers are stored, so they are for good. A
-// restart reads the kinds below kDedupByKey into memory; kDedupByKey rows are looked up one by one.
+// restart reads the kinds below kDedupByKey into memory; the others are looked up one by one.
 enum class MetaKind : uint8_t {
   kLayout = 1,   // the version of the shard's layout
   kApplied = 2,  // how far the rows have come
@@ -40,6 +40,7 @@ enum class MetaKind : uint8_t {
   kClusterRecord = 11,
   kRequest = 12,     // expires u64, digest high u64, low u64; 7 was the same without the first
   kDedupByKey = 64,  // queue id u64, then the dedup key's bytes
+  kFailure = 65,     // job id u64, slot u8
 };
 
 // --- Ranges: [begin, end).
@@ -61,6 +62,7 @@ std::string LayoutKey(ShardId shard);
 std::string AppliedKey(ShardId shard);
 std::string QueueRowKey(ShardId shard, QueueId queue);
 std::string DedupRowKey(ShardId shard, QueueId queue, std::string_view key);
+std::string FailureRowKey(ShardId shard, JobId job, uint32_t slot);
 std::string SmallRowKeyBytes(ShardId shard, const SmallRowKey& key);
 // The same into a string that is used again.
 void SmallRowKeyBytes(ShardId shard, const SmallRowKey& key, std::string* out);

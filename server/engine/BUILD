@@ -7,7 +7,10 @@ release_sources()
 # What frontends include.
 cc_library(
     name = "engine_interface",
-    hdrs = ["engine.h"],
+    hdrs = [
+        "engine.h",
+        "wall_shift.h",
+    ],
     deps = [
         "//base:pure",
         "//queue",

@@ -32,12 +32,14 @@
 #include "absl/time/time.h"
 #include "base/types.h"
 #include "queue/command.h"
+#include "queue/failure_record.h"
 #include "queue/job.h"
 #include "queue/machine.h"
 #include "queue/outcome.h"
 #include "queue/records.h"
 #include "server/codec/command_codec.h"
 #include "server/codec/payload_ref.h"
+#include "server/engine/wall_shift.h"
 
 namespace holdfast {
 
@@ -95,6 +97,7 @@ using ReserveId = StrongInt<struct ReserveIdTag, uint64_t>;
 struct JobQuery {
   JobId job;
   bool stale = false;
+  uint32_t failures_max = 0;  // how many failure records of a job to read, from the newest
 };
 // The jobs of one queue in one state, in their set's order, after `after` (exclusive).
 // Default-constructed `after`: from the first.
@@ -103,9 +106,11 @@ struct JobListQuery {
   JobState state = JobState::kReady;
   SetKey after;
   uint32_t limit = 1;  // [1, 1000]
-  // Stop before the payloads together exceed this; at least one job is returned. 0: no payloads.
+  // Stop before payloads and failure texts together exceed this; at least one job is returned.
+  // 0: no payloads.
   uint64_t payload_bytes_max = 0;
   bool stale = false;
+  uint32_t failures_max = 0;  // how many failure records of a job to read, from the newest
 };
 struct QueueQuery {
   std::string queue;
@@ -136,7 +141,8 @@ using Query = std::variant<JobQuery, JobListQuery, QueueQuery, QueueListQuery, T
 struct JobView {
   Job job;
   std::string queue;
-  PayloadRef payload;  // empty if not asked for
+  PayloadRef payload;                        // empty if not asked for
+  std::vector<FailureRecord> failures = {};  // oldest first
 };
 struct ReplicaView {
   ShardId shard;
@@ -186,6 +192,7 @@ struct EngineInfo {
   uint32_t shards = 0;
   uint32_t payload_size_bytes_max = 0;  // bound on one job's encoded payload
   bool serving = false;                 // all shards accept commands
+  WallShift wall_shift = {};            // valid as long as the engine
 };
 
 class Engine {

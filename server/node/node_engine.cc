@@ -186,6 +186,7 @@ absl::Status NodeEngine::Start(NodePeers* peers) {
     on_loops.push_back({LoopOf(i), shards_[i].get()});
     leader_clients.push_back({LoopOf(i), leader_clients_[i].get()});
   }
+  const WallShift wall_shift = {[clock = clock_] { return clock->AheadOfWallMicros(); }};
   router_ =
       std::make_unique<Router>(leader_clients, &holders_, options_.admission,
                                EngineInfo{.node = options_.node,
@@ -193,7 +194,8 @@ absl::Status NodeEngine::Start(NodePeers* peers) {
                                           .cluster_id = options_.cluster_id,
                                           .shards = options_.shards,
                                           .payload_size_bytes_max = options_.payload_size_bytes_max,
-                                          .serving = false},
+                                          .serving = false,
+                                          .wall_shift = wall_shift},
                                &enqueue_gate_);
   const auto disk_full = [this](const absl::Status& status) {
     enqueue_gate_.Set(EnqueueGate::Keeper::kFlusher, status);

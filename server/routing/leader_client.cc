@@ -30,6 +30,7 @@ LeaderClient::LeaderClient(const Options& options, const Parts& parts)
 
 void LeaderClient::Submit(Submission submission) {
   CHECK(parts_.executor->IsCurrent());
+  FitToLevel(parts_.shard->machine().level(), &submission.command);
   if (parts_.shard->leading()) return parts_.shard->Submit(std::move(submission));
   Begin(std::move(submission));
 }

@@ -111,6 +111,7 @@ absl::StatusOr<AppliedState> Shard::Restore() {
 void Shard::Submit(Submission submission) {
   CHECK(parts_.executor->IsCurrent());
   if (!leading()) return GiveBack(source_, std::move(submission), leadership_.obstacle());
+  FitToLevel(machine().level(), &submission.command);
   if (const absl::Status level = leader_commands_.CheckLevel(submission.command); !level.ok()) {
     if (submission.done) std::move(submission.done)(FailedResult(level));
     return;

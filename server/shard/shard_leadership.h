@@ -29,10 +29,6 @@
 
 namespace holdfast {
 
-// All nodes of a shard with this level tell the others log time while they lead, and not their wall
-// clock.
-inline constexpr FeatureLevel kLevelOfToldLogTime(3);
-
 class ShardLeadership {
  public:
   ShardLeadership(const Executor* executor, const Machine* machine)

@@ -11,6 +11,7 @@
 #include "server/engine/failed_result.h"
 #include "server/shard/answers.h"
 #include "server/shard/overlay/cold_reader.h"
+#include "server/shard/overlay/failure_reader.h"
 
 namespace holdfast {
 namespace {
@@ -94,7 +95,7 @@ void ShardQueries::LoadOffer(std::vector<std::string> queues, uint32_t max, Offe
 
 void ShardQueries::Answer(const JobQuery& query, QueryDone done) {
   if (const Job* job = machine_->FindHotJob(query.job); job != nullptr) {
-    return AnswerJob(*job, std::move(done));
+    return AnswerJob(query, *job, std::move(done));
   }
   if (machine_->IsJobKnown(query.job) || parts_.overlay->IsDirty(query.job)) {
     return std::move(done)(NotFound(OutcomeCode::kJobNotFound, machine_->now()));
@@ -118,19 +119,20 @@ void ShardQueries::Answer(const JobQuery& query, QueryDone done) {
           if (current->jobs.empty()) {
             return std::move(done)(NotFound(OutcomeCode::kJobNotFound, machine_->now()));
           }
-          AnswerJob(current->jobs.front(), std::move(done));
+          AnswerJob(query, current->jobs.front(), std::move(done));
         });
   });
 }
 
-void ShardQueries::AnswerJob(const Job& job, QueryDone done) {
+void ShardQueries::AnswerJob(const JobQuery& query, const Job& job, QueryDone done) {
   if (!machine_->IsAlive(job)) {
     return std::move(done)(NotFound(OutcomeCode::kJobNotFound, machine_->now()));
   }
   QueryResult result = ResultNow();
   const QueueRecord* queue = machine_->FindQueue(job.queue);
   result.jobs.push_back({job, queue == nullptr ? "" : queue->name, {}});
-  AddPayloads(std::move(result), UINT64_MAX, std::move(done));
+  QueryDone finish = AddFailures(&result, query.failures_max, std::move(done));
+  AddPayloads(std::move(result), UINT64_MAX, std::move(finish));
 }
 
 void ShardQueries::Answer(const JobListQuery& query, QueryDone done) {
@@ -196,7 +198,7 @@ void ShardQueries::FinishList(const JobListQuery& query, std::vector<Job> jobs, 
   QueryResult result = ResultNow();
   uint64_t bytes = 0;
   for (const Job& job : jobs) {
-    bytes += job.payload_size_bytes;
+    bytes += CountedBytesOf(job);
     if (query.payload_bytes_max != 0 && !result.jobs.empty() && bytes > query.payload_bytes_max) {
       more = true;
       break;
@@ -205,7 +207,31 @@ void ShardQueries::FinishList(const JobListQuery& query, std::vector<Job> jobs, 
     result.last = KeyOf(job);
   }
   result.more = more;
-  AddPayloads(std::move(result), query.payload_bytes_max, std::move(done));
+  QueryDone finish = AddFailures(&result, query.failures_max, std::move(done));
+  AddPayloads(std::move(result), query.payload_bytes_max, std::move(finish));
+}
+
+QueryDone ShardQueries::AddFailures(QueryResult* result, uint32_t failures_max, QueryDone done) {
+  // An entry that waits for rows halfway has records and payloads that the overlay still lacks.
+  parts_.applier->Drain();
+  FailureReader failures(parts_.shard);
+  for (JobView& view : result->jobs) {
+    failures.Add(view.job, failures_max, *parts_.overlay, &view.failures);
+  }
+  if (failures.complete()) return done;
+  QueryDone read = [failures = std::move(failures), snapshot = parts_.applier->snapshot(),
+                    done = std::move(done)](QueryResult answer) mutable {
+    // A failed answer has no jobs to fill in.
+    const absl::Status status = answer.status.ok() ? failures.ReadStored(*snapshot) : answer.status;
+    snapshot.reset();
+    std::move(done)(status.ok() ? std::move(answer) : Failure(status));
+  };
+  return [this, read = std::move(read)](QueryResult answer) mutable {
+    if (!parts_.executor->IsCurrent()) return std::move(read)(std::move(answer));
+    parts_.reader->Post([read = std::move(read), answer = std::move(answer)]() mutable {
+      std::move(read)(std::move(answer));
+    });
+  };
 }
 
 void ShardQueries::AddPayloads(QueryResult result, uint64_t payload_bytes_max, QueryDone done) {

@@ -57,9 +57,11 @@ class ShardQueries {
   void Answer(const TotalsQuery& query, QueryDone done);
   void Answer(const ReplicasQuery& query, QueryDone done);
   void Answer(const ClusterRecordQuery& query, QueryDone done);
-  void AnswerJob(const Job& job, QueryDone done);
+  void AnswerJob(const JobQuery& query, const Job& job, QueryDone done);
   void ListDurable(JobListQuery query, SetRef set, QueryDone done);
   void FinishList(const JobListQuery& query, std::vector<Job> jobs, bool more, QueryDone done);
+  // Adds the records that are in memory. Returns what adds the others and then calls `done`.
+  QueryDone AddFailures(QueryResult* result, uint32_t failures_max, QueryDone done);
   void AddPayloads(QueryResult result, uint64_t payload_bytes_max, QueryDone done);
   void LoadOffer(std::vector<std::string> queues, uint32_t max, OfferDone done);
   QueryResult ResultNow();

@@ -191,7 +191,7 @@ class Leases(Contract):
 
     @promise(
         "Job.lease_expire_time",
-        "When the current lease expires, by the cluster's clock.",
+        "When the current lease expires.",
     )
     @promise("Job.lease", "Set while RESERVED, unset otherwise.")
     @promise("JOB_STATE_RESERVED", "Leased to a worker until its lease_expire_time.")

@@ -259,7 +259,7 @@ class Counts(Contract):
 
     @promise("Queue", "After an UpdateQueue, it stays until DeleteQueue")
     @promise("Queue", "Any other queue disappears when it has been empty for 60 seconds")
-    @promise("Queue.create_time", "When the queue was created, in log time.")
+    @promise("Queue.create_time", "When the queue was created.")
     def test_empty_queues_go_away_unless_update_queue_named_them(self) -> None:
         self.assertTrue(self.set_queue().HasField("create_time"))
         other = self.queue + "-other"

@@ -23,6 +23,7 @@ MODULES = (
     "holdfast_queue_promises",
     "job_promises",
     "settle_promises",
+    "failure_promises",
     "enqueue_promises",
     "work_promises",
     "admin_promises",

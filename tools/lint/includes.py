@@ -44,7 +44,8 @@ _ARROWS = {
 # made of, never the machine.
 _VOCABULARY = ("queue/command.h", "queue/job.h", "queue/limits.h", "queue/outcome.h",
                "queue/queue_options.h", "queue/records.h", "server/codec/command_codec.h",
-               "server/codec/payload_codec.h", "server/codec/payload_ref.h")
+               "server/codec/payload_codec.h", "server/codec/payload_ref.h",
+               "queue/failure_record.h")
 
 _OURS = re.compile(r"^(base|client|proto|queue|replication|server|storage|tests|tools)/")
 _INCLUDE = re.compile(r'^\s*#\s*include\s+[<"]([^>"]+)[>"]')

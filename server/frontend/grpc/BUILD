@@ -8,6 +8,7 @@ cc_library(
     name = "messages",
     srcs = [
         "message_enqueue.cc",
+        "message_failure.cc",
         "message_job.cc",
         "message_queue.cc",
         "message_settle.cc",
@@ -16,6 +17,7 @@ cc_library(
     ],
     hdrs = [
         "message_enqueue.h",
+        "message_failure.h",
         "message_job.h",
         "message_queue.h",
         "message_settle.h",

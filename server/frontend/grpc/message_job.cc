@@ -1,5 +1,7 @@
 #include "server/frontend/grpc/message_job.h"
 
+#include <algorithm>
+#include <cstdlib>
 #include <string>
 #include <string_view>
 
@@ -9,9 +11,12 @@
 
 namespace holdfast {
 
-void FillTime(LogTime time, google::protobuf::Timestamp* out) {
-  out->set_seconds(static_cast<int64_t>(time.micros() / 1'000'000));
-  out->set_nanos(static_cast<int32_t>(time.micros() % 1'000'000 * 1000));
+void FillTime(LogTime time, LogDuration shift, google::protobuf::Timestamp* out) {
+  const auto by = static_cast<uint64_t>(std::abs(shift.micros()));
+  const uint64_t micros =
+      shift < LogDuration() ? time.micros() - std::min(by, time.micros()) : time.micros() + by;
+  out->set_seconds(static_cast<int64_t>(micros / 1'000'000));
+  out->set_nanos(static_cast<int32_t>(micros % 1'000'000 * 1000));
 }
 
 void FillSpan(LogDuration span, google::protobuf::Duration* out) {
@@ -54,21 +59,21 @@ absl::Status FillPayload(const Job& job, const PayloadRef& payload, v1::Job* out
   return absl::OkStatus();
 }
 
-void FillStateTimes(const Job& job, LogTime now, v1::Job* out) {
+void FillStateTimes(const Job& job, LogTime now, LogDuration shift, v1::Job* out) {
   switch (job.state) {
     case JobState::kReady:
       break;
     case JobState::kDelayed:
-      FillTime(job.due, out->mutable_ready_time());
+      FillTime(job.due, shift, out->mutable_ready_time());
       break;
     case JobState::kReserved:
       out->mutable_lease()->set_job_id(job.id.value());
       out->mutable_lease()->set_token(job.token.value());
-      FillTime(job.due, out->mutable_lease_expire_time());
+      FillTime(job.due, shift, out->mutable_lease_expire_time());
       if (now != LogTime()) FillRemaining(job.due, now, out->mutable_lease_remaining());
       break;
     case JobState::kBuried:
-      FillTime(job.due, out->mutable_bury_time());
+      FillTime(job.due, shift, out->mutable_bury_time());
       out->set_buried_reason(static_cast<v1::BuriedReason>(job.buried_reason));
       break;
   }
@@ -77,16 +82,16 @@ void FillStateTimes(const Job& job, LogTime now, v1::Job* out) {
 }  // namespace
 
 absl::Status FillJob(const Job& job, std::string_view queue, const PayloadRef& payload,
-                     JobParts parts, v1::Job* out, LogTime now) {
+                     JobParts parts, LogTime now, LogDuration shift, v1::Job* out) {
   out->set_id(job.id.value());
   out->set_queue(queue.data(), queue.size());
   out->set_state(ToMessage(job.state));
   out->set_priority(job.priority);
-  FillStateTimes(job, now, out);
+  FillStateTimes(job, now, shift, out);
   FillSpan(job.state == JobState::kReserved ? job.current_lease : job.lease,
            out->mutable_lease_duration());
-  FillTime(job.created, out->mutable_create_time());
-  if (job.expires != LogTime::Never()) FillTime(job.expires, out->mutable_expire_time());
+  FillTime(job.created, shift, out->mutable_create_time());
+  if (job.expires != LogTime::Never()) FillTime(job.expires, shift, out->mutable_expire_time());
   out->set_attempts(job.attempts);
   out->set_failures(job.failures);
   out->set_losses(job.losses);
@@ -111,7 +116,7 @@ void FillRetryPolicy(const RetryPolicy& policy, v1::RetryPolicy* out) {
 }
 
 void FillQueue(const QueueRecord& record, const RetryPolicy& default_retry, LogTime now,
-               v1::Queue* out) {
+               LogDuration shift, v1::Queue* out) {
   const QueueOptions& options = record.options;
   out->set_name(record.name);
   FillSpan(options.default_lease, out->mutable_default_lease());
@@ -124,10 +129,10 @@ void FillQueue(const QueueRecord& record, const RetryPolicy& default_retry, LogT
   out->set_max_bytes(options.max_bytes);
   out->set_max_reserved(options.max_reserved);
   FillSpan(options.dedup_window, out->mutable_dedup_window());
-  FillTime(record.created, out->mutable_create_time());
+  FillTime(record.created, shift, out->mutable_create_time());
   out->set_paused(record.paused_until > now);
   if (out->paused() && record.paused_until != LogTime::Never()) {
-    FillTime(record.paused_until, out->mutable_resume_time());
+    FillTime(record.paused_until, shift, out->mutable_resume_time());
   }
   auto* counts = out->mutable_counts();
   counts->set_ready(record.counts[static_cast<int>(JobState::kReady)]);

@@ -21,7 +21,8 @@
 
 namespace holdfast {
 
-void FillTime(LogTime time, google::protobuf::Timestamp* out);
+// `shift`, here and below: WallShift::Now(), taken once for each answer.
+void FillTime(LogTime time, LogDuration shift, google::protobuf::Timestamp* out);
 void FillSpan(LogDuration span, google::protobuf::Duration* out);
 v1::JobState ToMessage(JobState state);
 
@@ -36,15 +37,15 @@ enum class JobParts : uint8_t {
 void FillRemaining(LogTime due, LogTime now, google::protobuf::Duration* out);
 
 // DataLoss if the payload cannot be decoded; then `out` is incomplete. `now`: log time in the job's
-// shard at the answer; if it is not given, `out` does not tell what is left of the lease.
+// shard at the answer; if it is 0, `out` does not tell what is left of the lease.
 absl::Status FillJob(const Job& job, std::string_view queue, const PayloadRef& payload,
-                     JobParts parts, v1::Job* out, LogTime now = LogTime());
+                     JobParts parts, LogTime now, LogDuration shift, v1::Job* out);
 
 void FillRetryPolicy(const RetryPolicy& policy, v1::RetryPolicy* out);
 // `default_retry`: of queues that have none. `now`: the shard's log time, which tells whether a
 // pause is over.
 void FillQueue(const QueueRecord& record, const RetryPolicy& default_retry, LogTime now,
-               v1::Queue* out);
+               LogDuration shift, v1::Queue* out);
 
 }  // namespace holdfast
 

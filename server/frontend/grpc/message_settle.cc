@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "server/frontend/grpc/message_failure.h"
 #include "server/frontend/grpc/message_job.h"
 #include "server/frontend/grpc/request_identity.h"
 #include "server/frontend/grpc/validation.h"
@@ -36,6 +37,10 @@ Violation ToCommand(const v1::ReleaseRequest& request, Command* out) {
                                                 " is not a ReleaseMode (RETURN, FAIL)"));
   }
   if (request.has_priority()) command.priority = request.priority();
+  command.failure = ToFailureText(request.failure(), static_cast<size_t>(request.leases_size()));
+  if (!command.failure.empty() && command.mode != ReleaseMode::kFail) {
+    return MakeViolation("failure", "requires the mode RELEASE_MODE_FAIL");
+  }
   if (request.has_delay()) {
     LogDuration delay;
     if (Violation violation = CheckSpan("delay", request.delay(), kDelayRange, &delay)) {
@@ -61,6 +66,7 @@ Violation ToCommand(const v1::BuryRequest& request, Command* out) {
     return violation;
   }
   if (request.has_priority()) command.priority = request.priority();
+  command.failure = ToFailureText(request.failure(), static_cast<size_t>(request.leases_size()));
   return CheckLeases(request.leases(), &command.leases);
 }
 
@@ -90,7 +96,7 @@ Violation ToCommand(const v1::Settlement& settlement, Command* out, SettleKind* 
   return MakeViolation("action", "is required");
 }
 
-void FillLeaseResults(SettleKind kind, const ExecuteResult& result,
+void FillLeaseResults(SettleKind kind, const ExecuteResult& result, LogDuration shift,
                       google::protobuf::RepeatedPtrField<v1::LeaseResult>* out) {
   const auto& items = result.outcome.items;
   out->Reserve(static_cast<int>(items.size()));
@@ -104,10 +110,10 @@ void FillLeaseResults(SettleKind kind, const ExecuteResult& result,
     if (kind == SettleKind::kDelete) continue;
     told->set_state(ToMessage(item.state));
     if (kind == SettleKind::kTouch) {
-      FillTime(item.due, told->mutable_lease_expire_time());
+      FillTime(item.due, shift, told->mutable_lease_expire_time());
       FillRemaining(item.due, result.TimeOf(i), told->mutable_lease_remaining());
     } else if (item.state == JobState::kDelayed) {
-      FillTime(item.due, told->mutable_ready_time());
+      FillTime(item.due, shift, told->mutable_ready_time());
     }
   }
 }

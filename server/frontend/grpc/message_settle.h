@@ -20,6 +20,7 @@ namespace holdfast {
 
 enum class SettleKind : uint8_t { kDelete = 0, kRelease = 1, kTouch = 2, kBury = 3 };
 
+// The command may point into the request.
 Violation ToCommand(const v1::DeleteRequest& request, Command* out);
 Violation ToCommand(const v1::ReleaseRequest& request, Command* out);
 Violation ToCommand(const v1::TouchRequest& request, Command* out);
@@ -29,7 +30,7 @@ Violation ToCommand(const v1::BuryRequest& request, Command* out);
 Violation ToCommand(const v1::Settlement& settlement, Command* out, SettleKind* kind,
                     size_t* leases);
 
-void FillLeaseResults(SettleKind kind, const ExecuteResult& result,
+void FillLeaseResults(SettleKind kind, const ExecuteResult& result, LogDuration shift,
                       google::protobuf::RepeatedPtrField<v1::LeaseResult>* out);
 
 }  // namespace holdfast

@@ -136,6 +136,7 @@ void ReserveCall::Answered(ExecuteResult result) {
 absl::Status ReserveCall::TellGrants(const ExecuteResult& result) {
   const auto& grants = result.outcome.grants;
   CHECK_EQ(grants.size(), result.payloads.size());
+  const LogDuration shift = environment_.wall_shift.Now();
   LeaseRefs left_over;
   size_t bytes = 0;
   absl::Status status;
@@ -148,7 +149,7 @@ absl::Status ReserveCall::TellGrants(const ExecuteResult& result) {
     }
     told_.push_back(lease);
     status = FillJob(grants[i].job, grants[i].queue, result.payloads[i], JobParts::kHandOut,
-                     response_->add_jobs(), result.TimeOf(i));
+                     result.TimeOf(i), shift, response_->add_jobs());
   }
   if (!status.ok()) {
     left_over.insert(left_over.end(), told_.begin(), told_.end());

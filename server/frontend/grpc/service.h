@@ -27,6 +27,7 @@ struct CallEnvironment {
   CallRegistry* calls = nullptr;
   const RequestGate* gate = nullptr;
   size_t body_bytes_max = 1 << 20;
+  WallShift wall_shift = engine == nullptr ? WallShift() : engine->Info().wall_shift;
 };
 
 class HoldfastService final : public GatedService<v1::Holdfast> {

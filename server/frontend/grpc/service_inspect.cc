@@ -2,6 +2,7 @@
 #include <string>
 #include <utility>
 
+#include "server/frontend/grpc/message_failure.h"
 #include "server/frontend/grpc/message_job.h"
 #include "server/frontend/grpc/message_queue.h"
 #include "server/frontend/grpc/service.h"
@@ -18,6 +19,22 @@ JobParts PartsOf(v1::JobView view) {
   return view == v1::JOB_VIEW_BASIC ? JobParts::kRecord : JobParts::kRecordAndPayload;
 }
 
+JobParts ListedParts(v1::JobView view) {
+  return view == v1::JOB_VIEW_FULL ? JobParts::kRecordAndPayload : JobParts::kRecord;
+}
+
+uint32_t FailuresShown(JobParts parts) { return parts == JobParts::kRecord ? 1 : kFailureSlots; }
+
+absl::Status FillJobView(const JobView& view, JobParts parts, LogTime now, LogDuration shift,
+                         v1::Job* out) {
+  for (const FailureRecord& record : view.failures) {
+    v1::FailureRecord* const told = out->add_failure_records();
+    FillFailureRecord(record, shift, told);
+    if (parts == JobParts::kRecord) told->clear_stack();
+  }
+  return FillJob(view.job, view.queue, view.payload, parts, now, shift, out);
+}
+
 Violation CheckView(v1::JobView view) {
   if (v1::JobView_IsValid(view)) return nullptr;
   return MakeViolation("view",
@@ -32,14 +49,17 @@ std::optional<Failure> QueryFailure(const QueryResult& result) {
 
 Violation ToQuery(const v1::PeekRequest& request, Query* out) {
   if (Violation violation = CheckView(request.view())) return violation;
+  const uint32_t failures_max = FailuresShown(PartsOf(request.view()));
   if (request.target_case() == v1::PeekRequest::kJobId) {
-    out->emplace<JobQuery>() = {.job = JobId(request.job_id()), .stale = request.stale()};
+    out->emplace<JobQuery>() = {
+        .job = JobId(request.job_id()), .stale = request.stale(), .failures_max = failures_max};
     return CheckJobId("job_id", request.job_id());
   }
   if (request.target_case() == v1::PeekRequest::kNext) {
     auto& query = out->emplace<JobListQuery>();
     query.queue = request.next().queue();
     query.stale = request.stale();
+    query.failures_max = failures_max;
     query.payload_bytes_max = request.view() == v1::JOB_VIEW_BASIC ? 0 : 1;
     if (auto violation = CheckQueueName("next.queue", query.queue)) return violation;
     return CheckState("next.state", request.next().state(), &query.state);
@@ -55,6 +75,7 @@ Violation ToQuery(const v1::ListJobsRequest& request, JobListQuery* out) {
   out->queue = request.queue();
   out->stale = request.stale();
   out->payload_bytes_max = request.view() == v1::JOB_VIEW_FULL ? kPagePayloadBytesMax : 0;
+  out->failures_max = FailuresShown(ListedParts(request.view()));
   return ParseJobPageToken(request.page_token(), request.queue(), out->state, &out->after);
 }
 
@@ -65,16 +86,17 @@ grpc::ServerUnaryReactor* HoldfastService::Peek(Context* context, const v1::Peek
   auto* reactor = context->DefaultReactor();
   Query query;
   if (const Violation violation = ToQuery(*request, &query)) return Refuse(reactor, *violation);
+  const LogDuration shift = environment_.wall_shift.Now();
   environment_.engine->Ask(
-      std::move(query), [reactor, response, parts = PartsOf(request->view())](QueryResult result) {
+      std::move(query),
+      [reactor, shift, response, parts = PartsOf(request->view())](QueryResult result) {
         if (const auto failure = QueryFailure(result)) {
           reactor->Finish(failure->ToGrpc());
         } else if (result.jobs.empty()) {
           reactor->Finish(FailureOf(OutcomeCode::kJobNotFound).ToGrpc());
         } else {
           const JobView& job = result.jobs.front();
-          const auto status =
-              FillJob(job.job, job.queue, job.payload, parts, response->mutable_job(), result.now);
+          const auto status = FillJobView(job, parts, result.now, shift, response->mutable_job());
           reactor->Finish(status.ok() ? grpc::Status::OK : FailureOf(status).ToGrpc());
         }
       });
@@ -88,17 +110,16 @@ grpc::ServerUnaryReactor* HoldfastService::ListJobs(Context* context,
   JobListQuery query;
   if (const Violation violation = ToQuery(*request, &query)) return Refuse(reactor, *violation);
   const JobState state = query.state;
+  const LogDuration shift = environment_.wall_shift.Now();
   environment_.engine->Ask(
-      std::move(query), [reactor, request, response, state](QueryResult result) {
+      std::move(query), [reactor, shift, request, response, state](QueryResult result) {
         if (const auto failure = QueryFailure(result)) {
           reactor->Finish(failure->ToGrpc());
           return;
         }
-        const JobParts parts =
-            request->view() == v1::JOB_VIEW_FULL ? JobParts::kRecordAndPayload : JobParts::kRecord;
+        const JobParts parts = ListedParts(request->view());
         for (const JobView& job : result.jobs) {
-          const auto status =
-              FillJob(job.job, job.queue, job.payload, parts, response->add_jobs(), result.now);
+          const auto status = FillJobView(job, parts, result.now, shift, response->add_jobs());
           if (!status.ok()) {
             reactor->Finish(FailureOf(status).ToGrpc());
             return;
@@ -120,13 +141,14 @@ grpc::ServerUnaryReactor* HoldfastService::GetQueue(Context* context,
     return Refuse(reactor, *violation);
   }
   const QueueQuery query = {.queue = request->name(), .stale = request->stale()};
-  environment_.engine->Ask(query, [reactor, response](QueryResult result) {
+  const LogDuration shift = environment_.wall_shift.Now();
+  environment_.engine->Ask(query, [reactor, shift, response](QueryResult result) {
     if (const auto failure = QueryFailure(result)) {
       reactor->Finish(failure->ToGrpc());
     } else if (result.queues.empty()) {
       reactor->Finish(FailureOf(OutcomeCode::kQueueNotFound).ToGrpc());
     } else {
-      FillQueue(result.queues.front(), result.default_retry, result.now, response);
+      FillQueue(result.queues.front(), result.default_retry, result.now, shift, response);
       reactor->Finish(grpc::Status::OK);
     }
   });
@@ -146,13 +168,15 @@ grpc::ServerUnaryReactor* HoldfastService::ListQueues(Context* context,
     violation = ParseQueuePageToken(request->page_token(), query.prefix, &query.after);
   }
   if (violation != nullptr) return Refuse(reactor, *violation);
-  environment_.engine->Ask(std::move(query), [reactor, request, response](QueryResult result) {
+  const LogDuration shift = environment_.wall_shift.Now();
+  environment_.engine->Ask(std::move(query), [reactor, shift, request,
+                                              response](QueryResult result) {
     if (const auto failure = QueryFailure(result)) {
       reactor->Finish(failure->ToGrpc());
       return;
     }
     for (const QueueRecord& record : result.queues) {
-      FillQueue(record, result.default_retry, result.now, response->add_queues());
+      FillQueue(record, result.default_retry, result.now, shift, response->add_queues());
     }
     if (result.more && !result.queues.empty()) {
       response->set_next_page_token(QueuePageToken(request->prefix(), result.queues.back().name));

@@ -115,22 +115,24 @@ grpc::ServerUnaryReactor* HoldfastService::UpdateQueue(Context* context,
     return Refuse(reactor, *violation);
   }
   Engine* engine = environment_.engine;
-  engine->Execute(command, [engine, reactor, request, response](ExecuteResult executed) {
+  const LogDuration shift = environment_.wall_shift.Now();
+  engine->Execute(command, [engine, reactor, request, response, shift](ExecuteResult executed) {
     if (const auto failure = WholeFailure(executed, 0)) {
       reactor->Finish(failure->ToGrpc());
       return;
     }
-    engine->Ask(QueueQuery{request->queue().name()}, [reactor, response](QueryResult result) {
-      if (!result.status.ok()) {
-        reactor->Finish(FailureOf(result.status).ToGrpc());
-      } else if (result.queues.empty()) {
-        // Deleted by somebody else in between.
-        reactor->Finish(FailureOf(OutcomeCode::kQueueNotFound).ToGrpc());
-      } else {
-        FillQueue(result.queues.front(), result.default_retry, result.now, response);
-        reactor->Finish(grpc::Status::OK);
-      }
-    });
+    engine->Ask(
+        QueueQuery{request->queue().name()}, [reactor, response, shift](QueryResult result) {
+          if (!result.status.ok()) {
+            reactor->Finish(FailureOf(result.status).ToGrpc());
+          } else if (result.queues.empty()) {
+            // Deleted by somebody else in between.
+            reactor->Finish(FailureOf(OutcomeCode::kQueueNotFound).ToGrpc());
+          } else {
+            FillQueue(result.queues.front(), result.default_retry, result.now, shift, response);
+            reactor->Finish(grpc::Status::OK);
+          }
+        });
   });
   return reactor;
 }

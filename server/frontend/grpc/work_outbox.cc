@@ -22,7 +22,7 @@ void MoveWhile(std::vector<T>* from, std::vector<T>* to, More more) {
   from->erase(from->begin(), end);
 }
 
-void FillResult(const WorkOutbox::Settled& settled, v1::SettlementResult* out) {
+void FillResult(const WorkOutbox::Settled& settled, LogDuration shift, v1::SettlementResult* out) {
   const WorkOutbox::Settling& settling = settled.settling;
   out->set_sequence(settling.sequence);
   if (settled.refused.has_value()) {
@@ -30,7 +30,7 @@ void FillResult(const WorkOutbox::Settled& settled, v1::SettlementResult* out) {
   } else if (const auto failure = WholeFailure(settled.result, settling.leases)) {
     failure->Fill(out->mutable_error());
   } else {
-    FillLeaseResults(settling.kind, settled.result, out->mutable_results());
+    FillLeaseResults(settling.kind, settled.result, shift, out->mutable_results());
     out->set_replayed(settled.result.outcome.replayed);
   }
 }
@@ -72,7 +72,7 @@ void WorkOutbox::MoveMessageTo(WorkOutbox* message) {
             [&](const CancelledLease&) { return notices++ < kResultsPerMessageMax; });
 }
 
-absl::Status WorkOutbox::Fill(v1::WorkResponse* out, LeaseRefs* left_out) const {
+absl::Status WorkOutbox::Fill(LogDuration shift, v1::WorkResponse* out, LeaseRefs* left_out) const {
   if (settlements_max.has_value()) {
     out->mutable_window()->set_settlements_max(*settlements_max);
     out->mutable_window()->set_credits_max(kCreditsMax);
@@ -83,13 +83,13 @@ absl::Status WorkOutbox::Fill(v1::WorkResponse* out, LeaseRefs* left_out) const 
              out->mutable_drain()->mutable_remaining());
   }
   for (const CancelledLease& lease : cancelled) FillCancelled(lease, out->add_cancelled());
-  for (const Settled& one : settled) FillResult(one, out->add_results());
+  for (const Settled& one : settled) FillResult(one, shift, out->add_results());
   absl::Status status;
   out->mutable_jobs()->Reserve(static_cast<int>(jobs.size()));
   for (const GrantedJob& job : jobs) {
     if (status.ok()) {
-      status = FillJob(job.grant.job, job.grant.queue, job.payload, JobParts::kHandOut,
-                       out->add_jobs(), job.now);
+      status = FillJob(job.grant.job, job.grant.queue, job.payload, JobParts::kHandOut, job.now,
+                       shift, out->add_jobs());
       if (status.ok()) continue;
       out->mutable_jobs()->RemoveLast();
     }

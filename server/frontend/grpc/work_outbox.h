@@ -60,7 +60,8 @@ struct WorkOutbox {
   void MoveMessageTo(WorkOutbox* message);
 
   // Writes everything to `out`. Jobs that cannot be written are left out, and why is returned.
-  absl::Status Fill(v1::WorkResponse* out, LeaseRefs* left_out) const;
+  // `shift`: WallShift::Now().
+  absl::Status Fill(LogDuration shift, v1::WorkResponse* out, LeaseRefs* left_out) const;
 
   std::optional<uint32_t> settlements_max;  // of the window
   bool pushing_stopped = false;

@@ -55,7 +55,7 @@ TEST(WorkOutbox, NoticesAreToldOnce) {
   EXPECT_TRUE(outbox.empty());
   v1::WorkResponse response;
   LeaseRefs left_out;
-  EXPECT_TRUE(message.Fill(&response, &left_out).ok());
+  EXPECT_TRUE(message.Fill(LogDuration(), &response, &left_out).ok());
   EXPECT_EQ(response.window().settlements_max(), 7u);
   EXPECT_TRUE(response.pushing_stopped());
   EXPECT_EQ(response.drain().remaining().seconds(), 2);
@@ -72,7 +72,7 @@ TEST(WorkOutbox, JobsFromTheFirstThatCannotBeWrittenAreLeftOut) {
   outbox.jobs.push_back(JobOf(3, payload));
   v1::WorkResponse response;
   LeaseRefs left_out;
-  EXPECT_FALSE(outbox.Fill(&response, &left_out).ok());
+  EXPECT_FALSE(outbox.Fill(LogDuration(), &response, &left_out).ok());
   ASSERT_EQ(response.jobs_size(), 1);
   EXPECT_EQ(response.jobs(0).body(), "hello");
   ASSERT_EQ(left_out.size(), 2u);

@@ -14,7 +14,8 @@ void WorkStreamCall::Write() {
   write_arena_.Reset();
   auto* response = google::protobuf::Arena::CreateMessage<v1::WorkResponse>(&write_arena_);
   LeaseRefs left_out;
-  const absl::Status status = writing_outbox_.Fill(response, &left_out);
+  const absl::Status status =
+      writing_outbox_.Fill(environment_.wall_shift.Now(), response, &left_out);
   if (!status.ok()) {
     Next next;
     {

@@ -45,8 +45,14 @@ cc_library(
 
 cc_library(
     name = "cold_reader",
-    srcs = ["cold_reader.cc"],
-    hdrs = ["cold_reader.h"],
+    srcs = [
+        "cold_reader.cc",
+        "failure_reader.cc",
+    ],
+    hdrs = [
+        "cold_reader.h",
+        "failure_reader.h",
+    ],
     deps = [
         ":dirty_overlay",
         "//base:pure",

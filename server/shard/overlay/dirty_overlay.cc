@@ -1,9 +1,11 @@
 #include "server/shard/overlay/dirty_overlay.h"
 
+#include <string>
 #include <utility>
 
 #include "base/check.h"
 #include "base/coding.h"
+#include "server/codec/row_keys.h"
 
 namespace holdfast {
 
@@ -17,6 +19,10 @@ DirtyOverlay::~DirtyOverlay() = default;
 
 void DirtyOverlay::JobChanged(JobId id, const JobPlaces* before, const Job* after) {
   active_->JobChanged(id, before, after);
+}
+
+void DirtyOverlay::FailureChanged(JobId id, uint32_t slot, const FailureRecord* after) {
+  active_->FailureChanged(id, slot, after);
 }
 
 void DirtyOverlay::QueueChanged(QueueId id, const QueueRecord* after) {
@@ -40,6 +46,17 @@ std::optional<PayloadRef> DirtyOverlay::FindPayload(JobId id) const {
   std::optional<PayloadRef> found = active_->FindPayload(id);
   if (!found.has_value() && frozen_ != nullptr) found = frozen_->FindPayload(id);
   return found;
+}
+
+std::optional<std::string_view> DirtyOverlay::FindFailureRow(JobId id, uint32_t slot) const {
+  const std::string key = FailureRowKey(shard_, id, slot);
+  const Generation* const newest_first[] = {active_.get(), frozen_.get()};
+  for (const Generation* generation : newest_first) {
+    if (generation == nullptr) continue;
+    const auto row = generation->rows().find(key);
+    if (row != generation->rows().end()) return row->second;
+  }
+  return std::nullopt;
 }
 
 bool DirtyOverlay::IsDirty(JobId id) const {

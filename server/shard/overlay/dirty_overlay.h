@@ -47,6 +47,7 @@ class DirtyOverlay final : public ChangeSink {
 
   // --- Changes, from Machine::DrainChanges.
   void JobChanged(JobId id, const JobPlaces* before, const Job* after) override;
+  void FailureChanged(JobId id, uint32_t slot, const FailureRecord* after) override;
   void QueueChanged(QueueId id, const QueueRecord* after) override;
   void DedupChanged(QueueId queue, std::string_view key, const DedupRecord* before,
                     const DedupRecord* after) override;
@@ -60,6 +61,8 @@ class DirtyOverlay final : public ChangeSink {
   // --- Reads.
   // The job's payload if it is not durable yet; nullopt: it is in the store (or the job is gone).
   std::optional<PayloadRef> FindPayload(JobId id) const;
+  // The same for the row of a failure record. The view is valid until the next change.
+  std::optional<std::string_view> FindFailureRow(JobId id, uint32_t slot) const;
   // True if the durable row of the job (or dedup entry) is not the truth: it is newer here, or
   // deleted here.
   bool IsDirty(JobId id) const;

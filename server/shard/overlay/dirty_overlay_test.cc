@@ -66,6 +66,24 @@ void Delete(DirtyOverlay* overlay, JobId id) {
   overlay->JobChanged(id, &places, nullptr);
 }
 
+TEST(DirtyOverlay, FailureRecordsLeaveDeletionsOnlyIfTheirJobWasFlushed) {
+  DirtyOverlay overlay(kShard, kShards);
+  Enqueue(&overlay, 1, MakeEntry(2, 10));
+  const FailureRecord record = {.number = 1, .message = "why"};
+  for (const JobId id : {Id(1), Id(2)}) overlay.FailureChanged(id, 0, &record);
+  Delete(&overlay, Id(1));
+  overlay.FailureChanged(Id(1), 0, nullptr);
+  EXPECT_EQ(overlay.Freeze()->rows().size(), 1u);
+  EXPECT_TRUE(overlay.FindFailureRow(Id(2), 0).has_value());
+  Delete(&overlay, Id(2));
+  overlay.FailureChanged(Id(2), 0, nullptr);
+  EXPECT_FALSE(overlay.FindFailureRow(Id(2), 0).has_value());
+  overlay.Release();
+  const auto next = overlay.Freeze();
+  ASSERT_EQ(next->rows().size(), 1u);
+  EXPECT_FALSE(next->rows().begin()->second.has_value());
+}
+
 TEST(DirtyOverlay, JobThatComesAndGoesLeavesNothing) {
   DirtyOverlay overlay(kShard, kShards);
   const size_t empty_bytes = overlay.bytes();

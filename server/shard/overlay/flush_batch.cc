@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "base/coding.h"
+#include "base/mutant.h"
 #include "queue/job.h"
 #include "server/codec/row_keys.h"
 
@@ -130,6 +131,10 @@ void AddMeta(const Generation& generation, const AppliedRow& applied, StateBatch
   batch->Put(Table::kMeta, LayoutKey(shard), EncodeLayoutRow(kLayoutVersion));
   batch->Put(Table::kMeta, AppliedKey(shard), EncodeAppliedRow(applied));
   for (const auto& [key, row] : generation.rows()) {
+    if (MutantIs(Mutant::kFailuresNotFlushed) &&
+        key >= MetaRange(shard, MetaKind::kFailure).begin) {
+      continue;
+    }
     if (row.has_value()) {
       batch->Put(Table::kMeta, key, *row);
     } else {

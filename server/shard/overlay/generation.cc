@@ -183,19 +183,28 @@ const DirtyDedup* Generation::FindDedup(QueueId queue, std::string_view key) con
 void Generation::RowChanged(const SmallRowKey& key, const SmallRow* after) {
   if (backing_ == Backing::kNothing) return;
   SmallRowKeyBytes(shard_, key, &scratch_);
-  auto slot = rows_.find(scratch_);
-  if (slot == rows_.end()) {
-    slot = rows_.try_emplace(scratch_).first;
-    small_bytes_ += kSlotBytes<Rows::value_type> + HeapBytes(slot->first);
-  }
+  if (after == nullptr) return SetRow(scratch_, std::nullopt);
+  SetRow(scratch_, EncodeSmallRow(*after));
+}
+
+void Generation::FailureChanged(JobId id, uint32_t slot, const FailureRecord* after) {
+  const std::string key = FailureRowKey(shard_, id, slot);
+  if (after != nullptr) return SetRow(key, EncodeFailureRow(*after));
+  SetRow(key, std::nullopt);
+  if (FindJob(id) != nullptr) return;
+  // The job came and went within this generation, so the store has nothing to delete.
+  const auto row = rows_.find(key);
+  small_bytes_ -= kSlotBytes<Rows::value_type> + HeapBytes(row->first);
+  rows_.erase(row);
+}
+
+void Generation::SetRow(const std::string& key, std::optional<std::string> value) {
+  const auto [slot, added] = rows_.try_emplace(key);
+  if (added) small_bytes_ += kSlotBytes<Rows::value_type> + HeapBytes(slot->first);
   std::optional<std::string>& row = slot->second;
   if (row.has_value()) small_bytes_ -= HeapBytes(*row);
-  if (after == nullptr) {
-    row.reset();
-    return;
-  }
-  row = EncodeSmallRow(*after);
-  small_bytes_ += HeapBytes(*row);
+  row = std::move(value);
+  if (row.has_value()) small_bytes_ += HeapBytes(*row);
 }
 
 bool Generation::empty() const {

@@ -6,8 +6,8 @@
 //
 // Invariants: (1) a job without a durable row at the start is not here once it is deleted;
 // (2) its payload is here until then; (3) with Backing::kNothing only jobs are here, for their
-// payloads. Thread-safety: thread-compatible; a const Generation may be read by any number of
-// threads.
+// payloads and failure records.
+// Thread-safety: thread-compatible; a const Generation may be read by any number of threads.
 
 #ifndef HOLDFAST_SERVER_SHARD_OVERLAY_GENERATION_H_
 #define HOLDFAST_SERVER_SHARD_OVERLAY_GENERATION_H_
@@ -67,6 +67,7 @@ class Generation {
   // --- Changes; see DirtyOverlay.
   void JobChanged(JobId id, const JobPlaces* before, const Job* after);
   void AttachPayload(JobId id, const EntryBuffer& entry, std::string_view payload);
+  void FailureChanged(JobId id, uint32_t slot, const FailureRecord* after);
   void QueueChanged(QueueId id, const QueueRecord* after);
   void DedupChanged(QueueId queue, std::string_view key, const DedupRecord* before,
                     const DedupRecord* after);
@@ -95,7 +96,7 @@ class Generation {
   // nullptr: gone.
   using Queues = absl::flat_hash_map<QueueId, std::unique_ptr<QueueRecord>>;
   const Queues& queues() const { return queues_; }
-  // By kMeta key; nullopt: gone.
+  // Small rows and failure records, by kMeta key; nullopt: gone.
   using Rows =
       absl::flat_hash_map<std::string, std::optional<std::string>, StringHash, StringEqual>;
   const Rows& rows() const { return rows_; }
@@ -104,6 +105,7 @@ class Generation {
   uint64_t SequenceOf(JobId id) const { return id.value() / shards_; }
   JobId IdOf(uint64_t sequence) const { return JobId(sequence * shards_ + shard_.value()); }
   void StoreRow(const Job& job, DirtyJob* dirty);
+  void SetRow(const std::string& key, std::optional<std::string> value);
   void DropPayload(DirtyJob* dirty);
   void CopyOutIfWasteful(uint32_t buffer);
 

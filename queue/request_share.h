@@ -1,0 +1,37 @@
+// How queues share a shard's table of request ids.
+//
+// A *share* is one kind of command on one queue, so a queue's producers and its workers count
+// separately. Up to Settings::requests_max, the table takes every id. Beyond that it has a reserve
+// of half as many, and takes an id only if its share holds fewer ids than the reserve has left.
+// So the largest shares are refused first, and each leaves room for smaller ones.
+//
+// Pure.
+
+#ifndef HOLDFAST_QUEUE_REQUEST_SHARE_H_
+#define HOLDFAST_QUEUE_REQUEST_SHARE_H_
+
+#include <cstdint>
+
+#include "queue/command.h"
+#include "queue/records.h"
+
+namespace holdfast {
+
+struct Tables;  // tables.h
+
+// Never 0. A command that names several queues or jobs counts for the first. Commands without a
+// queue, or whose first job is gone, have one share for each kind.
+// REQUIRES: the jobs that the command names are loaded.
+RequestShare ShareOf(const CommandBody& command, const Tables& tables);
+
+struct RequestCounts {
+  uint64_t all = 0;
+  uint64_t of_share = 0;
+};
+inline bool HasRoomForRequest(const RequestCounts& held, uint64_t requests_max) {
+  return held.all < requests_max || held.all - requests_max + held.of_share < requests_max / 2;
+}
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_QUEUE_REQUEST_SHARE_H_
