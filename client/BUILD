@@ -80,12 +80,14 @@ cc_library(
 cc_library(
     name = "worker",
     srcs = [
+        "failure_reason.cc",
         "settlements.cc",
         "work_stream.cc",
         "worker.cc",
         "worker_links.cc",
     ],
     hdrs = [
+        "failure_reason.h",
         "settlements.h",
         "verdict.h",
         "work_stream.h",
@@ -96,6 +98,7 @@ cc_library(
         ":duration",
         ":status",
         "//base:monotonic_time",
+        "//base:text",
         "//proto/holdfast/v1",
         "@absl//:base",
         "@absl//:status",

@@ -19,6 +19,9 @@ v1::Settlement ToSettlement(uint64_t sequence, const v1::Job& job, const Verdict
       break;
     case Verdict::Kind::kBury:
       *settlement.mutable_bury_jobs()->add_leases() = job.lease();
+      if (verdict.reason.has_value()) {
+        *settlement.mutable_bury_jobs()->mutable_failure() = ToReport(*verdict.reason);
+      }
       break;
     case Verdict::Kind::kReturn:
     case Verdict::Kind::kFail: {
@@ -27,6 +30,9 @@ v1::Settlement ToSettlement(uint64_t sequence, const v1::Job& job, const Verdict
       release->set_mode(verdict.kind == Verdict::Kind::kFail ? v1::RELEASE_MODE_FAIL
                                                              : v1::RELEASE_MODE_RETURN);
       if (verdict.delay.has_value()) *release->mutable_delay() = ToProto(*verdict.delay);
+      if (verdict.kind == Verdict::Kind::kFail && verdict.reason.has_value()) {
+        *release->mutable_failure() = ToReport(*verdict.reason);
+      }
       break;
     }
   }

@@ -7,14 +7,17 @@
 
 #include <cstdint>
 #include <optional>
+#include <utility>
 
 #include "absl/time/time.h"
+#include "client/failure_reason.h"
 
 namespace holdfast {
 
 struct Verdict {
   enum class Kind : uint8_t { kDelete, kReturn, kFail, kBury } kind = Kind::kDelete;
   std::optional<absl::Duration> delay;  // kReturn, kFail: until it is ready; unset: the queue's
+  std::optional<FailureReason> reason = std::nullopt;  // kFail, kBury: kept with the job
 
   static Verdict Done() { return {}; }
   // Counts a failure; the queue's retry policy applies.
@@ -22,6 +25,11 @@ struct Verdict {
   // Given back untried, for no fault of the job.
   static Verdict Returned() { return {.kind = Kind::kReturn, .delay = std::nullopt}; }
   static Verdict Buried() { return {.kind = Kind::kBury, .delay = std::nullopt}; }
+
+  // Verdict::Failed().Because({.type = "Timeout", .message = "no answer from the mail server"})
+  [[nodiscard]] Verdict Because(FailureReason why) const {
+    return {.kind = kind, .delay = delay, .reason = std::move(why)};
+  }
 };
 
 }  // namespace holdfast

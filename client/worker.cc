@@ -17,14 +17,14 @@ namespace {
 constexpr absl::Duration kLookEvery = absl::Milliseconds(50);
 constexpr absl::Duration kRetryPause = absl::Milliseconds(200);
 
-// Of the exception that is being handled, which is no std::exception.
+// Of the exception that is being handled. Empty if it is not from C++.
 std::string TypeOfException() {
   const std::type_info* const type = abi::__cxa_current_exception_type();
-  if (type == nullptr) return "an exception that is not from C++";
+  if (type == nullptr) return "";
   int error = 0;
   const std::unique_ptr<char, decltype(&std::free)> name(
       abi::__cxa_demangle(type->name(), nullptr, nullptr, &error), std::free);
-  return absl::StrCat("an exception of type ", name != nullptr ? name.get() : type->name());
+  return name != nullptr ? name.get() : type->name();
 }
 
 }  // namespace
@@ -161,20 +161,24 @@ std::shared_ptr<WorkItem> Worker::TakeItem() {
 }
 
 Verdict Worker::Handle(const WorkItem& item) const {
+  std::string type;
   std::string what;
   try {
     return handler_(item);
   } catch (const std::exception& error) {
+    type = TypeOfException();
     what = error.what();
   } catch (...) {
-    what = TypeOfException();
+    type = TypeOfException();
+    what = type.empty() ? "an exception that is not from C++"
+                        : absl::StrCat("an exception of type ", type);
   }
   try {
     if (options_.on_exception) options_.on_exception(item, what);
   } catch (...) {
     // Nobody is left to be told of this one.
   }
-  return Verdict::Failed();
+  return Verdict::Failed().Because({.type = std::move(type), .message = std::move(what)});
 }
 
 void Worker::RunHandlers() {

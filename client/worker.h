@@ -9,8 +9,8 @@
 // It keeps the leases of running jobs alive by touching them at a third of their length, and tells
 // handlers whose lease has ended anyway. When the node is about to stop, falls silent or breaks the
 // connection, it subscribes at the next one, where it also settles the jobs in progress, if their
-// leases still hold. A handler that throws has failed the job. It stops gracefully: no new jobs,
-// then the running ones to their end.
+// leases still hold. A handler that throws has failed the job, and the exception's type and message
+// are kept with the job. It stops gracefully: no new jobs, then the running ones to their end.
 //
 // Thread-safety: Run once; Stop from any thread. The handler runs on up to `parallel` threads.
 

@@ -10,7 +10,9 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <cstdio>
 #include <cstring>
+#include <system_error>
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
@@ -45,9 +47,43 @@ std::vector<char*> Pointers(const std::vector<std::string>& texts) {
   return pointers;
 }
 
+// Passes a command's standard error on to ours, and keeps its end. Does nothing until Open().
+class ErrorPipe {
+ public:
+  ErrorPipe() = default;
+  ErrorPipe(const ErrorPipe&) = delete;
+  ErrorPipe& operator=(const ErrorPipe&) = delete;
+  ~ErrorPipe() {
+    for (const int end : ends_) {
+      if (end >= 0) close(end);
+    }
+  }
+
+  bool Open() { return pipe2(ends_, O_CLOEXEC) == 0 && fcntl(ends_[0], F_SETFL, O_NONBLOCK) == 0; }
+  // The write end stays open here too, so poll() never spins on a pipe that the command has closed.
+  int read_end() const { return ends_[0]; }
+  int write_end() const { return ends_[1]; }
+
+  // Copies what is there now: at most 1 MiB, the largest size of a pipe.
+  void Copy(std::string* tail) const {
+    char bytes[16 << 10];
+    for (int reads = 0; reads < 64 && read_end() >= 0; ++reads) {
+      const ssize_t n = read(read_end(), bytes, sizeof(bytes));
+      if (n <= 0) return;
+      std::fwrite(bytes, 1, static_cast<size_t>(n), stderr);
+      tail->append(bytes, static_cast<size_t>(n));
+      tail->erase(0, tail->size() - std::min(tail->size(), kChildErrorBytesMax));
+    }
+  }
+
+ private:
+  int ends_[2] = {-1, -1};
+};
+
 // Starts the command; its standard input is `*input_fd`'s other end.
 absl::StatusOr<pid_t> Spawn(const std::vector<std::string>& command,
-                            const std::vector<std::string>& environment, int* input_fd) {
+                            const std::vector<std::string>& environment, const ErrorPipe& errors,
+                            int* input_fd) {
   int ends[2];
   if (pipe2(ends, O_CLOEXEC) != 0) {
     return absl::ResourceExhaustedError(absl::StrCat("pipe: ", std::strerror(errno)));
@@ -55,6 +91,9 @@ absl::StatusOr<pid_t> Spawn(const std::vector<std::string>& command,
   posix_spawn_file_actions_t actions;
   posix_spawn_file_actions_init(&actions);
   posix_spawn_file_actions_adddup2(&actions, ends[0], STDIN_FILENO);
+  if (errors.write_end() >= 0) {
+    posix_spawn_file_actions_adddup2(&actions, errors.write_end(), STDERR_FILENO);
+  }
   posix_spawnattr_t attributes;
   posix_spawnattr_init(&attributes);
   sigset_t signals;
@@ -103,9 +142,13 @@ void Feed(int* fd, std::string_view* input) {
 absl::StatusOr<ChildResult> RunChild(
     const std::vector<std::string>& command, std::string_view input,
     const std::vector<std::pair<std::string, std::string>>& environment,
-    const std::function<bool()>& should_end) {
+    const std::function<bool()>& should_end, ChildErrors errors) {
+  ErrorPipe error_pipe;
+  if (errors == ChildErrors::kCopy && !error_pipe.Open()) {
+    return absl::ResourceExhaustedError("pipe: " + std::generic_category().message(errno));
+  }
   int input_fd = -1;
-  const absl::StatusOr<pid_t> pid = Spawn(command, Environment(environment), &input_fd);
+  const absl::StatusOr<pid_t> pid = Spawn(command, Environment(environment), error_pipe, &input_fd);
   if (!pid.ok()) return pid.status();
   // A look every so often stands in for the descriptor where there is none.
   const int ended_fd = static_cast<int>(syscall(SYS_pidfd_open, *pid, 0));
@@ -115,8 +158,10 @@ absl::StatusOr<ChildResult> RunChild(
   pid_t ended = 0;
   while ((ended = waitpid(*pid, &status, WNOHANG)) == 0) {
     Feed(&input_fd, &input);
-    pollfd fds[] = {{ended_fd, POLLIN, 0}, {input_fd, POLLOUT, 0}};
-    poll(fds, 2, kLookEveryMs);
+    pollfd fds[] = {
+        {ended_fd, POLLIN, 0}, {input_fd, POLLOUT, 0}, {error_pipe.read_end(), POLLIN, 0}};
+    poll(fds, 3, kLookEveryMs);
+    error_pipe.Copy(&result.errors);
     if (!result.killed && should_end()) {
       result.killed = true;
       kill(-*pid, SIGTERM);
@@ -131,6 +176,7 @@ absl::StatusOr<ChildResult> RunChild(
     return absl::InternalError(
         absl::StrCat("could not tell how '", command[0], "' ended: ", std::strerror(errno)));
   }
+  error_pipe.Copy(&result.errors);
   if (WIFSIGNALED(status)) {
     result.signal = WTERMSIG(status);
   } else {

@@ -3,6 +3,8 @@
 #ifndef HOLDFAST_CLIENT_CLI_CHILD_PROCESS_H_
 #define HOLDFAST_CLIENT_CLI_CHILD_PROCESS_H_
 
+#include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <string>
 #include <string_view>
@@ -17,7 +19,15 @@ struct ChildResult {
   int exit_code = 0;    // of a process that ended by itself
   int signal = 0;       // that ended it; 0: none
   bool killed = false;  // because `should_end` said so
+  // With ChildErrors::kCopy: the last kChildErrorBytesMax bytes of its standard error.
+  std::string errors = {};
 };
+
+enum class ChildErrors : uint8_t {
+  kInherit,
+  kCopy,  // standard error is a pipe, which is copied to this process's until the command ends
+};
+inline constexpr size_t kChildErrorBytesMax = 8000;
 
 // Runs `command` (looked up in PATH) with `input` on its standard input, `environment` added to
 // this process's (and replacing what has the same name there), and standard output and error
@@ -31,7 +41,7 @@ struct ChildResult {
 absl::StatusOr<ChildResult> RunChild(
     const std::vector<std::string>& command, std::string_view input,
     const std::vector<std::pair<std::string, std::string>>& environment,
-    const std::function<bool()>& should_end);
+    const std::function<bool()>& should_end, ChildErrors errors = ChildErrors::kInherit);
 
 }  // namespace holdfast
 

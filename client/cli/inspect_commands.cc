@@ -55,6 +55,11 @@ void Peek(CliContext* context, const Arguments& arguments) {
   context->Fail(response.status());
 }
 
+std::string LastFailureText(const v1::Job& job) {
+  if (job.failure_records().empty()) return "";
+  return "  last failure: " + FailureSummary(*job.failure_records().rbegin());
+}
+
 void ListJobs(CliContext* context, const Arguments& arguments) {
   const absl::StatusOr<v1::JobState> state = ParseState(arguments.state);
   if (!state.ok()) return context->Misuse(state.status());
@@ -74,10 +79,11 @@ void ListJobs(CliContext* context, const Arguments& arguments) {
         if (!arguments.bodies) jobs.back().erase("body");
       } else {
         const bool buried = job.state() == v1::JOB_STATE_BURIED;
-        std::printf("%-12llu priority %-10u %8u bytes  attempts %u  created %s%s%s\n",
+        std::printf("%-12llu priority %-10u %8u bytes  attempts %u  created %s%s%s%s\n",
                     static_cast<unsigned long long>(job.id()), job.priority(), job.payload_bytes(),
                     job.attempts(), TimeText(job.create_time()).c_str(), buried ? "  buried: " : "",
-                    buried ? ReasonText(job.buried_reason()).c_str() : "");
+                    buried ? ReasonText(job.buried_reason()).c_str() : "",
+                    LastFailureText(job).c_str());
         if (arguments.bodies) PrintBody(job.body(), stdout);
       }
     }

@@ -2,6 +2,8 @@
 
 #include <unistd.h>
 
+#include <sstream>
+
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
@@ -40,7 +42,47 @@ void AppendRetry(std::string* out, const v1::RetryPolicy& retry) {
                    ", x", retry.multiplier_percent(), "%"));
 }
 
+std::string CauseText(v1::FailureCause cause) {
+  switch (cause) {
+    case v1::FAILURE_CAUSE_FAILED:
+      return "failed";
+    case v1::FAILURE_CAUSE_BURIED:
+      return "buried";
+    case v1::FAILURE_CAUSE_LEASE_EXPIRED:
+      return "lease_expired";
+    case v1::FAILURE_CAUSE_WORKER_LOST:
+      return "worker_lost";
+    default:
+      return "unknown";
+  }
+}
+
+json FailureRecordJson(const v1::FailureRecord& record) {
+  return {{"number", record.number()},       {"cause", CauseText(record.cause())},
+          {"time", TimeText(record.time())}, {"attempt", record.attempt()},
+          {"type", record.type()},           {"message", record.message()},
+          {"stack", record.stack()},         {"worker", record.worker()}};
+}
+
+void AppendFailureRecord(std::string* out, const v1::FailureRecord& record) {
+  absl::StrAppend(out, "failure ", record.number(), ": ", FailureSummary(record), "\n");
+  AppendLine(out, "  time", TimeText(record.time()));
+  AppendLine(out, "  attempt", Number(record.attempt()));
+  AppendLine(out, "  worker", record.worker());
+  std::istringstream stack(record.stack());
+  for (std::string line; std::getline(stack, line);) {
+    absl::StrAppend(out, "  | ", PrintableLines(line), "\n");
+  }
+}
+
 }  // namespace
+
+std::string FailureSummary(const v1::FailureRecord& record) {
+  std::string text = CauseText(record.cause());
+  if (!record.type().empty()) absl::StrAppend(&text, ": ", record.type());
+  if (!record.message().empty()) absl::StrAppend(&text, ": ", record.message());
+  return Printable(text);
+}
 
 json JobJson(const v1::Job& job) {
   json out = {{"id", job.id()},
@@ -66,6 +108,9 @@ json JobJson(const v1::Job& job) {
   if (job.has_expire_time()) out["expire_time"] = TimeText(job.expire_time());
   if (job.has_bury_time()) out["bury_time"] = TimeText(job.bury_time());
   if (job.state() == v1::JOB_STATE_BURIED) out["buried_reason"] = ReasonText(job.buried_reason());
+  for (const v1::FailureRecord& record : job.failure_records()) {
+    out["failure_records"].push_back(FailureRecordJson(record));
+  }
   if (IsUtf8(job.body())) {
     out["body"] = job.body();
   } else {
@@ -101,6 +146,7 @@ std::string JobText(const v1::Job& job) {
   for (const auto& [name, value] : job.attributes()) {
     AppendLine(&out, "attribute " + name, value);
   }
+  for (const v1::FailureRecord& record : job.failure_records()) AppendFailureRecord(&out, record);
   return out;
 }
 

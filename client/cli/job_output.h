@@ -17,6 +17,8 @@ nlohmann::json JobJson(const v1::Job& job);
 nlohmann::json QueueJson(const v1::Queue& queue);
 // Several lines, each "name: value", without the body.
 std::string JobText(const v1::Job& job);
+// One printable line, without its end: "failed: TimeoutError: no answer".
+std::string FailureSummary(const v1::FailureRecord& record);
 // The body and a line end. A terminal gets it without what it would obey, and so that no line can
 // pass for one of ours; a file or another program gets it byte for byte.
 void PrintBody(const std::string& body, std::FILE* out);

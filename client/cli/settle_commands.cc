@@ -1,6 +1,8 @@
 #include <cstdio>
+#include <vector>
 
 #include "client/cli/context.h"
+#include "client/failure_reason.h"
 
 namespace holdfast {
 namespace {
@@ -11,7 +13,22 @@ struct Arguments {
   std::optional<absl::Duration> delay;
   std::optional<absl::Duration> lease;
   bool fail = false;
+  FailureReason reason;
 };
+
+template <class Request>
+void AddFailureReport(const FailureReason& reason, Request* request) {
+  const bool given = !(reason.type + reason.message + reason.stack + reason.worker).empty();
+  if (given) *request->mutable_failure() = ToReport(reason);
+}
+
+std::vector<CLI::Option*> AddReasonOptions(CLI::App* command, FailureReason* reason) {
+  return {
+      command->add_option("--error", reason->message, "What went wrong; kept with the jobs"),
+      command->add_option("--error-type", reason->type, "The kind of error"),
+      command->add_option("--error-stack", reason->stack, "A stack trace or other detail"),
+      command->add_option("--worker", reason->worker, "Who reports the error; default HOST:PID")};
+}
 
 // Adds the leases given to `request`; false after a complaint.
 template <class Request>
@@ -66,6 +83,7 @@ void Release(CliContext* context, const Arguments& arguments) {
   if (arguments.priority.has_value()) request.set_priority(*arguments.priority);
   if (arguments.delay.has_value()) *request.mutable_delay() = ToProto(*arguments.delay);
   request.set_mode(arguments.fail ? v1::RELEASE_MODE_FAIL : v1::RELEASE_MODE_RETURN);
+  AddFailureReport(arguments.reason, &request);
   const auto response = context->Call(&v1::Holdfast::Stub::Release, request);
   if (response.has_value()) Print(context, arguments, *response, "released");
 }
@@ -82,6 +100,7 @@ void Bury(CliContext* context, const Arguments& arguments) {
   v1::BuryRequest request;
   if (!AddLeases(context, arguments, &request)) return;
   if (arguments.priority.has_value()) request.set_priority(*arguments.priority);
+  AddFailureReport(arguments.reason, &request);
   const auto response = context->Call(&v1::Holdfast::Stub::Bury, request);
   if (response.has_value()) Print(context, arguments, *response, "buried");
 }
@@ -108,8 +127,10 @@ void AddSettleCommands(CLI::App* app, CliContext* context) {
   command->add_option("--priority", release->priority, "A new priority");
   AddDuration(command, "--delay", &release->delay,
               "How long the jobs wait before they are ready again");
-  command->add_flag("--fail", release->fail,
-                    "Count a failure: the queue's retry policy decides what happens next");
+  CLI::Option* const fail =
+      command->add_flag("--fail", release->fail,
+                        "Count a failure: the queue's retry policy decides what happens next");
+  for (CLI::Option* option : AddReasonOptions(command, &release->reason)) option->needs(fail);
 
   auto touch = std::make_shared<Arguments>();
   command = Add(app, context, "touch", "Renews leases", Touch, touch);
@@ -118,6 +139,7 @@ void AddSettleCommands(CLI::App* app, CliContext* context) {
   auto bury = std::make_shared<Arguments>();
   command = Add(app, context, "bury", "Sets leased jobs aside until they are kicked", Bury, bury);
   command->add_option("--priority", bury->priority, "A new priority");
+  AddReasonOptions(command, &bury->reason);
 }
 
 }  // namespace holdfast

@@ -24,6 +24,7 @@ struct Arguments {
   std::optional<absl::Duration> give_up;
   uint64_t max_jobs = 0;
   bool quiet = false;
+  bool record_stderr = false;
 };
 
 std::atomic<Worker*> running_worker{nullptr};
@@ -83,11 +84,18 @@ Verdict FailedWithBackoff(const v1::Job& job, CliContext* context) {
   return verdict;
 }
 
+// Most programs say last why they failed.
+std::string LastLineOf(const std::string& text) {
+  const std::string trimmed = text.substr(0, text.find_last_not_of(" \t\r\n") + 1);
+  return trimmed.substr(trimmed.rfind('\n') + 1);
+}
+
 Verdict Handle(const Arguments& arguments, const WorkItem& item, CliContext* context) {
   const v1::Job& job = item.job();
-  const absl::StatusOr<ChildResult> result =
-      RunChild(context->command(), job.body(), EnvironmentOf(job),
-               [&item] { return item.cancelled() || hurry.load(); });
+  const absl::StatusOr<ChildResult> result = RunChild(
+      context->command(), job.body(), EnvironmentOf(job),
+      [&item] { return item.cancelled() || hurry.load(); },
+      arguments.record_stderr ? ChildErrors::kCopy : ChildErrors::kInherit);
   if (!result.ok()) {
     std::fprintf(stderr, "holdfast work: %s\n",
                  Printable(std::string(result.status().message())).c_str());
@@ -97,14 +105,15 @@ Verdict Handle(const Arguments& arguments, const WorkItem& item, CliContext* con
   }
   if (result->exit_code == 0 && result->signal == 0) return Verdict::Done();
   if (result->killed && !item.cancelled()) return Verdict::Returned();  // in a hurry
+  const std::string how = result->signal != 0 ? absl::StrCat("signal ", result->signal)
+                                              : absl::StrCat("exit code ", result->exit_code);
   if (!arguments.quiet) {
-    const std::string how = result->signal != 0 ? absl::StrCat("signal ", result->signal)
-                                                : absl::StrCat("exit code ", result->exit_code);
     std::fprintf(stderr, "holdfast work: job %llu failed with %s%s\n",
                  static_cast<unsigned long long>(job.id()), how.c_str(),
                  result->killed ? " after its lease ended" : "");
   }
-  return FailedWithBackoff(job, context);
+  return FailedWithBackoff(job, context)
+      .Because({.type = how, .message = LastLineOf(result->errors), .stack = result->errors});
 }
 
 void PrintCounts(CliContext* context, const Worker::Counts& counts, bool quiet) {
@@ -174,6 +183,8 @@ void AddWorkCommand(CLI::App* app, CliContext* context) {
       ->capture_default_str();
   AddDuration(command, "--give-up", &arguments->give_up,
               "Exit if the server cannot be reached for this long; default 60s");
+  command->add_flag("--record-stderr", arguments->record_stderr,
+                    "Keep the end of a failed command's standard error with the job");
   command->add_flag("--quiet", arguments->quiet, "Do not print failures and counts");
   command->callback([context, arguments] { Run(context, *arguments); });
 }

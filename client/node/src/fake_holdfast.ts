@@ -95,7 +95,7 @@ export class FakeHoldfast extends Client {
   expireLease({ id }: { id: number }): void {
     const stored = this.state.jobs.get(id);
     if (stored === undefined || !this.running.has(id)) throw new Error(`job ${id} does not run`);
-    this.state.fail(stored);
+    this.state.expireLease(stored);
     this.lose(id, 'its lease has expired');
   }
 
@@ -134,12 +134,13 @@ export class FakeHoldfast extends Client {
   private async settle({ id, token }: Job, verdict: Verdict): Promise<void> {
     const lease = { id, token };
     const delay = 'delayMs' in verdict ? verdict.delayMs : undefined;
+    const error = 'error' in verdict ? verdict.error : undefined;
     const settled =
       verdict.kind === 'done'
         ? this.delete(lease)
         : verdict.kind === 'bury'
-          ? this.bury(lease)
-          : this.release(lease, { delay, failed: verdict.kind === 'fail' });
+          ? this.bury(lease, { error })
+          : this.release(lease, { delay, error, failed: verdict.kind === 'fail' });
     await settled.catch(() => undefined);
   }
 }

@@ -5,13 +5,7 @@ import { fromDuration, toDuration, toTimestamp } from './duration';
 import { Unavailable, fromStatus } from './errors';
 import { BadRequest, ErrorInfo } from './generated/google/rpc/error_details';
 import type { Status } from './generated/google/rpc/status';
-import {
-  BuriedReason,
-  type Job,
-  type JobSpec,
-  JobState,
-  type Lease,
-} from './generated/holdfast/v1/job';
+import { type Job, type JobSpec, JobState, type Lease } from './generated/holdfast/v1/job';
 import type { EnqueueResult } from './generated/holdfast/v1/enqueue';
 import type { Queue } from './generated/holdfast/v1/queue';
 import { ReleaseMode } from './generated/holdfast/v1/settle';
@@ -85,6 +79,7 @@ export class FakeService implements Service {
       buriedReason: job.buriedReason,
       attempts: job.attempts,
       failures: job.failures,
+      failureRecords: [...job.failureRecords],
       leaseRemaining: reserved ? toDuration(job.until - this.state.now) : undefined,
     };
   }
@@ -172,19 +167,19 @@ export class FakeService implements Service {
         return { jobs };
       },
       delete: ({ leases }) => each(leases, (job) => state.jobs.delete(job.id)),
-      release: ({ leases, mode, delay, priority }) =>
+      release: ({ leases, mode, delay, priority, failure }) =>
         each(leases, (job) => {
           job.priority = priority ?? job.priority;
           const delayMs = delay && fromDuration(delay);
-          if (mode === ReleaseMode.FAIL) state.fail(job, delayMs);
+          if (mode === ReleaseMode.FAIL) state.failByWorker(job, failure, delayMs);
           else state.comeBack(job, delayMs ?? 0);
         }),
       touch: ({ leases, lease }) =>
         each(leases, (job) => (job.until = state.now + (fromDuration(lease) || job.leaseMs))),
-      bury: ({ leases, priority }) =>
+      bury: ({ leases, priority, failure }) =>
         each(leases, (job) => {
           job.priority = priority ?? job.priority;
-          state.bury(job, BuriedReason.BY_WORKER);
+          state.buryByWorker(job, failure);
         }),
     };
   }

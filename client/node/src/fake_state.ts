@@ -1,8 +1,15 @@
 // The jobs and queues of the fake, and its clock. Follows the rules of the server: order, leases,
 // failures, retry policies, ttl and deduplication.
 
-import { fromDuration } from './duration';
-import { BuriedReason, type JobSpec, JobState } from './generated/holdfast/v1/job';
+import { fromDuration, toTimestamp } from './duration';
+import {
+  BuriedReason,
+  FailureCause,
+  type FailureRecord,
+  type FailureReport,
+  type JobSpec,
+  JobState,
+} from './generated/holdfast/v1/job';
 import { ExpiryAction, type Queue, type RetryPolicy } from './generated/holdfast/v1/queue';
 
 export interface StoredJob {
@@ -21,6 +28,7 @@ export interface StoredJob {
   token: bigint;
   attempts: number;
   failures: number;
+  readonly failureRecords: FailureRecord[];
   buriedReason: BuriedReason;
 }
 
@@ -88,6 +96,7 @@ export class FakeState {
       token: 0n,
       attempts: 0,
       failures: 0,
+      failureRecords: [],
       buriedReason: BuriedReason.UNSPECIFIED,
     });
     queue.enqueued += 1;
@@ -147,6 +156,30 @@ export class FakeState {
     this.comeBack(job, delayMs ?? Math.min(wait, fromDuration(policy.backoffMax) || DAY_MS));
   }
 
+  failByWorker(job: StoredJob, report?: FailureReport, delayMs?: number): void {
+    this.record(job, FailureCause.FAILED, report);
+    this.fail(job, delayMs);
+  }
+
+  buryByWorker(job: StoredJob, report?: FailureReport): void {
+    if (report !== undefined) this.record(job, FailureCause.BURIED, report);
+    this.bury(job, BuriedReason.BY_WORKER);
+  }
+
+  expireLease(job: StoredJob): void {
+    const message = 'the worker did not settle or touch the job in time';
+    this.record(job, FailureCause.LEASE_EXPIRED, { message });
+    this.fail(job);
+  }
+
+  /** Keeps the first record and the last four. */
+  private record(job: StoredJob, cause: FailureCause, report: FailureReport = {}): void {
+    const records = job.failureRecords;
+    const number = (records.at(-1)?.number ?? 0) + 1;
+    records.push({ ...report, number, cause, time: toTimestamp(this.now), attempt: job.attempts });
+    if (records.length > 5) records.splice(1, 1);
+  }
+
   bury(job: StoredJob, reason: BuriedReason): void {
     job.state = JobState.BURIED;
     job.buriedReason = reason;
@@ -172,7 +205,7 @@ export class FakeState {
       this.now = Math.max(this.now, next.at);
       if (next.job.state === JobState.RESERVED) {
         this.queue(next.job.queue).timeouts += 1;
-        this.fail(next.job);
+        this.expireLease(next.job);
       } else if (next.job.until <= this.now) {
         this.comeBack(next.job, 0);
       } else {

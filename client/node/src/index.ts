@@ -12,6 +12,7 @@ export {
   Unavailable,
 } from './errors';
 export type { HoldfastEvent } from './events';
+export type { FailureRecord } from './failures';
 export { FakeHoldfast, type DrainOptions } from './fake_holdfast';
 export type { Handler, Middleware } from './handler';
 export type { Job } from './job';

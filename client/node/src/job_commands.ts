@@ -2,6 +2,7 @@
 
 import { type Span, fromTimestamp, optionalDuration, toMs } from './duration';
 import { type HoldfastError, fromStatus } from './errors';
+import { type FailureRecord, toFailureRecord, toReport } from './failures';
 import type { Status } from './generated/google/rpc/status';
 import {
   BuriedReason,
@@ -31,6 +32,8 @@ export interface JobInfo {
   dedupKey: string;
   attempts: number;
   failures: number;
+  /** Why it failed: the first record and the last four, oldest first. */
+  failureRecords: FailureRecord[];
   createdAt: Date | undefined;
   /** When a delayed job becomes ready. */
   readyAt: Date | undefined;
@@ -53,6 +56,8 @@ export interface ReleaseOptions {
   priority?: number;
   /** Counts a failure; the queue's retry policy applies. */
   failed?: boolean;
+  /** Why it failed: an Error or a message, which is kept with the job. Implies `failed`. */
+  error?: unknown;
 }
 
 const STATE_NAMES: Readonly<Record<StateMessage, JobInfo['state']>> = {
@@ -82,6 +87,7 @@ export function toJobInfo(job: JobMessage): JobInfo {
     dedupKey: job.dedupKey ?? '',
     attempts: job.attempts ?? 0,
     failures: job.failures ?? 0,
+    failureRecords: (job.failureRecords ?? []).map(toFailureRecord),
     createdAt: fromTimestamp(job.createTime),
     readyAt: fromTimestamp(job.readyTime),
     leaseExpiresAt: fromTimestamp(job.leaseExpireTime),
@@ -175,11 +181,13 @@ export abstract class JobCommands extends QueueCommands {
 
   /** Gives the job back. */
   async release(lease: Lease, options: ReleaseOptions = {}): Promise<void> {
+    const failure = options.error === undefined ? undefined : toReport(options.error);
     const request = {
       ...leasesOf(lease),
-      mode: options.failed ? ReleaseMode.FAIL : ReleaseMode.RETURN,
+      mode: options.failed || failure ? ReleaseMode.FAIL : ReleaseMode.RETURN,
       delay: optionalDuration(options.delay, 'delay'),
       priority: options.priority,
+      failure,
     };
     throwFirst((await this.service.call('release', request)).results);
   }
@@ -190,8 +198,9 @@ export abstract class JobCommands extends QueueCommands {
     throwFirst((await this.service.call('touch', request)).results);
   }
 
-  /** Sets the job aside until someone kicks or deletes it. */
-  async bury(lease: Lease): Promise<void> {
-    throwFirst((await this.service.call('bury', leasesOf(lease))).results);
+  /** Sets the job aside until someone kicks or deletes it. `error` is kept with the job. */
+  async bury(lease: Lease, options: { error?: unknown } = {}): Promise<void> {
+    const failure = options.error === undefined ? undefined : toReport(options.error);
+    throwFirst((await this.service.call('bury', { ...leasesOf(lease), failure })).results);
   }
 }

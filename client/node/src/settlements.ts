@@ -7,6 +7,7 @@
 
 import { toDuration } from './duration';
 import { type HoldfastError, fromStatus } from './errors';
+import { toReport } from './failures';
 import type { Status } from './generated/google/rpc/status';
 import { type LeaseResult, ReleaseMode } from './generated/holdfast/v1/settle';
 import type { Settlement, SettlementResult } from './generated/holdfast/v1/work';
@@ -157,12 +158,13 @@ function actionOf({ lease, verdict }: Unsettled): Omit<Settlement, 'sequence'> {
     case 'done':
       return { deleteJobs: { leases } };
     case 'bury':
-      return { buryJobs: { leases } };
+      return { buryJobs: { leases, failure: toReport(verdict.error) } };
     case 'fail':
     case 'return': {
       const mode = verdict.kind === 'fail' ? ReleaseMode.FAIL : ReleaseMode.RETURN;
       const delay = verdict.delayMs === undefined ? undefined : toDuration(verdict.delayMs);
-      return { releaseJobs: { leases, mode, delay } };
+      const failure = verdict.kind === 'fail' ? toReport(verdict.error) : undefined;
+      return { releaseJobs: { leases, mode, delay, failure } };
     }
   }
 }

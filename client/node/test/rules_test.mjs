@@ -61,6 +61,32 @@ function rules(connect) {
     assert.deepEqual([buried.id, buried.buriedReason], [job.id, 'worker']);
   });
 
+  test('a job keeps its first failure record and the last four', async () => {
+    const id = await hf.enqueue('records', {});
+    const unprintable = Object.assign(new Error(), { message: Object.create(null) });
+    for (const error of [
+      new TypeError('first'),
+      'dropped',
+      '€'.repeat(1e6),
+      '\ud800',
+      unprintable,
+    ]) {
+      await hf.release((await hf.reserve('records'))[0], { error, delay: 0 });
+    }
+    await hf.bury((await hf.reserve('records'))[0], { error: { code: 7 } });
+    const { failureRecords } = await hf.getJob(id);
+    assert.deepEqual(
+      failureRecords.map(({ number, cause, type, message }) => [number, cause, type, message]),
+      [
+        [1, 'failed', 'TypeError', 'first'],
+        [3, 'failed', '', '€'.repeat(341)],
+        [4, 'failed', '', '\ufffd'],
+        [5, 'failed', '', 'the error could not be printed'],
+        [6, 'buried', '', '{ code: 7 }'],
+      ],
+    );
+  });
+
   test('the retry policy of a queue decides when a failed job comes back', async () => {
     const retryPolicy = { maxAttempts: 2, backoffMin: '1h' };
     const info = await hf.updateQueue('policy', { retryPolicy, maxJobs: 5 });

@@ -55,6 +55,20 @@ test('a job arrives as it was enqueued, and is gone when its handler returns', a
   await assert.rejects(client.getJob(id), { reason: 'JOB_NOT_FOUND' });
 });
 
+test('what a handler throws is kept with its job', async () => {
+  const id = await client.enqueue('why', {});
+  let attempts = 0;
+  const handler = () => {
+    if (++attempts === 1) throw new Retry('busy', { delay: 0, cause: new RangeError('full') });
+    throw new Bury('hopeless');
+  };
+  await work('why', handler, () => attempts === 2);
+  const [first, last] = (await client.getJob(id)).failureRecords;
+  assert.match(first.stack, /worker_test[^]*Caused by: RangeError: full/);
+  assert.ok(first.worker.endsWith(`:${process.pid}`));
+  assert.deepEqual([last.cause, last.type, last.message], ['buried', 'Bury', 'hopeless']);
+});
+
 test('bytes arrive as they were sent', async () => {
   const bytes = Buffer.from([0, 255, 10, 128]);
   await client.enqueue('raw', bytes);

@@ -4,6 +4,7 @@ from ._aio import AsyncClient
 from ._client import Client
 from ._errors import HoldfastError, LeaseLost, QueueFull, TooLarge, Unavailable
 from ._events import Event
+from ._failures import FailureRecord
 from ._fake import FakeHoldfast
 from ._job import Job
 from ._job_commands import JobInfo
@@ -18,6 +19,7 @@ __all__ = [
     "Bury",
     "Client",
     "Event",
+    "FailureRecord",
     "FakeHoldfast",
     "HoldfastError",
     "Job",

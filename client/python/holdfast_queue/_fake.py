@@ -161,7 +161,7 @@ class FakeHoldfast(Client):
             if not Policies(self._calls, backoff).decide(job.queue):
                 verdict = apply_backoff(verdict, job.failures, backoff, spread=0)
             # The server refuses it if the lease has ended.
-            self._server.call(*settlement(verdict.kind, verdict.delay, [job]), 1)
+            self._server.call(*settlement(verdict, [job]), 1)
         if error is not None and not isinstance(error, Outcome) and not retry:
             raise error
 

@@ -10,6 +10,7 @@ from google.rpc import code_pb2, error_details_pb2, status_pb2
 
 from ._durations import from_proto, to_proto
 from ._errors import Unavailable, from_status
+from ._failures import CAUSE_BURIED, CAUSE_FAILED
 from ._fake_state import BURIED, DELAYED, ENDLESS, READY, RESERVED, FakeState, Stored
 from ._protocol import METHODS, RELEASE_FAIL, messages
 from ._queue_commands import STATES
@@ -98,6 +99,7 @@ class FakeServer:
             "create_time": to_proto(job.created_at),
             "attempts": job.attempts,
             "failures": job.failures,
+            "failure_records": job.failure_records,
             "buried_reason": job.buried_reason,
         }
         if job.state == RESERVED:
@@ -126,7 +128,12 @@ class FakeServer:
         return self._settle(request.leases, self._state.delete)
 
     def _Bury(self, request: Any) -> dict[str, Any]:
-        return self._settle(request.leases, self._state.bury)
+        def bury(job: Stored) -> None:
+            if request.failure.ListFields():
+                self._state.record(job, CAUSE_BURIED, request.failure)
+            self._state.bury(job)
+
+        return self._settle(request.leases, bury)
 
     def _Touch(self, request: Any) -> dict[str, Any]:
         def touch(job: Stored) -> None:
@@ -141,6 +148,7 @@ class FakeServer:
             if request.HasField("priority"):
                 job.priority = request.priority
             if request.mode == RELEASE_FAIL:
+                self._state.record(job, CAUSE_FAILED, request.failure)
                 self._state.fail(job, delay)
             else:
                 self._state.wait(job, delay or 0.0)

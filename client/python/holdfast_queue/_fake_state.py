@@ -8,7 +8,8 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Any
 
-from ._durations import from_proto
+from ._durations import from_proto, to_proto
+from ._failures import CAUSE_LEASE_EXPIRED
 from ._protocol import messages
 
 READY, DELAYED, RESERVED, BURIED = "ready", "delayed", "reserved", "buried"
@@ -36,6 +37,7 @@ class Stored:
     failures: int = 0
     buried_at: float = 0.0
     buried_reason: int = 0
+    failure_records: list[dict[str, Any]] = field(default_factory=list)
 
 
 @dataclass
@@ -118,6 +120,15 @@ class FakeState:
             delay = min(longest, from_proto(policy.backoff_min) * growth ** (job.failures - 1))
         self.wait(job, delay)
 
+    def record(self, job: Stored, cause: int, report: Any) -> None:
+        """Keeps the first record and the last four."""
+        records = job.failure_records
+        number = records[-1]["number"] + 1 if records else 1
+        record = {part.name: text for part, text in report.ListFields()}
+        record.update(number=number, cause=cause, time=to_proto(self.now), attempt=job.attempts)
+        records.append(record)
+        del records[1:-4]
+
     def bury(self, job: Stored, reason: int = BY_WORKER) -> None:
         job.state, job.buried_reason, job.buried_at = BURIED, reason, self.now
 
@@ -130,6 +141,8 @@ class FakeState:
     def expire(self, job: Stored) -> None:
         """Ends a lease: that is a failure."""
         self.queue(job.queue).timeouts += 1
+        message = "the worker did not settle or touch the job in time"
+        self.record(job, CAUSE_LEASE_EXPIRED, messages.FailureReport(message=message))
         self.fail(job)
 
     def delete(self, job: Stored) -> None:

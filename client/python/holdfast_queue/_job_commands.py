@@ -12,6 +12,7 @@ from typing import Any
 
 from ._durations import Duration, seconds, to_proto
 from ._errors import HoldfastError, from_status
+from ._failures import FailureRecord, to_record, to_report
 from ._job import Job, from_message
 from ._protocol import RELEASE_FAIL, RELEASE_RETURN, VIEW_FULL
 from ._queue_commands import STATES, QueueCommands
@@ -28,6 +29,7 @@ class JobInfo:
 
     state: "ready", "delayed", "reserved" or "buried". ready_at: when a delayed job becomes ready.
     buried_reason: "worker", "attempts" or "expired".
+    failure_records: why it failed: the first record and the last four, oldest first.
     """
 
     id: int
@@ -43,6 +45,7 @@ class JobInfo:
     buried_reason: str | None
     attributes: dict[str, str]
     body: bytes = field(repr=False)
+    failure_records: tuple[FailureRecord, ...] = ()
 
     @property
     def data(self) -> Any:
@@ -72,6 +75,7 @@ def to_info(job: Any) -> JobInfo:
         buried_reason=_BURIED_REASONS.get(job.buried_reason),
         attributes=dict(job.attributes),
         body=job.body,
+        failure_records=tuple(map(to_record, job.failure_records)),
     )
 
 
@@ -164,23 +168,28 @@ class JobCommands(QueueCommands):
         delay: Duration | None = None,
         priority: int | None = None,
         failed: bool = False,
+        error: BaseException | str | None = None,
     ) -> None:
-        """Gives the job back. failed: counts a failure; the queue's retry policy applies."""
+        """Gives the job back. failed: counts a failure; the queue's retry policy applies.
+
+        error: why it failed, which is kept with the job. Implies `failed`.
+        """
+        failed = failed or error is not None
         fields: dict[str, Any] = {"mode": RELEASE_FAIL if failed else RELEASE_RETURN}
         if delay is not None:
             fields["delay"] = to_proto(seconds(delay))
         if priority is not None:
             fields["priority"] = priority
-        self._settle("Release", job, **fields)
+        self._settle("Release", job, failure=to_report(error), **fields)
 
     def touch(self, job: Job, lease: Duration | None = None) -> None:
         """Renews the lease, with the same length or another."""
         fields = {} if lease is None else {"lease": to_proto(seconds(lease))}
         self._settle("Touch", job, **fields)
 
-    def bury(self, job: Job) -> None:
-        """Sets the job aside until someone kicks or deletes it."""
-        self._settle("Bury", job)
+    def bury(self, job: Job, *, error: BaseException | str | None = None) -> None:
+        """Sets the job aside until someone kicks or deletes it. error: is kept with the job."""
+        self._settle("Bury", job, failure=to_report(error))
 
     def _settle(self, method: str, job: Job, **fields: Any) -> None:
         (error,) = _errors(self.call(method, leases=_lease(job), **fields).results)

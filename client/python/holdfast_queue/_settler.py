@@ -14,6 +14,7 @@ from typing import Any, Callable, Optional
 from ._calls import Calls
 from ._durations import from_proto, to_proto
 from ._errors import HoldfastError, from_status
+from ._failures import to_report
 from ._job import Job
 from ._outcomes import Backoff, Verdict, apply_backoff
 from ._protocol import RELEASE_FAIL, RELEASE_RETURN, messages
@@ -128,7 +129,8 @@ class Settler:
                 for one in batch:
                     self._settle_failure(one)
             else:
-                self._send(key[0], key[1], batch)
+                for alike in _by_report(batch):
+                    self._send(alike)
             with self._changed:
                 self._sending.discard(key)
                 self._open -= len(batch)
@@ -142,10 +144,11 @@ class Settler:
         verdict = one.verdict
         if not self.policies.decide(one.job.queue):
             verdict = apply_backoff(verdict, one.job.failures, self._backoff)
-        self._send(verdict.kind, verdict.delay, [_Finished(one.job, verdict)])
+        self._send([_Finished(one.job, verdict)])
 
-    def _send(self, kind: str, delay: float | None, batch: list[_Finished]) -> None:
-        method, request = settlement(kind, delay, [one.job for one in batch])
+    def _send(self, batch: list[_Finished]) -> None:
+        kind = batch[0].verdict.kind
+        method, request = settlement(batch[0].verdict, [one.job for one in batch])
         errors, unsure = self._call(method, request, len(batch))
         for one, error in zip(batch, errors):
             # A delete whose first answer was lost for long finds nothing to delete.
@@ -176,13 +179,25 @@ class Settler:
             self._calls.pause(0.2)
 
 
-def settlement(kind: str, delay: float | None, jobs: list[Job]) -> tuple[str, Any]:
+def _by_report(batch: list[_Finished]) -> list[list[_Finished]]:
+    """Splits verdicts of one kind, because a request carries one failure report."""
+    if batch[0].verdict.kind in ("done", "returned"):
+        return [batch]
+    groups: dict[str, list[_Finished]] = {}
+    for one in batch:
+        groups.setdefault(repr(to_report(one.verdict.error)), []).append(one)
+    return list(groups.values())
+
+
+def settlement(verdict: Verdict, jobs: list[Job]) -> tuple[str, Any]:
     """The call that tells the server of a verdict on some jobs, and its request."""
+    kind, delay = verdict.kind, verdict.delay
     leases = [{"job_id": job.id, "token": job.token} for job in jobs]
     if kind == "done":
         return "Delete", messages.DeleteRequest(leases=leases)
     if kind == "buried":
-        return "Bury", messages.BuryRequest(leases=leases)
+        return "Bury", messages.BuryRequest(leases=leases, failure=to_report(verdict.error))
     mode = RELEASE_FAIL if kind == "failed" else RELEASE_RETURN
     fields = {} if delay is None else {"delay": to_proto(delay)}
-    return "Release", messages.ReleaseRequest(leases=leases, mode=mode, **fields)
+    failure = to_report(verdict.error) if kind == "failed" else None
+    return "Release", messages.ReleaseRequest(leases=leases, mode=mode, failure=failure, **fields)

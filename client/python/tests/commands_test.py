@@ -55,6 +55,22 @@ def work_on_jobs(hf: Client, said: list[Any]) -> None:
     said.append(reasons(hf.delete_jobs([third.id], cancel_reserved=True)))
 
 
+class Unprintable(Exception):
+    def __str__(self) -> str:
+        raise RuntimeError
+
+
+def fail_a_job(hf: Client, said: list[Any]) -> None:
+    job_id = hf.enqueue("records", 1)
+    errors: list[Any] = [KeyError("first"), "dropped", "€" * 10**6, "\udcff", Unprintable()]
+    for error in errors:
+        hf.release(hf.reserve("records")[0], error=error, delay=0)
+    hf.bury(hf.reserve("records")[0], error="hopeless")
+    job = hf.get_job(job_id)
+    said.append(facts(job))
+    said.extend({**vars(record), "time": None} for record in job.failure_records)
+
+
 def work_on_queues(hf: Client, said: list[Any]) -> None:
     policy = RetryPolicy(max_attempts=3, backoff_min="2s", backoff_max=60, multiplier=1.5)
     hf.update_queue("queues/a", retry_policy=policy, default_lease="5s", expiry_action="delete")
@@ -80,7 +96,7 @@ def work_on_queues(hf: Client, said: list[Any]) -> None:
 class CommandsTest(unittest.TestCase):
     def test_the_fake_says_what_the_server_says(self) -> None:
         with Cluster(HOLDFAST, nodes=1) as cluster, Client(cluster.endpoints) as hf:
-            for scenario in (work_on_jobs, work_on_queues):
+            for scenario in (work_on_jobs, fail_a_job, work_on_queues):
                 served: list[Any] = []
                 faked: list[Any] = []
                 scenario(hf, served)

@@ -155,6 +155,22 @@ class ClientTest(ServerTest):
 
 
 class WorkerTest(ServerTest):
+    def test_each_job_keeps_what_its_handler_raised(self) -> None:
+        def handler(job: Job) -> None:
+            raise (ValueError if job.attempt == 1 else Bury)(f"job {job.id}")
+
+        ids = self.hf.enqueue_many(self.queue, range(8))
+        self.work(handler, concurrency=8, backoff=0.01)
+        wait_until(lambda: self.counts().buried == 8)
+        for job_id in ids:
+            records = self.hf.get_job(job_id).failure_records
+            self.assertEqual(
+                [(record.cause, record.type, record.message) for record in records],
+                [("failed", "ValueError", f"job {job_id}"), ("buried", "Bury", f"job {job_id}")],
+            )
+            self.assertIn("in handler", records[0].stack)
+            self.assertTrue(records[0].worker.endswith(f":{os.getpid()}"))
+
     def test_a_blocked_handler_keeps_its_lease(self) -> None:
         self.hf.enqueue(self.queue, 1, lease=1)
         self.work(lambda job: time.sleep(3.5))

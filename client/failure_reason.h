@@ -1,0 +1,28 @@
+// Why a job failed, as a handler says it. The server keeps it with the job.
+//
+// Thread-safety: a value, and a function without state.
+
+#ifndef HOLDFAST_CLIENT_FAILURE_REASON_H_
+#define HOLDFAST_CLIENT_FAILURE_REASON_H_
+
+#include <string>
+
+#include "proto/holdfast/v1/job.pb.h"
+
+namespace holdfast {
+
+// All parts are optional, and may have any length and any bytes.
+struct FailureReason {
+  std::string type = {};  // the kind of error, such as an exception's class
+  std::string message = {};
+  std::string stack = {};   // a stack trace or other detail
+  std::string worker = {};  // empty: HOST:PID of this process
+};
+
+// For ReleaseRequest and BuryRequest. Cuts the text to what the server keeps, and replaces bytes
+// that are not UTF-8 with U+FFFD, because the server would refuse the whole request.
+v1::FailureReport ToReport(const FailureReason& reason);
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_CLIENT_FAILURE_REASON_H_
