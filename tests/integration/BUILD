@@ -532,3 +532,26 @@ holdfast_python_test(
     main = "clients_page_test.py",
     tags = ["no-tsan"],
 )
+
+holdfast_python_test(
+    name = "failure_records_test",
+    size = "large",
+    srcs = ["node_test_case.py"],
+    args = ["$(rootpath //server:holdfast)"],
+    data = ["//server:holdfast"],
+    main = "failure_records_test.py",
+    tags = ["no-tsan"],
+)
+
+holdfast_python_test(
+    name = "time_of_day_test",
+    size = "large",
+    srcs = ["node_test_case.py"],
+    args = ["$(rootpath //server:holdfast)"],
+    data = ["//server:holdfast"],
+    main = "time_of_day_test.py",
+    tags = [
+        "no-asan",
+        "no-tsan",
+    ],
+)

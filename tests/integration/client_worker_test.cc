@@ -90,6 +90,17 @@ TEST_F(ClientWorkerTest, AHandlerThatThrowsHasFailedTheJob) {
   EXPECT_EQ(told, (std::map<std::string, std::string>{{"runtime_error", "no such user"},
                                                       {"int", "an exception of type int"}}));
   EXPECT_EQ(Counts().buried(), 2u);
+  v1::ListJobsRequest list;
+  list.set_queue("q");
+  list.set_state(v1::JOB_STATE_BURIED);
+  const auto buried = client_->Call(&v1::Holdfast::Stub::ListJobs, list);
+  ASSERT_TRUE(buried.ok()) << buried.status();
+  std::map<std::string, std::string> kept;  // by type
+  for (const v1::Job& job : buried->jobs()) {
+    for (const auto& record : job.failure_records()) kept[record.type()] = record.message();
+  }
+  EXPECT_EQ(kept, (std::map<std::string, std::string>{{"std::runtime_error", "no such user"},
+                                                      {"int", "an exception of type int"}}));
 }
 
 // With its wall clock set back during a wait the worker stopped renewing leases, and the job ran

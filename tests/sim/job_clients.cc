@@ -90,6 +90,7 @@ void JobClients::Do(uint64_t choice, Slot slot) {
     ReserveAfterClose(queue, slot);
   } else if (what < 98) {
     lost_workers_.Lose(static_cast<uint32_t>(random.Between(1, 3)));
+    failing_jobs_.Begin(slot);
   } else {
     Count(queue, slot, [](uint64_t) {});
   }

@@ -18,6 +18,7 @@
 
 #include "base/prng.h"
 #include "server/engine/engine.h"
+#include "tests/sim/failing_jobs.h"
 #include "tests/sim/lost_workers.h"
 #include "tests/sim/raft_checker.h"
 #include "tests/sim/run_result.h"
@@ -40,9 +41,11 @@ class JobClients {
     EngineAt engine_at;
   };
   JobClients(uint64_t seed, const Surroundings& around)
-      : seed_(seed), around_(around), lost_workers_(around.timeline, around.checker, [this] {
-          return around_.engine_at(kLeaderSlot);
-        }) {}
+      : seed_(seed),
+        around_(around),
+        lost_workers_(around.timeline, around.checker,
+                      [this] { return around_.engine_at(kLeaderSlot); }),
+        failing_jobs_(around.timeline, around.checker, around.engine_at) {}
 
   // One operation, chosen by `choice`, at `slot` first.
   void Do(uint64_t choice, Slot slot);
@@ -105,6 +108,7 @@ class JobClients {
   const uint64_t seed_;
   const Surroundings around_;
   LostWorkers lost_workers_;
+  FailingJobs failing_jobs_;
   testing::History history_;
   std::vector<Lease> old_leases_;
   std::vector<std::pair<CallPtr, std::function<void()>>> calls_;  // and what to do without answer
