@@ -23,10 +23,12 @@ cc_library(
     srcs = [
         "log_write.cc",
         "log_writer.cc",
+        "write_turns.cc",
     ],
     hdrs = [
         "log_write.h",
         "log_writer.h",
+        "write_turns.h",
     ],
     deps = [
         "//base:monotonic_time",

@@ -23,6 +23,8 @@ struct LogWrite {
   std::optional<raft::EntryId> compact = std::nullopt;
   // kNow: it counts only when it is on stable storage.
   SyncMode sync = SyncMode::kLater;
+  // No later write is stored before it, not even one of another shard.
+  bool is_barrier = false;
 
   bool empty() const {
     return !reset.has_value() && entries.empty() && !hard_state.has_value() && !compact.has_value();

@@ -3,6 +3,7 @@
 #include <pthread.h>
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "absl/synchronization/notification.h"
@@ -129,7 +130,6 @@ void LogWriter::Run() {
       SyncOrSeal();
     } else {
       WriteAll(&items);
-      items.clear();
     }
   }
   if (fatal_.ok()) {
@@ -157,20 +157,34 @@ void LogWriter::Fail(const absl::Status& status) {
 }
 
 void LogWriter::WriteAll(std::vector<Item>* items) {
-  for (size_t begin = 0; begin < items->size();) {
-    uint64_t bytes = 0;
-    size_t end = begin;
-    for (; end < items->size(); ++end) {
-      const uint64_t size = (*items)[end].write.size_bytes();
-      if (end > begin && bytes + size > options_.batch_bytes_max) break;
-      bytes += size;
+  for (;;) {
+    choice_.clear();
+    for (const Item& item : *items) {
+      choice_.push_back({item.shard, item.write.size_bytes()});
+      if (item.write.is_barrier) break;
     }
-    WriteSome(absl::MakeSpan(*items).subspan(begin, end - begin));
-    begin = end;
-  }
-  if (unsynced_since_ != MonotonicTime::InfiniteFuture() &&
-      MonotonicTime::Now() >= unsynced_since_ + options_.sync_interval) {
-    SyncOrSeal();
+    turns_.Choose(&choice_);
+    std::vector<Item> later;
+    size_t chosen = 0;
+    for (size_t i = 0; i < items->size(); ++i) {
+      if (i >= choice_.size() || !choice_[i].chosen) {
+        later.push_back(std::move((*items)[i]));
+        continue;
+      }
+      if (chosen != i) (*items)[chosen] = std::move((*items)[i]);
+      ++chosen;
+    }
+    WriteSome(absl::MakeSpan(items->data(), chosen));
+    items->clear();
+    if (unsynced_since_ != MonotonicTime::InfiniteFuture() &&
+        MonotonicTime::Now() >= unsynced_since_ + options_.sync_interval) {
+      SyncOrSeal();
+    }
+    if (later.empty()) return;
+    items->swap(later);
+    absl::MutexLock lock(&mutex_);
+    std::move(items_.begin(), items_.end(), std::back_inserter(*items));
+    items_.clear();
   }
 }
 

@@ -1,5 +1,6 @@
 // The one thread that writes a node's log: it takes everything that waits, of all shards, and
-// writes it with one sync.
+// writes it with one sync. If much waits, shards take turns and small writes go first
+// (write_turns.h).
 //
 //   loop threads ──Write──▶ [queue] ──▶ writer thread: LogStore::Write ──▶ done(status)
 //
@@ -38,6 +39,7 @@
 #include "base/monotonic_time.h"
 #include "base/types.h"
 #include "replication/node/log_write.h"
+#include "replication/node/write_turns.h"
 #include "storage/log_store.h"
 
 namespace holdfast {
@@ -72,7 +74,7 @@ class LogWriter {
   LogWriter(const LogWriter&) = delete;
   LogWriter& operator=(const LogWriter&) = delete;
 
-  // Reported in the order of the calls.
+  // A shard's writes are stored and reported in the order of the calls.
   void Write(ShardId shard, LogWrite write, Done done);
   // After a failed write of this shard: what is queued from here on is written again.
   void Resume(ShardId shard, Done done);
@@ -101,6 +103,7 @@ class LogWriter {
   bool Take(std::vector<Item>* items);
   // When to sync or to seal if nothing more comes.
   MonotonicTime DutyAt() const;
+  // Writes and removes `items`, and those that arrive while some are left.
   void WriteAll(std::vector<Item>* items);
   // One store write of `items`, in order; reports them.
   void WriteSome(absl::Span<Item> items);
@@ -124,6 +127,8 @@ class LogWriter {
   bool writing_ ABSL_GUARDED_BY(mutex_) = true;  // somebody; at first the thread
 
   // Of whoever is writing; while nobody is, of who holds the mutex.
+  WriteTurns turns_{options_.batch_bytes_max};
+  std::vector<WriteTurns::Write> choice_;
   LogBatch batch_;
   absl::Status fatal_;
   absl::flat_hash_map<ShardId, absl::Status> failed_shards_;

@@ -208,6 +208,55 @@ TEST_F(LogWriterTest, OneWriteIsBoundedInBytesButTakesOneEntryOfAnySize) {
   EXPECT_EQ(store_.writes(), (std::vector<size_t>{1, 2, 1, 1}));
 }
 
+TEST_F(LogWriterTest, SmallWritesPassLargeOnesOfOtherShardsOnly) {
+  Start({});
+  store_.Hold();
+  Append(kA);
+  store_.AwaitHeld();
+  Append(kA, 2 << 20);
+  Append(kA);
+  Append(kB);
+  store_.LetGo();
+  EXPECT_EQ(reports_.Await(4), (Strings{"A1 OK", "B1 OK", "A2 OK", "A3 OK"}));
+  EXPECT_EQ(store_.writes(), (std::vector<size_t>{1, 1, 1, 1}));
+}
+
+TEST_F(LogWriterTest, NoWritePassesABarrier) {
+  Start({});
+  store_.Hold();
+  Append(kA);
+  store_.AwaitHeld();
+  Append(kA, 2 << 20);
+  LogWrite barrier;
+  barrier.hard_state = {Term(1), ReplicaId(1), LogIndex(1)};
+  barrier.is_barrier = true;
+  writer_->Write(kA, std::move(barrier), reports_.Next("barrier"));
+  Append(kB);
+  store_.LetGo();
+  EXPECT_EQ(reports_.Await(4), (Strings{"A1 OK", "A2 OK", "barrier OK", "B1 OK"}));
+}
+
+TEST_F(LogWriterTest, ShardsWithLargeWritesTakeTurns) {
+  Start({});
+  store_.Hold();
+  Append(kA);
+  store_.AwaitHeld();
+  for (const ShardId shard : {kA, kA, kB, kB}) Append(shard, 5 << 20);
+  store_.LetGo();
+  EXPECT_EQ(reports_.Await(5), (Strings{"A1 OK", "A2 OK", "B1 OK", "A3 OK", "B2 OK"}));
+}
+
+TEST(WriteTurns, SmallWritesDoNotStarveALargeOne) {
+  WriteTurns turns(8 << 20);
+  bool chosen = false;
+  for (int batch = 0; batch < 4; ++batch) {
+    std::vector<WriteTurns::Write> waiting = {{kA, 10}, {kB, 16 << 20}};
+    turns.Choose(&waiting);
+    chosen |= waiting[1].chosen;
+  }
+  EXPECT_TRUE(chosen);
+}
+
 TEST_F(LogWriterTest, WithAnIntervalWritesAreReportedFirstAndSyncedSoon) {
   LogWriter::Options options;
   options.sync_interval = absl::Milliseconds(1);

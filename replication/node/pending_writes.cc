@@ -31,6 +31,7 @@ PendingWrites::Write PendingWrites::Take(raft::Ready* ready) {
   if (unwritten_hard_state_.has_value() &&
       std::any_of(ready->committed.begin(), ready->committed.end(), IsConfigChange)) {
     records.sync = SyncMode::kNow;
+    records.is_barrier = true;  // shard 0 may go on to forget the removed node
   }
   if (records.sync == SyncMode::kNow || !records.empty()) {
     records.hard_state = std::exchange(unwritten_hard_state_, std::nullopt);

@@ -39,6 +39,7 @@ TEST(PendingWrites, ACommittedConfigurationIsWrittenAtOnce) {
   const PendingWrites::Write write = writes.Take(&commit);
   EXPECT_TRUE(write.records.hard_state.has_value());
   EXPECT_EQ(write.records.sync, SyncMode::kNow);
+  EXPECT_TRUE(write.records.is_barrier);
 }
 
 TEST(PendingWrites, AWriteWithoutRecordsIsDoneWithTheOneBeforeIt) {
