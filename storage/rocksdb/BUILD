@@ -74,6 +74,8 @@ cc_library(
         "batch_files.h",
         "database.cc",
         "database.h",
+        "dead_payloads.cc",
+        "dead_payloads.h",
         "dead_rows.cc",
         "dead_rows.h",
         "reclaimer.cc",

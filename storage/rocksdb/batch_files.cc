@@ -69,6 +69,11 @@ absl::StatusOr<std::vector<BatchFile>> WriteBatchFiles(const rocksdb::Options& o
       return FromRocksDb(status, absl::StrCat("write rows of table ", TableName(table)));
     }
     files.push_back(writer.Take());
+    if (table != Table::kPayload || files.back().deletes == 0) continue;
+    for (size_t i = run.begin; i < run.end; ++i) {
+      const StateBatch::Row row = batch.At(table, sorted[i]);
+      if (row.is_delete) files.back().deleted_payloads.emplace_back(row.key);
+    }
   }
   return files;
 }

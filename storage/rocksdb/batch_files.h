@@ -23,6 +23,7 @@ struct BatchFile {
   uint64_t size = 0;
   uint64_t puts = 0;
   uint64_t deletes = 0;
+  std::vector<std::string> deleted_payloads = {};  // Their keys, ascending.
 };
 
 // Writes the rows of `table`, and after them the row `extra` unless it is null, into synced files

@@ -30,8 +30,10 @@ Reclaimer::Reclaimer(std::shared_ptr<Database> database,
 void Reclaimer::Flushed(const TableFiles& files,
                         const std::shared_ptr<const RocksDbSnapshot>& current) {
   in_use_.push_back(current);
+  last_flush_ = current->sequence();
   for (const Table table : kAllTables) {
     for (const BatchFile& file : files[static_cast<size_t>(table)]) {
+      payloads_.Deleted(file.deleted_payloads);
       if (std::max(file.puts, file.deletes) < kRowsWorthCompacting) continue;
       waiting_.push_back({.table = table,
                           .first = file.first,
@@ -137,8 +139,8 @@ bool Reclaimer::IsDense(const Range& deleted) const {
 }
 
 void Reclaimer::Compact(const Range& range) const {
-  if (range.deletes < kRowsWorthCompacting || range.deletes < range.puts) return;
-  if (!IsDense(range)) return;
+  const bool has_many = range.deletes >= kRowsWorthCompacting && range.deletes >= range.puts;
+  if (!range.is_mostly_dead && !(has_many && IsDense(range))) return;
   const rocksdb::Slice first(range.first);
   const rocksdb::Slice last(range.last);
   // Only a hint: if it fails, ordinary compaction reclaims the rows later.
@@ -148,6 +150,13 @@ void Reclaimer::Compact(const Range& range) const {
 }
 
 void Reclaimer::Run() {
+  for (DeadPayloads::Span& span : payloads_.TakeWorthCompacting()) {
+    waiting_.push_back({.table = Table::kPayload,
+                        .first = std::move(span.first),
+                        .last = std::move(span.last),
+                        .visible_from = last_flush_,
+                        .is_mostly_dead = true});
+  }
   if (waiting_.empty() && pinned_.empty()) return;
   const Files files = FilesNow();
   TakeReady(files);

@@ -28,6 +28,7 @@
 
 #include "storage/rocksdb/batch_files.h"
 #include "storage/rocksdb/database.h"
+#include "storage/rocksdb/dead_payloads.h"
 #include "storage/rocksdb/rocksdb_snapshot.h"
 
 namespace holdfast {
@@ -61,7 +62,8 @@ class Reclaimer {
     std::string last;  // Included.
     uint64_t puts = 0;
     uint64_t deletes = 0;
-    uint64_t visible_from = 0;  // The first sequence number that shows it.
+    uint64_t visible_from = 0;    // The first sequence number that shows it.
+    bool is_mostly_dead = false;  // Known from DeadPayloads; the counts are not set.
   };
 
   // A table file.
@@ -84,6 +86,8 @@ class Reclaimer {
   std::unique_ptr<RocksDbSnapshot> pin_;
   std::deque<Range> waiting_;  // For snapshots to go; rising by visible_from.
   std::vector<Range> pinned_;  // For another pin.
+  DeadPayloads payloads_{database_.get()};
+  uint64_t last_flush_ = 0;  // The first sequence number that shows it.
 };
 
 }  // namespace holdfast

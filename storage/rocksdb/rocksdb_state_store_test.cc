@@ -635,6 +635,27 @@ TEST_F(RocksDbStateStoreBacklog, RowsThatASnapshotShowsAreReclaimedWhenItIsGone)
   AwaitReclaimed(store_.get(), before / 20);
 }
 
+// Too few rows were deleted to start a compaction, however large they were.
+TEST_F(RocksDbStateStoreBacklog, AFewLargePayloadsAreReclaimedWithoutFurtherFlushes) {
+  Prng prng(3);
+  std::string body(256 << 10, '\0');
+  for (char& c : body) c = static_cast<char>(prng.Next());
+  StateBatch batch;
+  for (uint32_t n = 0; n < 40; ++n) batch.PutReference(Table::kPayload, Key(n / 20, n), body);
+  Flush(batch);
+  for (uint32_t n = 0; n < 39; n += 3) {
+    batch.Clear();
+    for (uint32_t i = n; i < n + 3; ++i) batch.Delete(Table::kPayload, Key(i / 20, i));
+    Flush(batch);
+  }
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(60);
+  while (store_->Stats().disk_bytes > (1 << 20) && std::chrono::steady_clock::now() < deadline) {
+    store_->Reclaim();
+  }
+  EXPECT_LE(store_->Stats().disk_bytes, uint64_t{1} << 20);
+  EXPECT_EQ(**store_->Snapshot()->Get(Table::kPayload, Key(1, 39)), body);
+}
+
 TEST(StatePressure, FollowsWhatReadsAndCompactionHaveToBear) {
   StateStats stats;
   EXPECT_EQ(PressureOf(stats), StatePressure::kNone);
