@@ -7,14 +7,18 @@ release_sources()
 cc_library(
     name = "waiting",
     srcs = [
+        "bulk_lane.cc",
         "holder_registry.cc",
         "proposer.cc",
         "waiter_table.cc",
     ],
     hdrs = [
         "admission.h",
+        "bulk_lane.h",
+        "fair_share.h",
         "holder_registry.h",
         "proposer.h",
+        "submission.h",
         "waiter_table.h",
     ],
     deps = [

@@ -31,8 +31,12 @@ void LeaderCommands::AddLevel() {
                                  .default_retry = is_new ? new_default_retry_ : RetryPolicy()}});
 }
 
+bool LeaderCommands::MayExpire() const {
+  return expiry_ == Expiry::kIdle && (!has_backlog_ || proposer_->bulk_work() == BulkWork::kGoesOn);
+}
+
 void LeaderCommands::AddExpire(LogTime now) {
-  if (expiry_ != Expiry::kIdle) return;
+  if (!MayExpire()) return;
   if (machine_->NextDeadline() > now && !machine_->HasGarbage()) return;
   expiry_ = Expiry::kQueued;
   proposer_->SubmitInternal({.request = {}, .body = ExpireCommand{.max = kExpireMax}});
@@ -54,11 +58,13 @@ void LeaderCommands::Proposed(LogPosition position) {
 }
 
 void LeaderCommands::Applied(LogPosition position) {
-  if (expiry_ == Expiry::kProposed && position.index >= expire_index_) expiry_ = Expiry::kIdle;
+  if (expiry_ != Expiry::kProposed || position.index < expire_index_) return;
+  expiry_ = Expiry::kIdle;
+  has_backlog_ = machine_->HasGarbage() || machine_->NextDeadline() <= machine_->now();
 }
 
 LogTime LeaderCommands::NextDeadline() const {
-  return expiry_ == Expiry::kIdle ? machine_->NextDeadline() : LogTime::Never();
+  return MayExpire() ? machine_->NextDeadline() : LogTime::Never();
 }
 
 void LeaderCommands::RaiseTo(FeatureLevel level) { wanted_level_ = std::max(wanted_level_, level); }

@@ -37,7 +37,8 @@ class LeaderCommands {
   // The entry built last was proposed at `position`.
   void Proposed(LogPosition position);
   void Applied(LogPosition position);
-  // When a deadline is due next; Never() if none is, or while an Expire command is on its way.
+  // When a deadline is due next; Never() if none is, or while an Expire command is on its way
+  // or has to wait.
   LogTime NextDeadline() const;
 
   // The shard is to have at least this feature level as soon as it leads.
@@ -54,6 +55,7 @@ class LeaderCommands {
   // Of the one Expire command that may be under way.
   enum class Expiry : uint8_t { kIdle, kQueued, kProposed };
 
+  bool MayExpire() const;
   void AddLevel();
   void AddExpire(LogTime now);
   void AddMark();
@@ -63,7 +65,8 @@ class LeaderCommands {
   Proposer* const proposer_;
   const RetryPolicy new_default_retry_;
   Expiry expiry_ = Expiry::kIdle;
-  LogIndex expire_index_;  // where it is, if proposed
+  bool has_backlog_ = false;  // the last one left work undone
+  LogIndex expire_index_;     // where it is, if proposed
   FeatureLevel wanted_level_ = kFirstLevel;
   FeatureLevel proposed_level_ = kFirstLevel;  // in this term
   int64_t next_mark_micros_ = 0;               // not before; monotonic

@@ -1,13 +1,31 @@
 #include "server/shard/offer.h"
 
 namespace holdfast {
+namespace {
 
-bool MayFindJob(const Machine& machine, std::string_view name) {
-  const QueueRecord* const queue = machine.FindQueue(name);
-  if (queue == nullptr || queue->counts[static_cast<int>(JobState::kReady)] == 0) return false;
-  if (queue->paused_until > machine.now()) return false;
-  const uint64_t reserved = queue->counts[static_cast<int>(JobState::kReserved)];
-  return queue->options.max_reserved == 0 || reserved < queue->options.max_reserved;
+uint64_t LeaseRoomOf(const QueueRecord& queue, LogTime now) {
+  if (queue.paused_until > now) return 0;
+  const uint64_t cap = queue.options.max_reserved;
+  const uint64_t reserved = queue.counts[static_cast<int>(JobState::kReserved)];
+  return cap == 0 ? UINT64_MAX : cap - std::min(cap, reserved);
+}
+
+}  // namespace
+
+uint64_t LeaseRoom(const Machine& machine, std::string_view queue) {
+  const QueueRecord* const record = machine.FindQueue(queue);
+  return record == nullptr ? UINT64_MAX : LeaseRoomOf(*record, machine.now());
+}
+
+uint64_t AvailableJobs(const Machine& machine, std::string_view queue) {
+  const QueueRecord* const record = machine.FindQueue(queue);
+  if (record == nullptr) return 0;
+  return std::min<uint64_t>(record->counts[static_cast<int>(JobState::kReady)],
+                            LeaseRoomOf(*record, machine.now()));
+}
+
+bool MayFindJob(const Machine& machine, std::string_view queue) {
+  return AvailableJobs(machine, queue) > 0;
 }
 
 Offer OfferNow(const Machine& machine, const std::vector<std::string>& queues, uint32_t max) {

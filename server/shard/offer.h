@@ -33,6 +33,12 @@ using OfferDone = absl::AnyInvocable<void(absl::StatusOr<Offer>) &&>;
 // At most `max` heads. Jobs that are not in memory count as one head that comes first.
 Offer OfferNow(const Machine& machine, const std::vector<std::string>& queues, uint32_t max);
 
+// How many more leases the queue's limits allow now, whether or not jobs are ready. Every limit on
+// hand-outs belongs here, or waiting reserves are woken for nothing.
+uint64_t LeaseRoom(const Machine& machine, std::string_view queue);
+// How many jobs of the queue could be handed out now.
+uint64_t AvailableJobs(const Machine& machine, std::string_view queue);
+
 // False: a reserve of this queue would find nothing ready.
 bool MayFindJob(const Machine& machine, std::string_view queue);
 // The same for several queues, a range of strings.

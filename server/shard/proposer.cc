@@ -19,16 +19,26 @@ void Proposer::SubmitInternal(const Command& command) {
   internal_.push_back(EncodeCommand(command));
 }
 
+void Proposer::Submit(Submission submission) {
+  if (bulk_.Offer(&submission, pending_ever_)) return;
+  ++pending_ever_;
+  pending_.push_back(std::move(submission));
+}
+
+void Proposer::Try(WaiterPtr waiter) {
+  reserves_[waiter->id] = waiter.get();
+  trying_.push_back(std::move(waiter));
+}
+
 Waiter* Proposer::FindTrying(ReserveId id) {
-  for (const WaiterPtr& waiter : trying_) {
-    if (waiter->id == id) return waiter.get();
+  const auto it = reserves_.find(id);
+  return it == reserves_.end() ? nullptr : it->second;
+}
+
+void Proposer::ForgetReserves(const InFlight& entry) {
+  for (const Slot& slot : entry.slots) {
+    if (slot.waiter != nullptr) reserves_.erase(slot.waiter->id);
   }
-  for (const InFlight& entry : in_flight_) {
-    for (const Slot& slot : entry.slots) {
-      if (slot.waiter != nullptr && slot.waiter->id == id) return slot.waiter.get();
-    }
-  }
-  return nullptr;
 }
 
 void Proposer::AddReserve(WaiterPtr waiter) {
@@ -49,7 +59,9 @@ bool Proposer::IsFull(size_t next_bytes) const {
 // The longest waiting reserves of the queue, as many as the jobs just enqueued may serve. Who
 // waits for an offer is woken when the entry is applied.
 void Proposer::AddParked(const std::string& queue, uint32_t jobs) {
-  for (uint32_t served = 0; served < jobs && !IsFull(kReserveBytes);) {
+  if (parked_->CountFor(queue) == 0) return;
+  const uint64_t leases = lease_room_ ? std::min<uint64_t>(jobs, lease_room_(queue)) : jobs;
+  for (uint32_t served = 0; served < leases && !IsFull(kReserveBytes);) {
     WaiterPtr waiter = parked_->TakeForGrant(queue);
     if (waiter == nullptr) return;
     served += std::max(1u, waiter->request.max);
@@ -57,11 +69,37 @@ void Proposer::AddParked(const std::string& queue, uint32_t jobs) {
   }
 }
 
-Proposer::Entry Proposer::BuildEntry(LogTime now) {
-  CHECK(HasWork());
-  commands_.clear();
-  bytes_ = 0;
-  slots_ = std::vector<Slot>();
+void Proposer::Add(Submission submission) {
+  bytes_ += EntryCost(submission.command.size());
+  commands_.push_back(std::move(submission.command));
+  slots_.push_back({.done = std::move(submission.done),
+                    .permit = std::move(submission.permit),
+                    .waiter = nullptr,
+                    .from_peer = submission.from_peer});
+  if (submission.jobs > 0 && parked_->size() > 0) AddParked(submission.queue, submission.jobs);
+}
+
+bool Proposer::IsBulkReady() const {
+  if (bulk_.empty()) return false;
+  const BulkLane::Item& next = bulk_.Front();
+  // An earlier small command may be for the same queue.
+  if (pending_ever_ - pending_.size() < next.after) return false;
+  if (!next.is_bulk) return true;
+  return bulk_work_ == BulkWork::kGoesOn &&
+         std::none_of(in_flight_.begin(), in_flight_.end(),
+                      [](const InFlight& entry) { return entry.is_bulk; });
+}
+
+bool Proposer::FillFromLane() {
+  bool is_bulk = false;
+  while (IsBulkReady() && !IsFull(bulk_.Front().submission.command.size())) {
+    is_bulk |= bulk_.Front().is_bulk;
+    Add(bulk_.Pop());
+  }
+  return is_bulk;
+}
+
+void Proposer::FillWithSmall() {
   while (!internal_.empty() && !IsFull(internal_.front().size())) {
     commands_.push_back(std::move(internal_.front()));
     bytes_ += EntryCost(commands_.back().size());
@@ -70,26 +108,43 @@ Proposer::Entry Proposer::BuildEntry(LogTime now) {
   }
   internal_count_ = commands_.size();
   while (!pending_.empty() && !IsFull(pending_.front().command.size())) {
-    Submission next = std::move(pending_.front());
+    Add(std::move(pending_.front()));
     pending_.pop_front();
-    bytes_ += EntryCost(next.command.size());
-    commands_.push_back(std::move(next.command));
-    slots_.push_back({.done = std::move(next.done),
-                      .permit = std::move(next.permit),
-                      .waiter = nullptr,
-                      .from_peer = next.from_peer});
-    if (next.jobs > 0 && parked_->size() > 0) AddParked(next.queue, next.jobs);
   }
   while (!trying_.empty() && !IsFull(kReserveBytes)) {
+    reserves_.erase(trying_.front()->id);  // until Proposed: the entry may be refused
     AddReserve(std::move(trying_.front()));
     trying_.pop_front();
   }
-  return {.bytes = ::holdfast::BuildEntry(now, absl::Span<const std::string>(commands_)),
-          .slots = std::move(slots_)};
+}
+
+Proposer::Entry Proposer::BuildEntry(LogTime now) {
+  CHECK(HasWork());
+  commands_.clear();
+  bytes_ = 0;
+  internal_count_ = 0;
+  slots_ = std::vector<Slot>();
+  Entry entry;
+  // LeaderCommands counts on its commands being in the very next entry.
+  if (IsBulkReady() && internal_.empty() && (bulk_was_passed_ || !HasSmallWork())) {
+    entry.is_bulk = FillFromLane();
+    bulk_was_passed_ = false;
+  } else {
+    FillWithSmall();
+    bulk_was_passed_ = IsBulkReady();
+  }
+  entry.bytes = ::holdfast::BuildEntry(now, absl::Span<const std::string>(commands_));
+  entry.slots = std::move(slots_);
+  commands_.resize(internal_count_);  // or an idle shard would keep its last body
+  return entry;
 }
 
 void Proposer::Proposed(LogPosition position, Entry entry) {
-  in_flight_.push_back({position, std::move(entry.bytes), std::move(entry.slots)});
+  for (const Slot& slot : entry.slots) {
+    if (slot.waiter != nullptr) reserves_[slot.waiter->id] = slot.waiter.get();
+  }
+  if (entry.is_bulk) last_bulk_bytes_ = entry.bytes->size();
+  in_flight_.push_back({position, std::move(entry.bytes), std::move(entry.slots), entry.is_bulk});
 }
 
 void Proposer::Refused() {
@@ -107,6 +162,7 @@ std::vector<Proposer::Slot> Proposer::TakeSlots(LogPosition position, std::vecto
     if (!is_this && first.position.index > position.index && first.position.term >= position.term) {
       break;
     }
+    ForgetReserves(first);
     if (is_this) {
       slots = std::move(first.slots);
     } else {
@@ -123,11 +179,15 @@ std::vector<Proposer::InFlight> Proposer::TakeInFlight(LogIndex committed) {
   std::vector<InFlight> taken(std::make_move_iterator(first),
                               std::make_move_iterator(in_flight_.end()));
   in_flight_.erase(first, in_flight_.end());
+  for (const InFlight& entry : taken) ForgetReserves(entry);
   return taken;
 }
 
 Proposer::Pending Proposer::TakePending() {
   internal_.clear();
+  for (const WaiterPtr& waiter : trying_) reserves_.erase(waiter->id);
+  // A queue's commands in the lane are later than its others.
+  while (!bulk_.empty()) pending_.push_back(bulk_.Pop());
   return {.submissions = std::exchange(pending_, {}), .waiters = std::exchange(trying_, {})};
 }
 

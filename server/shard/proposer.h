@@ -9,6 +9,9 @@
 // An entry is everything that waits at the moment, up to a bound on its bytes; nothing waits on
 // a timer to fill it.
 //
+// Bulk commands (bulk_lane.h) get separate entries, one in flight at a time. Small commands go
+// first, but a bulk entry that is ready lets only one of their entries pass.
+//
 // Bounds: what is pending is bounded by Admission, waiters by waiters_max.
 // Thread-safety: loop-bound with its shard. Pure but for the waiters' callbacks it carries.
 
@@ -17,30 +20,26 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <string>
+#include <utility>
 #include <vector>
 
+#include "absl/container/flat_hash_map.h"
 #include "base/types.h"
 #include "queue/command.h"
 #include "replication/replicated_log.h"
 #include "server/codec/entry_codec.h"
 #include "server/engine/engine.h"
 #include "server/shard/admission.h"
+#include "server/shard/bulk_lane.h"
+#include "server/shard/submission.h"
 #include "server/shard/waiter_table.h"
 
 namespace holdfast {
 
-// One encoded command and who waits for its outcome.
-struct Submission {
-  std::string command;  // server/codec/command_codec
-  // Of an enqueue: its queue and how many jobs it brings, for the reserves that wait there.
-  std::string queue;
-  uint32_t jobs = 0;
-  ExecuteDone done;  // may be empty: nobody waits
-  Admission::Permit permit;
-  // Another node's: if it is certainly not executed it is answered so, and not given back.
-  bool from_peer = false;
-};
+// Whether bulk work may go on: the commands of BulkLane, and a backlog of deadlines.
+enum class BulkWork : uint8_t { kGoesOn, kWaits };
 
 class Proposer {
  public:
@@ -48,6 +47,7 @@ class Proposer {
     size_t entry_bytes_max = 1 << 20;  // but at least one command
     size_t entry_commands_max = 16384;
     size_t entries_in_flight_max = 4;
+    size_t bulk_bytes = 128 << 10;  // BulkLane::kOff: all commands keep their order
   };
   // One command of an entry: the submission's callback, or the waiter, or neither (internal).
   struct Slot {
@@ -61,17 +61,32 @@ class Proposer {
     LogPosition position;
     EntryBuffer bytes;
     std::vector<Slot> slots;  // one a command
+    bool is_bulk = false;
   };
 
-  Proposer(const Options& options, WaiterTable* parked) : options_(options), parked_(parked) {}
+  // How many more leases a queue's limits allow now.
+  using LeaseRoomFn = std::function<uint64_t(const std::string& queue)>;
 
-  void Submit(Submission submission) { pending_.push_back(std::move(submission)); }
+  // `lease_room` may be empty: there are no limits.
+  Proposer(const Options& options, WaiterTable* parked, LeaseRoomFn lease_room = nullptr)
+      : options_(options),
+        parked_(parked),
+        lease_room_(std::move(lease_room)),
+        bulk_(options.bulk_bytes) {}
+
+  void Submit(Submission submission);
   // Nobody waits for it; it goes before what is pending.
   void SubmitInternal(const Command& command);
   // The reserve goes into the next entry.
-  void Try(WaiterPtr waiter) { trying_.push_back(std::move(waiter)); }
+  void Try(WaiterPtr waiter);
 
-  bool HasWork() const { return !pending_.empty() || !trying_.empty() || !internal_.empty(); }
+  void SetBulkWork(BulkWork work) { bulk_work_ = work; }
+  BulkWork bulk_work() const { return bulk_work_; }
+  // The size of the last bulk entry that was proposed.
+  size_t last_bulk_bytes() const { return last_bulk_bytes_; }
+
+  // Whether an entry can be built now.
+  bool HasWork() const { return HasSmallWork() || IsBulkReady(); }
   bool HasInFlight() const { return !in_flight_.empty(); }
   bool HasRoom() const { return in_flight_.size() < options_.entries_in_flight_max; }
   // A reserve that is in an entry or about to be; nullptr if there is none.
@@ -80,6 +95,7 @@ class Proposer {
   struct Entry {
     EntryBuffer bytes;
     std::vector<Slot> slots;
+    bool is_bulk = false;
   };
   // REQUIRES: HasWork().
   Entry BuildEntry(LogTime now);
@@ -100,16 +116,31 @@ class Proposer {
   Pending TakePending();
 
  private:
+  bool HasSmallWork() const { return !pending_.empty() || !trying_.empty() || !internal_.empty(); }
+  bool IsBulkReady() const;
+  void FillWithSmall();
+  // False if the lane gave only small commands.
+  bool FillFromLane();
+  void Add(Submission submission);
+  void ForgetReserves(const InFlight& entry);
   bool IsFull(size_t next_bytes) const;
   void AddReserve(WaiterPtr waiter);
   void AddParked(const std::string& queue, uint32_t jobs);
 
   const Options options_;
   WaiterTable* const parked_;
+  const LeaseRoomFn lease_room_;
   std::deque<std::string> internal_;
   std::deque<Submission> pending_;
   std::deque<WaiterPtr> trying_;
   std::deque<InFlight> in_flight_;
+  absl::flat_hash_map<ReserveId, Waiter*> reserves_;  // those of trying_ and in_flight_
+
+  BulkLane bulk_;
+  BulkWork bulk_work_ = BulkWork::kGoesOn;
+  uint64_t pending_ever_ = 0;  // how many commands have entered pending_
+  bool bulk_was_passed_ = false;
+  size_t last_bulk_bytes_ = 0;
 
   // Of the entry being built.
   std::vector<std::string> commands_;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -51,7 +52,8 @@ Shard::Shard(const Options& options, Parts parts)
           [this](Applier::Applied entry) { OnApplied(std::move(entry)); }, parts_.on_fatal),
       leadership_(parts_.executor, &*machine_),
       waiting_(options.waiters_max),
-      proposer_(options.proposer, waiting_.table()),
+      proposer_(options.proposer, waiting_.table(),
+                [this](const std::string& queue) { return LeaseRoom(*machine_, queue); }),
       leader_commands_(parts_.executor, &*machine_, &proposer_, options.new_default_retry),
       payloads_(options.shard, parts_.reader, &applier_, parts_.on_fatal),
       answers_(&*machine_, &payloads_),
@@ -183,12 +185,18 @@ void Shard::SchedulePump() {
 void Shard::Pump() {
   if (!leading()) return;
   for (;;) {
+    // Bulk work leaves room for small commands until the flush ends. Flushed() pumps again.
+    const uint64_t unflushed = overlay_.bytes();
+    const uint64_t unflushed_max = options_.overlay_bytes_max;
+    proposer_.SetBulkWork(unflushed > unflushed_max - unflushed_max / 4 ? BulkWork::kWaits
+                                                                        : BulkWork::kGoesOn);
     const LogTime now = leadership_.Stamp(proposer_.HasInFlight());
     leader_commands_.AddDue(now);
     if (!proposer_.HasWork() || !proposer_.HasRoom()) break;
     // Applying may wait for rows; what is agreed on and not applied stays bounded too.
     if (applier_.backlog() >= options_.proposer.entries_in_flight_max) break;
-    if (overlay_.bytes() > options_.overlay_bytes_max) break;  // Flushed() pumps again
+    // The last bulk entry alone may be larger than that room.
+    if (unflushed > unflushed_max && unflushed - unflushed_max > proposer_.last_bulk_bytes()) break;
     Proposer::Entry entry = proposer_.BuildEntry(now);
     const absl::StatusOr<LogPosition> position = log_->Propose(entry.bytes);
     if (!position.ok()) {
@@ -228,6 +236,7 @@ void Shard::SetTimer() {
     if (next != timer_micros_) return;  // an earlier one was set since
     timer_micros_ = INT64_MAX;
     waiting_.EndLate(parts_.executor->MonotonicMicros());
+    waiting_.OfferAgain(*machine_, parts_.executor->MonotonicMicros());
     Pump();
     SetTimer();
   });
@@ -281,17 +290,18 @@ void Shard::OnApplied(Applier::Applied applied) {
     }
     answers_.DeliverCold();
   }
-  waiting_.Wake(&*machine_, &proposer_);
+  waiting_.Wake(&*machine_, &proposer_, parts_.executor->MonotonicMicros());
   barriers_.Release();
   flush_.ResumeFreeze();
   applier_.Refill();
-  if (leading()) SchedulePump();
+  leading() ? SchedulePump() : SetTimer();
   log_->Applied(position.index);
   if (options_.backing == Backing::kNothing) flush_.CutUnkeptLog();
 }
 
 void Shard::AnswerReserve(WaiterPtr waiter, ExecuteResult result) {
   const Outcome& outcome = result.outcome;
+  waiting_.Tried(*waiter, outcome);
   if (!outcome.grants.empty() && waiter->cancelled) {
     if (std::optional<Command> command = ReturnOf(outcome, waiter->request.request)) {
       proposer_.SubmitInternal(*command);

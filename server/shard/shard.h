@@ -71,7 +71,8 @@ class Shard final : public StateMachine {
     Machine::Options machine;
     Proposer::Options proposer;
     size_t waiters_max = 100'000;
-    // With more unflushed bytes than this nothing is proposed until a flush has ended.
+    // With more unflushed bytes than this nothing is proposed until a flush has ended. Bulk work
+    // waits from three quarters of it on, so a flush must begin below that.
     uint64_t overlay_bytes_max = 0;
     // kNothing: the log is cut behind what is applied. REQUIRES: no other replicas; the store is
     // empty and stays so.

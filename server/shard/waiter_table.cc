@@ -11,7 +11,7 @@ void WaiterTable::Park(WaiterPtr waiter) {
   if (waiter->turn == 0) waiter->turn = ++turns_;
   waiter->parked = true;
   for (const std::string& queue : waiter->request.queues) {
-    queues_[queue].insert({waiter->turn, waiter->id});
+    ListsOf(*waiter)[queue].insert({waiter->turn, waiter->id});
   }
   deadlines_.insert({waiter->deadline_micros, waiter->id});
   const ReserveId id = waiter->id;
@@ -22,30 +22,29 @@ WaiterPtr WaiterTable::Take(absl::flat_hash_map<ReserveId, WaiterPtr>::iterator 
   WaiterPtr waiter = std::move(it->second);
   waiters_.erase(it);
   deadlines_.erase({waiter->deadline_micros, waiter->id});
+  Lists& lists = ListsOf(*waiter);
   for (const std::string& queue : waiter->request.queues) {
-    const auto list = queues_.find(queue);
-    CHECK(list != queues_.end());
+    const auto list = lists.find(queue);
+    CHECK(list != lists.end());
     list->second.erase({waiter->turn, waiter->id});
-    if (list->second.empty()) queues_.erase(list);
+    if (list->second.empty()) lists.erase(list);
   }
   waiter->parked = false;
   return waiter;
 }
 
-WaiterPtr WaiterTable::TakeFor(std::string_view queue) {
-  const auto list = queues_.find(queue);
-  if (list == queues_.end()) return nullptr;
+WaiterPtr WaiterTable::TakeFirst(const Lists& lists, std::string_view queue) {
+  const auto list = lists.find(queue);
+  if (list == lists.end()) return nullptr;
   return Take(waiters_.find(list->second.begin()->id));
 }
 
-WaiterPtr WaiterTable::TakeForGrant(std::string_view queue) {
-  const auto list = queues_.find(queue);
-  if (list == queues_.end()) return nullptr;
-  for (const Turn& turn : list->second) {
-    const auto it = waiters_.find(turn.id);
-    if (!it->second->offer_only) return Take(it);
+size_t WaiterTable::CountFor(std::string_view queue) const {
+  size_t count = 0;
+  for (const Lists* lists : {&for_grants_, &for_offers_}) {
+    if (const auto list = lists->find(queue); list != lists->end()) count += list->second.size();
   }
-  return nullptr;
+  return count;
 }
 
 WaiterPtr WaiterTable::Remove(ReserveId id) {

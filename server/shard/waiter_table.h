@@ -1,7 +1,7 @@
 // The reserves of one shard that have found nothing and wait for a job, first come first served
 // in each queue.
 //
-//            Park                TakeFor / TakeAny
+//            Park                TakeForGrant
 //   (new) ─────────▶ parked ─────────────────────────▶ (the shard proposes its reserve)
 //                      │  ▲                                 │ nothing was ready
 //           Remove,    │  └─────────── Park ────────────────┘
@@ -50,10 +50,9 @@ class WaiterTable {
   // Takes a waiter in. A waiter that was taken out to try and found nothing keeps its turn.
   void Park(WaiterPtr waiter);
 
-  // The longest waiting one of a queue, out of the table; nullptr if there is none.
-  WaiterPtr TakeFor(std::string_view queue);
-  // The same, but not one that waits for an offer.
-  WaiterPtr TakeForGrant(std::string_view queue);
+  // Takes out the queue's longest waiter of that kind; nullptr if there is none.
+  WaiterPtr TakeForGrant(std::string_view queue) { return TakeFirst(for_grants_, queue); }
+  WaiterPtr TakeForOffer(std::string_view queue) { return TakeFirst(for_offers_, queue); }
   // That one by its id; nullptr if it is not parked.
   WaiterPtr Remove(ReserveId id);
   // One whose deadline has come; nullptr if there is none.
@@ -64,6 +63,8 @@ class WaiterTable {
 
   // INT64_MAX if none waits.
   int64_t NextDeadlineMicros() const;
+  // How many wait for this queue.
+  size_t CountFor(std::string_view queue) const;
   size_t size() const { return waiters_.size(); }
 
  private:
@@ -77,10 +78,15 @@ class WaiterTable {
     ReserveId id;
     auto operator<=>(const Turn&) const = default;
   };
+  using Lists = absl::flat_hash_map<std::string, absl::btree_set<Turn>, StringHash, StringEqual>;
+
+  Lists& ListsOf(const Waiter& waiter) { return waiter.offer_only ? for_offers_ : for_grants_; }
+  WaiterPtr TakeFirst(const Lists& lists, std::string_view queue);
   WaiterPtr Take(absl::flat_hash_map<ReserveId, WaiterPtr>::iterator it);
 
   absl::flat_hash_map<ReserveId, WaiterPtr> waiters_;
-  absl::flat_hash_map<std::string, absl::btree_set<Turn>, StringHash, StringEqual> queues_;
+  Lists for_grants_;
+  Lists for_offers_;
   absl::btree_set<Deadline> deadlines_;
   uint64_t turns_ = 0;
 };

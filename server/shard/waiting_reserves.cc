@@ -3,11 +3,14 @@
 #include <algorithm>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "server/engine/failed_result.h"
 #include "server/shard/answers.h"
+#include "server/shard/fair_share.h"
+#include "server/shard/offer.h"
 
 namespace holdfast {
 
@@ -20,6 +23,15 @@ void WaitingReserves::Park(WaiterPtr waiter) {
     return std::move(waiter->done)(FailedResult(absl::ResourceExhaustedError(
         absl::StrCat(table_.size(), " reserves are waiting at this shard, which is the limit"))));
   }
+  for (const std::string& queue : waiter->request.queues) {
+    const ShareUse use = {.total = static_cast<int64_t>(table_.size()) + 1,
+                          .own = static_cast<int64_t>(table_.CountFor(queue)) + 1};
+    // One that has waited before keeps its place.
+    if (waiter->turn != 0 || IsFairShare(use, static_cast<int64_t>(waiters_max_))) continue;
+    return std::move(waiter->done)(FailedResult(absl::ResourceExhaustedError(
+        absl::StrCat(use.own - 1, " reserves are waiting for queue ", queue,
+                     "; the remaining room is kept for other queues"))));
+  }
   table_.Park(std::move(waiter));
 }
 
@@ -30,22 +42,48 @@ bool WaitingReserves::Cancel(ReserveId id) {
   return true;
 }
 
-void WaitingReserves::Wake(Machine* machine, Proposer* proposer) {
-  for (const std::string& name : machine->TakeWakeups()) {
-    const QueueRecord* const queue = machine->FindQueue(name);
-    if (queue == nullptr) continue;
-    uint64_t ready = queue->counts[static_cast<int>(JobState::kReady)];
-    while (ready > 0) {
-      WaiterPtr waiter = table_.TakeFor(name);
+void WaitingReserves::Tried(const Waiter& waiter, const Outcome& outcome) {
+  if (waiter.turn == 0 || table_.size() == 0) return;
+  const std::vector<std::string>& queues = waiter.request.queues;
+  const bool took_what_it_could = outcome.code == OutcomeCode::kNothingReady ||
+                                  (outcome.code == OutcomeCode::kOk && queues.size() == 1);
+  if (outcome.replayed || !took_what_it_could) passed_on_.insert(queues.begin(), queues.end());
+}
+
+void WaitingReserves::Wake(Machine* machine, Proposer* proposer, int64_t now_micros) {
+  std::vector<std::string> queues = machine->TakeWakeups();
+  for (const std::string& queue : queues) passed_on_.erase(queue);
+  queues.insert(queues.end(), passed_on_.begin(), passed_on_.end());
+  passed_on_.clear();
+  if (table_.size() == 0) return;
+  for (const std::string& queue : queues) {
+    uint64_t jobs = AvailableJobs(*machine, queue);
+    MakeOffers(queue, {.jobs = jobs, .spare = kSpareOffers}, now_micros);
+    while (jobs > 0) {
+      WaiterPtr waiter = table_.TakeForGrant(queue);
       if (waiter == nullptr) break;
-      if (waiter->offer_only) {
-        // An offer takes no job: others may have it as well.
-        std::move(waiter->done)(ExecuteResult());
-        continue;
-      }
-      ready -= std::min<uint64_t>(ready, waiter->request.max);
+      jobs -= std::min<uint64_t>(jobs, waiter->request.max);
       proposer->Try(std::move(waiter));
     }
+  }
+}
+
+void WaitingReserves::MakeOffers(const std::string& queue, Offers offers, int64_t now_micros) {
+  if (offers.jobs == 0) return;
+  for (uint64_t made = 0; made < offers.jobs + offers.spare; ++made) {
+    const WaiterPtr waiter = table_.TakeForOffer(queue);
+    if (waiter == nullptr) return;
+    std::move(waiter->done)(ExecuteResult());
+  }
+  to_repeat_[queue] = offers.spare;
+  offer_again_micros_ = std::min(offer_again_micros_, now_micros + kOfferAgainMicros);
+}
+
+void WaitingReserves::OfferAgain(const Machine& machine, int64_t now_micros) {
+  if (now_micros < offer_again_micros_) return;
+  offer_again_micros_ = INT64_MAX;
+  for (const auto& [queue, spare] : std::exchange(to_repeat_, {})) {
+    MakeOffers(queue, {.jobs = AvailableJobs(machine, queue), .spare = 2 * spare}, now_micros);
   }
 }
 

@@ -29,9 +29,9 @@ TEST(Waiters, AreServedFirstComeFirstServedInEachQueue) {
   WaiterTable table;
   table.Park(MakeWaiter(1, {"a", "b"}));
   table.Park(MakeWaiter(2, {"b"}));
-  EXPECT_EQ(IdOf(table.TakeFor("b")), 1u);
-  EXPECT_EQ(table.TakeFor("a"), nullptr);
-  EXPECT_EQ(IdOf(table.TakeFor("b")), 2u);
+  EXPECT_EQ(IdOf(table.TakeForGrant("b")), 1u);
+  EXPECT_EQ(table.TakeForGrant("a"), nullptr);
+  EXPECT_EQ(IdOf(table.TakeForGrant("b")), 2u);
   EXPECT_EQ(table.size(), 0u);
 }
 
@@ -39,9 +39,9 @@ TEST(Waiters, KeepTheirTurnWhenTheyFoundNothing) {
   WaiterTable table;
   table.Park(MakeWaiter(1, {"a"}));
   table.Park(MakeWaiter(2, {"a"}));
-  WaiterPtr first = table.TakeFor("a");
+  WaiterPtr first = table.TakeForGrant("a");
   table.Park(std::move(first));
-  EXPECT_EQ(IdOf(table.TakeFor("a")), 1u);
+  EXPECT_EQ(IdOf(table.TakeForGrant("a")), 1u);
 }
 
 TEST(Waiters, EndInTheOrderOfTheirDeadlines) {
@@ -91,7 +91,7 @@ TEST(Proposals, WaiterForAnOfferIsNeverGivenAGrant) {
   const Proposer::Entry entry = proposer.BuildEntry(LogTime::FromMicros(5));
   ASSERT_EQ(entry.slots.size(), 2u);
   EXPECT_EQ(IdOf(entry.slots[1].waiter), 2u);
-  EXPECT_EQ(IdOf(table.TakeFor("a")), 1u);
+  EXPECT_EQ(IdOf(table.TakeForOffer("a")), 1u);
 }
 
 TEST(Proposals, EntryIsBoundedAlsoInWaitingReserves) {

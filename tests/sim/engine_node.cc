@@ -60,6 +60,8 @@ Shard::Options ShardOptions(NodeId node, uint64_t incarnation, uint64_t hot_jobs
   options.machine.shards = 1;
   options.machine.hot_jobs_max = hot_jobs_max;
   options.overlay_bytes_max = 1 << 20;
+  // Every other run of a node treats many of its enqueues as large.
+  if ((node.value() + incarnation) % 2 == 0) options.proposer.bulk_bytes = 100;
   return options;
 }
 
