@@ -13,6 +13,7 @@ cc_library(
 cc_library(
     name = "router",
     srcs = [
+        "holder_shards.cc",
         "leader_client.cc",
         "multi_reserve.cc",
         "multi_reserve_answers.cc",
@@ -20,6 +21,7 @@ cc_library(
         "router_gathering.cc",
     ],
     hdrs = [
+        "holder_shards.h",
         "leader_client.h",
         "multi_reserve.h",
         "multi_reserve_answers.h",
@@ -123,6 +125,17 @@ cc_test(
         "//server/codec:payload_codec",
         "//server/routing/testing:test_node",
         "@absl//:strings",
+        "@gtest//:gtest_main",
+    ],
+)
+
+cc_test(
+    name = "fairness_test",
+    size = "small",
+    srcs = ["fairness_test.cc"],
+    deps = [
+        "//server/codec:entry_codec",
+        "//server/routing/testing:test_node",
         "@gtest//:gtest_main",
     ],
 )

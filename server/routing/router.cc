@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <map>
+#include <optional>
+#include <set>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -27,6 +29,28 @@ Refs Pick(const Refs& refs, const std::vector<size_t>& places) {
   return picked;
 }
 
+// How many queues to ask each shard for. Names spread evenly, so this nearly always fills the page.
+uint32_t PageShare(uint32_t limit, size_t shards) {
+  return static_cast<uint32_t>(std::min<size_t>(limit, limit / shards * 5 / 4 + 16));
+}
+
+// Keeps the first `limit` queues by name. Records are large, so only their addresses are sorted.
+void KeepFirstQueues(uint32_t limit, QueryResult* result) {
+  std::vector<QueueRecord*> order;
+  order.reserve(result->queues.size());
+  for (QueueRecord& queue : result->queues) order.push_back(&queue);
+  std::sort(order.begin(), order.end(),
+            [](const QueueRecord* a, const QueueRecord* b) { return a->name < b->name; });
+  if (order.size() > limit) {
+    order.resize(limit);
+    result->more = true;
+  }
+  std::vector<QueueRecord> first;
+  first.reserve(order.size());
+  for (QueueRecord* queue : order) first.push_back(std::move(*queue));
+  result->queues = std::move(first);
+}
+
 }  // namespace
 
 Router::Router(std::vector<LeaderClientOnLoop> shards, HolderRegistry* holders,
@@ -42,7 +66,11 @@ uint32_t Router::ShardOfQueue(std::string_view queue) const {
 }
 
 void Router::Send(uint32_t shard, Submission submission) {
-  submission.permit = admission_.Admit(static_cast<int64_t>(submission.command.size()));
+  // An enqueue counts for its queue, any other command for its shard. So producers cannot shut out
+  // the workers that would relieve the node.
+  const std::string& queue = submission.queue;
+  const Admission::User user = {queue.empty() ? shard : XXH3_64bits(queue.data(), queue.size())};
+  submission.permit = admission_.Admit(static_cast<int64_t>(submission.command.size()), user);
   if (!submission.permit) {
     return std::move(submission.done)(FailedResult(absl::ResourceExhaustedError(
         absl::StrCat("the node is busy: ", admission_.commands(), " commands with ",
@@ -128,7 +156,7 @@ void Router::Execute(const Command& command, ExecuteDone done) {
           Body now = body;
           now.holder = holders_->CurrentHolder(body.holder);
           Submit(ShardOf(body.job), EncodeCommand({.request = request, .body = std::move(now)}),
-                 std::move(done));
+                 Leasing(body.holder, ShardOf(body.job), std::move(done)));
         } else if constexpr (requires { body.queue; } && !std::is_same_v<Body, EnqueueCommand>) {
           Submit(ShardOfQueue(body.queue), EncodeCommand(command), std::move(done));
         } else if constexpr (std::is_same_v<Body, PutClusterRecordCommand>) {
@@ -155,6 +183,7 @@ ReserveId Router::Reserve(ReserveRequest request, ExecuteDone done) {
   CHECK(!request.queues.empty());
   const uint64_t n = ++reserves_;
   const uint32_t first = ShardOfQueue(request.queues.front());
+  done = Leasing(request.holder, first, std::move(done));
   const bool in_one =
       std::all_of(request.queues.begin() + 1, request.queues.end(),
                   [&](const std::string& queue) { return ShardOfQueue(queue) == first; });
@@ -188,7 +217,10 @@ void Router::ReserveInSteps(ReserveId id, ReserveRequest request, ExecuteDone do
     part.queues.push_back(queue);
   }
   std::vector<MultiReserve::Part> list;
-  for (auto& [shard, part] : parts) list.push_back(std::move(part));
+  for (auto& [shard, part] : parts) {
+    holder_shards_.Note(request.holder, shard);
+    list.push_back(std::move(part));
+  }
   // A session counts the requests of one shard only.
   if (!request.request.has_digest()) request.request = RequestIdentity();
   const RequestIdentity delivery = DeliveryOf(request.request);
@@ -242,7 +274,9 @@ void Router::Ask(Query query, QueryDone done) {
   } else if (std::holds_alternative<ClusterRecordQuery>(query)) {
     shard = 0;
   } else if (const auto* queues = std::get_if<QueueListQuery>(&query)) {
-    return AskAllShards(query, queues->limit, std::move(done));
+    QueueListQuery share = *queues;
+    share.limit = PageShare(queues->limit, shards_.size());
+    return AskAllShards(share, queues->limit, std::move(done));
   } else {
     return AskAllShards(query, 0, std::move(done));
   }
@@ -258,6 +292,8 @@ void Router::AskAllShards(const Query& query, uint32_t limit, QueryDone done) {
     size_t left ABSL_GUARDED_BY(mutex) = 0;
     bool has_part ABSL_GUARDED_BY(mutex) = false;
     QueryResult result ABSL_GUARDED_BY(mutex);
+    // Queues after this name may be missing: a shard had more than it was asked for.
+    std::optional<std::string> horizon ABSL_GUARDED_BY(mutex);
     QueryDone done;
   };
   auto lists = std::make_shared<Lists>();
@@ -267,8 +303,8 @@ void Router::AskAllShards(const Query& query, uint32_t limit, QueryDone done) {
     lists->left = shards_.size();
   }
   for (const LeaderClientOnLoop& at : shards_) {
-    at.loop->Post([to = at.leader_client->shard(), query, limit, lists] {
-      to->queries()->Ask(query, [lists, limit](QueryResult part) {
+    at.loop->Post([this, to = at.leader_client->shard(), query, limit, lists] {
+      to->queries()->Ask(query, [this, query, lists, limit](QueryResult part) {
         absl::MutexLock lock(&lists->mutex);
         QueryResult& all = lists->result;
         all.status.Update(part.status);
@@ -278,16 +314,21 @@ void Router::AskAllShards(const Query& query, uint32_t limit, QueryDone done) {
         const bool is_first = !std::exchange(lists->has_part, true);
         all.defaults_differ |= !is_first && part.default_retry != all.default_retry;
         all.default_retry = part.default_retry;
+        if (part.more && !part.queues.empty()) {
+          const std::string& last = part.queues.back().name;
+          if (!lists->horizon.has_value() || last < *lists->horizon) lists->horizon = last;
+        }
         std::move(part.queues.begin(), part.queues.end(), std::back_inserter(all.queues));
         std::move(part.replicas.begin(), part.replicas.end(), std::back_inserter(all.replicas));
         if (--lists->left > 0) return;
         std::sort(all.replicas.begin(), all.replicas.end(),
                   [](const ReplicaView& a, const ReplicaView& b) { return a.shard < b.shard; });
-        std::sort(all.queues.begin(), all.queues.end(),
-                  [](const QueueRecord& a, const QueueRecord& b) { return a.name < b.name; });
-        if (all.queues.size() > limit) {
-          all.queues.resize(limit);
-          all.more = true;
+        KeepFirstQueues(limit, &all);
+        if (all.status.ok() && lists->horizon.has_value() &&
+            (all.queues.size() < limit || all.queues.back().name > *lists->horizon)) {
+          QueueListQuery whole = std::get<QueueListQuery>(query);
+          whole.limit = limit;
+          return AskAllShards(whole, limit, std::move(lists->done));
         }
         std::move(lists->done)(std::move(all));
       });
@@ -296,44 +337,55 @@ void Router::AskAllShards(const Query& query, uint32_t limit, QueryDone done) {
 }
 
 Holder Router::OpenHolder(LeasesAtClose leases, LeaseEndedFn ended, EndsHeard heard) {
-  return holders_->Open(leases, std::move(ended), heard);
+  const Holder holder = holders_->Open(leases, std::move(ended), heard);
+  holder_shards_.Open(holder);
+  return holder;
 }
 
 void Router::CloseHolder(Holder holder, LeasesAtClose leases) {
   holders_->Close(holder);
+  const std::vector<uint32_t> shards = holder_shards_.Close(holder, leases);
   if (leases == LeasesAtClose::kExpire) return;
-  const bool lost = leases == LeasesAtClose::kLose;
-  ReleaseLeases(holder, lost ? HolderEnd::kLost : HolderEnd::kOrderly, kReleaseTries);
+  for (const uint32_t shard : shards) ReleaseLeases(shard, holder, leases, kReleaseTries);
 }
 
-void Router::ReleaseLeases(Holder holder, HolderEnd end, int tries) {
-  const auto again = [this, holder, end, tries](const ExecuteResult& result) {
+// A close may overtake a reserve of its holder. The shard then refuses the reserve, unless more
+// than kClosedHoldersMax other holders have closed in between.
+ExecuteDone Router::Leasing(const Holder& holder, uint32_t shard, ExecuteDone done) {
+  HolderShards::Fate fate = holder_shards_.Note(holder, shard);
+  if (fate == nullptr) return done;
+  return
+      [this, holder, fate = std::move(fate), done = std::move(done)](ExecuteResult result) mutable {
+        if (const LeasesAtClose leases = fate->load(); leases != LeasesAtClose::kExpire) {
+          std::set<uint32_t> granting;
+          for (const Grant& grant : result.outcome.grants) granting.insert(ShardOf(grant.job.id));
+          for (const uint32_t at : granting) ReleaseLeases(at, holder, leases, kReleaseTries);
+        }
+        std::move(done)(std::move(result));
+      };
+}
+
+void Router::ReleaseLeases(uint32_t shard, Holder holder, LeasesAtClose leases, int tries) {
+  Executor* const loop = shards_[shard].loop;
+  const auto again = [=, this](const ExecuteResult& result) {
     if (result.status.ok() || tries == 1) return;
-    Executor* const loop = shards_[0].loop;
-    loop->Post([this, loop, holder, end, tries] {
+    loop->Post([=, this] {
       loop->RunAt(loop->MonotonicMicros() + kReleaseAgainMicros,
-                  [this, holder, end, tries] { ReleaseLeases(holder, end, tries - 1); });
+                  [=, this] { ReleaseLeases(shard, holder, leases, tries - 1); });
     });
   };
-  // What it held as an earlier run is nobody's already.
-  const Holder now = holders_->CurrentHolder(holder);
-  if (end == HolderEnd::kLost) return CloseAtAllShards(now, end, again);
-  Execute({.request = {}, .body = CloseHolderCommand{.holder = now}}, again);
-}
-
-void Router::CloseAtAllShards(Holder holder, HolderEnd end, ExecuteDone done) {
-  auto gathering = std::make_shared<Gathering>(shards_.size(), 0, std::move(done));
-  for (uint32_t shard = 0; shard < shards_.size(); ++shard) {
-    const LeaderClientOnLoop& at = shards_[shard];
-    at.loop->Post([this, shard, to = at.leader_client, holder, end, gathering] {
-      // Every later leader has the level that this replica has. One that has yet to apply it
-      // refuses the command, which is then tried again.
-      const bool counts_losses = to->shard()->machine().level() >= kLevelOfLosses;
-      const CloseHolderCommand close{holder, counts_losses ? end : HolderEnd::kOrderly};
-      Submit(shard, EncodeCommand({.request = {}, .body = close}),
-             [gathering](ExecuteResult result) { gathering->Add({}, std::move(result)); });
-    });
-  }
+  const auto close = [=, this](HolderEnd end) {
+    // What it held as an earlier run is nobody's already.
+    const CloseHolderCommand command{holders_->CurrentHolder(holder), end};
+    Submit(shard, EncodeCommand({.request = {}, .body = command}), again);
+  };
+  if (leases != LeasesAtClose::kLose) return close(HolderEnd::kOrderly);
+  loop->Post([close, to = shards_[shard].leader_client] {
+    // Every later leader has the level that this replica has. One that has yet to apply it
+    // refuses the command, which is then tried again.
+    const bool counts_losses = to->shard()->machine().level() >= kLevelOfLosses;
+    close(counts_losses ? HolderEnd::kLost : HolderEnd::kOrderly);
+  });
 }
 
 EngineInfo Router::Info() const {

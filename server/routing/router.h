@@ -21,6 +21,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/synchronization/mutex.h"
 #include "server/engine/engine.h"
+#include "server/routing/holder_shards.h"
 #include "server/routing/leader_client.h"
 #include "server/routing/multi_reserve.h"
 #include "server/shard/admission.h"
@@ -66,18 +67,21 @@ class Router final : public Engine {
   template <class Body, class Refs>
   void ToShardsOf(const Command& command, const Body& body, Refs Body::*refs, ExecuteDone done);
   void ToAllShards(const Command& command, ExecuteDone done);
-  // Tells each shard of the end as its feature level allows.
-  void CloseAtAllShards(Holder holder, HolderEnd end, ExecuteDone done);
-  // Until it is done everywhere, at most so often: nobody else would try again, and the jobs would
-  // be back only when their leases expire. Doing it again changes nothing.
-  void ReleaseLeases(Holder holder, HolderEnd end, int tries);
+  // Notes that `holder` asks `shard` for leases. Returns `done`, extended to end leases that are
+  // granted after the holder has closed.
+  ExecuteDone Leasing(const Holder& holder, uint32_t shard, ExecuteDone done);
+  // Tells the shard that the holder has closed, at most `tries` times: nobody else would retry, and
+  // the jobs would be back only when their leases expire. Doing it again changes nothing.
+  void ReleaseLeases(uint32_t shard, Holder holder, LeasesAtClose leases, int tries);
   // A reserve over several shards, or with a request id.
   void ReserveInSteps(ReserveId id, ReserveRequest request, ExecuteDone done);
-  // Queues, totals and replicas of all shards; of the queues the first `limit`.
+  // Queues, totals and replicas of all shards; of the queues the first `limit`. The
+  // query's own limit is for each shard, and is raised if it proves too low.
   void AskAllShards(const Query& query, uint32_t limit, QueryDone done);
 
   const std::vector<LeaderClientOnLoop> shards_;
   HolderRegistry* const holders_;
+  HolderShards holder_shards_;
   Admission admission_;
   const EngineInfo info_;
   const EnqueueGate* const gate_;
