@@ -27,6 +27,7 @@ cc_library(
         "vanished_peer.cc",
     ],
     hdrs = [
+        "byte_budget.h",
         "connection_limit.h",
         "descriptors.h",
         "listener.h",

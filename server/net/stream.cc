@@ -14,16 +14,11 @@
 namespace holdfast {
 namespace {
 
-// An idle connection keeps no larger buffer than this.
-constexpr size_t kIdleBufferBytes = 256;
+// The largest output buffer that is kept for the next reply.
+constexpr size_t kKeptBufferBytes = 256 << 10;
 
-void Clear(std::string* buffer) {
-  if (buffer->capacity() > kIdleBufferBytes) {
-    *buffer = std::string();
-  } else {
-    buffer->clear();
-  }
-}
+// Assigning an empty string would keep the memory.
+void FreeBuffer(std::string* buffer) { std::string().swap(*buffer); }
 
 bool IsPassing(int error) { return error == EAGAIN || error == EWOULDBLOCK || error == EINTR; }
 
@@ -66,8 +61,8 @@ void Stream::Close() {
   if (closed()) return;
   loop_->Unwatch(fd_, this);
   close(std::exchange(fd_, -1));
-  input_ = std::string();
-  output_ = std::string();
+  FreeBuffer(&input_);
+  FreeBuffer(&output_);
   sent_ = 0;
   handler_->OnClosed();
 }
@@ -79,6 +74,7 @@ void Stream::AcknowledgeNow() {
 }
 
 void Stream::LookForPeer() {
+  if (output_.empty()) FreeBuffer(&output_);
   if (!closed() && vanished_.Look(fd_)) Close();
 }
 
@@ -155,14 +151,20 @@ void Stream::Send() {
     if (count < 0) {
       writable_ = false;
       if (!IsPassing(errno)) return Close();
-      return;
+      break;
     }
+    sent_ever_ += static_cast<uint64_t>(count);
     sent_ += static_cast<size_t>(count);
     vanished_.OnSent();
   }
-  if (unsent() > 0) return;
-  Clear(&output_);
-  sent_ = 0;
+  if (unsent() == 0) {
+    output_.clear();
+    if (output_.capacity() > kKeptBufferBytes) FreeBuffer(&output_);
+    sent_ = 0;
+  } else if (sent_ > kKeptBufferBytes && sent_ / 4 > unsent()) {
+    // For a peer that never quite catches up, the buffer would grow without a bound.
+    output_.substr(std::exchange(sent_, 0)).swap(output_);
+  }
 }
 
 }  // namespace holdfast

@@ -57,6 +57,8 @@ class Stream final : private EventLoop::Watcher {
   bool has_input() const { return !input_.empty(); }
   // Bytes written and not sent yet.
   size_t unsent() const { return output_.size() - sent_; }
+  // Bytes sent since the start.
+  uint64_t sent_ever() const { return sent_ever_; }
   // Offers what was not taken, and more, at the end of the turn.
   void Resume();
   // No more input is offered; closes when everything is sent.
@@ -70,7 +72,7 @@ class Stream final : private EventLoop::Watcher {
   void AcknowledgeNow();
 
   // Closes the connection if the peer has vanished with data on its way to it. To be called every
-  // VanishedPeer::kLookEveryMicros.
+  // VanishedPeer::kLookEveryMicros. Also frees an idle output buffer.
   void LookForPeer();
   // The peer's address (PeerOf). "": it has gone.
   std::string peer() const;
@@ -95,6 +97,7 @@ class Stream final : private EventLoop::Watcher {
   std::string input_;   // not taken
   std::string output_;  // sent up to sent_
   size_t sent_ = 0;
+  uint64_t sent_ever_ = 0;
   VanishedPeer vanished_;
 };
 

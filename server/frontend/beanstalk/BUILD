@@ -74,6 +74,7 @@ cc_library(
         "tube_table.cc",
     ],
     hdrs = [
+        "buffer_watch.h",
         "connection_counts.h",
         "connection_tubes.h",
         "held_jobs.h",

@@ -3,6 +3,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -11,6 +12,15 @@
 #include "server/frontend/beanstalk/reply.h"
 
 namespace holdfast {
+namespace {
+
+beanstalk::BufferLimits BufferLimitsOf(const BeanstalkServerOptions& options) {
+  beanstalk::BufferLimits limits = options.buffers;
+  limits.bytes_max = std::max(limits.bytes_max, 2 * uint64_t{options.job_bytes_max});
+  return limits;
+}
+
+}  // namespace
 
 using beanstalk::Session;
 
@@ -23,7 +33,8 @@ BeanstalkServer::BeanstalkServer(const BeanstalkServerOptions& options, int list
              .binlog_bytes_max = options.binlog_bytes_max,
              .address = address_,
              .grpc_address = options.grpc_address,
-             .others = options.others}) {
+             .others = options.others,
+             .buffers = BufferLimitsOf(options)}) {
   CHECK_GE(options.loops, 1u);
   if (options.loop != nullptr) AddLane(options.loop, nullptr);
   for (uint32_t i = 0; options.loop == nullptr && i < options.loops; ++i) {

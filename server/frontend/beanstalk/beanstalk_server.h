@@ -33,6 +33,7 @@ struct BeanstalkServerOptions {
   std::string grpc_address = {};  // where clients of gRPC are sent; empty: nowhere
   // Asked for stats. It answers until Stop has returned, as the engine. nullptr: there are none.
   beanstalk::OtherNodes* others = nullptr;
+  beanstalk::BufferLimits buffers = {};  // raised to twice job_bytes_max if they are lower
 };
 
 class BeanstalkServer {

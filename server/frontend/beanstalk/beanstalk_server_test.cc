@@ -112,5 +112,40 @@ TEST_F(BeanstalkServerTest, ATubeThatOnlyClientsOfAnotherNodeWatchIsThere) {
   EXPECT_NE(answers.find("---\n- default\n- mail\n"), std::string::npos) << answers;
 }
 
+TEST_F(BeanstalkServerTest, AClientThatStallsInABodyIsDisconnectedButAnIdleOneIsNot) {
+  BeanstalkServerOptions options;
+  options.buffers.look_every_micros = 1000;
+  Start(options);
+  Client idle(server_->address());
+  Client stalled(server_->address());
+  stalled.Send("put 0 0 60 10\r\nhalf");
+  EXPECT_EQ(stalled.Rest(), "");
+  EXPECT_EQ(stalled.Ask("way up"), "(end)") << "closed, and not merely silent";
+  EXPECT_EQ(idle.Ask("put 0 0 60 1\r\nx"), "INSERTED 1");
+}
+
+TEST(BufferWatch, LargeBodiesLeaveRoomForSmallOnes) {
+  BufferBudgets budgets({.bytes_max = 8 << 20});
+  BufferWatch first(&budgets);
+  BufferWatch second(&budgets);
+  EXPECT_TRUE(first.CountBodies(7 << 20));
+  EXPECT_TRUE(second.CountBodies(1000));
+  EXPECT_FALSE(second.CountBodies(100'000));
+  first.Leave();
+  EXPECT_TRUE(second.CountBodies(7 << 20));
+}
+
+TEST(BufferWatch, SlowClientsAreNotStalled) {
+  BufferBudgets budgets({.bytes_max = 1000, .silent_looks_max = 1});
+  BufferWatch watch(&budgets);
+  for (uint64_t bytes = 1; bytes <= 5; ++bytes) {
+    watch.CountBodies(bytes);
+    EXPECT_EQ(watch.Look({.awaits_body = true, .unsent = 5000, .sent_ever = bytes}),
+              BufferWatch::Verdict::kLookAgain);
+  }
+  EXPECT_EQ(watch.Look({.unsent = 500, .sent_ever = 5}), BufferWatch::Verdict::kLookAgain);
+  EXPECT_EQ(watch.Look({.unsent = 5000, .sent_ever = 5}), BufferWatch::Verdict::kRepliesUnread);
+}
+
 }  // namespace
 }  // namespace holdfast::beanstalk

@@ -12,6 +12,7 @@
 
 #include "base/monotonic_time.h"
 #include "server/engine/engine.h"
+#include "server/frontend/beanstalk/buffer_watch.h"
 #include "server/frontend/beanstalk/client_totals.h"
 #include "server/frontend/beanstalk/refusal_log.h"
 #include "server/frontend/beanstalk/request.h"
@@ -49,6 +50,7 @@ struct NodeView {
     std::string address;           // where this port listens
     std::string grpc_address;      // "": gRPC is not served
     OtherNodes* others = nullptr;  // nullptr: there are none
+    BufferLimits buffers = {};
   };
   explicit NodeView(const Options& options)
       : engine(options.engine),
@@ -57,7 +59,8 @@ struct NodeView {
         binlog_bytes_max(options.binlog_bytes_max),
         others(options.others),
         facts(ProcessFacts::Read()),
-        refusals(options.address, options.grpc_address) {}
+        refusals(options.address, options.grpc_address),
+        buffers(options.buffers) {}
 
   Engine* const engine;
   const uint32_t shards;
@@ -69,6 +72,7 @@ struct NodeView {
   Counters counters;
   TubeTable tubes;
   RefusalLog refusals;
+  BufferBudgets buffers;
 
   // What clients of this node do, with `tubes_max` of their tubes.
   ClientTotals Clients(size_t tubes_max) const;

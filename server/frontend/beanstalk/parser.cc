@@ -15,12 +15,24 @@ std::string_view TakeFront(std::string_view* input, size_t size) {
 
 }  // namespace
 
+void Parser::Release() {
+  if (!clear_) return;
+  line_.clear();
+  std::string().swap(body_);  // assigning would keep the memory
+  clear_ = false;
+}
+
+void Parser::DropBody() {
+  if (state_ != State::kBody) return;
+  bytes_left_ = uint64_t{put_.number} + kCrlf.size() - body_.size();
+  std::string().swap(body_);
+  put_.flaw = Flaw::kNoRoom;
+  put_.line = {};
+  state_ = State::kSkipping;
+}
+
 std::optional<Request> Parser::Next(std::string_view* input) {
-  if (clear_) {
-    line_ = std::string();
-    body_ = std::string();
-    clear_ = false;
-  }
+  Release();
   switch (state_) {
     case State::kLine:
       return TakeLine(input);
@@ -103,6 +115,8 @@ std::optional<Request> Parser::TakeBody(std::string_view* input) {
   if (body_.empty() && input->size() >= size) {
     body = TakeFront(input, size);
   } else {
+    // Growing by steps would copy a large body again and again. A mere announcement gets nothing.
+    if (body_.size() + input->size() >= size / 16) body_.reserve(size);
     body_.append(TakeFront(input, std::min(input->size(), size - body_.size())));
     if (body_.size() < size) return std::nullopt;
     body = body_;

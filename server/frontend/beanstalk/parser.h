@@ -36,6 +36,13 @@ class Parser {
   // nullopt: all of *input was taken, and no request is complete.
   std::optional<Request> Next(std::string_view* input);
 
+  // Frees the bytes of the request returned last, which ends its views.
+  void Release();
+  // How much it keeps of a body that is not complete.
+  size_t partial_body_bytes() const { return state_ == State::kBody ? body_.size() : 0; }
+  // Frees such a body, if there is one, and skips its rest. The put then has Flaw::kNoRoom.
+  void DropBody();
+
   // A request has begun and is not complete.
   bool mid_request() const { return state_ != State::kLine || (!clear_ && !line_.empty()); }
   // How many put commands' lines have been read whose body was to be taken in.

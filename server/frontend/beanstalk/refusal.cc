@@ -82,6 +82,8 @@ std::string Why(const Request& request, uint32_t job_bytes_max) {
       return "unknown command";
     case Flaw::kBadFormat:
       return WhyBadFormat(request);
+    case Flaw::kNoRoom:
+      return "the bodies that clients are still sending fill the limit on bytes in flight";
     case Flaw::kJobTooBig:
       return absl::StrCat("the job has ", request.number, " bytes; the limit is ", job_bytes_max,
                           " (--max-body-bytes of 'holdfast serve', -z of 'holdfast beanstalkd')");

@@ -36,6 +36,12 @@ void RefusalLog::TooMany(const std::string& limit, const std::string& peer) {
                Others(events));
 }
 
+void RefusalLog::Stalled(std::string_view why, const std::string& peer) {
+  const uint64_t events = stalled_.Count();
+  if (events == 0) return;
+  spdlog::warn("closed a connection from {} to {}: {}{}", peer, address_, why, Others(events));
+}
+
 bool RefusalLog::LogsBad() { return spdlog::should_log(spdlog::level::debug); }
 
 void RefusalLog::Bad(std::string_view why, const std::string& peer) {

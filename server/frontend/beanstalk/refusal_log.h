@@ -26,6 +26,8 @@ class RefusalLog {
   void Foreign(Flaw flaw, const std::string& peer);
   // A connection was refused; `limit`: ConnectionLimit::Text().
   void TooMany(const std::string& limit, const std::string& peer);
+  // A connection was closed because its client had stalled.
+  void Stalled(std::string_view why, const std::string& peer);
 
   // Whether Bad() writes anything.
   static bool LogsBad();
@@ -37,6 +39,7 @@ class RefusalLog {
   const std::string grpc_address_;
   LogLimit foreign_;
   LogLimit too_many_;
+  LogLimit stalled_;
 };
 
 }  // namespace holdfast::beanstalk

@@ -58,6 +58,8 @@ std::string_view FlawWord(Flaw flaw) {
       return "EXPECTED_CRLF";
     case Flaw::kJobTooBig:
       return "JOB_TOO_BIG";
+    case Flaw::kNoRoom:
+      return "OUT_OF_MEMORY";
     case Flaw::kHttp:
     case Flaw::kHttp2:
     case Flaw::kTls:

@@ -52,11 +52,12 @@ enum class Flaw : uint8_t {
   kBadFormat = 2,
   kExpectedCrlf = 3,  // put: its body does not end where it should
   kJobTooBig = 4,     // put: its body is larger than the limit; it has been skipped
+  kNoRoom = 5,        // put: the node had no room for its body; it has been skipped
   // The client speaks another protocol. Only a connection's first request is looked at for this,
   // and it is also the last one: what follows could hold lines that look like commands.
-  kHttp = 5,
-  kHttp2 = 6,  // as clients of gRPC do
-  kTls = 7,
+  kHttp = 6,
+  kHttp2 = 7,  // as clients of gRPC do
+  kTls = 8,
 };
 inline constexpr bool IsForeign(Flaw flaw) { return flaw >= Flaw::kHttp; }
 

@@ -78,6 +78,7 @@ Session::Session(NodeView* node, EventLoop* loop, int fd, std::function<void(Ses
       ended_(std::move(ended)),
       stream_(std::make_unique<Stream>(loop, fd, static_cast<Stream::Handler*>(this))),
       parser_(node->job_bytes_max),
+      buffers_(&node->buffers),
       replies_(stream_.get(), kPipelineMax),
       counts_(&node->counters),
       tubes_(node, kTubesMax) {}
@@ -112,6 +113,13 @@ size_t Session::OnInput(std::string_view bytes) {
   }
   taking_ = false;
   if (phase_ == Phase::kClosed) return bytes.size();
+  parser_.Release();
+  const size_t held_bytes = held_ == nullptr ? 0 : held_->body.size();
+  if (!buffers_.CountBodies(held_bytes + parser_.partial_body_bytes())) {
+    parser_.DropBody();
+    buffers_.CountBodies(held_bytes);
+  }
+  if (parser_.partial_body_bytes() > 0 || stream_->unsent() >= kUnsentMax) WatchBuffers();
   if (rest.empty() && parser_.mid_request()) stream_->AcknowledgeNow();
   FinishIfDone();
   return bytes.size() - rest.size();
@@ -234,6 +242,7 @@ void Session::Continue() {
   if (held_ != nullptr && replies_.awaited() == 0) {
     const std::unique_ptr<HeldRequest> held = std::move(held_);
     taking_ = true;
+    buffers_.CountBodies(0);
     Begin(held->request);
     // Equal reserves may follow in the input.
     if (!stream_->has_input()) AskGathered();
@@ -241,7 +250,29 @@ void Session::Continue() {
     if (phase_ == Phase::kClosed) return;
   }
   FinishIfDone();
+  if (stream_->unsent() >= kUnsentMax) WatchBuffers();
   if (MayTake()) stream_->Resume();
+}
+
+void Session::WatchBuffers() {
+  if (!buffers_.PlanLook()) return;
+  const int64_t at = loop_->MonotonicMicros() + node_->buffers.limits.look_every_micros;
+  loop_->RunAt(at, [this, weak = weak_from_this()] {
+    const std::shared_ptr<Session> self = weak.lock();
+    if (self == nullptr || phase_ == Phase::kClosed) return;
+    using Verdict = BufferWatch::Verdict;
+    const Verdict verdict = buffers_.Look({.awaits_body = parser_.partial_body_bytes() > 0,
+                                           .unsent = stream_->unsent(),
+                                           .sent_ever = stream_->sent_ever()});
+    if (verdict == Verdict::kIdle) return;
+    if (verdict == Verdict::kLookAgain) return WatchBuffers();
+    node_->refusals.Stalled(
+        verdict == Verdict::kBodyStalled
+            ? "it stopped sending in the middle of a job's body"
+            : "it does not read its replies, and the room for unread replies is used up",
+        stream_->peer());
+    End();
+  });
 }
 
 // --- Replies out.
@@ -293,6 +324,7 @@ void Session::OnClosed() {
   }
   tubes_.Leave();
   counts_.Leave();
+  buffers_.Leave();
   ended_(this);
 }
 

@@ -20,7 +20,7 @@
 //
 // Bounds: kPipelineMax replies that are awaited, with kPipelineBytesMax bytes of bodies; beyond
 // kUnsentMax unsent bytes no request is taken; kTubesMax watched tubes; reserves as ReserveBatch
-// says.
+// says; bodies that are arriving and replies that are not read as BufferWatch says.
 // Thread-safety: loop-bound; callbacks of the engine post to the loop. Ownership: its callbacks
 // share it; `node` and the loop outlive it.
 
@@ -39,6 +39,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "server/engine/engine.h"
+#include "server/frontend/beanstalk/buffer_watch.h"
 #include "server/frontend/beanstalk/connection_counts.h"
 #include "server/frontend/beanstalk/connection_tubes.h"
 #include "server/frontend/beanstalk/held_jobs.h"
@@ -105,6 +106,8 @@ class Session final : public std::enable_shared_from_this<Session>, private Stre
   // Something may have been answered: goes on with what waited for that.
   void Continue();
   void FinishIfDone();
+  // Keeps looking at the connection until its buffers are empty, and closes it if it stalls.
+  void WatchBuffers();
   void AnswerWord(Place place, std::string_view word);
   // Answers `word` if a command on one job was done.
   void AnswerOutcome(Place place, std::string_view word, const ExecuteResult& result);
@@ -149,7 +152,6 @@ class Session final : public std::enable_shared_from_this<Session>, private Stre
   // Asks for the jobs of reserves_ if more requests could join it until now.
   void AskGathered();
   void AskReserve();
-  void RetryReserve();
   void OnReserved(const ExecuteResult& result);
   // Lets `answer`, which is given the place of the first, answer the first `count` requests of
   // reserves_. Asks again for the others.
@@ -164,6 +166,7 @@ class Session final : public std::enable_shared_from_this<Session>, private Stre
   const std::function<void(Session*)> ended_;
   const std::unique_ptr<Stream> stream_;
   Parser parser_;
+  BufferWatch buffers_;
 
   Phase phase_ = Phase::kOpen;
   bool quitting_ = false;  // by `quit` or by the server: no more requests are taken

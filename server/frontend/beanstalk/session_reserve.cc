@@ -65,11 +65,17 @@ void Session::AskReserve() {
 
 void Session::OnReserved(const ExecuteResult& result) {
   tubes_.SetWaiting(false);
+  const auto retry = [this] {
+    loop_->RunAt(loop_->MonotonicMicros() + kRetryMicros, [weak = weak_from_this()] {
+      const std::shared_ptr<Session> self = weak.lock();
+      if (self != nullptr && self->phase_ != Phase::kClosed) self->AskReserve();
+    });
+  };
   if (!result.status.ok()) {
     const bool later = TroubleOf(result.status) == Trouble::kUnavailable &&
                        phase_ == Phase::kOpen &&
                        loop_->MonotonicMicros() < reserves_->deadline_micros();
-    if (later) return RetryReserve();
+    if (later) return retry();
     return AnswerReserves(1, [&](Place place) { AnswerFailure(place, result.status); });
   }
   const std::vector<Grant>& grants = result.outcome.grants;
@@ -90,15 +96,8 @@ void Session::OnReserved(const ExecuteResult& result) {
   if (DeadlineSoonMicros(&jobs_, now) <= now) return end("DEADLINE_SOON");
   if (phase_ != Phase::kOpen || reserves_->deadline_micros() <= now) return end("TIMED_OUT");
   // The engine lets nobody wait any more, or the lease that limited the wait has ended.
-  if (now < reserves_->asked_until_micros) return RetryReserve();
+  if (now < reserves_->asked_until_micros) return retry();
   AskReserve();
-}
-
-void Session::RetryReserve() {
-  loop_->RunAt(loop_->MonotonicMicros() + kRetryMicros, [weak = weak_from_this()] {
-    const std::shared_ptr<Session> self = weak.lock();
-    if (self != nullptr && self->phase_ != Phase::kClosed) self->AskReserve();
-  });
 }
 
 void Session::AnswerReserves(uint32_t count, absl::FunctionRef<void(Place)> answer) {

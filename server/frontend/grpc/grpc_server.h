@@ -44,7 +44,8 @@ struct GrpcServerOptions {
   // The largest message taken. 0: 16 MiB, or what one body needs if that is more. A larger one is
   // refused with INVALID_ARGUMENT, one that exceeds transport_bytes_max with gRPC's own status.
   size_t message_bytes_max = 0;
-  // Memory that gRPC's transport may use for all connections before it slows them down.
+  // Memory that gRPC's transport may use for all connections together. Beyond it, gRPC cancels
+  // streams and closes connections of its own choice until it has room again.
   size_t transport_bytes_max = 256 << 20;
   std::string version = "0.1.0";
   std::string sync = "always";
