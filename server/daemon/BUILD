@@ -83,6 +83,7 @@ cc_library(
     ],
     deps = [
         ":clock_keeper",
+        ":memory_trimmer",
         ":serve_signals",
         ":stop_limit",
         "//base:disk_full",
@@ -183,6 +184,16 @@ cc_test(
         "//client/binlog",
         "@absl//:status",
         "@gtest//:gtest_main",
+    ],
+)
+
+cc_library(
+    name = "memory_trimmer",
+    srcs = ["memory_trimmer.cc"],
+    hdrs = ["memory_trimmer.h"],
+    deps = [
+        "@absl//:synchronization",
+        "@absl//:time",
     ],
 )
 

@@ -40,6 +40,7 @@
 #include "server/cluster/state_watch.h"
 #include "server/codec/payload_codec.h"
 #include "server/config/log_format.h"
+#include "server/daemon/memory_trimmer.h"
 #include "server/daemon/serve_data.h"
 #include "server/daemon/serve_node.h"
 #include "server/daemon/serve_signals.h"
@@ -385,6 +386,7 @@ absl::Status Start(const ServeConfig& config, StopReasons* reasons, ServedNode* 
     BeanstalkServerOptions beanstalk;
     beanstalk.job_bytes_max = config.body_bytes_max;
     beanstalk.connections = node->connections.get();
+    beanstalk.buffers.bytes_max = config.in_flight_bytes_max;
     beanstalk.grpc_address = address;
     beanstalk.others = node->clients.get();
     // Half of the cores parse and answer, as many again are busy with the shards.
@@ -469,6 +471,7 @@ int Serve(const ServeConfig& config) {
   SetUpLogging(config.log_level);
   StopReasons reasons;
   const SparePoller spare_poller;
+  MemoryTrimmer trimmer;
   auto node = std::make_unique<ServedNode>();
   LimitConnections(config, node.get());
   if (absl::Status status = Start(config, &reasons, node.get()); !status.ok()) {
