@@ -100,6 +100,13 @@ class Process:
         """Since forget_peak()."""
         return self._field("status", "VmHWM") * 1024
 
+    def thread(self, name: str) -> int:
+        """The id of its thread with this name."""
+        for task in pathlib.Path(f"/proc/{self._process.pid}/task").iterdir():
+            if (task / "comm").read_text().strip() == name:
+                return int(task.name)
+        raise Failed(f"there is no thread {name}")
+
     def forget_peak(self):
         pathlib.Path(f"/proc/{self._process.pid}/clear_refs").write_text("5")
 

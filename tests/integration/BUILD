@@ -509,6 +509,16 @@ holdfast_python_test(
 )
 
 holdfast_python_test(
+    name = "client_buffers_test",
+    size = "large",
+    srcs = ["node_test_case.py"],
+    args = ["$(rootpath //server:holdfast)"],
+    data = ["//server:holdfast"],
+    main = "client_buffers_test.py",
+    tags = ["no-tsan"],
+)
+
+holdfast_python_test(
     name = "many_shards_test",
     size = "large",
     srcs = ["node_test_case.py"],

@@ -1,0 +1,204 @@
+"""The loads of `neighbours`.
+
+Each is a generator: it prepares, yields, makes the load that is measured, and may yield once more
+before it cleans up. `size` scales a count.
+"""
+
+import concurrent.futures
+import functools
+import os
+import re
+import selectors
+import subprocess
+import time
+from typing import Callable, Iterator
+
+from tests.bench.measured import MIB, Failed
+from tests.bench.neighbour_nodes import PATIENCE_S, Nodes, put
+
+Size = Callable[[int], int]
+Steps = Iterator[None]
+
+
+def _await(what: str, holds: Callable[[], bool]) -> None:
+    deadline = time.monotonic() + PATIENCE_S
+    while not holds():
+        if time.monotonic() > deadline:
+            raise Failed(f"waited {PATIENCE_S} s for {what}")
+        time.sleep(0.05)
+
+
+def _await_ready(nodes: Nodes, jobs: int) -> None:
+    connection = nodes.connect()
+    wanted = re.compile(b"current-jobs-ready: %d\n" % jobs)
+    _await("ready jobs", lambda: bool(wanted.search(connection.ask(b"stats-tube load")[-1])))
+
+
+def _purge(nodes: Nodes) -> None:
+    nodes.run("purge", "load")
+
+
+def bodies(nodes: Nodes, size: Size, jobs: int, body_bytes: int) -> Steps:
+    """Eight clients put large jobs, and then work them off."""
+    request = put(os.urandom(body_bytes))
+
+    def one(number: int) -> None:
+        connection = nodes.connect("load" if number < 4 else f"load{number}")
+        share = range(number, size(jobs), 8)
+        for _ in share:
+            _await("room for a job", lambda: connection.ask(request)[0] == b"INSERTED")
+        for _ in share:
+            if not connection.finish_job():
+                raise Failed("a large job could not be finished")
+
+    yield
+    with concurrent.futures.ThreadPoolExecutor(8) as pool:
+        list(pool.map(one, range(8)))
+
+
+def half_puts(nodes: Nodes, size: Size) -> Steps:
+    """Clients fall silent near the end of a large body."""
+    connections = [nodes.connect() for _ in range(size(60))]
+    half = put(bytes(16 * MIB))[:15 * MIB]
+    yield
+    for connection in connections:
+        connection.send(half)
+    yield
+
+
+def flood(nodes: Nodes, size: Size) -> Steps:
+    """A producer keeps many gRPC enqueues in flight."""
+    yield
+    nodes.run("bench", "enqueue", "--queue", "load", "--in-flight", size(1000), "--seconds", 0,
+              "--jobs", size(200_000))
+    yield
+    _purge(nodes)
+
+
+def capped(nodes: Nodes, size: Size) -> Steps:
+    """Many workers wait for a queue that allows one lease."""
+    nodes.run("queue", "set", "load", "--max-reserved", 1)
+    left = size(2000)
+    nodes.connect().ask_all([put(b"x")] * left)
+    workers = [nodes.connect() for _ in range(left)]
+    yield
+    with selectors.DefaultSelector() as selector:
+        for worker in workers:
+            selector.register(worker.socket, selectors.EVENT_READ, worker)
+            worker.send(b"reserve-with-timeout %d" % PATIENCE_S)
+        while left > 0:
+            for key, _ in selector.select():
+                if (job := key.data.reply())[0] != b"RESERVED":
+                    raise Failed("a worker got no job")
+                key.data.ask(b"delete " + job[1])
+                left -= 1
+    yield
+
+
+def closes(nodes: Nodes, size: Size) -> Steps:
+    """Workers that each hold a job close together."""
+    workers = [nodes.connect() for _ in range(size(18_000))]
+    workers[0].ask_all([put(b"x")] * len(workers))
+    for worker in workers:
+        worker.send(b"reserve")
+    for worker in workers:
+        worker.reply()
+    yield
+    for worker in workers:
+        worker.close()
+    _await_ready(nodes, len(workers))
+    yield
+    _purge(nodes)
+
+
+def due(nodes: Nodes, size: Size, jobs: int, leased: bool) -> Steps:
+    """Delays or leases end within about a second."""
+    nodes.run("queue", "set", "load", "--max-attempts", 100, "--backoff-min", "1ms",
+              "--backoff-max", "1ms")
+    connection = nodes.connect()
+    moment = time.monotonic() + 5 + size(60)
+    batches = size(jobs // 500)
+    for _ in range(batches):
+        left_s = int(moment - time.monotonic()) + 1
+        if left_s < 2:
+            raise Failed("the jobs came due before all were there")
+        if leased:
+            connection.ask_all([put(b"x", ttr_s=left_s)] * 500)
+            nodes.run("reserve", "load", "--max", 500)
+        else:
+            connection.ask_all([put(b"x", delay_s=left_s)] * 500)
+    time.sleep(max(0, moment - 1 - time.monotonic()))
+    yield
+    _await_ready(nodes, batches * 500)
+    yield
+    _purge(nodes)
+
+
+def kick(nodes: Nodes, size: Size) -> Steps:
+    connection = nodes.connect()
+    connection.ask_all([put(b"x", delay_s=3600)] * size(500_000))
+    yield
+    connection.ask_all([b"kick %d" % size(500_000)])
+    yield
+    _purge(nodes)
+
+
+def list_tubes(nodes: Nodes, size: Size) -> Steps:
+    """Its queues keep their jobs, so memory and disk do not return."""
+    nodes.run("bench", "enqueue", "--queues", size(100_000), "--jobs", size(100_000),
+              "--in-flight", 64, "--seconds", 0)
+    yield
+    nodes.connect().ask_all([b"list-tubes"] * 5)
+
+
+def purge(nodes: Nodes, size: Size, body_bytes: int, watch_s: int) -> Steps:
+    """The jobs are collected within seconds, and their files compacted after the next flush."""
+    connection = nodes.connect()
+    for _ in range(size(1000)):
+        connection.ask_all([put(os.urandom(body_bytes)) for _ in range(500)])
+    yield
+    _purge(nodes)
+    time.sleep(size(watch_s))
+
+
+def slow_disk(nodes: Nodes, size: Size) -> Steps:
+    """Each sync of the last node's log takes 50 ms more. Needs strace."""
+    yield
+    thread = nodes.processes[nodes.count].thread("log_writer")
+    with subprocess.Popen(["strace", "-qq", "-o", os.devnull, "-p", str(thread), "-e",
+                           "inject=fsync,fdatasync:delay_exit=50000"]) as tracer:
+        time.sleep(size(10))
+        if tracer.poll() is not None:
+            raise Failed("strace could not attach")
+        tracer.terminate()
+
+
+def snapshot(nodes: Nodes, size: Size) -> Steps:
+    """A new member receives a backlog."""
+    nodes.connect().ask_all([put(os.urandom(1000))] * size(500_000))
+    new = nodes.count + 1
+    yield
+    nodes.run("cluster", "add", new, nodes.addresses[new])
+    nodes.start(new, "--join", nodes.addresses[1])
+    nodes.await_serving(new)
+    yield
+    _purge(nodes)
+
+
+BODY_BYTES = {"16mib": 16 * MIB, "1mib": MIB}
+LOADS: dict[str, Callable[[Nodes, Size], Steps]] = {
+    "16mib": functools.partial(bodies, jobs=50, body_bytes=BODY_BYTES["16mib"]),
+    "1mib": functools.partial(bodies, jobs=2000, body_bytes=BODY_BYTES["1mib"]),
+    "half-puts": half_puts,
+    "flood": flood,
+    "capped": capped,
+    "closes": closes,
+    "delays": functools.partial(due, jobs=500_000, leased=False),
+    "leases": functools.partial(due, jobs=200_000, leased=True),
+    "kick": kick,
+    "list-tubes": list_tubes,
+    "purge": functools.partial(purge, body_bytes=10, watch_s=5),
+    "compaction": functools.partial(purge, body_bytes=1000, watch_s=30),
+    "slow-disk": slow_disk,
+    "snapshot": snapshot,
+}
