@@ -64,7 +64,14 @@ NodeEngine::NodeEngine(const Options& options, LogStore* log, StateStore* state,
       pins_({.seed = options.disk.value() ^ options.incarnation}) {
   CHECK_GE(options.loops, 1u);
   CHECK_GE(options.readers, 1u);
-  MakeThreads();
+  const auto fatal = [this](const absl::Status& status) { Fatal(status); };
+  log_writer_ = std::make_unique<LogWriter>(log_, options_.log, fatal);
+  for (uint32_t i = 0; i < options_.readers; ++i) {
+    readers_.push_back(std::make_unique<EventLoop>(absl::StrCat("reader/", i)));
+  }
+  for (uint32_t i = 0; i < std::min(options_.loops, options_.shards); ++i) {
+    loops_.push_back(std::make_unique<EventLoop>(absl::StrCat("loop/", i)));
+  }
   for (uint32_t i = 0; i < options.shards; ++i) MakeShard(i);
 }
 
@@ -166,17 +173,6 @@ void NodeEngine::Started(uint32_t shard) {
   if (started_.empty() || started_[shard]) return;
   started_[shard] = true;
   --starting_;
-}
-
-void NodeEngine::MakeThreads() {
-  const auto fatal = [this](const absl::Status& status) { Fatal(status); };
-  log_writer_ = std::make_unique<LogWriter>(log_, options_.log, fatal);
-  for (uint32_t i = 0; i < options_.readers; ++i) {
-    readers_.push_back(std::make_unique<EventLoop>(absl::StrCat("reader/", i)));
-  }
-  for (uint32_t i = 0; i < std::min(options_.loops, options_.shards); ++i) {
-    loops_.push_back(std::make_unique<EventLoop>(absl::StrCat("loop/", i)));
-  }
 }
 
 absl::Status NodeEngine::Start(NodePeers* peers) {
@@ -286,6 +282,11 @@ void NodeEngine::CatchUp(std::function<void(const absl::Status&)> done) {
   for (uint32_t i = 0; i < options_.shards; ++i) {
     LoopOf(i)->Post([this, i, caught_up] { shards_[i]->barriers()->AfterBarrier(caught_up); });
   }
+}
+
+void NodeEngine::FlushSoon() {
+  Flusher* const flusher = running_flusher_.load(std::memory_order_acquire);
+  if (flusher != nullptr) flusher->FlushSoon();
 }
 
 void NodeEngine::Drain() {

@@ -106,6 +106,9 @@ class NodeEngine final : private Forwarder {
   // committed before; with an error if one cannot learn how much that is.
   void CatchUp(std::function<void(const absl::Status&)> done);
 
+  // Asks for a flush. One that is under way may absorb the request. Any thread, before Stop.
+  void FlushSoon();
+
   // Ends waiting reserves and lets no more wait; commands go on. Before the frontends stop.
   void Drain();
 
@@ -154,7 +157,6 @@ class NodeEngine final : private Forwarder {
  private:
   Shard::Parts ShardParts(uint32_t shard);
   Executor* LoopOf(uint32_t shard) const { return loop(LoopIndexOf(ShardId(shard))); }
-  void MakeThreads();
   // With its group. In order of shards.
   void MakeShard(uint32_t shard);
   void OnView(uint32_t shard, const GroupView& view);

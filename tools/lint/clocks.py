@@ -14,6 +14,7 @@ _WALL_CLOCK = {
     "base/monotonic_waits.cc": "turns Abseil's timeouts into monotonic ones",
     "client/cli/binlog_source.cc": "beanstalkd's binlog stores times of day",
     "client/cli/import_command.cc": "beanstalkd's binlog stores times of day",
+    "server/backup/cli/queue_restorer.cc": "a backup stores times of day",
     "server/daemon/binlog_takeover.cc": "beanstalkd's binlog stores times of day",
     "server/data_dir/data_dir.cc": "the directory's identity says when it was made",
     "server/frontend/grpc/message_job.cc": "people read times of day",

@@ -22,7 +22,7 @@ _Patterns = tuple[re.Pattern[str], ...]
 _FOREIGN = {
     # Other programs and libraries.
     "DeleteFilesInRanges", "EventEngine", "HdrHistogram", "LogCabin", "RaftConsensusInvariants",
-    "SplitMix64", "io_uring", "omit-lockfile-registry-resolved",
+    "CLI::ParseError", "SplitMix64", "io_uring", "omit-lockfile-registry-resolved",
     # Scripts of etcd-raft.
     "campaign_learner_must_vote", "campaign_now_lease", "commit_index_regression",
     "confchange_disable_validation", "confchange_v1_remove_leader",
