@@ -20,9 +20,11 @@ cc_test(
     size = "small",
     srcs = ["contract_test.cc"],
     data = [
+        "testdata/backup_contract.golden",
         "testdata/contract.golden",
         "testdata/peer_contract.golden",
         "//proto/google/rpc:rpc_descriptor_set.pb",
+        "//proto/holdfast/backup/v1:backup_descriptor_set.pb",
         "//proto/holdfast/peer/v1:peer_descriptor_set.pb",
         "//proto/holdfast/v1:v1_descriptor_set.pb",
     ],

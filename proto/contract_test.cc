@@ -32,6 +32,9 @@ constexpr Contract kPublic = {"holdfast.v1", "proto/holdfast/v1/v1_descriptor_se
                               "proto/testdata/contract.golden", 8};
 constexpr Contract kPeer = {"holdfast.peer.v1", "proto/holdfast/peer/v1/peer_descriptor_set.pb",
                             "proto/testdata/peer_contract.golden", 1};
+constexpr Contract kBackup = {"holdfast.backup.v1",
+                              "proto/holdfast/backup/v1/backup_descriptor_set.pb",
+                              "proto/testdata/backup_contract.golden", 1};
 
 // The files of the package, by its descriptor set.
 std::vector<const FileDescriptor*> LoadContract(const Contract& contract, DescriptorPool* pool) {
@@ -63,7 +66,7 @@ const FileDescriptor* Build(DescriptorPool* pool, const FileDescriptorProto& pro
 }
 
 class ContractOf : public testing::TestWithParam<Contract> {};
-INSTANTIATE_TEST_SUITE_P(Packages, ContractOf, testing::Values(kPublic, kPeer));
+INSTANTIATE_TEST_SUITE_P(Packages, ContractOf, testing::Values(kPublic, kPeer, kBackup));
 
 TEST_P(ContractOf, EveryFileKeepsTheRules) {
   DescriptorPool pool;

@@ -1,0 +1,10 @@
+load("//proto:holdfast_proto.bzl", "holdfast_proto_library")
+
+package(default_visibility = ["//visibility:public"])
+
+holdfast_proto_library(
+    name = "backup",
+    srcs = ["backup.proto"],
+    grpc = True,
+    root = "proto",
+)
