@@ -90,7 +90,6 @@ cc_library(
         "cli.cc",
         "cluster_commands.cc",
         "context.cc",
-        "context.h",
         "enqueue_command.cc",
         "health_command.cc",
         "health_command.h",
@@ -101,7 +100,10 @@ cc_library(
         "settle_commands.cc",
         "work_command.cc",
     ],
-    hdrs = ["cli.h"],
+    hdrs = [
+        "cli.h",
+        "context.h",
+    ],
     deps = [
         ":binlog_source",
         ":child_process",

@@ -87,7 +87,7 @@ int CutCommand(int argc, const char* const* argv, CliContext* context) {
 
 }  // namespace
 
-int RunCli(int argc, const char* const* argv) {
+int RunCli(int argc, const char* const* argv, AddCommands add_more) {
   if (argc > 1 && std::strcmp(argv[1], "bench") == 0) return RunBenchCommand(argc - 1, argv + 1);
   CliContext context;
   CLI::App app("Holdfast, a replicated job queue", "holdfast");
@@ -103,6 +103,7 @@ int RunCli(int argc, const char* const* argv) {
   AddQueueCommands(&app, &context);
   AddImportCommand(&app, &context);
   AddClusterCommands(&app, &context);
+  if (add_more != nullptr) add_more(&app, &context);
   AddHealthCommand(&app, &context);
   AddVersion(&app, &context);
   RefuseOctalNumbers(&app);

@@ -27,11 +27,17 @@ cc_test(
 )
 
 cc_library(
+    name = "restoring",
+    hdrs = ["restoring.h"],
+)
+
+cc_library(
     name = "data_dir",
     srcs = ["data_dir.cc"],
     hdrs = ["data_dir.h"],
     deps = [
         ":private_files",
+        ":restoring",
         "//base:errno_status",
         "//base:pure",
         "//base:status_macros",

@@ -23,6 +23,7 @@
 #include "base/errno_status.h"
 #include "base/status_macros.h"
 #include "server/data_dir/private_files.h"
+#include "server/data_dir/restoring.h"
 #include "xxhash.h"
 
 namespace holdfast {
@@ -313,6 +314,10 @@ absl::StatusOr<bool> DataDir::Load() {
 absl::Status DataDir::LoadOrCreate(const Wanted& wanted) {
   ASSIGN_OR_RETURN(const bool is_used, Load());
   if (!is_used) {
+    if (access(absl::StrCat(path_, "/", kRestoringFolder).c_str(), F_OK) == 0) {
+      return absl::FailedPreconditionError(absl::StrCat(
+          "the restore into ", path_, " did not finish: run holdfast backup restore again"));
+    }
     if (HoldsFiles(path_)) {
       return absl::FailedPreconditionError(
           absl::StrCat(path_,

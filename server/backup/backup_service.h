@@ -1,0 +1,63 @@
+// The gRPC service of backup.proto. It reads on its own thread, so a backup holds up neither the
+// shards' loops nor their readers.
+//
+// Bounds: kCallsMax calls wait for the thread; more are refused with RESOURCE_EXHAUSTED.
+// Thread-safety: thread-safe. Ownership: what Parts points to outlives it. The gRPC server must
+// stop before the engine does.
+
+#ifndef HOLDFAST_SERVER_BACKUP_BACKUP_SERVICE_H_
+#define HOLDFAST_SERVER_BACKUP_BACKUP_SERVICE_H_
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <string>
+
+#include "absl/status/status.h"
+#include "proto/holdfast/backup/v1/backup.grpc.pb.h"
+#include "server/answer/gated_service.h"
+#include "server/answer/request_gate.h"
+#include "server/backup/backup_sessions.h"
+#include "server/cluster/membership.h"
+#include "server/net/event_loop.h"
+#include "server/node/node_engine.h"
+#include "storage/state_store.h"
+
+namespace holdfast {
+
+class BackupService final : public GatedService<backup::v1::Backup> {
+ public:
+  static constexpr int kCallsMax = 32;
+
+  struct Parts {
+    NodeEngine* engine = nullptr;
+    const StateStore* store = nullptr;
+    const Membership* membership = nullptr;
+    std::string data_path;
+    // As for DiskReserve. With less than half of the reserve free, the node ends its backups.
+    uint64_t disk_free_bytes_min = 0;
+  };
+  explicit BackupService(const Parts& parts);
+  ~BackupService() override;
+
+  Unary* BeginBackup(Context* context, const backup::v1::BeginBackupRequest* request,
+                     backup::v1::BeginBackupResponse* response) override;
+  Unary* ReadBackup(Context* context, const backup::v1::ReadBackupRequest* request,
+                    backup::v1::ReadBackupResponse* response) override;
+  Unary* EndBackup(Context* context, const backup::v1::EndBackupRequest* request,
+                   backup::v1::EndBackupResponse* response) override;
+
+ private:
+  // Runs `work` on the thread, and finishes the call with its status.
+  Unary* Run(Context* context, std::function<absl::Status()> work);
+  void KeepExpiring();
+
+  const RequestGate request_gate_;
+  std::atomic<int> calls_{0};
+  EventLoop loop_{"backup"};
+  BackupSessions sessions_;  // bound to the loop
+};
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_SERVER_BACKUP_BACKUP_SERVICE_H_
