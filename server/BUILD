@@ -6,6 +6,7 @@ joined_sources(
     name = "joined",
     deps = [
         "//proto/google/rpc",
+        "//proto/holdfast/backup/v1:backup",
         "//proto/holdfast/peer/v1:peer",
         "//proto/holdfast/v1",
         "@absl//:base",
@@ -56,12 +57,14 @@ joined_sources(
             "server/frontend/grpc",
             "replication/transport",
             "server/cluster",
+            "server/backup",
             "client",
             "client/bench",
             "client/binlog",
         ],
         "startup": [
             "client/cli",
+            "server/backup/cli",
             "server/config",
             "server/daemon",
             "server/data_dir",
@@ -84,6 +87,7 @@ cc_binary(
         "//tools/build:joined": [":joined_headers"],
         "//conditions:default": [
             "//client/cli",
+            "//server/backup/cli:backup_commands",
             "//server/config:dropin_config",
             "//server/config:recover_config",
             "//server/config:serve_config",

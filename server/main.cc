@@ -8,6 +8,7 @@
 
 #include "absl/synchronization/mutex.h"
 #include "client/cli/cli.h"
+#include "server/backup/cli/backup_commands.h"
 #include "server/config/dropin_config.h"
 #include "server/config/recover_config.h"
 #include "server/config/serve_config.h"
@@ -48,7 +49,7 @@ int Run(int argc, const char* const* argv) {
     const holdfast::ParsedRecover parsed = holdfast::ParseRecover(argc - 2, argv + 2);
     return parsed.config.has_value() ? holdfast::Recover(*parsed.config) : parsed.exit_code;
   }
-  return holdfast::RunCli(argc, argv);
+  return holdfast::RunCli(argc, argv, holdfast::AddBackupCommands);
 }
 
 }  // namespace

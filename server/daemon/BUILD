@@ -96,6 +96,7 @@ cc_library(
         "//base:version",
         "//proto/holdfast/peer/v1:peer",
         "//replication/node:group",
+        "//server/backup:backup_service",
         "//server/cluster:admin",
         "//server/cluster:bootstrap",
         "//server/cluster:cluster_node",

@@ -340,6 +340,12 @@ void ServeCluster(const ServeConfig& config, ServedNode* node) {
                                                              .reporter = node->reporter.get(),
                                                              .monitor = node->monitor.get(),
                                                              .upgrade = node->upgrade.get()});
+  node->backups = std::make_unique<BackupService>(
+      BackupService::Parts{.engine = node->engine.get(),
+                           .store = node->state.get(),
+                           .membership = node->membership.get(),
+                           .data_path = node->data->path(),
+                           .disk_free_bytes_min = config.disk_free_bytes_min});
 }
 
 absl::Status Start(const ServeConfig& config, StopReasons* reasons, ServedNode* node) {
@@ -368,7 +374,7 @@ absl::Status Start(const ServeConfig& config, StopReasons* reasons, ServedNode* 
   if (grpc.advertise.empty() && self != nullptr) grpc.advertise = self->address;
   ServeCluster(config, node);
   grpc.services = {node->cluster->service(), node->bootstrap.get(), node->service.get(),
-                   node->reporter.get()};
+                   node->reporter.get(), node->backups.get()};
   grpc.connections = node->connections.get();
   grpc.body_bytes_max = config.body_bytes_max;
   grpc.version = kVersion;

@@ -5,6 +5,7 @@
 
 #include <memory>
 
+#include "server/backup/backup_service.h"
 #include "server/cluster/bootstrap.h"
 #include "server/cluster/client_counts.h"
 #include "server/cluster/cluster_admin.h"
@@ -43,6 +44,7 @@ struct ServedNode {
   std::unique_ptr<FeatureUpgrade> upgrade;
   std::unique_ptr<ClusterService> service;
   std::unique_ptr<BootstrapService> bootstrap;
+  std::unique_ptr<BackupService> backups;
   std::unique_ptr<GrpcServer> grpc;
   std::unique_ptr<BeanstalkServer> beanstalk;  // may be nullptr
 
