@@ -1,0 +1,26 @@
+load("//tools/build:python.bzl", "holdfast_python_test")
+
+[holdfast_python_test(
+    name = name,
+    size = "large",
+    srcs = [
+        "flips.py",
+        "lab.py",
+        "twins.py",
+        "//tests/contract:helpers",
+    ],
+    args = [
+        "$(rootpath //server:holdfast)",
+        cases,
+    ],
+    data = [
+        "//server:holdfast",
+        "//server/backup:testdata/corpus/format1.hfb",
+    ],
+    main = "backup_test.py",
+    tags = ["no-tsan"],
+) for name, cases in [
+    ("clusters_test", "Clusters"),
+    ("files_test", "Files"),
+    ("queues_test", "Queues"),
+]]

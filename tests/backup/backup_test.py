@@ -1,0 +1,233 @@
+"""`holdfast backup` as an operator uses it.
+
+    backup_test.py HOLDFAST [CLASS]
+"""
+
+import os
+import pathlib
+import random
+import shutil
+import struct
+import sys
+import threading
+import time
+import unittest
+from collections.abc import Callable
+from typing import Any
+
+from tests.backup.flips import run_flips
+from tests.backup.lab import PATIENCE_S, Lab, Server, add_samples
+from tests.backup.twins import run_twins
+from tests.contract.nodes import free_port
+from tests.contract.stubs import v1
+
+BINARY = os.path.abspath(sys.argv.pop(1))
+SEED = int(os.environ.get("HOLDFAST_SEED", random.randrange(1 << 32)))
+# Has the queue "mail" of add_samples, with the urgent job reserved. The queues "buries" and
+# "deletes" are named for their expiry action, and each has a job whose ttl has ended since.
+RECORDED = pathlib.Path("server/backup/testdata/corpus/format1.hfb").absolute()
+READY_BODIES = [b"urgent", b"first", b"\x00\xff", b""]
+
+
+def crc32c(data: bytes) -> int:
+    crc = 0xffffffff
+    for byte in data:
+        crc ^= byte
+        for _ in range(8):
+            crc = (crc >> 1) ^ (0x82f63b78 if crc & 1 else 0)
+    return crc ^ 0xffffffff
+
+
+def with_header_field(stream: bytes, number: int, value: int) -> bytes:
+    """Rewrites the first frame as FORMAT.md describes it. Of two equal fields, the last counts."""
+    end = 17 + int.from_bytes(stream[5:9], "little")
+    body = stream[17:end] + bytes([number << 3, value])
+    head = b"HFBK" + struct.pack("<BII", 1, len(body), crc32c(body))
+    return head + struct.pack("<I", crc32c(head)) + body + stream[end:]
+
+
+class Case(unittest.TestCase):
+    def setUp(self) -> None:
+        self.lab = self.enterContext(Lab(BINARY, os.environ.get("TEST_TMPDIR")))
+
+    def source(self) -> Server:
+        server = self.lab.start("source", "--shards", "2").wait()
+        add_samples(server, "mail")
+        return server
+
+    def refused(self, text: str, *words: object, code: int = 1, stdin: bytes = b"") -> None:
+        self.assertIn(text, self.lab.run("backup", *words, code=code, stdin=stdin)[1])
+
+    def wait_until(self, condition: Callable[[], object]) -> None:
+        deadline = time.monotonic() + PATIENCE_S
+        while not condition():
+            self.assertLess(time.monotonic(), deadline)
+            threading.Event().wait(0.02)
+
+
+class Clusters(Case):
+    def test_restored_cluster_has_the_same_contents_and_grows(self) -> None:
+        old = self.source()
+        add_samples(old, "paused")
+        old.call("PauseQueue", queue="paused")
+        old.enqueue("large", {"body": b"0123456789" * 100_000})
+        failed = old.reserve("mail", 1)[0].lease
+        old.call("Release", leases=[failed], mode=v1.RELEASE_MODE_FAIL)
+        old.call("UpdateQueueDefaults", retry_policy={"max_attempts": 9})
+        backup = self.lab.back_up(old, "backup")
+        self.assertEqual((backup["ready"], backup["delayed"], backup["buried"]), (9, 2, 2))
+        for command in ("show", "verify"):
+            self.assertEqual(self.lab.ask("backup", command, "backup"), backup)
+
+        new = self.lab.restart(self.lab.restore("backup", "new"))
+        self.assertTrue(list(new.contents()) == list(old.contents()))
+        repeated = new.call("Enqueue", queue="mail", jobs=[{"dedup_key": "once"}])
+        self.assertTrue(repeated.results[0].deduplicated)
+
+        port = free_port()
+        self.lab.run("cluster", "add", 2, f"127.0.0.1:{port}", "--endpoint", new.address)
+        second = self.lab.start("second", "--node-id", "2", "--join", new.address, port=port).wait()
+        again = self.lab.back_up(second, "again")
+        self.assertEqual(again["digest"], backup["digest"])
+        self.assertNotEqual(again["cluster_id"], backup["cluster_id"])
+
+    def test_no_id_or_token_appears_in_both_clusters(self) -> None:
+        run_twins(self.lab, 2, SEED)
+
+    def test_backup_without_a_quorum_needs_stale(self) -> None:
+        survivor, lost = self.lab.cluster(2, "--shards", "1")
+        add_samples(survivor, "mail")
+        self.wait_until(lambda: len(list(survivor.contents(stale=True))) == 7)
+        lost.kill()
+        create = ("backup", "create", "backup", "--endpoint", f"{lost.address},{survivor.address}")
+        self.assertIn(self.lab.spawn(*create, "--timeout", "1s").wait(PATIENCE_S), (1, 4))
+        backup = self.lab.ask(*create, "--stale", "--timeout", PATIENCE_S)
+        self.assertEqual((backup["jobs"], backup["stale"]), (6, True))
+
+
+class Files(Case):
+    def test_recorded_backup_restores_in_any_generation(self) -> None:
+        new = self.lab.restore(RECORDED, "new", "--generation", "2")
+        jobs = new.reserve("mail", 10)
+        self.assertEqual([job.body for job in jobs], READY_BODIES)
+        self.assertEqual([job.lease.token - 2**33 for job in jobs], [2, 1, 1, 1])
+
+    def test_stream_can_be_piped(self) -> None:
+        stream, _ = self.lab.run("backup", "create", "-", "--endpoint", self.source().address)
+        shown = self.lab.ask("backup", "show", "-", "--queues", stdin=stream)
+        self.assertEqual(shown["queues"],
+                         [{"name": "mail", "ready": 4, "delayed": 1, "reserved": 0, "buried": 1}])
+        self.refused("ends too early", "verify", "-", stdin=stream[:-1])
+        self.refused("has more", "verify", "-", stdin=stream + b"\n")
+
+    def test_flipped_bits_are_located(self) -> None:
+        run_flips(self.lab, 20, SEED)
+
+    def test_later_backup_is_refused(self) -> None:
+        for field, text in ((6, "has feature level 99"), (1, "has format 99")):
+            self.refused(text, "restore", "-", "--data-dir", "new",
+                         stdin=with_header_field(RECORDED.read_bytes(), field, 99))
+        self.assertFalse((self.lab.folder / "new").exists())
+
+    def test_nothing_is_overwritten_or_mixed(self) -> None:
+        old = self.source()
+        for name in ("one", "two"):
+            self.lab.back_up(old, name)
+        self.refused("already has a backup", "create", "one", "--endpoint", old.address)
+        self.refused("new or empty", "create", "source", "--endpoint", old.address)
+        self.refused("never overwrites", "restore", "one", "--data-dir", "source")
+        self.refused("needs --data-dir", "restore", "one", code=2)
+        self.refused("Write a unit", "create", "x", "--rate", 50, "--endpoint", old.address, code=2)
+        shard = self.lab.folder / "one/shard-0001.hfb"
+        self.assertEqual(shard.stat().st_mode & 0o777, 0o600)
+        shutil.move(shard, self.lab.folder / "two" / shard.name)
+        self.refused("shard-0001.hfb is missing", "verify", "one")
+        self.refused("from another backup", "verify", "two")
+
+    def test_killed_backup_starts_over(self) -> None:
+        old = self.source()
+        old.enqueue("large", *[{"body": bytes(1 << 20)}] * 8)
+        create = ("create", "backup", "--endpoint", old.address)
+        slow = self.lab.spawn("backup", *create, "--rate", "64KiB/s")
+        self.wait_until((self.lab.folder / "backup/shard-0000.hfb").exists)
+        self.refused("another backup is writing", *create)
+        slow.kill()
+        slow.wait()
+        self.refused("trailer.hfb is missing", "verify", "backup")
+        self.lab.back_up(old, "backup")
+        self.assertEqual(self.lab.ask("backup", "verify", "backup")["jobs"], 14)
+        # The node still holds the state of the killed backup.
+        old.ask_to_stop()
+        self.wait_until(lambda: not old.running())
+        self.assertRegex(old.log(), r"stopped\n$")
+
+    def test_killed_restore_cannot_serve_and_starts_over(self) -> None:
+        restore = ("backup", "restore", "-", "--data-dir", "new", "--node-id", "7")
+        stuck = self.lab.spawn(*restore)
+        assert stuck.stdin is not None
+        stuck.stdin.write(RECORDED.read_bytes()[:-1])
+        stuck.stdin.flush()
+        self.wait_until(lambda: any(self.lab.folder.glob("new/state/*.sst")))
+        stuck.kill()
+        stuck.wait()
+        with self.assertRaisesRegex(RuntimeError, "run holdfast backup restore again"):
+            self.lab.start("new", "--node-id", "7").wait()
+        self.lab.run(*restore, stdin=RECORDED.read_bytes())
+        new = self.lab.start("new", "--node-id", "7").wait()
+        self.assertEqual([job.body for job in new.jobs("mail")], READY_BODIES)
+
+
+class Queues(Case):
+    def restore(self, server: Server, *queues: str) -> Any:
+        counts = self.lab.ask("backup", "restore", "backup", "--endpoint", server.address,
+                              "--queue", *queues)
+        return {name: count for name, count in counts.items() if count}
+
+    def test_chosen_queues_are_added_once(self) -> None:
+        old = self.source()
+        add_samples(old, "other")
+        bodies = [b"%d" % number for number in range(1200)]
+        for half in (bodies[:600], bodies[600:]):
+            old.enqueue("long", *({"body": body} for body in half))
+        old.call("PauseQueue", queue="long")
+        old.reserve("mail", 1)
+        self.lab.back_up(old, "backup")
+        new = self.lab.start("new", "--shards", "3").wait()
+        self.refused("no queue 'mial'", "restore", "backup", "--endpoint", new.address,
+                     "--queue", "long,mial", code=2)
+        self.assertEqual(self.restore(new, "mail", "long"), {"restored": 1206})
+
+        long, mail = new.call("ListQueues").queues
+        self.assertTrue(long.paused)
+        self.assertEqual([job.body for job in new.jobs("long")], bodies)
+        self.assertEqual((mail.max_reserved, mail.retry_policy.max_attempts), (7, 3))
+        self.assertEqual((mail.counts.delayed, mail.counts.buried), (1, 1))
+        jobs = new.reserve("mail", 10)
+        self.assertEqual([job.body for job in jobs], READY_BODIES)
+        self.assertEqual([job.HasField("expire_time") for job in jobs], [True, False, False, False])
+        self.assertEqual(dict(jobs[1].attributes), {"to": "Zoë"})
+        new.call("Delete", leases=[job.lease for job in jobs])
+        self.assertEqual(self.restore(new, "mail", "long"), {"restored_before": 1206})
+
+    def test_purge_is_undone_without_doubling_the_other_jobs(self) -> None:
+        server = self.source()
+        self.lab.back_up(server, "backup")
+        server.call("PurgeQueue", queue="mail", states=[v1.JOB_STATE_READY])
+        server.call("UpdateQueue", queue={"name": "mail", "max_jobs": 3})
+        self.refused("QUEUE_FULL_JOBS", "restore", "backup", "--endpoint", server.address,
+                     "--queue", "mail")
+        server.call("UpdateQueue", queue={"name": "mail", "max_jobs": 100})
+        self.assertEqual(self.restore(server, "mail"),
+                         {"restored": 3, "restored_before": 1, "still_there": 2})
+        self.assertEqual([job.body for job in server.jobs("mail")], READY_BODIES)
+
+    def test_expired_jobs_are_not_handed_out(self) -> None:
+        shutil.copy(RECORDED, self.lab.folder / "backup")
+        new = self.lab.start("new", "--shards", "1").wait()
+        self.assertEqual(self.restore(new, "buries", "deletes"), {"restored": 1, "expired": 1})
+        self.assertEqual(len(new.jobs("buries", v1.JOB_STATE_BURIED)), 1)
+
+
+if __name__ == "__main__":
+    print(f"HOLDFAST_SEED={SEED}", flush=True)
+    unittest.main()
