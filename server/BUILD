@@ -18,6 +18,7 @@ joined_sources(
         "@absl//:synchronization",
         "@absl//:time",
         "@absl//:types",
+        "@boost//:beast",
         "@cli11",
         "@grpc//:grpc++",
         "@grpc//:reflection",
@@ -55,6 +56,8 @@ joined_sources(
         "rpc": [
             "server/answer",
             "server/frontend/grpc",
+            "server/frontend/http",
+            "server/metrics",
             "replication/transport",
             "server/cluster",
             "server/backup",

@@ -163,3 +163,19 @@ cc_test(
         "@gtest//:gtest_main",
     ],
 )
+
+cc_library(
+    name = "logging",
+    srcs = ["logging.cc"],
+    hdrs = ["logging.h"],
+    deps = [
+        ":log_format",
+        "//base:text",
+        "@absl//:strings",
+        "@absl//:time",
+        "@grpc//:grpc++",
+        "@nlohmann_json//:json",
+        "@protobuf",
+        "@spdlog",
+    ],
+)

@@ -136,6 +136,7 @@ ParsedServe ParseServe(int argc, const char* const* argv) {
     return {.config = std::nullopt, .exit_code = 0};
   }
   if (config->listen_beanstalk == "none") config->listen_beanstalk.clear();
+  if (config->listen_http == "none") config->listen_http.clear();
   return {.config = *std::move(config), .exit_code = 0};
 }
 

@@ -35,10 +35,12 @@ struct ServeConfig {
   std::vector<std::string> join;             // HOST:PORT of members; or empty
   // HOST:PORT, unix:PATH; empty: not served
   std::string listen_beanstalk = "127.0.0.1:11300";
-  uint32_t shards = 0;                       // 0: 16, or what the data directory has
-  absl::Duration sync_interval;              // zero: always
-  uint32_t body_bytes_max = 1 << 20;         // [1 KiB, 64 MiB]
-  uint64_t in_flight_bytes_max = 128 << 20;  // [1 MiB, 64 GiB]
+  std::string listen_http = "127.0.0.1:7480";  // in the same forms
+  bool listen_http_is_explicit = false;        // or is the default
+  uint32_t shards = 0;                         // 0: 16, or what the data directory has
+  absl::Duration sync_interval;                // zero: always
+  uint32_t body_bytes_max = 1 << 20;           // [1 KiB, 64 MiB]
+  uint64_t in_flight_bytes_max = 128 << 20;    // [1 MiB, 64 GiB]
   uint64_t in_flight_commands_max = 100'000;
   uint32_t connections_max = 0;         // over all listeners; 0: derived from the descriptor limit
   uint64_t unflushed_bytes = 24 << 20;  // [1 MiB, 4 GiB]; a flush begins at this
@@ -47,6 +49,9 @@ struct ServeConfig {
   uint64_t snapshot_bytes_per_second = 64 << 20;  // [64 KiB, 64 GiB]
   uint32_t loops = 0;                             // 0: one a core, at most 8
   std::string log_level = "info";                 // debug, info, warning, error
+  std::string log_format = "text";                // text, json
+  absl::Duration alert_age;                       // zero: no warnings of late queues
+  uint32_t metrics_queues_max = 200;              // listed by name; [0, 10000]
 };
 
 struct ParsedServe {

@@ -105,7 +105,7 @@ absl::Status CheckAdvertise(const std::string& text) {
                                 : Wrong(text, "is not HOST:PORT, e.g. 10.0.0.1:7400");
 }
 
-absl::Status CheckListenBeanstalk(const std::string& text) {
+absl::Status CheckOptionalListener(const std::string& text) {
   const bool is_socket = text.starts_with("unix:") && text.size() > 5;
   if (is_socket || text == "none" || IsHostAndPort(text, 0)) return absl::OkStatus();
   return Wrong(text, "is neither HOST:PORT nor unix:PATH nor none");
@@ -114,6 +114,13 @@ absl::Status CheckListenBeanstalk(const std::string& text) {
 absl::Status CheckLogLevel(const std::string& text) {
   const bool is_known = text == "debug" || text == "info" || text == "warning" || text == "error";
   return is_known ? absl::OkStatus() : Wrong(text, "is not debug, info, warning or error");
+}
+
+absl::Status ReadLogFormat(const std::string& text, ServeConfig* config) {
+  const std::string format = absl::AsciiStrToLower(text);
+  if (format != "text" && format != "json") return Wrong(text, "is neither text nor json");
+  config->log_format = format;
+  return absl::OkStatus();
 }
 
 absl::Status ReadJoin(const std::string& text, ServeConfig* config) {
@@ -182,14 +189,26 @@ std::vector<ServeSetting> Addresses() {
       .read = ReadJoin,
       .write = [](const ServeConfig& config) { return absl::StrJoin(config.join, ","); }};
   ServeSetting beanstalk =
-      Text("listen-beanstalk", "ADDRESS", &ServeConfig::listen_beanstalk, CheckListenBeanstalk,
+      Text("listen-beanstalk", "ADDRESS", &ServeConfig::listen_beanstalk, CheckOptionalListener,
            "HOST:PORT or unix:PATH for the beanstalkd protocol, or none");
   beanstalk.holds_text = true;
+  ServeSetting http =
+      Text("listen-http", "ADDRESS", &ServeConfig::listen_http, CheckOptionalListener,
+           "HOST:PORT or unix:PATH for metrics, health checks and the JSON API, or none. If the "
+           "default is taken, the node uses a free port");
+  http.holds_text = true;
+  http.read = [read = http.read](const std::string& text, ServeConfig* config) {
+    config->listen_http_is_explicit = true;
+    return read(text, config);
+  };
   return {std::move(listen),
           Text("advertise", "HOST:PORT", &ServeConfig::advertise, CheckAdvertise,
                "Address at which the other nodes reach this one. Default: the address on which it "
                "listens"),
-          std::move(initial_cluster), std::move(join), std::move(beanstalk)};
+          std::move(initial_cluster),
+          std::move(join),
+          std::move(beanstalk),
+          std::move(http)};
 }
 
 std::vector<ServeSetting> Storage() {
@@ -240,12 +259,32 @@ std::vector<ServeSetting> Limits() {
       std::move(log_level)};
 }
 
+std::vector<ServeSetting> Monitoring() {
+  return {
+      {.name = "log-format",
+       .form = "text|json",
+       .help = "The form of the log's lines",
+       .read = ReadLogFormat,
+       .write = [](const ServeConfig& config) { return config.log_format; }},
+      {.name = "alert-age",
+       .form = "DURATION",
+       .help = "Log a warning when a job has been ready for longer than this. 0: never",
+       .read = [](const std::string& text, ServeConfig* config) -> absl::Status {
+         ASSIGN_OR_RETURN(config->alert_age, ParseDuration(text));
+         return absl::OkStatus();
+       },
+       .write = [](const ServeConfig& config) { return absl::FormatDuration(config.alert_age); }},
+      Number(
+          "max-metrics-queues", &ServeConfig::metrics_queues_max, {0, 10'000},
+          "Number of queues that /metrics lists by name. It lists the busiest, and sums the rest")};
+}
+
 }  // namespace
 
 const std::vector<ServeSetting>& ServeSettings() {
   static const std::vector<ServeSetting>& settings = *[] {
     auto* const all = new std::vector<ServeSetting>;
-    for (auto& group : {Identity(), Addresses(), Storage(), Limits()}) {
+    for (auto& group : {Identity(), Addresses(), Storage(), Limits(), Monitoring()}) {
       all->insert(all->end(), group.begin(), group.end());
     }
     return all;

@@ -1,7 +1,6 @@
 #include "server/daemon/serve.h"
 
 #include <malloc.h>
-#include <spdlog/sinks/stdout_color_sinks.h>
 #include <spdlog/spdlog.h>
 #include <unistd.h>
 
@@ -39,10 +38,12 @@
 #include "server/cluster/quorum_watch.h"
 #include "server/cluster/state_watch.h"
 #include "server/codec/payload_codec.h"
-#include "server/config/log_format.h"
+#include "server/config/logging.h"
 #include "server/daemon/memory_trimmer.h"
 #include "server/daemon/serve_data.h"
+#include "server/daemon/serve_http.h"
 #include "server/daemon/serve_node.h"
+#include "server/daemon/serve_notify.h"
 #include "server/daemon/serve_signals.h"
 #include "server/daemon/serve_stop.h"
 #include "server/data_dir/data_dir.h"
@@ -67,14 +68,6 @@ constexpr RetryPolicy kNewDefaultRetry = {.max_attempts = 25,
                                           .backoff_min = LogDuration::Seconds(1),
                                           .backoff_max = LogDuration::Seconds(60 * 60),
                                           .multiplier_percent = 200};
-
-void SetUpLogging(const std::string& level) {
-  auto logger = spdlog::stderr_color_mt("holdfast");
-  logger->set_formatter(LogFormat("%Y-%m-%dT%H:%M:%S.%e%z %^%l%$ %v"));
-  logger->set_level(spdlog::level::from_str(level));
-  logger->flush_on(spdlog::level::info);
-  spdlog::set_default_logger(std::move(logger));
-}
 
 // The first voters of each shard, if this node is one of them.
 std::vector<ReplicaId> InitialVoters(const Identity& identity) {
@@ -111,40 +104,55 @@ NodeEngine::Options EngineOptions(const ServeConfig& config, const Identity& ide
   options.admission.bytes_max = static_cast<int64_t>(config.in_flight_bytes_max);
   options.admission.commands_max = static_cast<int64_t>(config.in_flight_commands_max);
   options.on_disk_full = [](const absl::Status& status) {
-    if (status.ok()) return spdlog::info("the disk has room again");
-    spdlog::error("the disk is full, so jobs are refused: {}", status.ToString());
+    if (status.ok()) return LogEvent(Severity::kInfo, "disk_recovered", "the disk has room again");
+    LogEvent(Severity::kError, "disk_full",
+             "the disk is full, so jobs are refused: " + status.ToString());
   };
   return options;
 }
 
 void LogPeerChange(size_t loop, const PeerChange& change) {
   if (loop != 0) return;
+  const uint64_t node = change.node.value();
+  const std::vector<LogField> fields = {{"member", node}};
   switch (change.kind) {
     case PeerChange::Kind::kUp:
-      return spdlog::info("connected to node {}", change.node.value());
+      return LogEvent(Severity::kInfo, "member_connected", absl::StrCat("connected to node ", node),
+                      fields);
     case PeerChange::Kind::kDown:
-      return spdlog::warn("lost the connection to node {}: {}", change.node.value(), change.why);
+      return LogEvent(Severity::kWarning, "member_lost",
+                      absl::StrCat("lost the connection to node ", node, ": ", change.why), fields);
     case PeerChange::Kind::kRefused:
-      return spdlog::error("no connection to node {}: {}", change.node.value(), change.why);
+      return LogEvent(Severity::kError, "member_refused",
+                      absl::StrCat("no connection to node ", node, ": ", change.why), fields);
     case PeerChange::Kind::kUnreached:
-      return spdlog::warn("node {} cannot be reached, and this node keeps trying: {}",
-                          change.node.value(), change.why);
+      return LogEvent(Severity::kWarning, "member_lost",
+                      absl::StrCat("node ", node,
+                                   " cannot be reached, and this node keeps trying: ", change.why),
+                      fields);
   }
 }
 
 void LogQuorum(const QuorumReport& report) {
   if (report.change == QuorumWatch::Change::kBack) {
-    return spdlog::info("the quorum is back after {} s", report.lasted_micros / 1'000'000);
+    return LogEvent(
+        Severity::kInfo, "quorum_recovered",
+        absl::StrCat("the quorum is back after ", report.lasted_micros / 1'000'000, " s"));
   }
-  spdlog::error("{}. Until enough of them are back, this node cannot serve clients",
-                QuorumText(report));
+  LogEvent(Severity::kError, "quorum_lost",
+           QuorumText(report) + ". Until enough of them are back, this node cannot serve clients");
 }
 
 void LogClock(NodeId node, const ClockOffset& clock, ClockWatch::Change change) {
+  const std::vector<LogField> fields = {{"member", node.value()}};
   if (change == ClockWatch::Change::kRight) {
-    return spdlog::info("the clock of node {} is synchronized again", node.value());
+    return LogEvent(Severity::kInfo, "clock_recovered",
+                    absl::StrCat("the clock of node ", node.value(), " is synchronized again"),
+                    fields);
   }
-  spdlog::warn("{} of this node's: make sure that both are synchronized", ClockText(node, clock));
+  LogEvent(Severity::kWarning, "clock_skew",
+           ClockText(node, clock) + " of this node's: make sure that both are synchronized",
+           fields);
 }
 
 // Keeps each later table of members, on a thread that may wait for the disk. A table that says that
@@ -236,13 +244,15 @@ void WatchDisk(std::shared_ptr<DiskReserve> reserve, ServedNode* node) {
               : absl::OkStatus());
     }
     if (refuses && before != verdict) {
-      spdlog::error(
-          "new jobs are refused, because the disk is nearly full: {}. Workers can continue",
-          reserve->text());
+      LogEvent(Severity::kError, "disk_full",
+               "new jobs are refused, because the disk is nearly full: " + reserve->text() +
+                   ". Workers can continue");
     } else if (verdict == Verdict::kScarce && before == Verdict::kEnough) {
-      spdlog::warn("the disk is filling up: {}", reserve->text());
+      LogEvent(Severity::kWarning, "disk_filling", "the disk is filling up: " + reserve->text(),
+               {{"free_bytes", space->free_bytes}});
     } else if (!refuses && before == Verdict::kRefuseJobs) {
-      spdlog::info("the disk has room for new jobs again: {}", reserve->text());
+      LogEvent(Severity::kInfo, "disk_recovered",
+               "the disk has room for new jobs again: " + reserve->text());
     }
   }
   Executor* const loop = node->engine->first_loop();
@@ -303,6 +313,7 @@ void ConnectToOthers(const ServeConfig& config, StopReasons* reasons, ServedNode
                                   [reasons, node](const ClusterMonitor::Reports& reports) {
                                     CompareStates(reports, reasons, node);
                                     HeedOtherDisks(reports, node);
+                                    MeasureMembers(reports, node);
                                   }},
       node->cluster->executor(), node->membership.get());
   node->clients = std::make_unique<ClientCounts>(
@@ -348,17 +359,24 @@ void ServeCluster(const ServeConfig& config, ServedNode* node) {
                            .disk_free_bytes_min = config.disk_free_bytes_min});
 }
 
+absl::Status OpenStores(ServedNode* node) {
+  ASSIGN_OR_RETURN(std::unique_ptr<LogStore> log,
+                   SegmentLogStore::Open(&PosixFileSystem(), node->data->log_path(), {}));
+  node->log = std::make_unique<TimedLogStore>(std::move(log));
+  RocksDbStateStoreOptions state;
+  state.directory = node->data->state_path();
+  state.open_files_max = node->descriptors.store_files_max;
+  state.on_warning = [](const char* message) { LogEvent(Severity::kWarning, "rocksdb", message); };
+  ASSIGN_OR_RETURN(node->state, OpenRocksDbStateStore(state));
+  return absl::OkStatus();
+}
+
 absl::Status Start(const ServeConfig& config, StopReasons* reasons, ServedNode* node) {
   RETURN_IF_ERROR(OpenDataDir(config, reasons, node));
   const Identity& identity = node->data->identity();
   // Until it serves, nothing has to be answered or handed over.
   const StopWhileStarting stop_while_starting;
-  ASSIGN_OR_RETURN(node->log,
-                   SegmentLogStore::Open(&PosixFileSystem(), node->data->log_path(), {}));
-  RocksDbStateStoreOptions state;
-  state.directory = node->data->state_path();
-  state.open_files_max = node->descriptors.store_files_max;
-  ASSIGN_OR_RETURN(node->state, OpenRocksDbStateStore(state));
+  RETURN_IF_ERROR(OpenStores(node));
   node->clock = std::make_unique<ClockKeeper>(node->data.get());
   NodeEngine::Options engine = EngineOptions(config, identity);
   engine.clock = node->clock->clock();
@@ -367,6 +385,7 @@ absl::Status Start(const ServeConfig& config, StopReasons* reasons, ServedNode* 
       [reasons](const absl::Status& status) { reasons->Fail(status); });
   ConnectToOthers(config, reasons, node);
   RETURN_IF_ERROR(node->engine->Start(node->cluster.get()));
+  node->metered = std::make_unique<MeteredEngine>(node->engine->router());
   const ClusterMember* const self = node->membership->Get()->Find(identity.node);
   GrpcServerOptions grpc;
   grpc.listen = ListenAddress(config, identity);
@@ -381,7 +400,7 @@ absl::Status Start(const ServeConfig& config, StopReasons* reasons, ServedNode* 
   grpc.sync = config.sync_interval == absl::ZeroDuration()
                   ? "always"
                   : absl::StrCat("interval:", absl::ToInt64Milliseconds(config.sync_interval));
-  ASSIGN_OR_RETURN(node->grpc, GrpcServer::Start(grpc, node->engine->router()));
+  ASSIGN_OR_RETURN(node->grpc, GrpcServer::Start(grpc, node->metered.get()));
   KeepMembers(reasons, node);
   const std::string address = grpc.advertise.empty() ? node->grpc->address() : grpc.advertise;
   node->cluster->Start(address);
@@ -403,13 +422,15 @@ absl::Status Start(const ServeConfig& config, StopReasons* reasons, ServedNode* 
                           absl::StrCat(fd.status().message(),
                                        ": --listen-beanstalk takes another address, or none"));
     }
-    node->beanstalk = std::make_unique<BeanstalkServer>(beanstalk, *fd, node->engine->router());
+    node->beanstalk = std::make_unique<BeanstalkServer>(beanstalk, *fd, node->metered.get());
     node->reporter->ServeClients(
         [port = node->beanstalk.get()](peer::v1::BeanstalkClients* clients) {
           FillClients(port->Clients(kTubesToldMax), clients);
         });
     ports["beanstalk"] = node->beanstalk->address();
   }
+  RETURN_IF_ERROR(StartHttpAndMetrics(config, node));
+  if (node->http != nullptr) ports["http"] = node->http->address();
   return node->data->WritePorts(ports.dump() + "\n");
 }
 
@@ -444,6 +465,7 @@ void LogStarted(const ServeConfig& config, const ServedNode& node) {
   if (node.beanstalk != nullptr) {
     spdlog::info("serving the beanstalkd protocol on {}", node.beanstalk->address());
   }
+  if (node.http != nullptr) spdlog::info("serving HTTP on {}", node.http->address());
   if (config.sync_interval != absl::ZeroDuration()) {
     spdlog::warn("--sync interval: a crash may lose what was acknowledged in the last {} ms",
                  absl::ToInt64Milliseconds(config.sync_interval));
@@ -474,7 +496,7 @@ void LimitConnections(const ServeConfig& config, ServedNode* node) {
 int Serve(const ServeConfig& config) {
   // What one thread allocates another frees here, so an arena a thread only fragments memory.
   mallopt(M_ARENA_MAX, 4);
-  SetUpLogging(config.log_level);
+  SetUpLogging(config.log_level, config.log_format == "json" ? LogStyle::kJson : LogStyle::kText);
   StopReasons reasons;
   const SparePoller spare_poller;
   MemoryTrimmer trimmer;
@@ -492,16 +514,17 @@ int Serve(const ServeConfig& config) {
     _exit(1);
   }
   LogStarted(config, *node);
+  // Even without a quorum: the other nodes may be started only after this one.
+  NotifyServiceManager("READY=1\nSTATUS=listening on " + node->grpc->address());
   node->engine->first_loop()->Post([node = node.get()] { WatchReadiness(node); });
   node->engine->ReaderOf(ShardId(0))
       ->Post([node = node.get(),
               reserve = std::make_shared<DiskReserve>(config.disk_free_bytes_min)]() mutable {
         WatchDisk(std::move(reserve), node);
       });
-  if (const absl::Status failure = reasons.Wait([&node] { DrainBeanstalk(node.get()); });
-      !failure.ok()) {
-    EndFailed(node.get(), failure);
-  }
+  const absl::Status reason = reasons.Wait([&node] { DrainBeanstalk(node.get()); });
+  NotifyServiceManager("STOPPING=1\nSTATUS=stopping");
+  if (!reason.ok()) EndFailed(node.get(), reason);
   spdlog::info("stopping");
   StopInOrder(std::move(node));
   // The disk may have failed during the last flush.

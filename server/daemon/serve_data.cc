@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/time/time.h"
+#include "base/printable.h"
 #include "base/status_macros.h"
 #include "server/cluster/bootstrap.h"
 #include "server/cluster/disk_copy.h"
@@ -18,6 +19,7 @@
 #include "server/cluster/membership.h"
 #include "server/cluster/missing_disk.h"
 #include "server/config/address.h"
+#include "server/daemon/serve_notify.h"
 
 namespace holdfast {
 namespace {
@@ -27,6 +29,18 @@ std::string JoinAddress(const ServeConfig& config) {
   if (!config.advertise.empty()) return config.advertise;
   const bool is_one = !IsForAnyInterface(config.listen) && !config.listen.ends_with(":0");
   return is_one ? config.listen : "";
+}
+
+// The node listens for the others. It counts as started, or a script that starts the nodes in turn
+// would never get to the second.
+void ReportWaitForNewCluster(const std::string& what) {
+  spdlog::info("new cluster: {}", what);
+  NotifyServiceManager("READY=1\nSTATUS=new cluster: " + Printable(what));
+}
+
+void ReportWaitToJoin(const std::string& what) {
+  spdlog::info("join: {}", what);
+  NotifyServiceManager("STATUS=join: " + Printable(what));
 }
 
 absl::Status JoinCluster(const ServeConfig& config, StopReasons* reasons, ServedNode* node) {
@@ -42,7 +56,7 @@ absl::Status JoinCluster(const ServeConfig& config, StopReasons* reasons, Served
             .address = address,
             .shards = config.shards,
             .pause = [reasons](absl::Duration pause) { return reasons->WaitFor(pause); },
-            .on_waiting = [](const std::string& what) { spdlog::info("join: {}", what); }},
+            .on_waiting = ReportWaitToJoin},
            node->data.get()));
   spdlog::info("joined cluster {}", node->data->identity().cluster.cluster_id);
   return absl::OkStatus();
@@ -144,14 +158,14 @@ absl::Status OpenDataDir(const ServeConfig& config, StopReasons* reasons, Served
   if (!identity.has_cluster() && !config.join.empty()) {
     RETURN_IF_ERROR(JoinCluster(config, reasons, node));
   } else if (!identity.has_cluster()) {
-    RETURN_IF_ERROR(Bootstrap(
-        {.listen = ListenAddress(config, identity),
-         .nodes = config.initial_cluster,
-         .names = node->names.get(),
-         .shards = config.shards,
-         .pause = [reasons](absl::Duration pause) { return reasons->WaitFor(pause); },
-         .on_waiting = [](const std::string& what) { spdlog::info("new cluster: {}", what); }},
-        node->data.get()));
+    RETURN_IF_ERROR(
+        Bootstrap({.listen = ListenAddress(config, identity),
+                   .nodes = config.initial_cluster,
+                   .names = node->names.get(),
+                   .shards = config.shards,
+                   .pause = [reasons](absl::Duration pause) { return reasons->WaitFor(pause); },
+                   .on_waiting = ReportWaitForNewCluster},
+                  node->data.get()));
     spdlog::info("this node belongs to cluster {}", identity.cluster.cluster_id);
   }
   ASSIGN_OR_RETURN(const MembersView members, KnownMembers(*node->data));

@@ -19,6 +19,12 @@
 #include "server/data_dir/data_dir.h"
 #include "server/frontend/beanstalk/beanstalk_server.h"
 #include "server/frontend/grpc/grpc_server.h"
+#include "server/frontend/http/http_server.h"
+#include "server/frontend/http/json_api.h"
+#include "server/metrics/member_metrics.h"
+#include "server/metrics/metered_engine.h"
+#include "server/metrics/metrics_collector.h"
+#include "server/metrics/timed_log_store.h"
 #include "server/net/connection_limit.h"
 #include "server/net/descriptors.h"
 #include "server/node/node_engine.h"
@@ -32,9 +38,11 @@ struct ServedNode {
   std::unique_ptr<DataDir> data;
   std::unique_ptr<ClockKeeper> clock;
   bool is_new_alone = false;  // this start made the data directory, and a cluster of this node
-  std::unique_ptr<LogStore> log;
+  std::unique_ptr<TimedLogStore> log;
   std::unique_ptr<StateStore> state;
   std::unique_ptr<NodeEngine> engine;
+  std::unique_ptr<MeteredEngine> metered;  // the engine as the frontends see it
+  MemberMetrics member_metrics;
   std::unique_ptr<Membership> membership;
   std::unique_ptr<ClusterNode> cluster;
   std::unique_ptr<ClusterAdmin> admin;
@@ -47,6 +55,9 @@ struct ServedNode {
   std::unique_ptr<BackupService> backups;
   std::unique_ptr<GrpcServer> grpc;
   std::unique_ptr<BeanstalkServer> beanstalk;  // may be nullptr
+  std::unique_ptr<MetricsCollector> collector;
+  std::unique_ptr<JsonApi> json_api;  // may be nullptr
+  std::unique_ptr<HttpServer> http;   // may be nullptr
 
   bool has_others() const { return membership->Get()->members.size() > 1; }
 };

@@ -7,6 +7,7 @@
 
 #include "absl/time/time.h"
 #include "base/monotonic_time.h"
+#include "server/daemon/serve_http.h"
 #include "server/daemon/stop_limit.h"
 
 namespace holdfast {
@@ -23,6 +24,8 @@ constexpr absl::Duration kHandOverWithin = absl::Milliseconds(1500);
 // For telling clients that a failed node does not know their outcomes.
 constexpr absl::Duration kFailWithin = absl::Milliseconds(500);
 constexpr absl::Duration kFailAtMost = absl::Seconds(3);
+// For answers that the engine has given to reach clients of HTTP.
+constexpr absl::Duration kLastHttpAnswers = absl::Milliseconds(200);
 // What clients are told that they have when their node leaves the cluster: about as long as the
 // others take to forget it.
 constexpr absl::Duration kRemovedWithin = absl::Seconds(3);
@@ -68,6 +71,8 @@ void StopInOrder(std::unique_ptr<ServedNode> node) {
   node->cluster->Stop();
   if (has_others) node->engine->Abandon();
   limit.WaitFor("calls and streams of clients");
+  StopHttp(node.get(), std::max(answered_by, MonotonicTime::Now() + kLastHttpAnswers));
+  node->collector->Stop();
   node->grpc->Stop(std::max(answered_by, MonotonicTime::Now()));
   limit.WaitFor("its threads and the last flush");
   node->engine->Stop(MonotonicTime::Now() < deadline ? Flusher::LastFlush::kDo
@@ -87,6 +92,7 @@ void EndFailed(ServedNode* node, const absl::Status& failure) {
   // Without this, calls would wait for a disk or for nodes that never answer.
   node->engine->Abandon();
   limit.WaitFor("calls and streams of clients");
+  StopHttp(node, MonotonicTime::Now() + kLastHttpAnswers);
   node->grpc->Stop(MonotonicTime::Now() + kFailWithin);
   spdlog::critical("holdfast exits: {}", failure.ToString());
   // Nothing of a failed disk's state is worth an orderly end.

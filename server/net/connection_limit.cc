@@ -52,6 +52,16 @@ void ConnectionLimit::TakeBackSome() {
   }
 }
 
+uint32_t ConnectionLimit::CountOpen() {
+  size_t lent = 0;
+  for (size_t looked = kLooksPerTake;; looked += kLooksPerTake) {
+    absl::MutexLock lock(&mutex_);
+    lent = std::max(lent, lent_.size());
+    TakeBackSome();
+    if (looked >= lent) return taken_;
+  }
+}
+
 std::string ConnectionLimit::Text() const {
   return absl::StrCat("at most ", max_, " connections (", set_by_, ")");
 }

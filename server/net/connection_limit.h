@@ -35,6 +35,8 @@ class ConnectionLimit {
   void Return() ABSL_LOCKS_EXCLUDED(mutex_);
   // Take() for an open socket that somebody else will close: there is no Return().
   bool Lend(int socket) ABSL_LOCKS_EXCLUDED(mutex_);
+  // The places in use. Costs a system call for each that is lent.
+  uint32_t CountOpen() ABSL_LOCKS_EXCLUDED(mutex_);
 
   // "at most 100 connections (--max-connections)"
   std::string Text() const;

@@ -30,6 +30,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <string_view>
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
@@ -129,6 +130,7 @@ class Shard final : public StateMachine {
   // Calls the waiter's `done` with kOk and no grants when this replica knows of a job for it.
   void WaitForOffer(WaiterPtr waiter);
   void CancelReserve(ReserveId id);
+  size_t WaitersFor(std::string_view queue) { return waiting_.table()->CountFor(queue); }
   ShardQueries* queries() { return &queries_; }
   ApplyBarriers* barriers() { return &barriers_; }
   // Log time now. Where the shard does not lead, an estimate: the clock that its leader follows.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdarg>
+#include <cstdio>
 #include <filesystem>
 #include <fstream>
 #include <system_error>
@@ -26,6 +27,24 @@ class SilentLogger final : public rocksdb::Logger {
  public:
   using rocksdb::Logger::Logv;
   void Logv(const char*, va_list) override {}
+};
+
+class WarningLogger final : public rocksdb::Logger {
+ public:
+  explicit WarningLogger(void (*on_warning)(const char*))
+      : rocksdb::Logger(rocksdb::WARN_LEVEL), on_warning_(on_warning) {}
+
+  void Logv(const char*, va_list) override {}
+  void Logv(rocksdb::InfoLogLevel level, const char* format, va_list arguments) override {
+    if (level < rocksdb::WARN_LEVEL || level == rocksdb::HEADER_LEVEL) return;
+    // True of every file that a flush adds, and harmless.
+    if (absl::StrContains(format, "without unique ID")) return;
+    char message[1024];
+    if (std::vsnprintf(message, sizeof(message), format, arguments) > 0) on_warning_(message);
+  }
+
+ private:
+  void (*const on_warning_)(const char*);
 };
 
 bool GivesPlace(const std::string& message) { return absl::StrContains(message, " offset "); }
@@ -147,6 +166,9 @@ absl::StatusOr<std::shared_ptr<Database>> Database::Open(const RocksDbStateStore
     // What a crash left of the last attempt; RocksDB creates nothing over it.
     const rocksdb::Status status = rocksdb::DestroyDB(options.directory, rocksdb::Options());
     if (!status.ok()) return FromRocksDb(status, "clear " + options.directory);
+  }
+  if (options.on_warning != nullptr) {
+    db_options.info_log = std::make_shared<WarningLogger>(options.on_warning);
   }
   db_options.create_if_missing = missing == Missing::kCreate;
   db_options.create_missing_column_families = missing == Missing::kCreate;

@@ -29,6 +29,8 @@ struct RocksDbStateStoreOptions {
   int open_files_max = 512;
   // For tests: where RocksDB does its I/O; not owned; null for the real file system.
   rocksdb::Env* env = nullptr;
+  // Gets RocksDB's warnings and errors, on any thread. Null: they go to a file in the directory.
+  void (*on_warning)(const char* message) = nullptr;
 };
 
 // Opens the store as its last completed flush left it, or creates an empty one. Reads the

@@ -31,6 +31,8 @@ _ARROWS = {
     "server/engine": ["base/", "queue/", "server/codec/"],
     "server/frontend": ["base/", "proto/", "server/answer/", "server/engine/", "server/net/"],
     "server/main.cc": ["base/", "client/", "server/"],
+    "server/metrics": ["base/", "proto/", "queue/", "server/answer/", "server/config/logging.h",
+                       "server/engine/", "server/net/event_loop.h", "server/node/", "storage/"],
     "server/node": ["base/", "queue/", "replication/", "server/codec/", "server/engine/",
                     "server/net/event_loop.h", "server/routing/", "server/shard/", "storage/"],
     "server/routing": ["base/", "queue/", "replication/", "server/codec/", "server/engine/",

@@ -144,6 +144,12 @@ std::string GrpcServer::address() const {
   return absl::StrCat(options_.listen.substr(0, colon), ":", port());
 }
 
+std::shared_ptr<grpc::Channel> GrpcServer::InProcessChannel() {
+  grpc::ChannelArguments arguments;
+  arguments.SetMaxReceiveMessageSize(-1);
+  return server_->InProcessChannel(arguments);
+}
+
 v1::NodeInfo GrpcServer::Info() const {
   const EngineInfo engine = engine_->Info();
   v1::NodeInfo info;

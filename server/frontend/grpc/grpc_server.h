@@ -70,6 +70,9 @@ class GrpcServer {
   int port() const { return listener_->port(); }
   // HOST:PORT as listened on.
   std::string address() const;
+  v1::NodeInfo Info() const;
+  // A channel to the services, without a socket. REQUIRES: no call begins on it once Stop has.
+  std::shared_ptr<grpc::Channel> InProcessChannel();
 
   // Health tells SERVING from now on, until Drain: calls are taken before, too, but cannot yet
   // count on being answered. Any thread.
@@ -86,7 +89,6 @@ class GrpcServer {
 
  private:
   GrpcServer(const GrpcServerOptions& options, Engine* engine);
-  v1::NodeInfo Info() const;
   void TellHealth(bool serving) ABSL_EXCLUSIVE_LOCKS_REQUIRED(health_mutex_);
   // Limits, keepalive and threads; no port and no service.
   void Configure(grpc::ServerBuilder* builder) const;

@@ -1,0 +1,9 @@
+filegroup(
+    name = "monitoring",
+    srcs = [
+        "alerts.yml",
+        "alerts_test.yml",
+        "dashboard.json",
+    ],
+    visibility = ["//visibility:public"],
+)

@@ -1,0 +1,135 @@
+# Alert rules for Prometheus. docs/monitoring.md says what to do about each alert.
+groups:
+  - name: holdfast
+    rules:
+      - alert: HoldfastNodeDown
+        expr: up{job=~"holdfast.*"} == 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} does not answer scrapes."
+
+      - alert: HoldfastClusterDown
+        expr: max by (job) (up{job=~"holdfast.*"}) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "No node of {{ $labels.job }} answers scrapes."
+
+      - alert: HoldfastNoLeader
+        expr: holdfast_shards_leaderless > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot serve some queues, because it knows no leader."
+
+      - alert: HoldfastMemberUnreachable
+        expr: min by (job, member) (holdfast_member_up) == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Node {{ $labels.member }} does not answer another member."
+
+      - alert: HoldfastMemberLagging
+        expr: max by (job, member) (holdfast_member_lag_entries) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Node {{ $labels.member }} is not keeping up."
+
+      - alert: HoldfastFrequentElections
+        expr: max by (job) (increase(holdfast_elections_total[10m]) / holdfast_shards) > 5
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The leaders of {{ $labels.job }} keep changing."
+
+      - alert: HoldfastSlowDisk
+        expr: |
+          histogram_quantile(0.9, rate(holdfast_log_sync_duration_seconds_bucket[2m])) > 0.1
+          or holdfast_log_sync_pending_seconds > 5
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is slow."
+
+      - alert: HoldfastDiskFillingUp
+        expr: |
+          predict_linear(holdfast_disk_free_bytes[30m], 4 * 3600) < holdfast_disk_reserve_bytes
+          and holdfast_disk_free_bytes < holdfast_disk_size_bytes / 2
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} will be full within 4 hours."
+
+      - alert: HoldfastDiskFull
+        expr: holdfast_disk_free_bytes < holdfast_disk_reserve_bytes
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} refuses new jobs, because its disk is nearly full."
+
+      - alert: HoldfastClockSkew
+        expr: max by (job) (abs(holdfast_member_clock_offset_seconds)) > 0.5
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The clocks of {{ $labels.job }} differ by more than 500 ms."
+
+      - alert: HoldfastConnectionsNearLimit
+        expr: holdfast_connections > 0.9 * holdfast_connections_max
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is running out of connections."
+
+      - alert: HoldfastRequestsRefused
+        expr: sum by (job, reason) (rate(holdfast_requests_refused_total[2m])) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Requests are refused with {{ $labels.reason }}."
+
+      - alert: HoldfastNoWorkers
+        expr: |
+          max by (job, queue) (holdfast_queue_oldest_ready_age_seconds) > 120
+          unless on (job, queue) holdfast_queue_jobs{state="reserved"} > 0
+          unless on (job, queue) rate(holdfast_queue_handed_out_total[2m]) > 0
+          unless on (job, queue) holdfast_queue_paused == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "No worker takes the jobs of queue {{ $labels.queue }}."
+
+      - alert: HoldfastQueueLate
+        expr: |
+          max by (job, queue) (holdfast_queue_oldest_ready_age_seconds) > 900
+          unless on (job, queue) holdfast_queue_paused == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "A job of queue {{ $labels.queue }} has waited for over 15 minutes."
+
+      - alert: HoldfastQueueGrowing
+        expr: |
+          max by (job, queue) (deriv(holdfast_queue_jobs{state="ready"}[5m])) > 0
+          and on (job, queue) holdfast_queue_jobs{state="ready"} > 1000
+          unless on (job, queue) holdfast_queue_paused == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The backlog of queue {{ $labels.queue }} keeps growing."
+
+      - alert: HoldfastJobsFailing
+        expr: |
+          sum by (job, queue) (rate(holdfast_queue_retries_total[10m]))
+          / sum by (job, queue) (rate(holdfast_queue_handed_out_total[10m])) > 0.25
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Over a quarter of the attempts in queue {{ $labels.queue }} are retries."
+
+      - alert: HoldfastJobsBuried
+        expr: max by (job, queue) (delta(holdfast_queue_jobs{state="buried"}[15m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Queue {{ $labels.queue }} has newly buried jobs."

@@ -1,0 +1,179 @@
+# promtool test rules alerts_test.yml
+# Each alert must fire for the series named "bad", and not for those named "good".
+rule_files: [alerts.yml]
+evaluation_interval: 1m
+tests:
+  - interval: 1m
+    input_series:
+      - {series: 'up{instance="bad",job="holdfast"}', values: '0x60'}
+      - {series: 'up{instance="good",job="holdfast"}', values: '1x60'}
+    promql_expr_test:
+      - expr: sum by (instance) (ALERTS{alertname="HoldfastNodeDown",alertstate="firing"})
+        eval_time: 45m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="holdfast-bad",instance="1"}', values: '0x60'}
+      - {series: 'up{job="holdfast-good",instance="1"}', values: '0x60'}
+      - {series: 'up{job="holdfast-bad",instance="2"}', values: '0x60'}
+      - {series: 'up{job="holdfast-good",instance="2"}', values: '1x60'}
+    promql_expr_test:
+      - expr: sum by (job) (ALERTS{alertname="HoldfastClusterDown",alertstate="firing"})
+        eval_time: 45m
+        exp_samples: [{labels: '{job="holdfast-bad"}', value: 1}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'holdfast_shards_leaderless{instance="bad"}', values: '2x60'}
+      - {series: 'holdfast_shards_leaderless{instance="good"}', values: '0x44 2'}
+    promql_expr_test:
+      - expr: sum by (instance) (ALERTS{alertname="HoldfastNoLeader",alertstate="firing"})
+        eval_time: 45m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'holdfast_member_up{member="bad"}', values: '0x60'}
+      - {series: 'holdfast_member_up{member="good"}', values: '1x60'}
+    promql_expr_test:
+      - expr: sum by (member) (ALERTS{alertname="HoldfastMemberUnreachable",alertstate="firing"})
+        eval_time: 45m
+        exp_samples: [{labels: '{member="bad"}', value: 1}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'holdfast_member_lag_entries{member="bad"}', values: '9x60'}
+      - {series: 'holdfast_member_lag_entries{member="good"}', values: '0x42 9x5'}
+    promql_expr_test:
+      - expr: sum by (member) (ALERTS{alertname="HoldfastMemberLagging",alertstate="firing"})
+        eval_time: 45m
+        exp_samples: [{labels: '{member="bad"}', value: 1}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'holdfast_elections_total{job="holdfast-bad"}', values: '0+16x60'}
+      - {series: 'holdfast_elections_total{job="holdfast-good"}', values: '0+1x60'}
+      - {series: 'holdfast_shards{job="holdfast-bad"}', values: '16x60'}
+      - {series: 'holdfast_shards{job="holdfast-good"}', values: '16x60'}
+    promql_expr_test:
+      - expr: sum by (job) (ALERTS{alertname="HoldfastFrequentElections",alertstate="firing"})
+        eval_time: 45m
+        exp_samples: [{labels: '{job="holdfast-bad"}', value: 1}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'holdfast_log_sync_duration_seconds_bucket{instance="bad",le="0.1"}', values: '0+50x60'}
+      - {series: 'holdfast_log_sync_duration_seconds_bucket{instance="good",le="0.1"}', values: '0+100x60'}
+      - {series: 'holdfast_log_sync_duration_seconds_bucket{instance="bad",le="1"}', values: '0+100x60'}
+      - {series: 'holdfast_log_sync_duration_seconds_bucket{instance="good",le="1"}', values: '0+100x60'}
+      - {series: 'holdfast_log_sync_duration_seconds_bucket{instance="bad",le="+Inf"}', values: '0+100x60'}
+      - {series: 'holdfast_log_sync_duration_seconds_bucket{instance="good",le="+Inf"}', values: '0+100x60'}
+    promql_expr_test:
+      - expr: sum by (instance) (ALERTS{alertname="HoldfastSlowDisk",alertstate="firing"})
+        eval_time: 45m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'holdfast_disk_free_bytes{instance="bad"}', values: '400-3x60'}
+      - {series: 'holdfast_disk_free_bytes{instance="good"}', values: '200x60'}
+      - {series: 'holdfast_disk_size_bytes{instance="bad"}', values: '1000x60'}
+      - {series: 'holdfast_disk_size_bytes{instance="good"}', values: '1000x60'}
+      - {series: 'holdfast_disk_reserve_bytes{instance="bad"}', values: '50x60'}
+      - {series: 'holdfast_disk_reserve_bytes{instance="good"}', values: '50x60'}
+    promql_expr_test:
+      - expr: sum by (instance) (ALERTS{alertname="HoldfastDiskFillingUp",alertstate="firing"})
+        eval_time: 45m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'holdfast_disk_free_bytes{instance="bad"}', values: '40x60'}
+      - {series: 'holdfast_disk_free_bytes{instance="good"}', values: '60x60'}
+      - {series: 'holdfast_disk_reserve_bytes{instance="bad"}', values: '50x60'}
+      - {series: 'holdfast_disk_reserve_bytes{instance="good"}', values: '50x60'}
+    promql_expr_test:
+      - expr: sum by (instance) (ALERTS{alertname="HoldfastDiskFull",alertstate="firing"})
+        eval_time: 45m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'holdfast_member_clock_offset_seconds{job="holdfast-bad"}', values: '-2+0x60'}
+      - {series: 'holdfast_member_clock_offset_seconds{job="holdfast-good"}', values: '0.1x60'}
+    promql_expr_test:
+      - expr: sum by (job) (ALERTS{alertname="HoldfastClockSkew",alertstate="firing"})
+        eval_time: 45m
+        exp_samples: [{labels: '{job="holdfast-bad"}', value: 1}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'holdfast_connections{instance="bad"}', values: '95x60'}
+      - {series: 'holdfast_connections{instance="good"}', values: '50x60'}
+      - {series: 'holdfast_connections_max{instance="bad"}', values: '100x60'}
+      - {series: 'holdfast_connections_max{instance="good"}', values: '100x60'}
+    promql_expr_test:
+      - expr: sum by (instance) (ALERTS{alertname="HoldfastConnectionsNearLimit",alertstate="firing"})
+        eval_time: 45m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'holdfast_requests_refused_total{reason="bad"}', values: '0+1x60'}
+      - {series: 'holdfast_requests_refused_total{reason="good"}', values: '7x60'}
+    promql_expr_test:
+      - expr: sum by (reason) (ALERTS{alertname="HoldfastRequestsRefused",alertstate="firing"})
+        eval_time: 45m
+        exp_samples: [{labels: '{reason="bad"}', value: 1}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'holdfast_queue_oldest_ready_age_seconds{queue="bad"}', values: '0+60x60'}
+      - {series: 'holdfast_queue_oldest_ready_age_seconds{queue="good"}', values: '0+60x60'}
+      - {series: 'holdfast_queue_handed_out_total{queue="bad"}', values: '5x60'}
+      - {series: 'holdfast_queue_handed_out_total{queue="good"}', values: '0+5x60'}
+    promql_expr_test:
+      - expr: sum by (queue) (ALERTS{alertname="HoldfastNoWorkers",alertstate="firing"})
+        eval_time: 45m
+        exp_samples: [{labels: '{queue="bad"}', value: 1}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'holdfast_queue_oldest_ready_age_seconds{queue="bad"}', values: '0+60x60'}
+      - {series: 'holdfast_queue_oldest_ready_age_seconds{queue="good"}', values: '0+60x60'}
+      - {series: 'holdfast_queue_paused{queue="bad"}', values: '0x60'}
+      - {series: 'holdfast_queue_paused{queue="good"}', values: '1x60'}
+    promql_expr_test:
+      - expr: sum by (queue) (ALERTS{alertname="HoldfastQueueLate",alertstate="firing"})
+        eval_time: 45m
+        exp_samples: [{labels: '{queue="bad"}', value: 1}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'holdfast_queue_jobs{queue="bad",state="ready"}', values: '0+100x60'}
+      - {series: 'holdfast_queue_jobs{queue="good",state="ready"}', values: '9000-100x60'}
+    promql_expr_test:
+      - expr: sum by (queue) (ALERTS{alertname="HoldfastQueueGrowing",alertstate="firing"})
+        eval_time: 45m
+        exp_samples: [{labels: '{queue="bad"}', value: 1}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'holdfast_queue_retries_total{queue="bad"}', values: '0+50x60'}
+      - {series: 'holdfast_queue_retries_total{queue="good"}', values: '0+1x60'}
+      - {series: 'holdfast_queue_handed_out_total{queue="bad"}', values: '0+100x60'}
+      - {series: 'holdfast_queue_handed_out_total{queue="good"}', values: '0+100x60'}
+    promql_expr_test:
+      - expr: sum by (queue) (ALERTS{alertname="HoldfastJobsFailing",alertstate="firing"})
+        eval_time: 45m
+        exp_samples: [{labels: '{queue="bad"}', value: 1}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'holdfast_queue_jobs{queue="bad",state="buried"}', values: '0x40 1x20'}
+      - {series: 'holdfast_queue_jobs{queue="good",state="buried"}', values: '3x60'}
+    promql_expr_test:
+      - expr: sum by (queue) (ALERTS{alertname="HoldfastJobsBuried",alertstate="firing"})
+        eval_time: 45m
+        exp_samples: [{labels: '{queue="bad"}', value: 1}]

@@ -1,0 +1,156 @@
+#include "server/daemon/serve_http.h"
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "base/disk_space.h"
+#include "base/monotonic_time.h"
+#include "base/printable.h"
+#include "base/version.h"
+#include "server/cluster/disk_reserve.h"
+#include "server/config/address.h"
+#include "server/config/logging.h"
+#include "server/frontend/http/json_mapping.h"
+#include "server/net/listener.h"
+
+namespace holdfast {
+namespace {
+
+// "": the node is ready.
+std::string WhyNotReady(const ServedNode& node) {
+  const v1::NodeInfo info = node.grpc->Info();
+  if (info.draining()) return "the node is stopping";
+  if (std::string loss = node.cluster->QuorumLoss(); !loss.empty()) return loss;
+  return info.ready() ? "" : "the node is looking for leaders or catching up";
+}
+
+void WriteNodeMetrics(const ServedNode& node, MetricsText* text) {
+  const Identity& identity = node.data->identity();
+  text->Gauge("holdfast_build_info", "Always 1. The labels identify the node.")
+      .Value(1, absl::StrCat(MetricLabel("version", kVersion), ",",
+                             MetricLabel("cluster_id", identity.cluster.cluster_id), ",",
+                             MetricLabel("node_id", absl::StrCat(identity.node.value()))));
+  text->Gauge("process_start_time_seconds", "When the node opened its ports, as Unix time.")
+      .Value(static_cast<uint64_t>(node.grpc->Info().start_time().seconds()));
+  text->Gauge("holdfast_ready", "1 if /readyz answers 200.")
+      .Value(WhyNotReady(node).empty() ? 1 : 0);
+  text->Gauge("holdfast_connections", "Connections on all ports.")
+      .Value(node.connections->CountOpen());
+  text->Gauge("holdfast_connections_max", "Limit on connections.")
+      .Value(node.descriptors.connections_max);
+  node.member_metrics.WriteMetrics(text);
+}
+
+void WriteDiskMetrics(const ServedNode& node, uint64_t free_bytes_min, MetricsText* text) {
+  const StateStats state = node.state->Stats();
+  text->Gauge("holdfast_log_bytes", "Size of the log's files.").Value(node.log->Usage().file_bytes);
+  text->Gauge("holdfast_state_bytes", "Size of the state store's files.").Value(state.disk_bytes);
+  text->Counter("holdfast_flushes_total", "Flushes to the state store.").Value(state.flushes);
+  text->Gauge("holdfast_compaction_debt_bytes", "Data that waits for compaction.")
+      .Value(state.compaction_debt_bytes);
+  const std::optional<DiskSpace> disk = DiskSpaceOf(node.data->path());
+  if (!disk.has_value()) return;
+  text->Gauge("holdfast_disk_size_bytes", "Size of the data directory's file system.")
+      .Value(disk->total_bytes);
+  text->Gauge("holdfast_disk_free_bytes", "Free space on that file system.")
+      .Value(disk->free_bytes);
+  text->Gauge("holdfast_disk_reserve_bytes", "With less free space, the node refuses new jobs.")
+      .Value(DiskReserve::BytesFor(free_bytes_min, disk->total_bytes));
+}
+
+std::vector<HttpRoute> RoutesOf(ServedNode* node) {
+  const auto health = [](const HttpRequest&, const HttpRespond& respond) {
+    respond({.body = "ok\n"});
+    return HttpCancel();
+  };
+  const auto readiness = [node](const HttpRequest&, const HttpRespond& respond) {
+    const std::string why = WhyNotReady(*node);
+    respond(
+        {.status = why.empty() ? 200 : 503, .body = why.empty() ? "ok\n" : Printable(why) + "\n"});
+    return HttpCancel();
+  };
+  const auto metrics = [node](const HttpRequest&, const HttpRespond& respond) {
+    const bool waits = node->collector->Scrape([respond](const std::string& text) {
+      respond({.content_type = kMetricsContentType, .body = text});
+    });
+    if (!waits) respond(HttpError(503, "Too many scrapes are in flight."));
+    return HttpCancel();
+  };
+  const auto api = [node](HttpRequest request, HttpRespond respond) {
+    return node->json_api->Handle(std::move(request), std::move(respond));
+  };
+  using Kind = HttpRoute::Kind;
+  return {{Kind::kMonitoring, "/healthz", health},
+          {Kind::kMonitoring, "/readyz", readiness},
+          {Kind::kMonitoring, "/metrics", metrics},
+          {Kind::kPrefix, std::string(kApiPathPrefix), api}};
+}
+
+// Several nodes may run on one machine without --listen-http.
+absl::StatusOr<int> ListenForHttp(const ServeConfig& config) {
+  absl::StatusOr<int> fd = ListenOn(config.listen_http);
+  if (fd.ok()) return fd;
+  const std::string why =
+      absl::StrCat(fd.status().message(), ": --listen-http takes another address, or none");
+  if (config.listen_http_is_explicit) return absl::Status(fd.status().code(), why);
+  LogEvent(Severity::kWarning, "http_port_taken", why + ". Trying a free port");
+  return ListenOn("127.0.0.1:0");
+}
+
+}  // namespace
+
+absl::Status StartHttpAndMetrics(const ServeConfig& config, ServedNode* node) {
+  node->collector = std::make_unique<MetricsCollector>(MetricsCollector::Options{
+      .engine = node->engine.get(),
+      .requests = node->metered.get(),
+      .log = node->log.get(),
+      .queues_listed_max = config.metrics_queues_max,
+      .alert_age = LogDuration::Micros(absl::ToInt64Microseconds(config.alert_age)),
+      .write_more = [node, free_bytes_min = config.disk_free_bytes_min](MetricsText* text) {
+        WriteNodeMetrics(*node, text);
+        WriteDiskMetrics(*node, free_bytes_min, text);
+      }});
+  if (config.listen_http.empty()) return absl::OkStatus();
+  const absl::StatusOr<int> fd = ListenForHttp(config);
+  // A port that nobody asked for must not stop the node, even on a machine without loopback.
+  if (!fd.ok()) return config.listen_http_is_explicit ? fd.status() : absl::OkStatus();
+  node->json_api = std::make_unique<JsonApi>(
+      node->grpc->InProcessChannel(),
+      IsForLoopback(AddressOf(*fd)) ? JsonApi::Hosts::kLocal : JsonApi::Hosts::kAny);
+  node->http = std::make_unique<HttpServer>(
+      HttpServer::Options{
+          .routes = RoutesOf(node),
+          // Room for base64 and the names of fields.
+          .body_bytes_max = node->grpc->Info().message_bytes_max() * 3 / 2,
+          .connections = node->connections.get(),
+          .on_response = [node](int status) { node->collector->CountHttpResponse(status); }},
+      *fd);
+  return absl::OkStatus();
+}
+
+void StopHttp(ServedNode* node, MonotonicTime deadline) {
+  if (node->http != nullptr) node->http->Stop(deadline);
+  node->json_api.reset();
+}
+
+void MeasureMembers(const ClusterMonitor::Reports& reports, ServedNode* node) {
+  MemberMetrics::Round round;
+  for (const auto& [other, heard] : reports) {
+    round[other] = {.answered = heard.status.ok(),
+                    .status = heard.report.status(),
+                    .clock_offset_micros = heard.clock.micros};
+  }
+  node->reporter->Tell([node, round = std::move(round)](const peer::v1::NodeReport& own) mutable {
+    round[NodeId(own.node_id())] = {.answered = true, .status = own.status()};
+    node->member_metrics.Observe(round, MonotonicTime::Now());
+  });
+}
+
+}  // namespace holdfast

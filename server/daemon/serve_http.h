@@ -1,0 +1,28 @@
+// Wires the HTTP port and the metrics of `holdfast serve` to the node's other parts.
+//
+// Thread-safety: from the main thread, unless a function says otherwise.
+
+#ifndef HOLDFAST_SERVER_DAEMON_SERVE_HTTP_H_
+#define HOLDFAST_SERVER_DAEMON_SERVE_HTTP_H_
+
+#include "absl/status/status.h"
+#include "base/monotonic_time.h"
+#include "server/config/serve_config.h"
+#include "server/daemon/serve_node.h"
+
+namespace holdfast {
+
+// Starts the collector and, unless it is turned off, the HTTP port. If the default address is
+// taken, it takes a free port. Errors: as ListenOn, for an address that the user chose. REQUIRES:
+// the node's other ports are open, since one of them may use the default address.
+absl::Status StartHttpAndMetrics(const ServeConfig& config, ServedNode* node);
+
+// Answers the requests in flight, until `deadline`. REQUIRES: the gRPC server has not stopped.
+void StopHttp(ServedNode* node, MonotonicTime deadline);
+
+// Gives a round of status reports to the metrics. Any thread.
+void MeasureMembers(const ClusterMonitor::Reports& reports, ServedNode* node);
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_SERVER_DAEMON_SERVE_HTTP_H_

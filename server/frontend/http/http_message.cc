@@ -1,0 +1,31 @@
+#include "server/frontend/http/http_message.h"
+
+#include <nlohmann/json.hpp>
+#include <string>
+#include <string_view>
+
+#include "absl/status/status.h"
+#include "base/printable.h"
+
+namespace holdfast {
+
+HttpResponse HttpError(int status, std::string_view message) {
+  absl::StatusCode code = absl::StatusCode::kInvalidArgument;
+  if (status == 403) code = absl::StatusCode::kPermissionDenied;
+  if (status == 404 || status == 405) code = absl::StatusCode::kUnimplemented;
+  if (status == 408) code = absl::StatusCode::kDeadlineExceeded;
+  if (status == 500) code = absl::StatusCode::kInternal;
+  if (status == 503) code = absl::StatusCode::kUnavailable;
+  const nlohmann::json error = {{"code", static_cast<int>(code)},
+                                {"message", Printable(message)},
+                                {"details", nlohmann::json::array()}};
+  return {.status = status, .content_type = "application/json", .body = error.dump() + "\n"};
+}
+
+HttpResponse WrongHttpMethod(const std::string& allowed) {
+  HttpResponse response = HttpError(405, "This path takes only " + allowed + ".");
+  response.headers.push_back("Allow: " + allowed);
+  return response;
+}
+
+}  // namespace holdfast

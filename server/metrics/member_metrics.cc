@@ -1,0 +1,82 @@
+#include "server/metrics/member_metrics.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "base/monotonic_time.h"
+#include "server/config/logging.h"
+
+namespace holdfast {
+namespace {
+
+constexpr absl::Duration kRoundsApart = absl::Seconds(3);
+
+// A shard that the member does not report counts in full.
+uint64_t EntriesBehind(std::map<uint32_t, uint64_t> committed, const v1::NodeStatus& status) {
+  for (const v1::ReplicaStatus& replica : status.replicas()) {
+    uint64_t& missing = committed[replica.shard()];
+    missing -= std::min(missing, replica.applied_index());
+  }
+  uint64_t entries = 0;
+  for (const auto& shard : committed) entries += shard.second;
+  return entries;
+}
+
+void LogLag(NodeId node, uint64_t entries) {
+  if (entries == 0) {
+    return LogEvent(Severity::kInfo, "member_caught_up",
+                    absl::StrCat("node ", node.value(), " has caught up"),
+                    {{"member", node.value()}});
+  }
+  LogEvent(Severity::kWarning, "member_lagging",
+           absl::StrCat("node ", node.value(),
+                        " is several seconds behind. If it is not catching up after a start, check "
+                        "its disk and network"),
+           {{"member", node.value()}, {"entries", entries}});
+}
+
+}  // namespace
+
+void MemberMetrics::Observe(const Round& round, MonotonicTime now) {
+  absl::MutexLock lock(&mutex_);
+  if (now < next_round_) return;
+  next_round_ = now + kRoundsApart;
+  std::map<NodeId, Member> before = std::exchange(members_, {});
+  for (const auto& [node, report] : round) {
+    const uint64_t old_lag = before[node].lag_entries;
+    const uint64_t lag = report.answered ? EntriesBehind(committed_, report.status) : old_lag;
+    if ((lag > 0) != (old_lag > 0)) LogLag(node, lag);
+    members_[node] = {.up = report.answered,
+                      .lag_entries = lag,
+                      .clock_offset_micros = report.clock_offset_micros};
+  }
+  for (const auto& member : round) {
+    for (const v1::ReplicaStatus& replica : member.second.status.replicas()) {
+      uint64_t& committed = committed_[replica.shard()];
+      committed = std::max(committed, replica.commit_index());
+    }
+  }
+}
+
+void MemberMetrics::WriteMetrics(MetricsText* text) const {
+  const auto label = [](NodeId node) { return MetricLabel("member", absl::StrCat(node.value())); };
+  absl::MutexLock lock(&mutex_);
+  text->Gauge("holdfast_member_up", "1 if the member answered this node's last status request.");
+  for (const auto& [node, member] : members_) text->Value(member.up ? 1 : 0, label(node));
+  text->Gauge("holdfast_member_lag_entries",
+              "Entries that the member has not applied several seconds after their commit.");
+  for (const auto& [node, member] : members_) {
+    if (member.up) text->Value(member.lag_entries, label(node));
+  }
+  text->Gauge("holdfast_member_clock_offset_seconds",
+              "How far the member's clock is ahead of this node's.");
+  for (const auto& [node, member] : members_) {
+    if (member.up) text->Micros(member.clock_offset_micros, label(node));
+  }
+}
+
+}  // namespace holdfast
