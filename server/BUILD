@@ -28,8 +28,8 @@ joined_sources(
         "@spdlog",
         "@xxhash",
     ],
-    # The linker keeps the first copy of a template, so "startup", which .bazelrc optimizes less,
-    # comes last.
+    # The linker keeps the first copy of a template, so the "startup" groups, which .bazelrc
+    # optimizes less, come last.
     groups = {
         "engine": [
             "queue",
@@ -65,10 +65,12 @@ joined_sources(
             "client/bench",
             "client/binlog",
         ],
-        "startup": [
+        "startup_cli": [
             "client/cli",
             "server/backup/cli",
             "server/config",
+        ],
+        "startup_daemon": [
             "server/daemon",
             "server/data_dir",
         ],

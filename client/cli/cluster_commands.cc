@@ -12,7 +12,7 @@
 namespace holdfast {
 namespace {
 
-struct Arguments {
+struct ClusterArguments {
   uint64_t node = 0;
   std::string address;
   bool learner = false;
@@ -36,7 +36,7 @@ void CallAndPrint(CliContext* context,
 // A subcommand about one node.
 template <class Run>
 CLI::App* AddOnNode(CLI::App* cluster, const char* name, const char* help,
-                    const std::shared_ptr<Arguments>& arguments, Run run) {
+                    const std::shared_ptr<ClusterArguments>& arguments, Run run) {
   CLI::App* const command = cluster->add_subcommand(name, help);
   command->add_option("NODE", arguments->node, "The node's id")
       ->required()
@@ -62,10 +62,10 @@ void AddShow(CLI::App* cluster, CliContext* context) {
 }
 
 void AddChanges(CLI::App* cluster, CliContext* context) {
-  auto add = std::make_shared<Arguments>();
+  auto add = std::make_shared<ClusterArguments>();
   CLI::App* command =
       AddOnNode(cluster, "add", "Adds a node to the cluster. Then start it with --join", add,
-                [context](const Arguments& arguments) {
+                [context](const ClusterArguments& arguments) {
                   v1::AddMemberRequest request;
                   request.set_node_id(arguments.node);
                   request.set_address(arguments.address);
@@ -78,16 +78,16 @@ void AddChanges(CLI::App* cluster, CliContext* context) {
                     "Add a copy that does not vote until you promote it");
 
   AddOnNode(cluster, "remove", "Removes a node from the cluster permanently",
-            std::make_shared<Arguments>(), [context](const Arguments& arguments) {
+            std::make_shared<ClusterArguments>(), [context](const ClusterArguments& arguments) {
               v1::RemoveMemberRequest request;
               request.set_node_id(arguments.node);
               CallAndPrint(context, &v1::Cluster::Stub::RemoveMember, request);
             });
 
-  auto replace = std::make_shared<Arguments>();
+  auto replace = std::make_shared<ClusterArguments>();
   command = AddOnNode(cluster, "replace",
                       "Replaces the lost disk of a node that is down. Then start it with --join",
-                      replace, [context](const Arguments& arguments) {
+                      replace, [context](const ClusterArguments& arguments) {
                         v1::ReplaceMemberRequest request;
                         request.set_node_id(arguments.node);
                         request.set_address(arguments.address);
@@ -95,16 +95,16 @@ void AddChanges(CLI::App* cluster, CliContext* context) {
                       });
   command->add_option("ADDRESS", replace->address, "HOST:PORT, if the address has changed");
 
-  AddOnNode(cluster, "promote", "Lets a learner vote", std::make_shared<Arguments>(),
-            [context](const Arguments& arguments) {
+  AddOnNode(cluster, "promote", "Lets a learner vote", std::make_shared<ClusterArguments>(),
+            [context](const ClusterArguments& arguments) {
               v1::PromoteMemberRequest request;
               request.set_node_id(arguments.node);
               CallAndPrint(context, &v1::Cluster::Stub::PromoteMember, request);
             });
 
-  auto move = std::make_shared<Arguments>();
+  auto move = std::make_shared<ClusterArguments>();
   command = AddOnNode(cluster, "move", "Changes the address at which the other nodes reach a node",
-                      move, [context](const Arguments& arguments) {
+                      move, [context](const ClusterArguments& arguments) {
                         v1::UpdateMemberAddressRequest request;
                         request.set_node_id(arguments.node);
                         request.set_address(arguments.address);
@@ -112,9 +112,9 @@ void AddChanges(CLI::App* cluster, CliContext* context) {
                       });
   command->add_option("ADDRESS", move->address, "HOST:PORT")->required();
 
-  auto transfer = std::make_shared<Arguments>();
+  auto transfer = std::make_shared<ClusterArguments>();
   command = AddOnNode(cluster, "transfer", "Makes a node the leader of all shards, or of some",
-                      transfer, [context](const Arguments& arguments) {
+                      transfer, [context](const ClusterArguments& arguments) {
                         v1::TransferLeadershipRequest request;
                         request.set_node_id(arguments.node);
                         for (const uint32_t shard : arguments.shards) request.add_shards(shard);

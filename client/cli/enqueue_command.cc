@@ -17,7 +17,7 @@ namespace {
 
 constexpr uint64_t kCountMax = 1'000'000;
 
-struct Arguments {
+struct EnqueueArguments {
   std::string queue;
   std::string body;
   std::optional<uint32_t> priority;
@@ -32,7 +32,7 @@ struct Arguments {
   std::string request_id;
 };
 
-absl::StatusOr<v1::JobSpec> SpecOf(const Arguments& arguments) {
+absl::StatusOr<v1::JobSpec> SpecOf(const EnqueueArguments& arguments) {
   v1::JobSpec spec;
   if (arguments.priority.has_value()) spec.set_priority(*arguments.priority);
   if (arguments.delay.has_value()) *spec.mutable_delay() = ToProto(*arguments.delay);
@@ -62,7 +62,7 @@ void PrintResults(CliContext* context, const v1::EnqueueResponse& response,
   }
 }
 
-void EnqueueCopies(CliContext* context, const Arguments& arguments, v1::JobSpec spec) {
+void EnqueueCopies(CliContext* context, const EnqueueArguments& arguments, v1::JobSpec spec) {
   if (arguments.body == "-") {
     absl::StatusOr<std::string> body = InputFile::StandardInput().ReadAll(kBodyBytesMax);
     if (!body.ok()) return context->Misuse(body.status());
@@ -106,7 +106,7 @@ void PrintCounts(CliContext* context, const BatchEnqueuer& enqueuer, uint64_t em
   std::printf("%s\n", text.c_str());
 }
 
-void EnqueueLines(CliContext* context, const Arguments& arguments, const v1::JobSpec& spec) {
+void EnqueueLines(CliContext* context, const EnqueueArguments& arguments, const v1::JobSpec& spec) {
   absl::StatusOr<InputFile> file =
       arguments.lines == "-" ? InputFile::StandardInput() : InputFile::Open(arguments.lines);
   if (!file.ok()) return context->Misuse(file.status());
@@ -132,7 +132,7 @@ void EnqueueLines(CliContext* context, const Arguments& arguments, const v1::Job
   }
 }
 
-void Run(CliContext* context, const Arguments& arguments, bool has_body) {
+void RunEnqueue(CliContext* context, const EnqueueArguments& arguments, bool has_body) {
   const absl::StatusOr<v1::JobSpec> spec = SpecOf(arguments);
   if (!spec.ok()) return context->Misuse(spec.status());
   if (arguments.lines.empty()) {
@@ -158,7 +158,7 @@ void Run(CliContext* context, const Arguments& arguments, bool has_body) {
 
 void AddEnqueueCommand(CLI::App* app, CliContext* context) {
   CLI::App* command = app->add_subcommand("enqueue", "Adds a job and prints its id");
-  auto arguments = std::make_shared<Arguments>();
+  auto arguments = std::make_shared<EnqueueArguments>();
   command->add_option("queue", arguments->queue, "Queue")->required();
   CLI::Option* body = command->add_option(
       "body", arguments->body, "The job's body; '-' reads it from standard input, byte for byte");
@@ -185,7 +185,8 @@ void AddEnqueueCommand(CLI::App* app, CliContext* context) {
       "With --lines: take the bytes of each line as they are, and add jobs for empty lines, too");
   command->add_option("--request-id", arguments->request_id,
                       "Repeating the command with the same id within 5 minutes adds nothing");
-  command->callback([context, arguments, body] { Run(context, *arguments, body->count() > 0); });
+  command->callback(
+      [context, arguments, body] { RunEnqueue(context, *arguments, body->count() > 0); });
 }
 
 }  // namespace holdfast

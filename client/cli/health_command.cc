@@ -18,7 +18,7 @@ namespace {
 constexpr absl::Duration kAnswerWithin = absl::Seconds(3);
 constexpr absl::Duration kAskEvery = absl::Milliseconds(200);
 
-struct Arguments {
+struct HealthArguments {
   bool cluster = false;
   std::optional<absl::Duration> wait;
 };
@@ -56,7 +56,7 @@ Health AskCluster(Client* client) {
   return {.exit_code = kExitOk, .text = health.text.empty() ? "the cluster serves" : health.text};
 }
 
-void Run(CliContext* context, const Arguments& arguments) {
+void RunHealth(CliContext* context, const HealthArguments& arguments) {
   const MonotonicTime deadline =
       MonotonicTime::Now() + arguments.wait.value_or(absl::ZeroDuration());
   Client::Options options = context->client().options();
@@ -83,12 +83,12 @@ void Run(CliContext* context, const Arguments& arguments) {
 void AddHealthCommand(CLI::App* app, CliContext* context) {
   CLI::App* const command = app->add_subcommand(
       "health", "Checks whether a node serves. If not, prints the reason and exits with an error");
-  auto arguments = std::make_shared<Arguments>();
+  auto arguments = std::make_shared<HealthArguments>();
   command->add_flag("--cluster", arguments->cluster,
                     "Check whether the cluster serves: whether every shard has a leader");
   AddDuration(command, "--wait", &arguments->wait,
               "How long to wait until it serves; default: no wait");
-  command->callback([context, arguments] { Run(context, *arguments); });
+  command->callback([context, arguments] { RunHealth(context, *arguments); });
 }
 
 }  // namespace holdfast

@@ -14,7 +14,7 @@
 namespace holdfast {
 namespace {
 
-struct Arguments {
+struct ImportArguments {
   std::string directory;
   bool dry_run = false;
 };
@@ -61,7 +61,7 @@ nlohmann::json ToJson(const Binlog& binlog, const Found& found) {
 
 class Import {
  public:
-  Import(CliContext* context, const Arguments& arguments)
+  Import(CliContext* context, const ImportArguments& arguments)
       : context_(context), arguments_(arguments) {}
 
   void Run() {
@@ -161,7 +161,7 @@ class Import {
   }
 
   CliContext* const context_;
-  const Arguments arguments_;
+  const ImportArguments arguments_;
   std::unique_ptr<Binlog> binlog_;
   Found found_;
   nlohmann::json json_;
@@ -172,7 +172,7 @@ class Import {
 void AddImportCommand(CLI::App* app, CliContext* context) {
   CLI::App* command = app->add_subcommand(
       "import-binlog", "Adds the jobs from a beanstalkd binlog; safe to run again");
-  auto arguments = std::make_shared<Arguments>();
+  auto arguments = std::make_shared<ImportArguments>();
   command
       ->add_option("directory", arguments->directory, "The directory that beanstalkd used with -b")
       ->required();

@@ -8,7 +8,7 @@
 namespace holdfast {
 namespace {
 
-struct Arguments {
+struct InspectArguments {
   std::string queue;
   std::string state = "ready";
   uint64_t job = 0;
@@ -26,7 +26,7 @@ void PrintJob(CliContext* context, const v1::Job& job) {
   PrintBody(job.body(), stdout);
 }
 
-void Peek(CliContext* context, const Arguments& arguments) {
+void Peek(CliContext* context, const InspectArguments& arguments) {
   v1::PeekRequest request;
   if (arguments.job != 0) {
     request.set_job_id(arguments.job);
@@ -60,7 +60,7 @@ std::string LastFailureText(const v1::Job& job) {
   return "  last failure: " + FailureSummary(*job.failure_records().rbegin());
 }
 
-void ListJobs(CliContext* context, const Arguments& arguments) {
+void ListJobs(CliContext* context, const InspectArguments& arguments) {
   const absl::StatusOr<v1::JobState> state = ParseState(arguments.state);
   if (!state.ok()) return context->Misuse(state.status());
   v1::ListJobsRequest request;
@@ -95,8 +95,8 @@ void ListJobs(CliContext* context, const Arguments& arguments) {
 }
 
 template <class Response>
-void PrintJobResults(CliContext* context, const Arguments& arguments, const Response& response,
-                     const char* done) {
+void PrintJobResults(CliContext* context, const InspectArguments& arguments,
+                     const Response& response, const char* done) {
   nlohmann::json results = nlohmann::json::array();
   for (int i = 0; i < response.results_size(); ++i) {
     const uint64_t id = arguments.jobs[static_cast<size_t>(i)];
@@ -111,7 +111,7 @@ void PrintJobResults(CliContext* context, const Arguments& arguments, const Resp
   if (context->json()) context->PrintJson(results);
 }
 
-void DeleteJobs(CliContext* context, const Arguments& arguments) {
+void DeleteJobs(CliContext* context, const InspectArguments& arguments) {
   v1::DeleteJobsRequest request;
   request.mutable_job_ids()->Add(arguments.jobs.begin(), arguments.jobs.end());
   request.set_cancel_reserved(arguments.cancel_reserved);
@@ -119,7 +119,7 @@ void DeleteJobs(CliContext* context, const Arguments& arguments) {
   if (response.has_value()) PrintJobResults(context, arguments, *response, "deleted");
 }
 
-void KickJobs(CliContext* context, const Arguments& arguments) {
+void KickJobs(CliContext* context, const InspectArguments& arguments) {
   v1::KickJobsRequest request;
   request.mutable_job_ids()->Add(arguments.jobs.begin(), arguments.jobs.end());
   const auto response = context->Call(&v1::Holdfast::Stub::KickJobs, request);
@@ -129,7 +129,7 @@ void KickJobs(CliContext* context, const Arguments& arguments) {
 }  // namespace
 
 void AddInspectCommands(CLI::App* app, CliContext* context) {
-  auto peek = std::make_shared<Arguments>();
+  auto peek = std::make_shared<InspectArguments>();
   CLI::App* command = app->add_subcommand("peek", "Shows a job without leasing it");
   command->add_option("queue", peek->queue, "Queue");
   command->add_option("--state", peek->state, "ready, delayed, reserved or buried")
@@ -140,7 +140,7 @@ void AddInspectCommands(CLI::App* app, CliContext* context) {
 
   CLI::App* jobs = app->add_subcommand("jobs", "Lists jobs, or deletes or kicks them by id");
   jobs->require_subcommand(1);
-  auto list = std::make_shared<Arguments>();
+  auto list = std::make_shared<InspectArguments>();
   command = jobs->add_subcommand("list", "Lists a queue's jobs in one state, in order");
   command->add_option("queue", list->queue, "Queue")->required();
   command->add_option("--state", list->state, "ready, delayed, reserved or buried")
@@ -152,14 +152,14 @@ void AddInspectCommands(CLI::App* app, CliContext* context) {
   AddStale(command, &list->stale);
   command->callback([context, list] { ListJobs(context, *list); });
 
-  auto remove = std::make_shared<Arguments>();
+  auto remove = std::make_shared<InspectArguments>();
   command = jobs->add_subcommand("delete", "Deletes jobs by id, without a lease");
   command->add_option("id", remove->jobs, "Ids")->required()->expected(1, 1000);
   command->add_flag("--cancel-reserved", remove->cancel_reserved,
                     "Also delete jobs that a worker has, and end their leases");
   command->callback([context, remove] { DeleteJobs(context, *remove); });
 
-  auto kick = std::make_shared<Arguments>();
+  auto kick = std::make_shared<InspectArguments>();
   command = jobs->add_subcommand("kick", "Makes buried or delayed jobs ready, by id");
   command->add_option("id", kick->jobs, "Ids")->required()->expected(1, 1000);
   command->callback([context, kick] { KickJobs(context, *kick); });

@@ -11,7 +11,7 @@ namespace {
 // The longest wait of a queue that is given a shortest one only.
 constexpr absl::Duration kBackoffMax = absl::Hours(1);
 
-struct Arguments {
+struct QueueArguments {
   std::string queue;
   std::string from = "any";
   uint32_t max = 1000;
@@ -54,7 +54,7 @@ void PrintNumber(CliContext* context, const char* name, uint64_t number, const c
               text);
 }
 
-void Kick(CliContext* context, const Arguments& arguments) {
+void Kick(CliContext* context, const QueueArguments& arguments) {
   v1::KickRequest request;
   request.set_queue(arguments.queue);
   request.set_max_jobs(arguments.max);
@@ -65,7 +65,7 @@ void Kick(CliContext* context, const Arguments& arguments) {
   if (response.has_value()) PrintNumber(context, "kicked", response->kicked_jobs(), "kicked");
 }
 
-void Purge(CliContext* context, const Arguments& arguments) {
+void Purge(CliContext* context, const QueueArguments& arguments) {
   v1::PurgeQueueRequest request;
   request.set_queue(arguments.queue);
   for (const std::string& text : arguments.states) {
@@ -82,7 +82,7 @@ void PrintDone(CliContext* context, const std::string& queue, const char* done) 
   std::printf("queue %s %s\n", Printable(queue).c_str(), done);
 }
 
-void Pause(CliContext* context, const Arguments& arguments) {
+void Pause(CliContext* context, const QueueArguments& arguments) {
   v1::PauseQueueRequest request;
   request.set_queue(arguments.queue);
   if (arguments.duration.has_value()) *request.mutable_duration() = ToProto(*arguments.duration);
@@ -90,14 +90,14 @@ void Pause(CliContext* context, const Arguments& arguments) {
   if (response.has_value()) PrintDone(context, arguments.queue, "paused");
 }
 
-void Resume(CliContext* context, const Arguments& arguments) {
+void Resume(CliContext* context, const QueueArguments& arguments) {
   v1::ResumeQueueRequest request;
   request.set_queue(arguments.queue);
   const auto response = context->Call(&v1::Holdfast::Stub::ResumeQueue, request);
   if (response.has_value()) PrintDone(context, arguments.queue, "resumed");
 }
 
-void ListQueues(CliContext* context, const Arguments& arguments) {
+void ListQueues(CliContext* context, const QueueArguments& arguments) {
   v1::ListQueuesRequest request;
   request.set_page_size(1000);
   request.set_prefix(arguments.prefix);
@@ -133,7 +133,7 @@ void PrintQueue(CliContext* context, const v1::Queue& queue) {
   std::printf("%s", QueueText(queue).c_str());
 }
 
-void GetQueue(CliContext* context, const Arguments& arguments) {
+void GetQueue(CliContext* context, const QueueArguments& arguments) {
   v1::GetQueueRequest request;
   request.set_name(arguments.queue);
   request.set_stale(arguments.stale);
@@ -141,7 +141,7 @@ void GetQueue(CliContext* context, const Arguments& arguments) {
   if (response.has_value()) PrintQueue(context, *response);
 }
 
-void DeleteQueue(CliContext* context, const Arguments& arguments) {
+void DeleteQueue(CliContext* context, const QueueArguments& arguments) {
   v1::DeleteQueueRequest request;
   request.set_name(arguments.queue);
   const auto response = context->Call(&v1::Holdfast::Stub::DeleteQueue, request);
@@ -295,8 +295,8 @@ void AddQueueSet(CLI::App* queue, CliContext* context) {
 }
 
 CLI::App* AddOnQueue(CLI::App* app, CliContext* context, const char* name, const char* help,
-                     void (*run)(CliContext*, const Arguments&),
-                     const std::shared_ptr<Arguments>& arguments) {
+                     void (*run)(CliContext*, const QueueArguments&),
+                     const std::shared_ptr<QueueArguments>& arguments) {
   CLI::App* command = app->add_subcommand(name, help);
   command->add_option("queue", arguments->queue, "Queue")->required();
   command->callback([context, run, arguments] { run(context, *arguments); });
@@ -306,7 +306,7 @@ CLI::App* AddOnQueue(CLI::App* app, CliContext* context, const char* name, const
 }  // namespace
 
 void AddQueueCommands(CLI::App* app, CliContext* context) {
-  auto kick = std::make_shared<Arguments>();
+  auto kick = std::make_shared<QueueArguments>();
   CLI::App* command =
       AddOnQueue(app, context, "kick", "Makes buried or delayed jobs ready", Kick, kick);
   command->add_option("--max", kick->max, "Maximum number of jobs to kick")->capture_default_str();
@@ -317,25 +317,25 @@ void AddQueueCommands(CLI::App* app, CliContext* context) {
       ->capture_default_str()
       ->check(CLI::IsMember({"any", "buried", "delayed"}));
 
-  auto pause = std::make_shared<Arguments>();
+  auto pause = std::make_shared<QueueArguments>();
   command = AddOnQueue(app, context, "pause", "Stops handing out a queue's jobs", Pause, pause);
   AddDuration(command, "--for", &pause->duration, "How long; default: until you resume the queue");
 
-  AddOnQueue(app, context, "resume", "Ends a pause", Resume, std::make_shared<Arguments>());
+  AddOnQueue(app, context, "resume", "Ends a pause", Resume, std::make_shared<QueueArguments>());
 
-  auto purge = std::make_shared<Arguments>();
+  auto purge = std::make_shared<QueueArguments>();
   command = AddOnQueue(app, context, "purge", "Deletes all jobs of a queue", Purge, purge);
   command->add_option("--state", purge->states, "Only jobs in this state; may be repeated")
       ->allow_extra_args(false);
 
   CLI::App* queue = app->add_subcommand("queue", "Lists, shows, changes or deletes queues");
   queue->require_subcommand(1);
-  auto list = std::make_shared<Arguments>();
+  auto list = std::make_shared<QueueArguments>();
   command = queue->add_subcommand("list", "Lists queues and their counts");
   command->add_option("--prefix", list->prefix, "Only queues whose names begin with this");
   AddStale(command, &list->stale);
   command->callback([context, list] { ListQueues(context, *list); });
-  auto get = std::make_shared<Arguments>();
+  auto get = std::make_shared<QueueArguments>();
   command = AddOnQueue(queue, context, "get", "Shows a queue's counts and options", GetQueue, get);
   AddStale(command, &get->stale);
   AddQueueSet(queue, context);
@@ -345,7 +345,7 @@ void AddQueueCommands(CLI::App* app, CliContext* context) {
   AddRetryOptions(command, defaults.get());
   command->callback([context, defaults] { Defaults(context, *defaults); });
   AddOnQueue(queue, context, "delete", "Deletes a queue with all its jobs", DeleteQueue,
-             std::make_shared<Arguments>());
+             std::make_shared<QueueArguments>());
 }
 
 }  // namespace holdfast

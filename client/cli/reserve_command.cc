@@ -6,14 +6,14 @@
 namespace holdfast {
 namespace {
 
-struct Arguments {
+struct ReserveArguments {
   std::vector<std::string> queues;
   std::optional<absl::Duration> wait;
   std::optional<absl::Duration> lease;
   uint32_t max = 1;
 };
 
-void Run(CliContext* context, const Arguments& arguments) {
+void RunReserve(CliContext* context, const ReserveArguments& arguments) {
   v1::ReserveRequest request;
   for (const std::string& queue : arguments.queues) request.add_queues(queue);
   request.set_max_jobs(arguments.max);
@@ -42,14 +42,14 @@ void Run(CliContext* context, const Arguments& arguments) {
 void AddReserveCommand(CLI::App* app, CliContext* context) {
   CLI::App* command =
       app->add_subcommand("reserve", "Leases jobs, and prints the lease and the body of each");
-  auto arguments = std::make_shared<Arguments>();
+  auto arguments = std::make_shared<ReserveArguments>();
   command->add_option("queue", arguments->queues, "Queues to take from")->required();
   AddDuration(command, "--wait", &arguments->wait, "How long to wait for a job; default: no wait");
   AddDuration(command, "--lease", &arguments->lease, "Length of the lease; default: the job's own");
   command->add_option("--max", arguments->max, "Maximum number of jobs")
       ->capture_default_str()
       ->check(CLI::Range(1u, 1000u));
-  command->callback([context, arguments] { Run(context, *arguments); });
+  command->callback([context, arguments] { RunReserve(context, *arguments); });
 }
 
 }  // namespace holdfast

@@ -7,7 +7,7 @@
 namespace holdfast {
 namespace {
 
-struct Arguments {
+struct SettleArguments {
   std::vector<std::string> leases;
   std::optional<uint32_t> priority;
   std::optional<absl::Duration> delay;
@@ -32,7 +32,7 @@ std::vector<CLI::Option*> AddReasonOptions(CLI::App* command, FailureReason* rea
 
 // Adds the leases given to `request`; false after a complaint.
 template <class Request>
-bool AddLeases(CliContext* context, const Arguments& arguments, Request* request) {
+bool AddLeases(CliContext* context, const SettleArguments& arguments, Request* request) {
   for (const std::string& text : arguments.leases) {
     const absl::StatusOr<v1::Lease> lease = ParseLease(text);
     if (!lease.ok()) {
@@ -45,7 +45,7 @@ bool AddLeases(CliContext* context, const Arguments& arguments, Request* request
 }
 
 template <class Response>
-void Print(CliContext* context, const Arguments& arguments, const Response& response,
+void Print(CliContext* context, const SettleArguments& arguments, const Response& response,
            const char* done) {
   nlohmann::json results = nlohmann::json::array();
   for (int i = 0; i < response.results_size(); ++i) {
@@ -70,14 +70,14 @@ void Print(CliContext* context, const Arguments& arguments, const Response& resp
   if (context->json()) context->PrintJson(results);
 }
 
-void Delete(CliContext* context, const Arguments& arguments) {
+void Delete(CliContext* context, const SettleArguments& arguments) {
   v1::DeleteRequest request;
   if (!AddLeases(context, arguments, &request)) return;
   const auto response = context->Call(&v1::Holdfast::Stub::Delete, request);
   if (response.has_value()) Print(context, arguments, *response, "deleted");
 }
 
-void Release(CliContext* context, const Arguments& arguments) {
+void Release(CliContext* context, const SettleArguments& arguments) {
   v1::ReleaseRequest request;
   if (!AddLeases(context, arguments, &request)) return;
   if (arguments.priority.has_value()) request.set_priority(*arguments.priority);
@@ -88,7 +88,7 @@ void Release(CliContext* context, const Arguments& arguments) {
   if (response.has_value()) Print(context, arguments, *response, "released");
 }
 
-void Touch(CliContext* context, const Arguments& arguments) {
+void Touch(CliContext* context, const SettleArguments& arguments) {
   v1::TouchRequest request;
   if (!AddLeases(context, arguments, &request)) return;
   if (arguments.lease.has_value()) *request.mutable_lease() = ToProto(*arguments.lease);
@@ -96,7 +96,7 @@ void Touch(CliContext* context, const Arguments& arguments) {
   if (response.has_value()) Print(context, arguments, *response, "touched");
 }
 
-void Bury(CliContext* context, const Arguments& arguments) {
+void Bury(CliContext* context, const SettleArguments& arguments) {
   v1::BuryRequest request;
   if (!AddLeases(context, arguments, &request)) return;
   if (arguments.priority.has_value()) request.set_priority(*arguments.priority);
@@ -106,7 +106,8 @@ void Bury(CliContext* context, const Arguments& arguments) {
 }
 
 CLI::App* Add(CLI::App* app, CliContext* context, const char* name, const char* help,
-              void (*run)(CliContext*, const Arguments&), std::shared_ptr<Arguments> arguments) {
+              void (*run)(CliContext*, const SettleArguments&),
+              std::shared_ptr<SettleArguments> arguments) {
   CLI::App* command = app->add_subcommand(name, help);
   command->add_option("lease", arguments->leases, "JOB_ID:TOKEN, as reserve prints it")
       ->required()
@@ -119,9 +120,9 @@ CLI::App* Add(CLI::App* app, CliContext* context, const char* name, const char* 
 
 void AddSettleCommands(CLI::App* app, CliContext* context) {
   Add(app, context, "delete", "Deletes leased jobs whose work is done", Delete,
-      std::make_shared<Arguments>());
+      std::make_shared<SettleArguments>());
 
-  auto release = std::make_shared<Arguments>();
+  auto release = std::make_shared<SettleArguments>();
   CLI::App* command =
       Add(app, context, "release", "Gives leased jobs back to their queue", Release, release);
   command->add_option("--priority", release->priority, "A new priority");
@@ -132,11 +133,11 @@ void AddSettleCommands(CLI::App* app, CliContext* context) {
                         "Count a failure: the queue's retry policy decides what happens next");
   for (CLI::Option* option : AddReasonOptions(command, &release->reason)) option->needs(fail);
 
-  auto touch = std::make_shared<Arguments>();
+  auto touch = std::make_shared<SettleArguments>();
   command = Add(app, context, "touch", "Renews leases", Touch, touch);
   AddDuration(command, "--lease", &touch->lease, "New length of the leases; default: as before");
 
-  auto bury = std::make_shared<Arguments>();
+  auto bury = std::make_shared<SettleArguments>();
   command = Add(app, context, "bury", "Sets leased jobs aside until they are kicked", Bury, bury);
   command->add_option("--priority", bury->priority, "A new priority");
   AddReasonOptions(command, &bury->reason);

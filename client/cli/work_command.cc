@@ -16,7 +16,7 @@
 namespace holdfast {
 namespace {
 
-struct Arguments {
+struct WorkArguments {
   std::vector<std::string> queues;
   uint32_t parallel = 1;
   std::optional<absl::Duration> lease;
@@ -90,7 +90,7 @@ std::string LastLineOf(const std::string& text) {
   return trimmed.substr(trimmed.rfind('\n') + 1);
 }
 
-Verdict Handle(const Arguments& arguments, const WorkItem& item, CliContext* context) {
+Verdict Handle(const WorkArguments& arguments, const WorkItem& item, CliContext* context) {
   const v1::Job& job = item.job();
   const absl::StatusOr<ChildResult> result = RunChild(
       context->command(), job.body(), EnvironmentOf(job),
@@ -131,7 +131,7 @@ void PrintCounts(CliContext* context, const Worker::Counts& counts, bool quiet) 
                static_cast<unsigned long long>(counts.lost));
 }
 
-void Run(CliContext* context, const Arguments& arguments) {
+void RunWork(CliContext* context, const WorkArguments& arguments) {
   if (context->command().empty()) {
     return context->Misuse(absl::InvalidArgumentError(
         "work needs a command: holdfast work QUEUE -- COMMAND ARGUMENT..."));
@@ -171,7 +171,7 @@ void AddWorkCommand(CLI::App* app, CliContext* context) {
       "jobs and waits for the running commands. A second signal ends the commands and gives their\n"
       "jobs back.\n"
       "holdfast work QUEUE... [FLAGS] -- COMMAND [ARGUMENT...]");
-  auto arguments = std::make_shared<Arguments>();
+  auto arguments = std::make_shared<WorkArguments>();
   command->add_option("queue", arguments->queues, "Queues to take from")->required();
   command->add_option("--parallel", arguments->parallel, "Number of commands that run at once")
       ->capture_default_str()
@@ -186,7 +186,7 @@ void AddWorkCommand(CLI::App* app, CliContext* context) {
   command->add_flag("--record-stderr", arguments->record_stderr,
                     "Keep the end of a failed command's standard error with the job");
   command->add_flag("--quiet", arguments->quiet, "Do not print failures and counts");
-  command->callback([context, arguments] { Run(context, *arguments); });
+  command->callback([context, arguments] { RunWork(context, *arguments); });
 }
 
 }  // namespace holdfast

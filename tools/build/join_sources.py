@@ -18,7 +18,8 @@ _LINES = 5000
 
 _NAMESPACE = re.compile(r"^namespace \{$(.*?)^\}  // namespace$", re.DOTALL | re.MULTILINE)
 _TYPE = re.compile(r"(?:template <.*> )?(?:struct|class|enum class|enum|union|using) (\w+)\b(?!:)")
-_VALUE = re.compile(r"(?<!:)\b([A-Za-z_]\w*)(?:\(|\[| = |;|\{)")
+_VALUE = re.compile(r"\b([A-Za-z_][\w:]*)(?:\(|\[| = |;|\{)")
+_TEMPLATE_ARGUMENTS = re.compile(r"<[^<>]*>")
 _MACRO = re.compile(r"^#define (\w+)", re.MULTILINE)
 _INCLUDE = re.compile(r'^#include "(.+)"', re.MULTILINE)
 
@@ -53,8 +54,9 @@ def declared_names(text: str) -> set[str]:
         if kind := _TYPE.match(line):
             names.add(kind.group(1))
         elif re.match(r"(?!using |namespace |static_assert)[A-Za-z]", line):
-            declared, equals, _ = line.partition(" = ")
-            names.update(_VALUE.findall(declared + equals))
+            # Only the first: later names are parameters or values, and A::B declares nothing.
+            found = _VALUE.findall(_TEMPLATE_ARGUMENTS.sub("", line))
+            names.update(name for name in found[:1] if ":" not in name)
     return names
 
 
