@@ -2,10 +2,22 @@
 
 #include <utility>
 
+#include "absl/strings/cord.h"
 #include "absl/strings/str_cat.h"
 #include "replication/node/group.h"
 
 namespace holdfast {
+namespace {
+
+constexpr char kNoLongerMemberMark[] = "holdfast/no-longer-member";
+
+absl::Status NoLongerMemberError(const std::string& message) {
+  absl::Status status = absl::FailedPreconditionError(message);
+  status.SetPayload(kNoLongerMemberMark, absl::Cord());
+  return status;
+}
+
+}  // namespace
 
 const ClusterMember* MembersView::Find(NodeId node) const {
   const auto it = members.find(node);
@@ -47,16 +59,20 @@ absl::Status CheckStillMember(const MembersView& view, NodeId node, DiskId disk)
   const std::string why = absl::StrCat(" (disk ", absl::Hex(disk.value(), absl::kZeroPad16),
                                        " is not in version ", view.version, " of its members)");
   if (member == nullptr) {
-    return absl::FailedPreconditionError(
+    return NoLongerMemberError(
         absl::StrCat(id, " was removed from the cluster", why,
                      ", which can no longer use this data directory. To bring the node back, add "
                      "it (holdfast cluster add ",
                      node.value(), " HOST:PORT) and start it on an empty --data-dir with --join"));
   }
-  return absl::FailedPreconditionError(
+  return NoLongerMemberError(
       absl::StrCat("the disk of ", id, " was replaced", why,
                    ", and the cluster can no longer use this data directory. Start ", id,
                    " on its new --data-dir, and add --join if that is empty"));
+}
+
+bool IsNoLongerMember(const absl::Status& status) {
+  return status.GetPayload(kNoLongerMemberMark).has_value();
 }
 
 Membership::View Membership::Get() const {

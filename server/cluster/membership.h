@@ -63,6 +63,8 @@ MembersView ViewOf(const std::vector<ClusterMember>& members);
 // FAILED_PRECONDITION, with what to do: it never will be again, by no later view either, since a
 // node that is added or that replaces its disk comes with another one.
 absl::Status CheckStillMember(const MembersView& view, NodeId node, DiskId disk);
+// Whether `status` is an error of CheckStillMember.
+bool IsNoLongerMember(const absl::Status& status);
 
 class Membership {
  public:

@@ -52,6 +52,7 @@ struct ServeConfig {
   std::string log_format = "text";                // text, json
   absl::Duration alert_age;                       // zero: no warnings of late queues
   uint32_t metrics_queues_max = 200;              // listed by name; [0, 10000]
+  uint32_t removed_exit_code = 1;                 // [0, 125]
 };
 
 struct ParsedServe {

@@ -276,7 +276,10 @@ std::vector<ServeSetting> Monitoring() {
        .write = [](const ServeConfig& config) { return absl::FormatDuration(config.alert_age); }},
       Number(
           "max-metrics-queues", &ServeConfig::metrics_queues_max, {0, 10'000},
-          "Number of queues that /metrics lists by name. It lists the busiest, and sums the rest")};
+          "Number of queues that /metrics lists by name. It lists the busiest, and sums the rest"),
+      Number("removed-exit-code", &ServeConfig::removed_exit_code, {0, 125},
+             "Exit code when the node or its disk no longer belongs to the cluster. Choose one "
+             "after which your service manager does not restart it")};
 }
 
 }  // namespace

@@ -491,6 +491,10 @@ void LimitConnections(const ServeConfig& config, ServedNode* node) {
   }
 }
 
+int ExitCodeAfter(const absl::Status& failure, const ServeConfig& config) {
+  return IsNoLongerMember(failure) ? static_cast<int>(config.removed_exit_code) : 1;
+}
+
 }  // namespace
 
 int Serve(const ServeConfig& config) {
@@ -508,10 +512,11 @@ int Serve(const ServeConfig& config) {
       spdlog::shutdown();
       _exit(0);
     }
-    spdlog::critical("holdfast cannot start: {}", status.ToString());
+    spdlog::critical("holdfast cannot start: {}",
+                     status.ToString(absl::StatusToStringMode::kWithNoExtraData));
     spdlog::shutdown();
     // What was begun is left as it is: a crash is always safe, a half-made node's stop is not.
-    _exit(1);
+    _exit(ExitCodeAfter(status, config));
   }
   LogStarted(config, *node);
   // Even without a quorum: the other nodes may be started only after this one.
@@ -524,7 +529,7 @@ int Serve(const ServeConfig& config) {
       });
   const absl::Status reason = reasons.Wait([&node] { DrainBeanstalk(node.get()); });
   NotifyServiceManager("STOPPING=1\nSTATUS=stopping");
-  if (!reason.ok()) EndFailed(node.get(), reason);
+  if (!reason.ok()) EndFailed(node.get(), reason, ExitCodeAfter(reason, config));
   spdlog::info("stopping");
   StopInOrder(std::move(node));
   // The disk may have failed during the last flush.

@@ -56,7 +56,8 @@ void StopReasons::Fail(const absl::Status& status) {
     if (!failure_.ok()) return;
     failure_ = status;
   }
-  spdlog::critical("this node cannot continue: {}", status.ToString());
+  spdlog::critical("this node cannot continue: {}",
+                   status.ToString(absl::StatusToStringMode::kWithNoExtraData));
   Write(wake_);
 }
 

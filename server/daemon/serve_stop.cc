@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <string>
 
 #include "absl/time/time.h"
 #include "base/monotonic_time.h"
@@ -81,8 +82,9 @@ void StopInOrder(std::unique_ptr<ServedNode> node) {
   node.reset();
 }
 
-void EndFailed(ServedNode* node, const absl::Status& failure) {
-  StopLimit limit(kFailAtMost, failure.ToString());
+void EndFailed(ServedNode* node, const absl::Status& failure, int exit_code) {
+  const std::string why = failure.ToString(absl::StatusToStringMode::kWithNoExtraData);
+  StopLimit limit(kFailAtMost, why);
   limit.WaitFor("connections of the beanstalkd protocol");
   if (node->beanstalk != nullptr) node->beanstalk->Stop();
   node->grpc->Drain(MonotonicTime::Now() + kFailWithin);
@@ -94,9 +96,9 @@ void EndFailed(ServedNode* node, const absl::Status& failure) {
   limit.WaitFor("calls and streams of clients");
   StopHttp(node, MonotonicTime::Now() + kLastHttpAnswers);
   node->grpc->Stop(MonotonicTime::Now() + kFailWithin);
-  spdlog::critical("holdfast exits: {}", failure.ToString());
+  spdlog::critical("holdfast exits: {}", why);
   // Nothing of a failed disk's state is worth an orderly end.
-  _exit(1);
+  _exit(exit_code);
 }
 
 }  // namespace holdfast

@@ -21,9 +21,9 @@ void SendClientsAway(ServedNode* node);
 // its stores.
 void StopInOrder(std::unique_ptr<ServedNode> node);
 
-// Cuts all clients off, with an answer where one can be given, and ends the process with code 1.
-// The last line of the log is `failure`.
-[[noreturn]] void EndFailed(ServedNode* node, const absl::Status& failure);
+// Cuts all clients off, with an answer where one can be given, and ends the process with
+// `exit_code`. The last line of the log is `failure`.
+[[noreturn]] void EndFailed(ServedNode* node, const absl::Status& failure, int exit_code);
 
 }  // namespace holdfast
 

@@ -118,6 +118,15 @@ TEST_F(NodeEndTest, ARemovedNodeSendsItsClientsAwayAndEnds) {
   EXPECT_EQ(drained, 4 * kQueues) << "each was told to go elsewhere";
 }
 
+TEST_F(NodeEndTest, RemovedNodeExitsWithTheChosenCode) {
+  ASSERT_TRUE(Add(0, 1).ok());
+  Launch(1, "1", {"--join", addresses_[0], "--removed-exit-code", "78"});
+  Connect(1);
+  AwaitLeadersOn({0, 1});
+  ASSERT_TRUE(Remove(0, 1).ok());
+  ExpectEnd(1, 78, "node 2 was removed from the cluster");
+}
+
 TEST_F(NodeEndTest, AHangupIsNoReasonToEnd) {
   nodes_[0]->Signal(SIGHUP);
   Await("it says that it ignores the signal",
