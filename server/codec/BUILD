@@ -126,6 +126,7 @@ cc_test(
     deps = [
         ":payload_codec",
         ":random_values",
+        "//queue",
         "@gtest//:gtest_main",
     ],
 )

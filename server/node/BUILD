@@ -47,6 +47,7 @@ cc_library(
         "//base:monotonic_time",
         "//base:pure",
         "//base:status_macros",
+        "//queue",
         "//replication/node:group",
         "//replication/node:log_writer",
         "//replication/node:node_group_io",
@@ -75,6 +76,7 @@ cc_test(
     size = "small",
     srcs = ["flusher_test.cc"],
     deps = [
+        ":flusher",
         ":node_engine",
         "//base:pure",
         "//server/codec:command_codec",

@@ -220,6 +220,7 @@ cc_test(
     deps = [
         ":grpc_listener",
         ":grpc_server",
+        "//base:monotonic_time",
         "//base:pure",
         "//proto/holdfast/v1",
         "//server/frontend:fake_engine",

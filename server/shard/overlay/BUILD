@@ -144,7 +144,9 @@ cc_test(
     deps = [
         ":cold_reader",
         ":flush_batch",
+        "//base:pure",
         "//server/codec:payload_codec",
+        "//server/codec:row_codec",
         "//storage:state_store",
         "//storage/memory_state:memory_state_store",
         "@gtest//:gtest_main",
@@ -157,6 +159,7 @@ cc_binary(
     srcs = ["overlay_bench.cc"],
     tags = ["manual"],
     deps = [
+        ":dirty_overlay",
         ":flush_batch",
         "//server/codec:payload_codec",
         "@benchmark",
