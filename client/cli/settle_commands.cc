@@ -45,8 +45,8 @@ bool AddLeases(CliContext* context, const SettleArguments& arguments, Request* r
 }
 
 template <class Response>
-void Print(CliContext* context, const SettleArguments& arguments, const Response& response,
-           const char* done) {
+void PrintSettled(CliContext* context, const SettleArguments& arguments, const Response& response,
+                  const char* done) {
   nlohmann::json results = nlohmann::json::array();
   for (int i = 0; i < response.results_size(); ++i) {
     const v1::LeaseResult& result = response.results(i);
@@ -74,7 +74,7 @@ void Delete(CliContext* context, const SettleArguments& arguments) {
   v1::DeleteRequest request;
   if (!AddLeases(context, arguments, &request)) return;
   const auto response = context->Call(&v1::Holdfast::Stub::Delete, request);
-  if (response.has_value()) Print(context, arguments, *response, "deleted");
+  if (response.has_value()) PrintSettled(context, arguments, *response, "deleted");
 }
 
 void Release(CliContext* context, const SettleArguments& arguments) {
@@ -85,7 +85,7 @@ void Release(CliContext* context, const SettleArguments& arguments) {
   request.set_mode(arguments.fail ? v1::RELEASE_MODE_FAIL : v1::RELEASE_MODE_RETURN);
   AddFailureReport(arguments.reason, &request);
   const auto response = context->Call(&v1::Holdfast::Stub::Release, request);
-  if (response.has_value()) Print(context, arguments, *response, "released");
+  if (response.has_value()) PrintSettled(context, arguments, *response, "released");
 }
 
 void Touch(CliContext* context, const SettleArguments& arguments) {
@@ -93,7 +93,7 @@ void Touch(CliContext* context, const SettleArguments& arguments) {
   if (!AddLeases(context, arguments, &request)) return;
   if (arguments.lease.has_value()) *request.mutable_lease() = ToProto(*arguments.lease);
   const auto response = context->Call(&v1::Holdfast::Stub::Touch, request);
-  if (response.has_value()) Print(context, arguments, *response, "touched");
+  if (response.has_value()) PrintSettled(context, arguments, *response, "touched");
 }
 
 void Bury(CliContext* context, const SettleArguments& arguments) {
@@ -102,7 +102,7 @@ void Bury(CliContext* context, const SettleArguments& arguments) {
   if (arguments.priority.has_value()) request.set_priority(*arguments.priority);
   AddFailureReport(arguments.reason, &request);
   const auto response = context->Call(&v1::Holdfast::Stub::Bury, request);
-  if (response.has_value()) Print(context, arguments, *response, "buried");
+  if (response.has_value()) PrintSettled(context, arguments, *response, "buried");
 }
 
 CLI::App* Add(CLI::App* app, CliContext* context, const char* name, const char* help,

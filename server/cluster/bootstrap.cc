@@ -35,7 +35,7 @@ std::string Disk(DiskId disk) {
   return absl::StrCat("disk ", absl::Hex(disk.value(), absl::kZeroPad16));
 }
 
-absl::Status Refuse(const std::string& why) { return absl::FailedPreconditionError(why); }
+absl::Status RefuseGreeting(const std::string& why) { return absl::FailedPreconditionError(why); }
 
 InitialCluster FromProto(const peer::v1::InitialCluster& proto) {
   InitialCluster cluster;
@@ -71,7 +71,7 @@ class Asker {
       DescribeResponse response;
       const grpc::Status status = AskOne(&other, &response);
       if (status.error_code() == grpc::StatusCode::FAILED_PRECONDITION) {
-        return Refuse(status.error_message());
+        return RefuseGreeting(status.error_message());
       }
       if (!status.ok()) {
         silent_.push_back(absl::StrCat(Name(other.node), " (", status.error_message(), ")"));
@@ -115,25 +115,26 @@ absl::Status CheckCluster(const InitialCluster& cluster, NodeId from, const Iden
   const std::string node = absl::StrCat("node ", self.node.value());
   const InitialMember* const me = cluster.Find(self.node);
   if (me == nullptr) {
-    return Refuse(absl::StrCat(
+    return RefuseGreeting(absl::StrCat(
         other, ", which was created without ", node, ". To make ", node,
         " a member, add it (holdfast cluster add) and start it with --join instead of "
         "--initial-cluster. To create another cluster, give all its nodes empty data directories"));
   }
   if (me->disk != self.disk) {
-    return Refuse(absl::StrCat(other, ", which expects ", node, " to have ", Disk(me->disk),
-                               ", but this data directory has ", Disk(self.disk),
-                               ". Start the node with its old --data-dir. If that is lost, remove "
-                               "the node (holdfast cluster remove ",
-                               self.node.value(),
-                               ") and add it again (holdfast cluster add, then --join)"));
+    return RefuseGreeting(
+        absl::StrCat(other, ", which expects ", node, " to have ", Disk(me->disk),
+                     ", but this data directory has ", Disk(self.disk),
+                     ". Start the node with its old --data-dir. If that is lost, remove "
+                     "the node (holdfast cluster remove ",
+                     self.node.value(), ") and add it again (holdfast cluster add, then --join)"));
   }
   if (cluster.shards == 0 || cluster.cluster_id.empty()) {
-    return Refuse(absl::StrCat("node ", from.value(), " does not say which cluster it belongs to"));
+    return RefuseGreeting(
+        absl::StrCat("node ", from.value(), " does not say which cluster it belongs to"));
   }
   if (shards != 0 && shards != cluster.shards) {
-    return Refuse(absl::StrCat(other, ", which has ", cluster.shards, " shards, not ", shards,
-                               ": start this node without --shards"));
+    return RefuseGreeting(absl::StrCat(other, ", which has ", cluster.shards, " shards, not ",
+                                       shards, ": start this node without --shards"));
   }
   return absl::OkStatus();
 }
@@ -142,15 +143,17 @@ absl::Status CheckCluster(const InitialCluster& cluster, NodeId from, const Iden
 absl::Status CheckNew(const DescribeResponse& other, const std::string& nodes, uint32_t shards) {
   const std::string name = absl::StrCat("node ", other.node_id());
   if (other.initial_cluster() != nodes) {
-    return Refuse(absl::StrCat("this node has --initial-cluster ", nodes, ", but ", name, " has ",
-                               other.initial_cluster(), ": start all nodes with the same list"));
+    return RefuseGreeting(absl::StrCat("this node has --initial-cluster ", nodes, ", but ", name,
+                                       " has ", other.initial_cluster(),
+                                       ": start all nodes with the same list"));
   }
   if (other.shards() != shards) {
-    return Refuse(absl::StrCat("this node was started with ", shards, " shards, but ", name,
-                               " has ", other.shards(),
-                               ": start all nodes with the same --shards"));
+    return RefuseGreeting(absl::StrCat("this node was started with ", shards, " shards, but ", name,
+                                       " has ", other.shards(),
+                                       ": start all nodes with the same --shards"));
   }
-  if (other.disk_id() == 0) return Refuse(absl::StrCat(name, " does not say which disk it has"));
+  if (other.disk_id() == 0)
+    return RefuseGreeting(absl::StrCat(name, " does not say which disk it has"));
   return absl::OkStatus();
 }
 
@@ -219,7 +222,7 @@ grpc::ServerUnaryReactor* BootstrapService::Describe(grpc::CallbackServerContext
   if (request->to_node_id() == 0) {
     reactor->Finish(FailureOf(absl::InvalidArgumentError("to_node_id is required")).ToGrpc());
   } else if (request->to_node_id() != self_.node_id()) {
-    reactor->Finish(FailureOf(Refuse(absl::StrCat(
+    reactor->Finish(FailureOf(RefuseGreeting(absl::StrCat(
                                   "the address of node ", request->to_node_id(), " leads to node ",
                                   self_.node_id(),
                                   ": correct --initial-cluster, or the --node-id of that node")))

@@ -49,7 +49,7 @@ Failure FailureOfChange(const absl::Status& status) {
   return failure;
 }
 
-ClusterService::Unary* Refuse(ClusterService::Context* context, const FieldError& error) {
+ClusterService::Unary* RefuseCall(ClusterService::Context* context, const FieldError& error) {
   ClusterService::Unary* const reactor = context->DefaultReactor();
   reactor->Finish(FailureOf(error).ToGrpc());
   return reactor;
@@ -85,12 +85,12 @@ void ClusterService::Fill(const MembersView& members, v1::ClusterView* out) cons
 ClusterService::Unary* ClusterService::Change(Context* context, const MemberChange& change,
                                               v1::ClusterView* response) {
   if (const Violation violation = CheckNodeId(change.node.value())) {
-    return Refuse(context, *violation);
+    return RefuseCall(context, *violation);
   }
   const bool needs_address = change.kind == Kind::kAdd || change.kind == Kind::kMove;
   if (needs_address || !change.address.empty()) {
     if (const Violation violation = CheckAddress(change.address)) {
-      return Refuse(context, *violation);
+      return RefuseCall(context, *violation);
     }
   }
   Unary* const reactor = context->DefaultReactor();
@@ -172,14 +172,15 @@ ClusterService::Unary* ClusterService::RaiseFeatureLevel(
 ClusterService::Unary* ClusterService::TransferLeadership(
     Context* context, const v1::TransferLeadershipRequest* request, v1::ClusterView* response) {
   if (const Violation violation = CheckNodeId(request->node_id())) {
-    return Refuse(context, *violation);
+    return RefuseCall(context, *violation);
   }
   const uint32_t count = parts_.engine->options().shards;
   std::vector<ShardId> shards;
   for (const uint32_t shard : request->shards()) {
     if (shard >= count) {
-      return Refuse(context, {.field = "shards",
-                              .description = absl::StrCat(shard, " is out of [0, ", count, ")")});
+      return RefuseCall(
+          context,
+          {.field = "shards", .description = absl::StrCat(shard, " is out of [0, ", count, ")")});
     }
     shards.push_back(ShardId(shard));
   }

@@ -17,14 +17,14 @@ using Kind = MemberChange::Kind;
 
 std::string Name(NodeId node) { return absl::StrCat("node ", node.value()); }
 
-absl::Status Refuse(const std::string& why) { return absl::FailedPreconditionError(why); }
+absl::Status RefuseChange(const std::string& why) { return absl::FailedPreconditionError(why); }
 
 absl::Status CheckAddress(const MembersView& now, const MemberChange& change) {
   RETURN_IF_ERROR(CheckMemberAddress(change.address));
   for (const auto& [node, member] : now.members) {
     if (node == change.node || member.address != change.address) continue;
     absl::Status status =
-        Refuse(absl::StrCat(change.address, " is already the address of ", Name(node)));
+        RefuseChange(absl::StrCat(change.address, " is already the address of ", Name(node)));
     status.SetPayload(kRefusedField, absl::Cord("address"));
     return status;
   }
@@ -41,12 +41,13 @@ absl::Status CheckMajorityWithout(const MembersView& now, NodeId node, const std
     if (!up.contains(other)) down.push_back(other.value());
   }
   if (voters.empty()) {
-    return Refuse(absl::StrCat(Name(node),
-                               " is the only voter, and the cluster would be lost without it. Add "
-                               "another node first (holdfast cluster add)"));
+    return RefuseChange(
+        absl::StrCat(Name(node),
+                     " is the only voter, and the cluster would be lost without it. Add "
+                     "another node first (holdfast cluster add)"));
   }
   if (2 * (voters.size() - down.size()) > voters.size()) return absl::OkStatus();
-  return Refuse(
+  return RefuseChange(
       absl::StrCat("without ", Name(node), " the voting members are ", absl::StrJoin(voters, ", "),
                    ", of which ", absl::StrJoin(down, ", "),
                    " cannot be reached, so there would be no majority. Bring them back first"));
@@ -86,12 +87,12 @@ class Changer {
 
  private:
   absl::Status NotAMember() const {
-    return Refuse(
+    return RefuseChange(
         absl::StrCat(Name(change_.node),
                      " is not a member of the cluster: add it first (holdfast cluster add)"));
   }
   absl::Status IsLeaving() const {
-    return Refuse(absl::StrCat(
+    return RefuseChange(absl::StrCat(
         Name(change_.node),
         " is being removed: try again when holdfast cluster status no longer shows it"));
   }
@@ -100,7 +101,7 @@ class Changer {
     RETURN_IF_ERROR(CheckAddress(next_, change_));
     if (member_ == nullptr) {
       if (next_.members.size() >= kMembersMax) {
-        return Refuse(
+        return RefuseChange(
             absl::StrCat("the cluster has ", kMembersMax, " members, which is the limit"));
       }
       next_.members[change_.node] = {
@@ -109,9 +110,10 @@ class Changer {
     }
     if (member_->state == MemberState::kLeaving) return IsLeaving();
     if (member_->address == change_.address) return absl::OkStatus();
-    return Refuse(absl::StrCat(Name(change_.node), " is already a member, at ", member_->address,
-                               ". To change its address, use holdfast cluster move. To replace a "
-                               "lost disk, use holdfast cluster replace"));
+    return RefuseChange(
+        absl::StrCat(Name(change_.node), " is already a member, at ", member_->address,
+                     ". To change its address, use holdfast cluster move. To replace a "
+                     "lost disk, use holdfast cluster replace"));
   }
 
   absl::Status Remove() {
@@ -136,7 +138,7 @@ class Changer {
     }
     if (member_->disk == DiskId()) return absl::OkStatus();
     if (up_.contains(change_.node)) {
-      return Refuse(
+      return RefuseChange(
           absl::StrCat(Name(change_.node),
                        " is running, so its disk is not lost. To replace the disk anyway, stop the "
                        "node first. To remove the node permanently, use holdfast cluster remove"));
@@ -166,19 +168,20 @@ class Changer {
     if (member_ == nullptr) return NotAMember();
     if (member_->state == MemberState::kLeaving) return IsLeaving();
     if (change_.level < next_.level) {
-      return Refuse(absl::StrCat("the cluster has feature level ", next_.level.value(), ", and ",
-                                 Name(change_.node), " supports ", change_.level.value(),
-                                 ": start it with the version that the other nodes run"));
+      return RefuseChange(absl::StrCat("the cluster has feature level ", next_.level.value(),
+                                       ", and ", Name(change_.node), " supports ",
+                                       change_.level.value(),
+                                       ": start it with the version that the other nodes run"));
     }
     RETURN_IF_ERROR(CheckAddress(next_, change_));
     if (member_->disk != DiskId() && member_->disk != change_.disk) {
-      return Refuse(absl::StrCat(Name(change_.node), " is expected to have disk ",
-                                 absl::Hex(member_->disk.value(), absl::kZeroPad16),
-                                 ", but this data directory has ",
-                                 absl::Hex(change_.disk.value(), absl::kZeroPad16),
-                                 ". Start the node with its old --data-dir. If that is lost, "
-                                 "replace the disk (holdfast cluster replace ",
-                                 change_.node.value(), ") and start the node with --join again"));
+      return RefuseChange(absl::StrCat(
+          Name(change_.node), " is expected to have disk ",
+          absl::Hex(member_->disk.value(), absl::kZeroPad16), ", but this data directory has ",
+          absl::Hex(change_.disk.value(), absl::kZeroPad16),
+          ". Start the node with its old --data-dir. If that is lost, "
+          "replace the disk (holdfast cluster replace ",
+          change_.node.value(), ") and start the node with --join again"));
     }
     member_->disk = change_.disk;
     member_->address = change_.address;

@@ -28,7 +28,7 @@ struct Range {
 };
 
 template <class T>
-ServeSetting Number(std::string name, T ServeConfig::*field, Range range, std::string help) {
+ServeSetting NumberSetting(std::string name, T ServeConfig::*field, Range range, std::string help) {
   return {.name = std::move(name),
           .form = "NUMBER",
           .help = std::move(help),
@@ -144,8 +144,8 @@ std::vector<ServeSetting> Identity() {
   ServeSetting data_dir = Text("data-dir", "DIR", &ServeConfig::data_dir, CheckDirectory,
                                "Where the node keeps its data");
   data_dir.holds_text = true;
-  ServeSetting node_id = Number("node-id", &ServeConfig::node_id, {1, INT64_MAX},
-                                "The node's number, which is fixed at the first start");
+  ServeSetting node_id = NumberSetting("node-id", &ServeConfig::node_id, {1, INT64_MAX},
+                                       "The node's number, which is fixed at the first start");
   node_id.read = [read = node_id.read](const std::string& text,
                                        ServeConfig* config) -> absl::Status {
     RETURN_IF_ERROR(read(text, config));
@@ -212,9 +212,10 @@ std::vector<ServeSetting> Addresses() {
 }
 
 std::vector<ServeSetting> Storage() {
-  return {Number("shards", &ServeConfig::shards, {0, 4096},
-                 "Number of shards, which is fixed at the first start. 0: 16, or the number in the "
-                 "data directory"),
+  return {NumberSetting(
+              "shards", &ServeConfig::shards, {0, 4096},
+              "Number of shards, which is fixed at the first start. 0: 16, or the number in the "
+              "data directory"),
           {.name = "sync",
            .form = "always|interval:MS",
            .help = "When to acknowledge a change. always: when it is on stable storage. "
@@ -239,23 +240,25 @@ std::vector<ServeSetting> Limits() {
            "Largest job body"),
       Size("max-in-flight-bytes", &ServeConfig::in_flight_bytes_max, {kMiB, 64 * kGiB},
            "Maximum size of all unanswered commands. Beyond it, clients get RESOURCE_EXHAUSTED"),
-      Number("max-in-flight-commands", &ServeConfig::in_flight_commands_max, {1, 10'000'000},
-             "Maximum number of unanswered commands. Beyond it, clients get RESOURCE_EXHAUSTED"),
-      Number("max-connections", &ServeConfig::connections_max, {0, 10'000'000},
-             "Maximum number of client connections on all ports. 0: as many as the limit on open "
-             "files allows"),
+      NumberSetting(
+          "max-in-flight-commands", &ServeConfig::in_flight_commands_max, {1, 10'000'000},
+          "Maximum number of unanswered commands. Beyond it, clients get RESOURCE_EXHAUSTED"),
+      NumberSetting(
+          "max-connections", &ServeConfig::connections_max, {0, 10'000'000},
+          "Maximum number of client connections on all ports. 0: as many as the limit on open "
+          "files allows"),
       Size("unflushed-bytes", &ServeConfig::unflushed_bytes, {kMiB, 4 * kGiB},
            "Size of the changes that are kept in memory before a flush to the state store"),
       Size("min-free-bytes", &ServeConfig::disk_free_bytes_min, {0, 1024 * 1024 * kGiB},
            "Room on the disk that the node reserves. With less, it refuses new jobs, and workers "
            "continue. 0: 5 % of the disk, but 128 MiB to 1 GiB"),
-      Number(
+      NumberSetting(
           "max-hot-jobs", &ServeConfig::hot_jobs_max, {1000, 1'000'000'000},
           "Number of jobs whose records stay in memory. The others are read when they are needed"),
       Size("snapshot-bytes-per-second", &ServeConfig::snapshot_bytes_per_second,
            {64 << 10, 64 * kGiB}, "How fast to send the state to a node that is far behind"),
-      Number("loops", &ServeConfig::loops, {0, 256},
-             "Number of threads that run shards. 0: one for each core, at most 8"),
+      NumberSetting("loops", &ServeConfig::loops, {0, 256},
+                    "Number of threads that run shards. 0: one for each core, at most 8"),
       std::move(log_level)};
 }
 
@@ -274,12 +277,13 @@ std::vector<ServeSetting> Monitoring() {
          return absl::OkStatus();
        },
        .write = [](const ServeConfig& config) { return absl::FormatDuration(config.alert_age); }},
-      Number(
+      NumberSetting(
           "max-metrics-queues", &ServeConfig::metrics_queues_max, {0, 10'000},
           "Number of queues that /metrics lists by name. It lists the busiest, and sums the rest"),
-      Number("removed-exit-code", &ServeConfig::removed_exit_code, {0, 125},
-             "Exit code when the node or its disk no longer belongs to the cluster. Choose one "
-             "after which your service manager does not restart it")};
+      NumberSetting(
+          "removed-exit-code", &ServeConfig::removed_exit_code, {0, 125},
+          "Exit code when the node or its disk no longer belongs to the cluster. Choose one "
+          "after which your service manager does not restart it")};
 }
 
 }  // namespace

@@ -30,14 +30,14 @@ constexpr size_t kCommandBytes = 256 << 10;
 constexpr size_t kOnTheirWayCommands = 1000;
 constexpr size_t kOnTheirWayBytes = 16 << 20;
 
-absl::Status Status(const std::error_code& error, const std::string& what) {
+absl::Status FileStatus(const std::error_code& error, const std::string& what) {
   return error ? ErrnoStatus(error.value(), what) : absl::OkStatus();
 }
 
 absl::StatusOr<bool> Exists(const std::string& path) {
   std::error_code error;
   const bool exists = std::filesystem::exists(path, error);
-  RETURN_IF_ERROR(Status(error, absl::StrCat("look for ", path)));
+  RETURN_IF_ERROR(FileStatus(error, absl::StrCat("look for ", path)));
   return exists;
 }
 
@@ -75,7 +75,7 @@ absl::Status MoveBinlogs(const std::string& directory, const Binlog& binlog) {
   for (const std::string& name : binlog.files()) {
     std::error_code error;
     std::filesystem::rename(directory + "/" + name, folder + "/" + name, error);
-    RETURN_IF_ERROR(Status(error, absl::StrCat("move ", directory, "/", name, " to ", folder)));
+    RETURN_IF_ERROR(FileStatus(error, absl::StrCat("move ", directory, "/", name, " to ", folder)));
   }
   RETURN_IF_ERROR(PosixFileSystem().SyncDirectory(folder));
   RETURN_IF_ERROR(PosixFileSystem().SyncDirectory(directory));
@@ -98,12 +98,12 @@ absl::Status Import(const std::string& directory, Binlog* binlog, const FillData
   const std::string staging = directory + "/holdfast.importing";
   std::error_code error;
   std::filesystem::remove_all(staging, error);
-  RETURN_IF_ERROR(Status(error, absl::StrCat("remove ", staging)));
+  RETURN_IF_ERROR(FileStatus(error, absl::StrCat("remove ", staging)));
   RETURN_IF_ERROR(fill(staging, binlog));
   RETURN_IF_ERROR(WriteNames(staging + kToMove, binlog->files()));
   RETURN_IF_ERROR(PosixFileSystem().SyncDirectory(staging));
   std::filesystem::rename(staging, directory + "/holdfast", error);
-  RETURN_IF_ERROR(Status(error, absl::StrCat("rename ", staging)));
+  RETURN_IF_ERROR(FileStatus(error, absl::StrCat("rename ", staging)));
   RETURN_IF_ERROR(PosixFileSystem().SyncDirectory(directory));
   spdlog::warn("took over {} jobs from {} binlogs and moved the files to {}", binlog->jobs().size(),
                binlog->files().size(), folder);

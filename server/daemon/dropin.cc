@@ -85,7 +85,7 @@ struct Node {
   std::unique_ptr<BeanstalkServer> server;
 };
 
-void SetUpLogging(int verbosity) {
+void SetUpDropInLogging(int verbosity) {
   auto logger = spdlog::stderr_color_mt("beanstalkd");
   logger->set_formatter(LogFormat("%n: %v"));
   logger->set_level(verbosity > 1    ? spdlog::level::debug
@@ -125,7 +125,7 @@ absl::Status Become(const std::string& user) {
   return became ? absl::OkStatus() : ErrnoStatus(errno, absl::StrCat("become user ", user));
 }
 
-NodeEngine::Options EngineOptions(const DropInConfig& config) {
+NodeEngine::Options DropInEngineOptions(const DropInConfig& config) {
   NodeEngine::Options options;
   options.node = NodeId(1);
   options.disk = DiskId(std::random_device()() | 1u);
@@ -169,7 +169,7 @@ absl::Status StartEngine(NodeEngine::Options engine, Node* node) {
 absl::Status FillFromBinlog(const DropInConfig& config, const std::string& data_directory,
                             Binlog* binlog) {
   Node node;
-  NodeEngine::Options engine = EngineOptions(config);
+  NodeEngine::Options engine = DropInEngineOptions(config);
   RETURN_IF_ERROR(OpenKept(data_directory, &node, &engine));
   RETURN_IF_ERROR(StartEngine(engine, &node));
   const absl::Status status = ImportJobs(binlog, node.engine->router());
@@ -206,7 +206,7 @@ absl::Status Start(const DropInConfig& config, Node* node) {
     ASSIGN_OR_RETURN(fd, ListenOn(config.Address()));
   }
   RETURN_IF_ERROR(Become(config.user));
-  NodeEngine::Options engine = EngineOptions(config);
+  NodeEngine::Options engine = DropInEngineOptions(config);
   RETURN_IF_ERROR(OpenStores(config, node, &engine));
   RETURN_IF_ERROR(StartEngine(engine, node));
   BeanstalkServerOptions server;
@@ -232,7 +232,7 @@ void Stop(std::unique_ptr<Node> node) {
 
 int ServeDropIn(const DropInConfig& config) {
   mallopt(M_ARENA_MAX, 2);
-  SetUpLogging(config.verbosity);
+  SetUpDropInLogging(config.verbosity);
   signal(SIGPIPE, SIG_IGN);
   sigset_t signals;
   sigemptyset(&signals);

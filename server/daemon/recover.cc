@@ -147,7 +147,7 @@ ClusterMember Self(const Node& node) {
           .state = MemberState::kVoter};
 }
 
-NodeEngine::Options EngineOptions(const Identity& identity) {
+NodeEngine::Options RecoveryEngineOptions(const Identity& identity) {
   NodeEngine::Options options;
   options.node = identity.node;
   options.disk = identity.disk;
@@ -169,7 +169,7 @@ absl::Status MakeAlone(Node* node) {
     RETURN_IF_ERROR(node->data->BeginRecovery(std::move(made)));
   }
   ClockKeeper clock(node->data.get());
-  NodeEngine::Options engine = EngineOptions(node->identity());
+  NodeEngine::Options engine = RecoveryEngineOptions(node->identity());
   engine.clock = clock.clock();
   ASSIGN_OR_RETURN(
       const MembersView members,

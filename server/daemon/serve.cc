@@ -143,7 +143,7 @@ void LogQuorum(const QuorumReport& report) {
            QuorumText(report) + ". Until enough of them are back, this node cannot serve clients");
 }
 
-void LogClock(NodeId node, const ClockOffset& clock, ClockWatch::Change change) {
+void LogClockChange(NodeId node, const ClockOffset& clock, ClockWatch::Change change) {
   const std::vector<LogField> fields = {{"member", node.value()}};
   if (change == ClockWatch::Change::kRight) {
     return LogEvent(Severity::kInfo, "clock_recovered",
@@ -308,7 +308,7 @@ void ConnectToOthers(const ServeConfig& config, StopReasons* reasons, ServedNode
       ClusterMonitor::Options{.cluster_id = identity.cluster.cluster_id,
                               .self = identity.node,
                               .names = node->names.get(),
-                              .on_clock = LogClock,
+                              .on_clock = LogClockChange,
                               .on_round =
                                   [reasons, node](const ClusterMonitor::Reports& reports) {
                                     CompareStates(reports, reasons, node);
