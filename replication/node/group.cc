@@ -279,7 +279,7 @@ void Group::FetchForCore() {
                 CHECK(executor_->IsCurrent());
                 // OUT_OF_RANGE: the entries were cut since the core asked for them.
                 if (absl::IsOutOfRange(entries.status())) entries = std::vector<Entry>();
-                if (entries.ok()) log_.Fetched(*std::move(entries));
+                if (entries.ok()) log_.Fetched(std::move(*entries));
                 fetched(entries.status());
               });
   }

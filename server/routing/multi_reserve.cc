@@ -5,6 +5,7 @@
 
 #include "absl/time/time.h"
 #include "server/codec/command_codec.h"
+#include "server/engine/failed_result.h"
 #include "server/routing/multi_reserve_answers.h"
 #include "server/shard/answers.h"
 
@@ -89,11 +90,7 @@ void MultiReserve::Ask() {
 
 void MultiReserve::Asked() {
   if (cancelled_) return Finish(NothingReady());
-  if (!status_.ok()) {
-    ExecuteResult failure;
-    failure.status = status_;
-    return Finish(std::move(failure));
-  }
+  if (!status_.ok()) return Finish(FailedResult(status_));
   const std::vector<uint32_t> shares = Shares();
   const bool any = std::any_of(shares.begin(), shares.end(), [](uint32_t n) { return n > 0; });
   if (any) return Reserve(shares);

@@ -142,7 +142,6 @@ EXEMPT = [
     "queue/testing/random_commands.h",
     "queue/testing/text.cc",
     "queue/testing/text.h",
-    "replication/node/group.cc",
     "replication/node/group.h",
     "replication/node/group_elections_test.cc",
     "replication/node/group_io.h",
