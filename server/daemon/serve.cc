@@ -500,6 +500,11 @@ int ExitCodeAfter(const absl::Status& failure, const ServeConfig& config) {
 int Serve(const ServeConfig& config) {
   // What one thread allocates another frees here, so an arena a thread only fragments memory.
   mallopt(M_ARENA_MAX, 4);
+  // After a large body, glibc would keep up to 64 MiB at the top of each arena, out of the
+  // trimmer's reach. Fixing that threshold also fixes the one for mmap, which must not stay at 128
+  // KiB.
+  mallopt(M_TRIM_THRESHOLD, 4 << 20);
+  mallopt(M_MMAP_THRESHOLD, 32 << 20);
   SetUpLogging(config.log_level, config.log_format == "json" ? LogStyle::kJson : LogStyle::kText);
   StopReasons reasons;
   const SparePoller spare_poller;
