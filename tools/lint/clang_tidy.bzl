@@ -34,6 +34,8 @@ def _clang_tidy_impl(target, ctx):
     options = ctx.actions.args()
     options.add("--")
     options.add_all(["-xc++", "-std=c++20", "-Wno-everything"])
+    options.add_all(["-fstack-protector", "-Xclang", "-fno-cxx-modules"])  # as precompiled
+    options.add_all(["-include-pch", ctx.file._precompiled])
     options.add_all(context.defines, before_each = "-D")
     options.add_all(context.quote_includes, before_each = "-iquote")
     options.add_all(context.includes, before_each = "-I")
@@ -50,7 +52,7 @@ def _clang_tidy_impl(target, ctx):
             executable = ctx.executable._clang_tidy,
             arguments = [files, options],
             inputs = depset(
-                [ctx.file._config, ctx.file._scope] + ctx.rule.files.srcs,
+                [ctx.file._config, ctx.file._precompiled, ctx.file._scope] + ctx.rule.files.srcs,
                 transitive = [context.headers],
             ),
             outputs = [result],
@@ -68,6 +70,10 @@ clang_tidy = aspect(
             cfg = "host",
         ),
         "_config": attr.label(default = "//:.clang-tidy", allow_single_file = True),
+        "_precompiled": attr.label(
+            default = "//tools/build/precompiled:tidy.pch",
+            allow_single_file = True,
+        ),
         "_scope": attr.label(
             default = "//tools/lint:clang_tidy_scope.so",
             allow_single_file = True,

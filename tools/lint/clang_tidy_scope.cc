@@ -27,7 +27,8 @@ class ScopeCheck final : public clang::tidy::ClangTidyCheck {
 
   void check(const MatchFinder::MatchResult& result) override {
     std::vector<clang::Decl*> scope;
-    for (clang::Decl* child : result.Context->getTranslationUnitDecl()->decls()) {
+    // Without those of the precompiled headers.
+    for (clang::Decl* child : result.Context->getTranslationUnitDecl()->noload_decls()) {
       if (IsReported(*result.SourceManager, child->getLocation())) scope.push_back(child);
     }
     result.Context->setTraversalScope(scope);

@@ -1,6 +1,12 @@
-load(":precompiled.bzl", "precompiled_toolchain")
+load(":precompiled.bzl", "precompiled_header", "precompiled_toolchain")
 
 package(default_visibility = ["//visibility:public"])
+
+precompiled_header(
+    name = "tidy",
+    out = "tidy.pch",
+    tags = ["manual"],
+)
 
 precompiled_toolchain(
     name = "clang",

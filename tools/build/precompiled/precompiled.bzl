@@ -29,7 +29,7 @@ def _precompiled_header_impl(ctx):
         progress_message = "Precompiling the libraries' headers",
     )
 
-_precompiled_header = rule(
+precompiled_header = rule(
     implementation = _precompiled_header_impl,
     attrs = {
         "copts": attr.string_list(),
@@ -56,7 +56,7 @@ def precompiled_toolchain(name, variants):
         with. Clang refuses a file that was made with other options.
     """
     for file, copts in variants.items():
-        _precompiled_header(name = file + "_rule", out = file, copts = copts, tags = ["manual"])
+        precompiled_header(name = file + "_rule", out = file, copts = copts, tags = ["manual"])
     _host_files(
         name = name + "_files",
         srcs = variants.keys() + ["@local_config_cc//:compiler_deps"],
