@@ -46,8 +46,8 @@ def install(binary: pathlib.Path, folder: pathlib.Path, prefix: pathlib.Path) ->
     zsh = "vendor-completions" if prefix == pathlib.Path("/usr") else "site-functions"
     files[f"share/zsh/{zsh}/_holdfast"] = completion.zsh(commands).encode()
     for target, patterns in {
-        "share/doc/holdfast": ["*.md", "docs/**/*.md"],
-        "share/holdfast": ["proto/holdfast/v1/*.proto", "proto/google/rpc/*.proto"],
+        "share/doc/holdfast": ["*.md", "docs/**/*.md", "docs/*.json", "deploy/monitoring/*.*"],
+        "share/holdfast": ["proto/**/*.proto"],
     }.items():
         for source in (path for pattern in patterns for path in ROOT.glob(pattern)):
             files[f"{target}/{source.relative_to(ROOT)}"] = source.read_bytes()
