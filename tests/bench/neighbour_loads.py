@@ -11,7 +11,7 @@ import re
 import selectors
 import subprocess
 import time
-from typing import Callable, Iterator
+from collections.abc import Callable, Iterator
 
 from tests.bench.measured import MIB, Failed
 from tests.bench.neighbour_nodes import PATIENCE_S, Nodes, put

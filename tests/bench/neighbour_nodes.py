@@ -3,7 +3,7 @@
 import contextlib
 import pathlib
 import socket
-from typing import Sequence
+from collections.abc import Sequence
 
 from tests.bench.measured import MIB, Failed, Process, free_port, output
 

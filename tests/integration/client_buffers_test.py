@@ -10,10 +10,17 @@ import subprocess
 import threading
 import time
 import unittest
-from typing import BinaryIO, Callable
+from collections.abc import Callable
+from typing import BinaryIO
 
 from tests.integration.node_test_case import (
-    HOLDFAST, PATIENCE_S, NodeTestCase, await_serving, free_address, run)
+    HOLDFAST,
+    PATIENCE_S,
+    NodeTestCase,
+    await_serving,
+    free_address,
+    run,
+)
 
 MIB = 1 << 20
 BODY = 16 * MIB
