@@ -112,6 +112,7 @@ cc_library(
         "//server/data_dir",
         "//server/data_dir:private_files",
         "//server/data_dir:restoring",
+        "//server/data_dir:saved_clock",
         "//storage:posix_file_system",
         "//storage/log:segment_log_store",
         "//storage/rocksdb:rocksdb_state_store",

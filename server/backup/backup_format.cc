@@ -43,8 +43,13 @@ absl::Status CheckBackupHeader(const backup::v1::Header& header) {
   if (header.feature_level() > kNewestLevel.value()) {
     return too_new("feature level", header.feature_level(), kNewestLevel.value());
   }
+  // Sums of such times cannot overflow.
+  const auto is_time = [](int64_t micros) {
+    return micros > INT64_MIN / 4 && micros < INT64_MAX / 4;
+  };
   if (header.format() == 0 || header.feature_level() == 0 || header.backup_id() == 0 ||
-      header.shards() == 0 || header.shards() > kBackupShardsMax) {
+      header.shards() == 0 || header.shards() > kBackupShardsMax ||
+      !is_time(header.start_time_micros()) || !is_time(header.wall_shift_micros())) {
     return absl::DataLossError("the header has a value that is out of range");
   }
   return absl::OkStatus();

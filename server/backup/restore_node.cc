@@ -19,6 +19,7 @@
 #include "server/data_dir/data_dir.h"
 #include "server/data_dir/private_files.h"
 #include "server/data_dir/restoring.h"
+#include "server/data_dir/saved_clock.h"
 #include "storage/log/segment_log_store.h"
 #include "storage/posix_file_system.h"
 #include "storage/rocksdb/rocksdb_state_store.h"
@@ -37,7 +38,7 @@ absl::Status CheckRestorable(const std::string& path) {
   const bool interrupted = std::count(names.begin(), names.end(), kRestoringFolder) > 0;
   for (const std::string& name : names) {
     if (name == "LOCK" || name == "lost+found" || name == kRestoringFolder) continue;
-    if (interrupted && (name == "state" || name == "log")) continue;
+    if (interrupted && (name == "state" || name == "log" || name == "clock.json")) continue;
     return absl::FailedPreconditionError(absl::StrCat(
         path, " is not empty, and a restore never overwrites data: use a new or empty directory"));
   }
@@ -57,13 +58,14 @@ absl::StatusOr<std::unique_ptr<FileLock>> ClaimForRestore(const std::string& pat
   RETURN_IF_ERROR(CheckRestorable(path));
   RETURN_IF_ERROR(files.SyncDirectory(path + "/.."));
   RETURN_IF_ERROR(files.CreateDirectory(mark));
-  for (const std::string& leftover : {path + "/state", path + "/log", mark + "/identity.json"}) {
+  for (const std::string& leftover :
+       {path + "/state", path + "/log", mark + "/identity.json", mark + "/clock.json"}) {
     RETURN_IF_ERROR(RemoveTree(leftover));
   }
   return lock;
 }
 
-// Writes the identity of a new cluster into `folder`.
+// Writes the identity and the clock of a new cluster into `folder`.
 absl::StatusOr<Identity> DrawIdentity(const std::string& folder, NodeId node,
                                       const backup::v1::Header& header) {
   const DataDir::Wanted wanted = {
@@ -73,6 +75,11 @@ absl::StatusOr<Identity> DrawIdentity(const std::string& folder, NodeId node,
   ASSIGN_OR_RETURN(InitialCluster cluster,
                    MakeCluster(header.shards(), {self}, FeatureLevel(header.feature_level())));
   RETURN_IF_ERROR(data->SetCluster(std::move(cluster)));
+  // The jobs' deadlines are in the old cluster's time, so the new cluster continues it.
+  ClusterClock::Saved clock;
+  clock.wall_micros = header.start_time_micros();
+  clock.cluster_micros = clock.wall_micros - header.wall_shift_micros();
+  RETURN_IF_ERROR(data->WriteClock(ToText(clock)));
   return data->identity();
 }
 
@@ -122,6 +129,7 @@ absl::StatusOr<RestoredNode> RestoreNode(const NodeRestoreOptions& options, Back
   ASSIGN_OR_RETURN(restored.trailer, RestoreState(options, identity, reader, progress));
   RETURN_IF_ERROR(BeginLogs(path + "/log", restored.trailer));
   FileSystem& files = PosixFileSystem();
+  RETURN_IF_ERROR(files.Rename(mark + "/clock.json", path + "/clock.json"));
   RETURN_IF_ERROR(files.SyncDirectory(path));
   RETURN_IF_ERROR(files.Rename(mark + "/identity.json", path + "/identity.json"));
   RETURN_IF_ERROR(files.SyncDirectory(path));

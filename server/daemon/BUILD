@@ -35,11 +35,9 @@ cc_library(
     name = "clock_keeper",
     srcs = [
         "clock_keeper.cc",
-        "saved_clock.cc",
     ],
     hdrs = [
         "clock_keeper.h",
-        "saved_clock.h",
     ],
     deps = [
         "//base:crc32c",
@@ -47,6 +45,7 @@ cc_library(
         "//replication/node:group",
         "//server/cluster:clock_offset",
         "//server/data_dir",
+        "//server/data_dir:saved_clock",
         "//server/node:system_clocks",
         "@absl//:status",
         "@absl//:strings",
@@ -64,6 +63,7 @@ cc_test(
         "//base:pure",
         "//replication/node:group",
         "//server/data_dir",
+        "//server/data_dir:saved_clock",
         "@gtest//:gtest_main",
     ],
 )

@@ -11,7 +11,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "server/cluster/clock_offset.h"
-#include "server/daemon/saved_clock.h"
+#include "server/data_dir/saved_clock.h"
 
 namespace holdfast {
 namespace {

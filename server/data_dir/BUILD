@@ -67,3 +67,17 @@ cc_test(
         "@gtest//:gtest_main",
     ],
 )
+
+cc_library(
+    name = "saved_clock",
+    srcs = ["saved_clock.cc"],
+    hdrs = ["saved_clock.h"],
+    deps = [
+        "//base:crc32c",
+        "//base:pure",
+        "//replication/node:group",
+        "@absl//:status",
+        "@absl//:strings",
+        "@nlohmann_json//:json",
+    ],
+)

@@ -3,6 +3,7 @@
     backup_test.py HOLDFAST [CLASS]
 """
 
+import glob
 import os
 import pathlib
 import random
@@ -14,6 +15,7 @@ import time
 import unittest
 from collections.abc import Callable
 from typing import Any
+from unittest import mock
 
 from tests.backup.flips import run_flips
 from tests.backup.lab import PATIENCE_S, Lab, Server, add_samples
@@ -220,6 +222,21 @@ class Queues(Case):
         self.assertEqual(self.restore(server, "mail"),
                          {"restored": 3, "restored_before": 1, "still_there": 2})
         self.assertEqual([job.body for job in server.jobs("mail")], READY_BODIES)
+
+    def test_deadlines_survive_a_cluster_time_that_is_a_day_behind(self) -> None:
+        (library,) = glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")
+        behind = {"LD_PRELOAD": library, "FAKETIME": "-1d", "FAKETIME_DONT_FAKE_MONOTONIC": "1"}
+        with mock.patch.dict(os.environ, behind):
+            old = self.lab.start("old", "--shards", "1").wait()
+        old = self.lab.restart(old)
+        old.enqueue("mail", {"delay": {"seconds": 3600}, "ttl": {"seconds": 7200}})
+        self.lab.back_up(old, "backup")
+        self.assertEqual(self.restore(old, "mail"), {"still_there": 1})
+        other = self.lab.start("other", "--shards", "1").wait()
+        self.restore(other, "mail")
+        for server in (other, self.lab.restore("backup", "new")):
+            (job,) = server.jobs("mail", v1.JOB_STATE_DELAYED)
+            self.assertAlmostEqual(job.ready_time.seconds, time.time() + 3600, delta=1800)
 
     def test_expired_jobs_are_not_handed_out(self) -> None:
         shutil.copy(RECORDED, self.lab.folder / "backup")

@@ -166,6 +166,7 @@ absl::Status RestoreQueues(const BackupArguments& arguments, CliContext* context
   RETURN_IF_ERROR(CheckChosenQueues(arguments));
   ASSIGN_OR_RETURN(BackupReader reader, BackupReader::Open(arguments.path));
   QueueRestorer restorer(&context->client(), reader.header().cluster_id(),
+                         LogDuration::Micros(reader.header().wall_shift_micros()),
                          {arguments.queues.begin(), arguments.queues.end()});
   const absl::Status status = ReadWholeBackup(&reader, &restorer).status();
   const QueueRestorer::Counts& counts = restorer.counts();

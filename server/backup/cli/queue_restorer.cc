@@ -25,9 +25,9 @@ constexpr size_t kRestoreBatchBytes = 1 << 20;
 absl::Duration SpanOf(LogDuration span) { return absl::Microseconds(span.micros()); }
 
 // Negative if the time has passed.
-absl::Duration LeftUntil(LogTime time) {
+absl::Duration LeftUntil(LogTime time, LogDuration wall_shift) {
   const auto micros = static_cast<int64_t>(std::min<uint64_t>(time.micros(), INT64_MAX));
-  return std::min(absl::FromUnixMicros(micros) - absl::Now(), kLongestSpan);
+  return std::min(absl::FromUnixMicros(micros) + SpanOf(wall_shift) - absl::Now(), kLongestSpan);
 }
 
 bool HasDefaultOptions(const v1::Queue& queue) {
@@ -61,8 +61,8 @@ v1::UpdateQueueRequest OptionsRequest(const QueueRecord& record) {
   return request;
 }
 
-absl::Status RestorePause(const QueueRecord& record, Client* client) {
-  const absl::Duration left = LeftUntil(record.paused_until);
+absl::Status RestorePause(const QueueRecord& record, LogDuration wall_shift, Client* client) {
+  const absl::Duration left = LeftUntil(record.paused_until, wall_shift);
   if (left < kShortestSpan) return absl::OkStatus();
   v1::PauseQueueRequest request;
   request.set_queue(record.name);
@@ -83,7 +83,7 @@ absl::Status QueueRestorer::OnQueue(const QueueRecord& queue) {
   if (running.ok()) {
     target.queue = *running;
   } else if (absl::IsNotFound(running.status())) {
-    RETURN_IF_ERROR(RestorePause(queue, client_));
+    RETURN_IF_ERROR(RestorePause(queue, wall_shift_, client_));
   } else {
     return running.status();
   }
@@ -125,8 +125,9 @@ absl::Status QueueRestorer::MarkOriginals(const Target& target, v1::JobState sta
     RETURN_IF_ERROR(page.status());
     for (const v1::Job& job : page->jobs()) {
       // Another cluster uses the same ids for other jobs, but not in the same microsecond.
-      const auto created = static_cast<uint64_t>(job.create_time().seconds() * 1'000'000 +
-                                                 job.create_time().nanos() / 1000);
+      const auto created =
+          static_cast<uint64_t>(job.create_time().seconds() * 1'000'000 +
+                                job.create_time().nanos() / 1000 - wall_shift_.micros());
       SavedJob* const saved = Find(JobId(job.id()));
       if (saved != nullptr && saved->created.micros() == created) saved->still_there = true;
     }
@@ -146,10 +147,11 @@ absl::StatusOr<v1::JobSpec> QueueRestorer::ToSpec(const SavedJob& job,
   spec.set_priority(job.priority);
   *spec.mutable_lease() = ToProto(std::clamp(SpanOf(job.lease), kShortestSpan, kLongestLease));
   if (job.state == JobState::kDelayed) {
-    *spec.mutable_delay() = ToProto(std::max(LeftUntil(job.due), absl::ZeroDuration()));
+    *spec.mutable_delay() =
+        ToProto(std::max(LeftUntil(job.due, wall_shift_), absl::ZeroDuration()));
   }
   // The API cannot say "no ttl" in a queue that has one, so such a job gets the longest.
-  const absl::Duration ttl = LeftUntil(job.expires);
+  const absl::Duration ttl = LeftUntil(job.expires, wall_shift_);
   if (job.expires != LogTime::Never() ||
       FromProto(job.target->queue.ttl()) > absl::ZeroDuration()) {
     *spec.mutable_ttl() = ToProto(std::max(ttl, kShortestSpan));

@@ -39,9 +39,13 @@ class QueueRestorer final : public BackupVisitor {
     uint64_t expired = 0;          // the ttl has ended, and the queue deletes such jobs
   };
 
-  // `cluster_id`: of the backup.
-  QueueRestorer(Client* client, std::string cluster_id, std::set<std::string> names)
-      : client_(client), cluster_id_(std::move(cluster_id)), names_(std::move(names)) {}
+  // `cluster_id` and `wall_shift`: from the backup's header.
+  QueueRestorer(Client* client, std::string cluster_id, LogDuration wall_shift,
+                std::set<std::string> names)
+      : client_(client),
+        cluster_id_(std::move(cluster_id)),
+        wall_shift_(wall_shift),
+        names_(std::move(names)) {}
 
   absl::Status OnQueue(const QueueRecord& queue) override;
   absl::Status OnJob(const Job& job, const QueueRecord* queue) override;
@@ -76,6 +80,7 @@ class QueueRestorer final : public BackupVisitor {
 
   Client* const client_;
   const std::string cluster_id_;
+  const LogDuration wall_shift_;
   const std::set<std::string> names_;
   Counts counts_;
 

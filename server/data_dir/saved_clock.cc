@@ -1,4 +1,4 @@
-#include "server/daemon/saved_clock.h"
+#include "server/data_dir/saved_clock.h"
 
 #include <cstdint>
 #include <map>

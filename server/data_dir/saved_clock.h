@@ -13,8 +13,8 @@
 //
 // Thread-safety: functions without state.
 
-#ifndef HOLDFAST_SERVER_DAEMON_SAVED_CLOCK_H_
-#define HOLDFAST_SERVER_DAEMON_SAVED_CLOCK_H_
+#ifndef HOLDFAST_SERVER_DATA_DIR_SAVED_CLOCK_H_
+#define HOLDFAST_SERVER_DATA_DIR_SAVED_CLOCK_H_
 
 #include <string>
 #include <string_view>
@@ -31,4 +31,4 @@ absl::StatusOr<ClusterClock::Saved> SavedClockOf(std::string_view text);
 
 }  // namespace holdfast
 
-#endif  // HOLDFAST_SERVER_DAEMON_SAVED_CLOCK_H_
+#endif  // HOLDFAST_SERVER_DATA_DIR_SAVED_CLOCK_H_
