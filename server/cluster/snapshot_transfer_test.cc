@@ -49,7 +49,7 @@ class NumberedState final : public PinnedState {
   int fails_at = -1;
 
  private:
-  const AppliedState applied_;
+  const AppliedState applied_ = {};
 };
 
 class NumberedStaging final : public StagedState {
