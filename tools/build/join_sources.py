@@ -21,6 +21,7 @@ _TYPE = re.compile(r"(?:template <.*> )?(?:struct|class|enum class|enum|union|us
 _VALUE = re.compile(r"\b([A-Za-z_][\w:]*)(?:\(|\[| = |;|\{)")
 _TEMPLATE_ARGUMENTS = re.compile(r"<[^<>]*>")
 _MACRO = re.compile(r"^#define (\w+)", re.MULTILINE)
+_USING = re.compile(r"^using [\w:]+::(\w+);", re.MULTILINE)
 _INCLUDE = re.compile(r'^#include "(.+)"', re.MULTILINE)
 
 
@@ -32,11 +33,13 @@ class Unit:
     lines: int
     private: set[str]  # the names in unnamed namespaces, and macros
     public: set[str]  # the names in the included headers
+    imported: set[str]  # the names that `using a::b;` brings in, which may be repeated
 
     def fits(self, other: "Unit") -> bool:
         """Whether the two can be one."""
-        return self.lines + other.lines <= _LINES and not (
-            self.private & (other.private | other.public) or other.private & self.public
+        return self.lines + other.lines <= _LINES and not any(
+            (a.private | a.imported) & (b.private | b.public)
+            for a, b in ((self, other), (other, self))
         )
 
     def add(self, other: "Unit") -> None:
@@ -45,6 +48,7 @@ class Unit:
         self.lines += other.lines
         self.private |= other.private
         self.public |= other.public
+        self.imported |= other.imported
 
 
 def declared_names(text: str) -> set[str]:
@@ -75,7 +79,8 @@ def read_unit(source: str) -> Unit:
     """One source alone."""
     text = pathlib.Path(source).read_text(encoding="utf-8")
     private = declared_names("".join(_NAMESPACE.findall(text))) | set(_MACRO.findall(text))
-    return Unit([source], text.count("\n"), private, set(included_names(source)))
+    public = set(included_names(source))
+    return Unit([source], text.count("\n"), private, public, set(_USING.findall(text)) - public)
 
 
 def join(sources: list[str]) -> list[Unit]:
