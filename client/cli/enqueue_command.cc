@@ -64,7 +64,7 @@ void PrintResults(CliContext* context, const v1::EnqueueResponse& response,
 
 void EnqueueCopies(CliContext* context, const EnqueueArguments& arguments, v1::JobSpec spec) {
   if (arguments.body == "-") {
-    absl::StatusOr<std::string> body = InputFile::StandardInput().ReadAll(kBodyBytesMax);
+    absl::StatusOr<std::string> body = InputFile::StandardInput().ReadAll(kInputBytesMax);
     if (!body.ok()) return context->Misuse(body.status());
     spec.set_body(*std::move(body));
   } else {

@@ -19,7 +19,7 @@ LineJobs::LineJobs(TextLines::Source source, TextLines::Form form, std::string q
     : form_(form),
       queue_(std::move(queue)),
       spec_(std::move(spec)),
-      lines_(std::move(source), form, kBodyBytesMax) {}
+      lines_(std::move(source), form, kInputBytesMax) {}
 
 bool LineJobs::Next(v1::EnqueueStreamRequest* message) {
   message->set_queue(queue_);

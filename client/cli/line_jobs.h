@@ -20,7 +20,7 @@
 namespace holdfast {
 
 // The largest body that any server takes.
-inline constexpr size_t kBodyBytesMax = 64 << 20;
+inline constexpr size_t kInputBytesMax = 64 << 20;
 
 class LineJobs {
  public:
