@@ -28,6 +28,7 @@ _ARROWS = {
     "server/codec": ["base/", "proto/", "queue/"],
     "server/daemon": ["base/", "queue/", "replication/", "server/", "storage/"],
     "server/daemon/binlog_takeover.h": ["client/binlog/", "server/"],
+    "server/data_dir/saved_clock.h": ["replication/node/cluster_clock.h"],
     "server/engine": ["base/", "queue/", "server/codec/"],
     "server/frontend": ["base/", "proto/", "server/answer/", "server/engine/", "server/net/"],
     "server/main.cc": ["base/", "client/", "server/"],
