@@ -716,27 +716,19 @@ cc_test(
     ],
 )
 
-cc_test(
-    name = "quorum_watch_test",
+[cc_test(
+    name = name,
     size = "small",
-    srcs = ["quorum_watch_test.cc"],
+    srcs = [name + ".cc"],
     deps = [
         ":cluster_node",
         "//base:pure",
         "@gtest//:gtest_main",
     ],
-)
-
-cc_test(
-    name = "peer_liveness_test",
-    size = "small",
-    srcs = ["peer_liveness_test.cc"],
-    deps = [
-        ":cluster_node",
-        "//base:pure",
-        "@gtest//:gtest_main",
-    ],
-)
+) for name in [
+    "peer_liveness_test",
+    "quorum_watch_test",
+]]
 
 cc_test(
     name = "peer_loop_test",

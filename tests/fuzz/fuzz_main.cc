@@ -13,7 +13,8 @@
 #include "tests/fuzz/fuzz_run.h"
 #include "tests/support/process.h"
 
-int main(int argc, char** argv) {
+// An exception ends the program, as it should.
+int main(int argc, char** argv) {  // NOLINT(bugprone-exception-escape)
   holdfast::testing::FuzzOptions options;
   options.seed = static_cast<uint64_t>(absl::ToUnixSeconds(absl::Now()));
   double minutes = 1;

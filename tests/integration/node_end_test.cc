@@ -96,6 +96,7 @@ TEST_F(NodeEndTest, ARemovedNodeSendsItsClientsAwayAndEnds) {
   Connect(2);
   AwaitLeadersOn({0, 1, 2});
   std::vector<std::unique_ptr<BusyWorker>> workers;
+  workers.reserve(4 * kQueues);
   for (int i = 0; i < 4 * kQueues; ++i) {
     workers.push_back(
         std::make_unique<BusyWorker>(connections_[2]->stub(), absl::StrCat("queue-", i % kQueues)));

@@ -1,5 +1,5 @@
-// upgrade --old HOLDFAST --new HOLDFAST [--nodes N] [--seconds N] [--seed N] [--clock-ahead
-// HOURS]
+// upgrade --old HOLDFAST --new HOLDFAST [--nodes N] [--seconds N] [--seed N]
+//         [--clock-ahead HOURS]
 //
 // Rolls a cluster from one build to another and back, under load; tools/upgrade-test builds both
 // and starts it. Exit code 0 when every promise was kept, 1 when not, 2 when the run could not be
