@@ -101,6 +101,7 @@ void ExpectServes(const std::string& address, int connections) {
   const std::string bound = AddressOf(*fd);
   const Greeter greeter(*fd);
   std::vector<int> peers;
+  peers.reserve(connections);
   for (int i = 0; i < connections; ++i) peers.push_back(Connect(bound));
   for (const int peer : peers) ExpectHello(peer);
 }

@@ -82,7 +82,7 @@ class Probe {
       if (answer->jobs().empty()) {
         at_least = sent - beginning.answered - unanswered;
         if (at_least < 3 * kLength) continue;
-      } else if (answer->jobs(0).counters().reserves() != attempt) {
+      } else if (answer->jobs(0).attempts() != attempt) {
         return std::nullopt;  // A lost answer had taken it.
       }
       const absl::Duration at_most = answered - beginning.sent;
