@@ -63,6 +63,12 @@ class UpgradeRun {
     const auto roll_to = [this](const std::string& binary) {
       return [this, &binary]() -> absl::Status {
         cluster_->UseBinary(binary);
+        // Version 0.1.0 gives the kernel deadlines from the faked clock, so its stop would hang.
+        if (options_.clock_ahead_hours != 0 && &binary == &options_.new_binary) {
+          cluster_->Kill({0});
+          RETURN_IF_ERROR(cluster_->Start(0));
+          RETURN_IF_ERROR(cluster_->AwaitReady(0, kReadyWithin));
+        }
         RETURN_IF_ERROR(cluster_->RestartInTurn(cluster_->All(), kReadyWithin));
         return cluster_->AwaitHealthy(kReadyWithin);
       };
