@@ -400,6 +400,9 @@ absl::Status Start(const ServeConfig& config, StopReasons* reasons, ServedNode* 
   grpc.sync = config.sync_interval == absl::ZeroDuration()
                   ? "always"
                   : absl::StrCat("interval:", absl::ToInt64Milliseconds(config.sync_interval));
+  // Before gRPC's port, so that a client that has waited for that one finds both open.
+  const absl::StatusOr<int> beanstalk_fd =
+      config.listen_beanstalk.empty() ? absl::StatusOr<int>() : ListenOn(config.listen_beanstalk);
   ASSIGN_OR_RETURN(node->grpc, GrpcServer::Start(grpc, node->metered.get()));
   KeepMembers(reasons, node);
   const std::string address = grpc.advertise.empty() ? node->grpc->address() : grpc.advertise;
@@ -416,13 +419,13 @@ absl::Status Start(const ServeConfig& config, StopReasons* reasons, ServedNode* 
     beanstalk.others = node->clients.get();
     // Half of the cores parse and answer, as many again are busy with the shards.
     beanstalk.loops = std::clamp(std::thread::hardware_concurrency() / 2, 1u, 8u);
-    const absl::StatusOr<int> fd = ListenOn(config.listen_beanstalk);
-    if (!fd.ok()) {
-      return absl::Status(fd.status().code(),
-                          absl::StrCat(fd.status().message(),
+    if (!beanstalk_fd.ok()) {
+      return absl::Status(beanstalk_fd.status().code(),
+                          absl::StrCat(beanstalk_fd.status().message(),
                                        ": --listen-beanstalk takes another address, or none"));
     }
-    node->beanstalk = std::make_unique<BeanstalkServer>(beanstalk, *fd, node->metered.get());
+    node->beanstalk =
+        std::make_unique<BeanstalkServer>(beanstalk, *beanstalk_fd, node->metered.get());
     node->reporter->ServeClients(
         [port = node->beanstalk.get()](peer::v1::BeanstalkClients* clients) {
           FillClients(port->Clients(kTubesToldMax), clients);
