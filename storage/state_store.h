@@ -30,6 +30,7 @@ namespace holdfast {
 struct ScanEnd {
   // True: every row of [begin, end) was visited. False: a limit was reached or the visitor
   // returned false, and `next` is the key to begin at to go on (it need not exist).
+  // After a backward scan, it is the `end` to go on with.
   bool reached_end = true;
   std::string next;
   uint64_t rows = 0;
@@ -45,6 +46,7 @@ struct ScanRange {
   // The scan stops before the row that would exceed a limit, but always visits one row.
   uint64_t rows_max = 1024;
   uint64_t bytes_max = 1 << 20;
+  bool backward = false;  // from the last row to the first
 };
 
 // How far a read may go.

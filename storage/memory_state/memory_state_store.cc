@@ -95,13 +95,17 @@ class MemoryStateStore::Rows {
     Copied copied;
     absl::ReaderMutexLock lock(&mutex_);
     const TableRows& rows = tables_[static_cast<size_t>(table)];
-    for (auto it = rows.lower_bound(range.begin); it != rows.end() && it->first < range.end; ++it) {
+    auto begin = rows.lower_bound(range.begin);
+    auto end = rows.lower_bound(range.end);
+    while (begin != end) {
+      const auto it = range.backward ? --end : begin++;
       const Version* version = VisibleAt(it->second, flush);
       if (version == nullptr) continue;
       const uint64_t bytes = copied.end.bytes + it->first.size() + version->value.size();
       if (copied.end.rows > 0 && (copied.end.rows >= range.rows_max || bytes > range.bytes_max)) {
         copied.end.reached_end = false;
         copied.end.next = it->first;
+        if (range.backward) copied.end.next.push_back('\0');
         break;
       }
       ++copied.end.rows;
@@ -236,7 +240,7 @@ class MemorySnapshot final : public StateSnapshot {
       if (visit(key, value)) continue;
       visited.reached_end = false;
       visited.next = key;
-      visited.next.push_back('\0');
+      if (!range.backward) visited.next.push_back('\0');
       return visited;
     }
     return std::move(copied.end);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
@@ -115,7 +116,8 @@ absl::StatusOr<bool> RocksDbSnapshot::ScanSegment(
   std::unique_ptr<rocksdb::Iterator> it(
       database_->db()->NewIterator(read, database_->family(table)));
   std::string logical = segment.logical;
-  for (it->Seek(lower); it->Valid(); it->Next()) {
+  range.backward ? it->SeekToLast() : it->Seek(lower);
+  for (; it->Valid(); range.backward ? it->Prev() : it->Next()) {
     std::string_view key = ViewOf(it->key());
     if (!segment.logical.empty()) {
       logical.replace(kShardPrefixSize, std::string::npos, key.substr(kShardPrefixSize));
@@ -125,12 +127,14 @@ absl::StatusOr<bool> RocksDbSnapshot::ScanSegment(
     const uint64_t bytes = end->bytes + key.size() + value.size();
     if (end->rows > 0 && (end->rows >= range.rows_max || bytes > range.bytes_max)) {
       end->next.assign(key);
+      if (range.backward) end->next.push_back('\0');
       return false;
     }
     ++end->rows;
     end->bytes = bytes;
     if (!visit(key, value)) {
-      end->next.assign(key).push_back('\0');  // The first key after this one.
+      end->next.assign(key);
+      if (!range.backward) end->next.push_back('\0');  // The first key after this one.
       return false;
     }
   }
@@ -143,7 +147,9 @@ absl::StatusOr<ScanEnd> RocksDbSnapshot::Scan(
     absl::FunctionRef<bool(std::string_view, std::string_view)> visit) const {
   CHECK(range.begin <= range.end);
   ScanEnd end;
-  for (const PrefixMap::Segment& segment : map_->Segments(range.begin, range.end)) {
+  std::vector<PrefixMap::Segment> segments = map_->Segments(range.begin, range.end);
+  if (range.backward) std::reverse(segments.begin(), segments.end());
+  for (const PrefixMap::Segment& segment : segments) {
     ASSIGN_OR_RETURN(end.reached_end, ScanSegment(table, segment, range, &end, visit));
     if (!end.reached_end) break;
   }

@@ -200,6 +200,24 @@ TEST_P(StateStoreContract, SnapshotsSeeExactlyTheFlushesBeforeThem) {
   }
 }
 
+TEST_P(StateStoreContract, BackwardScanKeepsItsBoundsAndCanContinue) {
+  StateBatch batch;
+  for (const char* key : {"a", "b", "c", "d", "e", "f", "g"}) batch.Put(Table::kIndex, key, "");
+  Flush(batch);
+  std::string seen;
+  const auto visit = [&](std::string_view key, std::string_view) {
+    seen += key;
+    return key != "d";
+  };
+  ScanEnd end = {.reached_end = false, .next = "g"};
+  for (int i = 0; i < 9 && !end.reached_end; ++i) {
+    const ScanRange range = {.begin = "b", .end = end.next, .rows_max = 2, .backward = true};
+    end = *store_->Snapshot()->Scan(Table::kIndex, range, visit);
+    seen += "|";
+  }
+  EXPECT_EQ(seen, "fe|d|cb|");
+}
+
 TEST_P(StateStoreContract, AScanStopsAtItsLimitsAndSaysWhereToGoOn) {
   StateBatch batch;
   for (const char* key : {"a", "b", "c", "d", "e"}) batch.Put(Table::kIndex, key, "12345678");
