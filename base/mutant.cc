@@ -60,6 +60,21 @@ constexpr std::array kNames = std::to_array<std::string_view>({
     "RetriesTogether",
     "CompanyBuried",
     "FailuresNotFlushed",
+    "BucketFilledByFailover",
+    "BucketFilledByOptions",
+    "UndeliveredNotCredited",
+    "ReserveBeyondBucket",
+    "NoWakeForToken",
+    "KeyKeptAfterDelete",
+    "KeyKeptAfterPurge",
+    "KeyFreedByRelease",
+    "ReplaceTakesReserved",
+    "ColdKeyUnseen",
+    "TickTwice",
+    "TickWithoutJob",
+    "TickBeforeTime",
+    "ScheduleNextFromNow",
+    "MissedOneRunsNone",
 });
 static_assert(kNames.size() == static_cast<size_t>(Mutant::kCount));
 

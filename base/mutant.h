@@ -68,6 +68,22 @@ enum class Mutant : uint8_t {
   kRetriesTogether,     // jobs that fail together come back in the same instant
   kCompanyBuried,       // jobs are buried with the one that killed their worker
   kFailuresNotFlushed,  // failure records never reach the store
+  // --- rates, unique keys and schedules
+  kBucketFilledByFailover,  // a new leader starts with full rate buckets
+  kBucketFilledByOptions,   // putting options fills the bucket
+  kUndeliveredNotCredited,  // a returned grant keeps its token
+  kReserveBeyondBucket,     // a reserve of many checks the bucket only once
+  kNoWakeForToken,          // waiting reserves sleep through the next token
+  kKeyKeptAfterDelete,      // a unique key outlives its deleted job
+  kKeyKeptAfterPurge,       // a unique key outlives its purged job
+  kKeyFreedByRelease,       // a release frees a key of scope done
+  kReplaceTakesReserved,    // a repeat replaces a running job
+  kColdKeyUnseen,           // a unique key that is only on disk does not count
+  kTickTwice,               // a tick's expected time is not compared
+  kTickWithoutJob,          // a schedule sometimes advances without its job
+  kTickBeforeTime,          // a tick runs early
+  kScheduleNextFromNow,     // the next tick is counted from now
+  kMissedOneRunsNone,       // "run once" runs nothing after an outage
   kCount,
 };
 

@@ -19,8 +19,9 @@ namespace holdfast {
 struct Needs {
   struct Scan {
     SetRef set;
-    SetKey from;       // inclusive
-    size_t limit = 0;  // members wanted
+    SetKey from;                            // inclusive
+    size_t limit = 0;                       // members wanted
+    SetOrder order = SetOrder::kAscending;  // kDescending only for lists, never for Load()
   };
   struct Dedup {
     QueueId queue;
@@ -54,6 +55,8 @@ struct Loaded {
   std::vector<JobId> absent_jobs;
   std::vector<Dedup> dedups;
   std::vector<Scan> scans;
+  // The unique keys of all jobs above that hold one. A job is never in memory without its key.
+  std::vector<DedupRecord> job_keys = {};
 };
 
 }  // namespace holdfast

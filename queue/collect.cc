@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/mutant.h"
 #include "queue/commands.h"
+#include "queue/hand_out_limits.h"
 
 namespace holdfast {
 namespace {
@@ -66,7 +67,7 @@ LogTime EndOfLinger(const QueueState& queue, const MachineParts& machine) {
 }
 
 LogTime ExactDeadline(const QueueState& queue, const MachineParts& machine) {
-  LogTime deadline = LogTime::Never();
+  LogTime deadline = NextLimitChange(queue.record);
   for (const SetKind kind : kTimedSets) {
     const PagedSet* set = queue.FindSet(kind);
     if (set == nullptr) continue;
@@ -74,9 +75,6 @@ LogTime ExactDeadline(const QueueState& queue, const MachineParts& machine) {
     if (const SetKey* first = set->First()) {
       deadline = std::min(deadline, LogTime::FromMicros(first->key));
     }
-  }
-  if (queue.record.paused_until != LogTime()) {
-    deadline = std::min(deadline, queue.record.paused_until);
   }
   if (queue.unused()) {
     // Dedup keys keep a queue beyond its linger time: then the deadline is theirs.
@@ -164,10 +162,8 @@ size_t CollectQueue(QueueState* queue, size_t room, MachineParts* machine) {
   done += CollectDedups(queue, room - done, machine);
   Queues& queues = machine->tables.queues;
   queues.MarkChanged(queue);
-  QueueRecord& record = queue->record;
-  if (record.paused_until != LogTime() && record.paused_until <= machine->now()) {
-    record.paused_until = LogTime();
-    record.pause = LogDuration();
+  if (NextLimitChange(queue->record) <= machine->now()) {
+    EndDueLimits(machine->now(), &queue->record);
     queues.Wake(queue);
   }
   if (queue->jobs_in(JobState::kReady) > 0 && done > 0) queues.Wake(queue);

@@ -16,9 +16,9 @@ namespace holdfast {
 inline constexpr uint32_t kExpireMax = 10'000;
 constexpr size_t ExpireRoom(uint32_t max) { return std::min(max, kExpireMax); }
 
-// Ends the queue's leases, delays, ttls, dedup keys and pause that are due, at most `room` jobs and
-// entries; returns how many. Afterwards either the room is used up, or nothing of the queue is due
-// and its deadline is exact.
+// Ends the queue's leases, delays, ttls, dedup keys and limits that are due, at most `room` jobs
+// and entries; returns how many. Afterwards either the room is used up, or nothing of the queue is
+// due and its deadline is exact.
 size_t CollectQueue(QueueState* queue, size_t room, MachineParts* machine);
 
 }  // namespace holdfast

@@ -18,4 +18,16 @@ bool IsValidQueueName(std::string_view name) {
   return true;
 }
 
+bool IsInScope(std::string_view queue, std::string_view scope) {
+  if (scope.empty()) return true;
+  for (size_t begin = 0; begin < scope.size();) {
+    const std::string_view pattern = scope.substr(begin, scope.find(',', begin) - begin);
+    if (pattern == queue) return true;
+    if (pattern.ends_with('*') && queue.starts_with(pattern.substr(0, pattern.size() - 1)))
+      return true;
+    begin += pattern.size() + 1;
+  }
+  return false;
+}
+
 }  // namespace holdfast

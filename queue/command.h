@@ -13,6 +13,7 @@
 #include <optional>
 #include <string_view>
 #include <variant>
+#include <vector>
 
 #include "absl/container/inlined_vector.h"
 #include "base/types.h"
@@ -70,6 +71,12 @@ struct JobPast {
   auto operator<=>(const JobPast&) const = default;
 };
 
+// The effect of an enqueue whose dedup key is taken.
+enum class OnRepeat : uint8_t {
+  kKeep = 0,
+  kReplace = 1,  // an earlier job that is ready or delayed is deleted; the new one gets a new id
+};
+
 struct JobSpec {
   uint32_t priority = 0;
   LogDuration delay;           // 0: ready at once
@@ -81,6 +88,8 @@ struct JobSpec {
   LogDuration dedup_window = {};  // of this job's key; 0: the queue's; at most kDedupWindowMax
   bool buried = false;            // it begins buried (kByWorker); its delay is remembered only
   std::optional<JobPast> past = std::nullopt;
+  DedupScope dedup_scope = DedupScope::kWindow;  // both are ignored without a dedup key
+  OnRepeat on_repeat = OnRepeat::kKeep;
 };
 
 struct LeaseRef {
@@ -97,7 +106,7 @@ struct EnqueueCommand {
 };
 
 // Leases up to `max` jobs, smallest (priority, id) first over all `queues` that are not paused
-// and under their reserved cap. None there: kNothingReady.
+// and have room (hand_out_limits.h). None there: kNothingReady.
 struct ReserveCommand {
   absl::InlinedVector<std::string_view, 1> queues;
   uint32_t max = 1;
@@ -135,7 +144,11 @@ struct ReleaseCommand {
   std::optional<uint32_t> priority;  // none: unchanged
   std::optional<LogDuration> delay;
   FailureText failure = {};  // recorded with kFail only
+  // The queues of the valid leases hand out nothing for this long; [0, kHoldMax]. Never shortens a
+  // hold, and leaves a pause alone.
+  LogDuration hold = {};
 };
+inline constexpr LogDuration kHoldMax = LogDuration::Seconds(60 * 60);
 
 // The lease starts anew at this entry's log time, for `lease` (0: as long as it was granted for).
 struct TouchCommand {
@@ -176,12 +189,14 @@ struct KickJobsCommand {
 enum class Existence : uint8_t { kRequire = 0, kCreate = 1 };
 
 // Nothing is handed out of the queue until `duration` has passed (Max(): until resumed).
-// Duration 0 resumes.
+// Duration 0 resumes, and ends a hold.
 struct PauseQueueCommand {
   std::string_view queue;
   LogDuration duration;
   Existence existence = Existence::kRequire;
+  std::string_view reason = {};  // for people; kept while the pause lasts
 };
+inline constexpr size_t kPauseReasonBytesMax = 255;
 
 // Ends every job in the given states (bit n = JobState n) at once; the jobs are collected later.
 // A lease on a purged job is invalid from here on.
@@ -197,7 +212,7 @@ struct PutQueueOptionsCommand {
   uint32_t fields = kAllQueueOptionFields;
 };
 
-// Purges all states and forgets options and counters.
+// Purges all states and forgets options, counters and schedules.
 struct DeleteQueueCommand {
   std::string_view queue;
 };
@@ -284,6 +299,62 @@ struct PutDefaultRetryCommand {
   RetryPolicy retry;
 };
 
+inline constexpr size_t kCatalogKeyBytesMax = 512;
+inline constexpr size_t kCatalogValueBytesMax = 64 << 10;
+inline constexpr size_t kCatalogWritesMax = 64;
+inline constexpr uint64_t kAnyVersion = UINT64_MAX;
+
+struct CatalogWrite {
+  std::string_view key = {};                             // not empty
+  std::optional<std::string_view> value = std::nullopt;  // nullopt: deletes the row
+  uint64_t version = kAnyVersion;  // that the row must have; 0: it must not exist
+};
+// Changes catalog rows (catalog.h), all or none. The keys are distinct. The outcome's count is the
+// rows' new version. Codes: kRecordChanged, kCatalogFull.
+struct PutCatalogCommand {
+  static constexpr FeatureLevel kLevel = kLevelOfCatalog;
+  std::vector<CatalogWrite> writes;
+};
+
+inline constexpr size_t kScheduleNameBytesMax = 200;
+inline constexpr size_t kScheduleSpecBytesMax = 96 << 10;
+
+// Creates or changes a schedule (ScheduleRow), and creates its queue. Keeps the counters. The
+// outcome's count is the new version. Codes: kRecordChanged, kTooManySchedules, kTooManyQueues.
+struct PutScheduleCommand {
+  static constexpr FeatureLevel kLevel = kLevelOfSchedules;
+  std::string_view queue = {};
+  std::string_view name = {};
+  std::string_view spec = {};
+  LogTime next = {};
+  LogDuration shift = {};
+  uint64_t expected_version = 0;  // 0: the schedule must not exist
+  LogTime expected_next = {};     // compared if it exists
+};
+
+struct DeleteScheduleCommand {
+  static constexpr FeatureLevel kLevel = kLevelOfSchedules;
+  std::string_view queue = {};
+  std::string_view name = {};
+};
+
+// Enqueues a schedule's job and advances the schedule in one step, so a tick happens exactly once.
+// With a job, the outcome has its item; a deduplicated job counts as skipped. The schedule stays
+// unchanged on kScheduleNotFound, kRecordChanged, kTickNotDue, and if the queue refuses the job.
+struct TickCommand {
+  static constexpr FeatureLevel kLevel = kLevelOfSchedules;
+  std::string_view queue = {};
+  std::string_view name = {};
+  uint64_t version = 0;
+  LogTime expected = {};  // the schedule's `next`, which log time must have reached
+  LogTime next = {};      // later than `expected`
+  LogDuration shift = {};
+  uint64_t missed = 0;                        // ticks that this command passes over
+  LogTime tick = {};                          // stored as last_tick if the job is enqueued
+  std::optional<JobSpec> job = std::nullopt;  // EncodeCommand sets its payload size and digest
+  std::string_view payload = {};              // encoded; the machine does not read it
+};
+
 using CommandBody =
     std::variant<EnqueueCommand, ReserveCommand, ReserveJobCommand, DeleteCommand, DeleteJobCommand,
                  ReleaseCommand, TouchCommand, BuryCommand, ReturnUndeliveredCommand, KickCommand,
@@ -291,11 +362,20 @@ using CommandBody =
                  DeleteQueueCommand, CloseHolderCommand, NodeLostCommand, ExpireCommand,
                  OpenSessionCommand, CloseSessionCommand, PutSettingsCommand,
                  PutClusterRecordCommand, RaiseLevelCommand, MarkStateCommand,
-                 PutDefaultRetryCommand>;
+                 PutDefaultRetryCommand, PutCatalogCommand, PutScheduleCommand,
+                 DeleteScheduleCommand, TickCommand>;
+
+inline constexpr size_t kScopeBytesMax = 2048;
+// A scope is a comma-separated list of queue names and prefixes, such as "mail.*,audit". The empty
+// scope includes every queue, and "," includes none.
+bool IsInScope(std::string_view queue, std::string_view scope);
 
 struct Command {
   RequestIdentity request;
   CommandBody body;
+  // Jobs that the command names by id or lease answer kJobNotFound unless their queue is in scope.
+  // Ignored by other commands.
+  std::string_view scope = {};
 };
 
 }  // namespace holdfast

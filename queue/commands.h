@@ -46,6 +46,11 @@ Outcome Execute(const PutClusterRecordCommand& command, MachineParts* machine);
 Outcome Execute(const RaiseLevelCommand& command, MachineParts* machine);
 Outcome Execute(const MarkStateCommand& command, MachineParts* machine);
 Outcome Execute(const PutDefaultRetryCommand& command, MachineParts* machine);
+Outcome Execute(const PutCatalogCommand& command, MachineParts* machine);
+// schedule_commands.cc
+Outcome Execute(const PutScheduleCommand& command, MachineParts* machine);
+Outcome Execute(const DeleteScheduleCommand& command, MachineParts* machine);
+Outcome Execute(const TickCommand& command, MachineParts* machine);
 // collect.cc
 Outcome Execute(const ExpireCommand& command, MachineParts* machine);
 
@@ -56,6 +61,8 @@ Outcome Refused(OutcomeCode code);
 void Summarise(Outcome* outcome);
 // The queue of that name, created if need be. nullptr, and the reason in `code`, if it cannot be.
 QueueState* FindOrCreateQueue(std::string_view name, MachineParts* machine, OutcomeCode* code);
+// One job of an enqueue or a tick.
+ItemOutcome EnqueueOne(QueueState* queue, const JobSpec& spec, MachineParts* machine);
 // The state that a kick takes jobs from.
 JobState KickedState(const KickCommand& command, const QueueState& queue);
 

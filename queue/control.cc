@@ -1,8 +1,11 @@
-// Commands about queues, holders, sessions, settings and the cluster's record.
+// Commands about queues, holders, sessions, settings, the cluster's record and the catalog.
 
+#include <string>
 #include <utility>
 
+#include "base/mutant.h"
 #include "queue/commands.h"
+#include "queue/hand_out_limits.h"
 
 namespace holdfast {
 namespace {
@@ -16,7 +19,8 @@ bool AreValid(const QueueOptions& options) {
   const LogDuration none;
   return options.default_lease > none && IsValidPolicy(options.retry) && options.ttl >= none &&
          options.dedup_window > none && options.dedup_window <= kDedupWindowMax &&
-         options.on_expiry <= ExpiryAction::kDelete;
+         options.on_expiry <= ExpiryAction::kDelete && options.max_rate.valid() &&
+         options.alert_age >= none;
 }
 
 QueueOptions Merged(QueueOptions options, const QueueOptions& update, uint32_t fields) {
@@ -28,13 +32,26 @@ QueueOptions Merged(QueueOptions options, const QueueOptions& update, uint32_t f
   if (fields & kFieldMaxBytes) options.max_bytes = update.max_bytes;
   if (fields & kFieldMaxReserved) options.max_reserved = update.max_reserved;
   if (fields & kFieldDedupWindow) options.dedup_window = update.dedup_window;
+  if (fields & kFieldMaxRate) options.max_rate = update.max_rate;
+  if (fields & kFieldAlertAge) options.alert_age = update.alert_age;
   return options;
+}
+
+// The mutant. A new leader's first entry has a mark.
+void FillAllBuckets(Queues* queues) {
+  for (const std::string& name : queues->table().Names("", SIZE_MAX)) {
+    QueueState* const queue = queues->Find(name);
+    queues->MarkChanged(queue);
+    queue->record.bucket.time = LogTime();
+  }
 }
 
 }  // namespace
 
 Outcome Execute(const PauseQueueCommand& command, MachineParts* machine) {
-  if (command.duration < LogDuration()) return Refused(OutcomeCode::kInvalidArgument);
+  if (command.duration < LogDuration() || command.reason.size() > kPauseReasonBytesMax) {
+    return Refused(OutcomeCode::kInvalidArgument);
+  }
   Queues& queues = machine->tables.queues;
   OutcomeCode code = OutcomeCode::kQueueNotFound;
   QueueState* queue = command.existence == Existence::kCreate
@@ -45,9 +62,15 @@ Outcome Execute(const PauseQueueCommand& command, MachineParts* machine) {
   ++queue->record.total_pauses;
   queue->record.pause = command.duration;
   if (command.duration == LogDuration()) {
-    queue->record.paused_until = LogTime();
+    EndPause(&queue->record);
+    queue->record.held_until = LogTime();
     queues.Wake(queue);
   } else {
+    if (machine->globals.level() >= kLevelOfPauseReasons) {
+      LogTime& since = queue->record.paused_since;
+      if (!queue->paused(machine->now()) || since == LogTime()) since = machine->now();
+      queue->record.pause_reason = command.reason;
+    }
     queue->record.paused_until = machine->now() + command.duration;
     queues.LowerDeadline(queue, queue->record.paused_until);
   }
@@ -85,9 +108,11 @@ Outcome Execute(const PutQueueOptionsCommand& command, MachineParts* machine) {
   QueueState* queue = FindOrCreateQueue(command.queue, machine, &code);
   if (queue == nullptr) return Refused(code);
   queues.MarkChanged(queue);
+  SetRate(merged.max_rate, machine->now(), &queue->record);
+  queues.LowerDeadline(queue, NextLimitChange(queue->record));
   queue->record.options = merged;
   queue->record.has_options = true;
-  queues.Wake(queue);  // the reserved cap may have risen
+  queues.Wake(queue);  // a limit may have risen
   machine->lifecycle.NoteIdle(queue);
   return Outcome();
 }
@@ -104,6 +129,7 @@ Outcome Execute(const DeleteQueueCommand& command, MachineParts* machine) {
     machine->tables.purged.AddDedups(queue->ref(SetKind::kDedup), std::move(*queue->dedup));
     queue->record.dedup_count = 0;
   }
+  if (queue->record.schedule_bytes > 0) machine->schedules.RemoveAllOf(command.queue);
   machine->tables.queues.Remove(queue);
   return outcome;
 }
@@ -170,12 +196,24 @@ Outcome Execute(const RaiseLevelCommand& command, MachineParts* machine) {
   return outcome;
 }
 
-Outcome Execute(const MarkStateCommand&, MachineParts*) { return Outcome(); }
+Outcome Execute(const MarkStateCommand&, MachineParts* machine) {
+  if (MutantIs(Mutant::kBucketFilledByFailover)) FillAllBuckets(&machine->tables.queues);
+  return Outcome();
+}
 
 Outcome Execute(const PutDefaultRetryCommand& command, MachineParts* machine) {
   if (!IsValidPolicy(command.retry)) return Refused(OutcomeCode::kInvalidArgument);
   machine->globals.PutDefaultRetry(command.retry);
   return Outcome();
+}
+
+Outcome Execute(const PutCatalogCommand& command, MachineParts* machine) {
+  Outcome outcome;
+  outcome.code = machine->catalog.Check(command.writes);
+  if (outcome.code != OutcomeCode::kOk) return outcome;
+  outcome.count = machine->globals.DrawVersion();
+  machine->catalog.Write(command.writes, outcome.count);
+  return outcome;
 }
 
 }  // namespace holdfast

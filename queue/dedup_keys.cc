@@ -81,6 +81,8 @@ bool DedupKeys::TryEvict(QueueId queue, std::string_view key) {
   // An entry that has changed since the last drain is also unflushed.
   if (item == nullptr || item->second.unflushed) return false;
   if (DedupTable::PlaceOf(item->second) < table->order().window_end()) return false;
+  const bool is_unique = item->second.expires == LogTime::Never();
+  if (is_unique && tables_->jobs.Find(item->second.job) != nullptr) return false;
   table->Evict(key);
   return true;
 }

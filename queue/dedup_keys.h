@@ -1,5 +1,8 @@
 // Dedup keys as they come and go: which ones have changed, and which are known not to exist.
 //
+// A unique key (DedupScope) is in memory whenever its job is: it is loaded with the job and evicted
+// after it. So any command can end a job and free its key without asking for another row.
+//
 // Thread-safety: thread-compatible.
 
 #ifndef HOLDFAST_QUEUE_DEDUP_KEYS_H_
@@ -20,6 +23,11 @@
 #include "queue/tables.h"
 
 namespace holdfast {
+
+// True if an enqueue that meets this entry looks at the entry's job, which must then be loaded.
+inline bool RepeatReadsJob(const JobSpec& spec, const DedupTable::Entry& entry) {
+  return entry.expires == LogTime::Never() || spec.on_repeat == OnRepeat::kReplace;
+}
 
 class DedupKeys {
  public:

@@ -1,5 +1,7 @@
 #include <algorithm>
+#include <utility>
 
+#include "base/mutant.h"
 #include "queue/commands.h"
 #include "queue/dedup_table.h"
 
@@ -13,26 +15,70 @@ bool IsValid(const JobSpec& spec) {
          (!spec.past.has_value() || spec.past->delay >= LogDuration());
 }
 
-// True, and the item says which, if an earlier job has the same dedup key.
-bool AnswerWithEarlierJob(QueueState* queue, const JobSpec& spec, MachineParts* machine,
-                          ItemOutcome* item) {
-  if (queue->dedup == nullptr) return false;
-  const DedupTable::Item* earlier = queue->dedup->Find(spec.dedup_key);
-  if (earlier == nullptr) return false;
-  if (machine->now() < earlier->second.expires) {
-    item->job = earlier->second.job;
-    item->deduplicated = true;
-    return true;
+// The earlier job that a dedup key stands for.
+struct KeyOwner {
+  JobId id;  // 0: the key is free
+  // Set if the job lives and its state matters: for a unique key, or for a replace.
+  JobNode* node = nullptr;
+};
+
+// Also frees a key that has ended but is not collected yet.
+KeyOwner FindKeyOwner(QueueState* queue, const JobSpec& spec, MachineParts* machine) {
+  if (spec.dedup_key.empty() || queue->dedup == nullptr) return {};
+  const DedupTable::Item* const item = queue->dedup->Find(spec.dedup_key);
+  if (item == nullptr) return {};
+  const DedupTable::Entry entry = item->second;
+  if (entry.expires <= machine->now()) {
+    machine->dedups.Remove(queue, DedupTable::PlaceOf(entry));
+    return {};
   }
-  machine->dedups.Remove(queue, DedupTable::PlaceOf(earlier->second));
-  return false;
+  if (!RepeatReadsJob(spec, entry)) return {.id = entry.job};
+  JobNode* node = machine->tables.jobs.Find(entry.job);
+  if (node != nullptr && machine->tables.queues.FindOwner(node->job) == nullptr) {
+    machine->lifecycle.DeletePurged(std::exchange(node, nullptr));
+  }
+  node = machine->lifecycle.BringUpToDate(node);
+  // Both steps may have ended the job's unique key.
+  if (queue->dedup->Find(spec.dedup_key) == nullptr) return {};
+  return {.id = entry.job, .node = node};
 }
 
-// kOk if the queue's limits allow the job.
-OutcomeCode CheckRoom(const QueueState& queue, const JobSpec& spec) {
+bool ReplacesOwner(const JobSpec& spec, const KeyOwner& owner) {
+  if (spec.on_repeat != OnRepeat::kReplace || owner.node == nullptr) return false;
+  const JobState state = owner.node->job.state;
+  if (state == JobState::kReserved) return MutantIs(Mutant::kReplaceTakesReserved);
+  return state != JobState::kBuried;
+}
+
+ItemOutcome RepeatOf(const KeyOwner& owner) {
+  ItemOutcome item;
+  item.job = owner.id;
+  item.deduplicated = true;
+  item.state_known = owner.node != nullptr;
+  if (owner.node != nullptr) item.state = owner.node->job.state;
+  return item;
+}
+
+void TakeDedupKey(QueueState* queue, const JobSpec& spec, const Job& job, MachineParts* machine) {
+  // The window of a replaced job ends with it.
+  if (const auto* old = queue->dedup == nullptr ? nullptr : queue->dedup->Find(spec.dedup_key)) {
+    machine->dedups.Remove(queue, DedupTable::PlaceOf(old->second));
+  }
+  if (spec.dedup_scope == DedupScope::kWindow) {
+    const bool own = spec.dedup_window != LogDuration();
+    const LogDuration window = own ? spec.dedup_window : queue->record.options.dedup_window;
+    machine->dedups.Add(queue, spec.dedup_key, job.id, machine->now() + window);
+  } else if (HoldsKey(job)) {
+    machine->dedups.Add(queue, spec.dedup_key, job.id, LogTime::Never());
+  }
+}
+
+// kOk if the queue's limits allow the job, once `replaced` is gone. That may be nullptr.
+OutcomeCode CheckRoom(const QueueState& queue, const JobSpec& spec, const JobNode* replaced) {
   const QueueOptions& options = queue.record.options;
-  const uint64_t bytes = queue.record.bytes;
-  if (options.max_jobs > 0 && queue.live_jobs() >= options.max_jobs) {
+  const uint64_t bytes =
+      queue.record.bytes - (replaced == nullptr ? 0 : CountedBytesOf(replaced->job));
+  if (options.max_jobs > 0 && replaced == nullptr && queue.live_jobs() >= options.max_jobs) {
     return OutcomeCode::kQueueFullJobs;
   }
   if (options.max_bytes > 0 &&
@@ -76,9 +122,13 @@ Job NewJob(const QueueRecord& queue, const JobSpec& spec, JobId id, LogTime now)
     job.state = JobState::kBuried;
     job.buried_reason = BuriedReason::kByWorker;
     job.due = now;
+  } else if (!spec.dedup_key.empty()) {
+    job.key_scope = spec.dedup_scope;
   }
   return job;
 }
+
+}  // namespace
 
 ItemOutcome EnqueueOne(QueueState* queue, const JobSpec& spec, MachineParts* machine) {
   ItemOutcome item;
@@ -86,14 +136,17 @@ ItemOutcome EnqueueOne(QueueState* queue, const JobSpec& spec, MachineParts* mac
     item.code = OutcomeCode::kInvalidArgument;
     return item;
   }
-  if (!spec.dedup_key.empty() && AnswerWithEarlierJob(queue, spec, machine, &item)) return item;
-  item.code = CheckRoom(*queue, spec);
+  const KeyOwner owner = FindKeyOwner(queue, spec, machine);
+  if (owner.id != JobId() && !ReplacesOwner(spec, owner)) return RepeatOf(owner);
+  item.code = CheckRoom(*queue, spec, owner.node);
   if (item.code != OutcomeCode::kOk) return item;
   JobId id;
   if (!ChooseId(spec, &machine->globals, &id)) {
     item.code = OutcomeCode::kInvalidArgument;
     return item;
   }
+  item.replaced = owner.node != nullptr;
+  if (item.replaced) machine->lifecycle.Delete(queue, owner.node);
   const LogTime now = machine->now();
   JobNode* node = machine->lifecycle.Create(queue, NewJob(queue->record, spec, id, now));
   if (spec.buried) {
@@ -101,18 +154,12 @@ ItemOutcome EnqueueOne(QueueState* queue, const JobSpec& spec, MachineParts* mac
   } else {
     machine->lifecycle.MakeReadyAt(queue, node, now + spec.delay);
   }
-  if (!spec.dedup_key.empty()) {
-    const bool own = spec.dedup_window != LogDuration();
-    const LogDuration window = own ? spec.dedup_window : queue->record.options.dedup_window;
-    machine->dedups.Add(queue, spec.dedup_key, id, now + window);
-  }
+  if (!spec.dedup_key.empty()) TakeDedupKey(queue, spec, node->job, machine);
   item.job = id;
   item.state = node->job.state;
   if (item.state == JobState::kDelayed) item.due = node->job.due;
   return item;
 }
-
-}  // namespace
 
 Outcome Execute(const EnqueueCommand& command, MachineParts* machine) {
   if (command.jobs.size() > kItemsPerCommandMax) return Refused(OutcomeCode::kInvalidArgument);

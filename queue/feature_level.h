@@ -28,7 +28,7 @@ using FeatureLevel = StrongInt<struct FeatureLevelTag, uint32_t>;
 
 inline constexpr FeatureLevel kFirstLevel(1);
 // What this build understands. At most 255: a command has one byte for it.
-inline constexpr FeatureLevel kNewestLevel(4);
+inline constexpr FeatureLevel kNewestLevel(5);
 
 // Replicas compare their states at marked entries (MarkStateCommand).
 inline constexpr FeatureLevel kLevelOfStateMarks(2);
@@ -44,6 +44,20 @@ inline constexpr FeatureLevel kLevelOfToldLogTime(3);
 inline constexpr FeatureLevel kLevelOfFailureRecords(4);
 // A full table of request ids refuses only those that fill it (request_share.h).
 inline constexpr FeatureLevel kLevelOfRequestShares(4);
+// Queues have rate limits and holds (hand_out_limits.h), and an alert age.
+inline constexpr FeatureLevel kLevelOfRates(5);
+// Dedup keys can last as long as their job (DedupScope), and repeats can replace it.
+inline constexpr FeatureLevel kLevelOfUniqueJobs(5);
+// Queues have recurring jobs (schedule_table.h).
+inline constexpr FeatureLevel kLevelOfSchedules(5);
+// The cluster has a catalog (catalog.h).
+inline constexpr FeatureLevel kLevelOfCatalog(5);
+// A command can be confined to some queues (Command::scope).
+inline constexpr FeatureLevel kLevelOfScopes(5);
+// Queues count their failed and buried jobs.
+inline constexpr FeatureLevel kLevelOfFailureTotals(5);
+// A paused queue knows why and since when.
+inline constexpr FeatureLevel kLevelOfPauseReasons(5);
 
 }  // namespace holdfast
 

@@ -63,6 +63,11 @@ QueueId Globals::DrawQueueId() {
   return QueueId(row_.next_queue++);
 }
 
+uint64_t Globals::DrawVersion() {
+  changed_ = true;
+  return ++row_.last_version;
+}
+
 SessionId Globals::DrawSessionId() {
   changed_ = true;
   return SessionId(row_.next_session++);

@@ -48,6 +48,8 @@ class Globals {
   bool HasDrawn(JobId id) const;
   QueueId DrawQueueId();
   SessionId DrawSessionId();
+  // For a catalog row or a schedule; never 0.
+  uint64_t DrawVersion();
 
   // True if the row has changed since the last call.
   bool TakeChanged() { return std::exchange(changed_, false); }

@@ -1,4 +1,6 @@
 #include "base/check.h"
+#include "base/mutant.h"
+#include "queue/hand_out_limits.h"
 #include "queue/machine.h"
 #include "queue/machine_parts.h"
 #include "queue/state_hash.h"
@@ -72,7 +74,7 @@ void CheckQueue(const QueueState& queue) {
     set->CheckInvariants();
     if (const SetKey* first = set->First()) CHECK_LE(record.deadline.micros(), first->key);
   }
-  if (record.paused_until != LogTime()) CHECK_LE(record.deadline, record.paused_until);
+  CHECK_LE(record.deadline, NextLimitChange(record));
   CHECK_EQ(queue.live_jobs() == 0, record.idle_since != LogTime());
 }
 
@@ -94,16 +96,52 @@ void CheckPurged(const Tables& tables) {
   CHECK_EQ(jobs, tables.purged.jobs());
 }
 
+// (8) A job's unique key is in memory with it, and within its scope.
+void CheckKeyOf(const Job& job, const Tables& tables) {
+  const QueueState* queue = tables.queues.Find(job.queue);
+  if (queue == nullptr) return;
+  const bool has_entry =
+      queue->dedup != nullptr && queue->dedup->order().tree().contains(KeyPlaceOf(job.id));
+  CHECK_EQ(HoldsKey(job), has_entry);
+  if (job.state == JobState::kBuried) CHECK(!HoldsKey(job));
+  if (job.state == JobState::kReserved) CHECK(job.key_scope != DedupScope::kWaiting);
+}
+
+// (9) A queue that a hold or its rate blocks has a wake-up coming.
+void CheckBucketOf(const QueueRecord& queue, LogTime now) {
+  if (queue.options.max_rate.none()) CHECK(queue.bucket == RateBucket());
+  if (RateRoom(queue, now) > 0 || MutantIs(Mutant::kNoWakeForToken)) return;
+  CHECK(queue.held_until > now || queue.bucket.wake != LogTime());
+}
+
+// (10) Each schedule has a queue, which counts its bytes.
+void CheckSchedulesOf(const MachineParts& machine) {
+  for (const auto& [key, row] : machine.schedules.by_name()) {
+    CHECK(machine.tables.queues.Find(key.queue) != nullptr);
+    CHECK_LE(row.version, machine.globals.row().last_version);
+  }
+  CHECK_EQ(machine.schedules.by_time().size(), machine.schedules.by_name().size());
+  uint64_t bytes = 0;
+  machine.tables.queues.table().ForEach(
+      [&](const QueueState& queue) { bytes += queue.record.schedule_bytes; });
+  CHECK_EQ(bytes, machine.schedules.bytes());
+}
+
 }  // namespace
 
 void Machine::CheckInvariants() const {
   const Tables& tables = parts_->tables;
-  tables.jobs.ForEach([&](const JobNode& node) { CheckJob(node, *parts_); });
+  tables.jobs.ForEach([&](const JobNode& node) {
+    CheckJob(node, *parts_);
+    CheckKeyOf(node.job, tables);
+  });
   tables.queues.table().ForEach([&](const QueueState& queue) {
     CheckJobsOf(queue, tables.jobs);
     CheckQueue(queue);
+    CheckBucketOf(queue.record, now());
   });
   CheckPurged(tables);
+  CheckSchedulesOf(*parts_);
   tables.queues.CheckInvariants();
   tables.holders.CheckInvariants();
   parts_->windows.CheckInvariants();

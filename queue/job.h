@@ -28,6 +28,13 @@ enum class BuriedReason : uint8_t {
   kExpired = 3,            // its ttl ended and the queue keeps expired jobs
 };
 
+// How long a dedup key counts. A job that has lost its key never gets it back.
+enum class DedupScope : uint8_t {
+  kWindow = 0,   // for the dedup window, whatever happens to the job
+  kWaiting = 1,  // until the job is first handed out, buried or gone
+  kDone = 2,     // while the job is ready, delayed or reserved
+};
+
 // Who holds a lease on behalf of whom: one connection or stream of one run of a node.
 // Never reused. node 0: no holder (a unary reserve; the lease ends by settling or expiry only).
 struct Holder {
@@ -60,6 +67,8 @@ struct Job {
   BuriedReason buried_reason = BuriedReason::kNone;
   // Reserved, by a holder, and one more loss reaches the queue's limit (lost_jobs.h).
   bool last_try = false;
+  // Not kWindow: the job holds a unique key, a dedup entry that expires Never().
+  DedupScope key_scope = DedupScope::kWindow;
   uint32_t priority = 0;
   // The purge epoch of its state's set when it entered the set: an older epoch than the
   // queue's is a job that a purge has ended and that only waits to be collected.
@@ -87,6 +96,8 @@ struct Job {
   FailureTally failure_records = {};
 };
 
+inline bool HoldsKey(const Job& job) { return job.key_scope != DedupScope::kWindow; }
+
 // What the job adds to its queue's bytes.
 inline uint64_t CountedBytesOf(const Job& job) {
   return uint64_t{job.payload_size_bytes} + job.failure_records.bytes();
@@ -101,6 +112,11 @@ struct SetKey {
   static constexpr SetKey Min() { return {}; }
   static constexpr SetKey Max() { return {UINT64_MAX, UINT64_MAX}; }
 };
+
+// The place of a job's unique key in its queue's kDedup set.
+constexpr SetKey KeyPlaceOf(JobId job) { return {LogTime::Never().micros(), job.value()}; }
+
+enum class SetOrder : uint8_t { kAscending, kDescending };
 
 enum class SetKind : uint8_t {
   kReady = 0,  // the four states, same numbers as JobState

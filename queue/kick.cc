@@ -51,7 +51,7 @@ Outcome Execute(const KickJobsCommand& command, MachineParts* machine) {
   for (const JobId id : command.jobs) {
     ItemOutcome item;
     item.job = id;
-    JobNode* node = machine->lifecycle.BringUpToDate(machine->tables.jobs.Find(id));
+    JobNode* node = machine->lifecycle.BringUpToDate(machine->FindNamedJob(id));
     if (node == nullptr) {
       item.code = OutcomeCode::kJobNotFound;
     } else if (node->job.state == JobState::kBuried || node->job.state == JobState::kDelayed) {

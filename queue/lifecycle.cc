@@ -102,6 +102,8 @@ void Lifecycle::MakeReadyAt(QueueState* queue, JobNode* node, LogTime due) {
 void Lifecycle::Bury(QueueState* queue, JobNode* node, BuriedReason reason) {
   SetUnreserved(JobState::kBuried, reason, globals_->now(), &node->job);
   ++node->job.buries;
+  if (globals_->level() >= kLevelOfFailureTotals) ++queue->record.total_buried;
+  FreeKey(queue, &node->job);
   Link(queue, node);
 }
 
@@ -156,6 +158,7 @@ void Lifecycle::ExpireJob(QueueState* queue, JobNode* node) {
 
 void Lifecycle::Delete(QueueState* queue, JobNode* node) {
   Unlink(queue, node);
+  if (!MutantIs(Mutant::kKeyKeptAfterDelete)) FreeKey(queue, &node->job);
   queue->record.bytes -= CountedBytesOf(node->job);
   if (!MutantIs(Mutant::kCountersNotConserved)) ++queue->record.total_deleted;
   windows_->Release(queue, 1);
@@ -205,10 +208,14 @@ void Lifecycle::DeletePurged(JobNode* node) {
   const Job& job = node->job;
   const JobPlaces places = PlacesOf(job);
   tables_->purged.RemoveJob(StateSetOf(job), places.state_key);
-  // The queue still counts the bytes and ttls of purged jobs, unless it was deleted too.
+  // The queue still counts the bytes, ttls and keys of purged jobs, unless it was deleted too.
   if (QueueState* queue = tables_->queues.Find(job.queue)) {
     tables_->queues.MarkChanged(queue);
     queue->record.bytes -= CountedBytesOf(job);
+    if (HoldsKey(job) && !MutantIs(Mutant::kKeyKeptAfterPurge)) {
+      FreeKey(queue, &node->job);
+      NoteIdle(queue);  // the key may have been all that kept the queue
+    }
     if (places.expires != LogTime::Never()) {
       queue->Set(SetKind::kTtl).Remove(TtlPlaceOf(job));
       --queue->record.ttl_count;

@@ -25,6 +25,7 @@
 
 #include "base/types.h"
 #include "queue/change_sink.h"
+#include "queue/dedup_keys.h"
 #include "queue/ended_lease.h"
 #include "queue/failure_record.h"
 #include "queue/globals.h"
@@ -39,8 +40,8 @@ namespace holdfast {
 
 class Lifecycle {
  public:
-  Lifecycle(const Globals* globals, Tables* tables, Windows* windows)
-      : globals_(globals), tables_(tables), windows_(windows) {}
+  Lifecycle(const Globals* globals, Tables* tables, DedupKeys* dedups, Windows* windows)
+      : globals_(globals), tables_(tables), dedups_(dedups), windows_(windows) {}
 
   // A new job, in no set yet.
   JobNode* Create(QueueState* queue, const Job& job);
@@ -49,6 +50,12 @@ class Lifecycle {
   // Adds a failure record, if the shard's level has them. REQUIRES: the job is unlinked and still
   // reserved; text.fits().
   void RecordFailure(QueueState* queue, Job* job, FailureCause cause, const FailureText& text = {});
+  // Ends the job's unique key, if it holds one. REQUIRES: the job is unlinked.
+  void FreeKey(QueueState* queue, Job* job) {
+    if (!HoldsKey(*job)) return;
+    dedups_->Remove(queue, KeyPlaceOf(job->id));
+    job->key_scope = DedupScope::kWindow;
+  }
 
   // --- These take an unlinked job, give it its new state and link it.
   void MakeReady(QueueState* queue, JobNode* node);
@@ -102,6 +109,7 @@ class Lifecycle {
 
   const Globals* const globals_;
   Tables* const tables_;
+  DedupKeys* const dedups_;
   Windows* const windows_;
   JobChanges changes_;
   std::vector<EndedLease> ended_leases_;

@@ -1,6 +1,7 @@
 #include "queue/machine.h"
 
 #include <algorithm>
+#include <iterator>
 #include <optional>
 #include <utility>
 
@@ -46,7 +47,7 @@ MachineParts::MachineParts(const Machine::Options& options)
                .window_jobs_low = options.window_jobs_low,
                .hot_jobs_max = options.hot_jobs_max},
               &tables, &dedups),
-      lifecycle(&globals, &tables, &windows) {}
+      lifecycle(&globals, &tables, &dedups, &windows) {}
 
 bool MachineParts::IsJobKnown(JobId id) const {
   return !globals.HasDrawn(id) || tables.jobs.Find(id) != nullptr || windows.IsAbsent(id);
@@ -72,9 +73,10 @@ Needs Machine::NeedsOf(const Command& command, LogTime now) const {
 
 Outcome Machine::Apply(const Command& command, LogTime now) {
   parts_->globals.AdvanceTo(now);
+  parts_->scope = command.scope;
   // A repeat's jobs may not be loaded, but then its share is not used.
   const bool has_share = command.request.has_digest() && level() >= kLevelOfRequestShares;
-  const RequestShare share = has_share ? ShareOf(command.body, parts_->tables) : RequestShare();
+  const RequestShare share = has_share ? ShareOf(command.body, *parts_) : RequestShare();
   std::optional<Outcome> answer =
       parts_->answered.Answer(command.request, share, now, parts_->globals.settings());
   return answer.has_value() ? *std::move(answer) : ExecuteNew(command, share, parts_.get());
@@ -117,13 +119,20 @@ SetRef Machine::StateSet(QueueId id, JobState state) const {
   return queue == nullptr ? SetRef{kind, id, 0, Holder()} : queue->ref(kind);
 }
 
-std::vector<Job> Machine::HotRange(const SetRef& ref, SetKey from, size_t limit) const {
+std::vector<Job> Machine::HotRange(const SetRef& ref, SetKey from, size_t limit,
+                                   SetOrder order) const {
   std::vector<Job> jobs;
   const PagedSet* set = parts_->tables.FindSet(ref);
   if (set == nullptr || ref.kind == SetKind::kDedup) return jobs;
-  for (auto it = set->tree().lower_bound(from); it != set->tree().end(); ++it) {
-    if (jobs.size() >= limit) break;
-    jobs.push_back(parts_->tables.jobs.Find(JobId(it->id))->job);
+  const auto copy = [&](auto place, auto end) {
+    for (; place != end && jobs.size() < limit; ++place)
+      jobs.push_back(*FindHotJob(JobId(place->id)));
+  };
+  const PagedSet::Tree& tree = set->tree();
+  if (order == SetOrder::kAscending) {
+    copy(tree.lower_bound(from), tree.end());
+  } else {
+    copy(std::make_reverse_iterator(tree.upper_bound(from)), tree.rend());
   }
   return jobs;
 }
@@ -162,6 +171,8 @@ LogTime Machine::now() const { return parts_->now(); }
 const RetryPolicy& Machine::default_retry() const { return parts_->globals.row().default_retry; }
 FeatureLevel Machine::level() const { return parts_->globals.level(); }
 const ClusterRecordRow& Machine::cluster_record() const { return parts_->cluster_record.row(); }
+const Catalog& Machine::catalog() const { return parts_->catalog; }
+const ScheduleTable& Machine::schedules() const { return parts_->schedules; }
 bool Machine::Remembers(const RequestIdentity& request) const {
   return parts_->answered.Remembers(request, now());
 }
@@ -196,6 +207,7 @@ uint64_t Machine::StateHash() const {
       .Add(HashOf(parts.globals.row()), parts.tables.purged.jobs());
   // States from before there were such records keep their hash.
   if (cluster_record().version > 0) hash.Add(HashOf(cluster_record()), 0);
+  if (parts.globals.row().last_version > 0) hash.Add(parts.catalog.hash(), parts.schedules.hash());
   return hash.Finish();
 }
 

@@ -42,7 +42,9 @@
 
 namespace holdfast {
 
+class Catalog;        // catalog.h
 struct MachineParts;  // machine_parts.h
+class ScheduleTable;  // schedule_table.h
 
 class Machine {
  public:
@@ -78,7 +80,7 @@ class Machine {
   // --- What changed since the last call.
   void DrainChanges(ChangeSink* sink);
   // Queues in which a job may have become available to a waiting reserve since the last call
-  // (enqueue, release, expiry, kick, resume, reserved cap freed); each once.
+  // (enqueue, release, expiry, kick, resume, room under a limit); each once.
   std::vector<std::string> TakeWakeups();
   // Leases that ended since the last call (ended_lease.h says which), for cancel notices.
   using EndedLease = holdfast::EndedLease;
@@ -103,7 +105,8 @@ class Machine {
   std::vector<std::string> ListQueues(std::string_view after, size_t limit) const;
   // The set of a queue's state, and its hot members from `from` on, at most `limit`.
   SetRef StateSet(QueueId queue, JobState state) const;
-  std::vector<Job> HotRange(const SetRef& set, SetKey from, size_t limit) const;
+  std::vector<Job> HotRange(const SetRef& set, SetKey from, size_t limit,
+                            SetOrder order = SetOrder::kAscending) const;
   bool IsFullyHot(const SetRef& set) const;
   // The first member of the set if it is known from memory alone; nullptr and *cold = true if
   // the head must be loaded first; nullptr and *cold = false if the set is empty.
@@ -114,6 +117,8 @@ class Machine {
   // True if the outcome of a request with this id is remembered. False for a session's requests.
   bool Remembers(const RequestIdentity& request) const;
   const ClusterRecordRow& cluster_record() const;
+  const Catalog& catalog() const;
+  const ScheduleTable& schedules() const;
   FeatureLevel level() const;
   // Of each node that has holders here, of runs that may be lost and are not: the newest run.
   // Ascending.

@@ -1,11 +1,11 @@
 // The parts that Machine is made of. Commands are functions on top of them (commands.h).
 //
-//     commands            enqueue, reserve, settle, kick, control, collect
+//     commands            enqueue, reserve, settle, kick, control, collect, schedule_commands
 //     Lifecycle           a job's moves between its states
 //     Windows             which jobs are in memory
 //     DedupKeys           dedup keys as they come and go
 //     Tables              jobs, queues, holders and purged sets in memory
-//     Globals, ClusterRecord, AnsweredRequests
+//     Globals, ClusterRecord, Catalog, ScheduleTable, AnsweredRequests
 //
 // A part uses only parts below it.
 //
@@ -14,13 +14,17 @@
 #ifndef HOLDFAST_QUEUE_MACHINE_PARTS_H_
 #define HOLDFAST_QUEUE_MACHINE_PARTS_H_
 
+#include <string_view>
+
 #include "base/types.h"
 #include "queue/answered_requests.h"
+#include "queue/catalog.h"
 #include "queue/cluster_record.h"
 #include "queue/dedup_keys.h"
 #include "queue/globals.h"
 #include "queue/lifecycle.h"
 #include "queue/machine.h"
+#include "queue/schedule_table.h"
 #include "queue/tables.h"
 #include "queue/windows.h"
 
@@ -34,17 +38,27 @@ struct MachineParts {
   LogTime now() const { return globals.now(); }
   // True if the job is in memory or known not to exist: no durable row need be read.
   bool IsJobKnown(JobId id) const;
+  // A job that the current command names; nullptr if it is not in memory or not in scope.
+  JobNode* FindNamedJob(JobId id) const {
+    JobNode* const node = tables.jobs.Find(id);
+    if (scope.empty() || node == nullptr) return node;
+    const QueueState* const queue = tables.queues.Find(node->job.queue);
+    return queue != nullptr && IsInScope(queue->record.name, scope) ? node : nullptr;
+  }
   // As in Machine.
   LogTime NextDeadline() const;
   bool HasGarbage() const;
 
   Globals globals;
   ClusterRecord cluster_record;
+  Catalog catalog;
+  ScheduleTable schedules;
   AnsweredRequests answered;
   Tables tables;
   DedupKeys dedups;
   Windows windows;
   Lifecycle lifecycle;
+  std::string_view scope;  // of the current command; valid only within Machine::Apply
 };
 
 }  // namespace holdfast

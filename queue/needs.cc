@@ -9,6 +9,7 @@
 
 #include <algorithm>
 
+#include "base/mutant.h"
 #include "queue/collect.h"
 #include "queue/commands.h"
 #include "queue/reserve.h"
@@ -54,15 +55,30 @@ size_t NeedDue(const QueueState& queue, LogTime now, size_t room, const Windows&
   return due;
 }
 
+// May take two rounds: the key's entry names the job.
+void NeedKey(const QueueState& queue, const JobSpec& spec, const MachineParts& machine,
+             Needs* needs) {
+  if (spec.dedup_key.empty()) return;
+  if (const DedupTable::Item* item = queue.dedup->Find(spec.dedup_key)) {
+    if (RepeatReadsJob(spec, item->second)) NeedJob(item->second.job, machine, needs);
+    return;
+  }
+  const QueueId id = queue.record.id;
+  if (queue.dedup->order().complete() || machine.dedups.IsAbsent(id, spec.dedup_key)) return;
+  if (MutantIs(Mutant::kColdKeyUnseen) && spec.dedup_scope != DedupScope::kWindow) return;
+  needs->dedups.push_back(Needs::Dedup{id, std::string(spec.dedup_key)});
+}
+
 void NeedFor(const EnqueueCommand& command, LogTime, const MachineParts& machine, Needs* needs) {
   const QueueState* queue = machine.tables.queues.Find(command.queue);
-  if (queue == nullptr || queue->dedup == nullptr || queue->dedup->order().complete()) return;
-  for (const JobSpec& spec : command.jobs) {
-    if (spec.dedup_key.empty() || queue->dedup->Find(spec.dedup_key) != nullptr) continue;
-    const QueueId id = queue->record.id;
-    if (machine.dedups.IsAbsent(id, spec.dedup_key)) continue;
-    needs->dedups.push_back(Needs::Dedup{id, std::string(spec.dedup_key)});
-  }
+  if (queue == nullptr || queue->dedup == nullptr) return;
+  for (const JobSpec& spec : command.jobs) NeedKey(*queue, spec, machine, needs);
+}
+
+void NeedFor(const TickCommand& command, LogTime, const MachineParts& machine, Needs* needs) {
+  const QueueState* queue = machine.tables.queues.Find(command.queue);
+  if (queue == nullptr || queue->dedup == nullptr || !command.job.has_value()) return;
+  NeedKey(*queue, *command.job, machine, needs);
 }
 
 void NeedFor(const ReserveCommand& command, LogTime now, const MachineParts& machine,

@@ -34,7 +34,12 @@ enum class OutcomeCode : uint8_t {
   kTooManyQueues = 15,
   kInvalidArgument = 16,  // out of a bound that the frontends check first
   kPartial = 17,          // items carry codes of their own and differ
-  kRecordChanged = 18,    // the cluster's record is of another version: nothing was done
+  kRecordChanged = 18,    // a record, catalog row or schedule has changed: nothing was done
+  kRateLimited = 19,      // reserve-by-id: the queue's max_rate, or a hold
+  kScheduleNotFound = 20,
+  kTooManySchedules = 21,
+  kCatalogFull = 22,
+  kTickNotDue = 23,  // log time has not reached the tick
 };
 
 // The result for one job, lease or id of a command, in the order given.
@@ -44,6 +49,9 @@ struct ItemOutcome {
   bool deduplicated = false;          // enqueue: `job` is the earlier one with the same dedup key
   JobId job;
   LogTime due;  // touch: the new lease expiry; enqueue and release with a delay: when ready
+  bool replaced = false;  // enqueue: `job` took the place of a waiting one with the same key
+  // Deduplicated, and `state` is the earlier job's. Never for a plain repeat within a window.
+  bool state_known = false;
 };
 
 // One leased job.
@@ -57,7 +65,7 @@ struct Outcome {
   bool more = false;      // expire: more is due or to be collected at once
   bool replayed = false;  // a remembered outcome of an earlier, equal request
   uint64_t count = 0;     // kick: jobs moved; purge and delete queue: jobs ended; expire: done;
-                          // put cluster record: its version
+                          // put cluster record, catalog or schedule: the version
   SessionId session;      // open session
   absl::InlinedVector<ItemOutcome, 1> items;
   std::vector<Grant> grants;  // reserve, reserve job

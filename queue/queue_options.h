@@ -40,6 +40,25 @@ enum class ExpiryAction : uint8_t { kBury = 0, kDelete = 1 };
 
 inline constexpr LogDuration kDedupWindowMax = LogDuration::Seconds(30 * 24 * 60 * 60);
 
+inline constexpr uint32_t kRateJobsMax = 1'000'000;  // also bounds the burst
+inline constexpr LogDuration kRatePeriodMin = LogDuration::Seconds(1);
+inline constexpr LogDuration kRatePeriodMax = LogDuration::Seconds(24 * 60 * 60);
+
+// At most burst + jobs / period * (t + 50 ms) hand-outs in any span t. RateLimit(): no limit.
+struct RateLimit {
+  uint32_t jobs = 0;        // [1, kRateJobsMax]
+  uint32_t burst = 1;       // [1, kRateJobsMax]
+  LogDuration period = {};  // [kRatePeriodMin, kRatePeriodMax]
+
+  bool none() const { return jobs == 0; }
+  bool valid() const {
+    if (none()) return burst == 1 && period == LogDuration();
+    return jobs <= kRateJobsMax && burst >= 1 && burst <= kRateJobsMax &&
+           period >= kRatePeriodMin && period <= kRatePeriodMax;
+  }
+  auto operator<=>(const RateLimit&) const = default;
+};
+
 struct QueueOptions {
   LogDuration default_lease = LogDuration::Seconds(60);  // for jobs enqueued without one
   RetryPolicy retry;
@@ -50,6 +69,9 @@ struct QueueOptions {
   uint64_t max_reserved = 0;  // jobs leased at once, cluster wide; 0: no limit
   // How long a dedup key keeps answering with its first job; (0, kDedupWindowMax].
   LogDuration dedup_window = LogDuration::Seconds(300);
+  RateLimit max_rate = {};
+  // Monitoring warns when a ready job is older. 0: the node's default. Changes no outcome.
+  LogDuration alert_age = {};
 
   auto operator<=>(const QueueOptions&) const = default;
 };
@@ -64,7 +86,10 @@ enum QueueOptionField : uint32_t {
   kFieldMaxBytes = 1u << 5,
   kFieldMaxReserved = 1u << 6,
   kFieldDedupWindow = 1u << 7,
-  kAllQueueOptionFields = 0xff,
+  kFieldMaxRate = 1u << 8,
+  kFieldAlertAge = 1u << 9,
+  kFirstLevelOptionFields = 0xff,  // the others need kLevelOfRates
+  kAllQueueOptionFields = 0x3ff,
 };
 
 }  // namespace holdfast

@@ -79,7 +79,8 @@ struct QueueState {
   bool paused(LogTime now) const { return now < record.paused_until; }
   // True if nothing but the linger time keeps the queue.
   bool unused() const {
-    return live_jobs() == 0 && !record.has_options && record.paused_until == LogTime();
+    return live_jobs() == 0 && !record.has_options && record.paused_until == LogTime() &&
+           record.held_until == LogTime() && record.schedule_bytes == 0;
   }
 
  private:

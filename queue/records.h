@@ -15,6 +15,15 @@
 
 namespace holdfast {
 
+// The token bucket of a queue with a rate limit (hand_out_limits.h).
+struct RateBucket {
+  uint64_t level = 0;  // as of `time`
+  LogTime time = {};   // of the last hand-out or change of the limit
+  LogTime wake = {};   // when waiting reserves are woken next; 0: not planned
+
+  bool operator==(const RateBucket&) const = default;
+};
+
 struct QueueRecord {
   QueueId id;
   std::string name;
@@ -38,13 +47,28 @@ struct QueueRecord {
   uint64_t total_deleted = 0;
   uint64_t total_timeouts = 0;
   uint64_t total_pauses = 0;
+  // From feature level 5 on.
+  uint64_t total_failed = 0;  // releases as failed; expired leases are in total_timeouts
+  uint64_t total_buried = 0;  // for any reason
+  LogTime held_until = {};    // 0: no hold
+  RateBucket bucket = {};
+  uint64_t schedule_bytes = 0;  // as ScheduleTable::BytesOf counts; 0: it has no schedules
+  LogTime paused_since = {};    // 0: not paused, or not known
+  std::string pause_reason = {};
 };
+
+// False if all fields of feature level 5 have their defaults. They are then not stored or hashed.
+inline bool HasLevel5Fields(const QueueRecord& queue) {
+  return (queue.total_failed | queue.total_buried | queue.schedule_bytes) != 0 ||
+         queue.held_until != LogTime() || !queue.options.max_rate.none() ||
+         queue.options.alert_age != LogDuration() || queue.paused_since != LogTime();
+}
 
 struct DedupRecord {
   QueueId queue;
   std::string key;
   JobId job;
-  LogTime expires;
+  LogTime expires;  // Never(): a unique key, which its job frees
 };
 struct DedupRef {
   QueueId queue;
@@ -80,8 +104,18 @@ struct GraveKey {
   SetRef set;
 };
 struct ClusterRecordKey {};
-using SmallRowKey = std::variant<GlobalsKey, HolderKey, NodeFloorKey, RequestKey, SessionKey,
-                                 SessionOutcomeKey, GraveKey, ClusterRecordKey>;
+struct CatalogKey {
+  std::string key;
+};
+struct ScheduleKey {
+  std::string queue = {};
+  std::string name = {};
+
+  auto operator<=>(const ScheduleKey&) const = default;
+};
+using SmallRowKey =
+    std::variant<GlobalsKey, HolderKey, NodeFloorKey, RequestKey, SessionKey, SessionOutcomeKey,
+                 GraveKey, ClusterRecordKey, CatalogKey, ScheduleKey>;
 
 struct GlobalsRow {
   uint32_t machine_version = 1;  // the shard's feature level (feature_level.h)
@@ -91,6 +125,7 @@ struct GlobalsRow {
   LogTime now;
   Settings settings;
   RetryPolicy default_retry = {};  // of queues that have none; RetryPolicy(): no limit, no wait
+  uint64_t last_version = 0;       // drawn for a catalog row or a schedule
 };
 struct HolderRow {
   uint64_t closed = 0;  // 0: open; else its turn among the closed ones, later ones being larger
@@ -124,8 +159,28 @@ struct ClusterRecordRow {
   uint64_t version = 0;  // how often it was changed
   std::string record;
 };
-using SmallRow = std::variant<GlobalsRow, HolderRow, NodeFloorRow, RequestRow, SessionRow,
-                              SessionOutcomeRow, GraveRow, ClusterRecordRow>;
+struct CatalogRow {
+  uint64_t version = 0;  // rises with each write; never reused, even after a delete
+  std::string value = {};
+
+  bool operator==(const CatalogRow&) const = default;
+};
+struct ScheduleRow {
+  uint64_t version = 0;    // rises with each put; unique in the shard and never reused
+  std::string spec = {};   // opaque: when to tick, and which job to enqueue
+  LogTime next = {};       // of the next tick; Never(): paused
+  LogDuration shift = {};  // opaque: next + shift is the time of day
+  LogTime last_tick = {};  // of last_job
+  JobId last_job = {};
+  uint64_t runs = 0;
+  uint64_t missed = 0;
+  uint64_t skipped = 0;  // ticks whose job was deduplicated
+
+  bool operator==(const ScheduleRow&) const = default;
+};
+using SmallRow =
+    std::variant<GlobalsRow, HolderRow, NodeFloorRow, RequestRow, SessionRow, SessionOutcomeRow,
+                 GraveRow, ClusterRecordRow, CatalogRow, ScheduleRow>;
 
 }  // namespace holdfast
 

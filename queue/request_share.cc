@@ -3,32 +3,32 @@
 #include <string_view>
 #include <variant>
 
+#include "queue/machine_parts.h"
 #include "queue/state_hash.h"
-#include "queue/tables.h"
 
 namespace holdfast {
 namespace {
 
-std::string_view QueueNameOfJob(JobId id, const Tables& tables) {
-  const JobNode* node = tables.jobs.Find(id);
-  const QueueState* queue = node == nullptr ? nullptr : tables.queues.FindOwner(node->job);
+std::string_view QueueNameOfJob(JobId id, const MachineParts& machine) {
+  const JobNode* node = machine.FindNamedJob(id);
+  const QueueState* queue = node == nullptr ? nullptr : machine.tables.queues.FindOwner(node->job);
   return queue == nullptr ? std::string_view() : std::string_view(queue->record.name);
 }
 
 }  // namespace
 
-RequestShare ShareOf(const CommandBody& command, const Tables& tables) {
+RequestShare ShareOf(const CommandBody& command, const MachineParts& machine) {
   const auto first_queue = [&](const auto& body) -> std::string_view {
     if constexpr (requires { body.queue; }) {
       return body.queue;
     } else if constexpr (requires { body.queues; }) {
       if (!body.queues.empty()) return body.queues.front();
     } else if constexpr (requires { body.leases; }) {
-      if (!body.leases.empty()) return QueueNameOfJob(body.leases.front().job, tables);
+      if (!body.leases.empty()) return QueueNameOfJob(body.leases.front().job, machine);
     } else if constexpr (requires { body.jobs; }) {
-      if (!body.jobs.empty()) return QueueNameOfJob(body.jobs.front(), tables);
+      if (!body.jobs.empty()) return QueueNameOfJob(body.jobs.front(), machine);
     } else if constexpr (requires { body.job; }) {
-      return QueueNameOfJob(body.job, tables);
+      return QueueNameOfJob(body.job, machine);
     }
     return {};
   };

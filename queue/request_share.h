@@ -17,12 +17,12 @@
 
 namespace holdfast {
 
-struct Tables;  // tables.h
+struct MachineParts;  // machine_parts.h
 
 // Never 0. A command that names several queues or jobs counts for the first. Commands without a
 // queue, or whose first job is gone, have one share for each kind.
 // REQUIRES: the jobs that the command names are loaded.
-RequestShare ShareOf(const CommandBody& command, const Tables& tables);
+RequestShare ShareOf(const CommandBody& command, const MachineParts& machine);
 
 struct RequestCounts {
   uint64_t all = 0;

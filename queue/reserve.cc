@@ -6,6 +6,7 @@
 #include "base/mutant.h"
 #include "queue/collect.h"
 #include "queue/commands.h"
+#include "queue/hand_out_limits.h"
 #include "queue/lost_jobs.h"
 
 namespace holdfast {
@@ -15,6 +16,7 @@ Grant Lease(QueueState* queue, JobNode* node, const Holder& holder, LogDuration 
             MachineParts* machine) {
   machine->lifecycle.Unlink(queue, node);
   Job& job = node->job;
+  if (job.key_scope == DedupScope::kWaiting) machine->lifecycle.FreeKey(queue, &job);
   job.state = JobState::kReserved;
   job.buried_reason = BuriedReason::kNone;
   job.token = LeaseToken(job.token.value() + 1);
@@ -26,6 +28,10 @@ Grant Lease(QueueState* queue, JobNode* node, const Holder& holder, LogDuration 
   job.current_lease = lease == LogDuration() ? job.lease : lease;
   job.due = machine->now() + job.current_lease;
   machine->lifecycle.Link(queue, node);
+  if (!queue->record.options.max_rate.none()) {
+    TakeToken(machine->now(), &queue->record);
+    machine->tables.queues.LowerDeadline(queue, NextLimitChange(queue->record));
+  }
   return Grant{job, queue->record.name};
 }
 
@@ -104,7 +110,7 @@ Outcome Execute(const ReserveCommand& command, MachineParts* machine) {
     if (queue->record.deadline <= now && room > 0 && queue->live_jobs() > 0) {
       room -= std::min(room, CollectQueue(queue, room, machine));
     }
-    if (queue->paused(now) || !IsUnderReservedCap(*queue)) continue;
+    if (HandOutRoom(queue->record, now) == 0) continue;
     if (prefetched > 1) PrefetchFirst(queue->ready, prefetched, machine->tables.jobs);
     if (!FindSource(queue, &room, machine, &source)) continue;
     sources.push_back(source);
@@ -119,6 +125,7 @@ Outcome Execute(const ReserveCommand& command, MachineParts* machine) {
     sources.pop_back();
     outcome.grants.push_back(Lease(queue, node, command.holder, command.lease, machine));
     if (outcome.grants.size() == command.max || !IsUnderReservedCap(*queue)) continue;
+    if (RateRoom(queue->record, now) == 0 && !MutantIs(Mutant::kReserveBeyondBucket)) continue;
     if (!FindSource(queue, &room, machine, &source)) continue;
     sources.push_back(source);
     std::push_heap(sources.begin(), sources.end(), later);
@@ -131,11 +138,12 @@ Outcome Execute(const ReserveJobCommand& command, MachineParts* machine) {
   if (command.lease < LogDuration()) return Refused(OutcomeCode::kInvalidArgument);
   const OutcomeCode holder = CheckHolder(command.holder, *machine);
   if (holder != OutcomeCode::kOk) return Refused(holder);
-  JobNode* node = machine->lifecycle.BringUpToDate(machine->tables.jobs.Find(command.job));
+  JobNode* node = machine->lifecycle.BringUpToDate(machine->FindNamedJob(command.job));
   if (node == nullptr) return Refused(OutcomeCode::kJobNotFound);
   QueueState* queue = machine->tables.queues.FindOwner(node->job);
   if (node->job.state == JobState::kReserved) return Refused(OutcomeCode::kReserved);
   if (!IsUnderReservedCap(*queue)) return Refused(OutcomeCode::kReservedCap);
+  if (RateRoom(queue->record, machine->now()) == 0) return Refused(OutcomeCode::kRateLimited);
   Outcome outcome;
   outcome.grants.push_back(Lease(queue, node, command.holder, command.lease, machine));
   return outcome;

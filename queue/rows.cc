@@ -77,6 +77,10 @@ void Machine::Restore(const SmallRowKey& key, const SmallRow& row) {
                                       std::get<SessionOutcomeRow>(row));
   } else if (std::holds_alternative<ClusterRecordKey>(key)) {
     parts.cluster_record.Restore(std::get<ClusterRecordRow>(row));
+  } else if (const auto* entry = std::get_if<CatalogKey>(&key)) {
+    parts.catalog.Restore(entry->key, std::get<CatalogRow>(row));
+  } else if (const auto* schedule = std::get_if<ScheduleKey>(&key)) {
+    parts.schedules.Restore(*schedule, std::get<ScheduleRow>(row));
   } else {
     parts.tables.purged.Restore(std::get<GraveKey>(key).set, std::get<GraveRow>(row));
   }
@@ -92,6 +96,12 @@ void Machine::DrainChanges(ChangeSink* sink) {
   ReportAnswers(&parts.answered, sink);
   if (parts.cluster_record.TakeChanged()) {
     ReportRow(ClusterRecordKey(), &parts.cluster_record.row(), sink);
+  }
+  for (const std::string& key : parts.catalog.TakeChanged()) {
+    ReportRow(CatalogKey{key}, parts.catalog.Find(key), sink);
+  }
+  for (const ScheduleKey& key : parts.schedules.TakeChanged()) {
+    ReportRow(key, parts.schedules.Find(key), sink);
   }
   ReportPurged(&parts.tables.purged, sink);
   parts.windows.ForgetAbsent();

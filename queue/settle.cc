@@ -1,8 +1,11 @@
 // What the holder of a lease may do with the job: delete, release, touch, bury or return it. Also
 // deleting by id, without a lease.
 
+#include <algorithm>
+
 #include "base/mutant.h"
 #include "queue/commands.h"
+#include "queue/hand_out_limits.h"
 #include "queue/lost_jobs.h"
 
 namespace holdfast {
@@ -10,7 +13,7 @@ namespace {
 
 OutcomeCode FindLease(const LeaseRef& lease, const MachineParts& machine, QueueState** queue,
                       JobNode** node) {
-  *node = machine.tables.jobs.Find(lease.job);
+  *node = machine.FindNamedJob(lease.job);
   if (*node == nullptr) return OutcomeCode::kJobNotFound;
   const Job& job = (*node)->job;
   *queue = machine.tables.queues.FindOwner(job);
@@ -52,7 +55,8 @@ Outcome Execute(const DeleteCommand& command, MachineParts* machine) {
 }
 
 Outcome Execute(const ReleaseCommand& command, MachineParts* machine) {
-  if (command.delay.value_or(LogDuration()) < LogDuration() || !command.failure.fits()) {
+  if (command.delay.value_or(LogDuration()) < LogDuration() || !command.failure.fits() ||
+      command.hold < LogDuration() || command.hold > kHoldMax) {
     return Refused(OutcomeCode::kInvalidArgument);
   }
   Lifecycle& lifecycle = machine->lifecycle;
@@ -61,10 +65,16 @@ Outcome Execute(const ReleaseCommand& command, MachineParts* machine) {
     lifecycle.Unlink(queue, node);
     Job& job = node->job;
     ++job.releases;
+    if (MutantIs(Mutant::kKeyFreedByRelease)) lifecycle.FreeKey(queue, &job);
+    if (command.hold > LogDuration()) {
+      queue->record.held_until = std::max(queue->record.held_until, machine->now() + command.hold);
+      machine->tables.queues.LowerDeadline(queue, queue->record.held_until);
+    }
     if (command.priority.has_value()) job.priority = *command.priority;
     if (command.delay.has_value()) job.delay = *command.delay;
     if (command.mode == ReleaseMode::kFail) {
       ++job.failures;
+      if (machine->globals.level() >= kLevelOfFailureTotals) ++queue->record.total_failed;
       lifecycle.RecordFailure(queue, &job, FailureCause::kFailed, command.failure);
     }
     const bool exhausted = IsExhausted(machine->globals.RetryPolicyOf(queue->record.options), job);
@@ -118,6 +128,7 @@ Outcome Execute(const ReturnUndeliveredCommand& command, MachineParts* machine) 
     // A kick may have reset the attempts since the reserve, but never the reserves.
     if (job.attempts > 0) --job.attempts;
     --job.reserves;
+    ReturnToken(job.due + (LogDuration() - job.current_lease), &queue->record);
     lifecycle.MakeReady(queue, node);
     item->state = job.state;
   };
@@ -132,7 +143,7 @@ Outcome Execute(const DeleteJobCommand& command, MachineParts* machine) {
   for (const JobId id : command.jobs) {
     ItemOutcome item;
     item.job = id;
-    JobNode* node = lifecycle.BringUpToDate(machine->tables.jobs.Find(id));
+    JobNode* node = lifecycle.BringUpToDate(machine->FindNamedJob(id));
     if (node == nullptr) {
       item.code = OutcomeCode::kJobNotFound;
     } else if (node->job.state == JobState::kReserved &&

@@ -26,6 +26,17 @@ void AddOptions(const QueueOptions& options, RecordHash* hash) {
       .Add(options.max_reserved, Bits(options.dedup_window));
 }
 
+void AddLevel5Fields(const QueueRecord& queue, RecordHash* hash) {
+  const RateLimit& rate = queue.options.max_rate;
+  hash->Add(Pair(rate.jobs, rate.burst), Bits(rate.period))
+      .Add(Bits(queue.options.alert_age), Bits(queue.held_until))
+      .Add(queue.total_failed, queue.total_buried)
+      .Add(queue.bucket.level, Bits(queue.bucket.time))
+      .Add(Bits(queue.bucket.wake), queue.schedule_bytes)
+      .Add(Bits(queue.paused_since), 0)
+      .Add(queue.pause_reason);
+}
+
 }  // namespace
 
 RecordHash& RecordHash::Add(std::string_view bytes) {
@@ -41,8 +52,9 @@ RecordHash& RecordHash::Add(std::string_view bytes) {
 }
 
 uint64_t HashOf(const Job& job) {
-  const uint32_t words =
-      (static_cast<uint32_t>(job.state) << 8) | static_cast<uint32_t>(job.buried_reason);
+  const uint32_t words = (static_cast<uint32_t>(job.key_scope) << 16) |
+                         (static_cast<uint32_t>(job.state) << 8) |
+                         static_cast<uint32_t>(job.buried_reason);
   RecordHash hash(1);
   hash.Add(job.id.value(), job.queue.value())
       .Add(Pair(words, job.priority), Bits(job.due))
@@ -77,6 +89,7 @@ uint64_t HashOf(const QueueRecord& record) {
       .Add(record.bytes, record.total_enqueued)
       .Add(record.total_deleted, record.total_timeouts)
       .Add(record.total_pauses, 0);
+  if (HasLevel5Fields(record)) AddLevel5Fields(record, &hash);
   return hash.Finish();
 }
 
@@ -94,9 +107,10 @@ uint64_t HashOf(const Outcome& outcome) {
       .Add(outcome.count, outcome.session.value())
       .Add(outcome.items.size(), outcome.grants.size());
   for (const ItemOutcome& item : outcome.items) {
-    const uint64_t flags = (static_cast<uint64_t>(item.code) << 16) |
-                           (static_cast<uint64_t>(item.state) << 8) |
-                           static_cast<uint64_t>(item.deduplicated);
+    const uint64_t flags =
+        (static_cast<uint64_t>(item.code) << 16) | (static_cast<uint64_t>(item.state) << 8) |
+        (static_cast<uint64_t>(item.state_known) << 2) |
+        (static_cast<uint64_t>(item.replaced) << 1) | static_cast<uint64_t>(item.deduplicated);
     hash.Add(flags, item.job.value()).Add(Bits(item.due), 0);
   }
   for (const Grant& grant : outcome.grants) hash.Add(grant.queue).Add(HashOf(grant.job), 0);
@@ -113,6 +127,7 @@ uint64_t HashOf(const GlobalsRow& row) {
       .Add(settings.session_outcomes_max, settings.queues_max);
   // Shards below kLevelOfDefaultRetry have none.
   if (row.default_retry != RetryPolicy()) AddRetry(row.default_retry, &hash);
+  if (row.last_version != 0) hash.Add(row.last_version, 0);
   return hash.Finish();
 }
 
@@ -151,6 +166,22 @@ uint64_t HashOf(const SessionOutcomeKey& key, const SessionOutcomeRow& row) {
 
 uint64_t HashOf(const ClusterRecordRow& row) {
   return RecordHash(12).Add(row.record).Add(row.version, 0).Finish();
+}
+
+uint64_t HashOf(std::string_view key, const CatalogRow& row) {
+  return RecordHash(14).Add(key).Add(row.value).Add(row.version, 0).Finish();
+}
+
+uint64_t HashOf(const ScheduleKey& key, const ScheduleRow& row) {
+  return RecordHash(15)
+      .Add(key.queue)
+      .Add(key.name)
+      .Add(row.spec)
+      .Add(row.version, Bits(row.next))
+      .Add(Bits(row.shift), Bits(row.last_tick))
+      .Add(row.last_job.value(), row.runs)
+      .Add(row.missed, row.skipped)
+      .Finish();
 }
 
 }  // namespace holdfast

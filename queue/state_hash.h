@@ -56,6 +56,8 @@ uint64_t HashOf(const RequestKey& key, const RequestRow& row);
 uint64_t HashOf(SessionId session, const SessionRow& row);
 uint64_t HashOf(const SessionOutcomeKey& key, const SessionOutcomeRow& row);
 uint64_t HashOf(const ClusterRecordRow& row);
+uint64_t HashOf(std::string_view key, const CatalogRow& row);
+uint64_t HashOf(const ScheduleKey& key, const ScheduleRow& row);
 
 }  // namespace holdfast
 

@@ -100,6 +100,7 @@ void Windows::LoadScan(const Loaded::Scan& scan) {
 }
 
 void Windows::Load(Loaded loaded) {
+  for (const DedupRecord& key : loaded.job_keys) dedups_->Load(key);
   for (const Job& job : loaded.jobs) {
     LoadJob(job);
     jobs_outside_window_.push_back(job.id);
@@ -201,7 +202,10 @@ bool Windows::TryEvict(JobNode* node) {
     tables_->holders.FindSet(places.holder)->Evict(SetKey{0, job.id.value()});
   }
   if (tables_->queues.FindOwner(job) != nullptr) hot_queues_.RemoveJobs(queue, 1);
+  std::string key;
+  if (HoldsKey(job) && queue != nullptr) key = queue->dedup->At(KeyPlaceOf(job.id)).first;
   tables_->jobs.Remove(node);
+  if (!key.empty()) dedups_->TryEvict(queue->record.id, key);
   return true;
 }
 

@@ -30,6 +30,7 @@ cc_library(
     srcs = [
         "comparison.cc",
         "oracle.cc",
+        "oracle_features.cc",
         "oracle_requests.cc",
         "oracle_time.cc",
         "random_commands.cc",

@@ -50,6 +50,8 @@ std::string SpecText(const JobSpec& spec) {
          If(spec.ttl != none, "ttl", DurationText(spec.ttl)) +
          If(!spec.dedup_key.empty(), "key", std::string(spec.dedup_key)) +
          If(spec.dedup_window != none, "window", DurationText(spec.dedup_window)) +
+         If(spec.dedup_scope != DedupScope::kWindow, "unique", DedupScopeText(spec.dedup_scope)) +
+         If(spec.on_repeat == OnRepeat::kReplace, "repeat", "replace") +
          If(spec.buried, "begins", "buried") +
          If(spec.past.has_value(), "past", PastText(spec.past.value_or(JobPast()))) +
          If(spec.payload_size_bytes != 0, "bytes", std::to_string(spec.payload_size_bytes)) +
@@ -81,7 +83,7 @@ std::string Text(const DeleteJobCommand& c) {
 }
 std::string Text(const ReleaseCommand& c) {
   return "release" + LeasesText(c.leases) + (c.mode == ReleaseMode::kFail ? " fail" : "") +
-         FailureWords(c.failure) +
+         If(c.hold != LogDuration(), "hold", DurationText(c.hold)) + FailureWords(c.failure) +
          If(c.priority.has_value(), "priority", std::to_string(c.priority.value_or(0))) +
          If(c.delay.has_value(), "delay", DurationText(c.delay.value_or(LogDuration())));
 }
@@ -102,7 +104,8 @@ std::string Text(const KickCommand& c) {
 std::string Text(const KickJobsCommand& c) { return "kick-job" + IdsText(c.jobs); }
 std::string Text(const PauseQueueCommand& c) {
   return "pause " + std::string(c.queue) + " for=" + DurationText(c.duration) +
-         (c.existence == Existence::kCreate ? " create" : "");
+         (c.existence == Existence::kCreate ? " create" : "") +
+         If(!c.reason.empty(), "reason", std::string(c.reason));
 }
 std::string Text(const PurgeQueueCommand& c) {
   std::string states;
@@ -125,7 +128,8 @@ std::string Text(const PutQueueOptionsCommand& c) {
   for (const std::string& word : SplitWords(OptionsText(c.options))) {
     if ((c.fields & bits.at(word.substr(0, word.find('=')))) != 0) text += " " + word;
   }
-  return text;
+  return text + If((c.fields & kFieldMaxRate) != 0, "rate", RateText(c.options.max_rate)) +
+         If((c.fields & kFieldAlertAge) != 0, "alert_age", DurationText(c.options.alert_age));
 }
 std::string Text(const DeleteQueueCommand& c) { return "delete-queue " + std::string(c.queue); }
 std::string Text(const CloseHolderCommand& c) {
@@ -160,6 +164,32 @@ std::string Text(const RaiseLevelCommand& c) {
 }
 std::string Text(const MarkStateCommand&) { return "mark-state"; }
 std::string Text(const PutDefaultRetryCommand& c) { return "default-retry " + RetryText(c.retry); }
+std::string Text(const PutCatalogCommand& c) {
+  std::string text = "catalog";
+  for (const CatalogWrite& write : c.writes) {
+    text += " " + std::string(write.key) + ":" +
+            (write.version == kAnyVersion ? "any" : std::to_string(write.version));
+    if (write.value.has_value()) text += ":" + std::string(*write.value);
+  }
+  return text;
+}
+template <class Body>
+std::string ScheduleWords(const Body& c) {
+  return std::string(c.queue) + " " + std::string(c.name);
+}
+std::string Text(const PutScheduleCommand& c) {
+  return "schedule " + ScheduleWords(c) + " spec=" + std::string(c.spec) +
+         " next=" + TimeText(c.next) + " shift=" + DurationText(c.shift) +
+         " version=" + std::to_string(c.expected_version) +
+         " expected=" + TimeText(c.expected_next);
+}
+std::string Text(const DeleteScheduleCommand& c) { return "delete-schedule " + ScheduleWords(c); }
+std::string Text(const TickCommand& c) {
+  return "tick " + ScheduleWords(c) + " version=" + std::to_string(c.version) +
+         " expected=" + TimeText(c.expected) + " next=" + TimeText(c.next) +
+         " shift=" + DurationText(c.shift) + " missed=" + std::to_string(c.missed) +
+         " tick=" + TimeText(c.tick) + (c.job.has_value() ? " job" + SpecText(*c.job) : "");
+}
 
 // --- Reading.
 
@@ -223,6 +253,11 @@ class Words {
     if (!text.has_value()) return std::nullopt;
     return ToDuration(*text);
   }
+  LogTime Time(const std::string& name) {
+    const std::string text = Named(name).value_or("unset");
+    if (text == "unset") return LogTime();
+    return text == "never" ? LogTime::Never() : kTestOrigin + ToDuration(text);
+  }
   Holder ToHolder(const std::string& text) {
     if (text == "none") return Holder();
     const std::vector<std::string> parts = SplitWords(text, '/');
@@ -283,22 +318,31 @@ JobPast ReadPast(const std::string& text, Words* words) {
           count(7)};
 }
 
+JobSpec ReadSpec(Words* words) {
+  JobSpec spec;
+  spec.priority = static_cast<uint32_t>(words->Number("priority", 0));
+  spec.delay = words->Duration("delay");
+  spec.lease = words->Duration("lease");
+  spec.ttl = words->Duration("ttl");
+  spec.dedup_key = Intern(words->Named("key").value_or(""));
+  spec.dedup_window = words->Duration("window");
+  spec.buried = words->Named("begins") == "buried";
+  if (const auto past = words->Named("past")) spec.past = ReadPast(*past, words);
+  spec.payload_size_bytes = static_cast<uint32_t>(words->Number("bytes", 0));
+  spec.payload_digest = words->Number("digest", 0);
+  const std::optional<std::string> unique = words->Named("unique");
+  if (unique == "waiting") spec.dedup_scope = DedupScope::kWaiting;
+  if (unique == "done") spec.dedup_scope = DedupScope::kDone;
+  if (words->Named("repeat") == "replace") spec.on_repeat = OnRepeat::kReplace;
+  return spec;
+}
+
 void ReadSpecs(std::string_view text, EnqueueCommand* command, Words* errors) {
   for (size_t comma = 0; comma != std::string_view::npos;) {
     comma = text.find(',');
     Words words(text.substr(0, comma));
     if (comma != std::string_view::npos) text.remove_prefix(comma + 1);
-    JobSpec spec;
-    spec.priority = static_cast<uint32_t>(words.Number("priority", 0));
-    spec.delay = words.Duration("delay");
-    spec.lease = words.Duration("lease");
-    spec.ttl = words.Duration("ttl");
-    spec.dedup_key = Intern(words.Named("key").value_or(""));
-    spec.dedup_window = words.Duration("window");
-    spec.buried = words.Named("begins") == "buried";
-    if (const auto past = words.Named("past")) spec.past = ReadPast(*past, &words);
-    spec.payload_size_bytes = static_cast<uint32_t>(words.Number("bytes", 0));
-    spec.payload_digest = words.Number("digest", 0);
+    const JobSpec spec = ReadSpec(&words);
     uint64_t times = 1;
     if (words.HasNext()) {
       const std::string repeat = words.Next();
@@ -349,6 +393,15 @@ QueueOptions ReadOptions(Words* words, uint32_t* fields) {
   if (const auto text = given("dedup_window", kFieldDedupWindow)) {
     options.dedup_window = words->ToDuration(*text);
   }
+  if (const auto text = given("rate", kFieldMaxRate)) {
+    std::vector<std::string> parts = SplitWords(*text, ':');
+    parts.resize(3, "1");
+    options.max_rate = {.jobs = static_cast<uint32_t>(words->ToNumber(parts[0])),
+                        .burst = static_cast<uint32_t>(words->ToNumber(parts[2])),
+                        .period = words->ToDuration(parts[1])};
+  }
+  if (const auto text = given("alert_age", kFieldAlertAge))
+    options.alert_age = words->ToDuration(*text);
   return options;
 }
 
@@ -395,6 +448,7 @@ ReleaseCommand ReadRelease(Words* words) {
   if (words->Flag("fail")) c.mode = ReleaseMode::kFail;
   c.priority = words->OptionalNumber("priority");
   c.delay = words->OptionalDuration("delay");
+  c.hold = words->Duration("hold");
   c.failure = ReadFailureWords(words);
   return c;
 }
@@ -413,6 +467,7 @@ PauseQueueCommand ReadPause(Words* words) {
   PauseQueueCommand c;
   c.queue = Intern(words->Next());
   c.duration = words->Duration("for");
+  c.reason = Intern(words->Named("reason").value_or(""));
   if (words->Flag("create")) c.existence = Existence::kCreate;
   return c;
 }
@@ -482,6 +537,38 @@ std::optional<CommandBody> ReadQueueCommand(const std::string& verb, Words* word
   return std::nullopt;
 }
 
+// KEY:VERSION[:VALUE] ...
+PutCatalogCommand ReadCatalog(Words* words) {
+  PutCatalogCommand c;
+  while (words->HasNext()) {
+    const std::vector<std::string> parts = SplitWords(words->Next(), ':');
+    CatalogWrite& write = c.writes.emplace_back();
+    write.key = Intern(parts.at(0));
+    if (parts.at(1) != "any") write.version = words->ToNumber(parts[1]);
+    if (parts.size() > 2) write.value = Intern(parts[2]);
+  }
+  return c;
+}
+
+std::optional<CommandBody> ReadScheduleCommand(const std::string& verb, Words* words) {
+  if (verb != "schedule" && verb != "delete-schedule" && verb != "tick") return std::nullopt;
+  const std::string_view queue = Intern(words->Next());
+  const std::string_view name = Intern(words->Next());
+  if (verb == "delete-schedule") return DeleteScheduleCommand{queue, name};
+  const uint64_t version = words->Number("version", 0);
+  const LogTime expected = words->Time("expected");
+  const LogTime next = words->Time("next");
+  const LogDuration shift = words->Duration("shift");
+  if (verb == "schedule") {
+    const std::string_view spec = Intern(words->Named("spec").value_or(""));
+    return PutScheduleCommand{queue, name, spec, next, shift, version, expected};
+  }
+  TickCommand tick = {queue, name, version, expected, next, shift, words->Number("missed", 0)};
+  tick.tick = words->Time("tick");
+  if (words->Flag("job")) tick.job = ReadSpec(words);
+  return tick;
+}
+
 std::optional<CommandBody> ReadShardCommand(const std::string& verb, Words* words) {
   if (verb == "close-holder") {
     const Holder holder = words->ToHolder(words->Next());
@@ -518,6 +605,7 @@ std::optional<CommandBody> ReadShardCommand(const std::string& verb, Words* word
     return c;
   }
   if (verb == "default-retry") return PutDefaultRetryCommand{ReadRetry(words->Next(), words)};
+  if (verb == "catalog") return ReadCatalog(words);
   if (verb == "mark-state") return MarkStateCommand{};
   return std::nullopt;
 }
@@ -549,6 +637,7 @@ std::string CommandText(const Command& command) {
         If(request.digest_high != 0, "request_high", std::to_string(request.digest_high)) +
         If(request.lifetime != kRequestLifetimeMax, "lifetime", DurationText(request.lifetime));
   }
+  identity += If(!command.scope.empty(), "scope", std::string(command.scope));
   if (identity.empty()) return text;
   return text + " ;" + identity;
 }
@@ -559,6 +648,7 @@ std::optional<Command> ParseCommand(std::string_view line, std::string* error) {
   line = line.substr(0, semicolon);
   Command command;
   command.request = ReadIdentity(&identity);
+  command.scope = Intern(identity.Named("scope").value_or(""));
   Words words(line);
   const std::string verb = words.HasNext() ? words.Next() : "";
   std::optional<CommandBody> body;
@@ -574,6 +664,7 @@ std::optional<Command> ParseCommand(std::string_view line, std::string* error) {
   if (!body.has_value()) body = ReadJobCommand(verb, &words);
   if (!body.has_value()) body = ReadQueueCommand(verb, &words);
   if (!body.has_value()) body = ReadShardCommand(verb, &words);
+  if (!body.has_value()) body = ReadScheduleCommand(verb, &words);
   *error = body.has_value() ? words.Error() + identity.Error() : "no such command: " + verb;
   if (!error->empty()) return std::nullopt;
   command.body = *body;

@@ -12,6 +12,8 @@
 #include <set>
 
 #include "base/check.h"
+#include "queue/catalog.h"
+#include "queue/schedule_table.h"
 #include "queue/testing/oracle.h"
 #include "queue/testing/text.h"
 
@@ -102,6 +104,8 @@ class OraclePair {
     if (wrong.empty()) wrong = CompareQueues();
     if (wrong.empty()) wrong = CompareTotals();
     if (!wrong.empty()) return wrong;
+    if (machine.schedules().by_name() != oracle_.schedules()) return "schedules differ";
+    if (machine.catalog().rows() != oracle_.catalog()) return "catalogs differ";
     if (machine.HasGarbage()) return "garbage is left although expire said that no more is due";
     if (machine.NextDeadline() <= now) return "NextDeadline is not after a complete expire";
     if (machine.NextDeadline() > oracle_.NextJobDeadline()) {

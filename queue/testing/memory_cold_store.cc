@@ -36,6 +36,11 @@ std::string RowBytes(const SmallRowKey& key) {
     PutBigEndian64(&bytes, grave->set.queue.value());
     PutBigEndian32(&bytes, grave->set.epoch);
     put_holder(grave->set.holder);
+  } else if (const auto* entry = std::get_if<CatalogKey>(&key)) {
+    bytes += entry->key;
+  } else if (const auto* schedule = std::get_if<ScheduleKey>(&key)) {
+    PutBytes(&bytes, schedule->queue);
+    bytes += schedule->name;
   }
   return bytes;
 }
@@ -230,7 +235,20 @@ Loaded MemoryColdStore::Fetch(const Needs& needs, size_t visits_max) const {
     loaded.scans.push_back(scan.set.kind == SetKind::kDedup ? ScanDedups(scan, visits_max)
                                                             : ScanJobs(scan, visits_max));
   }
+  AddKeysOf(loaded.jobs, &loaded.job_keys);
+  for (const Loaded::Scan& scan : loaded.scans) AddKeysOf(scan.jobs, &loaded.job_keys);
   return loaded;
+}
+
+void MemoryColdStore::AddKeysOf(const std::vector<Job>& jobs,
+                                std::vector<DedupRecord>* keys) const {
+  for (const Job& job : jobs) {
+    if (!HoldsKey(job) || !dedup_sets_.contains(job.queue)) continue;
+    const std::string* name = FindIn(dedup_sets_.at(job.queue), KeyPlaceOf(job.id));
+    if (name == nullptr) continue;
+    const DedupKey key(job.queue, *name);
+    if (!IsUnflushed(key)) keys->push_back(dedups_.at(key));
+  }
 }
 
 // --- Flushing.

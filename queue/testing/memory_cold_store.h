@@ -79,6 +79,7 @@ class MemoryColdStore final : public ChangeSink {
   }
   Loaded::Scan ScanJobs(const Needs::Scan& scan, size_t visits_max) const;
   Loaded::Scan ScanDedups(const Needs::Scan& scan, size_t visits_max) const;
+  void AddKeysOf(const std::vector<Job>& jobs, std::vector<DedupRecord>* keys) const;
   void StoreJob(JobId id, const std::optional<Job>& job);
   void StoreDedup(const DedupKey& key, const std::optional<DedupRecord>& dedup);
 

@@ -163,7 +163,7 @@ bool Oracle::HolderGone(const Holder& holder) const {
 }
 
 Job* Oracle::Leased(const LeaseRef& lease, OutcomeCode* why) {
-  Job* job = Find(lease.job);
+  Job* job = Find(Scoped(lease.job));
   if (job == nullptr) {
     *why = OutcomeCode::kJobNotFound;
     return nullptr;
@@ -176,7 +176,7 @@ Job* Oracle::Leased(const LeaseRef& lease, OutcomeCode* why) {
 }
 
 bool Oracle::IsOpen(const QueueRecord& queue) const {
-  if (IsPaused(queue)) return false;
+  if (IsPaused(queue) || !RateAllows(queue)) return false;
   const uint64_t cap = queue.options.max_reserved;
   return cap == 0 || Count(queue.id, JobState::kReserved) < cap;
 }
@@ -213,6 +213,8 @@ void Oracle::BuryJob(Job* job, BuriedReason reason) {
   job->buried_reason = reason;
   job->due = now_;
   ++job->buries;
+  QueueOf(*job)->total_buried += level_ >= FeatureLevel(5);
+  FreeKey(job);
 }
 
 void Oracle::Fail(Job* job, const std::optional<LogDuration>& delay) {
@@ -264,6 +266,7 @@ void Oracle::KickJob(Job* job) {
 
 void Oracle::Remove(JobId id) {
   ++QueueOf(jobs_.at(id))->total_deleted;
+  FreeKey(Find(id));
   jobs_.erase(id);
   failures_.erase(id);
 }
@@ -288,6 +291,9 @@ Grant Oracle::Lease(Job* job, const Holder& holder, LogDuration lease) {
                   job->failures + job->losses + 1 >= most;
   job->current_lease = lease > LogDuration() ? lease : job->lease;
   job->due = now_ + job->current_lease;
+  if (job->key_scope == DedupScope::kWaiting) FreeKey(job);
+  Refill(QueueOf(*job));
+  QueueOf(*job)->bucket.level -= QueueOf(*job)->options.max_rate.period.micros();
   return Grant{*job, QueueOf(*job)->name};
 }
 
@@ -296,6 +302,7 @@ Grant Oracle::Lease(Job* job, const Holder& holder, LogDuration lease) {
 Outcome Oracle::Apply(const Command& command, LogTime now) {
   CHECK_GE(now, now_);
   now_ = now;
+  scope_ = command.scope;
   const std::vector<JobId> ready_before = ReadyJobs();
   const std::set<QueueId> open_before = OpenQueues();
   Outcome outcome = ApplyOnce(command);
@@ -316,19 +323,15 @@ ItemOutcome Oracle::EnqueueOne(const JobSpec& spec, QueueRecord* queue) {
       spec.dedup_window > kDedupWindowMax || (spec.past.has_value() && spec.past->delay < none)) {
     return Refused(JobId(), OutcomeCode::kInvalidArgument);
   }
-  const auto dedup_key = std::pair(queue->id, std::string(spec.dedup_key));
-  const auto dedup = dedups_.find(dedup_key);
-  if (!spec.dedup_key.empty() && dedup != dedups_.end() && now_ < dedup->second.expires) {
-    const Job* earlier = FindJob(dedup->second.job);
-    ItemOutcome item = earlier == nullptr ? ItemOutcome() : Done(*earlier);
-    item.job = dedup->second.job;
-    item.deduplicated = true;
-    return item;
-  }
+  const Job* replaced = nullptr;
+  if (const auto repeat = Repeat(spec, queue->id, &replaced)) return *repeat;
   QueueRecord scanned;
   CHECK(FindQueue(queue->name, &scanned));
   const QueueOptions& options = queue->options;
-  if (options.max_jobs != 0 && CountAll(queue->id) >= options.max_jobs) {
+  if (replaced != nullptr) {
+    scanned.bytes -= replaced->payload_size_bytes;
+    for (const FailureRecord& old : Failures(replaced->id)) scanned.bytes -= old.text().bytes();
+  } else if (options.max_jobs != 0 && CountAll(queue->id) >= options.max_jobs) {
     return Refused(JobId(), OutcomeCode::kQueueFullJobs);
   }
   if (options.max_bytes != 0 && scanned.bytes + spec.payload_size_bytes > options.max_bytes) {
@@ -344,6 +347,18 @@ ItemOutcome Oracle::EnqueueOne(const JobSpec& spec, QueueRecord* queue) {
     job.id = spec.past->id;
   }
   next_sequence_ = job.id.value() / shards_ + 1;
+  const bool replaces = replaced != nullptr;
+  if (replaces) Remove(replaced->id);
+  ItemOutcome item = Done(AddJob(job.id, spec, queue));
+  item.replaced = replaces;
+  return item;
+}
+
+const Job& Oracle::AddJob(JobId id, const JobSpec& spec, QueueRecord* queue) {
+  const LogDuration none;
+  const QueueOptions& options = queue->options;
+  Job& job = jobs_[id];
+  job.id = id;
   job.queue = queue->id;
   job.priority = spec.priority;
   job.created = now_;
@@ -363,17 +378,23 @@ ItemOutcome Oracle::EnqueueOne(const JobSpec& spec, QueueRecord* queue) {
   if (spec.buried) {
     BuryJob(&job, BuriedReason::kByWorker);
     --job.buries;
+    queue->total_buried -= level_ >= FeatureLevel(5);
   } else {
     MakeReadyOrDelayed(&job, spec.delay);
   }
   ++queue->total_enqueued;
-  jobs_[job.id] = job;
-  if (!spec.dedup_key.empty()) {
+  if (spec.dedup_key.empty()) return job;
+  const auto dedup_key = std::pair(queue->id, std::string(spec.dedup_key));
+  dedups_.erase(dedup_key);
+  if (spec.dedup_scope == DedupScope::kWindow) {
     dedups_[dedup_key] = {
         queue->id, dedup_key.second, job.id,
         now_ + (spec.dedup_window > none ? spec.dedup_window : options.dedup_window)};
+  } else if (!spec.buried) {
+    job.key_scope = spec.dedup_scope;
+    dedups_[dedup_key] = {queue->id, dedup_key.second, job.id, LogTime::Never()};
   }
-  return Done(job);
+  return job;
 }
 
 Outcome Oracle::Do(const EnqueueCommand& command) {
@@ -408,13 +429,14 @@ Outcome Oracle::Do(const ReserveCommand& command) {
 
 Outcome Oracle::Do(const ReserveJobCommand& command) {
   if (HolderGone(command.holder)) return Just(OutcomeCode::kHolderGone);
-  Job* job = Refreshed(command.job);
+  Job* job = Refreshed(Scoped(command.job));
   if (job == nullptr) return Just(OutcomeCode::kJobNotFound);
   if (job->state == JobState::kReserved) return Just(OutcomeCode::kReserved);
   const uint64_t cap = QueueOf(*job)->options.max_reserved;
   if (cap != 0 && Count(job->queue, JobState::kReserved) >= cap) {
     return Just(OutcomeCode::kReservedCap);
   }
+  if (!RateAllows(*QueueOf(*job))) return Just(OutcomeCode::kRateLimited);
   Outcome outcome;
   outcome.grants.push_back(Lease(job, command.holder, command.lease));
   return outcome;
@@ -436,7 +458,7 @@ Outcome Oracle::Do(const DeleteCommand& command) {
 Outcome Oracle::Do(const DeleteJobCommand& command) {
   Outcome outcome;
   for (const JobId id : command.jobs) {
-    const Job* job = Refreshed(id);
+    const Job* job = Refreshed(Scoped(id));
     OutcomeCode code = OutcomeCode::kOk;
     if (job == nullptr) {
       code = OutcomeCode::kJobNotFound;
@@ -459,8 +481,11 @@ ItemOutcome Oracle::ReleaseOne(const ReleaseCommand& command, const LeaseRef& le
   job->priority = command.priority.value_or(job->priority);
   job->delay = command.delay.value_or(job->delay);
   ++job->releases;
+  LogTime& held = QueueOf(*job)->held_until;
+  if (command.hold > LogDuration()) held = std::max(held, now_ + command.hold);
   if (command.mode == ReleaseMode::kFail) {
     Record(*job, FailureCause::kFailed, command.failure);
+    QueueOf(*job)->total_failed += level_ >= FeatureLevel(5);
     Fail(job, command.delay);
   } else {
     MakeReadyOrDelayed(job, command.delay.value_or(LogDuration()));
@@ -521,6 +546,7 @@ Outcome Oracle::Do(const ReturnUndeliveredCommand& command) {
     Settled(*job);
     --job->attempts;
     --job->reserves;
+    Credit(*job);
     MakeReadyOrDelayed(job, LogDuration());
     outcome.items.push_back(Done(*job));
   }
@@ -547,7 +573,7 @@ Outcome Oracle::Do(const KickCommand& command) {
 Outcome Oracle::Do(const KickJobsCommand& command) {
   Outcome outcome;
   for (const JobId id : command.jobs) {
-    Job* job = Refreshed(id);
+    Job* job = Refreshed(Scoped(id));
     if (job == nullptr) {
       outcome.items.push_back(Refused(id, OutcomeCode::kJobNotFound));
     } else if (job->state != JobState::kBuried && job->state != JobState::kDelayed) {
@@ -571,6 +597,11 @@ Outcome Oracle::Do(const PauseQueueCommand& command) {
   if (queue == nullptr) queue = QueueOrNew(command.queue);
   if (queue == nullptr) return Just(OutcomeCode::kTooManyQueues);
   const bool resume = command.duration == LogDuration();
+  if (resume) queue->held_until = LogTime();
+  if (level_ >= FeatureLevel(5)) {
+    if (!IsPaused(*queue) || queue->paused_since == LogTime()) queue->paused_since = now_;
+    queue->pause_reason = command.reason;
+  }
   queue->pause = command.duration;
   queue->paused_until = resume ? LogTime() : now_ + command.duration;
   ++queue->total_pauses;
@@ -602,7 +633,9 @@ Outcome Oracle::Do(const PutQueueOptionsCommand& command) {
   const bool bad_window =
       (fields & kFieldDedupWindow) &&
       (put.dedup_window <= none || put.dedup_window > LogDuration::Seconds(30 * 86'400));
-  if (!IsValidQueueName(command.queue) || bad_lease || bad_retry || bad_ttl || bad_window) {
+  const bool bad_rate = (fields & kFieldMaxRate) && !put.max_rate.valid();
+  if (!IsValidQueueName(command.queue) || bad_lease || bad_rate || bad_retry || bad_ttl ||
+      bad_window) {
     return Just(OutcomeCode::kInvalidArgument);
   }
   QueueRecord* queue = QueueOrNew(command.queue);
@@ -616,6 +649,8 @@ Outcome Oracle::Do(const PutQueueOptionsCommand& command) {
   if (fields & kFieldMaxBytes) options.max_bytes = put.max_bytes;
   if (fields & kFieldMaxReserved) options.max_reserved = put.max_reserved;
   if (fields & kFieldDedupWindow) options.dedup_window = put.dedup_window;
+  if (fields & kFieldMaxRate) PutRate(put.max_rate, queue);
+  if (fields & kFieldAlertAge) options.alert_age = put.alert_age;
   queue->has_options = true;
   return Outcome();
 }
@@ -627,6 +662,7 @@ Outcome Oracle::Do(const DeleteQueueCommand& command) {
   if (outcome.code != OutcomeCode::kOk) return outcome;
   const QueueId id = Queue(command.queue)->id;
   std::erase_if(dedups_, [id](const auto& entry) { return entry.first.first == id; });
+  std::erase_if(schedules_, [&](const auto& entry) { return entry.first.queue == command.queue; });
   queues_.erase(queues_.find(command.queue));
   return outcome;
 }

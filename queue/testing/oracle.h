@@ -46,6 +46,8 @@ class Oracle {
   // By name, with counts and sums made by scanning; epochs and hashes stay 0.
   bool FindQueue(std::string_view name, QueueRecord* record) const;
   std::vector<std::string> QueueNames() const;
+  const std::map<ScheduleKey, ScheduleRow>& schedules() const { return schedules_; }
+  const std::map<std::string, CatalogRow, std::less<>>& catalog() const { return catalog_; }
   size_t requests() const { return requests_.size(); }
   size_t sessions() const { return sessions_.size(); }
 
@@ -104,8 +106,24 @@ class Oracle {
   Outcome Do(const RaiseLevelCommand& command);
   Outcome Do(const MarkStateCommand&) { return Outcome(); }
   Outcome Do(const PutDefaultRetryCommand& command);
+  Outcome Do(const PutCatalogCommand& command);
+  Outcome Do(const PutScheduleCommand& command);
+  Outcome Do(const DeleteScheduleCommand& command);
+  Outcome Do(const TickCommand& command);
+
+  // Brings the bucket's level up to now.
+  void Refill(QueueRecord* queue) const;
+  bool RateAllows(const QueueRecord& queue) const;
+  void PutRate(const RateLimit& rate, QueueRecord* queue) const;
+  void Credit(const Job& job);
+  void FreeKey(Job* job);
+  // The answer to an enqueue whose key is taken. Else nullopt, and the job to replace, if any.
+  std::optional<ItemOutcome> Repeat(const JobSpec& spec, QueueId queue, const Job** replaced);
+  // The job if it is in the command's scope, else no job's id.
+  JobId Scoped(JobId id);
 
   ItemOutcome EnqueueOne(const JobSpec& spec, QueueRecord* queue);
+  const Job& AddJob(JobId id, const JobSpec& spec, QueueRecord* queue);
   ItemOutcome ReleaseOne(const ReleaseCommand& command, const LeaseRef& lease);
   Grant Lease(Job* job, const Holder& holder, LogDuration lease);
   bool HolderGone(const Holder& holder) const;
@@ -155,6 +173,10 @@ class Oracle {
   const ShardId shard_;
   const uint32_t shards_;
   LogTime now_;
+  std::string_view scope_;
+  uint64_t last_version_ = 0;
+  std::map<ScheduleKey, ScheduleRow> schedules_;
+  std::map<std::string, CatalogRow, std::less<>> catalog_;
   Settings settings_;
   ClusterRecordRow cluster_record_;
   FeatureLevel level_ = kFirstLevel;

@@ -83,7 +83,7 @@ std::optional<Oracle::Share> Oracle::ShareOf(const CommandBody& body) {
   JobId id;
   const auto look = [&](const auto& command) {
     if constexpr (requires { command.queue; }) queue = command.queue;
-    if constexpr (requires { command.job; }) id = command.job;
+    if constexpr (requires { JobId(command.job); }) id = command.job;
     if constexpr (requires { command.queues; }) {
       if (!command.queues.empty()) queue = command.queues[0];
     }
@@ -95,7 +95,7 @@ std::optional<Oracle::Share> Oracle::ShareOf(const CommandBody& body) {
     }
   };
   std::visit(look, body);
-  if (const Job* job = FindJob(id)) queue = QueueOf(*job)->name;
+  if (const Job* job = FindJob(Scoped(id))) queue = QueueOf(*job)->name;
   return Share(body.index(), queue);
 }
 

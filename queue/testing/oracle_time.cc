@@ -67,6 +67,10 @@ bool Oracle::ExpireTtls(const QueueRecord* only) {
 }
 
 void Oracle::EndPause(QueueRecord* queue) {
+  if (queue->held_until != LogTime() && queue->held_until <= now_) {
+    queue->held_until = LogTime();
+    resumed_.insert(queue->id);
+  }
   if (queue->paused_until == LogTime() || queue->paused_until > now_) return;
   queue->paused_until = LogTime();
   queue->pause = LogDuration();
@@ -117,7 +121,10 @@ void Oracle::ExpireRest() {
     for (const auto& [key, dedup] : dedups_) {
       if (key.first == queue.id) return false;
     }
-    return queue.idle_since + settings_.idle_queue_linger <= now_;
+    for (const auto& [key, schedule] : schedules_) {
+      if (key.queue == queue.name) return false;
+    }
+    return queue.held_until <= now_ && queue.idle_since + settings_.idle_queue_linger <= now_;
   });
 }
 
@@ -133,6 +140,7 @@ LogTime Oracle::NextJobDeadline() const {
   }
   for (const auto& [name, queue] : queues_) {
     if (queue.paused_until != LogTime()) next = std::min(next, queue.paused_until);
+    if (queue.held_until != LogTime()) next = std::min(next, queue.held_until);
   }
   return next;
 }

@@ -69,6 +69,7 @@ class Generator {
       if (i == length / 2) {
         Emit({{}, RaiseLevelCommand{kNewestLevel, Retry()}});
         Emit({{}, MarkStateCommand{}});
+        upgraded_ = true;
       }
       Emit(Wrap(Body()));
       if (expiring_ == Expiring::kPromptly) Emit({{}, ExpireCommand{}});
@@ -130,6 +131,7 @@ class Generator {
   Command Wrap(CommandBody body) {
     Command command{{}, std::move(body)};
     if (std::holds_alternative<ExpireCommand>(command.body)) return command;
+    if (Newer(20)) command.scope = "a,b*,se*";
     const uint64_t dice = prng_.Below(100);
     if (dice < 6) {
       command.request.digest_low = prng_.Between(1, 40);
@@ -146,6 +148,9 @@ class Generator {
     }
     return command;
   }
+
+  // Whether to use a feature of the newest level, once in `n` times.
+  bool Newer(uint64_t n) { return upgraded_ && prng_.Chance(1, n); }
 
   std::string_view QueueName() {
     static constexpr std::string_view kNames[] = {"a", "b", "c", "d", "e", "f", "g"};
@@ -216,6 +221,8 @@ class Generator {
   }
 
   CommandBody Body() {
+    if (Newer(15)) return ScheduleCommand();
+    if (Newer(60)) return PutCatalog();
     const Kind kind = DrawKind();
     switch (kind) {
       case Kind::kEnqueue:
@@ -292,6 +299,7 @@ class Generator {
       spec.ttl = prng_.Chance(1, 6) ? Ticks(200) : LogDuration();
       if (prng_.Chance(1, 20)) spec.ttl = LogDuration::Max();
       if (prng_.Chance(1, 6)) spec.dedup_key = kKeys[prng_.Below(6)];
+      if (Newer(3)) MakeUnique(&spec);
       spec.payload_size_bytes = static_cast<uint32_t>(prng_.Below(100));
       spec.payload_digest = prng_.Next();
       if (prng_.Chance(1, 20)) spec.dedup_window = Ticks(300);
@@ -300,6 +308,45 @@ class Generator {
       enqueue.jobs.push_back(spec);
     }
     return enqueue;
+  }
+  void MakeUnique(JobSpec* spec) {
+    spec->dedup_key = Intern("k" + std::to_string(prng_.Below(prng_.Chance(1, 2) ? 7 : 200)));
+    spec->dedup_scope = static_cast<DedupScope>(prng_.Below(3));
+    spec->on_repeat = static_cast<OnRepeat>(prng_.Below(2));
+  }
+  CommandBody ScheduleCommand() {
+    const std::string_view queue = QueueName();
+    const std::string_view name = prng_.Chance(1, 4) ? "x" : "y";
+    if (prng_.Chance(1, 8)) return DeleteScheduleCommand{queue, name};
+    const auto found = oracle_.schedules().find({std::string(queue), std::string(name)});
+    ScheduleRow seen = found == oracle_.schedules().end() ? ScheduleRow() : found->second;
+    if (prng_.Chance(1, 10)) ++seen.version;
+    if (prng_.Chance(1, 10)) seen.next = now_;
+    const LogTime next = now_ + Ticks(200);
+    if (seen.version == 0 || prng_.Chance(1, 6)) {
+      return PutScheduleCommand{queue,         name,         QueueName(), next,
+                                MaybeTicks(9), seen.version, seen.next};
+    }
+    TickCommand tick = {queue, name, seen.version, seen.next, next, MaybeTicks(9), prng_.Below(3)};
+    tick.tick = seen.next;
+    if (prng_.Chance(1, 8)) return tick;
+    JobSpec& job = tick.job.emplace();
+    if (prng_.Chance(1, 2)) MakeUnique(&job);
+    return tick;
+  }
+  CommandBody PutCatalog() {
+    static constexpr std::string_view kKeys[] = {"token/a", "token/b", "task/a", "plain"};
+    PutCatalogCommand put;
+    for (uint64_t n = prng_.Between(1, 2); n > 0; --n) {
+      CatalogWrite& write = put.writes.emplace_back();
+      write.key = kKeys[prng_.Below(4)];
+      if (prng_.Chance(2, 3)) write.value = QueueName();
+      if (prng_.Chance(1, 4)) continue;
+      const auto row = oracle_.catalog().find(write.key);
+      write.version =
+          row == oracle_.catalog().end() || prng_.Chance(1, 4) ? 0 : row->second.version;
+    }
+    return put;
   }
   // Mostly one that the shard, 1 of 4, can take.
   JobPast Past() {
@@ -338,6 +385,7 @@ class Generator {
     if (prng_.Chance(1, 2)) release.priority = Priority();
     if (prng_.Chance(1, 3)) release.delay = MaybeTicks(40);
     release.failure = Failure();
+    if (Newer(6)) release.hold = Ticks(100);
     return release;
   }
   CommandBody Bury() {
@@ -360,6 +408,7 @@ class Generator {
     pause.duration = MaybeTicks(60);
     if (prng_.Chance(1, 10)) pause.duration = LogDuration::Max();
     if (prng_.Chance(1, 3)) pause.existence = Existence::kCreate;
+    if (Newer(2)) pause.reason = "deploy";
     return pause;
   }
   // None in one of four cases.
@@ -383,6 +432,13 @@ class Generator {
     options.max_bytes = capped ? prng_.Between(1, 3000) : 0;
     options.max_reserved = prng_.Chance(1, 3) ? prng_.Between(1, 8) : 0;
     options.dedup_window = Ticks(300);
+    if (!upgraded_) put.fields &= kFirstLevelOptionFields;
+    options.alert_age = MaybeTicks(100);
+    if (Newer(2)) {
+      options.max_rate = {.jobs = static_cast<uint32_t>(prng_.Between(1, 9)),
+                          .burst = static_cast<uint32_t>(prng_.Between(1, 4)),
+                          .period = Ticks(200)};
+    }
     return put;
   }
   CommandBody CloseHolder() {
@@ -424,6 +480,7 @@ class Generator {
   uint64_t queues_ = 1;
   uint64_t holders_ = 1;
   bool calm_ = false;
+  bool upgraded_ = false;  // to the newest feature level
   LogDuration linger_;
   uint64_t sessions_max_ = 1;
   uint64_t requests_max_ = 1;

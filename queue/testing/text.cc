@@ -34,7 +34,12 @@ const char* const kCodeTexts[] = {"ok",
                                   "too_many_queues",
                                   "invalid_argument",
                                   "partial",
-                                  "record_changed"};
+                                  "record_changed",
+                                  "rate_limited",
+                                  "schedule_not_found",
+                                  "too_many_schedules",
+                                  "catalog_full",
+                                  "tick_not_due"};
 const char* const kWhyTexts[] = {"expired", "deleted", "purged", "holder_closed", "settled"};
 
 void AppendFullJob(std::ostringstream& out, const Job& job) {
@@ -58,7 +63,9 @@ bool ShowsCount(const CommandBody& body) {
          std::holds_alternative<PurgeQueueCommand>(body) ||
          std::holds_alternative<DeleteQueueCommand>(body) ||
          std::holds_alternative<PutClusterRecordCommand>(body) ||
-         std::holds_alternative<RaiseLevelCommand>(body);
+         std::holds_alternative<RaiseLevelCommand>(body) ||
+         std::holds_alternative<PutCatalogCommand>(body) ||
+         std::holds_alternative<PutScheduleCommand>(body);
 }
 
 void AppendItem(std::ostringstream& out, const CommandBody& body, const ItemOutcome& item) {
@@ -70,9 +77,11 @@ void AppendItem(std::ostringstream& out, const CommandBody& body, const ItemOutc
   out << " " << item.job.value();
   if (item.deduplicated) {
     out << " deduplicated";
+    if (item.state_known) out << " " << StateText(item.state);
   } else if (ShowsState(body)) {
     out << " " << StateText(item.state);
     if (item.due != LogTime()) out << " " << TimeText(item.due);
+    if (item.replaced) out << " replaced";
   }
 }
 
@@ -140,6 +149,16 @@ std::optional<LogDuration> ParseDuration(std::string_view text) {
 
 const char* StateText(JobState state) { return kStateTexts[static_cast<int>(state)]; }
 
+const char* DedupScopeText(DedupScope scope) {
+  if (scope == DedupScope::kWindow) return "window";
+  return scope == DedupScope::kWaiting ? "waiting" : "done";
+}
+
+std::string RateText(const RateLimit& rate) {
+  return std::to_string(rate.jobs) + ":" + DurationText(rate.period) + ":" +
+         std::to_string(rate.burst);
+}
+
 const char* CodeText(OutcomeCode code) { return kCodeTexts[static_cast<int>(code)]; }
 
 std::string HolderText(const Holder& holder) {
@@ -161,6 +180,7 @@ std::string JobText(const Job& job, Detail detail) {
   if (job.failures != 0) out << " failures=" << job.failures;
   if (job.losses != 0) out << " losses=" << job.losses;
   if (job.last_try) out << " last_try";
+  if (HoldsKey(job)) out << " unique=" << DedupScopeText(job.key_scope);
   if (job.expires != LogTime::Never()) out << " expires=" << TimeText(job.expires);
   if (detail == Detail::kFull) AppendFullJob(out, job);
   return out.str();
@@ -216,8 +236,17 @@ std::string QueueText(const QueueRecord& queue) {
   if (queue.paused_until != LogTime()) {
     out << " pause=" << DurationText(queue.pause)
         << " paused_until=" << TimeText(queue.paused_until);
+    if (queue.paused_since != LogTime()) out << " since=" << TimeText(queue.paused_since);
+    if (!queue.pause_reason.empty()) out << " reason=" << queue.pause_reason;
   }
+  if (queue.total_failed != 0) out << " total_failed=" << queue.total_failed;
+  if (queue.total_buried != 0) out << " total_buried=" << queue.total_buried;
+  if (queue.held_until != LogTime()) out << " held_until=" << TimeText(queue.held_until);
   if (queue.has_options) out << "\n  " << OptionsText(queue.options);
+  const QueueOptions& options = queue.options;
+  if (!options.max_rate.none())
+    out << " rate=" << RateText(options.max_rate) << " level=" << queue.bucket.level;
+  if (options.alert_age != LogDuration()) out << " alert_age=" << DurationText(options.alert_age);
   return out.str();
 }
 

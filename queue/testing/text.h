@@ -38,6 +38,9 @@ std::string TimeText(LogTime time);
 std::optional<LogDuration> ParseDuration(std::string_view text);
 
 const char* StateText(JobState state);
+const char* DedupScopeText(DedupScope scope);
+// JOBS:PERIOD:BURST
+std::string RateText(const RateLimit& rate);
 const char* CodeText(OutcomeCode code);
 std::string HolderText(const Holder& holder);
 

@@ -40,7 +40,11 @@ cc_library(
 
 cc_library(
     name = "command_codec",
-    srcs = ["command_codec.cc"],
+    srcs = [
+        "command_codec.cc",
+        "job_spec_codec.cc",
+        "job_spec_codec.h",
+    ],
     hdrs = ["command_codec.h"],
     deps = [
         ":field_codec",

@@ -1,5 +1,6 @@
 #include "server/codec/command_codec.h"
 
+#include <algorithm>
 #include <type_traits>
 #include <utility>
 #include <variant>
@@ -7,22 +8,23 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "server/codec/field_codec.h"
+#include "server/codec/job_spec_codec.h"
 
 namespace holdfast {
 namespace {
 
 using field_codec::Put;
+using field_codec::PutEach;
 using field_codec::PutEnum;
 using field_codec::Read;
 using field_codec::ReadCount;
+using field_codec::ReadEach;
 using field_codec::ReadEnum;
 using field_codec::ReadFlags;
 using field_codec::WriteFixed64;
-using field_codec::WriteVarint;
 
 // A kind is its body's place in the variant, plus one.
-static_assert(std::variant_size_v<CommandBody> ==
-              static_cast<size_t>(CommandKind::kPutDefaultRetry));
+static_assert(std::variant_size_v<CommandBody> == static_cast<size_t>(CommandKind::kTick));
 static_assert(std::is_same_v<std::variant_alternative_t<0, CommandBody>, EnqueueCommand>);
 static_assert(std::is_same_v<std::variant_alternative_t<13, CommandBody>, PutQueueOptionsCommand>);
 
@@ -31,24 +33,10 @@ enum RequestFlag : uint8_t {
   kHasDigest = 2,
   kHasLifetime = 4,
   kNeedsLevel = 8,  // the command's last byte is the feature level that it needs
+  kHasScope = 16,   // Command::scope follows the identity
 };
-enum JobFlag : uint8_t {
-  kHasPriority = 1,
-  kHasDelay = 2,
-  kHasLease = 4,
-  kHasTtl = 8,
-  kHasDedupKey = 16,
-  kHasMore = 32,
-  kAllJobFlags = 63,
-};
-// In a second byte, where the first says so.
-enum MoreJobFlag : uint8_t {
-  kHasDedupWindow = 1,
-  kBeginsBuried = 2,
-  kHasPast = 4,
-  kAllMoreJobFlags = 7,
-};
-enum ChangeFlag : uint8_t { kSetsPriority = 1, kSetsDelay = 2, kHasFailure = 4 };
+enum ChangeFlag : uint8_t { kSetsPriority = 1, kSetsDelay = 2, kHasFailure = 4, kSetsHold = 8 };
+enum PauseFlag : uint8_t { kCreatesQueue = 1, kHasPauseReason = 2 };
 constexpr uint8_t kAllStates = 0xf;
 // Kind, flags.
 constexpr size_t kHeadBytesMin = 2;
@@ -73,9 +61,17 @@ void PutHead(std::string* out, CommandKind kind, const RequestIdentity& request)
   if (has_lifetime) Put(out, request.lifetime);
 }
 
-bool ReadHead(ByteReader* in, uint8_t* kind, RequestIdentity* request) {
+void PutScope(std::string* head, std::string_view scope) {
+  if (scope.empty()) return;
+  CHECK_LE(scope.size(), kScopeBytesMax);
+  (*head)[1] = static_cast<char>((*head)[1] | kHasScope);
+  PutBytes(head, scope);
+}
+
+bool ReadHead(ByteReader* in, uint8_t* kind, Command* command) {
+  RequestIdentity* const request = &command->request;
   uint8_t flags = 0;
-  constexpr uint8_t kFlags = kHasSession | kHasDigest | kHasLifetime | kNeedsLevel;
+  constexpr uint8_t kFlags = kHasSession | kHasDigest | kHasLifetime | kNeedsLevel | kHasScope;
   if (!in->Fixed8(kind) || !ReadFlags(in, kFlags, &flags)) {
     return false;
   }
@@ -97,7 +93,9 @@ bool ReadHead(ByteReader* in, uint8_t* kind, RequestIdentity* request) {
       return false;
     }
   }
-  return true;
+  if ((flags & kHasScope) == 0) return true;
+  return *kind != static_cast<uint8_t>(CommandKind::kEnqueue) && in->Bytes(&command->scope) &&
+         !command->scope.empty() && command->scope.size() <= kScopeBytesMax;
 }
 
 // --- Lists.
@@ -179,31 +177,27 @@ bool ReadBody(ByteReader* in, DeleteJobCommand* body) {
 bool ReadFailure(ByteReader* in, FailureText* text) {
   return field_codec::ReadFailureText(in, text) && !text->empty();
 }
-// nullptr if the command carries none.
-FailureText* FailureTextIn(CommandBody* body) {
-  FailureText* text = nullptr;
-  if (auto* release = std::get_if<ReleaseCommand>(body)) text = &release->failure;
-  if (auto* bury = std::get_if<BuryCommand>(body)) text = &bury->failure;
-  return text == nullptr || text->empty() ? nullptr : text;
-}
 
 void PutBody(std::string* out, const ReleaseCommand& body) {
   PutEnum(out, body.mode);
   PutFixed8(out, static_cast<uint8_t>((body.priority ? kSetsPriority : 0) |
                                       (body.delay ? kSetsDelay : 0) |
+                                      (body.hold == LogDuration() ? 0 : kSetsHold) |
                                       (body.failure.empty() ? 0 : kHasFailure)));
   if (body.priority) Put(out, uint64_t{*body.priority});
   if (body.delay) Put(out, *body.delay);
   if (!body.failure.empty()) field_codec::PutFailureText(out, body.failure);
+  if (body.hold != LogDuration()) Put(out, body.hold);
   PutLeases(out, body.leases);
 }
 bool ReadBody(ByteReader* in, ReleaseCommand* body) {
   uint8_t flags = 0;
   return ReadEnum(in, ReleaseMode::kFail, &body->mode) &&
-         ReadFlags(in, kSetsPriority | kSetsDelay | kHasFailure, &flags) &&
+         ReadFlags(in, kSetsPriority | kSetsDelay | kHasFailure | kSetsHold, &flags) &&
          ((flags & kSetsPriority) == 0 || Read(in, &body->priority.emplace())) &&
          ((flags & kSetsDelay) == 0 || Read(in, &body->delay.emplace())) &&
          ((flags & kHasFailure) == 0 || ReadFailure(in, &body->failure)) &&
+         ((flags & kSetsHold) == 0 || (Read(in, &body->hold) && body->hold != LogDuration())) &&
          ReadLeases(in, &body->leases);
 }
 
@@ -253,11 +247,18 @@ bool ReadBody(ByteReader* in, KickJobsCommand* body) { return ReadJobs(in, &body
 void PutBody(std::string* out, const PauseQueueCommand& body) {
   PutBytes(out, body.queue);
   Put(out, body.duration);
-  PutEnum(out, body.existence);
+  PutFixed8(out, static_cast<uint8_t>((body.existence == Existence::kCreate ? kCreatesQueue : 0) |
+                                      (body.reason.empty() ? 0 : kHasPauseReason)));
+  if (!body.reason.empty()) PutBytes(out, body.reason);
 }
 bool ReadBody(ByteReader* in, PauseQueueCommand* body) {
-  return in->Bytes(&body->queue) && Read(in, &body->duration) &&
-         ReadEnum(in, Existence::kCreate, &body->existence);
+  uint8_t flags = 0;
+  if (!in->Bytes(&body->queue) || !Read(in, &body->duration) ||
+      !ReadFlags(in, kCreatesQueue | kHasPauseReason, &flags)) {
+    return false;
+  }
+  if ((flags & kCreatesQueue) != 0) body->existence = Existence::kCreate;
+  return (flags & kHasPauseReason) == 0 || (in->Bytes(&body->reason) && !body->reason.empty());
 }
 
 void PutBody(std::string* out, const PurgeQueueCommand& body) {
@@ -350,11 +351,81 @@ bool ReadBody(ByteReader* in, PutDefaultRetryCommand* body) {
   return field_codec::ReadRetry(in, &body->retry);
 }
 
+void PutBody(std::string* out, const PutCatalogCommand& body) {
+  CHECK_LE(body.writes.size(), kCatalogWritesMax);
+  Put(out, body.writes.size());
+  for (const CatalogWrite& write : body.writes) {
+    PutBytes(out, write.key);
+    Put(out, write.version);
+    PutFixed8(out, write.value.has_value() ? 1 : 0);
+    if (write.value.has_value()) PutBytes(out, *write.value);
+  }
+}
+bool ReadBody(ByteReader* in, PutCatalogCommand* body) {
+  uint64_t count = 0;
+  if (!ReadCount(in, kCatalogWritesMax, 3, &count)) return false;
+  body->writes.resize(count);
+  return std::all_of(body->writes.begin(), body->writes.end(), [in](CatalogWrite& write) {
+    uint8_t has_value = 0;
+    return in->Bytes(&write.key) && Read(in, &write.version) && ReadFlags(in, 1, &has_value) &&
+           (has_value == 0 || in->Bytes(&write.value.emplace()));
+  });
+}
+
+void PutBody(std::string* out, const PutScheduleCommand& body) {
+  for (const std::string_view bytes : {body.queue, body.name, body.spec}) PutBytes(out, bytes);
+  PutEach(out, body.next, body.shift, body.expected_version, body.expected_next);
+}
+bool ReadBody(ByteReader* in, PutScheduleCommand* body) {
+  return in->Bytes(&body->queue) && in->Bytes(&body->name) && in->Bytes(&body->spec) &&
+         ReadEach(in, &body->next, &body->shift, &body->expected_version, &body->expected_next);
+}
+
+void PutBody(std::string* out, const DeleteScheduleCommand& body) {
+  PutBytes(out, body.queue);
+  PutBytes(out, body.name);
+}
+bool ReadBody(ByteReader* in, DeleteScheduleCommand* body) {
+  return in->Bytes(&body->queue) && in->Bytes(&body->name);
+}
+
+void PutBody(std::string* out, const TickCommand& body) {
+  PutBytes(out, body.queue);
+  PutBytes(out, body.name);
+  PutEach(out, body.version, body.expected, body.next, body.shift, body.missed, body.tick);
+  PutFixed8(out, body.job.has_value() ? 1 : 0);
+  if (!body.job.has_value()) return;
+  PutJobSpec(out, *body.job, body.payload.size());
+  PutFixed64(out, PayloadDigest(body.payload));
+  out->append(body.payload);
+}
+bool ReadBody(ByteReader* in, TickCommand* body) {
+  uint8_t has_job = 0;
+  return in->Bytes(&body->queue) && in->Bytes(&body->name) &&
+         ReadEach(in, &body->version, &body->expected, &body->next, &body->shift, &body->missed,
+                  &body->tick) &&
+         ReadFlags(in, 1, &has_job) &&
+         (has_job == 0 || ReadJobSpec(in, &body->job.emplace(), &body->payload));
+}
+
+// --- Feature levels.
+FeatureLevel LevelOf(const EnqueueCommand& body) {
+  FeatureLevel level = kFirstLevel;
+  for (const JobSpec& job : body.jobs) level = std::max(level, LevelOfJobSpec(job));
+  return level;
+}
+FeatureLevel LevelOf(const PauseQueueCommand& body) {
+  return body.reason.empty() ? kFirstLevel : kLevelOfPauseReasons;
+}
+FeatureLevel LevelOf(const PutQueueOptionsCommand& body) {
+  return body.fields <= kFirstLevelOptionFields ? kFirstLevel : kLevelOfRates;
+}
 FeatureLevel LevelOf(const RaiseLevelCommand& body) { return body.level; }
 FeatureLevel LevelOf(const CloseHolderCommand& body) {
   return body.end == HolderEnd::kOrderly ? kFirstLevel : kLevelOfLosses;
 }
 FeatureLevel LevelOf(const ReleaseCommand& body) {
+  if (body.hold != LogDuration()) return kLevelOfRates;
   return body.failure.empty() ? kFirstLevel : kLevelOfFailureRecords;
 }
 FeatureLevel LevelOf(const BuryCommand& body) {
@@ -364,6 +435,30 @@ template <class Body>
 FeatureLevel LevelOf(const Body&) {
   if constexpr (requires { Body::kLevel; }) return Body::kLevel;
   return kFirstLevel;
+}
+
+FeatureLevel LevelNeededBy(const Command& command) {
+  const FeatureLevel level =
+      std::visit([](const auto& body) { return LevelOf(body); }, command.body);
+  return command.scope.empty() ? level : std::max(level, kLevelOfScopes);
+}
+
+// See FitToLevel. False if this kind of command has nothing to drop.
+bool DropOptionalParts(FeatureLevel level, CommandBody* body) {
+  if (auto* release = std::get_if<ReleaseCommand>(body)) {
+    if (level < kLevelOfFailureRecords) release->failure = {};
+  } else if (auto* bury = std::get_if<BuryCommand>(body)) {
+    if (level < kLevelOfFailureRecords) bury->failure = {};
+  } else if (auto* pause = std::get_if<PauseQueueCommand>(body)) {
+    if (level < kLevelOfPauseReasons) pause->reason = {};
+  } else if (auto* put = std::get_if<PutQueueOptionsCommand>(body)) {
+    const bool sets_none =
+        put->options.max_rate == RateLimit() && put->options.alert_age == LogDuration();
+    if (level < kLevelOfRates && sets_none) put->fields &= kFirstLevelOptionFields;
+  } else {
+    return false;
+  }
+  return true;
 }
 
 // Nothing for the first level, so that its commands stay as they were.
@@ -385,44 +480,6 @@ bool TakeLevel(std::string_view* command, FeatureLevel* level) {
 }
 
 // --- Enqueue.
-void PutMore(std::string* out, uint8_t more, const JobSpec& job) {
-  PutFixed8(out, more);
-  if ((more & kHasDedupWindow) != 0) Put(out, job.dedup_window);
-  if ((more & kHasPast) == 0) return;
-  const JobPast& past = *job.past;
-  Put(out, past.id);
-  Put(out, past.created);
-  Put(out, past.delay);
-  for (const uint32_t count :
-       {past.reserves, past.timeouts, past.releases, past.buries, past.kicks}) {
-    Put(out, uint64_t{count});
-  }
-}
-bool ReadPast(ByteReader* in, JobPast* past) {
-  return Read(in, &past->id) && Read(in, &past->created) && Read(in, &past->delay) &&
-         Read(in, &past->reserves) && Read(in, &past->timeouts) && Read(in, &past->releases) &&
-         Read(in, &past->buries) && Read(in, &past->kicks);
-}
-bool ReadMore(ByteReader* in, JobSpec* job) {
-  uint8_t more = 0;
-  if (!ReadFlags(in, kAllMoreJobFlags, &more) || more == 0) return false;
-  job->buried = (more & kBeginsBuried) != 0;
-  return ((more & kHasDedupWindow) == 0 || Read(in, &job->dedup_window)) &&
-         ((more & kHasPast) == 0 || ReadPast(in, &job->past.emplace()));
-}
-
-bool ReadJob(ByteReader* in, JobSpec* job, std::string_view* payload) {
-  uint8_t flags = 0;
-  return ReadFlags(in, kAllJobFlags, &flags) &&
-         ((flags & kHasPriority) == 0 || Read(in, &job->priority)) &&
-         ((flags & kHasDelay) == 0 || Read(in, &job->delay)) &&
-         ((flags & kHasLease) == 0 || Read(in, &job->lease)) &&
-         ((flags & kHasTtl) == 0 || Read(in, &job->ttl)) &&
-         ((flags & kHasDedupKey) == 0 || in->Bytes(&job->dedup_key)) &&
-         ((flags & kHasMore) == 0 || ReadMore(in, job)) && Read(in, &job->payload_size_bytes) &&
-         in->Fixed64(&job->payload_digest) && in->Skip(job->payload_size_bytes, payload);
-}
-
 bool ReadEnqueue(ByteReader* in, EnqueueCommand* body,
                  absl::InlinedVector<std::string_view, 1>* payloads) {
   uint8_t low = 0;
@@ -433,7 +490,7 @@ bool ReadEnqueue(ByteReader* in, EnqueueCommand* body,
   body->jobs.resize(count);
   payloads->resize(count);
   for (size_t i = 0; i < count; ++i) {
-    if (!ReadJob(in, &body->jobs[i], &(*payloads)[i])) return false;
+    if (!ReadJobSpec(in, &body->jobs[i], &(*payloads)[i])) return false;
   }
   return true;
 }
@@ -470,10 +527,7 @@ void FitToLevel(FeatureLevel level, std::string* command) {
   if (LevelOf(std::string_view(*command)) <= level) return;
   DecodedCommand decoded;
   if (!DecodeCommand(*command, &decoded).ok()) return;
-  FailureText* const text = FailureTextIn(&decoded.command.body);
-  if (text == nullptr) return;
-  *text = FailureText();
-  *command = EncodeCommand(decoded.command);
+  if (DropOptionalParts(level, &decoded.command.body)) *command = EncodeCommand(decoded.command);
 }
 
 void AppendWithSession(std::string* out, std::string_view command, const RequestIdentity& request) {
@@ -481,7 +535,7 @@ void AppendWithSession(std::string* out, std::string_view command, const Request
   CHECK(request.has_session() && !request.has_digest());
   const size_t begin = out->size();
   PutHead(out, static_cast<CommandKind>(command[0]), request);
-  (*out)[begin + 1] = static_cast<char>((*out)[begin + 1] | (command[1] & kNeedsLevel));
+  (*out)[begin + 1] = static_cast<char>((*out)[begin + 1] | command[1]);
   out->append(command.substr(kHeadBytesMin));
 }
 
@@ -498,34 +552,8 @@ EnqueueEncoder::EnqueueEncoder(const RequestIdentity& request, std::string_view 
 void EnqueueEncoder::BeginJob(const JobSpec& spec, size_t payload_size) {
   CHECK_LT(jobs_, kItemsPerCommandMax);
   ++jobs_;
-  CHECK_LE(payload_size, kPayloadBytesMax);
-  char head[1 + 5 * field_codec::kVarintBytesMax];
-  char* p = head + 1;
-  uint8_t flags = 0;
-  const auto field = [&](JobFlag flag, uint64_t v) {
-    if (v == 0) return;
-    flags |= flag;
-    p = WriteVarint(p, v);
-  };
-  field(kHasPriority, spec.priority);
-  field(kHasDelay, static_cast<uint64_t>(spec.delay.micros()));
-  field(kHasLease, static_cast<uint64_t>(spec.lease.micros()));
-  field(kHasTtl, static_cast<uint64_t>(spec.ttl.micros()));
-  const auto more = static_cast<uint8_t>(
-      (spec.dedup_window == LogDuration() ? 0 : kHasDedupWindow) |
-      (spec.buried ? kBeginsBuried : 0) | (spec.past.has_value() ? kHasPast : 0));
-  if (!spec.dedup_key.empty()) flags |= kHasDedupKey;
-  if (more != 0) flags |= kHasMore;
-  head[0] = static_cast<char>(flags);
-  if ((flags & (kHasDedupKey | kHasMore)) == 0) {
-    p = WriteVarint(p, payload_size);
-    bytes_.append(head, static_cast<size_t>(p - head));
-  } else {
-    bytes_.append(head, static_cast<size_t>(p - head));
-    if (!spec.dedup_key.empty()) PutBytes(&bytes_, spec.dedup_key);
-    if (more != 0) PutMore(&bytes_, more, spec);
-    PutVarint(&bytes_, payload_size);
-  }
+  Needs(LevelOfJobSpec(spec));
+  PutJobSpec(&bytes_, spec, payload_size);
 }
 
 void EnqueueEncoder::Add(const JobSpec& spec, const PayloadView& payload) {
@@ -573,14 +601,15 @@ std::string EncodeCommand(const Command& command, absl::Span<const std::string_v
   CHECK(payloads.empty());
   std::string out;
   PutHead(&out, static_cast<CommandKind>(command.body.index() + 1), command.request);
+  PutScope(&out, command.scope);
   std::visit(
       [&out](const auto& body) {
         if constexpr (!std::is_same_v<std::decay_t<decltype(body)>, EnqueueCommand>) {
           PutBody(&out, body);
-          PutLevel(&out, LevelOf(body));
         }
       },
       command.body);
+  PutLevel(&out, LevelNeededBy(command));
   return out;
 }
 
@@ -595,8 +624,9 @@ absl::Status DecodeCommand(std::string_view bytes, DecodedCommand* out) {
   ByteReader in(bytes);
   uint8_t kind = 0;
   out->command.request = RequestIdentity();
+  out->command.scope = {};
   out->payloads.clear();
-  ok = ok && ReadHead(&in, &kind, &out->command.request);
+  ok = ok && ReadHead(&in, &kind, &out->command);
   if (ok && kind == static_cast<uint8_t>(CommandKind::kEnqueue)) {
     ok = ReadEnqueue(&in, &out->command.body.emplace<EnqueueCommand>(), &out->payloads);
   } else if (ok) {
@@ -605,16 +635,12 @@ absl::Status DecodeCommand(std::string_view bytes, DecodedCommand* out) {
          ReadBodyOf(kind - 1, &in, &out->command.body, std::make_index_sequence<kKinds - 1>());
     if (auto* raise = std::get_if<RaiseLevelCommand>(&out->command.body)) {
       raise->level = level;
-      ok = ok && (level >= kLevelOfDefaultRetry || raise->default_retry == RetryPolicy());
+      ok = ok && level > kFirstLevel &&
+           (level >= kLevelOfDefaultRetry || raise->default_retry == RetryPolicy());
     }
   }
   // One encoding of each command: no level where none is needed, and none missing.
-  if (ok && (level > kFirstLevel || kind > static_cast<uint8_t>(CommandKind::kPutClusterRecord) ||
-             FailureTextIn(&out->command.body) != nullptr)) {
-    ok = level > kFirstLevel &&
-         level == std::visit([](const auto& body) { return LevelOf(body); }, out->command.body);
-  }
-  if (ok && in.Done()) return absl::OkStatus();
+  if (ok && in.Done() && level == LevelNeededBy(out->command)) return absl::OkStatus();
   return absl::DataLossError("command of kind " + std::to_string(kind) + ", " +
                              std::to_string(bytes.size()) + " bytes: malformed at byte " +
                              std::to_string(bytes.size() - in.remaining()));

@@ -56,6 +56,10 @@ enum class CommandKind : uint8_t {
   kRaiseLevel = 23,
   kMarkState = 24,
   kPutDefaultRetry = 25,
+  kPutCatalog = 26,
+  kPutSchedule = 27,
+  kDeleteSchedule = 28,
+  kTick = 29,
 };
 
 // The command as bytes. `payloads`: for an enqueue one per job, in order; else empty.
@@ -104,7 +108,8 @@ class EnqueueEncoder {
 // The feature level that replicas must have to read the command. Of bytes that are no command: any.
 FeatureLevel LevelOf(std::string_view command);
 // Removes what a shard of `level` cannot read and the command can do without: the failure text of a
-// release or bury. So new workers can settle jobs before the cluster is upgraded.
+// release or bury, a pause's reason, and newer options at their defaults. So new clients work
+// before the cluster is upgraded.
 void FitToLevel(FeatureLevel level, std::string* command);
 
 // Whether an encoded command has a session or a digest. REQUIRES: made by an encoder above.

@@ -88,8 +88,8 @@ TEST(CommandCodec, ACommandOfALaterBuildNamesBothLevels) {
   raise.back() = static_cast<char>(kNewestLevel.value() + 1);
   const absl::Status status = DecodeCommand(raise).status();
   EXPECT_EQ(status.code(), absl::StatusCode::kFailedPrecondition);
-  EXPECT_NE(status.message().find("needs feature level 5"), std::string::npos) << status;
-  EXPECT_NE(status.message().find("supports 4"), std::string::npos) << status;
+  EXPECT_NE(status.message().find("needs feature level 6"), std::string::npos) << status;
+  EXPECT_NE(status.message().find("supports 5"), std::string::npos) << status;
 }
 
 TEST(CommandCodec, FailureTextNeedsItsLevelAndIsDroppedBelowIt) {
@@ -105,6 +105,17 @@ TEST(CommandCodec, FailureTextNeedsItsLevelAndIsDroppedBelowIt) {
   EXPECT_FALSE(DecodeCommand(unmarked).ok());
   FitToLevel(FeatureLevel(3), &bytes);
   EXPECT_EQ(bytes, plain);
+}
+
+TEST(CommandCodec, ScopeSurvivesForwardingAndIsNeverDropped) {
+  std::string bytes = EncodeCommand({{}, BuryCommand{{}, 7, {.message = "why"}}, "mail.*"});
+  FitToLevel(FeatureLevel(3), &bytes);
+  std::string forwarded;
+  AppendWithSession(&forwarded, bytes, {SessionId(3), 9, 4, 0, 0});
+  EXPECT_EQ(LevelOf(forwarded), kLevelOfScopes);
+  const auto decoded = DecodeCommand(forwarded);
+  ASSERT_TRUE(decoded.ok()) << decoded.status();
+  EXPECT_EQ(decoded->command.scope, "mail.*");
 }
 
 TEST(CommandCodec, ASessionKeepsTheLevelOfItsCommand) {

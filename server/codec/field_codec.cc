@@ -26,11 +26,15 @@ void PutOptions(std::string* out, const QueueOptions& options, uint32_t fields) 
   if ((fields & kFieldMaxBytes) != 0) Put(out, options.max_bytes);
   if ((fields & kFieldMaxReserved) != 0) Put(out, options.max_reserved);
   if ((fields & kFieldDedupWindow) != 0) Put(out, options.dedup_window);
+  const RateLimit& rate = options.max_rate;
+  if ((fields & kFieldMaxRate) != 0) PutEach(out, rate.jobs, rate.burst, rate.period);
+  if ((fields & kFieldAlertAge) != 0) Put(out, options.alert_age);
 }
 
 bool ReadOptions(ByteReader* in, uint32_t fields, QueueOptions* options) {
   if ((fields & ~uint32_t{kAllQueueOptionFields}) != 0) return false;
   const auto skips = [fields](uint32_t field) { return (fields & field) == 0; };
+  RateLimit& rate = options->max_rate;
   return (skips(kFieldDefaultLease) || Read(in, &options->default_lease)) &&
          (skips(kFieldRetry) || ReadRetry(in, &options->retry)) &&
          (skips(kFieldTtl) || Read(in, &options->ttl)) &&
@@ -38,7 +42,9 @@ bool ReadOptions(ByteReader* in, uint32_t fields, QueueOptions* options) {
          (skips(kFieldMaxJobs) || Read(in, &options->max_jobs)) &&
          (skips(kFieldMaxBytes) || Read(in, &options->max_bytes)) &&
          (skips(kFieldMaxReserved) || Read(in, &options->max_reserved)) &&
-         (skips(kFieldDedupWindow) || Read(in, &options->dedup_window));
+         (skips(kFieldDedupWindow) || Read(in, &options->dedup_window)) &&
+         (skips(kFieldMaxRate) || ReadEach(in, &rate.jobs, &rate.burst, &rate.period)) &&
+         (skips(kFieldAlertAge) || Read(in, &options->alert_age));
 }
 
 void PutFailureText(std::string* out, const FailureText& text) {

@@ -98,6 +98,16 @@ inline bool ReadCount(ByteReader* in, uint64_t bound, size_t bytes_each, uint64_
   return in->Varint(count) && *count <= bound && *count <= in->remaining() / bytes_each;
 }
 
+// Several numbers, in order.
+template <class... Values>
+void PutEach(std::string* out, const Values&... values) {
+  (Put(out, values), ...);
+}
+template <class... Values>
+bool ReadEach(ByteReader* in, Values*... values) {
+  return (Read(in, values) && ...);
+}
+
 void PutRetry(std::string* out, const RetryPolicy& retry);
 bool ReadRetry(ByteReader* in, RetryPolicy* retry);
 

@@ -128,7 +128,7 @@ Lines Commands() {
       {"kick_jobs", {{}, KickJobsCommand{{JobId(35), JobId(51)}}}},
       {"pause_queue", {{}, PauseQueueCommand{"mail", LogDuration::Max(), Existence::kCreate}}},
       {"purge_queue", {{}, PurgeQueueCommand{"mail", 0x9}}},
-      {"put_queue_options", {{}, PutQueueOptionsCommand{"mail", options, kAllQueueOptionFields}}},
+      {"put_queue_options", {{}, PutQueueOptionsCommand{"mail", options, kFirstLevelOptionFields}}},
       {"delete_queue", {{}, DeleteQueueCommand{"mail"}}},
       {"close_holder", {{}, CloseHolderCommand{holder}}},
       {"close_lost_holder", {{}, CloseHolderCommand{holder, HolderEnd::kLost}}},
@@ -266,6 +266,65 @@ Lines FailuresAndShares() {
   };
 }
 
+Lines Level5Commands() {
+  const LeaseRefs leases = {{JobId(35), LeaseToken(9)}};
+  const LogDuration minute = LogDuration::Seconds(60);
+  const std::string payload = Payloads()[0].second;
+  EnqueueCommand unique = GoldenEnqueue(payload);
+  unique.jobs[0].dedup_scope = DedupScope::kDone;
+  unique.jobs[1].dedup_scope = DedupScope::kWaiting;
+  unique.jobs[1].on_repeat = OnRepeat::kReplace;
+  QueueOptions options;
+  options.max_rate = {100, 20, minute};
+  options.alert_age = LogDuration::Seconds(5);
+  const auto bytes = [](CommandBody body) { return EncodeCommand({{}, std::move(body)}); };
+  return {
+      {"command.enqueue_unique", EncodeCommand({{}, unique}, {payload, payload})},
+      {"command.delete_scoped", EncodeCommand({{}, DeleteCommand{leases}, "mail.*,sms"})},
+      {"command.release_hold", bytes(ReleaseCommand{leases, {}, {}, {}, {}, minute})},
+      {"command.pause_reason", bytes(PauseQueueCommand{"mail", minute, {}, "deploy"})},
+      {"command.put_rate", bytes(PutQueueOptionsCommand{"mail", options, 0x300})},
+      {"command.put_catalog", bytes(PutCatalogCommand{{{"token/a", "x", 3}, {"token/b"}}})},
+      {"command.put_schedule",
+       bytes(PutScheduleCommand{"mail", "s", "spec", kNow + minute, minute, 3, kNow})},
+      {"command.delete_schedule", bytes(DeleteScheduleCommand{"mail", "s"})},
+      {"command.tick", bytes(TickCommand{"mail", "s", 3, kNow, kNow + minute, minute, 2, kNow,
+                                         unique.jobs[0], payload})},
+  };
+}
+
+Lines Level5Rows() {
+  const auto at = [](uint64_t micros) { return LogTime::FromMicros(micros); };
+  Job job = GoldenJob();
+  job.key_scope = DedupScope::kDone;
+  QueueRecord queue;
+  queue.name = "mail";
+  queue.options.max_rate = {100, 20, LogDuration::Seconds(60)};
+  queue.options.alert_age = LogDuration::Seconds(5);
+  queue.total_failed = 1;
+  queue.total_buried = 2;
+  queue.held_until = at(3);
+  queue.bucket = {4, at(5), at(6)};
+  queue.schedule_bytes = 7;
+  queue.paused_since = at(8);
+  queue.pause_reason = "deploy";
+  Outcome repeats;
+  repeats.items.resize(2);
+  repeats.items[0].replaced = true;
+  repeats.items[1].state_known = true;
+  const ScheduleRow schedule = {1, "spec", at(2), LogDuration::Micros(3), at(4), JobId(5), 6, 7, 8};
+  return {
+      {"key.catalog", SmallRowKeyBytes(kShard, CatalogKey{"token/a"})},
+      {"key.schedule", SmallRowKeyBytes(kShard, ScheduleKey{"mail", "s"})},
+      {"row.catalog", EncodeSmallRow(CatalogRow{3, "x"})},
+      {"row.schedule", EncodeSmallRow(schedule)},
+      {"row.globals_version", EncodeSmallRow(GlobalsRow{5, 100, 3, 6, kNow, Settings(), {}, 9})},
+      {"row.job_unique", EncodeJobRow(job)},
+      {"row.queue_limited", EncodeQueueRow(queue)},
+      {"row.request_repeats", EncodeSmallRow(RequestRow{repeats})},
+  };
+}
+
 // Rows that only a shard of a higher level writes, by their names. All others must be readable by
 // the first release.
 const std::map<std::string, FeatureLevel>& RowLevels() {
@@ -305,9 +364,11 @@ std::map<std::string, std::string> ReadLines(const std::string& path) {
 // gated (queue/feature_level.h).
 TEST(Golden, StoredBytesOfEachLevelHaveNotChanged) {
   std::map<FeatureLevel, std::map<std::string, std::string>> made;
-  for (Lines (*part)() : {&Payloads, &Commands, &Rows, &Keys, &FailuresAndShares}) {
+  for (Lines (*part)() :
+       {&Payloads, &Commands, &Rows, &Keys, &FailuresAndShares, &Level5Commands}) {
     for (const auto& [name, bytes] : part()) made[LevelOfLine(name, bytes)][name] = Hex(bytes);
   }
+  for (const auto& [name, bytes] : Level5Rows()) made[FeatureLevel(5)][name] = Hex(bytes);
   if (const char* directory = std::getenv("HOLDFAST_WRITE_GOLDEN"); directory != nullptr) {
     for (const auto& [level, lines] : made) {
       const std::string path = directory + ("/golden_v" + std::to_string(level.value())) + ".txt";

@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <iterator>
+#include <optional>
 #include <string_view>
 #include <type_traits>
 #include <variant>
@@ -44,6 +45,9 @@ class Neighbourhood {
     job->ttl = prng_->Chance(1, 4) ? Millis(60'000) : LogDuration();
     if (job->dedup_window != LogDuration()) job->dedup_window = LogDuration::Seconds(1);
     if (prng_->Chance(99, 100)) job->past.reset();
+  }
+  void Set(std::optional<JobSpec>* job) {
+    if (job->has_value()) Set(&**job);
   }
   void Set(RequestIdentity* request) {
     if (prng_->Chance(1, 2)) *request = RequestIdentity();
@@ -89,7 +93,9 @@ class Neighbourhood {
       if (IsNear()) body->idle_limit = LogDuration::Seconds(60);
     }
     if constexpr (std::is_same_v<Body, PutQueueOptionsCommand>) {
+      const RateLimit rate = body->options.max_rate;
       if (IsNear()) body->options = NearOptions();
+      body->options.max_rate = rate;
     }
     if constexpr (std::is_same_v<Body, PutDefaultRetryCommand>) {
       if (IsNear()) body->retry = NearOptions().retry;

@@ -17,9 +17,9 @@ using field_codec::ReadEnum;
 using field_codec::ReadFlags;
 
 constexpr uint8_t kOutcomeVersion = 1;
-constexpr OutcomeCode kLastCode = OutcomeCode::kRecordChanged;
+constexpr OutcomeCode kLastCode = OutcomeCode::kTickNotDue;
 enum OutcomeFlag : uint8_t { kMore = 1, kReplayed = 2 };
-constexpr uint8_t kDeduplicated = 1;
+enum ItemOutcomeFlag : uint8_t { kDeduplicated = 1, kItemReplaced = 2, kItemStateKnown = 4 };
 // Code, state, flags, job, due.
 constexpr size_t kItemBytesMin = 5;
 // Queue, job, row.
@@ -28,10 +28,12 @@ constexpr size_t kGrantBytesMin = 3;
 bool ReadItem(ByteReader* in, ItemOutcome* item) {
   uint8_t flags = 0;
   if (!ReadEnum(in, kLastCode, &item->code) || !ReadEnum(in, JobState::kBuried, &item->state) ||
-      !ReadFlags(in, kDeduplicated, &flags)) {
+      !ReadFlags(in, kDeduplicated | kItemReplaced | kItemStateKnown, &flags)) {
     return false;
   }
-  item->deduplicated = flags == kDeduplicated;
+  item->deduplicated = (flags & kDeduplicated) != 0;
+  item->replaced = (flags & kItemReplaced) != 0;
+  item->state_known = (flags & kItemStateKnown) != 0;
   return Read(in, &item->job) && Read(in, &item->due);
 }
 
@@ -87,7 +89,9 @@ void AppendOutcome(std::string* out, const Outcome& outcome) {
   for (const ItemOutcome& item : outcome.items) {
     PutEnum(out, item.code);
     PutEnum(out, item.state);
-    PutFixed8(out, item.deduplicated ? kDeduplicated : 0);
+    PutFixed8(out, static_cast<uint8_t>((item.deduplicated ? kDeduplicated : 0) |
+                                        (item.replaced ? kItemReplaced : 0) |
+                                        (item.state_known ? kItemStateKnown : 0)));
     Put(out, item.job);
     Put(out, item.due);
   }

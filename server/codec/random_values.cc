@@ -19,18 +19,26 @@ auto Fields(const RequestIdentity& v) {
 }
 auto Fields(const JobSpec& v) {
   return std::tie(v.priority, v.delay, v.lease, v.ttl, v.dedup_key, v.payload_size_bytes,
-                  v.payload_digest, v.dedup_window, v.buried, v.past);
+                  v.payload_digest, v.dedup_window, v.buried, v.past, v.dedup_scope, v.on_repeat);
 }
 auto Fields(const Job& v) {
   return std::tie(v.id, v.queue, v.state, v.buried_reason, v.priority, v.epoch, v.due, v.created,
                   v.expires, v.lease, v.delay, v.token, v.attempts, v.failures, v.reserves,
                   v.timeouts, v.releases, v.buries, v.kicks, v.payload_size_bytes, v.payload_digest,
-                  v.holder, v.current_lease, v.losses, v.last_try, v.failure_records);
+                  v.holder, v.current_lease, v.losses, v.last_try, v.failure_records, v.key_scope);
 }
 auto Fields(const ItemOutcome& v) {
-  return std::tie(v.code, v.state, v.deduplicated, v.job, v.due);
+  return std::tie(v.code, v.state, v.deduplicated, v.job, v.due, v.replaced, v.state_known);
 }
 auto Fields(const DedupRecord& v) { return std::tie(v.queue, v.key, v.job, v.expires); }
+auto Fields(const CatalogWrite& v) { return std::tie(v.key, v.value, v.version); }
+auto Fields(const PutScheduleCommand& v) {
+  return std::tie(v.queue, v.name, v.spec, v.next, v.shift, v.expected_version, v.expected_next);
+}
+auto Fields(const TickCommand& v) {
+  return std::tie(v.queue, v.name, v.version, v.expected, v.next, v.shift, v.missed, v.tick,
+                  v.payload);
+}
 
 template <class T>
 bool SameFields(const T& a, const T& b) {
@@ -62,7 +70,7 @@ bool SameBody(const DeleteJobCommand& a, const DeleteJobCommand& b) {
 }
 bool SameBody(const ReleaseCommand& a, const ReleaseCommand& b) {
   return SameLists(a.leases, b.leases) && a.mode == b.mode && a.priority == b.priority &&
-         a.delay == b.delay && a.failure == b.failure;
+         a.delay == b.delay && a.hold == b.hold && a.failure == b.failure;
 }
 bool SameBody(const TouchCommand& a, const TouchCommand& b) {
   return SameLists(a.leases, b.leases) && a.lease == b.lease;
@@ -78,7 +86,8 @@ bool SameBody(const KickCommand& a, const KickCommand& b) {
 }
 bool SameBody(const KickJobsCommand& a, const KickJobsCommand& b) { return a.jobs == b.jobs; }
 bool SameBody(const PauseQueueCommand& a, const PauseQueueCommand& b) {
-  return a.queue == b.queue && a.duration == b.duration && a.existence == b.existence;
+  return a.queue == b.queue && a.duration == b.duration && a.existence == b.existence &&
+         a.reason == b.reason;
 }
 bool SameBody(const PurgeQueueCommand& a, const PurgeQueueCommand& b) {
   return a.queue == b.queue && a.states == b.states;
@@ -116,11 +125,25 @@ bool SameBody(const MarkStateCommand&, const MarkStateCommand&) { return true; }
 bool SameBody(const PutDefaultRetryCommand& a, const PutDefaultRetryCommand& b) {
   return a.retry == b.retry;
 }
+bool SameBody(const PutCatalogCommand& a, const PutCatalogCommand& b) {
+  return SameLists(a.writes, b.writes);
+}
+bool SameBody(const PutScheduleCommand& a, const PutScheduleCommand& b) { return SameFields(a, b); }
+bool SameBody(const DeleteScheduleCommand& a, const DeleteScheduleCommand& b) {
+  return a.queue == b.queue && a.name == b.name;
+}
+bool SameBody(const TickCommand& a, const TickCommand& b) {
+  return SameFields(a, b) && a.job.has_value() == b.job.has_value() &&
+         SameFields(a.job.value_or(JobSpec()), b.job.value_or(JobSpec()));
+}
 
+bool SameRow(const CatalogRow& a, const CatalogRow& b) { return a == b; }
+bool SameRow(const ScheduleRow& a, const ScheduleRow& b) { return a == b; }
 bool SameRow(const GlobalsRow& a, const GlobalsRow& b) {
   return a.machine_version == b.machine_version && a.next_sequence == b.next_sequence &&
          a.next_queue == b.next_queue && a.next_session == b.next_session && a.now == b.now &&
-         a.settings == b.settings && a.default_retry == b.default_retry;
+         a.settings == b.settings && a.default_retry == b.default_retry &&
+         a.last_version == b.last_version;
 }
 bool SameRow(const HolderRow& a, const HolderRow& b) {
   return a.closed == b.closed && a.held == b.held && a.last_tries == b.last_tries &&
@@ -152,6 +175,8 @@ bool SameKey(const SessionKey& a, const SessionKey& b) { return a.session == b.s
 bool SameKey(const SessionOutcomeKey& a, const SessionOutcomeKey& b) {
   return a.session == b.session && a.sequence == b.sequence;
 }
+bool SameKey(const CatalogKey& a, const CatalogKey& b) { return a.key == b.key; }
+bool SameKey(const ScheduleKey& a, const ScheduleKey& b) { return a == b; }
 bool SameKey(const GraveKey& a, const GraveKey& b) { return a.set == b.set; }
 
 }  // namespace
@@ -163,7 +188,9 @@ bool Same(const QueueRecord& a, const QueueRecord& b) {
   const auto fields = [](const QueueRecord& v) {
     return std::tie(v.id, v.name, v.options, v.has_options, v.created, v.paused_until, v.pause,
                     v.idle_since, v.deadline, v.urgent, v.ttl_count, v.dedup_count, v.bytes,
-                    v.total_enqueued, v.total_deleted, v.total_timeouts, v.total_pauses);
+                    v.total_enqueued, v.total_deleted, v.total_timeouts, v.total_pauses,
+                    v.total_failed, v.total_buried, v.held_until, v.bucket, v.schedule_bytes,
+                    v.paused_since, v.pause_reason);
   };
   return fields(a) == fields(b) && std::equal(a.epochs, a.epochs + 5, b.epochs) &&
          std::equal(a.counts, a.counts + kJobStates, b.counts) &&
@@ -203,7 +230,8 @@ bool Same(const SmallRowKey& a, const SmallRowKey& b) {
 }
 
 bool Same(const Command& a, const Command& b) {
-  return SameFields(a.request, b.request) && a.body.index() == b.body.index() &&
+  return SameFields(a.request, b.request) && a.scope == b.scope &&
+         a.body.index() == b.body.index() &&
          std::visit(
              [&b](const auto& body) {
                return SameBody(body, std::get<std::decay_t<decltype(body)>>(b.body));
@@ -268,6 +296,7 @@ Job RandomValues::AnyJob(JobId id) {
   job.current_lease = Duration();
   if (prng_.Chance(1, 2)) job.losses = Number32();
   job.last_try = prng_.Chance(1, 4);
+  job.key_scope = static_cast<DedupScope>(prng_.Below(3));
   FailureTally& tally = job.failure_records;
   if (prng_.Chance(1, 2)) tally.count = Number32();
   for (uint32_t slot = 0; slot < tally.kept(); ++slot) {
@@ -288,6 +317,11 @@ QueueOptions RandomValues::Options() {
   options.max_bytes = Number();
   options.max_reserved = Number();
   options.dedup_window = Duration();
+  if (prng_.Chance(1, 2)) return options;
+  options.max_rate = {.jobs = Number32() % kRateJobsMax + 1,
+                      .burst = Number32() % kRateJobsMax + 1,
+                      .period = prng_.Chance(1, 2) ? kRatePeriodMin : kRatePeriodMax};
+  options.alert_age = Duration();
   return options;
 }
 
@@ -310,6 +344,14 @@ QueueRecord RandomValues::Queue() {
                            &record.total_pauses}) {
     *number = Number();
   }
+  if (record.options.max_rate.none()) return record;
+  record.total_failed = Number();
+  record.total_buried = Number();
+  record.held_until = Time();
+  record.bucket = {Number(), Time(), Time()};
+  record.schedule_bytes = Number();
+  record.paused_since = Time();
+  record.pause_reason = Bytes(20);
   return record;
 }
 
@@ -319,7 +361,7 @@ SetRef RandomValues::Set() {
 
 Outcome RandomValues::AnyOutcome() {
   Outcome outcome;
-  outcome.code = static_cast<OutcomeCode>(prng_.Below(18));
+  outcome.code = static_cast<OutcomeCode>(prng_.Below(24));
   outcome.more = prng_.Chance(1, 2);
   outcome.replayed = prng_.Chance(1, 2);
   outcome.count = Number();
@@ -327,7 +369,7 @@ Outcome RandomValues::AnyOutcome() {
   for (uint64_t i = prng_.Below(4); i > 0; --i) {
     outcome.items.push_back({static_cast<OutcomeCode>(prng_.Below(19)),
                              static_cast<JobState>(prng_.Below(kJobStates)), prng_.Chance(1, 2),
-                             JobId(Number()), Time()});
+                             JobId(Number()), Time(), prng_.Chance(1, 2), prng_.Chance(1, 2)});
   }
   for (uint64_t i = prng_.Below(3); i > 0; --i) {
     outcome.grants.push_back({AnyJob(JobId(Number())), std::string(Bytes(kQueueNameBytesMax))});
@@ -351,6 +393,10 @@ SmallRowKey RandomValues::Key(int kind) {
       return SessionOutcomeKey{SessionId(Number()), Number()};
     case 7:
       return ClusterRecordKey{};
+    case 8:
+      return CatalogKey{std::string(Bytes(200))};
+    case 9:
+      return ScheduleKey{std::string(Bytes(200)), std::string(Bytes(200))};
     default:
       return GraveKey{Set()};
   }
@@ -368,7 +414,8 @@ SmallRow RandomValues::Row(int kind) {
                         Number(),
                         Time(),
                         settings(),
-                        prng_.Chance(1, 2) ? Retry() : RetryPolicy()};
+                        prng_.Chance(1, 2) ? Retry() : RetryPolicy(),
+                        prng_.Chance(1, 2) ? Number() : 0};
     case 1:
       return HolderRow{Number(), Number(), prng_.Chance(1, 2) ? Number() : 0, prng_.Chance(1, 4)};
     case 2:
@@ -381,6 +428,12 @@ SmallRow RandomValues::Row(int kind) {
       return SessionOutcomeRow{AnyOutcome()};
     case 7:
       return ClusterRecordRow{Number(), std::string(Bytes(100))};
+    case 8:
+      return CatalogRow{Number(), std::string(Bytes(100))};
+    case 9:
+      return ScheduleRow{Number(), std::string(Bytes(100)), Time(),   Duration(),
+                         Time(),   JobId(Number()),         Number(), Number(),
+                         Number()};
     default:
       return GraveRow{Number()};
   }
@@ -434,6 +487,8 @@ RandomValues::EncodableCommand RandomValues::Enqueue() {
                    PayloadDigest(out.payloads.back())};
     if (prng_.Chance(1, 4)) job.dedup_window = Duration();
     job.buried = prng_.Chance(1, 4);
+    if (prng_.Chance(1, 8)) job.dedup_scope = static_cast<DedupScope>(prng_.Below(3));
+    if (prng_.Chance(1, 8)) job.on_repeat = OnRepeat::kReplace;
     if (prng_.Chance(1, 4)) {
       job.past = {JobId(Number()), LogTime::FromMicros(Number()),
                   Duration(),      Number32(),
@@ -448,7 +503,39 @@ RandomValues::EncodableCommand RandomValues::Enqueue() {
 
 RandomValues::EncodableCommand RandomValues::AnyCommand(size_t kind) {
   if (kind == 0) return Enqueue();
-  return {{Request(), Body(kind)}, {}};
+  return {{Request(), kind < 25 ? Body(kind) : RowCommand(kind), prng_.Chance(1, 10) ? "a,b*" : ""},
+          {}};
+}
+
+CommandBody RandomValues::RowCommand(size_t kind) {
+  if (kind == 25) {
+    PutCatalogCommand put;
+    for (uint64_t i = prng_.Below(4); i > 0; --i) {
+      put.writes.push_back({Bytes(3), Bytes(100), Number()});
+      if (prng_.Chance(1, 3)) put.writes.back().value.reset();
+    }
+    return put;
+  }
+  const std::string_view queue = Bytes(kQueueNameBytesMax);
+  const std::string_view name = prng_.Chance(1, 2) ? "s" : Bytes(300);
+  if (kind == 26)
+    return PutScheduleCommand{queue, name, Bytes(100), Time(), Duration(), Number(), Time()};
+  if (kind == 27) return DeleteScheduleCommand{queue, name};
+  CHECK_EQ(kind, 28u);
+  TickCommand tick = {queue, name, Number(), Time(), Time(), Duration(), Number(), Time()};
+  const EncodableCommand enqueue = Enqueue();
+  if (enqueue.payloads.empty()) return tick;
+  tick.job = std::get<EnqueueCommand>(enqueue.command.body).jobs[0];
+  tick.payload = enqueue.payloads[0];
+  return tick;
+}
+
+ReleaseCommand RandomValues::Release(std::optional<uint32_t> priority, const FailureText& failure) {
+  ReleaseCommand release = {Leases(), static_cast<ReleaseMode>(prng_.Below(2)), priority,
+                            std::nullopt, failure};
+  if (prng_.Chance(1, 2)) release.delay = Duration();
+  if (prng_.Chance(1, 4)) release.hold = Duration();
+  return release;
 }
 
 CommandBody RandomValues::Body(size_t kind) {
@@ -472,9 +559,7 @@ CommandBody RandomValues::Body(size_t kind) {
     case 4:
       return DeleteJobCommand{Jobs(), static_cast<ReservedJobs>(prng_.Below(2))};
     case 5:
-      return ReleaseCommand{
-          Leases(), static_cast<ReleaseMode>(prng_.Below(2)), priority(),
-          prng_.Chance(1, 2) ? std::optional<LogDuration>(Duration()) : std::nullopt, failure()};
+      return Release(priority(), failure());
     case 6:
       return TouchCommand{Leases(), Duration()};
     case 7:
@@ -486,7 +571,8 @@ CommandBody RandomValues::Body(size_t kind) {
     case 10:
       return KickJobsCommand{Jobs()};
     case 11:
-      return PauseQueueCommand{name(), Duration(), static_cast<Existence>(prng_.Below(2))};
+      return PauseQueueCommand{name(), Duration(), static_cast<Existence>(prng_.Below(2)),
+                               Bytes(2)};
     case 12:
       return PurgeQueueCommand{name(), static_cast<uint8_t>(prng_.Below(16))};
     case 13:

@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -41,7 +42,7 @@ class RandomValues {
   SetRef Set();
   Outcome AnyOutcome();
   // A key and a row that belongs to it; `kind` is the index in SmallRowKey.
-  static constexpr int kSmallRowKinds = 8;
+  static constexpr int kSmallRowKinds = 10;
   SmallRowKey Key(int kind);
   SmallRow Row(int kind);
 
@@ -57,7 +58,9 @@ class RandomValues {
   LeaseRefs Leases();
   absl::InlinedVector<JobId, 1> Jobs();
   EncodableCommand Enqueue();
+  ReleaseCommand Release(std::optional<uint32_t> priority, const FailureText& failure);
   CommandBody Body(size_t kind);
+  CommandBody RowCommand(size_t kind);  // for the catalog or a schedule
 
   Prng prng_;
   std::deque<std::string> kept_;

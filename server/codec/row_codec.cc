@@ -12,7 +12,9 @@ namespace holdfast {
 namespace {
 
 using field_codec::Put;
+using field_codec::PutEach;
 using field_codec::Read;
+using field_codec::ReadEach;
 using field_codec::ReadFlags;
 using field_codec::WriteFixed64;
 using field_codec::WriteVarint;
@@ -27,12 +29,16 @@ constexpr uint8_t kHolderRowVersion3 = 3;
 constexpr uint8_t kJobRowVersion2 = 2;
 // A job with failure records.
 constexpr uint8_t kJobRowVersion3 = 3;
+// A job with a unique key.
+constexpr uint8_t kJobRowVersion4 = 4;
 // A request with its share.
 constexpr uint8_t kRequestRowVersion2 = 2;
 constexpr uint8_t kAppliedRowVersion2 = 2;
 // The globals of a shard with a default retry policy.
 constexpr uint8_t kGlobalsRowVersion2 = 2;
-constexpr uint8_t kInstalling = 1;  // a flag of it
+// Those of a shard that has had a catalog row or a schedule.
+constexpr uint8_t kGlobalsRowVersion3 = 3;
+constexpr uint8_t kInstalling = 1;  // a flag of the applied row
 
 absl::Status Malformed(const char* what, std::string_view value, const ByteReader& in,
                        uint8_t newest_version = kRowVersion) {
@@ -83,7 +89,7 @@ bool ReadLosses(ByteReader* in, Job* job) {
 }
 
 bool ReadTally(ByteReader* in, FailureTally* tally) {
-  if (!Read(in, &tally->count) || tally->count == 0) return false;
+  if (!Read(in, &tally->count)) return false;
   for (uint32_t slot = 0; slot < tally->kept(); ++slot) {
     uint32_t bytes = 0;
     if (!Read(in, &bytes) || bytes > UINT16_MAX) return false;
@@ -94,6 +100,7 @@ bool ReadTally(ByteReader* in, FailureTally* tally) {
 
 // The oldest version that can hold the job.
 uint8_t RowVersionOf(const Job& job) {
+  if (HoldsKey(job)) return kJobRowVersion4;
   if (job.failure_records.count != 0) return kJobRowVersion3;
   return LossesOf(job) != 0 ? kJobRowVersion2 : kRowVersion;
 }
@@ -103,7 +110,7 @@ bool ReadJob(ByteReader* in, Job* job) {
   uint8_t state = 0;
   uint8_t low = 0;
   uint8_t high = 0;
-  if (!in->Fixed8(&version) || version == 0 || version > kJobRowVersion3 || !in->Fixed8(&state) ||
+  if (!in->Fixed8(&version) || version == 0 || version > kJobRowVersion4 || !in->Fixed8(&state) ||
       (state & 0xf) >= kJobStates || (state >> 4) > static_cast<uint8_t>(BuriedReason::kExpired)) {
     return false;
   }
@@ -124,22 +131,46 @@ bool ReadJob(ByteReader* in, Job* job) {
          field(kCurrentLease, &job->current_lease) &&
          (version < kJobRowVersion2 || ReadLosses(in, job)) &&
          (version < kJobRowVersion3 || ReadTally(in, &job->failure_records)) &&
+         (version < kJobRowVersion4 ||
+          field_codec::ReadEnum(in, DedupScope::kDone, &job->key_scope)) &&
          version == RowVersionOf(*job) && in->Done();
 }
 
 // --- Queue rows.
 constexpr uint8_t kHasOptions = 1;
+constexpr uint8_t kHasLevel5Fields = 2;
+constexpr uint32_t kLevel5OptionFields = kFieldMaxRate | kFieldAlertAge;
+
+void PutLevel5Fields(std::string* out, const QueueRecord& queue) {
+  field_codec::PutOptions(out, queue.options, kLevel5OptionFields);
+  PutEach(out, queue.total_failed, queue.total_buried, queue.held_until, queue.bucket.level,
+          queue.bucket.time, queue.bucket.wake, queue.schedule_bytes, queue.paused_since);
+  PutBytes(out, queue.pause_reason);
+}
+bool ReadLevel5Fields(ByteReader* in, QueueRecord* queue) {
+  std::string_view reason;
+  if (!field_codec::ReadOptions(in, kLevel5OptionFields, &queue->options) ||
+      !ReadEach(in, &queue->total_failed, &queue->total_buried, &queue->held_until,
+                &queue->bucket.level, &queue->bucket.time, &queue->bucket.wake,
+                &queue->schedule_bytes, &queue->paused_since) ||
+      !in->Bytes(&reason)) {
+    return false;
+  }
+  queue->pause_reason = reason;
+  return HasLevel5Fields(*queue) && queue->options.max_rate.valid();
+}
 
 bool ReadQueue(ByteReader* in, QueueRecord* record) {
   uint8_t flags = 0;
   std::string_view name;
-  if (!ReadVersion(in) || !ReadFlags(in, kHasOptions, &flags) || !in->Bytes(&name) ||
-      !field_codec::ReadOptions(in, kAllQueueOptionFields, &record->options) ||
+  if (!ReadVersion(in) || !ReadFlags(in, kHasOptions | kHasLevel5Fields, &flags) ||
+      !in->Bytes(&name) ||
+      !field_codec::ReadOptions(in, kFirstLevelOptionFields, &record->options) ||
       !Read(in, &record->created) || !Read(in, &record->paused_until) ||
       !Read(in, &record->pause) || !Read(in, &record->idle_since) || !Read(in, &record->deadline)) {
     return false;
   }
-  record->has_options = flags == kHasOptions;
+  record->has_options = (flags & kHasOptions) != 0;
   record->name = std::string(name);
   for (uint32_t& epoch : record->epochs) Read(in, &epoch);
   for (uint64_t& count : record->counts) Read(in, &count);
@@ -152,7 +183,7 @@ bool ReadQueue(ByteReader* in, QueueRecord* record) {
   Read(in, &record->total_deleted);
   Read(in, &record->total_timeouts);
   Read(in, &record->total_pauses);
-  return in->Done();
+  return ((flags & kHasLevel5Fields) == 0 || ReadLevel5Fields(in, record)) && in->Done();
 }
 
 // --- Small rows.
@@ -169,24 +200,29 @@ bool ReadRow(ByteReader* in, GlobalsRow* row) {
          Read(in, &row->next_queue) && Read(in, &row->next_session) && Read(in, &row->now) &&
          field_codec::ReadSettings(in, &row->settings);
 }
+uint8_t RowVersionOf(const GlobalsRow& row) {
+  if (row.last_version != 0) return kGlobalsRowVersion3;
+  return row.default_retry != RetryPolicy() ? kGlobalsRowVersion2 : kRowVersion;
+}
 std::string EncodeGlobalsRow(const GlobalsRow& row) {
-  const bool has_retry = row.default_retry != RetryPolicy();
+  const uint8_t version = RowVersionOf(row);
   std::string out;
-  PutFixed8(&out, has_retry ? kGlobalsRowVersion2 : kRowVersion);
+  PutFixed8(&out, version);
   PutRow(&out, row);
-  if (has_retry) field_codec::PutRetry(&out, row.default_retry);
+  if (version >= kGlobalsRowVersion2) field_codec::PutRetry(&out, row.default_retry);
+  if (version >= kGlobalsRowVersion3) Put(&out, row.last_version);
   return out;
 }
 absl::StatusOr<SmallRow> DecodeGlobalsRow(std::string_view value) {
   ByteReader in(value);
   GlobalsRow row;
   uint8_t version = 0;
-  bool ok = in.Fixed8(&version) && (version == kRowVersion || version == kGlobalsRowVersion2) &&
-            ReadRow(&in, &row);
-  if (ok && version == kGlobalsRowVersion2) {
-    ok = field_codec::ReadRetry(&in, &row.default_retry) && row.default_retry != RetryPolicy();
-  }
-  if (!ok || !in.Done()) return Malformed("globals", value, in, kGlobalsRowVersion2);
+  const bool ok =
+      in.Fixed8(&version) && ReadRow(&in, &row) &&
+      (version < kGlobalsRowVersion2 || field_codec::ReadRetry(&in, &row.default_retry)) &&
+      (version < kGlobalsRowVersion3 || Read(&in, &row.last_version)) &&
+      version == RowVersionOf(row);
+  if (!ok || !in.Done()) return Malformed("globals", value, in, kGlobalsRowVersion3);
   return SmallRow(row);
 }
 
@@ -291,6 +327,30 @@ bool ReadRow(ByteReader* in, ClusterRecordRow* row) {
   return true;
 }
 
+void PutRow(std::string* out, const CatalogRow& row) {
+  Put(out, row.version);
+  PutBytes(out, row.value);
+}
+bool ReadRow(ByteReader* in, CatalogRow* row) {
+  std::string_view value;
+  if (!Read(in, &row->version) || !in->Bytes(&value)) return false;
+  row->value = value;
+  return true;
+}
+
+void PutRow(std::string* out, const ScheduleRow& row) {
+  PutBytes(out, row.spec);
+  PutEach(out, row.version, row.next, row.shift, row.last_tick, row.last_job, row.runs, row.missed,
+          row.skipped);
+}
+bool ReadRow(ByteReader* in, ScheduleRow* row) {
+  std::string_view spec;
+  if (!in->Bytes(&spec)) return false;
+  row->spec = spec;
+  return ReadEach(in, &row->version, &row->next, &row->shift, &row->last_tick, &row->last_job,
+                  &row->runs, &row->missed, &row->skipped);
+}
+
 template <class Row>
 absl::StatusOr<SmallRow> DecodeAs(const char* what, std::string_view value) {
   ByteReader in(value);
@@ -345,6 +405,7 @@ size_t WriteJobRow(const Job& job, char* out) {
     p = WriteVarint(p, tally.count);
     for (uint32_t slot = 0; slot < tally.kept(); ++slot) p = WriteVarint(p, tally.text_bytes[slot]);
   }
+  if (version >= kJobRowVersion4) *p++ = static_cast<char>(job.key_scope);
   out[0] = static_cast<char>(version);
   out[1] = static_cast<char>(static_cast<uint8_t>(job.state) |
                              static_cast<uint8_t>(job.buried_reason) << 4);
@@ -362,7 +423,7 @@ absl::StatusOr<Job> DecodeJobRow(JobId id, std::string_view value) {
   ByteReader in(value);
   Job job;
   job.id = id;
-  if (!ReadJob(&in, &job)) return Malformed("job", value, in, kJobRowVersion3);
+  if (!ReadJob(&in, &job)) return Malformed("job", value, in, kJobRowVersion4);
   if (MutantIs(Mutant::kDelayIgnoredAfterRestart) && job.state == JobState::kDelayed) {
     job.due = job.created;
   }
@@ -449,9 +510,10 @@ std::string EncodeQueueRow(const QueueRecord& record) {
   std::string out;
   out.reserve(192 + record.name.size());
   PutFixed8(&out, kRowVersion);
-  PutFixed8(&out, record.has_options ? kHasOptions : 0);
+  PutFixed8(&out, static_cast<uint8_t>((record.has_options ? kHasOptions : 0) |
+                                       (HasLevel5Fields(record) ? kHasLevel5Fields : 0)));
   PutBytes(&out, record.name);
-  field_codec::PutOptions(&out, record.options, kAllQueueOptionFields);
+  field_codec::PutOptions(&out, record.options, kFirstLevelOptionFields);
   Put(&out, record.created);
   Put(&out, record.paused_until);
   Put(&out, record.pause);
@@ -468,6 +530,7 @@ std::string EncodeQueueRow(const QueueRecord& record) {
   Put(&out, record.total_deleted);
   Put(&out, record.total_timeouts);
   Put(&out, record.total_pauses);
+  if (HasLevel5Fields(record)) PutLevel5Fields(&out, record);
   return out;
 }
 
@@ -543,6 +606,8 @@ absl::StatusOr<SmallRow> DecodeSmallRow(const SmallRowKey& key, std::string_view
   if (std::holds_alternative<ClusterRecordKey>(key)) {
     return DecodeAs<ClusterRecordRow>("cluster record", value);
   }
+  if (std::holds_alternative<CatalogKey>(key)) return DecodeAs<CatalogRow>("catalog", value);
+  if (std::holds_alternative<ScheduleKey>(key)) return DecodeAs<ScheduleRow>("schedule", value);
   return DecodeAs<GraveRow>("grave", value);
 }
 

@@ -43,6 +43,10 @@ SmallRowKey KeyOfKind(int kind) {
       return SessionOutcomeKey{};
     case 7:
       return ClusterRecordKey{};
+    case 8:
+      return CatalogKey{};
+    case 9:
+      return ScheduleKey{};
     default:
       return GraveKey{};
   }
@@ -107,7 +111,7 @@ void DecodeRow(int kind, std::string_view bytes) {
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (size == 0) return 0;
-  holdfast::DecodeRow(data[0] % 16,
+  holdfast::DecodeRow(data[0] % 18,
                       std::string_view(reinterpret_cast<const char*>(data), size).substr(1));
   return 0;
 }

@@ -50,6 +50,7 @@ TEST(JobRow, LongestRowIsWithinTheBound) {
   job.holder = {NodeId(UINT64_MAX), UINT64_MAX, UINT64_MAX};
   job.losses = UINT32_MAX;
   job.last_try = true;
+  job.key_scope = DedupScope::kDone;
   job.failure_records.count = UINT32_MAX;
   job.failure_records.text_bytes.fill(UINT16_MAX);
   EXPECT_LE(EncodeJobRow(job).size(), kJobRowBytesMax);

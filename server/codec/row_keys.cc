@@ -95,6 +95,13 @@ bool ReadGraveSet(ByteReader* in, SetRef* set) {
   return ReadId(in, &set->queue) && in->BigEndian32(&set->epoch) && ReadHolder(in, &set->holder);
 }
 
+bool ReadKeyText(ByteReader* in, std::string* text) {
+  std::string_view bytes;
+  if (!in->Bytes(&bytes)) return false;
+  *text = bytes;
+  return true;
+}
+
 bool ReadSmallRowKey(ByteReader* in, MetaKind kind, SmallRowKey* out) {
   switch (kind) {
     case MetaKind::kGlobals:
@@ -122,6 +129,12 @@ bool ReadSmallRowKey(ByteReader* in, MetaKind kind, SmallRowKey* out) {
     case MetaKind::kClusterRecord:
       out->emplace<ClusterRecordKey>();
       return true;
+    case MetaKind::kCatalog:
+      return ReadKeyText(in, &out->emplace<CatalogKey>().key);
+    case MetaKind::kSchedule: {
+      auto& key = out->emplace<ScheduleKey>();
+      return ReadKeyText(in, &key.queue) && ReadKeyText(in, &key.name);
+    }
     case MetaKind::kLayout:
     case MetaKind::kApplied:
     case MetaKind::kQueue:
@@ -211,6 +224,13 @@ void SmallRowKeyBytes(ShardId shard, const SmallRowKey& small, std::string* key)
     PutBigEndian64(key, outcome->sequence);
   } else if (std::holds_alternative<ClusterRecordKey>(small)) {
     kind(MetaKind::kClusterRecord);
+  } else if (const auto* entry = std::get_if<CatalogKey>(&small)) {
+    kind(MetaKind::kCatalog);
+    PutBytes(key, entry->key);
+  } else if (const auto* schedule = std::get_if<ScheduleKey>(&small)) {
+    kind(MetaKind::kSchedule);
+    PutBytes(key, schedule->queue);
+    PutBytes(key, schedule->name);
   } else {
     kind(MetaKind::kGrave);
     PutGraveSet(key, std::get<GraveKey>(small).set);

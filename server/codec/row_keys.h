@@ -39,6 +39,8 @@ enum class MetaKind : uint8_t {
   kGrave = 10,          // set kind u8, queue id u64, epoch u32, holder's three u64
   kClusterRecord = 11,
   kRequest = 12,     // expires u64, digest high u64, low u64; 7 was the same without the first
+  kCatalog = 13,     // key, with its length
+  kSchedule = 14,    // queue name and schedule name, each with its length
   kDedupByKey = 64,  // queue id u64, then the dedup key's bytes
   kFailure = 65,     // job id u64, slot u8
 };
@@ -93,7 +95,7 @@ IndexPlaces IndexPlacesOf(JobId job, const JobPlaces& places);
 absl::StatusOr<JobId> ParseJobRowKey(ShardId shard, std::string_view key);
 absl::StatusOr<QueueId> ParseQueueRowKey(ShardId shard, std::string_view key);
 absl::StatusOr<SetKey> ParseIndexKey(ShardId shard, const SetRef& set, std::string_view key);
-// A kMeta key of kind kGlobals..kClusterRecord without kQueue.
+// A kMeta key of kind kGlobals..kSchedule without kQueue.
 absl::StatusOr<SmallRowKey> ParseSmallRowKey(ShardId shard, std::string_view key);
 
 }  // namespace holdfast

@@ -111,6 +111,7 @@ struct JobListQuery {
   uint64_t payload_bytes_max = 0;
   bool stale = false;
   uint32_t failures_max = 0;  // how many failure records of a job to read, from the newest
+  SetOrder order = SetOrder::kAscending;  // kDescending: from the last job, or before `after`
 };
 struct QueueQuery {
   std::string queue;
@@ -135,8 +136,31 @@ struct ReplicasQuery {
 struct ClusterRecordQuery {
   bool stale = false;
 };
-using Query = std::variant<JobQuery, JobListQuery, QueueQuery, QueueListQuery, TotalsQuery,
-                           ReplicasQuery, ClusterRecordQuery>;
+// A page of catalog rows or schedules ends once it has this many bytes.
+inline constexpr size_t kRowPageBytesMax = 1 << 20;
+// The catalog's rows (PutCatalogCommand) whose keys begin with `prefix`, in byte order.
+struct CatalogQuery {
+  std::string prefix = {};
+  std::string after = {};  // exclusive
+  uint32_t limit = 1000;   // [0, 1000]; 0: only the stamp
+  bool stale = false;
+};
+// One schedule, or kScheduleNotFound.
+struct ScheduleQuery {
+  std::string queue = {};
+  std::string name = {};
+  bool stale = false;
+};
+// Schedules in order of (queue, name).
+struct ScheduleListQuery {
+  std::string queue = {};  // empty: of all queues
+  ScheduleKey after = {};  // exclusive
+  uint32_t limit = 100;    // [1, 1000]
+  bool stale = false;
+};
+using Query =
+    std::variant<JobQuery, JobListQuery, QueueQuery, QueueListQuery, TotalsQuery, ReplicasQuery,
+                 ClusterRecordQuery, CatalogQuery, ScheduleQuery, ScheduleListQuery>;
 
 struct JobView {
   Job job;
@@ -150,9 +174,18 @@ struct ReplicaView {
   LogIndex applied;
   uint64_t state_hash = 0;  // Machine::StateHash() there
 };
+struct CatalogEntry {
+  std::string key;
+  uint64_t version = 0;
+  std::string value;
+};
+struct ScheduleView {
+  ScheduleKey key;
+  ScheduleRow row;
+};
 struct QueryResult {
   absl::Status status;
-  OutcomeCode code = OutcomeCode::kOk;  // kOk, kJobNotFound, kQueueNotFound
+  OutcomeCode code = OutcomeCode::kOk;  // kOk, kJobNotFound, kQueueNotFound, kScheduleNotFound
   std::vector<JobView> jobs;
   std::vector<QueueRecord> queues;
   bool more = false;  // lists: there are more after the last one
@@ -165,6 +198,14 @@ struct QueryResult {
   RetryPolicy default_retry;
   bool defaults_differ = false;
   LogTime now;  // the shard's log time at the answer
+  // Job lists: later jobs have ids above `last_job`, and later changes are not before
+  // `applied_time`.
+  JobId last_job = {};
+  LogTime applied_time = {};
+  std::vector<ScheduleView> schedules = {};
+  std::vector<CatalogEntry> catalog = {};
+  // Differs whenever the rows of the prefix's section differ (queue/catalog.h). 0: it has none.
+  uint64_t catalog_stamp = 0;
 };
 using QueryDone = absl::AnyInvocable<void(QueryResult) &&>;
 

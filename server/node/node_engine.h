@@ -131,7 +131,7 @@ class NodeEngine final : private Forwarder {
   LeaderTable* leaders() { return &leaders_; }
   size_t loop_count() const { return loops_.size(); }
   size_t LoopIndexOf(ShardId shard) const { return shard.value() % loops_.size(); }
-  Executor* loop(size_t index) const { return loops_[index].get(); }
+  EventLoop* loop(size_t index) const { return loops_[index].get(); }
   Executor* ReaderOf(ShardId shard) const {
     return readers_[shard.value() % readers_.size()].get();
   }

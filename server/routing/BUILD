@@ -19,6 +19,8 @@ cc_library(
         "multi_reserve_answers.cc",
         "router.cc",
         "router_gathering.cc",
+        "schedule_pages.cc",
+        "schedule_pages.h",
     ],
     hdrs = [
         "holder_shards.h",
@@ -61,6 +63,19 @@ cc_test(
         "//server/codec:payload_codec",
         "//server/routing/testing:test_node",
         "@absl//:strings",
+        "@gtest//:gtest_main",
+    ],
+)
+
+cc_test(
+    name = "features_test",
+    size = "small",
+    srcs = ["features_test.cc"],
+    deps = [
+        ":router",
+        "//queue",
+        "//server/codec:payload_codec",
+        "//server/routing/testing:test_node",
         "@gtest//:gtest_main",
     ],
 )

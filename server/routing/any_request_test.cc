@@ -42,6 +42,7 @@ TEST(AnyRequest, IsAnsweredAndTheShardGoesOn) {
     std::optional<ForwardServer> server;
     const auto start = [&] {
       node.Start();
+      if (seed % 4 != 0) node.OnLoop([&] { node.shard().RaiseTo(kNewestLevel); });
       server.emplace(ForwardServer::Options{.reply_bytes_max = 10'000}, &node.loop(),
                      &node.shard());
     };

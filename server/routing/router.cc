@@ -11,6 +11,7 @@
 #include "server/codec/command_codec.h"
 #include "server/engine/failed_result.h"
 #include "server/routing/router_gathering.h"
+#include "server/routing/schedule_pages.h"
 #include "xxhash.h"
 
 namespace holdfast {
@@ -100,9 +101,22 @@ void Router::Enqueue(std::string_view queue, EnqueueEncoder command, ExecuteDone
   Send(ShardOfQueue(queue), std::move(submission));
 }
 
+// A tick with a job counts as an enqueue.
+void Router::SubmitTick(const Command& command, const TickCommand& tick, ExecuteDone done) {
+  Submission submission;
+  if (tick.job.has_value()) {
+    if (absl::Status full = gate_->Check(); !full.ok()) return std::move(done)(FailedResult(full));
+    submission.jobs = 1;
+  }
+  submission.queue = std::string(tick.queue);
+  submission.command = EncodeCommand(command);
+  submission.done = std::move(done);
+  Send(ShardOfQueue(tick.queue), std::move(submission));
+}
+
 // Sends part(places) to each shard that has items; `part` gives the command for some items.
 template <class Part>
-void Router::Split(const RequestIdentity& request, const std::vector<uint32_t>& shard_of_item,
+void Router::Split(const Command& whole, const std::vector<uint32_t>& shard_of_item,
                    const Part& part, ExecuteDone done) {
   std::map<uint32_t, std::vector<size_t>> places;
   for (size_t i = 0; i < shard_of_item.size(); ++i) places[shard_of_item[i]].push_back(i);
@@ -110,7 +124,8 @@ void Router::Split(const RequestIdentity& request, const std::vector<uint32_t>& 
   auto gathering =
       std::make_shared<Gathering>(places.size(), shard_of_item.size(), std::move(done));
   for (const auto& [shard, some] : places) {
-    Submit(shard, EncodeCommand({.request = request, .body = part(some)}),
+    Submit(shard,
+           EncodeCommand({.request = whole.request, .body = part(some), .scope = whole.scope}),
            [gathering, at = some](ExecuteResult result) { gathering->Add(at, std::move(result)); });
   }
 }
@@ -134,7 +149,7 @@ void Router::ToShardsOf(const Command& command, const Body& body, Refs Body::*re
   });
   if (in_one) return Submit(shards.front(), EncodeCommand(command), std::move(done));
   Split(
-      command.request, shards,
+      command, shards,
       [&](const std::vector<size_t>& places) {
         Body some = body;
         some.*refs = Pick(body.*refs, places);
@@ -155,11 +170,16 @@ void Router::Execute(const Command& command, ExecuteDone done) {
         } else if constexpr (std::is_same_v<Body, ReserveJobCommand>) {
           Body now = body;
           now.holder = holders_->CurrentHolder(body.holder);
-          Submit(ShardOf(body.job), EncodeCommand({.request = request, .body = std::move(now)}),
-                 Leasing(body.holder, ShardOf(body.job), std::move(done)));
+          Submit(
+              ShardOf(body.job),
+              EncodeCommand({.request = request, .body = std::move(now), .scope = command.scope}),
+              Leasing(body.holder, ShardOf(body.job), std::move(done)));
+        } else if constexpr (std::is_same_v<Body, TickCommand>) {
+          SubmitTick(command, body, std::move(done));
         } else if constexpr (requires { body.queue; } && !std::is_same_v<Body, EnqueueCommand>) {
           Submit(ShardOfQueue(body.queue), EncodeCommand(command), std::move(done));
-        } else if constexpr (std::is_same_v<Body, PutClusterRecordCommand>) {
+        } else if constexpr (std::is_same_v<Body, PutClusterRecordCommand> ||
+                             std::is_same_v<Body, PutCatalogCommand>) {
           Submit(0, EncodeCommand(command), std::move(done));
         } else if constexpr (std::is_same_v<Body, CloseHolderCommand> ||
                              std::is_same_v<Body, PutSettingsCommand> ||
@@ -271,7 +291,13 @@ void Router::Ask(Query query, QueryDone done) {
     shard = ShardOfQueue(list->queue);
   } else if (const auto* queue = std::get_if<QueueQuery>(&query)) {
     shard = ShardOfQueue(queue->queue);
-  } else if (std::holds_alternative<ClusterRecordQuery>(query)) {
+  } else if (const auto* schedule = std::get_if<ScheduleQuery>(&query)) {
+    shard = ShardOfQueue(schedule->queue);
+  } else if (const auto* schedules = std::get_if<ScheduleListQuery>(&query)) {
+    if (schedules->queue.empty()) return AskAllShards(query, schedules->limit, std::move(done));
+    shard = ShardOfQueue(schedules->queue);
+  } else if (std::holds_alternative<ClusterRecordQuery>(query) ||
+             std::holds_alternative<CatalogQuery>(query)) {
     shard = 0;
   } else if (const auto* queues = std::get_if<QueueListQuery>(&query)) {
     QueueListQuery share = *queues;
@@ -308,6 +334,7 @@ void Router::AskAllShards(const Query& query, uint32_t limit, QueryDone done) {
         absl::MutexLock lock(&lists->mutex);
         QueryResult& all = lists->result;
         all.status.Update(part.status);
+        if (!part.schedules.empty()) MergeSchedulePage(&part, limit, &all);
         all.more |= part.more;
         all.now = std::max(all.now, part.now);
         all.totals += part.totals;

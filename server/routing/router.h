@@ -61,11 +61,12 @@ class Router final : public Engine {
   void Send(uint32_t shard, Submission submission);
   void Submit(uint32_t shard, std::string command, ExecuteDone done);
   template <class Part>
-  void Split(const RequestIdentity& request, const std::vector<uint32_t>& shard_of_item,
-             const Part& part, ExecuteDone done);
+  void Split(const Command& whole, const std::vector<uint32_t>& shard_of_item, const Part& part,
+             ExecuteDone done);
   // `body` is the command's, and `refs` are the jobs or leases that it is about.
   template <class Body, class Refs>
   void ToShardsOf(const Command& command, const Body& body, Refs Body::*refs, ExecuteDone done);
+  void SubmitTick(const Command& command, const TickCommand& tick, ExecuteDone done);
   void ToAllShards(const Command& command, ExecuteDone done);
   // Notes that `holder` asks `shard` for leases. Returns `done`, extended to end leases that are
   // granted after the holder has closed.
@@ -75,7 +76,7 @@ class Router final : public Engine {
   void ReleaseLeases(uint32_t shard, Holder holder, LeasesAtClose leases, int tries);
   // A reserve over several shards, or with a request id.
   void ReserveInSteps(ReserveId id, ReserveRequest request, ExecuteDone done);
-  // Queues, totals and replicas of all shards; of the queues the first `limit`. The
+  // Queues, schedules, totals and replicas of all shards; of a list the first `limit`. The
   // query's own limit is for each shard, and is raised if it proves too low.
   void AskAllShards(const Query& query, uint32_t limit, QueryDone done);
 

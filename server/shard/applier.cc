@@ -18,6 +18,7 @@ constexpr size_t kRefillsMax = 8;
 // Entries whose rows are fetched before they are pushed, and rows of one of them.
 constexpr size_t kPrefetchesMax = 8;
 constexpr size_t kPrefetchRowsMax = 4096;
+constexpr size_t kCommandsAheadMax = 256;
 
 bool HasColdJobs(const Machine& machine) {
   const Machine::Totals totals = machine.totals();
@@ -39,6 +40,19 @@ void Append(Needs from, Needs* to) {
       return has.set == scan.set && has.from == scan.from && has.limit >= scan.limit;
     });
     if (!known) to->scans.push_back(scan);
+  }
+}
+
+// Adds the keys and jobs that the entry's next commands will ask for. An entry may have thousands
+// of ticks or enqueues with cold keys, and each fetch takes two changes of threads.
+void AddRowsAhead(const Machine& machine, EntryReader rest, Needs* needs) {
+  DecodedCommand next;
+  for (size_t i = 0; i < kCommandsAheadMax && !rest.done() && SizeOf(*needs) < kPrefetchRowsMax;
+       ++i) {
+    if (!rest.Next(&next).ok()) return;
+    Needs ahead = machine.NeedsOf(next.command, rest.log_time());
+    ahead.scans.clear();
+    Append(std::move(ahead), needs);
   }
 }
 
@@ -135,6 +149,7 @@ absl::StatusOr<bool> Applier::ApplyCommands() {
     }
     Needs needs = parts_.machine->NeedsOf(current.command.command, current.reader.log_time());
     if (!needs.empty()) {
+      if (needs.scans.empty()) AddRowsAhead(*parts_.machine, current.reader, &needs);
       awaiting_ = true;
       Fetch(std::move(needs), Purpose::kCommand);
       return false;
@@ -148,6 +163,9 @@ void Applier::ApplyOne() {
   Current& current = *current_;
   Outcome outcome = parts_.machine->Apply(current.command.command, current.reader.log_time());
   if (!outcome.replayed) {
+    if (const auto* tick = std::get_if<TickCommand>(&current.command.command.body)) {
+      current.command.payloads = {tick->payload};
+    }
     for (size_t i = 0; i < current.command.payloads.size() && i < outcome.items.size(); ++i) {
       const ItemOutcome& item = outcome.items[i];
       if (item.code != OutcomeCode::kOk || item.deduplicated) continue;

@@ -1,27 +1,19 @@
 #include "server/shard/offer.h"
 
+#include "queue/hand_out_limits.h"
+
 namespace holdfast {
-namespace {
-
-uint64_t LeaseRoomOf(const QueueRecord& queue, LogTime now) {
-  if (queue.paused_until > now) return 0;
-  const uint64_t cap = queue.options.max_reserved;
-  const uint64_t reserved = queue.counts[static_cast<int>(JobState::kReserved)];
-  return cap == 0 ? UINT64_MAX : cap - std::min(cap, reserved);
-}
-
-}  // namespace
 
 uint64_t LeaseRoom(const Machine& machine, std::string_view queue) {
   const QueueRecord* const record = machine.FindQueue(queue);
-  return record == nullptr ? UINT64_MAX : LeaseRoomOf(*record, machine.now());
+  return record == nullptr ? UINT64_MAX : HandOutRoom(*record, machine.now());
 }
 
-uint64_t AvailableJobs(const Machine& machine, std::string_view queue) {
+uint64_t AvailableJobs(const Machine& machine, std::string_view queue, LogTime at) {
   const QueueRecord* const record = machine.FindQueue(queue);
   if (record == nullptr) return 0;
   return std::min<uint64_t>(record->counts[static_cast<int>(JobState::kReady)],
-                            LeaseRoomOf(*record, machine.now()));
+                            HandOutRoom(*record, std::max(at, machine.now())));
 }
 
 bool MayFindJob(const Machine& machine, std::string_view queue) {
@@ -31,9 +23,10 @@ bool MayFindJob(const Machine& machine, std::string_view queue) {
 Offer OfferNow(const Machine& machine, const std::vector<std::string>& queues, uint32_t max) {
   Offer offer;
   for (const std::string& name : queues) {
-    if (!MayFindJob(machine, name)) continue;
+    const uint64_t jobs = std::min<uint64_t>(AvailableJobs(machine, name), max);
+    if (jobs == 0) continue;
     const SetRef set = machine.StateSet(machine.FindQueue(name)->id, JobState::kReady);
-    for (const Job& job : machine.HotRange(set, SetKey::Min(), max)) {
+    for (const Job& job : machine.HotRange(set, SetKey::Min(), jobs)) {
       offer.heads.push_back({job.priority, job.created, job.id});
     }
     bool cold = false;

@@ -59,6 +59,7 @@ Shard::Shard(const Options& options, Parts parts)
       answers_(&*machine_, &payloads_),
       barriers_(parts_.executor, &applier_, &leadership_),
       queries_({.shard = options.shard,
+                .shards = options.machine.shards,
                 .executor = parts_.executor,
                 .reader = parts_.reader,
                 .machine = &*machine_,
@@ -270,9 +271,9 @@ void Shard::OnApplied(Applier::Applied applied) {
   for (Proposer::InFlight& entry : lost) {
     GiveBack(source_, std::move(entry), absl::UnavailableError("another leader took over"));
   }
+  const LogTime now = slots.empty() ? LogTime() : TimeNow();
   if (!slots.empty()) {
     CHECK_EQ(slots.size(), applied.outcomes.size());
-    const LogTime now = TimeNow();
     auto payload = std::make_move_iterator(applied.payloads.begin());
     for (size_t i = 0; i < slots.size(); ++i) {
       const auto end = payload + static_cast<ptrdiff_t>(applied.outcomes[i].grants.size());
@@ -290,7 +291,9 @@ void Shard::OnApplied(Applier::Applied applied) {
     }
     answers_.DeliverCold();
   }
-  waiting_.Wake(&*machine_, &proposer_, parts_.executor->MonotonicMicros());
+  waiting_.Wake(&*machine_, &proposer_, parts_.executor->MonotonicMicros(),
+                leading() ? now : LogTime());
+  if (leading()) notices_.SendChangedSchedules(*machine_);
   barriers_.Release();
   flush_.ResumeFreeze();
   applier_.Refill();
@@ -340,6 +343,7 @@ void Shard::OnLeaderStart(Term) {
   }
   SchedulePump();
   if (source_ != nullptr) source_->OnLeading();
+  notices_.SendSchedules(*machine_);
 }
 
 void Shard::OnLeaderStop(const absl::Status& why) {

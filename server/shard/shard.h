@@ -31,6 +31,7 @@
 #include <memory>
 #include <optional>
 #include <string_view>
+#include <utility>
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
@@ -125,6 +126,12 @@ class Shard final : public StateMachine {
   // The shard's feature level is to be at least this, as soon as it leads. Commands that need a
   // higher level than it has are refused UNIMPLEMENTED.
   void RaiseTo(FeatureLevel level);
+
+  // Calls `changed` when this replica begins to lead, and then after each entry that changed a
+  // schedule. It may submit commands. nullptr ends the calls.
+  void WatchSchedules(std::function<void()> changed) {
+    notices_.WatchSchedules(std::move(changed));
+  }
 
   // --- On every replica.
   // Calls the waiter's `done` with kOk and no grants when this replica knows of a job for it.

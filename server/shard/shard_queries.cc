@@ -8,6 +8,8 @@
 
 #include "absl/status/status.h"
 #include "base/check.h"
+#include "queue/catalog.h"
+#include "queue/schedule_table.h"
 #include "server/engine/failed_result.h"
 #include "server/shard/answers.h"
 #include "server/shard/overlay/cold_reader.h"
@@ -35,6 +37,18 @@ SetKey KeyOf(const Job& job) { return PlacesOf(job).state_key; }
 SetKey After(SetKey key) {
   if (key.id != UINT64_MAX) return {key.key, key.id + 1};
   return key.key == UINT64_MAX ? SetKey::Max() : SetKey{key.key + 1, 0};
+}
+
+// The first place that the list may include.
+SetKey ListStart(const JobListQuery& query) {
+  const SetKey after = query.after;
+  if (query.order == SetOrder::kAscending) return after == SetKey() ? SetKey::Min() : After(after);
+  if (after == SetKey()) return SetKey::Max();
+  return after.id > 0 ? SetKey{after.key, after.id - 1} : SetKey{after.key - 1, UINT64_MAX};
+}
+
+bool ComesBefore(SetKey a, SetKey b, SetOrder order) {
+  return order == SetOrder::kAscending ? a < b : b < a;
 }
 
 }  // namespace
@@ -142,8 +156,8 @@ void ShardQueries::Answer(const JobListQuery& query, QueryDone done) {
   }
   const SetRef set = machine_->StateSet(queue->id, query.state);
   if (!machine_->IsFullyHot(set)) return ListDurable(query, set, std::move(done));
-  const SetKey from = query.after == SetKey() ? SetKey::Min() : After(query.after);
-  std::vector<Job> jobs = machine_->HotRange(set, from, size_t{query.limit} + 1);
+  const SetKey from = ListStart(query);
+  std::vector<Job> jobs = machine_->HotRange(set, from, size_t{query.limit} + 1, query.order);
   const bool more = jobs.size() > query.limit;
   if (more) jobs.pop_back();
   FinishList(query, std::move(jobs), more, std::move(done));
@@ -151,12 +165,13 @@ void ShardQueries::Answer(const JobListQuery& query, QueryDone done) {
 
 // Merges the set's members in the store with those in memory, which are newer.
 void ShardQueries::ListDurable(JobListQuery query, SetRef set, QueryDone done) {
-  const SetKey from = query.after == SetKey() ? SetKey::Min() : After(query.after);
+  const SetKey from = ListStart(query);
   parts_.reader->Post([this, query = std::move(query), set, from,
                        snapshot = parts_.applier->snapshot(), releases = parts_.overlay->releases(),
                        done = std::move(done)]() mutable {
     Needs needs;
-    needs.scans.push_back({.set = set, .from = from, .limit = size_t{query.limit} + 1});
+    needs.scans.push_back(
+        {.set = set, .from = from, .limit = size_t{query.limit} + 1, .order = query.order});
     absl::StatusOr<Loaded> loaded = FetchNeeds(*snapshot, parts_.shard, needs);
     snapshot.reset();
     parts_.executor->Post([this, query = std::move(query), set, from, releases,
@@ -170,12 +185,15 @@ void ShardQueries::ListDurable(JobListQuery query, SetRef set, QueryDone done) {
         return Answer(query, std::move(done));
       }
       const Loaded::Scan& scan = current->scans.front();
-      // Beyond the last row that was read, the store may have members that memory lacks.
-      const SetKey end = scan.exhausted ? SetKey::Max() : scan.last;
-      std::vector<Job> jobs = machine_->HotRange(set, from, size_t{query.limit} + 1);
+      std::vector<Job> jobs = machine_->HotRange(set, from, size_t{query.limit} + 1, query.order);
       jobs.insert(jobs.end(), scan.jobs.begin(), scan.jobs.end());
-      std::erase_if(jobs, [&](const Job& job) { return KeyOf(job) > end; });
-      const auto before = [](const Job& a, const Job& b) { return KeyOf(a) < KeyOf(b); };
+      // Beyond the last row that was read, the store may have members that memory lacks.
+      std::erase_if(jobs, [&](const Job& job) {
+        return !scan.exhausted && ComesBefore(scan.last, KeyOf(job), query.order);
+      });
+      const auto before = [&](const Job& a, const Job& b) {
+        return ComesBefore(KeyOf(a), KeyOf(b), query.order);
+      };
       std::sort(jobs.begin(), jobs.end(), before);
       const auto same = [](const Job& a, const Job& b) { return a.id == b.id; };
       jobs.erase(std::unique(jobs.begin(), jobs.end(), same), jobs.end());
@@ -207,6 +225,8 @@ void ShardQueries::FinishList(const JobListQuery& query, std::vector<Job> jobs, 
     result.last = KeyOf(job);
   }
   result.more = more;
+  result.last_job = JobId(machine_->totals().enqueued * parts_.shards + parts_.shard.value());
+  result.applied_time = machine_->now();
   QueryDone finish = AddFailures(&result, query.failures_max, std::move(done));
   AddPayloads(std::move(result), query.payload_bytes_max, std::move(finish));
 }
@@ -293,6 +313,46 @@ void ShardQueries::Answer(const TotalsQuery&, QueryDone done) {
 void ShardQueries::Answer(const ClusterRecordQuery&, QueryDone done) {
   QueryResult result = ResultNow();
   result.cluster_record = machine_->cluster_record();
+  std::move(done)(std::move(result));
+}
+
+void ShardQueries::Answer(const CatalogQuery& query, QueryDone done) {
+  QueryResult result = ResultNow();
+  result.catalog_stamp = machine_->catalog().StampOf(query.prefix);
+  const Catalog::Rows& rows = machine_->catalog().rows();
+  auto row =
+      query.after < query.prefix ? rows.lower_bound(query.prefix) : rows.upper_bound(query.after);
+  for (size_t bytes = 0; row != rows.end() && row->first.starts_with(query.prefix); ++row) {
+    result.more = result.catalog.size() >= query.limit || bytes >= kRowPageBytesMax;
+    if (result.more) break;
+    result.catalog.push_back({row->first, row->second.version, row->second.value});
+    bytes += row->second.value.size();
+  }
+  std::move(done)(std::move(result));
+}
+
+void ShardQueries::Answer(const ScheduleQuery& query, QueryDone done) {
+  QueryResult result = ResultNow();
+  const ScheduleKey key = {query.queue, query.name};
+  if (const ScheduleRow* row = machine_->schedules().Find(key)) {
+    result.schedules.push_back({key, *row});
+  } else {
+    result.code = OutcomeCode::kScheduleNotFound;
+  }
+  std::move(done)(std::move(result));
+}
+
+void ShardQueries::Answer(const ScheduleListQuery& query, QueryDone done) {
+  QueryResult result = ResultNow();
+  const ScheduleTable::ByName& rows = machine_->schedules().by_name();
+  auto row = rows.upper_bound(std::max(query.after, ScheduleKey{.queue = query.queue}));
+  for (size_t bytes = 0; row != rows.end(); ++row) {
+    if (!query.queue.empty() && row->first.queue != query.queue) break;
+    result.more = result.schedules.size() >= query.limit || bytes >= kRowPageBytesMax;
+    if (result.more) break;
+    result.schedules.push_back({row->first, row->second});
+    bytes += row->second.spec.size();
+  }
   std::move(done)(std::move(result));
 }
 

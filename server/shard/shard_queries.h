@@ -30,6 +30,7 @@ class ShardQueries {
  public:
   struct Parts {
     ShardId shard;
+    uint32_t shards = 1;
     Executor* executor = nullptr;
     Executor* reader = nullptr;  // where blocking reads run
     const Machine* machine = nullptr;
@@ -57,6 +58,9 @@ class ShardQueries {
   void Answer(const TotalsQuery& query, QueryDone done);
   void Answer(const ReplicasQuery& query, QueryDone done);
   void Answer(const ClusterRecordQuery& query, QueryDone done);
+  void Answer(const CatalogQuery& query, QueryDone done);
+  void Answer(const ScheduleQuery& query, QueryDone done);
+  void Answer(const ScheduleListQuery& query, QueryDone done);
   void AnswerJob(const JobQuery& query, const Job& job, QueryDone done);
   void ListDurable(JobListQuery query, SetRef set, QueryDone done);
   void FinishList(const JobListQuery& query, std::vector<Job> jobs, bool more, QueryDone done);

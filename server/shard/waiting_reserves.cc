@@ -50,14 +50,15 @@ void WaitingReserves::Tried(const Waiter& waiter, const Outcome& outcome) {
   if (outcome.replayed || !took_what_it_could) passed_on_.insert(queues.begin(), queues.end());
 }
 
-void WaitingReserves::Wake(Machine* machine, Proposer* proposer, int64_t now_micros) {
+void WaitingReserves::Wake(Machine* machine, Proposer* proposer, int64_t now_micros,
+                           LogTime log_now) {
   std::vector<std::string> queues = machine->TakeWakeups();
   for (const std::string& queue : queues) passed_on_.erase(queue);
   queues.insert(queues.end(), passed_on_.begin(), passed_on_.end());
   passed_on_.clear();
   if (table_.size() == 0) return;
   for (const std::string& queue : queues) {
-    uint64_t jobs = AvailableJobs(*machine, queue);
+    uint64_t jobs = AvailableJobs(*machine, queue, log_now);
     MakeOffers(queue, {.jobs = jobs, .spare = kSpareOffers}, now_micros);
     while (jobs > 0) {
       WaiterPtr waiter = table_.TakeForGrant(queue);

@@ -50,8 +50,9 @@ class WaitingReserves {
   // them on.
   void Tried(const Waiter& waiter, const Outcome& outcome);
   // Wakes reserves of the queues in which jobs became available: they are proposed again, or get
-  // their offer.
-  void Wake(Machine* machine, Proposer* proposer, int64_t now_micros);
+  // their offer. `log_now`: the leader's log time, which is ahead of the machine's by a commit.
+  // Rate tokens have accrued in between.
+  void Wake(Machine* machine, Proposer* proposer, int64_t now_micros, LogTime log_now = LogTime());
   // Repeats the offers that are due.
   void OfferAgain(const Machine& machine, int64_t now_micros);
   // Answers those whose deadline has come.

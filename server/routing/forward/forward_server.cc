@@ -50,11 +50,14 @@ void ForwardServer::Execute(const ForwardRequest& request, ExecuteDone done) {
   }
   const Command& command = decoded->command;
   const auto* const enqueue = std::get_if<EnqueueCommand>(&command.body);
-  if (enqueue != nullptr && !AreWhole(*enqueue, decoded->payloads)) {
+  const auto* const tick = std::get_if<TickCommand>(&command.body);
+  const bool ticks_job = tick != nullptr && tick->job.has_value();
+  if ((enqueue != nullptr && !AreWhole(*enqueue, decoded->payloads)) ||
+      (ticks_job && PayloadDigest(tick->payload) != tick->job->payload_digest)) {
     return std::move(done)(FailedResult(absl::InvalidArgumentError(
         "a forwarded command: a job's payload was damaged in transit; nothing was done")));
   }
-  if (enqueue != nullptr && options_.gate != nullptr) {
+  if ((enqueue != nullptr || ticks_job) && options_.gate != nullptr) {
     if (absl::Status full = options_.gate->Check(); !full.ok()) {
       return std::move(done)(FailedResult(std::move(full)));
     }

@@ -133,17 +133,19 @@ absl::Status FetchDedup(const StateSnapshot& snapshot, ShardId shard, const Need
 // The places of at most `limit` members of the set, and for kDedup the members themselves.
 absl::StatusOr<std::vector<SetKey>> ScanPlaces(const StateSnapshot& snapshot, ShardId shard,
                                                const Needs::Scan& need, Loaded::Scan* out) {
-  const KeyRange range = SetRange(shard, need.set, need.from);
+  const bool backward = need.order == SetOrder::kDescending;
+  KeyRange range = SetRange(shard, need.set, need.from);
+  if (backward) range = {IndexPrefix(shard, need.set), range.begin + '\0'};
   std::vector<SetKey> places;
   absl::Status error;
-  std::string begin = range.begin;
   out->exhausted = false;
   while (!out->exhausted && places.size() < need.limit) {
     const ScanRange rows = {
-        .begin = begin,
+        .begin = range.begin,
         .end = range.end,
         .rows_max = std::min<uint64_t>(need.limit - places.size(), kRowsPerScan),
-        .bytes_max = kScanBytesMax};
+        .bytes_max = kScanBytesMax,
+        .backward = backward};
     const auto visit = [&](std::string_view key, std::string_view value) {
       absl::StatusOr<SetKey> place = ParseIndexKey(shard, need.set, key);
       if (place.ok() && need.set.kind == SetKind::kDedup) {
@@ -164,7 +166,7 @@ absl::StatusOr<std::vector<SetKey>> ScanPlaces(const StateSnapshot& snapshot, Sh
     ASSIGN_OR_RETURN(ScanEnd end, snapshot.Scan(Table::kIndex, rows, visit));
     RETURN_IF_ERROR(error);
     out->exhausted = end.reached_end;
-    begin = std::move(end.next);
+    (backward ? range.end : range.begin) = std::move(end.next);
   }
   return places;
 }
@@ -200,6 +202,33 @@ absl::Status FetchScan(const StateSnapshot& snapshot, ShardId shard, const Needs
   return absl::OkStatus();
 }
 
+// Adds the unique keys that these jobs hold. Those of a deleted queue may be gone already.
+absl::Status FetchJobKeys(const StateSnapshot& snapshot, ShardId shard,
+                          const std::vector<Job>& jobs, std::vector<DedupRecord>* records) {
+  std::vector<const Job*> owners;
+  std::vector<std::string> keys;
+  for (const Job& job : jobs) {
+    if (!HoldsKey(job)) continue;
+    owners.push_back(&job);
+    keys.push_back(IndexKey(shard, {SetKind::kDedup, job.queue, 0, Holder()}, KeyPlaceOf(job.id)));
+  }
+  if (keys.empty()) return absl::OkStatus();
+  absl::Status error;
+  const auto found = [&](size_t i, std::optional<std::string_view> value) {
+    if (!value.has_value()) return;
+    absl::StatusOr<DedupRecord> record =
+        DecodeDedupIndexRow(owners[i]->queue, KeyPlaceOf(owners[i]->id), *value);
+    if (record.ok()) {
+      records->push_back(*std::move(record));
+    } else {
+      error = RowError(record.status(), "kIndex", keys[i]);
+    }
+  };
+  const std::vector<std::string_view> views(keys.begin(), keys.end());
+  RETURN_IF_ERROR(snapshot.MultiGet(Table::kIndex, views, Reach::kDevice, found));
+  return error;
+}
+
 // Visits all rows of a range; stops at the first error of `visit`.
 absl::Status ForEachRow(
     const StateSnapshot& snapshot, Table table, const KeyRange& range,
@@ -231,11 +260,13 @@ absl::StatusOr<Loaded> FetchNeeds(const StateSnapshot& snapshot, ShardId shard,
                                   const Needs& needs) {
   Loaded loaded;
   RETURN_IF_ERROR(FetchJobs(snapshot, shard, needs, &loaded));
+  RETURN_IF_ERROR(FetchJobKeys(snapshot, shard, loaded.jobs, &loaded.job_keys));
   for (const Needs::Dedup& need : needs.dedups) {
     RETURN_IF_ERROR(FetchDedup(snapshot, shard, need, &loaded));
   }
   for (const Needs::Scan& need : needs.scans) {
     RETURN_IF_ERROR(FetchScan(snapshot, shard, need, &loaded));
+    RETURN_IF_ERROR(FetchJobKeys(snapshot, shard, loaded.scans.back().jobs, &loaded.job_keys));
   }
   return loaded;
 }
@@ -259,10 +290,11 @@ std::optional<Loaded> FilterLoaded(Loaded loaded, uint64_t releases, const Dirty
   std::erase_if(loaded.dedups, [&](const Loaded::Dedup& d) {
     return overlay.IsDirty(d.queue, d.key) && !overlay.IsGone(d.queue, d.key);
   });
+  const auto is_dirty_key = [&](const DedupRecord& d) { return overlay.IsDirty(d.queue, d.key); };
+  std::erase_if(loaded.job_keys, is_dirty_key);
   for (Loaded::Scan& scan : loaded.scans) {
     std::erase_if(scan.jobs, is_dirty_job);
-    std::erase_if(scan.dedups,
-                  [&](const DedupRecord& d) { return overlay.IsDirty(d.queue, d.key); });
+    std::erase_if(scan.dedups, is_dirty_key);
   }
   return loaded;
 }
@@ -336,9 +368,10 @@ absl::Status ReadRecords(const StateSnapshot& snapshot, ShardId shard,
     return absl::OkStatus();
   };
   RETURN_IF_ERROR(ForEachRow(snapshot, Table::kMeta, MetaRange(shard, MetaKind::kQueue), on_queue));
-  for (const MetaKind kind : {MetaKind::kGlobals, MetaKind::kHolder, MetaKind::kNodeFloor,
-                              MetaKind::kRequest, MetaKind::kSession, MetaKind::kSessionOutcome,
-                              MetaKind::kGrave, MetaKind::kClusterRecord}) {
+  for (const MetaKind kind :
+       {MetaKind::kGlobals, MetaKind::kHolder, MetaKind::kNodeFloor, MetaKind::kRequest,
+        MetaKind::kSession, MetaKind::kSessionOutcome, MetaKind::kGrave, MetaKind::kClusterRecord,
+        MetaKind::kCatalog, MetaKind::kSchedule}) {
     RETURN_IF_ERROR(ForEachRow(snapshot, Table::kMeta, MetaRange(shard, kind), on_row));
   }
   return absl::OkStatus();
