@@ -50,11 +50,7 @@ EngineCluster::EngineCluster(const Schedule& schedule, holdfast::EventQueue* eve
                                .timeline = timeline,
                                .checker = &checker_,
                                .stats = stats,
-                               .engine_at = [this](Slot slot) -> Engine* {
-                                 EngineNode* const node = Find(slot);
-                                 if (node == nullptr || !node->up()) return nullptr;
-                                 return &node->engine();
-                               }}) {
+                               .engine_at = [this](Slot slot) { return EngineAt(slot); }}) {
   const Setup& setup = schedule.setup;
   const EngineSurroundings around{.setup = &setup,
                                   .events = events,
@@ -116,6 +112,11 @@ EngineNode* EngineCluster::Leader() {
 EngineNode* EngineCluster::Find(Slot slot) {
   if (slot == kLeaderSlot) return Leader();
   return slot < nodes_.size() ? nodes_[slot].get() : nullptr;
+}
+
+Engine* EngineCluster::EngineAt(Slot slot) {
+  EngineNode* const node = Find(slot);
+  return node != nullptr && node->up() ? &node->engine() : nullptr;
 }
 
 bool EngineCluster::ConfigurationUnderWay() const {

@@ -42,6 +42,8 @@ class EngineCluster final : public EngineHost, public RaftChecker::Disks {
   RaftChecker& checker() { return checker_; }
   const LogTimeJudge& log_time() const { return log_time_; }
   JobClients& clients() { return clients_; }
+  // nullptr: the node is down, or nobody leads.
+  Engine* EngineAt(Slot slot);
   uint64_t hash() const { return hash_; }
   // nullopt: every enqueue is answered and every living member has applied the whole log.
   // Otherwise what is missing.

@@ -12,6 +12,7 @@
 #include "server/codec/entry_time.h"
 #include "server/routing/forward/forward_server.h"
 #include "server/routing/router.h"
+#include "server/schedule/ticker.h"
 #include "server/shard/holder_registry.h"
 #include "server/shard/overlay/flush_batch.h"
 #include "server/shard/snapshot/snapshot_pins.h"
@@ -191,8 +192,9 @@ struct EngineNode::Run {
         leader_client({.shard = ShardId(), .self = node->replica_, .wait_micros = 400'000},
                       {.executor = &loop, .shard = &shard, .holders = &holders, .forwarder = node}),
         forward_server(ForwardServer::Options(), &loop, &shard),
-        router({{&loop, &leader_client}}, &holders, Admission::Limits(), Info(node),
-               &enqueue_gate) {
+        router({{&loop, &leader_client}}, &holders, Admission::Limits(), Info(node), &enqueue_gate),
+        ticker(&loop, &shard, &router,
+               [node](const ScheduleKey&, const absl::Status& why) { node->OnFatal(why); }) {
     shard.Attach(&log, &leader_client);
     router.SetServing(true);
   }
@@ -220,6 +222,7 @@ struct EngineNode::Run {
   ForwardServer forward_server;
   EnqueueGate enqueue_gate;
   Router router;
+  Ticker ticker;
 };
 
 void EngineNode::WatchedClock::CatchUp() {
@@ -315,8 +318,8 @@ void EngineNode::Start(const std::vector<ReplicaId>& initial_voters) {
     delivered_ = applied->position.index;
     const absl::Status status = run_->log.Start(*applied);
     if (!status.ok()) return OnFatal(status);
-    // Other runs stay at the first level.
-    if (around_.seed % 4 != 0) run_->shard.RaiseTo(kNewestLevel);
+    if (around_.setup->newest_level) run_->shard.RaiseTo(kNewestLevel);
+    run_->ticker.Start();
   });
   FlushAgain();
   SaveClockAgain();

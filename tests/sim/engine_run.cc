@@ -1,6 +1,7 @@
 #include "tests/sim/engine_run.h"
 
 #include <functional>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -8,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/testing/simulated_executor.h"
 #include "tests/sim/engine_cluster.h"
+#include "tests/sim/feature_workloads.h"
 #include "tests/sim/ledger.h"
 #include "tests/support/checkers.h"
 
@@ -48,6 +50,7 @@ class EngineRun {
         cluster_(schedule, &events_, &timeline_, &stats_, &trace_) {}
 
   RunResult Run() {
+    if (schedule_.setup.job_features) StartFeatures();
     for (const Action& action : schedule_.actions) {
       timeline_.At(action.at, [this, &action] { cluster_.Do(action); });
     }
@@ -57,9 +60,11 @@ class EngineRun {
     while (!done_ && !checker.violation().has_value()) {
       if (++stats_.steps > kStepsMax) checker.Fail("bounded steps", "a run that does not end");
       if (!events_.RunOne() || timeline_.now() > end) {
-        checker.Fail("progress",
-                     absl::StrCat(cluster_.Unsettled().value_or("jobs are left"), " ",
-                                  kProgressWithin.count() / 1000, " ms after everything healed"));
+        checker.Fail(
+            "progress",
+            absl::StrCat(cluster_.Unsettled().value_or(Unfinished() == nullptr ? "the run goes on"
+                                                                               : Unfinished()),
+                         " ", kProgressWithin.count() / 1000, " ms after everything healed"));
       }
     }
     if (done_) Judge();
@@ -72,6 +77,22 @@ class EngineRun {
   }
 
  private:
+  void StartFeatures() {
+    features_.emplace(schedule_.seed, PatientClient::Surroundings{.setup = &schedule_.setup,
+                                                                  .timeline = &timeline_,
+                                                                  .checker = &cluster_.checker(),
+                                                                  .stats = &stats_,
+                                                                  .engine_at = [this](Slot slot) {
+                                                                    return cluster_.EngineAt(slot);
+                                                                  }});
+  }
+
+  // nullptr once all clients are done.
+  const char* Unfinished() {
+    if (!cluster_.clients().drained()) return "jobs are left";
+    return features_.has_value() ? features_->Unfinished() : nullptr;
+  }
+
   void Heal() {
     if (trace_.on()) trace_.Line("*** everything heals");
     cluster_.Heal();
@@ -102,8 +123,9 @@ class EngineRun {
       const auto span = timeline_.now() - schedule_.setup.faults_end;
       stats_.heal_micros = stats_.heal_micros_max = static_cast<uint64_t>(span.count());
       Drain();
+      if (features_.has_value()) features_->Finish();
     }
-    if (settled && cluster_.clients().drained()) {
+    if (settled && Unfinished() == nullptr) {
       done_ = true;
       return;
     }
@@ -130,6 +152,7 @@ class EngineRun {
   ExecutorTimeline timeline_;
   RunStats stats_;
   Trace trace_;
+  std::optional<FeatureWorkloads> features_;  // outlives the nodes, which hold its callbacks
   EngineCluster cluster_;
   size_t answered_before_ = 0;
   bool enqueues_ended_ = false;

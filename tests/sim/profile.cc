@@ -131,7 +131,9 @@ void DrawFaults(Prng& random, ActionKind kind, Schedule* schedule) {
 
 void DrawClients(Prng& random, Layer layer, Schedule* schedule) {
   const Setup& setup = schedule->setup;
-  const uint64_t every = Pick<uint64_t>(random, {4'000, 8'000, 8'000, 30'000});
+  uint64_t every = Pick<uint64_t>(random, {4'000, 8'000, 8'000, 30'000});
+  // The features take a third of the load, so a run costs about the same with them.
+  if (setup.job_features) every += every / 2;
   const uint64_t reads_per_10 = Pick<uint64_t>(random, {0, 2, 6});
   for (uint64_t at = random.Below(every); at < static_cast<uint64_t>(setup.faults_end.count());
        at += 1 + random.Below(2 * every)) {
@@ -229,12 +231,13 @@ std::vector<Profile> EngineProfiles() {
        WithLinks({kCrash, kMembers, kFlush, kTransfer}),
        {kWipe}},
       {"everything",
-       "the engine, every fault",
+       "the engine, every fault, with rates, unique keys and schedules",
        Layer::kEngine,
        WithLinks({kCrash, kPause, kSlowDisk, kFailWrite, kTransfer},
                  {kMembers, kFlush, kCutLog, kWipe, kClockStep}),
        {},
-       {kClocksBack, kReboot}},
+       {kClocksBack, kReboot},
+       Workload::kJobsAndFeatures},
   };
 }
 
@@ -264,6 +267,8 @@ Schedule DrawSchedule(const Profile& profile, uint64_t seed) {
   schedule.seed = seed;
   schedule.profile = std::string(profile.name);
   Setup& setup = schedule.setup;
+  setup.newest_level = seed % 4 != 0;
+  setup.job_features = setup.newest_level && profile.workload == Workload::kJobsAndFeatures;
   DrawRaft(random, &setup);
   DrawSurroundings(random, &setup);
   DrawLostMinority(random, &setup);

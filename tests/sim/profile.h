@@ -19,6 +19,8 @@ enum class Layer : uint8_t {
   kEngine,  // Group, shard engine and queue machine
 };
 
+enum class Workload : uint8_t { kJobs, kJobsAndFeatures };
+
 struct Profile {
   std::string_view name;
   std::string_view what;  // one line, for --help
@@ -27,6 +29,7 @@ struct Profile {
   std::vector<ActionKind> always;
   // Each in about a quarter of the seeds, drawn apart: the rest of a schedule is as without them.
   std::vector<ActionKind> apart = {};
+  Workload workload = Workload::kJobs;
 };
 
 const std::vector<Profile>& Profiles();

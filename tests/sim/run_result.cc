@@ -36,6 +36,10 @@ constexpr Column kColumns[] = {
     {"transfers", &RunStats::transfers},
     {"clock steps", &RunStats::clock_steps},
     {"reboots", &RunStats::reboots},
+    {"rate-limited hand-outs", &RunStats::limited_hand_outs},
+    {"unique enqueues", &RunStats::unique_enqueues},
+    {"ticks", &RunStats::ticks},
+    {"missed ticks", &RunStats::missed_ticks},
 };
 
 std::string WithCommas(uint64_t n) {

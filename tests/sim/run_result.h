@@ -37,6 +37,10 @@ struct RunStats {
   uint64_t transfers = 0;
   uint64_t clock_steps = 0;
   uint64_t reboots = 0;
+  uint64_t limited_hand_outs = 0;
+  uint64_t unique_enqueues = 0;
+  uint64_t ticks = 0;
+  uint64_t missed_ticks = 0;
   uint64_t heal_micros = 0;      // the sum, and the longest, of the time from healing to progress
   uint64_t heal_micros_max = 0;  // of one run
 

@@ -105,6 +105,8 @@ struct Setup {
   // The engine.
   uint64_t keep_bytes = 1 << 20;    // of the log, beyond what is flushed
   uint64_t hot_jobs_max = 1 << 20;  // in memory
+  bool newest_level = true;         // false: the shard stays at the first feature level
+  bool job_features = false;        // feature_workloads.h runs too
 
   // How clocks run: node i's is fast by this many of 1,000 (negative: slow).
   std::vector<int32_t> drift_per_1000;

@@ -47,6 +47,11 @@ TEST_P(Sim, NoPromiseIsBroken) {
   EXPECT_GT(stats.acknowledged, stats.runs);
   EXPECT_GT(stats.leader_changes, stats.runs);
   EXPECT_GT(stats.lost, stats.runs);
+  if (profile.workload != Workload::kJobsAndFeatures) return;
+  EXPECT_GT(stats.limited_hand_outs, stats.runs);
+  EXPECT_GT(stats.unique_enqueues, stats.runs);
+  EXPECT_GT(stats.ticks, stats.runs);
+  EXPECT_GT(stats.missed_ticks, 0u);
 }
 
 // Each of these has once shown a defect that none of the first seeds shows.

@@ -1,0 +1,73 @@
+// Sends each request to one node after another until it is answered. Commands carry a request id,
+// so they take effect exactly once, and a workload can keep an exact model of the state.
+//
+// Thread-safety: thread-compatible. Ownership: the surroundings outlive it.
+
+#ifndef HOLDFAST_TESTS_SIM_PATIENT_CLIENT_H_
+#define HOLDFAST_TESTS_SIM_PATIENT_CLIENT_H_
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/prng.h"
+#include "server/engine/engine.h"
+#include "tests/sim/raft_checker.h"
+#include "tests/sim/run_result.h"
+#include "tests/sim/schedule.h"
+#include "tests/sim/timeline.h"
+
+namespace holdfast::sim {
+
+class PatientClient {
+ public:
+  struct Surroundings {
+    const Setup* setup;
+    Timeline* timeline;
+    RaftChecker* checker;
+    RunStats* stats;
+    std::function<Engine*(Slot)> engine_at;  // nullptr: the node is down
+  };
+  using OnOutcome = std::function<void(const Outcome&)>;
+  // Never expires during a run.
+  static constexpr LogDuration kLongLease = LogDuration::Seconds(30 * 86'400);
+
+  PatientClient(uint64_t seed, Surroundings around) : random_(seed), around_(std::move(around)) {}
+
+  // The text that a command or job points to must live as long as the run.
+  void Execute(const CommandBody& body, OnOutcome done);
+  void Enqueue(const std::string& queue, const std::vector<JobSpec>& jobs, OnOutcome done);
+  void Ask(const Query& query, std::function<void(const QueryResult&)> done);
+  // Tries once. The status is not OK if no answer came in time.
+  void TryReserve(const std::string& queue, uint32_t max, SimTime wait,
+                  std::function<void(const ExecuteResult&)> done);
+
+  // Runs `next` after a random time up to `longest`.
+  void Think(SimTime longest, std::function<void()> next);
+  // Fails the run unless `holds`, and returns `holds`.
+  bool Expect(bool holds, const char* rule, const std::string& otherwise) const;
+  Prng& random() { return random_; }
+  RunStats& stats() const { return *around_.stats; }
+
+ private:
+  template <class Result>
+  using Done = std::function<void(const Result&)>;
+  template <class Result>
+  using Send = std::function<void(Engine*, Done<Result>)>;
+
+  template <class Result>
+  void Try(const Send<Result>& send, SimTime timeout, Done<Result> done);
+  template <class Result>
+  void Insist(Send<Result> send, Done<Result> done);
+  RequestIdentity NewRequest();
+
+  Prng random_;
+  const Surroundings around_;
+};
+
+}  // namespace holdfast::sim
+
+#endif  // HOLDFAST_TESTS_SIM_PATIENT_CLIENT_H_
