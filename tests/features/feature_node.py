@@ -1,0 +1,47 @@
+"""A node with its command line."""
+
+import json
+import shlex
+import subprocess
+from typing import Any
+
+from tests.features.job_times import LEASE_S, tick_time
+from tests.http.http_node import HOLDFAST, JSON, PATIENCE_S, Node, wait_for
+
+
+class FeatureNode(Node):
+    def text(self, command: str, code: int = 0) -> str:
+        """Returns the command's output, or its errors if `code` is not 0."""
+        run = subprocess.run(
+            [HOLDFAST, "--endpoint", self.ports()["grpc"], f"--timeout={PATIENCE_S}s",
+             *shlex.split(command)],
+            capture_output=True, text=True, timeout=2 * PATIENCE_S, check=False)
+        self._test.assertEqual(run.returncode, code, f"{command}: {run.stderr}")
+        return run.stderr if code else run.stdout
+
+    def cli(self, command: str) -> Any:
+        return json.loads(self.text(f"--format json {command}") or "null")
+
+    def schedules(self, method: str, status: int = 200, **fields: Any) -> Any:
+        answer = self.request("POST", f"/v1/Schedules/{method}", json.dumps(fields).encode(), JSON)
+        self._test.assertEqual(answer[0], status, answer[1])
+        return json.loads(answer[1])
+
+    def await_count(self, queue: str, counter: str, least: int) -> None:
+        """Waits for a counter of the schedule that is named after its queue."""
+        wait_for(lambda: self.cli(f"schedule get {queue} --queue {queue}")[counter] >= least)
+
+    def reserve(self, queue: str, wait_s: int = 0, jobs: int = 1) -> Any:
+        return self.call("Reserve", queues=[queue], wait=f"{wait_s}s", max_jobs=jobs,
+                         lease=f"{LEASE_S}s").get("jobs", [])
+
+    def take_ticks(self, queue: str) -> list[float]:
+        """Reserves all ready jobs and returns their ticks."""
+        ticks: list[float] = []
+        while jobs := self.reserve(queue, jobs=1000):
+            ticks += map(tick_time, jobs)
+        return ticks
+
+    def kill(self) -> None:
+        self.process.kill()
+        self.process.wait()
