@@ -1,0 +1,138 @@
+// Retries, moves or deletes many jobs: a count first, then a task on the server.
+
+import { call, messageOf } from '../lib/api.js';
+import { box, h, show } from '../lib/dom.js';
+import { apiState, jobFilter, matches } from '../lib/filter.js';
+import { capitalize, number, parseCount, plural } from '../lib/format.js';
+import { ask } from '../parts/dialog.js';
+import { facts, note } from '../parts/elements.js';
+import { field } from '../parts/forms.js';
+import { followTask } from '../parts/task_progress.js';
+
+/** @import { Params } from '../lib/route.js' */
+/** @typedef {keyof typeof EFFECTS} Verb */
+/**
+ * @typedef {object} Selection
+ * @property {string} queue
+ * @property {string} state
+ * @property {Params} filter Includes the bound of the list that the user saw.
+ * @property {string[]} [ids] Only these jobs.
+ * @property {string} [description] The filter in words.
+ */
+
+const EFFECTS = {
+  retry: 'The jobs become ready at once.',
+  move: 'Each job gets a new id and loses its failures. Buried jobs arrive ready. Pause the queue first if workers might take a job during the move.',
+  delete: 'You cannot undo this. To keep the jobs, move them to a queue without workers instead.',
+};
+const COUNT_PAGES_MAX = 500;
+const COUNT_SCAN_LIMIT = 20_000;
+
+/**
+ * Yields the running total after each page.
+ * @param {Selection} selection
+ */
+async function* count({ queue, state, filter, ids }) {
+  if (ids) {
+    yield { jobs: ids.length, complete: true };
+    return;
+  }
+  const request = {
+    queue,
+    state: apiState(state),
+    filter: jobFilter(filter),
+    scan_limit: COUNT_SCAN_LIMIT,
+    page_token: '',
+  };
+  let jobs = 0;
+  for (let page = 0; page < COUNT_PAGES_MAX; ++page) {
+    const answer = await call('Manage/CountJobs', request);
+    jobs += Number(answer.matching_jobs);
+    request.page_token = answer.next_page_token;
+    yield { jobs, complete: !request.page_token };
+    if (!request.page_token) return;
+  }
+}
+
+/**
+ * Writes the count into the dialog's button. It stops when the dialog closes.
+ * @param {Verb} verb
+ * @param {Selection} selection
+ * @param {HTMLButtonElement} confirm
+ * @param {Element} status
+ */
+async function showCount(verb, selection, confirm, status) {
+  confirm.disabled = true;
+  try {
+    for await (const { jobs, complete } of count(selection)) {
+      if (!confirm.isConnected) return;
+      const amount = `${complete ? '' : 'at least '}${plural(jobs, 'job')}`;
+      show(confirm, `${capitalize(verb)} ${amount} of ${selection.queue}`);
+      show(status, number(jobs), !complete && ' counted so far. The task takes all that match.');
+      confirm.disabled = jobs === 0;
+    }
+  } catch (error) {
+    show(status, h('span', { class: 'bad' }, messageOf(error)));
+  }
+}
+
+/**
+ * @param {Verb} verb
+ * @param {Selection} selection
+ * @param {Params} values
+ */
+function command(verb, { queue, state, filter, ids = [] }, { target, rate = '' }) {
+  const perSecond = Number(parseCount(rate));
+  const flags = { queue, state, to: target?.trim(), bound: filter.bound, rate: perSecond };
+  return [
+    'jobs',
+    verb,
+    ...Object.entries(flags).flatMap(([name, value]) => (value ? [`--${name}=${value}`] : [])),
+    ...matches(filter).map((match) => `--match=${match}`),
+    ...ids.map((id) => `--id=${id}`),
+  ];
+}
+
+/**
+ * @param {Verb} verb
+ * @param {Selection} selection
+ * @param {() => void} [onStart]
+ */
+export function bulk(verb, selection, onStart) {
+  const { queue, state, filter, ids, description } = selection;
+  const status = h('span', {}, 'Counting…');
+  const scope = ids ? 'Only the selected jobs' : (description ?? matches(filter).join(', '));
+  const dialog = ask({
+    title: `${capitalize(verb)} ${state} jobs`,
+    content: [
+      facts({ Queue: queue, Filter: scope || `All ${state} jobs`, Jobs: status }),
+      h('p', {}, EFFECTS[verb]),
+      box(
+        'fields',
+        verb === 'move' && field('Target queue', 'target', { required: true }),
+        field('Jobs per second', 'rate', { value: 5000 }),
+      ),
+      note(
+        'Jobs that arrived after the list was drawn are not affected. The task continues if you close this page.',
+      ),
+    ],
+    confirm: capitalize(verb),
+    danger: verb === 'delete',
+    command: (values) => command(verb, selection, values),
+    async action({ target, rate }, request_id) {
+      const spec = {
+        action: /** @type {Api.TaskAction} */ (`TASK_ACTION_${verb.toUpperCase()}`),
+        queue,
+        state: apiState(state),
+        filter: jobFilter(filter),
+        job_ids: ids,
+        target_queue: target?.trim(),
+        jobs_per_second: Number(parseCount(rate)),
+      };
+      void followTask(await call('Manage/StartTask', { spec, request_id }));
+      onStart?.();
+    },
+  });
+  const confirm = /** @type {HTMLButtonElement} */ (dialog.querySelector('footer > :last-child'));
+  void showCount(verb, selection, confirm, status);
+}

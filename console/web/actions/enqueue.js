@@ -1,0 +1,72 @@
+import { call } from '../lib/api.js';
+import { encodeBody } from '../lib/body.js';
+import { box } from '../lib/dom.js';
+import { parseAttributes } from '../lib/filter.js';
+import { parseCount, parseDuration } from '../lib/format.js';
+import { go, href } from '../lib/route.js';
+import { ask } from '../parts/dialog.js';
+import { choice, field, textArea } from '../parts/forms.js';
+import { notify } from '../parts/notices.js';
+
+/** @import { Values } from '../parts/forms.js' */
+
+const SCOPES = {
+  DEDUP_SCOPE_WINDOW: 'For the dedup window',
+  DEDUP_SCOPE_WAITING: 'While it waits',
+  DEDUP_SCOPE_DONE: 'Until it is done',
+};
+const REPEATS = { ON_REPEAT_KEEP: 'Keep the earlier job', ON_REPEAT_REPLACE: 'Replace it' };
+
+/**
+ * @param {Values} values
+ * @returns {Api.Request<Api.JobSpec>}
+ */
+function toJob({ body, attributes, priority, delay, key, scope, repeat }) {
+  return {
+    body: encodeBody(body),
+    attributes: parseAttributes(attributes),
+    priority: priority.trim() ? Number(parseCount(priority)) : undefined,
+    delay: parseDuration(delay),
+    ...(key && {
+      dedup_key: key,
+      dedup_scope: /** @type {Api.DedupScope} */ (scope),
+      on_repeat: /** @type {Api.OnRepeat} */ (repeat),
+    }),
+  };
+}
+
+/** @param {string} [queue] */
+export function enqueue(queue) {
+  ask({
+    title: 'Enqueue a job',
+    content: [
+      field('Queue', 'queue', { value: queue, required: true }),
+      textArea('Body', 'body'),
+      textArea('Attributes (NAME=VALUE, one per line)', 'attributes'),
+      box(
+        'fields',
+        field('Priority', 'priority', { value: 1024, hint: '0 is the most urgent.' }),
+        field('Delay', 'delay', { hint: 'Such as 10m.' }),
+      ),
+      box(
+        'fields',
+        field('Dedup key', 'key'),
+        choice('Unique', 'scope', SCOPES),
+        choice('On a repeat', 'repeat', REPEATS),
+      ),
+    ],
+    confirm: 'Enqueue job',
+    async action(values, request_id) {
+      const { results } = await call('Holdfast/Enqueue', {
+        queue: values.queue.trim(),
+        jobs: [toJob(values)],
+        request_id,
+      });
+      const { job_id: id, error, deduplicated, replaced } = results[0];
+      if (error) throw new Error(error.message);
+      if (deduplicated) notify(`Job ${id} already has this key, so nothing was added.`);
+      else notify(`Enqueued job ${id}${replaced ? ', which replaced the earlier job' : ''}.`);
+      go(href('job', { id }));
+    },
+  });
+}

@@ -1,0 +1,115 @@
+// Pauses, resumes, purges and deletes a queue.
+
+import { call } from '../lib/api.js';
+import { box, h } from '../lib/dom.js';
+import { STATES } from '../lib/filter.js';
+import { parseDuration, plural } from '../lib/format.js';
+import { refresh } from '../lib/live.js';
+import { go, href, reload } from '../lib/route.js';
+import { button } from '../parts/buttons.js';
+import { ask } from '../parts/dialog.js';
+import { field } from '../parts/forms.js';
+import { notify } from '../parts/notices.js';
+
+/** @param {string} queue */
+function pause(queue) {
+  ask({
+    title: `Pause ${queue}`,
+    content: [
+      h(
+        'p',
+        {},
+        'Workers get no more jobs from this queue. Current leases continue, and producers can still enqueue.',
+      ),
+      box(
+        'fields',
+        field('Reason', 'reason', { maxlength: 255 }),
+        field('Duration', 'duration', { hint: 'Such as 30m. Empty: until you resume it.' }),
+      ),
+    ],
+    confirm: `Pause ${queue}`,
+    command: ({ reason, duration }) => [
+      'pause',
+      queue,
+      ...(reason ? [`--reason=${reason}`] : []),
+      ...(duration.trim() ? [`--for=${parseDuration(duration)}`] : []),
+    ],
+    async action({ reason, duration }) {
+      await call('Holdfast/PauseQueue', { queue, reason, duration: parseDuration(duration) });
+      notify(`Paused ${queue}.`);
+    },
+  });
+}
+
+/** @param {string} queue */
+async function resume(queue) {
+  await call('Holdfast/ResumeQueue', { queue });
+  notify(`Resumed ${queue}.`);
+  refresh();
+}
+
+/** @param {Api.Queue} queue */
+export function pauseButtons({ name, paused, hold_end_time }) {
+  if (paused) return button('Resume', () => resume(name));
+  return [
+    hold_end_time && button('End hold', () => resume(name)),
+    button('Pause', () => pause(name)),
+  ];
+}
+
+/**
+ * Asks for the queue's name before an action that deletes all its jobs.
+ * @param {string} name
+ * @param {{title: string, effect: string, command: string[], action: (requestId: string) =>
+ *   Promise<void>}} question
+ */
+async function askByName(name, { title, effect, command, action }) {
+  const { counts } = await call('Holdfast/GetQueue', { name });
+  const jobs = STATES.reduce((sum, state) => sum + Number(counts?.[state]), 0);
+  ask({
+    title,
+    content: [
+      h(
+        'p',
+        {},
+        `This deletes every job, including those that workers hold and those that arrive before you confirm. ${effect} You cannot undo this.`,
+      ),
+      field("Type the queue's name to confirm", 'typed', { required: true }),
+    ],
+    confirm: `${title} (${plural(jobs, 'job')})`,
+    danger: true,
+    command: () => command,
+    action({ typed }, requestId) {
+      if (typed.trim() !== name) throw new Error(`The name does not match "${name}".`);
+      return action(requestId);
+    },
+  });
+}
+
+/** @param {string} queue */
+export function purgeQueue(queue) {
+  return askByName(queue, {
+    title: `Purge ${queue}`,
+    effect: 'The queue keeps its options and schedules.',
+    command: ['purge', queue],
+    async action(request_id) {
+      const { deleted_jobs } = await call('Holdfast/PurgeQueue', { queue, request_id });
+      notify(`Purged ${plural(deleted_jobs, 'job')} from ${queue}.`);
+      reload();
+    },
+  });
+}
+
+/** @param {string} name */
+export function deleteQueue(name) {
+  return askByName(name, {
+    title: `Delete queue ${name}`,
+    effect: 'It also deletes the options and schedules.',
+    command: ['queue', 'delete', name],
+    async action(request_id) {
+      const { deleted_jobs } = await call('Holdfast/DeleteQueue', { name, request_id });
+      notify(`Deleted queue ${name} and ${plural(deleted_jobs, 'job')}.`);
+      go(href('queues'));
+    },
+  });
+}

@@ -1,0 +1,170 @@
+// Creates, edits, runs, pauses and deletes a schedule (docs/schedules.md).
+
+import { call, ignoring, messageOf } from '../lib/api.js';
+import { bodyText, decodeBody, encodeBody } from '../lib/body.js';
+import { box, h, show } from '../lib/dom.js';
+import { exactSpan, parseDuration } from '../lib/format.js';
+import { refresh } from '../lib/live.js';
+import { go, href } from '../lib/route.js';
+import { time } from '../lib/time.js';
+import { button } from '../parts/buttons.js';
+import { ask } from '../parts/dialog.js';
+import { note } from '../parts/elements.js';
+import { afterTyping, choice, field, textArea, valuesOf } from '../parts/forms.js';
+import { notify } from '../parts/notices.js';
+
+/** @import { Values } from '../parts/forms.js' */
+
+/** @type {Record<string, string>} */
+export const MISSED = {
+  MISSED_TICKS_ONE: 'Run the latest',
+  MISSED_TICKS_ALL: 'Run all',
+  MISSED_TICKS_NONE: 'Run none',
+};
+
+/** @param {Api.Timing} [timing] */
+export function timingText(timing) {
+  return timing && (timing.cron || `every ${exactSpan(timing.every)}`);
+}
+
+/** @param {Values} values */
+function toTiming({ when, zone }) {
+  const [, interval] = /^(?:every\s*)?((?:[\d.]+\s*(?:ms|[smhd])\s*)+)$/i.exec(when.trim()) ?? [];
+  return interval
+    ? { every: parseDuration(interval) }
+    : { cron: when.trim(), time_zone: zone.trim() };
+}
+
+/** @param {Api.Tick[]} ticks */
+export function tickList(ticks) {
+  return box(
+    '',
+    ticks.map((tick) => box('spread', h('code', {}, tick.local_time), note(time(tick.time)))),
+  );
+}
+
+/**
+ * @param {HTMLFormElement} form
+ * @param {Element} preview
+ */
+function previewWhileTyping(form, preview) {
+  let shown = '';
+  async function update() {
+    const timing = toTiming(valuesOf(form));
+    const key = JSON.stringify(timing);
+    if (key === shown || timing.cron === '') return;
+    shown = key;
+    const content = await call('Schedules/PreviewSchedule', { timing }).then(
+      ({ ticks }) => tickList(ticks),
+      (error) => box('bad', messageOf(error)),
+    );
+    if (key === shown) show(preview, content);
+  }
+  form.oninput = afterTyping(update);
+  void update();
+}
+
+/** @param {Partial<Api.Schedule>} schedule */
+function fields({ queue, name, timing, job, missed, no_overlap }) {
+  const identity = { required: true, readonly: Boolean(name) };
+  const body = bodyText(decodeBody(job?.body ?? ''));
+  return [
+    box(
+      'fields',
+      field('Name', 'name', { value: name, ...identity }),
+      field('Queue', 'queue', { value: queue, ...identity }),
+    ),
+    box(
+      'fields',
+      field('When', 'when', {
+        value: timingText(timing),
+        required: true,
+        hint: '0 3 * * *, @daily or every 90s',
+      }),
+      field('Time zone', 'zone', {
+        value: timing?.time_zone,
+        hint: 'Such as Europe/Berlin. Empty: UTC.',
+      }),
+    ),
+    box(
+      'fields',
+      choice('Missed ticks', 'missed', MISSED, missed),
+      choice(
+        'If the last job is not done',
+        'overlap',
+        { run: 'Run anyway', skip: 'Skip the tick' },
+        no_overlap ? 'skip' : 'run',
+      ),
+    ),
+    body === undefined
+      ? note('The body is binary, and stays as it is.')
+      : textArea('Body', 'body', body),
+  ];
+}
+
+/**
+ * Creates a schedule if the argument has no name.
+ * @param {Partial<Api.Schedule>} schedule
+ */
+export function editSchedule(schedule) {
+  const preview = box('preview', note('Enter a timing to see the next runs.'));
+  const form = ask({
+    title: schedule.name ? `Edit ${schedule.name}` : 'New schedule',
+    content: [fields(schedule), h('h3', {}, 'Next runs'), preview],
+    confirm: 'Save schedule',
+    async action(values) {
+      const id = { queue: values.queue.trim(), name: values.name.trim() };
+      if (!schedule.name && (await call('Schedules/GetSchedule', id).catch(ignoring(403, 404)))) {
+        throw new Error(`${id.queue} already has a schedule named ${id.name}.`);
+      }
+      // A text area changes line endings, so an untouched body keeps its original bytes.
+      const job =
+        values.body === shownBody
+          ? schedule.job
+          : { ...schedule.job, body: encodeBody(values.body) };
+      await call('Schedules/PutSchedule', {
+        ...id,
+        job,
+        timing: toTiming(values),
+        missed: /** @type {Api.MissedTicks} */ (values.missed),
+        no_overlap: values.overlap === 'skip',
+      });
+      notify(`Saved ${id.name}.`);
+      go(href('schedule', id));
+    },
+  });
+  const shownBody = valuesOf(form).body;
+  previewWhileTyping(form, preview);
+}
+
+/** @param {Api.Schedule} schedule */
+export function scheduleButtons({ queue, name, paused }) {
+  return [
+    button('Run now', async () => {
+      const { job_id, skipped } = await call('Schedules/RunSchedule', { queue, name });
+      notify(
+        skipped ? `Skipped, because job ${job_id} already exists.` : `Enqueued job ${job_id}.`,
+      );
+    }),
+    button(paused ? 'Resume' : 'Pause', async () => {
+      await call(paused ? 'Schedules/ResumeSchedule' : 'Schedules/PauseSchedule', { queue, name });
+      refresh();
+    }),
+  ];
+}
+
+/** @param {Api.Schedule} schedule */
+export function deleteSchedule({ queue, name }) {
+  ask({
+    title: `Delete ${name}`,
+    content: h('p', {}, `The schedule stops for good. Its jobs stay in ${queue}.`),
+    confirm: `Delete schedule ${name}`,
+    danger: true,
+    command: () => ['schedule', 'delete', name, '--queue', queue],
+    async action() {
+      await call('Schedules/DeleteSchedule', { queue, name });
+      notify(`Deleted schedule ${name}.`);
+      go(href('schedules'));
+    },
+  });
+}

@@ -1,0 +1,71 @@
+// Calls the node's JSON API (docs/http.md). The types in `Api` come from docs/openapi.json.
+
+const TIMEOUT_MS = 30_000;
+
+export class ApiError extends Error {
+  /**
+   * @param {string} message
+   * @param {number} status The HTTP status, or 0 without an answer.
+   */
+  constructor(message, status) {
+    super(message);
+    this.status = status;
+  }
+}
+
+/** @param {unknown} error */
+export function messageOf(error) {
+  return error instanceof Error ? error.message : String(error);
+}
+
+/**
+ * For `catch`: turns errors with one of these HTTP statuses into undefined.
+ * @param {number[]} statuses
+ * @returns {(error: unknown) => undefined}
+ */
+export function ignoring(...statuses) {
+  return (error) => {
+    if (!(error instanceof ApiError && statuses.includes(error.status))) throw error;
+  };
+}
+
+/**
+ * @param {string} path Relative to the page, so that a proxy can serve the console under a prefix.
+ * @param {object} [request] Without one, the method is GET.
+ * @returns {Promise<unknown>}
+ */
+export async function send(path, request) {
+  const response = await fetch(path, {
+    method: request ? 'POST' : 'GET',
+    // The login cookie counts only with this header, which other sites cannot send.
+    headers: { 'Content-Type': 'application/json', 'X-Holdfast-Console': '1' },
+    body: JSON.stringify(request),
+    signal: AbortSignal.timeout(TIMEOUT_MS),
+  }).catch(() => {
+    throw new ApiError(`The node at ${location.host} does not answer.`, 0);
+  });
+  // A proxy's error page is not JSON.
+  const answer = await response.json().catch(() => undefined);
+  if (response.ok && answer) return answer;
+  if (response.status === 401 && path.startsWith('v1/'))
+    dispatchEvent(new Event('unauthenticated'));
+  throw new ApiError(
+    answer?.message ?? `The answer is not JSON (HTTP status ${response.status}).`,
+    response.status,
+  );
+}
+
+/**
+ * Throws an ApiError if the call fails as a whole.
+ * @template {keyof Api.Methods} Method
+ * @param {Method} method
+ * @param {Api.Request<Api.Methods[Method]['request']>} request
+ */
+export function call(method, request) {
+  return /** @type {Promise<Api.Methods[Method]['response']>} */ (send(`v1/${method}`, request));
+}
+
+/** Makes a repeated request safe. crypto.randomUUID is missing without HTTPS. */
+export function newRequestId() {
+  return crypto.getRandomValues(new Uint32Array(4)).join('-');
+}

@@ -1,0 +1,76 @@
+// Builds elements. A string always becomes a text node, never markup.
+
+/** @typedef {Node | string | false | null | undefined | Children} Child */
+/** @typedef {Child[]} Children */
+/**
+ * @typedef {Record<string, string | number | boolean | undefined | ((event: never) => unknown)>}
+ *   Attributes
+ */
+
+/**
+ * @param {Child} child
+ * @returns {(Node | string)[]}
+ */
+export function flatten(child) {
+  if (Array.isArray(child)) return child.flatMap(flatten);
+  return child ? [child] : [];
+}
+
+/**
+ * @template {Element} E
+ * @param {E} element
+ * @param {Attributes} attributes
+ * @param {Child} children
+ */
+function fill(element, attributes, children) {
+  for (const [name, value] of Object.entries(attributes)) {
+    if (typeof value === 'function') Reflect.set(element, name, value);
+    else if (value === true) element.setAttribute(name, '');
+    else if (value !== false && value !== undefined) element.setAttribute(name, String(value));
+  }
+  element.append(...flatten(children));
+  return element;
+}
+
+/**
+ * Creates an HTML element. Attributes that are functions become event handlers.
+ * @template {keyof HTMLElementTagNameMap} Tag
+ * @param {Tag} tag
+ * @param {Attributes} attributes
+ * @param {Children} children
+ */
+export function h(tag, attributes = {}, ...children) {
+  return fill(document.createElement(tag), attributes, children);
+}
+
+/**
+ * @param {'svg' | 'path'} tag
+ * @param {Attributes} attributes
+ * @param {Children} children
+ */
+export function svg(tag, attributes, ...children) {
+  return fill(document.createElementNS('http://www.w3.org/2000/svg', tag), attributes, children);
+}
+
+/**
+ * @param {string} classes
+ * @param {Children} children
+ */
+export function box(classes, ...children) {
+  return h('div', { class: classes }, children);
+}
+
+/**
+ * @param {Element} parent
+ * @param {Children} children
+ */
+export function show(parent, ...children) {
+  parent.replaceChildren(...flatten(children));
+}
+
+/** @param {string} id */
+export function byId(id) {
+  const element = document.getElementById(id);
+  if (!element) throw new Error(`The page has no element #${id}.`);
+  return element;
+}

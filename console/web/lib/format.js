@@ -1,0 +1,136 @@
+// Numbers and durations as text, and back.
+
+const NUMBER = new Intl.NumberFormat('en-US', { maximumFractionDigits: 1 });
+/** @type {Record<string, number>} */
+const UNIT_SECONDS = { d: 86_400, h: 3_600, m: 60, s: 1, ms: 0.001 };
+
+/** @param {number | string} value The API sends 64-bit integers as strings. */
+export function number(value = 0) {
+  return NUMBER.format(Number(value) < 100 ? Number(value) : Math.round(Number(value)));
+}
+
+/**
+ * "1 job", "1,204 jobs".
+ * @param {number | string} count
+ * @param {string} noun
+ */
+export function plural(count, noun) {
+  return `${number(count)} ${noun}${Number(count) === 1 ? '' : 's'}`;
+}
+
+/** @param {number | string} count */
+export function bytes(count = 0) {
+  const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB', 'EiB'];
+  const power = Math.floor(Math.log2(Math.max(1, Number(count))) / 10);
+  return `${number(Number(count) / 1024 ** power)} ${units[power]}`;
+}
+
+/** The seconds in one of the API's durations, such as "1.5s". */
+export function seconds(duration = '0s') {
+  return parseFloat(duration);
+}
+
+/**
+ * Seconds in their two largest units: "3h 5m".
+ * @param {number} total
+ */
+export function span(total) {
+  if (total > 0 && total < 1) return `${number(total * 1000)}ms`;
+  const units = Object.entries(UNIT_SECONDS).filter(([, size]) => size >= 1 && size <= total);
+  let rest = total;
+  const parts = units.slice(0, 2).flatMap(([unit, size]) => {
+    const count = Math.floor(rest / size);
+    rest %= size;
+    return count > 0 ? [`${count}${unit}`] : [];
+  });
+  return parts.join(' ') || '0s';
+}
+
+/**
+ * One of the API's durations without rounding, as parseDuration reads it. Empty for 0.
+ * @param {string} [duration]
+ */
+export function exactSpan(duration) {
+  const total = seconds(duration);
+  const [unit, size] = Object.entries(UNIT_SECONDS).find(
+    ([, size]) => size >= 1 && total % size === 0,
+  ) ?? ['s', 1];
+  return total === 0 ? '' : `${total / size}${unit}`;
+}
+
+/**
+ * Turns "1h 30m" into the API's "5400s", and empty text into undefined.
+ * @param {string} text
+ */
+export function parseDuration(text) {
+  if (text.trim() === '') return undefined;
+  let total = 0;
+  const rest = text.toLowerCase().replace(/(\d+(?:\.\d+)?)\s*(ms|[smhd])/g, (_, count, unit) => {
+    total += Number(count) * UNIT_SECONDS[unit];
+    return '';
+  });
+  if (rest.trim()) throw new Error(`"${text}" is not a duration. Write it like 30s, 5m or 1h 30m.`);
+  return `${Number(total.toFixed(6))}s`;
+}
+
+/**
+ * Turns "10,000" into "10000", and empty text into "0".
+ * @param {string} text
+ */
+export function parseCount(text) {
+  const digits = text.trim().replace(/[, _](?=\d{3}(\D|$))/g, '');
+  if (!/^\d*$/.test(digits)) throw new Error(`"${text}" is not a whole number.`);
+  return digits || '0';
+}
+
+/**
+ * An enum value without the two words of its type: JOB_STATE_READY becomes "ready".
+ * @param {string} value
+ */
+export function words(value) {
+  return value.split('_').slice(2).join(' ').toLowerCase();
+}
+
+/** @param {string} text */
+export function capitalize(text) {
+  return text.charAt(0).toUpperCase() + text.slice(1);
+}
+
+/**
+ * @param {string} text
+ * @param {number} length
+ */
+export function shorten(text, length) {
+  return text.length > length ? `${text.slice(0, length)}…` : text;
+}
+
+/**
+ * A `holdfast` command that is safe to paste into a POSIX shell.
+ * @param {string[]} args
+ */
+export function commandLine(args) {
+  const quoted = args.map((arg) =>
+    /^[\w./:=+-]+$/.test(arg) ? arg : `'${arg.replaceAll("'", "'\\''")}'`,
+  );
+  return ['holdfast', ...quoted].join(' ');
+}
+
+/**
+ * "100/s" or "5/10m". Empty without a limit.
+ * @param {Api.RateLimit} [limit]
+ */
+export function rate(limit) {
+  if (!limit?.jobs) return '';
+  return `${limit.jobs}/${exactSpan(limit.period).replace(/^1(?=[a-z])/, '') || 's'}`;
+}
+
+/**
+ * The inverse of `rate`.
+ * @param {string} text
+ */
+export function parseRate(text) {
+  if (text.trim() === '') return undefined;
+  const [, jobs, count, unit] = /^(\d[\d, ]*)\/\s*([\d.]*)\s*([smhd])$/i.exec(text.trim()) ?? [];
+  if (!jobs) throw new Error(`"${text}" is not a rate. Write it like 100/s, 500/h or 5/10m.`);
+  return { jobs: Number(parseCount(jobs)), period: parseDuration(`${count || 1}${unit}`) };
+}

@@ -1,0 +1,136 @@
+// The frame of the page: navigation, search, keys and login.
+
+import { call, messageOf } from './lib/api.js';
+import { byId, h, show } from './lib/dom.js';
+import { capitalize } from './lib/format.js';
+import { rowsNow, stopRegions } from './lib/live.js';
+import { go, href, route } from './lib/route.js';
+import { setClock, updateTimes } from './lib/time.js';
+import { editSettings } from './actions/settings.js';
+import { button } from './parts/buttons.js';
+import { banner, heading, tab } from './parts/elements.js';
+import { clusterView } from './views/cluster.js';
+import { failuresView } from './views/failures.js';
+import { findView } from './views/find.js';
+import { jobView } from './views/job.js';
+import { loginView, readSession, sessionButton } from './views/login.js';
+import { overviewView } from './views/overview.js';
+import { queueView } from './views/queue.js';
+import { queuesView } from './views/queues.js';
+import { schedulesView, scheduleView } from './views/schedules.js';
+import { tasksView } from './views/tasks.js';
+import { workersView } from './views/workers.js';
+
+/** @import { Child } from './lib/dom.js' */
+/** @import { Params } from './lib/route.js' */
+
+const TIME_UPDATE_MS = 5_000;
+
+/**
+ * Views without a parent appear in the navigation.
+ * @type {{name: string, draw: (params: Params) => Child, parent?: string}[]}
+ */
+const VIEWS = [
+  { name: 'overview', draw: overviewView },
+  { name: 'queues', draw: queuesView },
+  { name: 'failures', draw: failuresView },
+  { name: 'workers', draw: workersView },
+  { name: 'schedules', draw: schedulesView },
+  { name: 'tasks', draw: tasksView },
+  { name: 'cluster', draw: clusterView },
+  { name: 'queue', draw: queueView, parent: 'queues' },
+  { name: 'job', draw: jobView, parent: 'queues' },
+  { name: 'find', draw: findView, parent: 'queues' },
+  { name: 'schedule', draw: scheduleView, parent: 'schedules' },
+  { name: 'login', draw: loginView, parent: 'overview' },
+];
+const SECTIONS = VIEWS.filter(({ parent }) => !parent).map(({ name }) => name);
+
+const search = h('input', {
+  type: 'search',
+  'aria-label': 'Find',
+  placeholder: 'Find a job or queue  /',
+});
+let loginNeeded = false;
+let previousKey = '';
+
+function drawView() {
+  const { view, params } = route();
+  const name = view || 'overview';
+  const current = VIEWS.find((each) => each.name === name);
+  const main = byId('view');
+  stopRegions();
+  document.querySelector('dialog')?.close();
+  document.title = `${params.id ?? params.queue ?? capitalize(name)} · Holdfast`;
+  show(
+    byId('views'),
+    SECTIONS.map((each) => tab(href(each), capitalize(each), each === (current?.parent ?? name))),
+  );
+  try {
+    show(
+      main,
+      loginNeeded ? loginView() : (current?.draw(params) ?? heading('There is no such page')),
+    );
+  } catch (error) {
+    show(main, banner('bad', messageOf(error)));
+  }
+  ((loginNeeded && main.querySelector('input')) || main).focus({ preventScroll: true });
+  scrollTo(0, 0);
+}
+
+/** @param {SubmitEvent} event */
+function find(event) {
+  event.preventDefault();
+  const text = search.value.trim();
+  search.value = '';
+  if (/^[1-9]\d{0,15}$/.test(text)) go(href('job', { id: text }));
+  else if (text) go(href('find', { text, queue: route().params.queue }));
+}
+
+/** @param {number} step */
+function focusRow(step) {
+  const rows = [...document.querySelectorAll('tbody tr:not([inert]):has(a)')];
+  const current = rows.findIndex((row) => row.contains(document.activeElement));
+  rows[current + step]?.querySelector('a')?.focus();
+}
+
+/** @param {KeyboardEvent} event */
+function onKey(event) {
+  const { key, target } = event;
+  const typing =
+    target instanceof Element &&
+    target.closest('input:not([type=checkbox]), textarea, select, dialog');
+  if (typing || event.ctrlKey || event.metaKey || event.altKey) return;
+  const section = previousKey === 'g' && SECTIONS.find((name) => name[0] === key);
+  previousKey = key;
+  if (section) go(href(section));
+  else if (key === '/') search.focus();
+  else if (key === 'r') drawView();
+  else if (key === 'j' || key === 'k') focusRow(key === 'j' ? 1 : -1);
+  else if (key === '?') editSettings();
+  else return;
+  event.preventDefault();
+}
+
+// Without an answer, the views show the error, and their first 401 asks for the login.
+const session = await readSession().catch(() => undefined);
+loginNeeded = Boolean(session?.required && !session.authenticated);
+show(
+  byId('tools'),
+  h('form', { role: 'search', onsubmit: find }, search),
+  button('Settings', editSettings),
+  session && sessionButton(session),
+);
+addEventListener('hashchange', drawView);
+addEventListener('keydown', onKey);
+addEventListener('unauthenticated', () => {
+  if (loginNeeded) return;
+  loginNeeded = true;
+  drawView();
+});
+setInterval(() => rowsNow() === 'rearrange' && updateTimes(), TIME_UPDATE_MS);
+drawView();
+if (!loginNeeded) {
+  setClock((await call('Manage/GetOverview', {}).catch(() => undefined))?.time);
+  updateTimes();
+}

@@ -1,0 +1,121 @@
+import { messageOf } from '../lib/api.js';
+import { box, h } from '../lib/dom.js';
+import { refresh } from '../lib/live.js';
+import { hrefWith, route } from '../lib/route.js';
+
+/** @import { Attributes, Child } from '../lib/dom.js' */
+/** @typedef {Record<string, string>} Values The contents of a form's fields, by name. */
+
+const TYPING_PAUSE_MS = 200;
+
+let fieldCount = 0;
+
+/**
+ * @param {string} label
+ * @param {HTMLElement} control
+ * @param {string} [hint]
+ */
+function labeled(label, control, hint) {
+  const id = (control.id = `field-${++fieldCount}`);
+  if (hint) control.setAttribute('aria-describedby', `${id}-hint`);
+  return box(
+    'field',
+    h('label', { for: id }, label),
+    control,
+    hint && h('small', { id: `${id}-hint` }, hint),
+  );
+}
+
+/**
+ * @param {string} label
+ * @param {string} name
+ * @param {Attributes & {hint?: string}} attributes
+ */
+export function field(label, name, { hint, ...attributes } = {}) {
+  const literal = { autocomplete: 'off', autocapitalize: 'off', spellcheck: 'false' };
+  return labeled(label, h('input', { name, ...literal, ...attributes }), hint);
+}
+
+/**
+ * @param {string} label
+ * @param {string} name
+ */
+export function textArea(label, name, value = '') {
+  return labeled(label, h('textarea', { name, rows: 3, spellcheck: 'false' }, value));
+}
+
+/**
+ * @param {string} label
+ * @param {string} name
+ * @param {Record<string, string>} options Labels by value.
+ * @param {string} [current]
+ */
+export function choice(label, name, options, current) {
+  const entries = Object.entries(options).map(([value, text]) =>
+    h('option', { value, selected: value === current }, text),
+  );
+  return labeled(label, h('select', { name }, entries));
+}
+
+/** @param {HTMLFormElement} element */
+export function valuesOf(element) {
+  return /** @type {Values} */ (Object.fromEntries(new FormData(element)));
+}
+
+/**
+ * A form that runs one submission at a time. After an error, it shows it and keeps the input.
+ * @param {Child} content
+ * @param {(values: Values) => unknown} submit
+ */
+export function form(content, submit) {
+  const problem = h('p', { class: 'banner bad', role: 'alert' });
+  const element = h('form', { class: 'stack' }, content);
+  element.onsubmit = async (event) => {
+    event.preventDefault();
+    if (element.ariaBusy) return;
+    element.ariaBusy = 'true';
+    problem.remove();
+    try {
+      await submit(valuesOf(element));
+    } catch (error) {
+      problem.textContent = messageOf(error);
+      element.append(problem);
+      problem.scrollIntoView({ block: 'nearest' });
+    } finally {
+      element.ariaBusy = null;
+    }
+  };
+  return element;
+}
+
+/**
+ * Returns an input handler that runs the action once typing pauses.
+ * @param {() => unknown} action
+ */
+export function afterTyping(action) {
+  let timer = 0;
+  return () => {
+    clearTimeout(timer);
+    timer = window.setTimeout(action, TYPING_PAUSE_MS);
+  };
+}
+
+/**
+ * A box for the URL's parameter `search`. Regions must read it from `route()` at each load.
+ * @param {string} label
+ */
+export function searchBox(label) {
+  const input = h('input', {
+    type: 'search',
+    'aria-label': label,
+    placeholder: label,
+    maxlength: 200,
+    value: route().params.search,
+  });
+  const reloadSoon = afterTyping(() => refresh('rearrange'));
+  input.oninput = () => {
+    history.replaceState(null, '', hrefWith({ search: input.value.trim() }));
+    reloadSoon();
+  };
+  return input;
+}

@@ -1,0 +1,92 @@
+import { call } from '../lib/api.js';
+import { h } from '../lib/dom.js';
+import { bytes, number, seconds, span, words } from '../lib/format.js';
+import { live } from '../lib/live.js';
+import { time } from '../lib/time.js';
+import { badge, banner, heading, note, subheading } from '../parts/elements.js';
+import { table } from '../parts/table.js';
+
+/** @import { Tone } from '../parts/elements.js' */
+/** @import { Column } from '../parts/table.js' */
+
+/** @type {Record<string, Tone>} */
+const TONES = { SHARD_HEALTH_OK: 'good', SHARD_HEALTH_DEGRADED: 'warning' };
+
+/** @param {Api.NodeStatus} status */
+function disk({ disk_bytes, disk_free_bytes }) {
+  const used = 1 - Number(disk_free_bytes) / Math.max(1, Number(disk_bytes));
+  return [
+    h('meter', { value: used, low: 0.8, high: 0.9, optimum: 0, 'aria-label': 'Disk used' }),
+    note(`${bytes(disk_free_bytes)} free of ${bytes(disk_bytes)}`),
+  ];
+}
+
+/** @type {Column<Api.Member>[]} */
+const MEMBER_COLUMNS = [
+  {
+    title: 'Node',
+    kind: 'text',
+    cell: ({ node_id, address, state }) => [
+      `Node ${node_id}`,
+      note(`${address} · ${words(state)}`),
+    ],
+  },
+  {
+    title: 'Status',
+    kind: 'text',
+    cell: ({ status, problem, since }) =>
+      status ? badge('up', 'good') : [badge('unreachable', 'bad'), ' ', time(since), note(problem)],
+  },
+  {
+    title: 'Shards led',
+    kind: 'number',
+    cell: ({ status }) => status && number(status.replicas.filter(({ leading }) => leading).length),
+  },
+  {
+    title: 'Lag (entries)',
+    kind: 'number',
+    cell: ({ status }) =>
+      status && number(status.replicas.reduce((sum, { lag }) => sum + Number(lag), 0)),
+  },
+  { title: 'Disk', cell: ({ status }) => status && disk(status) },
+  {
+    title: 'Clock offset',
+    kind: 'number',
+    cell: ({ clock_offset }) =>
+      clock_offset && `${number(Math.round(seconds(clock_offset) * 1000) || 0)}ms`,
+  },
+  { title: 'Uptime', kind: 'number', cell: ({ status }) => status && span(seconds(status.uptime)) },
+  { title: 'Version', cell: ({ status }) => status?.version },
+];
+
+/** @type {Column<Api.ShardStatus>[]} */
+const SHARD_COLUMNS = [
+  { title: 'Shard', cell: ({ shard }) => String(shard) },
+  { title: 'Health', cell: ({ health }) => badge(words(health), TONES[health] ?? 'bad') },
+  { title: 'Leader', cell: ({ leader }) => (Number(leader) ? `Node ${leader}` : 'None') },
+  { title: 'Commit index', kind: 'number', cell: ({ commit_index }) => number(commit_index) },
+];
+
+export function clusterView() {
+  return live(async () => {
+    const cluster = await call('Cluster/GetCluster', {});
+    return [
+      heading(
+        'Cluster',
+        note(
+          `${cluster.cluster_id} · feature level ${cluster.feature_level} · as node ${cluster.node_id} sees it`,
+        ),
+      ),
+      table(MEMBER_COLUMNS, cluster.members, {
+        key: ({ node_id }) => node_id,
+        empty: 'No members.',
+      }),
+      cluster.warnings.map((warning) => banner('warning', warning)),
+      subheading('Shards'),
+      table(SHARD_COLUMNS, cluster.shards, {
+        key: ({ shard }) => String(shard),
+        empty: 'No shards.',
+      }),
+    ];
+  });
+}

@@ -1,0 +1,153 @@
+// Searches the names of queues, and the attributes or bodies of jobs, in bounded rounds.
+
+import { call, ignoring } from '../lib/api.js';
+import { box, show } from '../lib/dom.js';
+import { apiState, jobFilter, STATES } from '../lib/filter.js';
+import { plural, words } from '../lib/format.js';
+import { live, once } from '../lib/live.js';
+import { href } from '../lib/route.js';
+import { time } from '../lib/time.js';
+import { button } from '../parts/buttons.js';
+import { jobLink, link, note, queueLink, scopedHeading, subheading } from '../parts/elements.js';
+import { bodyPreview } from '../parts/job_body.js';
+import { table } from '../parts/table.js';
+import { PREVIEWS } from './job_list.js';
+import { queueTable } from './queues.js';
+
+/** @import { Params } from '../lib/route.js' */
+/** @import { Column } from '../parts/table.js' */
+
+const ROUND_CALLS_MAX = 100;
+const ROUND_JOBS_MAX = 30_000;
+const RESULTS_MAX = 500;
+const QUEUES_SHOWN = 5;
+
+/** @type {Column<Api.Job>[]} */
+const COLUMNS = [
+  { title: 'Job', kind: 'tight', cell: ({ id }) => jobLink(id) },
+  { title: 'Body', kind: 'text', cell: bodyPreview },
+  { title: 'Queue', kind: 'text', cell: ({ queue }) => queueLink(queue) },
+  { title: 'State', cell: ({ state }) => words(state) },
+  { title: 'Enqueued', cell: ({ create_time }) => time(create_time) },
+];
+
+/** Walks the queues by name. A step that fails changes nothing, so it can be repeated. */
+class JobSearch {
+  /** @type {Api.Job[]} */
+  jobs = [];
+  scanned = 0;
+  lastQueue = '';
+  /** @type {{queue: string, state: Api.JobState, page_token?: string}[]} */
+  #lists = [];
+  /**
+   * Undefined after the last page of queues.
+   * @type {string | undefined}
+   */
+  #queuePage = '';
+  #filter;
+
+  /**
+   * @param {Params} filter
+   * @param {string} [queue]
+   */
+  constructor(filter, queue) {
+    this.#filter = jobFilter(filter);
+    if (!queue) return;
+    this.#lists = STATES.map((state) => ({ queue, state: apiState(state) }));
+    this.#queuePage = undefined;
+  }
+
+  get done() {
+    return this.#lists.length === 0 && this.#queuePage === undefined;
+  }
+
+  async round() {
+    const {
+      scanned,
+      jobs: { length: found },
+    } = this;
+    for (let calls = 0; calls < ROUND_CALLS_MAX && !this.done; ++calls) {
+      await (this.#lists.length > 0 ? this.#readJobs() : this.#readQueues());
+      if (
+        this.scanned - scanned >= ROUND_JOBS_MAX ||
+        this.jobs.length - found >= PREVIEWS.page_size
+      )
+        break;
+    }
+    this.jobs = this.jobs.slice(-RESULTS_MAX);
+  }
+
+  async #readQueues() {
+    const { queues, next_page_token } = await call('Holdfast/ListQueues', {
+      page_token: this.#queuePage,
+    });
+    this.#queuePage = next_page_token || undefined;
+    this.#lists = queues.flatMap(({ name, counts }) =>
+      STATES.filter((state) => Number(counts?.[state])).map((state) => ({
+        queue: name,
+        state: apiState(state),
+      })),
+    );
+  }
+
+  async #readJobs() {
+    const list = this.#lists[0];
+    const page = await call('Holdfast/ListJobs', {
+      ...PREVIEWS,
+      ...list,
+      filter: this.#filter,
+      newest_first: true,
+    }).catch(ignoring(404));
+    this.jobs.push(...(page?.jobs ?? []));
+    this.scanned += page?.scanned_jobs ?? 0;
+    this.lastQueue = list.queue;
+    list.page_token = page?.next_page_token;
+    if (!list.page_token) this.#lists.shift();
+  }
+}
+
+/** @param {JobSearch} search */
+async function drawResults(search) {
+  const element = box('stack');
+  async function advance() {
+    await search.round();
+    const progress = search.done
+      ? '. The search is complete.'
+      : `, up to queue ${search.lastQueue}.`;
+    show(
+      element,
+      box(
+        'spread',
+        note(`Examined ${plural(search.scanned, 'job')}${progress}`),
+        !search.done && button('Search further', advance),
+      ),
+      table(COLUMNS, search.jobs, {
+        key: ({ id }) => id,
+        empty: search.done ? 'No job matches.' : 'No match so far.',
+      }),
+    );
+  }
+  await advance();
+  return element;
+}
+
+/** @param {Params} params */
+export function findView({ text = '', queue }) {
+  const isAttribute = /^[\w.-]+=/.test(text);
+  return [
+    scopedHeading(`Find "${text}"`, queue),
+    !isAttribute && [
+      subheading('Queues', link(href('queues', { search: text }), 'All matches')),
+      live(async () =>
+        queueTable(
+          (await call('Holdfast/ListQueues', { search: text, page_size: QUEUES_SHOWN })).queues,
+          text,
+        ),
+      ),
+    ],
+    subheading(isAttribute ? 'Jobs with this attribute' : 'Jobs with this text in their body'),
+    once(() =>
+      drawResults(new JobSearch(isAttribute ? { attribute: text } : { body: text }, queue)),
+    ),
+  ];
+}

@@ -1,0 +1,210 @@
+// The jobs of one queue in one state. The list never reloads by itself, because the moment when it
+// was drawn is the bound of its bulk actions.
+
+import { bulk } from '../actions/bulk.js';
+import { canRetry, retryJob } from '../actions/job.js';
+import { call } from '../lib/api.js';
+import { box, h, show } from '../lib/dom.js';
+import { apiState, jobFilter, matches } from '../lib/filter.js';
+import { capitalize, number, plural, shorten } from '../lib/format.js';
+import { once } from '../lib/live.js';
+import { go, href, hrefWith } from '../lib/route.js';
+import { now, time } from '../lib/time.js';
+import { button } from '../parts/buttons.js';
+import { badge, banner, jobLink, link } from '../parts/elements.js';
+import { field, form } from '../parts/forms.js';
+import { bodyPreview } from '../parts/job_body.js';
+import { pager, table } from '../parts/table.js';
+import { errorText, holderLink } from './job.js';
+
+/** @import { Selection, Verb } from '../actions/bulk.js' */
+/** @import { Params } from '../lib/route.js' */
+/** @import { Column } from '../parts/table.js' */
+/** @typedef {{job: Api.Job, checkbox: HTMLInputElement, action: HTMLElement}} Row */
+
+const ERROR_LENGTH_MAX = 140;
+const FILTERS = {
+  error: 'Error contains',
+  body: 'Body contains',
+  prefix: 'Body starts with',
+  attribute: 'Attribute (NAME=VALUE)',
+  failures: 'Failures, at least',
+};
+
+/** The part of a ListJobs request that fetches one screen of previews. */
+export const PREVIEWS = /** @type {const} */ ({
+  view: 'JOB_VIEW_FULL',
+  page_size: 50,
+  body_bytes_max: 100,
+});
+
+/** @type {Record<string, Column<Row>>} */
+const TIME_COLUMNS = {
+  ready: { title: 'Enqueued', cell: ({ job }) => time(job.create_time) },
+  delayed: { title: 'Ready', cell: ({ job }) => time(job.ready_time) },
+  reserved: { title: 'Lease ends', cell: ({ job }) => time(job.lease_expire_time) },
+  buried: { title: 'Buried', cell: ({ job }) => time(job.bury_time) },
+};
+
+/**
+ * @param {string} state
+ * @returns {Column<Row>[]}
+ */
+function columns(state) {
+  /** @type {Column<Row>[]} */
+  const shared = [
+    {
+      title: 'Job',
+      kind: 'tight',
+      cell: ({ job, checkbox }) => box('row', state !== 'reserved' && checkbox, jobLink(job.id)),
+    },
+    { title: 'Body', kind: 'text', cell: ({ job }) => bodyPreview(job) },
+    {
+      title: 'Latest error',
+      kind: 'text',
+      cell: ({ job }) => shorten(errorText(job.failure_records.at(-1)), ERROR_LENGTH_MAX),
+    },
+    { title: 'Priority', kind: 'number', cell: ({ job }) => String(job.priority) },
+    { title: 'Attempts', kind: 'number', cell: ({ job }) => number(job.attempts) },
+    TIME_COLUMNS[state],
+  ];
+  return [
+    ...shared,
+    state === 'reserved'
+      ? { title: 'Worker', kind: 'text', cell: ({ job }) => holderLink(job) }
+      : { title: 'Actions', kind: 'tight', cell: ({ action }) => action },
+  ];
+}
+
+/**
+ * Shows the result of an action in the row's place.
+ * @param {Row} row
+ * @param {Element} result
+ */
+function settle({ checkbox, action }, result) {
+  checkbox.checked = false;
+  checkbox.disabled = true;
+  checkbox.dispatchEvent(new Event('change'));
+  show(action, result);
+}
+
+/**
+ * @param {Api.Job} job
+ * @param {string} state
+ */
+function toRow(job, state) {
+  const row = {
+    job,
+    checkbox: h('input', { type: 'checkbox', 'aria-label': `Select job ${job.id}` }),
+    action: box('row'),
+  };
+  const retry = () => retryJob(job.id).then(() => settle(row, badge('retried', 'good')));
+  show(row.action, canRetry(state) && button('Retry', retry));
+  return row;
+}
+
+/**
+ * Offers actions either for the selected jobs or for all, so that nobody confuses the two.
+ * @param {Selection} all
+ * @param {Row[]} rows
+ */
+function bulkBar(all, rows) {
+  /** @type {Verb[]} */
+  const verbs = canRetry(all.state) ? ['retry', 'move', 'delete'] : ['move', 'delete'];
+  const buttons = box('row');
+  const everything = h('input', { type: 'checkbox' });
+  function update() {
+    const selected = rows.filter(({ checkbox }) => checkbox.checked);
+    const ids = selected.length > 0 ? selected.map(({ job }) => job.id) : undefined;
+    const scope = ids
+      ? `${ids.length} selected`
+      : `all ${matches(all.filter).length > 0 ? 'matching' : all.state}`;
+    const onStart = () =>
+      (ids ? selected : rows).forEach((row) => settle(row, link(href('tasks'), 'See task')));
+    everything.checked =
+      Boolean(ids) && rows.every(({ checkbox }) => checkbox.checked || checkbox.disabled);
+    show(
+      buttons,
+      verbs.map((verb) =>
+        button(
+          `${capitalize(verb)} ${scope}`,
+          () => bulk(verb, { ...all, ids }, onStart),
+          verb === 'delete' ? 'danger' : undefined,
+        ),
+      ),
+    );
+  }
+  everything.onchange = () => {
+    for (const { checkbox } of rows) checkbox.checked = everything.checked && !checkbox.disabled;
+    update();
+  };
+  for (const { checkbox } of rows) checkbox.onchange = update;
+  update();
+  return box('spread', h('label', { class: 'row' }, everything, 'Select this page'), buttons);
+}
+
+/**
+ * @param {string} queue
+ * @param {string} state
+ * @param {Params} params
+ */
+async function drawJobs(queue, state, params) {
+  const { jobs, bound, scanned_jobs, next_page_token } = await call('Holdfast/ListJobs', {
+    ...PREVIEWS,
+    queue,
+    state: apiState(state),
+    filter: jobFilter(params),
+    page_token: params.page,
+    newest_first: state === 'buried',
+    with_worker: state === 'reserved',
+  });
+  const rows = jobs.map((job) => toRow(job, state));
+  const empty = next_page_token
+    ? 'No match among the jobs examined so far.'
+    : `No ${state} jobs found.`;
+  const listed = time(new Date(now()).toISOString());
+  return [
+    state !== 'reserved' &&
+      rows.length > 0 &&
+      bulkBar({ queue, state, filter: { ...params, bound } }, rows),
+    table(columns(state), rows, { key: ({ job }) => job.id, empty }),
+    pager(
+      [`${plural(jobs.length, 'job')} of ${number(scanned_jobs)} examined. Listed `, listed],
+      next_page_token,
+      { label: jobs.length < PREVIEWS.page_size ? 'Search further' : undefined, bound },
+    ),
+  ];
+}
+
+/**
+ * @param {string} queue
+ * @param {string} state
+ * @param {Params} params
+ */
+export function jobList(queue, state, params) {
+  const fields = Object.entries(FILTERS).map(([name, label]) =>
+    field(label, name, { value: params[name] }),
+  );
+  const apply = (/** @type {Params} */ changes) => go(hrefWith({ ...changes, bound: undefined }));
+  return [
+    form(
+      box(
+        'fields',
+        fields,
+        box(
+          'row',
+          h('button', {}, 'Filter'),
+          button('Refresh', () => apply({})),
+        ),
+      ),
+      apply,
+    ),
+    params.group &&
+      banner(
+        'accent',
+        'These jobs failed with the same error. ',
+        link(href('queue', { queue, state }), `Show all ${state} jobs`),
+      ),
+    once(() => drawJobs(queue, state, params)),
+  ];
+}

@@ -1,0 +1,101 @@
+// The first screen: what is wrong and since when, then totals, graphs and the worst queues.
+
+import { call } from '../lib/api.js';
+import { box, h } from '../lib/dom.js';
+import { capitalize, number, plural, seconds, span, words } from '../lib/format.js';
+import { live } from '../lib/live.js';
+import { href } from '../lib/route.js';
+import { setClock, time } from '../lib/time.js';
+import { badge, heading, link, note, subheading } from '../parts/elements.js';
+import { historyCharts } from '../parts/history.js';
+import { table } from '../parts/table.js';
+import { queueTable } from './queues.js';
+
+/** @import { Params } from '../lib/route.js' */
+/** @import { Tone } from '../parts/elements.js' */
+/** @import { Column } from '../parts/table.js' */
+
+const PROBLEMS_SHOWN = 6;
+const QUEUES_SHOWN = 8;
+/** @type {Record<string, Tone>} */
+const TONES = { PROBLEM_SEVERITY_NOTICE: 'muted', PROBLEM_SEVERITY_CRITICAL: 'bad' };
+
+/** @param {Api.Problem} problem */
+function problemLink({ kind, queue }) {
+  if (!queue) return link(href('cluster'), 'See cluster');
+  if (kind === 'queue_failing' || kind === 'queue_buried')
+    return link(href('failures', { queue }), 'See failures');
+  if (kind === 'queue_no_workers') return link(href('workers', { queue }), 'See workers');
+  return link(href('queue', { queue }), 'See queue');
+}
+
+/** @type {Column<Api.Problem>[]} */
+const COLUMNS = [
+  {
+    title: 'Severity',
+    kind: 'tight',
+    cell: ({ severity }) => badge(words(severity), TONES[severity] ?? 'warning'),
+  },
+  { title: 'Problem', kind: 'text', cell: ({ message }) => capitalize(message) },
+  { title: 'Since', kind: 'tight', cell: ({ since }) => time(since) },
+  { title: 'Details', kind: 'tight', cell: problemLink },
+];
+
+/** @param {Api.Overview} overview */
+function totals({ queues, counts, activity }) {
+  const tiles = [
+    ['Queues', number(queues), 'name'],
+    ['Ready', number(counts?.ready), 'ready'],
+    ['Oldest ready', span(seconds(counts?.oldest_ready_age)), 'age'],
+    ['Deleted/min', number(activity?.deleted_per_minute), 'throughput'],
+    ['Failed/min', number(activity?.failed_per_minute), 'failures'],
+    ['Buried', number(counts?.buried), 'buried'],
+  ];
+  return box(
+    'tiles',
+    tiles.map(([label, value, order]) =>
+      link(href('queues', { order }), note(label), h('strong', {}, value)),
+    ),
+  );
+}
+
+/** @param {Params} params */
+async function drawStatus(params) {
+  const overview = await call('Manage/GetOverview', { with_history: true });
+  setClock(overview.time);
+  const total = Number(overview.total_problems);
+  const problems = params.problems ? overview.problems : overview.problems.slice(0, PROBLEMS_SHOWN);
+  return [
+    heading(
+      total > 0 ? plural(total, 'problem') : 'All is well',
+      note(
+        problems.length < total && `Showing the worst ${problems.length}. `,
+        'Sampled ',
+        time(overview.sample_time),
+      ),
+      problems.length < overview.problems.length &&
+        link(href('overview', { problems: 'all' }), 'Show more'),
+    ),
+    table(COLUMNS, problems, {
+      key: ({ kind, queue, node_id }) => `${kind} ${queue} ${node_id}`,
+      empty: h('span', { class: 'good' }, '✓ Nothing needs your attention.'),
+    }),
+    totals(overview),
+    overview.history && historyCharts(overview.history),
+  ];
+}
+
+/** @param {Params} params */
+export function overviewView(params) {
+  return [
+    live(() => drawStatus(params)),
+    subheading('Queues, worst first', link(href('queues'), 'All queues')),
+    live(async () => {
+      const { queues } = await call('Holdfast/ListQueues', {
+        order: 'QUEUE_ORDER_TROUBLE',
+        page_size: QUEUES_SHOWN,
+      });
+      return queueTable(queues);
+    }),
+  ];
+}

@@ -1,0 +1,118 @@
+// One queue: its summary, or its jobs in the state that the URL names.
+
+import { enqueue } from '../actions/enqueue.js';
+import { deleteQueue, pauseButtons, purgeQueue } from '../actions/queue.js';
+import { editOptions, optionFacts } from '../actions/queue_options.js';
+import { call } from '../lib/api.js';
+import { box, h } from '../lib/dom.js';
+import { STATES } from '../lib/filter.js';
+import { bytes, capitalize, number, seconds, span } from '../lib/format.js';
+import { live } from '../lib/live.js';
+import { href, hrefWith } from '../lib/route.js';
+import { time } from '../lib/time.js';
+import { button } from '../parts/buttons.js';
+import { badge, banner, card, facts, heading, note, subheading, tab } from '../parts/elements.js';
+import { historyCharts } from '../parts/history.js';
+import { jobList } from './job_list.js';
+import { queueStatus } from './queues.js';
+
+/** @import { Params } from '../lib/route.js' */
+
+/**
+ * @param {Api.Queue} queue
+ * @param {string} [current]
+ */
+function tabs({ name: queue, counts }, current) {
+  return h(
+    'nav',
+    { 'aria-label': 'Parts of the queue' },
+    tab(href('queue', { queue }), 'Summary', !current),
+    STATES.map((state) =>
+      tab(
+        hrefWith({ state, group: undefined, bound: undefined }),
+        [`${capitalize(state)} `, badge(number(counts?.[state]), 'muted')],
+        state === current,
+      ),
+    ),
+    ['failures', 'workers', 'schedules'].map((view) =>
+      tab(href(view, { queue }), capitalize(view), false),
+    ),
+  );
+}
+
+/** @param {Api.Queue} queue */
+async function summary(queue) {
+  const { name, counts } = queue;
+  const {
+    problems,
+    history,
+    counts: sampled,
+  } = await call('Manage/GetOverview', {
+    queue: name,
+    with_history: true,
+  });
+  const totals = facts({
+    Created: time(queue.create_time),
+    'Oldest ready job': span(seconds(sampled?.oldest_ready_age)),
+    Size: bytes(counts?.bytes),
+    Enqueued: number(counts?.total_enqueued),
+    Deleted: number(counts?.total_deleted),
+    'Failed attempts': number(counts?.total_failed),
+    'Expired leases': number(counts?.total_timeouts),
+  });
+  return [
+    box(
+      'stack',
+      problems.map(({ message, since }) =>
+        banner('warning', capitalize(message), note('Began ', time(since))),
+      ),
+      history?.unix_seconds.length
+        ? historyCharts(history)
+        : note('No graphs yet. Nodes keep a history of the 100 busiest queues.'),
+    ),
+    box(
+      'columns',
+      card(
+        subheading(
+          'Options',
+          button('Edit options', () => editOptions(name)),
+        ),
+        optionFacts(queue),
+      ),
+      box(
+        'stack',
+        card(subheading('Totals'), totals),
+        card(
+          subheading(
+            'Delete all jobs and keep the queue',
+            button('Purge', () => purgeQueue(name), 'danger'),
+          ),
+        ),
+        card(
+          subheading(
+            'Delete the queue with all it holds',
+            button('Delete queue', () => deleteQueue(name), 'danger'),
+          ),
+        ),
+      ),
+    ),
+  ];
+}
+
+/** @param {Params} params */
+export function queueView(params) {
+  const { queue: name = '', state } = params;
+  const top = live(async () => {
+    const queue = await call('Holdfast/GetQueue', { name });
+    return [
+      heading(
+        h('span', { class: 'row' }, name, queueStatus(queue)),
+        button('Enqueue', () => enqueue(name)),
+        pauseButtons(queue),
+      ),
+      tabs(queue, state),
+      !state && (await summary(queue)),
+    ];
+  });
+  return [top, state && jobList(name, state, params)];
+}

@@ -1,0 +1,163 @@
+// The list of queues. The server sorts and searches, and sends one page.
+
+import { enqueue } from '../actions/enqueue.js';
+import { pauseButtons } from '../actions/queue.js';
+import { call } from '../lib/api.js';
+import { box, h } from '../lib/dom.js';
+import { capitalize, number, plural, rate, seconds, span } from '../lib/format.js';
+import { live } from '../lib/live.js';
+import { go, href, hrefWith, route } from '../lib/route.js';
+import { time } from '../lib/time.js';
+import { button } from '../parts/buttons.js';
+import { sparkline } from '../parts/charts.js';
+import { badge, heading, link, note, queueLink } from '../parts/elements.js';
+import { searchBox } from '../parts/forms.js';
+import { pager, table } from '../parts/table.js';
+
+/** @import { STATES } from '../lib/filter.js' */
+/** @import { Params } from '../lib/route.js' */
+/** @import { Column } from '../parts/table.js' */
+
+const ORDERS = {
+  trouble: 'Worst first',
+  name: 'By name',
+  ready: 'Most ready',
+  age: 'Oldest job',
+  buried: 'Most buried',
+  failures: 'Most failures',
+  throughput: 'Busiest',
+};
+
+/**
+ * Everything that limits a queue's hand-outs, and its problems.
+ * @param {Api.Queue} queue
+ */
+export function queueStatus({
+  paused,
+  pause_reason,
+  resume_time,
+  hold_end_time,
+  max_rate,
+  activity,
+}) {
+  const problems = (activity?.problems ?? []).map((kind) =>
+    kind.replace('queue_', '').replaceAll('_', ' '),
+  );
+  return [
+    problems
+      .filter((kind) => kind !== 'paused' && kind !== 'held')
+      .map((kind) => badge(kind, kind === 'no workers' ? 'bad' : 'warning')),
+    paused && [
+      badge('paused', 'warning'),
+      note(pause_reason, resume_time && [' (ends ', time(resume_time), ')']),
+    ],
+    hold_end_time && [badge('held by a worker', 'warning'), note('ends ', time(hold_end_time))],
+    rate(max_rate) && badge(`max ${rate(max_rate)}`, 'muted'),
+  ];
+}
+
+/**
+ * @param {typeof STATES[number]} state
+ * @returns {Column<Api.Queue>}
+ */
+function countColumn(state) {
+  const tone = state === 'buried' ? 'bad' : 'accent';
+  return {
+    title: capitalize(state),
+    kind: 'number',
+    cell: ({ name, counts }) =>
+      h(
+        'a',
+        {
+          href: href('queue', { queue: name, state }),
+          class: Number(counts?.[state]) ? tone : 'muted',
+        },
+        number(counts?.[state]),
+      ),
+  };
+}
+
+/**
+ * @param {Api.Queue[]} queues
+ * @param {string} [search]
+ */
+export function queueTable(queues, search) {
+  const by = (/** @type {string} */ order) => href('queues', { search, order });
+  /** @type {Column<Api.Queue>[]} */
+  const columns = [
+    {
+      title: 'Queue',
+      kind: 'text',
+      sort: by('name'),
+      cell: (queue) => box('row', queueLink(queue.name), queueStatus(queue)),
+    },
+    {
+      title: 'Oldest',
+      kind: 'number',
+      sort: by('age'),
+      cell: ({ counts }) => counts?.oldest_ready_age && span(seconds(counts.oldest_ready_age)),
+    },
+    { ...countColumn('ready'), sort: by('ready') },
+    {
+      title: 'Trend',
+      kind: 'tight',
+      cell: ({ activity }) => sparkline(activity?.ready_history.map(Number) ?? []),
+    },
+    countColumn('delayed'),
+    countColumn('reserved'),
+    { ...countColumn('buried'), sort: by('buried') },
+    {
+      title: 'In/min',
+      kind: 'number',
+      sort: by('throughput'),
+      cell: ({ activity }) => number(activity?.enqueued_per_minute),
+    },
+    {
+      title: 'Out/min',
+      kind: 'number',
+      cell: ({ activity }) => number(activity?.deleted_per_minute),
+    },
+    {
+      title: 'Failed/min',
+      kind: 'number',
+      sort: by('failures'),
+      cell: ({ name, activity }) =>
+        link(href('failures', { queue: name }), number(activity?.failed_per_minute)),
+    },
+    { title: 'Actions', kind: 'tight', cell: (queue) => box('row', pauseButtons(queue)) },
+  ];
+  const empty = search
+    ? `No queue's name contains "${search}".`
+    : ['There are no queues yet. Create one with ', h('code', {}, 'holdfast enqueue mail hello')];
+  return table(columns, queues, { key: ({ name }) => name, empty });
+}
+
+/** @param {Params} params */
+export function queuesView({ order = 'trouble' }) {
+  const sort = h(
+    'select',
+    { 'aria-label': 'Order' },
+    Object.entries(ORDERS).map(([value, label]) =>
+      h('option', { value, selected: value === order }, label),
+    ),
+  );
+  sort.onchange = () => go(hrefWith({ order: sort.value }));
+  return [
+    heading('Queues', searchBox('Filter by name'), sort, button('Enqueue', enqueue)),
+    live(async () => {
+      const { search, page } = route().params;
+      const answer = await call('Holdfast/ListQueues', {
+        order: /** @type {Api.QueueOrder} */ (`QUEUE_ORDER_${sort.value.toUpperCase()}`),
+        search,
+        page_token: page,
+      });
+      return [
+        queueTable(answer.queues, search),
+        pager(
+          `${answer.queues.length} of ${plural(answer.matching_queues, 'queue')}`,
+          answer.next_page_token,
+        ),
+      ];
+    }),
+  ];
+}
