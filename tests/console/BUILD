@@ -1,0 +1,34 @@
+filegroup(
+    name = "sources",
+    srcs = glob([
+        "*.js",
+        "*.json",
+    ]) + [
+        "//console:sources",
+        "//docs:openapi.json",
+    ],
+)
+
+sh_test(
+    name = "lint_test",
+    size = "medium",
+    srcs = ["run.sh"],
+    args = ["lint"],
+    data = [":sources"],
+    tags = ["no-tsan"],
+)
+
+sh_test(
+    name = "browser_test",
+    size = "medium",
+    srcs = ["run.sh"],
+    args = [
+        "test",
+        "$(rootpath //server:holdfast)",
+    ],
+    data = [
+        ":sources",
+        "//server:holdfast",
+    ],
+    tags = ["no-tsan"],
+)

@@ -1,0 +1,354 @@
+// Clicks through the console of a real node, and checks the effects through the API.
+
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { after, afterEach, describe, it } from 'node:test';
+import { DESKTOP, launch, PHONE, Visitor } from './browser.js';
+import { Server, until } from './server.js';
+
+const MARKUP = `<img src=x onerror="alert('x')">`;
+
+const [server, browser] = await Promise.all([new Server().start(), launch()]);
+const user = await Visitor.arrive(browser, server.url);
+const { page } = user;
+
+async function overviewLinksToProblems() {
+  await user.open('overview');
+  await user.sees('All is well');
+  const queue = 'eu/mail+sms';
+  await server.enqueue(queue, ['hello']);
+  await user.open('queue', { queue });
+  await user.click('Pause');
+  await user.fill({ Reason: 'provider is down', Duration: 'soon' });
+  await user.click(`Pause ${queue}`);
+  await user.sees('"soon" is not a duration');
+  await user.fill({ Duration: '2h' });
+  await user.confirm(`Pause ${queue}`);
+  await until(async () => (await server.call('Manage/GetOverview', {})).problems.length);
+  await user.click('Overview');
+  await user.click('See queue');
+  await user.sees(/provider is down \(ends in [12]h/, page.locator('h1'));
+  await user.click('Resume');
+  await user.sees(`Resumed ${queue}`);
+  assert.equal((await server.call('Holdfast/GetQueue', { name: queue })).paused, false);
+}
+
+async function retryOfAGroupSparesLaterJobs() {
+  await server.fail('mail', ['a', 'b'], { type: 'Timeout', message: 'no answer after 30 s' });
+  await server.fail('mail', ['c'], { type: 'Timeout', message: 'no answer after 31 s' });
+  await server.fail('mail', ['d'], { type: 'BadAddress', message: 'no such user' });
+  await user.open('failures', { queue: 'mail' });
+  await user.sees('2 errors in 4 jobs');
+  await server.fail('mail', ['later'], { type: 'Timeout', message: 'no answer after 32 s' });
+  await user.click('Retry', user.row('Timeout'));
+  await user.confirm('Retry 3 jobs of mail');
+  await user.sees('Task done. Retried 3 jobs');
+  assert.deepEqual(await server.counts('mail'), { ready: 3, buried: 2 });
+  await user.click('1', user.row('BadAddress'));
+  await user.sees(/^1 job of/);
+}
+
+async function actionsTouchOnlyTheirJobs() {
+  const queue = 'billing';
+  const ids = await server.fail(queue, ['first', 'second', 'third', "it's spam", 'last'], {
+    message: 'declined',
+  });
+  await user.open('queue', { queue, state: 'buried' });
+  await user.click('Retry', user.row('first'));
+  await user.sees('retried', user.row('first'));
+  await server.call('Holdfast/DeleteJobs', { job_ids: [ids[1]] });
+  await user.click('Retry', user.row('second'));
+  await user.sees(/job/, page.locator('#notices .bad'));
+
+  await user.field(`Select job ${ids[2]}`).check();
+  assert.equal(await page.getByText('Delete all').count(), 0);
+  await user.click('Move 1 selected');
+  await user.fill({ 'Target queue': 'parked' });
+  await user.confirm('Move 1 job of billing');
+  await user.sees('Task done. Moved 1 job');
+  assert.deepEqual(await server.counts('parked'), { ready: 1, buried: 0 });
+
+  await user.fill({ 'Body contains': "it's" });
+  await user.click('Filter');
+  await page.reload();
+  await user.click('Delete all matching');
+  await user.sees('Delete 1 job of billing');
+  await server.fail(queue, ["it's new"], { message: 'declined' });
+  await server.shell(`${await user.copy('Copy command')} --yes`);
+  await user.confirm('Cancel');
+  assert.deepEqual(await server.counts(queue), { ready: 1, buried: 2 });
+}
+
+async function taskSurvivesACrash() {
+  await server.enqueue('slow', Array(1000).fill('x'), { buried: true });
+  await user.open('queue', { queue: 'slow', state: 'buried' });
+  await user.click('Next page →');
+  await user.sees('First page');
+  await user.click('Delete all buried');
+  await user.fill({ 'Jobs per second': '1' });
+  await user.confirm('Delete 1,000 jobs of slow');
+  await user.open('tasks');
+  await server.kill();
+  await user.returnToTab();
+  await user.sees('does not answer', page.locator('main'));
+  await server.start();
+  await user.click('Cancel task', user.row('slow'));
+  await user.sees('cancelled', user.row('slow'));
+  assert.equal(await page.getByRole('alert').count(), 0);
+  assert((await server.counts('slow')).buried > 0);
+}
+
+async function rowsHoldStill() {
+  const names = () => page.locator('tbody td:first-child a').allTextContents();
+  await server.enqueue('still-b', ['x']);
+  await server.sampled('still-b');
+  await user.open('queues', { order: 'name' });
+  await user.fill({ 'Filter by name': 'still-' });
+  await user.sees('1 of 1 queue');
+  await user.row('still-b').hover();
+  await server.enqueue('still-a', ['x']);
+  await server.sampled('still-a');
+  await user.returnToTab();
+  await page.locator('[data-pending="1 new"]').waitFor();
+  assert.deepEqual(await names(), ['still-b']);
+  await page.mouse.move(0, 0);
+  await user.returnToTab();
+  await user.sees('still-a');
+  assert.deepEqual(await names(), ['still-a', 'still-b']);
+}
+
+async function keyboardFindsJobs() {
+  const [id] = await server.enqueue('orders', ['{"order":12345678901234567890}'], {
+    attributes: { shop: 'north' },
+  });
+  await user.open('cluster');
+  await page.keyboard.type('gw');
+  await user.sees('Workers', page.locator('h1'));
+  await page.keyboard.type('/shop=north\n');
+  await user.sees('The search is complete');
+  await page.keyboard.type('j\n');
+  await user.sees('"order": 12345678901234567890');
+  await user.click('Delete');
+  await user.confirm(`Delete job ${id} of orders`);
+  await user.find(id);
+  await user.sees('There is no such job');
+}
+
+async function largeBodyIsCutAndDownloadsWhole() {
+  const body = Buffer.alloc(20 << 10, 0xfe);
+  const [id] = await server.enqueue('blobs', [body]);
+  await user.open('job', { id });
+  await user.sees('4 KiB not shown');
+  const [download] = await Promise.all([page.waitForEvent('download'), user.click('Download')]);
+  assert.deepEqual(readFileSync(await download.path()), body);
+}
+
+async function optionsHoldsAndPurge() {
+  const name = 'hooks';
+  await server.enqueue(name, ['a', 'b']);
+  const { jobs } = await server.call('Holdfast/Reserve', { queues: [name] });
+  await server.call('Holdfast/Release', { leases: [jobs[0].lease], hold_queue: '3000s' });
+  await user.open('queue', { queue: name });
+  await user.click('End hold');
+  await user.click('Edit options');
+  await user.fill({ 'Rate limit': '500/h', Burst: '20' });
+  await server.call('Holdfast/UpdateQueue', { queue: { name, max_jobs: '77' } });
+  await user.confirm('Save options');
+  await user.sees('max 500/h');
+  const queue = await server.call('Holdfast/GetQueue', { name });
+  assert.deepEqual(
+    [queue.max_rate, queue.max_jobs, queue.retry_policy_is_default, queue.hold_end_time],
+    [{ jobs: 500, period: '3600s', burst: 20 }, '77', true, undefined],
+  );
+
+  await user.click('Purge');
+  await user.fill({ "Type the queue's name to confirm": 'hook' });
+  await user.click('Purge hooks (2 jobs)');
+  await user.sees('does not match');
+  await user.fill({ "Type the queue's name to confirm": name });
+  await user.confirm('Purge hooks (2 jobs)');
+  await user.sees('Purged 2 jobs');
+}
+
+async function repeatNamesTheExistingJob() {
+  const [id] = await server.enqueue('unique', ['a'], {
+    dedup_key: 'k',
+    dedup_scope: 'DEDUP_SCOPE_DONE',
+  });
+  await user.open('queue', { queue: 'unique' });
+  await user.click('Enqueue');
+  await user.fill({ 'Dedup key': 'k' });
+  await user.field('Unique').selectOption('Until it is done');
+  await user.confirm('Enqueue job');
+  await user.sees(`Job ${id} already has this key`);
+}
+
+async function scheduleLifeCycle() {
+  const id = { queue: 'reports', name: 'yearly' };
+  await user.open('schedules');
+  await user.click('New schedule');
+  await user.fill({
+    Name: id.name,
+    Queue: id.queue,
+    When: '0 3 1 1 *',
+    'Time zone': 'Europe/Berlin',
+    Body: 'größe',
+  });
+  await user.sees('01-01 03:00:00 CET');
+  await user.confirm('Save schedule');
+  await user.sees('größe');
+  await user.click('Pause');
+  await user.sees('None while it is paused');
+  await user.click('Run now');
+  await until(async () => (await server.counts(id.queue)).ready === 1);
+  await user.click('Edit');
+  await user.fill({ When: 'every 90s' });
+  await user.confirm('Save schedule');
+  const { schedule } = await server.call('Schedules/GetSchedule', id);
+  assert.deepEqual(
+    [schedule?.timing?.every, schedule?.job?.body],
+    ['90s', Buffer.from('größe').toString('base64')],
+  );
+  await user.click('Delete');
+  await user.confirm('Delete schedule yearly');
+  await user.sees('No schedules found');
+}
+
+async function markupStaysTextOnAPhone() {
+  const queue = 'w'.repeat(200);
+  const mark = (/** @type {string} */ field) => `${field}${MARKUP}`;
+  const failure = {
+    type: mark('type'),
+    message: mark('message'),
+    stack: mark('stack'),
+    worker: mark('worker'),
+  };
+  const [id] = await server.fail(queue, [mark('body')], failure, {
+    attributes: { [mark('name')]: mark('value') },
+    dedup_key: mark('key'),
+  });
+  await server.enqueue(queue, ['held']);
+  await server.call('Holdfast/Reserve', {
+    queues: [queue],
+    lease: '3600s',
+    worker: { name: mark('holder'), version: mark('version') },
+  });
+  await server.call('Holdfast/PauseQueue', { queue, reason: mark('reason') });
+  await server.call('Schedules/PutSchedule', {
+    queue,
+    name: queue,
+    timing: { cron: '@yearly' },
+    job: { body: btoa(mark('body')) },
+  });
+  await server.call('Manage/StartTask', {
+    spec: {
+      queue,
+      action: 'TASK_ACTION_RETRY',
+      state: 'JOB_STATE_BURIED',
+      filter: { error_contains: mark('filter') },
+    },
+  });
+  await until(async () =>
+    (await server.call('Manage/GetOverview', {})).problems.some(
+      (problem) => problem.queue === queue && problem.kind === 'queue_paused',
+    ),
+  );
+  /** @type {[string, Record<string, string>, string[]][]} */
+  const views = [
+    ['overview', { problems: 'all' }, ['reason']],
+    ['queues', {}, ['reason']],
+    ['queue', { queue }, ['reason']],
+    ['queue', { queue, state: 'buried' }, ['body', 'type', 'message']],
+    ['queue', { queue, state: 'reserved' }, ['holder']],
+    ['job', { id }, ['body', 'name', 'value', 'key', ...Object.keys(failure)]],
+    ['failures', { queue }, ['type', 'message']],
+    ['find', { queue, text: MARKUP }, ['Find "', 'body']],
+    ['workers', {}, ['holder', 'version']],
+    ['schedules', {}, []],
+    ['schedule', { queue, name: queue }, ['body']],
+    ['tasks', {}, ['filter']],
+    ['cluster', {}, []],
+  ];
+  await page.setViewportSize(PHONE);
+  for (const [view, params, fields] of views) {
+    await user.open(view, params);
+    const text = await page.locator('main').textContent();
+    for (const field of fields)
+      assert(text?.includes(mark(field)), `${view} lacks ${field}: ${text}`);
+    assert.equal(await page.locator('main img, [role=alert]').count(), 0, `${view}: ${text}`);
+    assert(
+      (await page.evaluate(() => document.documentElement.scrollWidth)) <= PHONE.width,
+      `${view} is too wide`,
+    );
+  }
+  await page.setViewportSize(DESKTOP);
+  const policy = (await fetch(server.url)).headers.get('Content-Security-Policy');
+  assert.match(policy ?? '', /default-src 'self'.*frame-ancestors 'none'.*trusted-types 'none'/);
+}
+
+async function settingsSurviveAReload() {
+  const background = () => page.evaluate(() => getComputedStyle(document.body).backgroundColor);
+  await user.open('overview');
+  const light = await background();
+  await user.click('Settings');
+  await user.field('Theme').selectOption('Dark');
+  await user.field('Times').selectOption('UTC');
+  await user.confirm('Save');
+  await page.reload();
+  await user.sees(/:\d\d UTC/);
+  assert.notEqual(await background(), light);
+}
+
+async function loginAndPermissions() {
+  const [id] = await server.fail('guarded', ['private'], { message: 'failed' });
+  server.token = (
+    await server.call('Tokens/CreateToken', { name: 'root', allow: ['admin'] })
+  ).secret;
+  const { secret } = await server.call('Tokens/CreateToken', {
+    name: 'viewer',
+    allow: ['inspect:guarded'],
+  });
+  await user.open('job', { id });
+  await server.kill();
+  await server.start('--auth=required');
+  await user.returnToTab();
+  await user.fill({ Token: 'wrong' });
+  await page.keyboard.press('Enter');
+  await page.getByRole('alert').waitFor();
+  await user.fill({ Token: ` ${secret} ` });
+  await page.keyboard.press('Enter');
+  await user.sees('private');
+  assert.doesNotMatch(
+    await page.evaluate(() =>
+      JSON.stringify([document.cookie, localStorage, sessionStorage, location.href]),
+    ),
+    /hf_/,
+  );
+  await user.click('Retry');
+  await user.sees('manage', page.locator('#notices .bad'));
+  assert.deepEqual(await server.counts('guarded'), { ready: 0, buried: 1 });
+  await user.open('overview');
+  assert.deepEqual(await page.getByRole('alert').allTextContents(), []);
+  await user.click('Log out');
+  await user.sees('Log in to Holdfast');
+}
+
+// The tests share one node. The first needs it empty, and the last locks it.
+describe('the console', () => {
+  afterEach(() => assert.deepEqual(user.errors.splice(0), []));
+  after(() => Promise.all([browser.close(), server.kill()]));
+
+  it('links from a problem to its queue', overviewLinksToProblems);
+  it('retries a group in two clicks, without jobs that failed later', retryOfAGroupSparesLaterJobs);
+  it('acts on one job, on selected jobs and on matching jobs', actionsTouchOnlyTheirJobs);
+  it('recovers from a crash of the node, and cancels its task', taskSurvivesACrash);
+  it('does not move rows under the pointer', rowsHoldStill);
+  it('finds and opens a job by keyboard', keyboardFindsJobs);
+  it('cuts a large body, and downloads all of it', largeBodyIsCutAndDownloadsWhole);
+  it('saves only changed options, and purges only by name', optionsHoldsAndPurge);
+  it('names the existing job after a repeated enqueue', repeatNamesTheExistingJob);
+  it('previews, saves, runs, edits and deletes a schedule', scheduleLifeCycle);
+  it('shows markup as text, and fits a phone, in every view', markupStaysTextOnAPhone);
+  it('remembers the theme and the form of times', settingsSurviveAReload);
+  it('logs in with a token, and shows refusals', loginAndPermissions);
+});
