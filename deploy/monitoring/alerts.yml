@@ -94,6 +94,10 @@ groups:
           max by (job, queue) (holdfast_queue_oldest_ready_age_seconds) > 120
           unless on (job, queue) holdfast_queue_jobs{state="reserved"} > 0
           unless on (job, queue) rate(holdfast_queue_handed_out_total[2m]) > 0
+          unless on (job, queue) holdfast_queue_waiting_workers > 0
+          unless on (job, queue)
+            holdfast_queue_oldest_ready_age_seconds < holdfast_queue_alert_age_seconds
+          unless on (job, queue) holdfast_queue_held == 1
           unless on (job, queue) holdfast_queue_paused == 1
         for: 1m
         labels: {severity: critical}
@@ -102,12 +106,15 @@ groups:
 
       - alert: HoldfastQueueLate
         expr: |
-          max by (job, queue) (holdfast_queue_oldest_ready_age_seconds) > 900
+          max by (job, queue) (
+            holdfast_queue_oldest_ready_age_seconds > (holdfast_queue_alert_age_seconds > 0)
+            or (holdfast_queue_oldest_ready_age_seconds > 900
+                unless holdfast_queue_alert_age_seconds > 0))
           unless on (job, queue) holdfast_queue_paused == 1
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "A job of queue {{ $labels.queue }} has waited for over 15 minutes."
+          summary: "A job of queue {{ $labels.queue }} has waited for {{ $value | humanizeDuration }}."
 
       - alert: HoldfastQueueGrowing
         expr: |
@@ -129,7 +136,29 @@ groups:
           summary: "Over a quarter of the attempts in queue {{ $labels.queue }} are retries."
 
       - alert: HoldfastJobsBuried
-        expr: max by (job, queue) (delta(holdfast_queue_jobs{state="buried"}[15m])) > 0
+        expr: |
+          max by (job, queue) (increase(holdfast_queue_buried_total[15m])) > 0
+          and on (job, queue) holdfast_queue_jobs{state="buried"} > 0
+          or max by (job, queue) (delta(holdfast_queue_jobs{state="buried"}[15m])) > 0
         labels: {severity: warning}
         annotations:
           summary: "Queue {{ $labels.queue }} has newly buried jobs."
+
+      - alert: HoldfastCertificateExpiring
+        expr: holdfast_tls_certificate_expiry_timestamp_seconds - time() < 30 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "A certificate of {{ $labels.instance }} expires within 30 days."
+
+      - alert: HoldfastCertificateReloadFailed
+        expr: holdfast_tls_reload_failed == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot use its changed certificate files."
+
+      - alert: HoldfastAuditRecordsDropped
+        expr: increase(holdfast_audit_dropped_total[15m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The audit log of {{ $labels.instance }} has lost records."

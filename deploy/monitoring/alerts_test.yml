@@ -177,3 +177,72 @@ tests:
       - expr: sum by (queue) (ALERTS{alertname="HoldfastJobsBuried",alertstate="firing"})
         eval_time: 45m
         exp_samples: [{labels: '{queue="bad"}', value: 1}]
+
+  # Kicks do not hide new burials.
+  - interval: 1m
+    input_series:
+      - {series: 'holdfast_queue_buried_total{queue="bad"}', values: '0+1x60'}
+      - {series: 'holdfast_queue_buried_total{queue="good"}', values: '0+1x60'}
+      - {series: 'holdfast_queue_jobs{queue="bad",state="buried"}', values: '3x60'}
+      - {series: 'holdfast_queue_jobs{queue="good",state="buried"}', values: '0x60'}
+    promql_expr_test:
+      - expr: sum by (queue) (ALERTS{alertname="HoldfastJobsBuried",alertstate="firing"})
+        eval_time: 45m
+        exp_samples: [{labels: '{queue="bad"}', value: 1}]
+
+  # A hold, a rate limit or a long alert age explains why no job is handed out.
+  - interval: 1m
+    input_series:
+      - {series: 'holdfast_queue_oldest_ready_age_seconds{queue="bad"}', values: '600x60'}
+      - {series: 'holdfast_queue_oldest_ready_age_seconds{queue="good-held"}', values: '600x60'}
+      - {series: 'holdfast_queue_oldest_ready_age_seconds{queue="good-rate"}', values: '600x60'}
+      - {series: 'holdfast_queue_oldest_ready_age_seconds{queue="good-batch"}', values: '600x60'}
+      - {series: 'holdfast_queue_alert_age_seconds{queue="bad"}', values: '0x60'}
+      - {series: 'holdfast_queue_held{queue="good-held"}', values: '1x60'}
+      - {series: 'holdfast_queue_waiting_workers{queue="good-rate"}', values: '1x60'}
+      - {series: 'holdfast_queue_alert_age_seconds{queue="good-batch"}', values: '86400x60'}
+    promql_expr_test:
+      - expr: sum by (queue) (ALERTS{alertname="HoldfastNoWorkers",alertstate="firing"})
+        eval_time: 45m
+        exp_samples: [{labels: '{queue="bad"}', value: 1}]
+
+  # A queue's alert age replaces the 15 minutes.
+  - interval: 1m
+    input_series:
+      - {series: 'holdfast_queue_oldest_ready_age_seconds{queue="bad"}', values: '90x60'}
+      - {series: 'holdfast_queue_alert_age_seconds{queue="bad"}', values: '60x60'}
+      - {series: 'holdfast_queue_oldest_ready_age_seconds{queue="good"}', values: '2000x60'}
+      - {series: 'holdfast_queue_alert_age_seconds{queue="good"}', values: '3600x60'}
+      - {series: 'holdfast_queue_oldest_ready_age_seconds{queue="good-unset"}', values: '90x60'}
+      - {series: 'holdfast_queue_alert_age_seconds{queue="good-unset"}', values: '0x60'}
+    promql_expr_test:
+      - expr: sum by (queue) (ALERTS{alertname="HoldfastQueueLate",alertstate="firing"})
+        eval_time: 45m
+        exp_samples: [{labels: '{queue="bad"}', value: 1}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'holdfast_tls_certificate_expiry_timestamp_seconds{instance="bad"}', values: '2500000x60'}
+      - {series: 'holdfast_tls_certificate_expiry_timestamp_seconds{instance="good"}', values: '2700000x60'}
+    promql_expr_test:
+      - expr: sum by (instance) (ALERTS{alertname="HoldfastCertificateExpiring",alertstate="firing"})
+        eval_time: 45m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'holdfast_tls_reload_failed{instance="bad"}', values: '1x60'}
+      - {series: 'holdfast_tls_reload_failed{instance="good"}', values: '0x44 1'}
+    promql_expr_test:
+      - expr: sum by (instance) (ALERTS{alertname="HoldfastCertificateReloadFailed",alertstate="firing"})
+        eval_time: 45m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'holdfast_audit_dropped_total{instance="bad"}', values: '0x40 7x20'}
+      - {series: 'holdfast_audit_dropped_total{instance="good"}', values: '7x60'}
+    promql_expr_test:
+      - expr: sum by (instance) (ALERTS{alertname="HoldfastAuditRecordsDropped",alertstate="firing"})
+        eval_time: 45m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
