@@ -33,6 +33,7 @@ cc_library(
         "listener.h",
         "log_limit.h",
         "stream.h",
+        "tls.h",
         "vanished_peer.h",
     ],
     deps = [

@@ -36,6 +36,8 @@ EventLoop::EventLoop(const std::string& name)
 
 EventLoop::~EventLoop() {
   Stop();
+  // A posted task may have led here before its Post has returned.
+  while (wakers_ > 0) std::this_thread::yield();
   close(wake_);
   close(epoll_);
 }
@@ -58,8 +60,11 @@ void EventLoop::Post(Task task) {
     if (stopping_) return;
     tasks_.push_back(std::move(task));
     wake = std::exchange(waiting_, false);
+    if (wake) ++wakers_;
   }
-  if (wake) CHECK_EQ(eventfd_write(wake_, 1), 0);
+  if (!wake) return;
+  CHECK_EQ(eventfd_write(wake_, 1), 0);
+  --wakers_;
 }
 
 void EventLoop::RunAt(int64_t at_micros, Task task) {
@@ -134,6 +139,7 @@ bool EventLoop::RunTasks() {
 }
 
 void EventLoop::RunTurnEnds() {
+  slow_steps_ = 0;
   ending_.swap(turn_ends_);
   for (size_t i = 0; i < ending_.size(); ++i) {
     if (ending_[i] == nullptr) continue;

@@ -19,6 +19,7 @@
 #include <sys/epoll.h>
 
 #include <array>
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -35,6 +36,7 @@ namespace holdfast {
 class EventLoop final : public Executor {
  public:
   static constexpr int kTaskRounds = 8;
+  static constexpr int kSlowStepsPerTurn = 4;
 
   class Watcher {
    public:
@@ -72,6 +74,9 @@ class EventLoop final : public Executor {
   void Unwatch(int fd, Watcher* watcher);
   // OnTurnEnd is called once, at the end of this turn, or of the next if turn ends are running.
   void AtTurnEnd(Watcher* watcher);
+  // Whether this turn has room for another step of about a millisecond, such as a TLS handshake.
+  // If not, try again in the next turn.
+  bool TakeSlowStep() { return ++slow_steps_ <= kSlowStepsPerTurn; }
   // Room for one read; what is in it is of no value once control returns to the loop.
   char* scratch() { return scratch_.data(); }
   size_t scratch_size() const { return scratch_.size(); }
@@ -92,6 +97,7 @@ class EventLoop final : public Executor {
   std::vector<Task> tasks_ ABSL_GUARDED_BY(mutex_);
   bool stopping_ ABSL_GUARDED_BY(mutex_) = false;
   bool waiting_ ABSL_GUARDED_BY(mutex_) = false;
+  std::atomic<int> wakers_ = 0;  // calls of Post that have yet to write to wake_
 
   // The loop's own.
   TimerHeap timers_;
@@ -99,6 +105,7 @@ class EventLoop final : public Executor {
   std::array<epoll_event, 256> events_;
   int event_ = 0;  // the one that is being handled
   int events_end_ = 0;
+  int slow_steps_ = 0;  // requested in this turn
   std::vector<Watcher*> turn_ends_;
   std::vector<Watcher*> ending_;  // of turn_ends_, those that are being called
   std::vector<char> scratch_;

@@ -4,20 +4,25 @@
 // What the handler does not take is kept, and nothing more is read until it says Resume() or the
 // output has all been sent: so a peer that sends faster than it is served is held up by TCP.
 //
-// Bounds: one read (EventLoop::scratch_size()) of bytes that were not taken. The output is as
-// large as the handler makes it: it should stop taking input while unsent() is large.
-// Thread-safety: loop-bound. Ownership: closes the socket; handler and loop outlive it. It may be
-// destroyed in a later task, not in a call of its own.
+// With TLS, the handler sees plaintext only, and all counts are of plaintext. The peer's first byte
+// decides between TLS and plaintext. Output waits for that byte and for the handshake.
+//
+// Bounds: one read (EventLoop::scratch_size()) and one TLS record of bytes that were not taken.
+// The output is as large as the handler makes it: it should stop taking input while unsent() is
+// large. Thread-safety: loop-bound. Ownership: closes the socket; handler and loop outlive it. It
+// may be destroyed in a later task, not in a call of its own.
 
 #ifndef HOLDFAST_SERVER_NET_STREAM_H_
 #define HOLDFAST_SERVER_NET_STREAM_H_
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <string_view>
 
 #include "server/net/event_loop.h"
+#include "server/net/tls.h"
 #include "server/net/vanished_peer.h"
 
 namespace holdfast {
@@ -33,6 +38,8 @@ class Stream final : private EventLoop::Watcher {
     virtual void OnPeerDone() = 0;
     // All input has been taken and no more will come. Called at most once, after OnPeerDone.
     virtual void OnInputEnd() = 0;
+    // All output has been sent.
+    virtual void OnSent() {}
     // The socket is closed: by Close(), after Finish(), or since the peer is gone. The last call.
     virtual void OnClosed() = 0;
 
@@ -40,8 +47,9 @@ class Stream final : private EventLoop::Watcher {
     ~Handler() = default;
   };
 
-  // Takes over `fd`, a connected and non-blocking stream socket.
-  Stream(EventLoop* loop, int fd, Handler* handler) : loop_(loop), fd_(fd), handler_(handler) {}
+  // Takes over `fd`, a connected and non-blocking stream socket. `tls` outlives the stream;
+  // nullptr: plaintext only.
+  Stream(EventLoop* loop, int fd, Handler* handler, TlsAcceptor* tls = nullptr);
   // Closes it without a call.
   ~Stream();
   Stream(const Stream&) = delete;
@@ -61,7 +69,7 @@ class Stream final : private EventLoop::Watcher {
   uint64_t sent_ever() const { return sent_ever_; }
   // Offers what was not taken, and more, at the end of the turn.
   void Resume();
-  // No more input is offered; closes when everything is sent.
+  // No more input is offered; closes when everything is sent, or at once before the handshake ends.
   void Finish();
   void Close();
   bool closed() const { return fd_ < 0; }
@@ -77,21 +85,47 @@ class Stream final : private EventLoop::Watcher {
   // The peer's address (PeerOf). "": it has gone.
   std::string peer() const;
 
+  // These two are final from the first OnInput on, and stay valid after the socket closes.
+  // nullptr: the connection is plaintext.
+  const TlsPeer* tls_peer() const;
+  // Whether the peer may use the services between nodes: it has a node certificate of this cluster,
+  // or the listener demands none.
+  bool may_be_node() const;
+
  private:
+  struct Tls;
+
   void OnEvents(uint32_t events) override;
   void OnTurnEnd() override;
   // Offers what is kept and reads once.
   void TakeInput();
   void Read();
+  void EndInput();
+  void Offer(std::string_view bytes);
+  bool HasSendable() const;
   void Send();
+  // Sends as much as the socket takes, and returns the count. May close.
+  size_t SendSome(std::string_view bytes);
+  void CountSent(size_t count);
+
+  // These require tls_.
+  void LimitHandshake();
+  // Returns the plaintext in `received`. May close, or drop tls_.
+  std::string_view Decrypt(std::string_view received);
+  void SendEncrypted();
+  void Refuse(std::string_view why);
+  // Tries once to send the rest of the wire, and closes.
+  void CloseTls();
 
   EventLoop* const loop_;
   int fd_;
   Handler* const handler_;
-  bool readable_ = false;   // a read may find something
-  bool writable_ = false;   // a write may be taken
-  bool peer_done_ = false;  // the end of input is near
-  bool stalled_ = false;    // the handler did not take all
+  TlsAcceptor* const acceptor_;
+  std::shared_ptr<Tls> tls_;  // nullptr: plaintext. The handshake timer holds a weak pointer
+  bool readable_ = false;     // a read may find something
+  bool writable_ = false;     // a write may be taken
+  bool peer_done_ = false;    // the end of input is near
+  bool stalled_ = false;      // the handler did not take all
   bool input_ended_ = false;
   bool finishing_ = false;
   std::string input_;   // not taken

@@ -91,6 +91,7 @@ class StreamTest : public ::testing::Test {
     int fds[2];
     CHECK_EQ(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds), 0);
     peer_ = fds[0];
+    own_ = fds[1];
     SetTimeouts(peer_);
     On([&] {
       CHECK_EQ(fcntl(fds[1], F_SETFL, O_NONBLOCK), 0);
@@ -104,6 +105,14 @@ class StreamTest : public ::testing::Test {
 
   void Start() {
     On([&] { stream_->Start(); });
+  }
+  // Starts on a port with TLS, and writes at once.
+  void StartWith(TlsAcceptor* tls) {
+    On([&] {
+      stream_ = std::make_unique<Stream>(&loop_, dup(own_), &recorder_, tls);
+      stream_->Start();
+      stream_->Write("greeting");
+    });
   }
   template <class F>
   void On(F task) {
@@ -137,6 +146,7 @@ class StreamTest : public ::testing::Test {
   Recorder recorder_;
   EventLoop loop_{"test"};
   std::unique_ptr<Stream> stream_;
+  int own_ = -1;
   int peer_ = -1;
 };
 
@@ -247,6 +257,35 @@ TEST_F(StreamTest, NothingIsTakenAfterFinish) {
   EXPECT_EQ(Receive(1), "");
   EXPECT_TRUE(recorder_.Await(&Recorder::closed_));
   EXPECT_EQ(recorder_.input(), "quit");
+}
+
+// tests/tls has the tests with real handshakes.
+class ImpatientTls final : public TlsAcceptor {
+ public:
+  const Policy& policy() const override { return rules; }
+  std::unique_ptr<TlsSession> NewSession() override { return nullptr; }
+  void OnPlaintext() override {}
+  void OnRefused(const std::string&, std::string_view why) override { refusal = why; }
+
+  Policy rules = {.plaintext_refusal = "", .handshake_timeout_micros = 0};
+  std::string refusal;
+};
+
+TEST_F(StreamTest, SilentPeerOfTlsPortTimesOutAndGetsNoPlaintext) {
+  ImpatientTls tls;
+  StartWith(&tls);
+  ASSERT_TRUE(recorder_.Await(&Recorder::closed_));
+  EXPECT_EQ(tls.refusal, "the handshake timed out");
+  EXPECT_EQ(Receive(1), "");
+}
+
+TEST_F(StreamTest, PortThatAcceptsPlaintextWaitsForTheFirstByte) {
+  ImpatientTls tls;
+  tls.rules.accepts_plaintext = true;
+  StartWith(&tls);
+  Send("x");
+  EXPECT_EQ(Receive(8), "greeting");
+  On([&] { EXPECT_FALSE(stream_->may_be_node()); });
 }
 
 }  // namespace
