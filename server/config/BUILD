@@ -56,8 +56,12 @@ cc_library(
         "serve_settings.h",
         "serve_sources.cc",
         "serve_sources.h",
+        "tls_config.cc",
     ],
-    hdrs = ["serve_config.h"],
+    hdrs = [
+        "serve_config.h",
+        "tls_config.h",
+    ],
     deps = [
         ":address",
         ":config_file",
@@ -171,6 +175,7 @@ cc_library(
     deps = [
         ":log_format",
         "//base:text",
+        "//server/net",
         "@absl//:strings",
         "@absl//:time",
         "@grpc//:grpc++",

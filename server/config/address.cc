@@ -20,4 +20,8 @@ bool IsForLoopback(const std::string& address) {
          address.starts_with("[::1]:");
 }
 
+bool IsForThisMachine(const std::string& address) {
+  return IsForLoopback(address) || address.starts_with("unix:");
+}
+
 }  // namespace holdfast

@@ -16,6 +16,8 @@ bool IsForAnyInterface(const std::string& address);
 
 // Whether only this machine reaches a server that listens on `address`.
 bool IsForLoopback(const std::string& address);
+// The same, or a unix socket.
+bool IsForThisMachine(const std::string& address);
 
 }  // namespace holdfast
 

@@ -22,6 +22,7 @@
 #include "absl/time/time.h"
 #include "base/printable.h"
 #include "server/config/log_format.h"
+#include "server/net/log_limit.h"
 
 namespace holdfast {
 namespace {
@@ -91,8 +92,13 @@ class ServeFormatter final : public spdlog::formatter {
 
 void LogForGrpc(gpr_log_func_args* line) {
   // gRPC sends less than errors only if GRPC_VERBOSITY asks for it.
-  LogEvent(line->severity == GPR_LOG_SEVERITY_ERROR ? Severity::kError : Severity::kInfo, "grpc",
-           line->message);
+  if (line->severity != GPR_LOG_SEVERITY_ERROR)
+    return LogEvent(Severity::kInfo, "grpc", line->message);
+  // It logs each failed handshake, and a node redials several times a second.
+  static LogLimit tls_errors;
+  const std::string_view file = line->file;
+  const bool is_of_tls = file.find("/tsi/") != file.npos || file.find("/security/") != file.npos;
+  if (!is_of_tls || tls_errors.Count() > 0) LogEvent(Severity::kError, "grpc", line->message);
 }
 
 void LogForProtobuf(google::protobuf::LogLevel level, const char* /*file*/, int /*line*/,

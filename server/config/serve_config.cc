@@ -30,7 +30,14 @@ absl::Status CheckTogether(const ServeConfig& config) {
     return absl::InvalidArgumentError(absl::StrCat(why...));
   };
   const bool has_interval = config.sync_interval != absl::ZeroDuration();
-  const bool has_others = !config.join.empty() || config.initial_cluster.size() > 1;
+  const bool has_others = config.names_others();
+  RETURN_IF_ERROR(PlanTls(config).status());
+  if (!config.beanstalk_identity.empty() && !IsForThisMachine(config.listen_beanstalk)) {
+    return wrong("--beanstalk-identity needs --listen-beanstalk on a unix socket or on loopback");
+  }
+  if (config.jwt_keys.empty() != config.jwt_issuer.empty()) {
+    return wrong("--jwt-keys and --jwt-issuer belong together: set both");
+  }
   if (!config.join.empty() && !config.initial_cluster.empty()) {
     return wrong(
         "--join is for a running cluster, and --initial-cluster for a new one: use only one of "
@@ -118,7 +125,8 @@ std::string InitialClusterText(const std::vector<InitialNode>& nodes) {
   });
 }
 
-ParsedServe ParseServe(int argc, const char* const* argv) {
+ParsedServe ParseServe(int argc, const char* const* argv,
+                       absl::Status (*check_files)(const ServeConfig&)) {
   ServeSources sources;
   try {
     sources.ParseFlags(argc, argv);
@@ -126,7 +134,8 @@ ParsedServe ParseServe(int argc, const char* const* argv) {
     return {.config = std::nullopt, .exit_code = sources.Exit(error)};
   }
   absl::StatusOr<ServeConfig> config = sources.Read();
-  const absl::Status status = config.ok() ? CheckTogether(*config) : config.status();
+  absl::Status status = config.ok() ? CheckTogether(*config) : config.status();
+  if (status.ok() && sources.is_check() && check_files != nullptr) status = check_files(*config);
   if (!status.ok()) {
     std::cerr << "holdfast serve: " << status.message() << "\n";
     return {.config = std::nullopt, .exit_code = 2};

@@ -13,6 +13,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "server/config/tls_config.h"
 
 namespace holdfast {
 
@@ -53,6 +54,19 @@ struct ServeConfig {
   absl::Duration alert_age;                       // zero: no warnings of late queues
   uint32_t metrics_queues_max = 200;              // listed by name; [0, 10000]
   uint32_t removed_exit_code = 1;                 // [0, 125]
+  std::string grpc_server = "builtin";            // builtin, library
+  TlsConfig tls;
+  // server/auth/auth_options.h explains these.
+  std::string auth = "optional";  // optional, required
+  std::string jwt_keys;
+  std::string jwt_issuer;
+  std::string jwt_audience = "holdfast";
+  std::string jwt_claim = "holdfast";
+  std::string audit_log;
+  std::string beanstalk_identity;
+
+  // Whether the settings name other nodes. The data directory may know more.
+  bool names_others() const { return !join.empty() || initial_cluster.size() > 1; }
 };
 
 struct ParsedServe {
@@ -60,8 +74,9 @@ struct ParsedServe {
   int exit_code = 0;
 };
 // Parses the arguments after `holdfast serve`. Help goes to stdout, errors, which say what was
-// wrong with which value, to stderr.
-ParsedServe ParseServe(int argc, const char* const* argv);
+// wrong with which value, to stderr. `--check` also calls `check_files`.
+ParsedServe ParseServe(int argc, const char* const* argv,
+                       absl::Status (*check_files)(const ServeConfig&) = nullptr);
 
 // "always", or "interval:MS" with MS in [1, 60000]; INVALID_ARGUMENT otherwise.
 absl::StatusOr<absl::Duration> ParseSync(const std::string& text);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <iterator>
 #include <type_traits>
 #include <utility>
@@ -89,6 +90,46 @@ ServeSetting Switch(std::string name, bool ServeConfig::*field, std::string help
           },
           .write = [field](const ServeConfig& config) { return config.*field ? "yes" : "no"; },
           .is_switch = true};
+}
+
+using TextField = std::function<std::string&(ServeConfig&)>;
+
+// A path or a name. An empty one is refused: an unset shell variable must not turn security off.
+ServeSetting FreeText(std::string name, const std::string& form, const TextField& field,
+                      std::string help) {
+  return {.name = std::move(name),
+          .form = form,
+          .help = std::move(help),
+          .read = [field](const std::string& text, ServeConfig* config) -> absl::Status {
+            if (text.empty()) return absl::InvalidArgumentError("the value is empty");
+            // The error for a missing file would repeat the key.
+            if (text.find("-----BEGIN") != std::string::npos) {
+              return absl::InvalidArgumentError("give the path of the file, not its content");
+            }
+            field(*config) = text;
+            return absl::OkStatus();
+          },
+          .write = [field](ServeConfig config) -> std::string { return field(config); },
+          .holds_text = true,
+          .was_in_first_version = false};
+}
+
+// One of the words in `form`, such as "on|off", in any case.
+ServeSetting OneWordOf(std::string name, const std::string& form, const TextField& field,
+                       std::string help) {
+  return {.name = std::move(name),
+          .form = form,
+          .help = std::move(help),
+          .read = [field, form](const std::string& text, ServeConfig* config) -> absl::Status {
+            const std::vector<std::string> words = absl::StrSplit(form, '|');
+            const std::string word = absl::AsciiStrToLower(absl::StripAsciiWhitespace(text));
+            if (std::find(words.begin(), words.end(), word) == words.end()) {
+              return Wrong(text, "is not one of " + absl::StrJoin(words, ", "));
+            }
+            field(*config) = word;
+            return absl::OkStatus();
+          },
+          .write = [field](ServeConfig config) -> std::string { return field(config); }};
 }
 
 absl::Status CheckDirectory(const std::string& text) {
@@ -208,7 +249,10 @@ std::vector<ServeSetting> Addresses() {
           std::move(initial_cluster),
           std::move(join),
           std::move(beanstalk),
-          std::move(http)};
+          std::move(http),
+          OneWordOf("grpc-server", "builtin|library", &ServeConfig::grpc_server,
+                    "The implementation of the gRPC port. library is the server of the gRPC "
+                    "project, without TLS")};
 }
 
 std::vector<ServeSetting> Storage() {
@@ -286,12 +330,74 @@ std::vector<ServeSetting> Monitoring() {
           "after which your service manager does not restart it")};
 }
 
+// Adds --tls-NAME to `shared`, and --LISTENER-tls-NAME for each listener to `own`.
+void AddTlsSettings(const std::string& name, std::string TlsConfig::Settings::*field,
+                    const std::string& help, std::vector<ServeSetting>* shared,
+                    std::vector<ServeSetting>* own) {
+  const auto make = name == "mode" ? OneWordOf : FreeText;
+  const char* const form = name == "mode" ? "off|allow|prefer|require" : "FILE";
+  shared->push_back(make(
+      "tls-" + name, form,
+      [field](ServeConfig& config) -> std::string& { return config.tls.shared.*field; }, help));
+  constexpr const char* kUsers[] = {"gRPC clients", "beanstalkd clients", "HTTP",
+                                    "the other nodes"};
+  for (const TlsListener listener : kTlsListeners) {
+    own->push_back(make(
+        absl::StrCat(kTlsListenerNames[listener], "-tls-", name), form,
+        [=](ServeConfig& config) -> std::string& { return config.tls.listeners[listener].*field; },
+        absl::StrCat("Overrides --tls-", name, " for ", kUsers[listener])));
+  }
+}
+
+std::vector<ServeSetting> TlsSettings() {
+  std::vector<ServeSetting> all = {FreeText(
+      "tls-dir", "DIR", [](ServeConfig& config) -> std::string& { return config.tls.directory; },
+      "Use TLS with the files that holdfast cert create wrote: node-ID.pem, node-ID.key and "
+      "ca.pem")};
+  std::vector<ServeSetting> own;
+  AddTlsSettings(
+      "cert", &TlsFiles::cert,
+      "Use TLS with this certificate chain. The node reloads the TLS files when they change", &all,
+      &own);
+  AddTlsSettings("key", &TlsFiles::key, "The certificate's private key", &all, &own);
+  AddTlsSettings("client-ca", &TlsFiles::client_ca,
+                 "The CAs that sign the certificates of clients and other nodes", &all, &own);
+  AddTlsSettings("mode", &TlsConfig::Settings::mode,
+                 "require (default): TLS only. prefer: also accept plaintext. allow: accept both, "
+                 "and connect to other nodes in plaintext",
+                 &all, &own);
+  all.push_back(OneWordOf(
+      "tls-client-auth", "optional|required",
+      [](ServeConfig& config) -> std::string& { return config.tls.client_auth; },
+      "Whether TLS clients must present a certificate"));
+  all.insert(all.end(), own.begin(), own.end());
+  return all;
+}
+
+std::vector<ServeSetting> AuthSettings() {
+  return {
+      OneWordOf("auth", "optional|required", &ServeConfig::auth,
+                "Whether clients must authenticate. With optional, a client without credentials "
+                "may do everything except manage tokens"),
+      FreeText("jwt-keys", "FILE", &ServeConfig::jwt_keys,
+               "Accept JWTs that are signed with a key in this JWKS file"),
+      FreeText("jwt-issuer", "TEXT", &ServeConfig::jwt_issuer, "The iss that a JWT must have"),
+      FreeText("jwt-audience", "TEXT", &ServeConfig::jwt_audience, "The aud that a JWT must have"),
+      FreeText("jwt-claim", "NAME", &ServeConfig::jwt_claim,
+               "The claim that lists a JWT's permissions"),
+      FreeText("audit-log", "FILE", &ServeConfig::audit_log,
+               "Append the audit log to this file instead of the node's log"),
+      FreeText("beanstalk-identity", "NAME", &ServeConfig::beanstalk_identity,
+               "Give every beanstalkd client the permissions of the token with this name")};
+}
+
 }  // namespace
 
 const std::vector<ServeSetting>& ServeSettings() {
   static const std::vector<ServeSetting>& settings = *[] {
     auto* const all = new std::vector<ServeSetting>;
-    for (auto& group : {Identity(), Addresses(), Storage(), Limits(), Monitoring()}) {
+    for (auto& group : {Identity(), Addresses(), Storage(), Limits(), Monitoring(), TlsSettings(),
+                        AuthSettings()}) {
       all->insert(all->end(), group.begin(), group.end());
     }
     return all;

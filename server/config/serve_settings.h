@@ -24,6 +24,8 @@ struct ServeSetting {
   std::function<std::string(const ServeConfig& config)> write;
   // Values are paths, which may contain any character.
   bool holds_text = false;
+  // Version 0.1.0 had the setting, and may have read only a part of such a value.
+  bool was_in_first_version = true;
   // The flag may stand without a value, which means yes.
   bool is_switch = false;
 };

@@ -50,6 +50,7 @@ bool HoldsNode(const std::string& directory) {
 // begin again on an empty directory.
 absl::Status CheckReadBefore(const ConfigEntry& entry, const ServeSetting& setting,
                              const std::string& where) {
+  if (!setting.was_in_first_version) return absl::OkStatus();
   const std::string before = ValueAsReadBefore(entry);
   ServeConfig unused;
   if (before == entry.value || !setting.read(before, &unused).ok()) return absl::OkStatus();
