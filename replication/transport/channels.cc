@@ -4,6 +4,7 @@
 #include <grpcpp/security/credentials.h>
 #include <grpcpp/support/channel_arguments.h>
 
+#include "replication/transport/address_book.h"
 #include "replication/transport/record.h"
 
 namespace holdfast {
@@ -13,7 +14,7 @@ namespace {
 constexpr int kEnvelopeBytesMax = 64;
 
 std::shared_ptr<grpc::Channel> MakeChannel(const std::string& address, const std::string& target,
-                                           const TransportOptions& options) {
+                                           NodeId node, const TransportOptions& options) {
   grpc::ChannelArguments arguments;
   // Channels with the same target and arguments would otherwise share one connection.
   arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
@@ -30,6 +31,9 @@ std::shared_ptr<grpc::Channel> MakeChannel(const std::string& address, const std
   arguments.SetMaxSendMessageSize(-1);
   // A proxy on the way may go by the name.
   if (target != address) arguments.SetString(GRPC_ARG_DEFAULT_AUTHORITY, address);
+  if (options.names != nullptr && options.names->dialer() != nullptr) {
+    return options.names->dialer()->Dial(target, node, &arguments);
+  }
   return grpc::CreateCustomChannel(target, grpc::InsecureChannelCredentials(), arguments);
 }
 
@@ -43,12 +47,12 @@ bool Broken(grpc::Channel* channel) {
 std::shared_ptr<grpc::Channel> Channels::For(StreamKind kind, const std::string& address,
                                              const std::string& target) {
   if (kind != StreamKind::kAppend && kind != StreamKind::kForward) {
-    return MakeChannel(address, target, *options_);
+    return MakeChannel(address, target, node_, *options_);
   }
   absl::MutexLock lock(&mutex_);
   std::shared_ptr<grpc::Channel> channel = bulk_.lock();
   if (channel == nullptr || bulk_target_ != target || Broken(channel.get())) {
-    channel = MakeChannel(address, target, *options_);
+    channel = MakeChannel(address, target, node_, *options_);
     bulk_ = channel;
     bulk_target_ = target;
   }

@@ -22,7 +22,7 @@ namespace holdfast {
 
 class Channels {
  public:
-  explicit Channels(const TransportOptions* options) : options_(options) {}
+  Channels(const TransportOptions* options, NodeId node) : options_(options), node_(node) {}
 
   // To `target`, where the name in `address` leads.
   std::shared_ptr<grpc::Channel> For(StreamKind kind, const std::string& address,
@@ -30,6 +30,7 @@ class Channels {
 
  private:
   const TransportOptions* const options_;
+  const NodeId node_;
 
   absl::Mutex mutex_;
   std::weak_ptr<grpc::Channel> bulk_ ABSL_GUARDED_BY(mutex_);  // append and forward

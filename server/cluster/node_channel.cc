@@ -9,7 +9,8 @@
 namespace holdfast {
 
 std::shared_ptr<grpc::Channel> MakeNodeChannel(const std::string& address,
-                                               const std::string& target) {
+                                               const std::string& target,
+                                               const SecureDialer* dialer) {
   grpc::ChannelArguments arguments;
   arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
   arguments.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, 500);
@@ -18,8 +19,9 @@ std::shared_ptr<grpc::Channel> MakeNodeChannel(const std::string& address,
   arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, 2'000);
   // A proxy on the way may go by the name.
   if (!target.empty()) arguments.SetString(GRPC_ARG_DEFAULT_AUTHORITY, address);
-  return grpc::CreateCustomChannel(target.empty() ? address : target,
-                                   grpc::InsecureChannelCredentials(), arguments);
+  const std::string& where = target.empty() ? address : target;
+  if (dialer != nullptr) return dialer->Dial(where, NodeId(), &arguments);
+  return grpc::CreateCustomChannel(where, grpc::InsecureChannelCredentials(), arguments);
 }
 
 absl::StatusOr<std::shared_ptr<grpc::Channel>> NodeLine::Channel() {
@@ -27,8 +29,11 @@ absl::StatusOr<std::shared_ptr<grpc::Channel>> NodeLine::Channel() {
   if (names_ != nullptr) {
     ASSIGN_OR_RETURN(target, names_->FindNow(address_));
   }
-  if (channel_ == nullptr || target != target_) {
-    channel_ = MakeNodeChannel(address_, target);
+  const SecureDialer* const dialer = names_ == nullptr ? nullptr : names_->dialer();
+  const uint64_t generation = dialer == nullptr ? 0 : dialer->generation();
+  if (channel_ == nullptr || target != target_ || generation != generation_) {
+    channel_ = MakeNodeChannel(address_, target, dialer);
+    generation_ = generation;
     target_ = target;
   }
   return channel_;

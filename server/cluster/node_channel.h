@@ -6,6 +6,7 @@
 #include <grpcpp/channel.h>
 #include <grpcpp/support/status.h>
 
+#include <cstdint>
 #include <memory>
 #include <string>
 
@@ -16,11 +17,14 @@ namespace holdfast {
 
 // For the node at `address` (HOST:PORT), which may not run yet: it is looked for twice a second
 // while there is a call. A connection on which nothing arrives any more is broken after 2 s.
-// `target`: where the name in the address leads; "": gRPC finds out.
+// `target`: where the name in the address leads; "": gRPC finds out. `dialer`: nullptr for
+// plaintext.
 std::shared_ptr<grpc::Channel> MakeNodeChannel(const std::string& address,
-                                               const std::string& target = "");
+                                               const std::string& target = "",
+                                               const SecureDialer* dialer = nullptr);
 
-// A channel that follows the node's name. Thread-safety: thread-compatible.
+// A channel that follows the node's name, and this node's certificates.
+// Thread-safety: thread-compatible.
 class NodeLine {
  public:
   // `names` outlives it; nullptr: gRPC finds out where the name leads.
@@ -37,6 +41,7 @@ class NodeLine {
   std::string address_;
   AddressBook* names_;
   std::string target_;
+  uint64_t generation_ = 0;                 // of the certificates in channel_
   std::shared_ptr<grpc::Channel> channel_;  // to target_
 };
 
