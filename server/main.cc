@@ -8,6 +8,7 @@
 
 #include "absl/synchronization/mutex.h"
 #include "client/cli/cli.h"
+#include "server/auth/cli/token_commands.h"
 #include "server/backup/cli/backup_commands.h"
 #include "server/config/dropin_config.h"
 #include "server/config/recover_config.h"
@@ -15,6 +16,9 @@
 #include "server/daemon/dropin.h"
 #include "server/daemon/recover.h"
 #include "server/daemon/serve.h"
+#include "server/schedule/cli/schedule_commands.h"
+#include "server/tls/cli/security_commands.h"
+#include "server/tls/library.h"
 
 namespace {
 
@@ -38,23 +42,32 @@ std::vector<const char*> SpellOutHelp(int argc, const char* const* argv) {
   return arguments;
 }
 
+void AddServerCommands(CLI::App* app, holdfast::CliContext* context) {
+  holdfast::AddScheduleCommands(app, context);
+  holdfast::AddBackupCommands(app, context);
+  holdfast::AddTokenCommands(app, context);
+  holdfast::AddSecurityCommands(app, context);
+}
+
 int Run(int argc, const char* const* argv) {
   if (argc > 0 && IsNamedBeanstalkd(argv[0])) return RunDropIn(argc, argv);
   if (argc > 1 && std::strcmp(argv[1], "beanstalkd") == 0) return RunDropIn(argc - 1, argv + 1);
   if (argc > 1 && std::strcmp(argv[1], "serve") == 0) {
-    const holdfast::ParsedServe parsed = holdfast::ParseServe(argc - 1, argv + 1);
+    const holdfast::ParsedServe parsed =
+        holdfast::ParseServe(argc - 1, argv + 1, holdfast::CheckServeFiles);
     return parsed.config.has_value() ? holdfast::Serve(*parsed.config) : parsed.exit_code;
   }
   if (argc > 2 && std::strcmp(argv[1], "cluster") == 0 && std::strcmp(argv[2], "recover") == 0) {
     const holdfast::ParsedRecover parsed = holdfast::ParseRecover(argc - 2, argv + 2);
     return parsed.config.has_value() ? holdfast::Recover(*parsed.config) : parsed.exit_code;
   }
-  return holdfast::RunCli(argc, argv, holdfast::AddBackupCommands);
+  return holdfast::RunCli(argc, argv, AddServerCommands);
 }
 
 }  // namespace
 
 int main(int argc, char** argv) {
+  holdfast::InitTlsLibrary();
   // Debian builds Abseil with it on; it costs a twentieth of the server's time. Tests keep it on.
   absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
   const std::vector<const char*> arguments = SpellOutHelp(argc, argv);

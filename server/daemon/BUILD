@@ -75,6 +75,8 @@ cc_library(
         "serve_data.cc",
         "serve_http.cc",
         "serve_notify.cc",
+        "serve_ports.cc",
+        "serve_security.cc",
         "serve_stop.cc",
     ],
     hdrs = [
@@ -83,6 +85,8 @@ cc_library(
         "serve_http.h",
         "serve_node.h",
         "serve_notify.h",
+        "serve_ports.h",
+        "serve_security.h",
         "serve_stop.h",
     ],
     deps = [
@@ -99,8 +103,10 @@ cc_library(
         "//base:status_macros",
         "//base:text",
         "//base:version",
+        "//console",
         "//proto/holdfast/peer/v1:peer",
         "//replication/node:group",
+        "//server/auth",
         "//server/backup:backup_service",
         "//server/cluster:admin",
         "//server/cluster:bootstrap",
@@ -122,14 +128,19 @@ cc_library(
         "//server/data_dir",
         "//server/frontend/beanstalk:beanstalk_server",
         "//server/frontend/grpc:grpc_server",
+        "//server/frontend/http:http_auth",
         "//server/frontend/http:http_server",
         "//server/frontend/http:json_api",
         "//server/frontend/http:json_mapping",
+        "//server/manage:manager",
+        "//server/manage:worker_registry",
         "//server/metrics:collector",
         "//server/metrics:meters",
         "//server/net",
         "//server/node:node_engine",
+        "//server/schedule:recurring_jobs",
         "//server/shard",
+        "//server/tls:node_tls",
         "//storage:posix_file_system",
         "//storage/log:segment_log_store",
         "//storage/rocksdb:rocksdb_state_store",
@@ -209,29 +220,14 @@ cc_library(
 )
 
 cc_library(
-    name = "trim_judge",
-    hdrs = ["trim_judge.h"],
-)
-
-cc_test(
-    name = "trim_judge_test",
-    size = "small",
-    srcs = ["trim_judge_test.cc"],
-    deps = [
-        ":trim_judge",
-        "@gtest//:gtest_main",
-    ],
-)
-
-cc_library(
     name = "dropin",
     srcs = ["dropin.cc"],
     hdrs = ["dropin.h"],
     deps = [
         ":binlog_takeover",
         ":clock_keeper",
+        ":memory_trimmer",
         ":stop_limit",
-        ":trim_judge",
         "//base:errno_status",
         "//base:pure",
         "//base:status_macros",

@@ -32,8 +32,8 @@
 #include "server/config/log_format.h"
 #include "server/daemon/binlog_takeover.h"
 #include "server/daemon/clock_keeper.h"
+#include "server/daemon/memory_trimmer.h"
 #include "server/daemon/stop_limit.h"
-#include "server/daemon/trim_judge.h"
 #include "server/data_dir/data_dir.h"
 #include "server/frontend/beanstalk/beanstalk_server.h"
 #include "server/net/connection_limit.h"
@@ -246,7 +246,7 @@ int ServeDropIn(const DropInConfig& config) {
   }
   spdlog::info("holdfast {} serves on {}, {}", kVersion, node->server->address(),
                config.directory.empty() ? "jobs in memory only" : "jobs in " + config.directory);
-  TrimJudge judge;
+  MemoryTrimmer trimmer;
   for (int number = 0; number != SIGTERM && number != SIGINT;) {
     constexpr timespec kLookEvery = {.tv_sec = 1, .tv_nsec = 0};
     number = sigtimedwait(&signals, nullptr, &kLookEvery);
@@ -255,7 +255,6 @@ int ServeDropIn(const DropInConfig& config) {
     if (number == SIGHUP) {
       spdlog::warn("ignored SIGHUP: to change settings, restart the process");
     }
-    if (judge.Note(node->engine->unflushed_bytes())) malloc_trim(0);
   }
   Stop(std::move(node));
   spdlog::shutdown();

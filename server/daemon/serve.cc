@@ -44,6 +44,8 @@
 #include "server/daemon/serve_http.h"
 #include "server/daemon/serve_node.h"
 #include "server/daemon/serve_notify.h"
+#include "server/daemon/serve_ports.h"
+#include "server/daemon/serve_security.h"
 #include "server/daemon/serve_signals.h"
 #include "server/daemon/serve_stop.h"
 #include "server/data_dir/data_dir.h"
@@ -301,8 +303,10 @@ void ConnectToOthers(const ServeConfig& config, StopReasons* reasons, ServedNode
           .disk_reserve_bytes = disk.has_value() ? DiskReserve::BytesFor(config.disk_free_bytes_min,
                                                                          disk->total_bytes)
                                                  : 0,
-          .prepare =
-              [data = node->data.get()](FeatureLevel level) { return data->RaiseLevel(level); }},
+          .prepare = [data =
+                          node->data.get()](FeatureLevel level) { return data->RaiseLevel(level); },
+          .warnings = [node] { return SecurityWarnings(*node); },
+          .slow_sync_ms = [node] { return node->log->RecentSlowSyncMillis(); }},
       node->cluster.get(), node->membership.get());
   node->monitor = std::make_unique<ClusterMonitor>(
       ClusterMonitor::Options{.cluster_id = identity.cluster.cluster_id,
@@ -372,7 +376,14 @@ absl::Status OpenStores(ServedNode* node) {
 }
 
 absl::Status Start(const ServeConfig& config, StopReasons* reasons, ServedNode* node) {
+  RETURN_IF_ERROR(OpenTls(config, node));
+  node->tls->Watch();
+  reasons->OnReload([tls = node->tls.get()] {
+    tls->Reload();
+    return tls->is_on();
+  });
   RETURN_IF_ERROR(OpenDataDir(config, reasons, node));
+  if (node->has_others()) RETURN_IF_ERROR(CheckClusterSecurity(config, *node->tls));
   const Identity& identity = node->data->identity();
   // Until it serves, nothing has to be answered or handed over.
   const StopWhileStarting stop_while_starting;
@@ -385,54 +396,23 @@ absl::Status Start(const ServeConfig& config, StopReasons* reasons, ServedNode* 
       [reasons](const absl::Status& status) { reasons->Fail(status); });
   ConnectToOthers(config, reasons, node);
   RETURN_IF_ERROR(node->engine->Start(node->cluster.get()));
-  node->metered = std::make_unique<MeteredEngine>(node->engine->router());
-  const ClusterMember* const self = node->membership->Get()->Find(identity.node);
-  GrpcServerOptions grpc;
-  grpc.listen = ListenAddress(config, identity);
-  grpc.advertise = config.advertise;
-  if (grpc.advertise.empty() && self != nullptr) grpc.advertise = self->address;
   ServeCluster(config, node);
-  grpc.services = {node->cluster->service(), node->bootstrap.get(), node->service.get(),
-                   node->reporter.get(), node->backups.get()};
-  grpc.connections = node->connections.get();
-  grpc.body_bytes_max = config.body_bytes_max;
-  grpc.version = kVersion;
-  grpc.sync = config.sync_interval == absl::ZeroDuration()
-                  ? "always"
-                  : absl::StrCat("interval:", absl::ToInt64Milliseconds(config.sync_interval));
+  RETURN_IF_ERROR(StartServices(config, node));
   // Before gRPC's port, so that a client that has waited for that one finds both open.
   const absl::StatusOr<int> beanstalk_fd =
       config.listen_beanstalk.empty() ? absl::StatusOr<int>() : ListenOn(config.listen_beanstalk);
-  ASSIGN_OR_RETURN(node->grpc, GrpcServer::Start(grpc, node->metered.get()));
+  ASSIGN_OR_RETURN(const std::string address, OpenGrpcPort(config, node));
   KeepMembers(reasons, node);
-  const std::string address = grpc.advertise.empty() ? node->grpc->address() : grpc.advertise;
   node->cluster->Start(address);
   node->admin->Start(address);
   node->monitor->Start();
   nlohmann::json ports = {{"grpc", node->grpc->address()}};
   if (!config.listen_beanstalk.empty()) {
-    BeanstalkServerOptions beanstalk;
-    beanstalk.job_bytes_max = config.body_bytes_max;
-    beanstalk.connections = node->connections.get();
-    beanstalk.buffers.bytes_max = config.in_flight_bytes_max;
-    beanstalk.grpc_address = address;
-    beanstalk.others = node->clients.get();
-    // Half of the cores parse and answer, as many again are busy with the shards.
-    beanstalk.loops = std::clamp(std::thread::hardware_concurrency() / 2, 1u, 8u);
-    if (!beanstalk_fd.ok()) {
-      return absl::Status(beanstalk_fd.status().code(),
-                          absl::StrCat(beanstalk_fd.status().message(),
-                                       ": --listen-beanstalk takes another address, or none"));
-    }
-    node->beanstalk =
-        std::make_unique<BeanstalkServer>(beanstalk, *beanstalk_fd, node->metered.get());
-    node->reporter->ServeClients(
-        [port = node->beanstalk.get()](peer::v1::BeanstalkClients* clients) {
-          FillClients(port->Clients(kTubesToldMax), clients);
-        });
+    RETURN_IF_ERROR(OpenBeanstalkPort(config, beanstalk_fd, address, node));
     ports["beanstalk"] = node->beanstalk->address();
   }
-  RETURN_IF_ERROR(StartHttpAndMetrics(config, node));
+  RETURN_IF_ERROR(OpenHttpPort(config, node));
+  node->has_open_ports = true;
   if (node->http != nullptr) ports["http"] = node->http->address();
   return node->data->WritePorts(ports.dump() + "\n");
 }
@@ -450,7 +430,7 @@ void WatchReadiness(ServedNode* node, int caught_up = 0) {
     Executor* const loop = node->engine->first_loop();
     loop->RunAt(loop->MonotonicMicros() + kLookForLeadersMicros, [node] { WatchReadiness(node); });
   };
-  if (!all_led) return look_again();
+  if (!all_led || !node->auth->IsReady()) return look_again();
   if (caught_up == 2) return node->grpc->SetReady();
   node->engine->CatchUp([node, caught_up, look_again](const absl::Status& status) {
     node->engine->first_loop()->Post([node, caught_up, look_again, ok = status.ok()] {
@@ -469,6 +449,14 @@ void LogStarted(const ServeConfig& config, const ServedNode& node) {
     spdlog::info("serving the beanstalkd protocol on {}", node.beanstalk->address());
   }
   if (node.http != nullptr) spdlog::info("serving HTTP on {}", node.http->address());
+  for (const TlsListener listener : kTlsListeners) {
+    const TlsMode mode = node.tls->mode(listener);
+    if (mode == TlsMode::kOff) continue;
+    spdlog::info("TLS is {} for {} connections",
+                 mode == TlsMode::kRequire ? "required" : "optional", kTlsListenerNames[listener]);
+  }
+  for (const std::string& warning : PlaintextWarnings(node))
+    LogEvent(Severity::kWarning, "plaintext_listener", warning);
   if (config.sync_interval != absl::ZeroDuration()) {
     spdlog::warn("--sync interval: a crash may lose what was acknowledged in the last {} ms",
                  absl::ToInt64Milliseconds(config.sync_interval));
@@ -499,6 +487,11 @@ int ExitCodeAfter(const absl::Status& failure, const ServeConfig& config) {
 }
 
 }  // namespace
+
+absl::Status CheckServeFiles(const ServeConfig& config) {
+  ServedNode node;
+  return OpenTls(config, &node);
+}
 
 int Serve(const ServeConfig& config) {
   // What one thread allocates another frees here, so an arena a thread only fragments memory.

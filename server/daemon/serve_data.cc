@@ -96,7 +96,8 @@ bool HoldsNode(const std::string& data_dir) {
 }
 
 // Before a node begins on an empty directory: it may be a member whose disk is not mounted.
-absl::Status CheckEmptyIsMeant(const ServeConfig& config, StopReasons* reasons) {
+absl::Status CheckEmptyIsMeant(const ServeConfig& config, const NodeTls& tls,
+                               StopReasons* reasons) {
   if (config.existing) {
     return absl::FailedPreconditionError(
         absl::StrCat(config.data_dir,
@@ -113,12 +114,13 @@ absl::Status CheckEmptyIsMeant(const ServeConfig& config, StopReasons* reasons) 
   return ListenForMembers(
       {.listen = config.listen,
        .data_dir = config.data_dir,
-       .pause = [reasons](absl::Duration pause) { return reasons->WaitFor(pause); }});
+       .pause = [reasons](absl::Duration pause) { return reasons->WaitFor(pause); },
+       .tls = tls.acceptor(kGrpcTls)});
 }
 
 // Somebody may have started a copy of a running member's directory, to look into it.
 absl::Status CheckIsNoCopy(const Identity& identity, const MembersView& members,
-                           const std::string& data_dir) {
+                           const std::string& data_dir, const NodeTls& tls) {
   const ClusterMember* const self = members.Find(identity.node);
   if (members.members.size() < 2 || self == nullptr || self->address.empty()) {
     return absl::OkStatus();
@@ -127,7 +129,8 @@ absl::Status CheckIsNoCopy(const Identity& identity, const MembersView& members,
                               .node = identity.node,
                               .disk = identity.disk,
                               .address = self->address,
-                              .data_dir = data_dir});
+                              .data_dir = data_dir,
+                              .dialer = tls.dialer()});
 }
 
 }  // namespace
@@ -142,11 +145,12 @@ std::string ListenAddress(const ServeConfig& config, const Identity& identity) {
 }
 
 absl::Status OpenDataDir(const ServeConfig& config, StopReasons* reasons, ServedNode* node) {
-  node->names = std::make_unique<AddressBook>(std::make_unique<DnsResolver>());
+  node->names = std::make_unique<AddressBook>(std::make_unique<DnsResolver>(),
+                                              AddressBook::Options{.dialer = node->tls->dialer()});
   using Cluster = DataDir::Wanted::Cluster;
   const bool is_alone = config.initial_cluster.empty() && config.join.empty();
   if (!HoldsNode(config.data_dir)) {
-    RETURN_IF_ERROR(CheckEmptyIsMeant(config, reasons));
+    RETURN_IF_ERROR(CheckEmptyIsMeant(config, *node->tls, reasons));
     node->is_new_alone = BeginsAlone(config);
   }
   ASSIGN_OR_RETURN(
@@ -164,14 +168,15 @@ absl::Status OpenDataDir(const ServeConfig& config, StopReasons* reasons, Served
                    .names = node->names.get(),
                    .shards = config.shards,
                    .pause = [reasons](absl::Duration pause) { return reasons->WaitFor(pause); },
-                   .on_waiting = ReportWaitForNewCluster},
+                   .on_waiting = ReportWaitForNewCluster,
+                   .tls = node->tls->acceptor(kGrpcTls)},
                   node->data.get()));
     spdlog::info("this node belongs to cluster {}", identity.cluster.cluster_id);
   }
   ASSIGN_OR_RETURN(const MembersView members, KnownMembers(*node->data));
   RETURN_IF_ERROR(CheckInitialCluster(config, identity, members));
   RETURN_IF_ERROR(CheckStillMember(members, identity.node, identity.disk));
-  RETURN_IF_ERROR(CheckIsNoCopy(identity, members, config.data_dir));
+  RETURN_IF_ERROR(CheckIsNoCopy(identity, members, config.data_dir, *node->tls));
   node->membership = std::make_unique<Membership>(members);
   if (members.members.size() > 1 && config.sync_interval != absl::ZeroDuration()) {
     return absl::FailedPreconditionError(absl::StrCat("--sync interval is for a single node, but ",

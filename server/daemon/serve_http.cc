@@ -14,9 +14,11 @@
 #include "base/monotonic_time.h"
 #include "base/printable.h"
 #include "base/version.h"
+#include "console/console.h"
 #include "server/cluster/disk_reserve.h"
 #include "server/config/address.h"
 #include "server/config/logging.h"
+#include "server/frontend/http/http_auth.h"
 #include "server/frontend/http/json_mapping.h"
 #include "server/net/listener.h"
 
@@ -46,6 +48,8 @@ void WriteNodeMetrics(const ServedNode& node, MetricsText* text) {
   text->Gauge("holdfast_connections_max", "Limit on connections.")
       .Value(node.descriptors.connections_max);
   node.member_metrics.WriteMetrics(text);
+  node.tls->WriteMetrics(text);
+  node.auth->WriteMetrics(text);
 }
 
 void WriteDiskMetrics(const ServedNode& node, uint64_t free_bytes_min, MetricsText* text) {
@@ -86,11 +90,18 @@ std::vector<HttpRoute> RoutesOf(ServedNode* node) {
   const auto api = [node](HttpRequest request, HttpRespond respond) {
     return node->json_api->Handle(std::move(request), std::move(respond));
   };
+  const auto console = [](const HttpRequest& request, const HttpRespond& respond) {
+    respond(ServeConsole(request));
+    return HttpCancel();
+  };
+  auth::Gatekeeper* const gatekeeper = node->auth->gatekeeper();
   using Kind = HttpRoute::Kind;
   return {{Kind::kMonitoring, "/healthz", health},
           {Kind::kMonitoring, "/readyz", readiness},
-          {Kind::kMonitoring, "/metrics", metrics},
-          {Kind::kPrefix, std::string(kApiPathPrefix), api}};
+          {Kind::kMonitoring, "/metrics", GuardedHandler(gatekeeper, metrics)},
+          {Kind::kPrefix, std::string(kApiPathPrefix), api},
+          {Kind::kPrefix, std::string(kLoginPathPrefix), LoginHandler(gatekeeper)},
+          {Kind::kPrefix, "/", console}};
 }
 
 // Several nodes may run on one machine without --listen-http.
@@ -106,31 +117,39 @@ absl::StatusOr<int> ListenForHttp(const ServeConfig& config) {
 
 }  // namespace
 
-absl::Status StartHttpAndMetrics(const ServeConfig& config, ServedNode* node) {
+void StartMetrics(const ServeConfig& config, ServedNode* node) {
   node->collector = std::make_unique<MetricsCollector>(MetricsCollector::Options{
       .engine = node->engine.get(),
       .requests = node->metered.get(),
       .log = node->log.get(),
       .queues_listed_max = config.metrics_queues_max,
       .alert_age = LogDuration::Micros(absl::ToInt64Microseconds(config.alert_age)),
-      .write_more = [node, free_bytes_min = config.disk_free_bytes_min](MetricsText* text) {
-        WriteNodeMetrics(*node, text);
-        WriteDiskMetrics(*node, free_bytes_min, text);
-      }});
+      .write_more =
+          [node, free_bytes_min = config.disk_free_bytes_min](MetricsText* text) {
+            WriteNodeMetrics(*node, text);
+            WriteDiskMetrics(*node, free_bytes_min, text);
+          },
+      .members = &node->member_metrics});
+}
+
+absl::Status OpenHttpPort(const ServeConfig& config, ServedNode* node) {
   if (config.listen_http.empty()) return absl::OkStatus();
   const absl::StatusOr<int> fd = ListenForHttp(config);
   // A port that nobody asked for must not stop the node, even on a machine without loopback.
   if (!fd.ok()) return config.listen_http_is_explicit ? fd.status() : absl::OkStatus();
+  // With TLS, the certificate already keeps out a page that rebinds its name to this machine.
+  const bool is_local =
+      IsForLoopback(AddressOf(*fd)) && node->tls->mode(kHttpTls) != TlsMode::kRequire;
   node->json_api = std::make_unique<JsonApi>(
-      node->grpc->InProcessChannel(),
-      IsForLoopback(AddressOf(*fd)) ? JsonApi::Hosts::kLocal : JsonApi::Hosts::kAny);
+      node->grpc->methods(), is_local ? JsonApi::Hosts::kLocal : JsonApi::Hosts::kAny);
   node->http = std::make_unique<HttpServer>(
       HttpServer::Options{
           .routes = RoutesOf(node),
           // Room for base64 and the names of fields.
           .body_bytes_max = node->grpc->Info().message_bytes_max() * 3 / 2,
           .connections = node->connections.get(),
-          .on_response = [node](int status) { node->collector->CountHttpResponse(status); }},
+          .on_response = [node](int status) { node->collector->CountHttpResponse(status); },
+          .tls = node->tls->acceptor(kHttpTls)},
       *fd);
   return absl::OkStatus();
 }

@@ -12,10 +12,13 @@
 
 namespace holdfast {
 
-// Starts the collector and, unless it is turned off, the HTTP port. If the default address is
+// Starts the collector. REQUIRES: the engine runs.
+void StartMetrics(const ServeConfig& config, ServedNode* node);
+
+// Opens the HTTP port, unless it is turned off. If the default address is
 // taken, it takes a free port. Errors: as ListenOn, for an address that the user chose. REQUIRES:
 // the node's other ports are open, since one of them may use the default address.
-absl::Status StartHttpAndMetrics(const ServeConfig& config, ServedNode* node);
+absl::Status OpenHttpPort(const ServeConfig& config, ServedNode* node);
 
 // Answers the requests in flight, until `deadline`. REQUIRES: the gRPC server has not stopped.
 void StopHttp(ServedNode* node, MonotonicTime deadline);

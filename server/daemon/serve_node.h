@@ -1,10 +1,12 @@
-// A node that `holdfast serve` runs: its parts, in order of construction.
+// A node that `holdfast serve` runs: its parts, each of which outlives those after it.
 
 #ifndef HOLDFAST_SERVER_DAEMON_SERVE_NODE_H_
 #define HOLDFAST_SERVER_DAEMON_SERVE_NODE_H_
 
+#include <atomic>
 #include <memory>
 
+#include "server/auth/auth.h"
 #include "server/backup/backup_service.h"
 #include "server/cluster/bootstrap.h"
 #include "server/cluster/client_counts.h"
@@ -21,6 +23,8 @@
 #include "server/frontend/grpc/grpc_server.h"
 #include "server/frontend/http/http_server.h"
 #include "server/frontend/http/json_api.h"
+#include "server/manage/manager.h"
+#include "server/manage/worker_registry.h"
 #include "server/metrics/member_metrics.h"
 #include "server/metrics/metered_engine.h"
 #include "server/metrics/metrics_collector.h"
@@ -28,13 +32,18 @@
 #include "server/net/connection_limit.h"
 #include "server/net/descriptors.h"
 #include "server/node/node_engine.h"
+#include "server/schedule/recurring_jobs.h"
+#include "server/tls/node_tls.h"
 
 namespace holdfast {
 
 struct ServedNode {
   DescriptorShares descriptors;
   std::unique_ptr<ConnectionLimit> connections;  // over all listeners
-  std::unique_ptr<AddressBook> names;            // of the other nodes
+  std::unique_ptr<NodeTls> tls;
+  WorkerRegistry workers;
+  std::unique_ptr<auth::Auth> auth;
+  std::unique_ptr<AddressBook> names;  // of the other nodes
   std::unique_ptr<DataDir> data;
   std::unique_ptr<ClockKeeper> clock;
   bool is_new_alone = false;  // this start made the data directory, and a cluster of this node
@@ -53,11 +62,15 @@ struct ServedNode {
   std::unique_ptr<ClusterService> service;
   std::unique_ptr<BootstrapService> bootstrap;
   std::unique_ptr<BackupService> backups;
+  std::unique_ptr<MetricsCollector> collector;
+  std::unique_ptr<RecurringJobs> schedules;
+  std::unique_ptr<Manager> manager;
   std::unique_ptr<GrpcServer> grpc;
   std::unique_ptr<BeanstalkServer> beanstalk;  // may be nullptr
-  std::unique_ptr<MetricsCollector> collector;
-  std::unique_ptr<JsonApi> json_api;  // may be nullptr
-  std::unique_ptr<HttpServer> http;   // may be nullptr
+  std::unique_ptr<JsonApi> json_api;           // may be nullptr
+  std::unique_ptr<HttpServer> http;            // may be nullptr
+  // Other threads may read grpc, beanstalk and http from then on.
+  std::atomic<bool> has_open_ports = false;
 
   bool has_others() const { return membership->Get()->members.size() > 1; }
 };

@@ -82,6 +82,7 @@ bool StopReasons::TakeSignal(const std::function<void()>& on_drain) {
       if (on_drain) on_drain();
       return false;
     case SIGHUP:
+      if (reload_ && reload_()) return false;
       spdlog::warn("ignored SIGHUP: to change settings, restart the node");
       return false;
     default:

@@ -7,7 +7,7 @@
 //
 //   SIGTERM, SIGINT   stop in order
 //   SIGUSR1           clients of the beanstalkd protocol are drained
-//   SIGHUP            ignored, with a line in the log: nothing is reloaded
+//   SIGHUP            reloads files, such as certificates; settings stay
 //
 // Thread-safety: Fail and Post from any thread; the rest from the thread that made the object.
 
@@ -16,6 +16,7 @@
 
 #include <functional>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
@@ -40,6 +41,9 @@ class StopReasons {
   // Has `task` run by Wait, on its thread. It is dropped if Wait has returned.
   void Post(std::function<void()> task);
 
+  // Sets what SIGHUP does. `reload` returns false if there is nothing to reload.
+  void OnReload(std::function<bool()> reload) { reload_ = std::move(reload); }
+
   // Blocks until the node is to stop: OK if it was asked to, else the failure. Calls `on_drain` for
   // each SIGUSR1.
   absl::Status Wait(const std::function<void()>& on_drain);
@@ -51,6 +55,7 @@ class StopReasons {
   bool TakeSignal(const std::function<void()>& on_drain);
   void Wake();
 
+  std::function<bool()> reload_;
   int signals_ = -1;  // a signalfd
   int wake_ = -1;     // an eventfd, written when there is a failure or a task
   mutable absl::Mutex mutex_;

@@ -54,6 +54,7 @@ void StopInOrder(std::unique_ptr<ServedNode> node) {
   const bool has_others = node->has_others();
   // First, so that workers are at other nodes before anything here changes for them.
   node->grpc->Drain(answered_by);
+  node->schedules->Stop();
   if (has_others) HandOver(node.get(), &limit);
   node->engine->Drain();
   // Before the last answers: it gives back what its connections hold.
@@ -66,6 +67,7 @@ void StopInOrder(std::unique_ptr<ServedNode> node) {
   node->grpc->AwaitStreams(answered_by);
   node->engine->AwaitAnswers(answered_by);
   limit.WaitFor("requests to other nodes");
+  node->manager->Stop();
   node->monitor->Stop();
   node->clients->Stop();
   limit.WaitFor("streams to and from other nodes");
@@ -76,6 +78,7 @@ void StopInOrder(std::unique_ptr<ServedNode> node) {
   node->collector->Stop();
   node->grpc->Stop(std::max(answered_by, MonotonicTime::Now()));
   limit.WaitFor("its threads and the last flush");
+  node->auth->Stop();
   node->engine->Stop(MonotonicTime::Now() < deadline ? Flusher::LastFlush::kDo
                                                      : Flusher::LastFlush::kSkip);
   limit.WaitFor("its stores to close");

@@ -1,0 +1,87 @@
+#include "server/daemon/serve_ports.h"
+
+#include <algorithm>
+#include <memory>
+#include <thread>
+
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "base/status_macros.h"
+#include "base/version.h"
+#include "server/daemon/serve_data.h"
+#include "server/daemon/serve_http.h"
+#include "server/daemon/serve_security.h"
+
+namespace holdfast {
+
+absl::Status StartServices(const ServeConfig& config, ServedNode* node) {
+  node->metered = std::make_unique<MeteredEngine>(node->engine->router());
+  RETURN_IF_ERROR(StartAuth(config, node));
+  StartMetrics(config, node);
+  node->schedules = std::make_unique<RecurringJobs>(node->engine.get(), node->metered.get(),
+                                                    config.body_bytes_max);
+  node->schedules->Start();
+  node->manager = std::make_unique<Manager>(Manager::Options{.node = node->engine.get(),
+                                                             .collector = node->collector.get(),
+                                                             .workers = &node->workers,
+                                                             .membership = node->membership.get(),
+                                                             .names = node->names.get()});
+  node->manager->Start();
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::string> OpenGrpcPort(const ServeConfig& config, ServedNode* node) {
+  const Identity& identity = node->data->identity();
+  const Membership::View members = node->membership->Get();
+  const ClusterMember* const self = members->Find(identity.node);
+  GrpcServerOptions grpc;
+  grpc.listen = ListenAddress(config, identity);
+  grpc.advertise = config.advertise;
+  if (grpc.advertise.empty() && self != nullptr) grpc.advertise = self->address;
+  grpc.services = {node->cluster->service(),  node->bootstrap.get(), node->service.get(),
+                   node->reporter.get(),      node->backups.get(),   node->auth->service(),
+                   node->schedules->service()};
+  for (rpc::Service* const service : node->manager->services()) grpc.services.push_back(service);
+  for (size_t i = 0; i < node->engine->loop_count(); ++i)
+    grpc.loops.push_back(node->engine->loop(i));
+  grpc.use_library = config.grpc_server == "library";
+  grpc.tls = node->tls->acceptor(kGrpcTls);
+  grpc.guard = node->auth->guard();
+  grpc.workers = &node->workers;
+  grpc.inspector = node->manager->inspector();
+  grpc.connections = node->connections.get();
+  grpc.body_bytes_max = config.body_bytes_max;
+  grpc.version = kVersion;
+  grpc.sync = config.sync_interval == absl::ZeroDuration()
+                  ? "always"
+                  : absl::StrCat("interval:", absl::ToInt64Milliseconds(config.sync_interval));
+  ASSIGN_OR_RETURN(node->grpc, GrpcServer::Start(grpc, node->metered.get()));
+  return grpc.advertise.empty() ? node->grpc->address() : grpc.advertise;
+}
+
+absl::Status OpenBeanstalkPort(const ServeConfig& config, const absl::StatusOr<int>& fd,
+                               const std::string& grpc_address, ServedNode* node) {
+  if (!fd.ok()) {
+    return absl::Status(
+        fd.status().code(),
+        absl::StrCat(fd.status().message(), ": --listen-beanstalk takes another address, or none"));
+  }
+  BeanstalkServerOptions beanstalk;
+  beanstalk.job_bytes_max = config.body_bytes_max;
+  beanstalk.connections = node->connections.get();
+  beanstalk.buffers.bytes_max = config.in_flight_bytes_max;
+  beanstalk.grpc_address = grpc_address;
+  beanstalk.others = node->clients.get();
+  // Half of the cores parse and answer, as many again are busy with the shards.
+  beanstalk.loops = std::clamp(std::thread::hardware_concurrency() / 2, 1u, 8u);
+  beanstalk.tls = node->tls->acceptor(kBeanstalkTls);
+  beanstalk.gatekeeper = node->auth->gatekeeper();
+  beanstalk.workers = &node->workers;
+  node->beanstalk = std::make_unique<BeanstalkServer>(beanstalk, *fd, node->metered.get());
+  node->reporter->ServeClients([port = node->beanstalk.get()](peer::v1::BeanstalkClients* clients) {
+    FillClients(port->Clients(kTubesToldMax), clients);
+  });
+  return absl::OkStatus();
+}
+
+}  // namespace holdfast

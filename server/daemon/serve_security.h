@@ -1,0 +1,34 @@
+// Wires TLS and authentication into `holdfast serve`.
+//
+// Thread-safety: from the main thread, unless a function says otherwise.
+
+#ifndef HOLDFAST_SERVER_DAEMON_SERVE_SECURITY_H_
+#define HOLDFAST_SERVER_DAEMON_SERVE_SECURITY_H_
+
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "server/config/serve_config.h"
+#include "server/daemon/serve_node.h"
+
+namespace holdfast {
+
+// Loads the certificates. Call it before the node listens or dials. Errors: those of NodeTls::Open,
+// and of CheckClusterSecurity if the settings name other nodes.
+absl::Status OpenTls(const ServeConfig& config, ServedNode* node);
+
+// Errors: FAILED_PRECONDITION if these settings would keep the members from talking to each other.
+absl::Status CheckClusterSecurity(const ServeConfig& config, const NodeTls& tls);
+
+// Errors: those of Auth::Create. REQUIRES: the engine runs.
+absl::Status StartAuth(const ServeConfig& config, ServedNode* node);
+
+// One sentence for each port that accepts plaintext from other machines. Any thread.
+std::vector<std::string> PlaintextWarnings(const ServedNode& node);
+// Those, and the warnings about certificates. Any thread.
+std::vector<std::string> SecurityWarnings(const ServedNode& node);
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_SERVER_DAEMON_SERVE_SECURITY_H_
