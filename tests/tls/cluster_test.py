@@ -1,0 +1,158 @@
+"""Mutual TLS between nodes, and changes to it under load."""
+
+import concurrent.futures
+import contextlib
+import functools
+import http.client
+import json
+import os
+import shutil
+import signal
+import socket
+import threading
+import unittest
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from typing import Any
+
+from tests.http.http_node import JSON, PATIENCE_S, wait_for
+from tests.tls.tls_node import InFolder, TlsNode, holdfast, run, trusting
+
+
+def enqueue(connection: http.client.HTTPConnection, token: str, queue: str = "load") -> int:
+    """Returns the HTTP status, without any retry."""
+    body = json.dumps({"queue": queue, "jobs": [{"body": "eA=="}]})
+    connection.request("POST", "/v1/Holdfast/Enqueue", body,
+                       {**JSON, "Authorization": f"Bearer {token}"})
+    response = connection.getresponse()
+    response.read()
+    return response.status
+
+
+def enqueue_once(node: TlsNode, token: str, queue: str = "load") -> int:
+    with contextlib.closing(node.connection()) as connection:
+        return enqueue(connection, token, queue)
+
+
+class ClusterTest(InFolder):
+    def setUp(self) -> None:
+        super().setUp()
+        self.acknowledged = 0
+        self.addresses = [self.reserve_address() for _ in range(3)]
+
+    def reserve_address(self) -> str:
+        """The port stays bound, so that no other test takes it while its node restarts."""
+        holder = self.enterContext(socket.socket())
+        holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        holder.bind(("127.0.0.1", 0))
+        return f"127.0.0.1:{holder.getsockname()[1]}"
+
+    def member(self, number: int, size: int, **settings: Any) -> TlsNode:
+        members = ",".join(f"{i + 1}={self.addresses[i]}" for i in range(size))
+        return TlsNode(self, node_id=number, listen=None, initial_cluster=members, **settings)
+
+    @contextlib.contextmanager
+    def load(self, *producers: Callable[[], object]) -> Iterator[None]:
+        """Repeats each producer in a thread. Any exception fails the test."""
+        done = threading.Event()
+
+        def repeat(produce: Callable[[], object]) -> int:
+            count = 0
+            while not done.wait(0.02) or count == 0:
+                produce()
+                count += 1
+            return count
+
+        with concurrent.futures.ThreadPoolExecutor(len(producers)) as pool:
+            counts = pool.map(repeat, producers)
+            try:
+                yield
+            finally:
+                done.set()
+            self.acknowledged += sum(counts)
+
+    def test_cluster_forms_and_grows_with_separate_member_certificates(self) -> None:
+        holdfast("cert create --dir peers --cluster inner --node 1,2,3")
+        holdfast("cert create --dir foreign --cluster inner --node 3")
+
+        def peer(number: int, folder: str = "peers") -> dict[str, str]:
+            return {"peer_tls_cert": f"{folder}/node-{number}.pem",
+                    "peer_tls_key": f"{folder}/node-{number}.key",
+                    "peer_tls_client_ca": f"{folder}/ca.pem"}
+
+        first, second = (self.member(number, 2, **peer(number)) for number in (1, 2))
+        first.await_ready()
+        second.cli("enqueue mail hello")
+        first.cli(f"cluster add 3 {self.addresses[2]}")
+        join = {"node_id": 3, "listen": self.addresses[2], "join": self.addresses[0]}
+        # The stranger trusts the cluster, but the cluster does not trust it.
+        Path("foreign/ca.pem").write_text(run("cat", "foreign/ca.pem", "peers/ca.pem"))
+        stranger = TlsNode(self, **join, **peer(3, "foreign"))
+        self.assertIn("verify failed", wait_for(lambda: first.events("tls_refused"))[0]["message"])
+        stranger.stop()
+        third = TlsNode(self, **join, **peer(3))
+        third.await_ready()
+        self.assertIn("hello", third.cli("reserve mail"))
+
+    def test_securing_a_running_cluster_refuses_no_permitted_request(self) -> None:
+        nodes = [self.member(number, 3, tls_dir=None) for number in (1, 2, 3)]
+        for node in nodes:
+            node.client = None
+            node.await_ready()
+        admin = nodes[0].cli("token create root").strip()
+        good, doomed = (nodes[0].cli(f"token create {name} --allow enqueue:*", token=admin).strip()
+                        for name in ("good", "doomed"))
+        self.turn_tls_on(nodes, good)
+
+        holdfast("cert create --dir next --node 1,2,3")
+        os.mkdir("both")
+        Path("both/ca.pem").write_text(run("cat", "certs/ca.pem", "next/ca.pem"))
+        for node in nodes:
+            node.client = trusting("both")
+        kept = [self.enterContext(contextlib.closing(node.connection())) for node in nodes]
+
+        def expect_ok(call: Callable[[Any, str], int], target: object) -> Callable[[], None]:
+            return lambda: self.assertEqual(call(target, good), 200)
+
+        with self.load(*(expect_ok(enqueue, connection) for connection in kept),
+                       *(expect_ok(enqueue_once, node) for node in nodes)):
+            self.install(nodes, [Path("both/ca.pem")])
+            self.install(nodes, list(Path("next").glob("node-*")))
+            self.install(nodes, [Path("next/ca.pem")])
+            self.assertEqual(enqueue_once(nodes[1], doomed, "other"), 200)
+            nodes[0].cli("token revoke doomed", token=admin)
+            wait_for(lambda: all(enqueue_once(node, doomed, "other") == 401 for node in nodes))
+
+        # The others must dial it with their new certificates.
+        nodes[2].process.kill()
+        nodes[2].process.wait()
+        nodes[2].start()
+        nodes[2].await_ready()
+        queue = nodes[2].cli("queue get load --format json", token=admin)
+        self.assertRegex(queue, rf'"ready": ?{self.acknowledged}\b')
+        print(f"{self.acknowledged} requests, 0 refused, each job stored once")
+
+    def turn_tls_on(self, nodes: list[TlsNode], token: str) -> None:
+        """Follows docs/tls.md. The clients fail over, as in any rolling restart."""
+        plain = f"enqueue load x --endpoint {','.join(self.addresses)} --timeout {PATIENCE_S}s"
+        secure = f"{plain} --ca certs/ca.pem"
+        steps = {"allow": [plain], "prefer": [plain, secure], "require": [secure]}
+        for mode, lines in steps.items():
+            with self.load(*(functools.partial(holdfast, line, token=token) for line in lines)):
+                for node in nodes:
+                    auth = "required" if mode == "require" else "optional"
+                    node.restart("--tls-dir=certs", f"--tls-mode={mode}", f"--auth={auth}")
+                    node.client = trusting()
+                    node.await_ready()
+
+    def install(self, nodes: list[TlsNode], files: list[Path]) -> None:
+        before = {node: len(node.events("tls_reloaded")) for node in nodes}
+        for file in files:
+            shutil.copy(file, "certs")
+        for node in nodes:
+            node.process.send_signal(signal.SIGHUP)
+        wait_for(lambda: all(len(node.events("tls_reloaded")) > before[node] for node in nodes))
+
+
+if __name__ == "__main__":
+    unittest.main()
