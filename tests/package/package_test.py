@@ -1,5 +1,6 @@
 """Builds the packages, and checks their contents with the programs that will read them."""
 
+import json
 import os
 import pathlib
 import re
@@ -45,6 +46,17 @@ class PackageTest(unittest.TestCase):
     def test_archive_has_the_files_of_the_package(self):
         output("tar", "--no-same-owner", "-xf", self.tar, cwd=self.folder)
         self.assertEqual(names(self.folder / "holdfast-1.2.3"), names(self.root / "usr"))
+
+    def test_bill_of_materials_has_the_installed_version_of_each_library(self):
+        bill = json.loads((self.share / "doc/holdfast/holdfast.cdx.json").read_text())
+        self.assertEqual(bill["bomFormat"], "CycloneDX")
+        versions = {library["name"]: library["version"] for library in bill["components"]}
+        for name, package in {"openssl": "libssl-dev", "grpc": "libgrpc-dev"}.items():
+            installed = output("dpkg-query", "-Wf", "${source:Version}", package)
+            self.assertEqual(versions[name], installed)
+        self.assertNotIn("unknown", versions.values())
+        listed = output(self.binary, "version", "--libraries").splitlines()[1:]
+        self.assertEqual(dict(map(str.split, listed)), versions)
 
     def test_installed_unit_is_valid_and_hardened(self):
         output("tools/install", "--binary", self.binary, "~/my 100% prefix/")

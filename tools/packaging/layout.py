@@ -38,6 +38,8 @@ def install(binary: pathlib.Path, folder: pathlib.Path, prefix: pathlib.Path) ->
         "lib/systemd/system/holdfast.service": unit.replace("/usr/bin/holdfast", program).encode(),
         "lib/sysusers.d/holdfast.conf": (TEMPLATES / "sysusers.conf").read_bytes(),
         "share/bash-completion/completions/holdfast": completion.bash(commands).encode(),
+        "share/doc/holdfast/holdfast.cdx.json":
+            subprocess.check_output([binary, "version", "--sbom"], timeout=60),
         "share/fish/vendor_completions.d/holdfast.fish": completion.fish(commands).encode(),
         "share/holdfast/holdfast.conf": (TEMPLATES / "holdfast.conf").read_bytes(),
         "share/man/man1/holdfast.1.gz": gzip.compress(page.encode(), mtime=0),
@@ -46,7 +48,8 @@ def install(binary: pathlib.Path, folder: pathlib.Path, prefix: pathlib.Path) ->
     zsh = "vendor-completions" if prefix == pathlib.Path("/usr") else "site-functions"
     files[f"share/zsh/{zsh}/_holdfast"] = completion.zsh(commands).encode()
     for target, patterns in {
-        "share/doc/holdfast": ["*.md", "docs/**/*.md", "docs/*.json", "deploy/monitoring/*.*"],
+        "share/doc/holdfast": ["*.md", "docs/**/*.md", "docs/*.json", "docs/images/*.png",
+                               "deploy/monitoring/*.*"],
         "share/holdfast": ["proto/**/*.proto"],
     }.items():
         for source in (path for pattern in patterns for path in ROOT.glob(pattern)):

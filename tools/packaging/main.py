@@ -36,9 +36,22 @@ def _package(binary: pathlib.Path, options: argparse.Namespace) -> None:
     print(*files, sep="\n")
 
 
+def _build_library() -> pathlib.Path:
+    def bazel(command: str, target: str) -> str:
+        arguments = ["bazel", command, "--config=opt", target]
+        return subprocess.check_output(arguments, cwd=layout.ROOT, text=True).strip()
+
+    bazel("build", "//client/install:library")
+    return pathlib.Path(bazel("info", "bazel-bin"), "client/install/library.tar")
+
+
 def _install(binary: pathlib.Path, options: argparse.Namespace) -> None:
     layout.install(binary, options.prefix, options.prefix)
     print(f"Installed {options.prefix / 'bin/holdfast'}")
+    if not options.binary and not options.no_library:
+        unpack = ["tar", "--extract", "--touch", "--file", str(_build_library())]
+        subprocess.run(unpack, cwd=options.prefix, check=True)
+        print(f"Installed {options.prefix / 'lib/libholdfast.a'}")
 
 
 def _parser(tool: str) -> argparse.ArgumentParser:
@@ -47,6 +60,9 @@ def _parser(tool: str) -> argparse.ArgumentParser:
     if tool == "install":
         parser.description = "Builds Holdfast and installs it below a prefix."
         parser.add_argument("prefix", type=_path, help="for example /usr/local or ~/.local")
+        parser.add_argument(
+            "--no-library", action="store_true", help="skip the C++ library, as --binary does"
+        )
         parser.set_defaults(run=_install)
     else:
         parser.description = "Builds a Debian package, an archive and a container's filesystem."
