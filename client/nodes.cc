@@ -3,6 +3,8 @@
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
 #include "client/endpoint_list.h"
+#include "grpcpp/impl/client_unary_call.h"
+#include "grpcpp/impl/rpc_method.h"
 
 namespace holdfast {
 
@@ -13,6 +15,14 @@ Node::Node(const std::string& endpoint, const ChannelOptions& options)
       holdfast_(v1::Holdfast::NewStub(channel_)),
       admin_(v1::Admin::NewStub(channel_)),
       cluster_(v1::Cluster::NewStub(channel_)) {}
+
+grpc::Status Node::Call(const std::string& path, grpc::ClientContext* context,
+                        const grpc::protobuf::MessageLite& request,
+                        grpc::protobuf::MessageLite* response) const {
+  // Generated stubs do the same. gRPC's generic stub has no blocking call.
+  const grpc::internal::RpcMethod method(path.c_str(), grpc::internal::RpcMethod::NORMAL_RPC);
+  return grpc::internal::BlockingUnaryCall(channel_.get(), method, context, request, response);
+}
 
 std::string DescribeMove(const Node& node, const absl::Status& why, const Node& next) {
   return absl::StrCat(node.endpoint(), " does not answer (", why.message(), "); trying ",

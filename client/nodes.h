@@ -31,6 +31,13 @@ class Node {
   v1::Admin::Stub* admin() const { return admin_.get(); }
   v1::Cluster::Stub* cluster() const { return cluster_.get(); }
   grpc::Channel* channel() const { return channel_.get(); }
+  // For stubs of other services.
+  const std::shared_ptr<grpc::Channel>& shared_channel() const { return channel_; }
+
+  // One attempt of the unary method "/PACKAGE.SERVICE/METHOD".
+  grpc::Status Call(const std::string& path, grpc::ClientContext* context,
+                    const grpc::protobuf::MessageLite& request,
+                    grpc::protobuf::MessageLite* response) const;
 
  private:
   const std::string endpoint_;

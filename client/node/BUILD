@@ -1,4 +1,4 @@
-package(default_visibility = ["//tests/clients:__pkg__"])
+package(default_visibility = ["//tests:__subpackages__"])
 
 # All that `npm pack` builds the package from, and the tests.
 filegroup(

@@ -34,7 +34,11 @@ const MESSAGE_OPTIONS = [
 /** Reads the service and what it uses; google.rpc's messages stay private to this package. */
 function generateMessages() {
   const plugin = join(ROOT, 'node_modules/.bin/protoc-gen-ts_proto');
-  const files = ['holdfast/v1/holdfast.proto', 'google/rpc/error_details.proto'];
+  const files = [
+    'holdfast/v1/holdfast.proto',
+    'holdfast/schedule/v1/schedule.proto',
+    'google/rpc/error_details.proto',
+  ];
   execFileSync(
     'protoc',
     [
@@ -56,6 +60,11 @@ function embedThread() {
   });
   const text = `export const RENEWAL_THREAD = ${JSON.stringify(outputText)};\n`;
   writeFileSync(join(GENERATED, 'renewal_thread_source.ts'), text);
+}
+
+function embedVersion() {
+  const { version } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
+  writeFileSync(join(GENERATED, 'version.ts'), `export const VERSION = '${version}';\n`);
 }
 
 function compile() {
@@ -120,6 +129,7 @@ rmSync(GENERATED, { recursive: true, force: true });
 mkdirSync(GENERATED, { recursive: true });
 generateMessages();
 embedThread();
+embedVersion();
 compile();
 writeModuleEntry();
 prune();

@@ -1,10 +1,11 @@
 // The Node client's part in the conformance suite of tests/clients, which describes it.
 //
-//   node conformance.mjs enqueue|work ENDPOINTS QUEUE
+//   node conformance.mjs enqueue|work|fake ENDPOINTS QUEUE
 
+import assert from 'node:assert/strict';
 import { createInterface } from 'node:readline';
 import { setTimeout as pause } from 'node:timers/promises';
-import { Client, Worker } from 'holdfast';
+import { Client, FakeHoldfast, Worker } from 'holdfast';
 
 const SLOW_MS = 3_000; // longer than the suite's lease
 const EVENTS = { done: 'done', failed: 'failed', buried: 'failed', lease_lost: 'lost' };
@@ -42,9 +43,35 @@ async function enqueue(client, queue) {
   }
 }
 
+async function simulate(fake, queue) {
+  await fake.updateQueue(queue, {
+    retryPolicy: { maxAttempts: 8, backoffMin: 100, backoffMax: '1s' },
+  });
+  const worker = new Worker(fake, queue, (job) => {
+    const { n, kind } = job.data;
+    say('start', { n });
+    if (kind === 'slow' && job.attempt === 1) fake.expireLease(job);
+    const fails = kind === 'poison' || (kind === 'fail_once' && job.attempt === 1);
+    say(fails ? 'failed' : job.signal.aborted ? 'lost' : 'done', { n });
+    if (fails) throw new Error(kind);
+  });
+  for await (const line of createInterface({ input: process.stdin })) {
+    const data = JSON.parse(line);
+    fake.disconnect();
+    await assert.rejects(fake.enqueue(queue, data), { name: 'Unavailable' });
+    fake.connect();
+    say('added', { n: data.n, id: await fake.enqueue(queue, data) });
+    while ((await fake.drain(worker, { retry: true })) > 0) fake.advance('1s');
+  }
+  const { totalEnqueued, totalTimeouts, ...counts } = (await fake.getQueue(queue)).counts;
+  say('counts', { ...counts, total_enqueued: totalEnqueued, total_timeouts: totalTimeouts });
+}
+
 const [role, endpoints, queue] = process.argv.slice(2);
 const client = new Client(endpoints, { timeout: '60s', onEvent: report });
-if (role === 'enqueue') {
+if (role === 'fake') {
+  await simulate(new FakeHoldfast(), queue);
+} else if (role === 'enqueue') {
   await enqueue(client, queue);
 } else {
   const worker = new Worker(client, queue, handle, { concurrency: 8 });

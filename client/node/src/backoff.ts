@@ -2,6 +2,7 @@
 // again at once, without end.
 
 import { type Span, fromDuration, toMs } from './duration';
+import type { HoldfastError } from './errors';
 import type { Job } from './job';
 import type { Service } from './nodes';
 import type { Verdict } from './verdicts';
@@ -73,7 +74,9 @@ export class RetryRules {
         if (!retryPolicy?.maxAttempts && waits === 0) return false;
         return !retryPolicyIsDefault || !this.options.chosen;
       },
-      () => {
+      (error: unknown) => {
+        // A token without `inspect` cannot see the policy. Our defaults must not override it.
+        if ((error as HoldfastError).reason === 'NOT_PERMITTED') return !this.options.chosen;
         // Unknown. With a wait, the policy of the queue still limits the attempts.
         this.policies.delete(queue);
         return false;

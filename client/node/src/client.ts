@@ -5,12 +5,12 @@ import { type Span, toMs } from './duration';
 import { type Endpoint, parseEndpoints } from './endpoints';
 import { type HoldfastError, closedError } from './errors';
 import { type HoldfastEvent, type Report, guarded } from './events';
-import { JobCommands } from './job_commands';
 import { type EnqueueOptions, toJobSpec } from './job_spec';
 import { Leases } from './leases';
 import { Nodes, type Service } from './nodes';
 import { wholeNumber } from './numbers';
 import { Producer, type ProducerLimits } from './producer';
+import { ScheduleCommands } from './schedule_commands';
 import { type LoopSetup, WorkLoop } from './work_loop';
 import type { Worker } from './worker';
 
@@ -20,7 +20,7 @@ export interface ClientOptions {
   /** `true`, or certificates. By default connections are not encrypted. */
   tls?: boolean | TlsOptions;
   /** Sent with each call as a bearer token. A function is called before each call. */
-  token?: Token;
+  token?: Token | undefined;
   /** How many jobs may be unanswered before `enqueue` waits. By default 10,000. */
   maxBufferedJobs?: number;
   /** The same in bytes. By default 64 MiB. */
@@ -32,7 +32,7 @@ export interface ClientOptions {
 }
 
 /** Create one per process. It connects when it is first used. */
-export class Client extends JobCommands {
+export class Client extends ScheduleCommands {
   /** @internal */
   readonly report: Report;
   private readonly options: ClientOptions;

@@ -120,7 +120,9 @@ export class Connection implements StreamOwner {
     if (stream === this.inUse) {
       this.inUse = undefined;
       this.nodes.moveFrom(stream.node);
-      if (error !== undefined && FINAL_CODES.has(error.code)) this.conversation.refused(error);
+      // The server ends a stream when its token expires. The next stream may have a fresh one.
+      const expired = stream.answered && error?.code === 'UNAUTHENTICATED';
+      if (error && FINAL_CODES.has(error.code) && !expired) this.conversation.refused(error);
       else if (!this.closed) this.connectAgain(stream, error);
     }
     if (this.inUse === undefined && this.retired.size === 0) this.emptied?.();

@@ -2,24 +2,42 @@
 
 export interface TlsOptions {
   /** Certificates to trust, in PEM; by default those that Node trusts. */
-  ca?: Buffer;
+  ca?: Buffer | string;
   /** This client's certificate and key, in PEM, where servers ask for them. */
-  cert?: Buffer;
-  key?: Buffer;
+  cert?: Buffer | string;
+  key?: Buffer | string;
 }
 
 export type Token = string | (() => string | Promise<string>);
 
+function toPem(text: Buffer | string | undefined, name: string): Buffer | undefined {
+  if (text === undefined) return undefined;
+  const pem = Buffer.from(text);
+  if (pem.includes('-----BEGIN ')) return pem;
+  throw new TypeError(`tls.${name} must be the contents of a PEM file`);
+}
+
+/** Tokens often come from files, with a line break. gRPC's error would print the token. */
+function toHeader(token: string): string | undefined {
+  const trimmed = token.trim();
+  if (/[^ -~]/.test(trimmed)) throw new TypeError('the token must be one line of ASCII text');
+  return trimmed === '' ? undefined : `Bearer ${trimmed}`;
+}
+
 /** @internal */
 export class Credentials {
   /** Undefined: connections are not encrypted. */
-  readonly tls: TlsOptions | undefined;
+  readonly tls: { ca?: Buffer; cert?: Buffer; key?: Buffer } | undefined;
 
   constructor(
     tls: boolean | TlsOptions | undefined,
     private readonly token: Token | undefined,
   ) {
-    this.tls = tls === true ? {} : tls === false ? undefined : tls;
+    if (typeof token === 'string') toHeader(token);
+    if (!tls) return;
+    const { ca, cert, key }: TlsOptions = tls === true ? {} : tls;
+    if (!cert !== !key) throw new TypeError('tls.cert and tls.key must be given together');
+    this.tls = { ca: toPem(ca, 'ca'), cert: toPem(cert, 'cert'), key: toPem(key, 'key') };
   }
 
   /** The token is asked for again and again. */
@@ -31,6 +49,6 @@ export class Credentials {
   async authorization(): Promise<string | undefined> {
     if (this.token === undefined) return undefined;
     const token = typeof this.token === 'string' ? this.token : await this.token();
-    return `Bearer ${token}`;
+    return toHeader(token);
   }
 }

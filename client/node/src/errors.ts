@@ -84,6 +84,7 @@ export const REPEATED: ReadonlySet<string> = new Set([
   'NODE_UNAVAILABLE',
   'OVERLOADED',
   'DISK_FULL',
+  'IDENTITY_LIMIT',
   'REQUEST_TABLE_FULL',
 ]);
 

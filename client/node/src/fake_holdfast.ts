@@ -58,9 +58,9 @@ export class FakeHoldfast extends Client {
     }
   }
 
-  /** Moves the clock: delays, leases, ttl and retries fall due. */
+  /** Moves the clock: delays, leases, ttl, retries and schedules with `every` fall due. */
   advance(span: Span): void {
-    this.state.advance(toMs(span, 'span'));
+    this.fake.schedules.advance(toMs(span, 'span'));
     for (const id of this.running.keys()) {
       if (this.state.jobs.get(id)?.state !== JobState.RESERVED)
         this.lose(id, 'its lease has expired');
@@ -135,12 +135,13 @@ export class FakeHoldfast extends Client {
     const lease = { id, token };
     const delay = 'delayMs' in verdict ? verdict.delayMs : undefined;
     const error = 'error' in verdict ? verdict.error : undefined;
+    const holdQueue = 'holdMs' in verdict ? verdict.holdMs : undefined;
     const settled =
       verdict.kind === 'done'
         ? this.delete(lease)
         : verdict.kind === 'bury'
           ? this.bury(lease, { error })
-          : this.release(lease, { delay, error, failed: verdict.kind === 'fail' });
+          : this.release(lease, { delay, error, holdQueue, failed: verdict.kind === 'fail' });
     await settled.catch(() => undefined);
   }
 }

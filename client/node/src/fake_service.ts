@@ -1,9 +1,9 @@
 // Answers the calls of a client from the state of the fake, with the errors of the server.
 
-import { status as grpcStatus } from '@grpc/grpc-js';
 import { fromDuration, toDuration, toTimestamp } from './duration';
 import { Unavailable, fromStatus } from './errors';
-import { BadRequest, ErrorInfo } from './generated/google/rpc/error_details';
+import { invalid, refusal } from './fake_errors';
+import { FakeSchedules } from './fake_schedules';
 import type { Status } from './generated/google/rpc/status';
 import { type Job, type JobSpec, JobState, type Lease } from './generated/holdfast/v1/job';
 import type { EnqueueResult } from './generated/holdfast/v1/enqueue';
@@ -23,28 +23,22 @@ interface Results {
 const BODY_BYTES_MAX = 1 << 20;
 const QUEUE_NAME = /^[\w+/;.$()][\w+/;.$()-]{0,199}$/;
 
-function refusal(code: keyof typeof grpcStatus, reason: string, message: string): Status {
-  const value = Buffer.from(ErrorInfo.encode({ reason, domain: 'holdfast' }).finish());
-  const details = [{ typeUrl: 'type.googleapis.com/google.rpc.ErrorInfo', value }];
-  return { code: grpcStatus[code], message, details };
-}
-
-function invalid(field: string, why: string): Error {
-  const status = refusal('INVALID_ARGUMENT', 'INVALID_FIELD', `${field}: ${why}`);
-  const value = Buffer.from(BadRequest.encode({ fieldViolations: [{ field }] }).finish());
-  status.details?.push({ typeUrl: 'type.googleapis.com/google.rpc.BadRequest', value });
-  return fromStatus(status);
-}
-
 const NO_JOB = (): Status => refusal('NOT_FOUND', 'JOB_NOT_FOUND', 'there is no such job');
 
 export class FakeService implements Service {
   /** False: every call fails, as without a connection. */
   connected = true;
+  readonly schedules: FakeSchedules;
   private readonly answers: Answers;
 
   constructor(private readonly state: FakeState) {
-    this.answers = { ...this.jobAnswers(), ...this.leaseAnswers(), ...this.queueAnswers() };
+    this.schedules = new FakeSchedules(state, (queue, spec) => this.add(queue, spec));
+    this.answers = {
+      ...this.schedules.answers(),
+      ...this.jobAnswers(),
+      ...this.leaseAnswers(),
+      ...this.queueAnswers(),
+    };
   }
 
   call<M extends UnaryMethod>(method: M, request: RequestOf<M>): Promise<ResponseOf<M>> {
@@ -167,8 +161,10 @@ export class FakeService implements Service {
         return { jobs };
       },
       delete: ({ leases }) => each(leases, (job) => state.jobs.delete(job.id)),
-      release: ({ leases, mode, delay, priority, failure }) =>
+      release: ({ leases, mode, delay, priority, failure, holdQueue }) =>
         each(leases, (job) => {
+          const queue = state.queue(job.queue);
+          queue.heldUntil = Math.max(queue.heldUntil, state.now + fromDuration(holdQueue));
           job.priority = priority ?? job.priority;
           const delayMs = delay && fromDuration(delay);
           if (mode === ReleaseMode.FAIL) state.failByWorker(job, failure, delayMs);
@@ -238,13 +234,15 @@ export class FakeService implements Service {
         return {};
       },
       resumeQueue: ({ queue = '' }) => {
-        this.find(queue).pausedUntil = 0;
+        Object.assign(this.find(queue), { pausedUntil: 0, heldUntil: 0 });
         return {};
       },
     };
   }
 
   private add(queue: string, spec: JobSpec): EnqueueResult {
+    const earlier = this.state.repeated(queue, spec);
+    if (earlier !== undefined) return { jobId: BigInt(earlier), deduplicated: true };
     const { maxJobs = 0n, maxBytes = 0n } = this.state.queue(queue).options;
     const jobs = [...this.state.jobs.values()].filter((job) => job.queue === queue);
     const bytes = jobs.reduce((sum, job) => sum + job.bytes, sizeOf(spec));
@@ -254,8 +252,7 @@ export class FakeService implements Service {
     if (maxBytes > 0n && bytes > Number(maxBytes)) {
       return { error: refusal('RESOURCE_EXHAUSTED', 'QUEUE_FULL_BYTES', 'the queue is full') };
     }
-    const { id, deduplicated } = this.state.add(queue, spec, sizeOf(spec));
-    return { jobId: BigInt(id), deduplicated };
+    return { jobId: BigInt(this.state.add(queue, spec, sizeOf(spec))) };
   }
 
   private find(name: string): StoredQueue {
@@ -278,6 +275,7 @@ export class FakeService implements Service {
       name: queue.name,
       createTime: toTimestamp(queue.createdAt),
       paused: queue.pausedUntil > state.now,
+      holdEndTime: queue.heldUntil > state.now ? toTimestamp(queue.heldUntil) : undefined,
       counts: {
         ready: count(JobState.READY),
         delayed: count(JobState.DELAYED),

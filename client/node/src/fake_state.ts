@@ -1,14 +1,17 @@
 // The jobs and queues of the fake, and its clock. Follows the rules of the server: order, leases,
-// failures, retry policies, ttl and deduplication.
+// failures, retry policies, ttl, rates and deduplication.
 
 import { fromDuration, toTimestamp } from './duration';
+import type { Schedule } from './generated/holdfast/schedule/v1/schedule';
 import {
   BuriedReason,
+  DedupScope,
   FailureCause,
   type FailureRecord,
   type FailureReport,
   type JobSpec,
   JobState,
+  OnRepeat,
 } from './generated/holdfast/v1/job';
 import { ExpiryAction, type Queue, type RetryPolicy } from './generated/holdfast/v1/queue';
 
@@ -37,8 +40,13 @@ export interface StoredQueue {
   readonly createdAt: number;
   options: Queue;
   pausedUntil: number;
+  heldUntil: number;
+  /** The rate limit's token bucket, as it was after the last hand-out. */
+  bucket: { tokens: number; at: number };
+  readonly schedules: Map<string, Schedule>;
   enqueued: number;
   timeouts: number;
+  /** `until` is Infinity for a key that ends with its job. */
   readonly dedup: Map<string, { id: number; until: number }>;
 }
 
@@ -63,6 +71,9 @@ export class FakeState {
       createdAt: this.now,
       options: {},
       pausedUntil: 0,
+      heldUntil: 0,
+      bucket: { tokens: Infinity, at: 0 },
+      schedules: new Map(),
       enqueued: 0,
       timeouts: 0,
       dedup: new Map(),
@@ -71,13 +82,21 @@ export class FakeState {
     return queue;
   }
 
-  /** Returns the job, or the earlier one with the same key. */
-  add(queueName: string, spec: JobSpec, bytes: number): { id: number; deduplicated: boolean } {
+  /** Returns the id of the job that keeps this one out. Deletes a job that this one replaces. */
+  repeated(queue: string, spec: JobSpec): number | undefined {
+    const earlier = this.queue(queue).dedup.get(spec.dedupKey ?? '');
+    if (earlier === undefined || earlier.until <= this.now) return undefined;
+    const state = this.jobs.get(earlier.id)?.state;
+    if (state === undefined && earlier.until === Infinity) return undefined;
+    const waits = state === JobState.READY || state === JobState.DELAYED;
+    if (!waits || spec.onRepeat !== OnRepeat.REPLACE) return earlier.id;
+    this.jobs.delete(earlier.id);
+    return undefined;
+  }
+
+  /** Returns the id of the new job. */
+  add(queueName: string, spec: JobSpec, bytes: number): number {
     const queue = this.queue(queueName);
-    const earlier = spec.dedupKey ? queue.dedup.get(spec.dedupKey) : undefined;
-    if (earlier !== undefined && earlier.until > this.now) {
-      return { id: earlier.id, deduplicated: true };
-    }
     const id = ++this.lastId;
     const delay = fromDuration(spec.delay);
     const ttl = fromDuration(spec.ttl) || fromDuration(queue.options.ttl);
@@ -102,9 +121,11 @@ export class FakeState {
     queue.enqueued += 1;
     if (spec.dedupKey) {
       const window = fromDuration(spec.dedupWindow) || fromDuration(queue.options.dedupWindow);
-      queue.dedup.set(spec.dedupKey, { id, until: this.now + (window || DEFAULT_DEDUP_MS) });
+      const timed = (spec.dedupScope ?? DedupScope.WINDOW) === DedupScope.WINDOW;
+      const until = timed ? this.now + (window || DEFAULT_DEDUP_MS) : Infinity;
+      queue.dedup.set(spec.dedupKey, { id, until });
     }
-    return { id, deduplicated: false };
+    return id;
   }
 
   /** Jobs of one state, in its order. */
@@ -124,7 +145,8 @@ export class FakeState {
       const queue = this.queues.get(name);
       const most = Number(queue?.options.maxReserved ?? 0n);
       const reserved = most > 0 ? this.list(name, JobState.RESERVED).length : -1;
-      return queue !== undefined && queue.pausedUntil <= this.now && reserved < (most || 1);
+      if (queue === undefined || this.tokens(queue) < 1) return false;
+      return Math.max(queue.pausedUntil, queue.heldUntil) <= this.now && reserved < (most || 1);
     });
     const ready = open.flatMap((name) => this.list(name, JobState.READY).slice(0, 1));
     const job = ready.sort((a, b) => a.priority - b.priority || a.id - b.id)[0];
@@ -134,7 +156,24 @@ export class FakeState {
     job.until = this.now + job.leaseMs;
     job.token += 1n;
     job.attempts += 1;
+    const queue = this.queue(job.queue);
+    queue.bucket = { tokens: this.tokens(queue) - 1, at: this.now };
+    if (job.spec.dedupScope === DedupScope.WAITING) this.freeKey(job);
     return job;
+  }
+
+  /** How many jobs the rate limit allows now. */
+  private tokens({ options: { maxRate }, bucket }: StoredQueue): number {
+    if (!maxRate?.jobs) return Infinity;
+    const gained =
+      ((this.now - bucket.at) * maxRate.jobs) / (fromDuration(maxRate.period) || 1_000);
+    return Math.min(maxRate.burst || 1, bucket.tokens + gained);
+  }
+
+  private freeKey({ id, queue, spec: { dedupKey = '' } }: StoredJob): void {
+    const { dedup } = this.queue(queue);
+    const entry = dedup.get(dedupKey);
+    if (entry?.id === id && entry.until === Infinity) dedup.delete(dedupKey);
   }
 
   /** After a release or a failure: ready, or after a delay. */
@@ -167,6 +206,7 @@ export class FakeState {
   }
 
   expireLease(job: StoredJob): void {
+    this.queue(job.queue).timeouts += 1;
     const message = 'the worker did not settle or touch the job in time';
     this.record(job, FailureCause.LEASE_EXPIRED, { message });
     this.fail(job);
@@ -183,6 +223,7 @@ export class FakeState {
   bury(job: StoredJob, reason: BuriedReason): void {
     job.state = JobState.BURIED;
     job.buriedReason = reason;
+    this.freeKey(job);
     job.until = this.now;
   }
 
@@ -204,7 +245,6 @@ export class FakeState {
       if (next === undefined) break;
       this.now = Math.max(this.now, next.at);
       if (next.job.state === JobState.RESERVED) {
-        this.queue(next.job.queue).timeouts += 1;
         this.expireLease(next.job);
       } else if (next.job.until <= this.now) {
         this.comeBack(next.job, 0);

@@ -11,6 +11,7 @@ import {
   JobView,
 } from './generated/holdfast/v1/job';
 import { ReleaseMode } from './generated/holdfast/v1/settle';
+import { identity } from './identity';
 import { Job } from './job';
 import { toUint64 } from './numbers';
 import { type JobState, QueueCommands, toState } from './queue_commands';
@@ -58,6 +59,8 @@ export interface ReleaseOptions {
   failed?: boolean;
   /** Why it failed: an Error or a message, which is kept with the job. Implies `failed`. */
   error?: unknown;
+  /** The queue hands out no jobs for this long, at most an hour. For an HTTP 429, for example. */
+  holdQueue?: Span;
 }
 
 const STATE_NAMES: Readonly<Record<StateMessage, JobInfo['state']>> = {
@@ -168,6 +171,7 @@ export abstract class JobCommands extends QueueCommands {
       maxJobs: options.maxJobs ?? 1,
       wait: optionalDuration(options.wait, 'wait'),
       lease: optionalDuration(options.lease, 'lease'),
+      worker: identity(),
     };
     const waitMs = toMs(options.wait ?? 0, 'wait');
     const { jobs = [] } = await this.service.call('reserve', request, { waitMs });
@@ -188,6 +192,7 @@ export abstract class JobCommands extends QueueCommands {
       delay: optionalDuration(options.delay, 'delay'),
       priority: options.priority,
       failure,
+      holdQueue: optionalDuration(options.holdQueue, 'holdQueue'),
     };
     throwFirst((await this.service.call('release', request)).results);
   }

@@ -1,8 +1,8 @@
 // What producers say about a job, and how it is sent.
 
 import { type Span, optionalDuration } from './duration';
-import type { JobSpec } from './generated/holdfast/v1/job';
-import { wholeNumber } from './numbers';
+import { DedupScope, type JobSpec, OnRepeat } from './generated/holdfast/v1/job';
+import { oneOf, wholeNumber } from './numbers';
 
 export interface EnqueueOptions {
   /** How long the job waits before it is ready. By default, it is ready at once. */
@@ -19,9 +19,16 @@ export interface EnqueueOptions {
   dedupKey?: string;
   /** By default the queue's, 5 minutes. */
   dedupWindow?: Span;
+  /** How long the key counts: for the window (default), while the job waits, or until it is done. */
+  dedupScope?: 'window' | 'waiting' | 'done';
+  /** `replace`: this job replaces a waiting job with the same key, and gets a new id. */
+  onRepeat?: 'keep' | 'replace';
   /** How long the call may take, including retries. By default the client's. */
   timeout?: Span;
 }
+
+const SCOPES = { window: DedupScope.WINDOW, waiting: DedupScope.WAITING, done: DedupScope.DONE };
+const ON_REPEAT = { keep: OnRepeat.KEEP, replace: OnRepeat.REPLACE };
 
 /**
  * Bytes are sent as they are, everything else as JSON.
@@ -50,6 +57,8 @@ export function toJobSpec(data: unknown, options: EnqueueOptions): JobSpec {
     attributes: options.attributes,
     dedupKey: options.dedupKey,
     dedupWindow: optionalDuration(options.dedupWindow, 'dedupWindow'),
+    dedupScope: oneOf(options.dedupScope, 'dedupScope', SCOPES),
+    onRepeat: oneOf(options.onRepeat, 'onRepeat', ON_REPEAT),
   };
 }
 

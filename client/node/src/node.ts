@@ -10,12 +10,15 @@ import {
 import { describe } from './duration';
 import { type Endpoint, toText } from './endpoints';
 import { type HoldfastError, Unavailable, fromServiceError } from './errors';
+import { SchedulesDefinition } from './generated/holdfast/schedule/v1/schedule';
 import { HoldfastDefinition } from './generated/holdfast/v1/holdfast';
 import type { WorkRequest, WorkResponse } from './generated/holdfast/v1/work';
 import type { Credentials } from './credentials';
 import { within } from './patience';
 
-type Methods = typeof HoldfastDefinition.methods;
+const METHODS = { ...HoldfastDefinition.methods, ...SchedulesDefinition.methods };
+
+type Methods = typeof METHODS;
 export type UnaryMethod = Exclude<keyof Methods, 'work' | 'enqueueStream'>;
 export type RequestOf<M extends UnaryMethod> = ReturnType<Methods[M]['requestType']['decode']>;
 export type ResponseOf<M extends UnaryMethod> = ReturnType<Methods[M]['responseType']['decode']>;
@@ -46,7 +49,8 @@ interface Codec<T> {
 }
 
 function pathOf(method: keyof Methods): string {
-  return `/${HoldfastDefinition.fullName}/${HoldfastDefinition.methods[method].name}`;
+  const service = method in SchedulesDefinition.methods ? SchedulesDefinition : HoldfastDefinition;
+  return `/${service.fullName}/${METHODS[method].name}`;
 }
 
 function toBytes<T>(codec: Codec<T>): (message: T) => Buffer {
@@ -74,7 +78,7 @@ export class Node {
     request: RequestOf<M>,
     timeoutMs: number,
   ): Promise<ResponseOf<M>> {
-    const { requestType, responseType } = HoldfastDefinition.methods[method];
+    const { requestType, responseType } = METHODS[method];
     const metadata = await this.metadata();
     return new Promise((resolve, reject) => {
       const done = (error: ServiceError | null, response?: ResponseOf<M>): void => {

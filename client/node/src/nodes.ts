@@ -39,6 +39,7 @@ const WITH_REQUEST_ID: ReadonlySet<UnaryMethod> = new Set<UnaryMethod>([
   'deleteJobs',
   'purgeQueue',
   'deleteQueue',
+  'runSchedule',
 ]);
 
 /** After this, or a third of the timeout if that is more, another node is asked. */
@@ -174,7 +175,7 @@ export class Nodes implements Service {
     return new Unavailable(
       `${method}: no answer from ${names} within ${describe(timeoutMs)}: ${error.message}`,
       {
-        reason: neverSent ? 'NODE_UNAVAILABLE' : error.reason,
+        reason: neverSent && !error.outcomeKnown ? 'NODE_UNAVAILABLE' : error.reason,
         code: error.code,
         retryable: true,
         outcomeKnown: neverSent,

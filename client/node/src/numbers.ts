@@ -13,3 +13,17 @@ export function wholeNumber(value: number, name: string, min: number, max: numbe
 export function toUint64(count: number, name: string): bigint {
   return BigInt(wholeNumber(count, name, 0, Number.MAX_SAFE_INTEGER));
 }
+
+/**
+ * The number for the name that an option has. Undefined stays undefined.
+ * @internal
+ */
+export function oneOf<T>(
+  value: string | undefined,
+  name: string,
+  choices: Readonly<Record<string, T>>,
+): T | undefined {
+  if (value === undefined) return undefined;
+  if (Object.hasOwn(choices, value)) return choices[value];
+  throw new TypeError(`${name}: '${value}' is not one of ${Object.keys(choices).join(', ')}`);
+}

@@ -9,7 +9,7 @@ import {
 } from './generated/holdfast/v1/queue';
 import { JobState as StateMessage } from './generated/holdfast/v1/job';
 import type { Service } from './nodes';
-import { toUint64 } from './numbers';
+import { toUint64, wholeNumber } from './numbers';
 
 export type JobState = 'ready' | 'delayed' | 'reserved' | 'buried';
 
@@ -24,6 +24,15 @@ export interface RetryPolicy {
   multiplier?: number;
 }
 
+export interface RateLimit {
+  /** Hand-outs per period, including retries. 0: no limit. */
+  jobs: number;
+  /** From a second, which is the default, to a day. */
+  period?: Span;
+  /** How many jobs may be handed out at once after a quiet time. By default 1. */
+  burst?: number;
+}
+
 /** The options of a queue. 0 means the default. */
 export interface QueueOptions {
   defaultLease?: Span;
@@ -36,6 +45,10 @@ export interface QueueOptions {
   /** How many jobs of the queue may be leased at once, by all workers together. */
   maxReserved?: number;
   dedupWindow?: Span;
+  /** Applies to all workers together. */
+  maxRate?: RateLimit;
+  /** Nodes warn when a job has been ready for longer. */
+  alertAge?: Span;
 }
 
 export interface QueueCounts {
@@ -57,6 +70,8 @@ export interface QueueInfo extends QueueOptions {
   paused: boolean;
   /** When the pause ends by itself. */
   resumeAt: Date | undefined;
+  /** When a worker's `holdQueue` ends. */
+  heldUntil: Date | undefined;
   counts: QueueCounts;
 }
 
@@ -117,6 +132,15 @@ function toInfo(queue: Queue): QueueInfo {
     maxBytes: Number(queue.maxBytes ?? 0),
     maxReserved: Number(queue.maxReserved ?? 0),
     dedupWindow: fromDuration(queue.dedupWindow),
+    maxRate: queue.maxRate?.jobs
+      ? {
+          jobs: queue.maxRate.jobs,
+          period: fromDuration(queue.maxRate.period) || 1_000,
+          burst: queue.maxRate.burst || 1,
+        }
+      : undefined,
+    alertAge: fromDuration(queue.alertAge),
+    heldUntil: fromTimestamp(queue.holdEndTime),
     createdAt: fromTimestamp(queue.createTime),
     paused: queue.paused ?? false,
     resumeAt: fromTimestamp(queue.resumeTime),
@@ -125,7 +149,7 @@ function toInfo(queue: Queue): QueueInfo {
 }
 
 function toMessage(name: string, options: QueueOptions): Queue {
-  const { maxJobs, maxBytes, maxReserved, expiryAction } = options;
+  const { maxJobs, maxBytes, maxReserved, maxRate, expiryAction } = options;
   return {
     name,
     defaultLease: optionalDuration(options.defaultLease, 'defaultLease'),
@@ -137,6 +161,12 @@ function toMessage(name: string, options: QueueOptions): Queue {
     maxBytes: maxBytes === undefined ? undefined : toUint64(maxBytes, 'maxBytes'),
     maxReserved: maxReserved === undefined ? undefined : toUint64(maxReserved, 'maxReserved'),
     dedupWindow: optionalDuration(options.dedupWindow, 'dedupWindow'),
+    maxRate: maxRate && {
+      jobs: wholeNumber(maxRate.jobs, 'maxRate.jobs', 0, 1e6),
+      burst: wholeNumber(maxRate.burst ?? 0, 'maxRate.burst', 0, 1e6),
+      period: optionalDuration(maxRate.period, 'period'),
+    },
+    alertAge: optionalDuration(options.alertAge, 'alertAge'),
   };
 }
 

@@ -164,7 +164,8 @@ function actionOf({ lease, verdict }: Unsettled): Omit<Settlement, 'sequence'> {
       const mode = verdict.kind === 'fail' ? ReleaseMode.FAIL : ReleaseMode.RETURN;
       const delay = verdict.delayMs === undefined ? undefined : toDuration(verdict.delayMs);
       const failure = verdict.kind === 'fail' ? toReport(verdict.error) : undefined;
-      return { releaseJobs: { leases, mode, delay, failure } };
+      const holdQueue = verdict.holdMs ? toDuration(verdict.holdMs) : undefined;
+      return { releaseJobs: { leases, mode, delay, failure, holdQueue } };
     }
   }
 }

@@ -11,8 +11,8 @@ import { type Span, toMs } from './duration';
 /** @internal */
 export type Verdict =
   | { kind: 'done' }
-  | { kind: 'fail'; error: unknown; delayMs?: number | undefined }
-  | { kind: 'return'; delayMs?: number | undefined }
+  | { kind: 'fail'; error: unknown; delayMs?: number | undefined; holdMs?: number | undefined }
+  | { kind: 'return'; delayMs?: number | undefined; holdMs?: number | undefined }
   | { kind: 'bury'; error: unknown };
 
 /** Found on the objects of every copy of this package. */
@@ -28,6 +28,15 @@ export interface RetryOptions {
   delay?: Span;
   /** Why this attempt failed. */
   cause?: unknown;
+  /** The queue hands out no jobs for this long, at most an hour. For an HTTP 429, for example. */
+  holdQueue?: Span;
+}
+
+const HOLD_MS_MAX = 3_600_000;
+
+/** A longer hold is cut, because the server would refuse the whole verdict. */
+function toHoldMs(span: Span | undefined): number | undefined {
+  return span === undefined ? undefined : Math.min(toMs(span, 'holdQueue'), HOLD_MS_MAX);
 }
 
 /** The job failed; the next attempt comes after `delay`. Counts as a failure. */
@@ -38,10 +47,10 @@ export class Retry extends Fate {
 
   /** `new Retry('the printer is busy', { delay: '30s' })`; both arguments are optional. */
   constructor(reason: string | RetryOptions = {}, options: RetryOptions = {}) {
-    const { delay, cause } = typeof reason === 'string' ? options : reason;
+    const { delay, cause, holdQueue } = typeof reason === 'string' ? options : reason;
     super(typeof reason === 'string' ? reason : 'the job should be retried', { cause });
     const delayMs = delay === undefined ? undefined : toMs(delay, 'delay');
-    this[VERDICT] = { kind: 'fail', error: this, delayMs };
+    this[VERDICT] = { kind: 'fail', error: this, delayMs, holdMs: toHoldMs(holdQueue) };
   }
 }
 
@@ -51,9 +60,13 @@ export class Return extends Fate {
   /** @internal */
   readonly [VERDICT]: Verdict;
 
-  constructor(options: { delay?: Span } = {}) {
+  constructor(options: Omit<RetryOptions, 'cause'> = {}) {
     super('the job is given back');
-    this[VERDICT] = { kind: 'return', delayMs: toMs(options.delay ?? 0, 'delay') };
+    this[VERDICT] = {
+      kind: 'return',
+      delayMs: toMs(options.delay ?? 0, 'delay'),
+      holdMs: toHoldMs(options.holdQueue),
+    };
   }
 }
 

@@ -14,6 +14,7 @@ import { describe, toDuration } from './duration';
 import type { Job as JobMessage } from './generated/holdfast/v1/job';
 import { type Handler, runHandler } from './handler';
 import { HeldJob } from './held_job';
+import { identity } from './identity';
 import type { Leases } from './leases';
 import type { Nodes } from './nodes';
 import type { RetryRules } from './backoff';
@@ -26,6 +27,7 @@ export interface LoopSetup {
   rules: RetryRules;
   report: Report;
   onOver: () => void;
+  name: string | undefined;
   queues: string[];
   concurrency: number;
   prefetch: number;
@@ -110,7 +112,8 @@ export class WorkLoop implements Conversation {
       const release = this.options.onDisconnect === 'release';
       const onDisconnect = release ? OnDisconnect.RELEASE : OnDisconnect.EXPIRE;
       const lease = leaseMs > 0 ? toDuration(leaseMs) : undefined;
-      return { subscribe: { queues: this.options.queues, credits, lease, onDisconnect } };
+      const worker = identity(this.options.name);
+      return { subscribe: { queues: this.options.queues, credits, lease, onDisconnect, worker } };
     }
     const settlements = this.settlements.take(stream);
     const stopPushing = stopping && !stream.askedToStop;

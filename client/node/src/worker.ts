@@ -10,6 +10,8 @@ import { wholeNumber } from './numbers';
 import type { WorkLoop } from './work_loop';
 
 export interface WorkerOptions {
+  /** Identifies the worker in `holdfast workers` and the console. By default HOST:PID. */
+  name?: string;
   /** How many handlers run at once. By default 10. */
   concurrency?: number;
   /** How many more jobs to hold. By default none, so that other workers get them. */
@@ -86,6 +88,7 @@ export class Worker<T = unknown> {
       rules: this.rules,
       report: options.onEvent === undefined ? client.report : guarded(options.onEvent),
       onOver: () => this.closed(),
+      name: options.name,
       queues: this.queues,
       concurrency: wholeNumber(options.concurrency ?? 10, 'concurrency', 1, CONCURRENCY_MAX),
       prefetch: wholeNumber(options.prefetch ?? 0, 'prefetch', 0, PREFETCH_MAX),

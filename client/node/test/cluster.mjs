@@ -45,7 +45,7 @@ class Node {
 }
 
 /** Starts `count` nodes of the binary in HOLDFAST_BIN and waits until they take jobs. */
-export async function startCluster(count = 1, flags = []) {
+export async function startCluster(count = 1, flags = [], clientOptions = {}) {
   const binary = process.env.HOLDFAST_BIN;
   if (!binary) throw new Error('HOLDFAST_BIN must name a holdfast binary');
   const folder = mkdtempSync(join(process.env.TEST_TMPDIR ?? tmpdir(), 'holdfast-node-'));
@@ -66,7 +66,7 @@ export async function startCluster(count = 1, flags = []) {
     endpoints,
     /** Resolves when every node takes calls. */
     async ready() {
-      await Promise.all(endpoints.map(awaitLeader));
+      await Promise.all(endpoints.map((endpoint) => awaitLeader(endpoint, clientOptions)));
     },
     async stop() {
       await Promise.all(nodes.map((node) => node.stop()));
@@ -83,8 +83,12 @@ export async function startCluster(count = 1, flags = []) {
   return cluster;
 }
 
-async function awaitLeader(endpoint) {
-  const client = new holdfast.Client(endpoint, { timeout: START_MS, onEvent: () => {} });
+async function awaitLeader(endpoint, options) {
+  const client = new holdfast.Client(endpoint, {
+    ...options,
+    timeout: START_MS,
+    onEvent: () => {},
+  });
   try {
     for await (const queue of client.listQueues()) void queue;
   } finally {

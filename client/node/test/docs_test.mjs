@@ -74,6 +74,12 @@ test('outcomes.mjs does with each job what its comments say', async () => {
   assert.deepEqual(await run('outcomes.mjs', settled), ['page 1', 'page 2']);
 });
 
+test('features.mjs saves its schedule and its rate', async () => {
+  await run('features.mjs', () => false);
+  assert.equal((await client.getSchedule('backups', 'nightly')).timeZone, 'Europe/Berlin');
+  assert.equal((await client.getQueue('sync')).maxRate.burst, 20);
+});
+
 test('sign_up_test.mjs passes', async () => {
   const lines = await run('sign_up_test.mjs', () => false, ['--test-reporter=tap']);
   assert.ok(lines.includes('# pass 1'));

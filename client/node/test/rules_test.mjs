@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { Client, FakeHoldfast, Worker } from '../dist/index.mjs';
+import { Client, FakeHoldfast, Return, Worker } from '../dist/index.mjs';
 import { startCluster } from './cluster.mjs';
 
 async function all(jobs) {
@@ -37,6 +37,53 @@ function rules(connect) {
     const first = await hf.enqueue('dedup', 1, { dedupKey: 'k' });
     assert.equal(await hf.enqueue('dedup', 2, { dedupKey: 'k' }), first);
     assert.notEqual(await hf.enqueue('dedup', 3, { dedupKey: 'other' }), first);
+  });
+
+  test('a key counts while its job waits, or until it is done', async () => {
+    const add = (dedupScope, onRepeat) =>
+      hf.enqueue(dedupScope, {}, { dedupKey: 'k', dedupScope, onRepeat });
+    const [waiting, replaced] = [await add('waiting'), await add('done')];
+    assert.equal(await add('waiting'), waiting);
+    await hf.reserve('waiting');
+    assert.notEqual(await add('waiting'), waiting);
+
+    const id = await add('done', 'replace');
+    await assert.rejects(hf.getJob(replaced), { reason: 'JOB_NOT_FOUND' });
+    const [job] = await hf.reserve('done');
+    assert.equal(await add('done', 'replace'), id);
+    await hf.bury(job);
+    assert.notEqual(await add('done'), id);
+    await assert.rejects(add('finished'), /one of window, waiting, done/);
+  });
+
+  test('a rate and a hold limit hand-outs', async () => {
+    const maxRate = { jobs: 1, period: 3_600_000, burst: 2 };
+    assert.deepEqual((await hf.updateQueue('rate', { maxRate })).maxRate, maxRate);
+    await hf.enqueueMany('rate', [1, 2, 3]);
+    const jobs = await hf.reserve('rate', { maxJobs: 3 });
+    assert.equal(jobs.length, 2);
+    await hf.updateQueue('rate', { maxRate: { jobs: 0 } });
+    await hf.release(jobs[0], { holdQueue: '1h' });
+    assert.deepEqual(await hf.reserve('rate'), []);
+    assert.ok((await hf.getQueue('rate')).heldUntil);
+    await hf.resumeQueue('rate');
+    assert.equal((await hf.reserve('rate', { maxJobs: 3 })).length, 2);
+  });
+
+  test('schedules are saved, paused, run and deleted', async () => {
+    await hf.putSchedule('ticks', 'a', 7, { every: '300d', noOverlap: true, missed: 'all' });
+    await hf.pauseSchedule('ticks', 'a');
+    const [{ name, missed, paused, nextAt }] = await all(hf.listSchedules('ticks'));
+    assert.deepEqual([name, missed, paused, nextAt], ['a', 'all', true, undefined]);
+    assert.equal(await hf.runSchedule('ticks', 'a'), await hf.runSchedule('ticks', 'a'));
+    const [job] = await hf.reserve('ticks');
+    assert.deepEqual([job.data, job.attributes['holdfast.schedule']], [7, 'a']);
+    await hf.resumeSchedule('ticks', 'a');
+    const ticks = await hf.previewSchedule({ every: '300d' }, 1);
+    assert.deepEqual([(await hf.getSchedule('ticks', 'a')).nextAt], ticks);
+    await hf.deleteSchedule('ticks', 'a');
+    await assert.rejects(hf.getSchedule('ticks', 'a'), { reason: 'SCHEDULE_NOT_FOUND' });
+    await assert.rejects(hf.putSchedule('ticks', 'b', 7, {}), { reason: 'INVALID_FIELD' });
   });
 
   test('a delayed job is not handed out until it is kicked', async () => {
@@ -157,6 +204,24 @@ describe('FakeHoldfast', () => {
     assert.deepEqual(seen, ['now', 'later']);
     assert.deepEqual(hf.jobs('mail'), []);
     await worker.close();
+  });
+
+  test('the clock drives schedules, rates and holds', async () => {
+    const hf = new FakeHoldfast();
+    const worker = new Worker(
+      hf,
+      'q',
+      (job) => job.attempt === 1 && new Return({ holdQueue: '5s' }),
+    );
+    await hf.putSchedule('q', 'hourly', {}, { every: '1h' });
+    await hf.updateQueue('q', { maxRate: { jobs: 1 } });
+    const runs = [];
+    for (const step of ['3h', '4s', '1s', '500ms', '500ms']) {
+      hf.advance(step);
+      runs.push(await hf.drain(worker));
+    }
+    assert.deepEqual(runs, [1, 0, 1, 0, 1]);
+    assert.equal((await hf.getSchedule('q', 'hourly')).runCount, 3);
   });
 
   test('an exception fails the test, unless it asks for retries', async () => {

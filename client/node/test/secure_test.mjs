@@ -7,16 +7,32 @@ import { createServer as createHttp2Server } from 'node:http2';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import { Worker as Thread } from 'node:worker_threads';
-import { Client, Worker } from '../dist/index.mjs';
+import { Client, Return, Worker } from '../dist/index.mjs';
 import { startCluster, until } from './cluster.mjs';
 
 let folder;
 let cluster;
+let tls;
+
+function holdfast(...words) {
+  const files = { ca: 'ca.pem', cert: 'client-app.pem', key: 'client-app.key' };
+  const flags = Object.entries(files).map(([flag, name]) => `--${flag}=${join(folder, name)}`);
+  flags.push(`--endpoint=${cluster.endpoints[0]}`);
+  return execFileSync(process.env.HOLDFAST_BIN, [...flags, ...words], { encoding: 'utf8' });
+}
 
 before(async () => {
   folder = mkdtempSync(join(process.env.TEST_TMPDIR ?? tmpdir(), 'holdfast-tls-'));
-  cluster = await startCluster();
+  execFileSync(process.env.HOLDFAST_BIN, [
+    'cert',
+    'create',
+    `--dir=${folder}`,
+    '--node=1',
+    '--client=app',
+  ]);
+  const read = (name) => readFileSync(join(folder, name), 'utf8');
+  tls = { ca: read('ca.pem'), cert: read('client-app.pem'), key: read('client-app.key') };
+  cluster = await startCluster(1, ['--tls-dir', folder, '--tls-client-auth', 'required'], { tls });
 });
 
 after(async () => {
@@ -24,40 +40,13 @@ after(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-function makeCertificate() {
-  const [key, cert] = ['key.pem', 'cert.pem'].map((name) => join(folder, name));
-  const names = 'subjectAltName=DNS:localhost';
-  const kind = ['-x509', '-newkey', 'rsa:2048', '-nodes', '-days', '2', '-subj', '/CN=localhost'];
-  const files = ['-addext', names, '-keyout', key, '-out', cert];
-  execFileSync('openssl', ['req', ...kind, ...files], { stdio: 'ignore' });
-  return { key: readFileSync(key), cert: readFileSync(cert) };
-}
-
 async function listen(server) {
   await new Promise((resolve) => server.listen(0, 'localhost', resolve));
   return `localhost:${server.address().port}`;
 }
 
-/** What stands before the nodes where connections must be encrypted. Has a thread of its own. */
-const PROXY = `
-  const { connect } = require('node:net');
-  const { createServer } = require('node:tls');
-  const { parentPort, workerData } = require('node:worker_threads');
-  const { port, ...options } = workerData;
-  const server = createServer({ ...options, ALPNProtocols: ['h2'] }, (socket) => {
-    const onward = connect(port, '127.0.0.1');
-    socket.pipe(onward).pipe(socket);
-    for (const end of [socket, onward]) end.on('error', () => onward.destroy());
-  });
-  server.listen(0, 'localhost', () => parentPort.postMessage(server.address().port));
-`;
-
 test('everything goes through TLS, renewals too', async () => {
-  const certificate = makeCertificate();
-  const port = Number(cluster.endpoints[0].split(':')[1]);
-  const proxy = new Thread(PROXY, { eval: true, workerData: { ...certificate, port } });
-  const opened = await new Promise((resolve) => proxy.once('message', resolve));
-  const hf = new Client(`localhost:${opened}`, { tls: { ca: certificate.cert } });
+  const hf = new Client(cluster.endpoints, { tls });
   await hf.enqueue('secret', {}, { lease: '1s' });
   let runs = 0;
   const worker = new Worker(hf, 'secret', () => {
@@ -67,8 +56,30 @@ test('everything goes through TLS, renewals too', async () => {
   });
   await until(() => worker.status().counts.done === 1);
   await hf.close();
-  await proxy.terminate();
   assert.equal(runs, 1);
+});
+
+test('a worker outlives its token if it can get another', async (t) => {
+  const root = holdfast('token', 'create', 'root', '--allow=admin');
+  process.env.HOLDFAST_TOKEN = root.trim();
+  let token = holdfast('token', 'create', 'old', '--allow=work:rotate');
+  let connections = 0;
+  const onEvent = ({ kind }) => (connections += kind === 'connected');
+  const hf = new Client(cluster.endpoints, { tls, token: () => token, onEvent });
+  t.after(() => hf.close());
+  new Worker(hf, 'rotate', () => new Return({ holdQueue: '1d' }), { name: 'mailer' });
+  await until(() => connections === 1);
+  assert.match(holdfast('workers', '--format=json'), /mailer/);
+  token = root;
+  holdfast('token', 'revoke', 'old');
+  await until(() => connections === 2);
+  await hf.enqueue('rotate');
+  await until(async () => (await hf.getQueue('rotate')).heldUntil);
+});
+
+test('unusable credentials are refused at once', () => {
+  assert.throws(() => new Client(cluster.endpoints, { tls: { ca: 'ca.pem' } }), /PEM file/);
+  assert.throws(() => new Client(cluster.endpoints, { token: 'a\nb' }), /one line/);
 });
 
 test('the token goes with each call, and a refusal ends a worker', async () => {

@@ -1,0 +1,132 @@
+// The calls for recurring jobs.
+
+import { type Span, fromDuration, fromTimestamp, optionalDuration } from './duration';
+import {
+  MissedTicks,
+  type Schedule,
+  type Timing as TimingMessage,
+} from './generated/holdfast/schedule/v1/schedule';
+import { JobCommands } from './job_commands';
+import { type EnqueueOptions, toJobSpec } from './job_spec';
+import { oneOf } from './numbers';
+
+/** When a schedule ticks. Set either `cron` or `every`. */
+export interface Timing {
+  /** Such as `'0 3 * * *'` or `'@daily'`. */
+  cron?: string;
+  /** The time zone of `cron`, such as `'Europe/Berlin'`. By default UTC. */
+  timeZone?: string;
+  /** At least a second. */
+  every?: Span;
+}
+
+export interface ScheduleOptions extends Timing, Omit<EnqueueOptions, 'timeout'> {
+  /** Which ticks run after an outage. By default only the latest one. */
+  missed?: 'one' | 'all' | 'none';
+  /** Skips a tick while the previous job is unfinished. */
+  noOverlap?: boolean;
+}
+
+export interface ScheduleInfo {
+  queue: string;
+  name: string;
+  cron: string;
+  timeZone: string;
+  /** In milliseconds; 0 with `cron`. */
+  every: number;
+  missed: 'one' | 'all' | 'none';
+  noOverlap: boolean;
+  paused: boolean;
+  /** Empty in lists. */
+  body: Buffer;
+  nextAt: Date | undefined;
+  lastAt: Date | undefined;
+  runCount: number;
+  missedCount: number;
+  skippedCount: number;
+}
+
+const MISSED = { one: MissedTicks.ONE, all: MissedTicks.ALL, none: MissedTicks.NONE };
+
+function toTiming({ cron, timeZone, every }: Timing): TimingMessage {
+  return { cron, timeZone, every: optionalDuration(every, 'every') };
+}
+
+function toInfo(schedule: Schedule = {}): ScheduleInfo {
+  return {
+    queue: schedule.queue ?? '',
+    name: schedule.name ?? '',
+    cron: schedule.timing?.cron ?? '',
+    timeZone: schedule.timing?.timeZone ?? '',
+    every: fromDuration(schedule.timing?.every),
+    missed: (['all', 'none'] as const).find((name) => MISSED[name] === schedule.missed) ?? 'one',
+    noOverlap: schedule.noOverlap ?? false,
+    paused: schedule.paused ?? false,
+    body: schedule.job?.body ?? Buffer.alloc(0),
+    nextAt: fromTimestamp(schedule.nextTime),
+    lastAt: fromTimestamp(schedule.lastTime),
+    runCount: Number(schedule.runCount ?? 0),
+    missedCount: Number(schedule.missedCount ?? 0),
+    skippedCount: Number(schedule.skippedCount ?? 0),
+  };
+}
+
+export abstract class ScheduleCommands extends JobCommands {
+  /** Creates or changes a schedule. A repeat changes nothing, so call it at every start. */
+  async putSchedule(
+    queue: string,
+    name: string,
+    data: unknown,
+    options: ScheduleOptions,
+  ): Promise<ScheduleInfo> {
+    const { schedule } = await this.service.call('putSchedule', {
+      queue,
+      name,
+      timing: toTiming(options),
+      job: toJobSpec(data, options),
+      missed: oneOf(options.missed, 'missed', MISSED),
+      noOverlap: options.noOverlap,
+    });
+    return toInfo(schedule);
+  }
+
+  async getSchedule(queue: string, name: string): Promise<ScheduleInfo> {
+    return toInfo((await this.service.call('getSchedule', { queue, name })).schedule);
+  }
+
+  /** The schedules of one queue, or of all queues. */
+  async *listSchedules(queue = ''): AsyncGenerator<ScheduleInfo, void, undefined> {
+    let pageToken = '';
+    do {
+      const page = await this.service.call('listSchedules', { queue, pageToken, pageSize: 1_000 });
+      for (const schedule of page.schedules ?? []) yield toInfo(schedule);
+      pageToken = page.nextPageToken ?? '';
+    } while (pageToken !== '');
+  }
+
+  /** The jobs that the schedule has enqueued stay. */
+  async deleteSchedule(queue: string, name: string): Promise<void> {
+    await this.service.call('deleteSchedule', { queue, name });
+  }
+
+  /** Ticks during the pause do not run later. */
+  async pauseSchedule(queue: string, name: string): Promise<void> {
+    await this.service.call('pauseSchedule', { queue, name });
+  }
+
+  async resumeSchedule(queue: string, name: string): Promise<void> {
+    await this.service.call('resumeSchedule', { queue, name });
+  }
+
+  /** Enqueues the job now and returns its id, or that of the unfinished job with `noOverlap`. */
+  async runSchedule(queue: string, name: string): Promise<number> {
+    return Number((await this.service.call('runSchedule', { queue, name })).jobId);
+  }
+
+  /** Returns the next ticks of a timing, up to 100, without saving anything. */
+  async previewSchedule(timing: Timing, count = 5): Promise<Date[]> {
+    const request = { timing: toTiming(timing), count };
+    const { ticks = [] } = await this.service.call('previewSchedule', request);
+    return ticks.flatMap(({ time }) => fromTimestamp(time) ?? []);
+  }
+}
