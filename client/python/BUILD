@@ -1,4 +1,4 @@
-package(default_visibility = ["//tests/clients:__pkg__"])
+package(default_visibility = ["//tests:__subpackages__"])
 
 # What `python -m build` takes, and the tests.
 filegroup(

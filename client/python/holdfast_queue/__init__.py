@@ -10,7 +10,8 @@ from ._job import Job
 from ._job_commands import JobInfo
 from ._options import WorkerStatus
 from ._outcomes import Bury, Retry, Return
-from ._queue_commands import QueueCounts, QueueInfo, RetryPolicy
+from ._queue_commands import QueueCounts, QueueInfo, RateLimit, RetryPolicy
+from ._schedule_commands import ScheduleInfo
 from ._tracing import trace_jobs
 from ._worker import Worker
 
@@ -28,9 +29,11 @@ __all__ = [
     "QueueCounts",
     "QueueFull",
     "QueueInfo",
+    "RateLimit",
     "Retry",
     "RetryPolicy",
     "Return",
+    "ScheduleInfo",
     "TooLarge",
     "Unavailable",
     "Worker",

@@ -12,6 +12,7 @@ from ._client import Client
 from ._durations import Duration
 from ._job_commands import JobInfo
 from ._queue_commands import QueueInfo
+from ._schedule_commands import ScheduleInfo
 from ._specs import JobOptions
 
 T = TypeVar("T")
@@ -96,6 +97,17 @@ class AsyncClient:
     release = _on_thread(Client.release)
     touch = _on_thread(Client.touch)
     bury = _on_thread(Client.bury)
+
+    put_schedule = _on_thread(Client.put_schedule)
+    get_schedule = _on_thread(Client.get_schedule)
+    delete_schedule = _on_thread(Client.delete_schedule)
+    pause_schedule = _on_thread(Client.pause_schedule)
+    resume_schedule = _on_thread(Client.resume_schedule)
+    run_schedule = _on_thread(Client.run_schedule)
+    preview_schedule = _on_thread(Client.preview_schedule)
+
+    def list_schedules(self, queue: str = "") -> AsyncIterator[ScheduleInfo]:
+        return _iterate(self.sync.list_schedules(queue))
 
     def list_queues(self, prefix: str = "") -> AsyncIterator[QueueInfo]:
         return _iterate(self.sync.list_queues(prefix))

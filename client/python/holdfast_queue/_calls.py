@@ -65,9 +65,9 @@ class Calls:
         method = METHODS[name]
         if method.takes_request_id and not request.request_id:
             request.request_id = uuid.uuid4().hex
-            request.request_id_lifetime.MergeFrom(
-                type(request.request_id_lifetime)(**to_proto(request_id_lifetime(timeout)))
-            )
+            if hasattr(request, "request_id_lifetime"):
+                lifetime = to_proto(request_id_lifetime(timeout))
+                request.MergeFrom(method.request(request_id_lifetime=lifetime))
         repeatable = method.service != "Cluster" or name in _REPEATABLE_ANYWAY
         deadline = time.monotonic() + timeout
         share = attempt_timeout or min(timeout / 3, _ATTEMPT_S)

@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, Callable
 
 import grpc
+
+from ._errors import Unavailable
 
 MESSAGE_BYTES_MAX = 128 << 20
 
@@ -30,17 +33,48 @@ _OPTIONS: dict[str, Any] = {
 }
 
 
+def tls_credentials(tls: Any) -> Any:
+    """Turns {"ca", "cert", "key"} into gRPC's credentials. Other values stay as they are."""
+    if not isinstance(tls, Mapping):
+        return tls
+    if set(tls) - {"ca", "cert", "key"} or ("cert" in tls) != ("key" in tls):
+        raise ValueError('tls takes "ca", and "cert" together with "key"')
+    pems = {name: text.encode() if isinstance(text, str) else text for name, text in tls.items()}
+    for name, pem in pems.items():
+        if not isinstance(pem, bytes) or b"-----BEGIN " not in pem:
+            raise ValueError(f'tls["{name}"] must be the contents of a PEM file')
+    return grpc.ssl_channel_credentials(pems.get("ca"), pems.get("key"), pems.get("cert"))
+
+
+def _bearer(token: str) -> tuple[tuple[str, str], ...]:
+    """Tokens often come from files, with a line break. gRPC's error would print the token."""
+    token = token.lstrip("\ufeff").strip()
+    if not (token.isascii() and token.isprintable()):
+        raise ValueError("the token must be one line of ASCII text")
+    return (("authorization", f"Bearer {token}"),) if token else ()
+
+
 @dataclass(frozen=True)
 class ChannelOptions:
     """tls: True takes the system's certificates. token: sent as `authorization: Bearer`."""
 
     tls: bool | grpc.ChannelCredentials = False
-    token: str = field(default="", repr=False)
+    token: str | Callable[[], str] = field(default="", repr=False)
     extra: tuple[tuple[str, Any], ...] = ()
+
+    def __post_init__(self) -> None:
+        if not callable(self.token):
+            _bearer(self.token)
 
     @property
     def metadata(self) -> tuple[tuple[str, str], ...]:
-        return (("authorization", f"Bearer {self.token}"),) if self.token else ()
+        try:
+            return _bearer(self.token() if callable(self.token) else self.token)
+        except Exception as error:  # Any other exception would end a thread of the worker.
+            message = f"the token function failed: {error}"
+            raise Unavailable(
+                message, reason="NOT_AUTHENTICATED", retryable=True, outcome_known=True
+            ) from error
 
 
 def open_channel(endpoint: str, options: ChannelOptions) -> Any:

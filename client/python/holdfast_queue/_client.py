@@ -16,15 +16,15 @@ from typing import TYPE_CHECKING, Any, Callable
 
 from . import _specs, _tracing
 from ._calls import Calls
-from ._channel import ChannelOptions
+from ._channel import ChannelOptions, tls_credentials
 from ._durations import Duration, seconds
 from ._endpoints import parse_endpoints
 from ._errors import HoldfastError, Unavailable, closed
 from ._events import Event, Listener, tell
-from ._job_commands import JobCommands
 from ._nodes import Node, Nodes
 from ._producer import Producer
 from ._protocol import METHODS
+from ._schedule_commands import ScheduleCommands
 from ._specs import JobOptions
 
 if TYPE_CHECKING:
@@ -36,7 +36,7 @@ CALL_TIMEOUT_S = 15.0
 _CLOSE_S = 5.0
 
 
-class Client(JobCommands):
+class Client(ScheduleCommands):
     """A connection to a Holdfast cluster. Make one for the whole process. Thread-safe.
 
         hf = Client("10.0.0.1:7400,10.0.0.2:7400,10.0.0.3:7400")
@@ -47,7 +47,8 @@ class Client(JobCommands):
 
     endpoints: HOST:PORT, or several, separated by commas or as a list.
     timeout: how long a call may take, including retries.
-    tls: True, or credentials of grpc.ssl_channel_credentials. token: sent as a bearer token.
+    tls: True, a dict with "ca", "cert" and "key" in PEM, or grpc.ChannelCredentials.
+    token: an access token, or a function that returns one for each call.
     on_event: called with an Event when a node does not answer; see Event.
     """
 
@@ -57,12 +58,12 @@ class Client(JobCommands):
         *,
         timeout: Duration = CALL_TIMEOUT_S,
         tls: Any = False,
-        token: str = "",
+        token: str | Callable[[], str] = "",
         on_event: Listener | None = None,
     ) -> None:
         self.endpoints = parse_endpoints(endpoints)
         self.timeout = seconds(timeout)
-        self._options = ChannelOptions(tls=tls, token=token)
+        self._options = ChannelOptions(tls=tls_credentials(tls), token=token or "")
         self._on_event = on_event
         self._connect()
         _clients.add(self)
@@ -100,7 +101,9 @@ class Client(JobCommands):
         1024. lease: how long a worker may hold it without renewing its lease. ttl: how long it is
         worth doing. attributes: short texts that go with the job, as a dict of strings.
         dedup_key, dedup_window: within the window, further jobs with this key add nothing and
-        return the id of the first. timeout: overrides the client's.
+        return the id of the first. dedup_scope: the key counts for the "window", while the job is
+        "waiting", or until it is "done". on_repeat: "replace" replaces a waiting job with this key.
+        timeout: overrides the client's.
 
         Durations are seconds, texts such as "5s" or "1h30m", or a timedelta.
 

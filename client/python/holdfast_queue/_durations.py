@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from datetime import timedelta
+from datetime import datetime, timedelta, timezone
 from typing import Any, Union
 
 Duration = Union[int, float, str, timedelta]
@@ -35,6 +35,13 @@ def to_proto(value: float) -> dict[str, int]:
 
 def from_proto(duration: Any) -> float:
     return float(duration.seconds + duration.nanos / 1e9)
+
+
+def time_of(message: Any, name: str) -> datetime | None:
+    if not message.HasField(name):
+        return None
+    time = getattr(message, name)
+    return datetime.fromtimestamp(time.seconds + time.nanos / 1e9, timezone.utc)
 
 
 def describe(value: float) -> str:

@@ -20,6 +20,7 @@ from ._errors import HoldfastError
 from ._events import Event, tell
 from ._feed import Feed
 from ._handlers import Handlers
+from ._identity import identity
 from ._job import Job, from_message
 from ._leases import Leases
 from ._options import OUTCOMES, Options, WorkerStatus, own_trace
@@ -72,7 +73,7 @@ class Engine:
         self._runner = Runner(handlers, self._on_end, self.tell, loop)
         # Unsettled jobs beyond this cost credits, so that a slow server is not swamped.
         self._slack = 100 + 4 * options.concurrency
-        subscribe: dict[str, Any] = {"queues": handlers.queues}
+        subscribe: dict[str, Any] = {"queues": handlers.queues, "worker": identity(options.name)}
         if options.lease:
             subscribe["lease"] = to_proto(options.lease)
         if options.release_on_disconnect:

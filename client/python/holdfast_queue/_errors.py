@@ -12,7 +12,7 @@ import grpc
 from google.rpc import code_pb2, error_details_pb2, status_pb2
 
 # Certainly not executed, and the same request may succeed later.
-_NOT_NOW = {"NODE_UNAVAILABLE", "OVERLOADED", "DISK_FULL", "REQUEST_TABLE_FULL"}
+_NOT_NOW = {"NODE_UNAVAILABLE", "OVERLOADED", "DISK_FULL", "REQUEST_TABLE_FULL", "IDENTITY_LIMIT"}
 _QUEUE_FULL = {"QUEUE_FULL_JOBS", "QUEUE_FULL_BYTES"}
 # Whether it was executed is open.
 _UNKNOWN = {"OUTCOME_UNKNOWN", "DATA_DAMAGED", "CALL_CANCELLED", "CALL_DEADLINE_EXCEEDED"}

@@ -13,6 +13,7 @@ from . import _specs
 from ._client import Client
 from ._durations import Duration, seconds, to_proto
 from ._errors import HoldfastError, from_status
+from ._fake_schedules import SchedulingFakeServer
 from ._fake_server import FakeServer
 from ._fake_state import ENDLESS, RESERVED, FakeState, Stored
 from ._job import Job, from_message
@@ -64,7 +65,7 @@ class FakeHoldfast(Client):
             return  # After a fork, the child goes on with its copy.
         super()._connect()
         self._state = FakeState()
-        self._server = FakeServer(self._state)
+        self._server = SchedulingFakeServer(self._state)
         self._calls: Any = self._server
         self._producer: Any = _Direct(self._server)
         self._in_hand: dict[int, Job] = {}
@@ -84,8 +85,8 @@ class FakeHoldfast(Client):
         return Job(0, queue, _specs.encode(data), **facts)
 
     def advance(self, duration: Duration) -> None:
-        """Moves the clock: delays, leases, ttls and retries become due."""
-        self._state.advance(seconds(duration))
+        """Moves the clock: delays, leases, ttls, retries and schedules with `every` become due."""
+        self._server.advance(seconds(duration))
 
     def expire_lease(self, job: Job | JobInfo) -> None:
         """Ends the lease of a running job, as if its worker had been cut off."""

@@ -73,11 +73,13 @@ class FakeServer:
         return {"results": [self._add(request.queue, spec) for spec in request.jobs]}
 
     def _add(self, queue: str, spec: Any) -> dict[str, Any]:
+        earlier = self._state.repeated(queue, spec)
+        if earlier is not None:
+            return {"job_id": earlier, "deduplicated": True}
         limit = self._state.queue(queue).options.max_jobs
         if limit and len(self._state.of(queue)) >= limit:
             return {"error": _FULL}
-        job_id, deduplicated = self._state.add(queue, spec)
-        return {"job_id": job_id, "deduplicated": deduplicated}
+        return {"job_id": self._state.add(queue, spec), "deduplicated": False}
 
     def _Reserve(self, request: Any) -> dict[str, Any]:
         if request.give_back:
@@ -145,6 +147,8 @@ class FakeServer:
         delay = from_proto(request.delay) if request.HasField("delay") else None
 
         def release(job: Stored) -> None:
+            queue, hold = self._state.queue(job.queue), from_proto(request.hold_queue)
+            queue.held_until = max(queue.held_until, self._state.now + hold)
             if request.HasField("priority"):
                 job.priority = request.priority
             if request.mode == RELEASE_FAIL:
@@ -206,6 +210,8 @@ class FakeServer:
         counts["total_deleted"] = queue.deleted
         counts["total_timeouts"] = queue.timeouts
         options = {field.name: value for field, value in queue.options.ListFields()}
+        if queue.held_until > self._state.now:
+            options["hold_end_time"] = to_proto(queue.held_until)
         return {**options, "counts": counts, "paused": queue.paused_until > self._state.now}
 
     def _GetQueue(self, request: Any) -> dict[str, Any]:
@@ -248,5 +254,6 @@ class FakeServer:
         return {}
 
     def _ResumeQueue(self, request: Any) -> dict[str, Any]:
-        self._state.queue(request.queue).paused_until = 0.0
+        queue = self._state.queue(request.queue)
+        queue.paused_until = queue.held_until = 0.0
         return {}

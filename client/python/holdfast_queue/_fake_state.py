@@ -10,7 +10,7 @@ from typing import Any
 
 from ._durations import from_proto, to_proto
 from ._failures import CAUSE_LEASE_EXPIRED
-from ._protocol import messages
+from ._protocol import ON_REPEAT_REPLACE, SCOPE_DONE, SCOPE_WAITING, messages
 
 READY, DELAYED, RESERVED, BURIED = "ready", "delayed", "reserved", "buried"
 DEFAULT_PRIORITY, DEFAULT_LEASE_S, DEFAULT_WINDOW_S = 1024, 60.0, 300.0
@@ -42,11 +42,15 @@ class Stored:
 
 @dataclass
 class Queue:
-    """paused_until: 0 if it is not paused."""
+    """paused_until: 0 if it is not paused. dedup: a key that ends with its job is ENDLESS."""
 
     options: Any
     dedup: dict[str, tuple[int, float]] = field(default_factory=dict)
     paused_until: float = 0.0
+    held_until: float = 0.0
+    tokens: float = ENDLESS  # in the bucket of the rate limit, at tokens_at
+    tokens_at: float = 0.0
+    schedules: dict[str, Any] = field(default_factory=dict)
     enqueued: int = 0
     deleted: int = 0
     timeouts: int = 0
@@ -70,12 +74,20 @@ class FakeState:
         jobs = self.jobs.values()
         return [job for job in jobs if job.queue == queue and (not states or job.state in states)]
 
-    def add(self, name: str, spec: Any) -> tuple[int, bool]:
-        """Returns the id, and whether it is that of an earlier job with the same dedup_key."""
+    def repeated(self, name: str, spec: Any) -> int | None:
+        """Returns the id of the job that keeps this one out. Deletes a job that it replaces."""
+        job_id, until = self.queue(name).dedup.get(spec.dedup_key, (0, 0.0))
+        job = self.jobs.get(job_id)
+        if until <= self.now or (job is None and until == ENDLESS):
+            return None
+        if job is None or job.state not in (READY, DELAYED) or spec.on_repeat != ON_REPEAT_REPLACE:
+            return job_id
+        self.delete(job)
+        return None
+
+    def add(self, name: str, spec: Any) -> int:
+        """Returns the id of the new job."""
         queue = self.queue(name)
-        known = queue.dedup.get(spec.dedup_key) if spec.dedup_key else None
-        if known is not None and known[1] > self.now:
-            return known[0], True
         self._ids += 1
         priority = spec.priority if spec.HasField("priority") else DEFAULT_PRIORITY
         lease = from_proto(spec.lease) or from_proto(queue.options.default_lease)
@@ -87,21 +99,49 @@ class FakeState:
         queue.enqueued += 1
         if spec.dedup_key:
             window = from_proto(spec.dedup_window) or from_proto(queue.options.dedup_window)
+            if spec.dedup_scope in (SCOPE_WAITING, SCOPE_DONE):
+                window = ENDLESS
             queue.dedup[spec.dedup_key] = (job.id, self.now + (window or DEFAULT_WINDOW_S))
-        return job.id, False
+        return job.id
 
     def reserve(self, queues: Any, max_jobs: int, lease: float) -> list[Stored]:
         """lease: 0 leaves each job its own."""
         names = [name for name in queues if self.queue(name).paused_until <= self.now]
         ready = [job for job in self.jobs.values() if job.state == READY and job.queue in names]
         ready.sort(key=lambda job: (job.priority, job.id))
-        for job in ready[:max_jobs]:
+        taken: list[Stored] = []
+        for job in ready:
+            if len(taken) == max_jobs:
+                break
+            if not self._admit(job.queue):
+                continue
+            taken.append(job)
+            if job.spec.dedup_scope == SCOPE_WAITING:
+                self._free_key(job)
             job.state = RESERVED
             job.lease = lease or job.lease
             job.lease_ends = self.now + job.lease
             job.token += 1
             job.attempts += 1
-        return ready[:max_jobs]
+        return taken
+
+    def _admit(self, name: str) -> bool:
+        """Counts a hand-out, unless a hold, max_reserved or max_rate forbids it."""
+        queue = self.queue(name)
+        rate, most = queue.options.max_rate, queue.options.max_reserved
+        if queue.held_until > self.now or (most and len(self.of(name, RESERVED)) >= most):
+            return False
+        gained = (self.now - queue.tokens_at) * rate.jobs / (from_proto(rate.period) or 1)
+        tokens = min(rate.burst or 1, queue.tokens + gained) if rate.jobs else ENDLESS
+        if round(tokens, 6) < 1:
+            return False
+        queue.tokens, queue.tokens_at = tokens - 1, self.now
+        return True
+
+    def _free_key(self, job: Stored) -> None:
+        dedup = self.queue(job.queue).dedup
+        if dedup.get(job.spec.dedup_key) == (job.id, ENDLESS):
+            del dedup[job.spec.dedup_key]
 
     def wait(self, job: Stored, delay: float) -> None:
         job.state, job.ready_at = (DELAYED, self.now + delay) if delay > 0 else (READY, self.now)
@@ -131,6 +171,7 @@ class FakeState:
 
     def bury(self, job: Stored, reason: int = BY_WORKER) -> None:
         job.state, job.buried_reason, job.buried_at = BURIED, reason, self.now
+        self._free_key(job)
 
     def kick(self, job: Stored) -> None:
         if job.state == BURIED:

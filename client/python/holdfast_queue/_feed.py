@@ -136,7 +136,9 @@ class Feed:
                 self._quiet.set()
             if self._stopping.is_set():
                 return
-            if error.code in LASTING_CODES:
+            # The server ends a stream when its token expires. The next one may have a fresh token.
+            expired = link.answered and error.code == "UNAUTHENTICATED"
+            if error.code in LASTING_CODES and not expired:
                 self._receiver.fail(error)
                 return
             self._after(link, error)

@@ -7,12 +7,13 @@ import json
 import uuid
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
-from datetime import datetime, timezone
+from datetime import datetime
 from typing import Any
 
-from ._durations import Duration, seconds, to_proto
+from ._durations import Duration, seconds, time_of, to_proto
 from ._errors import HoldfastError, from_status
 from ._failures import FailureRecord, to_record, to_report
+from ._identity import identity
 from ._job import Job, from_message
 from ._protocol import RELEASE_FAIL, RELEASE_RETURN, VIEW_FULL
 from ._queue_commands import STATES, QueueCommands
@@ -53,13 +54,6 @@ class JobInfo:
         return json.loads(self.body)
 
 
-def _time(message: Any, name: str) -> datetime | None:
-    if not message.HasField(name):
-        return None
-    time = getattr(message, name)
-    return datetime.fromtimestamp(time.seconds + time.nanos / 1e9, timezone.utc)
-
-
 def to_info(job: Any) -> JobInfo:
     return JobInfo(
         id=job.id,
@@ -69,9 +63,9 @@ def to_info(job: Any) -> JobInfo:
         attempts=job.attempts,
         failures=job.failures,
         dedup_key=job.dedup_key,
-        created_at=_time(job, "create_time"),
-        ready_at=_time(job, "ready_time"),
-        lease_expires_at=_time(job, "lease_expire_time"),
+        created_at=time_of(job, "create_time"),
+        ready_at=time_of(job, "ready_time"),
+        lease_expires_at=time_of(job, "lease_expire_time"),
         buried_reason=_BURIED_REASONS.get(job.buried_reason),
         attributes=dict(job.attributes),
         body=job.body,
@@ -141,7 +135,7 @@ class JobCommands(QueueCommands):
 
         The caller renews the leases with touch(), and ends them with delete(), release() or bury().
         """
-        fields: dict[str, Any] = {"wait": to_proto(seconds(wait))}
+        fields: dict[str, Any] = {"wait": to_proto(seconds(wait)), "worker": identity()}
         if lease is not None:
             fields["lease"] = to_proto(seconds(lease))
         request_id = uuid.uuid4().hex
@@ -169,15 +163,19 @@ class JobCommands(QueueCommands):
         priority: int | None = None,
         failed: bool = False,
         error: BaseException | str | None = None,
+        hold_queue: Duration | None = None,
     ) -> None:
         """Gives the job back. failed: counts a failure; the queue's retry policy applies.
 
         error: why it failed, which is kept with the job. Implies `failed`.
+        hold_queue: the queue hands out no jobs for this long, at most an hour.
         """
         failed = failed or error is not None
         fields: dict[str, Any] = {"mode": RELEASE_FAIL if failed else RELEASE_RETURN}
         if delay is not None:
             fields["delay"] = to_proto(seconds(delay))
+        if hold_queue is not None:
+            fields["hold_queue"] = to_proto(seconds(hold_queue))
         if priority is not None:
             fields["priority"] = priority
         self._settle("Release", job, failure=to_report(error), **fields)

@@ -41,7 +41,7 @@ class Link:
 
     def read(self, subscribe: dict[str, Any], on_response: Callable[[Any], None]) -> HoldfastError:
         """Subscribes and reports every response, until the stream ends. Returns why it did."""
-        first = messages.Subscribe(on_disconnect=DISCONNECT_EXPIRE, **subscribe)
+        first = messages.Subscribe(**{"on_disconnect": DISCONNECT_EXPIRE, **subscribe})
         impatience = threading.Timer(_ANSWER_S, self.cancel)
         impatience.daemon = True
         try:

@@ -23,6 +23,7 @@ class Options:
     stop_timeout: float
     release_on_disconnect: bool
     on_event: Listener | None
+    name: str
 
 
 @dataclass(frozen=True)

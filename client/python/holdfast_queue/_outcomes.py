@@ -15,25 +15,35 @@ from typing import Callable
 
 from ._durations import Duration, describe, seconds
 
+# A longer hold is cut, because the server would refuse the whole verdict.
+_HOLD_MAX_S = 3600.0
+
 
 class Outcome(Exception):
-    """A handler raises this to say what happens to its job."""
+    """A handler raises this to say what happens to its job.
+
+    With hold_queue, Retry and Return also stop the queue for that long, at most an hour.
+    """
 
 
 class Retry(Outcome):
     """The job failed, and is ready again after `delay`; default: as after any failure."""
 
-    def __init__(self, message: str = "", *, delay: Duration | None = None) -> None:
+    def __init__(
+        self, message: str = "", *, delay: Duration | None = None, hold_queue: Duration = 0
+    ) -> None:
         super().__init__(message)
         self.delay = None if delay is None else seconds(delay)
+        self.hold_queue = min(seconds(hold_queue), _HOLD_MAX_S)
 
 
 class Return(Outcome):
     """The job goes back without a failure, and is ready again after `delay`."""
 
-    def __init__(self, message: str = "", *, delay: Duration = 0) -> None:
+    def __init__(self, message: str = "", *, delay: Duration = 0, hold_queue: Duration = 0) -> None:
         super().__init__(message)
         self.delay = seconds(delay)
+        self.hold_queue = min(seconds(hold_queue), _HOLD_MAX_S)
 
 
 class Bury(Outcome):
@@ -54,6 +64,10 @@ class Verdict:
     kind: str
     delay: float | None = None
     error: BaseException | None = None
+
+    @property
+    def hold(self) -> float:
+        return self.error.hold_queue if isinstance(self.error, (Retry, Return)) else 0.0
 
 
 @dataclass(frozen=True)

@@ -22,10 +22,12 @@ from google.protobuf import (
 from google.rpc import status_pb2
 
 _PACKAGE = "holdfast.v1."
-_SERVICES = ("Holdfast", "Admin", "Cluster")
+_SERVICES = ("v1.Holdfast", "v1.Admin", "v1.Cluster", "schedule.v1.Schedules")
 
 RELEASE_RETURN, RELEASE_FAIL = 1, 2
 VIEW_FULL = 2
+SCOPE_WAITING, SCOPE_DONE = 2, 3
+ON_REPEAT_REPLACE = 2
 DISCONNECT_EXPIRE, DISCONNECT_RELEASE = 1, 2
 
 
@@ -79,8 +81,8 @@ class Method:
 
     def __init__(self, service: str, descriptor: Any) -> None:
         self.name: str = descriptor.name
-        self.service = service
-        self.path = f"/{_PACKAGE}{service}/{descriptor.name}"
+        self.service = service.rpartition(".")[2]
+        self.path = f"/holdfast.{service}/{descriptor.name}"
         self.request = _class_of(descriptor.input_type)
         self.response = _class_of(descriptor.output_type)
         fields = descriptor.input_type.fields_by_name
@@ -90,5 +92,5 @@ class Method:
 METHODS: dict[str, Method] = {
     descriptor.name: Method(service, descriptor)
     for service in _SERVICES
-    for descriptor in _POOL.FindServiceByName(_PACKAGE + service).methods
+    for descriptor in _POOL.FindServiceByName("holdfast." + service).methods
 }

@@ -5,9 +5,10 @@ from __future__ import annotations
 import abc
 from collections.abc import Iterator
 from dataclasses import dataclass
+from datetime import datetime
 from typing import TYPE_CHECKING, Any, TypedDict
 
-from ._durations import Duration, from_proto, seconds, to_proto
+from ._durations import Duration, from_proto, seconds, time_of, to_proto
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -29,6 +30,18 @@ class RetryPolicy:
     backoff_min: Duration = 0
     backoff_max: Duration = 0
     multiplier: float = 2.0
+
+
+@dataclass(frozen=True)
+class RateLimit:
+    """Hand-outs per period, across all workers and including retries. jobs=0: no limit.
+
+    period: a second to a day. burst: how many jobs may be handed out at once after a quiet time.
+    """
+
+    jobs: int
+    period: Duration = 1
+    burst: int = 1
 
 
 @dataclass(frozen=True)
@@ -61,6 +74,9 @@ class QueueInfo:
     max_bytes: int
     max_reserved: int
     dedup_window: float
+    max_rate: RateLimit | None = None
+    alert_age: float = 0
+    held_until: datetime | None = None
 
 
 class QueueOptions(TypedDict, total=False):
@@ -77,6 +93,8 @@ class QueueOptions(TypedDict, total=False):
     max_bytes: int
     max_reserved: int
     dedup_window: Duration
+    max_rate: RateLimit
+    alert_age: Duration
 
 
 def _to_field(name: str, value: Any) -> Any:
@@ -87,6 +105,9 @@ def _to_field(name: str, value: Any) -> Any:
             "backoff_max": to_proto(seconds(value.backoff_max)),
             "multiplier_percent": round(value.multiplier * 100),
         }
+    if name == "max_rate":
+        period = to_proto(seconds(value.period))
+        return {"jobs": value.jobs, "period": period, "burst": value.burst} if value.jobs else {}
     if name == "expiry_action":
         return _EXPIRY[value]
     return value if name.startswith("max_") else to_proto(seconds(value))
@@ -94,7 +115,8 @@ def _to_field(name: str, value: Any) -> Any:
 
 def _to_info(queue: Any) -> QueueInfo:
     counts = {field.name: getattr(queue.counts, field.name) for field in _fields(queue.counts)}
-    policy = queue.retry_policy
+    policy, rate = queue.retry_policy, queue.max_rate
+    limit = RateLimit(rate.jobs, from_proto(rate.period) or 1, rate.burst or 1)
     return QueueInfo(
         name=queue.name,
         paused=queue.paused,
@@ -112,6 +134,9 @@ def _to_info(queue: Any) -> QueueInfo:
         max_bytes=queue.max_bytes,
         max_reserved=queue.max_reserved,
         dedup_window=from_proto(queue.dedup_window),
+        max_rate=limit if rate.jobs else None,
+        alert_age=from_proto(queue.alert_age),
+        held_until=time_of(queue, "hold_end_time"),
     )
 
 

@@ -55,8 +55,11 @@ class Policies:
             waits = from_proto(policy.backoff_min) or from_proto(policy.backoff_max)
             is_own = not answer.retry_policy_is_default
             found = bool(policy.max_attempts or waits) and (is_own or self._gives_way)
-        except HoldfastError:
-            return False  # our own delay does no harm: a policy's max_attempts counts all the same
+        except HoldfastError as error:
+            if error.reason != "NOT_PERMITTED":
+                return False  # Our delay does no harm: a policy's max_attempts still counts.
+            # A token without `inspect` cannot see the policy. Our defaults must not override it.
+            found = self._gives_way
         self._known[queue] = (now + _POLICY_S, found)
         return found
 
@@ -125,12 +128,10 @@ class Settler:
                 if len(batch) > _BATCH_MAX:
                     self._waiting[key] = batch[_BATCH_MAX:]
                     del batch[_BATCH_MAX:]
-            if key == ("failed", None):
-                for one in batch:
-                    self._settle_failure(one)
-            else:
-                for alike in _by_report(batch):
-                    self._send(alike)
+            if key[0] == "failed":
+                batch = [self._with_backoff(one) for one in batch]
+            for alike in _by_request(batch):
+                self._send(alike)
             with self._changed:
                 self._sending.discard(key)
                 self._open -= len(batch)
@@ -140,11 +141,11 @@ class Settler:
     def _next_key(self) -> tuple[str, float | None] | None:
         return next((key for key in self._waiting if key not in self._sending), None)
 
-    def _settle_failure(self, one: _Finished) -> None:
+    def _with_backoff(self, one: _Finished) -> _Finished:
         verdict = one.verdict
         if not self.policies.decide(one.job.queue):
             verdict = apply_backoff(verdict, one.job.failures, self._backoff)
-        self._send([_Finished(one.job, verdict)])
+        return _Finished(one.job, verdict)
 
     def _send(self, batch: list[_Finished]) -> None:
         kind = batch[0].verdict.kind
@@ -179,13 +180,15 @@ class Settler:
             self._calls.pause(0.2)
 
 
-def _by_report(batch: list[_Finished]) -> list[list[_Finished]]:
-    """Splits verdicts of one kind, because a request carries one failure report."""
-    if batch[0].verdict.kind in ("done", "returned"):
+def _by_request(batch: list[_Finished]) -> list[list[_Finished]]:
+    """Splits a batch, because a request carries one delay, one hold and one failure report."""
+    if batch[0].verdict.kind == "done":
         return [batch]
-    groups: dict[str, list[_Finished]] = {}
+    groups: dict[object, list[_Finished]] = {}
     for one in batch:
-        groups.setdefault(repr(to_report(one.verdict.error)), []).append(one)
+        verdict = one.verdict
+        report = "" if verdict.kind == "returned" else repr(to_report(verdict.error))
+        groups.setdefault((verdict.kind, verdict.delay, verdict.hold, report), []).append(one)
     return list(groups.values())
 
 
@@ -199,5 +202,7 @@ def settlement(verdict: Verdict, jobs: list[Job]) -> tuple[str, Any]:
         return "Bury", messages.BuryRequest(leases=leases, failure=to_report(verdict.error))
     mode = RELEASE_FAIL if kind == "failed" else RELEASE_RETURN
     fields = {} if delay is None else {"delay": to_proto(delay)}
+    if verdict.hold:
+        fields["hold_queue"] = to_proto(verdict.hold)
     failure = to_report(verdict.error) if kind == "failed" else None
     return "Release", messages.ReleaseRequest(leases=leases, mode=mode, failure=failure, **fields)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping
-from typing import Any, TypedDict
+from typing import Any, Literal, TypedDict
 
 from ._durations import Duration, seconds, to_proto
 from ._protocol import messages
@@ -28,10 +28,20 @@ class JobOptions(TypedDict, total=False):
     attributes: Mapping[str, str] | None
     dedup_key: str | None
     dedup_window: Duration | None
+    dedup_scope: Literal["window", "waiting", "done"] | None
+    on_repeat: Literal["keep", "replace"] | None
 
 
 _DURATIONS = ("delay", "lease", "ttl", "dedup_window")
-_OTHERS = ("priority", "attributes", "dedup_key")
+_CHOICES = {"dedup_scope": ("window", "waiting", "done"), "on_repeat": ("keep", "replace")}
+_OTHERS = ("priority", "attributes", "dedup_key", *_CHOICES)
+
+
+def one_of(value: object, name: str, choices: tuple[str, ...]) -> int:
+    """The number of an enum value. choices: the enum's names, from number 1 on."""
+    if value not in choices:
+        raise ValueError(f"{name}: {value!r} is not one of {', '.join(choices)}")
+    return choices.index(value) + 1
 
 
 def make_spec(data: Any, options: JobOptions) -> Any:
@@ -40,7 +50,9 @@ def make_spec(data: Any, options: JobOptions) -> Any:
     for name, value in options.items():
         if name not in _DURATIONS and name not in _OTHERS:
             raise TypeError(f"unknown job option {name!r}")
-        if value is not None:
+        if value is not None and name in _CHOICES:
+            fields[name] = one_of(value, name, _CHOICES[name])
+        elif value is not None:
             duration: Any = value
             fields[name] = to_proto(seconds(duration)) if name in _DURATIONS else value
     return messages.JobSpec(**fields)

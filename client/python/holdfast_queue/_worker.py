@@ -66,6 +66,7 @@ class Worker:
     on_disconnect: "expire" or "release"; see OnDisconnect in proto/holdfast/v1/work.proto.
     middleware: functions of (job, run), each around the next; the last run() calls the handler.
     on_event: called with an Event for each finished job, lost lease and lost node.
+    name: identifies the worker in `holdfast workers` and the console; default: HOST:PID.
     """
 
     def __init__(
@@ -82,6 +83,7 @@ class Worker:
         on_disconnect: str = "expire",
         middleware: Iterable[Middleware] = (),
         on_event: Listener | None = None,
+        name: str = "",
     ) -> None:
         if not 1 <= concurrency <= 1000 or not 0 <= prefetch <= 1000:
             raise ValueError("concurrency is 1 to 1000, and prefetch 0 to 1000")
@@ -95,6 +97,7 @@ class Worker:
             stop_timeout=seconds(stop_timeout),
             release_on_disconnect=on_disconnect == "release",
             on_event=on_event,
+            name=name,
         )
         self.handlers = Handlers(seconds(timeout), list(middleware))
         self._client = client.sync if isinstance(client, AsyncClient) else client

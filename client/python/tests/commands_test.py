@@ -13,6 +13,7 @@ from holdfast_queue import (
     HoldfastError,
     JobInfo,
     LeaseLost,
+    RateLimit,
     RetryPolicy,
 )
 
@@ -93,10 +94,56 @@ def work_on_queues(hf: Client, said: list[Any]) -> None:
         said.append(error.reason)
 
 
+def limit_jobs(hf: Client, said: list[Any]) -> None:
+    for scope in ("window", "waiting", "done"):
+        unique: dict[str, Any] = {"dedup_key": "k", "dedup_scope": scope}
+        ids = [hf.enqueue(scope, n, **unique) for n in (0, 1)]
+        ids.append(hf.enqueue(scope, 2, on_repeat="replace", **unique))
+        (job,) = hf.reserve(scope, max_jobs=5)
+        ids.append(hf.enqueue(scope, 3, on_repeat="replace", **unique))
+        hf.bury(job)
+        ids.append(hf.enqueue(scope, 4, **unique))
+        said.append((job.data, [ids.index(one) for one in ids]))
+    said.append(hf.update_queue("rate", max_rate=RateLimit(1, "1h", burst=2)).max_rate)
+    hf.enqueue_many("rate", range(5))
+    job, _ = hf.reserve("rate", max_jobs=5)
+    said.append(hf.update_queue("rate", max_rate=RateLimit(0), max_reserved=4).max_rate)
+    hf.release(job, hold_queue="1h")
+    assert hf.get_queue("rate").held_until and not hf.reserve("rate")
+    hf.resume_queue("rate")
+    said.append(len(hf.reserve("rate", max_jobs=5)))
+
+
+def schedule_jobs(hf: Client, said: list[Any]) -> None:
+    hf.put_schedule("ticks", "a", 7, every="300d", no_overlap=True, missed="all")
+    hf.pause_schedule("ticks", "a")
+    said.extend([hf.get_schedule("ticks", "a"), *hf.list_schedules()])
+    assert hf.run_schedule("ticks", "a") == hf.run_schedule("ticks", "a")
+    (job,) = hf.reserve("ticks")
+    said.extend([job.data, sorted(job.attributes)])
+    hf.resume_schedule("ticks", "a")
+    assert [hf.get_schedule("ticks", "a").next_at] == hf.preview_schedule(every="300d", count=1)
+    hf.delete_schedule("ticks", "a")
+    for wrong in (lambda: hf.get_schedule("ticks", "a"), lambda: hf.put_schedule("ticks", "b", 7)):
+        try:
+            wrong()
+        except HoldfastError as error:
+            said.append(error.reason)
+
+
 class CommandsTest(unittest.TestCase):
+    def test_the_clock_of_the_fake_drives_schedules_and_rates(self) -> None:
+        hf = FakeHoldfast()
+        hf.put_schedule("q", "often", 1, every=1.1)
+        hf.update_queue("q", max_rate=RateLimit(10))
+        for step, jobs in ((12, 1), (0.05, 0), (0.05, 1)):
+            hf.advance(step)
+            self.assertEqual(len(hf.reserve("q", max_jobs=5)), jobs)
+        self.assertEqual(hf.get_schedule("q", "often").run_count, 11)
+
     def test_the_fake_says_what_the_server_says(self) -> None:
         with Cluster(HOLDFAST, nodes=1) as cluster, Client(cluster.endpoints) as hf:
-            for scenario in (work_on_jobs, fail_a_job, work_on_queues):
+            for scenario in (work_on_jobs, fail_a_job, work_on_queues, limit_jobs, schedule_jobs):
                 served: list[Any] = []
                 faked: list[Any] = []
                 scenario(hf, served)

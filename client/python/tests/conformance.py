@@ -1,10 +1,11 @@
 """The Python client's part in the conformance suite of tests/clients, which describes it.
 
-conformance.py enqueue|work ENDPOINTS QUEUE
+conformance.py enqueue|work|fake ENDPOINTS QUEUE
 """
 
 from __future__ import annotations
 
+import contextlib
 import json
 import logging
 import sys
@@ -13,7 +14,7 @@ import time
 from collections.abc import Iterable
 from typing import Any
 
-from holdfast_queue import Client, Event, Job, Worker
+from holdfast_queue import Client, Event, FakeHoldfast, Job, RetryPolicy, Unavailable, Worker
 
 SLOW_S = 3.0  # longer than the suite's lease
 
@@ -51,11 +52,39 @@ def report(event: Event) -> None:
         say(names[event.kind], n=event.job.data["n"], attempt=event.job.attempt)
 
 
+def simulate(fake: FakeHoldfast, queue: str) -> None:
+    fake.update_queue(queue, retry_policy=RetryPolicy(8, backoff_min=0.1, backoff_max=1))
+    worker = Worker(fake)
+
+    @worker.job(queue)
+    def attempt(job: Job) -> None:
+        n, kind = job.data["n"], job.data["kind"]
+        say("start", n=n)
+        if kind == "slow" and job.attempt == 1:
+            fake.expire_lease(job)
+        fails = kind == "poison" or (kind == "fail_once" and job.attempt == 1)
+        say("failed" if fails else "lost" if job.cancelled.is_set() else "done", n=n)
+        if fails:
+            raise RuntimeError(kind)
+
+    for data in map(json.loads, sys.stdin):
+        fake.disconnect()
+        with contextlib.suppress(Unavailable):
+            fake.enqueue(queue, data)
+        fake.connect()
+        say("added", n=data["n"], id=fake.enqueue(queue, data))
+        while fake.drain(worker, retry=True):
+            fake.advance(1)
+    say("counts", **vars(fake.get_queue(queue).counts))
+
+
 def main() -> None:
     role, endpoints, queue = sys.argv[1:]
     logging.basicConfig(format=f"%(asctime)s {role}: %(message)s", level=logging.INFO)
     with Client(endpoints, on_event=report) as client:
-        if role == "enqueue":
+        if role == "fake":
+            simulate(FakeHoldfast(), queue)
+        elif role == "enqueue":
             enqueue(client, queue, sys.stdin)
         else:
             worker = Worker(client, concurrency=8, on_event=report)

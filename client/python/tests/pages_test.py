@@ -64,6 +64,9 @@ class ExamplesTest(unittest.TestCase):
             self.run_example("outcomes.py", cluster.endpoints, "page 1")
             counts = hf.call("GetQueue", name="reports").counts
             self.assertEqual((counts.buried, counts.delayed, counts.total_deleted), (1, 2, 1))
+            code = (EXAMPLES / "features.py").read_text(encoding="utf-8")
+            exec(code.replace("127.0.0.1:7400", cluster.endpoints), {})
+            self.assertEqual(hf.get_schedule("backups", "nightly").time_zone, "Europe/Berlin")
 
     def test_the_users_test_passes(self) -> None:
         example = runpy.run_path(str(EXAMPLES / "sign_up_test.py"))

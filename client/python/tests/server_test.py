@@ -19,6 +19,7 @@ from holdfast_queue import (
     HoldfastError,
     Job,
     QueueFull,
+    Retry,
     Return,
     TooLarge,
     Unavailable,
@@ -196,6 +197,51 @@ class WorkerTest(ServerTest):
         self.work(handler, backoff=0.1, max_attempts=2)
         wait_until(lambda: self.kinds() == ["failed", "buried"])
         self.assertEqual(self.counts().buried, 1)
+
+    def test_retry_with_a_delay_counts_against_max_attempts(self) -> None:
+        def handler(job: Job) -> None:
+            raise Retry(delay=0.01)
+
+        self.hf.enqueue(self.queue, 1)
+        self.work(handler, max_attempts=2)
+        wait_until(lambda: self.kinds() == ["failed", "buried"])
+
+    def test_a_worker_with_release_on_disconnect_gets_jobs(self) -> None:
+        # The option used to end the stream's thread with a TypeError.
+        self.hf.enqueue(self.queue, 1)
+        self.work(lambda job: None, on_disconnect="release")
+        wait_until(lambda: self.kinds() == ["done"])
+
+    def test_a_worker_outlives_its_token_if_it_can_get_another(self) -> None:
+        def handler(job: Job) -> None:
+            raise Return(hold_queue="1d")
+
+        def connections() -> int:
+            return [event.kind for event in self.events].count("connected")
+
+        with Cluster(HOLDFAST, nodes=1, auth=True) as cluster:
+            token = cluster.create_token("old", "work:*")
+            with Client(cluster.endpoints, token=lambda: token) as self.hf:
+                self.work(handler, name="mailer")
+                wait_until(lambda: connections() == 1)
+                self.assertIn("mailer", str(cluster.ask("workers")))
+                token = cluster.environment["HOLDFAST_TOKEN"]
+                cluster.ask("token", "revoke", "old")
+                wait_until(lambda: connections() == 2)
+                self.hf.enqueue(self.queue, 1)
+                wait_until(lambda: self.hf.get_queue(self.queue).held_until is not None)
+
+    def test_a_worker_that_cannot_see_the_policy_leaves_it_in_force(self) -> None:
+        with Cluster(HOLDFAST, nodes=1, auth=True) as cluster:
+            cluster.ask("queue", "set", self.queue, "--backoff-min", "1h", "--backoff-max", "1h")
+            with Client(cluster.endpoints, token=cluster.environment["HOLDFAST_TOKEN"]) as admin:
+                job_id = admin.enqueue(self.queue, 0)
+                token = cluster.create_token("worker", "work:*")
+                with Client(cluster.endpoints, token=token) as self.hf:
+                    self.work(lambda job: 1 / job.data)
+                    wait_until(lambda: self.kinds() == ["failed"])
+                job = admin.get_job(job_id)
+                self.assertGreater((job.ready_at - job.created_at).total_seconds(), 600)
 
     def test_outcomes(self) -> None:
         def handler(job: Job) -> None:

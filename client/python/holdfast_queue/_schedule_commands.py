@@ -1,0 +1,130 @@
+"""The calls for recurring jobs."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+from datetime import datetime
+from typing import TYPE_CHECKING, Any, Literal
+
+from ._durations import Duration, from_proto, seconds, time_of, to_proto
+from ._job_commands import JobCommands
+from ._specs import JobOptions, make_spec, one_of
+
+if TYPE_CHECKING:
+    from typing_extensions import Unpack
+
+_MISSED = ("one", "all", "none")
+
+
+@dataclass(frozen=True)
+class ScheduleInfo:
+    """A schedule. every: in seconds; 0 with `cron`. body: empty in lists."""
+
+    queue: str
+    name: str
+    cron: str
+    time_zone: str
+    every: float
+    missed: str
+    no_overlap: bool
+    paused: bool
+    next_at: datetime | None
+    last_at: datetime | None
+    run_count: int
+    missed_count: int
+    skipped_count: int
+    body: bytes = field(repr=False)
+
+
+def _timing(cron: str, time_zone: str, every: Duration | None) -> dict[str, Any]:
+    interval = {} if every is None else {"every": to_proto(seconds(every))}
+    return {"cron": cron, "time_zone": time_zone, **interval}
+
+
+def _to_info(schedule: Any) -> ScheduleInfo:
+    return ScheduleInfo(
+        queue=schedule.queue,
+        name=schedule.name,
+        cron=schedule.timing.cron,
+        time_zone=schedule.timing.time_zone,
+        every=from_proto(schedule.timing.every),
+        missed=dict(enumerate(_MISSED, 1)).get(schedule.missed, "one"),
+        no_overlap=schedule.no_overlap,
+        paused=schedule.paused,
+        next_at=time_of(schedule, "next_time"),
+        last_at=time_of(schedule, "last_time"),
+        run_count=schedule.run_count,
+        missed_count=schedule.missed_count,
+        skipped_count=schedule.skipped_count,
+        body=schedule.job.body,
+    )
+
+
+class ScheduleCommands(JobCommands):
+    """A part of Client."""
+
+    def put_schedule(
+        self,
+        queue: str,
+        name: str,
+        data: Any,
+        *,
+        cron: str = "",
+        time_zone: str = "",
+        every: Duration | None = None,
+        missed: Literal["one", "all", "none"] = "one",
+        no_overlap: bool = False,
+        **options: Unpack[JobOptions],
+    ) -> ScheduleInfo:
+        """Creates or changes a schedule. A repeat changes nothing, so call it at every start.
+
+        Set either cron, such as "0 3 * * *" in time_zone (default UTC), or every (at least 1 s).
+        missed: which ticks run after an outage. no_overlap: skips a tick while the previous job is
+        unfinished. data and the other options are those of enqueue.
+        """
+        answer = self.call(
+            "PutSchedule",
+            queue=queue,
+            name=name,
+            timing=_timing(cron, time_zone, every),
+            job=make_spec(data, options),
+            missed=one_of(missed, "missed", _MISSED),
+            no_overlap=no_overlap,
+        )
+        return _to_info(answer.schedule)
+
+    def get_schedule(self, queue: str, name: str) -> ScheduleInfo:
+        return _to_info(self.call("GetSchedule", queue=queue, name=name).schedule)
+
+    def list_schedules(self, queue: str = "") -> Iterator[ScheduleInfo]:
+        """The schedules of one queue, or of all queues."""
+        token = ""
+        while True:
+            page = self.call("ListSchedules", queue=queue, page_token=token, page_size=1000)
+            yield from map(_to_info, page.schedules)
+            token = page.next_page_token
+            if not token:
+                return
+
+    def delete_schedule(self, queue: str, name: str) -> None:
+        """The jobs that the schedule has enqueued stay."""
+        self.call("DeleteSchedule", queue=queue, name=name)
+
+    def pause_schedule(self, queue: str, name: str) -> None:
+        """Ticks during the pause do not run later."""
+        self.call("PauseSchedule", queue=queue, name=name)
+
+    def resume_schedule(self, queue: str, name: str) -> None:
+        self.call("ResumeSchedule", queue=queue, name=name)
+
+    def run_schedule(self, queue: str, name: str) -> int:
+        """Enqueues the job now. Returns its id, or that of the unfinished job with no_overlap."""
+        return int(self.call("RunSchedule", queue=queue, name=name).job_id)
+
+    def preview_schedule(
+        self, *, cron: str = "", time_zone: str = "", every: Duration | None = None, count: int = 5
+    ) -> list[datetime]:
+        """Returns the next ticks of a timing, up to 100, without saving anything."""
+        answer = self.call("PreviewSchedule", timing=_timing(cron, time_zone, every), count=count)
+        return [time for tick in answer.ticks if (time := time_of(tick, "time"))]
