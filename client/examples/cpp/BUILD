@@ -1,0 +1,14 @@
+package(default_visibility = ["//tests:__subpackages__"])
+
+exports_files(["mail.cc"])
+
+cc_binary(
+    name = "conformance",
+    testonly = True,
+    srcs = ["conformance.cc"],
+    deps = [
+        "//client",
+        "//client:worker",
+        "@absl//:synchronization",
+    ],
+)

@@ -1,0 +1,212 @@
+//! A Holdfast producer and worker. Copy this file into your program.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
+use std::time::{Duration, Instant};
+
+use tokio::time::{sleep, timeout};
+use tonic::metadata::MetadataMap;
+use tonic::transport::{Channel, Endpoint};
+use tonic::{Code, Request, Response, Status};
+use uuid::Uuid;
+
+pub mod pb {
+    tonic::include_proto!("holdfast.v1");
+}
+
+pub type Error = Box<dyn std::error::Error + Send + Sync>;
+type Node = pb::holdfast_client::HoldfastClient<Channel>;
+
+const RETRY_FOR: Duration = Duration::from_secs(20); // longer than an election
+const ATTEMPT: Duration = Duration::from_secs(3); // then the next node gets the call
+const RESERVE_WAIT: Duration = Duration::from_secs(2); // also how long an idle worker takes to stop
+const RETRY_PAUSE: Duration = Duration::from_millis(100);
+
+/// One connection per node.
+#[derive(Default)]
+pub struct Client {
+    nodes: Vec<Node>,
+    metadata: MetadataMap,
+    current: AtomicUsize,
+    stopping: AtomicBool,
+}
+
+impl Client {
+    /// Takes "HOST:PORT,HOST:PORT". For TLS, use `https` and add a `tls_config` below.
+    pub fn new(endpoints: &str, token: Option<String>) -> Result<Arc<Self>, Error> {
+        let mut client = Self::default();
+        for endpoint in endpoints.split(',') {
+            let endpoint = Endpoint::from_shared(format!("http://{}", endpoint.trim()))?;
+            let node = Node::new(endpoint.connect_timeout(ATTEMPT).connect_lazy());
+            client.nodes.push(node.max_decoding_message_size(128 << 20));
+        }
+        if let Some(token) = token.filter(|token| !token.is_empty()) {
+            let header = format!("Bearer {}", token.trim()).parse()?;
+            client.metadata.insert("authorization", header);
+        }
+        Ok(Arc::new(client))
+    }
+
+    /// Returns the job's id once the job is on stable storage.
+    pub async fn enqueue(&self, queue: &str, body: impl Into<Vec<u8>>) -> Result<u64, Status> {
+        let request = pb::EnqueueRequest {
+            queue: queue.into(),
+            jobs: vec![pb::JobSpec {
+                body: body.into(),
+                ..Default::default()
+            }],
+            request_id: Uuid::new_v4().to_string(),
+            ..Default::default()
+        };
+        let method = |mut node: Node, request| async move { node.enqueue(request).await };
+        let result = self.call(ATTEMPT, request, method).await?.results.remove(0);
+        match result.error {
+            Some(error) => Err(Status::new(error.code.into(), error.message)),
+            None => Ok(result.job_id),
+        }
+    }
+
+    /// Handles jobs until `stop` completes or the server refuses the worker, and finishes running
+    /// jobs. Handlers run on threads and may block. An error or a panic fails the job. The flag
+    /// says that the job's lease is lost.
+    pub async fn work(
+        self: &Arc<Self>,
+        queue: &str,
+        concurrency: usize,
+        stop: impl Future + Send + 'static,
+        handler: impl Fn(&pb::Job, &AtomicBool) -> Result<(), Error> + Clone + Send + 'static,
+    ) -> Result<(), Status> {
+        let client = self.clone();
+        tokio::spawn(async move {
+            stop.await;
+            client.stopping.store(true, Relaxed);
+        });
+        let mut tasks = tokio::task::JoinSet::new();
+        for _ in 0..concurrency {
+            let (client, queue, handler) = (self.clone(), queue.to_owned(), handler.clone());
+            tasks.spawn(async move {
+                while !client.stopping.load(Relaxed) {
+                    match client.work_once(&queue, handler.clone()).await {
+                        Ok(()) => {}
+                        Err(error) if is_temporary(&error) => eprintln!("holdfast: {error}"),
+                        Err(error) => {
+                            client.stopping.store(true, Relaxed);
+                            return Err(error);
+                        }
+                    }
+                }
+                Ok(())
+            });
+        }
+        tasks.join_all().await.into_iter().collect()
+    }
+
+    async fn work_once(
+        self: &Arc<Self>,
+        queue: &str,
+        handler: impl Fn(&pb::Job, &AtomicBool) -> Result<(), Error> + Send + 'static,
+    ) -> Result<(), Status> {
+        let request = pb::ReserveRequest {
+            queues: vec![queue.into()],
+            wait: RESERVE_WAIT.try_into().ok(),
+            request_id: Uuid::new_v4().to_string(),
+            ..Default::default()
+        };
+        let method = |mut node: Node, request| async move { node.reserve(request).await };
+        let mut reserved = self.call(RESERVE_WAIT + ATTEMPT, request, method).await?;
+        let Some(job) = reserved.jobs.pop() else {
+            return Ok(());
+        };
+        let lease = job.lease.unwrap_or_default();
+        let length = job
+            .lease_duration
+            .unwrap_or_default()
+            .try_into()
+            .unwrap_or_default();
+        let lost = Arc::new(AtomicBool::new(false));
+        let renewal = tokio::spawn(self.clone().renew(lease, length, lost.clone()));
+        let outcome = tokio::task::spawn_blocking(move || handler(&job, &lost)).await;
+        let outcome = outcome.unwrap_or_else(|panic| Err(panic.into()));
+        let settled = self.settle(lease, outcome).await;
+        renewal.abort();
+        settled
+    }
+
+    async fn settle(&self, lease: pb::Lease, outcome: Result<(), Error>) -> Result<(), Status> {
+        let Err(error) = outcome else {
+            let request = pb::DeleteRequest {
+                leases: vec![lease],
+                ..Default::default()
+            };
+            let method = |mut node: Node, request| async move { node.delete(request).await };
+            return self.call(ATTEMPT, request, method).await.map(drop);
+        };
+        let request = pb::ReleaseRequest {
+            leases: vec![lease],
+            mode: pb::ReleaseMode::Fail.into(),
+            failure: Some(pb::FailureReport {
+                message: error.to_string(),
+                ..Default::default()
+            }),
+            request_id: Uuid::new_v4().to_string(),
+            ..Default::default()
+        };
+        let method = |mut node: Node, request| async move { node.release(request).await };
+        self.call(ATTEMPT, request, method).await.map(drop)
+    }
+
+    async fn renew(self: Arc<Self>, lease: pb::Lease, length: Duration, lost: Arc<AtomicBool>) {
+        let mut renewed = Instant::now();
+        while renewed.elapsed() < length {
+            sleep(length / 3).await;
+            let request = pb::TouchRequest {
+                leases: vec![lease],
+                lease: None,
+            };
+            let method = |mut node: Node, request| async move { node.touch(request).await };
+            match self.call(ATTEMPT.min(length / 3), request, method).await {
+                Ok(response) if response.results[0].error.is_some() => break,
+                Ok(_) => renewed = Instant::now(),
+                Err(error) => eprintln!("holdfast: {error}"),
+            }
+        }
+        lost.store(true, Relaxed);
+    }
+
+    /// Repeats a request at one node after another. Its request id makes that safe.
+    async fn call<In: Clone, Out, Answer: Future<Output = Result<Response<Out>, Status>>>(
+        &self,
+        limit: Duration,
+        message: In,
+        method: impl Fn(Node, Request<In>) -> Answer,
+    ) -> Result<Out, Status> {
+        let start = Instant::now();
+        loop {
+            let node = self.current.load(Relaxed);
+            let mut request = Request::new(message.clone());
+            *request.metadata_mut() = self.metadata.clone();
+            let answer = timeout(limit, method(self.nodes[node].clone(), request)).await;
+            match answer.unwrap_or_else(|_| Err(Status::deadline_exceeded("no answer"))) {
+                Err(error) if is_temporary(&error) && start.elapsed() < RETRY_FOR => {}
+                answer => return answer.map(Response::into_inner),
+            }
+            let next = (node + 1) % self.nodes.len();
+            let _ = self.current.compare_exchange(node, next, Relaxed, Relaxed);
+            sleep(RETRY_PAUSE).await;
+        }
+    }
+}
+
+fn is_temporary(error: &Status) -> bool {
+    use Code::*;
+    matches!(
+        error.code(),
+        Unavailable
+            | Unknown
+            | Cancelled
+            | DeadlineExceeded
+            | ResourceExhausted
+            | Internal
+            | DataLoss
+    )
+}
