@@ -39,10 +39,21 @@ cc_library(
 )
 
 cc_library(
+    name = "credentials",
+    srcs = ["credentials.cc"],
+    hdrs = ["credentials.h"],
+    deps = [
+        "@absl//:status",
+        "@absl//:strings",
+    ],
+)
+
+cc_library(
     name = "channel",
     srcs = ["channel.cc"],
     hdrs = ["channel.h"],
     deps = [
+        ":credentials",
         "//base:grpc_deadline",
         "@absl//:time",
         "@grpc//:grpc++",
@@ -53,20 +64,32 @@ cc_library(
     name = "client",
     srcs = [
         "client.cc",
+        "client_jobs.cc",
+        "failure_reason.cc",
+        "job_handle.cc",
         "nodes.cc",
+        "verdict.cc",
     ],
     hdrs = [
         "client.h",
+        "enqueue_options.h",
+        "failure_reason.h",
+        "hook.h",
+        "job_handle.h",
         "nodes.h",
+        "verdict.h",
     ],
     deps = [
         ":channel",
+        ":credentials",
         ":duration",
         ":endpoint_list",
         ":status",
         "//base:grpc_deadline",
         "//base:monotonic_time",
         "//base:pure",
+        "//base:text",
+        "//base:version",
         "//proto/holdfast/v1",
         "@absl//:base",
         "@absl//:status",
@@ -80,16 +103,13 @@ cc_library(
 cc_library(
     name = "worker",
     srcs = [
-        "failure_reason.cc",
         "settlements.cc",
         "work_stream.cc",
         "worker.cc",
         "worker_links.cc",
     ],
     hdrs = [
-        "failure_reason.h",
         "settlements.h",
-        "verdict.h",
         "work_stream.h",
         "worker.h",
     ],
@@ -98,7 +118,6 @@ cc_library(
         ":duration",
         ":status",
         "//base:monotonic_time",
-        "//base:text",
         "//proto/holdfast/v1",
         "@absl//:base",
         "@absl//:status",

@@ -1,6 +1,10 @@
 #include "client/channel.h"
 
+#include <utility>
+#include <vector>
+
 #include "base/grpc_deadline.h"
+#include "grpcpp/support/client_interceptor.h"
 
 namespace holdfast {
 namespace {
@@ -14,6 +18,58 @@ constexpr int kReconnectMillisMax = 1'000;
 constexpr int kConnectMillisMax = 2'000;
 // c-ares asks the second name server after 5 s.
 constexpr int kLookUpMillisMax = 12'000;
+
+// Adds the token to one call. gRPC's call credentials would work only with TLS.
+class BearerInterceptor final : public grpc::experimental::Interceptor {
+ public:
+  explicit BearerInterceptor(std::string header) : header_(std::move(header)) {}
+
+  void Intercept(grpc::experimental::InterceptorBatchMethods* batch) override {
+    using grpc::experimental::InterceptionHookPoints;
+    if (!header_.empty() &&
+        batch->QueryInterceptionHookPoint(InterceptionHookPoints::PRE_SEND_INITIAL_METADATA)) {
+      batch->GetSendInitialMetadata()->emplace("authorization", header_);
+    }
+    batch->Proceed();
+  }
+
+ private:
+  const std::string header_;
+};
+
+class BearerInterceptors final : public grpc::experimental::ClientInterceptorFactoryInterface {
+ public:
+  explicit BearerInterceptors(ClientCredentials credentials)
+      : credentials_(std::move(credentials)) {}
+
+  // gRPC owns the result.
+  grpc::experimental::Interceptor* CreateClientInterceptor(
+      grpc::experimental::ClientRpcInfo* /*call*/) override {
+    return new BearerInterceptor(AuthorizationOf(credentials_));
+  }
+
+ private:
+  const ClientCredentials credentials_;
+};
+
+std::shared_ptr<grpc::Channel> OpenWithCredentials(const std::string& target,
+                                                   const ClientCredentials& credentials,
+                                                   grpc::ChannelArguments* arguments) {
+  if (!CheckCredentials(credentials).ok()) return grpc::CreateChannel("", nullptr);
+  if (!credentials.server_name.empty())
+    arguments->SetSslTargetNameOverride(credentials.server_name);
+  const auto transport = UsesTls(credentials)
+                             ? grpc::SslCredentials({.pem_root_certs = credentials.ca_pem,
+                                                     .pem_private_key = credentials.key_pem,
+                                                     .pem_cert_chain = credentials.cert_pem})
+                             : grpc::InsecureChannelCredentials();
+  std::vector<std::unique_ptr<grpc::experimental::ClientInterceptorFactoryInterface>> interceptors;
+  if (!credentials.token.empty() || credentials.token_source) {
+    interceptors.push_back(std::make_unique<BearerInterceptors>(credentials));
+  }
+  return grpc::experimental::CreateCustomChannelWithInterceptors(target, transport, *arguments,
+                                                                 std::move(interceptors));
+}
 
 }  // namespace
 
@@ -36,7 +92,7 @@ std::shared_ptr<grpc::Channel> OpenChannel(const std::string& target,
   if (options.connection == ChannelOptions::Connection::kOwn) {
     arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
   }
-  return grpc::CreateCustomChannel(target, grpc::InsecureChannelCredentials(), arguments);
+  return OpenWithCredentials(target, options.credentials, &arguments);
 }
 
 bool AwaitDecided(grpc::Channel* channel, absl::Duration timeout) {

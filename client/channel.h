@@ -13,6 +13,7 @@
 #include <string>
 
 #include "absl/time/time.h"
+#include "client/credentials.h"
 #include "grpcpp/grpcpp.h"
 
 namespace holdfast {
@@ -22,6 +23,8 @@ struct ChannelOptions {
   int message_bytes_max = 128 << 20;
   // Whether it may share its connection with other channels to the same target.
   enum class Connection : uint8_t { kShared, kOwn } connection = Connection::kShared;
+  // Every call on the channel carries the token. If CheckCredentials fails, so does every call.
+  ClientCredentials credentials = {};
 };
 
 // `target`: see GrpcTarget in endpoint_list.h. Connects when it is first used.

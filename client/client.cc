@@ -8,6 +8,7 @@
 #include "absl/synchronization/notification.h"
 #include "base/grpc_deadline.h"
 #include "client/endpoint_list.h"
+#include "client/hook.h"
 
 namespace holdfast {
 namespace {
@@ -21,7 +22,7 @@ constexpr absl::Duration kGiveBackWithin = absl::Seconds(2);
 constexpr absl::Duration kWorthANotice = absl::Seconds(1);
 
 ChannelOptions ChannelOptionsOf(const Client::Options& options) {
-  return {.message_bytes_max = options.message_bytes_max};
+  return {.message_bytes_max = options.message_bytes_max, .credentials = options.credentials};
 }
 
 }  // namespace
@@ -40,7 +41,7 @@ Client::Client(const Options& options) : Client(options, ParseEndpoints(options.
 // Without a usable endpoint there is one node that refuses every call.
 Client::Client(const Options& options, const absl::StatusOr<std::vector<std::string>>& endpoints)
     : options_(options),
-      status_(endpoints.status()),
+      status_(endpoints.ok() ? CheckCredentials(options.credentials) : endpoints.status()),
       endpoints_(endpoints.ok() ? *endpoints : std::vector<std::string>{""}),
       nodes_(endpoints_, ChannelOptionsOf(options)) {}
 
@@ -56,7 +57,8 @@ absl::StatusOr<v1::NodeInfo> Client::GetNodeInfo() {
 }
 
 v1::Holdfast::Stub* Client::stub() {
-  if (nodes_.size() == 1) return nodes_.current()->holdfast();
+  const bool by_name = UsesTls(options_.credentials) && options_.credentials.server_name.empty();
+  if (nodes_.size() == 1 || by_name) return nodes_.current()->holdfast();
   absl::call_once(stub_once_, [this] {
     stub_ =
         v1::Holdfast::NewStub(OpenChannel(GrpcTargetOfAll(endpoints_), ChannelOptionsOf(options_)));
@@ -65,7 +67,7 @@ v1::Holdfast::Stub* Client::stub() {
 }
 
 void Client::Notice(const Node& node, const absl::Status& why, const Node& next) const {
-  if (options_.on_notice) options_.on_notice(DescribeMove(node, why, next));
+  CallHook(options_.on_notice, DescribeMove(node, why, next));
 }
 
 void Client::GiveBack(const Attempt& attempt) {

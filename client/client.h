@@ -1,10 +1,8 @@
 // A connection to Holdfast: the generated calls, with deadlines and safe retries.
 //
 //   holdfast::Client client({.endpoint = "node-1:7400, node-2:7400, node-3:7400"});
-//   holdfast::v1::EnqueueRequest request;
-//   request.set_queue("mail");
-//   request.add_jobs()->set_body("hello");
-//   auto response = client.Call(&holdfast::v1::Holdfast::Stub::Enqueue, request);
+//   absl::StatusOr<uint64_t> id = client.Enqueue("mail", "hello");
+//   auto response = client.Call(&holdfast::v1::Holdfast::Stub::Kick, request);  // any other call
 //
 // Retries. A call that could not be executed, or whose answer is lost (IsPassing in status.h), is
 // repeated until the deadline: at the other nodes first, then with growing pauses. A request that
@@ -19,7 +17,9 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <type_traits>
 #include <vector>
@@ -29,7 +29,10 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "base/monotonic_time.h"
+#include "client/credentials.h"
 #include "client/duration.h"
+#include "client/enqueue_options.h"
+#include "client/job_handle.h"
 #include "client/nodes.h"
 #include "client/status.h"
 #include "grpcpp/grpcpp.h"
@@ -58,54 +61,59 @@ class Client {
     // Called with a line for people when a node that was waited for does not answer and the call
     // goes on, at another node if there is one. From any thread. May be empty.
     std::function<void(const std::string&)> on_notice = nullptr;
+    // TLS and a token. Default: neither.
+    ClientCredentials credentials = {};
+    // Adds attributes, such as a W3C traceparent, to the jobs of Enqueue and EnqueueMany. Runs on
+    // the caller's thread. May be empty.
+    std::function<void(std::map<std::string, std::string>*)> inject = nullptr;
   };
   explicit Client(const Options& options);
 
-  // INVALID_ARGUMENT: Options::endpoint is wrong, as the message says; every call fails with it.
+  // INVALID_ARGUMENT: the endpoint or the credentials are wrong. Every call fails with it.
   const absl::Status& status() const { return status_; }
 
-  // Calls a unary method of Holdfast or Cluster. Errors: as the method documents them;
+  // Adds a job and returns its id once the job is on stable storage.
+  // RESOURCE_EXHAUSTED: the queue is full. DetailsOf (status.h) gives the reason of any error.
+  absl::StatusOr<uint64_t> Enqueue(const std::string& queue, std::string body,
+                                   const EnqueueOptions& options = {});
+  // Adds jobs in batches, and returns an id or an error for each body. If a whole batch fails, the
+  // later jobs are not sent and get ABORTED. All jobs share the options, including a dedup_key.
+  std::vector<absl::StatusOr<uint64_t>> EnqueueMany(const std::string& queue,
+                                                    std::vector<std::string> bodies,
+                                                    EnqueueOptions options = {});
+  // Leases the next job. Returns no job if none becomes ready within `wait`, at most a day.
+  absl::StatusOr<std::optional<JobHandle>> Reserve(const std::string& queue,
+                                                   absl::Duration wait = absl::ZeroDuration());
+  // NOT_FOUND: there is no such job or queue.
+  absl::StatusOr<v1::Job> GetJob(uint64_t id);
+  absl::StatusOr<v1::Queue> GetQueue(const std::string& name);
+
+  // Calls a unary method of any service of the node. Errors: as the method documents them;
   // DEADLINE_EXCEEDED.
   template <class Stub, class Request, class Response>
   absl::StatusOr<Response> Call(grpc::Status (Stub::*method)(grpc::ClientContext*, const Request&,
                                                              Response*),
                                 Request request) {
-    absl::Duration timeout = options_.timeout;
-    Repeat repeat = Repeat::kAlways;
-    if constexpr (requires { request.set_request_id(""); }) {
-      if (request.request_id().empty() && MayHaveRequestId(request)) {
-        request.set_request_id(MakeRequestId());
-        *request.mutable_request_id_lifetime() = ToProto(RequestIdLifetime(timeout));
-      }
-      if (request.request_id().empty()) repeat = Repeat::kIfNothingWasDone;
-    }
-    if constexpr (requires { request.wait(); }) {
-      timeout += FromProto(request.wait());
-    }
-    Response response;
-    const absl::Status status =
-        Retry(MonotonicTime::Now() + timeout, repeat,
-              [&](const Node& node, grpc::ClientContext* context) {
-                return (StubOf<Stub>(node)->*method)(context, request, &response);
-              });
-    if (status.ok()) return response;
-    if constexpr (requires { request.set_give_back(true); }) {
-      // What the lost answer leased would otherwise stay leased until it expires.
-      if (!NothingWasDone(status)) {
-        request.set_give_back(true);
-        GiveBack([&](const Node& node, grpc::ClientContext* context) {
-          return (StubOf<Stub>(node)->*method)(context, request, &response);
+    return Invoke<Response>(
+        &request, [&](const Node& node, grpc::ClientContext* context, Response* response) {
+          return ((*StubOf<Stub>(node)).*method)(context, request, response);
         });
-      }
-    }
-    return status;
+  }
+  // The same without a generated stub. `path` is "/PACKAGE.SERVICE/METHOD".
+  template <class Response, class Request>
+  absl::StatusOr<Response> Call(const std::string& path, Request request) {
+    return Invoke<Response>(
+        &request, [&](const Node& node, grpc::ClientContext* context, Response* response) {
+          return node.Call(path, context, request, response);
+        });
   }
 
   // What the node is and what it takes. Errors: as the method documents them; DEADLINE_EXCEEDED.
   absl::StatusOr<v1::NodeInfo> GetNodeInfo();
 
   // For streams and for what Call does not do. Of several endpoints it uses the first that answers;
-  // if there are names among them the first call of this looks them up, and may block.
+  // if there are names among them the first call of this looks them up, and may block. With TLS
+  // and no server_name, it is the stub of the node in use, because each node has a different name.
   v1::Holdfast::Stub* stub();
   // The nodes one by one, for streams that move from one to another.
   Nodes* nodes() { return &nodes_; }
@@ -118,12 +126,48 @@ class Client {
   using Attempt = std::function<grpc::Status(const Node&, grpc::ClientContext*)>;
 
   Client(const Options& options, const absl::StatusOr<std::vector<std::string>>& endpoints);
+  // Adds a request id to `*request`, and repeats `send`, which sends it.
+  template <class Response, class Request, class Send>
+  absl::StatusOr<Response> Invoke(Request* request, const Send& send) {
+    absl::Duration timeout = options_.timeout;
+    Repeat repeat = Repeat::kAlways;
+    if constexpr (requires { request->set_request_id(""); }) {
+      if (request->request_id().empty() && MayHaveRequestId(*request)) {
+        request->set_request_id(MakeRequestId());
+        if constexpr (requires { request->request_id_lifetime(); }) {
+          *request->mutable_request_id_lifetime() = ToProto(RequestIdLifetime(timeout));
+        }
+      }
+      if (request->request_id().empty()) repeat = Repeat::kIfNothingWasDone;
+    }
+    if constexpr (requires { request->wait(); }) {
+      timeout += FromProto(request->wait());
+    }
+    Response response;
+    const absl::Status status = Retry(MonotonicTime::Now() + timeout, repeat,
+                                      [&](const Node& node, grpc::ClientContext* context) {
+                                        return send(node, context, &response);
+                                      });
+    if (status.ok()) return response;
+    if constexpr (requires { request->set_give_back(true); }) {
+      // What the lost answer leased would otherwise stay leased until it expires.
+      if (!NothingWasDone(status)) {
+        request->set_give_back(true);
+        GiveBack([&](const Node& node, grpc::ClientContext* context) {
+          return send(node, context, &response);
+        });
+      }
+    }
+    return status;
+  }
   template <class Stub>
-  static Stub* StubOf(const Node& node) {
+  static auto StubOf(const Node& node) {
     if constexpr (std::is_same_v<Stub, v1::Cluster::Stub>) {
       return node.cluster();
-    } else {
+    } else if constexpr (std::is_same_v<Stub, v1::Holdfast::Stub>) {
       return node.holdfast();
+    } else {
+      return std::make_unique<Stub>(node.shared_channel());
     }
   }
   template <class Request>

@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/utf8.h"
+#include "base/version.h"
 
 namespace holdfast {
 namespace {
@@ -46,6 +47,13 @@ v1::FailureReport ToReport(const FailureReason& reason) {
   report.set_worker(
       ReportText(reason.worker.empty() ? HostAndPid() : reason.worker, kReportNameBytesMax));
   return report;
+}
+
+v1::WorkerIdentity DescribeThisWorker(const std::string& name) {
+  v1::WorkerIdentity worker;
+  worker.set_name(ReportText(name.empty() ? HostAndPid() : name, kReportNameBytesMax));
+  worker.set_version(absl::StrCat("holdfast-cpp/", kVersion));
+  return worker;
 }
 
 }  // namespace holdfast

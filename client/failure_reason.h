@@ -1,6 +1,6 @@
 // Why a job failed, as a handler says it. The server keeps it with the job.
 //
-// Thread-safety: a value, and a function without state.
+// Thread-safety: a value, and functions without state.
 
 #ifndef HOLDFAST_CLIENT_FAILURE_REASON_H_
 #define HOLDFAST_CLIENT_FAILURE_REASON_H_
@@ -22,6 +22,9 @@ struct FailureReason {
 // For ReleaseRequest and BuryRequest. Cuts the text to what the server keeps, and replaces bytes
 // that are not UTF-8 with U+FFFD, because the server would refuse the whole request.
 v1::FailureReport ToReport(const FailureReason& reason);
+
+// Identifies this process in the list of workers. An empty name means HOST:PID.
+v1::WorkerIdentity DescribeThisWorker(const std::string& name);
 
 }  // namespace holdfast
 

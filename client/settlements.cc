@@ -2,42 +2,12 @@
 
 #include <utility>
 
-#include "client/duration.h"
 #include "client/status.h"
 
 namespace holdfast {
 namespace {
 
 constexpr absl::Duration kRetryPause = absl::Milliseconds(200);
-
-v1::Settlement ToSettlement(uint64_t sequence, const v1::Job& job, const Verdict& verdict) {
-  v1::Settlement settlement;
-  settlement.set_sequence(sequence);
-  switch (verdict.kind) {
-    case Verdict::Kind::kDelete:
-      *settlement.mutable_delete_jobs()->add_leases() = job.lease();
-      break;
-    case Verdict::Kind::kBury:
-      *settlement.mutable_bury_jobs()->add_leases() = job.lease();
-      if (verdict.reason.has_value()) {
-        *settlement.mutable_bury_jobs()->mutable_failure() = ToReport(*verdict.reason);
-      }
-      break;
-    case Verdict::Kind::kReturn:
-    case Verdict::Kind::kFail: {
-      v1::ReleaseRequest* release = settlement.mutable_release_jobs();
-      *release->add_leases() = job.lease();
-      release->set_mode(verdict.kind == Verdict::Kind::kFail ? v1::RELEASE_MODE_FAIL
-                                                             : v1::RELEASE_MODE_RETURN);
-      if (verdict.delay.has_value()) *release->mutable_delay() = ToProto(*verdict.delay);
-      if (verdict.kind == Verdict::Kind::kFail && verdict.reason.has_value()) {
-        *release->mutable_failure() = ToReport(*verdict.reason);
-      }
-      break;
-    }
-  }
-  return settlement;
-}
 
 }  // namespace
 
@@ -49,7 +19,8 @@ void Settlements::Send(Open* open, WorkStream* stream) {
 
 void Settlements::Settle(const v1::Job& job, const Verdict& verdict, WorkStream* stream) {
   Open open;
-  open.settlement = ToSettlement(++sequence_, job, verdict);
+  open.settlement = ToSettlement(verdict, job.lease());
+  open.settlement.set_sequence(++sequence_);
   Send(&open, stream);
   verdicts_.emplace(sequence_, std::move(open));
 }

@@ -11,6 +11,7 @@
 
 #include "absl/time/time.h"
 #include "client/failure_reason.h"
+#include "proto/holdfast/v1/work.pb.h"
 
 namespace holdfast {
 
@@ -18,6 +19,7 @@ struct Verdict {
   enum class Kind : uint8_t { kDelete, kReturn, kFail, kBury } kind = Kind::kDelete;
   std::optional<absl::Duration> delay;  // kReturn, kFail: until it is ready; unset: the queue's
   std::optional<FailureReason> reason = std::nullopt;  // kFail, kBury: kept with the job
+  std::optional<absl::Duration> hold = std::nullopt;   // kReturn, kFail: see HoldingQueue
 
   static Verdict Done() { return {}; }
   // Counts a failure; the queue's retry policy applies.
@@ -28,9 +30,20 @@ struct Verdict {
 
   // Verdict::Failed().Because({.type = "Timeout", .message = "no answer from the mail server"})
   [[nodiscard]] Verdict Because(FailureReason why) const {
-    return {.kind = kind, .delay = delay, .reason = std::move(why)};
+    return {.kind = kind, .delay = delay, .reason = std::move(why), .hold = hold};
+  }
+  // The returned or failed job is ready again after `wait`.
+  [[nodiscard]] Verdict After(absl::Duration wait) const {
+    return {.kind = kind, .delay = wait, .reason = reason, .hold = hold};
+  }
+  // The queue hands out no jobs for `length`, at most an hour, for example after an HTTP 429.
+  [[nodiscard]] Verdict HoldingQueue(absl::Duration length) const {
+    return {.kind = kind, .delay = delay, .reason = reason, .hold = length};
   }
 };
+
+// The request that reports `verdict` to the server, without a sequence number.
+v1::Settlement ToSettlement(const Verdict& verdict, const v1::Lease& lease);
 
 }  // namespace holdfast
 

@@ -10,6 +10,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/duration.h"
+#include "client/hook.h"
 
 namespace holdfast {
 namespace {
@@ -161,10 +162,20 @@ std::shared_ptr<WorkItem> Worker::TakeItem() {
 }
 
 Verdict Worker::Handle(const WorkItem& item) const {
+  const auto next = [&] { return Guard(item, [&] { return handler_(item); }); };
+  Verdict verdict =
+      options_.middleware ? Guard(item, [&] { return options_.middleware(item, next); }) : next();
+  if (verdict.reason.has_value() && verdict.reason->worker.empty()) {
+    verdict.reason->worker = options_.name;
+  }
+  return verdict;
+}
+
+Verdict Worker::Guard(const WorkItem& item, const std::function<Verdict()>& run) const {
   std::string type;
   std::string what;
   try {
-    return handler_(item);
+    return run();
   } catch (const std::exception& error) {
     type = TypeOfException();
     what = error.what();
@@ -173,11 +184,7 @@ Verdict Worker::Handle(const WorkItem& item) const {
     what = type.empty() ? "an exception that is not from C++"
                         : absl::StrCat("an exception of type ", type);
   }
-  try {
-    if (options_.on_exception) options_.on_exception(item, what);
-  } catch (...) {
-    // Nobody is left to be told of this one.
-  }
+  CallHook(options_.on_exception, item, what);
   return Verdict::Failed().Because({.type = std::move(type), .message = std::move(what)});
 }
 

@@ -73,6 +73,12 @@ class Worker {
     // Called when a handler threw, with what the exception says; the job has failed. On the
     // handler's thread. May be empty.
     std::function<void(const WorkItem&, const std::string&)> on_exception = nullptr;
+    // Runs around the handler, on its thread, for metrics and tracing. `next` runs the handler and
+    // returns its verdict, also if it threw. If the middleware throws, the job fails. May be empty.
+    std::function<Verdict(const WorkItem&, const std::function<Verdict()>& next)> middleware =
+        nullptr;
+    // Identifies the worker to operators and in failure records. Empty: HOST:PID.
+    std::string name = {};
   };
   using Counts = SettlementCounts;
   using Handler = std::function<Verdict(const WorkItem&)>;
@@ -138,6 +144,8 @@ class Worker {
   void OnStreamEnded(uint64_t number, const absl::Status& status) ABSL_LOCKS_EXCLUDED(mutex_);
   void RunHandlers() ABSL_LOCKS_EXCLUDED(mutex_);
   Verdict Handle(const WorkItem& item) const;
+  // Turns an exception of `run` into a failure.
+  Verdict Guard(const WorkItem& item, const std::function<Verdict()>& run) const;
   // The next job to handle; nullptr when there will be none.
   std::shared_ptr<WorkItem> TakeItem() ABSL_LOCKS_EXCLUDED(mutex_);
 

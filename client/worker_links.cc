@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/duration.h"
+#include "client/hook.h"
 #include "client/worker.h"
 
 namespace holdfast {
@@ -46,6 +47,7 @@ bool Worker::MayConnect(MonotonicTime now) {
 void Worker::Connect(MonotonicTime now) {
   v1::Subscribe subscribe;
   for (const std::string& queue : options_.queues) subscribe.add_queues(queue);
+  *subscribe.mutable_worker() = DescribeThisWorker(options_.name);
   const uint64_t held = running_.size() + waiting_.size();
   uint64_t credits = options_.parallel - std::min<uint64_t>(options_.parallel, held);
   if (options_.jobs_max > 0) {
@@ -96,7 +98,9 @@ absl::Status Worker::Leave(uint64_t number, const absl::Status& status) {
   }
   in_use_ = 0;
   connected_since_ = MonotonicTime::InfiniteFuture();
-  if (IsLasting(status)) failure_ = status;
+  // The server ends a stream when its token expires. The next stream may have a fresh one.
+  const bool token_expired = link.answered && absl::IsUnauthenticated(status);
+  if (IsLasting(status) && !token_expired) failure_ = status;
   const absl::Status why = link.given_up
                                ? absl::UnavailableError(absl::StrCat(
                                      "no answer within ", absl::FormatDuration(kAnswerWithin)))
@@ -119,7 +123,7 @@ void Worker::OnStreamEnded(uint64_t number, const absl::Status& status) {
     news = Leave(number, status);
     changed_.SignalAll();
   }
-  if (!news.ok() && options_.on_unreachable) options_.on_unreachable(news);
+  if (!news.ok()) CallHook(options_.on_unreachable, news);
   absl::MutexLock lock(&mutex_);
   links_.erase(number);
 }

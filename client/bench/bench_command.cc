@@ -10,6 +10,7 @@
 #include "base/spare_poller.h"
 #include "client/bench/bench_run.h"
 #include "client/bench/scenarios.h"
+#include "client/cli/credential_flags.h"
 #include "client/endpoint_list.h"
 
 namespace holdfast {
@@ -76,6 +77,23 @@ bool Fill(const BenchOptions& options, uint64_t backlog) {
   return false;
 }
 
+// Returns false, after a message, if the options cannot work.
+bool CompleteBenchOptions(const CredentialFlags& flags, BenchOptions* options) {
+  if (options->jobs == 0 && options->seconds == 0) {
+    std::fprintf(stderr,
+                 "holdfast bench: set --jobs or --seconds; with both at 0, it would never end\n");
+    return false;
+  }
+  const auto credentials = flags.Load();
+  if (!credentials.ok()) {
+    std::fprintf(stderr, "holdfast bench: %s\n",
+                 Printable(std::string(credentials.status().message())).c_str());
+    return false;
+  }
+  options->credentials = *credentials;
+  return true;
+}
+
 }  // namespace
 
 int RunBenchCommand(int argc, const char* const* argv) {
@@ -128,16 +146,14 @@ int RunBenchCommand(int argc, const char* const* argv) {
   app.add_option("--format", format, "text or json")
       ->capture_default_str()
       ->check(CLI::IsMember({"text", "json"}));
+  CredentialFlags credentials;
+  credentials.AddTo(&app);
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
     return app.exit(error) == 0 ? 0 : 2;
   }
-  if (options.jobs == 0 && options.seconds == 0) {
-    std::fprintf(stderr,
-                 "holdfast bench: set --jobs or --seconds; with both at 0, it would never end\n");
-    return 2;
-  }
+  if (!CompleteBenchOptions(credentials, &options)) return 2;
   if (backlog > 0 && !Fill(options, backlog)) return 1;
   BenchRun run(options);
   Scenarios().at(scenario)(&run);

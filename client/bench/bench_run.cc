@@ -22,10 +22,13 @@ std::string BenchRun::QueueName(uint64_t n) const {
 void BenchRun::Connect(uint32_t connections) {
   const auto endpoints = ParseEndpoints(options_.endpoint);
   CHECK(endpoints.ok());
-  const std::string target = GrpcTargetOfAll(*endpoints);
+  // A list of addresses has no name to check a certificate against.
+  const bool by_name = UsesTls(options_.credentials) && options_.credentials.server_name.empty();
+  const std::string target = by_name ? GrpcTarget(endpoints->front()) : GrpcTargetOfAll(*endpoints);
   for (uint32_t i = 0; i < connections; ++i) {
-    channels_.push_back(OpenChannel(
-        target, {.message_bytes_max = -1, .connection = ChannelOptions::Connection::kOwn}));
+    channels_.push_back(OpenChannel(target, {.message_bytes_max = -1,
+                                             .connection = ChannelOptions::Connection::kOwn,
+                                             .credentials = options_.credentials}));
     stubs_.push_back(holdfast::v1::Holdfast::NewStub(channels_.back()));
   }
 }

@@ -16,6 +16,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
 #include "client/bench/histogram.h"
+#include "client/credentials.h"
 #include "grpcpp/alarm.h"
 #include "grpcpp/grpcpp.h"
 #include "proto/holdfast/v1/holdfast.grpc.pb.h"
@@ -38,6 +39,7 @@ struct BenchOptions {
   uint32_t credits = 2000;   // drain: jobs leased at a time, a stream
   double rate = 0;           // operations a second in all; 0: closed loop
   uint32_t connections = 4;  // unary scenarios, work
+  ClientCredentials credentials = {};
 };
 
 using BenchClock = std::chrono::steady_clock;

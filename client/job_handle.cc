@@ -1,0 +1,69 @@
+#include "client/job_handle.h"
+
+#include <utility>
+
+#include "client/client.h"
+#include "client/duration.h"
+#include "client/status.h"
+
+namespace holdfast {
+namespace {
+
+template <class Response>
+absl::Status OnlyLeaseStatus(const absl::StatusOr<Response>& response) {
+  if (!response.ok()) return response.status();
+  if (response->results_size() != 1) return absl::InternalError("the answer has no result");
+  return FromRpcStatus(response->results(0).error());
+}
+
+absl::Status HandleIsEmpty() {
+  return absl::FailedPreconditionError("the handle holds no lease: it was settled or moved");
+}
+
+}  // namespace
+
+JobHandle::JobHandle(Client* client, v1::Job job) : client_(client), job_(std::move(job)) {}
+
+JobHandle::JobHandle(JobHandle&& other) noexcept
+    : client_(std::exchange(other.client_, nullptr)), job_(std::move(other.job_)) {}
+
+JobHandle& JobHandle::operator=(JobHandle&& other) noexcept {
+  if (this == &other) return *this;
+  GiveBack();
+  client_ = std::exchange(other.client_, nullptr);
+  job_ = std::move(other.job_);
+  return *this;
+}
+
+JobHandle::~JobHandle() { GiveBack(); }
+
+void JobHandle::GiveBack() {
+  if (client_ == nullptr) return;
+  const bool unwinding = std::uncaught_exceptions() > exceptions_at_start_;
+  Settle(unwinding ? Verdict::Failed().Because({.message = "an exception interrupted the job"})
+                   : Verdict::Returned())
+      .IgnoreError();
+}
+
+absl::Status JobHandle::Settle(const Verdict& verdict) {
+  Client* const client = std::exchange(client_, nullptr);
+  if (client == nullptr) return HandleIsEmpty();
+  const v1::Settlement action = ToSettlement(verdict, job_.lease());
+  if (action.has_delete_jobs()) {
+    return OnlyLeaseStatus(client->Call(&v1::Holdfast::Stub::Delete, action.delete_jobs()));
+  }
+  if (action.has_bury_jobs()) {
+    return OnlyLeaseStatus(client->Call(&v1::Holdfast::Stub::Bury, action.bury_jobs()));
+  }
+  return OnlyLeaseStatus(client->Call(&v1::Holdfast::Stub::Release, action.release_jobs()));
+}
+
+absl::Status JobHandle::Touch(absl::Duration length) {
+  if (client_ == nullptr) return HandleIsEmpty();
+  v1::TouchRequest request;
+  *request.add_leases() = job_.lease();
+  *request.mutable_lease() = ToProto(length);
+  return OnlyLeaseStatus(client_->Call(&v1::Holdfast::Stub::Touch, std::move(request)));
+}
+
+}  // namespace holdfast
