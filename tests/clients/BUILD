@@ -1,11 +1,17 @@
 load("//tools/build:python.bzl", "holdfast_python_test")
 
-_SUITE = [
-    "cluster.py",
-    "conformance.py",
-    "programs.py",
-    "verdicts.py",
-]
+filegroup(
+    name = "suite",
+    srcs = [
+        "cluster.py",
+        "conformance.py",
+        "pages.py",
+        "programs.py",
+        "starters.py",
+        "verdicts.py",
+    ],
+    visibility = ["//tests:__subpackages__"],
+)
 
 holdfast_python_test(
     name = "verdicts_test",
@@ -19,12 +25,13 @@ holdfast_python_test(
     name = "node_test",
     size = "medium",
     timeout = "long",  # on a busy machine, installing the packages takes minutes
-    srcs = _SUITE,
+    srcs = [":suite"],
     args = ["$(rootpath //server:holdfast)"],
     data = [
         "//client/node:sources",
         "//docs:node.md",
         "//proto/google/rpc:sources",
+        "//proto/holdfast/schedule/v1:sources",
         "//proto/holdfast/v1:sources",
         "//server:holdfast",
     ],
@@ -37,15 +44,48 @@ holdfast_python_test(
     name = "python_test",
     size = "medium",
     timeout = "long",  # on a busy machine, installing the packages takes minutes
-    srcs = _SUITE,
+    srcs = [":suite"],
     args = ["$(rootpath //server:holdfast)"],
     data = [
         "//client/python:sources",
+        "//docs:clients.md",
         "//docs:python.md",
         "//proto/google/rpc:sources",
+        "//proto/holdfast/schedule/v1:sources",
         "//proto/holdfast/v1:sources",
         "//server:holdfast",
     ],
     main = "python_test.py",
     tags = ["requires-network"],
+)
+
+cc_binary(
+    name = "cpp_library",
+    testonly = True,
+    srcs = ["cpp_library_test.cc"],
+    deps = [
+        "//client",
+        "//client:worker",
+        "@gtest//:gtest_main",
+    ],
+)
+
+holdfast_python_test(
+    name = "cpp_test",
+    size = "medium",
+    srcs = [":suite"],
+    args = [
+        "$(rootpath //server:holdfast)",
+        "$(rootpath :cpp_library)",
+        "$(rootpath //client/examples/cpp:conformance)",
+    ],
+    data = [
+        "cpp_library_test.cc",
+        ":cpp_library",
+        "//client/examples/cpp:conformance",
+        "//client/examples/cpp:mail.cc",
+        "//docs:cpp.md",
+        "//server:holdfast",
+    ],
+    main = "cpp_test.py",
 )

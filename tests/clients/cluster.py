@@ -22,15 +22,26 @@ def free_ports(count):
 
 
 class Cluster:
-    """Runs while the context lasts. Nodes have the numbers 0 to 2."""
+    """Runs while the context lasts. Nodes have the numbers 0 to 2.
 
-    def __init__(self, binary, nodes=3):
+    tls, auth: a single node requires TLS or tokens. `environment` has an admin's variables.
+    """
+
+    def __init__(self, binary, nodes=3, tls=False, auth=False):
         self._binary = os.path.abspath(binary)
         self._folder = tempfile.TemporaryDirectory(prefix="holdfast-clients-",
                                                    dir=os.environ.get("TEST_TMPDIR"))
         self._ports = free_ports(nodes)
         self._processes = [None] * nodes
         self.endpoints = ",".join(f"127.0.0.1:{port}" for port in self._ports)
+        self.environment = {**os.environ, "HOLDFAST_ENDPOINT": self.endpoints}
+        self._auth = auth
+        self._flags = ["--auth", "required"] if auth else []
+        if tls:
+            certificates = os.path.join(self._folder.name, "tls")
+            self._holdfast(self.endpoints, "cert", "create", "--dir", certificates)
+            self._flags += ["--tls-dir", certificates]
+            self.environment["HOLDFAST_CA"] = os.path.join(certificates, "ca.pem")
 
     def __enter__(self):
         try:
@@ -38,6 +49,10 @@ class Cluster:
                 self.start(node)
             for node in range(len(self._ports)):
                 self.await_serving(node)
+            if self._auth:
+                data = os.path.join(self._folder.name, "1")
+                token = self.create_token("root", "admin", "--data-dir", data)
+                self.environment["HOLDFAST_TOKEN"] = token
             self._holdfast(self.endpoints, "health", "--cluster", "--wait", f"{START_S}s")
         except BaseException:
             self.__exit__()
@@ -60,7 +75,7 @@ class Cluster:
         if len(self._ports) > 1:
             command += ["--initial-cluster", members]
         with folder.with_suffix(".log").open("ab") as log:
-            self._processes[node] = subprocess.Popen(command, stdout=log, stderr=log)
+            self._processes[node] = subprocess.Popen(command + self._flags, stdout=log, stderr=log)
 
     def kill(self, node):
         self._processes[node].kill()
@@ -82,10 +97,14 @@ class Cluster:
         answer = self._holdfast(self.endpoints, "--format", "json", *arguments)
         return json.loads(answer) if answer.strip() else {}
 
+    def create_token(self, name, allow, *flags):
+        command = ("token", "create", name, "--allow", allow, *flags)
+        return self._holdfast(self.endpoints, *command).strip()
+
     def _holdfast(self, endpoint, *arguments):
         answer = subprocess.run([self._binary, "--endpoint", endpoint, *arguments],
                                 stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
-                                timeout=2 * START_S, check=False)
+                                timeout=2 * START_S, check=False, env=self.environment)
         if answer.returncode:
             raise RuntimeError(f"holdfast {' '.join(arguments)}: {answer.stdout}{answer.stderr}")
         return answer.stdout

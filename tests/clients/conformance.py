@@ -8,6 +8,7 @@ and none may run twice unless a lease has ended.
 """
 
 import argparse
+import contextlib
 import itertools
 import os
 import pathlib
@@ -89,18 +90,23 @@ def await_end(cluster, queue, worker, deadline):
         pause(0.2)
 
 
-def run(language, cluster, options):
-    jobs = make_jobs(options.jobs)
+def run(language, command, cluster, jobs, short, logs):
     queue = f"conformance-{language}"
     cluster.ask("queue", "set", queue, *QUEUE_OPTIONS)
     begin = time.monotonic()
-    with open(pathlib.Path(options.logs, language + ".log"), "w", encoding="utf-8") as log:
-        command = COMMANDS[language]
+    with contextlib.ExitStack() as stack:
+        log = stack.enter_context(pathlib.Path(logs, language + ".log").open("w"))
         worker = Program(command, "work", cluster.endpoints, queue, log)
+        stack.callback(worker.kill)
         producer = Program(command, "enqueue", cluster.endpoints, queue, log)
-        trouble = threading.Thread(target=make_trouble, args=(cluster, options.short), daemon=True)
+        stack.callback(producer.kill)
+        # The trouble must not be over before a slow runtime has started.
+        producer.write(jobs[0])
+        while not worker.events and worker.running() and time.monotonic() < begin + END_S:
+            pause(0.05)
+        trouble = threading.Thread(target=make_trouble, args=(cluster, short), daemon=True)
         trouble.start()
-        add_jobs(producer, jobs, trouble, options.short)
+        add_jobs(producer, jobs[1:], trouble, short)
         exits = [producer.end(END_S)]
         trouble.join(END_S)
         counts = await_end(cluster, queue, worker, time.monotonic() + END_S)
@@ -115,6 +121,36 @@ def run(language, cluster, options):
     return result
 
 
+def run_fake(language, command, jobs):
+    """The same jobs and the same judge, in one process with a FakeHoldfast."""
+    program = Program(command, "fake", "none", "conformance", None)
+    for job in jobs:
+        program.write(job)
+    program.end_of_input()
+    if program.end(END_S) != 0:
+        raise SystemExit(f"the fake of {language} failed")
+    *events, counts = program.events
+    added = [event for event in events if event["event"] == "added"]
+    worked = [event for event in events if event["event"] != "added"]
+    return judge(f"{language} (fake)", jobs, added, worked, counts)
+
+
+def check(holdfast, programs, short, count=None, logs=None):
+    """Runs the suite for each language's command and prints the table. Exits if one fails."""
+    jobs = make_jobs(count or (300 if short else 3000))
+    results = []
+    with tempfile.TemporaryDirectory(prefix="holdfast-clients-log-",
+                                     dir=os.environ.get("TEST_TMPDIR")) as folder:
+        for language, command in programs.items():
+            with Cluster(holdfast) as cluster:
+                results.append(run(language, command, cluster, jobs, short, logs or folder))
+            if language in COMMANDS:
+                results.append(run_fake(language, command, jobs))
+    print(table(results))
+    if not all(result.passed for result in results):
+        sys.exit(1)
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("holdfast", help="the server's program")
@@ -123,17 +159,9 @@ def main():
     parser.add_argument("--jobs", type=int)
     parser.add_argument("--logs", help="a folder for what the programs write to standard error")
     options = parser.parse_intermixed_args()
-    options.jobs = options.jobs or (300 if options.short else 3000)
-    with tempfile.TemporaryDirectory(prefix="holdfast-clients-log-",
-                                     dir=os.environ.get("TEST_TMPDIR")) as folder:
-        options.logs = options.logs or folder
-        results = []
-        for language in options.language or COMMANDS:
-            with Cluster(options.holdfast) as cluster:
-                results.append(run(language, cluster, options))
-    print(table(results))
-    return 0 if all(result.passed for result in results) else 1
+    programs = {language: COMMANDS[language] for language in options.language or COMMANDS}
+    check(options.holdfast, programs, options.short, options.jobs, options.logs)
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    main()

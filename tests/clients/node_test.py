@@ -1,8 +1,9 @@
 """Builds the Node package and tests it.
 
-    node_test.py HOLDFAST
+    node_test.py HOLDFAST [--long]
 
 Everything happens in a temporary folder. The tools are those that tools/setup has installed.
+--long runs only the conformance suite, in its long form.
 """
 
 import os
@@ -11,6 +12,8 @@ import shutil
 import subprocess
 import sys
 import tempfile
+
+from tests.clients import conformance, starters
 
 PACKAGE = pathlib.Path("client", "node")
 # Where it really is: Bazel knows nothing of the installed packages.
@@ -29,7 +32,7 @@ def main(holdfast):
     with tempfile.TemporaryDirectory(prefix="holdfast-node-",
                                      dir=os.environ.get("TEST_TMPDIR")) as name:
         root = pathlib.Path(name)
-        for part in (PACKAGE, "proto", "docs", "tests/clients"):
+        for part in (PACKAGE, "proto", "docs"):
             # Copies, as Bazel's files are links to elsewhere, which Node would follow.
             shutil.copytree(part, root / part, ignore=shutil.ignore_patterns(
                 "node_modules", "dist", "generated"))
@@ -39,10 +42,13 @@ def main(holdfast):
         environment = {**os.environ, "HOLDFAST_BIN": holdfast,
                        "npm_config_cache": str(root / "npm-cache")}
         run("npm", "run", "--silent", "build", cwd=package)
-        run("npm", "run", "--silent", "lint", cwd=package)
-        run("npm", "test", "--silent", cwd=package, env=environment)
-        run(sys.executable, "tests/clients/conformance.py", holdfast, "--short", "node", cwd=root,
-            env={**environment, "PYTHONPATH": name})
+        short = "--long" not in sys.argv
+        if short:
+            run("npm", "run", "--silent", "lint", cwd=package)
+            run("npm", "test", "--silent", cwd=package, env=environment)
+            starters.check_starter(holdfast, "node", "node", package / "my starter")
+            starters.check_secure(holdfast, ["node", str(package / "examples/secure.mjs")])
+        conformance.check(holdfast, {"node": ["node", package / "conformance.mjs"]}, short)
 
 
 if __name__ == "__main__":

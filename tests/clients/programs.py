@@ -28,6 +28,9 @@ class Program:
     def end_of_input(self):
         self._process.stdin.close()
 
+    def kill(self):
+        self._process.kill()
+
     def running(self):
         return self._process.poll() is None
 

@@ -1,9 +1,10 @@
 """Builds the Python package, installs it as users do, and tests what was installed.
 
-    python_test.py HOLDFAST [--newest]
+    python_test.py HOLDFAST [--newest] [--long]
 
 Everything happens in a temporary folder, with a virtual environment of its own. It sees Debian's
 grpcio and protobuf, the oldest versions that the package works with; --newest takes those of PyPI.
+--long runs only the conformance suite, in its long form.
 """
 
 import os
@@ -14,6 +15,8 @@ import sys
 import tempfile
 import venv
 import zipfile
+
+from tests.clients import conformance, pages, starters
 
 ROOT = pathlib.Path.cwd()
 PACKAGE = pathlib.Path("client", "python")
@@ -48,6 +51,15 @@ def check_contents(wheel):
         raise SystemExit(f"the wheel has or lacks: {sorted(names ^ expected)}")
 
 
+def check_stubs(python, folder):
+    """The stubs of docs/clients.md work beside Google's package and ours."""
+    (folder / "OUT").mkdir()
+    pages.shell(pages.commands(pages.section("clients", "Generate the stubs"))[0], folder)
+    imports = ("import holdfast_queue, holdfast.v1.holdfast_pb2_grpc\n"
+               "from google.rpc.error_details_pb2 import QuotaFailure")
+    run(python, "-c", imports, cwd=folder / "OUT")
+
+
 def main(holdfast, newest):
     holdfast = os.path.abspath(holdfast)
     with tempfile.TemporaryDirectory(prefix="holdfast-python-",
@@ -59,11 +71,16 @@ def main(holdfast, newest):
         wheel = build(python, folder)
         check_contents(wheel)
         run(python, "-m", "pip", "install", "--quiet", wheel)
-        for test in ("parsing_test.py", "fake_test.py", "channel_test.py"):
-            run(python, TESTS / test, env=environment)
-        for test in ("commands_test.py", "pages_test.py", "server_test.py"):
-            run(python, TESTS / test, holdfast, env=environment)
-        run(python, "tests/clients/conformance.py", holdfast, "--short", "python", env=environment)
+        short = "--long" not in sys.argv
+        if short:
+            for test in ("parsing_test.py", "fake_test.py", "channel_test.py"):
+                run(python, TESTS / test, env=environment)
+            for test in ("commands_test.py", "pages_test.py", "server_test.py"):
+                run(python, TESTS / test, holdfast, env=environment)
+            starters.check_starter(holdfast, "python", python, folder / "my starter")
+            starters.check_secure(holdfast, [python, PACKAGE / "examples/secure.py"])
+            check_stubs(python, folder)
+        conformance.check(holdfast, {"python": [python, TESTS / "conformance.py"]}, short)
 
 
 if __name__ == "__main__":

@@ -1,0 +1,139 @@
+// The C++ library on a node that requires TLS and a token. cpp_test.py starts the node and sets the
+// variables. docs/cpp.md quotes this file.
+
+#include <cstdlib>
+#include <functional>
+#include <optional>
+#include <stdexcept>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "client/client.h"
+#include "client/worker.h"
+#include "gtest/gtest.h"
+
+namespace holdfast {
+namespace {
+
+Client::Options Secure() {
+  Client::Options options = {.endpoint = std::getenv("NODES")};
+  options.credentials = {.ca_pem = std::getenv("CA_PEM"), .token = std::getenv("TOKEN")};
+  return options;
+}
+
+JobHandle Take(Client& client, const std::string& queue) {
+  return client.Reserve(queue).value().value();
+}
+
+absl::Status SendOne(Client& client, const std::function<bool(const std::string&)>& send) {
+  absl::StatusOr<std::optional<JobHandle>> reserved = client.Reserve("mail", absl::Seconds(20));
+  if (!reserved.ok() || !reserved->has_value()) return reserved.status();
+  JobHandle& job = **reserved;
+  if (!send(job.body())) return absl::OkStatus();  // The job goes back to its queue.
+  return job.Delete();
+}
+
+TEST(JobHandle, DroppedJobGoesBackWithoutFailure) {
+  Client client(Secure());
+  const uint64_t id = client.Enqueue("mail", "hello").value();
+  EXPECT_TRUE(SendOne(client, [](const std::string&) { return false; }).ok());
+  EXPECT_EQ(client.GetJob(id)->state(), v1::JOB_STATE_READY);
+  EXPECT_EQ(client.GetJob(id)->failures(), 0U);
+  EXPECT_TRUE(SendOne(client, [](const std::string& body) { return body == "hello"; }).ok());
+  EXPECT_EQ(DetailsOf(client.GetJob(id).status()).reason, "JOB_NOT_FOUND");
+  EXPECT_FALSE(client.Reserve("mail")->has_value());
+}
+
+TEST(JobHandle, ExceptionFailsTheJob) {
+  Client client(Secure());
+  const uint64_t id = client.Enqueue("throws", "").value();
+  try {
+    const JobHandle job = Take(client, "throws");
+    throw std::runtime_error("no luck");
+  } catch (const std::runtime_error&) {
+    EXPECT_EQ(client.GetJob(id)->failures(), 1U);
+  }
+}
+
+TEST(JobHandle, AssignmentGivesBackOnlyTheOldJob) {
+  Client client(Secure());
+  const auto ids = client.EnqueueMany("moves", {"a", "b"});
+  JobHandle job = Take(client, "moves");
+  job = Take(client, "moves");
+  EXPECT_EQ(client.GetJob(*ids[0])->state(), v1::JOB_STATE_READY);
+  EXPECT_TRUE(job.Touch().ok());
+  EXPECT_TRUE(job.Settle(Verdict::Returned().HoldingQueue(absl::Hours(1))).ok());
+  EXPECT_TRUE(absl::IsFailedPrecondition(job.Delete()));
+  EXPECT_FALSE(client.Reserve("moves")->has_value());
+}
+
+TEST(Enqueue, SendsOptions) {
+  Client client(Secure());
+  const EnqueueOptions debounce = {.delay = absl::Minutes(5),
+                                   .dedup_key = "user-17",
+                                   .dedup_scope = v1::DEDUP_SCOPE_WAITING,
+                                   .on_repeat = v1::ON_REPEAT_REPLACE};
+  const absl::StatusOr<uint64_t> id = client.Enqueue("index", "first", debounce);
+  EXPECT_EQ(client.GetJob(*id)->state(), v1::JOB_STATE_DELAYED);
+  EXPECT_EQ(client.GetJob(*client.Enqueue("index", "second", debounce))->body(), "second");
+  EXPECT_TRUE(absl::IsNotFound(client.GetJob(*id).status()));
+}
+
+TEST(Enqueue, ManyJobsGetOneResultEach) {
+  Client client(Secure());
+  v1::UpdateQueueRequest request;
+  request.mutable_queue()->set_name("many");
+  request.mutable_queue()->set_max_jobs(1001);
+  const auto queue = client.Call(&v1::Holdfast::Stub::UpdateQueue, request);
+  ASSERT_TRUE(queue.ok());
+  const std::vector<std::string> bodies(1002);
+  const auto ids = client.EnqueueMany("many", bodies);
+  EXPECT_TRUE(ids.at(1000).ok());
+  EXPECT_EQ(DetailsOf(ids.at(1001).status()).reason, "QUEUE_FULL_JOBS");
+  EXPECT_EQ(client.GetQueue("many")->counts().ready(), 1001U);
+  const auto refused = client.EnqueueMany("not a name", bodies);
+  EXPECT_TRUE(absl::IsInvalidArgument(refused.at(999).status()));
+  EXPECT_TRUE(absl::IsAborted(refused.at(1000).status()));
+}
+
+TEST(Hooks, CarryTraceAndSeeExceptions) {
+  Client::Options secure = Secure();
+  secure.inject = [](auto* attributes) { (*attributes)["traceparent"] = "00-1-2-01"; };
+  Client client(secure);
+  const uint64_t id = client.Enqueue("traced", "").value();
+  int failures = 0;
+  Worker::Options options = {.queues = {"traced"}, .jobs_max = 1, .name = "mailer"};
+  options.middleware = [&](const WorkItem&, const std::function<Verdict()>& next) {
+    Verdict verdict = next();
+    if (verdict.kind == Verdict::Kind::kFail) ++failures;
+    return verdict;
+  };
+  options.on_exception = [](auto&, auto&) { throw std::logic_error("a broken hook"); };
+  Worker worker(&client, options, [](const WorkItem& item) -> Verdict {
+    throw std::runtime_error(item.job().attributes().at("traceparent"));
+  });
+  ASSERT_TRUE(worker.Run().ok());
+  EXPECT_EQ(failures, 1);
+  EXPECT_EQ(client.GetJob(id)->failure_records(0).message(), "00-1-2-01");
+  EXPECT_EQ(client.GetJob(id)->failure_records(0).worker(), "mailer");
+}
+
+TEST(Credentials, SloppyTokenWorksAndWrongOnesFail) {
+  Client::Options options = Secure();
+  const auto enqueue = [&] { return Client(options).Enqueue("secure", "").status(); };
+  const std::string token = std::exchange(options.credentials.token, "two\nlines");
+  EXPECT_TRUE(absl::IsInvalidArgument(enqueue()));
+  options.credentials.token = "";
+  EXPECT_TRUE(absl::IsUnauthenticated(enqueue()));
+  options.credentials.token_source = [&] { return "\xEF\xBB\xBF" + token + "\r\n"; };
+  EXPECT_TRUE(enqueue().ok());
+  options.credentials.server_name = "another-name";
+  options.timeout = absl::Milliseconds(500);
+  EXPECT_FALSE(enqueue().ok());
+  options.credentials.ca_pem = "ca.pem";
+  EXPECT_TRUE(absl::IsInvalidArgument(enqueue()));
+}
+
+}  // namespace
+}  // namespace holdfast
