@@ -1,0 +1,63 @@
+// Authentication, permissions, limits and the audit log of one node, put together.
+//
+// Thread-safety: Start and Stop from one thread; the rest is thread-safe.
+// Ownership: destroy it after the engine has stopped and the servers have been destroyed.
+
+#ifndef HOLDFAST_SERVER_AUTH_AUTH_H_
+#define HOLDFAST_SERVER_AUTH_AUTH_H_
+
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "rpc/guard.h"
+#include "rpc/service.h"
+#include "server/auth/auth_options.h"
+
+namespace holdfast {
+class Engine;
+class MetricsText;
+}  // namespace holdfast
+
+namespace holdfast::auth {
+
+class Gatekeeper;
+
+class Auth {
+ public:
+  struct Options {
+    AuthOptions settings;
+    std::string data_dir;
+    Engine* engine = nullptr;         // for tokens, which must not show in the request metrics
+    Engine* client_engine = nullptr;  // the one that the frontends use
+    std::function<bool()> has_other_nodes;
+  };
+
+  // Errors: the JWT settings or the audit log are unusable, as the message says.
+  static absl::StatusOr<std::unique_ptr<Auth>> Create(Options options);
+  ~Auth();
+
+  // Call them after the engine has started, and before it stops.
+  void Start();
+  void Stop();
+  // False until the node has read the cluster's tokens, if it requires or knows any.
+  bool IsReady() const;
+
+  rpc::Guard* guard();
+  rpc::Service* service();
+  Gatekeeper* gatekeeper();
+  void WriteMetrics(MetricsText* text) const;
+
+ private:
+  struct Parts;
+
+  explicit Auth(Options options);
+  void Tick();
+
+  const std::unique_ptr<Parts> parts_;
+};
+
+}  // namespace holdfast::auth
+
+#endif  // HOLDFAST_SERVER_AUTH_AUTH_H_

@@ -1,0 +1,150 @@
+#include "server/auth/call_guard.h"
+
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "rpc/service.h"
+#include "server/auth/confined_engine.h"
+#include "server/auth/request_fields.h"
+#include "server/auth/secret.h"
+
+namespace holdfast::auth {
+namespace {
+
+struct GuardedCall : CallAccess {
+  GuardedCall(const Rule* its_rule, ConfinedEngine::Options options)
+      : rule(its_rule), login(options.login.get()), confined(std::move(options)) {
+    caller = login->caller.get();
+    engine = &confined;
+  }
+
+  static GuardedCall* Of(const rpc::Call& call) {
+    return static_cast<GuardedCall*>(static_cast<CallAccess*>(call.guard_state().get()));
+  }
+
+  const Rule* const rule;
+  const Login* const login;  // `confined` owns it
+  ConfinedEngine confined;
+  Usage::Seat waiter;
+  Gatekeeper::Watch watch;
+  bool was_refused = false;
+};
+
+AuditRecord RecordOfCall(const rpc::Call& call, const Caller& caller) {
+  return {.identity = caller.name(), .peer = call.connection().peer, .action = call.method().path};
+}
+
+}  // namespace
+
+grpc::Status CallGuard::OnCall(rpc::Call* call) {
+  const std::optional<Failure> failure =
+      call->method().audience == rpc::Audience::kNodes ? CheckNode(*call) : CheckClient(call);
+  return failure ? failure->ToGrpc() : grpc::Status::OK;
+}
+
+// A peer stream carries arbitrary commands, so it would be a way around every permission.
+std::optional<Failure> CallGuard::CheckNode(const rpc::Call& call) const {
+  const rpc::Connection& connection = call.connection();
+  if (gatekeeper_->is_required() ? connection.node_id != 0 : connection.may_be_node)
+    return std::nullopt;
+  return gatekeeper_->Refuse(
+      RecordOfCall(call, Caller::Anonymous()),
+      Refusal(Trouble::kNotPermitted,
+              "This method needs the TLS certificate of a node of this cluster."));
+}
+
+std::optional<Failure> CallGuard::CheckClient(rpc::Call* call) const {
+  rpc::Connection& connection = call->connection();
+  const std::string_view secret = BearerOf(call->Metadata("authorization"));
+  if (secret.empty() && connection.certificate_names.empty() && !gatekeeper_->is_required())
+    return std::nullopt;
+  const Rule* const rule = FindRule(call->method().path);
+  if (rule == nullptr) {
+    return gatekeeper_->Refuse(
+        RecordOfCall(*call, Caller::Anonymous()),
+        Refusal(Trouble::kNotPermitted, "No permission covers this method."));
+  }
+  if (rule->Has(kPublic)) return std::nullopt;
+  auto login = std::static_pointer_cast<const Login>(connection.guard_state);
+  if (login == nullptr || !SecretsAreEqual(login->secret, secret) || login->Lapse()) {
+    connection.guard_state = nullptr;  // frees its place in the connection limit
+    const Credentials credentials = {
+        .peer = connection.peer,
+        .secret = secret,
+        .certificate_names = connection.certificate_names,
+        .certificate_expires_seconds = connection.certificate_expires_seconds};
+    if (auto failure = gatekeeper_->LogIn(credentials, rule->action, &login)) return failure;
+    if (login == nullptr) return std::nullopt;
+    connection.guard_state = std::const_pointer_cast<Login>(login);
+  }
+  return Confine(call, *rule, login);
+}
+
+std::optional<Failure> CallGuard::Confine(rpc::Call* call, const Rule& rule,
+                                          const std::shared_ptr<const Login>& login) const {
+  const Caller& caller = *login->caller;
+  // A unary call is checked with its request. A stream's handler runs before any message.
+  const bool is_stream = call->method().is_stream();
+  if (is_stream) {
+    if (auto failure = gatekeeper_->Admit(*login, rule, {}, 0)) return failure;
+  }
+  auto state = std::make_shared<GuardedCall>(
+      &rule, ConfinedEngine::Options{.engine = engine_,
+                                     .audit = gatekeeper_->audit(),
+                                     .login = login,
+                                     .action = rule.action,
+                                     .scope = caller.permissions().ScopeOf(
+                                         rule.permission.value_or(Permission::kInspect)),
+                                     .is_work_stream = rule.Has(kWorkStream)});
+  if (rule.Has(kWorkStream)) {
+    if (const auto excess = caller.usage().TakeWaiter(caller.limits(), &state->waiter)) {
+      return gatekeeper_->Refuse(RecordOfCall(*call, caller), caller.Exceeded(*excess));
+    }
+  }
+  if (is_stream || rule.Has(kMayWait)) {
+    state->watch = gatekeeper_->WatchLogin(
+        login, rule.action, [call](const Failure& lapse) { call->Abort(lapse.ToGrpc()); });
+  }
+  call->set_guard_state(std::shared_ptr<CallAccess>(std::move(state)));
+  return std::nullopt;
+}
+
+grpc::Status CallGuard::OnMessage(rpc::Call* call, const rpc::Message& message, size_t size_bytes) {
+  GuardedCall* const state = GuardedCall::Of(*call);
+  if (state == nullptr) return grpc::Status::OK;
+  const QueueNames queues = QueuesIn(message, state->rule->queue_field);
+  const std::optional<Failure> failure =
+      gatekeeper_->Admit(*state->login, *state->rule, {queues.data(), queues.size()}, size_bytes);
+  state->was_refused = failure.has_value();
+  return failure ? failure->ToGrpc() : grpc::Status::OK;
+}
+
+void CallGuard::OnEnd(rpc::Call* call, const rpc::Message* request, const grpc::Status& status) {
+  GuardedCall* const state = GuardedCall::Of(*call);
+  AuditLog& audit = *gatekeeper_->audit();
+  if (state != nullptr) {
+    state->watch.reset();
+    state->waiter.reset();
+    if (state->was_refused) return;
+  } else if (!audit.has_file() && call->method().audience != rpc::Audience::kOperators) {
+    return;
+  }
+  const Rule* const rule = state != nullptr ? state->rule : FindRule(call->method().path);
+  if (request == nullptr || rule == nullptr) return;
+  if (state == nullptr && !audit.has_file() && !rule->Has(kTokens)) return;
+  const auto code = static_cast<absl::StatusCode>(status.error_code());
+  const bool handler_refused =
+      code == absl::StatusCode::kPermissionDenied || code == absl::StatusCode::kUnauthenticated;
+  if (!handler_refused && !rule->IsAudited()) return;
+  AuditRecord record = RecordOfCall(*call, CallerOf(call));
+  if (const QueueNames queues = QueuesIn(*request, rule->queue_field); !queues.empty())
+    record.queue = queues.front();
+  record.detail = ArgumentsOf(*request);
+  record.result = absl::StatusCodeToString(code);
+  if (handler_refused) return audit.RecordRefusal(std::move(record));
+  audit.RecordAction(std::move(record));
+}
+
+}  // namespace holdfast::auth

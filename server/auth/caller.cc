@@ -1,0 +1,53 @@
+#include "server/auth/caller.h"
+
+#include "absl/strings/str_cat.h"
+#include "base/printable.h"
+#include "queue/command.h"
+#include "rpc/call.h"
+#include "server/auth/secret.h"
+
+namespace holdfast::auth {
+
+const Caller& Caller::Anonymous() {
+  static const Caller* const anonymous =
+      new Caller({.name = "", .permissions = Permissions::Admin()});
+  return *anonymous;
+}
+
+std::optional<Failure> Caller::Check(Permission permission, std::string_view queue) const {
+  if (May(permission, queue)) return std::nullopt;
+  const std::string shown =
+      Printable(WithoutSecrets(std::string(queue.substr(0, kQueueNameBytesMax))));
+  if (Knows(queue)) {
+    return Refusal(Trouble::kNotPermitted, absl::StrCat("'", name(), "' lacks the permission ",
+                                                        NameOf(permission), ":", shown, "."));
+  }
+  return Failure{.answer = &AnswerFor(OutcomeCode::kQueueNotFound),
+                 .message = absl::StrCat("There is no queue '", shown,
+                                         "' within the permissions of '", name(), "'.")};
+}
+
+std::optional<Failure> Caller::CheckAny(Permission permission) const {
+  if (permissions().MayAny(permission)) return std::nullopt;
+  return Refusal(Trouble::kNotPermitted,
+                 absl::StrCat("'", name(), "' lacks the permission ", NameOf(permission), "."));
+}
+
+Failure Caller::Exceeded(const Excess& excess) const {
+  return {.answer = &AnswerFor(Trouble::kIdentityLimit),
+          .message = absl::StrCat("'", name(), "' is limited to ", excess.limit, " ", excess.unit,
+                                  "; nothing was done."),
+          .retry_after = excess.retry_after};
+}
+
+const Caller& CallerOf(const rpc::Call* call) {
+  const auto* const access = static_cast<const CallAccess*>(call->guard_state().get());
+  return access == nullptr ? Caller::Anonymous() : *access->caller;
+}
+
+std::shared_ptr<Engine> EngineOf(const rpc::Call* call, Engine* unconfined) {
+  const auto* const access = static_cast<const CallAccess*>(call->guard_state().get());
+  return {call->guard_state(), access == nullptr ? unconfined : access->engine};
+}
+
+}  // namespace holdfast::auth

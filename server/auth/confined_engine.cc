@@ -1,0 +1,118 @@
+#include "server/auth/confined_engine.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <variant>
+
+#include "absl/strings/cord.h"
+#include "absl/strings/str_cat.h"
+#include "base/monotonic_time.h"
+#include "server/auth/queue_lister.h"
+#include "server/auth/secret.h"
+
+namespace holdfast::auth {
+namespace {
+
+// All nodes must derive the same digest, or a retry at another node would be executed again.
+RequestIdentity RequestOfCaller(RequestIdentity request, const Caller& caller) {
+  if (!request.has_digest()) return request;
+  const std::string digest =
+      DigestOf(absl::StrCat(request.digest_high, " ", request.digest_low, " ", caller.name()));
+  for (size_t i = 0; i < 8; ++i) {
+    request.digest_high = request.digest_high << 8 | static_cast<uint8_t>(digest[i]);
+    request.digest_low = request.digest_low << 8 | static_cast<uint8_t>(digest[8 + i]);
+  }
+  return request;
+}
+
+}  // namespace
+
+void ConfinedEngine::Enqueue(std::string_view queue, EnqueueEncoder command, ExecuteDone done) {
+  if (!caller().limits().limits_storage())
+    return options_.engine->Enqueue(queue, std::move(command), std::move(done));
+  const StoredAmount amount = {.jobs = command.jobs(), .bytes = command.bytes()};
+  if (const auto excess = caller().usage().BeginEnqueue(caller().limits(), amount)) {
+    return std::move(done)(Refuse(*excess, queue));
+  }
+  options_.engine->Enqueue(queue, std::move(command),
+                           [caller = options_.login->caller, amount,
+                            done = std::move(done)](ExecuteResult result) mutable {
+                             caller->usage().EndEnqueue(amount);
+                             std::move(done)(std::move(result));
+                           });
+}
+
+void ConfinedEngine::Execute(const Command& command, ExecuteDone done) {
+  Command confined = command;
+  if (std::holds_alternative<ReturnUndeliveredCommand>(command.body)) {
+    // Only the server sends this command. Its identity must stay the DeliveryOf its reserve's, and
+    // DeliveryOf is its own inverse.
+    confined.request = DeliveryOf(RequestOfCaller(DeliveryOf(command.request), caller()));
+  } else {
+    if (const auto excess = MeterStream()) return std::move(done)(Refuse(*excess, ""));
+    confined.request = RequestOfCaller(command.request, caller());
+    confined.scope = options_.scope;
+  }
+  options_.engine->Execute(confined, std::move(done));
+}
+
+ReserveId ConfinedEngine::Reserve(ReserveRequest request, ExecuteDone done) {
+  Usage::Seat seat;
+  const bool needs_seat =
+      !options_.is_work_stream && request.wait > absl::ZeroDuration() && !request.give_back;
+  if (const auto excess =
+          needs_seat ? caller().usage().TakeWaiter(caller().limits(), &seat) : MeterStream()) {
+    std::move(done)(Refuse(*excess, request.queues.front()));
+    return ReserveId();
+  }
+  request.request = RequestOfCaller(request.request, caller());
+  if (seat == nullptr) return options_.engine->Reserve(std::move(request), std::move(done));
+  return options_.engine->Reserve(
+      std::move(request),
+      [seat = std::move(seat), done = std::move(done)](ExecuteResult result) mutable {
+        seat.reset();
+        std::move(done)(std::move(result));
+      });
+}
+
+void ConfinedEngine::Ask(Query query, QueryDone done) {
+  if (auto* const list = std::get_if<QueueListQuery>(&query)) {
+    return ListMatchingQueues(options_.engine,
+                              caller().permissions().PatternsOf(Permission::kInspect),
+                              std::move(*list), std::move(done));
+  }
+  if (!std::holds_alternative<JobQuery>(query))
+    return options_.engine->Ask(std::move(query), std::move(done));
+  options_.engine->Ask(std::move(query), [scope = std::string(options_.scope),
+                                          done = std::move(done)](QueryResult result) mutable {
+    if (!result.jobs.empty() && !IsInScope(result.jobs.front().queue, scope)) {
+      result.jobs.clear();
+      result.code = OutcomeCode::kJobNotFound;
+    }
+    std::move(done)(std::move(result));
+  });
+}
+
+std::optional<Excess> ConfinedEngine::MeterStream() const {
+  if (!options_.is_work_stream || !caller().limits().limits_rate()) return std::nullopt;
+  return caller().usage().TakeCall(caller().limits(), 0, MonotonicTime::Now());
+}
+
+ExecuteResult ConfinedEngine::Refuse(const Excess& excess, std::string_view queue) const {
+  const Failure failure = caller().Exceeded(excess);
+  options_.audit->RecordRefusal({.identity = caller().name(),
+                                 .peer = options_.login->peer,
+                                 .action = std::string(options_.action),
+                                 .queue = std::string(queue),
+                                 .detail = failure.message,
+                                 .result = std::string(failure.answer->reason)});
+  ExecuteResult result;
+  result.status = absl::ResourceExhaustedError(failure.message);
+  result.status.SetPayload(kIdentityLimitPayload, absl::Cord());
+  result.retry_after = failure.retry_after;
+  return result;
+}
+
+}  // namespace holdfast::auth

@@ -1,0 +1,65 @@
+// The engine as one identity may use it. Queue names in a request have been checked before; this
+// class covers everything that a request does not show:
+//
+//   jobs named by id or lease   are not found unless their queue is in scope
+//   lists of queues             hold only those that the identity may inspect
+//   request ids                 are separate for each identity, so a replay reveals no other's jobs
+//   stored jobs and waiting     count towards the identity's limits
+//
+// Thread-safety: thread-safe, except set_scope. Ownership: callbacks may outlive it.
+
+#ifndef HOLDFAST_SERVER_AUTH_CONFINED_ENGINE_H_
+#define HOLDFAST_SERVER_AUTH_CONFINED_ENGINE_H_
+
+#include <memory>
+#include <string_view>
+#include <utility>
+
+#include "server/auth/audit_log.h"
+#include "server/auth/login.h"
+#include "server/engine/engine.h"
+
+namespace holdfast::auth {
+
+class ConfinedEngine final : public Engine {
+ public:
+  struct Options {
+    Engine* engine = nullptr;
+    AuditLog* audit = nullptr;
+    std::shared_ptr<const Login> login;
+    // Both views outlive the object.
+    std::string_view action;
+    std::string_view scope;  // as Command::scope
+    // A Work stream already counts as a waiting worker. Its commands count as calls here, where a
+    // refusal slows the stream down instead of ending it.
+    bool is_work_stream = false;
+  };
+
+  explicit ConfinedEngine(Options options) : options_(std::move(options)) {}
+  void set_scope(std::string_view scope) { options_.scope = scope; }
+
+  void Enqueue(std::string_view queue, EnqueueEncoder command, ExecuteDone done) override;
+  void Execute(const Command& command, ExecuteDone done) override;
+  ReserveId Reserve(ReserveRequest request, ExecuteDone done) override;
+  void Ask(Query query, QueryDone done) override;
+
+  void CancelReserve(ReserveId id) override { options_.engine->CancelReserve(id); }
+  Holder OpenHolder(LeasesAtClose leases, LeaseEndedFn ended, EndsHeard heard) override {
+    return options_.engine->OpenHolder(leases, std::move(ended), heard);
+  }
+  void CloseHolder(Holder holder, LeasesAtClose leases) override {
+    options_.engine->CloseHolder(holder, leases);
+  }
+  EngineInfo Info() const override { return options_.engine->Info(); }
+
+ private:
+  const Caller& caller() const { return *options_.login->caller; }
+  std::optional<Excess> MeterStream() const;
+  ExecuteResult Refuse(const Excess& excess, std::string_view queue) const;
+
+  Options options_;
+};
+
+}  // namespace holdfast::auth
+
+#endif  // HOLDFAST_SERVER_AUTH_CONFINED_ENGINE_H_

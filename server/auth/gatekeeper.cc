@@ -1,0 +1,192 @@
+#include "server/auth/gatekeeper.h"
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "base/monotonic_time.h"
+#include "base/printable.h"
+#include "server/auth/disk_proof.h"
+#include "server/auth/secret.h"
+
+namespace holdfast::auth {
+namespace {
+
+constexpr char kFirstTokenHint[] =
+    " To create the first one, run on a node: holdfast token create admin --data-dir DIR";
+
+Failure TokensUnconfirmed() {
+  return Refusal(Trouble::kUnavailable,
+                 "This node cannot check tokens until it reaches a leader; nothing was done.");
+}
+
+bool FindCatalogCaller(const TokenIndex::Callers& callers, const std::string& key, Login* login) {
+  const auto found = callers.find(key);
+  if (found == callers.end()) return false;
+  login->caller = found->second;
+  login->is_from_catalog = true;
+  return true;
+}
+
+}  // namespace
+
+std::string_view BearerOf(std::string_view authorization) {
+  const absl::string_view value(authorization.data(), authorization.size());
+  if (!absl::StartsWithIgnoreCase(value, "Bearer ")) return {};
+  const absl::string_view secret = absl::StripAsciiWhitespace(value.substr(value.find(' ')));
+  return {secret.data(), secret.size()};
+}
+
+bool Gatekeeper::TakesAsSecret(std::string_view text) const {
+  return !text.empty() &&
+         (is_required() || text.starts_with(kSecretPrefix) || options_.jwts->is_enabled() ||
+          !options_.tokens->tables()->by_name.empty());
+}
+
+Failure Gatekeeper::Unknown(std::string message) const {
+  // Clients give up on NOT_AUTHENTICATED, but the token may be newer than this node's copy.
+  if (!options_.tokens->IsCurrent()) return TokensUnconfirmed();
+  return Refusal(Trouble::kNotAuthenticated, std::move(message));
+}
+
+std::optional<Failure> Gatekeeper::IdentifyBySecret(std::string_view secret, Login* login) const {
+  if (secret.starts_with(DiskProof::kPrefix)) {
+    if (!DiskProof::IsIn(options_.data_dir, secret)) {
+      return Refusal(Trouble::kNotAuthenticated,
+                     "--data-dir is not the directory of the node at --endpoint.");
+    }
+    login->caller =
+        std::make_shared<Caller>(Caller::Profile{.name = "disk:owner",
+                                                 .permissions = Permissions::Admin(),
+                                                 .expires = CalendarNow() + absl::Minutes(1)});
+  } else if (secret.starts_with(kSecretPrefix)) {
+    if (!FindCatalogCaller(options_.tokens->tables()->by_digest, DigestOf(secret), login)) {
+      return Unknown("The token is unknown or was revoked.");
+    }
+  } else {
+    absl::StatusOr<std::shared_ptr<Caller>> caller = options_.jwts->Find(secret);
+    if (absl::IsResourceExhausted(caller.status())) return FailureOf(caller.status());
+    if (!caller.ok())
+      return Refusal(Trouble::kNotAuthenticated, std::string(caller.status().message()));
+    login->caller = *std::move(caller);
+  }
+  return std::nullopt;
+}
+
+std::optional<Failure> Gatekeeper::IdentifyByName(const Credentials& credentials,
+                                                  Login* login) const {
+  const std::shared_ptr<const TokenIndex::Tables> tables = options_.tokens->tables();
+  for (const std::string& name : credentials.certificate_names) {
+    if (!FindCatalogCaller(tables->by_certificate, name, login)) continue;
+    login->expires = absl::FromUnixSeconds(credentials.certificate_expires_seconds);
+    return std::nullopt;
+  }
+  if (!credentials.listener_identity.empty()) {
+    if (FindCatalogCaller(tables->by_name, std::string(credentials.listener_identity), login))
+      return std::nullopt;
+    return Unknown("No token has the name in --beanstalk-identity.");
+  }
+  if (!is_required()) return std::nullopt;
+  if (!credentials.certificate_names.empty()) {
+    return Unknown("No token has the certificate name '" +
+                   Printable(credentials.certificate_names.front()) + "'.");
+  }
+  const bool has_none =
+      tables->by_name.empty() && options_.tokens->IsCurrent() && !options_.jwts->is_enabled();
+  return Refusal(Trouble::kNotAuthenticated,
+                 std::string("This node requires a token (authorization: Bearer TOKEN).") +
+                     (has_none ? kFirstTokenHint : ""));
+}
+
+std::optional<Failure> Gatekeeper::LogIn(const Credentials& credentials, std::string_view action,
+                                         std::shared_ptr<const Login>* login) const {
+  login->reset();
+  Login made;
+  std::optional<Failure> failure = TakesAsSecret(credentials.secret)
+                                       ? IdentifyBySecret(credentials.secret, &made)
+                                       : IdentifyByName(credentials, &made);
+  if (!failure && made.caller == nullptr) return std::nullopt;
+  made.peer = credentials.peer;
+  AuditRecord record = {.peer = made.peer, .action = std::string(action)};
+  if (failure) return Refuse(std::move(record), *failure);
+  Caller& caller = *made.caller;
+  record.identity = caller.name();
+  made.secret = credentials.secret;
+  if (caller.expires() < made.expires) made.expires = caller.expires();
+  if (const auto lapse = made.Lapse()) return Refuse(std::move(record), *lapse);
+  if (const auto excess = caller.usage().TakeConnection(caller.limits(), &made.seat)) {
+    return Refuse(std::move(record), caller.Exceeded(*excess));
+  }
+  caller.NoteUse();
+  *login = std::make_shared<const Login>(std::move(made));
+  return std::nullopt;
+}
+
+std::optional<Failure> Gatekeeper::Admit(const Login& login, const Rule& rule,
+                                         std::span<const std::string_view> queues,
+                                         size_t bytes) const {
+  Caller& caller = *login.caller;
+  const auto refuse = [&](const Failure& failure, std::string_view queue = {}) {
+    return Refuse({.identity = caller.name(),
+                   .peer = login.peer,
+                   .action = std::string(rule.action),
+                   .queue = std::string(queue.substr(0, kQueueNameBytesMax))},
+                  failure);
+  };
+  if (const auto lapse = login.Lapse()) return refuse(*lapse);
+  caller.NoteUse();
+  // Operators must be able to examine and back up a node that has lost its quorum.
+  if (login.is_from_catalog && !options_.tokens->IsCurrent() && !caller.May(Permission::kAdmin)) {
+    const bool needs_queues = rule.permission.has_value() && IsForQueues(*rule.permission);
+    if (needs_queues || !caller.May(Permission::kMonitor)) return refuse(TokensUnconfirmed());
+  }
+  if (rule.permission.has_value()) {
+    for (const std::string_view queue : queues) {
+      std::optional<Failure> failure = caller.Check(*rule.permission, queue);
+      if (!failure && rule.Has(kAlsoEnqueues)) failure = caller.Check(Permission::kEnqueue, queue);
+      if (failure) return refuse(*failure, queue);
+    }
+    if (const auto failure = caller.CheckAny(*rule.permission)) return refuse(*failure);
+  }
+  // After the subscription, the ConfinedEngine meters a Work stream.
+  if (!caller.limits().limits_rate() || (rule.Has(kWorkStream) && queues.empty()))
+    return std::nullopt;
+  if (const auto excess = caller.usage().TakeCall(caller.limits(), bytes, MonotonicTime::Now()))
+    return refuse(caller.Exceeded(*excess));
+  return std::nullopt;
+}
+
+Failure Gatekeeper::Refuse(AuditRecord record, Failure failure) const {
+  record.detail = failure.message;
+  record.result = failure.answer->reason;
+  options_.audit->RecordRefusal(std::move(record));
+  return failure;
+}
+
+Gatekeeper::Watch Gatekeeper::WatchLogin(std::shared_ptr<const Login> login,
+                                         std::string_view action,
+                                         std::function<void(const Failure&)> end) {
+  absl::MutexLock lock(&mutex_);
+  const auto place = watched_.insert(watched_.end(), {std::move(login), action, std::move(end)});
+  return Watch(this, [place](Gatekeeper* self) {
+    absl::MutexLock erasing(&self->mutex_);
+    self->watched_.erase(place);
+  });
+}
+
+void Gatekeeper::EndLapsedLogins() {
+  absl::MutexLock lock(&mutex_);
+  for (Watched& watched : watched_) {
+    if (watched.end == nullptr) continue;
+    const Login& login = *watched.login;
+    const std::optional<Failure> lapse = login.Lapse();
+    if (!lapse) {
+      login.caller->NoteUse();
+      continue;
+    }
+    std::exchange(watched.end, nullptr)(Refuse({.identity = login.caller->name(),
+                                                .peer = login.peer,
+                                                .action = std::string(watched.action)},
+                                               *lapse));
+  }
+}
+
+}  // namespace holdfast::auth

@@ -1,0 +1,58 @@
+// The identities of verified JWTs, and the key file behind them. Each JWT is verified once.
+//
+// Bounds: kJwtsMax JWTs; those that no connection uses make room for new ones.
+// Thread-safety: Reload from one thread; the rest is thread-safe.
+
+#ifndef HOLDFAST_SERVER_AUTH_JWT_CALLERS_H_
+#define HOLDFAST_SERVER_AUTH_JWT_CALLERS_H_
+
+#include <cstddef>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <unordered_map>
+#include <utility>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/status/statusor.h"
+#include "absl/synchronization/mutex.h"
+#include "server/auth/auth_options.h"
+#include "server/auth/caller.h"
+#include "server/auth/jwt_verifier.h"
+
+namespace holdfast::auth {
+
+class JwtCallers {
+ public:
+  static constexpr size_t kJwtsMax = 20'000;
+
+  explicit JwtCallers(AuthOptions options) : options_(std::move(options)) {}
+
+  bool is_enabled() const { return !options_.jwt_keys.empty(); }
+  // Reads the key file, revokes the JWTs whose key is gone, and forgets expired ones. After an
+  // error, the last good keys stay in use.
+  absl::Status Reload();
+  // Errors: UNAUTHENTICATED; RESOURCE_EXHAUSTED if kJwtsMax are in use.
+  absl::StatusOr<std::shared_ptr<Caller>> Find(std::string_view jwt);
+  std::vector<std::shared_ptr<Caller>> WithStorageLimits() const;
+
+ private:
+  struct Entry {
+    std::shared_ptr<Caller> caller;
+    std::string key_digest;
+  };
+
+  absl::Status ReadKeys();
+
+  const AuthOptions options_;
+  std::string keys_text_;
+  mutable absl::Mutex mutex_;
+  std::shared_ptr<const JwtVerifier> verifier_ ABSL_GUARDED_BY(mutex_);
+  std::unordered_map<std::string, Entry> by_digest_ ABSL_GUARDED_BY(mutex_);
+  std::unordered_map<std::string, std::weak_ptr<Usage>> by_subject_ ABSL_GUARDED_BY(mutex_);
+};
+
+}  // namespace holdfast::auth
+
+#endif  // HOLDFAST_SERVER_AUTH_JWT_CALLERS_H_

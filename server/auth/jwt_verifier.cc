@@ -1,0 +1,252 @@
+#include "server/auth/jwt_verifier.h"
+
+#include <cjose/cjose.h>
+#include <openssl/err.h>
+
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
+#include "base/status_macros.h"
+#include "server/auth/secret.h"
+
+namespace holdfast::auth {
+namespace {
+
+constexpr size_t kRsaBitsMin = 2048;
+constexpr size_t kJwtSubjectBytesMax = 255;
+// The provider's clock may be ahead of the node's.
+constexpr absl::Duration kJwtClockSkew = absl::Minutes(1);
+
+absl::Status JwtRefusal(const std::string& why) {
+  return absl::UnauthenticatedError("The JWT " + why + ".");
+}
+
+// Not an object if the text is malformed or nested deeply enough to endanger recursive code.
+nlohmann::json ParseJoseJson(const std::string& text) {
+  bool too_deep = false;
+  const auto watch = [&too_deep](int depth, nlohmann::json::parse_event_t, nlohmann::json&) {
+    too_deep = too_deep || depth > 16;
+    return true;
+  };
+  nlohmann::json json = nlohmann::json::parse(text, watch, /*allow_exceptions=*/false);
+  if (too_deep) return nullptr;
+  return json;
+}
+
+nlohmann::json JoseField(const nlohmann::json& object, const std::string& name) {
+  return object.contains(name) ? object[name] : nlohmann::json();
+}
+
+std::string JoseText(const nlohmann::json& object, const std::string& name) {
+  const nlohmann::json field = JoseField(object, name);
+  return field.is_string() ? field.get<std::string>() : "";
+}
+
+// A string, or the strings of an array.
+std::vector<std::string> JoseTexts(const nlohmann::json& object, const std::string& name) {
+  std::vector<std::string> texts;
+  for (const nlohmann::json& item : JoseField(object, name)) {
+    if (item.is_string()) texts.push_back(item.get<std::string>());
+  }
+  return texts;
+}
+
+// The algorithms that may be used with a key. The JWT's header only chooses among them.
+std::vector<std::string> AlgorithmsOfJwk(const nlohmann::json& jwk) {
+  if (jwk.contains("use") && JoseText(jwk, "use") != "sig") return {};
+  std::vector<std::string> names;
+  const std::string kind = JoseText(jwk, "kty") + JoseText(jwk, "crv");
+  if (kind == "RSA") names = {"RS256", "RS384", "RS512", "PS256", "PS384", "PS512"};
+  if (kind == "ECP-256") names = {"ES256"};
+  if (kind == "ECP-384") names = {"ES384"};
+  if (kind == "ECP-521") names = {"ES512"};
+  const std::string only = JoseText(jwk, "alg");
+  std::erase_if(names, [&only](const std::string& name) { return !only.empty() && name != only; });
+  return names;
+}
+
+// Only the public parameters, as JSON. "": one is missing or malformed.
+std::string PublicPartOfJwk(const nlohmann::json& jwk) {
+  const bool is_rsa = JoseText(jwk, "kty") == "RSA";
+  nlohmann::json part = {{"kty", JoseText(jwk, "kty")}};
+  if (!is_rsa) part["crv"] = JoseText(jwk, "crv");
+  for (const char* name : {is_rsa ? "n" : "x", is_rsa ? "e" : "y"}) {
+    std::string bytes;
+    if (!absl::WebSafeBase64Unescape(JoseText(jwk, name), &bytes) || bytes.empty()) return "";
+    // Some libraries drop a coordinate's leading zeros, and cjose requires them.
+    const std::string curve = JoseText(jwk, "crv");
+    const size_t size = curve == "P-256" ? 32 : curve == "P-384" ? 48 : 66;
+    if (!is_rsa && bytes.size() < size) bytes.insert(0, size - bytes.size(), '\0');
+    part[name] = absl::WebSafeBase64Escape(bytes);
+  }
+  return part.dump();
+}
+
+bool JwtIsSignedBy(std::string_view jwt, const cjose_jwk_t* key) {
+  cjose_err error = {};
+  const std::unique_ptr<cjose_jws_t, void (*)(cjose_jws_t*)> jws(
+      cjose_jws_import(jwt.data(), jwt.size(), &error), cjose_jws_release);
+  const bool is_signed = jws != nullptr && cjose_jws_verify(jws.get(), key, &error);
+  // TLS connections on this thread would take a leftover error for theirs.
+  ERR_clear_error();
+  return is_signed;
+}
+
+absl::StatusOr<Permissions> PermissionsOfJwt(const nlohmann::json& claims,
+                                             const std::string& claim) {
+  std::vector<std::string> entries = JoseTexts(claims, claim);
+  for (const char* shared_claim : {"scope", "scp", "roles"}) {
+    if (claim == shared_claim) entries.clear();
+  }
+  // These claims also hold the entries of other applications, whose "admin" is not ours.
+  for (const char* shared_claim : {"scope", "scp", "roles"}) {
+    for (const std::string& text : JoseTexts(claims, shared_claim)) {
+      for (absl::string_view entry : absl::StrSplit(text, ' ')) {
+        const bool is_one = entry.find_first_of(",\t\r\n") == absl::string_view::npos;
+        if (is_one && absl::ConsumePrefix(&entry, "holdfast:")) entries.emplace_back(entry);
+      }
+    }
+  }
+  absl::StatusOr<Permissions> permissions = Permissions::Parse(entries);
+  if (!permissions.ok()) return JwtRefusal(std::string(permissions.status().message()));
+  if (permissions->entries().empty()) {
+    return JwtRefusal("has no permissions in the claim '" + claim +
+                      "' and no scope that begins with holdfast:");
+  }
+  return permissions;
+}
+
+absl::StatusOr<Limits> LimitsOfJwt(const nlohmann::json& claims, const std::string& claim) {
+  Limits limits;
+  const std::map<std::string, uint64_t*> fields = {{"connections", &limits.connections},
+                                                   {"calls_per_second", &limits.calls_per_second},
+                                                   {"bytes_per_second", &limits.bytes_per_second},
+                                                   {"stored_jobs", &limits.stored_jobs},
+                                                   {"stored_bytes", &limits.stored_bytes},
+                                                   {"waiting_workers", &limits.waiting_workers}};
+  const nlohmann::json given = JoseField(claims, claim);
+  for (const auto& item : given.items()) {
+    const auto field = fields.find(item.key());
+    if (field == fields.end() || !item.value().is_number_unsigned()) {
+      return JwtRefusal("has an unknown limit or a wrong number in the claim '" + claim + "'");
+    }
+    *field->second = item.value().get<uint64_t>();
+  }
+  return limits;
+}
+
+}  // namespace
+
+struct JwtVerifier::Key {
+  std::string id;
+  std::string digest;
+  std::vector<std::string> algorithms;
+  std::shared_ptr<cjose_jwk_t> jwk;
+};
+
+absl::StatusOr<JwtVerifier> JwtVerifier::Create(const AuthOptions& options,
+                                                const std::string& keys) {
+  const nlohmann::json file = ParseJoseJson(keys);
+  if (!file.is_object()) {
+    return absl::InvalidArgumentError(
+        "it is not a JSON Web Key Set. Save the JSON document at the provider's jwks_uri");
+  }
+  JwtVerifier verifier;
+  verifier.options_ = options;
+  size_t number = 0;
+  for (const nlohmann::json& jwk :
+       file.contains("keys") ? file["keys"] : nlohmann::json::array({file})) {
+    ++number;
+    std::vector<std::string> algorithms = AlgorithmsOfJwk(jwk);
+    if (algorithms.empty()) continue;
+    if (verifier.keys_.size() == kKeysMax)
+      return absl::InvalidArgumentError(absl::StrCat("it has more than ", kKeysMax, " keys"));
+    const std::string text = PublicPartOfJwk(jwk);
+    cjose_err error = {};
+    cjose_jwk_t* const imported = cjose_jwk_import(text.c_str(), text.size(), &error);
+    ERR_clear_error();
+    if (imported == nullptr)
+      return absl::InvalidArgumentError(absl::StrCat("key ", number, " is malformed"));
+    verifier.keys_.push_back(std::make_shared<Key>(Key{JoseText(jwk, "kid"),
+                                                       DigestOf(text),
+                                                       std::move(algorithms),
+                                                       {imported, cjose_jwk_release}}));
+    if (JoseText(jwk, "kty") == "RSA" && cjose_jwk_get_keysize(imported, &error) < kRsaBitsMin) {
+      return absl::InvalidArgumentError(
+          absl::StrCat("key ", number, " has fewer than ", kRsaBitsMin, " bits"));
+    }
+  }
+  if (verifier.keys_.empty()) return absl::InvalidArgumentError("it has no RSA or EC signing key");
+  return verifier;
+}
+
+bool JwtVerifier::HasKey(const std::string& digest) const {
+  return std::any_of(keys_.begin(), keys_.end(),
+                     [&digest](const auto& key) { return key->digest == digest; });
+}
+
+absl::StatusOr<JwtClaims> JwtVerifier::Verify(std::string_view jwt, absl::Time now) const {
+  if (jwt.size() > kJwtBytesMax)
+    return JwtRefusal(absl::StrCat("has more than ", kJwtBytesMax, " bytes"));
+  std::vector<std::string> parts;
+  for (const absl::string_view part :
+       absl::StrSplit(absl::string_view(jwt.data(), jwt.size()), '.')) {
+    std::string& bytes = parts.emplace_back();
+    // Only the canonical encoding, so that cjose reads the same bytes.
+    if (part.empty() || !absl::WebSafeBase64Unescape(part, &bytes) ||
+        absl::WebSafeBase64Escape(bytes) != part) {
+      return JwtRefusal("is malformed or not signed");
+    }
+  }
+  if (parts.size() != 3) return JwtRefusal("is malformed or not signed");
+  const nlohmann::json header = ParseJoseJson(parts[0]);
+  if (header.contains("crit")) return JwtRefusal("needs an unsupported extension (crit)");
+  const std::string id = JoseText(header, "kid");
+  const std::string algorithm = JoseText(header, "alg");
+  for (const std::shared_ptr<const Key>& key : keys_) {
+    if (!id.empty() && !key->id.empty() && id != key->id) continue;
+    if (std::count(key->algorithms.begin(), key->algorithms.end(), algorithm) == 0) continue;
+    if (!JwtIsSignedBy(jwt, key->jwk.get())) continue;
+    ASSIGN_OR_RETURN(JwtClaims claims, ReadClaims(parts[1], now));
+    claims.key_digest = key->digest;
+    return claims;
+  }
+  return JwtRefusal("is not signed by a key in --jwt-keys");
+}
+
+absl::StatusOr<JwtClaims> JwtVerifier::ReadClaims(const std::string& payload,
+                                                  absl::Time now) const {
+  const nlohmann::json claims = ParseJoseJson(payload);
+  if (JoseText(claims, "iss") != options_.jwt_issuer)
+    return JwtRefusal("has another issuer (iss) than --jwt-issuer");
+  const std::vector<std::string> audiences = JoseTexts(claims, "aud");
+  if (std::count(audiences.begin(), audiences.end(), options_.jwt_audience) == 0) {
+    return JwtRefusal("has another audience (aud) than --jwt-audience");
+  }
+  const auto time_of = [&claims](const char* name) {
+    return absl::UnixEpoch() + absl::Seconds(claims[name].get<double>());
+  };
+  if (!JoseField(claims, "exp").is_number()) return JwtRefusal("has no expiry (exp)");
+  if (time_of("exp") <= now) return JwtRefusal("has expired");
+  if (claims.contains("nbf") &&
+      (!claims["nbf"].is_number() || time_of("nbf") > now + kJwtClockSkew)) {
+    return JwtRefusal("is not valid yet (nbf)");
+  }
+  std::string subject = JoseText(claims, "sub");
+  if (subject.empty() || subject.size() > kJwtSubjectBytesMax) {
+    return JwtRefusal(
+        absl::StrCat("needs a subject (sub) of 1 to ", kJwtSubjectBytesMax, " bytes"));
+  }
+  ASSIGN_OR_RETURN(Permissions permissions, PermissionsOfJwt(claims, options_.jwt_claim));
+  ASSIGN_OR_RETURN(const Limits limits, LimitsOfJwt(claims, options_.jwt_claim + "_limits"));
+  return JwtClaims{std::move(subject), std::move(permissions), limits, time_of("exp"), ""};
+}
+
+}  // namespace holdfast::auth

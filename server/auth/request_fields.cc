@@ -1,0 +1,81 @@
+#include "server/auth/request_fields.h"
+
+#include <google/protobuf/descriptor.h>
+#include <google/protobuf/message.h>
+#include <google/protobuf/text_format.h>
+
+#include <algorithm>
+#include <cstddef>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "base/check.h"
+
+namespace holdfast::auth {
+namespace {
+
+using google::protobuf::FieldDescriptor;
+
+void CollectArguments(const rpc::Message& message, const std::string& prefix,
+                      std::vector<std::string>* arguments) {
+  constexpr int kItemsShownMax = 32;
+  constexpr size_t kValueBytesMax = 260;
+  const google::protobuf::Reflection& reflection = *message.GetReflection();
+  std::vector<const FieldDescriptor*> fields;
+  reflection.ListFields(message, &fields);
+  for (const FieldDescriptor* field : fields) {
+    if (field->type() == FieldDescriptor::TYPE_BYTES || field->name().starts_with("request_id"))
+      continue;
+    const std::string name = prefix + field->name();
+    if (field->type() == FieldDescriptor::TYPE_MESSAGE) {
+      if (!field->is_repeated())
+        CollectArguments(reflection.GetMessage(message, field), name + ".", arguments);
+      continue;
+    }
+    const int count = field->is_repeated() ? reflection.FieldSize(message, field) : 1;
+    std::vector<std::string> values;
+    for (int i = 0; i < std::min(count, kItemsShownMax); ++i) {
+      std::string value;
+      google::protobuf::TextFormat::PrintFieldValueToString(message, field,
+                                                            field->is_repeated() ? i : -1, &value);
+      values.push_back(value.substr(0, kValueBytesMax));
+    }
+    if (count > kItemsShownMax) values.push_back(absl::StrCat("(", count, " in all)"));
+    arguments->push_back(name + "=" + absl::StrJoin(values, ","));
+  }
+}
+
+}  // namespace
+
+QueueNames QueuesIn(const rpc::Message& request, std::string_view path) {
+  if (path.empty()) return {};
+  const size_t dot = path.find('.');
+  const FieldDescriptor* const field =
+      request.GetDescriptor()->FindFieldByName(std::string(path.substr(0, dot)));
+  CHECK(field != nullptr);
+  const google::protobuf::Reflection& reflection = *request.GetReflection();
+  if (dot != std::string_view::npos) {
+    if (!reflection.HasField(request, field)) return {};
+    return QueuesIn(reflection.GetMessage(request, field), path.substr(dot + 1));
+  }
+  QueueNames names;
+  std::string scratch;  // only for fields that are not std::string
+  const int count = field->is_repeated() ? reflection.FieldSize(request, field) : 1;
+  for (int i = 0; i < count; ++i) {
+    const std::string& name =
+        field->is_repeated() ? reflection.GetRepeatedStringReference(request, field, i, &scratch)
+                             : reflection.GetStringReference(request, field, &scratch);
+    CHECK(&name != &scratch);
+    if (!name.empty()) names.push_back(name);
+  }
+  return names;
+}
+
+std::string ArgumentsOf(const rpc::Message& request) {
+  std::vector<std::string> arguments;
+  CollectArguments(request, "", &arguments);
+  return absl::StrJoin(arguments, " ");
+}
+
+}  // namespace holdfast::auth

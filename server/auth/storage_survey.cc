@@ -1,0 +1,50 @@
+#include "server/auth/storage_survey.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <utility>
+
+#include "server/auth/queue_lister.h"
+
+namespace holdfast::auth {
+
+void StorageSurvey::Start(std::vector<std::shared_ptr<Caller>> callers) {
+  if (callers.empty()) return;
+  callers_ = std::move(callers);
+  started_ = MonotonicTime::Now();
+  SurveyNextCaller();
+}
+
+void StorageSurvey::SurveyNextCaller() {
+  if (callers_.empty()) {
+    const MonotonicTime now = MonotonicTime::Now();
+    next_round_ = now + std::max(absl::Milliseconds(500), 9 * (now - started_));
+    return;
+  }
+  found_ = {};
+  callers_.back()->usage().BeginSurvey();
+  AddPage("");
+}
+
+void StorageSurvey::AddPage(const std::string& after) {
+  if (is_stopped_) return;
+  const auto add = [this](const QueryResult& result) {
+    for (const QueueRecord& queue : result.queues) {
+      for (const uint64_t count : queue.counts) found_.jobs += count;
+      found_.bytes += queue.bytes;
+    }
+    if (result.status.ok()) {
+      if (result.more && !result.queues.empty()) return AddPage(result.queues.back().name);
+      callers_.back()->usage().EndSurvey(found_);
+    }
+    callers_.pop_back();
+    SurveyNextCaller();
+  };
+  ListMatchingQueues(engine_, callers_.back()->permissions().PatternsOf(Permission::kEnqueue),
+                     {.after = after, .prefix = "", .limit = 500, .stale = true},
+                     [loop = loop_, add](QueryResult result) {
+                       loop->Post([add, result = std::move(result)] { add(result); });
+                     });
+}
+
+}  // namespace holdfast::auth
