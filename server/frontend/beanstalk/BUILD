@@ -51,6 +51,7 @@ cc_library(
         ":parser",
         ":reply",
         "//queue",
+        "//server/auth:permissions",
         "//server/net",
         "@absl//:strings",
         "@spdlog",
@@ -60,6 +61,7 @@ cc_library(
 cc_library(
     name = "session",
     srcs = [
+        "connection_access.cc",
         "connection_counts.cc",
         "connection_tubes.cc",
         "held_jobs.cc",
@@ -75,6 +77,7 @@ cc_library(
     ],
     hdrs = [
         "buffer_watch.h",
+        "connection_access.h",
         "connection_counts.h",
         "connection_tubes.h",
         "held_jobs.h",
@@ -96,10 +99,14 @@ cc_library(
         "//base:version",
         "//queue",
         "//server/answer:outcome_table",
+        "//server/auth:confined_engine",
+        "//server/auth:gatekeeper",
+        "//server/auth:permissions",
         "//server/codec:command_codec",
         "//server/codec:payload_codec",
         "//server/codec:payload_ref",
         "//server/engine:engine_interface",
+        "//server/manage:worker_registry",
         "//server/net",
         "//server/net:event_loop",
         "@absl//:base",

@@ -34,7 +34,10 @@ BeanstalkServer::BeanstalkServer(const BeanstalkServerOptions& options, int list
              .address = address_,
              .grpc_address = options.grpc_address,
              .others = options.others,
-             .buffers = BufferLimitsOf(options)}) {
+             .buffers = BufferLimitsOf(options),
+             .tls = options.tls,
+             .gatekeeper = options.gatekeeper,
+             .workers = options.workers}) {
   CHECK_GE(options.loops, 1u);
   if (options.loop != nullptr) AddLane(options.loop, nullptr);
   for (uint32_t i = 0; options.loop == nullptr && i < options.loops; ++i) {

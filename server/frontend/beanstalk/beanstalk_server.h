@@ -34,6 +34,10 @@ struct BeanstalkServerOptions {
   // Asked for stats. It answers until Stop has returned, as the engine. nullptr: there are none.
   beanstalk::OtherNodes* others = nullptr;
   beanstalk::BufferLimits buffers = {};  // raised to twice job_bytes_max if they are lower
+  // These outlive the server.
+  TlsAcceptor* tls = nullptr;              // nullptr: plaintext
+  auth::Gatekeeper* gatekeeper = nullptr;  // nullptr: every client may do everything
+  WorkerRegistry* workers = nullptr;       // nullptr: workers are not listed
 };
 
 class BeanstalkServer {

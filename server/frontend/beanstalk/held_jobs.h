@@ -6,6 +6,7 @@
 #ifndef HOLDFAST_SERVER_FRONTEND_BEANSTALK_HELD_JOBS_H_
 #define HOLDFAST_SERVER_FRONTEND_BEANSTALK_HELD_JOBS_H_
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <utility>
@@ -32,6 +33,7 @@ class HeldJobs {
   // The engine has ended this lease. Another lease of the same job stays.
   void Drop(JobId job, LeaseToken token);
 
+  size_t size() const { return leases_.size(); }
   bool empty() const { return leases_.empty(); }
   // When the next lease runs out; INT64_MAX: no lease is left. Forgets deadlines that have passed,
   // though the engine may not have reported their end yet.

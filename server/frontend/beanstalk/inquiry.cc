@@ -29,7 +29,9 @@ JobState StateOf(Verb peek) {
 // jobs. The last two are in the order of their names.
 class Inquiry::TubeList {
  public:
-  TubeList(const std::vector<std::string>& here, const ClientTotals& others) {
+  TubeList(const std::vector<std::string>& here, const ClientTotals& others,
+           const auth::Permissions* permissions)
+      : permissions_(permissions) {
     for (const std::string& name : here) AddInUse(name);
     for (const auto& [name, counts] : others.tubes) AddInUse(name);
   }
@@ -45,16 +47,20 @@ class Inquiry::TubeList {
 
  private:
   void AddInUse(const std::string& name) {
+    if (permissions_ != nullptr && !permissions_->May(auth::Permission::kInspect, name)) return;
     if (in_use_.insert(name).second) yaml_.Item(name);
   }
 
+  const auth::Permissions* const permissions_;  // nullptr: all tubes count
   absl::flat_hash_set<std::string, StringHash, StringEqual> in_use_;
   size_t unused_ = 0;
   Yaml yaml_;
 };
 
-Inquiry::Inquiry(const Request& request, std::string_view used, const NodeView* node)
+Inquiry::Inquiry(const Request& request, std::string_view used, const NodeView* node,
+                 std::shared_ptr<const auth::Permissions> permissions)
     : node_(node),
+      permissions_(std::move(permissions)),
       verb_(request.verb),
       job_(request.id),
       tube_(request.verb == Verb::kStatsTube ? request.tube : used) {}
@@ -72,7 +78,8 @@ void Inquiry::SetOthers(std::shared_ptr<const ClientTotals> others) {
   // The names come before the engine's queues: a tube whose last client leaves it with a job in
   // the meantime is in one of the two.
   if (verb_ != Verb::kStatsTube) {
-    tubes_ = std::make_unique<TubeList>(node_->tubes.Names(), *others_);
+    tubes_ = std::make_unique<TubeList>(node_->tubes.Names(), *others_,
+                                        verb_ == Verb::kListTubes ? permissions_.get() : nullptr);
   }
 }
 

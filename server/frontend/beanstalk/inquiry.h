@@ -17,6 +17,7 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
+#include "server/auth/permissions.h"
 #include "server/engine/engine.h"
 #include "server/frontend/beanstalk/client_totals.h"
 #include "server/frontend/beanstalk/node_view.h"
@@ -28,9 +29,12 @@ class Inquiry {
  public:
   enum class Progress : uint8_t { kReplied, kNeedsMore };
 
-  // `used`: the tube that the connection uses.
-  Inquiry(const Request& request, std::string_view used, const NodeView* node);
+  // `used`: the tube that the connection uses. `permissions` filter the list of tubes.
+  Inquiry(const Request& request, std::string_view used, const NodeView* node,
+          std::shared_ptr<const auth::Permissions> permissions = nullptr);
   ~Inquiry();
+
+  Verb verb() const { return verb_; }
 
   // Whether the reply tells what clients of all nodes do, and SetOthers() was not called yet.
   bool NeedsOthers() const;
@@ -52,6 +56,7 @@ class Inquiry {
   Progress ListTubes(const QueryResult& result, std::string* reply);
 
   const NodeView* const node_;
+  const std::shared_ptr<const auth::Permissions> permissions_;
   const Verb verb_;
   const JobId job_;         // peek, stats-job
   const std::string tube_;  // stats-tube, peek-ready and the like

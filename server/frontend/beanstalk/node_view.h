@@ -18,6 +18,14 @@
 #include "server/frontend/beanstalk/request.h"
 #include "server/frontend/beanstalk/tube_table.h"
 
+namespace holdfast {
+class TlsAcceptor;
+class WorkerRegistry;
+namespace auth {
+class Gatekeeper;
+}  // namespace auth
+}  // namespace holdfast
+
 namespace holdfast::beanstalk {
 
 struct Counters {
@@ -51,6 +59,9 @@ struct NodeView {
     std::string grpc_address;      // "": gRPC is not served
     OtherNodes* others = nullptr;  // nullptr: there are none
     BufferLimits buffers = {};
+    TlsAcceptor* tls = nullptr;
+    auth::Gatekeeper* gatekeeper = nullptr;
+    WorkerRegistry* workers = nullptr;
   };
   explicit NodeView(const Options& options)
       : engine(options.engine),
@@ -58,6 +69,9 @@ struct NodeView {
         job_bytes_max(options.job_bytes_max),
         binlog_bytes_max(options.binlog_bytes_max),
         others(options.others),
+        tls(options.tls),
+        gatekeeper(options.gatekeeper),
+        workers(options.workers),
         facts(ProcessFacts::Read()),
         refusals(options.address, options.grpc_address),
         buffers(options.buffers) {}
@@ -66,7 +80,10 @@ struct NodeView {
   const uint32_t shards;
   const uint32_t job_bytes_max;
   const uint64_t binlog_bytes_max;  // there is no binlog; told only
-  OtherNodes* const others;         // may be nullptr
+  OtherNodes* const others;         // this and the next three may be nullptr
+  TlsAcceptor* const tls;
+  auth::Gatekeeper* const gatekeeper;
+  WorkerRegistry* const workers;
   const ProcessFacts facts;
   std::atomic<bool> draining{false};  // every put is refused
   Counters counters;

@@ -5,6 +5,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "queue/command.h"
+#include "server/auth/secret.h"
 #include "server/frontend/beanstalk/reply.h"
 
 namespace holdfast::beanstalk {
@@ -72,7 +73,8 @@ std::string WhyBadFormat(const Request& request) {
 }
 
 std::string Shown(std::string_view line) {
-  const std::string shown = absl::CHexEscape(std::string(line.substr(0, kShownBytesMax)));
+  const std::string shown =
+      absl::CHexEscape(auth::WithoutSecrets(std::string(line)).substr(0, kShownBytesMax));
   return absl::StrCat("\"", shown, line.size() > kShownBytesMax ? "\"..." : "\"");
 }
 
@@ -93,6 +95,11 @@ std::string Why(const Request& request, uint32_t job_bytes_max) {
 }
 
 }  // namespace
+
+std::string_view NameOfVerb(Verb verb) {
+  const std::string_view form = kForms[static_cast<size_t>(verb)];
+  return form.substr(0, form.find(' '));
+}
 
 std::string WhyRefused(const Request& request, uint32_t job_bytes_max) {
   std::string text(FlawWord(request.flaw));

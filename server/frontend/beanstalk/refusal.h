@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 
 #include "server/frontend/beanstalk/request.h"
 
@@ -15,6 +16,9 @@ namespace holdfast::beanstalk {
 // "BAD_FORMAT for \"watch -a\": a tube's name does not begin with '-'". What the client sent is
 // escaped, and cut off after 80 bytes. REQUIRES: a flaw that FlawWord has a word for.
 std::string WhyRefused(const Request& request, uint32_t job_bytes_max);
+
+// The command as a client writes it: "peek-ready".
+std::string_view NameOfVerb(Verb verb);
 
 }  // namespace holdfast::beanstalk
 

@@ -10,6 +10,9 @@
 namespace holdfast::beanstalk {
 namespace {
 
+// A client without credentials must not keep one of the node's connections.
+constexpr int64_t kLoginTimeoutMicros = 30'000'000;
+
 enum class Manner : uint8_t {
   kLocal,    // answered from what the session knows
   kCommand,  // may be under way together with others of its shard
@@ -76,14 +79,32 @@ Session::Session(NodeView* node, EventLoop* loop, int fd, std::function<void(Ses
     : node_(node),
       loop_(loop),
       ended_(std::move(ended)),
-      stream_(std::make_unique<Stream>(loop, fd, static_cast<Stream::Handler*>(this))),
+      stream_(std::make_unique<Stream>(loop, fd, static_cast<Stream::Handler*>(this), node->tls)),
       parser_(node->job_bytes_max),
       buffers_(&node->buffers),
       replies_(stream_.get(), kPipelineMax),
       counts_(&node->counters),
-      tubes_(node, kTubesMax) {}
+      tubes_(node, kTubesMax),
+      access_(node, stream_.get()) {}
 
 Session::~Session() { CHECK(phase_ == Phase::kClosed); }
+
+void Session::Start() {
+  access_.set_on_lapse([weak = weak_from_this(), loop = loop_] {
+    loop->Post([weak] {
+      if (const std::shared_ptr<Session> self = weak.lock()) self->End();
+    });
+  });
+  if (access_.AwaitsLogin()) {
+    loop_->RunAt(loop_->MonotonicMicros() + kLoginTimeoutMicros, [this, weak = weak_from_this()] {
+      const std::shared_ptr<Session> self = weak.lock();
+      if (self == nullptr || phase_ == Phase::kClosed || !access_.AwaitsLogin()) return;
+      node_->refusals.Stalled("it did not log in", stream_->peer());
+      End();
+    });
+  }
+  stream_->Start();
+}
 
 void Session::End() {
   quitting_ = true;
@@ -114,6 +135,7 @@ size_t Session::OnInput(std::string_view bytes) {
   taking_ = false;
   if (phase_ == Phase::kClosed) return bytes.size();
   parser_.Release();
+  if (presence_ != nullptr) presence_->Heard();
   const size_t held_bytes = held_ == nullptr ? 0 : held_->body.size();
   if (!buffers_.CountBodies(held_bytes + parser_.partial_body_bytes())) {
     parser_.DropBody();
@@ -127,7 +149,7 @@ size_t Session::OnInput(std::string_view bytes) {
 
 void Session::Take(const Request& request) {
   if (pace_ == Pace::kGathering) {
-    if (reserves_->Join(request)) {
+    if (access_.MayGatherReserves() && reserves_->Join(request)) {
       counts_.CountCommand(request.verb);
       replies_.Open(0);
     } else {
@@ -197,12 +219,17 @@ void Session::AnswerLocally(const Request& request, Place place) {
       AppendName(replies_.At(place), "USING", tubes_.used());
       return replies_.Finish(place);
   }
+  if (presence_ != nullptr) presence_->Watches(access_.TubesToReserve(tubes_));
   AppendNumber(replies_.At(place), "WATCHING", tubes_.watched().size());
   replies_.Finish(place);
 }
 
 void Session::CarryOut(const Request& request, Place place) {
   const JobId job(request.id);
+  if (const auto verdict = access_.Admit(request, tubes_, jobs_); !verdict.reply.empty()) {
+    if (verdict.closes) quitting_ = true;
+    return AnswerWord(place, verdict.reply);
+  }
   switch (request.verb) {
     case Verb::kPut:
       return Put(request, place);
@@ -233,11 +260,13 @@ void Session::CarryOut(const Request& request, Place place) {
                             .existence = in_use ? Existence::kCreate : Existence::kRequire});
     }
     default:
-      return Inquire(std::make_unique<Inquiry>(request, tubes_.used(), node_), place);
+      return Inquire(
+          std::make_unique<Inquiry>(request, tubes_.used(), node_, access_.permissions()), place);
   }
 }
 
 void Session::Continue() {
+  if (presence_ != nullptr) presence_->Holds(jobs_.size());
   if (taking_ || phase_ == Phase::kClosed) return;
   if (held_ != nullptr && replies_.awaited() == 0) {
     const std::unique_ptr<HeldRequest> held = std::move(held_);
@@ -322,6 +351,10 @@ void Session::OnClosed() {
     const LeasesAtClose held = quitting_ ? LeasesAtClose::kRelease : LeasesAtClose::kLose;
     node_->engine->CloseHolder(holder_, may_hold ? held : LeasesAtClose::kExpire);
   }
+  // Few clients send `quit`, so only one that leaves jobs behind counts as lost.
+  if (presence_ != nullptr && !quitting_ && !jobs_.empty()) presence_->Lost();
+  presence_.reset();
+  access_.Leave();
   tubes_.Leave();
   counts_.Leave();
   buffers_.Leave();

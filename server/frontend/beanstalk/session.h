@@ -15,8 +15,8 @@
 // outcome of a command cannot be known, the connection is closed without a reply.
 //
 // The session decides, and its parts own their data: ReplyQueue (replies in order), ReserveBatch (a
-// reserve that waits), HeldJobs, ConnectionTubes, ConnectionCounts, and an Inquiry for each request
-// that only reads.
+// reserve that waits), HeldJobs, ConnectionTubes, ConnectionCounts, ConnectionAccess, and an
+// Inquiry for each request that only reads.
 //
 // Bounds: kPipelineMax replies that are awaited, with kPipelineBytesMax bytes of bodies; beyond
 // kUnsentMax unsent bytes no request is taken; kTubesMax watched tubes; reserves as ReserveBatch
@@ -40,6 +40,7 @@
 #include "absl/status/status.h"
 #include "server/engine/engine.h"
 #include "server/frontend/beanstalk/buffer_watch.h"
+#include "server/frontend/beanstalk/connection_access.h"
 #include "server/frontend/beanstalk/connection_counts.h"
 #include "server/frontend/beanstalk/connection_tubes.h"
 #include "server/frontend/beanstalk/held_jobs.h"
@@ -48,6 +49,7 @@
 #include "server/frontend/beanstalk/parser.h"
 #include "server/frontend/beanstalk/reply_queue.h"
 #include "server/frontend/beanstalk/reserve_batch.h"
+#include "server/manage/worker_registry.h"
 #include "server/net/stream.h"
 
 namespace holdfast::beanstalk {
@@ -63,7 +65,7 @@ class Session final : public std::enable_shared_from_this<Session>, private Stre
   Session(NodeView* node, EventLoop* loop, int fd, std::function<void(Session*)> ended);
   ~Session();
 
-  void Start() { stream_->Start(); }
+  void Start();
   // Closes the connection, for the server's own reasons.
   void End();
   // See Stream.
@@ -132,8 +134,8 @@ class Session final : public std::enable_shared_from_this<Session>, private Stre
   }
   template <class Then>
   void Execute(CommandBody body, Then then) {
-    node_->engine->Execute({.request = {}, .body = std::move(body)},
-                           Back<ExecuteResult>(std::move(then)));
+    Engine* const engine = access_.EngineFor(body);
+    engine->Execute({.request = {}, .body = std::move(body)}, Back<ExecuteResult>(std::move(then)));
   }
 
   // --- Commands and queries (session_commands.cc).
@@ -179,7 +181,9 @@ class Session final : public std::enable_shared_from_this<Session>, private Stre
   ConnectionCounts counts_;
   ConnectionTubes tubes_;
   HeldJobs jobs_;
-  Holder holder_;  // none() until the first reserve
+  ConnectionAccess access_;
+  std::unique_ptr<WorkerPresence> presence_;  // from the first reserve on
+  Holder holder_;                             // none() until the first reserve
   std::optional<ReserveBatch> reserves_;
 };
 

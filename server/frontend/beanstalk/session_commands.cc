@@ -57,23 +57,23 @@ void Session::Put(const Request& request, Place place) {
   spec.lease = LogDuration::Seconds(request.ttr_s);
   EnqueueEncoder encoder(RequestIdentity(), tubes_.used(), request.body.size());
   encoder.Add(spec, {.attributes = {}, .dedup_key = {}, .body = request.body});
-  node_->engine->Enqueue(tubes_.used(), std::move(encoder),
-                         Back<ExecuteResult>([place](Session* self, ExecuteResult result) {
-                           if (!result.status.ok())
-                             return self->AnswerFailure(place, result.status);
-                           const OutcomeCode code = CodeOf(result.outcome);
-                           if (code != OutcomeCode::kOk) {
-                             return self->AnswerWord(place, AnswerFor(code).beanstalkd);
-                           }
-                           // Another node may have answered.
-                           if (result.outcome.items.empty()) {
-                             return self->AnswerFailure(
-                                 place, absl::InternalError("a put was answered without a job"));
-                           }
-                           const JobId job = result.outcome.items.front().job;
-                           AppendNumber(self->replies_.At(place), "INSERTED", job.value());
-                           self->replies_.Finish(place);
-                         }));
+  access_.EngineFor(Verb::kPut)
+      ->Enqueue(tubes_.used(), std::move(encoder),
+                Back<ExecuteResult>([place](Session* self, ExecuteResult result) {
+                  if (!result.status.ok()) return self->AnswerFailure(place, result.status);
+                  const OutcomeCode code = CodeOf(result.outcome);
+                  if (code != OutcomeCode::kOk) {
+                    return self->AnswerWord(place, AnswerFor(code).beanstalkd);
+                  }
+                  // Another node may have answered.
+                  if (result.outcome.items.empty()) {
+                    return self->AnswerFailure(
+                        place, absl::InternalError("a put was answered without a job"));
+                  }
+                  const JobId job = result.outcome.items.front().job;
+                  AppendNumber(self->replies_.At(place), "INSERTED", job.value());
+                  self->replies_.Finish(place);
+                }));
 }
 
 void Session::Settle(const Request& request, Place place) {
@@ -159,18 +159,18 @@ void Session::Inquire(std::unique_ptr<Inquiry> inquiry, Place place) {
   }
   if (inquiry->NeedsOthers()) inquiry->SetOthers(std::make_shared<const ClientTotals>());
   Query query = inquiry->NextQuery();
-  node_->engine->Ask(std::move(query),
-                     Back<QueryResult>([place, inquiry = std::move(inquiry)](
-                                           Session* self, QueryResult result) mutable {
-                       if (!result.status.ok()) return self->AnswerFailure(place, result.status);
-                       const absl::StatusOr<Inquiry::Progress> progress =
-                           inquiry->Take(result, self->replies_.At(place));
-                       if (!progress.ok()) return self->AnswerFailure(place, progress.status());
-                       if (*progress == Inquiry::Progress::kNeedsMore) {
-                         return self->Inquire(std::move(inquiry), place);
-                       }
-                       self->replies_.Finish(place);
-                     }));
+  Engine* const engine = access_.EngineFor(inquiry->verb());
+  engine->Ask(std::move(query), Back<QueryResult>([place, inquiry = std::move(inquiry)](
+                                                      Session* self, QueryResult result) mutable {
+                if (!result.status.ok()) return self->AnswerFailure(place, result.status);
+                const absl::StatusOr<Inquiry::Progress> progress =
+                    inquiry->Take(result, self->replies_.At(place));
+                if (!progress.ok()) return self->AnswerFailure(place, progress.status());
+                if (*progress == Inquiry::Progress::kNeedsMore) {
+                  return self->Inquire(std::move(inquiry), place);
+                }
+                self->replies_.Finish(place);
+              }));
 }
 
 }  // namespace holdfast::beanstalk

@@ -49,16 +49,17 @@ void Session::AskReserve() {
   reserves_->asked_until_micros = until;
   reserves_->id = ReserveId();
   ReserveRequest request;
-  request.queues.reserve(tubes_.watched().size());
-  for (const TubeTable::Ref& tube : tubes_.watched()) request.queues.push_back(tube->name);
+  request.queues = access_.TubesToReserve(tubes_);
   request.wait = until == INT64_MAX ? absl::InfiniteDuration() : absl::Microseconds(until - now);
   request.max = reserves_->count();
   request.holder = MyHolder();
   tubes_.SetWaiting(until > now);
-  const ReserveId id = node_->engine->Reserve(
-      std::move(request), Back<ExecuteResult>([](Session* self, const ExecuteResult& result) {
-        self->OnReserved(result);
-      }));
+  const ReserveId id =
+      access_.EngineFor(Verb::kReserve)
+          ->Reserve(std::move(request),
+                    Back<ExecuteResult>([](Session* self, const ExecuteResult& result) {
+                      self->OnReserved(result);
+                    }));
   // It may have been answered, and another one asked for.
   if (reserves_.has_value() && reserves_->id == ReserveId()) reserves_->id = id;
 }
@@ -146,9 +147,17 @@ Holder Session::MyHolder() {
         [weak = weak_from_this(), loop = loop_](const Machine::EndedLease& lease) {
           loop->Post([weak, job = lease.job, token = lease.token] {
             const std::shared_ptr<Session> self = weak.lock();
-            if (self != nullptr) self->jobs_.Drop(job, token);
+            if (self == nullptr) return;
+            self->jobs_.Drop(job, token);
+            if (self->presence_ != nullptr) self->presence_->Holds(self->jobs_.size());
           });
         });
+    if (node_->workers != nullptr) {
+      presence_ = node_->workers->Arrive({.protocol = WorkerProtocol::kBeanstalkd,
+                                          .address = stream_->peer(),
+                                          .queues = access_.TubesToReserve(tubes_),
+                                          .holder = holder_});
+    }
   }
   return holder_;
 }

@@ -44,6 +44,7 @@ cc_library(
         ":http_message",
         ":http_parser",
         "//base:monotonic_time",
+        "//rpc",
         "//server/net",
         "//server/net:event_loop",
         "@absl//:containers",
@@ -77,13 +78,14 @@ cc_library(
     deps = [
         ":http_message",
         ":json_mapping",
+        "//rpc",
+        "//rpc:call_driver",
         "//server/answer:failure",
         "//server/net:event_loop",
         "@absl//:base",
         "@absl//:status",
         "@absl//:strings",
         "@absl//:synchronization",
-        "@grpc//:grpc++",
     ],
 )
 
@@ -106,7 +108,24 @@ holdfast_python_test(
     data = [
         "//docs:openapi.json",
         "//proto/google/rpc:sources",
+        "//proto/holdfast/auth/v1:sources",
+        "//proto/holdfast/manage/v1:sources",
+        "//proto/holdfast/schedule/v1:sources",
         "//proto/holdfast/v1:sources",
     ],
     main = "openapi.py",
+)
+
+cc_library(
+    name = "http_auth",
+    srcs = ["http_auth.cc"],
+    hdrs = ["http_auth.h"],
+    deps = [
+        ":http_message",
+        ":json_mapping",
+        "//rpc",
+        "//server/auth:gatekeeper",
+        "@absl//:strings",
+        "@nlohmann_json//:json",
+    ],
 )

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "rpc/connection.h"
 
 namespace holdfast {
 namespace {
@@ -21,12 +22,23 @@ constexpr int64_t kKeepAliveMicros = 120'000'000;
 constexpr int64_t kLingerMicros = 2'000'000;
 constexpr size_t kSmallMessageBytes = 16 << 10;
 
+std::shared_ptr<rpc::Connection> PeerOfHttpStream(const Stream& stream) {
+  auto connection = std::make_shared<rpc::Connection>();
+  connection->peer = stream.peer();
+  if (const TlsPeer* const tls = stream.tls_peer()) {
+    connection->tls = true;
+    connection->certificate_names = tls->names;
+    connection->certificate_expires_seconds = tls->expires_seconds;
+  }
+  return connection;
+}
+
 }  // namespace
 
 HttpConnection::HttpConnection(Environment* environment, int fd, HttpHandler handler)
     : environment_(environment),
       handler_(std::move(handler)),
-      stream_(environment->loop, fd, this) {}
+      stream_(environment->loop, fd, this, environment->tls) {}
 
 void HttpConnection::Start(Requests requests) {
   is_last_ = requests == Requests::kOne;
@@ -78,6 +90,8 @@ void HttpConnection::Handle(HttpRequest request) {
   phase_ = Phase::kHandling;
   is_head_ = request.method == "HEAD";
   if (!request.keep_alive) is_last_ = true;
+  if (peer_ == nullptr) peer_ = PeerOfHttpStream(stream_);
+  request.connection = peer_;
   cancel_ = handler_(std::move(request),
                      [loop = environment_->loop, weak = weak_from_this()](HttpResponse response) {
                        loop->Post([weak, response = std::move(response)]() mutable {

@@ -29,6 +29,7 @@ class HttpConnection final : public std::enable_shared_from_this<HttpConnection>
   // What the connections of a server share.
   struct Environment {
     EventLoop* loop = nullptr;
+    TlsAcceptor* tls = nullptr;
     size_t body_bytes_max = 0;
     // Of requests that are being read and responses that are being sent. Beyond the limit, only
     // small ones pass, and the others get 503.
@@ -70,6 +71,7 @@ class HttpConnection final : public std::enable_shared_from_this<HttpConnection>
   Environment* const environment_;
   const HttpHandler handler_;
   Stream stream_;
+  std::shared_ptr<rpc::Connection> peer_;  // from the first request on
   Phase phase_ = Phase::kIdle;
   int64_t deadline_micros_ = 0;
   std::unique_ptr<HttpParser> parser_;  // while reading

@@ -28,4 +28,10 @@ HttpResponse WrongHttpMethod(const std::string& allowed) {
   return response;
 }
 
+std::string LoginCookieName(const std::string& host) {
+  const size_t colon = host.find_last_not_of("0123456789");
+  const bool has_port = colon != std::string::npos && host[colon] == ':';
+  return "holdfast_token" + (has_port ? "_" + host.substr(colon + 1) : "");
+}
+
 }  // namespace holdfast

@@ -6,11 +6,16 @@
 #define HOLDFAST_SERVER_FRONTEND_HTTP_HTTP_MESSAGE_H_
 
 #include <functional>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
 
 namespace holdfast {
+
+namespace rpc {
+struct Connection;
+}  // namespace rpc
 
 struct HttpRequest {
   std::string method;
@@ -20,6 +25,12 @@ struct HttpRequest {
   std::string content_type;  // in lower case, without parameters
   std::string body;
   bool keep_alive = false;
+  // The Authorization header. Without one, the console's login cookie in the same form.
+  std::string authorization = {};
+  // It has the header X-Holdfast-Console, which a browser lets only this node's pages send.
+  bool is_from_console = false;
+  bool is_from_https_page = false;  // by its Origin, so also behind a proxy that ends TLS
+  std::shared_ptr<rpc::Connection> connection = nullptr;  // set by the server
 
   bool is_read() const { return method == "GET" || method == "HEAD"; }
   bool operator==(const HttpRequest&) const = default;
@@ -45,6 +56,9 @@ using HttpHandler = std::function<HttpCancel(HttpRequest, HttpRespond)>;
 HttpResponse HttpError(int status, std::string_view message);
 // 405. `allowed`: the methods, separated by commas.
 HttpResponse WrongHttpMethod(const std::string& allowed);
+
+// Browsers share cookies between the ports of a host, so the name includes the port.
+std::string LoginCookieName(const std::string& host);
 
 }  // namespace holdfast
 

@@ -11,6 +11,8 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
 
 namespace holdfast {
 namespace {
@@ -20,6 +22,24 @@ namespace http = boost::beast::http;
 std::string LowerFieldValue(boost::beast::string_view value) {
   return absl::AsciiStrToLower(
       absl::StripAsciiWhitespace(absl::string_view(value.data(), value.size())));
+}
+
+void ReadHttpCredentials(const http::fields& header, HttpRequest* request) {
+  const std::string site = LowerFieldValue(header["Sec-Fetch-Site"]);
+  request->is_from_console =
+      header.count("X-Holdfast-Console") > 0 && (site.empty() || site == "same-origin");
+  request->is_from_https_page = LowerFieldValue(header[http::field::origin]).starts_with("https:");
+  request->authorization = std::string(header[http::field::authorization]);
+  // A browser may also send a password for a proxy in front of the node.
+  if (!request->is_from_console || LowerFieldValue(request->authorization).starts_with("bearer "))
+    return;
+  const std::string cookies(header[http::field::cookie]);
+  const std::string name = LoginCookieName(request->host) + "=";
+  for (absl::string_view cookie : absl::StrSplit(cookies, ';')) {
+    cookie = absl::StripAsciiWhitespace(cookie);
+    if (absl::ConsumePrefix(&cookie, name))
+      request->authorization = absl::StrCat("Bearer ", cookie);
+  }
 }
 
 }  // namespace
@@ -82,7 +102,7 @@ void HttpParser::ParsePending() {
     Refuse(431, absl::StrCat("The header has more than ", kHeaderBytesMax, " bytes."));
   } else if (error && error != http::error::need_more) {
     Refuse(400, absl::StrCat("The request is malformed: ", error.message(),
-                             ". This port serves HTTP/1.1 without TLS."));
+                             ". This port serves HTTP/1.1."));
   }
 }
 
@@ -99,6 +119,9 @@ void HttpParser::ReadHeader() {
   if (const size_t hosts = header.count(http::field::host); hosts > 1 || (is_1_1 && hosts == 0)) {
     return Refuse(400, "The request must have one Host header.");
   }
+  if (header.count(http::field::authorization) > 1) {
+    return Refuse(400, "The request has more than one Authorization header.");
+  }
   const std::string encoding = LowerFieldValue(header[http::field::content_encoding]);
   if (!encoding.empty() && encoding != "identity") {
     return Refuse(415, "Content-Encoding is not supported. Send the body uncompressed.");
@@ -109,6 +132,7 @@ void HttpParser::ReadHeader() {
   request_.path = target.substr(0, mark);
   if (mark != std::string::npos) request_.query = target.substr(mark + 1);
   request_.host = LowerFieldValue(header[http::field::host]);
+  ReadHttpCredentials(header, &request_);
   const auto type = header[http::field::content_type];
   request_.content_type = LowerFieldValue(type.substr(0, type.find(';')));
   request_.keep_alive = is_1_1 && header.keep_alive();

@@ -22,6 +22,7 @@ constexpr int64_t kCheckDeadlinesMicros = 1'000'000;
 HttpServer::HttpServer(Options options, int listening_fd)
     : options_(std::move(options)), address_(AddressOf(listening_fd)) {
   environment_.loop = &loop_;
+  environment_.tls = options_.tls;
   environment_.body_bytes_max = options_.body_bytes_max;
   environment_.buffered_bytes_max = kHttpBufferedBytesMax;
   environment_.on_response = options_.on_response;

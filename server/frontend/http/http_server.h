@@ -46,6 +46,7 @@ class HttpServer {
     size_t body_bytes_max = 0;
     ConnectionLimit* connections = nullptr;       // required; outlives the server
     std::function<void(int status)> on_response;  // required; called on the loop
+    TlsAcceptor* tls = nullptr;                   // outlives the server; nullptr: plaintext
   };
 
   // Serves on a listening socket (ListenOn), which it takes over.
