@@ -1,3 +1,5 @@
+load("//tools/build:fuzz.bzl", "holdfast_fuzz_test")
+
 package(
     default_testonly = True,
     default_visibility = ["//visibility:public"],
@@ -81,5 +83,18 @@ cc_test(
         ":fuzz_run",
         "//tests/support:process",
         "@gtest//:gtest_main",
+    ],
+)
+
+holdfast_fuzz_test(
+    name = "message_fuzz",
+    srcs = ["message_fuzz.cc"],
+    corpus = "testdata/corpus",
+    deps = [
+        "//base:pure",
+        "//proto/holdfast/v1",
+        "//server/auth:request_fields",
+        "//server/codec:command_codec",
+        "//server/frontend/grpc:messages",
     ],
 )

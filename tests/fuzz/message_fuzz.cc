@@ -1,0 +1,64 @@
+// Any bytes as each gRPC request that becomes a command, and as a page token. A request that passes
+// the frontend's checks must give a command that every replica can decode.
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "base/check.h"
+#include "proto/holdfast/v1/holdfast.pb.h"
+#include "server/auth/request_fields.h"
+#include "server/codec/command_codec.h"
+#include "server/frontend/grpc/message_enqueue.h"
+#include "server/frontend/grpc/message_queue.h"
+#include "server/frontend/grpc/message_settle.h"
+
+namespace holdfast {
+namespace {
+
+template <class Request>
+void FuzzCommand(const std::string& bytes) {
+  Request request;
+  if (!request.ParseFromString(bytes)) return;
+  CHECK(auth::ArgumentsOf(request).find('\n') == std::string::npos);
+  Command command;
+  if (ToCommand(request, &command) == nullptr) CHECK(DecodeCommand(EncodeCommand(command)).ok());
+}
+
+void FuzzEnqueue(const std::string& bytes) {
+  v1::EnqueueRequest request;
+  std::optional<EnqueueEncoder> encoder;
+  if (!request.ParseFromString(bytes) || EncodeEnqueue(request, 1024, &encoder) != nullptr) return;
+  CHECK(auth::QueuesIn(request, "queue") == auth::QueueNames{request.queue()});
+  CHECK(DecodeCommand(std::move(*encoder).Finish()).ok());
+}
+
+void FuzzMessages(const std::string& bytes) {
+  const google::protobuf::LogSilencer silencer;
+  FuzzEnqueue(bytes);
+  FuzzCommand<v1::DeleteRequest>(bytes);
+  FuzzCommand<v1::ReleaseRequest>(bytes);
+  FuzzCommand<v1::TouchRequest>(bytes);
+  FuzzCommand<v1::BuryRequest>(bytes);
+  FuzzCommand<v1::UpdateQueueRequest>(bytes);
+  FuzzCommand<v1::PauseQueueRequest>(bytes);
+  FuzzCommand<v1::PurgeQueueRequest>(bytes);
+  FuzzCommand<v1::DeleteQueueRequest>(bytes);
+  FuzzCommand<v1::KickRequest>(bytes);
+  FuzzCommand<v1::KickJobsRequest>(bytes);
+  FuzzCommand<v1::DeleteJobsRequest>(bytes);
+  std::string queue;
+  ParseQueuePageToken(bytes, "", &queue);
+  SetKey job;
+  ParseJobPageToken(bytes, "mail", JobState::kReady, &job);
+}
+
+}  // namespace
+}  // namespace holdfast
+
+extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
+  holdfast::FuzzMessages(std::string(reinterpret_cast<const char*>(data), size));
+  return 0;
+}
