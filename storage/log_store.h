@@ -176,7 +176,8 @@ class LogStore {
   // Sync(), and then marks the log's end as known to be durable, so that damage to the last batch
   // is told from a torn write at the next open. For a quiet moment (nothing written for some
   // 100 ms) and before closing. Costs one small write and sync; nothing if nothing was written
-  // since the last Seal.
+  // since the last Seal. Such a repeated Seal says that the log stays idle, so the store gives back
+  // the space that it keeps for bursts.
   virtual absl::Status Seal() = 0;
 
   // Appends to `entries` those of [begin, end) in order, as many as fit into `bytes_max` of

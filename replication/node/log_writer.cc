@@ -120,7 +120,8 @@ bool LogWriter::Take(std::vector<Item>* items) {
 MonotonicTime LogWriter::DutyAt() const {
   if (unsynced_since_ != MonotonicTime::InfiniteFuture())
     return unsynced_since_ + options_.sync_interval;
-  return sealed_ ? MonotonicTime::InfiniteFuture() : written_ + options_.seal_after;
+  if (!sealed_) return written_ + options_.seal_after;
+  return shrunk_ ? MonotonicTime::InfiniteFuture() : written_ + options_.shrink_after;
 }
 
 void LogWriter::Run() {
@@ -145,7 +146,7 @@ void LogWriter::SyncOrSeal() {
     unsynced_since_ = MonotonicTime::InfiniteFuture();
   } else {
     status = store_->Seal();
-    sealed_ = true;
+    shrunk_ = std::exchange(sealed_, true);
   }
   if (!status.ok()) Fail(status);
 }

@@ -63,6 +63,8 @@ class LogWriter {
     std::function<bool(const LogWrite&)> may_lag;
     // With nothing to write for this long the log's end is sealed (LogStore::Seal).
     absl::Duration seal_after = absl::Milliseconds(200);
+    // After this long it is sealed again, which gives spare space back.
+    absl::Duration shrink_after = absl::Seconds(10);
     uint64_t batch_bytes_max = 8 << 20;
   };
   using Done = absl::AnyInvocable<void(const absl::Status&) &&>;
@@ -135,6 +137,7 @@ class LogWriter {
   MonotonicTime unsynced_since_ = MonotonicTime::InfiniteFuture();
   MonotonicTime written_ = MonotonicTime::InfinitePast();
   bool sealed_ = true;
+  bool shrunk_ = true;  // counts only while sealed_
 
   std::thread thread_;  // of kOwn; last: starts when the rest is made
 };

@@ -240,6 +240,19 @@ TEST_P(LogStoreContract, TakesNotMuchMoreThanWhatIsKept) {
   }
 }
 
+TEST_P(LogStoreContract, IdleLogKeepsOnlyOneSpare) {
+  for (uint64_t i = 1; i <= 200; ++i) Append(kA, 1, i, std::string(1000, 'x'));
+  LogBatch cut;
+  cut.Compact(kA, LogIndex(200), Term(1));
+  ASSERT_TRUE(log().Write(cut, SyncMode::kNow).ok());
+  const uint64_t busy = log().Usage().file_bytes;
+  ASSERT_TRUE(log().Seal().ok());
+  EXPECT_EQ(log().Usage().file_bytes, busy);
+  ASSERT_TRUE(log().Seal().ok());
+  EXPECT_LE(log().Usage().file_bytes, 2u * (16 << 10));
+  Append(kA, 1, 201, "x");
+}
+
 TEST_P(LogStoreContract, ReadsStopAtTheByteBoundButGiveOne) {
   for (uint64_t i = 1; i <= 5; ++i) Append(kA, 1, i, std::string(100, 'x'));
   EXPECT_EQ(Read(kA, 1, 6, 0).size(), 1u);

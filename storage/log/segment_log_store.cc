@@ -204,6 +204,7 @@ absl::StatusOr<std::vector<SegmentLogStore::PlannedSwitch>> SegmentLogStore::Pla
 absl::Status SegmentLogStore::Write(const LogBatch& batch, SyncMode sync) {
   RETURN_IF_ERROR(stopped_);
   RETURN_IF_ERROR(CheckBatch(batch, *this));
+  sealed_ = false;
   absl::StatusOr<std::vector<PlannedSwitch>> switches = PlanAndReserve(batch);
   if (!switches.ok()) {
     if (absl::IsResourceExhausted(switches.status())) return switches.status();
@@ -345,6 +346,11 @@ absl::Status SegmentLogStore::Seal() {
   absl::Status status = writer_->Seal();
   // The seal protects from damage only, so a full disk may do without.
   if (absl::IsResourceExhausted(status)) status = writer_->Undo();
+  if (status.ok() && std::exchange(sealed_, true)) {
+    status = pool_.Shrink();
+    absl::MutexLock lock(&mutex_);
+    spare_bytes_ = pool_.file_bytes();
+  }
   return status.ok() ? status : Stop(status);
 }
 

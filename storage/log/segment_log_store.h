@@ -108,6 +108,7 @@ class SegmentLogStore final : public LogStore {
   // The writer's.
   absl::Status stopped_;  // not ok: why nothing can be written any more
   SegmentPool pool_;
+  bool sealed_ = false;  // since the last Write
   std::unique_ptr<SegmentWriter> writer_;
   std::vector<EntryPosition> positions_;  // of records written but not yet published
 

@@ -97,6 +97,14 @@ absl::Status SegmentPool::Retire(const std::string& path, std::shared_ptr<File> 
   return absl::OkStatus();
 }
 
+absl::Status SegmentPool::Shrink() {
+  const size_t next = Find(segment_bytes_, std::vector<bool>(spares_.size(), false));
+  if (next != SIZE_MAX && next != 0) std::swap(spares_[0], spares_[next]);
+  for (; spares_.size() > 1; spares_.pop_back())
+    RETURN_IF_ERROR(files_->Remove(spares_.back().path));
+  return absl::OkStatus();
+}
+
 uint64_t SegmentPool::file_bytes() const {
   uint64_t bytes = 0;
   for (const SpareSegment& spare : spares_) bytes += spare.capacity_bytes;

@@ -44,6 +44,9 @@ class SegmentPool {
   // name is off the directory, durably, before a later Take can hand it out.
   absl::Status Retire(const std::string& path, std::shared_ptr<File> file);
 
+  // Removes all spares but the one that would be taken next.
+  absl::Status Shrink();
+
   uint64_t file_bytes() const;
 
  private:
