@@ -14,6 +14,7 @@ import time
 from collections.abc import Callable, Iterator
 
 from tests.bench.measured import MIB, Failed
+from tests.bench.neighbour_calls import CALLS_MAX, Calls, field, seconds
 from tests.bench.neighbour_nodes import PATIENCE_S, Nodes, put
 
 Size = Callable[[int], int]
@@ -75,6 +76,32 @@ def flood(nodes: Nodes, size: Size) -> Steps:
     _purge(nodes)
 
 
+def request_ids(nodes: Nodes, size: Size) -> Steps:
+    """A producer sends 1.3 million request ids. Each is remembered for 50 s."""
+    request = field(1, b"load") + field(2, field(1, b"x")) + field(4, seconds(50))
+    accepted = 0
+    yield
+    for batch in range(size(1_300_000 // CALLS_MAX)):
+        requests = [request + field(3, b"%d.%d" % (batch, n)) for n in range(CALLS_MAX)]
+        accepted += Calls(nodes.addresses[1], "Enqueue", requests).finish()
+    if accepted == 0:
+        raise Failed("every enqueue was refused")
+    yield
+    _purge(nodes)
+
+
+def waiters(nodes: Nodes, size: Size) -> Steps:
+    """Many gRPC reserves arrive, wait in vain on eight queues, and time out."""
+    wait = field(3, seconds(min(size(15), 60)))
+    requests = [field(1, b"load%d" % (n % 8) if n % 8 else b"load") + wait
+                for n in range(CALLS_MAX)]
+    yield
+    calls = [Calls(nodes.addresses[1], "Reserve", requests)
+             for _ in range(size(100_000 // CALLS_MAX))]
+    if (waited := sum(some.finish() for some in calls)) < len(calls) * CALLS_MAX // 2:
+        raise Failed(f"only {waited} reserves could wait")
+
+
 def capped(nodes: Nodes, size: Size) -> Steps:
     """Many workers wait for a queue that allows one lease."""
     nodes.run("queue", "set", "load", "--max-reserved", 1)
@@ -116,17 +143,26 @@ def due(nodes: Nodes, size: Size, jobs: int, leased: bool) -> Steps:
     nodes.run("queue", "set", "load", "--max-attempts", 100, "--backoff-min", "1ms",
               "--backoff-max", "1ms")
     connection = nodes.connect()
-    moment = time.monotonic() + 5 + size(60)
-    batches = size(jobs // 500)
-    for _ in range(batches):
-        left_s = int(moment - time.monotonic()) + 1
-        if left_s < 2:
-            raise Failed("the jobs came due before all were there")
+
+    def add_batch(left_s: int) -> None:
         if leased:
             connection.ask_all([put(b"x", ttr_s=left_s)] * 500)
             nodes.run("reserve", "load", "--max", 500)
         else:
             connection.ask_all([put(b"x", delay_s=left_s)] * 500)
+
+    # A trial with a twentieth of the jobs shows how long all of them will take.
+    batches = size(jobs // 500)
+    trial, begin = batches // 20 + 1, time.monotonic()
+    for _ in range(trial):
+        add_batch(3600)
+    expected_s = (time.monotonic() - begin) / trial * batches
+    _purge(nodes)
+    moment = time.monotonic() + 4 + 2 * expected_s
+    for _ in range(batches):
+        if (left_s := int(moment - time.monotonic()) + 1) < 2:
+            raise Failed("the jobs came due before all were there")
+        add_batch(left_s)
     time.sleep(max(0, moment - 1 - time.monotonic()))
     yield
     _await_ready(nodes, batches * 500)
@@ -185,12 +221,15 @@ def snapshot(nodes: Nodes, size: Size) -> Steps:
     _purge(nodes)
 
 
+CLUSTER_ONLY = {"slow-disk"}  # a single node has no other disk to commit on
 BODY_BYTES = {"16mib": 16 * MIB, "1mib": MIB}
 LOADS: dict[str, Callable[[Nodes, Size], Steps]] = {
     "16mib": functools.partial(bodies, jobs=50, body_bytes=BODY_BYTES["16mib"]),
     "1mib": functools.partial(bodies, jobs=2000, body_bytes=BODY_BYTES["1mib"]),
     "half-puts": half_puts,
     "flood": flood,
+    "request-ids": request_ids,
+    "waiters": waiters,
     "capped": capped,
     "closes": closes,
     "delays": functools.partial(due, jobs=500_000, leased=False),
