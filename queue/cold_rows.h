@@ -6,6 +6,7 @@
 #define HOLDFAST_QUEUE_COLD_ROWS_H_
 
 #include <cstddef>
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -58,6 +59,9 @@ struct Loaded {
   // The unique keys of all jobs above that hold one. A job is never in memory without its key.
   std::vector<DedupRecord> job_keys = {};
 };
+
+// A large flush is reported in parts, with commands in between.
+enum class FlushedPart : uint8_t { kMoreFollow, kLast };
 
 }  // namespace holdfast
 

@@ -37,6 +37,7 @@ void EndDueJob(QueueState* queue, SetKind kind, JobNode* node, MachineParts* mac
 size_t CollectJobsDue(QueueState* queue, SetKind kind, size_t room, MachineParts* machine) {
   PagedSet* set = queue->FindSet(kind);
   if (set == nullptr) return 0;
+  machine->tables.PrefetchFirst(*set, set->CountUpTo(machine->now().micros(), room));
   size_t done = 0;
   for (; done < room; ++done) {
     const SetKey* first = set->First();
@@ -149,7 +150,11 @@ size_t CollectGarbage(size_t room, MachineParts* machine) {
   while (done < room && machine->tables.holders.FirstToCollect(&holder)) {
     done += CollectHolder(holder, room - done, machine);
   }
-  for (; done < room && !machine->tables.purged.empty(); ++done) CollectPurged(machine);
+  PurgedSets& purged = machine->tables.purged;
+  if (purged.empty()) return done;
+  machine->tables.PrefetchFirst(*purged.Find(purged.First()), room - done);
+  for (; done < room && !purged.empty(); ++done) CollectPurged(machine);
+  if (!purged.empty()) machine->windows.RefillIfShort(purged.First(), purged.Find(purged.First()));
   return done;
 }
 

@@ -35,6 +35,7 @@ Outcome Execute(const KickCommand& command, MachineParts* machine) {
   if (queue == nullptr) return Refused(OutcomeCode::kQueueNotFound);
   PagedSet& set = queue->Set(KickedState(command, *queue));
   const uint64_t bound = std::min<uint64_t>({command.bound, kKickMax, set.total()});
+  machine->tables.PrefetchFirst(set, bound);
   Outcome outcome;
   for (; outcome.count < bound; ++outcome.count) {
     const SetKey* first = set.First();

@@ -89,8 +89,9 @@ std::vector<Needs::Scan> Machine::WantsRefill(size_t max) {
   return parts_->windows.StartRefills(max);
 }
 void Machine::CancelRefills() { parts_->windows.CancelRefills(); }
-void Machine::Flushed(const std::vector<JobId>& jobs, const std::vector<DedupRef>& dedups) {
-  parts_->windows.Flushed(jobs, dedups);
+void Machine::Flushed(const std::vector<JobId>& jobs, const std::vector<DedupRef>& dedups,
+                      FlushedPart part) {
+  parts_->windows.Flushed(jobs, dedups, part);
 }
 
 // --- What follows from commands, beside their outcomes.

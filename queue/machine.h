@@ -87,7 +87,8 @@ class Machine {
   std::vector<EndedLease> TakeEndedLeases();
   // These jobs' latest changes are durable (the shell leaves out those changed since): they may
   // leave memory. Same for dedup entries. Cheap; shrinks windows that are over their size.
-  void Flushed(const std::vector<JobId>& jobs, const std::vector<DedupRef>& dedups);
+  void Flushed(const std::vector<JobId>& jobs, const std::vector<DedupRef>& dedups,
+               FlushedPart part = FlushedPart::kLast);
 
   // --- Queries. Hot state only; the caller loads what is cold.
   // The earliest log time at which an Expire would do something; Never() if none. May be early.

@@ -35,12 +35,6 @@ Grant Lease(QueueState* queue, JobNode* node, const Holder& holder, LogDuration 
   return Grant{job, queue->record.name};
 }
 
-void PrefetchFirst(const PagedSet& ready, size_t count, const JobTable& jobs) {
-  for (auto it = ready.tree().begin(); it != ready.tree().end() && count > 0; ++it, --count) {
-    jobs.Prefetch(JobId(it->id));
-  }
-}
-
 // A queue that has a job to lease, and the place of its first one.
 struct Source {
   SetKey first;
@@ -111,7 +105,7 @@ Outcome Execute(const ReserveCommand& command, MachineParts* machine) {
       room -= std::min(room, CollectQueue(queue, room, machine));
     }
     if (HandOutRoom(queue->record, now) == 0) continue;
-    if (prefetched > 1) PrefetchFirst(queue->ready, prefetched, machine->tables.jobs);
+    if (prefetched > 1) machine->tables.PrefetchFirst(queue->ready, prefetched);
     if (!FindSource(queue, &room, machine, &source)) continue;
     sources.push_back(source);
     std::push_heap(sources.begin(), sources.end(), later);

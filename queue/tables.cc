@@ -18,4 +18,10 @@ DedupTable* Tables::FindDedups(QueueId id) {
   return purged.FindDedups(id);
 }
 
+void Tables::PrefetchFirst(const PagedSet& set, size_t count) const {
+  for (auto it = set.tree().begin(); it != set.tree().end() && count > 0; ++it, --count) {
+    jobs.Prefetch(JobId(it->id));
+  }
+}
+
 }  // namespace holdfast

@@ -30,6 +30,8 @@ struct Tables {
   }
   // The dedup keys of a queue, live or deleted; nullptr if it has none.
   DedupTable* FindDedups(QueueId queue);
+  // Starts the cache misses for looking up a set's first jobs, so that they overlap.
+  void PrefetchFirst(const PagedSet& set, size_t count) const;
 };
 
 // The set of its state that a job is a member of.

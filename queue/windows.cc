@@ -12,6 +12,9 @@ namespace {
 
 constexpr size_t kWindowMinimum = 16;
 constexpr size_t kOutsideWindowMax = 4096;
+// Loading holds up all shards of the loop, so only hand-outs get larger refills than this.
+constexpr size_t kBackgroundRefillMax = 1024;
+constexpr size_t kEvictionLookAhead = 16;
 constexpr size_t kAbsentJobsMax = 65536;
 
 constexpr SetKind kJobSets[] = {SetKind::kReady, SetKind::kDelayed, SetKind::kReserved,
@@ -157,9 +160,14 @@ std::vector<Needs::Scan> Windows::StartRefills(size_t max) {
     PagedSet* set = tables_->FindSet(ref);
     if (set == nullptr) continue;
     set->set_refill(PagedSet::Refill::kNone);
-    if (set->Has(RefillLow()) || tables_->jobs.size() >= limits_.hot_jobs_max) continue;
+    if (set->Has(RefillLow()) || tables_->jobs.size() >= limits_.hot_jobs_max + unflushed_jobs_) {
+      continue;
+    }
     set->set_refill(PagedSet::Refill::kUnderWay);
-    const size_t limit = std::max<size_t>(WindowMax() - std::min(WindowMax(), set->prefix()), 1);
+    size_t limit = std::max<size_t>(WindowMax() - std::min(WindowMax(), set->prefix()), 1);
+    if (ref.kind != SetKind::kReady || tables_->purged.Find(ref) != nullptr) {
+      limit = std::min(limit, kBackgroundRefillMax);
+    }
     const SetKey from = std::max(set->window_end(), SetKey{0, 1});
     scans.push_back(Needs::Scan{ref, from, limit});
     refills_under_way_.push_back(scans.back());
@@ -230,7 +238,21 @@ void Windows::EvictBeyondWindow(const PagedSet& set) {
   for (auto it = tree.lower_bound(set.window_end()); it != tree.end(); ++it) {
     beyond.push_back(JobId(it->id));
   }
-  for (const JobId id : beyond) TryEvict(tables_->jobs.Find(id));
+  for (size_t i = 0; i < beyond.size(); ++i) {
+    if (i + kEvictionLookAhead < beyond.size())
+      tables_->jobs.Prefetch(beyond[i + kEvictionLookAhead]);
+    TryEvict(tables_->jobs.Find(beyond[i]));
+  }
+}
+
+// Visits no job. The jobs beyond the new ends leave memory as they are reported flushed.
+void Windows::ShrinkWindowsOf(QueueState* queue, size_t members_max) {
+  const auto shrink = [members_max](PagedSet* set) {
+    if (set != nullptr && set->hot() > members_max + members_max / 4)
+      set->ShrinkWindow(members_max);
+  };
+  for (const SetKind kind : kJobSets) shrink(queue->FindSet(kind));
+  shrink(queue->FindSet(SetKind::kDedup));
 }
 
 // Shrinks all windows before it evicts: a job leaves memory only if no window includes it.
@@ -270,11 +292,13 @@ void Windows::Sweep(size_t steps) {
   }
 }
 
-void Windows::Flushed(const std::vector<JobId>& jobs, const std::vector<DedupRef>& dedups) {
-  std::vector<QueueId> queues;  // those that keep some of the rows, so may be over their share
+void Windows::Flushed(const std::vector<JobId>& jobs, const std::vector<DedupRef>& dedups,
+                      FlushedPart part) {
+  std::vector<QueueId> queues;
   const auto kept = [&](QueueId queue) {
     if (queues.empty() || queues.back() != queue) queues.push_back(queue);
   };
+  for (const JobId id : jobs) tables_->jobs.Prefetch(id);
   for (const JobId id : jobs) {
     JobNode* node = tables_->jobs.Find(id);
     if (node == nullptr || node->change != 0) continue;
@@ -286,6 +310,15 @@ void Windows::Flushed(const std::vector<JobId>& jobs, const std::vector<DedupRef
     if (!dedups_->SetFlushed(dedup)) continue;
     if (!dedups_->TryEvict(dedup.queue, dedup.key)) kept(dedup.queue);
   }
+  if (part == FlushedPart::kMoreFollow) {
+    for (const QueueId id : queues) {
+      if (QueueState* queue = tables_->queues.Find(id)) ShrinkWindowsOf(queue, WindowMax());
+    }
+    kept_flushed_.insert(kept_flushed_.end(), queues.begin(), queues.end());
+    sweeps_owed_ += jobs.size() / 16;
+    return;
+  }
+  for (const QueueId id : std::exchange(kept_flushed_, {})) kept(id);
   std::sort(queues.begin(), queues.end());
   queues.erase(std::unique(queues.begin(), queues.end()), queues.end());
   const size_t members_max = WindowMax();
@@ -293,7 +326,7 @@ void Windows::Flushed(const std::vector<JobId>& jobs, const std::vector<DedupRef
     if (QueueState* queue = tables_->queues.Find(id)) ShrinkQueue(queue, members_max);
   }
   EvictJobsOutside();
-  Sweep(jobs.size() / 16 + 16);
+  Sweep(std::exchange(sweeps_owed_, 0) + jobs.size() / 16 + 16);
 }
 
 void Windows::CheckInvariants() const {

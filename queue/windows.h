@@ -60,10 +60,10 @@ class Windows {
   void Load(Loaded loaded);
   // Wishes for a refill of the set if its window runs short.
   void RefillIfShort(const QueueState& queue, SetKind kind, PagedSet* set) {
-    if (set->complete() || set->refill() != PagedSet::Refill::kNone || set->Has(RefillLow())) {
-      return;
-    }
-    WantRefill(queue.ref(kind), set);
+    if (IsShort(*set)) WantRefill(queue.ref(kind), set);
+  }
+  void RefillIfShort(const SetRef& ref, PagedSet* set) {
+    if (IsShort(*set)) WantRefill(ref, set);
   }
   void WantRefill(const SetRef& ref, PagedSet* set);
   // Starts the refills that are still wanted, at most `max`. Each ends with Load or CancelRefills.
@@ -72,7 +72,8 @@ class Windows {
 
   // --- From hot to cold.
   // These rows' latest changes are durable.
-  void Flushed(const std::vector<JobId>& jobs, const std::vector<DedupRef>& dedups);
+  void Flushed(const std::vector<JobId>& jobs, const std::vector<DedupRef>& dedups,
+               FlushedPart part);
   // Evicts what was loaded by id, once there is much of it.
   void EvictOutsideIfMany();
 
@@ -82,6 +83,9 @@ class Windows {
  private:
   size_t WindowMax() const;  // how many members a window may have, for now
   size_t RefillLow() const;  // a window with fewer members is refilled
+  bool IsShort(const PagedSet& set) const {
+    return !set.complete() && set.refill() == PagedSet::Refill::kNone && !set.Has(RefillLow());
+  }
   void SetUnflushed(JobNode* node, bool unflushed);
 
   void LoadJob(const Job& job);
@@ -91,6 +95,7 @@ class Windows {
   bool TryEvict(JobNode* node);
   void EvictJobsOutside();
   void EvictBeyondWindow(const PagedSet& set);
+  static void ShrinkWindowsOf(QueueState* queue, size_t members_max);
   void ShrinkQueue(QueueState* queue, size_t members_max);
   void ShrinkDedups(QueueState* queue, size_t members_max);
   void Sweep(size_t steps);
@@ -105,6 +110,9 @@ class Windows {
   // Loaded by id, so perhaps outside the windows; evicted when they are no longer used.
   std::vector<JobId> jobs_outside_window_;
   std::vector<DedupRef> dedups_outside_window_;
+  // Queues that kept rows of the flush that is being reported, so may be over their share.
+  std::vector<QueueId> kept_flushed_;
+  size_t sweeps_owed_ = 0;  // for the earlier parts of that flush
   std::vector<SetRef> refills_wanted_;
   std::vector<Needs::Scan> refills_under_way_;
 };

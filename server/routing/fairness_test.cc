@@ -116,10 +116,26 @@ TEST(BulkWork, WaitsForTheFlushWhileSmallCommandsGoOn) {
   node.events().RunFor(2'000'000);
   node.Enqueued(node.Enqueue("mail", "x"));
   EXPECT_EQ(Answered(bulk), 0);
-  EXPECT_EQ(ReadyIn(&node, "later"), 1000u) << "one step";
+  EXPECT_EQ(ReadyIn(&node, "later"), 128u) << "one step";
   node.Flush();
   EXPECT_EQ(Answered(bulk), 2);
   EXPECT_EQ(ReadyIn(&node, "later"), 1500u);
+}
+
+TEST(BulkWork, FlushedJobsLeaveMemoryInSlicesUnlessTheyChange) {
+  TestNode node({.machine = {.shard = {}, .window_jobs_max = 16, .window_jobs_low = 4}});
+  node.Start();
+  JobSpec delayed;
+  delayed.delay = LogDuration::Seconds(1000);
+  for (int i = 0; i < 4000; ++i) node.Enqueue("later", "x", delayed);
+  node.events().RunUntilIdle();
+  ASSERT_EQ(node.BeginFlush(), TestNode::Freezing::kFrozen);
+  ASSERT_TRUE(node.EndFlush().ok());
+  EXPECT_GT(node.shard().machine().totals().hot_jobs, 3000u);
+  node.Await(node.Execute(KickCommand{.queue = "later", .bound = 100}));
+  EXPECT_GE(node.shard().machine().totals().hot_jobs, 100u) << "the kicked jobs are not durable";
+  EXPECT_LE(node.shard().machine().totals().hot_jobs, 140u);
+  node.shard().machine().CheckInvariants();
 }
 
 // --- Limits.

@@ -8,8 +8,12 @@
 namespace holdfast {
 namespace {
 
-// Jobs and entries that one Expire may end or collect: bounds the work of one command.
-constexpr uint32_t kExpireMax = 1000;
+// Jobs and entries that one Expire may end or collect. A step holds up other clients, so it should
+// take less time than a commit. It grows with the time that the last one took, so that a slow disk
+// or a busy shard still keeps up.
+constexpr int64_t kExpireStepMin = 128;
+constexpr int64_t kExpireStepMax = 1000;
+constexpr int64_t kCommitMicrosPerExpiredJob = 4;
 // How often replicas note the hash of their state, unless the shard is idle.
 constexpr int64_t kMarkEveryMicros = 30'000'000;
 
@@ -39,7 +43,10 @@ void LeaderCommands::AddExpire(LogTime now) {
   if (!MayExpire()) return;
   if (machine_->NextDeadline() > now && !machine_->HasGarbage()) return;
   expiry_ = Expiry::kQueued;
-  proposer_->SubmitInternal({.request = {}, .body = ExpireCommand{.max = kExpireMax}});
+  expire_began_micros_ = executor_->MonotonicMicros();
+  const auto step = static_cast<uint32_t>(
+      std::clamp(expire_took_micros_ / kCommitMicrosPerExpiredJob, kExpireStepMin, kExpireStepMax));
+  proposer_->SubmitInternal({.request = {}, .body = ExpireCommand{.max = step}});
 }
 
 // Marks only go beside other commands, so that an idle shard logs nothing.
@@ -60,6 +67,7 @@ void LeaderCommands::Proposed(LogPosition position) {
 void LeaderCommands::Applied(LogPosition position) {
   if (expiry_ != Expiry::kProposed || position.index < expire_index_) return;
   expiry_ = Expiry::kIdle;
+  expire_took_micros_ = executor_->MonotonicMicros() - expire_began_micros_;
   has_backlog_ = machine_->HasGarbage() || machine_->NextDeadline() <= machine_->now();
 }
 

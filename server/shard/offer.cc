@@ -20,11 +20,12 @@ bool MayFindJob(const Machine& machine, std::string_view queue) {
   return AvailableJobs(machine, queue) > 0;
 }
 
-Offer OfferNow(const Machine& machine, const std::vector<std::string>& queues, uint32_t max) {
+Offer OfferNow(const Machine& machine, const std::vector<std::string>& queues, uint32_t max,
+               LogTime now) {
   Offer offer;
   for (const std::string& name : queues) {
-    const uint64_t jobs = std::min<uint64_t>(AvailableJobs(machine, name), max);
-    if (jobs == 0) continue;
+    if (!MayFindJob(machine, name)) continue;
+    const uint64_t jobs = std::min<uint64_t>(AvailableJobs(machine, name, now), max);
     const SetRef set = machine.StateSet(machine.FindQueue(name)->id, JobState::kReady);
     for (const Job& job : machine.HotRange(set, SetKey::Min(), jobs)) {
       offer.heads.push_back({job.priority, job.created, job.id});

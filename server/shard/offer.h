@@ -31,7 +31,9 @@ struct Offer {
 using OfferDone = absl::AnyInvocable<void(absl::StatusOr<Offer>) &&>;
 
 // At most `max` heads. Jobs that are not in memory count as one head that comes first.
-Offer OfferNow(const Machine& machine, const std::vector<std::string>& queues, uint32_t max);
+// `now` counts for rate tokens: the machine's time stands still in an idle shard.
+Offer OfferNow(const Machine& machine, const std::vector<std::string>& queues, uint32_t max,
+               LogTime now);
 
 // How many more leases the queue's limits allow now, whether or not jobs are ready. Every limit on
 // hand-outs belongs here, or waiting reserves are woken for nothing.

@@ -1,5 +1,9 @@
 #include "server/shard/shard_flush.h"
 
+#include <algorithm>
+#include <utility>
+#include <vector>
+
 #include "base/check.h"
 #include "base/mutant.h"
 
@@ -8,11 +12,27 @@ namespace {
 
 // Applied entries that the log of a shard that keeps nothing may hold.
 constexpr uint64_t kUnkeptEntriesMax = 16;
+constexpr size_t kFlushedSliceRows = 512;
+// Evicting a row takes less than a microsecond.
+constexpr size_t kFlushedRowsPerMicro = 2;
+
+// Takes up to `rows` from the end, and returns those that are still durable.
+template <class Row, class IsDirty>
+std::vector<Row> TakeDurableRows(std::vector<Row>* all, size_t rows, const IsDirty& is_dirty) {
+  std::vector<Row> taken;
+  for (; rows > 0 && !all->empty(); --rows, all->pop_back()) {
+    if (!is_dirty(all->back())) taken.push_back(std::move(all->back()));
+  }
+  if (all->empty()) all->shrink_to_fit();
+  return taken;
+}
 
 }  // namespace
 
 void ShardFlush::Restored(LogIndex applied) {
   restored_ = true;
+  unreported_jobs_.clear();
+  unreported_keys_.clear();
   flushed_ = frozen_ = applied;
 }
 
@@ -38,13 +58,42 @@ void ShardFlush::ResumeFreeze() {
 
 std::shared_ptr<const Generation> ShardFlush::Flushed() {
   CHECK(parts_.executor->IsCurrent());
+  if (report_planned_) ReportSome(SIZE_MAX);
   DirtyOverlay::Released released = parts_.overlay->Release();
   StoreChanged();
-  parts_.machine->Flushed(released.jobs, released.dedups);
+  unreported_jobs_ = std::move(released.jobs);
+  unreported_keys_ = std::move(released.dedups);
+  if (ReportSome(kFlushedSliceRows)) ReportRestLater();
   flushed_ = frozen_;
   log_->Flushed(flushed_);
   CountBytes();
   return std::move(released.retired);
+}
+
+bool ShardFlush::ReportSome(size_t rows) {
+  const DirtyOverlay& overlay = *parts_.overlay;
+  const std::vector<JobId> jobs =
+      TakeDurableRows(&unreported_jobs_, rows, [&](JobId id) { return overlay.IsDirty(id); });
+  const std::vector<DedupRef> keys =
+      TakeDurableRows(&unreported_keys_, rows,
+                      [&](const DedupRef& ref) { return overlay.IsDirty(ref.queue, ref.key); });
+  const bool more = !unreported_jobs_.empty() || !unreported_keys_.empty();
+  parts_.machine->Flushed(jobs, keys, more ? FlushedPart::kMoreFollow : FlushedPart::kLast);
+  return more;
+}
+
+// A timer, unlike a task, lets the loop poll its sockets first. A busy loop has long turns, so its
+// slices are larger, or eviction would fall behind.
+void ShardFlush::ReportRestLater() {
+  if (std::exchange(report_planned_, true)) return;
+  const int64_t since = parts_.executor->MonotonicMicros();
+  parts_.executor->RunAt(since, [this, since] {
+    report_planned_ = false;
+    const auto waited = static_cast<size_t>(parts_.executor->MonotonicMicros() - since);
+    const size_t rows =
+        std::clamp(waited * kFlushedRowsPerMicro, kFlushedSliceRows, 16 * kFlushedSliceRows);
+    if (ReportSome(rows)) ReportRestLater();
+  });
 }
 
 void ShardFlush::OthersFlushed() {

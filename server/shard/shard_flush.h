@@ -3,16 +3,20 @@
 //
 //   Freeze ──▶ (the flusher writes the frozen generation) ──▶ Flushed
 //
+// Flushed jobs then leave memory in slices, so that commands run in between.
+//
 // Thread-safety: loop-bound with its shard. Ownership: what Parts points to outlives it.
 
 #ifndef HOLDFAST_SERVER_SHARD_SHARD_FLUSH_H_
 #define HOLDFAST_SERVER_SHARD_SHARD_FLUSH_H_
 
 #include <atomic>
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <memory>
 #include <utility>
+#include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "base/executor.h"
@@ -30,7 +34,7 @@ namespace holdfast {
 class ShardFlush {
  public:
   struct Parts {
-    const Executor* executor = nullptr;
+    Executor* executor = nullptr;
     Machine* machine = nullptr;
     DirtyOverlay* overlay = nullptr;
     Applier* applier = nullptr;
@@ -72,6 +76,9 @@ class ShardFlush {
 
  private:
   void StoreChanged();
+  // Reports up to `rows` of the unreported jobs and keys to the machine. False if that was all.
+  bool ReportSome(size_t rows);
+  void ReportRestLater();
 
   const Parts parts_;
   ReplicatedLog* log_ = nullptr;
@@ -80,6 +87,9 @@ class ShardFlush {
   LogIndex frozen_;
   FreezeDone freeze_;  // waits for the end of an entry
   uint64_t counted_bytes_ = 0;
+  std::vector<JobId> unreported_jobs_;
+  std::vector<DedupRef> unreported_keys_;
+  bool report_planned_ = false;
 };
 
 }  // namespace holdfast

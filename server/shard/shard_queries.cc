@@ -99,12 +99,13 @@ void ShardQueries::LoadOffer(std::vector<std::string> queues, uint32_t max, Offe
   auto& reserve = command.body.emplace<ReserveCommand>();
   reserve.queues.assign(queues.begin(), queues.end());
   reserve.max = max;
-  Needs needs = machine_->NeedsOf(command, parts_.leadership->Now());
-  if (needs.empty()) return std::move(done)(OfferNow(*machine_, queues, max));
-  parts_.applier->Load(std::move(needs),
-                       [this, queues = std::move(queues), max, done = std::move(done)]() mutable {
-                         std::move(done)(OfferNow(*machine_, queues, max));
-                       });
+  const LogTime now = parts_.leadership->Now();
+  Needs needs = machine_->NeedsOf(command, now);
+  if (needs.empty()) return std::move(done)(OfferNow(*machine_, queues, max, now));
+  parts_.applier->Load(std::move(needs), [this, queues = std::move(queues), max, now,
+                                          done = std::move(done)]() mutable {
+    std::move(done)(OfferNow(*machine_, queues, max, now));
+  });
 }
 
 void ShardQueries::Answer(const JobQuery& query, QueryDone done) {
@@ -292,7 +293,9 @@ void ShardQueries::Answer(const QueueListQuery& query, QueryDone done) {
   if (!behind && !query.prefix.empty() && machine_->FindQueue(query.prefix) != nullptr) {
     result.queues.push_back(*machine_->FindQueue(query.prefix));
   }
-  for (const std::string& name : machine_->ListQueues(after, size_t{query.limit} + 1)) {
+  const std::vector<std::string> names = machine_->ListQueues(after, size_t{query.limit} + 1);
+  result.queues.reserve(names.size() + 1);
+  for (const std::string& name : names) {
     if (!name.starts_with(query.prefix)) break;
     result.queues.push_back(*machine_->FindQueue(name));
   }
