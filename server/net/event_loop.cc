@@ -92,6 +92,7 @@ void EventLoop::Unwatch(int fd, Watcher* watcher) {
       events_[static_cast<size_t>(i)].data.ptr = nullptr;
     }
   }
+  if (std::exchange(watcher->postponed_events_, 0) != 0) hang_ups_.erase(watcher->postponed_at_);
   if (!watcher->wants_turn_end_) return;
   std::replace(turn_ends_.begin(), turn_ends_.end(), watcher, static_cast<Watcher*>(nullptr));
   std::replace(ending_.begin(), ending_.end(), watcher, static_cast<Watcher*>(nullptr));
@@ -104,7 +105,7 @@ void EventLoop::AtTurnEnd(Watcher* watcher) {
 }
 
 int EventLoop::TimeoutMillis() const {
-  if (!turn_ends_.empty()) return 0;
+  if (!turn_ends_.empty() || !hang_ups_.empty()) return 0;
   if (timers_.empty()) return -1;
   const int64_t ahead = timers_.next_micros() - MonotonicMicros();
   // Rounded up: never early.
@@ -125,6 +126,31 @@ void EventLoop::Wait() {
     waiting_ = false;
   }
   events_end_ = std::max(count, 0);
+}
+
+void EventLoop::RunEvents() {
+  // The share grows with the backlog, so that new hang-ups cannot outrun it.
+  size_t room = std::max(kHangUpsPerTurn, hang_ups_.size() / events_.size());
+  event_ = 0;  // for Unwatch
+  for (; room > 0 && !hang_ups_.empty(); --room) {
+    Watcher* const watcher = hang_ups_.front();
+    hang_ups_.pop_front();
+    watcher->OnEvents(std::exchange(watcher->postponed_events_, 0));
+  }
+  for (; event_ < events_end_; ++event_) {
+    const epoll_event event = events_[static_cast<size_t>(event_)];
+    auto* const watcher = static_cast<Watcher*>(event.data.ptr);
+    if (watcher == nullptr) continue;
+    const bool hangs_up = (event.events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR)) != 0;
+    if (hangs_up && room == 0) {
+      if (watcher->postponed_events_ == 0)
+        watcher->postponed_at_ = hang_ups_.insert(hang_ups_.end(), watcher);
+      watcher->postponed_events_ |= event.events;
+      continue;
+    }
+    if (hangs_up) --room;
+    watcher->OnEvents(event.events);
+  }
 }
 
 bool EventLoop::RunTasks() {
@@ -161,10 +187,7 @@ void EventLoop::Run() {
   CHECK_EQ(epoll_ctl(epoll_, EPOLL_CTL_ADD, wake_, &wake), 0);
   while (!IsEnding()) {
     Wait();
-    for (event_ = 0; event_ < events_end_; ++event_) {
-      const epoll_event event = events_[static_cast<size_t>(event_)];
-      if (event.data.ptr != nullptr) static_cast<Watcher*>(event.data.ptr)->OnEvents(event.events);
-    }
+    RunEvents();
     for (int round = 0; round < kTaskRounds && RunTasks(); ++round) {
     }
     timers_.RunDue(MonotonicMicros());

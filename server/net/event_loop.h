@@ -22,6 +22,7 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <list>
 #include <string>
 #include <thread>
 #include <vector>
@@ -37,6 +38,8 @@ class EventLoop final : public Executor {
  public:
   static constexpr int kTaskRounds = 8;
   static constexpr int kSlowStepsPerTurn = 4;
+  // Further hang-ups wait for later turns, so that thousands of them do not delay other clients.
+  static constexpr size_t kHangUpsPerTurn = 16;
 
   class Watcher {
    public:
@@ -50,6 +53,8 @@ class EventLoop final : public Executor {
    private:
     friend class EventLoop;
     bool wants_turn_end_ = false;
+    uint32_t postponed_events_ = 0;  // not 0: it is in hang_ups_
+    std::list<Watcher*>::iterator postponed_at_;
   };
 
   // `name`: at most 15 characters, shown by ps and perf.
@@ -84,6 +89,7 @@ class EventLoop final : public Executor {
  private:
   void Run();
   void Wait();
+  void RunEvents();
   // False if there were none.
   bool RunTasks();
   void RunTurnEnds();
@@ -105,7 +111,8 @@ class EventLoop final : public Executor {
   std::array<epoll_event, 256> events_;
   int event_ = 0;  // the one that is being handled
   int events_end_ = 0;
-  int slow_steps_ = 0;  // requested in this turn
+  int slow_steps_ = 0;            // requested in this turn
+  std::list<Watcher*> hang_ups_;  // postponed, the oldest first
   std::vector<Watcher*> turn_ends_;
   std::vector<Watcher*> ending_;  // of turn_ends_, those that are being called
   std::vector<char> scratch_;

@@ -259,6 +259,30 @@ TEST_F(StreamTest, NothingIsTakenAfterFinish) {
   EXPECT_EQ(recorder_.input(), "quit");
 }
 
+TEST_F(StreamTest, RequestOvertakesManyHangUps) {
+  constexpr size_t kGone = 4 * EventLoop::kHangUpsPerTurn;
+  std::vector<Recorder> recorders(kGone);
+  std::vector<std::unique_ptr<Stream>> gone;
+  recorder_.take = [&](std::string_view bytes) {
+    EXPECT_FALSE(recorders.back().peer_done_);
+    gone.back()->Close();  // while its event waits
+    return bytes.size();
+  };
+  On([&] {
+    for (Recorder& recorder : recorders) {
+      int fds[2];
+      CHECK_EQ(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, fds), 0);
+      close(fds[0]);
+      gone.emplace_back(std::make_unique<Stream>(&loop_, fds[1], &recorder))->Start();
+    }
+    Send("x");
+    stream_->Start();
+  });
+  for (size_t i = 0; i + 1 < kGone; ++i) EXPECT_TRUE(recorders[i].Await(&Recorder::input_end_));
+  On([&] { gone.clear(); });
+  EXPECT_FALSE(recorders.back().peer_done_);
+}
+
 // tests/tls has the tests with real handshakes.
 class ImpatientTls final : public TlsAcceptor {
  public:
