@@ -36,8 +36,10 @@ Outcome Execute(const PutScheduleCommand& command, MachineParts* machine) {
   const ScheduleKey key = ScheduleNamedBy(command);
   const ScheduleRow* const before = schedules.Find(key);
   ScheduleRow row = before == nullptr ? ScheduleRow() : *before;
+  // A pause cannot repeat a tick, and it must get through while the schedule is catching up.
+  const bool pauses = command.next == LogTime::Never();
   if (row.version != command.expected_version ||
-      (before != nullptr && row.next != command.expected_next)) {
+      (before != nullptr && !pauses && row.next != command.expected_next)) {
     return Refused(OutcomeCode::kRecordChanged);
   }
   const uint64_t freed = before == nullptr ? 0 : ScheduleTable::BytesOf(key, row.spec);

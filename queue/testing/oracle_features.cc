@@ -111,10 +111,11 @@ Outcome Oracle::Do(const PutCatalogCommand& command) {
 Outcome Oracle::Do(const PutScheduleCommand& command) {
   const ScheduleKey key = {std::string(command.queue), std::string(command.name)};
   const auto old = schedules_.find(key);
-  const bool as_expected = old == schedules_.end()
-                               ? command.expected_version == 0
-                               : command.expected_version == old->second.version &&
-                                     command.expected_next == old->second.next;
+  const bool as_expected =
+      old == schedules_.end()
+          ? command.expected_version == 0
+          : command.expected_version == old->second.version &&
+                (command.next == LogTime::Never() || command.expected_next == old->second.next);
   if (!as_expected) return WithCode(OutcomeCode::kRecordChanged);
   if (QueueOrNew(command.queue) == nullptr) return WithCode(OutcomeCode::kTooManyQueues);
   ScheduleRow& row = schedules_[key];
