@@ -1,0 +1,34 @@
+// The other end of a connection, as its calls and the guard see it.
+//
+// Thread-safety: constant from the first call on, except for `guard_state`.
+
+#ifndef HOLDFAST_RPC_CONNECTION_H_
+#define HOLDFAST_RPC_CONNECTION_H_
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <vector>
+
+namespace holdfast::rpc {
+
+struct Connection {
+  std::string peer = {};  // HOST:PORT or unix:PATH
+  bool tls = false;
+  // The names in a verified client certificate, the common name first.
+  std::vector<std::string> certificate_names = {};
+  // Unix time. 0: there is no client certificate.
+  int64_t certificate_expires_seconds = 0;
+  // The member that the certificate proves. 0: none.
+  uint64_t node_id = 0;
+  // Whether it may call the services between nodes.
+  bool may_be_node = false;
+  // The node is at its connection limit, and serves only operators and other nodes here.
+  bool beyond_limit = false;
+  // For the guard. All its callbacks for one connection run on one thread.
+  std::shared_ptr<void> guard_state = nullptr;
+};
+
+}  // namespace holdfast::rpc
+
+#endif  // HOLDFAST_RPC_CONNECTION_H_

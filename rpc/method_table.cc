@@ -1,0 +1,54 @@
+#include "rpc/method_table.h"
+
+#include <google/protobuf/message.h>
+
+#include <string>
+#include <string_view>
+
+#include "base/check.h"
+
+namespace holdfast::rpc {
+
+void MethodTable::Add(const Service* service) {
+  services_.push_back(service);
+  for (const Method& method : service->methods()) {
+    const bool is_new = methods_.emplace(method.path, &method).second;
+    CHECK(is_new);
+  }
+}
+
+const Method* MethodTable::Find(std::string_view path) const {
+  const auto it = methods_.find(path);
+  return it == methods_.end() ? nullptr : it->second;
+}
+
+grpc::Status MethodTable::Check(const Method* method, const Connection& connection) const {
+  if (method == nullptr) return options_.unknown_method;
+  if (method->audience == Audience::kClients && connection.beyond_limit)
+    return options_.beyond_limit;
+  if (method->audience == Audience::kNodes && !connection.may_be_node) {
+    return {grpc::StatusCode::PERMISSION_DENIED,
+            "This method requires a node certificate of this cluster."};
+  }
+  return {};
+}
+
+size_t MethodTable::MessageBytesMax(const Method& method) const {
+  // A probe's request holds one name, and anyone may send it.
+  return method.audience == Audience::kProbes ? 1024 : options_.message_bytes_max;
+}
+
+grpc::Status MethodTable::Parse(const Method& method, const Received& message, Message* out) const {
+  if (message.size <= MessageBytesMax(method) &&
+      out->ParseFromArray(message.bytes.data(), static_cast<int>(message.bytes.size()))) {
+    return {};
+  }
+  if (options_.explain_unreadable && method.audience != Audience::kProbes) {
+    return options_.explain_unreadable(*out, message);
+  }
+  return {grpc::StatusCode::INVALID_ARGUMENT, "The request is malformed, or has more than " +
+                                                  std::to_string(MessageBytesMax(method)) +
+                                                  " bytes."};
+}
+
+}  // namespace holdfast::rpc
