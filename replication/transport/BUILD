@@ -40,9 +40,11 @@ cc_library(
     hdrs = [
         "address_book.h",
         "name_resolver.h",
+        "secure_dialer.h",
     ],
     deps = [
         "//base:monotonic_time",
+        "//base:pure",
         "@absl//:base",
         "@absl//:functional",
         "@absl//:status",
@@ -134,6 +136,7 @@ cc_library(
         "//proto/google/rpc",
         "//proto/holdfast/peer/v1:peer",
         "//replication/raft:types",
+        "//rpc",
         "@absl//:base",
         "@absl//:containers",
         "@absl//:status",
@@ -164,8 +167,7 @@ cc_library(
         ":streams",
         ":wire",
         "//base:pure",
-        "//proto/holdfast/peer/v1:peer",
-        "@grpc//:grpc++",
+        "//rpc",
     ],
 )
 

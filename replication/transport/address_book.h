@@ -28,6 +28,7 @@
 #include "absl/time/time.h"
 #include "base/monotonic_time.h"
 #include "replication/transport/name_resolver.h"
+#include "replication/transport/secure_dialer.h"
 
 namespace holdfast {
 
@@ -35,6 +36,7 @@ class AddressBook {
  public:
   struct Options {
     absl::Duration apart = absl::Seconds(1);
+    const SecureDialer* dialer = nullptr;  // outlives the book
   };
   // Where to dial, as HOST:PORT with a number for the host; or why the name cannot be resolved.
   using Done = absl::AnyInvocable<void(const absl::StatusOr<std::string>&) &&>;
@@ -60,6 +62,9 @@ class AddressBook {
   // A connection to `target`, which Find gave for `address`, did not come up: the next Find gives
   // the name's next address, if it has several.
   void Failed(const std::string& address, const std::string& target);
+
+  // How to connect to the addresses. nullptr: in plaintext.
+  const SecureDialer* dialer() const { return options_.dialer; }
 
  private:
   struct Name {

@@ -51,16 +51,27 @@ grpc::ByteBuffer ToByteBuffer(const peer::v1::PeerFrame& frame) {
   return grpc::ByteBuffer(&slice, 1);
 }
 
-absl::Status ParseGreeting(const grpc::ByteBuffer& buffer, peer::v1::PeerFrame* frame) {
-  // A greeting is small: one that is not is not read.
-  constexpr size_t kGreetingBytesMax = 64 << 10;
-  std::vector<grpc::Slice> slices;
-  if (buffer.Length() > kGreetingBytesMax || !buffer.Dump(&slices).ok()) return Malformed();
+std::string EncodePeerFrame(const OutFrame& frame) {
   std::string bytes;
-  for (const grpc::Slice& slice : slices) {
-    bytes.append(reinterpret_cast<const char*>(slice.begin()), slice.size());
-  }
-  if (!frame->ParseFromString(bytes)) {
+  bytes.reserve(frame.size_bytes() + 12);
+  PutFixed8(&bytes, kRecordsTag);
+  PutVarint(&bytes, frame.size_bytes());
+  bytes.append(frame.head);
+  for (const ByteRange& range : frame.body) bytes.append(*range.owner, range.begin, range.size);
+  return bytes;
+}
+
+absl::Status ParseGreeting(const grpc::ByteBuffer& buffer, peer::v1::PeerFrame* frame) {
+  grpc::Slice slice;
+  if (!buffer.DumpToSingleSlice(&slice).ok()) return Malformed();
+  return ParseGreeting(std::string_view(reinterpret_cast<const char*>(slice.begin()), slice.size()),
+                       frame);
+}
+
+absl::Status ParseGreeting(std::string_view bytes, peer::v1::PeerFrame* frame) {
+  constexpr size_t kGreetingBytesMax = 64 << 10;
+  if (bytes.size() > kGreetingBytesMax) return Malformed();
+  if (!frame->ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
     return absl::InvalidArgumentError("malformed greeting from a node: not a PeerFrame");
   }
   return absl::OkStatus();
@@ -69,12 +80,23 @@ absl::Status ParseGreeting(const grpc::ByteBuffer& buffer, peer::v1::PeerFrame* 
 absl::Status ReceivedFrame::Parse(const grpc::ByteBuffer& buffer) {
   slices_.clear();
   views_.clear();
-  if (buffer.Length() > kFrameBytesMax || !buffer.Dump(&slices_).ok()) return Malformed();
+  if (!buffer.Dump(&slices_).ok()) return Malformed();
   views_.reserve(slices_.size());
   for (const grpc::Slice& slice : slices_) {
     views_.emplace_back(reinterpret_cast<const char*>(slice.begin()), slice.size());
   }
+  return Unwrap();
+}
+
+absl::Status ReceivedFrame::Parse(std::string_view bytes) {
+  views_ = {bytes};
+  return Unwrap();
+}
+
+absl::Status ReceivedFrame::Unwrap() {
   ScatteredReader reader(views_);
+  const size_t total = reader.remaining();
+  if (total > kFrameBytesMax) return Malformed();
   std::string tag;
   uint64_t size = 0;
   if (!reader.Append(1, &tag) || static_cast<uint8_t>(tag[0]) != kRecordsTag ||
@@ -82,7 +104,7 @@ absl::Status ReceivedFrame::Parse(const grpc::ByteBuffer& buffer) {
     return Malformed();
   }
   // The field is the rest of the message.
-  size_t skip = buffer.Length() - size;
+  size_t skip = total - size;
   for (std::string_view& view : views_) {
     const size_t here = std::min(skip, view.size());
     view.remove_prefix(here);

@@ -9,6 +9,7 @@
 #include <grpcpp/support/byte_buffer.h>
 #include <grpcpp/support/slice.h>
 
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -21,21 +22,29 @@ namespace holdfast {
 
 // A PeerFrame with `frame` as its records. The buffer shares the ranges' owners.
 grpc::ByteBuffer ToByteBuffer(OutFrame frame);
+// The same bytes, copied.
+std::string EncodePeerFrame(const OutFrame& frame);
 // A PeerFrame with a greeting.
 grpc::ByteBuffer ToByteBuffer(const peer::v1::PeerFrame& frame);
 
 // INVALID_ARGUMENT if it is no PeerFrame.
 absl::Status ParseGreeting(const grpc::ByteBuffer& buffer, peer::v1::PeerFrame* frame);
+absl::Status ParseGreeting(std::string_view bytes, peer::v1::PeerFrame* frame);
 
 // The records of one PeerFrame that was received.
 class ReceivedFrame {
  public:
   // INVALID_ARGUMENT if it is not a PeerFrame with records and nothing else.
   absl::Status Parse(const grpc::ByteBuffer& buffer);
+  // The same for bytes that outlive this object.
+  absl::Status Parse(std::string_view bytes);
   // Valid as long as this object.
   absl::Span<const std::string_view> records() const { return views_; }
 
  private:
+  // Narrows views_ from the whole message to its records.
+  absl::Status Unwrap();
+
   std::vector<grpc::Slice> slices_;
   std::vector<std::string_view> views_;
 };

@@ -1,9 +1,8 @@
 #include "replication/transport/inbound_stream.h"
 
-#include <grpcpp/server_context.h>
-
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "base/coding.h"
 #include "base/status_macros.h"
 #include "replication/transport/byte_buffer.h"
@@ -34,17 +33,18 @@ Refusal MalformedRefusal(const absl::Status& status) {
 }  // namespace
 
 InboundStream::InboundStream(const InboundEnvironment& environment, StreamKind kind,
-                             grpc::CallbackServerContext* context)
+                             rpc::Call* call)
     : environment_(environment),
       kind_(kind),
-      context_(context),
+      call_(call),
       reader_({.shards = environment.options->self.shards,
                .record_bytes_max = environment.options->record_bytes_max}),
       queue_(ReplyLimits(*environment.options, kind), environment.options->self.shards) {}
 
 InboundStream* InboundStream::Start(const InboundEnvironment& environment, StreamKind kind,
-                                    grpc::CallbackServerContext* context) {
-  std::shared_ptr<InboundStream> stream(new InboundStream(environment, kind, context));
+                                    rpc::Call* call) {
+  std::shared_ptr<InboundStream> stream(new InboundStream(environment, kind, call));
+  call->Observe(stream.get());
   stream->self_ = stream;
   environment.streams->Add();
   environment.dispatcher->After(
@@ -70,7 +70,7 @@ void InboundStream::Close(const grpc::Status& status) {
       greeting = phase_ == Phase::kGreeting;
       phase_ = Phase::kClosed;
       queue_.Clear();
-      Finish(status);
+      call_->Finish(status);
     }
   }
   // Whoever found it open has handed on what it had.
@@ -79,7 +79,7 @@ void InboundStream::Close(const grpc::Status& status) {
   if (const auto owner = environment_.owner.lock()) owner->OnGreetingOver();
 }
 
-void InboundStream::Abandon() { context_->TryCancel(); }
+void InboundStream::Abandon() { call_->Abort(grpc::Status::CANCELLED); }
 
 void InboundStream::OnCancel() { Close(grpc::Status::CANCELLED); }
 
@@ -90,8 +90,8 @@ void InboundStream::OnDone() {
   streams->Remove();
 }
 
-void InboundStream::OnReadDone(bool ok) {
-  if (!ok) return Close(grpc::Status::OK);
+void InboundStream::OnRead(const rpc::Received* message) {
+  if (message == nullptr) return Close(grpc::Status::OK);
   bool greeting = false;
   {
     absl::MutexLock lock(&mutex_);
@@ -99,21 +99,26 @@ void InboundStream::OnReadDone(bool ok) {
     greeting = phase_ == Phase::kGreeting;
   }
   if (greeting) {
-    Greet();
+    Greet(message->bytes);
   } else {
-    Receive();
+    Receive(message->bytes);
   }
 }
 
 void InboundStream::Refuse(const Refusal& refusal) { Close(ToStatus(refusal)); }
 
-void InboundStream::Greet() {
+void InboundStream::Greet(std::string_view bytes) {
   peer::v1::PeerFrame frame;
-  if (absl::Status status = ParseGreeting(reading_, &frame); !status.ok()) {
+  if (absl::Status status = ParseGreeting(bytes, &frame); !status.ok()) {
     return Refuse(MalformedRefusal(status));
   }
   if (!frame.has_hello()) {
     return Refuse({peer::v1::REFUSAL_REASON_MALFORMED, "the first message is not a greeting"});
+  }
+  const uint64_t claimed = frame.hello().identity().node_id();
+  if (const uint64_t proven = call_->connection().node_id; proven != 0 && proven != claimed) {
+    return Refuse({peer::v1::REFUSAL_REASON_WRONG_NODE,
+                   absl::StrCat("node ", claimed, " uses the certificate of node ", proven)});
   }
   const auto owner = environment_.owner.lock();
   if (owner == nullptr) {
@@ -124,27 +129,27 @@ void InboundStream::Greet() {
   replica_ = ReplicaId(frame.hello().identity().disk_id());
   peer::v1::PeerFrame answer;
   *answer.mutable_welcome() = MakeWelcome(environment_.options->self, frame.hello());
-  writing_buffer_ = ToByteBuffer(answer);
+  std::string encoded = answer.SerializeAsString();
   {
     absl::MutexLock lock(&mutex_);
     if (phase_ == Phase::kClosed) return;
     phase_ = Phase::kOpen;
     writing_ = true;
-    StartWrite(&writing_buffer_);
+    call_->StartWrite(std::move(encoded));
     busy_reading_ = false;
     ReadOnLocked();
   }
   owner->OnGreetingOver();
 }
 
-void InboundStream::Receive() {
+void InboundStream::Receive(std::string_view bytes) {
   ReceivedFrame frame;
   std::vector<Record> records;
-  absl::Status status = frame.Parse(reading_);
+  absl::Status status = frame.Parse(bytes);
   if (status.ok()) status = reader_.Read(frame.records(), &records);
   if (status.ok()) {
-    const size_t bytes = SizeBytes(records);
-    status = HandOn(std::move(records), bytes);
+    const size_t size = SizeBytes(records);
+    status = HandOn(std::move(records), size);
   }
   if (!status.ok()) return Refuse(MalformedRefusal(status));
   absl::MutexLock lock(&mutex_);
@@ -161,7 +166,7 @@ void InboundStream::ReadOnLocked() {
     return;
   }
   busy_reading_ = true;
-  StartRead(&reading_);
+  call_->StartRead();
 }
 
 bool InboundStream::BeginHandOn(size_t bytes, size_t requests) {
@@ -295,10 +300,10 @@ void InboundStream::Flush() {
       return;
     }
   }
-  writing_buffer_ = ToByteBuffer(std::move(frame));
+  std::string encoded = EncodePeerFrame(frame);
   absl::MutexLock lock(&mutex_);
   if (phase_ == Phase::kClosed) return;
-  StartWrite(&writing_buffer_);
+  call_->StartWrite(std::move(encoded));
   ReadOnLocked();
 }
 

@@ -6,19 +6,17 @@
 // more is.
 // Bounds: it stops reading while receive_bytes_max are with the loops, forwards_max requests are
 // unanswered, or the queue of replies is over its bound.
-// Thread-safety: thread-safe. Ownership: keeps itself until gRPC has let go of it.
+// Thread-safety: thread-safe. Ownership: keeps itself until the server has let go of it.
 
 #ifndef HOLDFAST_REPLICATION_TRANSPORT_INBOUND_STREAM_H_
 #define HOLDFAST_REPLICATION_TRANSPORT_INBOUND_STREAM_H_
-
-#include <grpcpp/support/byte_buffer.h>
-#include <grpcpp/support/server_callback.h>
 
 #include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
@@ -31,6 +29,7 @@
 #include "replication/transport/send_queue.h"
 #include "replication/transport/stream_count.h"
 #include "replication/transport/stream_kind.h"
+#include "rpc/call.h"
 
 namespace holdfast {
 
@@ -45,7 +44,7 @@ class InboundOwner {
                                        const std::shared_ptr<InboundStream>& stream) = 0;
   // It has been admitted, refused or broken: it counts among the strangers no longer.
   virtual void OnGreetingOver() = 0;
-  // gRPC has let go of the stream, which is about to be destroyed.
+  // The server has let go of the stream, which is about to be destroyed.
   virtual void OnGone(InboundStream* stream) = 0;
 };
 
@@ -56,17 +55,17 @@ struct InboundEnvironment {
   std::weak_ptr<InboundOwner> owner;
 };
 
-class InboundStream final : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>,
+class InboundStream final : private rpc::Observer,
                             public std::enable_shared_from_this<InboundStream> {
  public:
-  // Begins to read. `context` is gRPC's, of the call.
+  // Begins to read.
   static InboundStream* Start(const InboundEnvironment& environment, StreamKind kind,
-                              grpc::CallbackServerContext* context);
+                              rpc::Call* call);
 
   // Ends it with this status, if it has not ended.
   void Close(const grpc::Status& status);
-  // Makes gRPC let go of a stream that has been closed, also if the other end takes nothing any
-  // more, not even how it ended. REQUIRES: OnGone has not been called, nor returns meanwhile.
+  // Makes the server let go of a stream that has been closed, also if the other end takes nothing
+  // any more, not even how it ended. REQUIRES: OnGone has not been called, nor returns meanwhile.
   void Abandon();
   // Queues a record for the dialer; false if the stream has ended or, but for replies to forwards,
   // its queue is full.
@@ -75,17 +74,16 @@ class InboundStream final : public grpc::ServerBidiReactor<grpc::ByteBuffer, grp
  private:
   enum class Phase : uint8_t { kGreeting, kOpen, kClosed };
 
-  InboundStream(const InboundEnvironment& environment, StreamKind kind,
-                grpc::CallbackServerContext* context);
+  InboundStream(const InboundEnvironment& environment, StreamKind kind, rpc::Call* call);
 
-  void OnReadDone(bool ok) override;
+  void OnRead(const rpc::Received* message) override;
   void OnWriteDone(bool ok) override;
   void OnCancel() override;
   void OnDone() override;
 
-  void Greet();
+  void Greet(std::string_view bytes);
   void Refuse(const Refusal& refusal);
-  void Receive();
+  void Receive(std::string_view bytes);
   // The kinds of records that this stream carries, decoded and handed on.
   absl::Status HandOn(std::vector<Record> records, size_t bytes);
   absl::Status HandOnMessages(std::vector<Record> records, size_t bytes);
@@ -102,13 +100,10 @@ class InboundStream final : public grpc::ServerBidiReactor<grpc::ByteBuffer, grp
 
   const InboundEnvironment environment_;
   const StreamKind kind_;
-  grpc::CallbackServerContext* const context_;  // valid until OnDone
-  std::shared_ptr<InboundStream> self_;         // until OnDone
+  rpc::Call* const call_;                // valid until OnDone
+  std::shared_ptr<InboundStream> self_;  // until OnDone
 
-  // Of the thread that handles a read, or a write.
-  grpc::ByteBuffer reading_;
-  FrameReader reader_;
-  grpc::ByteBuffer writing_buffer_;
+  FrameReader reader_;  // on the call's loop
   // Set by the greeting, before kOpen.
   NodeId from_;
   ReplicaId replica_;

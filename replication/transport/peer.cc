@@ -58,7 +58,7 @@ size_t At(StreamKind kind) { return static_cast<size_t>(kind); }
 Peer::Peer(NodeId node, const LinkEnvironment& environment)
     : node_(node),
       environment_(environment),
-      channels_(environment.options),
+      channels_(environment.options, node),
       since_micros_(WallMicros()) {}
 
 std::shared_ptr<Peer> Peer::Make(NodeId node, const LinkEnvironment& environment) {

@@ -3,34 +3,21 @@
 #include <utility>
 
 #include "base/check.h"
-#include "proto/holdfast/peer/v1/peer.grpc.pb.h"
 #include "replication/transport/transport_core.h"
+#include "rpc/service.h"
 
 namespace holdfast {
 namespace {
 
-using Reactor = grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>;
-
-// The generated service with all methods raw: a stream gives and takes whole buffers.
-using RawService = peer::v1::Peer::WithRawCallbackMethod_Control<
-    peer::v1::Peer::WithRawCallbackMethod_Append<peer::v1::Peer::WithRawCallbackMethod_Forward<
-        peer::v1::Peer::WithRawCallbackMethod_Snapshot<peer::v1::Peer::Service>>>>;
-
-class PeerService final : public RawService {
+class PeerService final : public rpc::Service {
  public:
-  explicit PeerService(std::shared_ptr<TransportCore> core) : core_(std::move(core)) {}
-
-  Reactor* Control(grpc::CallbackServerContext* context) override {
-    return core_->Accept(StreamKind::kControl, context);
-  }
-  Reactor* Append(grpc::CallbackServerContext* context) override {
-    return core_->Accept(StreamKind::kAppend, context);
-  }
-  Reactor* Forward(grpc::CallbackServerContext* context) override {
-    return core_->Accept(StreamKind::kForward, context);
-  }
-  Reactor* Snapshot(grpc::CallbackServerContext* context) override {
-    return core_->Accept(StreamKind::kSnapshot, context);
+  explicit PeerService(std::shared_ptr<TransportCore> core)
+      : Service("holdfast.peer.v1.Peer", rpc::Audience::kNodes), core_(std::move(core)) {
+    ServeStream("Control", [this](rpc::Call* call) { core_->Accept(StreamKind::kControl, call); });
+    ServeStream("Append", [this](rpc::Call* call) { core_->Accept(StreamKind::kAppend, call); });
+    ServeStream("Forward", [this](rpc::Call* call) { core_->Accept(StreamKind::kForward, call); });
+    ServeStream("Snapshot",
+                [this](rpc::Call* call) { core_->Accept(StreamKind::kSnapshot, call); });
   }
 
  private:
@@ -45,7 +32,7 @@ PeerTransport::PeerTransport(TransportOptions options)
 
 PeerTransport::~PeerTransport() { Stop(); }
 
-grpc::Service* PeerTransport::service() { return service_.get(); }
+rpc::Service* PeerTransport::service() { return service_.get(); }
 
 void PeerTransport::Start(const std::string& address) { core_->Start(address); }
 

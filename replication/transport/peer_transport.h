@@ -45,9 +45,9 @@
 #include "base/types.h"
 #include "replication/transport/peer_types.h"
 
-namespace grpc {
+namespace holdfast::rpc {
 class Service;
-}
+}  // namespace holdfast::rpc
 
 namespace holdfast::peer::v1 {
 class Hello;
@@ -168,10 +168,10 @@ class PeerTransport {
   PeerTransport(const PeerTransport&) = delete;
   PeerTransport& operator=(const PeerTransport&) = delete;
 
-  // To be registered with the grpc::ServerBuilder of the port that also serves clients. Owned by
+  // To be registered with the method table of the port that also serves clients. Owned by
   // this object, which must outlive the server. The server must take messages of 16 MiB, and pings
   // at intervals shorter than keepalive_time_micros.
-  grpc::Service* service();
+  rpc::Service* service();
   // Takes streams from now on: `address` is where the others reach this node, which may be known
   // only when the server listens. REQUIRES: called once, before SetPeers.
   void Start(const std::string& address);
@@ -206,7 +206,7 @@ class PeerTransport {
 
  private:
   std::shared_ptr<TransportCore> core_;
-  std::unique_ptr<grpc::Service> service_;
+  std::unique_ptr<rpc::Service> service_;
 };
 
 }  // namespace holdfast

@@ -10,13 +10,6 @@
 namespace holdfast {
 namespace {
 
-// Ends a call at once.
-class RefusedStream final : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer> {
- public:
-  explicit RefusedStream(const Refusal& refusal) { Finish(ToStatus(refusal)); }
-  void OnDone() override { delete this; }
-};
-
 // How long a stop waits for the other ends to take how their streams ended.
 constexpr absl::Duration kStopPatience = absl::Milliseconds(500);
 
@@ -132,25 +125,22 @@ void TransportCore::Stop() {
   streams_->AwaitNone(absl::InfiniteDuration());
 }
 
-grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>* TransportCore::Accept(
-    StreamKind kind, grpc::CallbackServerContext* context) {
+void TransportCore::Accept(StreamKind kind, rpc::Call* call) {
   absl::MutexLock lock(&mutex_);
   if (!started_ || stopping_) {
-    return new RefusedStream(
-        {peer::v1::REFUSAL_REASON_STOPPING, "the node is starting or stopping"});
+    return call->Finish(
+        ToStatus({peer::v1::REFUSAL_REASON_STOPPING, "the node is starting or stopping"}));
   }
   if (strangers_ >= options_.strangers_max) {
-    return new RefusedStream({peer::v1::REFUSAL_REASON_TOO_MANY_STREAMS,
-                              "too many new connections are waiting for their greeting"});
+    return call->Finish(ToStatus({peer::v1::REFUSAL_REASON_TOO_MANY_STREAMS,
+                                  "too many new connections are waiting for their greeting"}));
   }
   ++strangers_;
   const InboundEnvironment environment = {.options = &options_,
                                           .dispatcher = &dispatcher_,
                                           .streams = streams_,
                                           .owner = weak_from_this()};
-  InboundStream* stream = InboundStream::Start(environment, kind, context);
-  accepted_.insert(stream);
-  return stream;
+  accepted_.insert(InboundStream::Start(environment, kind, call));
 }
 
 std::optional<Refusal> TransportCore::Admit(const peer::v1::Hello& hello, StreamKind kind,

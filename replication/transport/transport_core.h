@@ -39,8 +39,7 @@ class TransportCore final : public InboundOwner,
   void SetPeers(PeerPlaces places);
   void Stop();
   // A stream that somebody has begun to dial.
-  grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>* Accept(
-      StreamKind kind, grpc::CallbackServerContext* context);
+  void Accept(StreamKind kind, rpc::Call* call);
 
   // nullptr: no such peer.
   std::shared_ptr<Peer> Find(NodeId node) const;

@@ -47,21 +47,20 @@ cc_library(
 )
 
 cc_library(
-    name = "gated_service",
+    name = "request_gate",
     srcs = [
         "message_fault.cc",
         "request_gate.cc",
     ],
     hdrs = [
-        "gated_service.h",
         "message_fault.h",
         "request_gate.h",
     ],
     deps = [
         ":failure",
         "//base:pure",
+        "//rpc",
         "@absl//:strings",
-        "@grpc//:grpc++",
         "@protobuf",
     ],
 )
@@ -112,7 +111,7 @@ cc_test(
     size = "small",
     srcs = ["message_fault_test.cc"],
     deps = [
-        ":gated_service",
+        ":request_gate",
         "//base:pure",
         "//proto/holdfast/v1",
         "@gtest",

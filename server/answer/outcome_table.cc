@@ -56,9 +56,19 @@ constexpr Answer kOutcomes[] = {
      "A value is out of its range; nothing was done."},
     {Code::kOk, "", "(command)", 200, "Partly done: each item has its own result."},
     {Code::kAborted, "CLUSTER_CHANGED", "INTERNAL_ERROR", 500,
-     "The members of the cluster changed in the meantime; nothing was done."},
+     "The members of the cluster, or the record to be written, changed in the meantime; nothing "
+     "was done."},
+    {Code::kResourceExhausted, "RESERVED_LIMIT", "NOT_FOUND", 403,
+     "The queue is on hold, or has reached its max_rate.", kQueuePauseMs},
+    {Code::kNotFound, "SCHEDULE_NOT_FOUND", "-", 404, "There is no such schedule."},
+    {Code::kResourceExhausted, "TOO_MANY_SCHEDULES", "-", 507,
+     "There is no room for another schedule; nothing was done."},
+    {Code::kResourceExhausted, "CATALOG_FULL", "-", 507,
+     "There is no room for another token or task; nothing was done."},
+    {Code::kInternal, "INTERNAL_ERROR", "INTERNAL_ERROR", 500,
+     "This is a defect of Holdfast."},  // only the leader sends ticks
 };
-static_assert(std::size(kOutcomes) == static_cast<size_t>(OutcomeCode::kRecordChanged) + 1);
+static_assert(std::size(kOutcomes) == static_cast<size_t>(OutcomeCode::kTickNotDue) + 1);
 
 // By Trouble's numbers.
 constexpr Answer kTroubleRows[] = {
@@ -81,11 +91,24 @@ constexpr Answer kTroubleRows[] = {
      "The cluster would lose its majority, or is not in the state that the change requires; "
      "nothing was done."},
     {Code::kAborted, "CLUSTER_CHANGED", "INTERNAL_ERROR", 500,
-     "The members of the cluster changed in the meantime; nothing was done."},
+     "The members of the cluster, or the record to be written, changed in the meantime; nothing "
+     "was done."},
     {Code::kFailedPrecondition, "FEATURE_LEVEL_TOO_LOW", "INTERNAL_ERROR", 409,
      "The cluster's feature level is too low for this; nothing was done. `holdfast cluster "
      "upgrade` "
      "raises it."},
+    {Code::kUnauthenticated, "NOT_AUTHENTICATED", "NOT_AUTHENTICATED", 401,
+     "The credentials are missing, wrong, expired or revoked; nothing was done."},
+    {Code::kPermissionDenied, "NOT_PERMITTED", "NOT_PERMITTED", 403,
+     "The caller lacks a permission; nothing was done."},
+    {Code::kResourceExhausted, "IDENTITY_LIMIT", "OUT_OF_MEMORY", 429,
+     "The caller has reached a limit of its identity; nothing was done.", kQueuePauseMs},
+    {Code::kNotFound, "TOKEN_NOT_FOUND", "-", 404, "There is no such access token."},
+    {Code::kAlreadyExists, "TOKEN_EXISTS", "-", 409,
+     "An access token with that name exists; nothing was done."},
+    {Code::kNotFound, "TASK_NOT_FOUND", "-", 404, "There is no such bulk task."},
+    {Code::kResourceExhausted, "TOO_MANY_TASKS", "-", 429,
+     "Too many bulk tasks are running; nothing was done."},
 };
 static_assert(std::size(kTroubleRows) == kTroubles);
 
@@ -130,6 +153,7 @@ Trouble TroubleOf(const absl::Status& status) {
     case Code::kInvalidArgument:
       return Trouble::kInvalidField;
     case Code::kResourceExhausted:
+      if (status.GetPayload(kIdentityLimitPayload).has_value()) return Trouble::kIdentityLimit;
       return IsDiskFullError(status) ? Trouble::kDiskFull : Trouble::kOverloaded;
     case Code::kUnavailable:
       return Trouble::kUnavailable;
@@ -147,6 +171,10 @@ Trouble TroubleOf(const absl::Status& status) {
       return Trouble::kChanged;
     case Code::kUnimplemented:
       return Trouble::kNeedsUpgrade;
+    case Code::kUnauthenticated:
+      return Trouble::kNotAuthenticated;
+    case Code::kPermissionDenied:
+      return Trouble::kNotPermitted;
     default:
       return Trouble::kInternal;
   }

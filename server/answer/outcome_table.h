@@ -33,8 +33,18 @@ enum class Trouble : uint8_t {
   kRefused = 9,        // it does not fit what is there: a change of the cluster's members
   kChanged = 10,       // others changed the same meanwhile
   kNeedsUpgrade = 11,  // a feature that the cluster's level does not have yet
+  kNotAuthenticated = 12,
+  kNotPermitted = 13,
+  kIdentityLimit = 14,
+  kTokenNotFound = 15,
+  kTokenExists = 16,
+  kTaskNotFound = 17,
+  kTooManyTasks = 18,
 };
-inline constexpr int kTroubles = 12;
+inline constexpr int kTroubles = 19;
+
+// A RESOURCE_EXHAUSTED status with a payload of this name is a kIdentityLimit.
+inline constexpr char kIdentityLimitPayload[] = "holdfast/identity-limit";
 
 // How one outcome or trouble is told.
 struct Answer {

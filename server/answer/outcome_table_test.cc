@@ -87,12 +87,13 @@ TEST(OutcomeTable, TheEnumPromisesRetryInfoWhereThereIsOne) {
   }
 }
 
-// Of the refusals for lack of room, only that of queues does not pass by itself.
+// A limit on queues, schedules, tokens or tasks does not pass by itself.
 TEST(OutcomeTable, WaitingHelpsWhereRoomOrANodeIsMissing) {
   for (const Answer& answer : AllAnswers()) {
-    const bool passes = (answer.status == absl::StatusCode::kResourceExhausted &&
-                         answer.reason != "TOO_MANY_QUEUES") ||
-                        answer.status == absl::StatusCode::kUnavailable;
+    const bool passes =
+        (answer.status == absl::StatusCode::kResourceExhausted &&
+         !answer.reason.starts_with("TOO_MANY_") && answer.reason != "CATALOG_FULL") ||
+        answer.status == absl::StatusCode::kUnavailable;
     EXPECT_EQ(answer.retry_after_ms > 0, passes) << answer.reason;
   }
 }

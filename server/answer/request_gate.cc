@@ -1,37 +1,31 @@
 #include "server/answer/request_gate.h"
 
-#include <grpcpp/support/proto_buffer_reader.h>
+#include <google/protobuf/io/zero_copy_stream_impl_lite.h>
+#include <google/protobuf/message.h>
+
+#include <memory>
 
 #include "absl/strings/str_cat.h"
 #include "server/answer/message_fault.h"
 
 namespace holdfast {
 
-Violation RequestGate::Parse(grpc::ByteBuffer* bytes, google::protobuf::Message* out) const {
-  const size_t size = bytes->Length();
-  if (size > message_bytes_max_) {
-    return MakeViolation(kWholeMessage,
-                         absl::StrCat("has ", size, " bytes, more than ", message_bytes_max_,
-                                      " (NodeInfo.message_bytes_max)"));
+Violation RequestGate::Parse(const rpc::Received& message, rpc::Message* out) const {
+  if (message.size <= message_bytes_max_ &&
+      out->ParseFromArray(message.bytes.data(), static_cast<int>(message.bytes.size()))) {
+    return nullptr;
   }
-  bool parsed = false;
-  {
-    grpc::ProtoBufferReader reader(bytes);
-    parsed = reader.status().ok() && out->ParseFromZeroCopyStream(&reader);
-  }
-  if (!parsed) {
-    grpc::ProtoBufferReader reader(bytes);
-    return std::make_unique<FieldError>(FindFault(*out->GetDescriptor(), &reader));
-  }
-  bytes->Clear();
-  return nullptr;
+  return std::make_unique<FieldError>(Explain(*out, message));
 }
 
-std::optional<Failure> RequestGate::Admit(grpc::ByteBuffer* bytes,
-                                          google::protobuf::Message* out) const {
-  if (closed_.load(std::memory_order_relaxed)) return DrainingFailure();
-  if (const Violation violation = Parse(bytes, out)) return FailureOf(*violation);
-  return std::nullopt;
+FieldError RequestGate::Explain(const rpc::Message& type, const rpc::Received& message) const {
+  if (message.size > message_bytes_max_) {
+    return {kWholeMessage, absl::StrCat("has ", message.size, " bytes, more than ",
+                                        message_bytes_max_, " (NodeInfo.message_bytes_max)")};
+  }
+  google::protobuf::io::ArrayInputStream bytes(message.bytes.data(),
+                                               static_cast<int>(message.bytes.size()));
+  return FindFault(*type.GetDescriptor(), &bytes);
 }
 
 }  // namespace holdfast

@@ -153,7 +153,7 @@ cc_library(
         "//base:version",
         "//proto/holdfast/backup/v1:backup",
         "//server/answer:failure",
-        "//server/answer:gated_service",
+        "//rpc",
         "//server/cluster:disk_reserve",
         "//server/cluster:membership",
         "//server/net:event_loop",

@@ -53,10 +53,11 @@ BackupSessions::Parts SessionParts(const BackupService::Parts& node, const Execu
 }  // namespace
 
 BackupService::BackupService(const Parts& parts)
-    : GatedService(&request_gate_), sessions_(SessionParts(parts, &loop_)) {
-  Serve(&BackupService::BeginBackup);
-  Serve(&BackupService::ReadBackup);
-  Serve(&BackupService::EndBackup);
+    : Service("holdfast.backup.v1.Backup", rpc::Audience::kOperators),
+      sessions_(SessionParts(parts, &loop_)) {
+  Serve("BeginBackup", &BackupService::BeginBackup);
+  Serve("ReadBackup", &BackupService::ReadBackup);
+  Serve("EndBackup", &BackupService::EndBackup);
   loop_.Post([this] { KeepExpiring(); });
 }
 
@@ -67,36 +68,31 @@ void BackupService::KeepExpiring() {
   loop_.RunAt(loop_.MonotonicMicros() + kExpireBackupsMicros, [this] { KeepExpiring(); });
 }
 
-BackupService::Unary* BackupService::Run(Context* context, std::function<absl::Status()> work) {
-  Unary* const reactor = context->DefaultReactor();
-  const auto finish = [this, reactor](const absl::Status& status) {
+void BackupService::Run(rpc::Call* call, std::function<absl::Status()> work) {
+  const auto finish = [this, call](const absl::Status& status) {
     --calls_;
-    reactor->Finish(status.ok() ? grpc::Status::OK : FailureOf(status).ToGrpc());
+    call->Finish(status.ok() ? grpc::Status::OK : FailureOf(status).ToGrpc());
   };
   if (++calls_ > kCallsMax) {
     finish(absl::ResourceExhaustedError("too many backup calls are waiting"));
   } else {
     loop_.Post([finish, work = std::move(work)] { finish(work()); });
   }
-  return reactor;
 }
 
-BackupService::Unary* BackupService::BeginBackup(Context* context,
-                                                 const backup::v1::BeginBackupRequest* request,
-                                                 backup::v1::BeginBackupResponse* response) {
-  return Run(context, [this, request, response] { return sessions_.Begin(*request, response); });
+void BackupService::BeginBackup(rpc::Call* call, const backup::v1::BeginBackupRequest* request,
+                                backup::v1::BeginBackupResponse* response) {
+  Run(call, [this, request, response] { return sessions_.Begin(*request, response); });
 }
 
-BackupService::Unary* BackupService::ReadBackup(Context* context,
-                                                const backup::v1::ReadBackupRequest* request,
-                                                backup::v1::ReadBackupResponse* response) {
-  return Run(context, [this, request, response] { return sessions_.Read(*request, response); });
+void BackupService::ReadBackup(rpc::Call* call, const backup::v1::ReadBackupRequest* request,
+                               backup::v1::ReadBackupResponse* response) {
+  Run(call, [this, request, response] { return sessions_.Read(*request, response); });
 }
 
-BackupService::Unary* BackupService::EndBackup(Context* context,
-                                               const backup::v1::EndBackupRequest* request,
-                                               backup::v1::EndBackupResponse*) {
-  return Run(context, [this, request] {
+void BackupService::EndBackup(rpc::Call* call, const backup::v1::EndBackupRequest* request,
+                              backup::v1::EndBackupResponse*) {
+  Run(call, [this, request] {
     sessions_.End(request->backup_id());
     return absl::OkStatus();
   });

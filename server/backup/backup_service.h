@@ -14,9 +14,8 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "proto/holdfast/backup/v1/backup.grpc.pb.h"
-#include "server/answer/gated_service.h"
-#include "server/answer/request_gate.h"
+#include "proto/holdfast/backup/v1/backup.pb.h"
+#include "rpc/service.h"
 #include "server/backup/backup_sessions.h"
 #include "server/cluster/membership.h"
 #include "server/net/event_loop.h"
@@ -25,7 +24,7 @@
 
 namespace holdfast {
 
-class BackupService final : public GatedService<backup::v1::Backup> {
+class BackupService final : public rpc::Service {
  public:
   static constexpr int kCallsMax = 32;
 
@@ -40,19 +39,18 @@ class BackupService final : public GatedService<backup::v1::Backup> {
   explicit BackupService(const Parts& parts);
   ~BackupService() override;
 
-  Unary* BeginBackup(Context* context, const backup::v1::BeginBackupRequest* request,
-                     backup::v1::BeginBackupResponse* response) override;
-  Unary* ReadBackup(Context* context, const backup::v1::ReadBackupRequest* request,
-                    backup::v1::ReadBackupResponse* response) override;
-  Unary* EndBackup(Context* context, const backup::v1::EndBackupRequest* request,
-                   backup::v1::EndBackupResponse* response) override;
+  void BeginBackup(rpc::Call* call, const backup::v1::BeginBackupRequest* request,
+                   backup::v1::BeginBackupResponse* response);
+  void ReadBackup(rpc::Call* call, const backup::v1::ReadBackupRequest* request,
+                  backup::v1::ReadBackupResponse* response);
+  void EndBackup(rpc::Call* call, const backup::v1::EndBackupRequest* request,
+                 backup::v1::EndBackupResponse* response);
 
  private:
   // Runs `work` on the thread, and finishes the call with its status.
-  Unary* Run(Context* context, std::function<absl::Status()> work);
+  void Run(rpc::Call* call, std::function<absl::Status()> work);
   void KeepExpiring();
 
-  const RequestGate request_gate_;
   std::atomic<int> calls_{0};
   EventLoop loop_{"backup"};
   BackupSessions sessions_;  // bound to the loop

@@ -13,6 +13,7 @@
 #include "base/check.h"
 #include "base/grpc_deadline.h"
 #include "base/status_macros.h"
+#include "proto/holdfast/peer/v1/peer.grpc.pb.h"
 #include "server/answer/failure.h"
 #include "server/cluster/early_server.h"
 #include "server/cluster/node_channel.h"
@@ -194,7 +195,9 @@ absl::StatusOr<std::optional<InitialCluster>> Decide(
 
 BootstrapService::BootstrapService(const Identity& identity, const std::vector<InitialNode>& nodes,
                                    JoinFn join)
-    : join_(std::move(join)) {
+    : Service("holdfast.peer.v1.Bootstrap", rpc::Audience::kNodes), join_(std::move(join)) {
+  Serve("Describe", &BootstrapService::Describe);
+  Serve("Join", &BootstrapService::Join);
   self_.set_node_id(identity.node.value());
   self_.set_disk_id(identity.disk.value());
   self_.set_shards(identity.cluster.shards);
@@ -215,50 +218,50 @@ BootstrapService::BootstrapService(const Identity& identity, const std::vector<I
   }
 }
 
-grpc::ServerUnaryReactor* BootstrapService::Describe(grpc::CallbackServerContext* context,
-                                                     const DescribeRequest* request,
-                                                     DescribeResponse* response) {
-  grpc::ServerUnaryReactor* const reactor = context->DefaultReactor();
+void BootstrapService::Describe(rpc::Call* call, const DescribeRequest* request,
+                                DescribeResponse* response) {
   if (request->to_node_id() == 0) {
-    reactor->Finish(FailureOf(absl::InvalidArgumentError("to_node_id is required")).ToGrpc());
+    call->Finish(FailureOf(absl::InvalidArgumentError("to_node_id is required")).ToGrpc());
   } else if (request->to_node_id() != self_.node_id()) {
-    reactor->Finish(FailureOf(RefuseGreeting(absl::StrCat(
-                                  "the address of node ", request->to_node_id(), " leads to node ",
-                                  self_.node_id(),
-                                  ": correct --initial-cluster, or the --node-id of that node")))
-                        .ToGrpc());
+    call->Finish(FailureOf(RefuseGreeting(absl::StrCat(
+                               "the address of node ", request->to_node_id(), " leads to node ",
+                               self_.node_id(),
+                               ": correct --initial-cluster, or the --node-id of that node")))
+                     .ToGrpc());
   } else {
     *response = self_;
-    reactor->Finish(grpc::Status::OK);
+    call->Finish(grpc::Status::OK);
   }
-  return reactor;
 }
 
-grpc::ServerUnaryReactor* BootstrapService::Join(grpc::CallbackServerContext* context,
-                                                 const peer::v1::JoinRequest* request,
-                                                 peer::v1::JoinResponse* response) {
-  grpc::ServerUnaryReactor* const reactor = context->DefaultReactor();
+void BootstrapService::Join(rpc::Call* call, const peer::v1::JoinRequest* request,
+                            peer::v1::JoinResponse* response) {
   if (request->node_id() == 0 || request->disk_id() == 0) {
-    reactor->Finish(
+    call->Finish(
         FailureOf(absl::InvalidArgumentError("node_id and disk_id are required and must not be 0"))
             .ToGrpc());
-    return reactor;
+    return;
+  }
+  if (const uint64_t proven = call->connection().node_id;
+      proven != 0 && proven != request->node_id()) {
+    const std::string why =
+        absl::StrCat("node ", request->node_id(), " uses the certificate of node ", proven);
+    return call->Finish(FailureOf(absl::FailedPreconditionError(why)).ToGrpc());
   }
   if (join_ == nullptr) {
-    reactor->Finish(
+    call->Finish(
         FailureOf(absl::UnavailableError("this node does not belong to a cluster yet")).ToGrpc());
-    return reactor;
+    return;
   }
   join_(NodeId(request->node_id()), DiskId(request->disk_id()), request->address(),
         LevelFrom(request->feature_level_max()),
-        [this, reactor, response](absl::StatusOr<std::string> members) {
-          if (!members.ok()) return reactor->Finish(FailureOf(members.status()).ToGrpc());
+        [this, call, response](absl::StatusOr<std::string> members) {
+          if (!members.ok()) return call->Finish(FailureOf(members.status()).ToGrpc());
           response->set_cluster_id(self_.cluster().cluster_id());
           response->set_shards(self_.cluster().shards());
           response->set_members(*std::move(members));
-          reactor->Finish(grpc::Status::OK);
+          call->Finish(grpc::Status::OK);
         });
-  return reactor;
 }
 
 absl::Status Bootstrap(const BootstrapOptions& options, DataDir* data) {
@@ -266,9 +269,10 @@ absl::Status Bootstrap(const BootstrapOptions& options, DataDir* data) {
   CHECK(!self.has_cluster());
   CHECK(!options.nodes.empty());
   BootstrapService service(self, options.nodes);
-  ASSIGN_OR_RETURN(const std::unique_ptr<EarlyServer> server,
-                   EarlyServer::Start(options.listen, &service,
-                                      "this node is waiting for the other nodes of its cluster"));
+  ASSIGN_OR_RETURN(
+      const std::unique_ptr<EarlyServer> server,
+      EarlyServer::Start(options.listen, &service,
+                         "this node is waiting for the other nodes of its cluster", options.tls));
   Asker asker(options, self.node);
   WaitNotice notice(options.on_waiting);
   for (;;) {

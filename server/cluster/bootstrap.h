@@ -23,16 +23,16 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "base/types.h"
-#include "proto/holdfast/peer/v1/peer.grpc.pb.h"
 #include "proto/holdfast/peer/v1/peer.pb.h"
 #include "replication/transport/address_book.h"
+#include "rpc/service.h"
 #include "server/config/serve_config.h"
 #include "server/data_dir/data_dir.h"
 
 namespace holdfast {
 
 // Answers what a node is, and takes nodes into its cluster. Thread-safety: thread-safe.
-class BootstrapService final : public peer::v1::Bootstrap::CallbackService {
+class BootstrapService final : public rpc::Service {
  public:
   // `nodes`: of a node without a cluster, what it was told of the one to be.
   // `join`: makes a node that asks a member (join.h); nullptr: of a node without a cluster.
@@ -44,17 +44,17 @@ class BootstrapService final : public peer::v1::Bootstrap::CallbackService {
   BootstrapService(const Identity& identity, const std::vector<InitialNode>& nodes,
                    JoinFn join = nullptr);
 
-  grpc::ServerUnaryReactor* Describe(grpc::CallbackServerContext* context,
-                                     const peer::v1::DescribeRequest* request,
-                                     peer::v1::DescribeResponse* response) override;
-  grpc::ServerUnaryReactor* Join(grpc::CallbackServerContext* context,
-                                 const peer::v1::JoinRequest* request,
-                                 peer::v1::JoinResponse* response) override;
+  void Describe(rpc::Call* call, const peer::v1::DescribeRequest* request,
+                peer::v1::DescribeResponse* response);
+  void Join(rpc::Call* call, const peer::v1::JoinRequest* request,
+            peer::v1::JoinResponse* response);
 
  private:
   peer::v1::DescribeResponse self_;
   const JoinFn join_;
 };
+
+class TlsAcceptor;
 
 struct BootstrapOptions {
   std::string listen;              // HOST:PORT
@@ -65,6 +65,7 @@ struct BootstrapOptions {
   std::function<bool(absl::Duration)> pause;
   // Told now and then what is waited for.
   std::function<void(const std::string&)> on_waiting;
+  TlsAcceptor* tls = nullptr;  // nullptr: plaintext
 };
 
 // Gives the data directory its cluster; serves Bootstrap meanwhile. Blocks until then.

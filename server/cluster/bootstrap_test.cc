@@ -4,9 +4,6 @@
 #include "server/cluster/bootstrap.h"
 
 #include <grpc/grpc.h>
-#include <grpcpp/security/server_credentials.h>
-#include <grpcpp/server.h>
-#include <grpcpp/server_builder.h>
 #include <unistd.h>
 
 #include <atomic>
@@ -21,6 +18,7 @@
 #include "absl/synchronization/notification.h"
 #include "base/testing/free_address.h"
 #include "gtest/gtest.h"
+#include "server/cluster/early_server.h"
 
 namespace holdfast {
 namespace {
@@ -90,15 +88,10 @@ class BootstrapTest : public ::testing::Test {
     return run;
   }
   // A node of a cluster, which answers for it.
-  std::unique_ptr<grpc::Server> Serve(const Identity& identity) {
+  std::unique_ptr<EarlyServer> Serve(const Identity& identity) {
     service_ = std::make_unique<BootstrapService>(identity, nodes_);
-    grpc::ServerBuilder builder;
-    builder.AddListeningPort(nodes_[identity.node.value() - 1].address,
-                             grpc::InsecureServerCredentials());
-    builder.RegisterService(service_.get());
-    std::unique_ptr<grpc::Server> server = builder.BuildAndStart();
-    EXPECT_NE(server, nullptr);
-    return server;
+    return EarlyServer::Start(nodes_[identity.node.value() - 1].address, service_.get(), "")
+        .value();
   }
   void ExpectRefused(const absl::Status& status, const std::string& part) {
     EXPECT_TRUE(absl::IsFailedPrecondition(status)) << status;

@@ -71,7 +71,7 @@ class ClusterNode final : public NodePeers {
   ~ClusterNode() override;
 
   // For the server that the other nodes dial; see PeerTransport::service.
-  grpc::Service* service() { return transport_->service(); }
+  rpc::Service* service() { return transport_->service(); }
   // For forwarding and status. Thread-safe.
   PeerTransport* transport() { return transport_.get(); }
   PeerLoop* loop(size_t index) { return loops_[index].get(); }

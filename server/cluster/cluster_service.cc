@@ -49,13 +49,23 @@ Failure FailureOfChange(const absl::Status& status) {
   return failure;
 }
 
-ClusterService::Unary* RefuseCall(ClusterService::Context* context, const FieldError& error) {
-  ClusterService::Unary* const reactor = context->DefaultReactor();
-  reactor->Finish(FailureOf(error).ToGrpc());
-  return reactor;
+void RefuseCall(rpc::Call* call, const FieldError& error) {
+  call->Finish(FailureOf(error).ToGrpc());
 }
 
 }  // namespace
+
+ClusterService::ClusterService(const Parts& parts)
+    : Service("holdfast.v1.Cluster", rpc::Audience::kOperators), parts_(parts) {
+  Serve("GetCluster", &ClusterService::GetCluster);
+  Serve("AddMember", &ClusterService::AddMember);
+  Serve("RemoveMember", &ClusterService::RemoveMember);
+  Serve("ReplaceMember", &ClusterService::ReplaceMember);
+  Serve("PromoteMember", &ClusterService::PromoteMember);
+  Serve("UpdateMemberAddress", &ClusterService::UpdateMemberAddress);
+  Serve("RaiseFeatureLevel", &ClusterService::RaiseFeatureLevel);
+  Serve("TransferLeadership", &ClusterService::TransferLeadership);
+}
 
 void ClusterService::Fill(const MembersView& members, v1::ClusterView* out) const {
   const NodeEngine::Options& self = parts_.engine->options();
@@ -82,120 +92,108 @@ void ClusterService::Fill(const MembersView& members, v1::ClusterView* out) cons
   }
 }
 
-ClusterService::Unary* ClusterService::Change(Context* context, const MemberChange& change,
-                                              v1::ClusterView* response) {
+void ClusterService::Change(rpc::Call* call, const MemberChange& change,
+                            v1::ClusterView* response) {
   if (const Violation violation = CheckNodeId(change.node.value())) {
-    return RefuseCall(context, *violation);
+    return RefuseCall(call, *violation);
   }
   const bool needs_address = change.kind == Kind::kAdd || change.kind == Kind::kMove;
   if (needs_address || !change.address.empty()) {
     if (const Violation violation = CheckAddress(change.address)) {
-      return RefuseCall(context, *violation);
+      return RefuseCall(call, *violation);
     }
   }
-  Unary* const reactor = context->DefaultReactor();
-  parts_.admin->Change(change, [this, reactor, response](absl::StatusOr<MembersView> members) {
-    if (!members.ok()) return reactor->Finish(FailureOfChange(members.status()).ToGrpc());
+  parts_.admin->Change(change, [this, call, response](absl::StatusOr<MembersView> members) {
+    if (!members.ok()) return call->Finish(FailureOfChange(members.status()).ToGrpc());
     Fill(*members, response);
-    reactor->Finish(grpc::Status::OK);
+    call->Finish(grpc::Status::OK);
   });
-  return reactor;
 }
 
-ClusterService::Unary* ClusterService::GetCluster(Context* context, const v1::GetClusterRequest*,
-                                                  v1::ClusterView* response) {
-  Unary* const reactor = context->DefaultReactor();
-  parts_.reporter->Tell([this, reactor, response](peer::v1::NodeReport report) {
+void ClusterService::GetCluster(rpc::Call* call, const v1::GetClusterRequest*,
+                                v1::ClusterView* response) {
+  parts_.reporter->Tell([this, call, response](peer::v1::NodeReport report) {
     parts_.monitor->Ask(
-        [this, reactor, response, own = std::move(report)](const ClusterMonitor::Reports& others) {
+        [this, call, response, own = std::move(report)](const ClusterMonitor::Reports& others) {
           Fill(*parts_.admin->membership().Get(), response);
           FillStatus(own, others, parts_.admin->cluster().QuorumLoss(),
                      parts_.engine->clock().AheadOfWallMicros(), response);
-          reactor->Finish(grpc::Status::OK);
+          call->Finish(grpc::Status::OK);
         });
   });
-  return reactor;
 }
 
-ClusterService::Unary* ClusterService::AddMember(Context* context,
-                                                 const v1::AddMemberRequest* request,
-                                                 v1::ClusterView* response) {
-  return Change(context,
-                {.kind = Kind::kAdd,
-                 .node = NodeId(request->node_id()),
-                 .address = request->address(),
-                 .as = request->learner() ? MemberState::kLearner : MemberState::kVoter},
-                response);
+void ClusterService::AddMember(rpc::Call* call, const v1::AddMemberRequest* request,
+                               v1::ClusterView* response) {
+  Change(call,
+         {.kind = Kind::kAdd,
+          .node = NodeId(request->node_id()),
+          .address = request->address(),
+          .as = request->learner() ? MemberState::kLearner : MemberState::kVoter},
+         response);
 }
 
-ClusterService::Unary* ClusterService::RemoveMember(Context* context,
-                                                    const v1::RemoveMemberRequest* request,
-                                                    v1::ClusterView* response) {
-  return Change(context, {.kind = Kind::kRemove, .node = NodeId(request->node_id())}, response);
+void ClusterService::RemoveMember(rpc::Call* call, const v1::RemoveMemberRequest* request,
+                                  v1::ClusterView* response) {
+  Change(call, {.kind = Kind::kRemove, .node = NodeId(request->node_id())}, response);
 }
 
-ClusterService::Unary* ClusterService::ReplaceMember(Context* context,
-                                                     const v1::ReplaceMemberRequest* request,
-                                                     v1::ClusterView* response) {
-  return Change(
-      context,
+void ClusterService::ReplaceMember(rpc::Call* call, const v1::ReplaceMemberRequest* request,
+                                   v1::ClusterView* response) {
+  Change(
+      call,
       {.kind = Kind::kReplace, .node = NodeId(request->node_id()), .address = request->address()},
       response);
 }
 
-ClusterService::Unary* ClusterService::PromoteMember(Context* context,
-                                                     const v1::PromoteMemberRequest* request,
-                                                     v1::ClusterView* response) {
-  return Change(context, {.kind = Kind::kPromote, .node = NodeId(request->node_id())}, response);
+void ClusterService::PromoteMember(rpc::Call* call, const v1::PromoteMemberRequest* request,
+                                   v1::ClusterView* response) {
+  Change(call, {.kind = Kind::kPromote, .node = NodeId(request->node_id())}, response);
 }
 
-ClusterService::Unary* ClusterService::UpdateMemberAddress(
-    Context* context, const v1::UpdateMemberAddressRequest* request, v1::ClusterView* response) {
-  return Change(
-      context,
-      {.kind = Kind::kMove, .node = NodeId(request->node_id()), .address = request->address()},
-      response);
+void ClusterService::UpdateMemberAddress(rpc::Call* call,
+                                         const v1::UpdateMemberAddressRequest* request,
+                                         v1::ClusterView* response) {
+  Change(call,
+         {.kind = Kind::kMove, .node = NodeId(request->node_id()), .address = request->address()},
+         response);
 }
 
-ClusterService::Unary* ClusterService::RaiseFeatureLevel(
-    Context* context, const v1::RaiseFeatureLevelRequest* request, v1::ClusterView* response) {
+void ClusterService::RaiseFeatureLevel(rpc::Call* call, const v1::RaiseFeatureLevelRequest* request,
+                                       v1::ClusterView* response) {
   const FeatureLevel level = request->level() == 0 ? kNewestLevel : FeatureLevel(request->level());
-  Unary* const reactor = context->DefaultReactor();
-  parts_.upgrade->Raise(level, [this, reactor, response](absl::StatusOr<MembersView> members) {
-    if (!members.ok()) return reactor->Finish(FailureOfChange(members.status()).ToGrpc());
+  parts_.upgrade->Raise(level, [this, call, response](absl::StatusOr<MembersView> members) {
+    if (!members.ok()) return call->Finish(FailureOfChange(members.status()).ToGrpc());
     Fill(*members, response);
-    reactor->Finish(grpc::Status::OK);
+    call->Finish(grpc::Status::OK);
   });
-  return reactor;
 }
 
-ClusterService::Unary* ClusterService::TransferLeadership(
-    Context* context, const v1::TransferLeadershipRequest* request, v1::ClusterView* response) {
+void ClusterService::TransferLeadership(rpc::Call* call,
+                                        const v1::TransferLeadershipRequest* request,
+                                        v1::ClusterView* response) {
   if (const Violation violation = CheckNodeId(request->node_id())) {
-    return RefuseCall(context, *violation);
+    return RefuseCall(call, *violation);
   }
   const uint32_t count = parts_.engine->options().shards;
   std::vector<ShardId> shards;
   for (const uint32_t shard : request->shards()) {
     if (shard >= count) {
-      return RefuseCall(
-          context,
-          {.field = "shards", .description = absl::StrCat(shard, " is out of [0, ", count, ")")});
+      return RefuseCall(call, {.field = "shards",
+                               .description = absl::StrCat(shard, " is out of [0, ", count, ")")});
     }
     shards.push_back(ShardId(shard));
   }
   if (shards.empty()) {
     for (uint32_t shard = 0; shard < count; ++shard) shards.push_back(ShardId(shard));
   }
-  Unary* const reactor = context->DefaultReactor();
   const absl::Status status = parts_.admin->Transfer(shards, NodeId(request->node_id()));
   if (!status.ok()) {
-    reactor->Finish(FailureOf(status).ToGrpc());
-    return reactor;
+    call->Finish(FailureOf(status).ToGrpc());
+    return;
   }
   Fill(*parts_.admin->membership().Get(), response);
-  reactor->Finish(grpc::Status::OK);
-  return reactor;
+  call->Finish(grpc::Status::OK);
 }
 
 }  // namespace holdfast

@@ -5,7 +5,8 @@
 #ifndef HOLDFAST_SERVER_CLUSTER_CLUSTER_SERVICE_H_
 #define HOLDFAST_SERVER_CLUSTER_CLUSTER_SERVICE_H_
 
-#include "proto/holdfast/v1/admin.grpc.pb.h"
+#include "proto/holdfast/v1/admin.pb.h"
+#include "rpc/service.h"
 #include "server/cluster/cluster_admin.h"
 #include "server/cluster/cluster_monitor.h"
 #include "server/cluster/feature_upgrade.h"
@@ -15,7 +16,7 @@
 
 namespace holdfast {
 
-class ClusterService final : public v1::Cluster::CallbackService {
+class ClusterService final : public rpc::Service {
  public:
   struct Parts {
     ClusterAdmin* admin = nullptr;
@@ -24,24 +25,19 @@ class ClusterService final : public v1::Cluster::CallbackService {
     ClusterMonitor* monitor = nullptr;
     FeatureUpgrade* upgrade = nullptr;
   };
-  explicit ClusterService(const Parts& parts) : parts_(parts) {}
+  explicit ClusterService(const Parts& parts);
 
-  using Context = grpc::CallbackServerContext;
-  using Unary = grpc::ServerUnaryReactor;
-  Unary* GetCluster(Context*, const v1::GetClusterRequest*, v1::ClusterView*) override;
-  Unary* AddMember(Context*, const v1::AddMemberRequest*, v1::ClusterView*) override;
-  Unary* RemoveMember(Context*, const v1::RemoveMemberRequest*, v1::ClusterView*) override;
-  Unary* ReplaceMember(Context*, const v1::ReplaceMemberRequest*, v1::ClusterView*) override;
-  Unary* PromoteMember(Context*, const v1::PromoteMemberRequest*, v1::ClusterView*) override;
-  Unary* UpdateMemberAddress(Context*, const v1::UpdateMemberAddressRequest*,
-                             v1::ClusterView*) override;
-  Unary* RaiseFeatureLevel(Context*, const v1::RaiseFeatureLevelRequest*,
-                           v1::ClusterView*) override;
-  Unary* TransferLeadership(Context*, const v1::TransferLeadershipRequest*,
-                            v1::ClusterView*) override;
+  void GetCluster(rpc::Call*, const v1::GetClusterRequest*, v1::ClusterView*);
+  void AddMember(rpc::Call*, const v1::AddMemberRequest*, v1::ClusterView*);
+  void RemoveMember(rpc::Call*, const v1::RemoveMemberRequest*, v1::ClusterView*);
+  void ReplaceMember(rpc::Call*, const v1::ReplaceMemberRequest*, v1::ClusterView*);
+  void PromoteMember(rpc::Call*, const v1::PromoteMemberRequest*, v1::ClusterView*);
+  void UpdateMemberAddress(rpc::Call*, const v1::UpdateMemberAddressRequest*, v1::ClusterView*);
+  void RaiseFeatureLevel(rpc::Call*, const v1::RaiseFeatureLevelRequest*, v1::ClusterView*);
+  void TransferLeadership(rpc::Call*, const v1::TransferLeadershipRequest*, v1::ClusterView*);
 
  private:
-  Unary* Change(Context* context, const MemberChange& change, v1::ClusterView* response);
+  void Change(rpc::Call* call, const MemberChange& change, v1::ClusterView* response);
   void Fill(const MembersView& members, v1::ClusterView* out) const;
 
   const Parts parts_;

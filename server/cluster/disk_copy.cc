@@ -13,8 +13,9 @@ absl::Status CheckOriginalIsDown(const OriginalOptions& options) {
   grpc::ClientContext context;
   context.set_deadline(GrpcDeadline(options.patience));
   peer::v1::NodeReport report;
-  const grpc::Status status = peer::v1::Report::NewStub(MakeNodeChannel(options.address))
-                                  ->GetReport(&context, peer::v1::GetReportRequest(), &report);
+  const grpc::Status status =
+      peer::v1::Report::NewStub(MakeNodeChannel(options.address, "", options.dialer))
+          ->GetReport(&context, peer::v1::GetReportRequest(), &report);
   const bool is_original = status.ok() && report.cluster_id() == options.cluster_id &&
                            report.disk_id() == options.disk.value();
   if (!is_original) return absl::OkStatus();

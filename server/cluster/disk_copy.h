@@ -14,6 +14,8 @@
 
 namespace holdfast {
 
+class SecureDialer;
+
 struct OriginalOptions {
   std::string cluster_id;
   NodeId node;
@@ -21,6 +23,7 @@ struct OriginalOptions {
   std::string address;  // HOST:PORT at which the other members reach the node
   std::string data_dir;
   absl::Duration patience = absl::Seconds(1);
+  const SecureDialer* dialer = nullptr;  // nullptr: plaintext
 };
 
 // Asks at the node's own address, before the node listens there, whether it runs already.

@@ -1,13 +1,12 @@
 #include "server/cluster/disk_copy.h"
 
-#include <grpcpp/support/server_callback.h>
-
 #include <string>
 
 #include "base/testing/free_address.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "proto/holdfast/peer/v1/peer.grpc.pb.h"
+#include "proto/holdfast/peer/v1/peer.pb.h"
+#include "rpc/service.h"
 #include "server/cluster/early_server.h"
 
 namespace holdfast {
@@ -18,17 +17,17 @@ using ::testing::HasSubstr;
 
 constexpr char kCluster[] = "0123456789abcdef0123456789abcdef";
 
-class Reporter final : public peer::v1::Report::CallbackService {
+class Reporter final : public rpc::Service {
  public:
-  grpc::ServerUnaryReactor* GetReport(grpc::CallbackServerContext* context,
-                                      const peer::v1::GetReportRequest*,
-                                      peer::v1::NodeReport* report) override {
+  Reporter() : Service("holdfast.peer.v1.Report", rpc::Audience::kNodes) {
+    Serve("GetReport", &Reporter::GetReport);
+  }
+  void GetReport(rpc::Call* call, const peer::v1::GetReportRequest*, peer::v1::NodeReport* report) {
     report->set_cluster_id(kCluster);
     report->set_node_id(3);
     report->set_disk_id(33);
-    grpc::ServerUnaryReactor* const reactor = context->DefaultReactor();
-    reactor->Finish(grpc::Status::OK);
-    return reactor;
+    call->Finish(grpc::Status::OK);
+    return;
   }
 };
 

@@ -1,65 +1,35 @@
 #include "server/cluster/early_server.h"
 
-#include <grpcpp/generic/async_generic_service.h>
-#include <grpcpp/health_check_service_interface.h>
-#include <grpcpp/security/server_credentials.h>
-#include <grpcpp/server_builder.h>
+#include <memory>
+#include <string>
 
-#include "absl/strings/str_cat.h"
-#include "base/grpc_deadline.h"
+#include "base/status_macros.h"
 #include "server/answer/failure.h"
 
 namespace holdfast {
 
-class EarlyServer::Refusals final : public grpc::CallbackGenericService {
- public:
-  explicit Refusals(const std::string& why)
-      : status_(FailureOf(absl::UnavailableError(why)).ToGrpc()) {}
-
-  grpc::ServerGenericBidiReactor* CreateReactor(grpc::GenericCallbackServerContext*) override {
-    return new Refusal(status_);
-  }
-
- private:
-  class Refusal final : public grpc::ServerGenericBidiReactor {
-   public:
-    explicit Refusal(const grpc::Status& status) { Finish(status); }
-    void OnDone() override { delete this; }
-  };
-
-  const grpc::Status status_;
-};
-
-EarlyServer::EarlyServer(const std::string& why_not)
-    : refusals_(std::make_unique<Refusals>(why_not)) {}
+EarlyServer::EarlyServer(const std::string& why_not, TlsAcceptor* tls)
+    : table_({.unknown_method = FailureOf(absl::UnavailableError(why_not)).ToGrpc()}),
+      server_({.table = &table_, .loops = {&loop_}, .tls = tls}) {}
 
 EarlyServer::~EarlyServer() { Stop(absl::ZeroDuration()); }
 
 absl::StatusOr<std::unique_ptr<EarlyServer>> EarlyServer::Start(const std::string& address,
-                                                                grpc::Service* service,
-                                                                const std::string& why_not) {
-  std::unique_ptr<EarlyServer> early(new EarlyServer(why_not));
-  int port = 0;
-  grpc::EnableDefaultHealthCheckService(true);
-  grpc::ServerBuilder builder;
-  builder.AddListeningPort(address, grpc::InsecureServerCredentials(), &port);
-  builder.RegisterService(service);
-  builder.RegisterCallbackGenericService(early->refusals_.get());
-  builder.AddChannelArgument(GRPC_ARG_ALLOW_REUSEPORT, 0);
-  early->server_ = builder.BuildAndStart();
-  if (early->server_ == nullptr || port == 0) {
-    return absl::UnavailableError(
-        absl::StrCat("cannot listen for gRPC on ", address,
-                     ": the address is invalid, in use, or not on this machine"));
-  }
-  early->server_->GetHealthCheckService()->SetServingStatus(false);
-  early->server_->GetHealthCheckService()->SetServingStatus("alive", true);
+                                                                const rpc::Service* service,
+                                                                const std::string& why_not,
+                                                                TlsAcceptor* tls) {
+  std::unique_ptr<EarlyServer> early(new EarlyServer(why_not, tls));
+  early->table_.Add(service);
+  early->table_.Add(&early->health_);
+  ASSIGN_OR_RETURN(early->listener_, GrpcListener::Open(address, &early->connections_));
+  early->listener_->Start(&early->server_);
   return early;
 }
 
 void EarlyServer::Stop(absl::Duration limit) {
-  if (server_ != nullptr) server_->Shutdown(GrpcDeadline(limit));
-  server_ = nullptr;
+  if (listener_ != nullptr) listener_->Stop();
+  health_.Advance(rpc::HealthService::Stage::kStopped);
+  server_.Stop(MonotonicTime::Now() + limit);
 }
 
 }  // namespace holdfast

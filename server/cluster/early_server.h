@@ -6,14 +6,14 @@
 #ifndef HOLDFAST_SERVER_CLUSTER_EARLY_SERVER_H_
 #define HOLDFAST_SERVER_CLUSTER_EARLY_SERVER_H_
 
-#include <grpcpp/impl/service_type.h>
-#include <grpcpp/server.h>
-
 #include <memory>
 #include <string>
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "rpc/health_service.h"
+#include "rpc/method_table.h"
+#include "server/frontend/http2/http2_server.h"
 
 namespace holdfast {
 
@@ -22,19 +22,23 @@ class EarlyServer {
   // Listens on `address` (HOST:PORT). `service` outlives the server. Other calls end with
   // UNAVAILABLE and `why_not`. Errors: UNAVAILABLE: it cannot listen there.
   static absl::StatusOr<std::unique_ptr<EarlyServer>> Start(const std::string& address,
-                                                            grpc::Service* service,
-                                                            const std::string& why_not);
+                                                            const rpc::Service* service,
+                                                            const std::string& why_not,
+                                                            TlsAcceptor* tls = nullptr);
   ~EarlyServer();
 
   // Lets running calls end for at most `limit`, then frees the port.
   void Stop(absl::Duration limit);
 
  private:
-  class Refusals;
-  explicit EarlyServer(const std::string& why_not);
+  EarlyServer(const std::string& why_not, TlsAcceptor* tls);
 
-  std::unique_ptr<Refusals> refusals_;
-  std::unique_ptr<grpc::Server> server_;
+  rpc::MethodTable table_;
+  rpc::HealthService health_{&table_};
+  ConnectionLimit connections_{1000, "until it belongs to a cluster"};
+  EventLoop loop_{"grpc_early"};
+  std::unique_ptr<GrpcListener> listener_;
+  Http2Server server_;
 };
 
 }  // namespace holdfast

@@ -3,9 +3,6 @@
 #include "server/cluster/join.h"
 
 #include <grpc/grpc.h>
-#include <grpcpp/security/server_credentials.h>
-#include <grpcpp/server.h>
-#include <grpcpp/server_builder.h>
 
 #include <cstdlib>
 #include <memory>
@@ -17,6 +14,7 @@
 #include "base/testing/free_address.h"
 #include "gtest/gtest.h"
 #include "server/cluster/bootstrap.h"
+#include "server/cluster/early_server.h"
 #include "server/cluster/members_codec.h"
 
 namespace holdfast {
@@ -38,11 +36,7 @@ class Member {
           ++asked_;
           std::move(done)(answer);
         });
-    grpc::ServerBuilder builder;
-    builder.AddListeningPort(address_, grpc::InsecureServerCredentials());
-    builder.RegisterService(service_.get());
-    server_ = builder.BuildAndStart();
-    EXPECT_NE(server_, nullptr);
+    server_ = EarlyServer::Start(address_, service_.get(), "").value();
   }
 
   const std::string& address() const { return address_; }
@@ -54,7 +48,7 @@ class Member {
   std::string cluster_id_;
   std::atomic<int> asked_ = 0;
   std::unique_ptr<BootstrapService> service_;
-  std::unique_ptr<grpc::Server> server_;
+  std::unique_ptr<EarlyServer> server_;
 };
 
 class JoinTest : public ::testing::Test {

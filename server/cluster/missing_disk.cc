@@ -1,7 +1,5 @@
 #include "server/cluster/missing_disk.h"
 
-#include <grpcpp/support/server_callback.h>
-
 #include <memory>
 #include <optional>
 
@@ -10,8 +8,9 @@
 #include "absl/synchronization/mutex.h"
 #include "base/monotonic_time.h"
 #include "base/status_macros.h"
-#include "proto/holdfast/peer/v1/peer.grpc.pb.h"
+#include "proto/holdfast/peer/v1/peer.pb.h"
 #include "replication/transport/greeting.h"
+#include "rpc/service.h"
 #include "server/cluster/early_server.h"
 
 namespace holdfast {
@@ -23,14 +22,16 @@ using peer::v1::PeerFrame;
 constexpr absl::Duration kLookEvery = absl::Milliseconds(20);
 
 // Keeps the first greeting that comes on a stream between nodes, and refuses the stream.
-class GreetingCatcher final : public peer::v1::Peer::CallbackService {
+class GreetingCatcher final : public rpc::Service {
  public:
-  using Stream = grpc::ServerBidiReactor<PeerFrame, PeerFrame>;
-
-  Stream* Control(grpc::CallbackServerContext*) override { return new Reader(this); }
-  Stream* Append(grpc::CallbackServerContext*) override { return new Reader(this); }
-  Stream* Forward(grpc::CallbackServerContext*) override { return new Reader(this); }
-  Stream* Snapshot(grpc::CallbackServerContext*) override { return new Reader(this); }
+  GreetingCatcher() : Service("holdfast.peer.v1.Peer", rpc::Audience::kNodes) {
+    for (const char* const method : {"Control", "Append", "Forward", "Snapshot"}) {
+      ServeStream(method, [this](rpc::Call* call) {
+        call->Observe(new Reader(this, call));
+        call->StartRead();
+      });
+    }
+  }
 
   std::optional<Hello> caught() const {
     absl::MutexLock lock(&mutex_);
@@ -38,19 +39,23 @@ class GreetingCatcher final : public peer::v1::Peer::CallbackService {
   }
 
  private:
-  class Reader final : public Stream {
+  class Reader final : public rpc::Observer {
    public:
-    explicit Reader(GreetingCatcher* catcher) : catcher_(catcher) { StartRead(&frame_); }
-    void OnReadDone(bool ok) override {
-      if (ok && frame_.has_hello()) catcher_->Catch(frame_.hello());
-      Finish(ToStatus({peer::v1::REFUSAL_REASON_STOPPING,
-                       "the node is starting and does not belong to a cluster"}));
+    Reader(GreetingCatcher* catcher, rpc::Call* call) : catcher_(catcher), call_(call) {}
+    void OnRead(const rpc::Received* message) override {
+      PeerFrame frame;
+      if (message != nullptr && frame.ParseFromString(std::string(message->bytes)) &&
+          frame.has_hello()) {
+        catcher_->Catch(frame.hello());
+      }
+      call_->Finish(ToStatus({peer::v1::REFUSAL_REASON_STOPPING,
+                              "the node is starting and does not belong to a cluster"}));
     }
     void OnDone() override { delete this; }
 
    private:
     GreetingCatcher* const catcher_;
-    PeerFrame frame_;
+    rpc::Call* const call_;
   };
 
   void Catch(const Hello& hello) {
@@ -80,7 +85,8 @@ absl::Status ListenForMembers(const MissingDiskOptions& options) {
   ASSIGN_OR_RETURN(
       const std::unique_ptr<EarlyServer> server,
       EarlyServer::Start(options.listen, &catcher,
-                         "this node is starting, and checks first whether a cluster expects it"));
+                         "this node is starting, and checks first whether a cluster expects it",
+                         options.tls));
   const MonotonicTime end = MonotonicTime::Now() + options.listen_for;
   while (MonotonicTime::Now() < end) {
     if (options.pause(kLookEvery)) return absl::CancelledError("asked to stop while starting");

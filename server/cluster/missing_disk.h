@@ -22,12 +22,15 @@ namespace holdfast {
 // FAILED_PRECONDITION.
 absl::Status ExpectedElsewhere(const peer::v1::Hello& hello, const std::string& data_dir);
 
+class TlsAcceptor;
+
 struct MissingDiskOptions {
   std::string listen;  // HOST:PORT
   std::string data_dir;
   absl::Duration listen_for = absl::Seconds(3);
   // Waits for so long; true: give up.
   std::function<bool(absl::Duration)> pause;
+  TlsAcceptor* tls = nullptr;  // nullptr: plaintext
 };
 
 // Listens for members of a cluster that dial this node. OK: there are none. Errors: that of

@@ -30,12 +30,19 @@ void Fill(const ReplicaProgress& replica, v1::ReplicaStatus* status) {
 }  // namespace
 
 NodeReporter::NodeReporter(Options options, ClusterNode* cluster, const Membership* membership)
-    : options_(std::move(options)),
+    : Service("holdfast.peer.v1.Report", rpc::Audience::kNodes),
+      options_(std::move(options)),
       cluster_(cluster),
       membership_(membership),
-      started_micros_(cluster->executor()->MonotonicMicros()) {}
+      started_micros_(cluster->executor()->MonotonicMicros()) {
+  Serve("GetReport", &NodeReporter::GetReport);
+}
 
 void NodeReporter::Tell(Done done) {
+  loop_.Post([this, done = std::move(done)]() mutable { Collect(std::move(done)); });
+}
+
+void NodeReporter::Collect(Done done) {
   peer::v1::NodeReport report;
   report.set_cluster_id(options_.cluster_id);
   report.set_node_id(options_.node.value());
@@ -49,6 +56,10 @@ void NodeReporter::Tell(Done done) {
     status->set_disk_bytes(disk->total_bytes);
     status->set_disk_free_bytes(disk->free_bytes);
     status->set_disk_reserve_bytes(options_.disk_reserve_bytes);
+  }
+  if (options_.slow_sync_ms) status->set_slow_sync_ms(options_.slow_sync_ms());
+  if (options_.warnings) {
+    for (const std::string& warning : options_.warnings()) status->add_warnings(warning);
   }
   cluster_->AskReplicas([this, report = std::move(report),
                          done = std::move(done)](std::vector<ReplicaProgress> replicas) mutable {
@@ -66,16 +77,19 @@ void NodeReporter::ServeClients(FillClientsFn fill) {
   fill_clients_ = std::move(fill);
 }
 
-grpc::ServerUnaryReactor* NodeReporter::GetReport(grpc::CallbackServerContext* context,
-                                                  const peer::v1::GetReportRequest* request,
-                                                  peer::v1::NodeReport* response) {
-  grpc::ServerUnaryReactor* const reactor = context->DefaultReactor();
+void NodeReporter::GetReport(rpc::Call* call, const peer::v1::GetReportRequest* request,
+                             peer::v1::NodeReport* response) {
+  loop_.Post([this, call, request, response] { Answer(call, request, response); });
+}
+
+void NodeReporter::Answer(rpc::Call* call, const peer::v1::GetReportRequest* request,
+                          peer::v1::NodeReport* response) {
   const uint32_t level = request->prepare_level();
   const bool prepared =
       level > 0 && level <= kNewestLevel.value() && options_.prepare(FeatureLevel(level)).ok();
-  Tell([this, reactor, response, known = request->members_version(),
-        with_clients = request->with_clients(),
-        level = prepared ? level : 0](peer::v1::NodeReport report) {
+  Collect([this, call, response, known = request->members_version(),
+           with_clients = request->with_clients(),
+           level = prepared ? level : 0](peer::v1::NodeReport report) {
     *response = std::move(report);
     response->set_prepared_level(level);
     if (with_clients) {
@@ -84,9 +98,8 @@ grpc::ServerUnaryReactor* NodeReporter::GetReport(grpc::CallbackServerContext* c
     }
     const Membership::View members = membership_->Get();
     if (members->version > known) response->set_members(EncodeMembers(*members));
-    reactor->Finish(grpc::Status::OK);
+    call->Finish(grpc::Status::OK);
   });
-  return reactor;
 }
 
 }  // namespace holdfast

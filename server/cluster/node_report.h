@@ -11,21 +11,23 @@
 #include <cstdint>
 #include <functional>
 #include <string>
+#include <vector>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/synchronization/mutex.h"
 #include "base/types.h"
-#include "proto/holdfast/peer/v1/peer.grpc.pb.h"
 #include "proto/holdfast/peer/v1/peer.pb.h"
 #include "queue/feature_level.h"
+#include "rpc/service.h"
 #include "server/cluster/cluster_node.h"
 #include "server/cluster/membership.h"
+#include "server/net/event_loop.h"
 
 namespace holdfast {
 
-class NodeReporter final : public peer::v1::Report::CallbackService {
+class NodeReporter final : public rpc::Service {
  public:
   struct Options {
     std::string cluster_id;
@@ -36,11 +38,13 @@ class NodeReporter final : public peer::v1::Report::CallbackService {
     uint64_t disk_reserve_bytes = 0;  // what the node keeps free there
     // Makes the data directory refuse builds that do not support the level. Blocks.
     std::function<absl::Status(FeatureLevel)> prepare;
+    // Sentences for the operator, such as one about an expiring certificate. May be empty.
+    std::function<std::vector<std::string>()> warnings = nullptr;
+    std::function<uint64_t()> slow_sync_ms = nullptr;  // may be empty
   };
   NodeReporter(Options options, ClusterNode* cluster, const Membership* membership);
 
-  // `done` is called once, on an engine thread, with a report without members. Asks the filesystem:
-  // not on a loop.
+  // `done` is called once, on an engine thread, with a report without members. Never blocks.
   using Done = absl::AnyInvocable<void(peer::v1::NodeReport) &&>;
   void Tell(Done done);
 
@@ -49,17 +53,22 @@ class NodeReporter final : public peer::v1::Report::CallbackService {
   // That port is served from now on. Before, nothing is said of it.
   void ServeClients(FillClientsFn fill) ABSL_LOCKS_EXCLUDED(mutex_);
 
-  grpc::ServerUnaryReactor* GetReport(grpc::CallbackServerContext* context,
-                                      const peer::v1::GetReportRequest* request,
-                                      peer::v1::NodeReport* response) override;
+  void GetReport(rpc::Call* call, const peer::v1::GetReportRequest* request,
+                 peer::v1::NodeReport* response);
 
  private:
+  // These two may wait for the disk, so they run on loop_.
+  void Collect(Done done);
+  void Answer(rpc::Call* call, const peer::v1::GetReportRequest* request,
+              peer::v1::NodeReport* response);
+
   const Options options_;
   ClusterNode* const cluster_;
   const Membership* const membership_;
   const int64_t started_micros_;  // monotonic
   absl::Mutex mutex_;
   FillClientsFn fill_clients_ ABSL_GUARDED_BY(mutex_);
+  EventLoop loop_{"report"};
 };
 
 }  // namespace holdfast

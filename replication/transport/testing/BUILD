@@ -17,6 +17,8 @@ cc_library(
         "//replication/transport:peer_transport",
         "//replication/transport:peer_transport_interface",
         "//replication/transport:wire",
+        "//rpc",
+        "//rpc:library_service",
         "@absl//:base",
         "@absl//:strings",
         "@absl//:synchronization",

@@ -7,6 +7,8 @@
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
 #include "replication/transport/record.h"
+#include "rpc/library_service.h"
+#include "rpc/method_table.h"
 
 namespace holdfast {
 namespace {
@@ -97,6 +99,14 @@ class TestNode::Handler final : public PeerHandler {
   const size_t loop_;
 };
 
+// Its loop is separate, because tests pause the other two.
+struct TestNode::Port {
+  ThreadExecutor loop;
+  rpc::MethodTable table{rpc::MethodTable::Options()};
+  rpc::LibraryService service{&table, {&loop}, {.may_be_node = true}};
+  std::unique_ptr<grpc::Server> server;
+};
+
 TestNode::TestNode(TransportOptions options, PeerHandler* instead) : options_(std::move(options)) {
   for (size_t i = 0; i < 2; ++i) {
     handlers_.push_back(std::make_unique<Handler>(this, i));
@@ -112,12 +122,14 @@ TestNode::TestNode(TransportOptions options, PeerHandler* instead) : options_(st
   int port = 0;
   grpc::ServerBuilder builder;
   builder.AddListeningPort("127.0.0.1:0", grpc::InsecureServerCredentials(), &port);
-  builder.RegisterService(transport_->service());
+  port_ = std::make_unique<Port>();
+  port_->table.Add(transport_->service());
+  builder.RegisterCallbackGenericService(&port_->service);
   builder.SetMaxReceiveMessageSize(static_cast<int>(kFrameBytesMax));
   builder.AddChannelArgument(GRPC_ARG_ALLOW_REUSEPORT, 0);
   builder.AddChannelArgument(GRPC_ARG_HTTP2_MIN_RECV_PING_INTERVAL_WITHOUT_DATA_MS, 5000);
-  server_ = builder.BuildAndStart();
-  CHECK(server_ != nullptr);
+  port_->server = builder.BuildAndStart();
+  CHECK(port_->server != nullptr);
   address_ = absl::StrCat("127.0.0.1:", port);
   transport_->Start(address_);
 }
@@ -135,11 +147,11 @@ TestNode::~TestNode() {
 }
 
 void TestNode::Crash() {
-  if (server_ == nullptr) return;
+  if (port_ == nullptr) return;
   transport_->Stop();
-  server_->Shutdown();
-  server_->Wait();
-  server_.reset();
+  port_->server->Shutdown();
+  port_->server->Wait();
+  port_.reset();
 }
 
 void TestNode::KeepCredits() {

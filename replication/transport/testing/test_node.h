@@ -21,10 +21,6 @@
 #include "replication/transport/peer_transport.h"
 #include "replication/transport/testing/thread_executor.h"
 
-namespace grpc {
-class Server;
-}
-
 namespace holdfast {
 
 inline constexpr uint32_t kTestShards = 8;
@@ -82,7 +78,7 @@ class TestNode {
 
  private:
   class Handler;
-  void Listen();
+  struct Port;
 
   TransportOptions options_;
   absl::Mutex mutex_;
@@ -91,7 +87,7 @@ class TestNode {
   std::vector<std::unique_ptr<Handler>> handlers_;
   std::vector<std::unique_ptr<ThreadExecutor>> loops_;
   std::unique_ptr<PeerTransport> transport_;
-  std::unique_ptr<grpc::Server> server_;
+  std::unique_ptr<Port> port_;
   std::string address_;
 };
 

@@ -14,6 +14,7 @@ cc_library(
         "//base:pure",
         "//base:status_macros",
         "//client:channel",
+        "//client:credentials",
         "//client:endpoint_list",
         "//client:status",
         "//proto/holdfast/backup/v1:backup",

@@ -84,6 +84,7 @@ absl::Status CreateBackup(const BackupArguments& arguments, CliContext* context)
   ASSIGN_OR_RETURN(options.bytes_per_second, ParseBackupRate(arguments.rate));
   ASSIGN_OR_RETURN(options.endpoints, ParseEndpoints(context->client().options().endpoint));
   options.timeout = context->client().options().timeout;
+  options.credentials = context->client().options().credentials;
   options.stale = arguments.stale;
   // A closed pipe becomes an error, after which the node's state is released.
   std::signal(SIGPIPE, SIG_IGN);

@@ -28,7 +28,8 @@ void PauseDownload(absl::Duration pause) {
 absl::Status BackupDownload::BeginAt(const std::string& endpoint) {
   Release();
   stub_ = backup::v1::Backup::NewStub(OpenChannel(
-      GrpcTarget(endpoint), {.message_bytes_max = static_cast<int>(kBackupFrameBytesMax)}));
+      GrpcTarget(endpoint), {.message_bytes_max = static_cast<int>(kBackupFrameBytesMax),
+                             .credentials = options_.credentials}));
   std::random_device random;
   backup::v1::BeginBackupRequest request;
   request.set_backup_id(std::uniform_int_distribution<uint64_t>(1)(random));

@@ -19,6 +19,7 @@
 #include "absl/time/time.h"
 #include "base/monotonic_time.h"
 #include "base/types.h"
+#include "client/credentials.h"
 #include "proto/holdfast/backup/v1/backup.grpc.pb.h"
 #include "server/backup/backup_reader.h"
 #include "server/backup/backup_writer.h"
@@ -32,6 +33,7 @@ class BackupDownload {
     absl::Duration timeout;              // of each step, including retries
     uint64_t bytes_per_second = 0;       // 0: no limit
     bool stale = false;
+    ClientCredentials credentials = {};
   };
   explicit BackupDownload(Options options) : options_(std::move(options)) {}
   ~BackupDownload() { Release(); }

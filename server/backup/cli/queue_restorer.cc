@@ -36,7 +36,8 @@ bool HasDefaultOptions(const v1::Queue& queue) {
          FromProto(queue.dedup_window()) == SpanOf(defaults.dedup_window) &&
          FromProto(queue.ttl()) == absl::ZeroDuration() && queue.retry_policy_is_default() &&
          queue.expiry_action() != v1::EXPIRY_ACTION_DELETE && queue.max_jobs() == 0 &&
-         queue.max_bytes() == 0 && queue.max_reserved() == 0;
+         queue.max_bytes() == 0 && queue.max_reserved() == 0 && queue.max_rate().jobs() == 0 &&
+         FromProto(queue.alert_age()) == absl::ZeroDuration();
 }
 
 v1::UpdateQueueRequest OptionsRequest(const QueueRecord& record) {
@@ -52,6 +53,13 @@ v1::UpdateQueueRequest OptionsRequest(const QueueRecord& record) {
   queue.set_max_jobs(options.max_jobs);
   queue.set_max_bytes(options.max_bytes);
   queue.set_max_reserved(options.max_reserved);
+  *queue.mutable_alert_age() = ToProto(SpanOf(options.alert_age));
+  if (!options.max_rate.none()) {
+    v1::RateLimit& rate = *queue.mutable_max_rate();
+    rate.set_jobs(options.max_rate.jobs);
+    rate.set_burst(options.max_rate.burst);
+    *rate.mutable_period() = ToProto(SpanOf(options.max_rate.period));
+  }
   if (options.retry == RetryPolicy()) return request;
   v1::RetryPolicy& retry = *queue.mutable_retry_policy();
   retry.set_max_attempts(options.retry.max_attempts);

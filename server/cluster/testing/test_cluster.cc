@@ -111,7 +111,7 @@ void TestCluster::Start(NodeId id) {
   Must(node.engine->Start(node.cluster.get()));
   GrpcServerOptions grpc;
   grpc.listen = node.address.empty() ? "127.0.0.1:0" : node.address;
-  grpc.reflection = false;
+  grpc.loops = {node.engine->first_loop()};
   grpc.services = {node.cluster->service()};
   auto server = GrpcServer::Start(grpc, node.engine->router());
   Must(server.status());

@@ -4,21 +4,16 @@
 
 namespace holdfast {
 
-grpc::ServerUnaryReactor* AdminService::GetNodeInfo(grpc::CallbackServerContext* context,
-                                                    const v1::GetNodeInfoRequest*,
-                                                    v1::NodeInfo* response) {
+void AdminService::GetNodeInfo(rpc::Call* call, const v1::GetNodeInfoRequest*,
+                               v1::NodeInfo* response) {
   *response = info_();
-  auto* reactor = context->DefaultReactor();
-  reactor->Finish(grpc::Status::OK);
-  return reactor;
+  call->Finish(grpc::Status::OK);
 }
 
-grpc::ServerUnaryReactor* AdminService::ListReplicas(grpc::CallbackServerContext* context,
-                                                     const v1::ListReplicasRequest*,
-                                                     v1::ListReplicasResponse* response) {
-  auto* reactor = context->DefaultReactor();
-  engine_->Ask(ReplicasQuery(), [reactor, response](QueryResult result) {
-    if (!result.status.ok()) return reactor->Finish(FailureOf(result.status).ToGrpc());
+void AdminService::ListReplicas(rpc::Call* call, const v1::ListReplicasRequest*,
+                                v1::ListReplicasResponse* response) {
+  engine_->Ask(ReplicasQuery(), [call, response](QueryResult result) {
+    if (!result.status.ok()) return call->Finish(FailureOf(result.status).ToGrpc());
     for (const ReplicaView& replica : result.replicas) {
       v1::Replica* const told = response->add_replicas();
       told->set_shard(replica.shard.value());
@@ -26,9 +21,8 @@ grpc::ServerUnaryReactor* AdminService::ListReplicas(grpc::CallbackServerContext
       told->set_applied_index(replica.applied.value());
       told->set_state_hash(replica.state_hash);
     }
-    reactor->Finish(grpc::Status::OK);
+    call->Finish(grpc::Status::OK);
   });
-  return reactor;
 }
 
 }  // namespace holdfast

@@ -1,7 +1,8 @@
 #include "server/frontend/grpc/enqueue_stream.h"
 
-#include <grpcpp/support/proto_buffer_reader.h>
+#include <google/protobuf/io/zero_copy_stream_impl_lite.h>
 
+#include <algorithm>
 #include <cstddef>
 #include <functional>
 #include <optional>
@@ -10,24 +11,35 @@
 #include <vector>
 
 #include "server/answer/message_fault.h"
+#include "server/answer/request_gate.h"
 #include "server/frontend/grpc/message_enqueue.h"
 
 namespace holdfast {
 
 using google::protobuf::Arena;
 
-EnqueueStreamCall* EnqueueStreamCall::Start(const CallEnvironment& environment) {
-  auto* call = new EnqueueStreamCall(environment);
-  const bool entered = environment.calls->Enter(call);
+namespace {
+
+void FillRefusal(const grpc::Status& status, google::rpc::Status* out) {
+  out->ParseFromString(status.error_details());
+  out->set_code(status.error_code());
+  out->set_message(status.error_message());
+}
+
+}  // namespace
+
+void EnqueueStreamCall::Start(const CallEnvironment& environment, rpc::Call* call) {
+  auto* stream = new EnqueueStreamCall(environment, call);
+  call->Observe(stream);
+  const bool entered = environment.calls->Enter(stream);
   Next next;
   {
-    absl::MutexLock lock(&call->mutex_);
-    ++call->acting_;
-    if (!entered) call->draining_ = true;
-    next = call->Decide();
+    absl::MutexLock lock(&stream->mutex_);
+    ++stream->acting_;
+    if (!entered) stream->draining_ = true;
+    next = stream->Decide();
   }
-  call->Act(next);
-  return call;
+  stream->Act(next);
 }
 
 // A read and a write are begun by whoever sets the flag, so at most once at a time.
@@ -60,7 +72,7 @@ bool EnqueueStreamCall::DecideFinish() {
 void EnqueueStreamCall::Act(Next next) {
   if (next.read) {
     read_arena_.Reset();
-    StartRead(&read_);
+    call_->StartRead();
   }
   if (next.write) WriteAcknowledgements();
   bool finish = false;
@@ -71,12 +83,13 @@ void EnqueueStreamCall::Act(Next next) {
     finish = DecideFinish();
     all_read = read_all_;
   }
-  if (finish) Finish(all_read ? grpc::Status::OK : DrainingFailure().ToGrpc());
+  if (finish) call_->Finish(all_read ? grpc::Status::OK : DrainingFailure().ToGrpc());
 }
 
-void EnqueueStreamCall::OnReadDone(bool ok) {
+void EnqueueStreamCall::OnRead(const rpc::Received* received) {
+  const bool ok = received != nullptr;
   Message message;
-  if (ok) message = ParseRead();
+  if (ok) message = Parse(*received);
   uint64_t number = 0;
   {
     absl::MutexLock lock(&mutex_);
@@ -98,22 +111,26 @@ void EnqueueStreamCall::OnReadDone(bool ok) {
   Act(next);
 }
 
-EnqueueStreamCall::Message EnqueueStreamCall::ParseRead() {
-  Message message{.bytes = read_.Length()};
+EnqueueStreamCall::Message EnqueueStreamCall::Parse(const rpc::Received& received) {
+  Message message{.bytes = received.size};
   auto* const request = Arena::CreateMessage<v1::EnqueueStreamRequest>(&read_arena_);
-  message.refused = environment_.gate->Parse(&read_, request);
-  if (message.refused != nullptr) {
-    grpc::ProtoBufferReader reader(&read_);
+  if (const Violation violation = environment_.gate->Parse(received, request)) {
+    message.refused = FailureOf(*violation).ToGrpc();
+    google::protobuf::io::ArrayInputStream reader(received.bytes.data(),
+                                                  static_cast<int>(received.bytes.size()));
     message.sequence = FindNumber(v1::EnqueueStreamRequest::kSequenceFieldNumber, &reader);
-    read_.Clear();
     return message;
   }
   message.sequence = request->sequence();
   message.queue = request->queue();
   message.jobs = static_cast<size_t>(request->jobs_size());
-  message.refused = EncodeEnqueue(*request, environment_.body_bytes_max, &message.command);
+  message.refused = call_->Admit(*request, received.size);
+  if (!message.refused.ok()) return message;
+  const Violation violation =
+      EncodeEnqueue(*request, environment_.body_bytes_max, &message.command);
+  if (violation != nullptr) message.refused = FailureOf(*violation).ToGrpc();
   // One that names no queue stays behind all earlier ones.
-  if (message.refused == nullptr || message.refused->field != "queue") {
+  if (violation == nullptr || violation->field != "queue") {
     message.lanes = LaneOf(std::hash<std::string_view>()(message.queue));
   }
   return message;
@@ -121,8 +138,8 @@ EnqueueStreamCall::Message EnqueueStreamCall::ParseRead() {
 
 void EnqueueStreamCall::Submit(Message message, uint64_t number) {
   Done done{.sequence = message.sequence, .jobs = message.jobs};
-  if (message.refused != nullptr) {
-    done.refused = FailureOf(*message.refused);
+  if (!message.refused.ok()) {
+    done.refused = message.refused;
     Complete(number, message.bytes, std::move(done));
     return;
   }
@@ -144,7 +161,8 @@ void EnqueueStreamCall::Complete(uint64_t number, size_t bytes, Done done) {
     const size_t told = done_.size();
     order_.Finish(number, std::move(done), &done_);
     if (broken_) done_.clear();
-    for (size_t i = told; i < done_.size(); ++i) results_ += done_[i].jobs;
+    // A message without jobs counts too, or its unread refusals would pile up without a limit.
+    for (size_t i = told; i < done_.size(); ++i) results_ += std::max<size_t>(done_[i].jobs, 1);
     next = Decide();
   }
   Act(next);
@@ -152,8 +170,8 @@ void EnqueueStreamCall::Complete(uint64_t number, size_t bytes, Done done) {
 
 void EnqueueStreamCall::FillAcknowledgement(const Done& done, v1::EnqueueAcknowledgement* out) {
   out->set_sequence(done.sequence);
-  if (done.refused.has_value()) {
-    done.refused->Fill(out->mutable_error());
+  if (!done.refused.ok()) {
+    FillRefusal(done.refused, out->mutable_error());
   } else if (const auto failure = WholeFailure(done.result, done.jobs)) {
     failure->Fill(out->mutable_error());
   } else {
@@ -172,7 +190,7 @@ void EnqueueStreamCall::WriteAcknowledgements() {
     size_t results = 0;
     size_t taken = 0;
     for (; taken < done_.size() && results < kResultsPerMessageMax; ++taken) {
-      results += done_[taken].jobs;
+      results += std::max<size_t>(done_[taken].jobs, 1);
       writing_done_.push_back(std::move(done_[taken]));
     }
     done_.erase(done_.begin(), done_.begin() + static_cast<std::ptrdiff_t>(taken));
@@ -188,7 +206,7 @@ void EnqueueStreamCall::WriteAcknowledgements() {
   for (const Done& done : writing_done_) {
     FillAcknowledgement(done, response->add_acknowledgements());
   }
-  StartWrite(response);
+  call_->StartWrite(response->SerializeAsString());
 }
 
 void EnqueueStreamCall::OnWriteDone(bool ok) {

@@ -6,15 +6,13 @@
 // thread that acts for it.
 // Bounds: kMessagesMax messages or kBytesMax bytes in work, or kResultsMax results that the client
 // does not read; then reading stops, so that the client's writes wait.
-// Thread-safety: thread-safe (gRPC and engine threads meet here). Ownership: deletes itself when
-// gRPC is done with it.
+// Thread-safety: thread-safe (its loop and the engine's meet here). Ownership: deletes itself in
+// OnDone.
 
 #ifndef HOLDFAST_SERVER_FRONTEND_GRPC_ENQUEUE_STREAM_H_
 #define HOLDFAST_SERVER_FRONTEND_GRPC_ENQUEUE_STREAM_H_
 
 #include <google/protobuf/arena.h>
-#include <grpcpp/support/byte_buffer.h>
-#include <grpcpp/support/server_callback.h>
 
 #include <cstddef>
 #include <cstdint>
@@ -26,6 +24,7 @@
 #include "absl/synchronization/mutex.h"
 #include "base/monotonic_time.h"
 #include "proto/holdfast/v1/enqueue.pb.h"
+#include "rpc/call.h"
 #include "server/answer/failure.h"
 #include "server/codec/command_codec.h"
 #include "server/engine/engine.h"
@@ -35,9 +34,7 @@
 
 namespace holdfast {
 
-class EnqueueStreamCall final
-    : public grpc::ServerBidiReactor<grpc::ByteBuffer, v1::EnqueueStreamResponse>,
-      private LastingCall {
+class EnqueueStreamCall final : private rpc::Observer, private LastingCall {
  public:
   static constexpr uint32_t kMessagesMax = 64;
   static constexpr uint64_t kBytesMax = 8 << 20;
@@ -45,7 +42,7 @@ class EnqueueStreamCall final
   static constexpr size_t kResultsPerMessageMax = 10'000;
   static constexpr size_t kResultsMax = 100'000;
 
-  static EnqueueStreamCall* Start(const CallEnvironment& environment);
+  static void Start(const CallEnvironment& environment, rpc::Call* call);
 
  private:
   // A message as it was read. `command` is empty if it is refused.
@@ -55,26 +52,27 @@ class EnqueueStreamCall final
     std::string_view queue = {};  // until the next read
     size_t jobs = 0;
     Lanes lanes = kAllLanes;
-    Violation refused = nullptr;
+    grpc::Status refused = {};
     std::optional<EnqueueEncoder> command = {};
   };
   // A message that is done, acknowledged with the next write.
   struct Done {
     uint64_t sequence = 0;
     size_t jobs = 0;
-    std::optional<Failure> refused = {};  // by this frontend
-    ExecuteResult result = {};            // otherwise
+    grpc::Status refused = {};  // not OK: by this frontend or the guard
+    ExecuteResult result = {};  // otherwise
   };
-  // What to do next, decided under the lock and done without it: gRPC and the engine may call
+  // What to do next, decided under the lock and done without it: the engine may call
   // back at once.
   struct Next {
     bool read = false;
     bool write = false;
   };
 
-  explicit EnqueueStreamCall(const CallEnvironment& environment) : environment_(environment) {}
+  EnqueueStreamCall(const CallEnvironment& environment, rpc::Call* call)
+      : environment_(environment), call_(call) {}
 
-  Message ParseRead();
+  Message Parse(const rpc::Received& received);
   // `number`: of order_.
   void Submit(Message message, uint64_t number);
   void Complete(uint64_t number, size_t bytes, Done done);
@@ -86,16 +84,16 @@ class EnqueueStreamCall final
   void WriteAcknowledgements();
   static void FillAcknowledgement(const Done& done, v1::EnqueueAcknowledgement* out);
 
-  void OnReadDone(bool ok) override;
+  void OnRead(const rpc::Received* received) override;
   void OnWriteDone(bool ok) override;
   void OnCancel() override;
   void OnDone() override;
   void Drain(MonotonicTime deadline) override;
 
   const CallEnvironment environment_;
+  rpc::Call* const call_;
 
   // Of the read that is under way; used by no one else.
-  grpc::ByteBuffer read_;
   google::protobuf::Arena read_arena_;
   // Of the write that is under way.
   google::protobuf::Arena write_arena_;

@@ -1,6 +1,6 @@
 // Which connections the gRPC port takes, over real channels.
 
-#include "server/frontend/grpc/grpc_listener.h"
+#include "server/frontend/http2/grpc_listener.h"
 
 #include <fcntl.h>
 #include <grpcpp/create_channel.h>

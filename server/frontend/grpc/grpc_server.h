@@ -14,26 +14,25 @@
 #ifndef HOLDFAST_SERVER_FRONTEND_GRPC_GRPC_SERVER_H_
 #define HOLDFAST_SERVER_FRONTEND_GRPC_GRPC_SERVER_H_
 
-#include <grpcpp/server.h>
-
 #include <atomic>
 #include <cstddef>
 #include <memory>
 #include <string>
 #include <vector>
 
-#include "absl/base/thread_annotations.h"
 #include "absl/status/statusor.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "base/monotonic_time.h"
+#include "rpc/health_service.h"
+#include "rpc/method_table.h"
+#include "rpc/reflection_service.h"
 #include "server/answer/request_gate.h"
 #include "server/engine/engine.h"
 #include "server/frontend/grpc/admin_service.h"
 #include "server/frontend/grpc/call_registry.h"
-#include "server/frontend/grpc/grpc_listener.h"
-#include "server/frontend/grpc/overflow_server.h"
 #include "server/frontend/grpc/service.h"
+#include "server/frontend/http2/grpc_listener.h"
+#include "server/net/tls.h"
 
 namespace holdfast {
 
@@ -42,18 +41,26 @@ struct GrpcServerOptions {
   std::string advertise;                  // what clients are told; empty: the listening address
   size_t body_bytes_max = 1 << 20;        // of one job; at most kBodyBytesMax
   // The largest message taken. 0: 16 MiB, or what one body needs if that is more. A larger one is
-  // refused with INVALID_ARGUMENT, one that exceeds transport_bytes_max with gRPC's own status.
+  // refused with INVALID_ARGUMENT.
   size_t message_bytes_max = 0;
-  // Memory that gRPC's transport may use for all connections together. Beyond it, gRPC cancels
-  // streams and closes connections of its own choice until it has room again.
+  // Memory for the requests of all connections together. Responses, and the traffic of other nodes,
+  // each get as much again. With gRPC's library, all three share it.
   size_t transport_bytes_max = 256 << 20;
   std::string version = "0.1.0";
   std::string sync = "always";
-  bool reflection = true;
-  // Served on the same port; they outlive the server. Connections beyond the limit get them, too.
-  std::vector<grpc::Service*> services = {};
+  // Served on the same port; they outlive the server.
+  std::vector<rpc::Service*> services = {};
   // Shared with other listeners; outlives the server. nullptr: no limit.
   ConnectionLimit* connections = nullptr;
+  // Calls run on these loops, which must run until Stop returns. Empty: the server starts one.
+  std::vector<EventLoop*> loops = {};
+  // Serve with gRPC's library instead of server/frontend/http2. It does not support TLS.
+  bool use_library = false;
+  // Each of these may be nullptr, and outlives the server.
+  TlsAcceptor* tls = nullptr;
+  rpc::Guard* guard = nullptr;
+  WorkerRegistry* workers = nullptr;
+  Inspector* inspector = nullptr;
 };
 
 class GrpcServer {
@@ -71,8 +78,8 @@ class GrpcServer {
   // HOST:PORT as listened on.
   std::string address() const;
   v1::NodeInfo Info() const;
-  // A channel to the services, without a socket. REQUIRES: no call begins on it once Stop has.
-  std::shared_ptr<grpc::Channel> InProcessChannel();
+  // For calls without a socket. They must end before the server is destroyed.
+  const rpc::MethodTable* methods() const { return &table_; }
 
   // Health tells SERVING from now on, until Drain: calls are taken before, too, but cannot yet
   // count on being answered. Any thread.
@@ -89,29 +96,23 @@ class GrpcServer {
 
  private:
   GrpcServer(const GrpcServerOptions& options, Engine* engine);
-  void TellHealth(bool serving) ABSL_EXCLUSIVE_LOCKS_REQUIRED(health_mutex_);
-  // Limits, keepalive and threads; no port and no service.
-  void Configure(grpc::ServerBuilder* builder) const;
   absl::Status Listen();
-  // The node's own, and that for connections beyond the limit.
-  std::vector<grpc::Server*> Servers() const;
 
   const GrpcServerOptions options_;
   Engine* const engine_;
   const absl::Time started_ = absl::Now();
   std::atomic<bool> ready_{false};
-  RequestGate gate_;        // of Holdfast
-  RequestGate admin_gate_;  // never closed
+  const RequestGate gate_;
+  rpc::MethodTable table_;
   CallRegistry calls_;
   HoldfastService service_;
   AdminService admin_;
+  rpc::HealthService health_{&table_};
+  rpc::ReflectionService reflection_{&table_, "v1"};
+  rpc::ReflectionService old_reflection_{&table_, "v1alpha"};
+  std::unique_ptr<EventLoop> own_loop_;
   std::unique_ptr<GrpcListener> listener_;
-  std::unique_ptr<grpc::Server> server_;
-  std::unique_ptr<OverflowServer> overflow_;  // nullptr: there is no limit
-  bool stopped_ = false;
-
-  absl::Mutex health_mutex_;
-  bool drained_ ABSL_GUARDED_BY(health_mutex_) = false;
+  std::unique_ptr<GrpcTransport> transport_;  // nullptr after Stop
 };
 
 }  // namespace holdfast

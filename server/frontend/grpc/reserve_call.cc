@@ -19,13 +19,6 @@ namespace {
 // More than two readings of a clock can differ by rounding.
 constexpr absl::Duration kEarly = absl::Milliseconds(1);
 
-// The shape of a call that ends at once.
-class RefusedCall final : public grpc::ServerUnaryReactor {
- public:
-  explicit RefusedCall(const Failure& failure) { Finish(failure.ToGrpc()); }
-  void OnDone() override { delete this; }
-};
-
 Violation ToRequest(const v1::ReserveRequest& message, ReserveRequest* out) {
   if (auto violation = CheckQueueNames("queues", message.queues(), &out->queues)) {
     return violation;
@@ -64,28 +57,36 @@ void ReturnUndelivered(Engine* engine, LeaseRefs leases, const RequestIdentity& 
   engine->Execute(command, [](ExecuteResult) {});
 }
 
-grpc::ServerUnaryReactor* ReserveCall::Start(const CallEnvironment& environment,
-                                             const v1::ReserveRequest& message,
-                                             v1::ReserveResponse* response) {
+void ReserveCall::Start(const CallEnvironment& environment, rpc::Call* call,
+                        const v1::ReserveRequest& message, v1::ReserveResponse* response) {
   ReserveRequest request;
-  if (const Violation violation = ToRequest(message, &request)) {
-    return new RefusedCall(FailureOf(*violation));
-  }
-  auto* call = new ReserveCall(environment, response);
+  if (const Violation violation = ToRequest(message, &request)) return Refuse(call, *violation);
+  auto* const reserve = new ReserveCall(environment, call, response);
+  call->Observe(reserve);
   if (request.give_back) request.wait = absl::ZeroDuration();
   if (request.wait > absl::ZeroDuration()) {
-    if (!environment.calls->Enter(call)) {
-      delete call;
-      return new RefusedCall(DrainingFailure());
+    reserve->entered_ = environment.calls->Enter(reserve);
+    if (!reserve->entered_) {
+      absl::MutexLock lock(&reserve->mutex_);
+      reserve->answered_ = true;
+      return call->Finish(DrainingFailure().ToGrpc());
     }
-    call->entered_ = true;
   }
-  call->Begin(std::move(request));
-  return call;
+  if (const auto& worker = message.worker();
+      environment.workers != nullptr && !worker.name().empty()) {
+    reserve->presence_ =
+        environment.workers->Arrive({.protocol = WorkerProtocol::kReserve,
+                                     .address = call->connection().peer,
+                                     .queues = request.queues,
+                                     .name = worker.name(),
+                                     .version = worker.version(),
+                                     .start_unix_seconds = worker.start_time().seconds()});
+  }
+  reserve->Begin(std::move(request));
 }
 
-// gRPC reports a cancellation, and is done with the call, only after the method that made it has
-// returned: `this` lives until the end of Begin, and OnCancel finds the id.
+// Events arrive only after the handler has returned: `this` lives until the end of Begin, and
+// OnCancel finds the id.
 void ReserveCall::Begin(ReserveRequest request) {
   identity_ = request.request;
   waits_until_ = MonotonicTime::Now() + request.wait;
@@ -111,7 +112,7 @@ void ReserveCall::Answered(ExecuteResult result) {
     draining = draining_;
   }
   if (const auto failure = WholeFailure(result, 0)) {
-    Finish(failure->ToGrpc());
+    call_->Finish(failure->ToGrpc());
     return;
   }
   replayed_ = identity_.has_digest() && result.outcome.replayed;
@@ -119,18 +120,19 @@ void ReserveCall::Answered(ExecuteResult result) {
     for (const Grant& grant : result.outcome.grants) {
       told_.push_back({grant.job.id, grant.job.token});
     }
-    Finish(FailureOf(absl::CancelledError("")).ToGrpc());  // OnDone gives them back
+    call_->Finish(FailureOf(absl::CancelledError("")).ToGrpc());  // OnDone gives them back
     return;
   }
   // The engine ends a wait early only when the node drains.
   const bool early = draining || waits_until_ - MonotonicTime::Now() > kEarly;
   if (result.outcome.grants.empty() && !replayed_ && early) {
-    Finish(DrainingFailure().ToGrpc());
+    call_->Finish(DrainingFailure().ToGrpc());
     return;
   }
+  if (presence_ != nullptr) presence_->Granted(result.outcome.grants);
   response_->set_replayed(replayed_);
   const absl::Status told = TellGrants(result);
-  Finish(told.ok() ? grpc::Status::OK : FailureOf(told).ToGrpc());
+  call_->Finish(told.ok() ? grpc::Status::OK : FailureOf(told).ToGrpc());
 }
 
 absl::Status ReserveCall::TellGrants(const ExecuteResult& result) {

@@ -1,12 +1,12 @@
 // One Reserve call: waits in the engine, and gives the jobs back if the caller is gone.
 //
-// Thread-safety: thread-safe (gRPC and engine threads meet here). Ownership: deletes itself when
-// gRPC is done with it.
+// Thread-safety: thread-safe (its loop and the engine's meet here). Ownership: deletes itself in
+// OnDone.
 
 #ifndef HOLDFAST_SERVER_FRONTEND_GRPC_RESERVE_CALL_H_
 #define HOLDFAST_SERVER_FRONTEND_GRPC_RESERVE_CALL_H_
 
-#include <grpcpp/support/server_callback.h>
+#include <memory>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
@@ -14,9 +14,11 @@
 #include "base/monotonic_time.h"
 #include "proto/holdfast/v1/holdfast.pb.h"
 #include "queue/command.h"
+#include "rpc/call.h"
 #include "server/engine/engine.h"
 #include "server/frontend/grpc/call_registry.h"
 #include "server/frontend/grpc/service.h"
+#include "server/manage/worker_registry.h"
 
 namespace holdfast {
 
@@ -24,18 +26,17 @@ namespace holdfast {
 // leases expire. `reserve`: the identity of the request that was granted them.
 void ReturnUndelivered(Engine* engine, LeaseRefs leases, const RequestIdentity& reserve = {});
 
-class ReserveCall final : public grpc::ServerUnaryReactor, private LastingCall {
+class ReserveCall final : private rpc::Observer, private LastingCall {
  public:
   // What one answer carries at most, so that it fits into a client's default message limit.
   static constexpr size_t kPayloadBytesMax = 3 << 20;
 
-  static grpc::ServerUnaryReactor* Start(const CallEnvironment& environment,
-                                         const v1::ReserveRequest& request,
-                                         v1::ReserveResponse* response);
+  static void Start(const CallEnvironment& environment, rpc::Call* call,
+                    const v1::ReserveRequest& request, v1::ReserveResponse* response);
 
  private:
-  ReserveCall(const CallEnvironment& environment, v1::ReserveResponse* response)
-      : environment_(environment), response_(response) {}
+  ReserveCall(const CallEnvironment& environment, rpc::Call* call, v1::ReserveResponse* response)
+      : environment_(environment), call_(call), response_(response) {}
 
   void Begin(ReserveRequest request);
   void Answered(ExecuteResult result);
@@ -47,11 +48,13 @@ class ReserveCall final : public grpc::ServerUnaryReactor, private LastingCall {
   void Drain(MonotonicTime deadline) override;
 
   const CallEnvironment environment_;
+  rpc::Call* const call_;
   v1::ReserveResponse* const response_;
   // Set before the engine is asked.
   bool entered_ = false;  // in the registry
   RequestIdentity identity_;
   MonotonicTime waits_until_;
+  std::unique_ptr<WorkerPresence> presence_;  // nullptr: the worker is anonymous
 
   // Written before Finish, read in OnDone.
   bool replayed_ = false;

@@ -1,36 +1,53 @@
 #include "server/frontend/grpc/service.h"
 
+#include "server/auth/caller.h"
 #include "server/frontend/grpc/enqueue_stream.h"
+#include "server/frontend/grpc/reserve_call.h"
 #include "server/frontend/grpc/work_stream.h"
 
 namespace holdfast {
 
 HoldfastService::HoldfastService(const CallEnvironment& environment)
-    : GatedService(environment.gate), environment_(environment) {
-  Serve(&HoldfastService::Enqueue);
-  Serve(&HoldfastService::Reserve);
-  Serve(&HoldfastService::Delete);
-  Serve(&HoldfastService::Release);
-  Serve(&HoldfastService::Touch);
-  Serve(&HoldfastService::Bury);
-  Serve(&HoldfastService::Kick);
-  Serve(&HoldfastService::KickJobs);
-  Serve(&HoldfastService::Peek);
-  Serve(&HoldfastService::ListJobs);
-  Serve(&HoldfastService::DeleteJobs);
-  Serve(&HoldfastService::PurgeQueue);
-  Serve(&HoldfastService::PauseQueue);
-  Serve(&HoldfastService::ResumeQueue);
-  Serve(&HoldfastService::GetQueue);
-  Serve(&HoldfastService::UpdateQueue);
-  Serve(&HoldfastService::ListQueues);
-  Serve(&HoldfastService::DeleteQueue);
-  Serve(&HoldfastService::GetQueueDefaults);
-  Serve(&HoldfastService::UpdateQueueDefaults);
-  ServeStream<v1::EnqueueStreamRequest, v1::EnqueueStreamResponse>(
-      [this](Context*) { return EnqueueStreamCall::Start(environment_); });
-  ServeStream<v1::WorkRequest, v1::WorkResponse>(
-      [this](Context*) { return WorkStreamCall::Start(environment_); });
+    : Service("holdfast.v1.Holdfast", rpc::Audience::kClients), environment_(environment) {
+  Serve("Enqueue", &HoldfastService::Enqueue);
+  Serve("Reserve", &HoldfastService::Reserve);
+  Serve("Delete", &HoldfastService::Delete);
+  Serve("Release", &HoldfastService::Release);
+  Serve("Touch", &HoldfastService::Touch);
+  Serve("Bury", &HoldfastService::Bury);
+  Serve("Kick", &HoldfastService::Kick);
+  Serve("KickJobs", &HoldfastService::KickJobs);
+  Serve("Peek", &HoldfastService::Peek);
+  Serve("ListJobs", &HoldfastService::ListJobs);
+  Serve("DeleteJobs", &HoldfastService::DeleteJobs);
+  Serve("PurgeQueue", &HoldfastService::PurgeQueue);
+  Serve("PauseQueue", &HoldfastService::PauseQueue);
+  Serve("ResumeQueue", &HoldfastService::ResumeQueue);
+  Serve("GetQueue", &HoldfastService::GetQueue);
+  Serve("UpdateQueue", &HoldfastService::UpdateQueue);
+  Serve("ListQueues", &HoldfastService::ListQueues);
+  Serve("DeleteQueue", &HoldfastService::DeleteQueue);
+  Serve("GetQueueDefaults", &HoldfastService::GetQueueDefaults);
+  Serve("UpdateQueueDefaults", &HoldfastService::UpdateQueueDefaults);
+  ServeStream("EnqueueStream",
+              [this](rpc::Call* call) { EnqueueStreamCall::Start(EnvironmentOf(call), call); });
+  ServeStream("Work",
+              [this](rpc::Call* call) { WorkStreamCall::Start(EnvironmentOf(call), call); });
+}
+
+void HoldfastService::Reserve(rpc::Call* call, const v1::ReserveRequest* request,
+                              v1::ReserveResponse* response) {
+  ReserveCall::Start(EnvironmentOf(call), call, *request, response);
+}
+
+Engine* HoldfastService::EngineOf(rpc::Call* call) const {
+  return auth::EngineOf(call, environment_.engine).get();
+}
+
+CallEnvironment HoldfastService::EnvironmentOf(rpc::Call* call) const {
+  CallEnvironment environment = environment_;
+  environment.engine = EngineOf(call);
+  return environment;
 }
 
 }  // namespace holdfast

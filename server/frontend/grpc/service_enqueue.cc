@@ -7,26 +7,23 @@
 
 namespace holdfast {
 
-grpc::ServerUnaryReactor* HoldfastService::Enqueue(Context* context,
-                                                   const v1::EnqueueRequest* request,
-                                                   v1::EnqueueResponse* response) {
-  auto* reactor = context->DefaultReactor();
+void HoldfastService::Enqueue(rpc::Call* call, const v1::EnqueueRequest* request,
+                              v1::EnqueueResponse* response) {
   std::optional<EnqueueEncoder> command;
   if (const Violation violation = EncodeEnqueue(*request, environment_.body_bytes_max, &command)) {
-    return Refuse(reactor, *violation);
+    return Refuse(call, *violation);
   }
   const auto items = static_cast<size_t>(request->jobs_size());
-  environment_.engine->Enqueue(request->queue(), *std::move(command),
-                               [reactor, items, response](ExecuteResult result) {
-                                 if (const auto failure = WholeFailure(result, items)) {
-                                   reactor->Finish(failure->ToGrpc());
-                                   return;
-                                 }
-                                 FillEnqueueResults(result.outcome, response->mutable_results());
-                                 response->set_replayed(result.outcome.replayed);
-                                 reactor->Finish(grpc::Status::OK);
-                               });
-  return reactor;
+  EngineOf(call)->Enqueue(request->queue(), *std::move(command),
+                          [call, items, response](ExecuteResult result) {
+                            if (const auto failure = WholeFailure(result, items)) {
+                              call->Finish(failure->ToGrpc());
+                              return;
+                            }
+                            FillEnqueueResults(result.outcome, response->mutable_results());
+                            response->set_replayed(result.outcome.replayed);
+                            call->Finish(grpc::Status::OK);
+                          });
 }
 
 }  // namespace holdfast

@@ -7,13 +7,12 @@ namespace holdfast {
 namespace {
 
 template <SettleKind kKind, class Request, class Response>
-grpc::ServerUnaryReactor* Settle(const CallEnvironment& environment,
-                                 grpc::ServerUnaryReactor* reactor, const Request& request,
-                                 Response* response) {
+void Settle(const CallEnvironment& environment, rpc::Call* call, const Request& request,
+            Response* response) {
   Command command;
-  if (const Violation violation = ToCommand(request, &command)) return Refuse(reactor, *violation);
+  if (const Violation violation = ToCommand(request, &command)) return Refuse(call, *violation);
   return ExecuteUnary(
-      environment.engine, reactor, command, static_cast<size_t>(request.leases_size()),
+      environment.engine, call, command, static_cast<size_t>(request.leases_size()),
       [response, shift = environment.wall_shift.Now()](const ExecuteResult& result) {
         FillLeaseResults(kKind, result, shift, response->mutable_results());
         if constexpr (kKind != SettleKind::kTouch) {
@@ -24,11 +23,10 @@ grpc::ServerUnaryReactor* Settle(const CallEnvironment& environment,
 
 // KickJobs and DeleteJobs.
 template <class Request, class Response>
-grpc::ServerUnaryReactor* ActOnJobs(Engine* engine, grpc::ServerUnaryReactor* reactor,
-                                    const Request& request, Response* response) {
+void ActOnJobs(Engine* engine, rpc::Call* call, const Request& request, Response* response) {
   Command command;
-  if (const Violation violation = ToCommand(request, &command)) return Refuse(reactor, *violation);
-  return ExecuteUnary(engine, reactor, command, static_cast<size_t>(request.job_ids_size()),
+  if (const Violation violation = ToCommand(request, &command)) return Refuse(call, *violation);
+  return ExecuteUnary(engine, call, command, static_cast<size_t>(request.job_ids_size()),
                       [response](const Outcome& outcome) {
                         for (const ItemOutcome& item : outcome.items) {
                           v1::JobResult* result = response->add_results();
@@ -42,38 +40,34 @@ grpc::ServerUnaryReactor* ActOnJobs(Engine* engine, grpc::ServerUnaryReactor* re
 
 }  // namespace
 
-grpc::ServerUnaryReactor* HoldfastService::Delete(Context* context,
-                                                  const v1::DeleteRequest* request,
-                                                  v1::DeleteResponse* response) {
-  return Settle<SettleKind::kDelete>(environment_, context->DefaultReactor(), *request, response);
+void HoldfastService::Delete(rpc::Call* call, const v1::DeleteRequest* request,
+                             v1::DeleteResponse* response) {
+  return Settle<SettleKind::kDelete>(EnvironmentOf(call), call, *request, response);
 }
 
-grpc::ServerUnaryReactor* HoldfastService::Release(Context* context,
-                                                   const v1::ReleaseRequest* request,
-                                                   v1::ReleaseResponse* response) {
-  return Settle<SettleKind::kRelease>(environment_, context->DefaultReactor(), *request, response);
+void HoldfastService::Release(rpc::Call* call, const v1::ReleaseRequest* request,
+                              v1::ReleaseResponse* response) {
+  return Settle<SettleKind::kRelease>(EnvironmentOf(call), call, *request, response);
 }
 
-grpc::ServerUnaryReactor* HoldfastService::Touch(Context* context, const v1::TouchRequest* request,
-                                                 v1::TouchResponse* response) {
-  return Settle<SettleKind::kTouch>(environment_, context->DefaultReactor(), *request, response);
+void HoldfastService::Touch(rpc::Call* call, const v1::TouchRequest* request,
+                            v1::TouchResponse* response) {
+  return Settle<SettleKind::kTouch>(EnvironmentOf(call), call, *request, response);
 }
 
-grpc::ServerUnaryReactor* HoldfastService::Bury(Context* context, const v1::BuryRequest* request,
-                                                v1::BuryResponse* response) {
-  return Settle<SettleKind::kBury>(environment_, context->DefaultReactor(), *request, response);
+void HoldfastService::Bury(rpc::Call* call, const v1::BuryRequest* request,
+                           v1::BuryResponse* response) {
+  return Settle<SettleKind::kBury>(EnvironmentOf(call), call, *request, response);
 }
 
-grpc::ServerUnaryReactor* HoldfastService::KickJobs(Context* context,
-                                                    const v1::KickJobsRequest* request,
-                                                    v1::KickJobsResponse* response) {
-  return ActOnJobs(environment_.engine, context->DefaultReactor(), *request, response);
+void HoldfastService::KickJobs(rpc::Call* call, const v1::KickJobsRequest* request,
+                               v1::KickJobsResponse* response) {
+  return ActOnJobs(EngineOf(call), call, *request, response);
 }
 
-grpc::ServerUnaryReactor* HoldfastService::DeleteJobs(Context* context,
-                                                      const v1::DeleteJobsRequest* request,
-                                                      v1::DeleteJobsResponse* response) {
-  return ActOnJobs(environment_.engine, context->DefaultReactor(), *request, response);
+void HoldfastService::DeleteJobs(rpc::Call* call, const v1::DeleteJobsRequest* request,
+                                 v1::DeleteJobsResponse* response) {
+  return ActOnJobs(EngineOf(call), call, *request, response);
 }
 
 }  // namespace holdfast

@@ -5,33 +5,30 @@
 #ifndef HOLDFAST_SERVER_FRONTEND_GRPC_UNARY_H_
 #define HOLDFAST_SERVER_FRONTEND_GRPC_UNARY_H_
 
-#include <grpcpp/support/server_callback.h>
-
 #include <cstddef>
 #include <optional>
 #include <type_traits>
 #include <utility>
 
 #include "queue/command.h"
+#include "rpc/call.h"
 #include "server/answer/failure.h"
 #include "server/engine/engine.h"
 
 namespace holdfast {
 
-inline grpc::ServerUnaryReactor* Refuse(grpc::ServerUnaryReactor* reactor,
-                                        const FieldError& error) {
-  reactor->Finish(FailureOf(error).ToGrpc());
-  return reactor;
+inline void Refuse(rpc::Call* call, const FieldError& error) {
+  call->Finish(FailureOf(error).ToGrpc());
 }
 
 // Executes the command; then `tell(outcome)`, or `tell(result)`, fills the response, which must
-// live until the reactor is finished. `items`: how many the outcome must have.
+// live until the call is finished. `items`: how many the outcome must have.
 template <class Tell>
-grpc::ServerUnaryReactor* ExecuteUnary(Engine* engine, grpc::ServerUnaryReactor* reactor,
-                                       const Command& command, size_t items, Tell tell) {
-  engine->Execute(command, [reactor, items, tell](ExecuteResult result) {
+void ExecuteUnary(Engine* engine, rpc::Call* call, const Command& command, size_t items,
+                  Tell tell) {
+  engine->Execute(command, [call, items, tell](ExecuteResult result) {
     if (const auto failure = WholeFailure(result, items)) {
-      reactor->Finish(failure->ToGrpc());
+      call->Finish(failure->ToGrpc());
       return;
     }
     if constexpr (std::is_invocable_v<Tell, const ExecuteResult&>) {
@@ -39,9 +36,8 @@ grpc::ServerUnaryReactor* ExecuteUnary(Engine* engine, grpc::ServerUnaryReactor*
     } else {
       tell(result.outcome);
     }
-    reactor->Finish(grpc::Status::OK);
+    call->Finish(grpc::Status::OK);
   });
-  return reactor;
 }
 
 }  // namespace holdfast

@@ -3,30 +3,32 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/grpc_deadline.h"
+#include "base/executor.h"
 #include "server/frontend/grpc/reserve_call.h"
 
 namespace holdfast {
-WorkStreamCall* WorkStreamCall::Start(const CallEnvironment& environment) {
-  auto* call = new WorkStreamCall(environment);
-  const bool entered = environment.calls->Enter(call);
+void WorkStreamCall::Start(const CallEnvironment& environment, rpc::Call* call) {
+  auto* stream = new WorkStreamCall(environment, call);
+  call->Observe(stream);
+  const bool entered = environment.calls->Enter(stream);
   Next next;
   {
-    absl::MutexLock lock(&call->mutex_);
-    ++call->acting_;
-    if (!entered) call->End(DrainingFailure(), &next);
-    call->Decide(&next);
+    absl::MutexLock lock(&stream->mutex_);
+    ++stream->acting_;
+    if (!entered) stream->End(DrainingFailure().ToGrpc(), &next);
+    stream->Decide(&next);
   }
-  call->Act(std::move(next));
-  return call;
+  stream->Act(std::move(next));
 }
 
 // A read and a write are begun by whoever sets the flag, so at most once at a time.
 void WorkStreamCall::Decide(Next* next) {
   if (phase_ == Phase::kClosed) return;
+  if (presence_ != nullptr)
+    presence_->Holds(static_cast<size_t>(std::max<int64_t>(budget_.held(), 0)));
   const bool settled_all = order_.size() == 0;
   if (phase_ == Phase::kRunning && draining_ && budget_.held() <= 0 && settled_all) {
-    End(DrainingFailure(), next);
+    End(DrainingFailure().ToGrpc(), next);
   }
   DecideReserve(next);
   if (stop_notice_ == StopNotice::kOwed && waiting_.empty() && !broken_) {
@@ -48,8 +50,8 @@ void WorkStreamCall::Decide(Next* next) {
 
 bool WorkStreamCall::DecideClose() {
   const bool engine_owes = !waiting_.empty() || order_.size() > 0 || looking_ > 0;
-  if (phase_ != Phase::kEnding || acting_ > 0 || engine_owes || pause_.set || look_.set ||
-      writing_ || (!broken_ && !outbox_.empty())) {
+  if (phase_ != Phase::kEnding || acting_ > 0 || engine_owes || writing_ ||
+      (!broken_ && !outbox_.empty())) {
     return false;
   }
   phase_ = Phase::kClosed;
@@ -62,7 +64,7 @@ void WorkStreamCall::Act(Next next) {
   if (next.write) Write();
   if (next.read) {
     read_arena_.Reset();
-    StartRead(&read_);
+    call_->StartRead();
   }
   for (const LeaseRef& lease : next.look_at) LookAt(lease);
   if (next.reserve_number != 0) Reserve(next.reserve_number, next.reserve_max);
@@ -78,8 +80,8 @@ void WorkStreamCall::Act(Next next) {
 void WorkStreamCall::Set(Timer* timer, absl::Duration delay) {
   if (timer->set) return;
   timer->set = true;
-  timer->alarm = std::make_unique<grpc::Alarm>();
-  timer->alarm->Set(GrpcDeadline(delay), [this, timer](bool) {
+  Task fire = [this, timer, alive = std::weak_ptr(alive_)] {
+    if (alive.expired()) return;
     Next next;
     {
       absl::MutexLock lock(&mutex_);
@@ -88,35 +90,38 @@ void WorkStreamCall::Set(Timer* timer, absl::Duration delay) {
       Decide(&next);
     }
     Act(std::move(next));
+  };
+  Executor* const loop = call_->loop();
+  const int64_t at_micros = loop->MonotonicMicros() + absl::ToInt64Microseconds(delay);
+  loop->Post([loop, at_micros, fire = std::move(fire)]() mutable {
+    loop->RunAt(at_micros, std::move(fire));
   });
 }
 
 // --- Ending.
 
-void WorkStreamCall::End(std::optional<Failure> why, Next* next) {
+void WorkStreamCall::End(grpc::Status why, Next* next) {
   if (phase_ == Phase::kEnding || phase_ == Phase::kClosed) return;
   phase_ = Phase::kEnding;
   why_ = std::move(why);
   StopPushing(next);
-  if (pause_.set) pause_.alarm->Cancel();
-  if (look_.set) look_.alarm->Cancel();
 }
 
 void WorkStreamCall::Break(Next* next) {
   broken_ = true;
   read_all_ = true;
-  End(std::nullopt, next);
+  End(grpc::Status::OK, next);
   outbox_ = WorkOutbox();
   Decide(next);
 }
 
 void WorkStreamCall::Close() {
-  std::optional<Failure> why;
+  grpc::Status why;
   {
     absl::MutexLock lock(&mutex_);
     why = why_;
   }
-  Finish(why.has_value() ? why->ToGrpc() : grpc::Status::OK);
+  call_->Finish(why);
 }
 
 void WorkStreamCall::OnCancel() {
@@ -136,7 +141,7 @@ void WorkStreamCall::Drain(MonotonicTime deadline) {
     absl::MutexLock lock(&mutex_);
     ++acting_;
     draining_ = true;
-    if (phase_ == Phase::kOpening) End(DrainingFailure(), &next);
+    if (phase_ == Phase::kOpening) End(DrainingFailure().ToGrpc(), &next);
     if (phase_ == Phase::kRunning) {
       outbox_.drain = std::max(deadline - MonotonicTime::Now(), absl::ZeroDuration());
       StopPushing(&next);
@@ -151,7 +156,7 @@ void WorkStreamCall::EndNow() {
   {
     absl::MutexLock lock(&mutex_);
     ++acting_;
-    End(DrainingFailure(), &next);
+    End(DrainingFailure().ToGrpc(), &next);
     Decide(&next);
   }
   Act(std::move(next));
@@ -160,10 +165,11 @@ void WorkStreamCall::EndNow() {
 void WorkStreamCall::OnDone() {
   LeasesAtClose at_close = at_close_;
   {
-    // A connection that broke and a half-close look alike until gRPC says whether the status
+    // A connection that broke and a half-close look alike until it is known whether the status
     // arrived.
     absl::MutexLock lock(&mutex_);
-    const bool lost = cancelled_ && !draining_ && !why_.has_value();
+    const bool lost = cancelled_ && !draining_ && why_.ok();
+    if (lost && presence_ != nullptr) presence_->Lost();
     if (lost && at_close == LeasesAtClose::kRelease) at_close = LeasesAtClose::kLose;
   }
   if (!holder_.none()) environment_.engine->CloseHolder(holder_, at_close);

@@ -14,16 +14,13 @@
 // not written are returned; once `pushing_stopped` is in the outbox nothing is granted any more.
 // Bounds: kSettlementsMax settlements without results, then reading stops; kReservesMax reserves
 // of at most kReserveJobsMax jobs out; none while granted jobs wait for a write.
-// Thread-safety: thread-safe (gRPC and engine threads meet here). Ownership: deletes itself when
-// gRPC is done with it.
+// Thread-safety: thread-safe (its loop and the engine's meet here). Ownership: deletes itself in
+// OnDone.
 
 #ifndef HOLDFAST_SERVER_FRONTEND_GRPC_WORK_STREAM_H_
 #define HOLDFAST_SERVER_FRONTEND_GRPC_WORK_STREAM_H_
 
 #include <google/protobuf/arena.h>
-#include <grpcpp/alarm.h>
-#include <grpcpp/support/byte_buffer.h>
-#include <grpcpp/support/server_callback.h>
 
 #include <cstddef>
 #include <cstdint>
@@ -37,6 +34,7 @@
 #include "absl/time/time.h"
 #include "base/monotonic_time.h"
 #include "proto/holdfast/v1/work.pb.h"
+#include "rpc/call.h"
 #include "server/answer/failure.h"
 #include "server/engine/engine.h"
 #include "server/frontend/grpc/call_registry.h"
@@ -45,18 +43,18 @@
 #include "server/frontend/grpc/service.h"
 #include "server/frontend/grpc/settlement_faults.h"
 #include "server/frontend/grpc/work_outbox.h"
+#include "server/manage/worker_registry.h"
 
 namespace holdfast {
 
-class WorkStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer, v1::WorkResponse>,
-                             private LastingCall {
+class WorkStreamCall final : private rpc::Observer, private LastingCall {
  public:
   static constexpr uint32_t kSettlementsMax = 128;
   static constexpr int kSettlementsPerMessageMax = 100;
   static constexpr uint32_t kReservesMax = 2;
   static constexpr uint32_t kReserveJobsMax = 256;
 
-  static WorkStreamCall* Start(const CallEnvironment& environment);
+  static void Start(const CallEnvironment& environment, rpc::Call* call);
 
  private:
   enum class Phase : uint8_t { kOpening, kRunning, kEnding, kClosed };
@@ -73,10 +71,9 @@ class WorkStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer, v1
     bool cancel = false;  // as soon as the id is known
   };
   struct Timer {
-    std::unique_ptr<grpc::Alarm> alarm;
     bool set = false;
   };
-  // What to do next, decided under the lock and done without it: gRPC and the engine may call
+  // What to do next, decided under the lock and done without it: the engine may call
   // back at once.
   struct Next {
     bool read = false;
@@ -88,10 +85,11 @@ class WorkStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer, v1
     LeaseRefs look_at;
   };
 
-  explicit WorkStreamCall(const CallEnvironment& environment) : environment_(environment) {}
+  WorkStreamCall(const CallEnvironment& environment, rpc::Call* call)
+      : environment_(environment), call_(call) {}
 
   // --- Reading. A violation ends the stream.
-  Violation TakeRead();
+  grpc::Status TakeRead(const rpc::Received& received);
   Violation Take(const v1::WorkRequest& message, const SettlementFaults& faults);
   Violation Subscribe(const v1::Subscribe& message);
   Violation AddCredits(uint32_t credits);
@@ -121,7 +119,7 @@ class WorkStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer, v1
   // True: everything is over, and the caller is the one to Close.
   bool DecideClose() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Ends the stream: no more reads of interest, reserves or jobs.
-  void End(std::optional<Failure> why, Next* next) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void End(grpc::Status why, Next* next) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Break(Next* next) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Decides again after `delay`, unless it is set already.
   void Set(Timer* timer, absl::Duration delay) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
@@ -130,7 +128,7 @@ class WorkStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer, v1
   // --- Writing.
   void Write();
 
-  void OnReadDone(bool ok) override;
+  void OnRead(const rpc::Received* received) override;
   void OnWriteDone(bool ok) override;
   void OnCancel() override;
   void OnDone() override;
@@ -138,9 +136,11 @@ class WorkStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer, v1
   void EndNow() override;
 
   const CallEnvironment environment_;
+  rpc::Call* const call_;
+  // Timers hold it weakly. They run on the call's loop, like OnDone.
+  const std::shared_ptr<bool> alive_ = std::make_shared<bool>();
 
   // Of the read that is under way; used by no one else.
-  grpc::ByteBuffer read_;
   google::protobuf::Arena read_arena_;
   // Of the write that is under way.
   google::protobuf::Arena write_arena_;
@@ -163,7 +163,9 @@ class WorkStreamCall final : public grpc::ServerBidiReactor<grpc::ByteBuffer, v1
   bool broken_ ABSL_GUARDED_BY(mutex_) = false;     // nothing can be written any more
   bool cancelled_ ABSL_GUARDED_BY(mutex_) = false;  // before its status reached the client
   bool draining_ ABSL_GUARDED_BY(mutex_) = false;
-  std::optional<Failure> why_ ABSL_GUARDED_BY(mutex_);  // the stream's status; none: OK
+  grpc::Status why_ ABSL_GUARDED_BY(mutex_);  // the stream's status
+
+  std::unique_ptr<WorkerPresence> presence_ ABSL_GUARDED_BY(mutex_);  // may be nullptr
 
   bool pushing_ ABSL_GUARDED_BY(mutex_) = true;  // false: StopPushing
   // Of `pushing_stopped`, once the worker has asked for it.

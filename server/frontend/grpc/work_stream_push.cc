@@ -99,9 +99,9 @@ void WorkStreamCall::TakeGrants(ExecuteResult result, Next* next) {
   if (absl::IsResourceExhausted(result.status)) {
     Set(&pause_, std::max(result.retry_after, kReservePause));
   } else if (!result.status.ok()) {
-    End(FailureOf(result.status, result.retry_after), next);
+    End(FailureOf(result.status, result.retry_after).ToGrpc(), next);
   } else if (!AnswerFor(result.outcome.code).ok()) {
-    End(FailureOf(result.outcome.code), next);
+    End(FailureOf(result.outcome.code).ToGrpc(), next);
   } else if (grants.empty()) {
     Set(&pause_, kReservePause);
   }

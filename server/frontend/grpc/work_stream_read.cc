@@ -1,11 +1,12 @@
 // WorkStreamCall: what the worker says.
 
-#include <grpcpp/support/proto_buffer_reader.h>
+#include <google/protobuf/io/zero_copy_stream_impl_lite.h>
 
 #include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "server/answer/request_gate.h"
 #include "server/frontend/grpc/validation.h"
 #include "server/frontend/grpc/work_stream.h"
 
@@ -38,40 +39,44 @@ bool IsOver(SettleKind kind, OutcomeCode code) {
 
 }  // namespace
 
-void WorkStreamCall::OnReadDone(bool ok) {
+void WorkStreamCall::OnRead(const rpc::Received* received) {
   {
     absl::MutexLock lock(&mutex_);
     ++acting_;
   }
   Next next;
-  Violation violation;
-  if (ok) violation = TakeRead();
+  const grpc::Status status = received == nullptr ? grpc::Status() : TakeRead(*received);
   {
     absl::MutexLock lock(&mutex_);
     reading_ = false;
-    if (!ok) {
+    if (received == nullptr) {
       read_all_ = true;
-      End(std::nullopt, &next);
-    } else if (violation != nullptr) {
-      End(FailureOf(*violation), &next);
+      End(grpc::Status::OK, &next);
+    } else if (!status.ok()) {
+      End(status, &next);
+    } else if (presence_ != nullptr) {
+      presence_->Heard();
     }
     Decide(&next);
   }
   Act(std::move(next));
 }
 
-Violation WorkStreamCall::TakeRead() {
+grpc::Status WorkStreamCall::TakeRead(const rpc::Received& received) {
   const RequestGate& gate = *environment_.gate;
   auto* const message = google::protobuf::Arena::CreateMessage<v1::WorkRequest>(&read_arena_);
   SettlementFaults faults;
-  if (Violation violation = gate.Parse(&read_, message)) {
-    const bool too_large = read_.Length() > gate.message_bytes_max();
-    grpc::ProtoBufferReader reader(&read_);
+  if (Violation violation = gate.Parse(received, message)) {
+    const bool too_large = received.size > gate.message_bytes_max();
+    google::protobuf::io::ArrayInputStream reader(received.bytes.data(),
+                                                  static_cast<int>(received.bytes.size()));
     if (too_large || !ParseWithoutFaults(&reader, kSettlementsPerMessageMax, message, &faults)) {
-      return violation;
+      return FailureOf(*violation).ToGrpc();
     }
   }
-  return Take(*message, faults);
+  if (grpc::Status status = call_->Admit(*message, received.size); !status.ok()) return status;
+  const Violation violation = Take(*message, faults);
+  return violation == nullptr ? grpc::Status() : FailureOf(*violation).ToGrpc();
 }
 
 Violation WorkStreamCall::Take(const v1::WorkRequest& message, const SettlementFaults& faults) {
@@ -146,6 +151,16 @@ Violation WorkStreamCall::Subscribe(const v1::Subscribe& message) {
   budget_ = held_jobs_max_ > 0 ? PushBudget::OfHeldJobs(held_jobs_max_)
                                : PushBudget::OfCredits(message.credits());
   outbox_.settlements_max = kSettlementsMax;
+  if (environment_.workers != nullptr) {
+    presence_ = environment_.workers->Arrive(
+        {.protocol = WorkerProtocol::kStream,
+         .address = call_->connection().peer,
+         .queues = queues_,
+         .holder = holder_,
+         .name = message.worker().name(),
+         .version = message.worker().version(),
+         .start_unix_seconds = message.worker().start_time().seconds()});
+  }
   return nullptr;
 }
 

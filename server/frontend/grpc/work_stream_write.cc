@@ -1,5 +1,6 @@
 // WorkStreamCall: telling the worker.
 
+#include <string>
 #include <utility>
 
 #include "server/frontend/grpc/work_stream.h"
@@ -11,22 +12,23 @@ void WorkStreamCall::Write() {
     absl::MutexLock lock(&mutex_);
     outbox_.MoveMessageTo(&writing_outbox_);
   }
-  write_arena_.Reset();
   auto* response = google::protobuf::Arena::CreateMessage<v1::WorkResponse>(&write_arena_);
   LeaseRefs left_out;
   const absl::Status status =
       writing_outbox_.Fill(environment_.wall_shift.Now(), response, &left_out);
+  std::string encoded = response->SerializeAsString();
+  write_arena_.Reset();
   if (!status.ok()) {
     Next next;
     {
       absl::MutexLock lock(&mutex_);
       ++acting_;
-      End(FailureOf(status), &next);
+      End(FailureOf(status).ToGrpc(), &next);
       next.give_back.insert(next.give_back.end(), left_out.begin(), left_out.end());
     }
     Act(std::move(next));
   }
-  StartWrite(response);
+  call_->StartWrite(std::move(encoded));
 }
 
 void WorkStreamCall::OnWriteDone(bool ok) {

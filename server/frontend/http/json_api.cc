@@ -1,9 +1,5 @@
 #include "server/frontend/http/json_api.h"
 
-#include <grpcpp/client_context.h>
-#include <grpcpp/generic/generic_stub.h>
-#include <grpcpp/support/byte_buffer.h>
-
 #include <cstddef>
 #include <memory>
 #include <optional>
@@ -12,6 +8,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "rpc/local_call.h"
 #include "server/answer/failure.h"
 #include "server/frontend/http/json_mapping.h"
 
@@ -27,24 +24,13 @@ bool IsLocalhostOrAddress(const std::string& host) {
          name.find_first_not_of("0123456789.") == std::string::npos;
 }
 
-HttpResponse ResponseOfCall(const google::protobuf::MethodDescriptor& method, grpc::Status status,
-                            const grpc::ByteBuffer& bytes) {
-  grpc::Slice slice;
-  if (status.ok()) status = bytes.DumpToSingleSlice(&slice);
-  if (!status.ok()) return ApiError(status);
-  return ApiResponse(*method.output_type(),
-                     std::string(reinterpret_cast<const char*>(slice.begin()), slice.size()));
-}
-
 }  // namespace
 
 struct JsonApi::Call {
   const google::protobuf::MethodDescriptor* method = nullptr;
   size_t bytes = 0;
   HttpRespond respond;
-  grpc::ClientContext context;
-  grpc::ByteBuffer request;
-  grpc::ByteBuffer response;
+  std::weak_ptr<rpc::Call> running;  // on the loop
 };
 
 JsonApi::~JsonApi() {
@@ -62,8 +48,13 @@ HttpCancel JsonApi::Handle(HttpRequest request, HttpRespond respond) {
     call->respond(*std::move(refusal));
     return nullptr;
   }
-  loop_.Post([this, call, request = std::move(request)] { Begin(call, request); });
-  return [this, call] { loop_.Post([call] { call->context.TryCancel(); }); };
+  loop_.Post(
+      [this, call, request = std::move(request)]() mutable { Begin(call, std::move(request)); });
+  return [this, call] {
+    loop_.Post([call] {
+      if (const auto running = call->running.lock()) running->Abort(grpc::Status::CANCELLED);
+    });
+  };
 }
 
 std::optional<HttpResponse> JsonApi::Admit(const Call& call, const HttpRequest& request) {
@@ -94,31 +85,32 @@ std::optional<HttpResponse> JsonApi::Admit(const Call& call, const HttpRequest& 
   return std::nullopt;
 }
 
-void JsonApi::Begin(const std::shared_ptr<Call>& call, const HttpRequest& request) {
-  const absl::StatusOr<std::string> encoded =
-      EncodeApiRequest(*call->method->input_type(), request);
-  if (!encoded.ok()) return End(*call, ApiError(FailureOf(encoded.status()).ToGrpc()));
-  const grpc::Slice slice(*encoded);
-  call->request = grpc::ByteBuffer(&slice, 1);
-  const std::string name =
-      absl::StrCat("/", call->method->service()->full_name(), "/", call->method->name());
-  grpc::GenericStub(channel_).UnaryCall(
-      &call->context, name, grpc::StubOptions(), &call->request, &call->response,
-      [this, held = call](const grpc::Status& status) mutable {
-        // The lock keeps the destructor waiting until Post has returned. The call moves on, because
-        // gRPC's thread must not be the one that releases the channel.
-        absl::MutexLock lock(&mutex_);
-        loop_.Post([this, status, done = std::move(held)] {
-          End(*done, ResponseOfCall(*done->method, status, done->response));
-        });
-      });
+void JsonApi::Begin(const std::shared_ptr<Call>& call, HttpRequest request) {
+  // A cancelled call stays in flight until its handler has finished.
+  const std::shared_ptr<void> in_flight(nullptr,
+                                        [this, bytes = call->bytes](void*) { End(bytes); });
+  rpc::LocalRequest local;
+  local.method = methods_->Find(
+      absl::StrCat("/", call->method->service()->full_name(), "/", call->method->name()));
+  local.connection = request.connection;
+  local.authorization = request.authorization;
+  local.encode = [call, request = std::move(request)](std::string* out) {
+    absl::StatusOr<std::string> encoded = EncodeApiRequest(*call->method->input_type(), request);
+    if (!encoded.ok()) return FailureOf(encoded.status()).ToGrpc();
+    *out = *std::move(encoded);
+    return grpc::Status();
+  };
+  local.done = [call, in_flight](const grpc::Status& status, const std::string& response) {
+    call->respond(status.ok() ? ApiResponse(*call->method->output_type(), response)
+                              : ApiError(status));
+  };
+  call->running = rpc::StartLocalCall(methods_, &loop_, std::move(local));
 }
 
-void JsonApi::End(const Call& call, HttpResponse response) {
-  call.respond(std::move(response));
+void JsonApi::End(size_t bytes) {
   absl::MutexLock lock(&mutex_);
   --calls_;
-  bytes_ -= call.bytes;
+  bytes_ -= bytes;
 }
 
 }  // namespace holdfast

@@ -1,5 +1,5 @@
-// The HTTP/JSON form of the public API (docs/http.md). Each request becomes a call on a channel to
-// this node's gRPC server, so both forms share their validation, limits and errors.
+// The HTTP/JSON form of the public API (docs/http.md). Each request becomes a call on the method
+// table of this node's gRPC server, so both forms share their guard, validation, limits and errors.
 //
 // JSON is converted on a separate thread: a large body must not delay a health check.
 //
@@ -9,8 +9,6 @@
 #ifndef HOLDFAST_SERVER_FRONTEND_HTTP_JSON_API_H_
 #define HOLDFAST_SERVER_FRONTEND_HTTP_JSON_API_H_
 
-#include <grpcpp/channel.h>
-
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -19,6 +17,7 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
+#include "rpc/method_table.h"
 #include "server/frontend/http/http_message.h"
 #include "server/net/event_loop.h"
 
@@ -30,8 +29,7 @@ class JsonApi {
   // out a web page whose own name was made to resolve to this machine (DNS rebinding).
   enum class Hosts : uint8_t { kAny, kLocal };
 
-  JsonApi(std::shared_ptr<grpc::Channel> channel, Hosts hosts)
-      : channel_(std::move(channel)), hosts_(hosts) {}
+  JsonApi(const rpc::MethodTable* methods, Hosts hosts) : methods_(methods), hosts_(hosts) {}
   // Waits for the calls in flight. REQUIRES: they were cancelled, and the gRPC server still runs.
   ~JsonApi();
 
@@ -43,10 +41,10 @@ class JsonApi {
 
   // nullopt: the call is counted as in flight. Otherwise, the refusal.
   std::optional<HttpResponse> Admit(const Call& call, const HttpRequest& request);
-  void Begin(const std::shared_ptr<Call>& call, const HttpRequest& request);
-  void End(const Call& call, HttpResponse response);
+  void Begin(const std::shared_ptr<Call>& call, HttpRequest request);
+  void End(size_t bytes);
 
-  const std::shared_ptr<grpc::Channel> channel_;
+  const rpc::MethodTable* const methods_;
   const Hosts hosts_;
   absl::Mutex mutex_;
   size_t calls_ ABSL_GUARDED_BY(mutex_) = 0;

@@ -29,6 +29,9 @@ namespace {
 
 namespace pb = google::protobuf;
 
+constexpr std::string_view kApiServices[] = {
+    "holdfast.v1.Holdfast",    "holdfast.v1.Admin",         "holdfast.v1.Cluster",
+    "holdfast.auth.v1.Tokens", "holdfast.manage.v1.Manage", "holdfast.schedule.v1.Schedules"};
 constexpr char kTypeUrlHost[] = "type.googleapis.com";
 // Protobuf's errors quote the value, which may have megabytes.
 constexpr size_t kJsonErrorBytesMax = 300;
@@ -150,10 +153,12 @@ const pb::MethodDescriptor* FindApiMethod(std::string_view path) {
   if (!path.starts_with(kApiPathPrefix)) return nullptr;
   const std::string rest(path.substr(kApiPathPrefix.size()));
   const std::vector<std::string> names = absl::StrSplit(rest, '/');
-  if (names.size() != 2 || !std::all_of(names[0].begin(), names[0].end(), absl::ascii_isalnum))
-    return nullptr;
-  const pb::ServiceDescriptor* const service =
-      pb::DescriptorPool::generated_pool()->FindServiceByName("holdfast.v1." + names[0]);
+  if (names.size() != 2) return nullptr;
+  const pb::ServiceDescriptor* service = nullptr;
+  for (const std::string_view name : kApiServices) {
+    if (name.substr(name.rfind('.') + 1) != names[0]) continue;
+    service = pb::DescriptorPool::generated_pool()->FindServiceByName(std::string(name));
+  }
   if (service == nullptr) return nullptr;
   const pb::MethodDescriptor* const method = service->FindMethodByName(names[1]);
   if (method == nullptr || method->client_streaming() || method->server_streaming()) return nullptr;
@@ -214,6 +219,7 @@ HttpResponse ApiError(const grpc::Status& status) {
           absl::StrCat("Retry-After: ", delay.seconds() + (delay.nanos() > 0 ? 1 : 0)));
     }
   }
+  if (response.status == 401) response.headers.emplace_back("WWW-Authenticate: Bearer");
   return response;
 }
 

@@ -19,7 +19,7 @@ namespace holdfast {
 
 inline constexpr std::string_view kApiPathPrefix = "/v1/";
 
-// The unary method of the package holdfast.v1 at "/v1/SERVICE/METHOD". nullptr: there is none.
+// The unary method of a public service at "/v1/SERVICE/METHOD". nullptr: there is none.
 const google::protobuf::MethodDescriptor* FindApiMethod(std::string_view path);
 
 // Whether GET may call the method: its name begins with Get, List or Peek.
