@@ -1,0 +1,15 @@
+load("//proto:holdfast_proto.bzl", "holdfast_proto_library")
+
+package(default_visibility = ["//visibility:public"])
+
+filegroup(
+    name = "sources",
+    srcs = glob(["*.proto"]),
+)
+
+holdfast_proto_library(
+    name = "manage",
+    srcs = ["manage.proto"],
+    root = "proto",
+    deps = ["//proto/holdfast/v1"],
+)
