@@ -2,8 +2,11 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <cstdlib>
 #include <map>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
@@ -14,6 +17,9 @@ namespace holdfast {
 namespace {
 
 constexpr absl::Duration kRoundsApart = absl::Seconds(3);
+// The same thresholds as the log warnings of server/cluster.
+constexpr uint64_t kDiskFillingReserves = 3;
+constexpr int64_t kMemberClockOffMicros = 500'000;
 
 // A shard that the member does not report counts in full.
 uint64_t EntriesBehind(std::map<uint32_t, uint64_t> committed, const v1::NodeStatus& status) {
@@ -52,6 +58,9 @@ void MemberMetrics::Observe(const Round& round, MonotonicTime now) {
     if ((lag > 0) != (old_lag > 0)) LogLag(node, lag);
     members_[node] = {.up = report.answered,
                       .lag_entries = lag,
+                      .slow_sync_ms = report.status.slow_sync_ms(),
+                      .disk_free_bytes = report.status.disk_free_bytes(),
+                      .disk_reserve_bytes = report.status.disk_reserve_bytes(),
                       .clock_offset_micros = report.clock_offset_micros};
   }
   for (const auto& member : round) {
@@ -60,6 +69,42 @@ void MemberMetrics::Observe(const Round& round, MonotonicTime now) {
       committed = std::max(committed, replica.commit_index());
     }
   }
+}
+
+std::vector<NodeProblem> MemberMetrics::Problems() const {
+  std::vector<NodeProblem> problems;
+  absl::MutexLock lock(&mutex_);
+  for (const auto& [node, member] : members_) {
+    const auto add = [&problems, id = node.value()](ProblemKind kind, const std::string& text) {
+      problems.push_back(
+          {.kind = kind, .node = id, .message = absl::StrCat("node ", id, " ", text)});
+    };
+    if (!member.up) {
+      add(ProblemKind::kMemberLost, "does not answer");
+      continue;
+    }
+    const std::string disk =
+        absl::StrCat(member.disk_free_bytes >> 20, " MiB of its disk are free, and it reserves ",
+                     member.disk_reserve_bytes >> 20, " MiB");
+    if (member.disk_free_bytes < member.disk_reserve_bytes) {
+      add(ProblemKind::kDiskFull, "refuses new jobs: " + disk);
+    } else if (member.disk_free_bytes / kDiskFillingReserves < member.disk_reserve_bytes) {
+      add(ProblemKind::kDiskFilling, "will soon refuse new jobs: " + disk);
+    }
+    if (member.slow_sync_ms > 0) {
+      add(ProblemKind::kSlowSync,
+          absl::StrCat("has a slow disk: a sync took ", member.slow_sync_ms, " ms"));
+    }
+    if (member.lag_entries > 0) {
+      add(ProblemKind::kMemberLagging, "is several seconds behind: check its disk and network");
+    }
+    if (const int64_t offset = member.clock_offset_micros;
+        std::abs(offset) > kMemberClockOffMicros) {
+      add(ProblemKind::kClockOffset, absl::StrCat("has a clock that is ", std::abs(offset) / 1000,
+                                                  offset < 0 ? " ms behind" : " ms ahead"));
+    }
+  }
+  return problems;
 }
 
 void MemberMetrics::WriteMetrics(MetricsText* text) const {

@@ -11,6 +11,7 @@
 
 #include <cstdint>
 #include <map>
+#include <vector>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
@@ -18,6 +19,7 @@
 #include "base/types.h"
 #include "proto/holdfast/v1/admin.pb.h"
 #include "server/metrics/metrics_text.h"
+#include "server/metrics/problem.h"
 
 namespace holdfast {
 
@@ -34,11 +36,16 @@ class MemberMetrics {
   // Ignores a round that comes within 3 s of the last one that counted.
   void Observe(const Round& round, MonotonicTime now);
   void WriteMetrics(MetricsText* text) const;
+  // As of the last round, without their `since`.
+  std::vector<NodeProblem> Problems() const;
 
  private:
   struct Member {
     bool up = false;
     uint64_t lag_entries = 0;
+    uint64_t slow_sync_ms = 0;
+    uint64_t disk_free_bytes = 0;
+    uint64_t disk_reserve_bytes = 0;
     int64_t clock_offset_micros = 0;
   };
 

@@ -7,7 +7,9 @@
 #include "gtest/gtest.h"
 #include "server/metrics/member_metrics.h"
 #include "server/metrics/metrics_text.h"
+#include "server/metrics/queue_history.h"
 #include "server/metrics/queue_metrics.h"
+#include "server/metrics/queue_trends.h"
 
 namespace holdfast {
 namespace {
@@ -82,6 +84,97 @@ TEST(MemberMetrics, MemberLagsOnlyIfItLacksWhatThePreviousRoundHadCommitted) {
   EXPECT_THAT(observe(1, 120, 60), HasSubstr("lag_entries{member=\"2\"} 0\n"));
   EXPECT_THAT(observe(5, 200, 150), HasSubstr("lag_entries{member=\"2\"} 0\n"));
   EXPECT_THAT(observe(10, 300, 160), HasSubstr("lag_entries{member=\"2\"} 40\n"));
+}
+
+class Trends : public testing::Test {
+ protected:
+  Trends() {
+    queue_.age = LogDuration::Seconds(9999);
+    After(1000);
+  }
+
+  // Surveys the queue again, and returns the names of its problems.
+  std::string After(int seconds) {
+    trends_ = trends_.Next({queue_}, trends_.time + absl::Seconds(seconds));
+    std::string names;
+    for (const QueueProblem& problem : trends_.queues[0].problems) {
+      names += std::string(names.empty() ? "" : " ") + TypeOfProblem(problem.kind).name;
+    }
+    return names;
+  }
+  uint64_t& Jobs(JobState state) { return queue_.jobs[static_cast<size_t>(state)]; }
+
+  QueueSample queue_ = Flowing("q", 5000);
+  QueueTrends trends_;
+};
+
+TEST_F(Trends, RatesExcludeTheTimeBeforeTheFirstSurvey) {
+  EXPECT_EQ(trends_.all.recent().enqueued, 0u);
+  for (int i = 0; i < 20; ++i) {
+    queue_.totals.enqueued += 100;
+    After(10);
+  }
+  EXPECT_DOUBLE_EQ(trends_.PerMinute(trends_.queues[0].recent().enqueued), 600);
+  queue_ = Flowing("q", 7, QueueId(2));  // deleted and created again
+  After(10);
+  EXPECT_EQ(trends_.all.sample.totals.enqueued, 2007u);
+}
+
+TEST_F(Trends, WaitingJobMeansNoWorkersUnlessSomethingElseExplainsIt) {
+  Jobs(JobState::kReady) = 1;
+  queue_.oldest_ready = LogDuration::Seconds(500);
+  EXPECT_EQ(After(20), "");
+  EXPECT_EQ(After(20), "queue_no_workers");
+  queue_.token_interval = LogDuration::Seconds(3600);
+  EXPECT_EQ(After(40), "");
+  queue_.token_interval = {};
+  ++queue_.totals.deleted;
+  EXPECT_EQ(After(40), "");
+  queue_.held = true;
+  EXPECT_EQ(After(40), "queue_held");
+}
+
+TEST_F(Trends, LateQueueRecoversAtHalfOfItsLimit) {
+  Jobs(JobState::kReserved) = 1;
+  queue_.alert_age = LogDuration::Seconds(100);
+  for (const auto& [age, problems] :
+       {std::pair(90, ""), {101, "queue_late"}, {90, "queue_late"}, {49, ""}}) {
+    queue_.oldest_ready = LogDuration::Seconds(age);
+    EXPECT_EQ(After(10), problems) << age;
+  }
+}
+
+TEST_F(Trends, SteadyRiseIsGrowthButOneBatchIsNot) {
+  Jobs(JobState::kReady) = 1000;
+  for (int i = 0; i < 9; ++i) EXPECT_EQ(After(10), "");
+  for (int i = 0; i < 6; ++i) {
+    Jobs(JobState::kReady) += 50;
+    After(10);
+  }
+  EXPECT_EQ(After(10), "queue_growing");
+  EXPECT_EQ(After(30), "");
+}
+
+TEST_F(Trends, FailuresAndBurialsStopBeingNews) {
+  queue_.totals.failed = 3;
+  queue_.totals.buried = Jobs(JobState::kBuried) = 1;
+  EXPECT_EQ(After(10), "queue_failing queue_buried");
+  queue_.totals.deleted += 100;
+  EXPECT_EQ(After(10), "queue_buried");
+  EXPECT_EQ(After(900), "");
+}
+
+TEST_F(Trends, HistoryKeepsOneHour) {
+  QueueHistory history;
+  for (int i = 0; i < 400; ++i) {
+    queue_.totals.enqueued += 30;
+    After(10);
+    history = history.Next(trends_);
+  }
+  for (const char* const series : {"q", ""}) {
+    ASSERT_EQ(history.Of(series).size(), 360u);
+    EXPECT_FLOAT_EQ(history.Of(series).back().enqueued_per_second, 3);
+  }
 }
 
 }  // namespace

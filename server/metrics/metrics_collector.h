@@ -1,8 +1,11 @@
-// The thread that answers scrapes, and warns of slow syncs and late queues.
+// The thread that answers scrapes, keeps the console's snapshot, and logs warnings.
 //
 // Requests are counted from the first scrape until 15 minutes after the last. A survey of the
 // queues is reused for 0.2 ms for each queue that it found, which bounds its share of the CPU
 // however often it is asked for.
+//
+// While nobody asks and no alert age is set, it surveys every 10 s plus 1 ms for each queue, for
+// the history and the warnings. Above 100,000 queues, it skips those surveys.
 //
 // Bounds: 64 scrapes wait at a time, and share one result.
 // Thread-safety: Stop from one thread; the rest is thread-safe.
@@ -22,11 +25,13 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
 #include "base/monotonic_time.h"
-#include "server/metrics/age_warnings.h"
+#include "server/metrics/member_metrics.h"
 #include "server/metrics/metered_engine.h"
 #include "server/metrics/metrics_text.h"
+#include "server/metrics/monitor_snapshot.h"
 #include "server/metrics/queue_metrics.h"
 #include "server/metrics/queue_survey.h"
+#include "server/metrics/queue_warnings.h"
 #include "server/metrics/timed_log_store.h"
 #include "server/net/event_loop.h"
 #include "server/node/node_engine.h"
@@ -43,6 +48,7 @@ class MetricsCollector {
     LogDuration alert_age;
     // Adds the metrics of the node's other parts, on the collector's thread.
     std::function<void(MetricsText*)> write_more;
+    const MemberMetrics* members = nullptr;
   };
   using Done = std::function<void(const std::string& text)>;
 
@@ -50,12 +56,16 @@ class MetricsCollector {
 
   // Calls `done` on the collector's thread, unless that stops first. False: too many scrapes wait.
   bool Scrape(Done done);
+  // Blocks for up to 5 s if a survey is due, so it must not run on a loop of the engine.
+  MonitorSnapshot Look();
   void CountHttpResponse(int status);
   void Stop();
 
  private:
   void AnswerScrapes();
-  void SurveyIfDue();
+  void SurveyIfDue(size_t queues_max = SIZE_MAX);
+  MonitorSnapshot Latest();
+  void WatchNodes(MonotonicTime now);
   void Watch();
   void WriteEngineMetrics(MetricsText* text) const;
 
@@ -63,11 +73,14 @@ class MetricsCollector {
   absl::Mutex mutex_;
   std::vector<Done> waiting_ ABSL_GUARDED_BY(mutex_);
   std::map<int, uint64_t> http_responses_ ABSL_GUARDED_BY(mutex_);
+  MonitorSnapshot snapshot_ ABSL_GUARDED_BY(mutex_);  // only the loop writes it
 
   // On the loop.
   QueueSurvey survey_;
   std::optional<QueueMetrics> queues_;  // nullopt: nobody scrapes
-  AgeWarnings age_warnings_;
+  QueueWarnings warnings_;
+  bool has_alert_ages_ = false;  // in the last survey
+  MonotonicTime next_idle_survey_;
   MonotonicTime scraped_at_;
   MonotonicTime surveyed_at_ = MonotonicTime::Now();
   MonotonicTime next_survey_;

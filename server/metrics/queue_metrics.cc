@@ -23,9 +23,7 @@ std::vector<QueueMetrics::Ranked> QueueMetrics::Rank(const std::vector<QueueSamp
     QueueTotals before = series_.empty() ? queue.totals : QueueTotals();
     const auto known = previous_.find(queue.name);
     if (known != previous_.end() && known->second.id == queue.id) before = known->second.totals;
-    const QueueTotals growth = {.enqueued = queue.totals.enqueued - before.enqueued,
-                                .deleted = queue.totals.deleted - before.deleted,
-                                .timeouts = queue.totals.timeouts - before.timeouts};
+    const QueueTotals growth = queue.totals - before;
     uint64_t load = growth.enqueued + growth.deleted;
     for (const uint64_t jobs : queue.jobs) load += jobs;
     if (series_.contains(queue.name)) load = 2 * load + 1;
@@ -55,13 +53,8 @@ void QueueMetrics::Update(const std::vector<QueueSample>& queues,
       series_[queue.name] = {.sample = queue, .hand_outs = before[queue.name].hand_outs};
       continue;
     }
-    for (size_t state = 0; state < sum.jobs.size(); ++state) sum.jobs[state] += queue.jobs[state];
-    sum.bytes += queue.bytes;
-    sum.waiting_workers += queue.waiting_workers;
-    if (!queue.paused) sum.oldest_ready = std::max(sum.oldest_ready, queue.oldest_ready);
-    sum.totals.enqueued += ranked[i].growth.enqueued;
-    sum.totals.deleted += ranked[i].growth.deleted;
-    sum.totals.timeouts += ranked[i].growth.timeouts;
+    sum.Include(queue);
+    sum.totals = sum.totals + ranked[i].growth;
   }
   for (const auto& [name, counts] : hand_outs) {
     const auto listed = series_.find(name);
@@ -87,6 +80,11 @@ void QueueMetrics::WriteMetrics(MetricsText* text) const {
   for (const auto& [label, queue] : all) text->Value(queue->sample.bytes, label);
   text->Gauge("holdfast_queue_paused", "1 if the queue is paused.");
   for (const auto& [label, queue] : all) text->Value(queue->sample.paused ? 1 : 0, label);
+  text->Gauge("holdfast_queue_held", "1 if a worker has put the queue on hold.");
+  for (const auto& [label, queue] : all) text->Value(queue->sample.held ? 1 : 0, label);
+  text->Gauge("holdfast_queue_alert_age_seconds",
+              "The age above which the queue is late. 0: none.");
+  for (const auto& [label, queue] : all) text->Micros(queue->sample.alert_age.micros(), label);
   text->Gauge("holdfast_queue_oldest_ready_age_seconds",
               "How long the oldest ready job has waited, at least.");
   for (const auto& [label, queue] : all) text->Micros(queue->sample.oldest_ready.micros(), label);
@@ -96,6 +94,10 @@ void QueueMetrics::WriteMetrics(MetricsText* text) const {
   for (const auto& [label, queue] : all) text->Value(queue->sample.totals.deleted, label);
   text->Counter("holdfast_queue_timeouts_total", "Leases that expired.");
   for (const auto& [label, queue] : all) text->Value(queue->sample.totals.timeouts, label);
+  text->Counter("holdfast_queue_failed_total", "Attempts that a worker reported as failed.");
+  for (const auto& [label, queue] : all) text->Value(queue->sample.totals.failed, label);
+  text->Counter("holdfast_queue_buried_total", "Jobs buried, for any reason.");
+  for (const auto& [label, queue] : all) text->Value(queue->sample.totals.buried, label);
 
   text->Gauge("holdfast_queue_waiting_workers", "Reserves that wait at this node.");
   for (const auto& [label, queue] : all) text->Value(queue->sample.waiting_workers, label);

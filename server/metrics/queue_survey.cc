@@ -69,9 +69,19 @@ QueueSurvey::Slice QueueSurvey::ReadSlice(Shard* shard, const std::string& after
     sample.bytes = queue.bytes;
     sample.waiting_workers = shard->WaitersFor(queue.name);
     sample.paused = queue.paused_until > slice.now;
+    sample.pause_reason = queue.pause_reason;
+    sample.held = queue.held_until > slice.now;
+    sample.age = slice.now - queue.created;
+    if (queue.paused_since != LogTime()) sample.paused_for = slice.now - queue.paused_since;
+    if (const RateLimit& rate = queue.options.max_rate; !rate.none()) {
+      sample.token_interval = LogDuration::Micros(rate.period.micros() / rate.jobs);
+    }
+    sample.alert_age = queue.options.alert_age;
     sample.totals = {.enqueued = queue.total_enqueued,
                      .deleted = queue.total_deleted,
-                     .timeouts = queue.total_timeouts};
+                     .timeouts = queue.total_timeouts,
+                     .failed = queue.total_failed,
+                     .buried = queue.total_buried};
     ReadAge(machine, queue, slice.now, &row);
   }
   return slice;
@@ -114,14 +124,14 @@ void QueueSurvey::CompleteAge(LogTime now, Row* row, Memory* next) {
   Note({*row->came_back, since}, now, row);
 }
 
-std::optional<std::vector<QueueSample>> QueueSurvey::Run() {
+std::optional<std::vector<QueueSample>> QueueSurvey::Run(size_t queues_max) {
   std::vector<QueueSample> queues;
   Memory next;
   reads_left_ = kColdReadsMax;
   for (uint32_t i = 0; i < engine_->options().shards; ++i) {
     Executor* const loop = engine_->loop(engine_->LoopIndexOf(ShardId(i)));
     for (std::string after;; after = queues.back().name) {
-      if (cancelled_) return std::nullopt;
+      if (cancelled_ || queues.size() > queues_max) return std::nullopt;
       const auto slice = std::make_shared<Awaited<Slice>>();
       loop->Post([slice, after, shard = engine_->shard(ShardId(i))] {
         slice->value = ReadSlice(shard, after);

@@ -30,8 +30,8 @@ class QueueSurvey {
  public:
   explicit QueueSurvey(NodeEngine* engine) : engine_(engine) {}
 
-  // nullopt: a shard did not answer within 2 s, or Cancel was called.
-  std::optional<std::vector<QueueSample>> Run();
+  // nullopt: a shard did not answer within 2 s, there are too many queues, or Cancel was called.
+  std::optional<std::vector<QueueSample>> Run(size_t queues_max);
   // Makes Run return soon, now and from now on.
   void Cancel() { cancelled_ = true; }
 

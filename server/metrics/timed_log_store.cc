@@ -32,6 +32,10 @@ absl::Status TimedLogStore::Timed(absl::FunctionRef<absl::Status()> sync) {
   const absl::Duration took = Pending();
   began_.reset();
   slowest_ = std::max(slowest_, took);
+  if (took >= kSlowSync) {
+    last_slow_ = took;
+    last_slow_ended_ = MonotonicTime::Now();
+  }
   syncs_.Add(kLatencyBounds, absl::ToInt64Microseconds(took));
   return status;
 }
@@ -43,6 +47,13 @@ absl::Duration TimedLogStore::Pending() const {
 absl::Duration TimedLogStore::TakeSlowestSync() {
   absl::MutexLock lock(&mutex_);
   return std::max(std::exchange(slowest_, absl::ZeroDuration()), Pending());
+}
+
+uint64_t TimedLogStore::RecentSlowSyncMillis() const {
+  absl::MutexLock lock(&mutex_);
+  absl::Duration slow = Pending();
+  if (MonotonicTime::Now() - last_slow_ended_ < absl::Minutes(1)) slow = std::max(slow, last_slow_);
+  return slow < kSlowSync ? 0 : static_cast<uint64_t>(absl::ToInt64Milliseconds(slow));
 }
 
 void TimedLogStore::WriteMetrics(MetricsText* text) const {

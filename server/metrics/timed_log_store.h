@@ -23,12 +23,16 @@
 
 namespace holdfast {
 
+inline constexpr absl::Duration kSlowSync = absl::Seconds(1);
+
 class TimedLogStore final : public LogStore {
  public:
   explicit TimedLogStore(std::unique_ptr<LogStore> store) : store_(std::move(store)) {}
 
   // The longest sync since the last call, including one that has not returned yet.
   absl::Duration TakeSlowestSync();
+  // For NodeStatus.slow_sync_ms, including a sync that has not returned yet.
+  uint64_t RecentSlowSyncMillis() const;
   void WriteMetrics(MetricsText* text) const;
 
   absl::Status Write(const LogBatch& batch, SyncMode sync) override;
@@ -55,6 +59,8 @@ class TimedLogStore final : public LogStore {
   mutable absl::Mutex mutex_;
   std::optional<MonotonicTime> began_ ABSL_GUARDED_BY(mutex_);  // the sync in flight
   absl::Duration slowest_ ABSL_GUARDED_BY(mutex_);
+  absl::Duration last_slow_ ABSL_GUARDED_BY(mutex_);
+  MonotonicTime last_slow_ended_ ABSL_GUARDED_BY(mutex_);
   DurationHistogram syncs_ ABSL_GUARDED_BY(mutex_);
 };
 

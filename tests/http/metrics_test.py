@@ -40,6 +40,7 @@ class MetricsTest(unittest.TestCase):
             self.assertEqual((buckets, buckets[-1]), (sorted(buckets), values[count]))
         self.assertCountEqual(re.findall(r"# TYPE (\w+)", page), set(METRIC.findall(MANUAL)))
         exported = {series.partition("{")[0] for series in values}
+        exported |= set(re.findall(r"# TYPE (\w+)", page))  # Some have samples only with TLS.
         self.assertEqual(set(METRIC.findall(ALERTS + DASHBOARD)) - exported, set())
 
     def test_values_follow_the_jobs_of_all_protocols(self) -> None:
