@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "server/codec/payload_codec.h"
+#include "server/frontend/grpc/message_job.h"
 #include "server/frontend/grpc/request_identity.h"
 #include "server/frontend/grpc/validation.h"
 
@@ -40,6 +41,58 @@ Violation CheckAttributes(const v1::JobSpec& job, PayloadView* payload) {
             [](const Attribute& a, const Attribute& b) { return a.name < b.name; });
   return nullptr;
 }
+
+Violation CheckUniqueness(const v1::JobSpec& job, JobSpec* spec) {
+  if (!v1::DedupScope_IsValid(job.dedup_scope())) {
+    return MakeViolation("dedup_scope",
+                         absl::StrCat(static_cast<int>(job.dedup_scope()),
+                                      " is not a DedupScope (WINDOW, WAITING, DONE)"));
+  }
+  if (!v1::OnRepeat_IsValid(job.on_repeat())) {
+    return MakeViolation("on_repeat", absl::StrCat(static_cast<int>(job.on_repeat()),
+                                                   " is not an OnRepeat (KEEP, REPLACE)"));
+  }
+  if (job.dedup_scope() == v1::DEDUP_SCOPE_WAITING) spec->dedup_scope = DedupScope::kWaiting;
+  if (job.dedup_scope() == v1::DEDUP_SCOPE_DONE) spec->dedup_scope = DedupScope::kDone;
+  if (job.on_repeat() == v1::ON_REPEAT_REPLACE) spec->on_repeat = OnRepeat::kReplace;
+  const bool has_scope = spec->dedup_scope != DedupScope::kWindow;
+  if (job.dedup_key().empty() && (has_scope || spec->on_repeat == OnRepeat::kReplace)) {
+    return MakeViolation(has_scope ? "dedup_scope" : "on_repeat", "requires a dedup_key");
+  }
+  if (has_scope && spec->dedup_window != LogDuration()) {
+    return MakeViolation("dedup_window", "applies only to DEDUP_SCOPE_WINDOW");
+  }
+  return nullptr;
+}
+
+// Request: EnqueueRequest or EnqueueStreamRequest.
+template <class Request>
+Violation Encode(const Request& request, size_t body_bytes_max,
+                 std::optional<EnqueueEncoder>* out) {
+  const std::string& queue = request.queue();
+  const auto& jobs = request.jobs();
+  RequestIdentity identity;
+  if (Violation violation = CheckQueueName("queue", queue)) return violation;
+  if (Violation violation = CheckItems("jobs", jobs.size())) return violation;
+  if (Violation violation = ReadRequestIdentity("Enqueue", queue, request, &identity)) {
+    return violation;
+  }
+  size_t bytes_hint = queue.size() + kJobBytesHint;
+  for (const v1::JobSpec& job : jobs) bytes_hint += job.body().size() + kJobBytesHint;
+  out->emplace(identity, queue, bytes_hint);
+  for (int i = 0; i < jobs.size(); ++i) {
+    JobSpec spec;
+    PayloadView payload;
+    if (Violation violation = CheckJob(jobs[i], body_bytes_max, &spec, &payload)) {
+      violation->field = absl::StrCat("jobs[", i, "].", violation->field);
+      return violation;
+    }
+    (*out)->Add(spec, payload);
+  }
+  return nullptr;
+}
+
+}  // namespace
 
 Violation CheckJob(const v1::JobSpec& job, size_t body_bytes_max, JobSpec* spec,
                    PayloadView* payload) {
@@ -78,37 +131,10 @@ Violation CheckJob(const v1::JobSpec& job, size_t body_bytes_max, JobSpec* spec,
     }
   }
   spec->buried = job.buried();
-  return nullptr;
+  const bool is_plain = job.dedup_scope() == v1::DEDUP_SCOPE_UNSPECIFIED &&
+                        job.on_repeat() == v1::ON_REPEAT_UNSPECIFIED;
+  return is_plain ? nullptr : CheckUniqueness(job, spec);
 }
-
-// Request: EnqueueRequest or EnqueueStreamRequest.
-template <class Request>
-Violation Encode(const Request& request, size_t body_bytes_max,
-                 std::optional<EnqueueEncoder>* out) {
-  const std::string& queue = request.queue();
-  const auto& jobs = request.jobs();
-  RequestIdentity identity;
-  if (Violation violation = CheckQueueName("queue", queue)) return violation;
-  if (Violation violation = CheckItems("jobs", jobs.size())) return violation;
-  if (Violation violation = ReadRequestIdentity("Enqueue", queue, request, &identity)) {
-    return violation;
-  }
-  size_t bytes_hint = queue.size() + kJobBytesHint;
-  for (const v1::JobSpec& job : jobs) bytes_hint += job.body().size() + kJobBytesHint;
-  out->emplace(identity, queue, bytes_hint);
-  for (int i = 0; i < jobs.size(); ++i) {
-    JobSpec spec;
-    PayloadView payload;
-    if (Violation violation = CheckJob(jobs[i], body_bytes_max, &spec, &payload)) {
-      violation->field = absl::StrCat("jobs[", i, "].", violation->field);
-      return violation;
-    }
-    (*out)->Add(spec, payload);
-  }
-  return nullptr;
-}
-
-}  // namespace
 
 Violation EncodeEnqueue(const v1::EnqueueRequest& request, size_t body_bytes_max,
                         std::optional<EnqueueEncoder>* out) {
@@ -128,6 +154,8 @@ void FillEnqueueResults(const Outcome& outcome,
     if (item.code == OutcomeCode::kOk) {
       result->set_job_id(item.job.value());
       result->set_deduplicated(item.deduplicated);
+      result->set_replaced(item.replaced);
+      if (item.state_known) result->set_existing_state(ToMessage(item.state));
     } else {
       ItemFailure(outcome, item).Fill(result->mutable_error());
     }

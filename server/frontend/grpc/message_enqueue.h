@@ -14,8 +14,13 @@
 #include "queue/outcome.h"
 #include "server/answer/failure.h"
 #include "server/codec/command_codec.h"
+#include "server/codec/payload_codec.h"
 
 namespace holdfast {
+
+// The results point into `job`.
+Violation CheckJob(const v1::JobSpec& job, size_t body_bytes_max, JobSpec* spec,
+                   PayloadView* payload);
 
 // Checks and encodes in one pass; each body is copied once, into the command.
 // A violation leaves `out` unspecified.

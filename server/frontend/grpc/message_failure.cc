@@ -21,6 +21,8 @@ std::string_view WholeCharacters(std::string_view text, size_t bytes_max) {
   return text.substr(0, end);
 }
 
+}  // namespace
+
 std::string FailureMessageOf(const FailureRecord& record) {
   if (record.cause == FailureCause::kLeaseExpired) {
     return "the worker did not settle or touch the job in time";
@@ -30,8 +32,6 @@ std::string FailureMessageOf(const FailureRecord& record) {
   }
   return record.message;
 }
-
-}  // namespace
 
 FailureText ToFailureText(const v1::FailureReport& report, size_t leases) {
   const size_t stack_bytes_max =

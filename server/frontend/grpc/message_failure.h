@@ -6,6 +6,7 @@
 #define HOLDFAST_SERVER_FRONTEND_GRPC_MESSAGE_FAILURE_H_
 
 #include <cstddef>
+#include <string>
 
 #include "base/types.h"
 #include "proto/holdfast/v1/job.pb.h"
@@ -15,6 +16,9 @@ namespace holdfast {
 
 // The report, cut to the limits for a request with so many leases. Points into `report`.
 FailureText ToFailureText(const v1::FailureReport& report, size_t leases);
+
+// The worker's message, or the server's words if the server wrote the record.
+std::string FailureMessageOf(const FailureRecord& record);
 
 // `shift`: WallShift::Now().
 void FillFailureRecord(const FailureRecord& record, LogDuration shift, v1::FailureRecord* out);

@@ -129,11 +129,23 @@ void FillQueue(const QueueRecord& record, const RetryPolicy& default_retry, LogT
   out->set_max_bytes(options.max_bytes);
   out->set_max_reserved(options.max_reserved);
   FillSpan(options.dedup_window, out->mutable_dedup_window());
+  if (!options.max_rate.none()) {
+    v1::RateLimit* const rate = out->mutable_max_rate();
+    rate->set_jobs(options.max_rate.jobs);
+    rate->set_burst(options.max_rate.burst);
+    FillSpan(options.max_rate.period, rate->mutable_period());
+  }
+  if (options.alert_age > LogDuration()) FillSpan(options.alert_age, out->mutable_alert_age());
   FillTime(record.created, shift, out->mutable_create_time());
   out->set_paused(record.paused_until > now);
   if (out->paused() && record.paused_until != LogTime::Never()) {
     FillTime(record.paused_until, shift, out->mutable_resume_time());
   }
+  if (out->paused() && record.paused_since != LogTime()) {
+    FillTime(record.paused_since, shift, out->mutable_pause_time());
+  }
+  if (out->paused()) out->set_pause_reason(record.pause_reason);
+  if (record.held_until > now) FillTime(record.held_until, shift, out->mutable_hold_end_time());
   auto* counts = out->mutable_counts();
   counts->set_ready(record.counts[static_cast<int>(JobState::kReady)]);
   counts->set_delayed(record.counts[static_cast<int>(JobState::kDelayed)]);
@@ -144,6 +156,8 @@ void FillQueue(const QueueRecord& record, const RetryPolicy& default_retry, LogT
   counts->set_total_enqueued(record.total_enqueued);
   counts->set_total_deleted(record.total_deleted);
   counts->set_total_timeouts(record.total_timeouts);
+  counts->set_total_failed(record.total_failed);
+  counts->set_total_buried(record.total_buried);
 }
 
 }  // namespace holdfast

@@ -1,5 +1,6 @@
 #include "server/frontend/grpc/message_queue.h"
 
+#include <algorithm>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -55,6 +56,20 @@ Violation SetRetryPolicy(const std::string& field, const v1::RetryPolicy& policy
   return nullptr;
 }
 
+Violation SetRateLimit(const v1::RateLimit& rate, RateLimit* out) {
+  if (rate.ByteSizeLong() == 0) return nullptr;
+  if (rate.jobs() == 0 || rate.jobs() > kRateJobsMax) {
+    return MakeViolation("queue.max_rate.jobs",
+                         absl::StrCat(rate.jobs(), " is outside of 1..", kRateJobsMax));
+  }
+  if (Violation violation = CheckAtMost("queue.max_rate.burst", rate.burst(), kRateJobsMax)) {
+    return violation;
+  }
+  *out = {.jobs = rate.jobs(), .burst = std::max(rate.burst(), 1u), .period = kRatePeriodMin};
+  return SetSpan("queue.max_rate.period", rate.has_period(), rate.period(),
+                 {kRatePeriodMin, kRatePeriodMax}, &out->period);
+}
+
 // The option bits that a mask path names; 0: none.
 uint32_t FieldsOfPath(std::string_view path) {
   if (path == "*") return kAllQueueOptionFields;
@@ -66,6 +81,8 @@ uint32_t FieldsOfPath(std::string_view path) {
   if (path == "max_bytes") return kFieldMaxBytes;
   if (path == "max_reserved") return kFieldMaxReserved;
   if (path == "dedup_window") return kFieldDedupWindow;
+  if (path == "max_rate") return kFieldMaxRate;
+  if (path == "alert_age") return kFieldAlertAge;
   return 0;
 }
 
@@ -76,7 +93,9 @@ uint32_t PopulatedFields(const v1::Queue& queue) {
          (queue.max_jobs() != 0 ? kFieldMaxJobs : 0u) |
          (queue.max_bytes() != 0 ? kFieldMaxBytes : 0u) |
          (queue.max_reserved() != 0 ? kFieldMaxReserved : 0u) |
-         (queue.has_dedup_window() ? kFieldDedupWindow : 0u);
+         (queue.has_dedup_window() ? kFieldDedupWindow : 0u) |
+         (queue.has_max_rate() ? kFieldMaxRate : 0u) |
+         (queue.has_alert_age() ? kFieldAlertAge : 0u);
 }
 
 Violation SetOptions(const v1::Queue& queue, QueueOptions* out) {
@@ -108,6 +127,11 @@ Violation SetOptions(const v1::Queue& queue, QueueOptions* out) {
     return violation;
   }
   if (auto violation = CheckAtMost("queue.max_reserved", queue.max_reserved(), kCapMax)) {
+    return violation;
+  }
+  if (auto violation = SetRateLimit(queue.max_rate(), &out->max_rate)) return violation;
+  if (auto violation = SetSpan("queue.alert_age", queue.has_alert_age(), queue.alert_age(),
+                               kTtlRange, &out->alert_age)) {
     return violation;
   }
   out->max_jobs = queue.max_jobs();
@@ -158,6 +182,9 @@ Violation ToCommand(const v1::PauseQueueRequest& request, Command* out) {
   command.queue = request.queue();
   command.duration = LogDuration::Max();
   command.existence = request.allow_missing() ? Existence::kCreate : Existence::kRequire;
+  if (auto violation = CheckLength("reason", request.reason(), kPauseReasonBytesMax))
+    return violation;
+  command.reason = request.reason();
   if (!request.has_duration()) return nullptr;
   return CheckSpan("duration", request.duration(), kPauseRange, &command.duration);
 }

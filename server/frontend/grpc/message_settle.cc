@@ -41,6 +41,12 @@ Violation ToCommand(const v1::ReleaseRequest& request, Command* out) {
   if (!command.failure.empty() && command.mode != ReleaseMode::kFail) {
     return MakeViolation("failure", "requires the mode RELEASE_MODE_FAIL");
   }
+  if (request.has_hold_queue()) {
+    if (Violation violation = CheckSpan("hold_queue", request.hold_queue(),
+                                        {LogDuration(), kHoldMax}, &command.hold)) {
+      return violation;
+    }
+  }
   if (request.has_delay()) {
     LogDuration delay;
     if (Violation violation = CheckSpan("delay", request.delay(), kDelayRange, &delay)) {

@@ -1,13 +1,16 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "server/frontend/grpc/message_failure.h"
+#include "server/frontend/grpc/message_filter.h"
 #include "server/frontend/grpc/message_job.h"
 #include "server/frontend/grpc/message_queue.h"
 #include "server/frontend/grpc/service.h"
 #include "server/frontend/grpc/unary.h"
 #include "server/frontend/grpc/validation.h"
+#include "server/manage/inspector.h"
 
 namespace holdfast {
 namespace {
@@ -41,10 +44,36 @@ Violation CheckView(v1::JobView view) {
                        std::to_string(static_cast<int>(view)) + " is not a JobView (BASIC, FULL)");
 }
 
-std::optional<Failure> QueryFailure(const QueryResult& result) {
-  if (!result.status.ok()) return FailureOf(result.status);
-  if (!AnswerFor(result.code).ok()) return FailureOf(result.code);
-  return std::nullopt;
+// Fills one message for each job of the result, and finishes the call. `add` returns the next
+// message.
+template <class Request, class Add>
+void AnswerWithJobs(rpc::Call* call, const Request& request, const QueryResult& result,
+                    JobParts parts, const CallEnvironment& environment, Add add) {
+  const LogDuration shift = environment.wall_shift.Now();
+  std::vector<Inspector::HeldJob> held;
+  for (const JobView& view : result.jobs) {
+    v1::Job* const job = add();
+    const absl::Status status = FillJobView(view, parts, result.now, shift, job);
+    if (!status.ok()) return call->Finish(FailureOf(status).ToGrpc());
+    if (const uint32_t max = request.body_bytes_max(); max != 0 && job->body().size() > max) {
+      job->set_omitted_body_bytes(static_cast<uint32_t>(job->body().size()) - max);
+      job->mutable_body()->resize(max);
+    }
+    if (view.job.state != JobState::kReserved) continue;
+    if (!view.job.holder.none()) job->mutable_holder()->set_node_id(view.job.holder.node.value());
+    if (request.with_worker()) held.push_back({view.job.holder, job});
+  }
+  if (held.empty() || environment.inspector == nullptr) return call->Finish(grpc::Status::OK);
+  environment.inspector->NameHolders(call, std::move(held));
+}
+
+void RefuseWithoutInspector(rpc::Call* call, const char* field) {
+  Refuse(call, {.field = field, .description = "is supported only by holdfast serve"});
+}
+
+// A page token is valid in only one direction. No queue's name starts with "-".
+std::string ListNameOf(const v1::ListJobsRequest& request) {
+  return request.newest_first() ? "-" + request.queue() : request.queue();
 }
 
 Violation ToQuery(const v1::PeekRequest& request, Query* out) {
@@ -76,89 +105,75 @@ Violation ToQuery(const v1::ListJobsRequest& request, JobListQuery* out) {
   out->stale = request.stale();
   out->payload_bytes_max = request.view() == v1::JOB_VIEW_FULL ? kPagePayloadBytesMax : 0;
   out->failures_max = FailuresShown(ListedParts(request.view()));
-  return ParseJobPageToken(request.page_token(), request.queue(), out->state, &out->after);
+  out->order = request.newest_first() ? SetOrder::kDescending : SetOrder::kAscending;
+  return ParseJobPageToken(request.page_token(), ListNameOf(request), out->state, &out->after);
 }
 
 }  // namespace
 
-grpc::ServerUnaryReactor* HoldfastService::Peek(Context* context, const v1::PeekRequest* request,
-                                                v1::PeekResponse* response) {
-  auto* reactor = context->DefaultReactor();
+void HoldfastService::Peek(rpc::Call* call, const v1::PeekRequest* request,
+                           v1::PeekResponse* response) {
   Query query;
-  if (const Violation violation = ToQuery(*request, &query)) return Refuse(reactor, *violation);
-  const LogDuration shift = environment_.wall_shift.Now();
-  environment_.engine->Ask(
-      std::move(query),
-      [reactor, shift, response, parts = PartsOf(request->view())](QueryResult result) {
-        if (const auto failure = QueryFailure(result)) {
-          reactor->Finish(failure->ToGrpc());
-        } else if (result.jobs.empty()) {
-          reactor->Finish(FailureOf(OutcomeCode::kJobNotFound).ToGrpc());
-        } else {
-          const JobView& job = result.jobs.front();
-          const auto status = FillJobView(job, parts, result.now, shift, response->mutable_job());
-          reactor->Finish(status.ok() ? grpc::Status::OK : FailureOf(status).ToGrpc());
-        }
-      });
-  return reactor;
+  if (const Violation violation = ToQuery(*request, &query)) return Refuse(call, *violation);
+  EngineOf(call)->Ask(std::move(query), [this, call, request, response](QueryResult result) {
+    if (const auto failure = QueryFailure(result)) return call->Finish(failure->ToGrpc());
+    if (result.jobs.empty()) return call->Finish(FailureOf(OutcomeCode::kJobNotFound).ToGrpc());
+    result.jobs.resize(1);
+    AnswerWithJobs(call, *request, result, PartsOf(request->view()), environment_,
+                   [response] { return response->mutable_job(); });
+  });
 }
 
-grpc::ServerUnaryReactor* HoldfastService::ListJobs(Context* context,
-                                                    const v1::ListJobsRequest* request,
-                                                    v1::ListJobsResponse* response) {
-  auto* reactor = context->DefaultReactor();
+void HoldfastService::ListJobs(rpc::Call* call, const v1::ListJobsRequest* request,
+                               v1::ListJobsResponse* response) {
   JobListQuery query;
-  if (const Violation violation = ToQuery(*request, &query)) return Refuse(reactor, *violation);
-  const JobState state = query.state;
-  const LogDuration shift = environment_.wall_shift.Now();
-  environment_.engine->Ask(
-      std::move(query), [reactor, shift, request, response, state](QueryResult result) {
-        if (const auto failure = QueryFailure(result)) {
-          reactor->Finish(failure->ToGrpc());
-          return;
-        }
-        const JobParts parts = ListedParts(request->view());
-        for (const JobView& job : result.jobs) {
-          const auto status = FillJobView(job, parts, result.now, shift, response->add_jobs());
-          if (!status.ok()) {
-            reactor->Finish(FailureOf(status).ToGrpc());
-            return;
-          }
-        }
-        if (result.more) {
-          response->set_next_page_token(JobPageToken(request->queue(), state, result.last));
-        }
-        reactor->Finish(grpc::Status::OK);
-      });
-  return reactor;
+  if (const Violation violation = ToQuery(*request, &query)) return Refuse(call, *violation);
+  const auto answer = [this, call, request, response, state = query.state](
+                          const QueryResult& result, size_t scanned) {
+    if (const auto failure = QueryFailure(result)) return call->Finish(failure->ToGrpc());
+    response->set_scanned_jobs(static_cast<uint32_t>(scanned));
+    response->set_bound(BoundText(request->queue(), BoundOf(result)));
+    if (result.more) {
+      response->set_next_page_token(JobPageToken(ListNameOf(*request), state, result.last));
+    }
+    AnswerWithJobs(call, *request, result, ListedParts(request->view()), environment_,
+                   [response] { return response->add_jobs(); });
+  };
+  if (request->filter().ByteSizeLong() == 0) {
+    return EngineOf(call)->Ask(std::move(query), [answer](const QueryResult& result) {
+      answer(result, result.jobs.size());
+    });
+  }
+  if (environment_.inspector == nullptr) return RefuseWithoutInspector(call, "filter");
+  environment_.inspector->FindJobs(call, request, std::move(query), answer);
 }
 
-grpc::ServerUnaryReactor* HoldfastService::GetQueue(Context* context,
-                                                    const v1::GetQueueRequest* request,
-                                                    v1::Queue* response) {
-  auto* reactor = context->DefaultReactor();
+void HoldfastService::GetQueue(rpc::Call* call, const v1::GetQueueRequest* request,
+                               v1::Queue* response) {
   if (const Violation violation = CheckQueueName("name", request->name())) {
-    return Refuse(reactor, *violation);
+    return Refuse(call, *violation);
   }
   const QueueQuery query = {.queue = request->name(), .stale = request->stale()};
   const LogDuration shift = environment_.wall_shift.Now();
-  environment_.engine->Ask(query, [reactor, shift, response](QueryResult result) {
+  EngineOf(call)->Ask(query, [call, shift, response](QueryResult result) {
     if (const auto failure = QueryFailure(result)) {
-      reactor->Finish(failure->ToGrpc());
+      call->Finish(failure->ToGrpc());
     } else if (result.queues.empty()) {
-      reactor->Finish(FailureOf(OutcomeCode::kQueueNotFound).ToGrpc());
+      call->Finish(FailureOf(OutcomeCode::kQueueNotFound).ToGrpc());
     } else {
       FillQueue(result.queues.front(), result.default_retry, result.now, shift, response);
-      reactor->Finish(grpc::Status::OK);
+      call->Finish(grpc::Status::OK);
     }
   });
-  return reactor;
 }
 
-grpc::ServerUnaryReactor* HoldfastService::ListQueues(Context* context,
-                                                      const v1::ListQueuesRequest* request,
-                                                      v1::ListQueuesResponse* response) {
-  auto* reactor = context->DefaultReactor();
+void HoldfastService::ListQueues(rpc::Call* call, const v1::ListQueuesRequest* request,
+                                 v1::ListQueuesResponse* response) {
+  if (request->order() != v1::QUEUE_ORDER_UNSPECIFIED || !request->search().empty()) {
+    if (environment_.inspector != nullptr)
+      return environment_.inspector->RankQueues(call, request, response);
+    return RefuseWithoutInspector(call, request->search().empty() ? "order" : "search");
+  }
   QueueListQuery query;
   query.prefix = request->prefix();
   query.stale = request->stale();
@@ -167,12 +182,11 @@ grpc::ServerUnaryReactor* HoldfastService::ListQueues(Context* context,
   if (violation == nullptr) {
     violation = ParseQueuePageToken(request->page_token(), query.prefix, &query.after);
   }
-  if (violation != nullptr) return Refuse(reactor, *violation);
+  if (violation != nullptr) return Refuse(call, *violation);
   const LogDuration shift = environment_.wall_shift.Now();
-  environment_.engine->Ask(std::move(query), [reactor, shift, request,
-                                              response](QueryResult result) {
+  EngineOf(call)->Ask(std::move(query), [call, shift, request, response](QueryResult result) {
     if (const auto failure = QueryFailure(result)) {
-      reactor->Finish(failure->ToGrpc());
+      call->Finish(failure->ToGrpc());
       return;
     }
     for (const QueueRecord& record : result.queues) {
@@ -181,9 +195,8 @@ grpc::ServerUnaryReactor* HoldfastService::ListQueues(Context* context,
     if (result.more && !result.queues.empty()) {
       response->set_next_page_token(QueuePageToken(request->prefix(), result.queues.back().name));
     }
-    reactor->Finish(grpc::Status::OK);
+    call->Finish(grpc::Status::OK);
   });
-  return reactor;
 }
 
 }  // namespace holdfast

@@ -129,6 +129,12 @@ Violation CheckAtMost(std::string_view field, uint64_t value, uint64_t max) {
   return MakeViolation(std::string(field), absl::StrCat(value, " is more than ", max));
 }
 
+Violation CheckLength(std::string_view field, std::string_view text, size_t bytes_max) {
+  if (text.size() <= bytes_max) return nullptr;
+  return MakeViolation(std::string(field),
+                       absl::StrCat("has ", text.size(), " bytes, more than ", bytes_max));
+}
+
 Violation CheckState(std::string_view field, v1::JobState state, JobState* out) {
   switch (state) {
     case v1::JOB_STATE_READY:
