@@ -83,6 +83,20 @@ cc_library(
 )
 
 cc_library(
+    name = "credential_flags",
+    srcs = ["credential_flags.cc"],
+    hdrs = ["credential_flags.h"],
+    deps = [
+        "//base:status_macros",
+        "//base:text",
+        "//client:credentials",
+        "@absl//:status",
+        "@absl//:strings",
+        "@cli11",
+    ],
+)
+
+cc_library(
     name = "cli",
     srcs = [
         "batch_enqueuer.cc",
@@ -95,9 +109,12 @@ cc_library(
         "health_command.h",
         "import_command.cc",
         "inspect_commands.cc",
+        "monitor_commands.cc",
         "queue_commands.cc",
         "reserve_command.cc",
         "settle_commands.cc",
+        "task_commands.cc",
+        "task_commands.h",
         "work_command.cc",
     ],
     hdrs = [
@@ -107,6 +124,7 @@ cc_library(
     deps = [
         ":binlog_source",
         ":child_process",
+        ":credential_flags",
         ":line_jobs",
         ":progress",
         ":values",
@@ -115,12 +133,14 @@ cc_library(
         "//base:text",
         "//base:version",
         "//client",
-        "//client/binlog",
         "//client:channel",
         "//client:endpoint_list",
         "//client:status",
         "//client:worker",
         "//client/bench:bench_command",
+        "//client/binlog",
+        "//client/init:init_command",
+        "//proto/holdfast/manage/v1:manage",
         "@absl//:status",
         "@absl//:strings",
         "@absl//:synchronization",

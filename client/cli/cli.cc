@@ -14,6 +14,8 @@
 #include "client/bench/bench_command.h"
 #include "client/cli/context.h"
 #include "client/cli/health_command.h"
+#include "client/cli/task_commands.h"
+#include "client/init/init_command.h"
 
 namespace holdfast {
 namespace {
@@ -45,9 +47,9 @@ void AddVersion(CLI::App* app, CliContext* context) {
 int CommandAt(int argc, const char* const* argv) {
   int at = 1;
   while (at < argc && argv[at][0] == '-') {
-    const bool takes_next = std::strncmp(argv[at], "--", 2) == 0 &&
-                            std::strchr(argv[at], '=') == nullptr &&
-                            std::strcmp(argv[at], "--help") != 0;
+    const bool takes_next =
+        std::strncmp(argv[at], "--", 2) == 0 && std::strchr(argv[at], '=') == nullptr &&
+        std::strcmp(argv[at], "--help") != 0 && std::strcmp(argv[at], "--tls") != 0;
     at += takes_next ? 2 : 1;
   }
   return std::min(at, argc);
@@ -101,11 +103,14 @@ int RunCli(int argc, const char* const* argv, AddCommands add_more) {
   AddWorkCommand(&app, &context);
   AddInspectCommands(&app, &context);
   AddQueueCommands(&app, &context);
+  AddMonitorCommands(&app, &context);
+  AddTaskCommands(&app, &context);
   AddImportCommand(&app, &context);
   AddClusterCommands(&app, &context);
-  if (add_more != nullptr) add_more(&app, &context);
+  AddInitCommand(&app, [&context](const absl::Status& status) { context.Fail(status); });
   AddHealthCommand(&app, &context);
   AddVersion(&app, &context);
+  if (add_more != nullptr) add_more(&app, &context);
   RefuseOctalNumbers(&app);
   const int name = CommandAt(argc, argv);
   if (name < argc && !IsCommand(app, argv[name])) {

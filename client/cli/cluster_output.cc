@@ -35,9 +35,7 @@ std::string StateName(const v1::Member& member) {
 }
 
 std::string HealthName(v1::ShardHealth health) {
-  const std::string name = v1::ShardHealth_Name(health);
-  const std::string prefix = "SHARD_HEALTH_";
-  return name.rfind(prefix, 0) == 0 ? absl::AsciiStrToLower(name.substr(prefix.size())) : "unknown";
+  return EnumWord(v1::ShardHealth_Name(health), "SHARD_HEALTH_");
 }
 
 int64_t LedBy(const v1::ClusterView& view, uint64_t node) {
@@ -62,12 +60,14 @@ nlohmann::json StatusJson(const v1::NodeStatus& status) {
                         {"last_index", replica.last_index()},
                         {"lag", replica.lag()}});
   }
-  return {{"version", status.version()},
-          {"feature_level_max", std::max(status.feature_level_max(), 1u)},
-          {"uptime", absl::FormatDuration(FromProto(status.uptime()))},
-          {"disk_bytes", status.disk_bytes()},
-          {"disk_free_bytes", status.disk_free_bytes()},
-          {"replicas", std::move(replicas)}};
+  return {
+      {"version", status.version()},
+      {"feature_level_max", std::max(status.feature_level_max(), 1u)},
+      {"uptime", absl::FormatDuration(FromProto(status.uptime()))},
+      {"disk_bytes", status.disk_bytes()},
+      {"disk_free_bytes", status.disk_free_bytes()},
+      {"warnings", std::vector<std::string>(status.warnings().begin(), status.warnings().end())},
+      {"replicas", std::move(replicas)}};
 }
 
 nlohmann::json MemberJson(const v1::ClusterView& view, const v1::Member& member) {
@@ -109,12 +109,10 @@ std::string DiskText(const v1::NodeStatus& status) {
                          static_cast<double>(status.disk_bytes()) / kGiB);
 }
 
-using Row = std::vector<std::string>;
-
-Row MemberRow(const v1::ClusterView& view, const v1::Member& member) {
-  Row row = {absl::StrCat(member.node_id()),
-             member.address().empty() ? "-" : Printable(member.address()), StateName(member),
-             member.connected() ? "yes" : "no", absl::StrCat(LedBy(view, member.node_id()))};
+TableRow MemberRow(const v1::ClusterView& view, const v1::Member& member) {
+  TableRow row = {absl::StrCat(member.node_id()),
+                  member.address().empty() ? "-" : Printable(member.address()), StateName(member),
+                  member.connected() ? "yes" : "no", absl::StrCat(LedBy(view, member.node_id()))};
   const v1::NodeStatus& status = member.status();
   if (member.has_status()) {
     row.insert(row.end(), {absl::StrCat(WorstLag(status)), ClockText(view, member),
@@ -123,23 +121,6 @@ Row MemberRow(const v1::ClusterView& view, const v1::Member& member) {
     row.insert(row.end(), 5, "-");
   }
   return row;
-}
-
-// Columns as wide as what is in them, two spaces apart.
-std::string Table(const std::vector<Row>& rows) {
-  std::vector<size_t> widths(rows.front().size());
-  for (const Row& row : rows) {
-    for (size_t i = 0; i < row.size(); ++i) widths[i] = std::max(widths[i], row[i].size());
-  }
-  std::string text;
-  for (const Row& row : rows) {
-    std::string line;
-    for (size_t i = 0; i < row.size(); ++i) {
-      absl::StrAppend(&line, row[i], std::string(widths[i] + 2 - row[i].size(), ' '));
-    }
-    absl::StrAppend(&text, absl::StripTrailingAsciiWhitespace(line), "\n");
-  }
-  return text;
 }
 
 std::string ProblemText(const v1::Member& member) {
@@ -246,16 +227,21 @@ nlohmann::json ClusterJson(const v1::ClusterView& view) {
 }
 
 std::string ClusterText(const v1::ClusterView& view) {
-  std::vector<Row> rows = {{"NODE", "ADDRESS", "STATE", "UP", "LEADS", "LAG", "CLOCK", "DISK FREE",
-                            "UPTIME", "VERSION"}};
+  std::vector<TableRow> rows = {{"NODE", "ADDRESS", "STATE", "UP", "LEADS", "LAG", "CLOCK",
+                                 "DISK FREE", "UPTIME", "VERSION"}};
   for (const v1::Member& member : view.members()) rows.push_back(MemberRow(view, member));
   std::string text = absl::StrFormat("cluster %s, %d shards, seen from node %d\n",
                                      view.cluster_id(), view.leaders_size(), view.node_id());
-  absl::StrAppend(&text, Table(rows));
+  absl::StrAppend(&text, TableText(rows));
   for (const v1::Member& member : view.members()) absl::StrAppend(&text, ProblemText(member));
   absl::StrAppend(&text, AllShardsText(view), LevelText(view), LoopbackText(view));
   for (const std::string& warning : view.warnings()) {
     absl::StrAppend(&text, "warning: ", Printable(warning), "\n");
+  }
+  for (const v1::Member& member : view.members()) {
+    for (const std::string& warning : member.status().warnings()) {
+      absl::StrAppend(&text, "warning: node ", member.node_id(), ": ", Printable(warning), "\n");
+    }
   }
   return text;
 }

@@ -26,6 +26,7 @@ void CliContext::AddFlags(CLI::App* app) {
         const auto parsed = ParseDuration(text);
         return parsed.ok() ? std::string() : std::string(parsed.status().message());
       });
+  credentials_.AddTo(app);
 }
 
 void AddStale(CLI::App* app, bool* stale) {
@@ -41,12 +42,21 @@ Client& CliContext::client() {
     options.on_notice = [](const std::string& text) {
       std::fprintf(stderr, "holdfast: %s\n", Printable(text).c_str());
     };
+    if (absl::StatusOr<ClientCredentials> credentials = credentials_.Load(); credentials.ok()) {
+      options.credentials = *std::move(credentials);
+    } else {
+      Misuse(credentials.status());
+      credentials_unusable_ = true;
+      // Without an endpoint, nothing can be sent in plaintext or anonymously instead.
+      options.endpoint.clear();
+    }
     client_ = std::make_unique<Client>(options);
   }
   return *client_;
 }
 
 void CliContext::Fail(const absl::Status& status) {
+  if (credentials_unusable_) return;
   const bool unreachable =
       absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status) || absl::IsUnknown(status);
   const std::string reason = DetailsOf(status).reason;
@@ -58,6 +68,9 @@ void CliContext::Fail(const absl::Status& status) {
                  "holdfast: no answer from %s. Is a node running there? Set its address with "
                  "--endpoint or HOLDFAST_ENDPOINT\n",
                  Printable(endpoint_).c_str());
+  }
+  if (absl::IsUnauthenticated(status)) {
+    std::fprintf(stderr, "holdfast: pass a valid token with --token-file or HOLDFAST_TOKEN\n");
   }
   SetExit(unreachable ? kExitUnreachable : kExitRefused);
 }

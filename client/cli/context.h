@@ -13,6 +13,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "client/cli/credential_flags.h"
 #include "client/cli/values.h"
 #include "client/client.h"
 
@@ -33,6 +34,7 @@ class CliContext {
   void AddFlags(CLI::App* app);
 
   bool json() const { return format_ == "json"; }
+  // If the credentials cannot be read, this reports a misuse, and every call fails without output.
   Client& client();
 
   // The process will end with it. The first one that is not 0 stays.
@@ -60,12 +62,22 @@ class CliContext {
     Fail(response.status());
     return std::nullopt;
   }
+  // The same for a service without a generated stub. `path`: "/PACKAGE.SERVICE/METHOD".
+  template <class Response, class Request>
+  std::optional<Response> Call(const std::string& path, const Request& request) {
+    absl::StatusOr<Response> response = client().Call<Response>(path, request);
+    if (response.ok()) return *std::move(response);
+    Fail(response.status());
+    return std::nullopt;
+  }
   void PrintJson(const nlohmann::json& json) const;
 
  private:
   std::string endpoint_ = "127.0.0.1:7400";
   std::string format_ = "text";
   std::string timeout_ = "15s";
+  CredentialFlags credentials_;
+  bool credentials_unusable_ = false;
   std::unique_ptr<Client> client_;
   int exit_ = kExitOk;
   std::vector<std::string> command_;
@@ -80,6 +92,7 @@ void AddInspectCommands(CLI::App* app, CliContext* context);
 void AddImportCommand(CLI::App* app, CliContext* context);
 void AddQueueCommands(CLI::App* app, CliContext* context);
 void AddClusterCommands(CLI::App* app, CliContext* context);
+void AddMonitorCommands(CLI::App* app, CliContext* context);
 
 // A duration option: `*value` is what was given, checked; untouched if it was not given.
 CLI::Option* AddDuration(CLI::App* app, const std::string& flag,

@@ -25,6 +25,8 @@ struct EnqueueArguments {
   std::optional<absl::Duration> lease;
   std::optional<absl::Duration> ttl;
   std::string dedup_key;
+  std::string dedup_scope = "window";
+  std::string on_repeat = "keep";
   std::vector<std::string> attributes;
   uint64_t count = 1;
   std::string lines;
@@ -39,6 +41,9 @@ absl::StatusOr<v1::JobSpec> SpecOf(const EnqueueArguments& arguments) {
   if (arguments.lease.has_value()) *spec.mutable_lease() = ToProto(*arguments.lease);
   if (arguments.ttl.has_value()) *spec.mutable_ttl() = ToProto(*arguments.ttl);
   spec.set_dedup_key(arguments.dedup_key);
+  if (arguments.dedup_scope == "waiting") spec.set_dedup_scope(v1::DEDUP_SCOPE_WAITING);
+  if (arguments.dedup_scope == "done") spec.set_dedup_scope(v1::DEDUP_SCOPE_DONE);
+  if (arguments.on_repeat == "replace") spec.set_on_repeat(v1::ON_REPEAT_REPLACE);
   for (const std::string& text : arguments.attributes) {
     const auto attribute = ParseAttribute(text);
     if (!attribute.ok()) return attribute.status();
@@ -55,9 +60,15 @@ void PrintResults(CliContext* context, const v1::EnqueueResponse& response,
       results->push_back({{"error", result.error().message()}});
     } else if (context->json()) {
       results->push_back({{"id", result.job_id()}, {"deduplicated", result.deduplicated()}});
+      if (result.replaced()) results->back()["replaced"] = true;
+      if (result.existing_state() != v1::JOB_STATE_UNSPECIFIED) {
+        results->back()["existing_state"] = StateText(result.existing_state());
+      }
     } else {
       std::printf("%llu%s\n", static_cast<unsigned long long>(result.job_id()),
-                  result.deduplicated() ? " (duplicate of an earlier job)" : "");
+                  result.deduplicated() ? " (duplicate of an earlier job)"
+                  : result.replaced()   ? " (replaced an earlier job)"
+                                        : "");
     }
   }
 }
@@ -170,9 +181,22 @@ void AddEnqueueCommand(CLI::App* app, CliContext* context) {
       "How long a worker may hold the job before it must renew the lease; default: the queue's");
   AddDuration(command, "--ttl", &arguments->ttl,
               "Time to live: if no worker takes the job in time, it is buried or deleted");
-  command->add_option(
+  CLI::Option* const key = command->add_option(
       "--dedup-key", arguments->dedup_key,
       "A name for the work: while the queue remembers it, no second job with it is added");
+  command
+      ->add_option("--dedup-scope", arguments->dedup_scope,
+                   "How long the key counts: for the queue's dedup window, while the job is "
+                   "waiting, or until it is done")
+      ->capture_default_str()
+      ->check(CLI::IsMember({"window", "waiting", "done"}))
+      ->needs(key);
+  command
+      ->add_option("--on-repeat", arguments->on_repeat,
+                   "Whether to keep or replace a waiting job with the same key")
+      ->capture_default_str()
+      ->check(CLI::IsMember({"keep", "replace"}))
+      ->needs(key);
   command->add_option("--attribute", arguments->attributes, "NAME=VALUE; may be repeated")
       ->allow_extra_args(false);
   command->add_option("--count", arguments->count, "Number of copies")

@@ -60,6 +60,7 @@ void RunHealth(CliContext* context, const HealthArguments& arguments) {
   const MonotonicTime deadline =
       MonotonicTime::Now() + arguments.wait.value_or(absl::ZeroDuration());
   Client::Options options = context->client().options();
+  if (context->exit_code() == kExitUsage) return;
   options.timeout = std::min(options.timeout, kAnswerWithin);
   Client client(options);
   Health health;

@@ -4,6 +4,7 @@
 #include "base/printable.h"
 #include "client/cli/context.h"
 #include "client/cli/job_output.h"
+#include "client/cli/task_commands.h"
 
 namespace holdfast {
 namespace {
@@ -14,6 +15,8 @@ struct InspectArguments {
   uint64_t job = 0;
   uint32_t limit = 20;
   bool bodies = false;
+  bool newest_first = false;
+  std::vector<std::string> matches;
   bool stale = false;
   std::vector<uint64_t> jobs;
   bool cancel_reserved = false;
@@ -41,6 +44,7 @@ void Peek(CliContext* context, const InspectArguments& arguments) {
     request.mutable_next()->set_state(*state);
   }
   request.set_view(v1::JOB_VIEW_FULL);
+  request.set_with_worker(!arguments.stale);
   request.set_stale(arguments.stale);
   const auto response = context->client().Call(&v1::Holdfast::Stub::Peek, request);
   if (response.ok() && response->has_job()) return PrintJob(context, response->job());
@@ -63,7 +67,12 @@ std::string LastFailureText(const v1::Job& job) {
 void ListJobs(CliContext* context, const InspectArguments& arguments) {
   const absl::StatusOr<v1::JobState> state = ParseState(arguments.state);
   if (!state.ok()) return context->Misuse(state.status());
+  const absl::StatusOr<v1::JobFilter> filter = ParseMatches(arguments.matches);
+  if (!filter.ok()) return context->Misuse(filter.status());
   v1::ListJobsRequest request;
+  if (!arguments.matches.empty()) *request.mutable_filter() = *filter;
+  request.set_newest_first(arguments.newest_first);
+  request.set_with_worker(context->json() && !arguments.stale);
   request.set_queue(arguments.queue);
   request.set_state(*state);
   request.set_view(arguments.bodies ? v1::JOB_VIEW_FULL : v1::JOB_VIEW_BASIC);
@@ -73,6 +82,11 @@ void ListJobs(CliContext* context, const InspectArguments& arguments) {
     request.set_page_size(std::min(left, 1000u));
     const auto response = context->Call(&v1::Holdfast::Stub::ListJobs, request);
     if (!response.has_value()) return;
+    // An older node ignores unknown fields, and its unfiltered ids might be piped into a delete.
+    if ((request.has_filter() || request.newest_first()) && response->bound().empty()) {
+      return context->Fail(absl::UnimplementedError(
+          "the node's version does not support --match or --newest-first"));
+    }
     for (const v1::Job& job : response->jobs()) {
       if (context->json()) {
         jobs.push_back(JobJson(job));
@@ -138,7 +152,7 @@ void AddInspectCommands(CLI::App* app, CliContext* context) {
   AddStale(command, &peek->stale);
   command->callback([context, peek] { Peek(context, *peek); });
 
-  CLI::App* jobs = app->add_subcommand("jobs", "Lists jobs, or deletes or kicks them by id");
+  CLI::App* jobs = app->add_subcommand("jobs", "Lists, retries, moves or deletes jobs");
   jobs->require_subcommand(1);
   auto list = std::make_shared<InspectArguments>();
   command = jobs->add_subcommand("list", "Lists a queue's jobs in one state, in order");
@@ -149,15 +163,28 @@ void AddInspectCommands(CLI::App* app, CliContext* context) {
       ->capture_default_str()
       ->check(CLI::Range(1u, 1'000'000'000u));
   command->add_flag("--bodies", list->bodies, "Show the bodies, too");
+  command->add_flag("--newest-first", list->newest_first, "Reverse the order");
+  AddMatchOption(command, &list->matches);
   AddStale(command, &list->stale);
   command->callback([context, list] { ListJobs(context, *list); });
 
   auto remove = std::make_shared<InspectArguments>();
-  command = jobs->add_subcommand("delete", "Deletes jobs by id, without a lease");
-  command->add_option("id", remove->jobs, "Ids")->required()->expected(1, 1000);
-  command->add_flag("--cancel-reserved", remove->cancel_reserved,
-                    "Also delete jobs that a worker has, and end their leases");
-  command->callback([context, remove] { DeleteJobs(context, *remove); });
+  command = jobs->add_subcommand("delete", "Deletes jobs by id, or all that match in a queue");
+  const auto delete_in_bulk = AddBulkOptions(command, context, BulkAction::kDelete);
+  command->add_option("job", remove->jobs, "Ids")->expected(1, 1000)->excludes("--queue");
+  command
+      ->add_flag("--cancel-reserved", remove->cancel_reserved,
+                 "Also delete jobs that a worker has, and end their leases")
+      ->excludes("--queue");
+  command->callback([context, remove, delete_in_bulk] {
+    if (remove->jobs.empty()) return delete_in_bulk();
+    DeleteJobs(context, *remove);
+  });
+
+  command = jobs->add_subcommand("retry", "Makes all matching jobs of a queue ready");
+  command->callback(AddBulkOptions(command, context, BulkAction::kRetry));
+  command = jobs->add_subcommand("move", "Moves all matching jobs to another queue");
+  command->callback(AddBulkOptions(command, context, BulkAction::kMove));
 
   auto kick = std::make_shared<InspectArguments>();
   command = jobs->add_subcommand("kick", "Makes buried or delayed jobs ready, by id");

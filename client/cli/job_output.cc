@@ -75,6 +75,12 @@ void AppendFailureRecord(std::string* out, const v1::FailureRecord& record) {
   }
 }
 
+std::string HolderText(const v1::JobHolder& holder) {
+  const std::string& name =
+      holder.worker().name().empty() ? holder.address() : holder.worker().name();
+  return absl::StrCat(name.empty() ? "a worker" : name, " at node ", holder.node_id());
+}
+
 }  // namespace
 
 std::string FailureSummary(const v1::FailureRecord& record) {
@@ -82,6 +88,12 @@ std::string FailureSummary(const v1::FailureRecord& record) {
   if (!record.type().empty()) absl::StrAppend(&text, ": ", record.type());
   if (!record.message().empty()) absl::StrAppend(&text, ": ", record.message());
   return Printable(text);
+}
+
+json WorkerIdentityJson(const v1::WorkerIdentity& worker) {
+  return {{"name", worker.name()},
+          {"version", worker.version()},
+          {"start_time", TimeText(worker.start_time())}};
 }
 
 json JobJson(const v1::Job& job) {
@@ -101,6 +113,12 @@ json JobJson(const v1::Job& job) {
     out["token"] = job.lease().token();
     out["lease_expire_time"] = TimeText(job.lease_expire_time());
     if (job.has_lease_remaining()) out["lease_remaining"] = DurationText(job.lease_remaining());
+  }
+  if (job.has_holder()) {
+    const v1::JobHolder& holder = job.holder();
+    out["holder"] = {{"node_id", holder.node_id()},
+                     {"address", holder.address()},
+                     {"worker", WorkerIdentityJson(holder.worker())}};
   }
   out["lease_duration"] = DurationText(job.lease_duration());
   out["create_time"] = TimeText(job.create_time());
@@ -134,6 +152,7 @@ std::string JobText(const v1::Job& job) {
       AppendLine(&out, "lease left", DurationText(job.lease_remaining()));
     }
   }
+  if (job.has_holder()) AppendLine(&out, "held by", HolderText(job.holder()));
   AppendLine(&out, "priority", absl::StrCat(job.priority()));
   AppendLine(&out, "created", TimeText(job.create_time()));
   AppendLine(&out, "ready at", TimeText(job.ready_time()));
@@ -180,7 +199,25 @@ json QueueJson(const v1::Queue& queue) {
         {"bytes", counts.bytes()},
         {"total_enqueued", counts.total_enqueued()},
         {"total_deleted", counts.total_deleted()},
+        {"total_failed", counts.total_failed()},
+        {"total_buried", counts.total_buried()},
         {"total_timeouts", counts.total_timeouts()}}}};
+  if (queue.has_max_rate()) {
+    const v1::RateLimit& rate = queue.max_rate();
+    out["max_rate"] = {
+        {"jobs", rate.jobs()}, {"period", DurationText(rate.period())}, {"burst", rate.burst()}};
+  }
+  if (queue.has_activity()) {
+    const v1::QueueActivity& activity = queue.activity();
+    out["counts"]["oldest_ready_age"] = DurationText(counts.oldest_ready_age());
+    out["activity"] = {{"enqueued_per_minute", activity.enqueued_per_minute()},
+                       {"deleted_per_minute", activity.deleted_per_minute()},
+                       {"failed_per_minute", activity.failed_per_minute()}};
+  }
+  if (queue.has_alert_age()) out["alert_age"] = DurationText(queue.alert_age());
+  if (queue.has_hold_end_time()) out["hold_end_time"] = TimeText(queue.hold_end_time());
+  if (queue.has_pause_time()) out["pause_time"] = TimeText(queue.pause_time());
+  if (!queue.pause_reason().empty()) out["pause_reason"] = queue.pause_reason();
   if (queue.has_resume_time()) out["resume_time"] = TimeText(queue.resume_time());
   return out;
 }
@@ -197,10 +234,14 @@ std::string QueueText(const v1::Queue& queue) {
   AppendLine(&out, "total enqueued", absl::StrCat(counts.total_enqueued()));
   AppendLine(&out, "total deleted", absl::StrCat(counts.total_deleted()));
   AppendLine(&out, "total timeouts", absl::StrCat(counts.total_timeouts()));
+  AppendLine(&out, "total failed", Number(counts.total_failed()));
+  AppendLine(&out, "total buried", Number(counts.total_buried()));
   if (queue.paused()) {
     AppendLine(&out, "paused until",
                queue.has_resume_time() ? TimeText(queue.resume_time()) : "resumed");
   }
+  AppendLine(&out, "pause reason", queue.pause_reason());
+  AppendLine(&out, "on hold until", TimeText(queue.hold_end_time()));
   AppendLine(&out, "default lease", DurationText(queue.default_lease()));
   AppendRetry(&out, queue.retry_policy());
   if (queue.retry_policy_is_default()) {
@@ -215,6 +256,13 @@ std::string QueueText(const v1::Queue& queue) {
   AppendLine(&out, "max jobs", Number(queue.max_jobs()));
   AppendLine(&out, "max bytes", Number(queue.max_bytes()));
   AppendLine(&out, "max reserved", Number(queue.max_reserved()));
+  if (queue.has_max_rate()) {
+    const v1::RateLimit& rate = queue.max_rate();
+    AppendLine(
+        &out, "max rate",
+        absl::StrCat(rate.jobs(), "/", DurationText(rate.period()), ", burst ", rate.burst()));
+  }
+  if (queue.has_alert_age()) AppendLine(&out, "alert age", DurationText(queue.alert_age()));
   AppendLine(&out, "dedup window", DurationText(queue.dedup_window()));
   return out;
 }

@@ -13,6 +13,7 @@
 
 namespace holdfast {
 
+nlohmann::json WorkerIdentityJson(const v1::WorkerIdentity& worker);
 nlohmann::json JobJson(const v1::Job& job);
 nlohmann::json QueueJson(const v1::Queue& queue);
 // Several lines, each "name: value", without the body.

@@ -1,6 +1,8 @@
 #include <algorithm>
 #include <cstdio>
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_format.h"
 #include "base/printable.h"
 #include "client/cli/context.h"
 #include "client/cli/job_output.h"
@@ -18,6 +20,10 @@ struct QueueArguments {
   std::vector<std::string> states;
   std::optional<absl::Duration> duration;
   std::string prefix;
+  std::string search;
+  std::string order;
+  uint32_t limit = UINT32_MAX;
+  std::string reason;
   bool stale = false;
 };
 
@@ -46,6 +52,9 @@ struct QueueChanges {
   std::optional<uint64_t> max_bytes;
   std::optional<uint64_t> max_reserved;
   std::string on_expiry;
+  std::optional<std::string> max_rate;
+  std::optional<uint32_t> burst;
+  std::optional<absl::Duration> alert_age;
 };
 
 void PrintNumber(CliContext* context, const char* name, uint64_t number, const char* text) {
@@ -85,6 +94,7 @@ void PrintDone(CliContext* context, const std::string& queue, const char* done) 
 void Pause(CliContext* context, const QueueArguments& arguments) {
   v1::PauseQueueRequest request;
   request.set_queue(arguments.queue);
+  request.set_reason(arguments.reason);
   if (arguments.duration.has_value()) *request.mutable_duration() = ToProto(*arguments.duration);
   const auto response = context->Call(&v1::Holdfast::Stub::PauseQueue, request);
   if (response.has_value()) PrintDone(context, arguments.queue, "paused");
@@ -97,13 +107,29 @@ void Resume(CliContext* context, const QueueArguments& arguments) {
   if (response.has_value()) PrintDone(context, arguments.queue, "resumed");
 }
 
+std::string QueueRemarks(const v1::Queue& queue) {
+  std::string text = queue.paused() ? "  paused" : "";
+  if (queue.has_hold_end_time()) text += "  on hold";
+  if (const int64_t age = queue.counts().oldest_ready_age().seconds(); age > 0) {
+    text += "  oldest " + absl::FormatDuration(absl::Seconds(age));
+  }
+  const double failures = queue.activity().failed_per_minute();
+  return failures > 0 ? absl::StrFormat("%s  %.1f failures/min", text, failures) : text;
+}
+
 void ListQueues(CliContext* context, const QueueArguments& arguments) {
   v1::ListQueuesRequest request;
-  request.set_page_size(1000);
+  if (v1::QueueOrder order;
+      v1::QueueOrder_Parse("QUEUE_ORDER_" + absl::AsciiStrToUpper(arguments.order), &order)) {
+    request.set_order(order);
+  }
+  request.set_search(arguments.search);
   request.set_prefix(arguments.prefix);
   request.set_stale(arguments.stale);
   nlohmann::json queues = nlohmann::json::array();
+  uint32_t left = arguments.limit;
   do {
+    request.set_page_size(std::min(left, 1000u));
     const bool first = request.page_token().empty();
     const auto response = context->Call(&v1::Holdfast::Stub::ListQueues, request);
     if (!response.has_value()) return;
@@ -120,11 +146,11 @@ void ListQueues(CliContext* context, const QueueArguments& arguments) {
                   static_cast<unsigned long long>(counts.ready()),
                   static_cast<unsigned long long>(counts.delayed()),
                   static_cast<unsigned long long>(counts.reserved()),
-                  static_cast<unsigned long long>(counts.buried()),
-                  queue.paused() ? "  paused" : "");
+                  static_cast<unsigned long long>(counts.buried()), QueueRemarks(queue).c_str());
     }
     request.set_page_token(response->next_page_token());
-  } while (!request.page_token().empty());
+    left -= std::min(left, static_cast<uint32_t>(response->queues_size()));
+  } while (left > 0 && !request.page_token().empty());
   if (context->json()) context->PrintJson(queues);
 }
 
@@ -162,6 +188,8 @@ v1::UpdateQueueRequest ToRequest(const QueueChanges& changes) {
   set(changes.ttl, "ttl", [&](absl::Duration d) { *queue->mutable_ttl() = ToProto(d); });
   set(changes.dedup_window, "dedup_window",
       [&](absl::Duration d) { *queue->mutable_dedup_window() = ToProto(d); });
+  set(changes.alert_age, "alert_age",
+      [&](absl::Duration d) { *queue->mutable_alert_age() = ToProto(d); });
   set(changes.max_jobs, "max_jobs", [&](uint64_t n) { queue->set_max_jobs(n); });
   set(changes.max_bytes, "max_bytes", [&](uint64_t n) { queue->set_max_bytes(n); });
   set(changes.max_reserved, "max_reserved", [&](uint64_t n) { queue->set_max_reserved(n); });
@@ -211,6 +239,37 @@ bool AddRetryPolicy(CliContext* context, const QueueChanges& changes,
   return true;
 }
 
+// A rate limit is set as a whole, too, so a part that is not named comes from the queue. False
+// after a complaint.
+bool AddRateLimit(CliContext* context, const QueueChanges& changes,
+                  v1::UpdateQueueRequest* request) {
+  absl::StatusOr<v1::RateLimit> rate = ParseRateLimit(changes.max_rate.value_or("none"));
+  if (!rate.ok()) {
+    context->Misuse(rate.status());
+    return false;
+  }
+  v1::GetQueueRequest get;
+  get.set_name(changes.queue);
+  absl::StatusOr<v1::Queue> queue = v1::Queue();
+  if (!changes.max_rate.has_value() || (rate->jobs() > 0 && !changes.burst.has_value())) {
+    queue = context->client().Call(&v1::Holdfast::Stub::GetQueue, get);
+  }
+  if (!queue.ok() && !absl::IsNotFound(queue.status())) {
+    context->Fail(queue.status());
+    return false;
+  }
+  const v1::RateLimit current = queue.value_or(v1::Queue()).max_rate();
+  if (!changes.max_rate.has_value()) rate = current;
+  if (rate->jobs() == 0 && changes.burst.has_value()) {
+    context->Misuse(absl::InvalidArgumentError("--burst needs a rate, such as --max-rate 100/s"));
+    return false;
+  }
+  rate->set_burst(changes.burst.value_or(current.burst()));
+  *request->mutable_queue()->mutable_max_rate() = *rate;
+  request->mutable_update_mask()->add_paths("max_rate");
+  return true;
+}
+
 void PrintDefaults(CliContext* context, const v1::QueueDefaults& defaults) {
   if (context->json()) return context->PrintJson(DefaultsJson(defaults));
   std::printf("%s", DefaultsText(defaults).c_str());
@@ -232,6 +291,8 @@ void SetQueue(CliContext* context, const QueueChanges& changes) {
   v1::UpdateQueueRequest request = ToRequest(changes);
   if (changes.default_retry) request.mutable_update_mask()->add_paths("retry_policy");
   if (changes.retry.any() && !AddRetryPolicy(context, changes, &request)) return;
+  const bool changes_rate = changes.max_rate.has_value() || changes.burst.has_value();
+  if (changes_rate && !AddRateLimit(context, changes, &request)) return;
   if (request.update_mask().paths_size() == 0) {
     return context->Misuse(absl::InvalidArgumentError(
         "queue set needs at least one option; see holdfast queue set --help"));
@@ -285,6 +346,16 @@ void AddQueueSet(CLI::App* queue, CliContext* context) {
           "Maximum size of all jobs, e.g. 2GiB; 0: no limit");
   command->add_option("--max-reserved", changes->max_reserved,
                       "Maximum number of jobs that are reserved at once; 0: no limit");
+  command
+      ->add_option("--max-rate", changes->max_rate,
+                   "Maximum rate of hand-outs to all workers, e.g. 100/s or 500/h; none: no limit")
+      ->type_name("RATE");
+  command
+      ->add_option("--burst", changes->burst,
+                   "Jobs that --max-rate allows at once after a quiet time; default 1")
+      ->check(CLI::Range(1u, 1'000'000u));
+  AddDuration(command, "--alert-age", &changes->alert_age,
+              "Warn when a job has been ready for longer; 0: use the nodes' setting");
   command->callback([context, changes] {
     if (changes->default_retry && changes->retry.any()) {
       return context->Misuse(absl::InvalidArgumentError(
@@ -320,8 +391,10 @@ void AddQueueCommands(CLI::App* app, CliContext* context) {
   auto pause = std::make_shared<QueueArguments>();
   command = AddOnQueue(app, context, "pause", "Stops handing out a queue's jobs", Pause, pause);
   AddDuration(command, "--for", &pause->duration, "How long; default: until you resume the queue");
+  command->add_option("--reason", pause->reason, "Why; shown wherever the queue appears");
 
-  AddOnQueue(app, context, "resume", "Ends a pause", Resume, std::make_shared<QueueArguments>());
+  AddOnQueue(app, context, "resume", "Ends a pause or a hold", Resume,
+             std::make_shared<QueueArguments>());
 
   auto purge = std::make_shared<QueueArguments>();
   command = AddOnQueue(app, context, "purge", "Deletes all jobs of a queue", Purge, purge);
@@ -333,6 +406,12 @@ void AddQueueCommands(CLI::App* app, CliContext* context) {
   auto list = std::make_shared<QueueArguments>();
   command = queue->add_subcommand("list", "Lists queues and their counts");
   command->add_option("--prefix", list->prefix, "Only queues whose names begin with this");
+  command->add_option("--search", list->search, "Only queues whose names contain this");
+  command->add_option("--order", list->order, "Sort by this, with the largest value first")
+      ->check(
+          CLI::IsMember({"name", "trouble", "ready", "age", "buried", "failures", "throughput"}));
+  command->add_option("--limit", list->limit, "Maximum number of queues; default: all")
+      ->check(CLI::Range(1u, UINT32_MAX));
   AddStale(command, &list->stale);
   command->callback([context, list] { ListQueues(context, *list); });
   auto get = std::make_shared<QueueArguments>();

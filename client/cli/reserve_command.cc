@@ -11,12 +11,14 @@ struct ReserveArguments {
   std::optional<absl::Duration> wait;
   std::optional<absl::Duration> lease;
   uint32_t max = 1;
+  std::string worker;
 };
 
 void RunReserve(CliContext* context, const ReserveArguments& arguments) {
   v1::ReserveRequest request;
   for (const std::string& queue : arguments.queues) request.add_queues(queue);
   request.set_max_jobs(arguments.max);
+  if (!arguments.worker.empty()) request.mutable_worker()->set_name(arguments.worker);
   if (arguments.wait.has_value()) *request.mutable_wait() = ToProto(*arguments.wait);
   if (arguments.lease.has_value()) *request.mutable_lease() = ToProto(*arguments.lease);
   const auto response = context->Call(&v1::Holdfast::Stub::Reserve, request);
@@ -49,6 +51,7 @@ void AddReserveCommand(CLI::App* app, CliContext* context) {
   command->add_option("--max", arguments->max, "Maximum number of jobs")
       ->capture_default_str()
       ->check(CLI::Range(1u, 1000u));
+  command->add_option("--worker", arguments->worker, "The name to show in holdfast workers");
   command->callback([context, arguments] { RunReserve(context, *arguments); });
 }
 

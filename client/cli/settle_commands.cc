@@ -12,6 +12,7 @@ struct SettleArguments {
   std::optional<uint32_t> priority;
   std::optional<absl::Duration> delay;
   std::optional<absl::Duration> lease;
+  std::optional<absl::Duration> hold;
   bool fail = false;
   FailureReason reason;
 };
@@ -82,6 +83,7 @@ void Release(CliContext* context, const SettleArguments& arguments) {
   if (!AddLeases(context, arguments, &request)) return;
   if (arguments.priority.has_value()) request.set_priority(*arguments.priority);
   if (arguments.delay.has_value()) *request.mutable_delay() = ToProto(*arguments.delay);
+  if (arguments.hold.has_value()) *request.mutable_hold_queue() = ToProto(*arguments.hold);
   request.set_mode(arguments.fail ? v1::RELEASE_MODE_FAIL : v1::RELEASE_MODE_RETURN);
   AddFailureReport(arguments.reason, &request);
   const auto response = context->Call(&v1::Holdfast::Stub::Release, request);
@@ -128,6 +130,8 @@ void AddSettleCommands(CLI::App* app, CliContext* context) {
   command->add_option("--priority", release->priority, "A new priority");
   AddDuration(command, "--delay", &release->delay,
               "How long the jobs wait before they are ready again");
+  AddDuration(command, "--hold-queue", &release->hold,
+              "Hand out no jobs of their queue for this long, at most 1h");
   CLI::Option* const fail =
       command->add_flag("--fail", release->fail,
                         "Count a failure: the queue's retry policy decides what happens next");
