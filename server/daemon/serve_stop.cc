@@ -77,6 +77,7 @@ void StopInOrder(std::unique_ptr<ServedNode> node) {
   StopHttp(node.get(), std::max(answered_by, MonotonicTime::Now() + kLastHttpAnswers));
   node->collector->Stop();
   node->grpc->Stop(std::max(answered_by, MonotonicTime::Now()));
+  node->reporter->Stop();
   limit.WaitFor("its threads and the last flush");
   node->auth->Stop();
   node->engine->Stop(MonotonicTime::Now() < deadline ? Flusher::LastFlush::kDo
