@@ -181,7 +181,6 @@ cc_library(
         "@absl//:status",
         "@absl//:strings",
         "@absl//:synchronization",
-        "@grpc//:grpc++",
         "@protobuf",
     ],
 )
@@ -527,7 +526,6 @@ cc_library(
         "@absl//:strings",
         "@absl//:synchronization",
         "@absl//:time",
-        "@grpc//:grpc++",
     ],
 )
 
@@ -579,7 +577,6 @@ cc_test(
         "//rpc",
         "@absl//:status",
         "@absl//:time",
-        "@grpc//:grpc++",
         "@gtest//:gtest_main",
     ],
 )
@@ -732,9 +729,11 @@ cc_test(
     deps = [
         ":cluster_node",
         "//base:pure",
+        "//replication/raft",
         "@gtest//:gtest_main",
     ],
 ) for name in [
+    "leader_balancer_test",
     "peer_liveness_test",
     "quorum_watch_test",
 ]]
@@ -749,18 +748,6 @@ cc_test(
         "//base/testing:simulated_executor",
         "//replication/transport:peer_transport_interface",
         "//server/routing/forward:forward_server",
-        "@gtest//:gtest_main",
-    ],
-)
-
-cc_test(
-    name = "leader_balancer_test",
-    size = "small",
-    srcs = ["leader_balancer_test.cc"],
-    deps = [
-        ":cluster_node",
-        "//base:pure",
-        "//replication/raft",
         "@gtest//:gtest_main",
     ],
 )

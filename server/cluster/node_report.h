@@ -47,6 +47,8 @@ class NodeReporter final : public rpc::Service {
   // `done` is called once, on an engine thread, with a report without members. Never blocks.
   using Done = absl::AnyInvocable<void(peer::v1::NodeReport) &&>;
   void Tell(Done done);
+  // Waits for the callbacks in Options to return. Later requests are dropped.
+  void Stop() { loop_.Stop(); }
 
   // Fills in what clients of this node's beanstalkd port do. Thread-safe, and never blocks.
   using FillClientsFn = std::function<void(peer::v1::BeanstalkClients*)>;
