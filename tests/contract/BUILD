@@ -38,8 +38,10 @@ holdfast_python_test(
         nodes,
     ],
     data = ["//server:holdfast"],
+    env = {"HOLDFAST_GRPC_SERVER": server},
     main = "run.py",
-) for name, nodes in [
-    ("one_node_test", "1"),
-    ("three_nodes_test", "3"),
+) for name, nodes, server in [
+    ("one_node_test", "1", "builtin"),
+    ("three_nodes_test", "3", "builtin"),
+    ("library_server_test", "3", "library"),
 ]]

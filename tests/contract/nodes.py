@@ -36,7 +36,7 @@ class Node:
 
     def __init__(self, command: list[str], port: int, log: pathlib.Path) -> None:
         self._log = log
-        self._port = port
+        self.port = port
         with log.open("ab") as output:
             self._process = subprocess.Popen(command, stdout=output, stderr=output)
         self.channel = grpc.insecure_channel(
@@ -62,7 +62,7 @@ class Node:
 
     def _listens(self) -> bool:
         try:
-            socket.create_connection(("127.0.0.1", self._port), timeout=5).close()
+            socket.create_connection(("127.0.0.1", self.port), timeout=5).close()
             return True
         except OSError:
             return False
