@@ -1,0 +1,191 @@
+"""Starts each system on loopback, and returns a function that measures it."""
+
+import contextlib
+import dataclasses
+import functools
+import json
+import os
+import pathlib
+import re
+import shutil
+import socket
+import time
+from collections.abc import Callable
+from typing import Any
+from unittest import mock
+
+from tests.bench import rabbitmq
+from tests.bench.cluster_nodes import Cluster
+from tests.bench.measured import Failed, Process, free_port, output
+
+BATCH = 100
+
+
+class Missing(Exception):
+    """The system is not installed, or lacks this mode."""
+
+
+@dataclasses.dataclass(frozen=True)
+class Load:
+    scenario: str  # as in `holdfast bench`: cycle, enqueue or enqueue-stream
+    connections: int
+    in_flight: int  # jobs, over all connections
+
+
+@dataclasses.dataclass
+class Run:
+    """One system's turn. Its processes end with `stack`."""
+
+    stack: contextlib.ExitStack
+    folder: pathlib.Path
+    nodes: int
+    seconds: int
+    program: Callable[[str], pathlib.Path]  # the binary of a Bazel target
+
+    def start(self, *command: object) -> Process:
+        process = Process(command, self.folder / "log")
+        self.stack.callback(process.kill)
+        return process
+
+
+# Jobs per second. None: the system has no such load.
+Measure = Callable[[Load], float | None]
+
+
+def _require(program: str | pathlib.Path) -> None:
+    if shutil.which(program) is None:
+        raise Missing(f"{program} is not installed")
+
+
+def _peers_load(run: Run, protocol: str, port: int, load: Load) -> float:
+    return float(output(run.program("//tests/bench/peers_load:peers_load"), protocol,
+                        load.scenario.removesuffix("-stream"), port, load.connections,
+                        load.in_flight, run.seconds))
+
+
+def holdfast(server: str, run: Run) -> Measure:
+    binary = run.program("old" if server == "old" else "//server:holdfast")
+    with mock.patch.dict(os.environ, {} if server == "old" else {"HOLDFAST_GRPC_SERVER": server}):
+        cluster = run.stack.enter_context(Cluster(binary, run.folder, run.nodes))
+
+    def measure(load: Load) -> float:
+        flags = ["--connections", load.connections, "--in-flight", load.in_flight]
+        if load.scenario == "enqueue-stream":
+            flags = ["--streams", load.connections, "--batch", BATCH,
+                     "--window", load.in_flight // load.connections // BATCH]
+        result = cluster.bench(cluster.leader(), load.scenario, "--seconds", run.seconds, *flags)
+        return float(result["jobs_per_second"])
+
+    return measure
+
+
+def redis(run: Run) -> Measure:
+    _require("redis-server")
+    if run.nodes > 1:
+        raise Missing("Redis has no quorum writes")
+    port = free_port()
+    run.start("redis-server", "--bind", "127.0.0.1", "--port", port, "--dir", run.folder,
+              "--save", "", "--appendonly", "yes", "--appendfsync", "always").await_start(
+        lambda: "OK" in output("redis-cli", "-p", port, "XGROUP", "CREATE", "bench", "workers", 0,
+                               "MKSTREAM"))
+    return functools.partial(_peers_load, run, "redis", port)
+
+
+def _ask_jetstream(port: int, subject: str, request: object) -> Any:
+    time.sleep(0.2)  # it is polled during elections
+    text = json.dumps(request)
+    with socket.create_connection(("127.0.0.1", port), 3) as link, link.makefile() as lines:
+        link.sendall(('CONNECT {"verbose":false}\r\nSUB setup 1\r\n'
+                      f"PUB $JS.API.{subject} setup {len(text)}\r\n{text}\r\n").encode())
+        answer = json.loads(next((line for line in lines if line.startswith("{")), ""))
+    if "error" in answer:
+        raise Failed(answer["error"])
+    return answer
+
+
+def nats(sync: str, run: Run) -> Measure:
+    _require("nats-server")
+    if sync and "v2.9." in output("nats-server", "--version"):
+        raise Missing("syncing each write requires NATS 2.10")
+    ports = [free_port() for _ in range(run.nodes)]
+    routes = [f"127.0.0.1:{free_port()}" for _ in ports]
+    for port, route in zip(ports, routes, strict=True):
+        text = (f'listen: "127.0.0.1:{port}"\nserver_name: n{port}\n'
+                f'jetstream {{\nstore_dir: "{run.folder}/{port}"\n{sync}\n}}\n')
+        if run.nodes > 1:
+            urls = json.dumps([f"nats://{other}" for other in routes])
+            text += f'cluster {{ name: bench, listen: "{route}", routes: {urls} }}\n'
+        (config := run.folder / f"{port}.conf").write_text(text)
+        node = run.start("nats-server", "-c", config)
+    stream = node.await_start(lambda: _ask_jetstream(ports[0], "STREAM.CREATE.bench", {
+        "name": "bench", "retention": "workqueue", "storage": "file", "num_replicas": run.nodes}))
+    node.await_start(lambda: _ask_jetstream(ports[0], "CONSUMER.DURABLE.CREATE.bench.workers", {
+        "stream_name": "bench", "config": {"durable_name": "workers", "ack_policy": "explicit"}}))
+    leader = int(stream["cluster"]["leader"][1:]) if run.nodes > 1 else ports[0]
+    return functools.partial(_peers_load, run, "nats", leader)
+
+
+def rabbit(run: Run) -> Measure:
+    _require(rabbitmq.SERVER)
+    peer = run.stack.enter_context(
+        rabbitmq.RabbitMq(run.program("//tests/bench:amqp_load"), run.folder, run.nodes))
+    return lambda load: float(peer.measure(
+        "work" if load.scenario == "cycle" else "publish", "--connections", load.connections,
+        "--outstanding", load.in_flight, "--seconds", run.seconds)["jobs_per_second"])
+
+
+_SCHEMA = """CREATE TABLE jobs (id bigserial PRIMARY KEY, body text, taken bool DEFAULT false);
+CREATE INDEX ON jobs (id) WHERE NOT taken"""
+_INSERT = "INSERT INTO jobs (body) SELECT repeat('x', 100)"
+_SCRIPTS = {
+    "enqueue": f"{_INSERT};",
+    "enqueue-stream": f"{_INSERT} FROM generate_series(1, {BATCH});",
+    "cycle": f"""{_INSERT};
+WITH job AS (UPDATE jobs SET taken = true WHERE id = (SELECT id FROM jobs WHERE NOT taken
+  ORDER BY id LIMIT 1 FOR UPDATE SKIP LOCKED) RETURNING id, body)
+  SELECT coalesce(max(id), 0) AS id, max(body) AS body FROM job \\gset
+DELETE FROM jobs WHERE id = :id;""",
+}
+
+
+def postgres(run: Run) -> Measure:
+    programs = max(pathlib.Path("/usr/lib/postgresql").glob("*/bin"), default=pathlib.Path("/bin"))
+    _require(programs / "postgres")
+    if run.nodes > 1:
+        raise Missing("PostgreSQL is measured on one node only")
+    user = []
+    if os.geteuid() == 0:  # PostgreSQL does not run as root
+        user = ["setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups"]
+        shutil.chown(run.folder, "postgres")
+    port, data = free_port(), run.folder / "data"
+    target = ["-h", "127.0.0.1", "-p", port, "-U", "postgres"]
+    output(*user, programs / "initdb", "-A", "trust", "-U", "postgres", data)
+    server = run.start(*user, programs / "postgres", "-D", data, "-h", "127.0.0.1", "-p", port,
+                       "-k", "")
+    server.await_start(lambda: output(programs / "psql", *target, "-c", _SCHEMA))
+    run.stack.callback(output, *user, programs / "pg_ctl", "-D", data, "-m", "immediate", "stop")
+
+    def measure(load: Load) -> float | None:
+        batches = load.scenario == "enqueue-stream"
+        if load.connections != load.in_flight and not batches:
+            return None
+        (script := run.folder / "script.sql").write_text(_SCRIPTS[load.scenario] + "\n")
+        text = output(programs / "pgbench", *target, "-n", "-M", "prepared", "-f", script,
+                      "-c", load.connections, "-T", run.seconds)
+        return float(re.findall(r"tps = ([\d.]+)", text)[0]) * (BATCH if batches else 1)
+
+    return measure
+
+
+_QUORUM = "fsync on a majority before each reply"
+# By column: how to start it, and its durability.
+SYSTEMS: dict[str, tuple[Callable[[Run], Measure], str]] = {
+    "builtin": (functools.partial(holdfast, "builtin"), f"Holdfast, {_QUORUM}"),
+    "library": (functools.partial(holdfast, "library"), "the same with --grpc-server=library"),
+    "old": (functools.partial(holdfast, "old"), "the same with the binary of --old"),
+    "Redis": (redis, "a stream, fsync before each reply (appendfsync always)"),
+    "NATS": (functools.partial(nats, ""), "JetStream, fsync every two minutes"),
+    "NATS-sync": (functools.partial(nats, "sync_interval: always"), "JetStream, fsync per message"),
+    "RabbitMQ": (rabbit, f"a quorum queue, {_QUORUM}; pushes jobs, and does not confirm acks"),
+    "PostgreSQL": (postgres, "SKIP LOCKED, fsync before each reply; streams are 100-row inserts"),
+}
