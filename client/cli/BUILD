@@ -140,6 +140,7 @@ cc_library(
         "//client/bench:bench_command",
         "//client/binlog",
         "//client/init:init_command",
+        "//proto/grpc:standard",
         "//proto/holdfast/manage/v1:manage",
         "@absl//:status",
         "@absl//:strings",

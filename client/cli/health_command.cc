@@ -10,6 +10,7 @@
 #include "base/monotonic_time.h"
 #include "base/printable.h"
 #include "client/cli/cluster_health.h"
+#include "proto/grpc/health.pb.h"
 
 namespace holdfast {
 namespace {
@@ -38,8 +39,22 @@ Health FromError(const absl::Status& status, const Client& client) {
   return {.exit_code = kExitNotReady, .text = message};
 }
 
+// The health service needs no token, but it does not say why a node is not ready.
+Health AskWithoutToken(Client* client) {
+  using grpc::health::v1::HealthCheckResponse;
+  const auto answer = client->Call<HealthCheckResponse>("/grpc.health.v1.Health/Check",
+                                                        grpc::health::v1::HealthCheckRequest());
+  if (!answer.ok()) return FromError(answer.status(), *client);
+  if (answer->status() == HealthCheckResponse::SERVING)
+    return {.exit_code = kExitOk, .text = "the node serves"};
+  return {.exit_code = kExitNotReady, .text = "the node is not ready, or is stopping"};
+}
+
 Health AskNode(Client* client) {
   const absl::StatusOr<v1::NodeInfo> node = client->GetNodeInfo();
+  if (absl::IsUnauthenticated(node.status()) && client->options().credentials.token.empty()) {
+    return AskWithoutToken(client);
+  }
   if (!node.ok()) return FromError(node.status(), *client);
   const std::string name = absl::StrCat("node ", node->node_id());
   if (node->draining()) return {.exit_code = kExitNotReady, .text = name + " is stopping"};

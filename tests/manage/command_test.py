@@ -66,9 +66,10 @@ class CommandTest(unittest.TestCase):
     def test_credential_files_work_however_they_were_saved(self) -> None:
         folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         subprocess.run([HOLDFAST, "cert", "create", "--dir", folder], check=True)
-        node = ManagedNode(self, tls_dir=folder)
+        node = ManagedNode(self, tls_dir=folder, auth="required")
         node.run(f"--ca {folder}/ca.pem --tls health --wait 80s")
-        token = node.run("token create root", HOLDFAST_CA=f"{folder}/ca.pem").strip()
+        token = node.run(f"token create root --data-dir {node.log.parent}/data",
+                         HOLDFAST_CA=f"{folder}/ca.pem").strip()
         for encoding in "utf-8-sig", "utf-16":
             (folder / "ca").write_text((folder / "ca.pem").read_text(), encoding, newline="\r\n")
             (folder / "token").write_text(f" {token} \r\n\r\n", encoding)
