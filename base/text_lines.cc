@@ -11,7 +11,7 @@
 namespace holdfast {
 namespace {
 
-constexpr size_t kPieceBytes = 64 << 10;
+constexpr size_t kTextPieceBytes = 64 << 10;
 constexpr size_t kMarkBytesMax = 4;
 
 }  // namespace
@@ -59,8 +59,8 @@ absl::Status TextLines::ReadMore() {
   text_.erase(0, begin_);
   begin_ = 0;
   const size_t before = undecoded_.size();
-  undecoded_.resize(before + kPieceBytes);
-  ASSIGN_OR_RETURN(const size_t count, source_(undecoded_.data() + before, kPieceBytes));
+  undecoded_.resize(before + kTextPieceBytes);
+  ASSIGN_OR_RETURN(const size_t count, source_(undecoded_.data() + before, kTextPieceBytes));
   undecoded_.resize(before + count);
   at_end_ = count == 0;
   if (encoding_ == Encoding::kUnknown) {

@@ -16,7 +16,7 @@ namespace holdfast {
 namespace {
 
 constexpr absl::Duration kLookEvery = absl::Milliseconds(50);
-constexpr absl::Duration kRetryPause = absl::Milliseconds(200);
+constexpr absl::Duration kWorkerRetryPause = absl::Milliseconds(200);
 
 // Of the exception that is being handled. Empty if it is not from C++.
 std::string TypeOfException() {
@@ -144,7 +144,7 @@ void Worker::Take(const v1::SettlementResult& result, MonotonicTime now) {
     // The server's word of it may have been lost with an earlier stream.
     running->second.item->Cancel();
   } else if (touched->result == Settlements::Touched::Result::kNotNow) {
-    running->second.touch_at = std::min(running->second.touch_at, now + kRetryPause);
+    running->second.touch_at = std::min(running->second.touch_at, now + kWorkerRetryPause);
   }
 }
 

@@ -17,7 +17,7 @@ constexpr size_t kHeaderSize = 3;
 constexpr uint32_t kOffsetBits = 20;
 constexpr uint32_t kChunkSize = 1u << kOffsetBits;
 constexpr uint32_t kFirstChunkSize = 4096;  // A small batch stays small.
-constexpr size_t kChunksMax = size_t{1} << (32 - kOffsetBits);
+constexpr size_t kBatchChunksMax = size_t{1} << (32 - kOffsetBits);
 constexpr size_t kKeySizeMax = 65535;
 
 char* PutHeader(char* p, std::string_view key, Kind kind) {
@@ -49,7 +49,7 @@ char* StateBatch::Allocate(Table table, size_t size) {
   if (t.chunks.empty() || t.chunk_size - t.chunk_used < size) {
     const uint32_t usual = t.chunks.empty() ? kFirstChunkSize : kChunkSize;
     t.chunk_size = static_cast<uint32_t>(std::max<size_t>(usual, size));
-    CHECK_LT(t.chunks.size(), kChunksMax);
+    CHECK_LT(t.chunks.size(), kBatchChunksMax);
     t.chunks.push_back(std::make_unique_for_overwrite<char[]>(t.chunk_size));
     t.chunk_used = 0;
     t.chunk_bytes += t.chunk_size;

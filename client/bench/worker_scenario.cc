@@ -12,24 +12,24 @@ namespace {
 
 namespace v1 = holdfast::v1;
 
-class Worker;
+class BenchWorker;
 
 // Whose jobs are under way. Of enqueued and deleted either may be heard of first.
 class JobBoard {
  public:
   // True: it has been deleted already.
-  bool Enqueued(uint64_t job, Worker* worker) {
+  bool Enqueued(uint64_t job, BenchWorker* worker) {
     absl::MutexLock lock(&mutex_);
     const auto [place, inserted] = jobs_.emplace(job, worker);
     if (!inserted) jobs_.erase(place);
     return !inserted;
   }
   // Who waits for that; nullptr: nobody yet.
-  Worker* Deleted(uint64_t job) {
+  BenchWorker* Deleted(uint64_t job) {
     absl::MutexLock lock(&mutex_);
     const auto [place, inserted] = jobs_.emplace(job, nullptr);
     if (inserted) return nullptr;
-    Worker* const worker = place->second;
+    BenchWorker* const worker = place->second;
     jobs_.erase(place);
     return worker;
   }
@@ -39,7 +39,7 @@ class JobBoard {
 
  private:
   absl::Mutex mutex_;
-  absl::flat_hash_map<uint64_t, Worker*> jobs_ ABSL_GUARDED_BY(mutex_);  // nullptr: deleted
+  absl::flat_hash_map<uint64_t, BenchWorker*> jobs_ ABSL_GUARDED_BY(mutex_);  // nullptr: deleted
   std::atomic<size_t> ended_{0};
 };
 
@@ -114,9 +114,9 @@ class OneWriteAtATime : public grpc::ClientBidiReactor<Request, Response> {
 
 // Enqueues a job, and when it has been deleted, whoever did that, the next. Meanwhile it takes one
 // job at a time, whosesoever it is, and deletes it.
-class Worker {
+class BenchWorker {
  public:
-  Worker(BenchRun* run, uint32_t number, JobBoard* board)
+  BenchWorker(BenchRun* run, uint32_t number, JobBoard* board)
       : run_(run), board_(board), producer_(this, number), consumer_(this, number) {}
 
   void Begin() {
@@ -137,7 +137,7 @@ class Worker {
   class Producer final
       : public OneWriteAtATime<v1::EnqueueStreamRequest, v1::EnqueueStreamResponse> {
    public:
-    Producer(Worker* worker, uint32_t number) : worker_(worker) {
+    Producer(BenchWorker* worker, uint32_t number) : worker_(worker) {
       worker->run_->SourceStarted();
       worker->run_->stub(number)->async()->EnqueueStream(context(), this);
       Start();
@@ -151,12 +151,12 @@ class Worker {
     void OnDone(const grpc::Status& status) override { worker_->OnStreamDone(status); }
 
    private:
-    Worker* const worker_;
+    BenchWorker* const worker_;
   };
 
   class Consumer final : public OneWriteAtATime<v1::WorkRequest, v1::WorkResponse> {
    public:
-    Consumer(Worker* worker, uint32_t number) : worker_(worker) {
+    Consumer(BenchWorker* worker, uint32_t number) : worker_(worker) {
       worker->run_->SourceStarted();
       worker->run_->stub(number)->async()->Work(context(), this);
       Start();
@@ -181,7 +181,7 @@ class Worker {
     void OnDone(const grpc::Status& status) override { worker_->OnStreamDone(status); }
 
    private:
-    Worker* const worker_;
+    BenchWorker* const worker_;
   };
 
   void Next() {
@@ -211,7 +211,7 @@ class Worker {
     if (result.results_size() != 1 || result.results(0).has_error()) {
       return run_->Failed(result.ShortDebugString());
     }
-    Worker* const owner = board_->Deleted(result.sequence());
+    BenchWorker* const owner = board_->Deleted(result.sequence());
     if (owner != nullptr) owner->JobDeleted();
   }
 
@@ -238,9 +238,9 @@ class Worker {
 void RunWork(BenchRun* run) {
   run->Connect(std::min(run->options().connections, run->options().in_flight));
   JobBoard board;
-  std::vector<std::unique_ptr<Worker>> workers;
+  std::vector<std::unique_ptr<BenchWorker>> workers;
   for (uint32_t i = 0; i < run->options().in_flight; ++i) {
-    workers.push_back(std::make_unique<Worker>(run, i, &board));
+    workers.push_back(std::make_unique<BenchWorker>(run, i, &board));
   }
   run->Begin();
   for (const auto& worker : workers) worker->Begin();

@@ -19,7 +19,7 @@ struct ClusterArguments {
   std::vector<uint32_t> shards;
 };
 
-void Print(CliContext* context, const v1::ClusterView& view) {
+void PrintView(CliContext* context, const v1::ClusterView& view) {
   if (context->json()) return context->PrintJson(ClusterJson(view));
   std::fputs(ClusterText(view).c_str(), stdout);
 }
@@ -30,7 +30,7 @@ void CallAndPrint(CliContext* context,
                                                             v1::ClusterView*),
                   const Request& request) {
   const auto view = context->Call(method, request);
-  if (view.has_value()) Print(context, *view);
+  if (view.has_value()) PrintView(context, *view);
 }
 
 // A subcommand about one node.
@@ -49,7 +49,7 @@ void AddShow(CLI::App* cluster, CliContext* context) {
   const auto show = [context] {
     const auto view = context->Call(&v1::Cluster::Stub::GetCluster, v1::GetClusterRequest());
     if (!view.has_value()) return;
-    Print(context, *view);
+    PrintView(context, *view);
     const ClusterHealth health = HealthOf(*view);
     if (health.exit_code == kExitOk) return;
     std::fflush(stdout);
@@ -148,7 +148,7 @@ void Upgrade(CliContext* context, uint32_t level) {
     view = context->Call(&v1::Cluster::Stub::GetCluster, v1::GetClusterRequest());
     if (!view.has_value()) return;
   }
-  Print(context, *view);
+  PrintView(context, *view);
   if (EveryShardHas(raised, *view)) return;
   std::fflush(stdout);
   std::fprintf(stderr,

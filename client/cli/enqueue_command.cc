@@ -34,7 +34,7 @@ struct EnqueueArguments {
   std::string request_id;
 };
 
-absl::StatusOr<v1::JobSpec> SpecOf(const EnqueueArguments& arguments) {
+absl::StatusOr<v1::JobSpec> EnqueueSpecOf(const EnqueueArguments& arguments) {
   v1::JobSpec spec;
   if (arguments.priority.has_value()) spec.set_priority(*arguments.priority);
   if (arguments.delay.has_value()) *spec.mutable_delay() = ToProto(*arguments.delay);
@@ -98,7 +98,7 @@ void EnqueueCopies(CliContext* context, const EnqueueArguments& arguments, v1::J
   if (context->json()) context->PrintJson(results);
 }
 
-void PrintCounts(CliContext* context, const BatchEnqueuer& enqueuer, uint64_t empty_lines) {
+void PrintEnqueueCounts(CliContext* context, const BatchEnqueuer& enqueuer, uint64_t empty_lines) {
   if (context->json()) {
     return context->PrintJson({{"enqueued", enqueuer.enqueued()},
                                {"deduplicated", enqueuer.deduplicated()},
@@ -133,7 +133,7 @@ void EnqueueLines(CliContext* context, const EnqueueArguments& arguments, const 
   for (const std::string& note : jobs.notes()) {
     std::fprintf(stderr, "holdfast: %s: %s\n", file->name().c_str(), note.c_str());
   }
-  PrintCounts(context, enqueuer, jobs.empty_lines());
+  PrintEnqueueCounts(context, enqueuer, jobs.empty_lines());
   if (enqueuer.refused() > 0) context->FailItem("a line was refused", enqueuer.first_refusal());
   if (!status.ok()) context->Fail(status);
   if (!jobs.status().ok()) {
@@ -143,8 +143,8 @@ void EnqueueLines(CliContext* context, const EnqueueArguments& arguments, const 
   }
 }
 
-void RunEnqueue(CliContext* context, const EnqueueArguments& arguments, bool has_body) {
-  const absl::StatusOr<v1::JobSpec> spec = SpecOf(arguments);
+void RunEnqueueCommand(CliContext* context, const EnqueueArguments& arguments, bool has_body) {
+  const absl::StatusOr<v1::JobSpec> spec = EnqueueSpecOf(arguments);
   if (!spec.ok()) return context->Misuse(spec.status());
   if (arguments.lines.empty()) {
     if (arguments.raw) {
@@ -210,7 +210,7 @@ void AddEnqueueCommand(CLI::App* app, CliContext* context) {
   command->add_option("--request-id", arguments->request_id,
                       "Repeating the command with the same id within 5 minutes adds nothing");
   command->callback(
-      [context, arguments, body] { RunEnqueue(context, *arguments, body->count() > 0); });
+      [context, arguments, body] { RunEnqueueCommand(context, *arguments, body->count() > 0); });
 }
 
 }  // namespace holdfast

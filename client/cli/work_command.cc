@@ -131,7 +131,7 @@ void PrintCounts(CliContext* context, const Worker::Counts& counts, bool quiet) 
                static_cast<unsigned long long>(counts.lost));
 }
 
-void RunWork(CliContext* context, const WorkArguments& arguments) {
+void RunWorkCommand(CliContext* context, const WorkArguments& arguments) {
   if (context->command().empty()) {
     return context->Misuse(absl::InvalidArgumentError(
         "work needs a command: holdfast work QUEUE -- COMMAND ARGUMENT..."));
@@ -186,7 +186,7 @@ void AddWorkCommand(CLI::App* app, CliContext* context) {
   command->add_flag("--record-stderr", arguments->record_stderr,
                     "Keep the end of a failed command's standard error with the job");
   command->add_flag("--quiet", arguments->quiet, "Do not print failures and counts");
-  command->callback([context, arguments] { RunWork(context, *arguments); });
+  command->callback([context, arguments] { RunWorkCommand(context, *arguments); });
 }
 
 }  // namespace holdfast

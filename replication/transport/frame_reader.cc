@@ -12,7 +12,7 @@
 namespace holdfast {
 namespace {
 
-absl::Status Malformed(const char* what) {
+absl::Status MalformedFrame(const char* what) {
   return absl::InvalidArgumentError(absl::StrCat("malformed frame from a node: ", what));
 }
 
@@ -70,7 +70,7 @@ absl::Status FrameReader::Read(absl::Span<const std::string_view> frame,
                                std::vector<Record>* records) {
   ScatteredReader reader(frame);
   std::string checksum;
-  if (!reader.Append(4, &checksum)) return Malformed("too short");
+  if (!reader.Append(4, &checksum)) return MalformedFrame("too short");
   uint32_t expected = 0;
   ByteReader(checksum).Fixed32(&expected);
   if (reader.RestCrc32c() != expected) {
@@ -82,13 +82,14 @@ absl::Status FrameReader::Read(absl::Span<const std::string_view> frame,
 absl::Status FrameReader::ReadContents(ScatteredReader contents, std::vector<Record>* records) {
   uint64_t size = 0;
   std::string bytes;
-  if (!contents.Varint(&size) || size > contents.remaining()) return Malformed("length of heads");
+  if (!contents.Varint(&size) || size > contents.remaining())
+    return MalformedFrame("length of heads");
   contents.Append(size, &bytes);
   std::vector<Head> heads;
   RETURN_IF_ERROR(ReadHeads(bytes, &heads));
   size_t body_bytes = 0;
   for (const Head& head : heads) body_bytes += head.bytes_here;
-  if (body_bytes != contents.remaining()) return Malformed("length of the body");
+  if (body_bytes != contents.remaining()) return MalformedFrame("length of the body");
   return ReadBody(std::move(heads), &contents, records);
 }
 
@@ -101,23 +102,25 @@ absl::Status FrameReader::ReadHeads(std::string_view bytes, std::vector<Head>* o
     reader.Fixed8(&first);
     head.form = first & kRecordFormMask;
     head.kind = first & static_cast<uint8_t>(~kRecordFormMask);
-    if (!IsKind(head.kind)) return Malformed("unknown kind of record");
+    if (!IsKind(head.kind)) return MalformedFrame("unknown kind of record");
     const auto form = static_cast<RecordForm>(head.form);
     if (form != RecordForm::kWhole && form != RecordForm::kFirstPiece &&
         form != RecordForm::kFurtherPiece) {
-      return Malformed("unknown form of record");
+      return MalformedFrame("unknown form of record");
     }
     if (form != RecordForm::kFurtherPiece) {
       uint32_t shard = 0;
       std::string_view header;
       uint64_t parts = 0;
       reader.Varint32(&shard);
-      if (!reader.Bytes(&header) || !reader.Varint(&parts)) return Malformed("head of a record");
-      if (shard >= limits_.shards) return Malformed("no such shard");
-      if (header.size() > kRecordHeaderBytesMax) return Malformed("header over its bound");
-      if (parts > kRecordPartsMax || parts > reader.remaining()) return Malformed("count of parts");
+      if (!reader.Bytes(&header) || !reader.Varint(&parts))
+        return MalformedFrame("head of a record");
+      if (shard >= limits_.shards) return MalformedFrame("no such shard");
+      if (header.size() > kRecordHeaderBytesMax) return MalformedFrame("header over its bound");
+      if (parts > kRecordPartsMax || parts > reader.remaining())
+        return MalformedFrame("count of parts");
       parts_here += parts;
-      if (parts_here > kFramePartsMax) return Malformed("count of parts in a frame");
+      if (parts_here > kFramePartsMax) return MalformedFrame("count of parts in a frame");
       Incoming& incoming = head.incoming;
       incoming.record.kind = static_cast<RecordKind>(head.kind);
       incoming.record.shard = ShardId(shard);
@@ -125,21 +128,22 @@ absl::Status FrameReader::ReadHeads(std::string_view bytes, std::vector<Head>* o
       incoming.part_sizes.resize(parts);
       for (size_t& size : incoming.part_sizes) {
         uint32_t part_bytes = 0;
-        if (!reader.Varint32(&part_bytes)) return Malformed("length of a part");
+        if (!reader.Varint32(&part_bytes)) return MalformedFrame("length of a part");
         size = part_bytes;
         incoming.rest += part_bytes;
       }
-      if (incoming.rest > limits_.record_bytes_max) return Malformed("record over its bound");
+      if (incoming.rest > limits_.record_bytes_max) return MalformedFrame("record over its bound");
       head.bytes_here = incoming.rest;
     }
     if (form != RecordForm::kWhole) {
       uint32_t piece_bytes = 0;
-      if (!reader.Varint32(&piece_bytes) || piece_bytes == 0) return Malformed("length of a piece");
+      if (!reader.Varint32(&piece_bytes) || piece_bytes == 0)
+        return MalformedFrame("length of a piece");
       head.bytes_here = piece_bytes;
     }
     out->push_back(std::move(head));
   }
-  if (!reader.ok()) return Malformed("heads");
+  if (!reader.ok()) return MalformedFrame("heads");
   return absl::OkStatus();
 }
 
@@ -154,12 +158,12 @@ absl::Status FrameReader::ReadBody(std::vector<Head> heads, ScatteredReader* bod
       continue;
     }
     if (form == RecordForm::kFirstPiece) {
-      if (begun_) return Malformed("a second record in pieces");
+      if (begun_) return MalformedFrame("a second record in pieces");
       begun_ = std::move(head.incoming);
     } else if (!begun_ || head.kind != static_cast<uint8_t>(begun_->record.kind)) {
-      return Malformed("a piece without its beginning");
+      return MalformedFrame("a piece without its beginning");
     }
-    if (head.bytes_here > begun_->rest) return Malformed("a piece beyond its record");
+    if (head.bytes_here > begun_->rest) return MalformedFrame("a piece beyond its record");
     Fill(&*begun_, head.bytes_here, body);
     if (begun_->rest > 0) continue;
     complete.push_back(std::move(begun_->record));

@@ -9,7 +9,6 @@
 namespace holdfast {
 namespace {
 
-using peer::v1::Hello;
 using peer::v1::Identity;
 using peer::v1::RefusalReason;
 using peer::v1::Welcome;
@@ -69,7 +68,7 @@ std::optional<Refusal> CheckDisk(const Identity& speaker, const PeerPlace& known
                    speaker.node_id(), ") and add it again (holdfast cluster add, then --join)")};
 }
 
-std::optional<Refusal> CheckVersions(const Hello& hello, const PeerIdentity& self,
+std::optional<Refusal> CheckVersions(const peer::v1::Hello& hello, const PeerIdentity& self,
                                      const ProtocolVersions& ours) {
   const uint64_t dialer = hello.identity().node_id();
   const std::string against =
@@ -94,8 +93,8 @@ std::optional<Refusal> CheckVersions(const Hello& hello, const PeerIdentity& sel
 
 }  // namespace
 
-Hello MakeHello(const PeerIdentity& self, NodeId to, uint64_t epoch) {
-  Hello hello;
+peer::v1::Hello MakeHello(const PeerIdentity& self, NodeId to, uint64_t epoch) {
+  peer::v1::Hello hello;
   hello.set_protocol_version(ProtocolVersions().newest);
   hello.set_protocol_version_min(ProtocolVersions().oldest);
   Fill(self, hello.mutable_identity());
@@ -104,14 +103,14 @@ Hello MakeHello(const PeerIdentity& self, NodeId to, uint64_t epoch) {
   return hello;
 }
 
-Welcome MakeWelcome(const PeerIdentity& self, const Hello& hello) {
+Welcome MakeWelcome(const PeerIdentity& self, const peer::v1::Hello& hello) {
   Welcome welcome;
   welcome.set_protocol_version(std::min(hello.protocol_version(), ProtocolVersions().newest));
   Fill(self, welcome.mutable_identity());
   return welcome;
 }
 
-std::optional<Refusal> CheckHello(const Hello& hello, const PeerIdentity& self,
+std::optional<Refusal> CheckHello(const peer::v1::Hello& hello, const PeerIdentity& self,
                                   const PeerPlace* known, const ProtocolVersions& ours) {
   const Identity& dialer = hello.identity();
   // Before anything that another version might say in another way.

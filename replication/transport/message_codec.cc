@@ -34,7 +34,7 @@ constexpr size_t kEntryBytesMin = 3;
 // A configuration names no more replicas than this in each of its lists.
 constexpr uint32_t kReplicasMax = 1024;
 
-absl::Status Malformed(const char* what) {
+absl::Status MalformedMessage(const char* what) {
   return absl::InvalidArgumentError(absl::StrCat("malformed message from a node: ", what));
 }
 
@@ -134,24 +134,25 @@ absl::Status GetEntries(ByteReader* in, std::vector<SharedBytes> parts,
                         std::vector<Entry>* entries) {
   uint64_t count = 0;
   if (!in->Varint(&count) || count > in->remaining() / kEntryBytesMin) {
-    return Malformed("count of entries");
+    return MalformedMessage("count of entries");
   }
   entries->resize(count);
   size_t next_part = 0;
   for (Entry& entry : *entries) {
     uint8_t type = 0;
     in->Fixed8(&type);
-    if (!GetVarint(in, &entry.term) || !GetVarint(in, &entry.index)) return Malformed("an entry");
+    if (!GetVarint(in, &entry.term) || !GetVarint(in, &entry.index))
+      return MalformedMessage("an entry");
     const uint8_t bare = type & static_cast<uint8_t>(~kHasData);
     if (bare > static_cast<uint8_t>(EntryType::kConfiguration)) {
-      return Malformed("unknown type of entry");
+      return MalformedMessage("unknown type of entry");
     }
     entry.type = static_cast<EntryType>(bare);
     if ((type & kHasData) == 0) continue;
-    if (next_part == parts.size()) return Malformed("an entry without its data");
+    if (next_part == parts.size()) return MalformedMessage("an entry without its data");
     entry.data = std::move(parts[next_part++]);
   }
-  if (next_part != parts.size()) return Malformed("data without an entry");
+  if (next_part != parts.size()) return MalformedMessage("data without an entry");
   return absl::OkStatus();
 }
 
@@ -172,10 +173,10 @@ absl::StatusOr<PeerEnvelope> GetMessage(std::string_view header, std::vector<Sha
   GetVarint(&in, &message.commit);
   GetVarint(&in, &message.reject_hint);
   uint64_t to = 0;
-  if (!in.Fixed64(&to)) return Malformed("too short");
+  if (!in.Fixed64(&to)) return MalformedMessage("too short");
   message.type = static_cast<MessageType>(type);
-  if (!Travels(message.type)) return Malformed("unknown type");
-  if ((flags & ~kFlags) != 0) return Malformed("unknown flags");
+  if (!Travels(message.type)) return MalformedMessage("unknown type");
+  if ((flags & ~kFlags) != 0) return MalformedMessage("unknown flags");
   envelope.wall_micros = static_cast<int64_t>(wall);
   message.reject = (flags & kReject) != 0;
   message.transfer = (flags & kTransfer) != 0;
@@ -186,14 +187,14 @@ absl::StatusOr<PeerEnvelope> GetMessage(std::string_view header, std::vector<Sha
   if ((flags & kContext) != 0) in.Varint(&message.context);
   if ((flags & kSnapshot) != 0) {
     auto snapshot = std::make_shared<SnapshotDescriptor>();
-    if (!GetSnapshot(&in, snapshot.get())) return Malformed("a snapshot");
+    if (!GetSnapshot(&in, snapshot.get())) return MalformedMessage("a snapshot");
     message.snapshot = std::move(snapshot);
   }
   if (absl::Status status = GetEntries(&in, std::move(parts), &message.entries); !status.ok()) {
     return status;
   }
-  if (!in.Done()) return Malformed("bytes left over");
-  if (FlagsOf(message, sender) != flags) return Malformed("a flag for nothing");
+  if (!in.Done()) return MalformedMessage("bytes left over");
+  if (FlagsOf(message, sender) != flags) return MalformedMessage("a flag for nothing");
   return envelope;
 }
 
@@ -242,7 +243,7 @@ Record EncodeEnvelope(const PeerEnvelope& envelope, ReplicaId sender) {
 }
 
 absl::StatusOr<PeerEnvelope> DecodeEnvelope(Record record, ReplicaId sender) {
-  if (record.kind != RecordKind::kMessage) return Malformed("not a Raft message");
+  if (record.kind != RecordKind::kMessage) return MalformedMessage("not a Raft message");
   absl::StatusOr<PeerEnvelope> envelope =
       GetMessage(record.header, std::move(record.parts), sender);
   if (envelope.ok()) envelope->shard = record.shard;
@@ -262,7 +263,7 @@ absl::StatusOr<PeerEnvelope> DecodeFromBytes(std::string_view bytes) {
   ByteReader in(bytes);
   uint32_t shard = 0;
   std::string_view rest;
-  if (!in.Varint32(&shard) || !in.Skip(in.remaining(), &rest)) return Malformed("too short");
+  if (!in.Varint32(&shard) || !in.Skip(in.remaining(), &rest)) return MalformedMessage("too short");
   absl::StatusOr<PeerEnvelope> envelope = GetMessage(rest, {}, ReplicaId());
   if (envelope.ok()) envelope->shard = ShardId(shard);
   return envelope;

@@ -13,8 +13,8 @@ namespace {
 // How long a stop waits for the other ends to take how their streams ended.
 constexpr absl::Duration kStopPatience = absl::Milliseconds(500);
 
-constexpr StreamKind kAll[] = {StreamKind::kControl, StreamKind::kAppend, StreamKind::kForward,
-                               StreamKind::kSnapshot};
+constexpr StreamKind kStreamKindsAll[] = {StreamKind::kControl, StreamKind::kAppend,
+                                          StreamKind::kForward, StreamKind::kSnapshot};
 
 void CheckOptions(const TransportOptions& options) {
   CHECK(!options.self.cluster_id.empty());
@@ -41,7 +41,7 @@ TransportCore::TransportCore(TransportOptions options)
 }
 
 void TransportCore::ForgetStreamsLocked(NodeId node, Changes* changes) {
-  for (const StreamKind kind : kAll) {
+  for (const StreamKind kind : kStreamKindsAll) {
     const auto slot = slots_.find({node, kind});
     if (slot == slots_.end()) continue;
     if (auto stream = slot->second.stream.lock()) changes->close.push_back(std::move(stream));

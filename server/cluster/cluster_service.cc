@@ -17,7 +17,6 @@ namespace holdfast {
 namespace {
 
 using google::protobuf::util::TimeUtil;
-using Kind = MemberChange::Kind;
 
 v1::MemberState StateOf(MemberState state) {
   switch (state) {
@@ -97,7 +96,8 @@ void ClusterService::Change(rpc::Call* call, const MemberChange& change,
   if (const Violation violation = CheckNodeId(change.node.value())) {
     return RefuseCall(call, *violation);
   }
-  const bool needs_address = change.kind == Kind::kAdd || change.kind == Kind::kMove;
+  const bool needs_address =
+      change.kind == MemberChange::Kind::kAdd || change.kind == MemberChange::Kind::kMove;
   if (needs_address || !change.address.empty()) {
     if (const Violation violation = CheckAddress(change.address)) {
       return RefuseCall(call, *violation);
@@ -126,7 +126,7 @@ void ClusterService::GetCluster(rpc::Call* call, const v1::GetClusterRequest*,
 void ClusterService::AddMember(rpc::Call* call, const v1::AddMemberRequest* request,
                                v1::ClusterView* response) {
   Change(call,
-         {.kind = Kind::kAdd,
+         {.kind = MemberChange::Kind::kAdd,
           .node = NodeId(request->node_id()),
           .address = request->address(),
           .as = request->learner() ? MemberState::kLearner : MemberState::kVoter},
@@ -135,27 +135,31 @@ void ClusterService::AddMember(rpc::Call* call, const v1::AddMemberRequest* requ
 
 void ClusterService::RemoveMember(rpc::Call* call, const v1::RemoveMemberRequest* request,
                                   v1::ClusterView* response) {
-  Change(call, {.kind = Kind::kRemove, .node = NodeId(request->node_id())}, response);
+  Change(call, {.kind = MemberChange::Kind::kRemove, .node = NodeId(request->node_id())}, response);
 }
 
 void ClusterService::ReplaceMember(rpc::Call* call, const v1::ReplaceMemberRequest* request,
                                    v1::ClusterView* response) {
-  Change(
-      call,
-      {.kind = Kind::kReplace, .node = NodeId(request->node_id()), .address = request->address()},
-      response);
+  Change(call,
+         {.kind = MemberChange::Kind::kReplace,
+          .node = NodeId(request->node_id()),
+          .address = request->address()},
+         response);
 }
 
 void ClusterService::PromoteMember(rpc::Call* call, const v1::PromoteMemberRequest* request,
                                    v1::ClusterView* response) {
-  Change(call, {.kind = Kind::kPromote, .node = NodeId(request->node_id())}, response);
+  Change(call, {.kind = MemberChange::Kind::kPromote, .node = NodeId(request->node_id())},
+         response);
 }
 
 void ClusterService::UpdateMemberAddress(rpc::Call* call,
                                          const v1::UpdateMemberAddressRequest* request,
                                          v1::ClusterView* response) {
   Change(call,
-         {.kind = Kind::kMove, .node = NodeId(request->node_id()), .address = request->address()},
+         {.kind = MemberChange::Kind::kMove,
+          .node = NodeId(request->node_id()),
+          .address = request->address()},
          response);
 }
 

@@ -21,8 +21,8 @@
 namespace holdfast {
 namespace {
 
-constexpr absl::Duration kAskEvery = absl::Milliseconds(500);
-constexpr absl::Duration kAnswerWithin = absl::Seconds(5);
+constexpr absl::Duration kJoinEvery = absl::Milliseconds(500);
+constexpr absl::Duration kJoinAnswerWithin = absl::Seconds(5);
 
 bool IsWorthAnotherTry(grpc::StatusCode code) {
   return code == grpc::StatusCode::UNAVAILABLE || code == grpc::StatusCode::ABORTED ||
@@ -55,9 +55,9 @@ absl::Status TakeOver(const peer::v1::JoinResponse& response, const std::string&
 }
 
 // Asks one member after the other.
-class Asker {
+class Joiner {
  public:
-  Asker(const JoinOptions& options, const Identity& self) : options_(options) {
+  Joiner(const JoinOptions& options, const Identity& self) : options_(options) {
     request_.set_node_id(self.node.value());
     request_.set_disk_id(self.disk.value());
     request_.set_address(options.address);
@@ -101,7 +101,7 @@ class Asker {
       return {grpc::StatusCode::UNAVAILABLE, std::string(channel.status().message())};
     }
     grpc::ClientContext context;
-    context.set_deadline(GrpcDeadline(kAnswerWithin));
+    context.set_deadline(GrpcDeadline(kJoinAnswerWithin));
     const grpc::Status status =
         peer::v1::Bootstrap::NewStub(*channel)->Join(&context, request_, response);
     line->Ended(status);
@@ -119,13 +119,13 @@ class Asker {
 absl::Status Join(const JoinOptions& options, DataDir* data) {
   CHECK(!data->identity().has_cluster());
   CHECK(!options.members.empty());
-  Asker asker(options, data->identity());
+  Joiner asker(options, data->identity());
   WaitNotice notice(options.on_waiting);
   for (;;) {
-    ASSIGN_OR_RETURN(const std::optional<Asker::Answer> answer, asker.Ask());
+    ASSIGN_OR_RETURN(const std::optional<Joiner::Answer> answer, asker.Ask());
     if (answer.has_value()) return TakeOver(answer->response, answer->member, options, data);
     notice.WaitFor(absl::StrCat("waiting for ", absl::StrJoin(asker.silent(), ", ")));
-    if (options.pause(kAskEvery)) return Cancelled();
+    if (options.pause(kJoinEvery)) return Cancelled();
   }
 }
 

@@ -15,16 +15,16 @@ namespace {
 
 using Kind = MemberChange::Kind;
 
-std::string Name(NodeId node) { return absl::StrCat("node ", node.value()); }
+std::string NameOfNode(NodeId node) { return absl::StrCat("node ", node.value()); }
 
 absl::Status RefuseChange(const std::string& why) { return absl::FailedPreconditionError(why); }
 
-absl::Status CheckAddress(const MembersView& now, const MemberChange& change) {
+absl::Status CheckNewAddress(const MembersView& now, const MemberChange& change) {
   RETURN_IF_ERROR(CheckMemberAddress(change.address));
   for (const auto& [node, member] : now.members) {
     if (node == change.node || member.address != change.address) continue;
     absl::Status status =
-        RefuseChange(absl::StrCat(change.address, " is already the address of ", Name(node)));
+        RefuseChange(absl::StrCat(change.address, " is already the address of ", NameOfNode(node)));
     status.SetPayload(kRefusedField, absl::Cord("address"));
     return status;
   }
@@ -42,14 +42,14 @@ absl::Status CheckMajorityWithout(const MembersView& now, NodeId node, const std
   }
   if (voters.empty()) {
     return RefuseChange(
-        absl::StrCat(Name(node),
+        absl::StrCat(NameOfNode(node),
                      " is the only voter, and the cluster would be lost without it. Add "
                      "another node first (holdfast cluster add)"));
   }
   if (2 * (voters.size() - down.size()) > voters.size()) return absl::OkStatus();
   return RefuseChange(
-      absl::StrCat("without ", Name(node), " the voting members are ", absl::StrJoin(voters, ", "),
-                   ", of which ", absl::StrJoin(down, ", "),
+      absl::StrCat("without ", NameOfNode(node), " the voting members are ",
+                   absl::StrJoin(voters, ", "), ", of which ", absl::StrJoin(down, ", "),
                    " cannot be reached, so there would be no majority. Bring them back first"));
 }
 
@@ -88,17 +88,17 @@ class Changer {
  private:
   absl::Status NotAMember() const {
     return RefuseChange(
-        absl::StrCat(Name(change_.node),
+        absl::StrCat(NameOfNode(change_.node),
                      " is not a member of the cluster: add it first (holdfast cluster add)"));
   }
   absl::Status IsLeaving() const {
     return RefuseChange(absl::StrCat(
-        Name(change_.node),
+        NameOfNode(change_.node),
         " is being removed: try again when holdfast cluster status no longer shows it"));
   }
 
   absl::Status Add() {
-    RETURN_IF_ERROR(CheckAddress(next_, change_));
+    RETURN_IF_ERROR(CheckNewAddress(next_, change_));
     if (member_ == nullptr) {
       if (next_.members.size() >= kMembersMax) {
         return RefuseChange(
@@ -111,7 +111,7 @@ class Changer {
     if (member_->state == MemberState::kLeaving) return IsLeaving();
     if (member_->address == change_.address) return absl::OkStatus();
     return RefuseChange(
-        absl::StrCat(Name(change_.node), " is already a member, at ", member_->address,
+        absl::StrCat(NameOfNode(change_.node), " is already a member, at ", member_->address,
                      ". To change its address, use holdfast cluster move. To replace a "
                      "lost disk, use holdfast cluster replace"));
   }
@@ -133,13 +133,13 @@ class Changer {
     if (member_ == nullptr) return NotAMember();
     if (member_->state == MemberState::kLeaving) return IsLeaving();
     if (!change_.address.empty()) {
-      RETURN_IF_ERROR(CheckAddress(next_, change_));
+      RETURN_IF_ERROR(CheckNewAddress(next_, change_));
       member_->address = change_.address;
     }
     if (member_->disk == DiskId()) return absl::OkStatus();
     if (up_.contains(change_.node)) {
       return RefuseChange(
-          absl::StrCat(Name(change_.node),
+          absl::StrCat(NameOfNode(change_.node),
                        " is running, so its disk is not lost. To replace the disk anyway, stop the "
                        "node first. To remove the node permanently, use holdfast cluster remove"));
     }
@@ -159,7 +159,7 @@ class Changer {
 
   absl::Status Move() {
     if (member_ == nullptr) return NotAMember();
-    RETURN_IF_ERROR(CheckAddress(next_, change_));
+    RETURN_IF_ERROR(CheckNewAddress(next_, change_));
     member_->address = change_.address;
     return absl::OkStatus();
   }
@@ -169,14 +169,14 @@ class Changer {
     if (member_->state == MemberState::kLeaving) return IsLeaving();
     if (change_.level < next_.level) {
       return RefuseChange(absl::StrCat("the cluster has feature level ", next_.level.value(),
-                                       ", and ", Name(change_.node), " supports ",
+                                       ", and ", NameOfNode(change_.node), " supports ",
                                        change_.level.value(),
                                        ": start it with the version that the other nodes run"));
     }
-    RETURN_IF_ERROR(CheckAddress(next_, change_));
+    RETURN_IF_ERROR(CheckNewAddress(next_, change_));
     if (member_->disk != DiskId() && member_->disk != change_.disk) {
       return RefuseChange(absl::StrCat(
-          Name(change_.node), " is expected to have disk ",
+          NameOfNode(change_.node), " is expected to have disk ",
           absl::Hex(member_->disk.value(), absl::kZeroPad16), ", but this data directory has ",
           absl::Hex(change_.disk.value(), absl::kZeroPad16),
           ". Start the node with its old --data-dir. If that is lost, "

@@ -23,13 +23,13 @@ std::optional<uint64_t> Number(const json& object, const char* name) {
   return it->get<uint64_t>();
 }
 
-std::optional<std::string> Text(const json& object, const char* name) {
+std::optional<std::string> TextField(const json& object, const char* name) {
   const auto it = object.find(name);
   if (it == object.end() || !it->is_string()) return std::nullopt;
   return it->get<std::string>();
 }
 
-std::optional<DiskId> Disk(const std::string& text) {
+std::optional<DiskId> DiskFromText(const std::string& text) {
   uint64_t disk = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), disk, 16);
   if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
@@ -39,11 +39,11 @@ std::optional<DiskId> Disk(const std::string& text) {
 std::optional<ClusterMember> ReadMember(const json& object) {
   if (!object.is_object() || object.size() != 4) return std::nullopt;
   const std::optional<uint64_t> node = Number(object, "node_id");
-  const std::optional<std::string> disk = Text(object, "disk_id");
-  const std::optional<std::string> address = Text(object, "address");
-  const std::optional<std::string> state = Text(object, "state");
+  const std::optional<std::string> disk = TextField(object, "disk_id");
+  const std::optional<std::string> address = TextField(object, "address");
+  const std::optional<std::string> state = TextField(object, "state");
   if (!node || !disk || !address || !state) return std::nullopt;
-  const std::optional<DiskId> disk_id = Disk(*disk);
+  const std::optional<DiskId> disk_id = DiskFromText(*disk);
   if (*node == 0 || !disk_id) return std::nullopt;
   for (size_t i = 0; i < std::size(kStates); ++i) {
     if (*state != kStates[i]) continue;

@@ -16,7 +16,6 @@
 namespace holdfast {
 namespace {
 
-using peer::v1::Hello;
 using peer::v1::PeerFrame;
 
 constexpr absl::Duration kLookEvery = absl::Milliseconds(20);
@@ -33,7 +32,7 @@ class GreetingCatcher final : public rpc::Service {
     }
   }
 
-  std::optional<Hello> caught() const {
+  std::optional<peer::v1::Hello> caught() const {
     absl::MutexLock lock(&mutex_);
     return caught_;
   }
@@ -58,18 +57,18 @@ class GreetingCatcher final : public rpc::Service {
     rpc::Call* const call_;
   };
 
-  void Catch(const Hello& hello) {
+  void Catch(const peer::v1::Hello& hello) {
     absl::MutexLock lock(&mutex_);
     if (!caught_.has_value()) caught_ = hello;
   }
 
   mutable absl::Mutex mutex_;
-  std::optional<Hello> caught_ ABSL_GUARDED_BY(mutex_);
+  std::optional<peer::v1::Hello> caught_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace
 
-absl::Status ExpectedElsewhere(const Hello& hello, const std::string& data_dir) {
+absl::Status ExpectedElsewhere(const peer::v1::Hello& hello, const std::string& data_dir) {
   const peer::v1::Identity& member = hello.identity();
   return absl::FailedPreconditionError(absl::StrCat(
       "this is the address of node ", hello.to_node_id(), " of cluster ", member.cluster_id(),
@@ -90,7 +89,7 @@ absl::Status ListenForMembers(const MissingDiskOptions& options) {
   const MonotonicTime end = MonotonicTime::Now() + options.listen_for;
   while (MonotonicTime::Now() < end) {
     if (options.pause(kLookEvery)) return absl::CancelledError("asked to stop while starting");
-    if (const std::optional<Hello> hello = catcher.caught(); hello.has_value()) {
+    if (const std::optional<peer::v1::Hello> hello = catcher.caught(); hello.has_value()) {
       return ExpectedElsewhere(*hello, options.data_dir);
     }
   }

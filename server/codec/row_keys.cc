@@ -69,7 +69,7 @@ void PutGraveSet(std::string* key, const SetRef& set) {
 }
 
 // --- Back.
-absl::Status Malformed(std::string_view table, std::string_view key) {
+absl::Status MalformedKey(std::string_view table, std::string_view key) {
   return RowError(absl::DataLossError("malformed key"), table, key);
 }
 
@@ -267,7 +267,7 @@ IndexPlaces IndexPlacesOf(JobId job, const JobPlaces& places) {
 absl::StatusOr<JobId> ParseJobRowKey(ShardId shard, std::string_view key) {
   ByteReader in(key);
   JobId job;
-  if (!ReadShard(&in, shard) || !ReadId(&in, &job) || !in.Done()) return Malformed("kJob", key);
+  if (!ReadShard(&in, shard) || !ReadId(&in, &job) || !in.Done()) return MalformedKey("kJob", key);
   return job;
 }
 
@@ -277,7 +277,7 @@ absl::StatusOr<QueueId> ParseQueueRowKey(ShardId shard, std::string_view key) {
   QueueId queue;
   if (!ReadShard(&in, shard) || !in.Fixed8(&kind) ||
       kind != static_cast<uint8_t>(MetaKind::kQueue) || !ReadId(&in, &queue) || !in.Done()) {
-    return Malformed("kMeta", key);
+    return MalformedKey("kMeta", key);
   }
   return queue;
 }
@@ -285,10 +285,10 @@ absl::StatusOr<QueueId> ParseQueueRowKey(ShardId shard, std::string_view key) {
 absl::StatusOr<SetKey> ParseIndexKey(ShardId shard, const SetRef& set, std::string_view key) {
   const std::string prefix = IndexPrefix(shard, set);
   SetKey place;
-  if (!key.starts_with(prefix)) return Malformed("kIndex", key);
+  if (!key.starts_with(prefix)) return MalformedKey("kIndex", key);
   ByteReader in(key.substr(prefix.size()));
   if (!in.BigEndian64(&place.key) || !in.BigEndian64(&place.id) || !in.Done()) {
-    return Malformed("kIndex", key);
+    return MalformedKey("kIndex", key);
   }
   return place;
 }
@@ -299,7 +299,7 @@ absl::StatusOr<SmallRowKey> ParseSmallRowKey(ShardId shard, std::string_view key
   SmallRowKey out;
   if (!ReadShard(&in, shard) || !in.Fixed8(&kind) ||
       !ReadSmallRowKey(&in, static_cast<MetaKind>(kind), &out) || !in.Done()) {
-    return Malformed("kMeta", key);
+    return MalformedKey("kMeta", key);
   }
   return out;
 }

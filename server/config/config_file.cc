@@ -34,10 +34,10 @@ std::string Stripped(const std::string& text) {
   return std::string(rest);
 }
 
-absl::Status Wrong(const std::string& why) { return absl::InvalidArgumentError(why); }
+absl::Status WrongSetting(const std::string& why) { return absl::InvalidArgumentError(why); }
 
 // "listen" of `Listen`, `"listen"`, `--listen` and HOLDFAST_LISTEN, which all have always worked.
-std::string KeyOf(std::string text) {
+std::string SettingKeyOf(std::string text) {
   CLI::detail::remove_quotes(text);
   std::string key = absl::AsciiStrToLower(text);
   std::replace(key.begin(), key.end(), '_', '-');
@@ -57,7 +57,7 @@ bool IsKey(const std::string& key) {
 absl::Status CheckSection(const std::string& line) {
   const std::string name = absl::AsciiStrToLower(line);
   if (name == "[default]" || name == "[[default]]") return absl::OkStatus();
-  return Wrong(absl::StrCat("sections are not supported: remove ", Printable(line)));
+  return WrongSetting(absl::StrCat("sections are not supported: remove ", Printable(line)));
 }
 
 // Where a comment begins behind the first `from` bytes: at a '#' after a blank. Or npos.
@@ -70,10 +70,10 @@ size_t CommentAt(const std::string& text, size_t from) {
 
 absl::StatusOr<std::string> QuotedValue(const std::string& text) {
   const size_t end = text.find(text[0], 1);
-  if (end == std::string::npos) return Wrong("the closing quote is missing");
+  if (end == std::string::npos) return WrongSetting("the closing quote is missing");
   const std::string rest = Stripped(text.substr(end + 1));
   if (!rest.empty() && rest[0] != '#') {
-    return Wrong("quotes must enclose the whole value, and the value must not contain them");
+    return WrongSetting("quotes must enclose the whole value, and the value must not contain them");
   }
   return text.substr(1, end - 1);
 }
@@ -86,18 +86,18 @@ bool IsList(const std::string& text) {
 
 absl::StatusOr<std::string> ValueOf(const std::string& text, bool holds_text) {
   if (text.empty() || text[0] == '#') {
-    return Wrong("the value is missing; to use the default, remove the line");
+    return WrongSetting("the value is missing; to use the default, remove the line");
   }
   if (text[0] == '"' || text[0] == '\'') return QuotedValue(text);
-  if (text[0] == '`') return Wrong("write the value without `");
+  if (text[0] == '`') return WrongSetting("write the value without `");
   const size_t comment = CommentAt(text, 0);
   if (comment != std::string::npos && holds_text) {
-    return Wrong(
+    return WrongSetting(
         "' #' may begin a comment or belong to the value: put the comment on its own line, or put "
         "quotes around the value");
   }
   const std::string value = Stripped(text.substr(0, comment));
-  if (IsList(value)) return Wrong("write a list without brackets and quotes: a,b,c");
+  if (IsList(value)) return WrongSetting("write a list without brackets and quotes: a,b,c");
   return value;
 }
 
@@ -106,18 +106,20 @@ absl::StatusOr<ConfigEntry> EntryOf(const std::string& line, uint64_t number,
                                     const std::function<bool(const std::string&)>& holds_text) {
   const size_t equals = line.find('=');
   if (equals == std::string::npos) {
-    return Wrong(absl::StrCat("'", Printable(line), "' is not KEY = VALUE"));
+    return WrongSetting(absl::StrCat("'", Printable(line), "' is not KEY = VALUE"));
   }
-  ConfigEntry entry = {
-      .key = KeyOf(Stripped(line.substr(0, equals))), .value = "", .line = number, .text = line};
-  if (entry.key.empty()) return Wrong("there is no key before '='");
+  ConfigEntry entry = {.key = SettingKeyOf(Stripped(line.substr(0, equals))),
+                       .value = "",
+                       .line = number,
+                       .text = line};
+  if (entry.key.empty()) return WrongSetting("there is no key before '='");
   if (!IsKey(entry.key)) {
-    return Wrong(absl::StrCat("'", Printable(entry.key), "' is not the name of a setting"));
+    return WrongSetting(absl::StrCat("'", Printable(entry.key), "' is not the name of a setting"));
   }
   absl::StatusOr<std::string> value =
       ValueOf(Stripped(line.substr(equals + 1)), holds_text(entry.key));
   if (!value.ok()) {
-    return Wrong(absl::StrCat(entry.key, ": ", value.status().message()));
+    return WrongSetting(absl::StrCat(entry.key, ": ", value.status().message()));
   }
   entry.value = *std::move(value);
   return entry;
@@ -136,14 +138,14 @@ absl::StatusOr<std::vector<ConfigEntry>> ParseConfig(
       },
       TextLines::Form::kText, kConfigFileBytesMax);
   const auto wrong = [&lines](const absl::Status& why) {
-    return Wrong(absl::StrCat("line ", lines.number(), ": ", why.message()));
+    return WrongSetting(absl::StrCat("line ", lines.number(), ": ", why.message()));
   };
   std::vector<ConfigEntry> entries;
   std::map<std::string, uint64_t> line_of;
   for (std::string text;;) {
     ASSIGN_OR_RETURN(const bool more, lines.Next(&text));
     if (!more) return entries;
-    if (text.find('\0') != std::string::npos) return wrong(Wrong("this is not UTF-8 text"));
+    if (text.find('\0') != std::string::npos) return wrong(WrongSetting("this is not UTF-8 text"));
     const std::string line = Stripped(text);
     if (line.empty() || line[0] == '#' || line[0] == ';') continue;
     if (line.front() == '[' && line.back() == ']') {
@@ -154,8 +156,8 @@ absl::StatusOr<std::vector<ConfigEntry>> ParseConfig(
     if (!entry.ok()) return wrong(entry.status());
     const auto [first, is_new] = line_of.emplace(entry->key, entry->line);
     if (!is_new) {
-      return wrong(Wrong(absl::StrCat(entry->key, " is already set in line ", first->second,
-                                      ": remove one of the two")));
+      return wrong(WrongSetting(absl::StrCat(entry->key, " is already set in line ", first->second,
+                                             ": remove one of the two")));
     }
     entries.push_back(*std::move(entry));
   }

@@ -27,13 +27,13 @@ int OpenSignals(std::initializer_list<int> numbers) {
   return fd;
 }
 
-int OpenEvent() {
+int OpenStopEvent() {
   const int fd = eventfd(0, EFD_CLOEXEC);
   CHECK_GE(fd, 0);
   return fd;
 }
 
-void Write(int event) {
+void RaiseStopEvent(int event) {
   const uint64_t one = 1;
   CHECK_EQ(write(event, &one, sizeof(one)), static_cast<ssize_t>(sizeof(one)));
 }
@@ -41,7 +41,7 @@ void Write(int event) {
 }  // namespace
 
 StopReasons::StopReasons()
-    : signals_(OpenSignals({SIGTERM, SIGINT, SIGUSR1, SIGHUP})), wake_(OpenEvent()) {
+    : signals_(OpenSignals({SIGTERM, SIGINT, SIGUSR1, SIGHUP})), wake_(OpenStopEvent()) {
   signal(SIGPIPE, SIG_IGN);
 }
 
@@ -58,7 +58,7 @@ void StopReasons::Fail(const absl::Status& status) {
   }
   spdlog::critical("this node cannot continue: {}",
                    status.ToString(absl::StatusToStringMode::kWithNoExtraData));
-  Write(wake_);
+  RaiseStopEvent(wake_);
 }
 
 absl::Status StopReasons::failure() const {
@@ -71,7 +71,7 @@ void StopReasons::Post(std::function<void()> task) {
     absl::MutexLock lock(&mutex_);
     tasks_.push_back(std::move(task));
   }
-  Write(wake_);
+  RaiseStopEvent(wake_);
 }
 
 bool StopReasons::TakeSignal(const std::function<void()>& on_drain) {
@@ -116,7 +116,7 @@ bool StopReasons::WaitFor(absl::Duration at_most) {
 }
 
 StopWhileStarting::StopWhileStarting()
-    : started_(OpenEvent()), thread_([this] {
+    : started_(OpenStopEvent()), thread_([this] {
         const int signals = OpenSignals({SIGTERM, SIGINT});
         pollfd fds[] = {{signals, POLLIN, 0}, {started_, POLLIN, 0}};
         while (poll(fds, 2, -1) < 0) continue;
@@ -130,7 +130,7 @@ StopWhileStarting::StopWhileStarting()
       }) {}
 
 StopWhileStarting::~StopWhileStarting() {
-  Write(started_);
+  RaiseStopEvent(started_);
   thread_.join();
   close(started_);
 }

@@ -19,8 +19,8 @@ constexpr absl::Duration kStopWithin = absl::Seconds(4);
 // And if something hangs.
 constexpr absl::Duration kStopAtMost = absl::Seconds(10);
 // Of kStopWithin, for clients to leave and for the last answers.
-constexpr absl::Duration kAnswerWithin = absl::Seconds(2);
-// Of kAnswerWithin, for others to take over what this node leads.
+constexpr absl::Duration kLastAnswersWithin = absl::Seconds(2);
+// Of kLastAnswersWithin, for others to take over what this node leads.
 constexpr absl::Duration kHandOverWithin = absl::Milliseconds(1500);
 // For telling clients that a failed node does not know their outcomes.
 constexpr absl::Duration kFailWithin = absl::Milliseconds(500);
@@ -50,7 +50,7 @@ void SendClientsAway(ServedNode* node) {
 void StopInOrder(std::unique_ptr<ServedNode> node) {
   StopLimit limit(kStopAtMost);
   const MonotonicTime deadline = MonotonicTime::Now() + kStopWithin;
-  const MonotonicTime answered_by = MonotonicTime::Now() + kAnswerWithin;
+  const MonotonicTime answered_by = MonotonicTime::Now() + kLastAnswersWithin;
   const bool has_others = node->has_others();
   // First, so that workers are at other nodes before anything here changes for them.
   node->grpc->Drain(answered_by);

@@ -115,7 +115,7 @@ json ToJson(const std::vector<InitialMember>& members) {
   return list;
 }
 
-std::string ToText(const Identity& identity) {
+std::string IdentityText(const Identity& identity) {
   const bool has_level = identity.level > kFirstLevel;
   const int format = identity.recovery.has_value() ? kFormatRecovery : kFormat;
   json fields = {{"format", has_level ? kFormatLevel : format},
@@ -355,7 +355,7 @@ absl::Status DataDir::LoadOrCreate(const Wanted& wanted) {
 }
 
 absl::Status DataDir::Replace(Identity identity) {
-  RETURN_IF_ERROR(ReplaceFile(path_, "identity.json", ToText(identity), Durability::kSynced));
+  RETURN_IF_ERROR(ReplaceFile(path_, "identity.json", IdentityText(identity), Durability::kSynced));
   identity_ = std::move(identity);
   return absl::OkStatus();
 }
@@ -378,7 +378,7 @@ absl::Status DataDir::RaiseLevel(FeatureLevel level) {
   if (level <= std::max(identity_.level, raised_)) return absl::OkStatus();
   Identity identity = identity_;
   identity.level = level;
-  RETURN_IF_ERROR(ReplaceFile(path_, "identity.json", ToText(identity), Durability::kSynced));
+  RETURN_IF_ERROR(ReplaceFile(path_, "identity.json", IdentityText(identity), Durability::kSynced));
   raised_ = level;
   return absl::OkStatus();
 }

@@ -21,8 +21,8 @@
 #include "absl/time/time.h"
 #include "base/grpc_deadline.h"
 #include "server/auth/caller.h"
-#include "server/frontend/grpc/validation.h"
 #include "server/manage/wall_time.h"
+#include "server/messages/validation.h"
 
 namespace holdfast {
 namespace {

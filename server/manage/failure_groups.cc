@@ -16,9 +16,9 @@
 #include "absl/time/time.h"
 #include "base/coding.h"
 #include "base/monotonic_time.h"
-#include "server/frontend/grpc/message_filter.h"
-#include "server/frontend/grpc/message_job.h"
 #include "server/manage/job_scan.h"
+#include "server/messages/message_filter.h"
+#include "server/messages/message_job.h"
 
 namespace holdfast {
 namespace {

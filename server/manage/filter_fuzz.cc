@@ -8,8 +8,8 @@
 #include "absl/strings/escaping.h"
 #include "base/check.h"
 #include "base/utf8.h"
-#include "server/frontend/grpc/message_filter.h"
 #include "server/manage/failure_groups.h"
+#include "server/messages/message_filter.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const std::string bytes(reinterpret_cast<const char*>(data), size);

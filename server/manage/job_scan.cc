@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "absl/functional/function_ref.h"
-#include "server/frontend/grpc/message_queue.h"
-#include "server/frontend/grpc/validation.h"
+#include "server/messages/message_queue.h"
+#include "server/messages/validation.h"
 
 namespace holdfast {
 namespace {

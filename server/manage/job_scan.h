@@ -13,8 +13,8 @@
 #include "proto/holdfast/manage/v1/manage.pb.h"
 #include "server/answer/failure.h"
 #include "server/engine/engine.h"
-#include "server/frontend/grpc/message_filter.h"
 #include "server/manage/blocking_engine.h"
+#include "server/messages/message_filter.h"
 
 namespace holdfast {
 

@@ -13,8 +13,6 @@
 #include "base/monotonic_time.h"
 #include "rpc/service.h"
 #include "server/auth/caller.h"
-#include "server/frontend/grpc/request_identity.h"
-#include "server/frontend/grpc/validation.h"
 #include "server/manage/call_lane.h"
 #include "server/manage/cluster_workers.h"
 #include "server/manage/failure_groups.h"
@@ -25,6 +23,8 @@
 #include "server/manage/task_runner.h"
 #include "server/manage/task_store.h"
 #include "server/manage/wall_time.h"
+#include "server/messages/request_identity.h"
+#include "server/messages/validation.h"
 #include "server/metrics/metrics_collector.h"
 #include "server/node/node_engine.h"
 

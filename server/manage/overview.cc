@@ -16,10 +16,10 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "base/monotonic_time.h"
-#include "server/frontend/grpc/message_job.h"
-#include "server/frontend/grpc/message_queue.h"
-#include "server/frontend/grpc/validation.h"
 #include "server/manage/wall_time.h"
+#include "server/messages/message_job.h"
+#include "server/messages/message_queue.h"
+#include "server/messages/validation.h"
 
 namespace holdfast {
 namespace {

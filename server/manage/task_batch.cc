@@ -14,9 +14,9 @@
 #include "base/coding.h"
 #include "server/codec/command_codec.h"
 #include "server/codec/payload_codec.h"
-#include "server/frontend/grpc/message_filter.h"
-#include "server/frontend/grpc/validation.h"
 #include "server/manage/job_scan.h"
+#include "server/messages/message_filter.h"
+#include "server/messages/validation.h"
 
 namespace holdfast {
 namespace {

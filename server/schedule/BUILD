@@ -108,7 +108,7 @@ cc_library(
         "//server/answer:failure",
         "//server/auth:caller",
         "//server/engine:engine_interface",
-        "//server/frontend/grpc:messages",
+        "//server/messages",
         "@absl//:status",
         "@absl//:strings",
     ],

@@ -9,9 +9,9 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "base/status_macros.h"
-#include "server/frontend/grpc/message_enqueue.h"
-#include "server/frontend/grpc/message_job.h"
-#include "server/frontend/grpc/validation.h"
+#include "server/messages/message_enqueue.h"
+#include "server/messages/message_job.h"
+#include "server/messages/validation.h"
 #include "server/schedule/cron.h"
 #include "server/schedule/time_zones.h"
 

@@ -11,7 +11,7 @@
 namespace holdfast {
 namespace {
 
-std::string Describe(const RecordHeader& header) {
+std::string DescribeInSegment(const RecordHeader& header) {
   const auto of_shard = [&](const char* what) {
     return absl::StrCat(what, header.index.value(), " of shard ", header.shard.value(), ", term ",
                         header.term.value());
@@ -79,11 +79,12 @@ absl::StatusOr<RecordFound> SegmentReader::ReadRecord(uint64_t offset, uint64_t 
     return found;
   }
   if (found.header.synced_bytes > offset) {
-    found.problem = absl::StrCat(Describe(found.header), ": impossible synced mark");
+    found.problem = absl::StrCat(DescribeInSegment(found.header), ": impossible synced mark");
     return found;
   }
   if (offset + RecordBytes(found.header.payload_bytes) > limit) {
-    found.problem = absl::StrCat(Describe(found.header), ": extends beyond the end of the file");
+    found.problem =
+        absl::StrCat(DescribeInSegment(found.header), ": extends beyond the end of the file");
     return found;
   }
   RETURN_IF_ERROR(ReadPayload(offset + kRecordHeaderBytes, &found));
@@ -98,7 +99,8 @@ absl::Status SegmentReader::ReadPayload(uint64_t offset, RecordFound* found) {
     const size_t wanted = std::min<uint64_t>(size - done, BufferedReader::kBytesMax);
     ASSIGN_OR_RETURN(const std::string_view bytes, reader_.Read(offset + done, wanted));
     if (bytes.size() < wanted) {
-      found->problem = absl::StrCat(Describe(found->header), ": the file ends within its payload");
+      found->problem =
+          absl::StrCat(DescribeInSegment(found->header), ": the file ends within its payload");
       return absl::OkStatus();
     }
     crc = ExtendCrc32c(crc, bytes);
@@ -106,7 +108,7 @@ absl::Status SegmentReader::ReadPayload(uint64_t offset, RecordFound* found) {
     done += bytes.size();
   }
   if (crc != found->header.payload_crc) {
-    found->problem = absl::StrCat(Describe(found->header), ": payload checksum mismatch");
+    found->problem = absl::StrCat(DescribeInSegment(found->header), ": payload checksum mismatch");
     return absl::OkStatus();
   }
   if (keep) found->payload.resize(found->header.payload_bytes);

@@ -19,12 +19,12 @@
 namespace holdfast {
 namespace {
 
-constexpr std::string_view kMagic = "HFSTATE\n";
+constexpr std::string_view kFlushMarkMagic = "HFSTATE\n";
 constexpr size_t kSlotSize = 512;  // One disk sector: the unit that is written or not.
 constexpr size_t kUsedSize = 8 + 4 + 8 + 8;
 
 std::string SlotBytes(uint64_t flush_number) {
-  std::string slot(kMagic);
+  std::string slot(kFlushMarkMagic);
   PutFixed32(&slot, FlushMark::kFormatVersion);
   PutFixed64(&slot, flush_number);
   PutFixed64(&slot, XXH3_64bits(slot.data(), slot.size()));
@@ -43,7 +43,7 @@ std::optional<Slot> ParseSlot(std::string_view bytes) {
   std::string_view magic;
   Slot slot;
   uint64_t digest = 0;
-  if (!reader.Skip(kMagic.size(), &magic) || magic != kMagic) return std::nullopt;
+  if (!reader.Skip(kFlushMarkMagic.size(), &magic) || magic != kFlushMarkMagic) return std::nullopt;
   if (!reader.Fixed32(&slot.format_version) || !reader.Fixed64(&slot.flush_number) ||
       !reader.Fixed64(&digest)) {
     return std::nullopt;

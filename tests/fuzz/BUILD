@@ -95,6 +95,6 @@ holdfast_fuzz_test(
         "//proto/holdfast/v1",
         "//server/auth:request_fields",
         "//server/codec:command_codec",
-        "//server/frontend/grpc:messages",
+        "//server/messages",
     ],
 )

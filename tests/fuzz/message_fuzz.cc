@@ -11,9 +11,9 @@
 #include "proto/holdfast/v1/holdfast.pb.h"
 #include "server/auth/request_fields.h"
 #include "server/codec/command_codec.h"
-#include "server/frontend/grpc/message_enqueue.h"
-#include "server/frontend/grpc/message_queue.h"
-#include "server/frontend/grpc/message_settle.h"
+#include "server/messages/message_enqueue.h"
+#include "server/messages/message_queue.h"
+#include "server/messages/message_settle.h"
 
 namespace holdfast {
 namespace {

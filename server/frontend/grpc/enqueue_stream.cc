@@ -12,7 +12,7 @@
 
 #include "server/answer/message_fault.h"
 #include "server/answer/request_gate.h"
-#include "server/frontend/grpc/message_enqueue.h"
+#include "server/messages/message_enqueue.h"
 
 namespace holdfast {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/check.h"
-#include "server/frontend/grpc/validation.h"
+#include "server/messages/validation.h"
 
 namespace holdfast {
 

@@ -8,10 +8,10 @@
 #include "absl/strings/str_join.h"
 #include "base/check.h"
 #include "server/answer/failure.h"
-#include "server/frontend/grpc/message_job.h"
-#include "server/frontend/grpc/request_identity.h"
 #include "server/frontend/grpc/unary.h"
-#include "server/frontend/grpc/validation.h"
+#include "server/messages/message_job.h"
+#include "server/messages/request_identity.h"
+#include "server/messages/validation.h"
 
 namespace holdfast {
 namespace {

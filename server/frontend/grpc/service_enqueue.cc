@@ -1,9 +1,9 @@
 #include <optional>
 #include <utility>
 
-#include "server/frontend/grpc/message_enqueue.h"
 #include "server/frontend/grpc/service.h"
 #include "server/frontend/grpc/unary.h"
+#include "server/messages/message_enqueue.h"
 
 namespace holdfast {
 

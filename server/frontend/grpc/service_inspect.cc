@@ -3,14 +3,14 @@
 #include <utility>
 #include <vector>
 
-#include "server/frontend/grpc/message_failure.h"
-#include "server/frontend/grpc/message_filter.h"
-#include "server/frontend/grpc/message_job.h"
-#include "server/frontend/grpc/message_queue.h"
 #include "server/frontend/grpc/service.h"
 #include "server/frontend/grpc/unary.h"
-#include "server/frontend/grpc/validation.h"
 #include "server/manage/inspector.h"
+#include "server/messages/message_failure.h"
+#include "server/messages/message_filter.h"
+#include "server/messages/message_job.h"
+#include "server/messages/message_queue.h"
+#include "server/messages/validation.h"
 
 namespace holdfast {
 namespace {

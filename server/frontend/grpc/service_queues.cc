@@ -3,11 +3,11 @@
 #include <variant>
 
 #include "base/check.h"
-#include "server/frontend/grpc/message_job.h"
-#include "server/frontend/grpc/message_queue.h"
 #include "server/frontend/grpc/service.h"
 #include "server/frontend/grpc/unary.h"
-#include "server/frontend/grpc/validation.h"
+#include "server/messages/message_job.h"
+#include "server/messages/message_queue.h"
+#include "server/messages/validation.h"
 
 namespace holdfast {
 namespace {

@@ -1,7 +1,7 @@
-#include "server/frontend/grpc/message_queue.h"
-#include "server/frontend/grpc/message_settle.h"
 #include "server/frontend/grpc/service.h"
 #include "server/frontend/grpc/unary.h"
+#include "server/messages/message_queue.h"
+#include "server/messages/message_settle.h"
 
 namespace holdfast {
 namespace {

@@ -3,8 +3,8 @@
 #include <iterator>
 #include <utility>
 
-#include "server/frontend/grpc/message_job.h"
-#include "server/frontend/grpc/validation.h"
+#include "server/messages/message_job.h"
+#include "server/messages/validation.h"
 
 namespace holdfast {
 namespace {

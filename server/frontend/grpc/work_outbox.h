@@ -20,7 +20,7 @@
 #include "server/answer/failure.h"
 #include "server/codec/payload_ref.h"
 #include "server/engine/engine.h"
-#include "server/frontend/grpc/message_settle.h"
+#include "server/messages/message_settle.h"
 
 namespace holdfast {
 

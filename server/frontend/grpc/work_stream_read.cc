@@ -7,8 +7,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "server/answer/request_gate.h"
-#include "server/frontend/grpc/validation.h"
 #include "server/frontend/grpc/work_stream.h"
+#include "server/messages/validation.h"
 
 namespace holdfast {
 namespace {

@@ -14,7 +14,7 @@
 namespace holdfast {
 namespace {
 
-constexpr uint8_t kVersion = 1;
+constexpr uint8_t kChunkVersion = 1;
 constexpr uint8_t kHasDescriptor = 1;
 constexpr uint8_t kIsLast = 2;
 constexpr uint8_t kIsPart = 0x80;  // of a piece's first byte; the rest is the table
@@ -29,8 +29,8 @@ constexpr uint64_t kTotalsMax = 2 * 10;
 // Cutting a row gains nothing when less than this is left of a chunk.
 constexpr uint64_t kPartMin = 512;
 
-absl::Status Malformed(const char* what, std::string_view bytes, const ByteReader& in) {
-  if (!bytes.empty() && static_cast<uint8_t>(bytes[0]) != kVersion) {
+absl::Status MalformedChunk(const char* what, std::string_view bytes, const ByteReader& in) {
+  if (!bytes.empty() && static_cast<uint8_t>(bytes[0]) != kChunkVersion) {
     return absl::DataLossError(
         absl::StrCat(what, " of version ", static_cast<uint8_t>(bytes[0]), ", which is not known"));
   }
@@ -38,9 +38,9 @@ absl::Status Malformed(const char* what, std::string_view bytes, const ByteReade
                                           bytes.size() - in.remaining()));
 }
 
-bool ReadVersion(ByteReader* in) {
+bool ReadChunkVersion(ByteReader* in) {
   uint8_t version = 0;
-  return in->Fixed8(&version) && version == kVersion;
+  return in->Fixed8(&version) && version == kChunkVersion;
 }
 
 void PutDescriptor(std::string* out, const ShardSnapshotDescriptor& descriptor) {
@@ -93,7 +93,7 @@ std::string NameOf(SnapshotId id, ShardId shard) {
 
 std::string EncodeCursor(const SnapshotCursor& cursor) {
   std::string out;
-  PutFixed8(&out, kVersion);
+  PutFixed8(&out, kChunkVersion);
   PutFixed64(&out, cursor.id.value());
   PutVarint(&out, cursor.chunk);
   PutFixed64(&out, cursor.chain);
@@ -111,11 +111,11 @@ absl::StatusOr<SnapshotCursor> DecodeCursor(std::string_view bytes) {
   uint64_t id = 0;
   uint8_t table = 0;
   std::string_view key;
-  if (!ReadVersion(&in) || !in.Fixed64(&id) || !in.Varint(&cursor.chunk) ||
+  if (!ReadChunkVersion(&in) || !in.Fixed64(&id) || !in.Varint(&cursor.chunk) ||
       !in.Fixed64(&cursor.chain) || !in.Fixed8(&table) || table >= kTableCount || !in.Bytes(&key) ||
       key.size() > kSnapshotKeyBytesMax + 1 || !in.Varint(&cursor.value_offset) ||
       !in.Varint(&cursor.rows) || !in.Varint(&cursor.bytes) || !in.Done()) {
-    return Malformed("cursor of a snapshot", bytes, in);
+    return MalformedChunk("cursor of a snapshot", bytes, in);
   }
   cursor.id = SnapshotId(id);
   cursor.table = static_cast<Table>(table);
@@ -137,31 +137,31 @@ absl::StatusOr<SnapshotChunk> DecodeChunk(std::string_view bytes) {
   uint64_t id = 0;
   const std::string_view rest = bytes.substr(kCrcSize);
   in = ByteReader(rest);
-  if (!ReadVersion(&in) || !in.Fixed8(&flags) || (flags & ~(kHasDescriptor | kIsLast)) != 0 ||
+  if (!ReadChunkVersion(&in) || !in.Fixed8(&flags) || (flags & ~(kHasDescriptor | kIsLast)) != 0 ||
       !in.Fixed32(&pieces) || !in.Fixed32(&shard) || !in.Fixed64(&id) ||
       !in.Fixed64(&chunk.number) || !in.Fixed64(&chunk.chain)) {
-    return Malformed("chunk", rest, in);
+    return MalformedChunk("chunk", rest, in);
   }
   chunk.id = SnapshotId(id);
   chunk.shard = ShardId(shard);
   const bool is_first = chunk.number == 0;
-  if (((flags & kHasDescriptor) != 0) != is_first) return Malformed("chunk", rest, in);
+  if (((flags & kHasDescriptor) != 0) != is_first) return MalformedChunk("chunk", rest, in);
   if (is_first) {
     chunk.descriptor.emplace();
-    if (!ReadDescriptor(&in, &*chunk.descriptor)) return Malformed("chunk", rest, in);
+    if (!ReadDescriptor(&in, &*chunk.descriptor)) return MalformedChunk("chunk", rest, in);
     chunk.descriptor->id = chunk.id;
     chunk.descriptor->shard = chunk.shard;
   }
   for (uint32_t i = 0; i < pieces; ++i) {
     SnapshotPiece piece;
-    if (!ReadPiece(&in, &piece)) return Malformed("chunk", rest, in);
+    if (!ReadPiece(&in, &piece)) return MalformedChunk("chunk", rest, in);
     chunk.pieces.push_back(piece);
   }
   chunk.last = (flags & kIsLast) != 0;
   if (chunk.last && (!in.Varint(&chunk.rows) || !in.Varint(&chunk.bytes))) {
-    return Malformed("chunk", rest, in);
+    return MalformedChunk("chunk", rest, in);
   }
-  if (!in.Done()) return Malformed("chunk", rest, in);
+  if (!in.Done()) return MalformedChunk("chunk", rest, in);
   return chunk;
 }
 
@@ -212,7 +212,7 @@ ChunkWriter::ChunkWriter(const ShardSnapshotDescriptor& descriptor, SnapshotCurs
   CHECK_GE(bytes_max, kChunkBytesMin);
   const bool is_first = cursor_.chunk == 0;
   PutFixed32(&out_, 0);  // the CRC
-  PutFixed8(&out_, kVersion);
+  PutFixed8(&out_, kChunkVersion);
   PutFixed8(&out_, is_first ? kHasDescriptor : 0);
   PutFixed32(&out_, 0);  // the number of pieces
   PutFixed32(&out_, shard_.value());

@@ -2,8 +2,8 @@
 //
 // Thread-safety: functions without state.
 
-#ifndef HOLDFAST_SERVER_FRONTEND_GRPC_MESSAGE_QUEUE_H_
-#define HOLDFAST_SERVER_FRONTEND_GRPC_MESSAGE_QUEUE_H_
+#ifndef HOLDFAST_SERVER_MESSAGES_MESSAGE_QUEUE_H_
+#define HOLDFAST_SERVER_MESSAGES_MESSAGE_QUEUE_H_
 
 #include <string>
 #include <string_view>
@@ -37,4 +37,4 @@ Violation ParseQueuePageToken(std::string_view token, std::string_view prefix, s
 
 }  // namespace holdfast
 
-#endif  // HOLDFAST_SERVER_FRONTEND_GRPC_MESSAGE_QUEUE_H_
+#endif  // HOLDFAST_SERVER_MESSAGES_MESSAGE_QUEUE_H_

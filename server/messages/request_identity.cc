@@ -1,4 +1,4 @@
-#include "server/frontend/grpc/request_identity.h"
+#include "server/messages/request_identity.h"
 
 #include <xxhash.h>
 
@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "absl/strings/str_cat.h"
-#include "server/frontend/grpc/validation.h"
+#include "server/messages/validation.h"
 
 namespace holdfast {
 namespace {

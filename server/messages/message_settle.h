@@ -3,8 +3,8 @@
 //
 // Thread-safety: functions without state.
 
-#ifndef HOLDFAST_SERVER_FRONTEND_GRPC_MESSAGE_SETTLE_H_
-#define HOLDFAST_SERVER_FRONTEND_GRPC_MESSAGE_SETTLE_H_
+#ifndef HOLDFAST_SERVER_MESSAGES_MESSAGE_SETTLE_H_
+#define HOLDFAST_SERVER_MESSAGES_MESSAGE_SETTLE_H_
 
 #include <google/protobuf/repeated_field.h>
 
@@ -35,4 +35,4 @@ void FillLeaseResults(SettleKind kind, const ExecuteResult& result, LogDuration 
 
 }  // namespace holdfast
 
-#endif  // HOLDFAST_SERVER_FRONTEND_GRPC_MESSAGE_SETTLE_H_
+#endif  // HOLDFAST_SERVER_MESSAGES_MESSAGE_SETTLE_H_

@@ -3,8 +3,8 @@
 //
 // Thread-safety: values, and functions without state.
 
-#ifndef HOLDFAST_SERVER_FRONTEND_GRPC_MESSAGE_FILTER_H_
-#define HOLDFAST_SERVER_FRONTEND_GRPC_MESSAGE_FILTER_H_
+#ifndef HOLDFAST_SERVER_MESSAGES_MESSAGE_FILTER_H_
+#define HOLDFAST_SERVER_MESSAGES_MESSAGE_FILTER_H_
 
 #include <cstdint>
 #include <optional>
@@ -68,4 +68,4 @@ std::optional<Failure> QueryFailure(const QueryResult& result);
 
 }  // namespace holdfast
 
-#endif  // HOLDFAST_SERVER_FRONTEND_GRPC_MESSAGE_FILTER_H_
+#endif  // HOLDFAST_SERVER_MESSAGES_MESSAGE_FILTER_H_

@@ -1,13 +1,13 @@
-#include "server/frontend/grpc/validation.h"
+#include "server/messages/validation.h"
 
 #include <string>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
-#include "server/frontend/grpc/message_queue.h"
-#include "server/frontend/grpc/message_settle.h"
-#include "server/frontend/grpc/request_identity.h"
+#include "server/messages/message_queue.h"
+#include "server/messages/message_settle.h"
+#include "server/messages/request_identity.h"
 
 namespace holdfast {
 namespace {

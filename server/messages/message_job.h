@@ -2,8 +2,8 @@
 //
 // Thread-safety: functions without state.
 
-#ifndef HOLDFAST_SERVER_FRONTEND_GRPC_MESSAGE_JOB_H_
-#define HOLDFAST_SERVER_FRONTEND_GRPC_MESSAGE_JOB_H_
+#ifndef HOLDFAST_SERVER_MESSAGES_MESSAGE_JOB_H_
+#define HOLDFAST_SERVER_MESSAGES_MESSAGE_JOB_H_
 
 #include <google/protobuf/duration.pb.h>
 #include <google/protobuf/timestamp.pb.h>
@@ -49,4 +49,4 @@ void FillQueue(const QueueRecord& record, const RetryPolicy& default_retry, LogT
 
 }  // namespace holdfast
 
-#endif  // HOLDFAST_SERVER_FRONTEND_GRPC_MESSAGE_JOB_H_
+#endif  // HOLDFAST_SERVER_MESSAGES_MESSAGE_JOB_H_

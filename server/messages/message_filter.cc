@@ -1,4 +1,4 @@
-#include "server/frontend/grpc/message_filter.h"
+#include "server/messages/message_filter.h"
 
 #include <string.h>
 #include <xxhash.h>
@@ -17,8 +17,8 @@
 #include "absl/strings/str_cat.h"
 #include "base/coding.h"
 #include "server/codec/payload_codec.h"
-#include "server/frontend/grpc/message_failure.h"
-#include "server/frontend/grpc/validation.h"
+#include "server/messages/message_failure.h"
+#include "server/messages/validation.h"
 
 namespace holdfast {
 namespace {

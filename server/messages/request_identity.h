@@ -2,8 +2,8 @@
 //
 // Thread-safety: functions without state.
 
-#ifndef HOLDFAST_SERVER_FRONTEND_GRPC_REQUEST_IDENTITY_H_
-#define HOLDFAST_SERVER_FRONTEND_GRPC_REQUEST_IDENTITY_H_
+#ifndef HOLDFAST_SERVER_MESSAGES_REQUEST_IDENTITY_H_
+#define HOLDFAST_SERVER_MESSAGES_REQUEST_IDENTITY_H_
 
 #include <google/protobuf/duration.pb.h>
 
@@ -37,4 +37,4 @@ Violation ReadRequestIdentity(std::string_view method, std::string_view queue,
 
 }  // namespace holdfast
 
-#endif  // HOLDFAST_SERVER_FRONTEND_GRPC_REQUEST_IDENTITY_H_
+#endif  // HOLDFAST_SERVER_MESSAGES_REQUEST_IDENTITY_H_

@@ -5,8 +5,8 @@
 //
 // Thread-safety: functions without state.
 
-#ifndef HOLDFAST_SERVER_FRONTEND_GRPC_VALIDATION_H_
-#define HOLDFAST_SERVER_FRONTEND_GRPC_VALIDATION_H_
+#ifndef HOLDFAST_SERVER_MESSAGES_VALIDATION_H_
+#define HOLDFAST_SERVER_MESSAGES_VALIDATION_H_
 
 #include <google/protobuf/duration.pb.h>
 #include <google/protobuf/repeated_field.h>
@@ -70,4 +70,4 @@ Violation CheckPageSize(uint32_t page_size, uint32_t* out);
 
 }  // namespace holdfast
 
-#endif  // HOLDFAST_SERVER_FRONTEND_GRPC_VALIDATION_H_
+#endif  // HOLDFAST_SERVER_MESSAGES_VALIDATION_H_

@@ -1,4 +1,4 @@
-#include "server/frontend/grpc/validation.h"
+#include "server/messages/validation.h"
 
 #include <string>
 #include <string_view>

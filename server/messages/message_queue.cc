@@ -1,4 +1,4 @@
-#include "server/frontend/grpc/message_queue.h"
+#include "server/messages/message_queue.h"
 
 #include <algorithm>
 #include <string>
@@ -9,8 +9,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "base/coding.h"
-#include "server/frontend/grpc/request_identity.h"
-#include "server/frontend/grpc/validation.h"
+#include "server/messages/request_identity.h"
+#include "server/messages/validation.h"
 
 namespace holdfast {
 namespace {

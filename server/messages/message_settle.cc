@@ -1,13 +1,13 @@
-#include "server/frontend/grpc/message_settle.h"
+#include "server/messages/message_settle.h"
 
 #include <string>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "server/frontend/grpc/message_failure.h"
-#include "server/frontend/grpc/message_job.h"
-#include "server/frontend/grpc/request_identity.h"
-#include "server/frontend/grpc/validation.h"
+#include "server/messages/message_failure.h"
+#include "server/messages/message_job.h"
+#include "server/messages/request_identity.h"
+#include "server/messages/validation.h"
 
 namespace holdfast {
 

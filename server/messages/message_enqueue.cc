@@ -1,4 +1,4 @@
-#include "server/frontend/grpc/message_enqueue.h"
+#include "server/messages/message_enqueue.h"
 
 #include <algorithm>
 #include <optional>
@@ -6,9 +6,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "server/codec/payload_codec.h"
-#include "server/frontend/grpc/message_job.h"
-#include "server/frontend/grpc/request_identity.h"
-#include "server/frontend/grpc/validation.h"
+#include "server/messages/message_job.h"
+#include "server/messages/request_identity.h"
+#include "server/messages/validation.h"
 
 namespace holdfast {
 namespace {

@@ -2,8 +2,8 @@
 //
 // Thread-safety: functions without state.
 
-#ifndef HOLDFAST_SERVER_FRONTEND_GRPC_MESSAGE_FAILURE_H_
-#define HOLDFAST_SERVER_FRONTEND_GRPC_MESSAGE_FAILURE_H_
+#ifndef HOLDFAST_SERVER_MESSAGES_MESSAGE_FAILURE_H_
+#define HOLDFAST_SERVER_MESSAGES_MESSAGE_FAILURE_H_
 
 #include <cstddef>
 #include <string>
@@ -25,4 +25,4 @@ void FillFailureRecord(const FailureRecord& record, LogDuration shift, v1::Failu
 
 }  // namespace holdfast
 
-#endif  // HOLDFAST_SERVER_FRONTEND_GRPC_MESSAGE_FAILURE_H_
+#endif  // HOLDFAST_SERVER_MESSAGES_MESSAGE_FAILURE_H_

@@ -1,4 +1,4 @@
-#include "server/frontend/grpc/message_job.h"
+#include "server/messages/message_job.h"
 
 #include <algorithm>
 #include <cstdlib>

@@ -1,11 +1,11 @@
-#include "server/frontend/grpc/message_failure.h"
+#include "server/messages/message_failure.h"
 
 #include <algorithm>
 #include <string>
 #include <string_view>
 
 #include "absl/strings/str_cat.h"
-#include "server/frontend/grpc/message_job.h"
+#include "server/messages/message_job.h"
 
 namespace holdfast {
 namespace {

@@ -2,8 +2,8 @@
 //
 // Thread-safety: functions without state.
 
-#ifndef HOLDFAST_SERVER_FRONTEND_GRPC_MESSAGE_ENQUEUE_H_
-#define HOLDFAST_SERVER_FRONTEND_GRPC_MESSAGE_ENQUEUE_H_
+#ifndef HOLDFAST_SERVER_MESSAGES_MESSAGE_ENQUEUE_H_
+#define HOLDFAST_SERVER_MESSAGES_MESSAGE_ENQUEUE_H_
 
 #include <google/protobuf/repeated_field.h>
 
@@ -34,4 +34,4 @@ void FillEnqueueResults(const Outcome& outcome,
 
 }  // namespace holdfast
 
-#endif  // HOLDFAST_SERVER_FRONTEND_GRPC_MESSAGE_ENQUEUE_H_
+#endif  // HOLDFAST_SERVER_MESSAGES_MESSAGE_ENQUEUE_H_
