@@ -7,5 +7,6 @@ exports_files([
     "WORKSPACE",
     "tools/install",
     "tools/package",
+    "tools/packages.txt",
     "tools/run",
 ])

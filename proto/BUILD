@@ -19,13 +19,13 @@ cc_test(
     name = "contract_test",
     size = "small",
     srcs = ["contract_test.cc"],
-    data = [
-        "testdata/backup_contract.golden",
-        "testdata/contract.golden",
-        "testdata/peer_contract.golden",
+    data = glob(["testdata/*.golden"]) + [
         "//proto/google/rpc:rpc_descriptor_set.pb",
         "//proto/holdfast/backup/v1:backup_descriptor_set.pb",
         "//proto/holdfast/peer/v1:peer_descriptor_set.pb",
+        "//proto/holdfast/auth/v1:auth_descriptor_set.pb",
+        "//proto/holdfast/manage/v1:manage_descriptor_set.pb",
+        "//proto/holdfast/schedule/v1:schedule_descriptor_set.pb",
         "//proto/holdfast/v1:v1_descriptor_set.pb",
     ],
     deps = [

@@ -35,6 +35,14 @@ constexpr Contract kPeer = {"holdfast.peer.v1", "proto/holdfast/peer/v1/peer_des
 constexpr Contract kBackup = {"holdfast.backup.v1",
                               "proto/holdfast/backup/v1/backup_descriptor_set.pb",
                               "proto/testdata/backup_contract.golden", 1};
+constexpr Contract kAuth = {"holdfast.auth.v1", "proto/holdfast/auth/v1/auth_descriptor_set.pb",
+                            "proto/testdata/auth_contract.golden", 1};
+constexpr Contract kManage = {"holdfast.manage.v1",
+                              "proto/holdfast/manage/v1/manage_descriptor_set.pb",
+                              "proto/testdata/manage_contract.golden", 1};
+constexpr Contract kSchedule = {"holdfast.schedule.v1",
+                                "proto/holdfast/schedule/v1/schedule_descriptor_set.pb",
+                                "proto/testdata/schedule_contract.golden", 1};
 
 // The files of the package, by its descriptor set.
 std::vector<const FileDescriptor*> LoadContract(const Contract& contract, DescriptorPool* pool) {
@@ -66,7 +74,8 @@ const FileDescriptor* Build(DescriptorPool* pool, const FileDescriptorProto& pro
 }
 
 class ContractOf : public testing::TestWithParam<Contract> {};
-INSTANTIATE_TEST_SUITE_P(Packages, ContractOf, testing::Values(kPublic, kPeer, kBackup));
+INSTANTIATE_TEST_SUITE_P(Packages, ContractOf,
+                         testing::Values(kPublic, kPeer, kBackup, kAuth, kManage, kSchedule));
 
 TEST_P(ContractOf, EveryFileKeepsTheRules) {
   DescriptorPool pool;

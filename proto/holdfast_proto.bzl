@@ -8,8 +8,25 @@ _ProtoSources = provider(
     fields = {"sources": "depset of File"},
 )
 
+def _root(ctx):
+    """The folder that imports start from, also when Holdfast is another workspace's dependency."""
+    return "/".join([part for part in (ctx.label.workspace_root, ctx.attr.root) if part]) or "."
+
+def _join(ctx, name, code):
+    """One source that includes all of `code`, so that the libraries' headers are parsed once."""
+    lines = []
+    private = ["file_default_instances", "schemas"]  # protoc uses these names in every file
+    for number, file in enumerate(code):
+        lines += ["#define %s %s_%d" % (word, word, number) for word in private]
+        lines.append('#include "%s"' % file.basename)
+        lines += ["#undef " + word for word in private]
+    headers = ['#include "%s.h"' % file.basename[:-len(".cc")] for file in code]
+    joined = ctx.actions.declare_file("%s_%s.cc" % (ctx.label.name, name))
+    ctx.actions.write(joined, "\n".join(headers + lines) + "\n")
+    return joined
+
 def _run_protoc(ctx, sources, inputs, outputs, arguments, mnemonic):
-    arguments.add("-I" + (ctx.attr.root or "."))
+    arguments.add("-I" + _root(ctx))
     arguments.add("-I/usr/include")
     arguments.add_all(sources)
     ctx.actions.run(
@@ -34,7 +51,7 @@ def _generate_impl(ctx):
         code += [ctx.actions.declare_file(stem + suffix + ".cc") for suffix in suffixes]
 
     arguments = ctx.actions.args()
-    out = ctx.bin_dir.path + ("/" + ctx.attr.root if ctx.attr.root else "")
+    out = ctx.bin_dir.path + "/" + _root(ctx)
     arguments.add("--cpp_out=" + out)
     if ctx.attr.grpc:
         arguments.add("--grpc_out=" + out)
@@ -53,9 +70,13 @@ def _generate_impl(ctx):
         arguments,
         "HoldfastProtoDescriptor",
     )
+    services = [file for file in code if file.basename.endswith(".grpc.pb.cc")]
+    joined = [_join(ctx, "messages", [file for file in code if file not in services])]
+    if services:
+        joined.append(_join(ctx, "services", services))
     return [
         DefaultInfo(files = depset(headers + code)),
-        OutputGroupInfo(headers = depset(headers), code = depset(code)),
+        OutputGroupInfo(headers = depset(headers), code = depset(code), joined = depset(joined)),
         _ProtoSources(sources = inputs),
     ]
 
@@ -104,21 +125,17 @@ def holdfast_proto_library(
         visibility = visibility,
         **kwargs
     )
-    native.filegroup(
-        name = name + "_headers",
-        srcs = [name + "_generated"],
-        output_group = "headers",
-        **kwargs
-    )
-    native.filegroup(
-        name = name + "_code",
-        srcs = [name + "_generated"],
-        output_group = "code",
-        **kwargs
-    )
+    for group in ["headers", "code", "joined"]:
+        native.filegroup(
+            name = name + "_" + group,
+            srcs = [name + "_generated"],
+            output_group = group,
+            **kwargs
+        )
     native.cc_library(
         name = name,
-        srcs = [name + "_code"],
+        srcs = [name + "_joined"],
+        textual_hdrs = [name + "_code"],
         hdrs = [name + "_headers"],
         copts = ["-w"],
         deps = deps + (["@grpc//:grpc++"] if grpc else ["@protobuf"]) +

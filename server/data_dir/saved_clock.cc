@@ -17,9 +17,9 @@ namespace {
 
 using nlohmann::json;
 
-constexpr int kFormat = 1;
+constexpr int kClockFormat = 1;
 
-std::string ChecksumOf(const json& fields) {
+std::string ClockChecksumOf(const json& fields) {
   return absl::StrFormat("%08x", Crc32c(fields.dump()));
 }
 
@@ -49,13 +49,13 @@ std::string ToText(const ClusterClock::Saved& saved) {
   for (const auto& [shard, ahead] : saved.log_times) {
     log_times[absl::StrCat(shard.value())] = ahead;
   }
-  json fields = {{"format", kFormat},
+  json fields = {{"format", kClockFormat},
                  {"boot_id", saved.boot_id},
                  {"boot_micros", saved.boot_micros},
                  {"wall_micros", saved.wall_micros},
                  {"cluster_micros", saved.cluster_micros},
                  {"log_times", std::move(log_times)}};
-  fields["checksum"] = ChecksumOf(fields);
+  fields["checksum"] = ClockChecksumOf(fields);
   return fields.dump(2) + "\n";
 }
 
@@ -66,8 +66,9 @@ absl::StatusOr<ClusterClock::Saved> SavedClockOf(std::string_view text) {
   }
   const json checksum = fields["checksum"];
   fields.erase("checksum");
-  if (checksum != json(ChecksumOf(fields))) return absl::DataLossError("its checksum is wrong");
-  if (fields.value("format", json()) != json(kFormat)) {
+  if (checksum != json(ClockChecksumOf(fields)))
+    return absl::DataLossError("its checksum is wrong");
+  if (fields.value("format", json()) != json(kClockFormat)) {
     return absl::UnimplementedError("it has another format than 1");
   }
   ClusterClock::Saved saved;

@@ -1,10 +1,11 @@
 """Joins sources into a few files, so that each header and template is compiled only a few times.
 
-    join_sources.py OUTPUT... -- SOURCE...
+    join_sources.py OUTPUT... -- SOURCE... [-SOURCE...]
 
-Each output includes some of the sources. A name that a source defines in its unnamed namespace must
-mean nothing else in the same output, so such sources go to different outputs. Outputs may stay
-empty. Run it in the root of the repository, where it reads the headers too.
+Each output includes some of the sources, but none that is also named with a minus. A name that a
+source defines in its unnamed namespace must mean nothing else in the same output, so such sources
+go to different outputs. Outputs may stay empty.
+Run it in the root of the repository, where it reads the headers too.
 """
 
 import dataclasses
@@ -13,8 +14,8 @@ import pathlib
 import re
 import sys
 
-# Lines of a joined file at most: a core compiles them in about a minute, with under 2 GB of memory.
-_LINES = 5000
+# Lines of a joined file at most: a core compiles them in about a minute, with under 3 GB of memory.
+_LINES = 9000
 
 _NAMESPACE = re.compile(r"^namespace \{$(.*?)^\}  // namespace$", re.DOTALL | re.MULTILINE)
 _TYPE = re.compile(r"(?:template <.*> )?(?:struct|class|enum class|enum|union|using) (\w+)\b(?!:)")
@@ -98,7 +99,8 @@ def main() -> None:
     """Writes the outputs."""
     middle = sys.argv.index("--")
     outputs = sys.argv[1:middle]
-    units = join([name for name in sys.argv[middle + 1 :] if name.endswith(".cc")])
+    names = [name for name in sys.argv[middle + 1 :] if name.endswith(".cc")]
+    units = join([name for name in names if name[0] != "-" and "-" + name not in names])
     if len(units) > len(outputs):
         raise SystemExit(f"{len(units)} files are needed: raise _FILES in tools/build/joined.bzl")
     for index, output in enumerate(outputs):

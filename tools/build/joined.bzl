@@ -5,7 +5,7 @@ Most of the time of a clean build goes into headers, which every source includes
 """
 
 # Joined files of one group at most.
-_FILES = 16
+_FILES = 8
 
 def release_sources(exclude = []):
     """Declares :release_sources, what a package gives to the release binary.
@@ -28,11 +28,13 @@ def joined_sources(name, groups, deps):
     Args:
       name: a filegroup.
       groups: lists of packages with :release_sources, by a name for their files. The sources of one
-        group are joined, so they should include much the same libraries.
+        group are joined, so they should include much the same libraries. A source that a
+        list names by its path leaves the group of its package.
       deps: libraries that are not joined.
     """
+    moved = [path for paths in groups.values() for path in paths if path.endswith(".cc")]
     labels = {
-        group: ["//%s:release_sources" % folder for folder in folders]
+        group: ["//%s:release_sources" % folder for folder in folders if folder not in moved]
         for group, folders in groups.items()
     }
     everything = [label for group in labels.values() for label in group]
@@ -44,7 +46,8 @@ def joined_sources(name, groups, deps):
             srcs = everything,  # The headers of other groups are read too.
             outs = parts,
             cmd = "/usr/bin/python3 $(location //tools/build:join_sources.py) $(OUTS) -- " +
-                  " ".join(["$(locations %s)" % label for label in sources]),
+                  " ".join(["$(locations %s)" % label for label in sources] +
+                           [path if path in groups[group] else "-" + path for path in moved]),
             tools = ["//tools/build:join_sources.py"],
         )
         outs += parts

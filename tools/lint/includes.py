@@ -8,39 +8,58 @@ import re
 
 from tools.lint import tree as trees
 
+# What a service on top of the engine may include.
+_SERVICE = ["base/", "proto/", "queue/", "rpc/", "server/answer/", "server/codec/",
+            "server/config/logging.h", "server/engine/", "server/messages/"]
+
 # Folder -> the prefixes of our own headers that its files may include besides its own. The
 # longest matching folder counts. "base/pure" stands for the headers of //base:pure.
 _ARROWS = {
     "base": [],
     "client": ["base/", "proto/"],
+    "console": ["server/frontend/http/http_message.h"],
     "proto": [],
     "queue": ["base/pure"],
     "replication": ["base/", "storage/"],
     "replication/raft": ["base/pure"],
-    "replication/transport": ["base/", "proto/", "replication/", "storage/"],
+    "replication/transport": ["base/", "proto/", "replication/", "rpc/", "storage/"],
+    "rpc": ["base/", "proto/grpc/"],
     "server": ["base/", "proto/", "queue/"],
-    "server/answer": ["base/", "proto/", "queue/", "server/engine/engine.h"],
-    "server/backup": ["base/", "proto/", "queue/", "replication/", "server/", "storage/"],
+    "server/answer": ["base/", "proto/", "queue/", "rpc/", "server/engine/engine.h"],
+    "server/auth": [*_SERVICE, "server/metrics/metrics_text.h", "server/net/"],
+    "server/auth/cli": ["base/", "client/", "proto/", "server/auth/"],
+    "server/backup": ["base/", "proto/", "queue/", "replication/", "rpc/", "server/", "storage/"],
     "server/backup/cli": ["base/", "client/", "proto/", "queue/", "server/backup/",
                           "server/codec/"],
-    "server/cluster": ["base/", "proto/", "queue/feature_level.h", "replication/", "server/",
-                       "storage/"],
+    "server/cluster": ["base/", "proto/", "queue/feature_level.h", "replication/", "rpc/",
+                       "server/", "storage/"],
     "server/codec": ["base/", "proto/", "queue/"],
-    "server/daemon": ["base/", "queue/", "replication/", "server/", "storage/"],
+    "server/daemon": ["base/", "console/", "queue/", "replication/", "rpc/", "server/", "storage/"],
     "server/daemon/binlog_takeover.h": ["client/binlog/", "server/"],
     "server/data_dir/saved_clock.h": ["replication/node/cluster_clock.h"],
     "server/engine": ["base/", "queue/", "server/codec/"],
-    "server/frontend": ["base/", "proto/", "server/answer/", "server/engine/", "server/net/"],
+    "server/frontend": ["base/", "proto/", "rpc/", "server/answer/", "server/auth/",
+                        "server/engine/", "server/frontend/http2/", "server/manage/inspector.h",
+                        "server/manage/worker_registry.h", "server/messages/", "server/net/"],
     "server/main.cc": ["base/", "client/", "server/"],
+    "server/manage": [*_SERVICE, "server/auth/", "server/cluster/", "server/metrics/",
+                      "server/net/", "server/node/"],
+    "server/messages": _SERVICE,
     "server/metrics": ["base/", "proto/", "queue/", "server/answer/", "server/config/logging.h",
                        "server/engine/", "server/net/event_loop.h", "server/node/", "storage/"],
     "server/node": ["base/", "queue/", "replication/", "server/codec/", "server/engine/",
                     "server/net/event_loop.h", "server/routing/", "server/shard/", "storage/"],
     "server/routing": ["base/", "queue/", "replication/", "server/codec/", "server/engine/",
                        "server/shard/", "storage/"],
+    "server/schedule": [*_SERVICE, "server/auth/caller.h", "server/net/", "server/node/",
+                        "server/shard/"],
+    "server/schedule/cli": ["base/", "client/", "proto/", "server/schedule/"],
     # Its tests run it with a router above it.
     "server/shard": ["base/", "queue/", "replication/", "server/codec/", "server/engine/",
                      "server/routing/testing/", "storage/"],
+    "server/tls": ["base/", "replication/transport/secure_dialer.h", "server/config/",
+                   "server/metrics/metrics_text.h", "server/net/"],
+    "server/tls/cli": ["base/", "client/", "server/tls/"],
     "storage": ["base/"],
     "tests": ["base/", "client/", "proto/", "queue/", "replication/", "server/", "storage/"],
     "tools": [],
@@ -53,7 +72,7 @@ _VOCABULARY = ("queue/command.h", "queue/job.h", "queue/limits.h", "queue/outcom
                "server/codec/payload_codec.h", "server/codec/payload_ref.h",
                "queue/failure_record.h")
 
-_OURS = re.compile(r"^(base|client|proto|queue|replication|server|storage|tests|tools)/")
+_OURS = re.compile(r"^(base|client|console|proto|queue|replication|rpc|server|storage|tests|tools)/")
 _INCLUDE = re.compile(r'^\s*#\s*include\s+[<"]([^>"]+)[>"]')
 
 _PURE_FOLDERS = ("queue", "replication/raft")

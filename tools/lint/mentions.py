@@ -23,7 +23,7 @@ _FOREIGN = {
     # Other programs and libraries.
     "DeleteFilesInRanges", "EventEngine", "HdrHistogram", "LogCabin", "RaftConsensusInvariants",
     "CLI::ParseError", "SplitMix64", "io_uring", "omit-lockfile-registry-resolved",
-    "strip-components",
+    "strip-components", "cflags", "libs", "locked", "JobSpec.newBuilder", "Client::new",
     # Scripts of etcd-raft.
     "campaign_learner_must_vote", "campaign_now_lease", "commit_index_regression",
     "confchange_disable_validation", "confchange_v1_remove_leader",

@@ -6,8 +6,8 @@ LINES_MIN = 10
 LINES_MAX = 40
 
 # The folders that must have a README, with every folder below them that holds files.
-_TOP = ("base", "client", "deploy", "docs", "proto", "queue", "replication", "server", "storage",
-        "tests", "tools")
+_TOP = ("base", "client", "console", "deploy", "docs", "proto", "queue", "replication", "rpc",
+        "server", "storage", "tests", "tools")
 # Folders of data, explained where they are used.
 _DATA = re.compile(r"(^|/)(testdata|corpus|[a-z_]+_corpus|data|adr|golden)(/|$)|^third_party/")
 # The package hierarchy of .proto files is one folder to a reader.
@@ -16,7 +16,7 @@ _NESTED = re.compile(r"^proto/")
 _FENCE = re.compile(r"^```[^\n]*\n(.*?)^```", re.MULTILINE | re.DOTALL)
 _SPAN = re.compile(r"`([^`\n]+)`")
 _LINK = re.compile(r"\]\(([^)#\s]+)[^)]*\)")
-_TARGET = re.compile(r"(?<![\w@/])//([\w./-]*)(?::([\w.+/-]+))?")
+_TARGET = re.compile(r"(?<![\w@/:])//([\w./-]*)(?::([\w.+/-]+))?")
 _TOOL = re.compile(r"(?:^|(?<=[\s;&|(]))(?:\./)?((?:tools|\.ci)/[\w./-]+)")
 _PATH = re.compile(r"^[\w.-]+(?:/[\w.-]+)*/?$")
 _FILE_OR_FOLDER = re.compile(r"(\.(cc|h|md|proto|py|bzl|txt)|/)$")

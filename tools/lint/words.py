@@ -11,7 +11,9 @@ _UNFINISHED = [
     "TO" + "DO", "FIX" + "ME", "XX" + "X", "HA" + "CK", "T" + "BD", "W" + "IP",
 ]
 _UNFINISHED_ANY_CASE = [
-    "not" + " implemented", "not" + " yet implemented", "place" + "holder", "stub" + "bed",
+    "not" + " implemented", "not" + " yet implemented",
+    r"(?<!::)place" + r"holder(?![=:])",  # HTML has an attribute of this name
+    "stub" + "bed",
 ]
 _DISABLED = ["DIS" + "ABLED_", "GTEST_" + "SKIP"]
 _SLEEPS = ["sleep_" + "for", "sleep_" + "until", "u" + "sleep", "nano" + "sleep",
