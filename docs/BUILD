@@ -1,13 +1,4 @@
-exports_files([
-    "cli.md",
-    "clients.md",
-    "errors-and-limits.md",
-    "getting-started.md",
-    "http.md",
-    "monitoring.md",
-    "node.md",
-    "openapi.json",
-    "operations.md",
-    "python.md",
-    "queue-options.md",
-])
+exports_files(glob([
+    "*.json",
+    "*.md",
+]))

@@ -81,6 +81,10 @@ class Process:
             time.sleep(0.002)
         raise Failed(f"{self._command[0]} does not start: {self._log.read_text()[-1000:]}")
 
+    @property
+    def pid(self) -> int:
+        return self._process.pid
+
     def kill(self):
         with contextlib.suppress(ProcessLookupError):  # it has ended, and has been noticed
             os.killpg(self._process.pid, signal.SIGKILL)

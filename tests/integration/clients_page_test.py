@@ -36,6 +36,7 @@ def fenced(language):
 def generate_stubs():
     """Runs the page's command; the stubs can be imported then."""
     command = re.search(r"\n    (protoc (?:.*\\\n)*.*)\n", PAGE).group(1)
+    command += " proto/google/rpc/*.proto"  # Debian has no googleapis-common-protos.
     (FOLDER / "stubs").mkdir()
     subprocess.run(command.replace("OUT", str(FOLDER / "stubs")), shell=True, check=True)
     sys.path.insert(0, str(FOLDER / "stubs"))
