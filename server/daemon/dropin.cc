@@ -71,7 +71,7 @@ bool LeasesOnly(const LogWrite& write) {
 }
 
 // From the signal to the end, if something hangs.
-constexpr absl::Duration kStopAtMost = absl::Seconds(10);
+constexpr absl::Duration kDropInStopAtMost = absl::Seconds(10);
 
 // A node and what it stands on, in order of construction.
 struct Node {
@@ -219,7 +219,7 @@ absl::Status Start(const DropInConfig& config, Node* node) {
 }
 
 void Stop(std::unique_ptr<Node> node) {
-  StopLimit limit(kStopAtMost);
+  StopLimit limit(kDropInStopAtMost);
   limit.WaitFor("its connections to end");
   node->server->Stop();
   limit.WaitFor("its threads and the last flush");

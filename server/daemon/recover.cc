@@ -34,7 +34,7 @@ namespace holdfast {
 namespace {
 
 // A node that does not run, in order of construction.
-struct Node {
+struct StoppedNode {
   std::unique_ptr<DataDir> data;
   MembersView members;
   std::unique_ptr<LogStore> log;
@@ -45,8 +45,8 @@ struct Node {
   ReplicaId replica() const { return ReplicaOf(identity().node, identity().disk); }
 };
 
-absl::StatusOr<Node> Open(const std::string& path) {
-  Node node;
+absl::StatusOr<StoppedNode> Open(const std::string& path) {
+  StoppedNode node;
   ASSIGN_OR_RETURN(node.data, DataDir::OpenForRepair(path));
   ASSIGN_OR_RETURN(node.members, KnownMembers(*node.data));
   ASSIGN_OR_RETURN(node.log, SegmentLogStore::Open(&PosixFileSystem(), node.data->log_path(), {}));
@@ -73,7 +73,7 @@ std::string TimeOf(const CopyPosition& position) {
 
 // --- What is there.
 
-nlohmann::json ToJson(const Node& node) {
+nlohmann::json RecoveryJson(const StoppedNode& node) {
   nlohmann::json members = nlohmann::json::array();
   for (const auto& [id, member] : node.members.members) {
     members.push_back({{"node_id", id.value()}, {"address", member.address}});
@@ -94,7 +94,7 @@ nlohmann::json ToJson(const Node& node) {
           {"shards", std::move(shards)}};
 }
 
-void PrintText(const Node& node) {
+void PrintText(const StoppedNode& node) {
   std::printf("node %" PRIu64 " of cluster %s; its members: %s\n", node.identity().node.value(),
               node.identity().cluster.cluster_id.c_str(),
               absl::StrJoin(node.members.members, ", ", [](std::string* out, const auto& member) {
@@ -116,7 +116,7 @@ void PrintText(const Node& node) {
 
 // --- What is done.
 
-bool IsAlone(const Node& node) {
+bool IsAlone(const StoppedNode& node) {
   const Identity& identity = node.identity();
   const std::vector<ReplicaId> voters = {node.replica()};
   const auto only_voter = [&voters](const CopyPosition& position) {
@@ -128,7 +128,7 @@ bool IsAlone(const Node& node) {
          std::all_of(node.positions.begin(), node.positions.end(), only_voter);
 }
 
-absl::Status CheckCopies(const Node& node) {
+absl::Status CheckCopies(const StoppedNode& node) {
   for (const CopyPosition& position : node.positions) {
     if (position.last != LogIndex()) continue;
     return absl::FailedPreconditionError(
@@ -139,7 +139,7 @@ absl::Status CheckCopies(const Node& node) {
 }
 
 // As what this node goes on.
-ClusterMember Self(const Node& node) {
+ClusterMember Self(const StoppedNode& node) {
   const ClusterMember* const known = node.members.Find(node.identity().node);
   return {.node = node.identity().node,
           .disk = node.identity().disk,
@@ -158,7 +158,7 @@ NodeEngine::Options RecoveryEngineOptions(const Identity& identity) {
   return options;
 }
 
-absl::Status MakeAlone(Node* node) {
+absl::Status MakeAlone(StoppedNode* node) {
   RETURN_IF_ERROR(CheckCopies(*node));
   const ClusterMember self = Self(*node);
   if (!node->identity().recovery.has_value()) {
@@ -181,7 +181,7 @@ absl::Status MakeAlone(Node* node) {
   return node->data->EndRecovery();
 }
 
-std::string WhatNext(const Node& node, const std::string& path) {
+std::string WhatNext(const StoppedNode& node, const std::string& path) {
   const uint64_t id = node.identity().node.value();
   return absl::StrCat(
       "node ", id, " is the only member of the new cluster ", node.identity().cluster.cluster_id,
@@ -196,9 +196,9 @@ std::string WhatNext(const Node& node, const std::string& path) {
 
 absl::Status Run(const RecoverConfig& config) {
   const bool json = config.format == RecoverConfig::Format::kJson;
-  ASSIGN_OR_RETURN(Node node, Open(config.data_dir));
+  ASSIGN_OR_RETURN(StoppedNode node, Open(config.data_dir));
   if (!json) PrintText(node);
-  nlohmann::json told = json ? ToJson(node) : nlohmann::json();
+  nlohmann::json told = json ? RecoveryJson(node) : nlohmann::json();
   if (config.action == RecoverConfig::Action::kRecover) {
     if (IsAlone(node)) {
       if (!json) std::printf("Nothing to do: this node is already the only member.\n");

@@ -363,7 +363,7 @@ void ServeCluster(const ServeConfig& config, ServedNode* node) {
                            .disk_free_bytes_min = config.disk_free_bytes_min});
 }
 
-absl::Status OpenStores(ServedNode* node) {
+absl::Status OpenNodeStores(ServedNode* node) {
   ASSIGN_OR_RETURN(std::unique_ptr<LogStore> log,
                    SegmentLogStore::Open(&PosixFileSystem(), node->data->log_path(), {}));
   node->log = std::make_unique<TimedLogStore>(std::move(log));
@@ -375,7 +375,7 @@ absl::Status OpenStores(ServedNode* node) {
   return absl::OkStatus();
 }
 
-absl::Status Start(const ServeConfig& config, StopReasons* reasons, ServedNode* node) {
+absl::Status StartServing(const ServeConfig& config, StopReasons* reasons, ServedNode* node) {
   RETURN_IF_ERROR(OpenTls(config, node));
   node->tls->Watch();
   reasons->OnReload([tls = node->tls.get()] {
@@ -387,7 +387,7 @@ absl::Status Start(const ServeConfig& config, StopReasons* reasons, ServedNode* 
   const Identity& identity = node->data->identity();
   // Until it serves, nothing has to be answered or handed over.
   const StopWhileStarting stop_while_starting;
-  RETURN_IF_ERROR(OpenStores(node));
+  RETURN_IF_ERROR(OpenNodeStores(node));
   node->clock = std::make_unique<ClockKeeper>(node->data.get());
   NodeEngine::Options engine = EngineOptions(config, identity);
   engine.clock = node->clock->clock();
@@ -507,7 +507,7 @@ int Serve(const ServeConfig& config) {
   MemoryTrimmer trimmer;
   auto node = std::make_unique<ServedNode>();
   LimitConnections(config, node.get());
-  if (absl::Status status = Start(config, &reasons, node.get()); !status.ok()) {
+  if (absl::Status status = StartServing(config, &reasons, node.get()); !status.ok()) {
     if (absl::IsCancelled(status)) {
       spdlog::info("stopped: {}", std::string(status.message()));
       spdlog::shutdown();
