@@ -31,7 +31,7 @@ MachineDriver::Options DriverOptions(uint64_t seed) {
 }
 
 TEST(AnyCommand, LeavesTheMachineWhole) {
-  constexpr int kRounds = 300;
+  constexpr int kRounds = 400;
   uint64_t granted = 0;
   for (uint64_t seed = 1; seed <= 40; ++seed) {
     SCOPED_TRACE(seed);

@@ -119,6 +119,7 @@ TEST(BulkWork, WaitsForTheFlushWhileSmallCommandsGoOn) {
   EXPECT_EQ(ReadyIn(&node, "later"), 128u) << "one step";
   node.Flush();
   EXPECT_EQ(Answered(bulk), 2);
+  node.Flush();  // the second video has used up the room again
   EXPECT_EQ(ReadyIn(&node, "later"), 1500u);
 }
 
