@@ -30,6 +30,7 @@ class LimitsTest(WireTest):
 
     def test_the_window_stays_closed_while_the_handler_does_not_read(self) -> None:
         stream = self.wire.open(WATCH, framed(b""))
+        self.wire.until(lambda: self.wire.replies[stream].messages)
         self.wire.write(stream, bytes(self.wire.room(stream)))
         self.wire.sync()
         self.assertEqual(self.wire.room(stream), 0)
