@@ -2,10 +2,26 @@
 
 #include <cstdio>
 
+#include "absl/strings/match.h"
 #include "base/printable.h"
 #include "client/endpoint_list.h"
 
 namespace holdfast {
+namespace {
+
+// gRPC reports a disagreement about TLS only as a broken connection.
+void HintAtTls(const absl::Status& status, const ClientCredentials& credentials) {
+  const auto says = [&status](const char* text) {
+    return absl::StrContains(status.message(), text);
+  };
+  if (UsesTls(credentials)) {
+    if (says("wrong version number")) std::fputs("holdfast: the port does not use TLS\n", stderr);
+  } else if (says("Socket closed") || says("Connection reset")) {
+    std::fputs("holdfast: the port may require TLS: add --ca FILE or --tls\n", stderr);
+  }
+}
+
+}  // namespace
 
 void CliContext::AddFlags(CLI::App* app) {
   app->add_option("--endpoint", endpoint_,
@@ -57,6 +73,9 @@ Client& CliContext::client() {
 
 void CliContext::Fail(const absl::Status& status) {
   if (credentials_unusable_) return;
+  if (absl::IsUnimplemented(status) && status.message().empty()) {
+    return Fail(absl::UnimplementedError("the node's version does not support this command"));
+  }
   const bool unreachable =
       absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status) || absl::IsUnknown(status);
   const std::string reason = DetailsOf(status).reason;
@@ -68,6 +87,7 @@ void CliContext::Fail(const absl::Status& status) {
                  "holdfast: no answer from %s. Is a node running there? Set its address with "
                  "--endpoint or HOLDFAST_ENDPOINT\n",
                  Printable(endpoint_).c_str());
+    if (client_ != nullptr) HintAtTls(status, client_->options().credentials);
   }
   if (absl::IsUnauthenticated(status)) {
     std::fprintf(stderr, "holdfast: pass a valid token with --token-file or HOLDFAST_TOKEN\n");

@@ -133,6 +133,12 @@ void ListQueues(CliContext* context, const QueueArguments& arguments) {
     const bool first = request.page_token().empty();
     const auto response = context->Call(&v1::Holdfast::Stub::ListQueues, request);
     if (!response.has_value()) return;
+    // An older node ignores unknown fields, and would list every queue.
+    const bool is_ranked = !arguments.order.empty() || !arguments.search.empty();
+    if (is_ranked && response->queues_size() > 0 && response->matching_queues() == 0) {
+      return context->Fail(
+          absl::UnimplementedError("the node's version does not support --order or --search"));
+    }
     if (first && !context->json()) {
       std::printf("%-32s %12s %12s %12s %12s\n", "QUEUE", "READY", "DELAYED", "RESERVED", "BURIED");
     }
