@@ -70,7 +70,7 @@ class Node:
         def read() -> str:
             self._test.assertIsNone(self.process.poll(), self.log.read_text())
             return self._ports.read_text() if self._ports.exists() else ""
-        return json.loads(wait_for(read))
+        return dict(json.loads(wait_for(read)))
 
     def send(self, data: bytes, protocol: str = "http") -> socket.socket:
         """Opens a connection and sends the bytes."""

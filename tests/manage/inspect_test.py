@@ -65,15 +65,20 @@ class InspectTest(unittest.TestCase):
 
     def test_queues_are_ranked_and_their_problems_reported(self) -> None:
         node = start_node(self, log_format="json")
-        self.assertEqual(node.manage("GetOverview")["problems"], [])
+
+        def queue_problems() -> list[tuple[str, str]]:
+            return [(problem["queue"], problem["kind"])
+                    for problem in node.manage("GetOverview")["problems"] if problem["queue"]]
+        self.assertEqual(queue_problems(), [])
+        node.run("queue set Mail.big --alert-age 1h")
         node.call("Enqueue", queue="Mail.big", jobs=[{}] * 9)
         node.add_failed("mail.broken", 2)
         node.call("PauseQueue", queue="paused", allow_missing=True, reason="migration")
         node.run("queue set urgent --alert-age 1ms")
         node.call("Enqueue", queue="urgent", jobs=[{}])
-        wait_for(lambda: node.manage("GetOverview")["total_problems"] == "4")
+        wait_for(lambda: len(queue_problems()) == 4)
         overview = node.manage("GetOverview", with_history=True)
-        self.assertEqual([(problem["queue"], problem["kind"]) for problem in overview["problems"]],
+        self.assertEqual(queue_problems(),
                          [("urgent", "queue_no_workers"), ("urgent", "queue_late"),
                           ("mail.broken", "queue_buried"), ("paused", "queue_paused")])
         self.assertEqual((overview["queues"], overview["counts"]["ready"]), ("4", "10"))

@@ -51,7 +51,7 @@ class TasksTest(unittest.TestCase):
 
     def test_move_waits_for_room_and_survives_a_restart(self) -> None:
         node = start_node(self)
-        node.add_failed("q", 10, "broken", priority=7, attributes={"k": "v"}, ttl="900s")
+        ids = node.add_failed("q", 10, "broken", priority=7, attributes={"k": "v"}, ttl="900s")
         node.run("queue set target --max-jobs 4")
         task = node.start_task("MOVE", "q", target_queue="target")
         wait_for(lambda: "max_jobs" in node.task(task)["error"])
@@ -64,6 +64,9 @@ class TasksTest(unittest.TestCase):
             [(job["body"], job["priority"], job["attributes"], "expire_time" in job)
              for job in node.jobs("target", READY, view="JOB_VIEW_FULL")],
             [(encode(i), 7, {"k": "v"}, True) for i in range(10)])
+        # A repeated batch would send this key.
+        repeat = node.run_json(f"enqueue target x --dedup-key move-{task}-{ids[0]}")
+        self.assertTrue(repeat[0]["deduplicated"])
 
     def test_rate_is_limited_and_cancelling_stops_the_task(self) -> None:
         node = start_node(self)
