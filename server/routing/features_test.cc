@@ -70,6 +70,17 @@ TEST_F(Features, OlderLevelRefusesFeaturesAndDropsExtras) {
   EXPECT_FALSE(HasLevel5Fields(Ask(QueueQuery{"q"}).queues.at(0)));
 }
 
+TEST(NewLevel, CommandFollowsARaiseThatIsNotCommittedYet) {
+  TestNode node({.commits = ScriptedLog::Commits::kByHand});
+  node.Start();
+  node.OnLoop([&] { node.shard().RaiseTo(kNewestLevel); });
+  const auto put = node.Execute(PutScheduleCommand{"q", "s"});
+  node.events().RunUntilIdle();
+  node.Commit();
+  EXPECT_TRUE(node.Await(put).status.ok()) << put->status;
+  EXPECT_EQ(node.shard().machine().level(), kNewestLevel);
+}
+
 TEST_F(Features, WaitingReservesGetJobsAtTheRate) {
   RaiseTo(kNewestLevel);
   LimitTo({130, 1, LogDuration::Seconds(1)});

@@ -79,7 +79,8 @@ void LeaderCommands::RaiseTo(FeatureLevel level) { wanted_level_ = std::max(want
 
 absl::Status LeaderCommands::CheckLevel(std::string_view command) const {
   const FeatureLevel needed = LevelOf(command);
-  const FeatureLevel has = machine_->level();
+  // A pending raise counts: it precedes the command in this term's log.
+  const FeatureLevel has = std::max(machine_->level(), wanted_level_);
   if (needed <= has) return absl::OkStatus();
   return absl::UnimplementedError(absl::StrCat(
       "this needs feature level ", needed.value(), ", but the cluster has level ", has.value(),
