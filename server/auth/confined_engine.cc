@@ -15,6 +15,10 @@
 namespace holdfast::auth {
 namespace {
 
+// A refused settlement makes a finished job run again. So settlements may run into debt, which
+// holds back the stream's next jobs.
+constexpr absl::Duration kSettlementBurst = absl::Minutes(1);
+
 // All nodes must derive the same digest, or a retry at another node would be executed again.
 RequestIdentity RequestOfCaller(RequestIdentity request, const Caller& caller) {
   if (!request.has_digest()) return request;
@@ -51,7 +55,8 @@ void ConfinedEngine::Execute(const Command& command, ExecuteDone done) {
     // DeliveryOf is its own inverse.
     confined.request = DeliveryOf(RequestOfCaller(DeliveryOf(command.request), caller()));
   } else {
-    if (const auto excess = MeterStream()) return std::move(done)(Refuse(*excess, ""));
+    if (const auto excess = MeterStream(kSettlementBurst))
+      return std::move(done)(Refuse(*excess, ""));
     confined.request = RequestOfCaller(command.request, caller());
     confined.scope = options_.scope;
   }
@@ -62,8 +67,8 @@ ReserveId ConfinedEngine::Reserve(ReserveRequest request, ExecuteDone done) {
   Usage::Seat seat;
   const bool needs_seat =
       !options_.is_work_stream && request.wait > absl::ZeroDuration() && !request.give_back;
-  if (const auto excess =
-          needs_seat ? caller().usage().TakeWaiter(caller().limits(), &seat) : MeterStream()) {
+  if (const auto excess = needs_seat ? caller().usage().TakeWaiter(caller().limits(), &seat)
+                                     : MeterStream(absl::Seconds(1))) {
     std::move(done)(Refuse(*excess, request.queues.front()));
     return ReserveId();
   }
@@ -95,9 +100,9 @@ void ConfinedEngine::Ask(Query query, QueryDone done) {
   });
 }
 
-std::optional<Excess> ConfinedEngine::MeterStream() const {
+std::optional<Excess> ConfinedEngine::MeterStream(absl::Duration burst) const {
   if (!options_.is_work_stream || !caller().limits().limits_rate()) return std::nullopt;
-  return caller().usage().TakeCall(caller().limits(), 0, MonotonicTime::Now());
+  return caller().usage().TakeCall(caller().limits(), 0, MonotonicTime::Now(), burst);
 }
 
 ExecuteResult ConfinedEngine::Refuse(const Excess& excess, std::string_view queue) const {

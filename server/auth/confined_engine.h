@@ -4,6 +4,7 @@
 //   jobs named by id or lease   are not found unless their queue is in scope
 //   lists of queues             hold only those that the identity may inspect
 //   request ids                 are separate for each identity, so a replay reveals no other's jobs
+//                               (an enqueue's id belongs to its queue instead)
 //   stored jobs and waiting     count towards the identity's limits
 //
 // Thread-safety: thread-safe, except set_scope. Ownership: callbacks may outlive it.
@@ -54,7 +55,7 @@ class ConfinedEngine final : public Engine {
 
  private:
   const Caller& caller() const { return *options_.login->caller; }
-  std::optional<Excess> MeterStream() const;
+  std::optional<Excess> MeterStream(absl::Duration burst) const;
   ExecuteResult Refuse(const Excess& excess, std::string_view queue) const;
 
   Options options_;

@@ -29,6 +29,7 @@ bool FindCatalogCaller(const TokenIndex::Callers& callers, const std::string& ke
 }  // namespace
 
 std::string_view BearerOf(std::string_view authorization) {
+  if (authorization.starts_with(kSecretPrefix)) return authorization;  // "Bearer" was forgotten
   const absl::string_view value(authorization.data(), authorization.size());
   if (!absl::StartsWithIgnoreCase(value, "Bearer ")) return {};
   const absl::string_view secret = absl::StripAsciiWhitespace(value.substr(value.find(' ')));
@@ -138,15 +139,17 @@ std::optional<Failure> Gatekeeper::Admit(const Login& login, const Rule& rule,
     const bool needs_queues = rule.permission.has_value() && IsForQueues(*rule.permission);
     if (needs_queues || !caller.May(Permission::kMonitor)) return refuse(TokensUnconfirmed());
   }
-  if (rule.permission.has_value()) {
-    for (const std::string_view queue : queues) {
-      std::optional<Failure> failure = caller.Check(*rule.permission, queue);
-      if (!failure && rule.Has(kAlsoEnqueues)) failure = caller.Check(Permission::kEnqueue, queue);
-      if (failure) return refuse(*failure, queue);
-    }
+  for (const std::string_view queue : queues) {
+    std::optional<Failure> failure =
+        caller.Check(rule.permission.value_or(Permission::kInspect), queue);
+    if (!failure && rule.Has(kAlsoEnqueues)) failure = caller.Check(Permission::kEnqueue, queue);
+    if (failure) return refuse(*failure, queue);
+  }
+  const bool manages = rule.Has(kOrManage) && caller.permissions().MayAny(Permission::kManage);
+  if (rule.permission.has_value() && !manages) {
     if (const auto failure = caller.CheckAny(*rule.permission)) return refuse(*failure);
   }
-  // After the subscription, the ConfinedEngine meters a Work stream.
+  // A Work stream counts once, for its subscription. The ConfinedEngine meters the rest.
   if (!caller.limits().limits_rate() || (rule.Has(kWorkStream) && queues.empty()))
     return std::nullopt;
   if (const auto excess = caller.usage().TakeCall(caller.limits(), bytes, MonotonicTime::Now()))

@@ -20,6 +20,8 @@ namespace holdfast::auth {
 namespace {
 
 constexpr size_t kRsaBitsMin = 2048;
+// Bounds the work that a forged JWT can cause.
+constexpr size_t kJwtKeysTriedMax = 3;
 constexpr size_t kJwtSubjectBytesMax = 255;
 // The provider's clock may be ahead of the node's.
 constexpr absl::Duration kJwtClockSkew = absl::Minutes(1);
@@ -156,7 +158,7 @@ absl::StatusOr<JwtVerifier> JwtVerifier::Create(const AuthOptions& options,
   const nlohmann::json file = ParseJoseJson(keys);
   if (!file.is_object()) {
     return absl::InvalidArgumentError(
-        "it is not a JSON Web Key Set. Save the JSON document at the provider's jwks_uri");
+        "it is not a valid JSON object. Save the key set at the provider's jwks_uri");
   }
   JwtVerifier verifier;
   verifier.options_ = options;
@@ -210,9 +212,11 @@ absl::StatusOr<JwtClaims> JwtVerifier::Verify(std::string_view jwt, absl::Time n
   if (header.contains("crit")) return JwtRefusal("needs an unsupported extension (crit)");
   const std::string id = JoseText(header, "kid");
   const std::string algorithm = JoseText(header, "alg");
+  size_t tried = 0;
   for (const std::shared_ptr<const Key>& key : keys_) {
     if (!id.empty() && !key->id.empty() && id != key->id) continue;
     if (std::count(key->algorithms.begin(), key->algorithms.end(), algorithm) == 0) continue;
+    if (++tried > kJwtKeysTriedMax) return JwtRefusal("must name its key (kid)");
     if (!JwtIsSignedBy(jwt, key->jwk.get())) continue;
     ASSIGN_OR_RETURN(JwtClaims claims, ReadClaims(parts[1], now));
     claims.key_digest = key->digest;

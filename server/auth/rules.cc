@@ -31,7 +31,7 @@ constexpr Rule kAccessRules[] = {
     {"/holdfast.v1.Holdfast/DeleteQueue", Permission::kManage, "name"},
     {"/holdfast.v1.Holdfast/UpdateQueueDefaults", Permission::kAdmin},
 
-    {"/holdfast.manage.v1.Manage/GetOverview", kNoPermission},
+    {"/holdfast.manage.v1.Manage/GetOverview", kNoPermission, "queue"},
     {"/holdfast.manage.v1.Manage/ListWorkers", Permission::kInspect, "queue"},
     {"/holdfast.manage.v1.Manage/GroupFailures", Permission::kInspect, "queue"},
     {"/holdfast.manage.v1.Manage/CountJobs", Permission::kInspect, "queue"},
@@ -84,7 +84,7 @@ constexpr Rule kAccessRules[] = {
     {"beanstalkd release", Permission::kWork},
     {"beanstalkd bury", Permission::kWork},
     {"beanstalkd touch", Permission::kWork},
-    {"beanstalkd delete", kNoPermission},     // confined to work and manage
+    {"beanstalkd delete", Permission::kWork, "", kOrManage},
     {"beanstalkd stats-job", kNoPermission},  // confined to work and inspect
     {"beanstalkd list-tubes", kNoPermission},
     {"beanstalkd peek", Permission::kInspect},

@@ -21,12 +21,14 @@ enum RuleTrait : uint8_t {
   kAlsoEnqueues = 1 << 3,  // needs `enqueue` for its queue, too
   kUnaudited = 1 << 4,     // a further step of an audited action
   kTokens = 1 << 5,        // audited for anonymous callers, too
+  kOrManage = 1 << 6,      // `manage` is as good as its permission
 };
 
 struct Rule {
   // A gRPC method's path, an HTTP path, or "beanstalkd" and a command.
   std::string_view action;
-  // nullopt: every identity may call it, and the handler filters the answer.
+  // nullopt: every identity may call it, and the handler filters the answer. A queue that the
+  // request names still needs `inspect`.
   std::optional<Permission> permission = std::nullopt;
   // The request's field that names queues, with a dot for a nested one. Without a name there, the
   // permission for any queue admits the request, and the ConfinedEngine or the handler limits it.

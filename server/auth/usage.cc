@@ -30,9 +30,10 @@ std::optional<Excess> Usage::TakeSeat(std::atomic<uint64_t>* taken, Excess exces
   return std::nullopt;
 }
 
-std::optional<Excess> Usage::TakeCall(const Limits& limits, uint64_t bytes, MonotonicTime now) {
+std::optional<Excess> Usage::TakeCall(const Limits& limits, uint64_t bytes, MonotonicTime now,
+                                      absl::Duration burst) {
   if (!limits.limits_rate()) return std::nullopt;
-  const MonotonicTime burst_end = now + absl::Seconds(1);
+  const MonotonicTime burst_end = now + burst;
   const auto wait_for = [burst_end](MonotonicTime paid) {
     return absl::Ceil(paid - burst_end, absl::Milliseconds(1));
   };

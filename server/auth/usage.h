@@ -51,8 +51,9 @@ class Usage : public std::enable_shared_from_this<Usage> {
 
   std::optional<Excess> TakeConnection(const Limits& limits, Seat* seat);
   std::optional<Excess> TakeWaiter(const Limits& limits, Seat* seat);
-  // Allows a burst of one second's worth. A larger request passes, and delays the next ones.
-  std::optional<Excess> TakeCall(const Limits& limits, uint64_t bytes, MonotonicTime now);
+  // Allows `burst`'s worth at once. A larger request passes, and delays the next ones.
+  std::optional<Excess> TakeCall(const Limits& limits, uint64_t bytes, MonotonicTime now,
+                                 absl::Duration burst = absl::Seconds(1));
 
   // Stored jobs are those of the last survey, plus those that this node has admitted since.
   // Follow each admission with EndEnqueue, whatever the outcome.

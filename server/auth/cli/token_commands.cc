@@ -127,17 +127,22 @@ absl::Status RunTokenList(const TokenArguments& /*arguments*/, Client* client,
                           CliContext* context) {
   std::vector<std::vector<std::string>> rows = {
       {"NAME", "ALLOW", "CERTIFICATE", "EXPIRES", "LAST USED", "LIMITS"}};
+  nlohmann::json list = nlohmann::json::array();
   auth::v1::ListTokensRequest request;
   do {
     ASSIGN_OR_RETURN(const auto page,
                      CallTokens<auth::v1::ListTokensResponse>(client, "ListTokens", request));
     for (const auth::v1::Token& token : page.tokens()) {
-      if (context->json()) context->PrintJson(TokenJson(token));
+      list.push_back(TokenJson(token));
       rows.push_back(TokenRow(token));
     }
     request.set_page_token(page.next_page_token());
   } while (!request.page_token().empty());
-  if (!context->json()) std::fputs(TableText(rows).c_str(), stdout);
+  if (context->json()) {
+    context->PrintJson(list);
+  } else {
+    std::fputs(TableText(rows).c_str(), stdout);
+  }
   return absl::OkStatus();
 }
 

@@ -130,6 +130,15 @@ ConnectionAccess::Verdict ConnectionAccess::Admit(const Request& request,
     return refusal.empty() ? Verdict{.reply = "INSERTED 0"}
                            : Verdict{.reply = refusal, .closes = true};
   }
+  // A login that comes too late must not become a job that workers can read.
+  if (identity_ != nullptr && request.body.starts_with("oauth hf_")) {
+    const Failure failure = node_->gatekeeper->Refuse(
+        {.identity = identity_->login->caller->name(),
+         .peer = identity_->login->peer,
+         .action = "beanstalkd put"},
+        auth::Refusal(Trouble::kNotPermitted, "Only the first put of a connection can log in."));
+    return {.reply = failure.answer->beanstalkd};
+  }
   if (!is_identified_) {
     if (const std::string_view refusal = LogIn("", verb); !refusal.empty())
       return {.reply = refusal};
