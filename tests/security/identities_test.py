@@ -49,6 +49,7 @@ class Identities(InFolder):
                       node.post(admin, "Tokens/CreateToken", name="ops", allow=["admin"])[1])
         beanstalk = node.beanstalk(admin)
         self.assertEqual(beanstalk.put(f"oauth {admin}"), "INSERTED 0")
+        self.assertEqual(beanstalk.put(f"oauth {token}"), "NOT_PERMITTED")
         beanstalk.send(f"auth {token}")
         self.assertNotIn(token, node.cli(f"token revoke {token}", 1, admin))
         node.add_job("a")
@@ -59,6 +60,7 @@ class Identities(InFolder):
         self.assertEqual(client.code("PurgeQueue", queue="a"), UNKNOWN)
         wait_for(lambda: "last_use_time" in node.admin.call("Tokens/ListTokens")["tokens"][1])
         self.assertRegex(node.cli("token list", token=admin), "ops +manage:a .*stored_bytes=1024")
+        self.assertEqual(len(json.loads(node.cli("token list --format json", token=admin))), 2)
         node.cli("backup create backup", token=admin)
         wait_for(lambda: b"BeginBackup" in read("audit"))
         records = [json.loads(line) for line in read("audit").splitlines()]

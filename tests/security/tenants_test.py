@@ -5,7 +5,7 @@ from typing import Any
 
 from tests.http.http_node import wait_for
 from tests.security.secured import SecuredNode, end_of
-from tests.tls.tls_node import InFolder
+from tests.tls.tls_node import InFolder, trusting
 
 EXHAUSTED = "RESOURCE_EXHAUSTED"
 
@@ -39,6 +39,8 @@ class Tenants(InFolder):
         send({"sequence": 2, "queue": "c", "jobs": [{}]})
         self.assertEqual(first(responses, "acknowledgements")[0]["error"]["code"], 5)
         self.assertEqual(client.code("Reserve", queues=["a.1", "c"]), "NOT_FOUND")
+        self.assertEqual(client.code("Peek", next={"queue": "a.1", "state": "JOB_STATE_READY"}),
+                         "PERMISSION_DENIED")
 
         node.add_job("default")
         beanstalk = node.beanstalk(token)
@@ -104,6 +106,23 @@ class Tenants(InFolder):
         self.assertEqual(beanstalk.put("x" * 600), "OUT_OF_MEMORY")
         node.admin.call("PurgeQueue", queue="stored_bytes")
         wait_for(lambda: beanstalk.put("x" * 600).startswith("INSERTED"))
+
+    def test_certificate_identifies_http_and_beanstalkd_clients(self) -> None:
+        self.node.token("mailer", "enqueue:default", certificate_name="app")
+        self.node.client = trusting(identity="certs/client-app")
+        self.assertIn("mailer", self.node.request("GET", "/v1/Tokens/GetIdentity")[1])
+        beanstalk = self.node.beanstalk(certificate="certs/client-app")
+        self.assertRegex(beanstalk.put("x"), "INSERTED [1-9]")
+        self.assertEqual(beanstalk.send("stats"), "NOT_PERMITTED")
+
+    def test_stream_over_its_rate_still_settles_its_jobs(self) -> None:
+        self.node.admin.call("Enqueue", queue="a", jobs=[{}] * 10)
+        client = self.node.grpc(self.node.token("a", "work:a", limits={"calls_per_second": 1}))
+        send, responses = client.stream("Work", subscribe={"queues": ["a"], "credits": 10})
+        for number, job in enumerate(first(responses, "jobs"), 1):
+            send({"settlements": [{"sequence": number, "delete_jobs": {"leases": [job["lease"]]}}]})
+            self.assertNotIn("error", str(first(responses, "results")))
+        self.assertEqual(client.code("Tokens/GetIdentity"), EXHAUSTED)
 
     def test_connections_and_waiting_workers_are_limited_and_come_back(self) -> None:
         node = self.node

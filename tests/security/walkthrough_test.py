@@ -27,9 +27,12 @@ def install_packages(root: pathlib.Path) -> None:
     (root / "node_modules").mkdir()
     (root / "node_modules/holdfast").symlink_to(root / "client/node")
     shutil.copytree("client/python/holdfast_queue", root / "holdfast_queue")
-    protos = [*root.glob("proto/holdfast/**/*.proto"), *root.glob("proto/google/rpc/*.proto")]
-    subprocess.run(["protoc", f"-I{root}/proto", "--include_imports",
-                    f"-o{root}/holdfast_queue/protocol.binpb", *protos], check=True)
+    protos = root.glob("proto/holdfast/**/*.proto")
+    subprocess.run(["protoc", f"-I{root}/proto", f"-o{root}/holdfast_queue/protocol.binpb",
+                    *protos], check=True)
+    # This stands in for googleapis-common-protos, so the test needs no network.
+    subprocess.run(["protoc", f"-I{root}/proto", f"--python_out={root}",
+                    *root.glob("proto/google/rpc/*.proto")], check=True)
     (root / "holdfast").symlink_to(HOLDFAST)
     (root / "python3").symlink_to("/usr/bin/python3")
 
@@ -55,7 +58,8 @@ class Walkthrough(unittest.TestCase):
         with (root / "output").open("w") as output:
             shell = subprocess.Popen(
                 ["bash", "-euo", "pipefail", "-c", script], cwd=root, stdout=output,
-                env={"PATH": f"{root}:{os.environ['PATH']}"}, start_new_session=True)
+                env={"PATH": f"{root}:{os.environ['PATH']}", "PYTHONPATH": str(root)},
+                start_new_session=True)
         self.addCleanup(os.killpg, shell.pid, signal.SIGKILL)
         self.assertEqual(shell.wait(2 * PATIENCE_S), 0)
         printed = (root / "output").read_text()
