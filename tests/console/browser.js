@@ -35,6 +35,11 @@ export class Visitor {
    * @type {string[]}
    */
   errors = [];
+  /**
+   * Every notice so far, because they fade.
+   * @type {string[]}
+   */
+  #notices = [];
 
   /**
    * @param {Browser} browser
@@ -48,7 +53,20 @@ export class Visitor {
       ...options,
     });
     context.setDefaultTimeout(PATIENCE_MS);
-    return new Visitor(await context.newPage(), url);
+    const visitor = new Visitor(await context.newPage(), url);
+    await context.exposeFunction('record', (/** @type {string} */ text) =>
+      visitor.#notices.push(text),
+    );
+    await context.addInitScript(() =>
+      addEventListener('DOMContentLoaded', () => {
+        const notices = document.getElementById('notices');
+        const observer = new MutationObserver(() =>
+          Reflect.get(window, 'record')(notices?.textContent),
+        );
+        if (notices) observer.observe(notices, { childList: true });
+      }),
+    );
+    return visitor;
   }
 
   /**
@@ -130,6 +148,11 @@ export class Visitor {
    */
   sees(text, within = this.page) {
     return within.getByText(text).filter({ visible: true }).first().waitFor();
+  }
+
+  /** @param {string} text */
+  notified(text) {
+    return until(() => this.#notices.some((notice) => notice.includes(text)));
   }
 
   /** @param {string} text */

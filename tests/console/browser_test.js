@@ -29,7 +29,7 @@ async function overviewLinksToProblems() {
   await user.click('See queue');
   await user.sees(/provider is down \(ends in [12]h/, page.locator('h1'));
   await user.click('Resume');
-  await user.sees(`Resumed ${queue}`);
+  await user.notified(`Resumed ${queue}`);
   assert.equal((await server.call('Holdfast/GetQueue', { name: queue })).paused, false);
 }
 
@@ -42,7 +42,7 @@ async function retryOfAGroupSparesLaterJobs() {
   await server.fail('mail', ['later'], { type: 'Timeout', message: 'no answer after 32 s' });
   await user.click('Retry', user.row('Timeout'));
   await user.confirm('Retry 3 jobs of mail');
-  await user.sees('Task done. Retried 3 jobs');
+  await user.notified('Task done. Retried 3 jobs');
   assert.deepEqual(await server.counts('mail'), { ready: 3, buried: 2 });
   await user.click('1', user.row('BadAddress'));
   await user.sees(/^1 job of/);
@@ -65,7 +65,7 @@ async function actionsTouchOnlyTheirJobs() {
   await user.click('Move 1 selected');
   await user.fill({ 'Target queue': 'parked' });
   await user.confirm('Move 1 job of billing');
-  await user.sees('Task done. Moved 1 job');
+  await user.notified('Task done. Moved 1 job');
   assert.deepEqual(await server.counts('parked'), { ready: 1, buried: 0 });
 
   await user.fill({ 'Body contains': "it's" });
@@ -85,7 +85,7 @@ async function taskSurvivesACrash() {
   await user.click('Next page →');
   await user.sees('First page');
   await user.click('Delete all buried');
-  await user.fill({ 'Jobs per second': '1' });
+  await user.fill({ 'Jobs per second': '1', "Type the queue's name to confirm": 'slow' });
   await user.confirm('Delete 1,000 jobs of slow');
   await user.open('tasks');
   await server.kill();
@@ -167,7 +167,7 @@ async function optionsHoldsAndPurge() {
   await user.sees('does not match');
   await user.fill({ "Type the queue's name to confirm": name });
   await user.confirm('Purge hooks (2 jobs)');
-  await user.sees('Purged 2 jobs');
+  await user.notified('Purged 2 jobs');
 }
 
 async function repeatNamesTheExistingJob() {
@@ -180,7 +180,7 @@ async function repeatNamesTheExistingJob() {
   await user.fill({ 'Dedup key': 'k' });
   await user.field('Unique').selectOption('Until it is done');
   await user.confirm('Enqueue job');
-  await user.sees(`Job ${id} already has this key`);
+  await user.notified(`Job ${id} already has this key`);
 }
 
 async function scheduleLifeCycle() {

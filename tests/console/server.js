@@ -52,9 +52,13 @@ export class Server {
       `--listen-http=${this.ports.http}`,
       '--listen-beanstalk=none',
     ];
-    const child = spawn(BINARY, ['serve', `--data-dir=${this.folder}`, ...listeners, ...flags], {
-      env: {},
-    });
+    const child = spawn(
+      BINARY,
+      ['serve', `--data-dir=${this.folder}`, '--min-free-bytes=64MiB', ...listeners, ...flags],
+      {
+        env: {},
+      },
+    );
     this.#process = child;
     let log = '';
     child.stderr.on('data', (text) => (log += text));

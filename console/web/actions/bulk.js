@@ -118,6 +118,7 @@ export function bulk(verb, selection, onStart) {
     ],
     confirm: capitalize(verb),
     danger: verb === 'delete',
+    queueToType: verb === 'delete' && !scope ? queue : undefined,
     command: (values) => command(verb, selection, values),
     async action({ target, rate }, request_id) {
       const spec = {

@@ -74,15 +74,12 @@ async function askByName(name, { title, effect, command, action }) {
         {},
         `This deletes every job, including those that workers hold and those that arrive before you confirm. ${effect} You cannot undo this.`,
       ),
-      field("Type the queue's name to confirm", 'typed', { required: true }),
     ],
     confirm: `${title} (${plural(jobs, 'job')})`,
     danger: true,
     command: () => command,
-    action({ typed }, requestId) {
-      if (typed.trim() !== name) throw new Error(`The name does not match "${name}".`);
-      return action(requestId);
-    },
+    queueToType: name,
+    action: (_, requestId) => action(requestId),
   });
 }
 

@@ -1,6 +1,6 @@
 // Creates, edits, runs, pauses and deletes a schedule (docs/schedules.md).
 
-import { call, ignoring, messageOf } from '../lib/api.js';
+import { call, ignoring, messageOf, newRequestId, outcomeUnknown } from '../lib/api.js';
 import { bodyText, decodeBody, encodeBody } from '../lib/body.js';
 import { box, h, show } from '../lib/dom.js';
 import { exactSpan, parseDuration } from '../lib/format.js';
@@ -29,7 +29,8 @@ export function timingText(timing) {
 
 /** @param {Values} values */
 function toTiming({ when, zone }) {
-  const [, interval] = /^(?:every\s*)?((?:[\d.]+\s*(?:ms|[smhd])\s*)+)$/i.exec(when.trim()) ?? [];
+  const [, interval] =
+    /^(?:every\s*)?((?:\d+(?:\.\d+)?\s*(?:ms|[smhd])\s*)+)$/i.exec(when.trim()) ?? [];
   return interval
     ? { every: parseDuration(interval) }
     : { cron: when.trim(), time_zone: zone.trim() };
@@ -52,8 +53,9 @@ function previewWhileTyping(form, preview) {
   async function update() {
     const timing = toTiming(valuesOf(form));
     const key = JSON.stringify(timing);
-    if (key === shown || timing.cron === '') return;
+    if (key === shown) return;
     shown = key;
+    if (timing.cron === '') return show(preview, note('Enter a timing to see the next runs.'));
     const content = await call('Schedules/PreviewSchedule', { timing }).then(
       ({ ticks }) => tickList(ticks),
       (error) => box('bad', messageOf(error)),
@@ -107,7 +109,7 @@ function fields({ queue, name, timing, job, missed, no_overlap }) {
  * @param {Partial<Api.Schedule>} schedule
  */
 export function editSchedule(schedule) {
-  const preview = box('preview', note('Enter a timing to see the next runs.'));
+  const preview = box('preview');
   const form = ask({
     title: schedule.name ? `Edit ${schedule.name}` : 'New schedule',
     content: [fields(schedule), h('h3', {}, 'Next runs'), preview],
@@ -137,15 +139,33 @@ export function editSchedule(schedule) {
   previewWhileTyping(form, preview);
 }
 
+/**
+ * The last run whose answer was lost. Another click repeats it instead of adding a second job.
+ * @type {{queue: string, name: string, request_id: string} | undefined}
+ */
+let unanswered;
+
+/**
+ * @param {string} queue
+ * @param {string} name
+ */
+async function runNow(queue, name) {
+  const request =
+    unanswered?.queue === queue && unanswered.name === name
+      ? unanswered
+      : { queue, name, request_id: newRequestId() };
+  unanswered = undefined;
+  const { job_id, skipped } = await call('Schedules/RunSchedule', request).catch((error) => {
+    if (outcomeUnknown(error)) unanswered = request;
+    throw error;
+  });
+  notify(skipped ? `Skipped, because job ${job_id} already exists.` : `Enqueued job ${job_id}.`);
+}
+
 /** @param {Api.Schedule} schedule */
 export function scheduleButtons({ queue, name, paused }) {
   return [
-    button('Run now', async () => {
-      const { job_id, skipped } = await call('Schedules/RunSchedule', { queue, name });
-      notify(
-        skipped ? `Skipped, because job ${job_id} already exists.` : `Enqueued job ${job_id}.`,
-      );
-    }),
+    button('Run now', () => runNow(queue, name)),
     button(paused ? 'Resume' : 'Pause', async () => {
       await call(paused ? 'Schedules/ResumeSchedule' : 'Schedules/PauseSchedule', { queue, name });
       refresh();

@@ -65,6 +65,14 @@ export function call(method, request) {
   return /** @type {Promise<Api.Methods[Method]['response']>} */ (send(`v1/${method}`, request));
 }
 
+/**
+ * Whether a call that threw this error may still have been executed.
+ * @param {unknown} error
+ */
+export function outcomeUnknown(error) {
+  return error instanceof ApiError && (error.status === 0 || error.status >= 500);
+}
+
 /** Makes a repeated request safe. crypto.randomUUID is missing without HTTPS. */
 export function newRequestId() {
   return crypto.getRandomValues(new Uint32Array(4)).join('-');

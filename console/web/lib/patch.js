@@ -57,7 +57,7 @@ export function patch(old, fresh, rows) {
     return;
   }
   patchAttributes(old, fresh);
-  if (rows === 'hold' && old instanceof HTMLTableSectionElement) {
+  if (rows === 'hold' && old instanceof HTMLTableSectionElement && !old.querySelector('.empty')) {
     patchHeldRows(old, /** @type {HTMLTableSectionElement} */ (fresh));
     return;
   }

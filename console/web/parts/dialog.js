@@ -1,9 +1,9 @@
-import { messageOf, newRequestId } from '../lib/api.js';
+import { messageOf, newRequestId, outcomeUnknown } from '../lib/api.js';
 import { h } from '../lib/dom.js';
 import { commandLine } from '../lib/format.js';
 import { refresh } from '../lib/live.js';
 import { button, copyButton } from './buttons.js';
-import { form, valuesOf } from './forms.js';
+import { field, form, valuesOf } from './forms.js';
 import { notify } from './notices.js';
 
 /** @import { Child } from '../lib/dom.js' */
@@ -15,16 +15,17 @@ import { notify } from './notices.js';
  * @property {Child} content
  * @property {string} confirm The button's label. It names the object and the number.
  * @property {boolean} [danger] The action cannot be undone.
+ * @property {string} [queueToType] The user must type this name to confirm.
  * @property {(values: Values) => string[]} [command] The same action as arguments of `holdfast`.
- * @property {(values: Values, requestId: string) => unknown} action The id changes only with the
- *   input, so a second click after a lost answer does not repeat the action.
+ * @property {(values: Values, requestId: string) => unknown} action After a lost answer, a second
+ *   click has the same id, so it does not repeat the action.
  */
 
 /**
  * Opens a dialog that closes when its action succeeds, and returns its form.
  * @param {Question} question
  */
-export function ask({ title, content, confirm, danger, command, action }) {
+export function ask({ title, content, confirm, danger, queueToType, command, action }) {
   const dialog = h('dialog', { 'aria-label': title });
   let requestId = newRequestId();
   const footer = h(
@@ -34,11 +35,18 @@ export function ask({ title, content, confirm, danger, command, action }) {
     command && copyButton('Copy command', () => commandLine(command(valuesOf(body)))),
     h('button', { class: danger ? 'danger' : 'primary' }, confirm),
   );
+  const check =
+    queueToType && field("Type the queue's name to confirm", 'typed', { required: true });
   /** @type {HTMLFormElement} */
-  const body = form([h('h2', {}, title), content, footer], async (values) => {
+  const body = form([h('h2', {}, title), content, check, footer], async (values) => {
+    if (check && values.typed.trim() !== queueToType) {
+      throw new Error(`The name does not match "${queueToType}".`);
+    }
     try {
       await action(values, requestId);
     } catch (error) {
+      // The server would replay its refusal for the same id.
+      if (!outcomeUnknown(error)) requestId = newRequestId();
       if (dialog.open) throw error;
       notify(messageOf(error), 'bad');
     }

@@ -28,7 +28,7 @@ const MEMBER_COLUMNS = [
     kind: 'text',
     cell: ({ node_id, address, state }) => [
       `Node ${node_id}`,
-      note(`${address} · ${words(state)}`),
+      note(words(state), address && ` · ${address}`),
     ],
   },
   {

@@ -20,6 +20,12 @@ const GROUPS_MAX = 200;
 const FURTHER_SCAN_LIMIT = 100_000;
 const NO_ERROR = 'No error reported';
 
+/**
+ * Groups for which the user has started a task.
+ * @type {WeakSet<Api.FailureGroup>}
+ */
+const handled = new WeakSet();
+
 /** @param {Api.FailureGroup} group */
 const keyOf = ({ queue, state, filter }) => `${queue} ${state} ${filter?.error_group}`;
 
@@ -45,9 +51,14 @@ function countLink(group) {
 
 /** @param {Api.FailureGroup} group */
 function actions(group) {
+  const taskLink = link(href('tasks'), 'See task');
+  if (handled.has(group)) return taskLink;
   const cell = box('row');
   const start = (/** @type {Verb} */ verb) => () =>
-    bulk(verb, selectionOf(group), () => show(cell, link(href('tasks'), 'See task')));
+    bulk(verb, selectionOf(group), () => {
+      handled.add(group);
+      show(cell, taskLink);
+    });
   show(
     cell,
     button('Retry', start('retry'), 'primary'),

@@ -215,7 +215,7 @@ export function jobView(params) {
       banner(
         'muted',
         'There is no such job. It may have finished, or been moved or deleted. ',
-        link(href('find', { text: id }), `Search bodies for "${id}"`),
+        link(href('find', { text: id }), `Search queues and bodies for "${id}"`),
       ),
     ];
   });

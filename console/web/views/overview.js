@@ -2,7 +2,7 @@
 
 import { call } from '../lib/api.js';
 import { box, h } from '../lib/dom.js';
-import { capitalize, number, plural, seconds, span, words } from '../lib/format.js';
+import { number, plural, seconds, span, words } from '../lib/format.js';
 import { live } from '../lib/live.js';
 import { href } from '../lib/route.js';
 import { setClock, time } from '../lib/time.js';
@@ -36,7 +36,7 @@ const COLUMNS = [
     kind: 'tight',
     cell: ({ severity }) => badge(words(severity), TONES[severity] ?? 'warning'),
   },
-  { title: 'Problem', kind: 'text', cell: ({ message }) => capitalize(message) },
+  { title: 'Problem', kind: 'text', cell: ({ message }) => message },
   { title: 'Since', kind: 'tight', cell: ({ since }) => time(since) },
   { title: 'Details', kind: 'tight', cell: problemLink },
 ];

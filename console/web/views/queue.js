@@ -63,9 +63,7 @@ async function summary(queue) {
   return [
     box(
       'stack',
-      problems.map(({ message, since }) =>
-        banner('warning', capitalize(message), note('Began ', time(since))),
-      ),
+      problems.map(({ message, since }) => banner('warning', message, note('Began ', time(since)))),
       history?.unix_seconds.length
         ? historyCharts(history)
         : note('No graphs yet. Nodes keep a history of the 100 busiest queues.'),
@@ -90,7 +88,7 @@ async function summary(queue) {
         ),
         card(
           subheading(
-            'Delete the queue with all it holds',
+            'Delete the queue, its jobs and its schedules',
             button('Delete queue', () => deleteQueue(name), 'danger'),
           ),
         ),

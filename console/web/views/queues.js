@@ -10,7 +10,7 @@ import { go, href, hrefWith, route } from '../lib/route.js';
 import { time } from '../lib/time.js';
 import { button } from '../parts/buttons.js';
 import { sparkline } from '../parts/charts.js';
-import { badge, heading, link, note, queueLink } from '../parts/elements.js';
+import { badge, heading, note, queueLink } from '../parts/elements.js';
 import { searchBox } from '../parts/forms.js';
 import { pager, table } from '../parts/table.js';
 
@@ -122,7 +122,14 @@ export function queueTable(queues, search) {
       kind: 'number',
       sort: by('failures'),
       cell: ({ name, activity }) =>
-        link(href('failures', { queue: name }), number(activity?.failed_per_minute)),
+        h(
+          'a',
+          {
+            href: href('failures', { queue: name }),
+            class: activity?.failed_per_minute ? 'bad' : 'muted',
+          },
+          number(activity?.failed_per_minute),
+        ),
     },
     { title: 'Actions', kind: 'tight', cell: (queue) => box('row', pauseButtons(queue)) },
   ];
