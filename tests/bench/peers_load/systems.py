@@ -171,7 +171,7 @@ def postgres(run: Run) -> Measure:
             return None
         (script := run.folder / "script.sql").write_text(_SCRIPTS[load.scenario] + "\n")
         text = output(programs / "pgbench", *target, "-n", "-M", "prepared", "-f", script,
-                      "-c", load.connections, "-T", run.seconds)
+                      "-c", load.connections, "-T", run.seconds, "postgres")
         return float(re.findall(r"tps = ([\d.]+)", text)[0]) * (BATCH if batches else 1)
 
     return measure
