@@ -108,6 +108,7 @@ class StreamTest : public ::testing::Test {
   }
   // Starts on a port with TLS, and writes at once.
   void StartWith(TlsAcceptor* tls) {
+    Start();  // only a started stream can be destroyed
     On([&] {
       stream_ = std::make_unique<Stream>(&loop_, dup(own_), &recorder_, tls);
       stream_->Start();

@@ -9,6 +9,7 @@ import os
 import shutil
 import signal
 import socket
+import ssl
 import threading
 import unittest
 from collections.abc import Callable, Iterator
@@ -16,7 +17,7 @@ from pathlib import Path
 from typing import Any
 
 from tests.http.http_node import JSON, PATIENCE_S, wait_for
-from tests.tls.tls_node import InFolder, TlsNode, holdfast, run, trusting
+from tests.tls.tls_node import InFolder, TlsNode, holdfast, issue_for_other_cluster, run, trusting
 
 
 def enqueue(connection: http.client.HTTPConnection, token: str, queue: str = "load") -> int:
@@ -93,6 +94,28 @@ class ClusterTest(InFolder):
         third = TlsNode(self, **join, **peer(3))
         third.await_ready()
         self.assertIn("hello", third.cli("reserve mail"))
+
+    def test_node_sends_nothing_to_a_server_that_is_not_a_member(self) -> None:
+        holdfast("cert create --dir foreign --node 2")
+        issue_for_other_cluster("other")
+        listener = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        listener.settimeout(PATIENCE_S)
+        self.addresses[1] = f"127.0.0.1:{listener.getsockname()[1]}"
+        self.member(1, 2)
+
+        def first_bytes(identity: str) -> bytes:
+            server = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+            server.load_cert_chain(f"{identity}.pem", f"{identity}.key")
+            server.set_alpn_protocols(["h2"])
+            with listener.accept()[0] as raw, contextlib.suppress(ssl.SSLError, ConnectionError):
+                raw.settimeout(PATIENCE_S)
+                with server.wrap_socket(raw, server_side=True) as connection:
+                    return connection.recv(3)
+            return b""
+
+        self.assertEqual(first_bytes("foreign/node-2"), b"")
+        self.assertEqual(first_bytes("other"), b"")
+        wait_for(lambda: first_bytes("certs/node-2") == b"PRI")
 
     def test_securing_a_running_cluster_refuses_no_permitted_request(self) -> None:
         nodes = [self.member(number, 3, tls_dir=None) for number in (1, 2, 3)]

@@ -13,7 +13,15 @@ from pathlib import Path
 import grpc
 
 from tests.http.http_node import PATIENCE_S, read_response, wait_for
-from tests.tls.tls_node import InFolder, TlsNode, holdfast, is_served, run, trusting
+from tests.tls.tls_node import (
+    InFolder,
+    TlsNode,
+    holdfast,
+    is_served,
+    issue_for_other_cluster,
+    run,
+    trusting,
+)
 
 
 def report_status(node: TlsNode, identity: str, server_name: str = "localhost") -> str:
@@ -118,9 +126,7 @@ class CertificateTest(InFolder):
     def test_only_member_certificates_reach_the_services_between_nodes(self) -> None:
         holdfast("cert create --dir foreign --node 2")
         holdfast("cert create --replace --node 1=node.holdfast.invalid")
-        run("openssl", *("req -x509 -nodes -newkey ec -pkeyopt group:P-256 -subj /CN=other "
-                         "-keyout other.key -out other.pem -CA certs/ca.pem -CAkey certs/ca.key "
-                         "-addext subjectAltName=URI:holdfast://other/node/2").split())
+        issue_for_other_cluster("other")
         node = TlsNode(self)
         self.assertEqual(report_status(node, "certs/node-2"), "OK")
         self.assertEqual(report_status(node, "foreign/node-2"), "UNAVAILABLE")

@@ -26,6 +26,13 @@ def holdfast(line: str, code: int = 0, token: str = "") -> str:
     return run(HOLDFAST, *line.split(), code=code, token=token)
 
 
+def issue_for_other_cluster(name: str) -> None:
+    """Creates the certificate of a node 2 whose cluster shares the CA in certs/."""
+    run(*("openssl req -x509 -nodes -newkey ec -pkeyopt group:P-256 -subj /CN=other "
+          f"-keyout {name}.key -out {name}.pem -CA certs/ca.pem -CAkey certs/ca.key "
+          "-addext subjectAltName=URI:holdfast://other/node/2").split())
+
+
 def trusting(folder: str = "certs", identity: str = "") -> ssl.SSLContext:
     """A client that trusts the folder's CA. `identity` is a path without .pem or .key."""
     context = ssl.create_default_context(cafile=f"{folder}/ca.pem")
