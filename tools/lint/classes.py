@@ -28,6 +28,8 @@ def count(root: pathlib.Path, paths: list[str]) -> list[tuple[int, int, str]]:
         tag = json.loads(line)
         kind = _KINDS.get(tag["kind"])
         is_macro = tag["name"].isupper()  # an annotation of Abseil's, which ctags takes for a call
+        if "= delete;" in str(tag.get("pattern")):
+            continue  # says that the class lacks this method
         if kind and not is_macro and tag.get("scopeKind") in ("class", "struct"):
             members[re.sub(r"^holdfast::|__anon\w+::", "", tag["scope"])][kind].add(tag["name"])
     return sorted(((len(found["methods"]), len(found["fields"]), name)
