@@ -43,6 +43,7 @@ class Incident:
         self.produced = 5  # jobs per step
         self.worked = 10
         self.nodes = [node.await_ready() for node in self.start_nodes()]
+        self.step()  # Prometheus must not mistake the setup for a trend.
 
     def start_nodes(self) -> list[Node]:
         return [self.node()]
