@@ -52,7 +52,8 @@ std::optional<std::string> LogTimeJudge::Judge(const Stamp& stamp) {
   if (!is_first && stamp.ahead - allowed > least_ + may_gain) {
     return text("leases end early", least_ + allowed);
   }
-  const int64_t may_lose = is_new_term ? kHeardLateMicros + lost_.count() : 0;
+  // A restarted node takes its estimate from the first message, which may be an old duplicate.
+  const int64_t may_lose = is_new_term ? kHeardLateMicros + (repeat_max_ + lost_).count() : 0;
   if (!is_first && stamp.ahead + allowed < greatest_ - kExactMicros - may_lose) {
     return text("leases last too long", greatest_ - allowed);
   }

@@ -26,8 +26,10 @@ namespace holdfast::sim {
 
 class LogTimeJudge {
  public:
-  // `drift_ppm_max`: of the nodes' clocks.
-  explicit LogTimeJudge(int64_t drift_ppm_max) : drift_ppm_max_(drift_ppm_max) {}
+  // `drift_ppm_max`: of the nodes' clocks. `repeat_max`: how much later the network may repeat a
+  // message.
+  LogTimeJudge(int64_t drift_ppm_max, SimTime repeat_max)
+      : drift_ppm_max_(drift_ppm_max), repeat_max_(repeat_max) {}
 
   // An entry that its leader proposed at `now`.
   void Proposed(raft::EntryId entry, LogTime stamp, SimTime now);
@@ -51,6 +53,7 @@ class LogTimeJudge {
   std::optional<std::string> Judge(const Stamp& stamp);
 
   const int64_t drift_ppm_max_;
+  const SimTime repeat_max_;
   std::map<raft::EntryId, Stamp> proposed_;  // and not judged
   LogIndex judged_;
   std::optional<Stamp> last_;

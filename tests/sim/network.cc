@@ -6,7 +6,6 @@
 namespace holdfast::sim {
 namespace {
 
-constexpr SimTime kLateMax{2'000'000};
 constexpr SimTime kHealedDelayMax{1'000};
 
 }  // namespace
@@ -45,7 +44,7 @@ bool Network::Send(Slot from, Slot to, SimTime extra, std::function<void()> deli
   }
   if (link.random.Chance(setup_.late_duplicate_per_1000, 1000)) {
     ++stats_->duplicated;
-    queue_->After(delay + below(kLateMax), deliver);
+    queue_->After(delay + below(kLateDuplicateMax), deliver);
   }
   Arrive(from, to, delay, std::move(deliver));
   return true;

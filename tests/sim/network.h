@@ -19,6 +19,8 @@
 
 namespace holdfast::sim {
 
+constexpr SimTime kLateDuplicateMax{2'000'000};
+
 class Network {
  public:
   Network(const Schedule& schedule, Timeline* queue, RunStats* stats);
