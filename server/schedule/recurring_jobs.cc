@@ -29,7 +29,8 @@ void RecurringJobs::Start() {
   for (uint32_t number = 0; number < node_->options().shards; ++number) {
     const ShardId shard(number);
     Executor* const loop = node_->loop(node_->LoopIndexOf(shard));
-    tickers_.push_back(std::make_unique<Ticker>(loop, node_->shard(shard), node_->router(),
+    tickers_.push_back(std::make_unique<Ticker>(loop, node_->shard(shard), node_->enqueue_gate(),
+                                                node_->router()->Info().wall_shift,
                                                 LogUnreadableSchedule));
     loop->Post([ticker = tickers_.back().get()] { ticker->Start(); });
   }

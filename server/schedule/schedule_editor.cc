@@ -42,9 +42,7 @@ std::optional<Failure> ApplyScheduleEdit(const ScheduleEdit& edit, const Schedul
     first = FirstTick(*timetable,
                       {first.log_time + (old.last_tick - first.time_of_day()), first.shift});
   }
-  if (first.log_time == LogTime::Never()) {
-    return FailureOf(FieldError{"timing.cron", "never ticks: clock changes skip all its times"});
-  }
+  if (first.log_time == LogTime::Never()) return NeverTicksFailure();
   row->next = first.log_time;
   row->shift = first.shift;
   return std::nullopt;
@@ -99,6 +97,10 @@ class ScheduleEditor : public std::enable_shared_from_this<ScheduleEditor> {
 };
 
 }  // namespace
+
+Failure NeverTicksFailure() {
+  return FailureOf(FieldError{"timing.cron", "never ticks: clock changes skip all its times"});
+}
 
 void EditSchedule(Engine* engine, ScheduleEdit edit, ScheduleEditDone done) {
   std::make_shared<ScheduleEditor>(engine, std::move(edit), std::move(done))->Read();

@@ -32,6 +32,9 @@ struct EditedSchedule {
 };
 using ScheduleEditDone = std::function<void(const EditedSchedule&)>;
 
+// For a valid expression that has no tick in its time zone.
+Failure NeverTicksFailure();
+
 // An edit that changes nothing writes nothing. After 16 conflicts in a row it fails with
 // UNAVAILABLE. `engine` must live until `done` is called.
 void EditSchedule(Engine* engine, ScheduleEdit edit, ScheduleEditDone done);

@@ -187,8 +187,12 @@ class ScheduleService final : public rpc::Service {
                         sv1::RunScheduleResponse* response) {
     if (const auto failure = WholeFailure(result, 1)) return call->Finish(failure->ToGrpc());
     const ItemOutcome& item = result.outcome.items[0];
-    if (item.code != OutcomeCode::kOk)
-      return call->Finish(ItemFailure(result.outcome, item).ToGrpc());
+    if (item.code != OutcomeCode::kOk) {
+      Failure failure = ItemFailure(result.outcome, item);
+      // Clients would retry under the same request id, which only replays this refusal.
+      failure.retry_after = {};
+      return call->Finish(failure.ToGrpc());
+    }
     response->set_job_id(item.job.value());
     response->set_skipped(item.deduplicated);
     call->Finish(grpc::Status::OK);
@@ -214,7 +218,7 @@ class ScheduleService final : public rpc::Service {
     FillTicks(timetable, FirstTick(timetable, after),
               request->count() == 0 ? kTicksShownByDefault : request->count(), shift,
               response->mutable_ticks());
-    call->Finish(grpc::Status::OK);
+    call->Finish(response->ticks().empty() ? NeverTicksFailure().ToGrpc() : grpc::Status::OK);
   }
 
   // Ends the call if the schedule cannot be read.

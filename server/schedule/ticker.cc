@@ -6,7 +6,10 @@
 #include "absl/status/statusor.h"
 #include "base/status_macros.h"
 #include "queue/schedule_table.h"
+#include "server/codec/command_codec.h"
+#include "server/engine/failed_result.h"
 #include "server/schedule/schedule_spec.h"
+#include "server/shard/enqueue_gate.h"
 #include "server/shard/shard.h"
 
 namespace holdfast {
@@ -21,11 +24,12 @@ constexpr int64_t kTickRetryMicros = 50'000;
 
 }  // namespace
 
-Ticker::Ticker(Executor* loop, Shard* shard, Engine* engine, OnUnreadable on_unreadable)
+Ticker::Ticker(Executor* loop, Shard* shard, const EnqueueGate* gate, WallShift wall_shift,
+               OnUnreadable on_unreadable)
     : loop_(loop),
       shard_(shard),
-      engine_(engine),
-      wall_shift_(engine->Info().wall_shift),
+      gate_(gate),
+      wall_shift_(std::move(wall_shift)),
       on_unreadable_(std::move(on_unreadable)) {}
 
 void Ticker::Start() {
@@ -102,30 +106,40 @@ void Ticker::Propose(const ScheduleKey& key, const ScheduleRow& row, ShiftedTime
   }
   const auto backoff = backoffs_.find(key.queue);
   const ShiftedTime due = {row.next, row.shift};
-  const TickPlan plan = backoff != backoffs_.end() && backoff->second.is_full
+  const bool is_full = backoff != backoffs_.end() && backoff->second.is_full;
+  const TickPlan plan = is_full && spec->outage.missed != MissedTicks::kAll
                             ? PlanRefusedTick(*timetable_, due, now)
                             : PlanTick(*timetable_, spec->outage, due, now);
   std::optional<ScheduledJob> job;
-  const TickCommand tick = MakeTickCommand(key, row, *spec, plan, &job);
-  in_flight_.insert(row.version);
-  in_flight_bytes_ += tick.payload.size();
-  engine_->Execute(
-      {.request = {}, .body = tick},
-      [this, sent = Sent{key.queue, row.version, tick.payload.size()}](
-          ExecuteResult result) mutable { OnAnswer(std::move(sent), std::move(result)); });
+  Submit(MakeTickCommand(key, row, *spec, plan, &job));
 }
 
-void Ticker::OnAnswer(Sent sent, ExecuteResult result) {
-  if (stopped_.load(std::memory_order_relaxed)) return;
-  if (!loop_->IsCurrent()) {
-    return loop_->Post([this, sent = std::move(sent), result = std::move(result)]() mutable {
-      OnAnswer(std::move(sent), std::move(result));
-    });
-  }
+void Ticker::Submit(const TickCommand& tick) {
+  Sent sent = {std::string(tick.queue), tick.version, tick.payload.size()};
+  in_flight_.insert(sent.version);
+  in_flight_bytes_ += sent.bytes;
+  if (const absl::Status full = gate_->Check(); !full.ok())
+    return OnAnswer(sent, FailedResult(full));
+  Submission submission;
+  submission.command = EncodeCommand({.request = {}, .body = tick});
+  submission.queue = sent.queue;
+  submission.jobs = tick.job.has_value() ? 1 : 0;
+  submission.done = [this, sent = std::move(sent)](const ExecuteResult& result) {
+    OnAnswer(sent, result);
+  };
+  // The plan is valid only by this leader's log time. The next leader's may be lower, so the
+  // command must not be forwarded there.
+  submission.from_peer = true;
+  shard_->Submit(std::move(submission));
+}
+
+void Ticker::OnAnswer(const Sent& sent, const ExecuteResult& result) {
   in_flight_.erase(sent.version);
   in_flight_bytes_ -= sent.bytes;
   const OutcomeCode code = result.outcome.code;
-  if (!result.status.ok() || code != OutcomeCode::kOk) {
+  const bool has_moved = code == OutcomeCode::kOk || code == OutcomeCode::kRecordChanged ||
+                         code == OutcomeCode::kScheduleNotFound;
+  if (!result.status.ok() || !has_moved) {
     const bool is_full =
         code == OutcomeCode::kQueueFullJobs || code == OutcomeCode::kQueueFullBytes;
     const bool lacks_room = is_full || absl::IsResourceExhausted(result.status);

@@ -29,6 +29,7 @@
 
 namespace holdfast {
 
+class EnqueueGate;
 class Shard;
 struct ScheduleSpec;
 
@@ -37,7 +38,8 @@ class Ticker {
   // Reports a schedule that this build cannot run, once. It stays due for another leader.
   using OnUnreadable = std::function<void(const ScheduleKey&, const absl::Status&)>;
 
-  Ticker(Executor* loop, Shard* shard, Engine* engine, OnUnreadable on_unreadable);
+  Ticker(Executor* loop, Shard* shard, const EnqueueGate* gate, WallShift wall_shift,
+         OnUnreadable on_unreadable);
 
   void Start();
   // No further scan begins. Ticks in flight may still commit.
@@ -60,11 +62,12 @@ class Ticker {
   void Scan();
   void Propose(const ScheduleKey& key, const ScheduleRow& row, ShiftedTime now);
   absl::Status LoadTimetable(const ScheduleSpec& spec);
-  void OnAnswer(Sent sent, ExecuteResult result);
+  void Submit(const TickCommand& tick);
+  void OnAnswer(const Sent& sent, const ExecuteResult& result);
 
   Executor* const loop_;
   Shard* const shard_;
-  Engine* const engine_;
+  const EnqueueGate* const gate_;
   const WallShift wall_shift_;
   const OnUnreadable on_unreadable_;
   std::atomic<bool> stopped_{false};

@@ -10,7 +10,7 @@ from unittest import mock
 
 from tests.features.feature_node import FeatureNode
 from tests.features.job_times import seconds, tick_time
-from tests.http.http_node import PATIENCE_S
+from tests.http.http_node import JSON, PATIENCE_S
 
 DAY_S = 86_400
 
@@ -45,6 +45,7 @@ class SchedulesTest(unittest.TestCase):
         self.assertLess({("a", "b"), ("holdfast.schedule", "leap")}, job["attributes"].items())
         self.assertEqual(node.cli("schedule resume leap")["next_time"], first["next_time"])
 
+        self.assertIn("empty", node.text("schedule delete ''", 2))
         node.cli("schedule set leap --queue other --every 366d")
         self.assertIn("2 queues", node.text("schedule delete leap", 2))
         node.cli("schedule delete leap --queue q")
@@ -65,6 +66,20 @@ class SchedulesTest(unittest.TestCase):
         self.assertEqual(listed, keys)
         self.assertEqual(len(self.node.cli("schedule list --queue c")), 2)
 
+    def test_token_sees_only_its_queues(self) -> None:
+        node = self.node
+        for queue in ("a", "b", "mine", "z"):
+            node.cli(f"schedule set n --queue {queue} --cron @yearly")
+        admin = node.text("token create root --allow admin").strip()
+        with mock.patch.dict(os.environ, HOLDFAST_TOKEN=admin):
+            token = node.text("token create reader --allow inspect:mine").strip()
+        with mock.patch.dict(os.environ, HOLDFAST_TOKEN=token):
+            self.assertEqual(node.cli("schedule get n")["queue"], "mine")
+            self.assertIn("NOT_PERMITTED", node.text("schedule pause n", 1))
+        page = node.request("POST", "/v1/Schedules/ListSchedules", b'{"page_size": 1}',
+                            {**JSON, "Authorization": f"Bearer {token}"})[1]
+        self.assertIn('"mine:n"', page)
+
     def test_errors_name_the_field(self) -> None:
         good = {"queue": "q", "name": "n", "timing": {"every": "1s"}}
         faults: list[tuple[str, dict[str, Any]]] = [
@@ -83,6 +98,8 @@ class SchedulesTest(unittest.TestCase):
         ]
         for field, fault in faults:
             self.assertIn(repr(field), str(self.node.schedules("PutSchedule", 400, **good | fault)))
+        self.node.schedules("PreviewSchedule", 400,
+                            timing={"cron": "* 2 25-31 3 */7", "time_zone": "Europe/Berlin"})
         self.node.schedules("ListSchedules", 400, page_token="nonsense")
         self.assertIn("--cron", self.node.text("schedule set n --queue q", 2))
         self.assertEqual(self.node.cli("schedule list"), [])
@@ -96,6 +113,8 @@ class SchedulesTest(unittest.TestCase):
         self.assertEqual(node.cli("schedule run slow"),
                          {"job_id": int(jobs["slow"]["id"]), "skipped": True})
         self.assertIn("QUEUE_FULL_JOBS", node.text("schedule run full", 1))
+        self.assertNotIn("RetryInfo",
+                         str(node.schedules("RunSchedule", 507, queue="full", name="full")))
         node.await_count("slow", "skipped_count", 1)
         node.await_count("full", "missed_count", 1)
         for queue, job in jobs.items():

@@ -78,6 +78,10 @@ std::optional<std::vector<sv1::Schedule>> FindSchedules(CliContext* context,
 std::optional<std::string> QueueOfSchedule(CliContext* context,
                                            const ScheduleArguments& arguments) {
   if (!arguments.queue.empty()) return arguments.queue;
+  if (arguments.name.empty()) {
+    context->Misuse(absl::InvalidArgumentError("the schedule's name is empty"));
+    return std::nullopt;
+  }
   const auto found = FindSchedules(context, arguments);
   if (!found.has_value()) return std::nullopt;
   if (found->size() == 1) return found->front().queue();
