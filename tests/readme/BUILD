@@ -11,9 +11,11 @@ holdfast_python_test(
     data = [
         "//:README.md",
         "//:tools/run",
+        "//client/python:sources",
         "//docs:getting-started.md",
         "//docs:queue-options.md",
         "//proto/google/rpc:sources",
+        "//proto/holdfast/schedule/v1:sources",
         "//proto/holdfast/v1:sources",
         "//server:holdfast",
         "//tools/build:json_value.py",

@@ -3,14 +3,15 @@
     pages_test.py HOLDFAST
 
 Runs every command as it stands, but for the installation and the build: HOLDFAST is the binary that
-`tools/run` would build. The ports 7400 to 7402 and 11300 to 11302 must be free: the Bazel test has
-a network of its own.
+`tools/run` would build. The ports 7400 to 7402, 7480 and 11300 to 11302 must be free, so
+Bazel runs the test in a separate network.
 """
 
 import contextlib
 import os
 import pathlib
 import shutil
+import subprocess
 import sys
 import tempfile
 
@@ -21,7 +22,7 @@ from tests.readme.terminal import Terminal
 _A_NODE_IS_MISSING = 6
 # What the commands need of a clone.
 _CLONED = ("tools/run", "tools/build/json_value.py", "tools/build/release_binary",
-           "proto/holdfast/v1", "proto/google/rpc")
+           "client/python", "proto")
 # The programs that `tools/run` installs and builds with.
 _SETUP = "#!/bin/sh\n"
 _BAZEL = """#!/bin/sh
@@ -50,6 +51,19 @@ def make_clone(folder: pathlib.Path, binary: pathlib.Path) -> pathlib.Path:
     return clone
 
 
+def offline_pip(folder: pathlib.Path) -> dict[str, str]:
+    """Variables that replace PyPI with Debian's packages and our subset of google.rpc."""
+    folder.mkdir()
+    protos = pathlib.Path("proto/google/rpc").glob("*.proto")
+    subprocess.run(["protoc", "-Iproto", f"--python_out={folder}", *protos], check=True)
+    return {
+        "PIP_NO_BUILD_ISOLATION": "0",  # pip inverts this one
+        "PIP_NO_DEPS": "1",
+        "PIP_NO_INDEX": "1",
+        "PYTHONPATH": f"{folder}:/usr/lib/python3/dist-packages",
+    }
+
+
 def expect(text: str, printed: str) -> None:
     if text not in printed:
         raise AssertionError(f"'{text}' was not printed")
@@ -71,7 +85,10 @@ def follow_python_client(terminal: Terminal, readme: Page) -> None:
     terminal.run(readme.next("sh"))
     folder = terminal.run("pwd").strip()
     pathlib.Path(folder, "mail.py").write_text(readme.next("python"), encoding="utf-8")
-    expect("sending hello\n", terminal.run(readme.next("sh")))
+    terminal.start(readme.next("sh"))
+    terminal.read_until("sending to anna")
+    terminal.interrupt()
+    terminal.read_until("exit code 0")
 
 
 def follow_tour(terminal: Terminal, nodes: list[str]) -> None:
@@ -121,10 +138,13 @@ def follow(folder: pathlib.Path, binary: pathlib.Path) -> None:
     readme = Page("README.md")
     with contextlib.ExitStack() as stack:
         first = stack.enter_context(Terminal(clone, environment))
+        # A failed start used to hide the logs and leave the other nodes running.
+        expect("no-such-flag", first.run("tools/run --no-such-flag", exit_codes=(1,)))
         first.start(readme.next("sh"))
         nodes = first.read_until(r"kill -9 one of ([\d ]+)")[1].split()
-        first.read_until("Ctrl-C")
-        second = stack.enter_context(Terminal(clone, environment))
+        expect("http://127.0.0.1:7480", first.read_until("Ctrl-C").string)
+        second = stack.enter_context(Terminal(clone, environment | offline_pip(folder / "pypi")))
+        expect("<title>Holdfast", second.run("curl -sS http://127.0.0.1:7480"))
         follow_first_job(second, readme)
         follow_python_client(second, readme)
         run_option_examples(second)
