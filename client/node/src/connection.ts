@@ -42,6 +42,7 @@ export class Connection implements StreamOwner {
   private ticks = 0;
   private told = false;
   private timer: NodeJS.Timeout | undefined;
+  private flushDue = false;
   private closed = false;
   private emptied: (() => void) | undefined;
 
@@ -65,8 +66,14 @@ export class Connection implements StreamOwner {
     stream.open().catch((error: unknown) => this.ended(stream, error as HoldfastError));
   }
 
+  /** Handlers that end in the same turn share a message, and their next jobs share a sync. */
   flush(): void {
-    this.inUse?.flush();
+    if (this.flushDue) return;
+    this.flushDue = true;
+    process.nextTick(() => {
+      this.flushDue = false;
+      this.inUse?.flush();
+    });
   }
 
   /** Every 250 ms: leaves a node that does not answer. */

@@ -49,7 +49,7 @@ export class FakeHoldfast extends Client {
       if (stored === undefined) return ran;
       if (ran === maxJobs) throw new Error(`more than ${maxJobs} jobs: do handlers add more?`);
       const cancellation = new Cancellation();
-      const job = new Job(this.fake.toMessage(stored), cancellation.signal);
+      const job = new Job(this.fake.toMessage(stored), cancellation);
       this.running.set(job.id, cancellation);
       const verdict = await runHandler(worker.run_, job);
       this.running.delete(job.id);
@@ -88,7 +88,7 @@ export class FakeHoldfast extends Client {
     const lease = { jobId: 1n, token: BigInt(attempt) };
     const attempts = { attempts: attempt, failures: attempt - 1 };
     const message = { id: 1n, queue, body, attributes, priority, lease, ...attempts };
-    return new Job<T>(message, new Cancellation().signal);
+    return new Job<T>(message, new Cancellation());
   }
 
   /** Ends the lease of a job while its handler runs, as if the worker had lost its connection. */

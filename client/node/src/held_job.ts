@@ -36,7 +36,7 @@ export class HeldJob {
     private readonly onLost: (held: HeldJob, why: string) => void,
   ) {
     this.lease = message.lease ?? {};
-    this.job = new Job(message, this.cancellation.signal);
+    this.job = new Job(message, this.cancellation);
     this.renewed = leases.add(this.lease, remainingMs, this.job.leaseMs, (certain) => {
       this.lost(certain ? 'its lease has ended' : 'no node renewed its lease in time', certain);
     });

@@ -37,14 +37,13 @@ export class Job<T = unknown> {
    */
   readonly token: bigint;
   readonly createdAt: Date;
-  /** Aborted when the lease is lost, the timeout is over or the worker is closing. */
-  readonly signal: AbortSignal;
   /** @internal */
   readonly leaseMs: number;
+  private readonly source: { readonly signal: AbortSignal };
   private parsed: { data: T } | undefined;
 
   /** @internal */
-  constructor(message: JobMessage, signal: AbortSignal) {
+  constructor(message: JobMessage, source: { readonly signal: AbortSignal }) {
     this.id = Number(message.id);
     this.queue = message.queue ?? '';
     this.attempt = message.attempts ?? 1;
@@ -55,7 +54,13 @@ export class Job<T = unknown> {
     this.token = message.lease?.token ?? 0n;
     this.createdAt = fromTimestamp(message.createTime) ?? new Date(0);
     this.leaseMs = fromDuration(message.leaseDuration);
-    this.signal = signal;
+    this.source = source;
+  }
+
+  /** Aborted when the lease is lost, the timeout is over or the worker is closing. */
+  get signal(): AbortSignal {
+    // Node creates a signal when it is first read, which costs more than decoding the job.
+    return this.source.signal;
   }
 
   /** The body as JSON, parsed when first read. Throws a SyntaxError if it is something else. */

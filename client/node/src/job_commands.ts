@@ -175,7 +175,7 @@ export abstract class JobCommands extends QueueCommands {
     };
     const waitMs = toMs(options.wait ?? 0, 'wait');
     const { jobs = [] } = await this.service.call('reserve', request, { waitMs });
-    return jobs.map((job) => new Job<T>(job, new AbortController().signal));
+    return jobs.map((job) => new Job<T>(job, new AbortController()));
   }
 
   /** Deletes the job, because its work is done. */

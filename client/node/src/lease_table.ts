@@ -9,7 +9,8 @@
 // process.hrtime, which all threads share.
 
 export const WORDS_PER_SLOT = 6;
-export const SLOTS_MAX = 16_384;
+/** Enough for 500 workers with default options. Slots that are never used take no memory. */
+export const SLOTS_MAX = 1 << 20;
 
 export interface HeldLease {
   readonly slot: number;

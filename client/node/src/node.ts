@@ -1,5 +1,7 @@
 // One node of the cluster: its channel, its calls and its streams.
 
+import { isIP } from 'node:net';
+import { checkServerIdentity } from 'node:tls';
 import {
   Client as Channel,
   type ClientDuplexStream,
@@ -38,6 +40,7 @@ const OPTIONS = {
   'grpc.max_send_message_length': 128 << 20,
   // This library repeats calls itself, with request ids.
   'grpc.enable_retries': 0,
+  'grpc.enable_channelz': 0,
   'grpc.enable_http_proxy': 0,
   'grpc.service_config_disable_resolution': 1,
   'grpc.use_local_subchannel_pool': 1,
@@ -58,6 +61,18 @@ function toBytes<T>(codec: Codec<T>): (message: T) => Buffer {
     const bytes = codec.encode(message).finish();
     return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   };
+}
+
+function openChannel(endpoint: Endpoint, { tls }: Credentials): Channel {
+  const target = `dns:${toText(endpoint)}`;
+  if (tls === undefined) return new Channel(target, credentials.createInsecure(), OPTIONS);
+  const secure = credentials.createSsl(tls.ca, tls.key, tls.cert, {
+    checkServerIdentity: (_name, certificate) => checkServerIdentity(endpoint.host, certificate),
+  });
+  // gRPC would send an address as the server's name, which TLS forbids. The certificate is still
+  // checked against the address.
+  const name = isIP(endpoint.host) ? { 'grpc.ssl_target_name_override': 'holdfast.invalid' } : {};
+  return new Channel(target, secure, { ...OPTIONS, ...name });
 }
 
 export class Node {
@@ -147,15 +162,7 @@ export class Node {
   }
 
   private open(): Channel {
-    const { host, port } = this.endpoint;
-    const { tls } = this.credentials;
-    this.channel ??= new Channel(
-      `dns:${toText({ host, port })}`,
-      tls === undefined
-        ? credentials.createInsecure()
-        : credentials.createSsl(tls.ca ?? null, tls.key ?? null, tls.cert ?? null),
-      OPTIONS,
-    );
+    this.channel ??= openChannel(this.endpoint, this.credentials);
     return this.channel;
   }
 

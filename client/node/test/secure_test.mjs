@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { createServer as createHttp2Server } from 'node:http2';
+import { createSecureServer, createServer as createHttp2Server } from 'node:http2';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
@@ -75,6 +75,19 @@ test('a worker outlives its token if it can get another', async (t) => {
   await until(() => connections === 2);
   await hf.enqueue('rotate');
   await until(async () => (await hf.getQueue('rotate')).heldUntil);
+});
+
+test('a certificate for another address is refused', async (t) => {
+  const [cert, key] = ['pem', 'key'].map((kind) => readFileSync(join(folder, `node-1.${kind}`)));
+  const server = createSecureServer({ cert, key });
+  await new Promise((resolve) => server.listen(0, '127.0.0.2', resolve));
+  const errors = [];
+  const onEvent = ({ message }) => errors.push(message);
+  const hf = new Client(`127.0.0.2:${server.address().port}`, { tls, onEvent });
+  t.after(() => hf.close().then(() => server.close()));
+  hf.getQueue('q').catch(() => undefined);
+  await until(() => errors.length > 0);
+  assert.match(errors[0], /does not match certificate/);
 });
 
 test('unusable credentials are refused at once', () => {

@@ -38,6 +38,14 @@ async function work(queue, handler, condition, workerOptions = {}) {
   return worker.status();
 }
 
+test('one client serves a worker for each of many queues', async () => {
+  // The lease table used to be full after eight workers.
+  const workers = Array.from({ length: 30 }, (_, i) => new Worker(client, `many-${i}`, () => {}));
+  await client.enqueue('many-29');
+  await until(() => workers[29].status().counts.done === 1);
+  await Promise.all(workers.map((worker) => worker.close()));
+});
+
 test('a job arrives as it was enqueued, and is gone when its handler returns', async () => {
   const data = { to: 'anna', n: [1, 2.5, null], text: 'ä€😀' };
   const id = await client.enqueue('mail', data, { attributes: { kind: 'welcome' } });
