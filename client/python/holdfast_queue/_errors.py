@@ -9,8 +9,9 @@ from __future__ import annotations
 from typing import Any
 
 import grpc
-from google.rpc import code_pb2, error_details_pb2, status_pb2
+from google.rpc import error_details_pb2, status_pb2
 
+_CODE_NAMES = {code.value[0]: code.name for code in grpc.StatusCode}
 # Certainly not executed, and the same request may succeed later.
 _NOT_NOW = {"NODE_UNAVAILABLE", "OVERLOADED", "DISK_FULL", "REQUEST_TABLE_FULL", "IDENTITY_LIMIT"}
 _QUEUE_FULL = {"QUEUE_FULL_JOBS", "QUEUE_FULL_BYTES"}
@@ -84,7 +85,7 @@ def _class_of(reason: str, code: str, field: str, retryable: bool) -> type[Holdf
 
 def from_status(status: Any, has_details: bool = True) -> HoldfastError:
     """`status`: a google.rpc.Status of any pool. Without details it came from gRPC itself."""
-    code = code_pb2.Code.Name(status.code) if status.code in code_pb2.Code.values() else "UNKNOWN"
+    code = _CODE_NAMES.get(status.code, "UNKNOWN")
     reason, retry_after, field = "", 0.0, ""
     for detail in status.details if has_details else ():
         kind = detail.type_url.rpartition("/")[2]
@@ -120,7 +121,7 @@ def from_grpc(error: Any) -> HoldfastError:
         if key == "grpc-status-details-bin":
             return from_status(status_pb2.Status.FromString(value))
     code: grpc.StatusCode | None = error.code()
-    number = code.value[0] if code is not None else code_pb2.UNKNOWN
+    number = (code or grpc.StatusCode.UNKNOWN).value[0]
     message = error.details() or "the connection broke"
     return from_status(status_pb2.Status(code=number, message=message), has_details=False)
 

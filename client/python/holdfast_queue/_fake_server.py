@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Any, Callable
 
+import grpc
 from google.protobuf import any_pb2
-from google.rpc import code_pb2, error_details_pb2, status_pb2
+from google.rpc import error_details_pb2, status_pb2
 
 from ._durations import from_proto, to_proto
 from ._errors import Unavailable, from_status
@@ -23,7 +24,7 @@ def _error(reason: str, code: str, message: str) -> dict[str, Any]:
     detail = any_pb2.Any()
     detail.Pack(error_details_pb2.ErrorInfo(reason=reason, domain="holdfast"))
     details = [{"type_url": detail.type_url, "value": detail.value}]
-    return {"code": code_pb2.Code.Value(code), "message": message, "details": details}
+    return {"code": grpc.StatusCode[code].value[0], "message": message, "details": details}
 
 
 _NO_JOB = _error("JOB_NOT_FOUND", "NOT_FOUND", "There is no such job.")
