@@ -139,6 +139,25 @@ TEST(BulkWork, FlushedJobsLeaveMemoryInSlicesUnlessTheyChange) {
   node.shard().machine().CheckInvariants();
 }
 
+TEST(BulkWork, ColdBacklogWaitsForItsRowsOutsideTheLog) {
+  TestNode node({.machine = {.shard = {}, .window_jobs_max = 600, .window_jobs_low = 300}});
+  node.Start();
+  JobSpec delayed;
+  delayed.delay = LogDuration::Seconds(1);
+  for (int i = 0; i < 2000; ++i) node.Enqueue("later", "x", delayed);
+  node.events().RunUntilIdle();
+  node.Flush();
+  node.reader().Pause();
+  node.events().RunFor(2'000'000);
+  const auto neighbour = node.Enqueue("mail", "x");
+  node.events().RunUntilIdle();
+  EXPECT_TRUE(neighbour.has_value());
+  EXPECT_LT(ReadyIn(&node, "later"), 2000u);
+  node.reader().Resume();
+  node.events().RunUntilIdle();
+  EXPECT_EQ(ReadyIn(&node, "later"), 2000u);
+}
+
 // --- Limits.
 
 TEST(FairShares, TheQueueThatFillsTheNodeIsRefusedAlone) {

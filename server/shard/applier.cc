@@ -27,6 +27,11 @@ bool HasColdJobs(const Machine& machine) {
   return jobs > totals.hot_jobs;
 }
 
+bool IsLiveReadySet(const Machine& machine, const SetRef& set) {
+  return machine.FindQueue(set.queue) != nullptr &&
+         set == machine.StateSet(set.queue, JobState::kReady);
+}
+
 size_t SizeOf(const Needs& needs) {
   return needs.jobs.size() + needs.dedups.size() + needs.scans.size();
 }
@@ -92,7 +97,7 @@ void Applier::Stop() {
   ++run_;
   entries_.clear();
   current_.reset();
-  awaiting_ = refilling_ = false;
+  awaiting_ = refilling_ = refills_backlog_ = false;
   prefetching_ = 0;
 }
 
@@ -245,6 +250,9 @@ void Applier::Fetched(absl::StatusOr<Loaded> loaded, uint64_t run, uint64_t rele
   parts_.machine->Load(*std::move(current));
   if (purpose == Purpose::kRefill) {
     refilling_ = false;
+    if (std::exchange(refills_backlog_, false) && parts_.on_backlog_refilled) {
+      parts_.on_backlog_refilled();
+    }
     return;
   }
   awaiting_ = false;
@@ -256,6 +264,9 @@ void Applier::Refill() {
   std::vector<Needs::Scan> scans = parts_.machine->WantsRefill(kRefillsMax);
   if (scans.empty()) return;
   refilling_ = true;
+  refills_backlog_ = std::any_of(scans.begin(), scans.end(), [this](const Needs::Scan& scan) {
+    return !IsLiveReadySet(*parts_.machine, scan.set);
+  });
   Needs needs;
   needs.scans = std::move(scans);
   Fetch(std::move(needs), Purpose::kRefill);

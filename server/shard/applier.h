@@ -48,6 +48,7 @@ class Applier {
     DirtyOverlay* overlay = nullptr;
     const StateStore* store = nullptr;
     ShardId shard;
+    std::function<void()> on_backlog_refilled = nullptr;  // refills_backlog() has become false
   };
   // What came of an entry: one outcome a command. Only for entries of EntryType::kCommands.
   struct Applied {
@@ -94,6 +95,8 @@ class Applier {
 
   // Fetches cold tails that the machine wants ahead of need, if nothing else is being fetched.
   void Refill();
+  // True while that fetches jobs for the next steps of an expiry, a kick or a purge.
+  bool refills_backlog() const { return refills_backlog_; }
   // Fetches rows that a query wants in memory. `done` is always called; the rows may be missing
   // then, if they have changed meanwhile or nothing is applied any more.
   void Load(Needs needs, absl::AnyInvocable<void() &&> done);
@@ -143,6 +146,7 @@ class Applier {
   bool refilling_ = false;  // rows ahead of need
   size_t prefetching_ = 0;  // fetches for entries that are not pushed yet
   uint64_t run_ = 0;  // how often it was stopped: what was fetched for an earlier run is dropped
+  bool refills_backlog_ = false;
   bool stopped_ = true;
   bool failed_ = false;
 };

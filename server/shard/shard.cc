@@ -48,7 +48,9 @@ Shard::Shard(const Options& options, Parts parts)
            .machine = &*machine_,
            .overlay = &overlay_,
            .store = parts_.store,
-           .shard = options.shard},
+           .shard = options.shard,
+           // At once, or the next refill could start first and starve bulk work.
+           .on_backlog_refilled = [this] { Pump(); }},
           [this](Applier::Applied entry) { OnApplied(std::move(entry)); }, parts_.on_fatal),
       leadership_(parts_.executor, &*machine_),
       waiting_(options.waiters_max),
@@ -189,8 +191,10 @@ void Shard::Pump() {
     // Bulk work leaves room for small commands until the flush ends. Flushed() pumps again.
     const uint64_t unflushed = overlay_.bytes();
     const uint64_t unflushed_max = options_.overlay_bytes_max;
-    proposer_.SetBulkWork(unflushed > unflushed_max - unflushed_max / 4 ? BulkWork::kWaits
-                                                                        : BulkWork::kGoesOn);
+    // It also waits for its rows outside the log, where it does not block later entries.
+    const bool bulk_waits =
+        unflushed > unflushed_max - unflushed_max / 4 || applier_.refills_backlog();
+    proposer_.SetBulkWork(bulk_waits ? BulkWork::kWaits : BulkWork::kGoesOn);
     const LogTime now = leadership_.Stamp(proposer_.HasInFlight());
     leader_commands_.AddDue(now);
     if (!proposer_.HasWork() || !proposer_.HasRoom()) break;
