@@ -7,7 +7,10 @@ release_sources()
 cc_library(
     name = "event_loop",
     srcs = ["event_loop.cc"],
-    hdrs = ["event_loop.h"],
+    hdrs = [
+        "event_loop.h",
+        "wake_batching.h",
+    ],
     deps = [
         "//base:executor",
         "//base:pure",

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "server/net/wake_batching.h"
 
 namespace holdfast {
 namespace {
@@ -17,6 +18,9 @@ namespace {
 constexpr size_t kScratchBytes = 64 << 10;
 
 thread_local const EventLoop* current_loop = nullptr;
+thread_local bool batches_wake_ups = false;
+// Loops that were asleep when this thread posted to them. Each entry counts in its wakers_.
+thread_local std::vector<EventLoop*> loops_to_wake;
 
 template <class Clock>
 int64_t Micros() {
@@ -25,6 +29,11 @@ int64_t Micros() {
 }
 
 }  // namespace
+
+void BatchWakeUpsOfThisLoop() {
+  CHECK(current_loop != nullptr);
+  batches_wake_ups = true;
+}
 
 EventLoop::EventLoop(const std::string& name)
     : epoll_(epoll_create1(EPOLL_CLOEXEC)),
@@ -59,6 +68,13 @@ void EventLoop::Post(Task task) {
     absl::MutexLock lock(&mutex_);
     if (stopping_) return;
     tasks_.push_back(std::move(task));
+    // waiting_ stays set, so that other threads still wake the loop at once.
+    if (waiting_ && batches_wake_ups) {
+      if (std::find(loops_to_wake.begin(), loops_to_wake.end(), this) != loops_to_wake.end())
+        return;
+      ++wakers_;
+      return loops_to_wake.push_back(this);
+    }
     wake = std::exchange(waiting_, false);
     if (wake) ++wakers_;
   }
@@ -185,13 +201,25 @@ void EventLoop::Run() {
   epoll_event wake = {};
   wake.events = EPOLLIN | EPOLLET;
   CHECK_EQ(epoll_ctl(epoll_, EPOLL_CTL_ADD, wake_, &wake), 0);
+  const auto wake_others = [] {
+    for (EventLoop* const other : loops_to_wake) {
+      bool sleeps = false;
+      {
+        absl::MutexLock lock(&other->mutex_);
+        sleeps = std::exchange(other->waiting_, false);
+      }
+      if (sleeps) CHECK_EQ(eventfd_write(other->wake_, 1), 0);
+      --other->wakers_;
+    }
+    loops_to_wake.clear();
+  };
   while (!IsEnding()) {
     Wait();
     RunEvents();
-    for (int round = 0; round < kTaskRounds && RunTasks(); ++round) {
-    }
+    for (int round = 0; round < kTaskRounds && RunTasks(); ++round) wake_others();
     timers_.RunDue(MonotonicMicros());
     RunTurnEnds();
+    wake_others();
   }
 }
 
