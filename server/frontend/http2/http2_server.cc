@@ -8,6 +8,7 @@
 
 #include "server/frontend/http2/http2_session.h"
 #include "server/net/stream.h"
+#include "server/net/wake_batching.h"
 
 namespace holdfast {
 namespace {
@@ -134,6 +135,7 @@ Http2Server::Http2Server(Options options)
       pools_(std::max(options_.pool_bytes, 5 * options_.table->options().message_bytes_max)) {
   for (EventLoop* const loop : options_.loops) {
     loops_.emplace_back(std::make_shared<LoopConnections>())->loop = loop;
+    loop->Post(BatchWakeUpsOfThisLoop);
   }
 }
 
