@@ -19,33 +19,18 @@ constexpr int kConnectMillisMax = 2'000;
 // c-ares asks the second name server after 5 s.
 constexpr int kLookUpMillisMax = 12'000;
 
-// Adds the token to one call. gRPC's call credentials would work only with TLS.
-class BearerInterceptor final : public grpc::experimental::Interceptor {
+// Adds the token to each new call. gRPC's call credentials would work only with TLS.
+class BearerHeader final : public grpc::experimental::ClientInterceptorFactoryInterface {
  public:
-  explicit BearerInterceptor(std::string header) : header_(std::move(header)) {}
+  explicit BearerHeader(ClientCredentials credentials) : credentials_(std::move(credentials)) {}
 
-  void Intercept(grpc::experimental::InterceptorBatchMethods* batch) override {
-    using grpc::experimental::InterceptionHookPoints;
-    if (!header_.empty() &&
-        batch->QueryInterceptionHookPoint(InterceptionHookPoints::PRE_SEND_INITIAL_METADATA)) {
-      batch->GetSendInitialMetadata()->emplace("authorization", header_);
-    }
-    batch->Proceed();
-  }
-
- private:
-  const std::string header_;
-};
-
-class BearerInterceptors final : public grpc::experimental::ClientInterceptorFactoryInterface {
- public:
-  explicit BearerInterceptors(ClientCredentials credentials)
-      : credentials_(std::move(credentials)) {}
-
-  // gRPC owns the result.
+  // Creates no interceptor, because one would send every read and write through the completion
+  // queue a second time.
   grpc::experimental::Interceptor* CreateClientInterceptor(
-      grpc::experimental::ClientRpcInfo* /*call*/) override {
-    return new BearerInterceptor(AuthorizationOf(credentials_));
+      grpc::experimental::ClientRpcInfo* call) override {
+    const std::string header = AuthorizationOf(credentials_);
+    if (!header.empty()) call->client_context()->AddMetadata("authorization", header);
+    return nullptr;
   }
 
  private:
@@ -65,7 +50,7 @@ std::shared_ptr<grpc::Channel> OpenWithCredentials(const std::string& target,
                              : grpc::InsecureChannelCredentials();
   std::vector<std::unique_ptr<grpc::experimental::ClientInterceptorFactoryInterface>> interceptors;
   if (!credentials.token.empty() || credentials.token_source) {
-    interceptors.push_back(std::make_unique<BearerInterceptors>(credentials));
+    interceptors.push_back(std::make_unique<BearerHeader>(credentials));
   }
   return grpc::experimental::CreateCustomChannelWithInterceptors(target, transport, *arguments,
                                                                  std::move(interceptors));
