@@ -19,7 +19,7 @@ Shard::Options ShardOptions(const NodeEngine::Options& node, uint32_t shard) {
                          .node = node.node,
                          .incarnation = node.incarnation,
                          .machine = {},
-                         .proposer = {}};
+                         .proposer = {.small_entries_in_flight_max = 2}};
   options.machine.shard = ShardId(shard);
   options.machine.shards = node.shards;
   options.machine.hot_jobs_max = std::max<uint64_t>(node.hot_jobs_max / node.shards, 1024);

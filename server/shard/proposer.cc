@@ -12,6 +12,8 @@ namespace {
 
 // About what a reserve of one queue takes.
 constexpr size_t kReserveBytes = 256;
+// Entries in flight count as small while they are below this size together.
+constexpr size_t kSmallEntriesBytes = 8 << 10;
 
 }  // namespace
 
@@ -28,6 +30,14 @@ void Proposer::Submit(Submission submission) {
 void Proposer::Try(WaiterPtr waiter) {
   reserves_[waiter->id] = waiter.get();
   trying_.push_back(std::move(waiter));
+}
+
+bool Proposer::HasRoom() const {
+  if (in_flight_.size() >= options_.entries_in_flight_max) return false;
+  if (in_flight_.size() < options_.small_entries_in_flight_max) return true;
+  size_t bytes = 0;
+  for (const InFlight& entry : in_flight_) bytes += entry.bytes->size();
+  return bytes >= kSmallEntriesBytes;
 }
 
 Waiter* Proposer::FindTrying(ReserveId id) {

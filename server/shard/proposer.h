@@ -48,6 +48,9 @@ class Proposer {
     size_t entry_commands_max = 16384;
     size_t entries_in_flight_max = 4;
     size_t bulk_bytes = 128 << 10;  // BulkLane::kOff: all commands keep their order
+    // The limit while the entries in flight are small. Each entry costs every replica a sync and
+    // two messages, so it pays to let commands gather.
+    size_t small_entries_in_flight_max = entries_in_flight_max;
   };
   // One command of an entry: the submission's callback, or the waiter, or neither (internal).
   struct Slot {
@@ -88,7 +91,7 @@ class Proposer {
   // Whether an entry can be built now.
   bool HasWork() const { return HasSmallWork() || IsBulkReady(); }
   bool HasInFlight() const { return !in_flight_.empty(); }
-  bool HasRoom() const { return in_flight_.size() < options_.entries_in_flight_max; }
+  bool HasRoom() const;
   // A reserve that is in an entry or about to be; nullptr if there is none.
   Waiter* FindTrying(ReserveId id);
 

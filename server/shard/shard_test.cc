@@ -54,6 +54,25 @@ TEST(Commands, InFlightEntriesAreBounded) {
   for (const auto& answer : answers) EXPECT_TRUE(answer.has_value());
 }
 
+TEST(Commands, GatherBehindSmallEntriesButNotBehindLargeOnes) {
+  for (const auto& [body_bytes, entries] : {std::pair(1U, 2U), std::pair(5000U, 4U)}) {
+    TestNode node({.proposer = {.small_entries_in_flight_max = 2}, .commits = kByHand});
+    node.Start();
+    const uint64_t before = node.log().last().value();
+    std::vector<Answer<ExecuteResult>> answers;
+    for (int i = 0; i < 6; ++i) {
+      answers.push_back(node.Enqueue("mail", std::string(body_bytes, 'x')));
+      node.events().RunUntilIdle();
+    }
+    EXPECT_EQ(node.log().last().value(), before + entries);
+    for (int i = 0; i < 2; ++i) {
+      node.Commit();
+      node.events().RunUntilIdle();
+    }
+    for (const auto& answer : answers) EXPECT_TRUE(answer.has_value());
+  }
+}
+
 // For as long as the leader client waits for a leader.
 constexpr int64_t kWaited = 11'000'000;
 
