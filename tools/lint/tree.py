@@ -36,7 +36,7 @@ class Tree:
                 try:
                     text = path.read_text(encoding="utf-8")
                 except UnicodeDecodeError:
-                    continue  # A binary file, such as an input of a fuzz corpus.
+                    text = ""  # A binary file. Documents may link to it.
                 files[path.relative_to(root).as_posix()] = text
         return cls(files)
 
