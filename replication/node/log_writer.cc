@@ -97,7 +97,9 @@ bool LogWriter::Take(std::vector<Item>* items) {
   writing_ = false;
   for (;;) {
     if (writing_) {
+      resting_ = true;  // This wait has no timeout, so the caller must wake it for the next sync.
       wake_.Wait(&mutex_);
+      resting_ = false;
       continue;
     }
     if (!items_.empty() || stopping_) break;
