@@ -124,6 +124,8 @@ void Group::Flushed(LogIndex index) {
   through.index = flushed;
   if (!configuration_.IsAlone()) {
     through.index = std::min(flushed, store_->LastBehind(options_.shard, options_.keep_bytes));
+    const LogIndex least = store_->LastBehind(options_.shard, options_.catch_up_bytes);
+    through.index = peers_.LimitCut(through.index, least, core_->GetStatus());
   }
   if (through.index < log_.First()) return;
   CHECK(log_.TermAt(through.index, &through.term) == raft::LogRead::kOk);

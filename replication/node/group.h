@@ -95,6 +95,7 @@ class Group final : public ReplicatedLog {
     uint64_t inflight_bytes_max = 16 << 20;
     uint64_t tail_bytes_max = 4 << 20;        // newest entries in memory, for followers
     uint64_t keep_bytes = 64 << 20;           // of the node's log, kept for followers
+    uint64_t catch_up_bytes = 1 << 30;        // the same, for a follower that got a snapshot
     int64_t pin_micros = 60'000'000;          // how long a state stays pinned for further followers
     int64_t transfer_micros = 200'000;        // who is handed leadership leads by then, or does not
     int64_t retry_micros = 100'000;           // the pause after a full disk

@@ -1,5 +1,6 @@
 #include "replication/node/peer_sender.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -68,6 +69,22 @@ absl::Status PeerSender::Offer(std::shared_ptr<const PinnedState> state) {
 
 void PeerSender::ExpireState(int64_t now) {
   if (state_ != nullptr && now >= expires_micros_) ReleaseState();
+}
+
+LogIndex PeerSender::LimitCut(LogIndex cut, LogIndex least, const raft::Status& status) {
+  const std::vector<ReplicaId> before = std::exchange(catching_up_, {});
+  LogIndex limit = cut;
+  for (const auto& [peer, progress] : status.progress) {
+    const bool receives = progress.state == raft::ProgressState::kSnapshot;
+    if (!receives && std::find(before.begin(), before.end(), peer) == before.end()) continue;
+    LogIndex has = receives ? progress.pending_snapshot : progress.match;
+    // A snapshot has been delivered, but perhaps not acknowledged yet.
+    if (progress.state == raft::ProgressState::kProbe) has = Previous(progress.next);
+    if (has < least || Next(has) < parts_.log->First() || (!receives && has >= cut)) continue;
+    catching_up_.push_back(peer);
+    limit = std::min(limit, has);
+  }
+  return limit;
 }
 
 void PeerSender::ReleaseState() {

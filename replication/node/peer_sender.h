@@ -53,6 +53,11 @@ class PeerSender {
   // Releases the state if its time is over.
   void ExpireState(int64_t now);
 
+  // Lowers `cut`, the last entry to be cut from the log, so that a follower can continue from the
+  // snapshot that it is receiving. Otherwise, under load, it would need one snapshot after another.
+  // A follower counts until it has passed `cut`, or needs entries at or before `least`.
+  LogIndex LimitCut(LogIndex cut, LogIndex least, const raft::Status& status);
+
  private:
   void SendSnapshot(raft::Message message, raft::Core* core);
   absl::Status Offer(std::shared_ptr<const PinnedState> state);
@@ -66,6 +71,7 @@ class PeerSender {
   int64_t expires_micros_ = 0;
   bool pinning_ = false;
   uint64_t pins_made_ = 0;
+  std::vector<ReplicaId> catching_up_;  // as of the last LimitCut
 };
 
 }  // namespace holdfast
