@@ -62,6 +62,9 @@ struct Found {
 constexpr Found kFound[] = {
     // A candidate that counted by a configuration two changes old.
     {"everything", 89652},
+    // The log was cut during each snapshot transfer, so a follower never caught up under load.
+    {"everything", 4753},
+    {"everything", 9899},
 };
 
 TEST(SimFound, StaysMended) {
