@@ -11,10 +11,9 @@ _UNFINISHED = [
     "TO" + "DO", "FIX" + "ME", "XX" + "X", "HA" + "CK", "T" + "BD", "W" + "IP",
 ]
 _UNFINISHED_ANY_CASE = [
-    "not" + " implemented", "not" + " yet implemented",
-    r"(?<!::)place" + r"holder(?![=:])",  # HTML has an attribute of this name
-    "stub" + "bed",
+    "not" + " implemented", "not" + " yet implemented", "stub" + "bed",
 ]
+_ALSO_IN_HTML = "place" + "holder"
 _DISABLED = ["DIS" + "ABLED_", "GTEST_" + "SKIP"]
 _SLEEPS = ["sleep_" + "for", "sleep_" + "until", "u" + "sleep", "nano" + "sleep",
            "Sleep" + "For"]
@@ -31,8 +30,8 @@ _DOCS = (".md", ".txt")
 def _patterns(path):
     """(pattern, what is wrong) of each rule for the file."""
     yield re.compile(r"\b(" + "|".join(_UNFINISHED) + r")\b"), "unfinished work"
-    yield (re.compile(r"\b(" + "|".join(_UNFINISHED_ANY_CASE) + r")\b", re.IGNORECASE),
-           "unfinished work")
+    words = _UNFINISHED_ANY_CASE + ([] if path.startswith("console/web/") else [_ALSO_IN_HTML])
+    yield re.compile(r"\b(" + "|".join(words) + r")\b", re.IGNORECASE), "unfinished work"
     yield re.compile("|".join(_MACHINE)), "the path of one machine"
     if trees.is_test_code(path) and not path.endswith(_DOCS):
         yield re.compile("|".join(_DISABLED)), "a test that does not run"
