@@ -43,7 +43,7 @@ class EndlessCall:
         self._frame(SETTINGS, 0, 0, b"")
         self._frame(HEADERS, 4, 1, b"".join(bytes([0, len(name), *name, len(value), *value])
                                             for name, value in headers.items()))
-        self.send(struct.pack(">BI", 0, 200 * MIB))
+        self.send(struct.pack(">BI", 0, BODY))
 
     def send(self, data: bytes) -> None:
         """Raises ConnectionError once the server has cancelled the call."""
@@ -85,15 +85,14 @@ def ask(stream: BinaryIO, request: bytes) -> bytes:
 
 
 class ClientBuffers(NodeTestCase):
-    def setUp(self) -> None:
-        super().setUp()
+    def serve(self, *flags: str) -> None:
         self.grpc, self.beanstalk = free_address(), free_address()
         self.log = pathlib.Path(self.folder, "log")
         with self.log.open("wb") as log:
             self.node = subprocess.Popen(
                 [HOLDFAST, "serve", "--data-dir", f"{self.folder}/data", "--listen", self.grpc,
                  "--listen-beanstalk", self.beanstalk, "--max-body-bytes", str(BODY),
-                 "--max-in-flight-bytes", str(2 * BODY)], stderr=log)
+                 "--max-in-flight-bytes", str(2 * BODY), *flags], stderr=log)
         self.addCleanup(self.node.wait)
         self.addCleanup(self.node.kill)
         await_serving(self.grpc)
@@ -110,6 +109,7 @@ class ClientBuffers(NodeTestCase):
             threading.Event().wait(0.1)
 
     def test_a_body_without_room_is_refused_and_its_connection_goes_on(self) -> None:
+        self.serve()
         clients = [self.connect(self.beanstalk) for _ in range(6)]
         for client in clients:
             client.write(PUT + bytes(BODY - 1))
@@ -121,6 +121,7 @@ class ClientBuffers(NodeTestCase):
         self.assertRegex(ask(refused, PUT + bytes(BODY) + b"\r\n"), b"INSERTED")
 
     def test_clients_that_do_not_read_are_disconnected_beyond_the_limit(self) -> None:
+        self.serve()
         clients = [self.connect(self.beanstalk) for _ in range(6)]
         ask(clients[0], PUT + bytes(BODY) + b"\r\n")
         for client in clients:
@@ -129,8 +130,17 @@ class ClientBuffers(NodeTestCase):
                         lambda: "does not read its replies" in self.log.read_text())
         self.assertEqual({len(client.read(BODY)) == BODY for client in clients}, {True, False})
 
-    def test_grpc_cancels_calls_beyond_its_quota(self) -> None:
-        calls = [EndlessCall(self.connect(self.grpc)) for _ in range(4)]
+    def test_the_builtin_grpc_server_ends_calls_beyond_its_quota(self) -> None:
+        self.serve("--grpc-server=builtin")
+        self.check_grpc_quota()
+
+    def test_the_library_grpc_server_ends_calls_beyond_its_quota(self) -> None:
+        self.serve("--grpc-server=library")
+        self.check_grpc_quota()
+
+    def check_grpc_quota(self) -> None:
+        """Each message has a legal size and stays incomplete, so only the quota can end a call."""
+        calls = [EndlessCall(self.connect(self.grpc)) for _ in range(40)]
         piece = bytes(16384)
         sent = 0
         with self.assertRaises(ConnectionError):
