@@ -249,6 +249,20 @@ TEST_F(GroupClockTest, AfterARebootAWrongWallClockDoesNotMoveLogTime) {
   EXPECT_EQ(Now(), now);
 }
 
+TEST_F(GroupClockTest, ARestartDoesNotMakeTheGuessAfterARebootExact) {
+  clock().ObserveLeader(Term(3), True());
+  const ClusterClock::Saved saved = node_->ToSave();
+  clocks_.Reboot(kSecond);
+  const int64_t now = clocks_.wall;
+  clocks_.wall += kDay;
+  NewRun(saved);
+  NewRun(node_->ToSave());
+  OthersSay(now, now);
+  Lead(0, 0, /*leaders_tell_it=*/true);
+  EXPECT_EQ(Now(), now);
+  EXPECT_EQ(node_->ToSave().boot_id, clocks_.boot_id);
+}
+
 TEST_F(GroupClockTest, OfALeadersMessagesTheFastestCounts) {
   clock().ObserveLeader(Term(3), True());
   clocks_.Pass(kSecond);

@@ -26,7 +26,15 @@ ClusterClock::ClusterClock(const MachineClocks* clocks, const std::optional<Save
       continues_exactly_(saved.has_value() && IsOfThisBoot(*clocks, *saved)),
       offset_(FirstOffset(*clocks, saved)) {
   if (!saved.has_value()) return;
-  for (const auto& [shard, ahead] : saved->log_times) log_times_[shard] = offset() + ahead;
+  for (const auto& [shard, ahead] : saved->log_times) {
+    log_times_[shard] = offset() + ahead;
+    if (!continues_exactly_) unconfirmed_.insert(shard);
+  }
+}
+
+void ClusterClock::Confirm(ShardId shard) {
+  absl::MutexLock lock(&mutex_);
+  unconfirmed_.erase(shard);
 }
 
 std::atomic<int64_t>* ClusterClock::LogTimeOffset(ShardId shard) {
@@ -50,6 +58,7 @@ ClusterClock::Saved ClusterClock::ToSave() const {
     const int64_t known = log_time.load(std::memory_order_relaxed);
     if (known != kNoLogTime) saved.log_times[shard] = known - own;
   }
+  if (!unconfirmed_.empty()) saved.boot_id.clear();
   return saved;
 }
 

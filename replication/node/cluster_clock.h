@@ -18,6 +18,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "absl/base/thread_annotations.h"
@@ -68,6 +69,9 @@ class ClusterClock {
   // goes on from there. kNoLogTime: it is not known. Lives as long as this.
   static constexpr int64_t kNoLogTime = INT64_MIN;
   std::atomic<int64_t>* LogTimeOffset(ShardId shard);
+  // The shard's log time now comes from a leader. After a reboot, ToSave names no boot until this
+  // is true of all shards. Otherwise the next run would take the wall clock's guess as exact.
+  void Confirm(ShardId shard);
 
   // The machine has not restarted since the times were saved, so no wall clock was needed to
   // continue them.
@@ -83,6 +87,7 @@ class ClusterClock {
   std::atomic<int64_t> offset_;
   mutable absl::Mutex mutex_;
   std::map<ShardId, std::atomic<int64_t>> log_times_ ABSL_GUARDED_BY(mutex_);
+  std::set<ShardId> unconfirmed_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace holdfast

@@ -1,6 +1,7 @@
 #include "replication/node/group_clock.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/check.h"
 #include "base/mutant.h"
@@ -18,7 +19,8 @@ bool IsClock(int64_t micros) { return micros >= -kClockMicrosMax && micros <= kC
 
 GroupClock::GroupClock(const Options& options, const std::vector<ReplicaId>* voters,
                        ClusterClock* node)
-    : slack_(options.fresh_micros),
+    : shard_(options.shard),
+      slack_(options.fresh_micros),
       voters_(voters),
       node_(node),
       noted_(node->LogTimeOffset(options.shard)),
@@ -43,8 +45,7 @@ void GroupClock::ObserveLeader(Term term, int64_t told) {
   const bool same_leader = known_ && term == term_;
   const int64_t least = same_leader ? At(boot) - (boot - boot_) / kSlewParts : told;
   term_ = term;
-  known_ = exact_ = true;
-  Set(boot, std::max(told, least));
+  SetExact(boot, std::max(told, least));
 }
 
 int64_t GroupClock::Tell() const {
@@ -60,8 +61,7 @@ void GroupClock::SetLeading(bool leads) {
     const int64_t agreed = Agreed(boot);
     if (exact_) estimate_ = At(boot) - boot;
     const bool is_plausible = known_ && At(boot) - agreed <= slack_;
-    known_ = exact_ = true;
-    Set(boot, is_plausible ? At(boot) : agreed);
+    SetExact(boot, is_plausible ? At(boot) : agreed);
   } else {
     Set(boot, At(boot));
     term_ = Term();
@@ -132,6 +132,12 @@ void GroupClock::Set(int64_t boot, int64_t time) {
   time_ = time;
   behind_ = 0;
   if (known_) noted_->store(time - boot, std::memory_order_relaxed);
+}
+
+void GroupClock::SetExact(int64_t boot, int64_t time) {
+  known_ = true;
+  Set(boot, time);
+  if (!std::exchange(exact_, true)) node_->Confirm(shard_);
 }
 
 int64_t GroupClock::Agreed(int64_t boot) const {

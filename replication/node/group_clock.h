@@ -72,8 +72,10 @@ class GroupClock final : public LogClock {
  private:
   int64_t At(int64_t boot) const;
   void Set(int64_t boot, int64_t time);
+  void SetExact(int64_t boot, int64_t time);
   int64_t Agreed(int64_t boot) const;
 
+  const ShardId shard_;
   const int64_t slack_;
   const std::vector<ReplicaId>* const voters_;
   ClusterClock* const node_;
