@@ -65,6 +65,8 @@ constexpr Found kFound[] = {
     // The log was cut during each snapshot transfer, so a follower never caught up under load.
     {"everything", 4753},
     {"everything", 9899},
+    // A restart after a reboot made a wrong wall clock count as exact log time.
+    {"everything", 23697},
 };
 
 TEST(SimFound, StaysMended) {
