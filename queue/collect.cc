@@ -85,13 +85,13 @@ LogTime ExactDeadline(const QueueState& queue, const MachineParts& machine) {
   return deadline;
 }
 
-size_t CollectTime(size_t room, MachineParts* machine) {
+size_t CollectTime(size_t room, DueOrder order, MachineParts* machine) {
   Queues& queues = machine->tables.queues;
   const LogTime now = machine->now();
   size_t done = 0;
   size_t visits = 0;  // to queues of which nothing was due: their deadline was early
   while (done + visits < room) {
-    const std::vector<QueueId> due = queues.deadlines().Due(now, 1);
+    const std::vector<QueueId> due = queues.deadlines().Due(now, 1, order);
     if (due.empty()) break;
     QueueState* queue = queues.Find(due.front());
     const size_t collected = CollectQueue(queue, room - done - visits, machine);
@@ -180,7 +180,7 @@ Outcome Execute(const ExpireCommand& command, MachineParts* machine) {
   if (command.max == 0) return Refused(OutcomeCode::kInvalidArgument);
   const size_t room = ExpireRoom(command.max);
   const size_t kept_for_garbage = machine->HasGarbage() ? room / 2 : 0;
-  const size_t ended = CollectTime(room - kept_for_garbage, machine);
+  const size_t ended = CollectTime(room - kept_for_garbage, command.order, machine);
   Outcome outcome;
   outcome.count = ended + CollectGarbage(room - std::min(room, ended), machine);
   outcome.more = machine->HasGarbage() || machine->NextDeadline() <= machine->now();

@@ -238,11 +238,16 @@ struct NodeLostCommand {
   uint64_t incarnation = 0;
 };
 
+// Which of the queues that are due come first. With kNewestFirst, a queue whose deadline has just
+// come does not wait for another queue's backlog.
+enum class DueOrder : uint8_t { kOldestFirst = 0, kNewestFirst = 1 };
+
 // Ends what is due by this entry's log time, and collects what purges, deletes and lost holders
 // left: at most `max` jobs or entries in all. The outcome's count tells how many; `more` in it
 // whether there is more to do at once.
 struct ExpireCommand {
   uint32_t max = 1000;
+  DueOrder order = DueOrder::kOldestFirst;
 };
 
 struct OpenSessionCommand {

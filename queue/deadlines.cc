@@ -20,8 +20,13 @@ LogTime Deadlines::Earliest() const {
   return order_.empty() ? LogTime::Never() : order_.begin()->deadline;
 }
 
-std::vector<QueueId> Deadlines::Due(LogTime now, size_t limit) const {
+std::vector<QueueId> Deadlines::Due(LogTime now, size_t limit, DueOrder order) const {
   std::vector<QueueId> due;
+  if (order == DueOrder::kNewestFirst) {
+    auto entry = order_.upper_bound(Entry{now, QueueId(UINT64_MAX)});
+    while (entry != order_.begin() && due.size() < limit) due.push_back((--entry)->queue);
+    return due;
+  }
   for (const Entry& entry : order_) {
     if (entry.deadline > now || due.size() >= limit) break;
     due.push_back(entry.queue);

@@ -16,6 +16,7 @@
 
 #include "absl/container/btree_set.h"
 #include "base/types.h"
+#include "queue/command.h"
 
 namespace holdfast {
 
@@ -33,8 +34,8 @@ class Deadlines {
   void Move(QueueId queue, LogTime before, LogTime after);
   // The earliest deadline; Never() if there is none.
   LogTime Earliest() const;
-  // The queues whose deadline is up to `now`, earliest first, at most `limit`.
-  std::vector<QueueId> Due(LogTime now, size_t limit) const;
+  // The queues whose deadline is up to `now`, at most `limit`.
+  std::vector<QueueId> Due(LogTime now, size_t limit, DueOrder order) const;
   size_t size() const { return order_.size(); }
 
  private:

@@ -58,6 +58,8 @@ inline constexpr FeatureLevel kLevelOfScopes(5);
 inline constexpr FeatureLevel kLevelOfFailureTotals(5);
 // A paused queue knows why and since when.
 inline constexpr FeatureLevel kLevelOfPauseReasons(5);
+// An expiry can begin with the queues that came due last (DueOrder).
+inline constexpr FeatureLevel kLevelOfDueOrder(5);
 
 }  // namespace holdfast
 

@@ -113,7 +113,7 @@ void NeedFor(const ExpireCommand& command, LogTime now, const MachineParts& mach
   const Tables& tables = machine.tables;
   const size_t room = ExpireRoom(command.max);
   size_t left = room;
-  for (const QueueId id : tables.queues.deadlines().Due(now, room)) {
+  for (const QueueId id : tables.queues.deadlines().Due(now, room, command.order)) {
     if (left == 0) break;
     const size_t taken = NeedDue(*tables.queues.Find(id), now, left, machine.windows, needs);
     left -= std::min(left, std::max<size_t>(taken, 1));

@@ -140,7 +140,8 @@ std::string Text(const NodeLostCommand& c) {
          " incarnation=" + std::to_string(c.incarnation);
 }
 std::string Text(const ExpireCommand& c) {
-  return "expire" + If(c.max != 1000, "max", std::to_string(c.max));
+  return "expire" + If(c.max != 1000, "max", std::to_string(c.max)) +
+         (c.order == DueOrder::kNewestFirst ? " newest-first" : "");
 }
 std::string Text(const OpenSessionCommand& c) {
   return "open-session idle=" + DurationText(c.idle_limit);
@@ -581,7 +582,9 @@ std::optional<CommandBody> ReadShardCommand(const std::string& verb, Words* word
     return c;
   }
   if (verb == "expire") {
-    return ExpireCommand{static_cast<uint32_t>(words->Number("max", 1000))};
+    return ExpireCommand{
+        static_cast<uint32_t>(words->Number("max", 1000)),
+        words->Flag("newest-first") ? DueOrder::kNewestFirst : DueOrder::kOldestFirst};
   }
   if (verb == "open-session") {
     OpenSessionCommand c;

@@ -283,7 +283,8 @@ class Generator {
       case Kind::kDefaultRetry:
         return PutDefaultRetryCommand{Retry()};
       default:
-        return ExpireCommand{static_cast<uint32_t>(prng_.Between(1, 20))};
+        return ExpireCommand{static_cast<uint32_t>(prng_.Between(1, 20)),
+                             Newer(2) ? DueOrder::kNewestFirst : DueOrder::kOldestFirst};
     }
   }
 

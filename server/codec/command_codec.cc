@@ -301,8 +301,15 @@ bool ReadBody(ByteReader* in, NodeLostCommand* body) {
   return Read(in, &body->node) && Read(in, &body->incarnation);
 }
 
-void PutBody(std::string* out, const ExpireCommand& body) { Put(out, uint64_t{body.max}); }
-bool ReadBody(ByteReader* in, ExpireCommand* body) { return Read(in, &body->max); }
+void PutBody(std::string* out, const ExpireCommand& body) {
+  Put(out, uint64_t{body.max});
+  if (body.order != DueOrder::kOldestFirst) PutEnum(out, body.order);
+}
+bool ReadBody(ByteReader* in, ExpireCommand* body) {
+  return Read(in, &body->max) &&
+         (in->remaining() == 0 || (ReadEnum(in, DueOrder::kNewestFirst, &body->order) &&
+                                   body->order != DueOrder::kOldestFirst));
+}
 
 void PutBody(std::string* out, const OpenSessionCommand& body) { Put(out, body.idle_limit); }
 bool ReadBody(ByteReader* in, OpenSessionCommand* body) { return Read(in, &body->idle_limit); }
@@ -424,6 +431,9 @@ FeatureLevel LevelOf(const RaiseLevelCommand& body) { return body.level; }
 FeatureLevel LevelOf(const CloseHolderCommand& body) {
   return body.end == HolderEnd::kOrderly ? kFirstLevel : kLevelOfLosses;
 }
+FeatureLevel LevelOf(const ExpireCommand& body) {
+  return body.order == DueOrder::kOldestFirst ? kFirstLevel : kLevelOfDueOrder;
+}
 FeatureLevel LevelOf(const ReleaseCommand& body) {
   if (body.hold != LogDuration()) return kLevelOfRates;
   return body.failure.empty() ? kFirstLevel : kLevelOfFailureRecords;
@@ -542,7 +552,8 @@ void AppendWithSession(std::string* out, std::string_view command, const Request
 EnqueueEncoder::EnqueueEncoder(const RequestIdentity& request, std::string_view queue,
                                size_t bytes_hint) {
   constexpr size_t kHeadBytesMax = 2 + 30 + 16 + 10 + 10 + 2;
-  bytes_.reserve(kHeadBytesMax + queue.size() + bytes_hint);
+  constexpr size_t kEntryHeadBytes = 17;  // for BuildEntryInPlace
+  bytes_.reserve(kHeadBytesMax + kEntryHeadBytes + queue.size() + bytes_hint);
   PutHead(&bytes_, CommandKind::kEnqueue, request);
   PutBytes(&bytes_, queue);
   count_offset_ = bytes_.size();

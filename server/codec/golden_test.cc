@@ -283,6 +283,7 @@ Lines Level5Commands() {
       {"command.delete_scoped", EncodeCommand({{}, DeleteCommand{leases}, "mail.*,sms"})},
       {"command.release_hold", bytes(ReleaseCommand{leases, {}, {}, {}, {}, minute})},
       {"command.pause_reason", bytes(PauseQueueCommand{"mail", minute, {}, "deploy"})},
+      {"command.expire_newest", bytes(ExpireCommand{1000, DueOrder::kNewestFirst})},
       {"command.put_rate", bytes(PutQueueOptionsCommand{"mail", options, 0x300})},
       {"command.put_catalog", bytes(PutCatalogCommand{{{"token/a", "x", 3}, {"token/b"}}})},
       {"command.put_schedule",

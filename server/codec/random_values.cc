@@ -104,7 +104,9 @@ bool SameBody(const CloseHolderCommand& a, const CloseHolderCommand& b) {
 bool SameBody(const NodeLostCommand& a, const NodeLostCommand& b) {
   return a.node == b.node && a.incarnation == b.incarnation;
 }
-bool SameBody(const ExpireCommand& a, const ExpireCommand& b) { return a.max == b.max; }
+bool SameBody(const ExpireCommand& a, const ExpireCommand& b) {
+  return a.max == b.max && a.order == b.order;
+}
 bool SameBody(const OpenSessionCommand& a, const OpenSessionCommand& b) {
   return a.idle_limit == b.idle_limit;
 }
@@ -584,7 +586,7 @@ CommandBody RandomValues::Body(size_t kind) {
     case 16:
       return NodeLostCommand{NodeId(Number()), Number()};
     case 17:
-      return ExpireCommand{Number32()};
+      return ExpireCommand{Number32(), static_cast<DueOrder>(prng_.Between(0, 1))};
     case 18:
       return OpenSessionCommand{Duration()};
     case 19:

@@ -46,7 +46,11 @@ void LeaderCommands::AddExpire(LogTime now) {
   expire_began_micros_ = executor_->MonotonicMicros();
   const auto step = static_cast<uint32_t>(
       std::clamp(expire_took_micros_ / kCommitMicrosPerExpiredJob, kExpireStepMin, kExpireStepMax));
-  proposer_->SubmitInternal({.request = {}, .body = ExpireCommand{.max = step}});
+  // In a backlog, every second step serves the queues that have come due since it began.
+  const bool turns = has_backlog_ && machine_->level() >= kLevelOfDueOrder;
+  expire_order_ = turns && expire_order_ == DueOrder::kOldestFirst ? DueOrder::kNewestFirst
+                                                                   : DueOrder::kOldestFirst;
+  proposer_->SubmitInternal({.request = {}, .body = ExpireCommand{step, expire_order_}});
 }
 
 // Marks only go beside other commands, so that an idle shard logs nothing.

@@ -65,10 +65,11 @@ class LeaderCommands {
   Proposer* const proposer_;
   const RetryPolicy new_default_retry_;
   Expiry expiry_ = Expiry::kIdle;
-  bool has_backlog_ = false;         // the last one left work undone
-  LogIndex expire_index_;            // where it is, if proposed
-  int64_t expire_began_micros_ = 0;  // monotonic
-  int64_t expire_took_micros_ = 0;   // the last one, until it was applied
+  DueOrder expire_order_ = DueOrder::kOldestFirst;  // of the last one
+  bool has_backlog_ = false;                        // the last one left work undone
+  LogIndex expire_index_;                           // where it is, if proposed
+  int64_t expire_began_micros_ = 0;                 // monotonic
+  int64_t expire_took_micros_ = 0;                  // the last one, until it was applied
   FeatureLevel wanted_level_ = kFirstLevel;
   FeatureLevel proposed_level_ = kFirstLevel;  // in this term
   int64_t next_mark_micros_ = 0;               // not before; monotonic
