@@ -253,6 +253,20 @@ TEST(EntryCodec, LeasesAreToldFromEverythingElse) {
   }
 }
 
+TEST(EntryCodec, LargeCommandBecomesItsEntryWithoutACopy) {
+  const std::string body(1 << 20, 'x');
+  EnqueueEncoder encoder(RequestIdentity(), "mail", body.size());
+  encoder.Add({}, {.attributes = {}, .dedup_key = {}, .body = body});
+  std::string command = std::move(encoder).Finish();
+  const LogTime now = LogTime::FromMicros(1);
+  const std::string expected = *BuildEntry(now, std::vector<std::string>{command});
+  EXPECT_TRUE(*BuildEntryInPlace(now, command) == expected);  // a copy has no spare room
+  const void* const buffer = command.data();
+  const EntryBuffer entry = BuildEntryInPlace(now, std::move(command));
+  EXPECT_TRUE(*entry == expected);
+  EXPECT_EQ(entry->data(), buffer);
+}
+
 TEST(EntryCodec, DamagedFramingIsRefusedBeforeAnyCommandIsGiven) {
   const std::vector<std::string> commands = {EncodeCommand({{}, ExpireCommand{5}}),
                                              EncodeCommand({{}, DeleteQueueCommand{"q"}})};

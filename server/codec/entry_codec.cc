@@ -1,5 +1,7 @@
 #include "server/codec/entry_codec.h"
 
+#include <utility>
+
 #include "base/check.h"
 #include "base/coding.h"
 #include "base/status_macros.h"
@@ -20,6 +22,12 @@ uint32_t LengthAt(std::string_view bytes) {
   return length;
 }
 
+void PutEntryHeader(std::string* out, LogTime log_time, size_t commands) {
+  PutFixed8(out, kEntryVersion);
+  PutFixed64(out, log_time.micros());
+  PutFixed32(out, static_cast<uint32_t>(commands));
+}
+
 template <class String>
 EntryBuffer Build(LogTime log_time, absl::Span<const String> commands) {
   CHECK_LE(commands.size(), kCommandsPerEntryMax);
@@ -30,9 +38,7 @@ EntryBuffer Build(LogTime log_time, absl::Span<const String> commands) {
   }
   auto entry = std::make_shared<std::string>();
   entry->reserve(size);
-  PutFixed8(entry.get(), kEntryVersion);
-  PutFixed64(entry.get(), log_time.micros());
-  PutFixed32(entry.get(), static_cast<uint32_t>(commands.size()));
+  PutEntryHeader(entry.get(), log_time, commands.size());
   for (const String& command : commands) {
     PutFixed32(entry.get(), static_cast<uint32_t>(command.size()));
     entry->append(command);
@@ -50,6 +56,20 @@ EntryBuffer BuildEntry(LogTime log_time, absl::Span<const std::string_view> comm
 }
 EntryBuffer BuildEntry(LogTime log_time, absl::Span<const std::string> commands) {
   return Build(log_time, commands);
+}
+
+EntryBuffer BuildEntryInPlace(LogTime log_time, std::string command) {
+  CHECK_LE(command.size(), UINT32_MAX);
+  std::string head;
+  PutEntryHeader(&head, log_time, 1);
+  PutFixed32(&head, static_cast<uint32_t>(command.size()));
+  // An entry is counted by its size, so it must not keep much spare capacity.
+  const size_t spare = command.capacity() - command.size();
+  if (spare < head.size() || spare > head.size() + command.size() / 16) {
+    return BuildEntry(log_time, absl::Span<const std::string>(&command, 1));
+  }
+  command.insert(0, head);
+  return std::make_shared<const std::string>(std::move(command));
 }
 
 absl::StatusOr<EntryReader> EntryReader::Open(std::string_view bytes) {

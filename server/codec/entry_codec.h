@@ -35,6 +35,9 @@ size_t EntryCost(size_t command_bytes);
 // smaller than 4 GiB.
 EntryBuffer BuildEntry(LogTime log_time, absl::Span<const std::string_view> commands);
 EntryBuffer BuildEntry(LogTime log_time, absl::Span<const std::string> commands);
+// The same bytes for one command. Reuses its buffer, since a copy of a large command into fresh
+// memory holds up the loop ten times as long.
+EntryBuffer BuildEntryInPlace(LogTime log_time, std::string command);
 
 // Walks the commands of an entry.
 //

@@ -216,8 +216,13 @@ void EventLoop::Run() {
   while (!IsEnding()) {
     Wait();
     RunEvents();
-    for (int round = 0; round < kTaskRounds && RunTasks(); ++round) wake_others();
-    timers_.RunDue(MonotonicMicros());
+    const int64_t begin = MonotonicMicros();
+    int64_t now = begin;
+    for (int round = 0; round < kTaskRounds && now - begin < kTaskMicros && RunTasks(); ++round) {
+      wake_others();
+      now = MonotonicMicros();
+    }
+    timers_.RunDue(now);
     RunTurnEnds();
     wake_others();
   }

@@ -9,7 +9,7 @@
 // there a connection writes what it has gathered, with one system call.
 //
 // Bounds: none of its own; what is posted is bounded by who posts. Tasks that post tasks hold
-// events up for kTaskRounds rounds at most.
+// events up for kTaskRounds rounds at most, and no round begins after kTaskMicros.
 // Thread-safety: Post, the clocks and Stop from any thread (Stop not from its own); the rest is
 // loop-bound.
 
@@ -37,6 +37,7 @@ namespace holdfast {
 class EventLoop final : public Executor {
  public:
   static constexpr int kTaskRounds = 8;
+  static constexpr int64_t kTaskMicros = 1000;
   static constexpr int kSlowStepsPerTurn = 4;
   // Further hang-ups wait for later turns, so that thousands of them do not delay other clients.
   static constexpr size_t kHangUpsPerTurn = 16;

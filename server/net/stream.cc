@@ -18,6 +18,9 @@ namespace {
 // The largest output buffer that is kept for the next reply.
 constexpr size_t kKeptBufferBytes = 256 << 10;
 
+// A fast reader could otherwise keep the loop sending for as long as a large reply lasts.
+constexpr size_t kSentPerTurnBytes = 256 << 10;
+
 // No request of a plaintext protocol begins with this byte (RFC 8446 5.1).
 constexpr char kTlsHandshakeRecord = 0x16;
 // Output is encrypted in pieces, so that a large reply is not in memory twice.
@@ -239,7 +242,7 @@ void Stream::CountSent(size_t count) {
 
 void Stream::Send() {
   if (tls_ == nullptr) {
-    CountSent(SendSome(std::string_view(output_).substr(sent_)));
+    CountSent(SendSome(std::string_view(output_).substr(sent_, kSentPerTurnBytes)));
   } else {
     SendEncrypted();
   }
@@ -298,7 +301,8 @@ std::string_view Stream::Decrypt(std::string_view received) {
 
 void Stream::SendEncrypted() {
   Tls& tls = *tls_;
-  while (writable_ && HasSendable()) {
+  const uint64_t enough = sent_ever_ + kSentPerTurnBytes;
+  while (writable_ && HasSendable() && sent_ever_ < enough) {
     if (tls.wire.empty()) {
       tls.sealed = std::min(unsent(), kEncryptAtOnceBytes);
       if (!tls.session->Encrypt({output_.data() + sent_, tls.sealed}, &tls.wire)) return Close();

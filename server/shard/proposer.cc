@@ -143,7 +143,9 @@ Proposer::Entry Proposer::BuildEntry(LogTime now) {
     FillWithSmall();
     bulk_was_passed_ = IsBulkReady();
   }
-  entry.bytes = ::holdfast::BuildEntry(now, absl::Span<const std::string>(commands_));
+  entry.bytes = entry.is_bulk && commands_.size() == 1
+                    ? BuildEntryInPlace(now, std::move(commands_.front()))
+                    : ::holdfast::BuildEntry(now, absl::Span<const std::string>(commands_));
   entry.slots = std::move(slots_);
   commands_.resize(internal_count_);  // or an idle shard would keep its last body
   return entry;

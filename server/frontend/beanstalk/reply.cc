@@ -15,6 +15,13 @@ void AppendDecimal(std::string* out, uint64_t number) {
   out->append(digits, static_cast<size_t>(end.ptr - digits));
 }
 
+// A large block would fill the string exactly, and the line break would copy it again.
+void AppendBlock(std::string* out, std::string_view block) {
+  constexpr size_t kRoomForMoreBytes = 256;
+  if (block.size() > out->capacity()) out->reserve(out->size() + block.size() + kRoomForMoreBytes);
+  out->append(block).append(kCrlf);
+}
+
 }  // namespace
 
 void AppendWord(std::string* out, std::string_view word) { out->append(word).append(kCrlf); }
@@ -33,12 +40,12 @@ void AppendJob(std::string* out, std::string_view word, uint64_t id, std::string
   out->append(word).append(" ");
   AppendDecimal(out, id);
   AppendNumber(out, "", body.size());
-  out->append(body).append(kCrlf);
+  AppendBlock(out, body);
 }
 
 void AppendData(std::string* out, std::string_view data) {
   AppendNumber(out, "OK", data.size());
-  out->append(data).append(kCrlf);
+  AppendBlock(out, data);
 }
 
 void AppendNotHttp(std::string* out) {
