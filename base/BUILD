@@ -18,6 +18,7 @@ cc_library(
         "coding.h",
         "mutant.h",
         "prng.h",
+        "shrink.h",
         "string_hash.h",
         "types.h",
     ],

@@ -26,7 +26,7 @@ void JobTable::Remove(JobNode* node) {
   node->job.id = JobId();
   free_.push_back(node);
   // An emptied table gives a large pool's memory back.
-  if (index_.empty() && chunks_.size() > 64) {
+  if (index_.empty() && chunks_.size() > 16) {
     free_ = decltype(free_)();
     chunks_ = decltype(chunks_)();
     index_ = decltype(index_)();

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/shrink.h"
 #include "queue/state_hash.h"
 
 namespace holdfast {
@@ -87,6 +88,7 @@ void RequestMemory::Erase(const RequestKey& key) {
   const auto share = share_sizes_.find(it->second->row.share);
   if (--share->second == 0) share_sizes_.erase(share);
   part.erase(it);
+  ShrinkIfSparse(&part);
   order_.erase(key);
   changed_.Mark(key);
 }

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/shrink.h"
+
 namespace holdfast {
 
 void HolderShards::Open(const Holder& holder) {
@@ -28,6 +30,7 @@ std::vector<uint32_t> HolderShards::Close(const Holder& holder, LeasesAtClose le
   it->second.fate->store(leases);
   std::vector<uint32_t> shards = std::move(it->second.shards);
   records_.erase(it);
+  ShrinkIfSparse(&records_);
   return shards;
 }
 

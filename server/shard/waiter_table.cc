@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/shrink.h"
 
 namespace holdfast {
 
@@ -21,6 +22,7 @@ void WaiterTable::Park(WaiterPtr waiter) {
 WaiterPtr WaiterTable::Take(absl::flat_hash_map<ReserveId, WaiterPtr>::iterator it) {
   WaiterPtr waiter = std::move(it->second);
   waiters_.erase(it);
+  ShrinkIfSparse(&waiters_);
   deadlines_.erase({waiter->deadline_micros, waiter->id});
   Lists& lists = ListsOf(*waiter);
   for (const std::string& queue : waiter->request.queues) {

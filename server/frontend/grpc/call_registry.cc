@@ -4,6 +4,7 @@
 
 #include "absl/synchronization/mutex.h"
 #include "base/monotonic_time.h"
+#include "base/shrink.h"
 
 namespace holdfast {
 
@@ -17,6 +18,7 @@ bool CallRegistry::Enter(LastingCall* call) {
 void CallRegistry::Leave(LastingCall* call) {
   absl::MutexLock lock(&mutex_);
   calls_.erase(call);
+  ShrinkIfSparse(&calls_);
 }
 
 void CallRegistry::Drain(MonotonicTime deadline) {
