@@ -68,6 +68,7 @@ NodeEngine::NodeEngine(const Options& options, LogStore* log, StateStore* state,
   log_writer_ = std::make_unique<LogWriter>(log_, options_.log, fatal);
   for (uint32_t i = 0; i < options_.readers; ++i) {
     readers_.push_back(std::make_unique<EventLoop>(absl::StrCat("reader/", i)));
+    large_readers_.push_back(std::make_unique<EventLoop>(absl::StrCat("large_reader/", i)));
   }
   for (uint32_t i = 0; i < std::min(options_.loops, options_.shards); ++i) {
     loops_.push_back(std::make_unique<EventLoop>(absl::StrCat("loop/", i)));
@@ -90,9 +91,11 @@ Shard::Parts NodeEngine::ShardParts(uint32_t shard) {
   Shard::Parts parts;
   parts.executor = LoopOf(shard);
   parts.reader = ReaderOf(ShardId(shard));
+  parts.large_reader = large_readers_[shard % large_readers_.size()].get();
   parts.store = state_;
   parts.holders = &holders_;
   parts.overlay_bytes = &overlay_bytes_;
+  parts.clients_seen_micros = &clients_seen_micros_;
   parts.pins = &pins_;
   const auto tell_flusher = [this](auto what) {
     Flusher* const flusher = running_flusher_.load(std::memory_order_acquire);
@@ -333,11 +336,13 @@ void NodeEngine::Stop(Flusher::LastFlush last) {
   // Readers post to loops and loops to readers; both drop what is posted once they have stopped.
   for (auto& loop : loops_) loop->Stop();
   for (auto& reader : readers_) reader->Stop();
+  for (auto& reader : large_readers_) reader->Stop();
   log_writer_->Stop();
   flusher_.reset();
   groups_.clear();
   loops_.clear();
   readers_.clear();
+  large_readers_.clear();
   forward_servers_.clear();
   leader_clients_.clear();
   shards_.clear();

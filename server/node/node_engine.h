@@ -179,12 +179,14 @@ class NodeEngine final : private Forwarder {
   NodePeers* peers_ = nullptr;  // set before the shards start
   LeaderTable leaders_;
   std::atomic<uint64_t> overlay_bytes_{0};
+  std::atomic<int64_t> clients_seen_micros_{0};
   std::atomic<Flusher*> running_flusher_{nullptr};
   HolderRegistry holders_;
   EnqueueGate enqueue_gate_;
   SnapshotPins pins_;
   std::unique_ptr<LogWriter> log_writer_;
   std::vector<std::unique_ptr<EventLoop>> readers_;
+  std::vector<std::unique_ptr<EventLoop>> large_readers_;
   std::vector<std::unique_ptr<EventLoop>> loops_;
   std::vector<std::unique_ptr<Shard>> shards_;
   std::vector<std::unique_ptr<LeaderClient>> leader_clients_;

@@ -54,6 +54,7 @@ cc_library(
         "answers.h",
         "applier.h",
         "apply_barriers.h",
+        "bulk_pace.h",
         "command_source.h",
         "enqueue_gate.h",
         "leader_commands.h",
@@ -170,6 +171,18 @@ cc_test(
         "//server/codec:row_codec",
         "//server/routing/testing:test_node",
         "@absl//:strings",
+        "@gtest//:gtest_main",
+    ],
+)
+
+cc_test(
+    name = "shard_sharing_test",
+    size = "small",
+    srcs = ["shard_sharing_test.cc"],
+    deps = [
+        ":shard",
+        "//server/routing/testing:test_node",
+        "@absl//:time",
         "@gtest//:gtest_main",
     ],
 )

@@ -180,8 +180,14 @@ void Applier::ApplyOne() {
   for (const Grant& grant : outcome.grants) {
     current.granted.push_back(PayloadInMemory(grant.job.id));
   }
-  if (std::holds_alternative<MarkStateCommand>(current.command.command.body)) {
+  const CommandBody& body = current.command.command.body;
+  if (std::holds_alternative<MarkStateCommand>(body)) {
     current.marks_state = true;
+  } else if (std::holds_alternative<ExpireCommand>(body) ||
+             std::holds_alternative<KickCommand>(body)) {
+    current.work.bulk_jobs += outcome.count;
+  } else {
+    current.work.client_jobs += std::max<size_t>(outcome.items.size() + outcome.grants.size(), 1);
   }
   current.outcomes.push_back(std::move(outcome));
   current.decoded = false;
@@ -217,7 +223,8 @@ void Applier::Finish() {
   }
   Applied applied{.position = {current_->entry.term, current_->entry.index},
                   .outcomes = std::move(current_->outcomes),
-                  .payloads = std::move(current_->granted)};
+                  .payloads = std::move(current_->granted),
+                  .work = current_->work};
   current_.reset();
   on_applied_(std::move(applied));
 }

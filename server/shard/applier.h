@@ -33,6 +33,7 @@
 #include "server/codec/entry_codec.h"
 #include "server/codec/payload_ref.h"
 #include "server/codec/row_codec.h"
+#include "server/shard/bulk_pace.h"
 #include "server/shard/overlay/cold_reader.h"
 #include "server/shard/overlay/dirty_overlay.h"
 #include "storage/state_store.h"
@@ -57,6 +58,7 @@ class Applier {
     // Of all grants of all outcomes, in order, as of the grant: a later command of the same entry
     // may have ended the job. Empty for payloads that are in the store.
     std::vector<PayloadRef> payloads;
+    EntryWork work = {};
   };
   using OnApplied = std::function<void(Applied)>;
   // An entry or a stored row cannot be read: nothing is applied any more.
@@ -118,6 +120,7 @@ class Applier {
     };
     std::vector<Payload> payloads;  // enqueued since the last Drain, by rising id
     bool marks_state = false;
+    EntryWork work = {};
   };
   enum class Purpose : uint8_t { kCommand, kRefill, kPrefetch };
 

@@ -12,15 +12,19 @@ constexpr size_t kPayloadsOnLoopMax = 32;
 
 void PayloadReader::Read(WantedPayloads wanted,
                          absl::AnyInvocable<void(const absl::Status&) &&> done) {
-  if (wanted.queries.size() <= kPayloadsOnLoopMax) {
+  uint64_t bytes = 0;
+  for (const PayloadQuery& query : wanted.queries) bytes += query.size_bytes;
+  const bool is_large = bytes >= kLargeBytes;
+  if (!is_large && wanted.queries.size() <= kPayloadsOnLoopMax) {
     absl::StatusOr<std::vector<PayloadRef>> payloads =
         ReadPayloads(*applier_->snapshot(), shard_, wanted.queries, Reach::kMemory);
     if (!absl::IsAborted(payloads.status())) {
       return std::move(done)(Fill(std::move(payloads), wanted));
     }
   }
-  reader_->Post([this, snapshot = applier_->snapshot(), wanted = std::move(wanted),
-                 done = std::move(done)]() mutable {
+  Executor* const reader = is_large ? readers_.large : readers_.small;
+  reader->Post([this, snapshot = applier_->snapshot(), wanted = std::move(wanted),
+                done = std::move(done)]() mutable {
     std::move(done)(Fill(ReadPayloads(*snapshot, shard_, wanted.queries, Reach::kDevice), wanted));
   });
 }

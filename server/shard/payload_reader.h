@@ -6,6 +6,7 @@
 #ifndef HOLDFAST_SERVER_SHARD_PAYLOAD_READER_H_
 #define HOLDFAST_SERVER_SHARD_PAYLOAD_READER_H_
 
+#include <cstdint>
 #include <functional>
 #include <utility>
 #include <vector>
@@ -38,12 +39,20 @@ class PayloadReader {
  public:
   using OnFatal = std::function<void(const absl::Status&)>;
 
-  // `reader`: where blocking reads run. `on_fatal`: a payload is damaged or cannot be read.
-  PayloadReader(ShardId shard, Executor* reader, const Applier* applier, OnFatal on_fatal)
-      : shard_(shard), reader_(reader), applier_(applier), on_fatal_(std::move(on_fatal)) {}
+  // Where blocking reads run. Small reads do not wait for large ones.
+  struct Readers {
+    Executor* small = nullptr;
+    Executor* large = nullptr;
+  };
+  // Payloads of this size together are a large read.
+  static constexpr uint64_t kLargeBytes = 512 << 10;
 
-  // Fills the places and calls `done`: at once if the payloads are few and in memory, else on the
-  // reader's thread. REQUIRES: the places stay valid until then.
+  // `on_fatal`: a payload is damaged or cannot be read.
+  PayloadReader(ShardId shard, Readers readers, const Applier* applier, OnFatal on_fatal)
+      : shard_(shard), readers_(readers), applier_(applier), on_fatal_(std::move(on_fatal)) {}
+
+  // Fills the places and calls `done`: at once if the payloads are few, small and in memory, else
+  // on a reader's thread. REQUIRES: the places stay valid until then.
   void Read(WantedPayloads wanted, absl::AnyInvocable<void(const absl::Status&) &&> done);
 
  private:
@@ -51,7 +60,7 @@ class PayloadReader {
                     const WantedPayloads& wanted) const;
 
   const ShardId shard_;
-  Executor* const reader_;
+  const Readers readers_;
   const Applier* const applier_;  // has the store's current snapshot
   const OnFatal on_fatal_;
 };

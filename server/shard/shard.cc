@@ -57,7 +57,11 @@ Shard::Shard(const Options& options, Parts parts)
       proposer_(options.proposer, waiting_.table(),
                 [this](const std::string& queue) { return LeaseRoom(*machine_, queue); }),
       leader_commands_(parts_.executor, &*machine_, &proposer_, options.new_default_retry),
-      payloads_(options.shard, parts_.reader, &applier_, parts_.on_fatal),
+      pace_(parts_.clients_seen_micros),
+      payloads_(options.shard,
+                {.small = parts_.reader,
+                 .large = parts_.large_reader != nullptr ? parts_.large_reader : parts_.reader},
+                &applier_, parts_.on_fatal),
       answers_(&*machine_, &payloads_),
       barriers_(parts_.executor, &applier_, &leadership_),
       queries_({.shard = options.shard,
@@ -187,13 +191,14 @@ void Shard::SchedulePump() {
 
 void Shard::Pump() {
   if (!leading()) return;
+  bulk_rests_ = pace_.rests_until_micros() > parts_.executor->MonotonicMicros();
   for (;;) {
     // Bulk work leaves room for small commands until the flush ends. Flushed() pumps again.
     const uint64_t unflushed = overlay_.bytes();
     const uint64_t unflushed_max = options_.overlay_bytes_max;
     // It also waits for its rows outside the log, where it does not block later entries.
     const bool bulk_waits =
-        unflushed > unflushed_max - unflushed_max / 4 || applier_.refills_backlog();
+        bulk_rests_ || unflushed > unflushed_max - unflushed_max / 4 || applier_.refills_backlog();
     proposer_.SetBulkWork(bulk_waits ? BulkWork::kWaits : BulkWork::kGoesOn);
     const LogTime now = leadership_.Stamp(proposer_.HasInFlight());
     leader_commands_.AddDue(now);
@@ -234,6 +239,7 @@ void Shard::SetTimer() {
     if (deadline != LogTime::Never()) {
       next = std::min(next, leadership_.EarliestMonotonic(deadline));
     }
+    if (bulk_rests_) next = std::min(next, pace_.rests_until_micros());
   }
   if (next >= timer_micros_) return;
   timer_micros_ = next;
@@ -295,8 +301,9 @@ void Shard::OnApplied(Applier::Applied applied) {
     }
     answers_.DeliverCold();
   }
-  waiting_.Wake(&*machine_, &proposer_, parts_.executor->MonotonicMicros(),
-                leading() ? now : LogTime());
+  const int64_t now_micros = parts_.executor->MonotonicMicros();
+  pace_.Applied(applied.work, now_micros);
+  waiting_.Wake(&*machine_, &proposer_, now_micros, leading() ? now : LogTime());
   if (leading()) notices_.SendChangedSchedules(*machine_);
   barriers_.Release();
   flush_.ResumeFreeze();

@@ -10,7 +10,7 @@
 //
 // The shard decides what happens when. Each of its parts has one duty and does not know the shard:
 //
-//   leading        ShardLeadership, Proposer, LeaderCommands, WaitingReserves
+//   leading        ShardLeadership, Proposer, LeaderCommands, BulkPace, WaitingReserves
 //   applying       Applier, Answers, PayloadReader, StateNotices
 //   reading        ApplyBarriers, ShardQueries
 //   storing        ShardFlush, StateTransfer
@@ -46,6 +46,7 @@
 #include "server/shard/answers.h"
 #include "server/shard/applier.h"
 #include "server/shard/apply_barriers.h"
+#include "server/shard/bulk_pace.h"
 #include "server/shard/command_source.h"
 #include "server/shard/holder_registry.h"
 #include "server/shard/leader_commands.h"
@@ -101,6 +102,8 @@ class Shard final : public StateMachine {
     std::function<void(const ClusterRecordRow&)> on_cluster_record;
     // This node was judged lost; the others are to be told of `holders->lost()`. May be empty.
     std::function<void()> on_lost = nullptr;
+    std::atomic<int64_t>* clients_seen_micros = nullptr;  // see BulkPace
+    Executor* large_reader = nullptr;                     // for large payloads; nullptr: `reader`
   };
 
   using Frozen = ShardFlush::Frozen;
@@ -199,6 +202,7 @@ class Shard final : public StateMachine {
   WaitingReserves waiting_;
   Proposer proposer_;
   LeaderCommands leader_commands_;
+  BulkPace pace_;
 
   PayloadReader payloads_;
   Answers answers_;
@@ -211,6 +215,7 @@ class Shard final : public StateMachine {
   LogIndex committed_;  // delivered here; applied or waiting to be
   bool pump_scheduled_ = false;
   bool retry_scheduled_ = false;
+  bool bulk_rests_ = false;           // as of the last Pump()
   int64_t timer_micros_ = INT64_MAX;  // the earliest timer that is set
 };
 

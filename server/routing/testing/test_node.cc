@@ -42,7 +42,8 @@ void TestNode::MakeShards() {
                      .on_fatal = [this](const auto& why) { fatal_.push_back(why); },
                      .on_dirty = [] {},
                      .flush_soon = [this] { ++flushes_asked_for_; },
-                     .on_cluster_record = nullptr}));
+                     .on_cluster_record = nullptr,
+                     .large_reader = large_reader_.get()}));
     logs_[i]->Attach(loop_.get(), shards_[i].get());
     leader_clients_.push_back(std::make_unique<LeaderClient>(
         LeaderClient::Options{.shard = ShardId(i), .self = options_.self},
@@ -68,6 +69,7 @@ absl::Status TestNode::StartFollowing() {
   holders_ = std::make_unique<HolderRegistry>(NodeId(1), incarnation_);
   loop_ = std::make_unique<SimulatedExecutor>(&events_);
   reader_ = std::make_unique<SimulatedExecutor>(&events_);
+  large_reader_ = std::make_unique<SimulatedExecutor>(&events_);
   MakeShards();
   absl::Status status;
   for (uint32_t i = 0; i < options_.shards; ++i) {
@@ -94,6 +96,7 @@ void TestNode::Crash() {
   disk_.Crash();
   loop_.reset();
   reader_.reset();
+  large_reader_.reset();
   frozen_.reset();
   leader_clients_.clear();
   shards_.clear();

@@ -95,6 +95,7 @@ class TestNode {
   EventQueue& events() { return events_; }
   SimulatedExecutor& loop() { return *loop_; }
   SimulatedExecutor& reader() { return *reader_; }
+  SimulatedExecutor& large_reader() { return *large_reader_; }
   FaultyStateDisk& disk() { return disk_; }
   Router& router() { return *router_; }
   EnqueueGate& enqueue_gate() { return enqueue_gate_; }
@@ -178,6 +179,7 @@ class TestNode {
   // Last: what waits in them is dropped before what it points to.
   std::unique_ptr<SimulatedExecutor> loop_;
   std::unique_ptr<SimulatedExecutor> reader_;
+  std::unique_ptr<SimulatedExecutor> large_reader_;
 };
 
 }  // namespace holdfast
