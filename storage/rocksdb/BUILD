@@ -78,6 +78,7 @@ cc_library(
         "dead_payloads.h",
         "dead_rows.cc",
         "dead_rows.h",
+        "idle_cache.h",
         "reclaimer.cc",
         "reclaimer.h",
         "rocksdb_snapshot.cc",

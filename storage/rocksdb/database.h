@@ -80,7 +80,7 @@ class Database {
   rocksdb::ColumnFamilyHandle* family(Table table) const {
     return families_[static_cast<size_t>(table)];
   }
-  const rocksdb::Cache& cache() const { return *cache_; }
+  rocksdb::Cache& cache() const { return *cache_; }
   const BackgroundWork& background() const { return *background_; }
 
  private:

@@ -20,6 +20,7 @@
 #include "storage/rocksdb/database.h"
 #include "storage/rocksdb/dead_rows.h"
 #include "storage/rocksdb/flush_mark.h"
+#include "storage/rocksdb/idle_cache.h"
 #include "storage/rocksdb/prefix_map.h"
 #include "storage/rocksdb/reclaimer.h"
 #include "storage/rocksdb/rocksdb_snapshot.h"
@@ -116,8 +117,9 @@ class RocksDbStateStore final : public StateStore {
   uint64_t flushed_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
   uint64_t file_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
 
-  Reclaimer reclaimer_;  // Of the flushing thread.
-  DeadRows dead_rows_;   // Of the flushing thread.
+  Reclaimer reclaimer_;                        // Of the flushing thread.
+  DeadRows dead_rows_;                         // Of the flushing thread.
+  IdleCache idle_cache_{&database_->cache()};  // Of the flushing thread.
 };
 
 absl::Status RocksDbStateStore::Health() const {
@@ -238,6 +240,7 @@ void RocksDbStateStore::Reclaim() {
   if (!Health().ok()) return;
   reclaimer_.Run();
   dead_rows_.Drop(reclaimer_.OldestInUse());
+  idle_cache_.Look();
 }
 
 class RocksDbStaging final : public StateStaging {

@@ -203,6 +203,35 @@ TEST_F(RocksDbStateStoreFault, AFullDiskIsResourceExhausted) {
   EXPECT_EQ(CountRows(**store, Table::kIndex), 2000u);
 }
 
+TEST(RocksDbStateStore, IdleBlockCacheIsEmptied) {
+  const ScratchDirectory directory;
+  const auto store = OpenRocksDbStateStore({.directory = directory.path() + "/state"});
+  ASSERT_TRUE(store.ok()) << store.status();
+  ASSERT_TRUE((*store)->Flush(BatchOf(0, 100'000)).ok());
+  for (uint64_t n = 0; n < 100'000; n += 50) {
+    ASSERT_TRUE((*store)->Snapshot()->Get(Table::kJob, Key(0, n)).ok());
+  }
+  const uint64_t full = (*store)->Stats().block_cache_bytes;
+  (*store)->Reclaim();
+  EXPECT_EQ((*store)->Stats().block_cache_bytes, full);
+  for (int second = 0; second < 10; ++second) (*store)->Reclaim();
+  EXPECT_LT((*store)->Stats().block_cache_bytes, full / 4);
+  EXPECT_EQ(CountRows(**store, Table::kJob), 100'000u);
+}
+
+TEST(RocksDbStateStore, SmallPayloadIsReadWithoutItsLargeNeighbour) {
+  const ScratchDirectory directory;
+  const auto store = OpenRocksDbStateStore({.directory = directory.path() + "/state"});
+  ASSERT_TRUE(store.ok()) << store.status();
+  const std::string large(1 << 20, 'v');
+  StateBatch batch;
+  for (uint64_t n = 0; n < 3; ++n) batch.Put(Table::kPayload, Key(0, n), n == 1 ? "small" : large);
+  ASSERT_TRUE((*store)->Flush(batch).ok());
+  const uint64_t before = (*store)->Stats().block_cache_bytes;
+  EXPECT_EQ(*(*store)->Snapshot()->Get(Table::kPayload, Key(0, 1)), "small");
+  EXPECT_LT((*store)->Stats().block_cache_bytes, before + large.size());
+}
+
 TEST_F(RocksDbStateStoreFault, AReadOnlyDiskIsUnavailable) {
   const absl::Status status =
       FailAFlush(&fault_.on_append, IOStatus::IOError("write", "Read-only file system"));

@@ -1,8 +1,11 @@
 #include "storage/rocksdb/table_options.h"
 
 #include <limits>
+#include <memory>
+#include <utility>
 
 #include "rocksdb/filter_policy.h"
+#include "rocksdb/flush_block_policy.h"
 #include "rocksdb/table.h"
 #include "rocksdb/utilities/table_properties_collectors.h"
 
@@ -12,10 +15,39 @@ namespace {
 constexpr uint64_t kKiB = 1024;
 constexpr uint64_t kMiB = 1024 * kKiB;
 
+// Gives each large value its own block. By default it would join the small rows before it, and
+// reading one of those would read and verify the large one too.
+class LargeValuesAlone final : public rocksdb::FlushBlockPolicyFactory {
+ public:
+  const char* Name() const override { return "holdfast.LargeValuesAlone"; }
+  rocksdb::FlushBlockPolicy* NewFlushBlockPolicy(
+      const rocksdb::BlockBasedTableOptions& options,
+      const rocksdb::BlockBuilder& block) const override {
+    return new Policy(rocksdb::FlushBlockBySizePolicyFactory().NewFlushBlockPolicy(options, block));
+  }
+
+ private:
+  class Policy final : public rocksdb::FlushBlockPolicy {
+   public:
+    explicit Policy(rocksdb::FlushBlockPolicy* by_size) : by_size_(by_size) {}
+    // True: the block ends before this row. The first row has no block before it.
+    bool Update(const rocksdb::Slice& key, const rocksdb::Slice& value) override {
+      const bool is_first = std::exchange(is_first_, false);
+      return by_size_->Update(key, value) || (!is_first && value.size() >= 64 * kKiB);
+    }
+
+   private:
+    const std::unique_ptr<rocksdb::FlushBlockPolicy> by_size_;
+    bool is_first_ = true;
+  };
+};
+
 rocksdb::BlockBasedTableOptions BlockOptions(Table table) {
   rocksdb::BlockBasedTableOptions block;
   block.format_version = 5;
   block.checksum = rocksdb::kXXH3;
+  if (table == Table::kPayload)
+    block.flush_block_policy_factory = std::make_shared<LargeValuesAlone>();
   // Everything that grows with the number of rows lives in the bounded cache: index and filter
   // are cut into pieces, so that a lookup loads kilobytes of them and not a whole file's.
   block.cache_index_and_filter_blocks = true;
