@@ -131,6 +131,6 @@ addEventListener('unauthenticated', () => {
 setInterval(() => rowsNow() === 'rearrange' && updateTimes(), TIME_UPDATE_MS);
 drawView();
 if (!loginNeeded) {
-  setClock((await call('Manage/GetOverview', {}).catch(() => undefined))?.time);
+  setClock((await call('Manage/GetOverview', { max_problems: 1 }).catch(() => undefined))?.time);
   updateTimes();
 }

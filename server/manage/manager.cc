@@ -156,6 +156,9 @@ class ManageService final : public rpc::Service, public Inspector {
                    manage::v1::Overview* response) {
     if (RefusesQueue(call, request->queue())) return;
     view_lane_.Answer(call, [=, this]() -> Result {
+      if (auto violation =
+              CheckAtMost("max_problems", request->max_problems(), kOverviewProblemsMax))
+        return FailureOf(*violation);
       MonitorSnapshot snapshot;
       if (auto failure = Look(&snapshot)) return failure;
       overviews_.Fill(auth::CallerOf(call), snapshot, *request, response);

@@ -24,7 +24,6 @@
 namespace holdfast {
 namespace {
 
-constexpr size_t kOverviewProblemsMax = 100;
 constexpr size_t kSparklinePoints = 30;
 constexpr size_t kRankingsMax = 16;
 
@@ -210,7 +209,8 @@ void Overviews::Fill(const auth::Caller& caller, const MonitorSnapshot& snapshot
   }
   out->set_total_problems(out->total_problems() + node_problems);
   auto& problems = *out->mutable_problems();
-  while (static_cast<size_t>(problems.size()) > kOverviewProblemsMax) problems.RemoveLast();
+  const size_t wanted = request.max_problems() == 0 ? kOverviewProblemsMax : request.max_problems();
+  while (static_cast<size_t>(problems.size()) > wanted) problems.RemoveLast();
   std::stable_sort(problems.pointer_begin(), problems.pointer_end(),
                    [](const auto* a, const auto* b) { return a->severity() > b->severity(); });
   if (request.with_history() && (is_one_queue ? out->queues() == 1 : sees_all)) {

@@ -6,6 +6,7 @@
 #ifndef HOLDFAST_SERVER_MANAGE_OVERVIEW_H_
 #define HOLDFAST_SERVER_MANAGE_OVERVIEW_H_
 
+#include <cstdint>
 #include <map>
 #include <optional>
 #include <string>
@@ -19,6 +20,8 @@
 #include "server/metrics/monitor_snapshot.h"
 
 namespace holdfast {
+
+inline constexpr uint32_t kOverviewProblemsMax = 100;
 
 class Overviews {
  public:

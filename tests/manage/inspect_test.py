@@ -63,6 +63,17 @@ class InspectTest(unittest.TestCase):
                                 filter=group["filter"])
             self.assertEqual(count["matching_jobs"], group["jobs"])
 
+    def test_many_problems_of_one_kind_do_not_hide_another_kind(self) -> None:
+        node = start_node(self, alert_age="1ms")
+        for number in range(5):
+            node.call("Enqueue", queue=f"late{number}", jobs=[{}])
+        node.call("PauseQueue", queue="paused", allow_missing=True)
+        wait_for(lambda: int(node.manage("GetOverview")["total_problems"]) >= 11)
+        first = node.manage("GetOverview", max_problems=3 + sum(
+            not problem["queue"] for problem in node.manage("GetOverview")["problems"]))
+        self.assertEqual([problem["kind"] for problem in first["problems"] if problem["queue"]],
+                         ["queue_no_workers", "queue_late", "queue_paused"])
+
     def test_queues_are_ranked_and_their_problems_reported(self) -> None:
         node = start_node(self, log_format="json")
 

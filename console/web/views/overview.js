@@ -15,7 +15,10 @@ import { queueTable } from './queues.js';
 /** @import { Tone } from '../parts/elements.js' */
 /** @import { Column } from '../parts/table.js' */
 
-const PROBLEMS_SHOWN = 6;
+// Enough for each kind of a queue's problem.
+const PROBLEMS_SHOWN = 7;
+// The graphs are most of an answer, and they gain a point only every 10 s.
+const HISTORY_EVERY_MS = 15_000;
 const QUEUES_SHOWN = 8;
 /** @type {Record<string, Tone>} */
 const TONES = { PROBLEM_SEVERITY_NOTICE: 'muted', PROBLEM_SEVERITY_CRITICAL: 'bad' };
@@ -59,21 +62,33 @@ function totals({ queues, counts, activity }) {
   );
 }
 
-/** @param {Params} params */
-async function drawStatus(params) {
-  const overview = await call('Manage/GetOverview', { with_history: true });
+/**
+ * @param {Params} params
+ * @param {{ history?: Api.History, due: number }} graphs Kept from one call to the next.
+ */
+async function drawStatus(params, graphs) {
+  const with_history = performance.now() >= graphs.due;
+  const overview = await call('Manage/GetOverview', {
+    with_history,
+    max_problems: params.problems ? 0 : PROBLEMS_SHOWN,
+  });
+  if (with_history) {
+    graphs.history = overview.history;
+    graphs.due = performance.now() + HISTORY_EVERY_MS;
+  }
   setClock(overview.time);
   const total = Number(overview.total_problems);
-  const problems = params.problems ? overview.problems : overview.problems.slice(0, PROBLEMS_SHOWN);
+  const { problems } = overview;
   return [
     heading(
       total > 0 ? plural(total, 'problem') : 'All is well',
       note(
-        problems.length < total && `Showing the worst ${problems.length}. `,
+        problems.length < total && `Showing ${problems.length}, the worst of each kind. `,
         'Sampled ',
         time(overview.sample_time),
       ),
-      problems.length < overview.problems.length &&
+      !params.problems &&
+        problems.length < total &&
         link(href('overview', { problems: 'all' }), 'Show more'),
     ),
     table(COLUMNS, problems, {
@@ -81,14 +96,15 @@ async function drawStatus(params) {
       empty: h('span', { class: 'good' }, '✓ Nothing needs your attention.'),
     }),
     totals(overview),
-    overview.history && historyCharts(overview.history),
+    graphs.history && historyCharts(graphs.history),
   ];
 }
 
 /** @param {Params} params */
 export function overviewView(params) {
+  const graphs = { due: 0 };
   return [
-    live(() => drawStatus(params)),
+    live(() => drawStatus(params, graphs)),
     subheading('Queues, worst first', link(href('queues'), 'All queues')),
     live(async () => {
       const { queues } = await call('Holdfast/ListQueues', {

@@ -1,23 +1,28 @@
 #include "server/frontend/http/json_mapping.h"
 
+#include <google/protobuf/type.pb.h>
 #include <google/protobuf/util/json_util.h>
 #include <google/protobuf/util/type_resolver.h>
 #include <google/protobuf/util/type_resolver_util.h>
 
 #include <algorithm>
 #include <cstddef>
+#include <map>
+#include <memory>
 #include <nlohmann/json.hpp>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
+#include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "absl/synchronization/mutex.h"
 #include "base/printable.h"
 #include "base/status_macros.h"
 #include "proto/google/rpc/error_details.pb.h"
@@ -37,10 +42,42 @@ constexpr char kTypeUrlHost[] = "type.googleapis.com";
 constexpr size_t kJsonErrorBytesMax = 300;
 constexpr size_t kJsonDepthMax = 32;
 
+// Protobuf would describe every type of a message again for each conversion, which takes longer
+// than the conversion. Only types that exist are kept, so clients cannot make it grow. Thread-safe.
+class CachedTypes final : public pb::util::TypeResolver {
+ public:
+  pb::util::Status ResolveMessageType(const std::string& url, pb::Type* type) override {
+    absl::MutexLock lock(&mutex_);
+    return Resolve(&TypeResolver::ResolveMessageType, url, &messages_, type);
+  }
+  pb::util::Status ResolveEnumType(const std::string& url, pb::Enum* type) override {
+    absl::MutexLock lock(&mutex_);
+    return Resolve(&TypeResolver::ResolveEnumType, url, &enums_, type);
+  }
+
+ private:
+  template <class Method, class Type>
+  pb::util::Status Resolve(Method describe, const std::string& url,
+                           std::map<std::string, Type>* cache, Type* type) {
+    if (const auto known = cache->find(url); known != cache->end()) {
+      *type = known->second;
+      return {};
+    }
+    const pb::util::Status status = (*pool_.*describe)(url, type);
+    if (status.ok()) cache->emplace(url, *type);
+    return status;
+  }
+
+  const std::unique_ptr<TypeResolver> pool_{pb::util::NewTypeResolverForDescriptorPool(
+      kTypeUrlHost, pb::DescriptorPool::generated_pool())};
+  absl::Mutex mutex_;
+  std::map<std::string, pb::Type> messages_ ABSL_GUARDED_BY(mutex_);
+  std::map<std::string, pb::Enum> enums_ ABSL_GUARDED_BY(mutex_);
+};
+
 pb::util::TypeResolver* ApiTypes() {
-  static pb::util::TypeResolver* const resolver = pb::util::NewTypeResolverForDescriptorPool(
-      kTypeUrlHost, pb::DescriptorPool::generated_pool());
-  return resolver;
+  static auto* const types = new CachedTypes;
+  return types;
 }
 
 std::string TypeUrlOf(const pb::Descriptor& type) {
