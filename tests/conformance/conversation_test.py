@@ -1,6 +1,7 @@
 """The judge is judged: a conversation is held by a server that answers so, and by no other."""
 
 import pathlib
+import select
 import socket
 import sys
 import threading
@@ -20,20 +21,30 @@ class CannedServer:
         threading.Thread(target=self._serve, daemon=True).start()
 
     def _serve(self):
-        while True:
-            try:
-                connection, _ = self._listener.accept()
-            except OSError:
-                return
-            threading.Thread(target=self._talk, args=(connection,), daemon=True).start()
+        # One thread, and older connections first: `quiet` relies on answers coming in order.
+        unread = {}
+        try:
+            while True:
+                ready = select.select([self._listener, *unread], [], [])[0]
+                for connection in [each for each in unread if each in ready]:
+                    self._talk(connection, unread)
+                if self._listener in ready:
+                    unread[self._listener.accept()[0]] = b""
+        except (OSError, ValueError):  # the test is over
+            for connection in unread:
+                connection.close()
 
-    def _talk(self, connection):
-        with connection, connection.makefile("rb") as lines:
-            for line in lines:
-                if line == b"list-tube-used\r\n":
-                    connection.sendall(b"USING default\r\n")
-                elif self._answers:
-                    connection.sendall(self._answers.pop(0))
+    def _talk(self, connection, unread):
+        if not (received := connection.recv(4096)):
+            del unread[connection]
+            connection.close()
+            return
+        *lines, unread[connection] = (unread[connection] + received).split(b"\r\n")
+        for line in lines:
+            if line == b"list-tube-used":
+                connection.sendall(b"USING default\r\n")
+            elif self._answers:
+                connection.sendall(self._answers.pop(0))
 
     def close(self):
         self._listener.close()
