@@ -29,6 +29,15 @@ precompiled_toolchain(
 )
 
 precompiled_toolchain(
+    name = "fuzz",
+    variants = {"fuzz.pch": [
+        "-O1",
+        "-fsanitize=fuzzer-no-link,address,undefined",
+        "-fno-sanitize=vptr,function",
+    ]},
+)
+
+precompiled_toolchain(
     name = "tsan",
     variants = {"tsan.pch": [
         "-O1",
