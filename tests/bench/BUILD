@@ -70,3 +70,31 @@ cc_binary(
         "@cli11//:cli11",
     ],
 )
+
+cc_binary(
+    name = "library_client",
+    srcs = ["library_client_main.cc"],
+    deps = [
+        "//base:monotonic_time",
+        "//base:pure",
+        "//base:spare_poller",
+        "//proto/holdfast/v1",
+        "@absl//:synchronization",
+        "@absl//:time",
+        "@grpc//:grpc++",
+    ],
+)
+
+cc_binary(
+    name = "light_client",
+    srcs = ["light_client_main.cc"],
+    deps = [
+        "//base:monotonic_time",
+        "//base:pure",
+        "//client/bench:histogram",
+        "//proto/holdfast/v1",
+        "@absl//:time",
+        "@nghttp2",
+        "@openssl",
+    ],
+)

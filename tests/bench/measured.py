@@ -58,6 +58,12 @@ def bench(binary, endpoint, scenario, *arguments):
     return result
 
 
+def light_bench(program, endpoint, scenario, connections, in_flight, seconds, environment=None):
+    """What light_client measured."""
+    return json.loads(output(program, scenario, endpoint.rpartition(":")[2], connections, in_flight,
+                             seconds, environment=environment))
+
+
 class Process:
     """A server, with what it starts, until kill(). What it says goes to the file `log`."""
 

@@ -9,9 +9,9 @@ from collections.abc import Sequence
 from tests.bench.measured import Failed
 from tests.bench.neighbour_nodes import PATIENCE_S
 
-# So many small messages fit into a new connection's flow-control window.
+# So many small messages fit into the flow-control window that a node opens at once.
 CALLS_MAX = 500
-DATA, HEADERS, RST_STREAM, SETTINGS = 0, 1, 3, 4
+DATA, HEADERS, RST_STREAM, SETTINGS, WINDOW_UPDATE = 0, 1, 3, 4, 8
 END_STREAM, ACK, END_HEADERS = 1, 1, 4
 
 
@@ -21,8 +21,9 @@ def _short(data: bytes) -> bytes:
 
 
 def field(number: int, data: bytes) -> bytes:
-    """A short protobuf field of bytes, text or a message."""
-    return bytes([number << 3 | 2]) + _short(data)
+    """A protobuf field of bytes, text or a message, below 16 KiB."""
+    high, low = divmod(len(data), 128)
+    return bytes([number << 3 | 2, *([low | 128, high] if high else [low])]) + data
 
 
 def seconds(count: int) -> bytes:
@@ -38,18 +39,19 @@ def _frame(kind: int, flags: int, stream: int, data: bytes) -> bytes:
 class Calls:
     """Starts one call for each request, at most CALLS_MAX, on a new connection."""
 
-    def __init__(self, address: str, method: str, requests: Sequence[bytes]) -> None:
+    def __init__(self, address: str, method: str, requests: Sequence[bytes],
+                 service: str = "holdfast.v1.Holdfast") -> None:
         host, port = address.split(":")
         self._socket = socket.create_connection((host, int(port)), PATIENCE_S)
         self._open = set(range(1, 2 * len(requests), 2))
         headers = {":method": "POST", ":scheme": "http", ":authority": address,
-                   ":path": f"/holdfast.v1.Holdfast/{method}", "content-type": "application/grpc",
+                   ":path": f"/{service}/{method}", "content-type": "application/grpc",
                    "te": "trailers"}
         block = b"".join(b"\0" + _short(name.encode()) + _short(value.encode())
                          for name, value in headers.items())
         self._socket.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + _frame(SETTINGS, 0, 0, b""))
         self._socket.recv(1, socket.MSG_PEEK)  # the server's settings
-        frames = [_frame(SETTINGS, ACK, 0, b"")]
+        frames = [_frame(SETTINGS, ACK, 0, b""), _frame(WINDOW_UPDATE, 0, 0, b"\1\0\0\0")]
         for stream, request in zip(sorted(self._open), requests, strict=True):
             frames += [_frame(HEADERS, END_HEADERS, stream, block),
                        _frame(DATA, END_STREAM, stream, len(request).to_bytes(5, "big") + request)]

@@ -16,7 +16,7 @@ from unittest import mock
 
 from tests.bench import rabbitmq
 from tests.bench.cluster_nodes import Cluster
-from tests.bench.measured import Failed, Process, free_port, output
+from tests.bench.measured import Failed, Process, free_port, light_bench, output
 
 BATCH = 100
 
@@ -75,6 +75,20 @@ def holdfast(server: str, run: Run) -> Measure:
                      "--window", load.in_flight // load.connections // BATCH]
         result = cluster.bench(cluster.leader(), load.scenario, "--seconds", run.seconds, *flags)
         return float(result["jobs_per_second"])
+
+    return measure
+
+
+def holdfast_light(run: Run) -> Measure:
+    program = run.program("//tests/bench:light_client")
+    cluster = run.stack.enter_context(
+        Cluster(run.program("//server:holdfast"), run.folder, run.nodes))
+
+    def measure(load: Load) -> float | None:
+        if load.scenario == "enqueue-stream":
+            return None
+        return float(light_bench(program, cluster.addresses[cluster.leader()], load.scenario,
+                                 load.connections, load.in_flight, run.seconds)["jobs_per_second"])
 
     return measure
 
@@ -181,8 +195,9 @@ _QUORUM = "fsync on a majority before each reply"
 # By column: how to start it, and its durability.
 SYSTEMS: dict[str, tuple[Callable[[Run], Measure], str]] = {
     "builtin": (functools.partial(holdfast, "builtin"), f"Holdfast, {_QUORUM}"),
-    "library": (functools.partial(holdfast, "library"), "the same with --grpc-server=library"),
-    "old": (functools.partial(holdfast, "old"), "the same with the binary of --old"),
+    "light": (holdfast_light, "the same with a client as light as those of Redis and NATS"),
+    "library": (functools.partial(holdfast, "library"), "as builtin, with --grpc-server=library"),
+    "old": (functools.partial(holdfast, "old"), "as builtin, with the binary of --old"),
     "Redis": (redis, "a stream, fsync before each reply (appendfsync always)"),
     "NATS": (functools.partial(nats, ""), "JetStream, fsync every two minutes"),
     "NATS-sync": (functools.partial(nats, "sync_interval: always"), "JetStream, fsync per message"),
