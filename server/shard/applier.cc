@@ -181,10 +181,11 @@ void Applier::ApplyOne() {
     current.granted.push_back(PayloadInMemory(grant.job.id));
   }
   const CommandBody& body = current.command.command.body;
+  const auto* const kick = std::get_if<KickCommand>(&body);
   if (std::holds_alternative<MarkStateCommand>(body)) {
     current.marks_state = true;
   } else if (std::holds_alternative<ExpireCommand>(body) ||
-             std::holds_alternative<KickCommand>(body)) {
+             (kick != nullptr && kick->bound >= kKickMax && parts_.has_bulk_lane)) {
     current.work.bulk_jobs += outcome.count;
   } else {
     current.work.client_jobs += std::max<size_t>(outcome.items.size() + outcome.grants.size(), 1);

@@ -50,6 +50,7 @@ class Applier {
     const StateStore* store = nullptr;
     ShardId shard;
     std::function<void()> on_backlog_refilled = nullptr;  // refills_backlog() has become false
+    bool has_bulk_lane = true;  // without one, kicks cannot rest, so they are not bulk work
   };
   // What came of an entry: one outcome a command. Only for entries of EntryType::kCommands.
   struct Applied {

@@ -27,6 +27,8 @@ class BulkPace {
   static constexpr int64_t kMicrosPerJob = 25;
   // Smaller events are never slowed.
   static constexpr int64_t kBurstJobs = 4000;
+  // Other queues' deadlines and large jobs wait for a rest too.
+  static constexpr int64_t kRestMicrosMax = 50'000;
   // After so long without a client's command, mass events run at full speed.
   static constexpr int64_t kQuietMicros = 200'000;
 
@@ -45,6 +47,7 @@ class BulkPace {
         static_cast<int64_t>(work.bulk_jobs) - static_cast<int64_t>(work.client_jobs);
     rests_until_micros_ = std::max(rests_until_micros_, now_micros - kBurstJobs * kMicrosPerJob) +
                           owed * kMicrosPerJob;
+    rests_until_micros_ = std::min(rests_until_micros_, now_micros + kRestMicrosMax);
   }
 
   // The next step should wait until then. Monotonic.

@@ -36,7 +36,9 @@ void LeaderCommands::AddLevel() {
 }
 
 bool LeaderCommands::MayExpire() const {
-  return expiry_ == Expiry::kIdle && (!has_backlog_ || proposer_->bulk_work() == BulkWork::kGoesOn);
+  const BulkWork work = proposer_->bulk_work();
+  if (expiry_ != Expiry::kIdle || work == BulkWork::kRests) return false;
+  return !has_backlog_ || work == BulkWork::kGoesOn;
 }
 
 void LeaderCommands::AddExpire(LogTime now) {

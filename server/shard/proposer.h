@@ -39,7 +39,8 @@
 namespace holdfast {
 
 // Whether bulk work may go on: the commands of BulkLane, and a backlog of deadlines.
-enum class BulkWork : uint8_t { kGoesOn, kWaits };
+// kRests also holds up the deadlines that are no backlog yet (bulk_pace.h).
+enum class BulkWork : uint8_t { kGoesOn, kWaits, kRests };
 
 class Proposer {
  public:

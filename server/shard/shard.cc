@@ -50,7 +50,8 @@ Shard::Shard(const Options& options, Parts parts)
            .store = parts_.store,
            .shard = options.shard,
            // At once, or the next refill could start first and starve bulk work.
-           .on_backlog_refilled = [this] { Pump(); }},
+           .on_backlog_refilled = [this] { Pump(); },
+           .has_bulk_lane = options.proposer.bulk_bytes != BulkLane::kOff},
           [this](Applier::Applied entry) { OnApplied(std::move(entry)); }, parts_.on_fatal),
       leadership_(parts_.executor, &*machine_),
       waiting_(options.waiters_max),
@@ -191,15 +192,16 @@ void Shard::SchedulePump() {
 
 void Shard::Pump() {
   if (!leading()) return;
-  bulk_rests_ = pace_.rests_until_micros() > parts_.executor->MonotonicMicros();
+  const bool rests = pace_.rests_until_micros() > parts_.executor->MonotonicMicros();
   for (;;) {
     // Bulk work leaves room for small commands until the flush ends. Flushed() pumps again.
     const uint64_t unflushed = overlay_.bytes();
     const uint64_t unflushed_max = options_.overlay_bytes_max;
     // It also waits for its rows outside the log, where it does not block later entries.
     const bool bulk_waits =
-        bulk_rests_ || unflushed > unflushed_max - unflushed_max / 4 || applier_.refills_backlog();
-    proposer_.SetBulkWork(bulk_waits ? BulkWork::kWaits : BulkWork::kGoesOn);
+        unflushed > unflushed_max - unflushed_max / 4 || applier_.refills_backlog();
+    const BulkWork unless_resting = bulk_waits ? BulkWork::kWaits : BulkWork::kGoesOn;
+    proposer_.SetBulkWork(rests ? BulkWork::kRests : unless_resting);
     const LogTime now = leadership_.Stamp(proposer_.HasInFlight());
     leader_commands_.AddDue(now);
     if (!proposer_.HasWork() || !proposer_.HasRoom()) break;
@@ -239,7 +241,8 @@ void Shard::SetTimer() {
     if (deadline != LogTime::Never()) {
       next = std::min(next, leadership_.EarliestMonotonic(deadline));
     }
-    if (bulk_rests_) next = std::min(next, pace_.rests_until_micros());
+    if (proposer_.bulk_work() == BulkWork::kRests)
+      next = std::min(next, pace_.rests_until_micros());
   }
   if (next >= timer_micros_) return;
   timer_micros_ = next;

@@ -215,7 +215,6 @@ class Shard final : public StateMachine {
   LogIndex committed_;  // delivered here; applied or waiting to be
   bool pump_scheduled_ = false;
   bool retry_scheduled_ = false;
-  bool bulk_rests_ = false;           // as of the last Pump()
   int64_t timer_micros_ = INT64_MAX;  // the earliest timer that is set
 };
 

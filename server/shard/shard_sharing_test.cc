@@ -88,6 +88,18 @@ TEST_F(MassEventTest, GoesOldestFirstAtALowerFeatureLevel) {
   EXPECT_EQ(Ready("other"), 1);
 }
 
+// They ran at once but were charged, so everything that could rest paid their debt.
+TEST_F(MassEventTest, SmallKicksDoNotHoldUpALargeJob) {
+  StartWithJobsDueInASecond(kNewestLevel);
+  for (int64_t kicked = 0; kicked < kMassJobs; kicked += 500) {
+    node_.Enqueue("neighbour", "x");
+    ASSERT_EQ(node_.Await(node_.Execute(KickCommand{"mass", 500})).outcome.count, 500u);
+  }
+  const auto large = node_.Enqueue("large", std::string(1 << 20, 'x'));
+  node_.events().RunUntilIdle();
+  EXPECT_TRUE(large.has_value());
+}
+
 TEST(BulkPace, TrafficOfTheShardPaysForItsExpiry) {
   BulkPace pace(nullptr);
   for (int64_t now = kSecond; now < 2 * kSecond; now += 1000) {
@@ -105,7 +117,7 @@ TEST(BulkPace, ClientsOfAnotherShardCount) {
   EXPECT_LE(mass.rests_until_micros(), kSecond);
   busy.Applied({.client_jobs = 1}, kSecond);
   mass.Applied({.bulk_jobs = kMassJobs}, kSecond);
-  EXPECT_EQ(mass.rests_until_micros(), kSecond + kPacedMicros);
+  EXPECT_EQ(mass.rests_until_micros(), kSecond + BulkPace::kRestMicrosMax);
 }
 
 TEST(LargeJob, ReadFromTheStoreDoesNotHoldUpASmallOne) {
