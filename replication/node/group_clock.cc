@@ -60,7 +60,8 @@ void GroupClock::SetLeading(bool leads) {
   if (leads) {
     const int64_t agreed = Agreed(boot);
     if (exact_) estimate_ = At(boot) - boot;
-    const bool is_plausible = known_ && At(boot) - agreed <= slack_;
+    // A guess after a reboot includes every step of the wall clock, so it gets no slack.
+    const bool is_plausible = known_ && At(boot) - agreed <= (exact_ ? slack_ : 0);
     SetExact(boot, is_plausible ? At(boot) : agreed);
   } else {
     Set(boot, At(boot));

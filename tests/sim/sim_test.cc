@@ -67,6 +67,8 @@ constexpr Found kFound[] = {
     {"everything", 9899},
     // A restart after a reboot made a wrong wall clock count as exact log time.
     {"everything", 23697},
+    // A rebooted node that led at once took a small step of its wall clock into log time.
+    {"everything", 55507},
 };
 
 TEST(SimFound, StaysMended) {
