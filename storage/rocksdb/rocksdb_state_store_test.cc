@@ -311,7 +311,10 @@ TEST(RocksDbStateStoreTest, WhatIsReadWithoutWaitingIsWhatWasReadBefore) {
     ASSERT_TRUE(store.ok()) << store.status();
     ASSERT_TRUE((*store)->Flush(BatchOf(0, 1000)).ok());
   }
-  auto store = Open(directory.path());
+  // RocksDB charges 256 KiB for open tables to a random shard of the cache. In a small cache, that
+  // shard could keep no block, and one run in five failed.
+  auto store =
+      OpenRocksDbStateStore({.directory = directory.path(), .block_cache_bytes = 32 << 20});
   ASSERT_TRUE(store.ok()) << store.status();
   const auto snapshot = (*store)->Snapshot();
   const auto read = [&](std::vector<uint64_t> numbers, Reach reach) {
