@@ -68,6 +68,24 @@ cc_test(
 )
 
 cc_library(
+    name = "steady_files",
+    srcs = ["steady_files.cc"],
+    hdrs = ["steady_files.h"],
+    deps = ["@rocksdb"],
+)
+
+cc_test(
+    name = "steady_files_test",
+    srcs = ["steady_files_test.cc"],
+    deps = [
+        ":scratch_directory",
+        ":steady_files",
+        "@gtest//:gtest_main",
+        "@rocksdb",
+    ],
+)
+
+cc_library(
     name = "rocksdb_state_store",
     srcs = [
         "batch_files.cc",
@@ -95,6 +113,7 @@ cc_library(
         ":flush_mark",
         ":prefix_map",
         ":status",
+        ":steady_files",
         "//base:pure",
         "//base:status_macros",
         "//storage:staging_check",

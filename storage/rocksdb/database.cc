@@ -15,9 +15,11 @@
 #include "base/check.h"
 #include "base/status_macros.h"
 #include "rocksdb/env.h"
+#include "rocksdb/file_system.h"
 #include "rocksdb/sst_file_reader.h"
 #include "rocksdb/table_properties.h"
 #include "storage/rocksdb/status.h"
+#include "storage/rocksdb/steady_files.h"
 #include "storage/rocksdb/table_options.h"
 
 namespace holdfast {
@@ -133,7 +135,9 @@ absl::Status Database::OpenWith(const RocksDbStateStoreOptions& options,
   directory_ = options.directory;
   background_ = std::make_shared<BackgroundWork>(directory_);
   db_options.listeners.push_back(background_);
-  if (options.env != nullptr) db_options.env = options.env;
+  static rocksdb::Env* const kSteadyEnv =
+      rocksdb::NewCompositeEnv(NewSteadyFiles(rocksdb::FileSystem::Default())).release();
+  db_options.env = options.env != nullptr ? options.env : kSteadyEnv;
 
   std::vector<rocksdb::ColumnFamilyDescriptor> families;
   families.emplace_back(rocksdb::kDefaultColumnFamilyName, TableOptions(Table::kMeta, cache_));

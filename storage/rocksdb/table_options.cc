@@ -46,8 +46,9 @@ rocksdb::BlockBasedTableOptions BlockOptions(Table table) {
   rocksdb::BlockBasedTableOptions block;
   block.format_version = 5;
   block.checksum = rocksdb::kXXH3;
-  if (table == Table::kPayload)
+  if (table == Table::kPayload || table == Table::kMeta) {
     block.flush_block_policy_factory = std::make_shared<LargeValuesAlone>();
+  }
   // Everything that grows with the number of rows lives in the bounded cache: index and filter
   // are cut into pieces, so that a lookup loads kilobytes of them and not a whole file's.
   block.cache_index_and_filter_blocks = true;
@@ -89,7 +90,8 @@ rocksdb::DBOptions DatabaseOptions(int open_files_max) {
   o.max_subcompactions = 1;
   o.compaction_readahead_size = 512 * kKiB;
   o.writable_file_max_buffer_size = 256 * kKiB;
-  o.bytes_per_sync = kMiB;
+  // Deleting a table takes a while (steady_files.h), so readers leave it to another thread.
+  o.avoid_unnecessary_blocking_io = true;
   o.max_manifest_file_size = 4 * kMiB;
   // Its log: only what an operator may want after an error.
   o.info_log_level = rocksdb::InfoLogLevel::WARN_LEVEL;
