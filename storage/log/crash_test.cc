@@ -320,6 +320,36 @@ TEST(SegmentLogRecycling, SpaceStaysBoundedAndOldBytesNeverComeBack) {
   EXPECT_LE(files.List("log")->size(), 7u);
 }
 
+TEST(SegmentLogRecycling, SurplusSegmentsShrinkInStepsAndSurviveACrashAtEach) {
+  constexpr uint64_t kStep = SegmentPool::kFreedStepBytes;
+  constexpr SegmentLogOptions kLarge{
+      .segment_bytes = 3 * kStep, .spare_segments_max = 1, .salt = 9};
+  FaultyFileSystem files;
+  const Opened log = SegmentLogStore::Open(&files, "log", kLarge);
+  const std::string payload(2 * kStep, 'x');
+  uint64_t last = 0;
+  while (last < 3) {
+    LogBatch batch;
+    batch.Append(kShard, Term(1), LogIndex(++last), 0, payload);
+    ASSERT_TRUE((*log)->Write(batch, SyncMode::kNow).ok());
+  }
+  uint64_t before = (*log)->Usage().file_bytes;
+  ASSERT_EQ(before, 4 * kLarge.segment_bytes);
+  ASSERT_TRUE(CompactThrough(log->get(), last).ok());
+  for (int step = 0; step < 6; ++step) {
+    const uint64_t now = (*log)->Usage().file_bytes;
+    EXPECT_NEAR(static_cast<double>(before - now), kStep, 4096) << step;
+    before = now;
+    const auto image = files.CrashImage(CrashKeeps::kEverything, 0);
+    const Opened recovered = SegmentLogStore::Open(image.get(), "log", kLarge);
+    ASSERT_TRUE(recovered.ok()) << recovered.status();
+    EXPECT_EQ((*recovered)->LastIndex(kShard).value(), last);
+    ExpectEntriesIntact(**recovered);
+    ASSERT_TRUE(Append(log->get(), ++last).ok());
+  }
+  EXPECT_EQ((*log)->Usage().file_bytes, 2 * kLarge.segment_bytes);
+}
+
 TEST(SegmentLog, IsOpenedOnce) {
   FaultyFileSystem files;
   const Opened log = Open(&files);

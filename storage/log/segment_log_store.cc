@@ -147,6 +147,7 @@ absl::Status SegmentLogStore::TakeOver(RecoveredLog log) {
   }
   log.segments.clear();  // its references to files would keep them from being reused
   RETURN_IF_ERROR(Reclaim());
+  RETURN_IF_ERROR(FreeSurplus(UINT64_MAX));
   // The reserve. Without space for it the log can be opened, so that it can be compacted.
   const absl::Status reserved = pool_.Reserve({}, 1);
   if (!reserved.ok() && !absl::IsResourceExhausted(reserved)) return reserved;
@@ -216,6 +217,11 @@ absl::Status SegmentLogStore::Write(const LogBatch& batch, SyncMode sync) {
     return undone.ok() ? status : Stop(undone);
   }
   if (status.ok() && sync == SyncMode::kNow) status = Reclaim();
+  if (status.ok() && pool_.has_surplus()) {
+    uint64_t bytes = SegmentPool::kFreedStepBytes;
+    for (const LogRecord& record : batch.records()) bytes += StoredBytes(record);
+    status = FreeSurplus(bytes);
+  }
   return status.ok() ? status : Stop(status);
 }
 
@@ -332,6 +338,13 @@ absl::Status SegmentLogStore::Reclaim() {
   }
 }
 
+absl::Status SegmentLogStore::FreeSurplus(uint64_t bytes) {
+  absl::Status status = pool_.FreeSurplus(bytes);
+  absl::MutexLock lock(&mutex_);
+  spare_bytes_ = pool_.file_bytes();
+  return status;
+}
+
 absl::Status SegmentLogStore::Sync() {
   RETURN_IF_ERROR(stopped_);
   absl::Status status = writer_->Sync();
@@ -346,6 +359,7 @@ absl::Status SegmentLogStore::Seal() {
   absl::Status status = writer_->Seal();
   // The seal protects from damage only, so a full disk may do without.
   if (absl::IsResourceExhausted(status)) status = writer_->Undo();
+  if (status.ok()) status = FreeSurplus(UINT64_MAX);
   if (status.ok() && std::exchange(sealed_, true)) {
     status = pool_.Shrink();
     absl::MutexLock lock(&mutex_);

@@ -96,6 +96,8 @@ class SegmentLogStore final : public LogStore {
   absl::Status TryBeginSegment(uint64_t capacity_bytes, uint64_t previous_end);
   // Frees segments that nothing needs. REQUIRES: all that was written is synced.
   absl::Status Reclaim();
+  // See SegmentPool.
+  absl::Status FreeSurplus(uint64_t bytes);
   absl::Status Stop(const absl::Status& why);
 
   FileSystem* const files_;

@@ -64,7 +64,12 @@ absl::Status SegmentPool::Reserve(std::span<const uint64_t> capacities, size_t k
     const uint64_t capacity = i < capacities.size() ? capacities[i] : segment_bytes_;
     size_t found = Find(capacity, used);
     if (found == SIZE_MAX) {
-      RETURN_IF_ERROR(Create(capacity));
+      absl::Status status = Create(capacity);
+      if (absl::IsResourceExhausted(status) && has_surplus()) {
+        RETURN_IF_ERROR(FreeSurplus(UINT64_MAX));
+        status = Create(capacity);
+      }
+      RETURN_IF_ERROR(status);
       used.push_back(false);
       found = spares_.size() - 1;
     }
@@ -83,9 +88,8 @@ SpareSegment SegmentPool::Take(uint64_t capacity_bytes) {
 
 absl::Status SegmentPool::Retire(const std::string& path, std::shared_ptr<File> file) {
   ASSIGN_OR_RETURN(const uint64_t size, file->Size());
-  if (size != segment_bytes_ || spares_.size() >= spares_max_ || file.use_count() != 1) {
-    return files_->Remove(path);
-  }
+  const bool is_surplus = size != segment_bytes_ || spares_.size() >= spares_max_;
+  if ((is_surplus && size <= kFreedStepBytes) || file.use_count() != 1) return files_->Remove(path);
   const std::string spare_path = absl::StrCat(directory_, "/", SpareFileName(next_number_++));
   const absl::Status renamed = files_->Rename(path, spare_path);
   if (absl::IsResourceExhausted(renamed)) return files_->Remove(path);
@@ -93,7 +97,22 @@ absl::Status SegmentPool::Retire(const std::string& path, std::shared_ptr<File> 
   const absl::Status synced = files_->SyncDirectory(directory_);
   if (absl::IsResourceExhausted(synced)) return files_->Remove(spare_path);
   RETURN_IF_ERROR(synced);
-  spares_.push_back({spare_path, std::move(file), size, size});
+  (is_surplus ? surplus_ : spares_).push_back({spare_path, std::move(file), size, size});
+  return absl::OkStatus();
+}
+
+absl::Status SegmentPool::FreeSurplus(uint64_t bytes) {
+  for (; !surplus_.empty(); surplus_.pop_back()) {
+    SpareSegment& last = surplus_.back();
+    if (last.capacity_bytes > bytes) {
+      last.capacity_bytes -= bytes;
+      // Where even that needs space, the whole file goes.
+      absl::Status status = last.file->Truncate(last.capacity_bytes);
+      if (!absl::IsResourceExhausted(status)) return status;
+    }
+    bytes -= std::min(bytes, last.capacity_bytes);
+    RETURN_IF_ERROR(files_->Remove(last.path));
+  }
   return absl::OkStatus();
 }
 
@@ -108,6 +127,7 @@ absl::Status SegmentPool::Shrink() {
 uint64_t SegmentPool::file_bytes() const {
   uint64_t bytes = 0;
   for (const SpareSegment& spare : spares_) bytes += spare.capacity_bytes;
+  for (const SpareSegment& spare : surplus_) bytes += spare.capacity_bytes;
   return bytes;
 }
 

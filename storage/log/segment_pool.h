@@ -24,10 +24,16 @@ struct SpareSegment {
 
 // Space is taken when a spare is made, so that a full disk shows before anything is written.
 //
-// Bounds: keeps at most `spares_max` retired files (more only while they are reserved).
+// Removing a large file at once can hold up the disk for tens of milliseconds. So a surplus file is
+// cut shorter step by step, under a spare's name: after a crash, Adopt removes it.
+//
+// Bounds: keeps at most `spares_max` retired files (more only while they are reserved), beside
+// surplus ones, which shrink faster than the log grows.
 // Thread-safety: thread-compatible.
 class SegmentPool {
  public:
+  static constexpr uint64_t kFreedStepBytes = 1 << 20;
+
   SegmentPool(FileSystem* files, std::string directory, uint64_t segment_bytes, size_t spares_max);
 
   // Takes over a spare found in the directory; removes it if it is of no use.
@@ -39,14 +45,18 @@ class SegmentPool {
   // REQUIRES: reserved.
   SpareSegment Take(uint64_t capacity_bytes);
 
-  // A segment file that nobody needs any more. It is renamed and kept, or removed if there are
-  // enough, if it is of another size, if the disk is full, or if someone may still read it. Its
-  // name is off the directory, durably, before a later Take can hand it out.
+  // A segment file that nobody needs any more. It is renamed and kept, as surplus if there are
+  // enough or if it is of another size. It is removed if the disk is full or if someone may still
+  // read it. Its name is off the directory, durably, before a later Take can hand it out.
   absl::Status Retire(const std::string& path, std::shared_ptr<File> file);
+
+  // Frees `bytes` of the surplus, or all that there is.
+  absl::Status FreeSurplus(uint64_t bytes);
 
   // Removes all spares but the one that would be taken next.
   absl::Status Shrink();
 
+  bool has_surplus() const { return !surplus_.empty(); }
   uint64_t file_bytes() const;
 
  private:
@@ -60,6 +70,7 @@ class SegmentPool {
   const size_t spares_max_;
   uint64_t next_number_ = 1;
   std::vector<SpareSegment> spares_;
+  std::vector<SpareSegment> surplus_;
 };
 
 }  // namespace holdfast
