@@ -120,6 +120,8 @@ void Group::Flushed(LogIndex index) {
   CHECK_LE(index.value(), applied_.value());
   if (phase_ != Phase::kRunning) return;
   const LogIndex flushed = MutantIs(Mutant::kLogCutBeyondFlushed) ? delivered_.index : index;
+  // Or an idle shard would keep its last entries in memory. Followers rarely lag that far.
+  log_.TrimTail(index, options_.tail_bytes_max);
   LogPosition through;
   through.index = flushed;
   if (!configuration_.IsAlone()) {
