@@ -33,22 +33,25 @@ RequestIdentity RequestOfCaller(RequestIdentity request, const Caller& caller) {
 
 }  // namespace
 
-void ConfinedEngine::Enqueue(std::string_view queue, EnqueueEncoder command, ExecuteDone done) {
+void ConfinedEngine::Enqueue(std::string_view queue, EnqueueEncoder command, ExecuteDone done,
+                             ClientKey client) {
   if (!caller().limits().limits_storage())
-    return options_.engine->Enqueue(queue, std::move(command), std::move(done));
+    return options_.engine->Enqueue(queue, std::move(command), std::move(done), client);
   const StoredAmount amount = {.jobs = command.jobs(), .bytes = command.bytes()};
   if (const auto excess = caller().usage().BeginEnqueue(caller().limits(), amount)) {
     return std::move(done)(Refuse(*excess, queue));
   }
-  options_.engine->Enqueue(queue, std::move(command),
-                           [caller = options_.login->caller, amount,
-                            done = std::move(done)](ExecuteResult result) mutable {
-                             caller->usage().EndEnqueue(amount);
-                             std::move(done)(std::move(result));
-                           });
+  options_.engine->Enqueue(
+      queue, std::move(command),
+      [caller = options_.login->caller, amount,
+       done = std::move(done)](ExecuteResult result) mutable {
+        caller->usage().EndEnqueue(amount);
+        std::move(done)(std::move(result));
+      },
+      client);
 }
 
-void ConfinedEngine::Execute(const Command& command, ExecuteDone done) {
+void ConfinedEngine::Execute(const Command& command, ExecuteDone done, ClientKey client) {
   Command confined = command;
   if (std::holds_alternative<ReturnUndeliveredCommand>(command.body)) {
     // Only the server sends this command. Its identity must stay the DeliveryOf its reserve's, and
@@ -60,7 +63,7 @@ void ConfinedEngine::Execute(const Command& command, ExecuteDone done) {
     confined.request = RequestOfCaller(command.request, caller());
     confined.scope = options_.scope;
   }
-  options_.engine->Execute(confined, std::move(done));
+  options_.engine->Execute(confined, std::move(done), client);
 }
 
 ReserveId ConfinedEngine::Reserve(ReserveRequest request, ExecuteDone done) {

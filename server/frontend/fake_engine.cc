@@ -195,11 +195,11 @@ void FakeEngine::Receive(std::string bytes, ExecuteDone done) {
   });
 }
 
-void FakeEngine::Enqueue(std::string_view, EnqueueEncoder command, ExecuteDone done) {
+void FakeEngine::Enqueue(std::string_view, EnqueueEncoder command, ExecuteDone done, ClientKey) {
   Receive(std::move(command).Finish(), std::move(done));
 }
 
-void FakeEngine::Execute(const Command& command, ExecuteDone done) {
+void FakeEngine::Execute(const Command& command, ExecuteDone done, ClientKey) {
   Receive(EncodeCommand(command), std::move(done));
 }
 

@@ -63,8 +63,9 @@ class FakeEngine final : public Engine {
   LeasesAtClose WaitForClose();
 
   // --- Engine.
-  void Enqueue(std::string_view queue, EnqueueEncoder command, ExecuteDone done) override;
-  void Execute(const Command& command, ExecuteDone done) override;
+  void Enqueue(std::string_view queue, EnqueueEncoder command, ExecuteDone done,
+               ClientKey client = {}) override;
+  void Execute(const Command& command, ExecuteDone done, ClientKey client = {}) override;
   ReserveId Reserve(ReserveRequest request, ExecuteDone done) override;
   void CancelReserve(ReserveId id) override;
   void Ask(Query query, QueryDone done) override;

@@ -91,14 +91,15 @@ ExecuteDone MeteredEngine::Counted(const char* method, std::optional<MonotonicTi
   };
 }
 
-void MeteredEngine::Enqueue(std::string_view queue, EnqueueEncoder command, ExecuteDone done) {
+void MeteredEngine::Enqueue(std::string_view queue, EnqueueEncoder command, ExecuteDone done,
+                            ClientKey client) {
   if (enabled()) done = Counted("enqueue", MonotonicTime::Now(), std::move(done));
-  engine_->Enqueue(queue, std::move(command), std::move(done));
+  engine_->Enqueue(queue, std::move(command), std::move(done), client);
 }
 
-void MeteredEngine::Execute(const Command& command, ExecuteDone done) {
+void MeteredEngine::Execute(const Command& command, ExecuteDone done, ClientKey client) {
   if (enabled()) done = Counted(MeteredMethod(command.body), MonotonicTime::Now(), std::move(done));
-  engine_->Execute(command, std::move(done));
+  engine_->Execute(command, std::move(done), client);
 }
 
 ReserveId MeteredEngine::Reserve(ReserveRequest request, ExecuteDone done) {

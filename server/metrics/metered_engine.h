@@ -37,8 +37,9 @@ class MeteredEngine final : public Engine {
   HandOutsByQueue TakeHandOuts();
   void WriteMetrics(MetricsText* text);
 
-  void Enqueue(std::string_view queue, EnqueueEncoder command, ExecuteDone done) override;
-  void Execute(const Command& command, ExecuteDone done) override;
+  void Enqueue(std::string_view queue, EnqueueEncoder command, ExecuteDone done,
+               ClientKey client = {}) override;
+  void Execute(const Command& command, ExecuteDone done, ClientKey client = {}) override;
   ReserveId Reserve(ReserveRequest request, ExecuteDone done) override;
   void CancelReserve(ReserveId id) override { engine_->CancelReserve(id); }
   void Ask(Query query, QueryDone done) override;

@@ -187,6 +187,48 @@ TEST(FairShares, TheQueueThatFillsTheWaitingRoomIsRefusedAlone) {
   EXPECT_FALSE(other.has_value());
 }
 
+TEST(FairShares, TheClientThatFillsTheNodeThroughManyQueuesIsRefusedAlone) {
+  TestNode node({.admission = {.commands_max = 128}, .commits = kByHand});
+  node.Start();
+  const auto enqueue = [&](const std::string& queue, ClientKey client) {
+    EnqueueEncoder encoder(RequestIdentity(), queue, 1);
+    encoder.Add({}, {.attributes = {}, .dedup_key = {}, .body = "x"});
+    Answer<ExecuteResult> answer;
+    node.router().Enqueue(queue, std::move(encoder), answer.Done(), client);
+    return answer;
+  };
+  Results flood;
+  for (int i = 0; i < 200; ++i) flood.push_back(enqueue("q" + std::to_string(i), ClientKey(1)));
+  EXPECT_EQ(Answered(flood), 200 - 112);
+  const auto other = enqueue("mail", ClientKey(2));
+  Answer<ExecuteResult> own_worker;
+  node.router().Execute({.request = {}, .body = DeleteJobCommand{.jobs = {JobId(1)}}},
+                        own_worker.Done(), ClientKey(1));
+  CommitAll(&node);
+  EXPECT_TRUE(other->status.ok());
+  EXPECT_TRUE(own_worker->status.ok());
+  EXPECT_EQ(node.router().in_flight(), 0);
+}
+
+TEST(FairShares, TheClientThatFillsTheWaitingRoomThroughManyQueuesIsRefusedAlone) {
+  TestNode node({.waiters_max = 64});
+  node.Start();
+  const auto reserve = [&](const std::string& queue, ClientKey client) {
+    ReserveRequest request = Waits({queue});
+    request.client = client;
+    return node.Reserve(std::move(request));
+  };
+  for (int round = 0; round < 2; ++round) {
+    Results flood;
+    for (int i = 0; i < 100; ++i) flood.push_back(reserve("q" + std::to_string(i), ClientKey(1)));
+    const auto other = reserve("mail", ClientKey(2));
+    node.events().RunUntilIdle();
+    EXPECT_EQ(Answered(flood), 100 - 56);
+    EXPECT_FALSE(other.has_value());
+    node.events().RunFor(absl::ToInt64Microseconds(absl::Hours(2)));
+  }
+}
+
 // --- Wake-ups.
 
 TEST(WakeUps, ASettledLeaseWakesOneReserveOfACappedQueue) {

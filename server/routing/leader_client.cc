@@ -414,6 +414,7 @@ void LeaderClient::WaitForOffer(ReserveId id) {
   offer->request.queues = waiter.request.queues;
   offer->request.max = waiter.request.max;
   offer->request.wait = waiter.request.wait;
+  offer->request.client = waiter.request.client;
   offer->deadline_micros = waiter.deadline_micros;
   offer->offer_only = true;
   offer->done = [this, id](ExecuteResult result) { OfferCame(id, std::move(result)); };

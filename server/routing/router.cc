@@ -52,6 +52,18 @@ void KeepFirstQueues(uint32_t limit, QueryResult* result) {
   result->queues = std::move(first);
 }
 
+// An enqueue counts for its queue and for its client. Other commands count apart from enqueues, so
+// producers cannot shut out the workers that would relieve the node, even on the same connection.
+Admission::Users UsersOf(const Submission& submission, uint32_t shard, ClientKey client) {
+  const std::string& queue = submission.queue;
+  const uint64_t key = client.value();
+  const uint64_t sender = XXH3_64bits_withSeed(&key, sizeof(key), queue.empty() ? 1 : 0);
+  if (queue.empty()) return {.first = client == ClientKey() ? shard : sender};
+  Admission::Users users = {.first = XXH3_64bits(queue.data(), queue.size())};
+  if (client != ClientKey()) users.second = sender;
+  return users;
+}
+
 }  // namespace
 
 Router::Router(std::vector<LeaderClientOnLoop> shards, HolderRegistry* holders,
@@ -66,12 +78,9 @@ uint32_t Router::ShardOfQueue(std::string_view queue) const {
   return static_cast<uint32_t>(XXH3_64bits(queue.data(), queue.size()) % shards_.size());
 }
 
-void Router::Send(uint32_t shard, Submission submission) {
-  // An enqueue counts for its queue, any other command for its shard. So producers cannot shut out
-  // the workers that would relieve the node.
-  const std::string& queue = submission.queue;
-  const Admission::User user = {queue.empty() ? shard : XXH3_64bits(queue.data(), queue.size())};
-  submission.permit = admission_.Admit(static_cast<int64_t>(submission.command.size()), user);
+void Router::Send(uint32_t shard, Submission submission, ClientKey client) {
+  submission.permit = admission_.Admit(static_cast<int64_t>(submission.command.size()),
+                                       UsersOf(submission, shard, client));
   if (!submission.permit) {
     return std::move(submission.done)(FailedResult(absl::ResourceExhaustedError(
         absl::StrCat("the node is busy: ", admission_.commands(), " commands with ",
@@ -84,21 +93,22 @@ void Router::Send(uint32_t shard, Submission submission) {
   });
 }
 
-void Router::Submit(uint32_t shard, std::string command, ExecuteDone done) {
+void Router::Submit(uint32_t shard, std::string command, ExecuteDone done, ClientKey client) {
   Submission submission;
   submission.command = std::move(command);
   submission.done = std::move(done);
-  Send(shard, std::move(submission));
+  Send(shard, std::move(submission), client);
 }
 
-void Router::Enqueue(std::string_view queue, EnqueueEncoder command, ExecuteDone done) {
+void Router::Enqueue(std::string_view queue, EnqueueEncoder command, ExecuteDone done,
+                     ClientKey client) {
   if (absl::Status full = gate_->Check(); !full.ok()) return std::move(done)(FailedResult(full));
   Submission submission;
   submission.jobs = static_cast<uint32_t>(command.jobs());
   submission.queue = std::string(queue);
   submission.command = std::move(command).Finish();
   submission.done = std::move(done);
-  Send(ShardOfQueue(queue), std::move(submission));
+  Send(ShardOfQueue(queue), std::move(submission), client);
 }
 
 // A tick with a job counts as an enqueue.
@@ -117,37 +127,39 @@ void Router::SubmitTick(const Command& command, const TickCommand& tick, Execute
 // Sends part(places) to each shard that has items; `part` gives the command for some items.
 template <class Part>
 void Router::Split(const Command& whole, const std::vector<uint32_t>& shard_of_item,
-                   const Part& part, ExecuteDone done) {
+                   const Part& part, ExecuteDone done, ClientKey client) {
   std::map<uint32_t, std::vector<size_t>> places;
   for (size_t i = 0; i < shard_of_item.size(); ++i) places[shard_of_item[i]].push_back(i);
   if (places.empty()) return std::move(done)(ExecuteResult());
   auto gathering =
       std::make_shared<Gathering>(places.size(), shard_of_item.size(), std::move(done));
   for (const auto& [shard, some] : places) {
-    Submit(shard,
-           EncodeCommand({.request = whole.request, .body = part(some), .scope = whole.scope}),
-           [gathering, at = some](ExecuteResult result) { gathering->Add(at, std::move(result)); });
+    Submit(
+        shard, EncodeCommand({.request = whole.request, .body = part(some), .scope = whole.scope}),
+        [gathering, at = some](ExecuteResult result) { gathering->Add(at, std::move(result)); },
+        client);
   }
 }
 
-void Router::ToAllShards(const Command& command, ExecuteDone done) {
+void Router::ToAllShards(const Command& command, ExecuteDone done, ClientKey client) {
   const std::string bytes = EncodeCommand(command);
   auto gathering = std::make_shared<Gathering>(shards_.size(), 0, std::move(done));
   for (uint32_t shard = 0; shard < shards_.size(); ++shard) {
-    Submit(shard, bytes,
-           [gathering](ExecuteResult result) { gathering->Add({}, std::move(result)); });
+    Submit(
+        shard, bytes, [gathering](ExecuteResult result) { gathering->Add({}, std::move(result)); },
+        client);
   }
 }
 
 template <class Body, class Refs>
 void Router::ToShardsOf(const Command& command, const Body& body, Refs Body::*refs,
-                        ExecuteDone done) {
+                        ExecuteDone done, ClientKey client) {
   std::vector<uint32_t> shards;
   for (const auto& ref : body.*refs) shards.push_back(ShardOf(ref));
   const bool in_one = !shards.empty() && std::all_of(shards.begin(), shards.end(), [&](uint32_t s) {
     return s == shards.front();
   });
-  if (in_one) return Submit(shards.front(), EncodeCommand(command), std::move(done));
+  if (in_one) return Submit(shards.front(), EncodeCommand(command), std::move(done), client);
   Split(
       command, shards,
       [&](const std::vector<size_t>& places) {
@@ -155,36 +167,36 @@ void Router::ToShardsOf(const Command& command, const Body& body, Refs Body::*re
         some.*refs = Pick(body.*refs, places);
         return some;
       },
-      std::move(done));
+      std::move(done), client);
 }
 
-void Router::Execute(const Command& command, ExecuteDone done) {
+void Router::Execute(const Command& command, ExecuteDone done, ClientKey client) {
   const RequestIdentity& request = command.request;
   std::visit(
       [&](const auto& body) {
         using Body = std::decay_t<decltype(body)>;
         if constexpr (requires { body.leases; }) {
-          ToShardsOf(command, body, &Body::leases, std::move(done));
+          ToShardsOf(command, body, &Body::leases, std::move(done), client);
         } else if constexpr (requires { body.jobs.front().value(); }) {
-          ToShardsOf(command, body, &Body::jobs, std::move(done));
+          ToShardsOf(command, body, &Body::jobs, std::move(done), client);
         } else if constexpr (std::is_same_v<Body, ReserveJobCommand>) {
           Body now = body;
           now.holder = holders_->CurrentHolder(body.holder);
           Submit(
               ShardOf(body.job),
               EncodeCommand({.request = request, .body = std::move(now), .scope = command.scope}),
-              Leasing(body.holder, ShardOf(body.job), std::move(done)));
+              Leasing(body.holder, ShardOf(body.job), std::move(done)), client);
         } else if constexpr (std::is_same_v<Body, TickCommand>) {
           SubmitTick(command, body, std::move(done));
         } else if constexpr (requires { body.queue; } && !std::is_same_v<Body, EnqueueCommand>) {
-          Submit(ShardOfQueue(body.queue), EncodeCommand(command), std::move(done));
+          Submit(ShardOfQueue(body.queue), EncodeCommand(command), std::move(done), client);
         } else if constexpr (std::is_same_v<Body, PutClusterRecordCommand> ||
                              std::is_same_v<Body, PutCatalogCommand>) {
           Submit(0, EncodeCommand(command), std::move(done));
         } else if constexpr (std::is_same_v<Body, CloseHolderCommand> ||
                              std::is_same_v<Body, PutSettingsCommand> ||
                              std::is_same_v<Body, PutDefaultRetryCommand>) {
-          ToAllShards(command, std::move(done));
+          ToAllShards(command, std::move(done), client);
         } else {
           std::move(done)(FailedResult(absl::InvalidArgumentError(
               "this command does not come from a frontend through Execute")));

@@ -37,8 +37,9 @@ class Router final : public Engine {
          const Admission::Limits& limits, const EngineInfo& info, const EnqueueGate* gate);
   ~Router() override;
 
-  void Enqueue(std::string_view queue, EnqueueEncoder command, ExecuteDone done) override;
-  void Execute(const Command& command, ExecuteDone done) override;
+  void Enqueue(std::string_view queue, EnqueueEncoder command, ExecuteDone done,
+               ClientKey client = {}) override;
+  void Execute(const Command& command, ExecuteDone done, ClientKey client = {}) override;
   ReserveId Reserve(ReserveRequest request, ExecuteDone done) override;
   void CancelReserve(ReserveId id) override;
   void Ask(Query query, QueryDone done) override;
@@ -58,16 +59,17 @@ class Router final : public Engine {
   uint32_t ShardOf(JobId job) const { return static_cast<uint32_t>(job.value() % shards_.size()); }
   uint32_t ShardOf(const LeaseRef& lease) const { return ShardOf(lease.job); }
   // Admits the submission and gives it to its shard, or refuses it.
-  void Send(uint32_t shard, Submission submission);
-  void Submit(uint32_t shard, std::string command, ExecuteDone done);
+  void Send(uint32_t shard, Submission submission, ClientKey client = {});
+  void Submit(uint32_t shard, std::string command, ExecuteDone done, ClientKey client = {});
   template <class Part>
   void Split(const Command& whole, const std::vector<uint32_t>& shard_of_item, const Part& part,
-             ExecuteDone done);
+             ExecuteDone done, ClientKey client);
   // `body` is the command's, and `refs` are the jobs or leases that it is about.
   template <class Body, class Refs>
-  void ToShardsOf(const Command& command, const Body& body, Refs Body::*refs, ExecuteDone done);
+  void ToShardsOf(const Command& command, const Body& body, Refs Body::*refs, ExecuteDone done,
+                  ClientKey client);
   void SubmitTick(const Command& command, const TickCommand& tick, ExecuteDone done);
-  void ToAllShards(const Command& command, ExecuteDone done);
+  void ToAllShards(const Command& command, ExecuteDone done, ClientKey client);
   // Notes that `holder` asks `shard` for leases. Returns `done`, extended to end leases that are
   // granted after the holder has closed.
   ExecuteDone Leasing(const Holder& holder, uint32_t shard, ExecuteDone done);

@@ -10,10 +10,12 @@
 #ifndef HOLDFAST_SERVER_SHARD_ADMISSION_H_
 #define HOLDFAST_SERVER_SHARD_ADMISSION_H_
 
+#include <algorithm>
 #include <array>
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <utility>
 
 #include "server/shard/fair_share.h"
@@ -24,9 +26,11 @@ class Admission {
  public:
   static constexpr size_t kAccounts = 1021;  // a prime: the same hash selects the shard
 
-  // Whom a command counts for, such as its queue.
-  struct User {
-    uint64_t hash;
+  // Hashes of whom a command counts for, such as its queue and its client. Each must be within
+  // its share.
+  struct Users {
+    uint64_t first = 0;
+    std::optional<uint64_t> second = std::nullopt;
   };
   struct Limits {
     int64_t commands_max = 100'000;
@@ -37,63 +41,72 @@ class Admission {
   class Permit {
    public:
     Permit() = default;
-    Permit(Admission* admission, int64_t bytes, User user)
-        : admission_(admission), bytes_(bytes), user_(user) {}
+    Permit(Admission* admission, int64_t bytes, const Users& users)
+        : admission_(admission), bytes_(bytes), users_(users) {}
     Permit(Permit&& o) noexcept
-        : admission_(std::exchange(o.admission_, nullptr)), bytes_(o.bytes_), user_(o.user_) {}
+        : admission_(std::exchange(o.admission_, nullptr)), bytes_(o.bytes_), users_(o.users_) {}
     Permit& operator=(Permit&& o) noexcept {
       std::swap(admission_, o.admission_);
       std::swap(bytes_, o.bytes_);
-      std::swap(user_, o.user_);
+      std::swap(users_, o.users_);
       return *this;
     }
     ~Permit() {
-      if (admission_ != nullptr) admission_->Release(bytes_, user_);
+      if (admission_ != nullptr) admission_->Release(bytes_, users_);
     }
     explicit operator bool() const { return admission_ != nullptr; }
 
    private:
     Admission* admission_ = nullptr;
     int64_t bytes_ = 0;
-    User user_ = {0};
+    Users users_;
   };
 
   explicit Admission(const Limits& limits) : limits_(limits) {}
 
   // An empty permit: a limit is reached, the command must be refused.
-  Permit Admit(int64_t bytes, User user = {0}) {
-    Account& own = accounts_[user.hash % kAccounts];
-    const ShareUse count = {.total = Add(&commands_, 1), .own = Add(&own.commands, 1)};
-    const ShareUse size = {.total = Add(&bytes_, bytes), .own = Add(&own.bytes, bytes)};
-    Permit permit(this, bytes, user);
-    if (!IsFairShare(count, limits_.commands_max)) return Permit();
+  Permit Admit(int64_t bytes, const Users& users) {
+    const Load total = Add(&total_, {1, bytes});
+    Load own = Add(&accounts_[users.first % kAccounts], {1, bytes});
+    if (users.second.has_value()) {
+      const Load other = Add(&accounts_[*users.second % kAccounts], {1, bytes});
+      own = {std::max(own.commands, other.commands), std::max(own.bytes, other.bytes)};
+    }
+    Permit permit(this, bytes, users);
+    if (!IsFairShare({.total = total.commands, .own = own.commands}, limits_.commands_max)) {
+      return Permit();
+    }
     // A command that is alone is taken whatever its size.
-    if (size.total > bytes && !IsFairShare(size, limits_.bytes_max)) return Permit();
-    return permit;
+    const bool fits = total.bytes == bytes ||
+                      IsFairShare({.total = total.bytes, .own = own.bytes}, limits_.bytes_max);
+    return fits ? std::move(permit) : Permit();
   }
-  int64_t commands() const { return commands_.load(std::memory_order_relaxed); }
-  int64_t bytes() const { return bytes_.load(std::memory_order_relaxed); }
+  int64_t commands() const { return total_.commands.load(std::memory_order_relaxed); }
+  int64_t bytes() const { return total_.bytes.load(std::memory_order_relaxed); }
 
  private:
+  struct Load {
+    int64_t commands = 0;
+    int64_t bytes = 0;
+  };
   struct Account {
     std::atomic<int64_t> commands{0};
     std::atomic<int64_t> bytes{0};
   };
 
-  static int64_t Add(std::atomic<int64_t>* sum, int64_t amount) {
-    return sum->fetch_add(amount, std::memory_order_relaxed) + amount;
+  // Returns the new sums.
+  static Load Add(Account* account, Load load) {
+    return {account->commands.fetch_add(load.commands, std::memory_order_relaxed) + load.commands,
+            account->bytes.fetch_add(load.bytes, std::memory_order_relaxed) + load.bytes};
   }
-  void Release(int64_t bytes, User user) {
-    Account& own = accounts_[user.hash % kAccounts];
-    Add(&own.commands, -1);
-    Add(&own.bytes, -bytes);
-    Add(&bytes_, -bytes);
-    Add(&commands_, -1);
+  void Release(int64_t bytes, const Users& users) {
+    Add(&accounts_[users.first % kAccounts], {-1, -bytes});
+    if (users.second.has_value()) Add(&accounts_[*users.second % kAccounts], {-1, -bytes});
+    Add(&total_, {-1, -bytes});
   }
 
   const Limits limits_;
-  std::atomic<int64_t> commands_{0};
-  std::atomic<int64_t> bytes_{0};
+  Account total_;
   std::array<Account, kAccounts> accounts_;
 };
 

@@ -14,6 +14,7 @@ void WaiterTable::Park(WaiterPtr waiter) {
   for (const std::string& queue : waiter->request.queues) {
     ListsOf(*waiter)[queue].insert({waiter->turn, waiter->id});
   }
+  if (waiter->request.client != ClientKey()) ++by_client_[waiter->request.client];
   deadlines_.insert({waiter->deadline_micros, waiter->id});
   const ReserveId id = waiter->id;
   CHECK(waiters_.emplace(id, std::move(waiter)).second);
@@ -24,6 +25,11 @@ WaiterPtr WaiterTable::Take(absl::flat_hash_map<ReserveId, WaiterPtr>::iterator 
   waiters_.erase(it);
   ShrinkIfSparse(&waiters_);
   deadlines_.erase({waiter->deadline_micros, waiter->id});
+  if (const auto own = by_client_.find(waiter->request.client);
+      own != by_client_.end() && --own->second == 0) {
+    by_client_.erase(own);
+    ShrinkIfSparse(&by_client_);
+  }
   Lists& lists = ListsOf(*waiter);
   for (const std::string& queue : waiter->request.queues) {
     const auto list = lists.find(queue);
@@ -47,6 +53,11 @@ size_t WaiterTable::CountFor(std::string_view queue) const {
     if (const auto list = lists->find(queue); list != lists->end()) count += list->second.size();
   }
   return count;
+}
+
+size_t WaiterTable::CountFor(ClientKey client) const {
+  const auto own = by_client_.find(client);
+  return own == by_client_.end() ? 0 : own->second;
 }
 
 WaiterPtr WaiterTable::Remove(ReserveId id) {

@@ -65,6 +65,8 @@ class WaiterTable {
   int64_t NextDeadlineMicros() const;
   // How many wait for this queue.
   size_t CountFor(std::string_view queue) const;
+  // How many of this client wait. 0 for no client.
+  size_t CountFor(ClientKey client) const;
   size_t size() const { return waiters_.size(); }
 
  private:
@@ -85,6 +87,7 @@ class WaiterTable {
   WaiterPtr Take(absl::flat_hash_map<ReserveId, WaiterPtr>::iterator it);
 
   absl::flat_hash_map<ReserveId, WaiterPtr> waiters_;
+  absl::flat_hash_map<ClientKey, size_t> by_client_;  // none is 0
   Lists for_grants_;
   Lists for_offers_;
   absl::btree_set<Deadline> deadlines_;

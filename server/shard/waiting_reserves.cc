@@ -18,19 +18,36 @@ bool WaitingReserves::MayWait(const Waiter& waiter) const {
   return waiter.request.wait > absl::ZeroDuration() && !closed_;
 }
 
-void WaitingReserves::Park(WaiterPtr waiter) {
+absl::Status WaitingReserves::CheckRoom(const Waiter& waiter) const {
   if (!HasRoom()) {
-    return std::move(waiter->done)(FailedResult(absl::ResourceExhaustedError(
-        absl::StrCat(table_.size(), " reserves are waiting at this shard, which is the limit"))));
+    return absl::ResourceExhaustedError(
+        absl::StrCat(table_.size(), " reserves are waiting at this shard, which is the limit"));
   }
-  for (const std::string& queue : waiter->request.queues) {
-    const ShareUse use = {.total = static_cast<int64_t>(table_.size()) + 1,
-                          .own = static_cast<int64_t>(table_.CountFor(queue)) + 1};
-    // One that has waited before keeps its place.
-    if (waiter->turn != 0 || IsFairShare(use, static_cast<int64_t>(waiters_max_))) continue;
-    return std::move(waiter->done)(FailedResult(absl::ResourceExhaustedError(
-        absl::StrCat(use.own - 1, " reserves are waiting for queue ", queue,
-                     "; the remaining room is kept for other queues"))));
+  const auto is_fair = [this](size_t own) {
+    return IsFairShare(
+        {.total = static_cast<int64_t>(table_.size()) + 1, .own = static_cast<int64_t>(own) + 1},
+        static_cast<int64_t>(waiters_max_));
+  };
+  // One that has waited before keeps its place. No share matters while even the largest is fair.
+  if (waiter.turn != 0 || is_fair(table_.size())) return absl::OkStatus();
+  for (const std::string& queue : waiter.request.queues) {
+    if (const size_t own = table_.CountFor(queue); !is_fair(own)) {
+      return absl::ResourceExhaustedError(
+          absl::StrCat(own, " reserves are waiting for queue ", queue,
+                       "; the remaining room is kept for other queues"));
+    }
+  }
+  const size_t own = table_.CountFor(waiter.request.client);
+  if (is_fair(own)) return absl::OkStatus();
+  return absl::ResourceExhaustedError(
+      absl::StrCat(own,
+                   " reserves of this connection are waiting at this shard; the remaining "
+                   "room is kept for other clients"));
+}
+
+void WaitingReserves::Park(WaiterPtr waiter) {
+  if (absl::Status room = CheckRoom(*waiter); !room.ok()) {
+    return std::move(waiter->done)(FailedResult(std::move(room)));
   }
   table_.Park(std::move(waiter));
 }

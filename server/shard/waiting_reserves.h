@@ -72,6 +72,8 @@ class WaitingReserves {
     uint64_t jobs = 0;
     size_t spare = 0;
   };
+  // RESOURCE_EXHAUSTED: the table is full, or the waiter's queue or client has had its share.
+  absl::Status CheckRoom(const Waiter& waiter) const;
   void MakeOffers(const std::string& queue, Offers offers, int64_t now_micros);
 
   const size_t waiters_max_;

@@ -157,22 +157,22 @@ TEST(Proposals, WhatIsCommittedStaysInFlight) {
 
 TEST(Admission, RefusesBeyondItsBoundsAndRecovers) {
   Admission admission({.commands_max = 2, .bytes_max = 100});
-  Admission::Permit a = admission.Admit(60);
+  Admission::Permit a = admission.Admit(60, {});
   EXPECT_TRUE(a);
-  EXPECT_FALSE(admission.Admit(50)) << "bytes";
+  EXPECT_FALSE(admission.Admit(50, {})) << "bytes";
   {
-    const Admission::Permit b = admission.Admit(10);
+    const Admission::Permit b = admission.Admit(10, {});
     EXPECT_TRUE(b);
-    EXPECT_FALSE(admission.Admit(1)) << "commands";
+    EXPECT_FALSE(admission.Admit(1, {})) << "commands";
   }
-  EXPECT_TRUE(admission.Admit(1));
+  EXPECT_TRUE(admission.Admit(1, {}));
   EXPECT_EQ(admission.commands(), 1);
   EXPECT_EQ(admission.bytes(), 60);
 }
 
 TEST(Admission, OneCommandIsTakenWhateverItsSize) {
   Admission admission({.commands_max = 2, .bytes_max = 100});
-  EXPECT_TRUE(admission.Admit(1000));
+  EXPECT_TRUE(admission.Admit(1000, {}));
 }
 
 TEST(Holders, AreToldOfTheirOwnLeasesUntilTheyClose) {

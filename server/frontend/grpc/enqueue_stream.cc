@@ -12,6 +12,7 @@
 
 #include "server/answer/message_fault.h"
 #include "server/answer/request_gate.h"
+#include "server/frontend/grpc/unary.h"
 #include "server/messages/message_enqueue.h"
 
 namespace holdfast {
@@ -149,7 +150,8 @@ void EnqueueStreamCall::Submit(Message message, uint64_t number) {
        jobs = done.jobs](ExecuteResult result) {
         Complete(number, bytes,
                  {.sequence = sequence, .jobs = jobs, .refused = {}, .result = std::move(result)});
-      });
+      },
+      ClientOf(call_));
 }
 
 void EnqueueStreamCall::Complete(uint64_t number, size_t bytes, Done done) {

@@ -61,6 +61,7 @@ void ReserveCall::Start(const CallEnvironment& environment, rpc::Call* call,
                         const v1::ReserveRequest& message, v1::ReserveResponse* response) {
   ReserveRequest request;
   if (const Violation violation = ToRequest(message, &request)) return Refuse(call, *violation);
+  request.client = ClientOf(call);
   auto* const reserve = new ReserveCall(environment, call, response);
   call->Observe(reserve);
   if (request.give_back) request.wait = absl::ZeroDuration();

@@ -14,16 +14,18 @@ void HoldfastService::Enqueue(rpc::Call* call, const v1::EnqueueRequest* request
     return Refuse(call, *violation);
   }
   const auto items = static_cast<size_t>(request->jobs_size());
-  EngineOf(call)->Enqueue(request->queue(), *std::move(command),
-                          [call, items, response](ExecuteResult result) {
-                            if (const auto failure = WholeFailure(result, items)) {
-                              call->Finish(failure->ToGrpc());
-                              return;
-                            }
-                            FillEnqueueResults(result.outcome, response->mutable_results());
-                            response->set_replayed(result.outcome.replayed);
-                            call->Finish(grpc::Status::OK);
-                          });
+  EngineOf(call)->Enqueue(
+      request->queue(), *std::move(command),
+      [call, items, response](ExecuteResult result) {
+        if (const auto failure = WholeFailure(result, items)) {
+          call->Finish(failure->ToGrpc());
+          return;
+        }
+        FillEnqueueResults(result.outcome, response->mutable_results());
+        response->set_replayed(result.outcome.replayed);
+        call->Finish(grpc::Status::OK);
+      },
+      ClientOf(call));
 }
 
 }  // namespace holdfast

@@ -6,6 +6,7 @@
 #define HOLDFAST_SERVER_FRONTEND_GRPC_UNARY_H_
 
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <type_traits>
 #include <utility>
@@ -17,6 +18,10 @@
 
 namespace holdfast {
 
+inline ClientKey ClientOf(const rpc::Call* call) {
+  return ClientKey(reinterpret_cast<uintptr_t>(&call->connection()));
+}
+
 inline void Refuse(rpc::Call* call, const FieldError& error) {
   call->Finish(FailureOf(error).ToGrpc());
 }
@@ -26,18 +31,21 @@ inline void Refuse(rpc::Call* call, const FieldError& error) {
 template <class Tell>
 void ExecuteUnary(Engine* engine, rpc::Call* call, const Command& command, size_t items,
                   Tell tell) {
-  engine->Execute(command, [call, items, tell](ExecuteResult result) {
-    if (const auto failure = WholeFailure(result, items)) {
-      call->Finish(failure->ToGrpc());
-      return;
-    }
-    if constexpr (std::is_invocable_v<Tell, const ExecuteResult&>) {
-      tell(result);
-    } else {
-      tell(result.outcome);
-    }
-    call->Finish(grpc::Status::OK);
-  });
+  engine->Execute(
+      command,
+      [call, items, tell](ExecuteResult result) {
+        if (const auto failure = WholeFailure(result, items)) {
+          call->Finish(failure->ToGrpc());
+          return;
+        }
+        if constexpr (std::is_invocable_v<Tell, const ExecuteResult&>) {
+          tell(result);
+        } else {
+          tell(result.outcome);
+        }
+        call->Finish(grpc::Status::OK);
+      },
+      ClientOf(call));
 }
 
 }  // namespace holdfast

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "server/frontend/grpc/unary.h"
 #include "server/frontend/grpc/work_stream.h"
 
 namespace holdfast {
@@ -55,7 +56,8 @@ void WorkStreamCall::Reserve(uint64_t number, uint32_t max) {
                          .wait = kReserveWait,
                          .holder = holder_,
                          .lease = lease_,
-                         .request = {}};
+                         .request = {},
+                         .client = ClientOf(call_)};
   const ReserveId id = environment_.engine->Reserve(
       std::move(request),
       [this, number](ExecuteResult result) { Reserved(number, std::move(result)); });

@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "server/answer/request_gate.h"
+#include "server/frontend/grpc/unary.h"
 #include "server/frontend/grpc/work_stream.h"
 #include "server/messages/validation.h"
 
@@ -202,9 +203,11 @@ void WorkStreamCall::Settle(const v1::Settlement& settlement, const FieldError* 
     return;
   }
   environment_.engine->Execute(
-      command, [this, number, settling = std::move(settling)](ExecuteResult result) mutable {
+      command,
+      [this, number, settling = std::move(settling)](ExecuteResult result) mutable {
         Answer(number, {.settling = std::move(settling), .result = std::move(result)});
-      });
+      },
+      ClientOf(call_));
 }
 
 void WorkStreamCall::Answer(uint64_t number, Settled settled) {
