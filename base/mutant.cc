@@ -75,6 +75,8 @@ constexpr std::array kNames = std::to_array<std::string_view>({
     "TickBeforeTime",
     "ScheduleNextFromNow",
     "MissedOneRunsNone",
+    "PartsNotFlushed",
+    "PartsSurviveTheirTerm",
 });
 static_assert(kNames.size() == static_cast<size_t>(Mutant::kCount));
 

@@ -84,6 +84,9 @@ enum class Mutant : uint8_t {
   kTickBeforeTime,          // a tick runs early
   kScheduleNextFromNow,     // the next tick is counted from now
   kMissedOneRunsNone,       // "run once" runs nothing after an outage
+  // --- commands that are logged in parts
+  kPartsNotFlushed,        // a flush between two parts leaves out the earlier ones
+  kPartsSurviveTheirTerm,  // an incomplete command outlives its leader
   kCount,
 };
 

@@ -60,6 +60,8 @@ inline constexpr FeatureLevel kLevelOfFailureTotals(5);
 inline constexpr FeatureLevel kLevelOfPauseReasons(5);
 // An expiry can begin with the queues that came due last (DueOrder).
 inline constexpr FeatureLevel kLevelOfDueOrder(5);
+// A large command is logged in parts, with other entries between them (CommandPart).
+inline constexpr FeatureLevel kLevelOfParts(5);
 
 }  // namespace holdfast
 

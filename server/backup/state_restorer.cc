@@ -86,6 +86,7 @@ absl::Status StateRestorer::OnOtherRow(Table table, std::string_view key, std::s
   if (table != Table::kMeta) return staging_->Add(table, key, value);
   switch (static_cast<MetaKind>(key[sizeof(ShardId)])) {
     case MetaKind::kApplied:
+    case MetaKind::kFirstParts:
     case MetaKind::kHolder:
     case MetaKind::kNodeFloor:
     case MetaKind::kSession:

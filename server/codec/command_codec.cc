@@ -552,8 +552,7 @@ void AppendWithSession(std::string* out, std::string_view command, const Request
 EnqueueEncoder::EnqueueEncoder(const RequestIdentity& request, std::string_view queue,
                                size_t bytes_hint) {
   constexpr size_t kHeadBytesMax = 2 + 30 + 16 + 10 + 10 + 2;
-  constexpr size_t kEntryHeadBytes = 17;  // for BuildEntryInPlace
-  bytes_.reserve(kHeadBytesMax + kEntryHeadBytes + queue.size() + bytes_hint);
+  bytes_.reserve(kHeadBytesMax + queue.size() + bytes_hint);
   PutHead(&bytes_, CommandKind::kEnqueue, request);
   PutBytes(&bytes_, queue);
   count_offset_ = bytes_.size();
@@ -577,6 +576,18 @@ void EnqueueEncoder::Add(const JobSpec& spec, const PayloadView& payload) {
   CHECK_EQ(bytes_.size() - payload_offset, size);
   WriteFixed64(&bytes_[digest_offset],
                PayloadDigest(std::string_view(bytes_).substr(payload_offset)));
+}
+
+void EnqueueEncoder::AddInPlace(const JobSpec& spec, std::string body) {
+  CHECK_LE(body.size(), kBodyBytesMax);
+  BeginJob(spec, PayloadSize({.attributes = {}, .dedup_key = {}, .body = body}));
+  const size_t digest_offset = bytes_.size();
+  bytes_.append(8, '\0');
+  AppendPayload(&bytes_, {});
+  body.insert(0, bytes_);
+  bytes_ = std::move(body);
+  WriteFixed64(&bytes_[digest_offset],
+               PayloadDigest(std::string_view(bytes_).substr(digest_offset + 8)));
 }
 
 void EnqueueEncoder::AddEncoded(const JobSpec& spec, std::string_view payload) {

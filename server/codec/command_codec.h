@@ -81,6 +81,9 @@ class EnqueueEncoder {
   // is what the machine compares; `payload` carries its own copy.
   // REQUIRES: jobs() < kItemsPerCommandMax, CheckPayload(payload).ok().
   void Add(const JobSpec& spec, const PayloadView& payload);
+  // The same for a payload that is only a body. The command moves into the body's buffer, which
+  // should have room for it: a copy of a large body into fresh memory takes ten times as long.
+  void AddInPlace(const JobSpec& spec, std::string body);
   // The same with a payload that is encoded already.
   void AddEncoded(const JobSpec& spec, std::string_view payload);
 

@@ -253,18 +253,46 @@ TEST(EntryCodec, LeasesAreToldFromEverythingElse) {
   }
 }
 
-TEST(EntryCodec, LargeCommandBecomesItsEntryWithoutACopy) {
-  const std::string body(1 << 20, 'x');
-  EnqueueEncoder encoder(RequestIdentity(), "mail", body.size());
-  encoder.Add({}, {.attributes = {}, .dedup_key = {}, .body = body});
-  std::string command = std::move(encoder).Finish();
-  const LogTime now = LogTime::FromMicros(1);
-  const std::string expected = *BuildEntry(now, std::vector<std::string>{command});
-  EXPECT_TRUE(*BuildEntryInPlace(now, command) == expected);  // a copy has no spare room
-  const void* const buffer = command.data();
-  const EntryBuffer entry = BuildEntryInPlace(now, std::move(command));
-  EXPECT_TRUE(*entry == expected);
-  EXPECT_EQ(entry->data(), buffer);
+TEST(CommandCodec, BodyBecomesItsEnqueueWithoutACopy) {
+  std::string body(1 << 20, 'x');
+  body.reserve(body.size() + 512);
+  EnqueueEncoder copying(RequestIdentity(), "mail", body.size());
+  copying.Add({}, {.attributes = {}, .dedup_key = {}, .body = body});
+  const void* const buffer = body.data();
+  EnqueueEncoder moving(RequestIdentity(), "mail", 0);
+  moving.AddInPlace({}, std::move(body));
+  const std::string command = std::move(moving).Finish();
+  EXPECT_TRUE(command == std::move(copying).Finish());
+  EXPECT_EQ(command.data(), buffer);
+}
+
+TEST(EntryCodec, PartsJoinIntoAnEntryAtTheTimeOfTheLast) {
+  const std::string_view command = "0123456789";
+  PartJoiner joiner;
+  for (size_t offset = 0; offset < command.size(); offset += 4) {
+    const LogTime now = LogTime::FromMicros(offset);
+    const EntryBuffer entry =
+        BuildPartEntry(now, {command.size(), offset, command.substr(offset, 4)});
+    const EntryReader reader = *EntryReader::Open(*entry);
+    EXPECT_TRUE(reader.done());
+    const EntryBuffer whole = *joiner.Add(reader.log_time(), *reader.part());
+    ASSERT_EQ(whole != nullptr, offset == 8);
+    EXPECT_EQ(joiner.is_open(), whole == nullptr);
+    if (whole == nullptr) continue;
+    EXPECT_EQ(*whole, *BuildEntry(now, {command}));
+  }
+}
+
+TEST(EntryCodec, PartThatDoesNotContinueItsCommandIsRefused) {
+  for (const CommandPart& wrong : {CommandPart{10, 0, "ab"}, {10, 3, "ab"}, {11, 2, "ab"}}) {
+    PartJoiner joiner;
+    ASSERT_TRUE(joiner.Add(LogTime(), {10, 0, "ab"}).ok());
+    EXPECT_TRUE(absl::IsDataLoss(joiner.Add(LogTime(), wrong).status()));
+  }
+  EXPECT_TRUE(absl::IsDataLoss(PartJoiner().Add(LogTime(), {10, 2, "ab"}).status()));
+  const std::string last = *BuildPartEntry(LogTime(), {3, 2, "c"});
+  EXPECT_FALSE(EntryReader::Open(last + "d").ok());
+  EXPECT_FALSE(EntryReader::Open(last.substr(0, last.size() - 1)).ok());
 }
 
 TEST(EntryCodec, DamagedFramingIsRefusedBeforeAnyCommandIsGiven) {
@@ -277,8 +305,8 @@ TEST(EntryCodec, DamagedFramingIsRefusedBeforeAnyCommandIsGiven) {
   }
   EXPECT_FALSE(EntryReader::Open(entry + "x").ok());
   std::string other = entry;
-  other[0] = 2;
-  EXPECT_NE(EntryReader::Open(other).status().ToString().find("version 2"), std::string::npos);
+  other[0] = 3;
+  EXPECT_NE(EntryReader::Open(other).status().ToString().find("version 3"), std::string::npos);
 }
 
 TEST(EntryCodec, DamagedCommandIsNamedByItsNumber) {

@@ -11,6 +11,8 @@ namespace {
 
 constexpr size_t kHeaderBytes = 1 + 8 + 4;
 constexpr size_t kLengthBytes = 4;
+// Where an entry's first command, or its part, begins.
+constexpr size_t kCommandOffset = kHeaderBytes + kLengthBytes;
 
 absl::Status Malformed(std::string_view bytes, const std::string& what) {
   return absl::DataLossError("entry of " + std::to_string(bytes.size()) + " bytes: " + what);
@@ -26,6 +28,23 @@ void PutEntryHeader(std::string* out, LogTime log_time, size_t commands) {
   PutFixed8(out, kEntryVersion);
   PutFixed64(out, log_time.micros());
   PutFixed32(out, static_cast<uint32_t>(commands));
+}
+
+bool IsValidPart(const CommandPart& part) {
+  return part.command_bytes <= kSplitCommandBytesMax && !part.bytes.empty() &&
+         part.offset + part.bytes.size() <= part.command_bytes;
+}
+
+std::string EncodePart(LogTime log_time, const CommandPart& part) {
+  CHECK(IsValidPart(part));
+  std::string entry;
+  entry.reserve(kCommandOffset + part.bytes.size());
+  PutFixed8(&entry, kPartEntryVersion);
+  PutFixed64(&entry, log_time.micros());
+  PutFixed32(&entry, static_cast<uint32_t>(part.command_bytes));
+  PutFixed32(&entry, static_cast<uint32_t>(part.offset));
+  entry.append(part.bytes);
+  return entry;
 }
 
 template <class String>
@@ -58,18 +77,40 @@ EntryBuffer BuildEntry(LogTime log_time, absl::Span<const std::string> commands)
   return Build(log_time, commands);
 }
 
-EntryBuffer BuildEntryInPlace(LogTime log_time, std::string command) {
-  CHECK_LE(command.size(), UINT32_MAX);
+EntryBuffer BuildPartEntry(LogTime log_time, const CommandPart& part) {
+  return std::make_shared<const std::string>(EncodePart(log_time, part));
+}
+
+std::string PartJoiner::Save() const {
+  const std::string_view bytes = std::string_view(entry_).substr(kCommandOffset);
+  return EncodePart(LogTime(), {.command_bytes = command_bytes_, .offset = 0, .bytes = bytes});
+}
+
+absl::Status PartJoiner::Load(std::string_view saved) {
+  ASSIGN_OR_RETURN(const EntryReader reader, EntryReader::Open(saved));
+  if (!reader.part().has_value() || reader.part()->is_last()) {
+    return Malformed(saved, "it is not the beginning of a command");
+  }
+  return Add(LogTime(), *reader.part()).status();
+}
+
+absl::StatusOr<EntryBuffer> PartJoiner::Add(LogTime log_time, const CommandPart& part) {
+  if (!is_open() && part.offset == 0) {
+    command_bytes_ = part.command_bytes;
+    entry_.reserve(kCommandOffset + command_bytes_);
+    entry_.resize(kCommandOffset);
+  }
+  if (part.command_bytes != command_bytes_ || kCommandOffset + part.offset != entry_.size()) {
+    return absl::DataLossError("the part at byte " + std::to_string(part.offset) +
+                               " of a command does not continue the entries before it");
+  }
+  entry_.append(part.bytes);
+  if (!part.is_last()) return EntryBuffer();
   std::string head;
   PutEntryHeader(&head, log_time, 1);
-  PutFixed32(&head, static_cast<uint32_t>(command.size()));
-  // An entry is counted by its size, so it must not keep much spare capacity.
-  const size_t spare = command.capacity() - command.size();
-  if (spare < head.size() || spare > head.size() + command.size() / 16) {
-    return BuildEntry(log_time, absl::Span<const std::string>(&command, 1));
-  }
-  command.insert(0, head);
-  return std::make_shared<const std::string>(std::move(command));
+  PutFixed32(&head, static_cast<uint32_t>(command_bytes_));
+  head.copy(entry_.data(), head.size());
+  return std::make_shared<const std::string>(std::exchange(entry_, {}));
 }
 
 absl::StatusOr<EntryReader> EntryReader::Open(std::string_view bytes) {
@@ -78,10 +119,19 @@ absl::StatusOr<EntryReader> EntryReader::Open(std::string_view bytes) {
   uint64_t micros = 0;
   uint32_t count = 0;
   if (!in.Fixed8(&version)) return Malformed(bytes, "empty");
-  if (version != kEntryVersion) {
+  if (version != kEntryVersion && version != kPartEntryVersion) {
     return Malformed(bytes, "version " + std::to_string(version) + " is not known");
   }
   if (!in.Fixed64(&micros) || !in.Fixed32(&count)) return Malformed(bytes, "header is cut");
+  if (version == kPartEntryVersion) {
+    uint32_t offset = 0;
+    if (!in.Fixed32(&offset)) return Malformed(bytes, "header is cut");
+    EntryReader reader(LogTime::FromMicros(micros), 0, {});
+    reader.part_ = {
+        .command_bytes = count, .offset = offset, .bytes = bytes.substr(kCommandOffset)};
+    if (!IsValidPart(*reader.part_)) return Malformed(bytes, "the part does not fit its command");
+    return reader;
+  }
   if (count > kCommandsPerEntryMax) {
     return Malformed(bytes, std::to_string(count) + " commands are too many");
   }
@@ -103,6 +153,7 @@ std::string_view EntryReader::NextBytes() {
   const std::string_view command = rest_.substr(kLengthBytes, LengthAt(rest_));
   rest_.remove_prefix(EntryCost(command.size()));
   ++read_;
+  last_bytes_ = command.size();
   return command;
 }
 

@@ -1,4 +1,5 @@
-// One log entry: {version, log time, count, commands}. Layout: FORMAT.md, "Entry".
+// One log entry: {version, log time, count, commands}, or a part of one large command. Layout:
+// FORMAT.md, "Entry".
 //
 // The entry is built once, as one contiguous buffer that is then shared by the log write, the
 // apply and, for payloads that are not stored yet, the dirty overlay.
@@ -11,6 +12,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -23,7 +25,10 @@
 namespace holdfast {
 
 inline constexpr uint8_t kEntryVersion = 1;
+inline constexpr uint8_t kPartEntryVersion = 2;
 inline constexpr size_t kCommandsPerEntryMax = 1 << 20;
+// The largest command that is logged in parts. A whole entry has the same limit.
+inline constexpr size_t kSplitCommandBytesMax = 80 << 20;
 
 using EntryBuffer = std::shared_ptr<const std::string>;
 
@@ -35,9 +40,36 @@ size_t EntryCost(size_t command_bytes);
 // smaller than 4 GiB.
 EntryBuffer BuildEntry(LogTime log_time, absl::Span<const std::string_view> commands);
 EntryBuffer BuildEntry(LogTime log_time, absl::Span<const std::string> commands);
-// The same bytes for one command. Reuses its buffer, since a copy of a large command into fresh
-// memory holds up the loop ten times as long.
-EntryBuffer BuildEntryInPlace(LogTime log_time, std::string command);
+
+// The bytes [offset, offset + bytes.size()) of a command.
+struct CommandPart {
+  size_t command_bytes = 0;  // at most kSplitCommandBytesMax
+  size_t offset = 0;
+  std::string_view bytes;  // not empty
+
+  bool is_last() const { return offset + bytes.size() == command_bytes; }
+};
+EntryBuffer BuildPartEntry(LogTime log_time, const CommandPart& part);
+
+// Puts the parts of a command together again.
+class PartJoiner {
+ public:
+  // Returns an entry with the whole command at `log_time` if `part` is the last one, else nullptr.
+  // DataLoss: it does not continue the parts before it.
+  absl::StatusOr<EntryBuffer> Add(LogTime log_time, const CommandPart& part);
+  // A command has begun and is not complete.
+  bool is_open() const { return !entry_.empty(); }
+  // The parts so far, as one entry with a part. REQUIRES: is_open().
+  std::string Save() const;
+  // Continues after such parts. DataLoss: they are something else. REQUIRES: !is_open().
+  absl::Status Load(std::string_view saved);
+  // Forgets the command.
+  void Drop() { std::string().swap(entry_); }
+
+ private:
+  std::string entry_;
+  size_t command_bytes_ = 0;
+};
 
 // Walks the commands of an entry.
 //
@@ -54,12 +86,16 @@ class EntryReader {
   // Commands in the entry, read or not.
   uint32_t count() const { return count_; }
   bool done() const { return read_ == count_; }
+  // An entry with a part has no commands.
+  const std::optional<CommandPart>& part() const { return part_; }
 
   // Decodes the next command. Errors of DecodeCommand, with the command's number; the reader must
   // not be used further then. REQUIRES: !done().
   absl::Status Next(DecodedCommand* out);
   // The next command's bytes, undecoded. REQUIRES: !done().
   std::string_view NextBytes();
+  // The size of the command that was read last.
+  size_t last_bytes() const { return last_bytes_; }
 
  private:
   EntryReader(LogTime log_time, uint32_t count, std::string_view rest)
@@ -68,7 +104,9 @@ class EntryReader {
   LogTime log_time_;
   uint32_t count_;
   uint32_t read_ = 0;
+  size_t last_bytes_ = 0;
   std::string_view rest_;
+  std::optional<CommandPart> part_;
 };
 
 // Every command of the entry only begins leases or prolongs them: Reserve, ReserveJob, Touch.

@@ -315,6 +315,8 @@ Lines Level5Rows() {
   repeats.items[1].state_known = true;
   const ScheduleRow schedule = {1, "spec", at(2), LogDuration::Micros(3), at(4), JobId(5), 6, 7, 8};
   return {
+      {"entry.part", *BuildPartEntry(kNow, {.command_bytes = 300, .offset = 7, .bytes = "abc"})},
+      {"key.first_parts", FirstPartsKey(kShard)},
       {"key.catalog", SmallRowKeyBytes(kShard, CatalogKey{"token/a"})},
       {"key.schedule", SmallRowKeyBytes(kShard, ScheduleKey{"mail", "s"})},
       {"row.catalog", EncodeSmallRow(CatalogRow{3, "x"})},

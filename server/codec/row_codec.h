@@ -13,6 +13,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -38,6 +39,9 @@ struct AppliedRow {
   // The rows came from another replica, and the log may not have been reset to this point yet. The
   // next flush of the shard writes a row without it.
   bool installing = false;
+  // Stored as a separate row (FirstPartsKey): PartJoiner::Save, if a command is incomplete here.
+  // Empty: a flush deletes that row. nullopt: it does not exist.
+  std::optional<std::string> first_parts = std::nullopt;
 
   bool operator==(const AppliedRow&) const = default;
 };

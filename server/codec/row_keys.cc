@@ -137,6 +137,7 @@ bool ReadSmallRowKey(ByteReader* in, MetaKind kind, SmallRowKey* out) {
     }
     case MetaKind::kLayout:
     case MetaKind::kApplied:
+    case MetaKind::kFirstParts:
     case MetaKind::kQueue:
     case MetaKind::kDedupByKey:
     case MetaKind::kFailure:
@@ -170,6 +171,7 @@ std::string JobRowKey(ShardId shard, JobId job) {
 
 std::string LayoutKey(ShardId shard) { return BeginMeta(shard, MetaKind::kLayout); }
 std::string AppliedKey(ShardId shard) { return BeginMeta(shard, MetaKind::kApplied); }
+std::string FirstPartsKey(ShardId shard) { return BeginMeta(shard, MetaKind::kFirstParts); }
 
 std::string QueueRowKey(ShardId shard, QueueId queue) {
   std::string key = BeginMeta(shard, MetaKind::kQueue, 8);

@@ -41,6 +41,7 @@ enum class MetaKind : uint8_t {
   kRequest = 12,     // expires u64, digest high u64, low u64; 7 was the same without the first
   kCatalog = 13,     // key, with its length
   kSchedule = 14,    // queue name and schedule name, each with its length
+  kFirstParts = 15,  // of a command whose last part is not applied yet
   kDedupByKey = 64,  // queue id u64, then the dedup key's bytes
   kFailure = 65,     // job id u64, slot u8
 };
@@ -62,6 +63,7 @@ KeyRange SetRange(ShardId shard, const SetRef& set, SetKey from);
 std::string JobRowKey(ShardId shard, JobId job);
 std::string LayoutKey(ShardId shard);
 std::string AppliedKey(ShardId shard);
+std::string FirstPartsKey(ShardId shard);
 std::string QueueRowKey(ShardId shard, QueueId queue);
 std::string DedupRowKey(ShardId shard, QueueId queue, std::string_view key);
 std::string FailureRowKey(ShardId shard, JobId job, uint32_t slot);

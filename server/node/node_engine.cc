@@ -95,7 +95,7 @@ Shard::Parts NodeEngine::ShardParts(uint32_t shard) {
   parts.store = state_;
   parts.holders = &holders_;
   parts.overlay_bytes = &overlay_bytes_;
-  parts.clients_seen_micros = &clients_seen_micros_;
+  parts.paces = &paces_;
   parts.pins = &pins_;
   const auto tell_flusher = [this](auto what) {
     Flusher* const flusher = running_flusher_.load(std::memory_order_acquire);

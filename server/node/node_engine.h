@@ -179,7 +179,7 @@ class NodeEngine final : private Forwarder {
   NodePeers* peers_ = nullptr;  // set before the shards start
   LeaderTable leaders_;
   std::atomic<uint64_t> overlay_bytes_{0};
-  std::atomic<int64_t> clients_seen_micros_{0};
+  Shard::Paces paces_;
   std::atomic<Flusher*> running_flusher_{nullptr};
   HolderRegistry holders_;
   EnqueueGate enqueue_gate_;

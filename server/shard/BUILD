@@ -57,6 +57,7 @@ cc_library(
         "bulk_pace.h",
         "command_source.h",
         "enqueue_gate.h",
+        "large_pace.h",
         "leader_commands.h",
         "offer.h",
         "payload_reader.h",
@@ -182,6 +183,21 @@ cc_test(
     deps = [
         ":shard",
         "//server/routing/testing:test_node",
+        "@absl//:time",
+        "@gtest//:gtest_main",
+    ],
+)
+
+cc_test(
+    name = "shard_parts_test",
+    size = "small",
+    srcs = ["shard_parts_test.cc"],
+    deps = [
+        ":shard",
+        "//server/codec:payload_codec",
+        "//server/codec:row_codec",
+        "//server/routing/testing:test_node",
+        "@absl//:status",
         "@absl//:time",
         "@gtest//:gtest_main",
     ],

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
+#include "base/mutant.h"
 #include "base/status_macros.h"
 
 namespace holdfast {
@@ -97,16 +98,21 @@ void Applier::Stop() {
   ++run_;
   entries_.clear();
   current_.reset();
+  joiner_.Drop();
   awaiting_ = refilling_ = refills_backlog_ = false;
   prefetching_ = 0;
 }
 
-void Applier::Restart(AppliedRow applied) {
+absl::Status Applier::Restart(AppliedRow applied) {
   CHECK(parts_.executor->IsCurrent());
   CHECK(stopped_);
+  if (const auto parts = std::exchange(applied.first_parts, std::nullopt)) {
+    RETURN_IF_ERROR(joiner_.Load(*parts));
+  }
   stopped_ = false;
   applied_ = std::move(applied);
   SnapshotChanged();
+  return absl::OkStatus();
 }
 
 void Applier::Run() {
@@ -120,14 +126,25 @@ void Applier::Run() {
   }
 }
 
+absl::StatusOr<EntryReader> Applier::Open(raft::Entry* entry) {
+  static const std::string* const kNothing =
+      new std::string(*BuildEntry(LogTime(), absl::Span<const std::string_view>()));
+  // Only the leader that began a command has its other parts.
+  if (entry->term != applied_.term && !MutantIs(Mutant::kPartsSurviveTheirTerm)) joiner_.Drop();
+  if (entry->type != EntryType::kCommands) return EntryReader::Open(*kNothing);
+  absl::StatusOr<EntryReader> reader = EntryReader::Open(*entry->data);
+  if (!reader.ok() || !reader->part().has_value()) return reader;
+  ASSIGN_OR_RETURN(EntryBuffer whole, joiner_.Add(reader->log_time(), *reader->part()));
+  if (whole == nullptr) return reader;
+  entry->data = std::move(whole);
+  return EntryReader::Open(*entry->data);
+}
+
 absl::Status Applier::Begin() {
   raft::Entry entry = std::move(entries_.front());
   entries_.pop_front();
   CHECK_EQ(entry.index.value(), applied_.index.value() + 1);
-  static const std::string* const kNothing =
-      new std::string(*BuildEntry(LogTime(), absl::Span<const std::string_view>()));
-  const bool commands = entry.type == EntryType::kCommands;
-  absl::StatusOr<EntryReader> reader = EntryReader::Open(commands ? *entry.data : *kNothing);
+  absl::StatusOr<EntryReader> reader = Open(&entry);
   if (!reader.ok()) {
     return absl::DataLossError(absl::StrCat("entry ", entry.index.value(), " of term ",
                                             entry.term.value(), ": ",
@@ -175,17 +192,18 @@ void Applier::ApplyOne() {
       const ItemOutcome& item = outcome.items[i];
       if (item.code != OutcomeCode::kOk || item.deduplicated) continue;
       current.payloads.push_back({item.job, current.command.payloads[i]});
+      current.work.has_small_job |= current.reader.last_bytes() < parts_.bulk_bytes;
     }
   }
   for (const Grant& grant : outcome.grants) {
     current.granted.push_back(PayloadInMemory(grant.job.id));
+    current.work.has_small_job |= grant.job.payload_size_bytes < parts_.bulk_bytes;
   }
   const CommandBody& body = current.command.command.body;
-  const auto* const kick = std::get_if<KickCommand>(&body);
   if (std::holds_alternative<MarkStateCommand>(body)) {
     current.marks_state = true;
   } else if (std::holds_alternative<ExpireCommand>(body) ||
-             (kick != nullptr && kick->bound >= kKickMax && parts_.has_bulk_lane)) {
+             BulkLane::TakesAsKick(body, parts_.bulk_bytes)) {
     current.work.bulk_jobs += outcome.count;
   } else {
     current.work.client_jobs += std::max<size_t>(outcome.items.size() + outcome.grants.size(), 1);

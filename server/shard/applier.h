@@ -9,7 +9,8 @@
 //
 // An entry is applied whole before the next one begins; while rows are awaited, only this shard
 // waits. Changes are drained into the overlay at the end of each entry, and within one before
-// rows are loaded: so the overlay is as of applied() unless mid_entry().
+// rows are loaded: so the overlay is as of applied() unless mid_entry(). A command that is logged
+// in parts is applied with the last of them.
 //
 // Thread-safety: loop-bound to the executor. Ownership: all pointers outlive it; tasks that it
 // has posted must have run, or been dropped, before it is destroyed.
@@ -33,6 +34,7 @@
 #include "server/codec/entry_codec.h"
 #include "server/codec/payload_ref.h"
 #include "server/codec/row_codec.h"
+#include "server/shard/bulk_lane.h"
 #include "server/shard/bulk_pace.h"
 #include "server/shard/overlay/cold_reader.h"
 #include "server/shard/overlay/dirty_overlay.h"
@@ -50,7 +52,7 @@ class Applier {
     const StateStore* store = nullptr;
     ShardId shard;
     std::function<void()> on_backlog_refilled = nullptr;  // refills_backlog() has become false
-    bool has_bulk_lane = true;  // without one, kicks cannot rest, so they are not bulk work
+    size_t bulk_bytes = BulkLane::kOff;                   // that of the shard's BulkLane
   };
   // What came of an entry: one outcome a command. Only for entries of EntryType::kCommands.
   struct Applied {
@@ -75,8 +77,9 @@ class Applier {
 
   // Drops what was pushed and is not applied; what is pushed until Restart too.
   void Stop();
-  // Goes on after `applied`, which the machine was restored to. REQUIRES: stopped.
-  void Restart(AppliedRow applied);
+  // Goes on after `applied`, which the machine was restored to. DATA_LOSS: its first parts are
+  // damaged. REQUIRES: stopped.
+  absl::Status Restart(AppliedRow applied);
   bool stopped() const { return stopped_; }
 
   // The last entry with a MarkStateCommand that was applied here, and the machine's hash after it:
@@ -93,6 +96,8 @@ class Applier {
   void Drain();
   // A part of an entry is applied, and rows for the rest are awaited.
   bool mid_entry() const { return current_.has_value(); }
+  // The command whose last part has yet to come, as of applied().
+  const PartJoiner& joiner() const { return joiner_; }
   // Entries that wait to be applied.
   size_t backlog() const { return entries_.size(); }
 
@@ -127,6 +132,8 @@ class Applier {
 
   void Run();
   absl::Status Begin();
+  // Replaces the data of a last part with its whole command.
+  absl::StatusOr<EntryReader> Open(raft::Entry* entry);
   // Applies commands of the current entry; false if rows are awaited.
   absl::StatusOr<bool> ApplyCommands();
   void ApplyOne();
@@ -146,6 +153,7 @@ class Applier {
   std::shared_ptr<const StateSnapshot> snapshot_;
   std::deque<raft::Entry> entries_;
   std::optional<Current> current_;
+  PartJoiner joiner_;
   bool awaiting_ = false;   // rows for the current command
   bool refilling_ = false;  // rows ahead of need
   size_t prefetching_ = 0;  // fetches for entries that are not pushed yet

@@ -35,8 +35,7 @@ bool BulkLane::Offer(Submission* submission, uint64_t after) {
   DecodedCommand decoded;
   if (!DecodeCommand(bytes, &decoded).ok()) return false;
   const std::string queue(QueueNamedBy(decoded.command.body));
-  const auto* const kick = std::get_if<KickCommand>(&decoded.command.body);
-  const bool is_bulk = is_large || (kick != nullptr && kick->bound >= kKickMax);
+  const bool is_bulk = is_large || TakesAsKick(decoded.command.body, bulk_bytes_);
   if (queue.empty() || (!is_bulk && !queues_.contains(queue))) return false;
   std::deque<Item>& items = queues_[queue];
   if (items.empty()) turns_.push_back(queue);

@@ -13,8 +13,10 @@
 #include <cstdint>
 #include <deque>
 #include <string>
+#include <variant>
 
 #include "absl/container/flat_hash_map.h"
+#include "queue/command.h"
 #include "server/shard/submission.h"
 
 namespace holdfast {
@@ -31,6 +33,12 @@ class BulkLane {
 
   // Commands of at least `bulk_bytes` are large. kOff: the lane takes nothing.
   explicit BulkLane(size_t bulk_bytes) : bulk_bytes_(bulk_bytes) {}
+
+  // Whether a lane of `bulk_bytes` takes the command as a step of a mass kick.
+  static bool TakesAsKick(const CommandBody& command, size_t bulk_bytes) {
+    const auto* const kick = std::get_if<KickCommand>(&command);
+    return kick != nullptr && kick->bound >= kKickMax && bulk_bytes != kOff;
+  }
 
   // Takes the submission if it belongs here; false: it is untouched. `after`: how many commands
   // outside the lane came before it.

@@ -18,8 +18,9 @@ namespace holdfast {
 
 // What a log entry has done.
 struct EntryWork {
-  uint64_t bulk_jobs = 0;    // ended, collected or kicked
-  uint64_t client_jobs = 0;  // by all other commands, each of which counts at least once
+  uint64_t bulk_jobs = 0;      // ended, collected or kicked
+  uint64_t client_jobs = 0;    // by all other commands, each of which counts at least once
+  bool has_small_job = false;  // it enqueued or handed out a job that is not large
 };
 
 class BulkPace {
@@ -32,9 +33,7 @@ class BulkPace {
   // After so long without a client's command, mass events run at full speed.
   static constexpr int64_t kQuietMicros = 200'000;
 
-  // `clients_seen_micros` may be nullptr: then only this shard's clients count.
-  explicit BulkPace(std::atomic<int64_t>* clients_seen_micros)
-      : seen_(clients_seen_micros != nullptr ? clients_seen_micros : &own_seen_) {}
+  explicit BulkPace(std::atomic<int64_t>* clients_seen_micros) : seen_(clients_seen_micros) {}
 
   void Applied(EntryWork work, int64_t now_micros) {
     const int64_t quiet = now_micros - seen_->load(std::memory_order_relaxed);
@@ -54,7 +53,6 @@ class BulkPace {
   int64_t rests_until_micros() const { return rests_until_micros_; }
 
  private:
-  std::atomic<int64_t> own_seen_{0};
   std::atomic<int64_t>* const seen_;
   int64_t rests_until_micros_ = 0;
 };

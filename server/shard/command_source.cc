@@ -33,7 +33,9 @@ void GiveBack(CommandSource* source, Proposer::InFlight entry, const absl::Statu
   absl::StatusOr<EntryReader> reader = EntryReader::Open(*entry.bytes);
   CHECK(reader.ok());
   for (Proposer::Slot& slot : entry.slots) {
-    const std::string_view command = reader->NextBytes();
+    const std::string_view command = entry.bulk == Proposer::Bulk::kPart
+                                         ? std::string_view(entry.split_command)
+                                         : reader->NextBytes();
     if (slot.waiter != nullptr) {
       GiveBack(source, std::move(slot.waiter), why);
     } else if (slot.done) {

@@ -36,7 +36,7 @@ void LeaderCommands::AddLevel() {
 }
 
 bool LeaderCommands::MayExpire() const {
-  const BulkWork work = proposer_->bulk_work();
+  const BulkWork work = proposer_->bulk_terms().work;
   if (expiry_ != Expiry::kIdle || work == BulkWork::kRests) return false;
   return !has_backlog_ || work == BulkWork::kGoesOn;
 }

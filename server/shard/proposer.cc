@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <string_view>
 #include <utility>
 
 #include "base/check.h"
@@ -14,6 +15,16 @@ namespace {
 constexpr size_t kReserveBytes = 256;
 // Entries in flight count as small while they are below this size together.
 constexpr size_t kSmallEntriesBytes = 8 << 10;
+
+// With some slack, so that a body of a round size does not leave its header for one more part.
+bool FitsIn(size_t bytes, size_t entry_bytes) { return bytes - bytes / 8 <= entry_bytes; }
+
+Proposer::Slot SlotOf(Submission* submission) {
+  return {.done = std::move(submission->done),
+          .permit = std::move(submission->permit),
+          .waiter = nullptr,
+          .from_peer = submission->from_peer};
+}
 
 }  // namespace
 
@@ -82,10 +93,7 @@ void Proposer::AddParked(const std::string& queue, uint32_t jobs) {
 void Proposer::Add(Submission submission) {
   bytes_ += EntryCost(submission.command.size());
   commands_.push_back(std::move(submission.command));
-  slots_.push_back({.done = std::move(submission.done),
-                    .permit = std::move(submission.permit),
-                    .waiter = nullptr,
-                    .from_peer = submission.from_peer});
+  slots_.push_back(SlotOf(&submission));
   if (submission.jobs > 0 && parked_->size() > 0) AddParked(submission.queue, submission.jobs);
 }
 
@@ -95,14 +103,54 @@ bool Proposer::IsBulkReady() const {
   // An earlier small command may be for the same queue.
   if (pending_ever_ - pending_.size() < next.after) return false;
   if (!next.is_bulk) return true;
-  return bulk_work_ == BulkWork::kGoesOn &&
-         std::none_of(in_flight_.begin(), in_flight_.end(),
-                      [](const InFlight& entry) { return entry.is_bulk; });
+  // A large batch of small jobs is ordinary load, and does not rest.
+  const size_t job_bytes = next.submission.command.size() / std::max(next.submission.jobs, 1u);
+  if (job_bytes >= options_.bulk_bytes &&
+      next.submission.since_micros > terms_.large_rests_after_micros.value_or(INT64_MAX)) {
+    return false;
+  }
+  // A command that has begun must not wait for a flush, since the flush waits for it.
+  return (terms_.work == BulkWork::kGoesOn || split_bytes_ > 0) &&
+         std::all_of(in_flight_.begin(), in_flight_.end(),
+                     [](const InFlight& entry) { return entry.bulk == Bulk::kNothing; });
+}
+
+size_t Proposer::PartBytes() const { return std::min(terms_.entry_bytes, options_.part_bytes_max); }
+
+bool Proposer::Splits() const {
+  const BulkLane::Item& next = bulk_.Front();
+  const size_t bytes = next.submission.command.size();
+  return split_bytes_ > 0 || (terms_.may_split && next.is_bulk && !FitsIn(bytes, PartBytes()) &&
+                              bytes <= kSplitCommandBytesMax);
+}
+
+Proposer::Entry Proposer::BuildPart(LogTime now) {
+  internal_count_ = 0;
+  const std::string_view command = bulk_.Front().submission.command;
+  std::string_view bytes = command.substr(split_bytes_);
+  if (!FitsIn(bytes.size(), PartBytes())) bytes = bytes.substr(0, PartBytes());
+  const CommandPart part = {
+      .command_bytes = command.size(), .offset = split_bytes_, .bytes = bytes};
+  return {.bytes = BuildPartEntry(now, part), .slots = {}, .bulk = Bulk::kPart};
+}
+
+// No waiting reserve joins a part. The reserves are woken when the command is applied.
+void Proposer::AdvanceSplit(InFlight* part) {
+  const CommandPart proposed = *EntryReader::Open(*part->bytes)->part();
+  last_bulk_bytes_ = proposed.command_bytes;
+  split_bytes_ = proposed.is_last() ? 0 : split_bytes_ + proposed.bytes.size();
+  if (!proposed.is_last()) return;
+  Submission submission = bulk_.Pop();
+  part->split_command = std::move(submission.command);
+  part->slots.push_back(SlotOf(&submission));
 }
 
 bool Proposer::FillFromLane() {
   bool is_bulk = false;
-  while (IsBulkReady() && !IsFull(bulk_.Front().submission.command.size())) {
+  while (IsBulkReady()) {
+    const size_t bytes = bulk_.Front().submission.command.size();
+    const bool fits = commands_.empty() || bytes_ + bytes <= terms_.entry_bytes;
+    if (!fits || IsFull(bytes) || Splits()) break;
     is_bulk |= bulk_.Front().is_bulk;
     Add(bulk_.Pop());
   }
@@ -137,15 +185,14 @@ Proposer::Entry Proposer::BuildEntry(LogTime now) {
   Entry entry;
   // LeaderCommands counts on its commands being in the very next entry.
   if (IsBulkReady() && internal_.empty() && (bulk_was_passed_ || !HasSmallWork())) {
-    entry.is_bulk = FillFromLane();
     bulk_was_passed_ = false;
+    if (Splits()) return BuildPart(now);
+    if (FillFromLane()) entry.bulk = Bulk::kCommands;
   } else {
     FillWithSmall();
     bulk_was_passed_ = IsBulkReady();
   }
-  entry.bytes = entry.is_bulk && commands_.size() == 1
-                    ? BuildEntryInPlace(now, std::move(commands_.front()))
-                    : ::holdfast::BuildEntry(now, absl::Span<const std::string>(commands_));
+  entry.bytes = ::holdfast::BuildEntry(now, absl::Span<const std::string>(commands_));
   entry.slots = std::move(slots_);
   commands_.resize(internal_count_);  // or an idle shard would keep its last body
   return entry;
@@ -155,8 +202,9 @@ void Proposer::Proposed(LogPosition position, Entry entry) {
   for (const Slot& slot : entry.slots) {
     if (slot.waiter != nullptr) reserves_[slot.waiter->id] = slot.waiter.get();
   }
-  if (entry.is_bulk) last_bulk_bytes_ = entry.bytes->size();
-  in_flight_.push_back({position, std::move(entry.bytes), std::move(entry.slots), entry.is_bulk});
+  if (entry.bulk == Bulk::kCommands) last_bulk_bytes_ = entry.bytes->size();
+  in_flight_.push_back({position, std::move(entry.bytes), std::move(entry.slots), entry.bulk});
+  if (entry.bulk == Bulk::kPart) AdvanceSplit(&in_flight_.back());
 }
 
 void Proposer::Refused() {
@@ -197,6 +245,7 @@ std::vector<Proposer::InFlight> Proposer::TakeInFlight(LogIndex committed) {
 
 Proposer::Pending Proposer::TakePending() {
   internal_.clear();
+  split_bytes_ = 0;
   for (const WaiterPtr& waiter : trying_) reserves_.erase(waiter->id);
   // A queue's commands in the lane are later than its others.
   while (!bulk_.empty()) pending_.push_back(bulk_.Pop());

@@ -10,7 +10,8 @@
 // a timer to fill it.
 //
 // Bulk commands (bulk_lane.h) get separate entries, one in flight at a time. Small commands go
-// first, but a bulk entry that is ready lets only one of their entries pass.
+// first, but a bulk entry that is ready lets only one of their entries pass. A command that is too
+// large for one such entry is proposed in parts. It stays in the lane until its last part is.
 //
 // Bounds: what is pending is bounded by Admission, waiters by waiters_max.
 // Thread-safety: loop-bound with its shard. Pure but for the waiters' callbacks it carries.
@@ -21,6 +22,7 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -52,6 +54,7 @@ class Proposer {
     // The limit while the entries in flight are small. Each entry costs every replica a sync and
     // two messages, so it pays to let commands gather.
     size_t small_entries_in_flight_max = entries_in_flight_max;
+    size_t part_bytes_max = SIZE_MAX;  // lets a test split commands that would fit an entry
   };
   // One command of an entry: the submission's callback, or the waiter, or neither (internal).
   struct Slot {
@@ -60,12 +63,23 @@ class Proposer {
     WaiterPtr waiter;
     bool from_peer = false;
   };
+  // What an entry takes from the lane.
+  enum class Bulk : uint8_t { kNothing, kCommands, kPart };
+  // What the shard allows the lane for now.
+  struct BulkTerms {
+    BulkWork work = BulkWork::kGoesOn;
+    // If set, large commands that arrived later than this rest.
+    std::optional<int64_t> large_rests_after_micros = std::nullopt;
+    size_t entry_bytes = SIZE_MAX;
+    bool may_split = false;  // else a larger command goes alone
+  };
   // An entry that was proposed and is not applied.
   struct InFlight {
     LogPosition position;
     EntryBuffer bytes;
     std::vector<Slot> slots;  // one a command
-    bool is_bulk = false;
+    Bulk bulk = Bulk::kNothing;
+    std::string split_command = {};  // the whole command, if this is its last part
   };
 
   // How many more leases a queue's limits allow now.
@@ -84,13 +98,15 @@ class Proposer {
   // The reserve goes into the next entry.
   void Try(WaiterPtr waiter);
 
-  void SetBulkWork(BulkWork work) { bulk_work_ = work; }
-  BulkWork bulk_work() const { return bulk_work_; }
-  // The size of the last bulk entry that was proposed.
+  void SetBulkTerms(const BulkTerms& terms) { terms_ = terms; }
+  const BulkTerms& bulk_terms() const { return terms_; }
+  // The size of the last bulk entry or split command that was proposed.
   size_t last_bulk_bytes() const { return last_bulk_bytes_; }
 
   // Whether an entry can be built now.
   bool HasWork() const { return HasSmallWork() || IsBulkReady(); }
+  // The next part of a command that has begun can be built now.
+  bool HasNextPart() const { return split_bytes_ > 0 && IsBulkReady(); }
   bool HasInFlight() const { return !in_flight_.empty(); }
   bool HasRoom() const;
   // A reserve that is in an entry or about to be; nullptr if there is none.
@@ -98,11 +114,13 @@ class Proposer {
 
   struct Entry {
     EntryBuffer bytes;
-    std::vector<Slot> slots;
-    bool is_bulk = false;
+    std::vector<Slot> slots;  // none for a part, so a refused part is simply built again
+    Bulk bulk = Bulk::kNothing;
   };
   // REQUIRES: HasWork().
   Entry BuildEntry(LogTime now);
+  // Passes over all other work. REQUIRES: HasNextPart().
+  Entry BuildPart(LogTime now);
   void Proposed(LogPosition position, Entry entry);
   // The entry built last was refused: what nobody waits for in it goes into the next one.
   void Refused();
@@ -122,6 +140,10 @@ class Proposer {
  private:
   bool HasSmallWork() const { return !pending_.empty() || !trying_.empty() || !internal_.empty(); }
   bool IsBulkReady() const;
+  size_t PartBytes() const;
+  // Whether the first command of the lane goes in parts.
+  bool Splits() const;
+  void AdvanceSplit(InFlight* part);
   void FillWithSmall();
   // False if the lane gave only small commands.
   bool FillFromLane();
@@ -141,7 +163,8 @@ class Proposer {
   absl::flat_hash_map<ReserveId, Waiter*> reserves_;  // those of trying_ and in_flight_
 
   BulkLane bulk_;
-  BulkWork bulk_work_ = BulkWork::kGoesOn;
+  BulkTerms terms_;
+  size_t split_bytes_ = 0;     // how much of the lane's first command was proposed in parts
   uint64_t pending_ever_ = 0;  // how many commands have entered pending_
   bool bulk_was_passed_ = false;
   size_t last_bulk_bytes_ = 0;

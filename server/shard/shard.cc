@@ -11,6 +11,7 @@
 #include "base/mutant.h"
 #include "base/status_macros.h"
 #include "server/codec/command_codec.h"
+#include "server/codec/row_keys.h"
 #include "server/engine/failed_result.h"
 #include "server/shard/offer.h"
 #include "server/shard/overlay/restore_machine.h"
@@ -51,18 +52,17 @@ Shard::Shard(const Options& options, Parts parts)
            .shard = options.shard,
            // At once, or the next refill could start first and starve bulk work.
            .on_backlog_refilled = [this] { Pump(); },
-           .has_bulk_lane = options.proposer.bulk_bytes != BulkLane::kOff},
+           .bulk_bytes = options.proposer.bulk_bytes},
           [this](Applier::Applied entry) { OnApplied(std::move(entry)); }, parts_.on_fatal),
       leadership_(parts_.executor, &*machine_),
       waiting_(options.waiters_max),
       proposer_(options.proposer, waiting_.table(),
                 [this](const std::string& queue) { return LeaseRoom(*machine_, queue); }),
       leader_commands_(parts_.executor, &*machine_, &proposer_, options.new_default_retry),
-      pace_(parts_.clients_seen_micros),
-      payloads_(options.shard,
-                {.small = parts_.reader,
-                 .large = parts_.large_reader != nullptr ? parts_.large_reader : parts_.reader},
-                &applier_, parts_.on_fatal),
+      pace_(&parts_.paces->clients_seen_micros),
+      large_pace_(&parts_.paces->large),
+      payloads_(options.shard, {.small = parts_.reader, .large = parts_.large_reader}, &applier_,
+                parts_.on_fatal),
       answers_(&*machine_, &payloads_),
       barriers_(parts_.executor, &applier_, &leadership_),
       queries_({.shard = options.shard,
@@ -82,7 +82,8 @@ Shard::Shard(const Options& options, Parts parts)
               .applier = &applier_,
               .pins = parts_.pins,
               .overlay_bytes = parts_.overlay_bytes,
-              .on_dirty = parts_.on_dirty}),
+              .on_dirty = parts_.on_dirty,
+              .parts_wait_micros = options.parts_wait_micros}),
       transfer_({.shard = options.shard,
                  .executor = parts_.executor,
                  .reader = parts_.reader,
@@ -105,14 +106,15 @@ absl::StatusOr<AppliedState> Shard::Restore() {
   ASSIGN_OR_RETURN(std::optional<AppliedRow> stored,
                    RestoreMachine(*snapshot, options_.shard, &*machine_));
   AppliedRow applied = std::move(stored).value_or(AppliedRow());
+  ASSIGN_OR_RETURN(applied.first_parts, snapshot->Get(Table::kMeta, FirstPartsKey(options_.shard)));
   committed_ = applied.index;
-  flush_.Restored(applied.index);
+  flush_.Restored(applied);
   leadership_.Restored();
   notices_.Send(*machine_);
   AppliedState start{.position = {applied.term, applied.index},
                      .configuration = applied.configuration,
                      .installing = applied.installing};
-  applier_.Restart(std::move(applied));
+  RETURN_IF_ERROR(applier_.Restart(std::move(applied)));
   return start;
 }
 
@@ -127,6 +129,9 @@ void Shard::Submit(Submission submission) {
     return;
   }
   if (MutantIs(Mutant::kDeleteRepliesBeforeCommit)) AnswerDeleteAtOnce(&submission);
+  if (submission.command.size() >= options_.proposer.bulk_bytes) {
+    submission.since_micros = parts_.executor->MonotonicMicros();
+  }
   proposer_.Submit(std::move(submission));
   SchedulePump();
 }
@@ -190,48 +195,64 @@ void Shard::SchedulePump() {
   });
 }
 
+Proposer::BulkTerms Shard::BulkTermsAt(int64_t now_micros) const {
+  // Bulk work leaves room for small commands until the flush ends. Flushed() pumps again. It also
+  // waits for its rows outside the log, where it does not block later entries.
+  const uint64_t unflushed_max = options_.overlay_bytes_max;
+  const bool waits =
+      overlay_.bytes() > unflushed_max - unflushed_max / 4 || applier_.refills_backlog();
+  const BulkWork unless_resting = waits ? BulkWork::kWaits : BulkWork::kGoesOn;
+  const bool large_rests = large_pace_.rests_until_micros() > now_micros;
+  return {.work = pace_.rests_until_micros() > now_micros ? BulkWork::kRests : unless_resting,
+          .large_rests_after_micros =
+              large_rests ? std::optional(now_micros - LargePace::kPatienceMicros) : std::nullopt,
+          .entry_bytes = large_pace_.EntryBytes(now_micros),
+          .may_split = machine_->level() >= kLevelOfParts};
+}
+
 void Shard::Pump() {
   if (!leading()) return;
-  const bool rests = pace_.rests_until_micros() > parts_.executor->MonotonicMicros();
+  const int64_t now_micros = parts_.executor->MonotonicMicros();
   for (;;) {
-    // Bulk work leaves room for small commands until the flush ends. Flushed() pumps again.
-    const uint64_t unflushed = overlay_.bytes();
-    const uint64_t unflushed_max = options_.overlay_bytes_max;
-    // It also waits for its rows outside the log, where it does not block later entries.
-    const bool bulk_waits =
-        unflushed > unflushed_max - unflushed_max / 4 || applier_.refills_backlog();
-    const BulkWork unless_resting = bulk_waits ? BulkWork::kWaits : BulkWork::kGoesOn;
-    proposer_.SetBulkWork(rests ? BulkWork::kRests : unless_resting);
+    proposer_.SetBulkTerms(BulkTermsAt(now_micros));
     const LogTime now = leadership_.Stamp(proposer_.HasInFlight());
     leader_commands_.AddDue(now);
     if (!proposer_.HasWork() || !proposer_.HasRoom()) break;
     // Applying may wait for rows; what is agreed on and not applied stays bounded too.
     if (applier_.backlog() >= options_.proposer.entries_in_flight_max) break;
-    // The last bulk entry alone may be larger than that room.
-    if (unflushed > unflushed_max && unflushed - unflushed_max > proposer_.last_bulk_bytes()) break;
-    Proposer::Entry entry = proposer_.BuildEntry(now);
+    // The last bulk entry alone may be larger than the room for unflushed changes.
+    const uint64_t unflushed = overlay_.bytes();
+    const bool is_full = unflushed > options_.overlay_bytes_max &&
+                         unflushed - options_.overlay_bytes_max > proposer_.last_bulk_bytes();
+    if (is_full && !proposer_.HasNextPart()) break;
+    Proposer::Entry entry = is_full ? proposer_.BuildPart(now) : proposer_.BuildEntry(now);
     const absl::StatusOr<LogPosition> position = log_->Propose(entry.bytes);
-    if (!position.ok()) {
-      proposer_.Refused();
-      // While leadership is handed over, the log takes nothing, and no event tells if that fails.
-      if (!std::exchange(retry_scheduled_, true)) {
-        parts_.executor->RunAt(parts_.executor->MonotonicMicros() + kRefusedRetryMicros, [this] {
-          retry_scheduled_ = false;
-          Pump();
-        });
-      }
-      if (!absl::IsUnavailable(position.status())) {
-        return Refuse(std::move(entry.slots), position.status());
-      }
-      return GiveBack(
-          source_,
-          Proposer::InFlight{.position = {}, .bytes = entry.bytes, .slots = std::move(entry.slots)},
-          position.status());
+    if (!position.ok()) return OnRefused(std::move(entry), position.status());
+    if (entry.bulk != Proposer::Bulk::kPart) leader_commands_.Proposed(*position);
+    if (entry.bulk == Proposer::Bulk::kPart ||
+        (entry.bulk == Proposer::Bulk::kCommands &&
+         entry.bytes->size() >= options_.proposer.bulk_bytes)) {
+      large_pace_.Proposed(*position, now_micros);
     }
-    leader_commands_.Proposed(*position);
     proposer_.Proposed(*position, std::move(entry));
   }
   SetTimer();
+}
+
+void Shard::OnRefused(Proposer::Entry entry, const absl::Status& why) {
+  proposer_.Refused();
+  // While leadership is handed over, the log takes nothing, and no event tells if that fails.
+  if (!std::exchange(retry_scheduled_, true)) {
+    parts_.executor->RunAt(parts_.executor->MonotonicMicros() + kRefusedRetryMicros, [this] {
+      retry_scheduled_ = false;
+      Pump();
+    });
+  }
+  if (!absl::IsUnavailable(why)) return Refuse(std::move(entry.slots), why);
+  GiveBack(
+      source_,
+      Proposer::InFlight{.position = {}, .bytes = entry.bytes, .slots = std::move(entry.slots)},
+      why);
 }
 
 void Shard::SetTimer() {
@@ -241,8 +262,11 @@ void Shard::SetTimer() {
     if (deadline != LogTime::Never()) {
       next = std::min(next, leadership_.EarliestMonotonic(deadline));
     }
-    if (proposer_.bulk_work() == BulkWork::kRests)
-      next = std::min(next, pace_.rests_until_micros());
+    const Proposer::BulkTerms& terms = proposer_.bulk_terms();
+    if (terms.work == BulkWork::kRests) next = std::min(next, pace_.rests_until_micros());
+    if (terms.large_rests_after_micros.has_value()) {
+      next = std::min(next, large_pace_.rests_until_micros());
+    }
   }
   if (next >= timer_micros_) return;
   timer_micros_ = next;
@@ -306,6 +330,8 @@ void Shard::OnApplied(Applier::Applied applied) {
   }
   const int64_t now_micros = parts_.executor->MonotonicMicros();
   pace_.Applied(applied.work, now_micros);
+  if (applied.work.has_small_job) large_pace_.SawSmallJob(now_micros);
+  large_pace_.Applied(position, now_micros);
   waiting_.Wake(&*machine_, &proposer_, now_micros, leading() ? now : LogTime());
   if (leading()) notices_.SendChangedSchedules(*machine_);
   barriers_.Release();

@@ -10,7 +10,7 @@
 //
 // The shard decides what happens when. Each of its parts has one duty and does not know the shard:
 //
-//   leading        ShardLeadership, Proposer, LeaderCommands, BulkPace, WaitingReserves
+//   leading        ShardLeadership, Proposer, LeaderCommands, BulkPace, LargePace, WaitingReserves
 //   applying       Applier, Answers, PayloadReader, StateNotices
 //   reading        ApplyBarriers, ShardQueries
 //   storing        ShardFlush, StateTransfer
@@ -49,6 +49,7 @@
 #include "server/shard/bulk_pace.h"
 #include "server/shard/command_source.h"
 #include "server/shard/holder_registry.h"
+#include "server/shard/large_pace.h"
 #include "server/shard/leader_commands.h"
 #include "server/shard/overlay/dirty_overlay.h"
 #include "server/shard/payload_reader.h"
@@ -85,6 +86,13 @@ class Shard final : public StateMachine {
     RetryPolicy new_default_retry = {};
     // How long the outcome of what was proposed is waited for when leadership has ended.
     int64_t undecided_micros_max = 10'000'000;
+    // How long a flush waits for a command's last part, to avoid storing the earlier ones.
+    int64_t parts_wait_micros = 2'000'000;
+  };
+  // What the shards of a node share, to pace their bulk work.
+  struct Paces {
+    std::atomic<int64_t> clients_seen_micros{0};
+    LargePace::Node large;
   };
   struct Parts {
     Executor* executor = nullptr;
@@ -102,8 +110,8 @@ class Shard final : public StateMachine {
     std::function<void(const ClusterRecordRow&)> on_cluster_record;
     // This node was judged lost; the others are to be told of `holders->lost()`. May be empty.
     std::function<void()> on_lost = nullptr;
-    std::atomic<int64_t>* clients_seen_micros = nullptr;  // see BulkPace
-    Executor* large_reader = nullptr;                     // for large payloads; nullptr: `reader`
+    Paces* paces = nullptr;
+    Executor* large_reader = nullptr;  // for large payloads; may be `reader`
   };
 
   using Frozen = ShardFlush::Frozen;
@@ -181,6 +189,9 @@ class Shard final : public StateMachine {
   void SchedulePump();
   // Proposes entries while there is work and room for them.
   void Pump();
+  Proposer::BulkTerms BulkTermsAt(int64_t now_micros) const;
+  // The log has not taken the entry.
+  void OnRefused(Proposer::Entry entry, const absl::Status& why);
   // Arranges for Pump() to run when the next deadline comes, of a job or of a waiting reserve.
   void SetTimer();
   void OnApplied(Applier::Applied applied);
@@ -203,6 +214,7 @@ class Shard final : public StateMachine {
   Proposer proposer_;
   LeaderCommands leader_commands_;
   BulkPace pace_;
+  LargePace large_pace_;
 
   PayloadReader payloads_;
   Answers answers_;

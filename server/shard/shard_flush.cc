@@ -29,31 +29,45 @@ std::vector<Row> TakeDurableRows(std::vector<Row>* all, size_t rows, const IsDir
 
 }  // namespace
 
-void ShardFlush::Restored(LogIndex applied) {
+void ShardFlush::Restored(const AppliedRow& applied) {
   restored_ = true;
   unreported_jobs_.clear();
   unreported_keys_.clear();
-  flushed_ = frozen_ = applied;
+  flushed_ = frozen_ = applied.index;
+  has_stored_parts_ = applied.first_parts.has_value();
 }
 
 void ShardFlush::Freeze(FreezeDone done) {
   CHECK(parts_.executor->IsCurrent());
   CHECK(!parts_.overlay->has_frozen());
-  if (parts_.applier->stopped()) return std::move(done)(Frozen());
-  if (parts_.applier->mid_entry()) {
-    freeze_ = std::move(done);
-    return;
-  }
-  if (parts_.applier->applied().index <= flushed_) return std::move(done)(Frozen());
-  AppliedRow applied = parts_.applier->applied();
-  frozen_ = applied.index;
-  if (MutantIs(Mutant::kReplayFlushed)) applied.index = Previous(applied.index);
-  if (MutantIs(Mutant::kFlushMarksTooHigh)) applied.index = Next(applied.index);
-  std::move(done)({.generation = parts_.overlay->Freeze(), .applied = std::move(applied)});
+  freeze_ = std::move(done);
+  parts_deadline_micros_ = parts_.executor->MonotonicMicros() + parts_.parts_wait_micros;
+  ResumeFreeze();
+  // The last part may never come, for example without a leader.
+  if (freeze_) parts_.executor->RunAt(parts_deadline_micros_, [this] { ResumeFreeze(); });
 }
 
 void ShardFlush::ResumeFreeze() {
-  if (freeze_) Freeze(std::exchange(freeze_, nullptr));
+  if (!freeze_ || parts_.applier->mid_entry()) return;
+  const PartJoiner& joiner = parts_.applier->joiner();
+  if (joiner.is_open() && parts_.applier->applied().index > flushed_ &&
+      parts_.executor->MonotonicMicros() < parts_deadline_micros_) {
+    return;
+  }
+  FreezeDone done = std::exchange(freeze_, nullptr);
+  if (parts_.applier->stopped()) return std::move(done)(Frozen());
+  if (parts_.applier->applied().index <= flushed_) return std::move(done)(Frozen());
+  AppliedRow applied = parts_.applier->applied();
+  frozen_ = applied.index;
+  if (joiner.is_open() && !MutantIs(Mutant::kPartsNotFlushed)) {
+    applied.first_parts = joiner.Save();
+  } else if (has_stored_parts_) {
+    applied.first_parts = "";
+  }
+  has_stored_parts_ = joiner.is_open();
+  if (MutantIs(Mutant::kReplayFlushed)) applied.index = Previous(applied.index);
+  if (MutantIs(Mutant::kFlushMarksTooHigh)) applied.index = Next(applied.index);
+  std::move(done)({.generation = parts_.overlay->Freeze(), .applied = std::move(applied)});
 }
 
 std::shared_ptr<const Generation> ShardFlush::Flushed() {

@@ -41,6 +41,7 @@ class ShardFlush {
     SnapshotPins* pins = nullptr;
     std::atomic<uint64_t>* overlay_bytes = nullptr;  // of all shards of the node
     std::function<void()> on_dirty;                  // overlay_bytes has changed
+    int64_t parts_wait_micros = 0;
   };
   struct Frozen {
     std::shared_ptr<const Generation> generation;
@@ -53,11 +54,12 @@ class ShardFlush {
   // Before anything else.
   void AttachLog(ReplicatedLog* log) { log_ = log; }
   // The shard was restored from the store, which has everything through `applied`.
-  void Restored(LogIndex applied);
+  void Restored(const AppliedRow& applied);
 
   // Freezes what the store lacks and calls `done`, at once or at the end of the entry that is being
-  // applied. No generation: there is nothing to flush, or the shard is not running. REQUIRES: the
-  // generation before was Flushed().
+  // applied. It also waits a while for the rest of a command that is logged in parts. No
+  // generation: there is nothing to flush, or the shard is not running. REQUIRES: the generation
+  // before was Flushed().
   void Freeze(FreezeDone done);
   // An entry was applied whole: does what Freeze had to put off.
   void ResumeFreeze();
@@ -85,7 +87,9 @@ class ShardFlush {
   bool restored_ = false;
   LogIndex flushed_;
   LogIndex frozen_;
-  FreezeDone freeze_;  // waits for the end of an entry
+  FreezeDone freeze_;                  // waits for the end of an entry or command
+  int64_t parts_deadline_micros_ = 0;  // of freeze_
+  bool has_stored_parts_ = false;
   uint64_t counted_bytes_ = 0;
   std::vector<JobId> unreported_jobs_;
   std::vector<DedupRef> unreported_keys_;

@@ -101,7 +101,8 @@ TEST_F(MassEventTest, SmallKicksDoNotHoldUpALargeJob) {
 }
 
 TEST(BulkPace, TrafficOfTheShardPaysForItsExpiry) {
-  BulkPace pace(nullptr);
+  std::atomic<int64_t> seen = 0;
+  BulkPace pace(&seen);
   for (int64_t now = kSecond; now < 2 * kSecond; now += 1000) {
     pace.Applied({.client_jobs = 1000}, now);
     pace.Applied({.bulk_jobs = 1000}, now);

@@ -21,6 +21,7 @@ struct Submission {
   Admission::Permit permit;
   // Another node's: if it is certainly not executed it is answered so, and not given back.
   bool from_peer = false;
+  int64_t since_micros = 0;  // when a large command reached the shard; monotonic
 };
 
 }  // namespace holdfast

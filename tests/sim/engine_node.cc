@@ -54,15 +54,20 @@ Group::Options GroupOptions(const Setup& setup, ReplicaId self, uint64_t seed) {
           .retry_micros = 20'000};
 }
 
-Shard::Options ShardOptions(NodeId node, uint64_t incarnation, uint64_t hot_jobs_max) {
+Shard::Options ShardOptions(NodeId node, uint64_t incarnation, const Setup& setup) {
   Shard::Options options{
       .shard = kShard, .node = node, .incarnation = incarnation, .machine = {}, .proposer = {}};
   options.machine.shard = kShard;
   options.machine.shards = 1;
-  options.machine.hot_jobs_max = hot_jobs_max;
+  options.machine.hot_jobs_max = setup.hot_jobs_max;
   options.overlay_bytes_max = 1 << 20;
-  // Every other run of a node treats many of its enqueues as large.
-  if ((node.value() + incarnation) % 2 == 0) options.proposer.bulk_bytes = 100;
+  // Every other run of a node treats many of its enqueues as large, and logs the largest in parts.
+  if ((node.value() + incarnation) % 2 == 0) {
+    options.proposer.bulk_bytes = 100;
+    options.proposer.part_bytes_max = 2 * size_t{setup.write_bytes_max} + 150;
+  }
+  // Most runs store those parts at once when they flush.
+  if (incarnation % 3 != 0) options.parts_wait_micros = 0;
   return options;
 }
 
@@ -168,8 +173,7 @@ struct EngineNode::Run {
         cluster_clock(&clocks, node->machine_time_.saved()),
         store(node->state_disk_->Open()),
         holders(NodeId(node->slot_ + 1), node->incarnation_),
-        shard(ShardOptions(NodeId(node->slot_ + 1), node->incarnation_,
-                           node->around_.setup->hot_jobs_max),
+        shard(ShardOptions(NodeId(node->slot_ + 1), node->incarnation_, *node->around_.setup),
               {.executor = &loop,
                .reader = &reader,
                .store = store.get(),
@@ -184,7 +188,9 @@ struct EngineNode::Run {
                .on_fatal = [node](const absl::Status& status) { node->OnFatal(status); },
                .on_dirty = [] {},
                .flush_soon = [node] { node->Later(SimTime(100), [node] { node->Flush(); }); },
-               .on_cluster_record = nullptr}),
+               .on_cluster_record = nullptr,
+               .paces = &paces,
+               .large_reader = &reader}),
         machine(node, &shard),
         group(group_options, &loop, &cluster_clock, node->store_.get(), node, &machine),
         log(node, &group),
@@ -214,6 +220,7 @@ struct EngineNode::Run {
   HolderRegistry holders;
   SnapshotPins pins{SnapshotPins::Options()};
   std::atomic<uint64_t> overlay_bytes{0};
+  Shard::Paces paces;
   Shard shard;
   WatchedMachine machine;
   Group group;

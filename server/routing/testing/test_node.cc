@@ -43,6 +43,7 @@ void TestNode::MakeShards() {
                      .on_dirty = [] {},
                      .flush_soon = [this] { ++flushes_asked_for_; },
                      .on_cluster_record = nullptr,
+                     .paces = &paces_,
                      .large_reader = large_reader_.get()}));
     logs_[i]->Attach(loop_.get(), shards_[i].get());
     leader_clients_.push_back(std::make_unique<LeaderClient>(

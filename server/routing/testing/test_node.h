@@ -169,6 +169,7 @@ class TestNode {
   // Of one run.
   std::unique_ptr<StateStore> store_;
   std::atomic<uint64_t> overlay_bytes_{0};
+  Shard::Paces paces_;
   std::unique_ptr<HolderRegistry> holders_;
   SnapshotPins pins_{SnapshotPins::Options()};
   std::optional<FrozenShard> frozen_;

@@ -130,6 +130,11 @@ void AddMeta(const Generation& generation, const AppliedRow& applied, StateBatch
   const ShardId shard = generation.shard();
   batch->Put(Table::kMeta, LayoutKey(shard), EncodeLayoutRow(kLayoutVersion));
   batch->Put(Table::kMeta, AppliedKey(shard), EncodeAppliedRow(applied));
+  if (applied.first_parts == "") {
+    batch->Delete(Table::kMeta, FirstPartsKey(shard));
+  } else if (applied.first_parts.has_value()) {
+    batch->Put(Table::kMeta, FirstPartsKey(shard), *applied.first_parts);
+  }
   for (const auto& [key, row] : generation.rows()) {
     if (MutantIs(Mutant::kFailuresNotFlushed) &&
         key >= MetaRange(shard, MetaKind::kFailure).begin) {
