@@ -1,6 +1,8 @@
 #include "server/net/descriptors.h"
 
+#include <fcntl.h>
 #include <sys/resource.h>
+#include <unistd.h>
 
 #include <algorithm>
 
@@ -18,6 +20,8 @@ constexpr uint64_t kStoreFilesMax = 512;
 // Served whatever the limit is.
 constexpr uint64_t kConnectionsMin = 8;
 constexpr uint64_t kConnectionsMax = 10'000'000;
+// The kernel's table takes 8 bytes for each.
+constexpr uint64_t kDescriptorsPrepared = 32768;
 
 }  // namespace
 
@@ -26,7 +30,11 @@ uint64_t RaiseDescriptorLimit() {
   if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return 1024;
   const rlim_t before = limit.rlim_cur;
   limit.rlim_cur = limit.rlim_max;
-  return setrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_max : before;
+  const uint64_t raised = setrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_max : before;
+  // Each time the kernel doubles the table of descriptors, accept(2) blocks for 10 ms or more.
+  const int last = static_cast<int>(std::min(raised, kDescriptorsPrepared) - 1);
+  if (const int fd = fcntl(STDERR_FILENO, F_DUPFD_CLOEXEC, last); fd >= 0) close(fd);
+  return raised;
 }
 
 DescriptorShares ShareDescriptors(uint64_t limit, uint32_t connections_wanted) {

@@ -75,6 +75,21 @@ std::string* Stream::Output() {
   return &output_;
 }
 
+void Stream::WriteShared(std::shared_ptr<const std::string> owner, std::string_view bytes) {
+  if (closed() || bytes.empty()) return;
+  if (sent_ < output_.size()) {
+    auto earlier = std::make_shared<const std::string>(std::move(output_));
+    const std::string_view unsent = std::string_view(*earlier).substr(sent_);
+    pieces_.push_back({std::move(earlier), unsent});
+    pieces_bytes_ += unsent.size();
+  }
+  output_.clear();
+  sent_ = 0;
+  pieces_.push_back({std::move(owner), bytes});
+  pieces_bytes_ += bytes.size();
+  loop_->AtTurnEnd(this);
+}
+
 void Stream::Resume() {
   if (closed() || finishing_) return;
   stalled_ = false;
@@ -94,7 +109,8 @@ void Stream::Close() {
   FreeBuffer(&input_);
   FreeBuffer(&output_);
   if (tls_ != nullptr) FreeBuffer(&tls_->wire);
-  sent_ = 0;
+  pieces_.clear();
+  pieces_bytes_ = sent_ = 0;
   handler_->OnClosed();
 }
 
@@ -237,12 +253,22 @@ size_t Stream::SendSome(std::string_view bytes) {
 void Stream::CountSent(size_t count) {
   if (closed()) return;
   sent_ever_ += count;
-  sent_ += count;
+  if (pieces_.empty()) {
+    sent_ += count;
+    return;
+  }
+  pieces_bytes_ -= count;
+  pieces_.front().unsent.remove_prefix(count);
+  if (pieces_.front().unsent.empty()) pieces_.erase(pieces_.begin());
+}
+
+std::string_view Stream::NextUnsent() const {
+  return pieces_.empty() ? std::string_view(output_).substr(sent_) : pieces_.front().unsent;
 }
 
 void Stream::Send() {
   if (tls_ == nullptr) {
-    CountSent(SendSome(std::string_view(output_).substr(sent_, kSentPerTurnBytes)));
+    CountSent(SendSome(NextUnsent().substr(0, kSentPerTurnBytes)));
   } else {
     SendEncrypted();
   }
@@ -304,8 +330,9 @@ void Stream::SendEncrypted() {
   const uint64_t enough = sent_ever_ + kSentPerTurnBytes;
   while (writable_ && HasSendable() && sent_ever_ < enough) {
     if (tls.wire.empty()) {
-      tls.sealed = std::min(unsent(), kEncryptAtOnceBytes);
-      if (!tls.session->Encrypt({output_.data() + sent_, tls.sealed}, &tls.wire)) return Close();
+      const std::string_view next = NextUnsent().substr(0, kEncryptAtOnceBytes);
+      tls.sealed = next.size();
+      if (!tls.session->Encrypt(next, &tls.wire)) return Close();
     }
     const size_t count = SendSome(tls.wire);
     if (closed()) return;

@@ -20,6 +20,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "server/net/event_loop.h"
 #include "server/net/tls.h"
@@ -61,10 +62,12 @@ class Stream final : private EventLoop::Watcher {
   void Write(std::string_view bytes);
   // The same by appending to the result, before control returns to the loop. REQUIRES: !closed().
   std::string* Output();
+  // As Write, without a copy: `owner` keeps `bytes` alive until they are sent.
+  void WriteShared(std::shared_ptr<const std::string> owner, std::string_view bytes);
   // Some input was not taken, and will be offered again.
   bool has_input() const { return !input_.empty(); }
   // Bytes written and not sent yet.
-  size_t unsent() const { return output_.size() - sent_; }
+  size_t unsent() const { return pieces_bytes_ + output_.size() - sent_; }
   // Bytes sent since the start.
   uint64_t sent_ever() const { return sent_ever_; }
   // Offers what was not taken, and more, at the end of the turn.
@@ -94,6 +97,10 @@ class Stream final : private EventLoop::Watcher {
 
  private:
   struct Tls;
+  struct Piece {
+    std::shared_ptr<const std::string> owner;
+    std::string_view unsent;  // not empty
+  };
 
   void OnEvents(uint32_t events) override;
   void OnTurnEnd() override;
@@ -103,6 +110,8 @@ class Stream final : private EventLoop::Watcher {
   void EndInput();
   void Offer(std::string_view bytes);
   bool HasSendable() const;
+  // The first bytes of unsent() that are contiguous.
+  std::string_view NextUnsent() const;
   void Send();
   // Sends as much as the socket takes, and returns the count. May close.
   size_t SendSome(std::string_view bytes);
@@ -128,7 +137,9 @@ class Stream final : private EventLoop::Watcher {
   bool stalled_ = false;      // the handler did not take all
   bool input_ended_ = false;
   bool finishing_ = false;
-  std::string input_;   // not taken
+  std::string input_;          // not taken
+  std::vector<Piece> pieces_;  // go before output_
+  size_t pieces_bytes_ = 0;
   std::string output_;  // sent up to sent_
   size_t sent_ = 0;
   uint64_t sent_ever_ = 0;

@@ -202,6 +202,27 @@ TEST_F(StreamTest, MuchOutputGoesAsThePeerReads) {
   EXPECT_EQ(unsent, 0u);
 }
 
+TEST_F(StreamTest, SharedOutputKeepsItsPlaceAndIsReleasedOnceSent) {
+  Start();
+  std::string text;
+  for (int i = 0; text.size() < (3 << 20); ++i) text += std::to_string(i);
+  const auto owner = std::make_shared<const std::string>(text);
+  On([&] { stream_->Write(text); });
+  // The socket has taken only some of that.
+  On([&] {
+    stream_->WriteShared(owner, std::string_view(*owner).substr(1));
+    stream_->Write("between");
+    stream_->WriteShared(owner, *owner);
+    stream_->Write("end");
+  });
+  const std::string expected = text + text.substr(1) + "between" + text + "end";
+  EXPECT_TRUE(Receive(expected.size()) == expected);
+  On([&] {
+    EXPECT_EQ(stream_->unsent(), 0u);
+    EXPECT_EQ(owner.use_count(), 1);
+  });
+}
+
 TEST_F(StreamTest, InputThatOutputHeldUpIsOfferedOnceItIsSent) {
   // Takes a byte only when nothing is unsent, and answers each with a megabyte.
   recorder_.take = [&](std::string_view) -> size_t {

@@ -1,6 +1,7 @@
 #include "server/frontend/beanstalk/parser.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace holdfast::beanstalk {
 namespace {
@@ -20,6 +21,12 @@ void Parser::Release() {
   line_.clear();
   std::string().swap(body_);  // assigning would keep the memory
   clear_ = false;
+}
+
+std::string Parser::ReleaseBody(std::string_view body) {
+  if (!clear_ || body.data() != body_.data()) return {};
+  body_.resize(body.size());
+  return std::exchange(body_, {});
 }
 
 void Parser::DropBody() {
@@ -116,7 +123,7 @@ std::optional<Request> Parser::TakeBody(std::string_view* input) {
     body = TakeFront(input, size);
   } else {
     // Growing by steps would copy a large body again and again. A mere announcement gets nothing.
-    if (body_.size() + input->size() >= size / 16) body_.reserve(size);
+    if (body_.size() + input->size() >= size / 16) body_.reserve(size + kSpareBytes);
     body_.append(TakeFront(input, std::min(input->size(), size - body_.size())));
     if (body_.size() < size) return std::nullopt;
     body = body_;

@@ -29,6 +29,9 @@ namespace holdfast::beanstalk {
 
 class Parser {
  public:
+  // For the head of an enqueue command.
+  static constexpr size_t kSpareBytes = 512;
+
   explicit Parser(uint32_t body_bytes_max) : body_bytes_max_(body_bytes_max) {}
 
   // Takes bytes off the front of *input, up to the end of the first request that is complete, and
@@ -38,6 +41,9 @@ class Parser {
 
   // Frees the bytes of the request returned last, which ends its views.
   void Release();
+  // The buffer that holds just `body`, with kSpareBytes of spare capacity, if that is the body of
+  // the request returned last and came in pieces. This ends the view. Else empty.
+  std::string ReleaseBody(std::string_view body);
   // How much it keeps of a body that is not complete.
   size_t partial_body_bytes() const { return state_ == State::kBody ? body_.size() : 0; }
   // Frees such a body, if there is one, and skips its rest. The put then has Flaw::kNoRoom.

@@ -36,10 +36,14 @@ void AppendName(std::string* out, std::string_view word, std::string_view name) 
   out->append(word).append(" ").append(name).append(kCrlf);
 }
 
-void AppendJob(std::string* out, std::string_view word, uint64_t id, std::string_view body) {
+void AppendJobLine(std::string* out, std::string_view word, uint64_t id, std::string_view body) {
   out->append(word).append(" ");
   AppendDecimal(out, id);
   AppendNumber(out, "", body.size());
+}
+
+void AppendJob(std::string* out, std::string_view word, uint64_t id, std::string_view body) {
+  AppendJobLine(out, word, id, body);
   AppendBlock(out, body);
 }
 

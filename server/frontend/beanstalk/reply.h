@@ -21,6 +21,8 @@ void AppendNumber(std::string* out, std::string_view word, uint64_t number);
 void AppendName(std::string* out, std::string_view word, std::string_view name);
 // "RESERVED 7 5", "FOUND 7 5", and the body
 void AppendJob(std::string* out, std::string_view word, uint64_t id, std::string_view body);
+// Only the first line of that.
+void AppendJobLine(std::string* out, std::string_view word, uint64_t id, std::string_view body);
 // "OK 5", and the data
 void AppendData(std::string* out, std::string_view data);
 

@@ -10,7 +10,9 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "server/net/stream.h"
@@ -29,6 +31,9 @@ class ReplyQueue {
   Place Open(size_t body_bytes);
   // Where to append the reply. Valid until another call. REQUIRES: it is open.
   std::string* At(Place place);
+  // Appends `bytes`, which `owner` keeps alive. Avoids a copy if they are many.
+  void AppendShared(Place place, const std::shared_ptr<const std::string>& owner,
+                    std::string_view bytes);
   // The reply is complete. REQUIRES: it is open.
   void Finish(Place place);
 

@@ -55,8 +55,14 @@ void Session::Put(const Request& request, Place place) {
   spec.priority = request.priority;
   spec.delay = LogDuration::Seconds(request.delay_s);
   spec.lease = LogDuration::Seconds(request.ttr_s);
-  EnqueueEncoder encoder(RequestIdentity(), tubes_.used(), request.body.size());
-  encoder.Add(spec, {.attributes = {}, .dedup_key = {}, .body = request.body});
+  std::string buffer = parser_.ReleaseBody(request.body);
+  EnqueueEncoder encoder(RequestIdentity(), tubes_.used(),
+                         buffer.empty() ? request.body.size() : 0);
+  if (buffer.empty()) {
+    encoder.Add(spec, {.attributes = {}, .dedup_key = {}, .body = request.body});
+  } else {
+    encoder.AddInPlace(spec, std::move(buffer));
+  }
   access_.EngineFor(Verb::kPut)
       ->Enqueue(tubes_.used(), std::move(encoder),
                 Back<ExecuteResult>([place](Session* self, ExecuteResult result) {

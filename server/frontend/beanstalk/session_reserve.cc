@@ -136,7 +136,9 @@ void Session::HandOut(const Job& job, const PayloadRef& ref, Place place) {
   jobs_.Add(job.id, {.token = job.token,
                      .length_micros = length,
                      .due_micros = loop_->MonotonicMicros() + length});
-  AppendJob(replies_.At(place), "RESERVED", job.id.value(), payload->body);
+  AppendJobLine(replies_.At(place), "RESERVED", job.id.value(), payload->body);
+  replies_.AppendShared(place, ref.owner, payload->body);
+  replies_.At(place)->append("\r\n");
   replies_.Finish(place);
 }
 
