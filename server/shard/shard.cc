@@ -36,6 +36,25 @@ void AnswerDeleteAtOnce(Submission* submission) {
   submission->done = nullptr;
 }
 
+// What the paces allow bulk work at the moment.
+Proposer::BulkTerms PacedTerms(const BulkPace& mass, const LargePace& large, int64_t now_micros) {
+  Proposer::BulkTerms terms = {.entry_bytes = large.EntryBytes(now_micros)};
+  if (mass.rests_until_micros() > now_micros) terms.work = BulkWork::kRests;
+  if (large.rests_until_micros() > now_micros) {
+    terms.large_rests_after_micros = now_micros - LargePace::kPatienceMicros;
+  }
+  return terms;
+}
+
+// Answers the commands of an entry that the log did not take, or has them tried elsewhere.
+void ReturnRefused(CommandSource* source, Proposer::Entry entry, const absl::Status& why) {
+  if (!absl::IsUnavailable(why)) return Refuse(std::move(entry.slots), why);
+  GiveBack(
+      source,
+      Proposer::InFlight{.position = {}, .bytes = entry.bytes, .slots = std::move(entry.slots)},
+      why);
+}
+
 }  // namespace
 
 Shard::Shard(const Options& options, Parts parts)
@@ -195,39 +214,41 @@ void Shard::SchedulePump() {
   });
 }
 
-Proposer::BulkTerms Shard::BulkTermsAt(int64_t now_micros) const {
-  // Bulk work leaves room for small commands until the flush ends. Flushed() pumps again. It also
-  // waits for its rows outside the log, where it does not block later entries.
-  const uint64_t unflushed_max = options_.overlay_bytes_max;
-  const bool waits =
-      overlay_.bytes() > unflushed_max - unflushed_max / 4 || applier_.refills_backlog();
-  const BulkWork unless_resting = waits ? BulkWork::kWaits : BulkWork::kGoesOn;
-  const bool large_rests = large_pace_.rests_until_micros() > now_micros;
-  return {.work = pace_.rests_until_micros() > now_micros ? BulkWork::kRests : unless_resting,
-          .large_rests_after_micros =
-              large_rests ? std::optional(now_micros - LargePace::kPatienceMicros) : std::nullopt,
-          .entry_bytes = large_pace_.EntryBytes(now_micros),
-          .may_split = machine_->level() >= kLevelOfParts};
-}
-
 void Shard::Pump() {
   if (!leading()) return;
   const int64_t now_micros = parts_.executor->MonotonicMicros();
   for (;;) {
-    proposer_.SetBulkTerms(BulkTermsAt(now_micros));
+    Proposer::BulkTerms terms = PacedTerms(pace_, large_pace_, now_micros);
+    terms.may_split = machine_->level() >= kLevelOfParts;
+    // Bulk work leaves room for small commands until the flush ends. Flushed() pumps again. It also
+    // waits for its rows outside the log, where it does not block later entries.
+    const uint64_t unflushed = overlay_.bytes();
+    const uint64_t unflushed_max = options_.overlay_bytes_max;
+    const bool waits = unflushed > unflushed_max - unflushed_max / 4 || applier_.refills_backlog();
+    if (waits && terms.work == BulkWork::kGoesOn) terms.work = BulkWork::kWaits;
+    proposer_.SetBulkTerms(terms);
     const LogTime now = leadership_.Stamp(proposer_.HasInFlight());
     leader_commands_.AddDue(now);
     if (!proposer_.HasWork() || !proposer_.HasRoom()) break;
     // Applying may wait for rows; what is agreed on and not applied stays bounded too.
     if (applier_.backlog() >= options_.proposer.entries_in_flight_max) break;
-    // The last bulk entry alone may be larger than the room for unflushed changes.
-    const uint64_t unflushed = overlay_.bytes();
-    const bool is_full = unflushed > options_.overlay_bytes_max &&
-                         unflushed - options_.overlay_bytes_max > proposer_.last_bulk_bytes();
+    // The last bulk entry alone may be larger than that room.
+    const bool is_full =
+        unflushed > unflushed_max && unflushed - unflushed_max > proposer_.last_bulk_bytes();
     if (is_full && !proposer_.HasNextPart()) break;
     Proposer::Entry entry = is_full ? proposer_.BuildPart(now) : proposer_.BuildEntry(now);
     const absl::StatusOr<LogPosition> position = log_->Propose(entry.bytes);
-    if (!position.ok()) return OnRefused(std::move(entry), position.status());
+    if (!position.ok()) {
+      proposer_.Refused();
+      // While leadership is handed over, the log takes nothing, and no event tells if that fails.
+      if (!std::exchange(retry_scheduled_, true)) {
+        parts_.executor->RunAt(now_micros + kRefusedRetryMicros, [this] {
+          retry_scheduled_ = false;
+          Pump();
+        });
+      }
+      return ReturnRefused(source_, std::move(entry), position.status());
+    }
     if (entry.bulk != Proposer::Bulk::kPart) leader_commands_.Proposed(*position);
     if (entry.bulk == Proposer::Bulk::kPart ||
         (entry.bulk == Proposer::Bulk::kCommands &&
@@ -237,22 +258,6 @@ void Shard::Pump() {
     proposer_.Proposed(*position, std::move(entry));
   }
   SetTimer();
-}
-
-void Shard::OnRefused(Proposer::Entry entry, const absl::Status& why) {
-  proposer_.Refused();
-  // While leadership is handed over, the log takes nothing, and no event tells if that fails.
-  if (!std::exchange(retry_scheduled_, true)) {
-    parts_.executor->RunAt(parts_.executor->MonotonicMicros() + kRefusedRetryMicros, [this] {
-      retry_scheduled_ = false;
-      Pump();
-    });
-  }
-  if (!absl::IsUnavailable(why)) return Refuse(std::move(entry.slots), why);
-  GiveBack(
-      source_,
-      Proposer::InFlight{.position = {}, .bytes = entry.bytes, .slots = std::move(entry.slots)},
-      why);
 }
 
 void Shard::SetTimer() {

@@ -189,9 +189,6 @@ class Shard final : public StateMachine {
   void SchedulePump();
   // Proposes entries while there is work and room for them.
   void Pump();
-  Proposer::BulkTerms BulkTermsAt(int64_t now_micros) const;
-  // The log has not taken the entry.
-  void OnRefused(Proposer::Entry entry, const absl::Status& why);
   // Arranges for Pump() to run when the next deadline comes, of a job or of a waiting reserve.
   void SetTimer();
   void OnApplied(Applier::Applied applied);
