@@ -7,9 +7,6 @@ namespace {
 
 // An idle connection keeps memory for at most this many replies.
 constexpr size_t kIdleReplies = 4;
-constexpr size_t kSharedBytesMin = 256 << 10;
-// Room for the end of a large reply, which would otherwise double its buffer.
-constexpr size_t kLaterBytes = 256;
 
 }  // namespace
 
@@ -23,17 +20,6 @@ std::string* ReplyQueue::At(Place place) {
   const size_t index = place - first_;
   CHECK_LT(index, replies_.size());
   return index == sent_ ? stream_->Output() : &replies_[index].text;
-}
-
-void ReplyQueue::AppendShared(Place place, const std::shared_ptr<const std::string>& owner,
-                              std::string_view bytes) {
-  // Unread replies are counted by their size, so they must not keep a much larger buffer alive.
-  const bool is_worth_it =
-      owner != nullptr && bytes.size() >= kSharedBytesMin && owner->size() <= 2 * bytes.size();
-  if (is_worth_it && place - first_ == sent_) return stream_->WriteShared(owner, bytes);
-  std::string* const out = At(place);
-  if (bytes.size() > out->capacity()) out->reserve(out->size() + bytes.size() + kLaterBytes);
-  out->append(bytes);
 }
 
 void ReplyQueue::Finish(Place place) {

@@ -10,9 +10,7 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <memory>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "server/net/stream.h"
@@ -31,9 +29,8 @@ class ReplyQueue {
   Place Open(size_t body_bytes);
   // Where to append the reply. Valid until another call. REQUIRES: it is open.
   std::string* At(Place place);
-  // Appends `bytes`, which `owner` keeps alive. Avoids a copy if they are many.
-  void AppendShared(Place place, const std::shared_ptr<const std::string>& owner,
-                    std::string_view bytes);
+  // Whether the reply goes straight to the stream, because all before it are finished.
+  bool IsNext(Place place) const { return place - first_ == sent_; }
   // The reply is complete. REQUIRES: it is open.
   void Finish(Place place);
 

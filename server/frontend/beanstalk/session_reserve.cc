@@ -24,6 +24,13 @@ int64_t DeadlineSoonMicros(HeldJobs* jobs, int64_t now) {
   return due == INT64_MAX ? due : due - kSafetyMarginMicros;
 }
 
+// Unread replies are counted by their size, so they must not keep a much larger buffer alive.
+bool IsWorthSharing(const PayloadRef& ref, std::string_view body) {
+  constexpr size_t kSharedBytesMin = 256 << 10;
+  return ref.owner != nullptr && body.size() >= kSharedBytesMin &&
+         ref.owner->size() <= 2 * body.size();
+}
+
 }  // namespace
 
 // --- Waiting.
@@ -136,9 +143,13 @@ void Session::HandOut(const Job& job, const PayloadRef& ref, Place place) {
   jobs_.Add(job.id, {.token = job.token,
                      .length_micros = length,
                      .due_micros = loop_->MonotonicMicros() + length});
-  AppendJobLine(replies_.At(place), "RESERVED", job.id.value(), payload->body);
-  replies_.AppendShared(place, ref.owner, payload->body);
-  replies_.At(place)->append("\r\n");
+  if (replies_.IsNext(place) && IsWorthSharing(ref, payload->body)) {
+    AppendJobLine(replies_.At(place), "RESERVED", job.id.value(), payload->body);
+    stream_->WriteShared(ref.owner, payload->body);
+    stream_->Write("\r\n");
+  } else {
+    AppendJob(replies_.At(place), "RESERVED", job.id.value(), payload->body);
+  }
   replies_.Finish(place);
 }
 
