@@ -26,7 +26,7 @@ void EndJobs(Engine* engine, rpc::Call* call, const Request& request, Response* 
 // Kicks in steps of kKickMax until nothing is left to kick or to ask for.
 void KickOn(Engine* engine, rpc::Call* call, const v1::KickRequest* request,
             v1::KickResponse* response, const Command& command) {
-  engine->Execute(command, [engine, call, request, response](ExecuteResult result) {
+  auto go_on = [engine, call, request, response](ExecuteResult result) {
     if (const auto failure = WholeFailure(result, 0)) {
       call->Finish(failure->ToGrpc());
       return;
@@ -43,7 +43,8 @@ void KickOn(Engine* engine, rpc::Call* call, const v1::KickRequest* request,
     std::get<KickCommand>(next.body).bound =
         static_cast<uint32_t>(std::min<uint64_t>(left, kKickMax));
     KickOn(engine, call, request, response, next);
-  });
+  };
+  engine->Execute(command, go_on, ClientOf(call));
 }
 
 // Answers with the defaults as they are now.
@@ -104,7 +105,7 @@ void HoldfastService::UpdateQueue(rpc::Call* call, const v1::UpdateQueueRequest*
   }
   Engine* engine = EngineOf(call);
   const LogDuration shift = environment_.wall_shift.Now();
-  engine->Execute(command, [engine, call, request, response, shift](ExecuteResult executed) {
+  auto tell = [engine, call, request, response, shift](ExecuteResult executed) {
     if (const auto failure = WholeFailure(executed, 0)) {
       call->Finish(failure->ToGrpc());
       return;
@@ -120,7 +121,8 @@ void HoldfastService::UpdateQueue(rpc::Call* call, const v1::UpdateQueueRequest*
         call->Finish(grpc::Status::OK);
       }
     });
-  });
+  };
+  engine->Execute(command, tell, ClientOf(call));
 }
 
 void HoldfastService::GetQueueDefaults(rpc::Call* call, const v1::GetQueueDefaultsRequest* request,
@@ -140,12 +142,13 @@ void HoldfastService::UpdateQueueDefaults(rpc::Call* call,
   if (const Violation violation = ToCommand(*request, &command)) {
     return Refuse(call, *violation);
   }
-  engine->Execute(command, [engine, call, response](const ExecuteResult& result) {
+  auto tell = [engine, call, response](const ExecuteResult& result) {
     if (const auto failure = WholeFailure(result, 0)) {
       return call->Finish(failure->ToGrpc());
     }
     TellDefaults(engine, false, call, response);
-  });
+  };
+  engine->Execute(command, tell, ClientOf(call));
 }
 
 }  // namespace holdfast
