@@ -36,11 +36,13 @@ cc_library(
         "listener.h",
         "log_limit.h",
         "stream.h",
+        "sweep.h",
         "tls.h",
         "vanished_peer.h",
     ],
     deps = [
         ":event_loop",
+        "//base:executor",
         "//base:pure",
         "//base:status_macros",
         "//server/data_dir:private_files",
@@ -61,6 +63,19 @@ cc_test(
         "//base:pure",
         "@absl//:synchronization",
         "@absl//:time",
+        "@gtest",
+        "@gtest//:gtest_main",
+    ],
+)
+
+cc_test(
+    name = "sweep_test",
+    size = "small",
+    srcs = ["sweep_test.cc"],
+    deps = [
+        ":event_loop",
+        ":net",
+        "@absl//:synchronization",
         "@gtest",
         "@gtest//:gtest_main",
     ],

@@ -5,11 +5,13 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/notification.h"
 #include "base/check.h"
 #include "server/frontend/beanstalk/reply.h"
+#include "server/net/sweep.h"
 
 namespace holdfast {
 namespace {
@@ -96,14 +98,21 @@ void BeanstalkServer::Begin(const std::shared_ptr<Lane>& lane, int fd) {
 
 void BeanstalkServer::LookForPeers(const std::shared_ptr<Lane>& lane) {
   EventLoop* const loop = lane->loop;
-  loop->RunAt(loop->MonotonicMicros() + VanishedPeer::kLookEveryMicros,
-              [weak = std::weak_ptr<Lane>(lane)] {
-                const std::shared_ptr<Lane> lane = weak.lock();
-                if (lane == nullptr) return;
-                for (const auto& [session, held] : lane->sessions) session->LookForPeer();
-                lane->looks_for_peers = !lane->sessions.empty();
-                if (lane->looks_for_peers) LookForPeers(lane);
-              });
+  const std::weak_ptr<Lane> weak = lane;
+  auto again = [weak] {
+    const std::shared_ptr<Lane> lane = weak.lock();
+    if (lane == nullptr) return;
+    lane->looks_for_peers = !lane->sessions.empty();
+    if (lane->looks_for_peers) LookForPeers(lane);
+  };
+  loop->RunAt(loop->MonotonicMicros() + VanishedPeer::kLookEveryMicros, [weak, again] {
+    const std::shared_ptr<Lane> lane = weak.lock();
+    if (lane == nullptr) return;
+    std::vector<std::weak_ptr<Session>> sessions;
+    sessions.reserve(lane->sessions.size());
+    for (const auto& [session, held] : lane->sessions) sessions.push_back(held);
+    Sweep(lane->loop, std::move(sessions), &Session::LookForPeer, again);
+  });
 }
 
 void BeanstalkServer::Stop() {

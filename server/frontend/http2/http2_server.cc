@@ -8,6 +8,7 @@
 
 #include "server/frontend/http2/http2_session.h"
 #include "server/net/stream.h"
+#include "server/net/sweep.h"
 #include "server/net/wake_batching.h"
 
 namespace holdfast {
@@ -22,7 +23,7 @@ constexpr int kHttp2TicksPerLook = VanishedPeer::kLookEveryMicros / Http2Session
 
 // Bound to its loop.
 struct Http2Server::LoopConnections : std::enable_shared_from_this<LoopConnections> {
-  void KeepTicking();
+  void KeepTicking(int64_t last_tick_micros);
 
   EventLoop* loop = nullptr;
   std::unordered_set<std::shared_ptr<Connection>> connections;
@@ -45,7 +46,7 @@ class Http2Server::Connection final : public std::enable_shared_from_this<Connec
 
   void Start() {
     home_->connections.insert(shared_from_this());
-    home_->KeepTicking();
+    home_->KeepTicking(home_->loop->MonotonicMicros());
     stream_.Start();
     if (room_ == Room::kWithinLimit) return;
     home_->loop->RunAt(home_->loop->MonotonicMicros() + kBeyondLimitAgeMs * 1000,
@@ -120,12 +121,14 @@ class Http2Server::Connection final : public std::enable_shared_from_this<Connec
   std::shared_ptr<Http2Session> session_;
 };
 
-void Http2Server::LoopConnections::KeepTicking() {
+void Http2Server::LoopConnections::KeepTicking(int64_t last_tick_micros) {
   if (connections.empty() || std::exchange(ticking, true)) return;
-  loop->RunAt(loop->MonotonicMicros() + Http2Session::kTickMicros, [self = shared_from_this()] {
-    for (const auto& connection : self->connections) connection->Tick();
-    self->ticking = false;
-    self->KeepTicking();
+  loop->RunAt(last_tick_micros + Http2Session::kTickMicros, [self = shared_from_this()] {
+    Sweep<Connection>(self->loop, {self->connections.begin(), self->connections.end()},
+                      &Connection::Tick, [self, begin = self->loop->MonotonicMicros()] {
+                        self->ticking = false;
+                        self->KeepTicking(begin);
+                      });
   });
 }
 
