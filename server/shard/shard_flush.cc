@@ -13,8 +13,8 @@ namespace {
 // Applied entries that the log of a shard that keeps nothing may hold.
 constexpr uint64_t kUnkeptEntriesMax = 16;
 constexpr size_t kFlushedSliceRows = 512;
-// Evicting a row takes less than a microsecond.
-constexpr size_t kFlushedRowsPerMicro = 2;
+// No load adds jobs faster. Evicting one takes about a microsecond too.
+constexpr size_t kFlushedRowsPerMicro = 1;
 
 // Takes up to `rows` from the end, and returns those that are still durable.
 template <class Row, class IsDirty>

@@ -18,7 +18,7 @@ static_assert(kJobRowBytesMax <= RowArena::kBlockBytesMax);
 static_assert(kJobRowBytesMax <= UINT8_MAX);
 static_assert(sizeof(DirtyJob) == 32, "a dirty job's bookkeeping has grown");
 
-// A slot of a hash map at its usual load.
+// A slot of a hash map or B-tree at its usual load.
 template <class Slot>
 constexpr size_t kSlotBytes = (sizeof(Slot) + 1) * 3 / 2;
 
