@@ -501,6 +501,8 @@ int Serve(const ServeConfig& config) {
   // KiB.
   mallopt(M_TRIM_THRESHOLD, 4 << 20);
   mallopt(M_MMAP_THRESHOLD, 32 << 20);
+  // After a flush, glibc would merge a million small free blocks at once, in 100 ms of a loop.
+  mallopt(M_MXFAST, 0);
   SetUpLogging(config.log_level, config.log_format == "json" ? LogStyle::kJson : LogStyle::kText);
   StopReasons reasons;
   const SparePoller spare_poller;
