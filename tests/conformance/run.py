@@ -13,6 +13,7 @@ import contextlib
 import json
 import os
 import pathlib
+import random
 import signal
 import socket
 import subprocess
@@ -27,6 +28,8 @@ START_S = 60
 BODY_BYTES_MAX = 65535
 # With it, the queues of a new cluster follow beanstalkd's rules.
 NO_RETRY_POLICY = ("queue", "defaults", "--max-attempts", "0", "--backoff-min", "0")
+# Below the system's own range, from which a node that starts sooner could get the same port.
+_PORTS = iter(random.sample(range(12000, 32000), 20000))
 
 
 class Server:
@@ -75,9 +78,12 @@ class Server:
 
 
 def free_port():
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return probe.getsockname()[1]
+    """A port that was free a moment ago, and that this process has not chosen before."""
+    for port in _PORTS:
+        with socket.socket() as probe, contextlib.suppress(OSError):
+            probe.bind(("127.0.0.1", port))
+            return port
+    raise RuntimeError("no port is free")
 
 
 def beanstalkd(program, flags, folder):
