@@ -501,7 +501,7 @@ int Serve(const ServeConfig& config) {
   // KiB.
   mallopt(M_TRIM_THRESHOLD, 4 << 20);
   mallopt(M_MMAP_THRESHOLD, 32 << 20);
-  // After a flush, glibc would merge a million small free blocks at once, in 100 ms of a loop.
+  // After a flush, glibc would merge all small free blocks at once, and stop a loop for 100 ms.
   mallopt(M_MXFAST, 0);
   SetUpLogging(config.log_level, config.log_format == "json" ? LogStyle::kJson : LogStyle::kText);
   StopReasons reasons;

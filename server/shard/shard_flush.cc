@@ -13,7 +13,7 @@ namespace {
 // Applied entries that the log of a shard that keeps nothing may hold.
 constexpr uint64_t kUnkeptEntriesMax = 16;
 constexpr size_t kFlushedSliceRows = 512;
-// No load adds jobs faster. Evicting one takes about a microsecond too.
+// Evicting a row takes about a microsecond, so it gets about half of a busy loop's time.
 constexpr size_t kFlushedRowsPerMicro = 1;
 
 // Takes up to `rows` from the end, and returns those that are still durable.
