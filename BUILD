@@ -9,4 +9,5 @@ exports_files([
     "tools/package",
     "tools/packages.txt",
     "tools/run",
+    "tools/usage.sh",
 ])

@@ -11,6 +11,7 @@ holdfast_python_test(
     data = [
         "//:README.md",
         "//:tools/run",
+        "//:tools/usage.sh",
         "//client/python:sources",
         "//docs:getting-started.md",
         "//docs:queue-options.md",

@@ -22,7 +22,7 @@ from tests.readme.terminal import Terminal
 _A_NODE_IS_MISSING = 6
 # What the commands need of a clone.
 _CLONED = ("tools/run", "tools/build/json_value.py", "tools/build/release_binary",
-           "client/python", "proto")
+           "tools/usage.sh", "client/python", "proto")
 # The programs that `tools/run` installs and builds with.
 _SETUP = "#!/bin/sh\n"
 _BAZEL = """#!/bin/sh
@@ -139,7 +139,7 @@ def follow(folder: pathlib.Path, binary: pathlib.Path) -> None:
     with contextlib.ExitStack() as stack:
         first = stack.enter_context(Terminal(clone, environment))
         # A failed start used to hide the logs and leave the other nodes running.
-        expect("no-such-flag", first.run("tools/run --no-such-flag", exit_codes=(1,)))
+        expect("'many'", first.run("tools/run --shards many", exit_codes=(1,)))
         first.start(readme.next("sh"))
         nodes = first.read_until(r"kill -9 one of ([\d ]+)")[1].split()
         expect("http://127.0.0.1:7480", first.read_until("Ctrl-C").string)

@@ -1,0 +1,29 @@
+# Answers --help and refuses unknown flags, so that a script can do both before a long build.
+#
+# Source this file before the script changes its directory. The comment at the top of the script is
+# its help, and the flags that this comment names are the ones that the script accepts.
+
+usage=$(sed -n '2,${/^#/!q;s/^# \?//p}' "$0")
+
+# refuse MESSAGE: ends the script with the exit status for wrong arguments.
+refuse() {
+  echo "tools/${0##*/}: $1; see tools/${0##*/} --help" >&2
+  exit 2
+}
+
+# check_flags ARGUMENT...: arguments after -- belong to another program.
+check_flags() {
+  local argument known unknown=
+  known=" $(grep -oE -- '--[a-z][a-z-]*' <<<"$usage" | tr '\n' ' ' || true)"
+  for argument; do
+    case $argument in
+      --) break ;;
+      -h | --help)
+        echo "$usage"
+        exit 0
+        ;;
+      -[!0-9]*) [[ $known == *" ${argument%%=*} "* ]] || unknown=${unknown:-${argument%%=*}} ;;
+    esac
+  done
+  [[ -z $unknown ]] || refuse "there is no flag $unknown"
+}
