@@ -8,6 +8,7 @@ and none may run twice unless a lease has ended.
 """
 
 import argparse
+import concurrent.futures
 import contextlib
 import itertools
 import os
@@ -90,7 +91,8 @@ def await_end(cluster, queue, worker, deadline):
         pause(0.2)
 
 
-def run(language, command, cluster, jobs, short, logs):
+def run(language, command, cluster, jobs, short, logs, trouble, started):
+    """`started` is a barrier for all languages, which starts the thread `trouble`."""
     queue = f"conformance-{language}"
     cluster.ask("queue", "set", queue, *QUEUE_OPTIONS)
     begin = time.monotonic()
@@ -104,8 +106,7 @@ def run(language, command, cluster, jobs, short, logs):
         producer.write(jobs[0])
         while not worker.events and worker.running() and time.monotonic() < begin + END_S:
             pause(0.05)
-        trouble = threading.Thread(target=make_trouble, args=(cluster, short), daemon=True)
-        trouble.start()
+        started.wait(END_S)
         add_jobs(producer, jobs[1:], trouble, short)
         exits = [producer.end(END_S)]
         trouble.join(END_S)
@@ -136,16 +137,19 @@ def run_fake(language, command, jobs):
 
 
 def check(holdfast, programs, short, count=None, logs=None):
-    """Runs the suite for each language's command and prints the table. Exits if one fails."""
+    """Runs all languages' commands on one cluster and prints the table. Exits if one fails."""
     jobs = make_jobs(count or (300 if short else 3000))
-    results = []
     with tempfile.TemporaryDirectory(prefix="holdfast-clients-log-",
                                      dir=os.environ.get("TEST_TMPDIR")) as folder:
-        for language, command in programs.items():
-            with Cluster(holdfast) as cluster:
-                results.append(run(language, command, cluster, jobs, short, logs or folder))
-            if language in COMMANDS:
-                results.append(run_fake(language, command, jobs))
+        with (Cluster(holdfast) as cluster,
+              concurrent.futures.ThreadPoolExecutor(len(programs)) as pool):
+            trouble = threading.Thread(target=make_trouble, args=(cluster, short), daemon=True)
+            started = threading.Barrier(len(programs), trouble.start)
+            runs = [pool.submit(run, language, command, cluster, jobs, short, logs or folder,
+                                trouble, started) for language, command in programs.items()]
+            results = [one.result() for one in runs]
+    results += [run_fake(language, command, jobs)
+                for language, command in programs.items() if language in COMMANDS]
     print(table(results))
     if not all(result.passed for result in results):
         sys.exit(1)

@@ -14,6 +14,7 @@ class Program:
         self.events = []  # with "at", in seconds; read them after end()
         self._process = subprocess.Popen([*command, role, endpoints, queue], stdin=subprocess.PIPE,
                                          stdout=subprocess.PIPE, stderr=log, text=True)
+        self.pid = self._process.pid
         self._reader = threading.Thread(target=self._read, daemon=True)
         self._reader.start()
 

@@ -7,10 +7,13 @@ import (
 	"bufio"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"log"
 	"os"
 	"os/signal"
+	"runtime"
+	"strings"
 	"syscall"
 	"time"
 
@@ -35,9 +38,33 @@ func parse(body []byte) (t task) {
 
 func (t task) say(event string) { fmt.Printf("{\"event\": %q, \"n\": %d}\n", event, t.N) }
 
-func handle(_ context.Context, job *pb.Job) error {
+// misbehave has the kinds of tests/clients/endings.py.
+func misbehave(ctx context.Context, kind string) error {
+	switch kind {
+	case "hang":
+		time.Sleep(time.Hour)
+	case "give_up":
+		<-ctx.Done()
+	case "caused":
+		return fmt.Errorf("outer: %w", errors.New("inner"))
+	case "garbled":
+		return errors.New("garbled \xff" + strings.Repeat("x", 80<<20))
+	case "exit_thread":
+		runtime.Goexit()
+	case "panic_nil":
+		panic(nil)
+	case "nil_error":
+		return (*os.PathError)(nil)
+	}
+	return nil
+}
+
+func handle(ctx context.Context, job *pb.Job) error {
 	t := parse(job.Body)
 	t.say("start")
+	if err := misbehave(ctx, t.Kind); err != nil {
+		return err
+	}
 	if t.Kind == "slow" {
 		t.Ms = 3000
 	}
@@ -56,7 +83,16 @@ func main() {
 	defer stop()
 	hf, err := Connect(endpoints, "")
 	check(err)
-	if role == "work" {
+	if role == "unique" {
+		result, err := hf.EnqueueWithResult(ctx, queue, &pb.JobSpec{DedupKey: "key"})
+		check(err)
+		fmt.Printf("{\"id\": %d, \"duplicate\": %t}\n", result.JobId, result.Deduplicated)
+		return
+	}
+	if role == "hurry" {
+		hf.JobTimeout = 2 * time.Second
+	}
+	if role != "enqueue" {
 		check(hf.Work(ctx, queue, 8, handle))
 		return
 	}

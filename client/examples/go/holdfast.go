@@ -6,9 +6,11 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"log"
 	"os"
+	"runtime/debug"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -30,13 +32,18 @@ const (
 	attemptTimeout = 3 * time.Second  // then the next node gets the call
 	reserveWait    = 2 * time.Second  // also how long an idle worker takes to stop
 	retryPause     = 100 * time.Millisecond
+	reportBytesMax = 8192 // the server keeps no more of a failure's text
 )
 
-// A Handler does one job. An error or a panic fails the job. ctx ends if the lease is lost.
+// A Handler does one job. An error, a panic or runtime.Goexit fails the job.
+// ctx ends if the lease is lost or the job times out. The job is then retried, whatever the result.
 type Handler func(ctx context.Context, job *pb.Job) error
 
 // A Client has one connection per node. It is safe for concurrent use.
 type Client struct {
+	// JobTimeout is how long a handler may run. The default is an hour. Set it before Work.
+	JobTimeout time.Duration
+
 	nodes   []pb.HoldfastClient
 	current atomic.Int32
 	token   string
@@ -56,6 +63,7 @@ func Connect(endpoints, token string, options ...grpc.DialOption) (*Client, erro
 	}, options...)
 	host, _ := os.Hostname()
 	c := &Client{token: strings.TrimSpace(token), name: fmt.Sprintf("%s:%d", host, os.Getpid())}
+	c.JobTimeout = time.Hour
 	for _, endpoint := range strings.Split(endpoints, ",") {
 		connection, err := grpc.NewClient(strings.TrimSpace(endpoint), options...)
 		if err != nil {
@@ -68,21 +76,36 @@ func Connect(endpoints, token string, options ...grpc.DialOption) (*Client, erro
 
 // Enqueue returns the job's id once the job is on stable storage.
 func (c *Client) Enqueue(ctx context.Context, queue string, job *pb.JobSpec) (uint64, error) {
+	result, err := c.EnqueueWithResult(ctx, queue, job)
+	return result.GetJobId(), err
+}
+
+// EnqueueWithResult is like Enqueue, and also says whether the job was a duplicate.
+func (c *Client) EnqueueWithResult(ctx context.Context, queue string,
+	job *pb.JobSpec) (*pb.EnqueueResult, error) {
 	request := &pb.EnqueueRequest{Queue: queue, Jobs: []*pb.JobSpec{job}, RequestId: requestID()}
 	response, err := call(ctx, c, attemptTimeout, pb.HoldfastClient.Enqueue, request)
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
-	return response.Results[0].JobId, status.ErrorProto(response.Results[0].Error)
+	return response.Results[0], status.ErrorProto(response.Results[0].Error)
 }
 
-// Work handles jobs until ctx ends or the server refuses the worker. It finishes running jobs.
+// Work handles jobs until ctx ends, and finishes running jobs. It fails if the server refuses the
+// worker, or if more than `concurrency` handlers are still running after their timeout.
 func (c *Client) Work(ctx context.Context, queue string, concurrency int, handler Handler) error {
+	if concurrency < 1 || c.JobTimeout <= 0 {
+		return errors.New("holdfast: concurrency and JobTimeout must be positive")
+	}
+	var stuck atomic.Int32
 	group, ctx := errgroup.WithContext(ctx)
 	for i := 0; i < concurrency; i++ {
 		group.Go(func() error {
 			for ctx.Err() == nil {
-				if err := c.workOnce(queue, handler); temporary(err) {
+				if count := int(stuck.Load()); count > concurrency {
+					return fmt.Errorf("holdfast: %d handlers are stuck; restart the worker", count)
+				}
+				if err := c.workOnce(queue, handler, &stuck); temporary(err) {
 					log.Printf("holdfast: %v", err)
 				} else if err != nil {
 					return err
@@ -94,7 +117,7 @@ func (c *Client) Work(ctx context.Context, queue string, concurrency int, handle
 	return group.Wait()
 }
 
-func (c *Client) workOnce(queue string, handler Handler) error {
+func (c *Client) workOnce(queue string, handler Handler, stuck *atomic.Int32) error {
 	// A stop must not cancel these calls: a job would stay leased with nobody working on it.
 	ctx := context.Background()
 	reserved, err := call(ctx, c, reserveWait+attemptTimeout, pb.HoldfastClient.Reserve,
@@ -111,25 +134,60 @@ func (c *Client) workOnce(queue string, handler Handler) error {
 	go c.renew(leased, job, cancel)
 
 	leases := []*pb.Lease{job.Lease}
-	if failure := run(leased, handler, job); failure != nil {
-		message := strings.ToValidUTF8(failure.Error(), "?")
+	failure := c.await(leased, handler, job, stuck)
+	if failure != nil {
+		failure.Worker = c.name
 		_, err = call(ctx, c, attemptTimeout, pb.HoldfastClient.Release, &pb.ReleaseRequest{
 			Leases: leases, Mode: pb.ReleaseMode_RELEASE_MODE_FAIL, RequestId: requestID(),
-			Failure: &pb.FailureReport{Message: message, Worker: c.name},
+			Failure: failure,
 		})
-		return err
+	} else if leased.Err() == nil { // Otherwise, the handler may have returned early.
+		_, err = call(ctx, c, attemptTimeout, pb.HoldfastClient.Delete, &pb.DeleteRequest{Leases: leases})
 	}
-	_, err = call(ctx, c, attemptTimeout, pb.HoldfastClient.Delete, &pb.DeleteRequest{Leases: leases})
 	return err
 }
 
-func run(ctx context.Context, handler Handler, job *pb.Job) (err error) {
+// await returns nil if the handler succeeds in time. It abandons a handler that times out.
+func (c *Client) await(ctx context.Context, handler Handler, job *pb.Job,
+	stuck *atomic.Int32) *pb.FailureReport {
+	outcome := make(chan *pb.FailureReport, 1)
+	go run(ctx, handler, job, outcome)
+	timer := time.NewTimer(c.JobTimeout)
+	defer timer.Stop()
+	select {
+	case failure := <-outcome:
+		return failure
+	case <-timer.C:
+		log.Printf("holdfast: job %d timed out after %v", job.Id, c.JobTimeout)
+		stuck.Add(1)
+		go func() { <-outcome; stuck.Add(-1) }()
+		return report("Timeout", fmt.Sprintf("the job ran longer than %v", c.JobTimeout), nil)
+	}
+}
+
+func run(ctx context.Context, handler Handler, job *pb.Job, outcome chan<- *pb.FailureReport) {
+	var err error
+	returned := false // recover gives nil after panic(nil) and runtime.Goexit
 	defer func() {
 		if cause := recover(); cause != nil {
-			err = fmt.Errorf("panic: %v", cause)
+			outcome <- report("panic", fmt.Sprintf("panic: %v", cause), debug.Stack())
+		} else if !returned {
+			outcome <- report("panic", "the handler did not return", debug.Stack())
+		} else if err != nil {
+			outcome <- report(fmt.Sprintf("%T", err), fmt.Sprint(err), nil)
+		} else {
+			outcome <- nil
 		}
 	}()
-	return handler(ctx, job)
+	err = handler(ctx, job)
+	returned = true
+}
+
+func report(kind, message string, stack []byte) *pb.FailureReport {
+	clean := func(text string) string {
+		return strings.ToValidUTF8(fmt.Sprintf("%.*s", reportBytesMax, text), "?")
+	}
+	return &pb.FailureReport{Type: kind, Message: clean(message), Stack: clean(string(stack))}
 }
 
 // renew touches the lease until ctx ends. It calls lost if it cannot keep the lease.

@@ -11,33 +11,48 @@ import io.grpc.protobuf.StatusProto;
 import io.grpc.stub.MetadataUtils;
 import io.holdfast.v1.*;
 import io.holdfast.v1.HoldfastGrpc.HoldfastBlockingStub;
+import java.io.PrintWriter;
+import java.io.StringWriter;
 import java.lang.management.ManagementFactory;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
+import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.Callable;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.Phaser;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.logging.Logger;
 
 /** A Holdfast producer and worker. Copy this file into your program. Thread-safe. */
 public final class HoldfastClient implements AutoCloseable {
-  /** Does one job. An exception fails the job. */
+  /**
+   * Does one job. Anything that it throws fails the job. The job is deleted when it returns, so it
+   * must wait for the futures that it starts. {@code leaseLost} also becomes true at the timeout.
+   * The job is then retried, whatever the result.
+   */
   public interface Handler {
     void handle(Job job, BooleanSupplier leaseLost) throws Exception;
   }
+
+  private record Task(String queue, Handler handler, long timeoutMs, Set<Thread> stuck) {}
 
   private static final long RETRY_FOR_MS = 20_000; // longer than an election
   private static final long ATTEMPT_MS = 3_000; // then the next node gets the call
   private static final long RESERVE_WAIT_S = 2; // also how long an idle worker takes to stop
   private static final long RETRY_PAUSE_MS = 100;
+  private static final long EXIT_CHECK_MS = 200;
+  private static final int REPORT_CHARS_MAX = 8192; // the server keeps no more of a failure's text
+  private static final int CAUSES_MAX = 10;
   private static final Logger LOG = Logger.getLogger("holdfast");
   private static final String NAME = ManagementFactory.getRuntimeMXBean().getName();
 
@@ -70,22 +85,46 @@ public final class HoldfastClient implements AutoCloseable {
 
   /** Returns the job's id once the job is on stable storage. */
   public long enqueue(String queue, JobSpec.Builder job) throws InterruptedException {
+    return enqueueWithResult(queue, job).getJobId();
+  }
+
+  /** Like {@link #enqueue}, and also says whether the job was a duplicate. */
+  public EnqueueResult enqueueWithResult(String queue, JobSpec.Builder job)
+      throws InterruptedException {
     var request = EnqueueRequest.newBuilder().setQueue(queue).addJobs(job).setRequestId(newId());
     var result = call(ATTEMPT_MS, node -> node.enqueue(request.build())).getResults(0);
     if (result.hasError()) {
       throw StatusProto.toStatusRuntimeException(result.getError());
     }
-    return result.getJobId();
+    return result;
   }
 
-  /** Handles jobs until {@link #close}, or until the server refuses the worker. */
+  /** Handles jobs with a timeout of an hour. */
   public void work(String queue, int concurrency, Handler handler)
       throws InterruptedException, ExecutionException {
+    work(queue, concurrency, java.time.Duration.ofHours(1), handler);
+  }
+
+  /**
+   * Handles jobs until {@link #close}. Throws if the server refuses the worker, or if more than
+   * {@code concurrency} handlers are still running after their timeout.
+   */
+  public void work(String queue, int concurrency, java.time.Duration timeout, Handler handler)
+      throws InterruptedException, ExecutionException {
+    if (concurrency < 1 || timeout.toMillis() < 1) {
+      throw new IllegalArgumentException("concurrency and timeout must be positive");
+    }
+    var task = new Task(queue, handler, timeout.toMillis(), ConcurrentHashMap.newKeySet());
     Callable<Void> loop =
         () -> {
           try {
             while (!stopping) {
-              workOnce(queue, handler);
+              task.stuck.removeIf(thread -> !thread.isAlive());
+              if (task.stuck.size() > concurrency) {
+                throw new IllegalStateException(
+                    task.stuck.size() + " handlers are stuck; restart the worker");
+              }
+              workOnce(task);
             }
             return null;
           } finally {
@@ -111,10 +150,10 @@ public final class HoldfastClient implements AutoCloseable {
     nodes.forEach(ManagedChannel::shutdownNow);
   }
 
-  private void workOnce(String queue, Handler handler) throws InterruptedException {
+  private void workOnce(Task task) throws InterruptedException {
     var request =
         ReserveRequest.newBuilder()
-            .addQueues(queue)
+            .addQueues(task.queue)
             .setWait(Duration.newBuilder().setSeconds(RESERVE_WAIT_S))
             .setWorker(WorkerIdentity.newBuilder().setName(NAME))
             .setRequestId(newId())
@@ -124,7 +163,7 @@ public final class HoldfastClient implements AutoCloseable {
       for (Job job : reserved.getJobsList()) {
         Future<Void> renewal = threads.submit(() -> renew(job));
         try {
-          run(job, handler, renewal::isDone);
+          settle(job, run(job, task, renewal::isDone), renewal.isDone());
         } finally {
           renewal.cancel(true);
         }
@@ -137,15 +176,68 @@ public final class HoldfastClient implements AutoCloseable {
     }
   }
 
-  private void run(Job job, Handler handler, BooleanSupplier lost) throws InterruptedException {
-    try {
-      handler.handle(job, lost);
-    } catch (Exception error) {
-      var failure =
-          FailureReport.newBuilder()
-              .setType(error.getClass().getName())
-              .setMessage(String.valueOf(error.getMessage()))
-              .setWorker(NAME);
+  /** Returns null if the handler succeeds in time. Abandons a handler that times out. */
+  private FailureReport run(Job job, Task task, BooleanSupplier lost)
+      throws InterruptedException {
+    var outcome = new AtomicReference<>(report("Error", "the handler did not return", ""));
+    Runnable handle =
+        () -> {
+          try {
+            task.handler.handle(job, lost);
+            outcome.set(null);
+          } catch (Throwable error) {
+            outcome.set(report(error));
+          }
+        };
+    var thread = new Thread(handle, "holdfast-job-" + job.getId());
+    thread.setDaemon(true); // An abandoned handler must not keep the JVM alive.
+    thread.start();
+    for (long start = nowMs(); nowMs() - start < task.timeoutMs; ) {
+      thread.join(Math.min(EXIT_CHECK_MS, task.timeoutMs));
+      if (!thread.isAlive()) {
+        return outcome.get();
+      }
+      // System.exit waits for the shutdown hooks, and close() in a hook waits for this job.
+      if (stopping && Arrays.stream(thread.getStackTrace()).anyMatch(HoldfastClient::isExit)) {
+        return report("Exit", "the handler called System.exit", "");
+      }
+    }
+    LOG.warning("job " + job.getId() + " timed out after " + task.timeoutMs + " ms");
+    task.stuck.add(thread);
+    thread.interrupt();
+    return report("Timeout", "the job ran longer than " + task.timeoutMs + " ms", "");
+  }
+
+  private static boolean isExit(StackTraceElement frame) {
+    return frame.getClassName().equals("java.lang.Runtime") && frame.getMethodName().equals("exit");
+  }
+
+  private static FailureReport report(Throwable error) {
+    // The causes go into the message, too, because the server keeps only the start of a long stack.
+    var message = new StringBuilder(String.valueOf(error.getMessage()));
+    Throwable cause = error.getCause();
+    for (int i = 0; cause != null && i < CAUSES_MAX; i++, cause = cause.getCause()) {
+      message.append("\ncaused by ").append(cause);
+    }
+    for (Throwable suppressed : error.getSuppressed()) {
+      message.append("\nsuppressed ").append(suppressed);
+    }
+    var stack = new StringWriter();
+    error.printStackTrace(new PrintWriter(stack));
+    return report(error.getClass().getName(), message.toString(), stack.toString());
+  }
+
+  private static FailureReport report(String type, String message, String stack) {
+    return FailureReport.newBuilder()
+        .setType(type)
+        .setMessage(message.substring(0, Math.min(message.length(), REPORT_CHARS_MAX)))
+        .setStack(stack.substring(0, Math.min(stack.length(), REPORT_CHARS_MAX)))
+        .setWorker(NAME)
+        .build();
+  }
+
+  private void settle(Job job, FailureReport failure, boolean lost) throws InterruptedException {
+    if (failure != null) {
       var release =
           ReleaseRequest.newBuilder()
               .addLeases(job.getLease())
@@ -153,10 +245,10 @@ public final class HoldfastClient implements AutoCloseable {
               .setFailure(failure)
               .setRequestId(newId());
       call(ATTEMPT_MS, node -> node.release(release.build()));
-      return;
+    } else if (!lost) { // Otherwise, the handler may have returned early.
+      var delete = DeleteRequest.newBuilder().addLeases(job.getLease()).build();
+      call(ATTEMPT_MS, node -> node.delete(delete));
     }
-    var delete = DeleteRequest.newBuilder().addLeases(job.getLease()).build();
-    call(ATTEMPT_MS, node -> node.delete(delete));
   }
 
   /** Returns when the lease is lost. */

@@ -11,6 +11,8 @@ class HoldfastClient
   ATTEMPT_TIMEOUT = 3 # then the next node gets the call
   RESERVE_WAIT = 2 # also how long an idle worker takes to stop
   RETRY_PAUSE = 0.1
+  REPORT_BYTES_MAX = 8192 # the server keeps no more of a failure's text
+  CAUSES_MAX = 10
   TEMPORARY = [GRPC::Unavailable, GRPC::Unknown, GRPC::Cancelled, GRPC::DeadlineExceeded,
                GRPC::ResourceExhausted, GRPC::Internal, GRPC::DataLoss].freeze
   CHANNEL = { 'grpc.max_receive_message_length' => 128 << 20,
@@ -29,20 +31,38 @@ class HoldfastClient
 
   # Returns the job's id once the job is on stable storage. options: fields of JobSpec.
   def enqueue(queue, body, **options)
+    enqueue_with_result(queue, body, **options).job_id
+  end
+
+  # Like #enqueue, but returns an EnqueueResult, which also says whether the job was `deduplicated`.
+  def enqueue_with_result(queue, body, **options)
+    raise TypeError, "body must be a String, not #{body.class}" unless body.is_a?(String)
+
     request = V1::EnqueueRequest.new(queue: queue, jobs: [{ body: body.b, **options }],
                                      request_id: SecureRandom.uuid)
     result = call(:enqueue, request).results.first
     raise GRPC::BadStatus.new_status_exception(result.error.code, result.error.message) if result.error
 
-    result.job_id
+    result
   end
 
-  # Yields each job, and a lambda that says whether its lease is lost. An exception fails the job.
-  # Runs until #stop, or until the server refuses the worker. Finishes running jobs first.
-  def work(queue, concurrency: 8, &handler)
+  # Yields each job, and a lambda that says whether its lease is lost or its timeout is over. The job
+  # is then retried, whatever the result. Any exception fails the job, and so does `exit`.
+  #
+  # Runs until #stop, and finishes running jobs. Raises if the server refuses the worker, or if more
+  # than `concurrency` handlers are still running after their timeout, which is in seconds.
+  def work(queue, concurrency: 8, timeout: 3600, &handler)
+    raise ArgumentError, 'work needs a block' unless handler
+    raise ArgumentError, 'concurrency and timeout must be positive' unless concurrency >= 1 && timeout.positive?
+
+    stuck = ThreadGroup.new
     threads = Array.new(concurrency) do
       Thread.new do
-        work_once(queue, handler) until @stopping
+        until @stopping
+          raise "#{stuck.list.size} handlers are stuck; restart the worker" if stuck.list.size > concurrency
+
+          work_once(queue, handler, timeout, stuck)
+        end
       rescue StandardError => e
         e
       ensure
@@ -58,31 +78,77 @@ class HoldfastClient
     @stopping = true
   end
 
+  # Calls #stop on these signals. Processes that a handler forks still die of them.
+  def stop_on(*signals)
+    pid = Process.pid
+    signals.each do |signal|
+      trap(signal) { Process.pid == pid ? stop : raise(SignalException, signal) }
+    end
+  end
+
   private
 
-  def work_once(queue, handler)
+  def work_once(queue, handler, timeout, stuck)
     request = V1::ReserveRequest.new(queues: [queue], wait: { seconds: RESERVE_WAIT },
                                      request_id: SecureRandom.uuid, worker: { name: @name })
     job = call(:reserve, request, RESERVE_WAIT + ATTEMPT_TIMEOUT).jobs.first
     return unless job
 
     renewal = Thread.new { renew(job) }
-    run(job) { handler.call(job, -> { !renewal.alive? }) }
+    failure = await(job, timeout, stuck) { handler.call(job, -> { !renewal.alive? }) }
+    if failure
+      call(:release, V1::ReleaseRequest.new(leases: [job.lease], mode: :RELEASE_MODE_FAIL,
+                                            failure: failure, request_id: SecureRandom.uuid))
+    elsif renewal.alive? # Otherwise, the handler may have returned early.
+      call(:delete, V1::DeleteRequest.new(leases: [job.lease]))
+    end
   rescue *TEMPORARY => e
     warn "holdfast: #{e.message}"
   ensure
     renewal&.kill
   end
 
-  def run(job)
-    yield
-  rescue StandardError => e
-    failure = { type: e.class.name, message: e.message, stack: e.backtrace&.join("\n"), worker: @name }
-    failure.transform_values! { |text| String.new(text.to_s, encoding: 'UTF-8').scrub }
-    call(:release, V1::ReleaseRequest.new(leases: [job.lease], mode: :RELEASE_MODE_FAIL,
-                                          failure: failure, request_id: SecureRandom.uuid))
-  else
-    call(:delete, V1::DeleteRequest.new(leases: [job.lease]))
+  # Returns nil if the block succeeds in time, or else a failure. Abandons a block that times out.
+  def await(job, timeout, stuck)
+    failure = report('ThreadExit', 'the handler did not return')
+    thread = Thread.new do
+      finish(yield)
+      failure = nil
+    rescue Exception => e # also SystemExit, SystemStackError, NoMemoryError and ScriptError
+      failure = report(e.class.name, with_causes(e), e.backtrace&.join("\n"))
+    end
+    return failure if ended?(thread, timeout)
+
+    warn "holdfast: job #{job.id} timed out after #{timeout} s"
+    stuck.add(thread)
+    report('Timeout', "the job ran longer than #{timeout} s")
+  end
+
+  def ended?(thread, timeout)
+    thread.join(timeout)
+  rescue StandardError # The exception could not describe itself.
+    true
+  end
+
+  # A handler may return its work unfinished: as a thread, a future or a generator.
+  def finish(result)
+    case result
+    when Thread then result.join
+    when Enumerator, Fiber then raise TypeError, "the handler must run its #{result.class}, not return it"
+    when Kernel then result.value! if result.respond_to?(:value!)
+    end
+  end
+
+  def with_causes(error)
+    causes = Enumerator.produce(error.cause, &:cause).lazy.take_while(&:itself).first(CAUSES_MAX)
+    [error.message, *causes.map { |cause| "caused by #{cause.class}: #{cause.message}" }]
+      .map { |text| text.to_s.b }.join("\n")
+  end
+
+  def report(type, message, stack = nil)
+    { type: type, message: message, stack: stack, worker: @name }.transform_values do |text|
+      text.to_s.byteslice(0, REPORT_BYTES_MAX).force_encoding('UTF-8').scrub
+    end
   end
 
   # Returns when the lease is lost.

@@ -7,5 +7,5 @@ require 'holdfast_client'
 $stdout.sync = true
 hf = HoldfastClient.new(ARGV.fetch(0), token: ENV['HOLDFAST_TOKEN'])
 hf.enqueue('mail', 'anna')
-%w[TERM INT].each { |signal| trap(signal) { hf.stop } }
+hf.stop_on('TERM', 'INT')
 hf.work('mail', concurrency: 8) { |job| puts "to #{job.body}" }

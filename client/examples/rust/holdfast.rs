@@ -1,5 +1,6 @@
 //! A Holdfast producer and worker. Copy this file into your program.
 
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
 use std::time::{Duration, Instant};
@@ -21,12 +22,16 @@ const RETRY_FOR: Duration = Duration::from_secs(20); // longer than an election
 const ATTEMPT: Duration = Duration::from_secs(3); // then the next node gets the call
 const RESERVE_WAIT: Duration = Duration::from_secs(2); // also how long an idle worker takes to stop
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
+const JOB_TIMEOUT: Duration = Duration::from_secs(3600);
+const REPORT_CHARS_MAX: usize = 8192; // the server keeps no more of a failure's text
+const CAUSES_MAX: usize = 10;
 
 /// One connection per node.
 #[derive(Default)]
 pub struct Client {
     nodes: Vec<Node>,
     metadata: MetadataMap,
+    name: String,
     current: AtomicUsize,
     stopping: AtomicBool,
 }
@@ -44,17 +49,31 @@ impl Client {
             let header = format!("Bearer {}", token.trim()).parse()?;
             client.metadata.insert("authorization", header);
         }
+        let host = std::fs::read_to_string("/proc/sys/kernel/hostname")
+            .or_else(|_| std::env::var("HOSTNAME"))
+            .unwrap_or_default();
+        client.name = format!("{}:{}", host.trim(), std::process::id());
         Ok(Arc::new(client))
     }
 
     /// Returns the job's id once the job is on stable storage.
     pub async fn enqueue(&self, queue: &str, body: impl Into<Vec<u8>>) -> Result<u64, Status> {
+        let job = pb::JobSpec {
+            body: body.into(),
+            ..Default::default()
+        };
+        Ok(self.enqueue_with_result(queue, job).await?.job_id)
+    }
+
+    /// Like `enqueue`, but takes all options and also says whether the job was a duplicate.
+    pub async fn enqueue_with_result(
+        &self,
+        queue: &str,
+        job: pb::JobSpec,
+    ) -> Result<pb::EnqueueResult, Status> {
         let request = pb::EnqueueRequest {
             queue: queue.into(),
-            jobs: vec![pb::JobSpec {
-                body: body.into(),
-                ..Default::default()
-            }],
+            jobs: vec![job],
             request_id: Uuid::new_v4().to_string(),
             ..Default::default()
         };
@@ -62,13 +81,11 @@ impl Client {
         let result = self.call(ATTEMPT, request, method).await?.results.remove(0);
         match result.error {
             Some(error) => Err(Status::new(error.code.into(), error.message)),
-            None => Ok(result.job_id),
+            None => Ok(result),
         }
     }
 
-    /// Handles jobs until `stop` completes or the server refuses the worker, and finishes running
-    /// jobs. Handlers run on threads and may block. An error or a panic fails the job. The flag
-    /// says that the job's lease is lost.
+    /// Handles jobs with a timeout of an hour.
     pub async fn work(
         self: &Arc<Self>,
         queue: &str,
@@ -76,6 +93,28 @@ impl Client {
         stop: impl Future + Send + 'static,
         handler: impl Fn(&pb::Job, &AtomicBool) -> Result<(), Error> + Clone + Send + 'static,
     ) -> Result<(), Status> {
+        self.work_with_timeout(queue, concurrency, JOB_TIMEOUT, stop, handler)
+            .await
+    }
+
+    /// Handles jobs until `stop` completes, and finishes running jobs. Fails if the server refuses
+    /// the worker, or if more than `concurrency` handlers are still running after their timeout.
+    ///
+    /// Handlers run on threads and may block. An error or a panic fails the job. The flag says that
+    /// the lease is lost or the timeout is over. The job is then retried, whatever the result.
+    pub async fn work_with_timeout(
+        self: &Arc<Self>,
+        queue: &str,
+        concurrency: usize,
+        limit: Duration,
+        stop: impl Future + Send + 'static,
+        handler: impl Fn(&pb::Job, &AtomicBool) -> Result<(), Error> + Clone + Send + 'static,
+    ) -> Result<(), Status> {
+        if concurrency == 0 || limit.is_zero() {
+            let message = "concurrency and timeout must be positive";
+            return Err(Status::invalid_argument(message));
+        }
+        let stuck = Arc::new(AtomicUsize::new(0));
         let client = self.clone();
         tokio::spawn(async move {
             stop.await;
@@ -84,9 +123,19 @@ impl Client {
         let mut tasks = tokio::task::JoinSet::new();
         for _ in 0..concurrency {
             let (client, queue, handler) = (self.clone(), queue.to_owned(), handler.clone());
+            let stuck = stuck.clone();
             tasks.spawn(async move {
                 while !client.stopping.load(Relaxed) {
-                    match client.work_once(&queue, handler.clone()).await {
+                    let count = stuck.load(Relaxed);
+                    let result = if count > concurrency {
+                        let message = format!("{count} handlers are stuck; restart the worker");
+                        Err(Status::aborted(message))
+                    } else {
+                        client
+                            .work_once(&queue, limit, &stuck, handler.clone())
+                            .await
+                    };
+                    match result {
                         Ok(()) => {}
                         Err(error) if is_temporary(&error) => eprintln!("holdfast: {error}"),
                         Err(error) => {
@@ -104,11 +153,17 @@ impl Client {
     async fn work_once(
         self: &Arc<Self>,
         queue: &str,
+        limit: Duration,
+        stuck: &Arc<AtomicUsize>,
         handler: impl Fn(&pb::Job, &AtomicBool) -> Result<(), Error> + Send + 'static,
     ) -> Result<(), Status> {
         let request = pb::ReserveRequest {
             queues: vec![queue.into()],
             wait: RESERVE_WAIT.try_into().ok(),
+            worker: Some(pb::WorkerIdentity {
+                name: self.name.clone(),
+                ..Default::default()
+            }),
             request_id: Uuid::new_v4().to_string(),
             ..Default::default()
         };
@@ -125,15 +180,23 @@ impl Client {
             .unwrap_or_default();
         let lost = Arc::new(AtomicBool::new(false));
         let renewal = tokio::spawn(self.clone().renew(lease, length, lost.clone()));
-        let outcome = tokio::task::spawn_blocking(move || handler(&job, &lost)).await;
-        let outcome = outcome.unwrap_or_else(|panic| Err(panic.into()));
-        let settled = self.settle(lease, outcome).await;
+        let (id, flag) = (job.id, lost.clone());
+        let failure = run(id, limit, stuck, move || handler(&job, &flag)).await;
+        // A handler that saw the flag may have returned early.
+        let settled = match (lost.swap(true, Relaxed), failure) {
+            (true, None) => Ok(()),
+            (_, failure) => self.settle(lease, failure).await,
+        };
         renewal.abort();
         settled
     }
 
-    async fn settle(&self, lease: pb::Lease, outcome: Result<(), Error>) -> Result<(), Status> {
-        let Err(error) = outcome else {
+    async fn settle(
+        &self,
+        lease: pb::Lease,
+        failure: Option<pb::FailureReport>,
+    ) -> Result<(), Status> {
+        let Some(failure) = failure else {
             let request = pb::DeleteRequest {
                 leases: vec![lease],
                 ..Default::default()
@@ -145,8 +208,8 @@ impl Client {
             leases: vec![lease],
             mode: pb::ReleaseMode::Fail.into(),
             failure: Some(pb::FailureReport {
-                message: error.to_string(),
-                ..Default::default()
+                worker: self.name.clone(),
+                ..failure
             }),
             request_id: Uuid::new_v4().to_string(),
             ..Default::default()
@@ -194,6 +257,60 @@ impl Client {
             let _ = self.current.compare_exchange(node, next, Relaxed, Relaxed);
             sleep(RETRY_PAUSE).await;
         }
+    }
+}
+
+/// Returns `None` if the handler succeeds in time. Abandons a handler that times out.
+async fn run(
+    job_id: u64,
+    limit: Duration,
+    stuck: &Arc<AtomicUsize>,
+    handler: impl FnOnce() -> Result<(), Error> + Send + 'static,
+) -> Option<pb::FailureReport> {
+    let (sender, mut outcome) = tokio::sync::oneshot::channel();
+    let runtime = tokio::runtime::Handle::current();
+    // Not spawn_blocking: the runtime would wait for an abandoned handler when the program ends.
+    let thread = std::thread::Builder::new().spawn(move || {
+        let _context = runtime.enter();
+        let failure = catch_unwind(AssertUnwindSafe(|| handler().err().map(describe)));
+        let _ = sender.send(failure.unwrap_or_else(|panic| {
+            let text = panic.downcast_ref::<String>().map(String::as_str);
+            let text = text.or(panic.downcast_ref::<&str>().copied());
+            Some(report("panic", text.unwrap_or("the handler panicked")))
+        }));
+    });
+    if let Err(error) = thread {
+        return Some(describe(error.into()));
+    }
+    if let Ok(sent) = timeout(limit, &mut outcome).await {
+        return sent.unwrap_or_else(|_| Some(report("panic", "the handler did not return")));
+    }
+    eprintln!("holdfast: job {job_id} timed out after {limit:?}");
+    stuck.fetch_add(1, Relaxed);
+    let stuck = stuck.clone();
+    tokio::spawn(async move {
+        let _ = outcome.await;
+        stuck.fetch_sub(1, Relaxed);
+    });
+    Some(report(
+        "Timeout",
+        &format!("the job ran longer than {limit:?}"),
+    ))
+}
+
+fn describe(error: Error) -> pb::FailureReport {
+    let mut message = error.to_string();
+    for cause in std::iter::successors(error.source(), |cause| cause.source()).take(CAUSES_MAX) {
+        message += &format!("\ncaused by {cause}");
+    }
+    report("", &message)
+}
+
+fn report(kind: &str, message: &str) -> pb::FailureReport {
+    pb::FailureReport {
+        r#type: kind.into(),
+        message: message.chars().take(REPORT_CHARS_MAX).collect(),
+        ..Default::default()
     }
 }
 

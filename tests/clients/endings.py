@@ -1,0 +1,160 @@
+"""Handlers that end badly or never, for the examples and the C++ library.
+
+In every case, the job must stay with a record of what happened, and the worker must go on or say
+why it cannot. README.md describes the roles that the programs need.
+"""
+
+import concurrent.futures
+import contextlib
+import json
+import re
+import subprocess
+import tempfile
+import threading
+import time
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from typing import IO, Any
+
+from tests.clients.cluster import Cluster
+from tests.clients.programs import Program
+
+PATIENCE_S = 60
+SLOTS = 8
+
+# For each kind of job, a pattern for "TYPE: MESSAGE" of its failure record.
+EVERYWHERE = {"poison": "poison", "caused": "outer.*inner", "garbled": "garbled"}
+FAILURES = {
+    "cpp": {
+        "exit_thread": "^ThreadExit",
+        "throw": "^int: ",
+        "throw_text": ": plain text$",
+        "throw_status": "NOT_FOUND: no such user",
+        "no_memory": "^std::bad_alloc",
+        "no_reason": "^: $",
+    },
+    "go": {
+        "exit_thread": "did not return",
+        "panic_nil": "^panic",
+        "nil_error": "PathError",
+    },
+    "java": {
+        "overflow": "^java.lang.StackOverflowError",
+        "no_memory": "^java.lang.OutOfMemoryError",
+        "interrupt": "^java.lang.AssertionError",
+    },
+    "ruby": {
+        "exit_thread": "^ThreadExit",
+        "exit_process": "^SystemExit",
+        "overflow": "^SystemStackError",
+        "no_memory": "^NoMemoryError",
+        "script_error": "^LoadError",
+        "throw": "^UncaughtThrowError",
+        "future": "later",
+        "generator": "must run its Enumerator",
+        "fork": "signal 15$",
+    },
+    "rust": {"panic_value": "^panic"},
+}
+
+
+class Trial:
+    """One worker on a queue that buries a job at its first failure."""
+
+    def __init__(self, cluster: Cluster, queue: str, worker: Program, log: IO[str]) -> None:
+        self.cluster, self.queue, self.worker, self._log = cluster, queue, worker, log
+
+    def log(self) -> str:
+        with open(self._log.name, encoding="utf-8", errors="replace") as file:
+            return file.read()
+
+    def add(self, kind: str, count: int = 1) -> int:
+        body = json.dumps({"n": 0, "kind": kind, "ms": 0})
+        return int(self.cluster.ask("enqueue", self.queue, body, "--count", str(count))[0]["id"])
+
+    def await_counts(self, **expected: int) -> None:
+        deadline = time.monotonic() + PATIENCE_S
+        while True:
+            hopeful = self.worker.running() and time.monotonic() < deadline
+            counts = self.cluster.ask("queue", "get", self.queue)["counts"]
+            if expected.items() <= counts.items():
+                return
+            assert hopeful, f"{self.queue}: expected {expected}: {counts}\n{self.log()[-3000:]}"
+            threading.Event().wait(0.2)
+
+    def expect_failure(self, job: int, pattern: str) -> None:
+        record: dict[str, Any] = self.cluster.ask("peek", "--id", str(job))["failure_records"][0]
+        text = f"{record['type']}: {record['message']}"
+        assert re.search(pattern, text, re.DOTALL), f"{self.queue}: no {pattern!r} in {text!r}"
+        assert re.search(rf"\b{self.worker.pid}\b", record["worker"]), (self.queue, record)
+
+
+Start = Callable[[str, str], contextlib.AbstractContextManager[Trial]]
+
+
+def check_failures(language: str, start: Start) -> None:
+    patterns = EVERYWHERE | FAILURES[language]
+    with start("work", "failures") as trial:
+        jobs = {kind: trial.add(kind) for kind in patterns}
+        trial.await_counts(buried=len(jobs), total_deleted=0)
+        for kind, job in jobs.items():
+            trial.expect_failure(job, patterns[kind])
+        if "exit_thread" in patterns:  # Without new threads, these would use up the worker.
+            trial.add("exit_thread", SLOTS)
+        trial.add("ok")
+        trial.await_counts(total_deleted=1, ready=0, reserved=0)
+        if language == "java":  # The shutdown hook must not wait for the handler that exits.
+            trial.add("exit_process")
+            assert trial.worker.end(PATIENCE_S) == 3, trial.log()
+            trial.await_counts(buried=len(jobs) + 1, total_deleted=1)
+        else:
+            trial.worker.ask_to_stop()
+            assert trial.worker.end(PATIENCE_S) == 0, trial.log()
+
+
+def check_timeouts(start: Start) -> None:
+    with start("hurry", "timeouts") as trial:
+        # This handler returns without an error as soon as it is cancelled.
+        gives_up = trial.add("give_up")
+        trial.await_counts(buried=1, total_deleted=0)
+        trial.expect_failure(gives_up, "^Timeout")
+        hangs = trial.add("hang", SLOTS)
+        trial.add("ok")
+        trial.await_counts(buried=1 + SLOTS, total_deleted=1)
+        trial.expect_failure(hangs, "^Timeout")
+        assert f"job {hangs} timed out" in trial.log(), trial.log()
+        trial.add("hang")
+        assert trial.worker.end(PATIENCE_S) == 1, trial.log()
+        assert f"{SLOTS + 1} handlers are stuck" in trial.log(), trial.log()
+        trial.await_counts(buried=2 + SLOTS, total_deleted=1)
+
+
+def check_language(cluster: Cluster, language: str, command: Sequence[str]) -> None:
+    @contextlib.contextmanager
+    def start(role: str, name: str) -> Iterator[Trial]:
+        queue = f"{name}-{language}"
+        cluster.ask("queue", "set", queue, "--max-attempts", "1")
+        with tempfile.NamedTemporaryFile("w") as log:
+            worker = Program(command, role, cluster.endpoints, queue, log)
+            try:
+                yield Trial(cluster, queue, worker, log)
+            finally:
+                worker.end(0)
+
+    check_failures(language, start)
+    check_timeouts(start)
+    queue = f"unique-{language}"
+    first = cluster.ask("enqueue", queue, "", "--dedup-key", "key")[0]["id"]
+    answer = subprocess.check_output(
+        [*command, "unique", cluster.endpoints, queue], timeout=PATIENCE_S
+    )
+    assert json.loads(answer) == {"id": first, "duplicate": True}, (language, answer)
+
+
+def check(holdfast: str, programs: Mapping[str, Sequence[str]]) -> None:
+    """Runs all languages' commands at once on one node."""
+    with (
+        Cluster(holdfast, nodes=1) as cluster,
+        concurrent.futures.ThreadPoolExecutor(len(programs)) as pool,
+    ):
+        for run in [pool.submit(check_language, cluster, *one) for one in programs.items()]:
+            run.result()
