@@ -13,3 +13,20 @@ holdfast_python_test(
     data = ["//server:holdfast"] + glob(["level*/**"]),
     main = "recorded_test.py",
 )
+
+holdfast_python_test(
+    name = "features_test",
+    size = "medium",
+    srcs = [
+        "beanstalk.py",
+        "json_node.py",
+        "record_features.py",
+        "recording.py",
+        "//tests/contract:helpers",
+    ],
+    args = ["$(rootpath //server:holdfast)"],
+    data = ["//server:holdfast"] + glob(["level*/**"]),
+    main = "features_test.py",
+    # The node runs with libfaketime.
+    tags = ["no-tsan"],
+)

@@ -1,46 +1,24 @@
-"""A `holdfast beanstalkd -b` and one connection to it."""
+"""A connection that speaks beanstalkd's protocol, and a `holdfast beanstalkd -b` for it."""
 
+import contextlib
 import pathlib
 import socket
-import subprocess
-import types
-from typing import Self
+from collections.abc import Iterator
 
-from tests.contract.nodes import free_port
-from tests.data.recording import wait_until
-
-REPLY_S = 30
+from tests.harness import ports
+from tests.harness.process import Process
+from tests.harness.wait import PATIENCE_S
 
 
 class Beanstalk:
-    def __init__(self, binary: str, folder: pathlib.Path) -> None:
-        folder.mkdir(exist_ok=True)
-        self._port = free_port()
-        command = [binary, "beanstalkd", "-l", "127.0.0.1", "-p", str(self._port)]
-        self._process = subprocess.Popen([*command, "-b", str(folder)])
+    def __init__(self, address: str) -> None:
+        self._connection = socket.create_connection(ports.split_address(address), PATIENCE_S)
+        self._stream = self._connection.makefile("rwb")
 
-    def __enter__(self) -> Self:
-        wait_until("beanstalkd", self._connect)
-        return self
-
-    def __exit__(
-        self,
-        kind: type[BaseException] | None,
-        error: BaseException | None,
-        trace: types.TracebackType | None,
-    ) -> None:
+    def close(self) -> None:
+        """Ends the connection without `quit`, as a worker does that crashes."""
         self._stream.close()
         self._connection.close()
-        self._process.kill()
-        self._process.wait()
-
-    def _connect(self) -> bool:
-        try:
-            self._connection = socket.create_connection(("127.0.0.1", self._port), REPLY_S)
-        except OSError:
-            return False
-        self._stream = self._connection.makefile("rwb")
-        return True
 
     def ask(self, command: str, body: bytes | None = None) -> list[str]:
         """The words of the reply's first line."""
@@ -68,3 +46,16 @@ class Beanstalk:
         self.ask("watch default")
         self.ask(f"ignore {tube}")
         return int(words[1])
+
+
+@contextlib.contextmanager
+def drop_in(binary: str, folder: pathlib.Path) -> Iterator[Beanstalk]:
+    """Yields a connection to a server on `folder`. Kills the server before the connection ends."""
+    folder.mkdir(exist_ok=True)
+    address = ports.reserve_address()
+    host, port = ports.split_address(address)
+    with Process([binary, "beanstalkd", "-l", host, "-p", port, "-b", folder]) as server:
+        client = server.wait_until(lambda: Beanstalk(address), ignore=ConnectionError)
+        with contextlib.closing(client):
+            yield client
+            server.kill()

@@ -8,46 +8,37 @@ tools/record-data builds the release and runs this.
 import functools
 import pathlib
 import signal
-import subprocess
 import sys
 import tempfile
 import threading
-import time
 from typing import Any
 
 import grpc
 
 from tests.contract.stubs import v1
-from tests.data.beanstalk import Beanstalk
+from tests.data.beanstalk import drop_in
+from tests.data.record_features import record_features
 from tests.data.recording import (
     CALL_S,
     Node,
     address_of,
     jobs_of,
     options_of,
+    pack,
     replicas_are_equal,
-    wait_until,
     write_json,
 )
+from tests.harness.wait import wait_until
 
 SHARDS = "4"
 YEARS = 3000 * 86400
-BUSY_S = 3.0
+BUSY_DELETES = 100
 
 
 def span(seconds: float) -> Any:
     duration = v1.JobSpec().lease
     duration.FromMicroseconds(int(seconds * 1e6))
     return duration
-
-
-def pack(data: pathlib.Path, names: list[str], archive: pathlib.Path) -> None:
-    # Nothing of the machine that made it; segments are mostly holes.
-    subprocess.run(
-        ["tar", "-C", str(data), "--sparse", "--sort=name", "--owner=0", "--group=0"]
-        + ["--numeric-owner", "-cJf", str(archive), *names],
-        check=True,
-    )
 
 
 # --- A cluster with something of everything.
@@ -111,14 +102,14 @@ def cut_a_log(nodes: list[Node], start: Any) -> None:
     transfer = v1.TransferLeadershipRequest(node_id=lost.number)
     lost.cluster.TransferLeadership(transfer, timeout=CALL_S)
     wait_until(
-        f"leader {lost.number}",
         lambda: any(
             r.leading
             for r in lost.admin.ListReplicas(v1.ListReplicasRequest(), timeout=CALL_S).replicas
         ),
+        f"node {lost.number} to lead",
     )
     for node in others:
-        node.process.send_signal(signal.SIGSTOP)
+        node.signal(signal.SIGSTOP)
     for i in range(20):
         request = v1.EnqueueRequest(queue=f"cut-{i}", jobs=[v1.JobSpec(body=b"never acknowledged")])
         try:
@@ -126,15 +117,15 @@ def cut_a_log(nodes: list[Node], start: Any) -> None:
         except grpc.RpcError:
             continue
         raise RuntimeError("a job was acknowledged without a majority")
-    lost.end(signal.SIGKILL)
+    lost.close()
     for node in others:
-        node.process.send_signal(signal.SIGCONT)
+        node.signal(signal.SIGCONT)
     for i in range(20):
         request = v1.EnqueueRequest(queue=f"cut-{i}", jobs=[v1.JobSpec(body=b"acknowledged")])
         enqueue = functools.partial(others[i % 2].jobs.Enqueue, request, timeout=CALL_S)
-        wait_until("new leader", enqueue)
+        wait_until(enqueue, "a new leader", ignore=grpc.RpcError)
     nodes[0] = start(lost.number)
-    nodes[0].await_ready()
+    nodes[0].wait_ready()
 
 
 def record_cluster(binary: str, data: pathlib.Path, out: pathlib.Path) -> None:
@@ -146,22 +137,25 @@ def record_cluster(binary: str, data: pathlib.Path, out: pathlib.Path) -> None:
     nodes = [start(i, "--initial-cluster", initial) for i in (1, 2, 3)]
     try:
         for node in nodes:
-            node.await_ready()
+            node.wait_ready()
         first = nodes[0].cluster
         first.AddMember(v1.AddMemberRequest(node_id=4, address=address_of(4)), timeout=CALL_S)
         nodes.append(start(4, "--join", address_of(1)))
-        nodes[3].await_ready()
+        nodes[3].wait_ready()
         first.RemoveMember(v1.RemoveMemberRequest(node_id=3), timeout=CALL_S)
-        nodes.pop(2).process.wait(timeout=60)
+        nodes[2].wait()
+        nodes.pop(2).close()
         fill(nodes)
         cut_a_log(nodes, start)
-        wait_until("equal replicas", lambda: replicas_are_equal(nodes))
+        wait_until(lambda: replicas_are_equal(nodes), "equal replicas")
         write_json(
             out / "cluster.json", {"jobs": jobs_of(nodes[0]), "options": options_of(nodes[0])}
         )
+        for node in nodes:
+            node.stop()
     finally:
         for node in nodes:
-            node.end()
+            node.close()
     pack(data, ["1", "2", "4"], out / "cluster.tar.xz")
 
 
@@ -203,15 +197,16 @@ def record_killed(binary: str, data: pathlib.Path, out: pathlib.Path) -> None:
             deleted.extend(ids)
 
     try:
-        node.await_ready()
+        node.wait_ready()
         clients = [threading.Thread(target=target) for target in (add, add, work)]
         for client in clients:
             client.start()
-        time.sleep(BUSY_S)
+        wait_until(lambda: len(deleted) >= BUSY_DELETES, "the clients to be busy")
     finally:
-        node.end(signal.SIGKILL)
+        node.kill()
     for client in clients:
         client.join()
+    node.close()
     # A deleted job may have been added by a call whose answer is lost: it is in neither.
     must_have = {job: body for job, body in added.items() if job not in open_ended}
     for job in deleted:
@@ -224,7 +219,7 @@ def record_killed(binary: str, data: pathlib.Path, out: pathlib.Path) -> None:
 
 
 def record_beanstalkd(binary: str, data: pathlib.Path, out: pathlib.Path) -> None:
-    with Beanstalk(binary, data / "binlog") as client:
+    with drop_in(binary, data / "binlog") as client:
         states = ("ready", "buried", "reserved")
         ids = {state: client.put(state, state.encode()) for state in states}
         ids["delayed"] = client.put("delayed", b"delayed", delay=YEARS)
@@ -240,7 +235,9 @@ def main() -> None:
         sys.exit(__doc__)
     binary, out = sys.argv[1], pathlib.Path(sys.argv[2])
     out.mkdir(parents=True, exist_ok=True)
-    for record in (record_cluster, record_killed, record_beanstalkd):
+    records = [record_cluster, record_killed, record_beanstalkd]
+    # The first release has no HTTP API, backups, schedules or tokens.
+    for record in records if out.name == "level1" else [*records, record_features]:
         with tempfile.TemporaryDirectory(prefix="holdfast-record-") as data:
             record(binary, pathlib.Path(data), out)
             print(record.__name__, "done", flush=True)

@@ -5,14 +5,13 @@
 
 import json
 import pathlib
-import subprocess
 import sys
 import tempfile
 import unittest
 from typing import Any
 
 from tests.contract.stubs import v1
-from tests.data.beanstalk import Beanstalk
+from tests.data.beanstalk import drop_in
 from tests.data.recording import (
     CALL_S,
     Node,
@@ -20,8 +19,9 @@ from tests.data.recording import (
     jobs_of,
     options_of,
     replicas_are_equal,
-    wait_until,
+    unpack,
 )
+from tests.harness.wait import wait_until
 
 BINARY = str(pathlib.Path(sys.argv.pop(1)).resolve()) if len(sys.argv) > 1 else ""
 LEVELS = sorted(pathlib.Path("tests/data").glob("level*"))
@@ -47,17 +47,15 @@ class Recorded(unittest.TestCase):
         for level in LEVELS:
             with self.subTest(level=level.name):
                 data = self.data / level.name
-                data.mkdir()
-                archive = level / f"{name}.tar.xz"
-                subprocess.run(["tar", "-C", str(data), "-xJf", str(archive)], check=True)
+                unpack(level / f"{name}.tar.xz", data)
                 yield data, json.loads((level / f"{name}.json").read_text(encoding="utf-8"))
 
     def start(self, data: pathlib.Path, numbers: tuple[int, ...]) -> list[Node]:
         nodes = [Node(BINARY, data, number) for number in numbers]
         for node in nodes:
-            self.addCleanup(node.end)
+            self.addCleanup(node.close)
         for node in nodes:
-            node.await_ready()
+            node.wait_ready()
         return nodes
 
     def assert_still(self, was: RecordedJob, now: RecordedJob) -> None:
@@ -93,9 +91,9 @@ class Recorded(unittest.TestCase):
             # Empty queues without options have gone away meanwhile.
             self.assertEqual(options, {name: known["options"].get(name) for name in options})
             self.assertGreater(self.delete_ready(nodes[0], "orders"), 20)
-            wait_until("equal replicas", lambda: replicas_are_equal(nodes))  # noqa: B023
+            wait_until(lambda: replicas_are_equal(nodes), "equal replicas")  # noqa: B023
             for node in nodes:
-                node.end()
+                node.close()
 
     def test_a_node_killed_under_load_has_lost_nothing(self) -> None:
         for data, known in self.each_level("killed"):
@@ -104,11 +102,11 @@ class Recorded(unittest.TestCase):
             self.assertGreater(len(known["jobs"]), 100)
             self.assertLessEqual(known["jobs"].items(), now.items())
             self.assertFalse(now.keys() & {str(job) for job in known["deleted"]})
-            node.end()
+            node.close()
 
     def test_a_beanstalkd_has_its_jobs(self) -> None:
         for data, known in self.each_level("beanstalkd"):
-            with Beanstalk(BINARY, data / "binlog") as client:
+            with drop_in(BINARY, data / "binlog") as client:
                 for state, job in known.items():
                     _, body = client.ask_body(f"peek {job}")
                     self.assertEqual(body, state.encode())

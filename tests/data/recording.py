@@ -8,18 +8,13 @@ import dataclasses
 import hashlib
 import json
 import pathlib
-import signal
 import subprocess
-import threading
-import time
 from typing import Any, Self
 
-import grpc
-
+from tests.contract import nodes
 from tests.contract.stubs import v1
 
 PORT = 7481
-START_S = 120
 CALL_S = 30
 PAGE = 1000
 STATES = ("READY", "DELAYED", "RESERVED", "BURIED")
@@ -29,68 +24,28 @@ def address_of(node: int) -> str:
     return f"127.81.0.{node}:{PORT}"
 
 
-def wait_until(what: str, happened: Any, seconds: float = START_S) -> None:
-    """Waits until `happened()` is true; it may also fail with an error of gRPC."""
-    deadline = time.monotonic() + seconds
-    while time.monotonic() < deadline:
-        try:
-            if happened():
-                return
-        except grpc.RpcError as error:
-            what = what.split(" (")[0] + f" ({error.code().name}: {error.details()})"
-        threading.Event().wait(0.1)
-    raise TimeoutError(f"after {seconds} s still no {what}")
-
-
-class Node:
-    """A `holdfast serve` on one of the directories of `folder`, and its clients."""
+class Node(nodes.Node):
+    """A node on the directory `folder`/`number`, and its clients."""
 
     def __init__(self, binary: str, folder: pathlib.Path, number: int, *flags: str) -> None:
         self.number = number
-        self._log = folder / f"{number}.log"
-        command = [binary, "serve", "--data-dir", str(folder / str(number))]
-        command += ["--node-id", str(number), "--listen", address_of(number)]
-        command += ["--listen-beanstalk", "none", *flags]
-        with self._log.open("ab") as output:
-            self.process = subprocess.Popen(command, stdout=output, stderr=output)
-        self.channel = grpc.insecure_channel(
-            address_of(number),
-            options=[
-                ("grpc.max_receive_message_length", 64 << 20),
-                ("grpc.max_reconnect_backoff_ms", 200),
-                ("grpc.use_local_subchannel_pool", 1),
-            ],
-        )
-        self.jobs = v1.HoldfastStub(self.channel)
-        self.admin = v1.AdminStub(self.channel)
-        self.cluster = v1.ClusterStub(self.channel)
+        super().__init__(binary, *flags, folder=folder / f"output-{number}", node_id=number,
+                         data_dir=folder / str(number), listen=address_of(number))
+        self.jobs, self.admin, self.cluster = self.stubs
 
-    def log(self) -> str:
-        return self._log.read_text(encoding="utf-8", errors="replace")[-6000:]
 
-    def await_ready(self) -> None:
-        def ready() -> bool:
-            if self.process.poll() is not None:
-                raise RuntimeError(f"node {self.number} has ended:\n{self.log()}")
-            info = self.admin.GetNodeInfo(v1.GetNodeInfoRequest(), timeout=5)
-            return bool(info.ready)
+def pack(data: pathlib.Path, names: list[str], archive: pathlib.Path) -> None:
+    # Nothing of the machine that made it; segments are mostly holes.
+    subprocess.run(
+        ["tar", "-C", str(data), "--sparse", "--sort=name", "--owner=0", "--group=0"]
+        + ["--numeric-owner", "-cJf", str(archive), *names],
+        check=True,
+    )
 
-        wait_until(f"ready node {self.number}", ready)
 
-    def end(self, how: signal.Signals = signal.SIGTERM) -> None:
-        if self.process.poll() is None:
-            self.process.send_signal(how)
-        try:
-            self.process.wait(timeout=60)
-        finally:
-            self.process.kill()
-            self.channel.close()
-
-    def __enter__(self) -> Self:
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self.end(signal.SIGKILL)
+def unpack(archive: pathlib.Path, data: pathlib.Path) -> None:
+    data.mkdir(exist_ok=True)
+    subprocess.run(["tar", "-C", str(data), "-xJf", str(archive)], check=True)
 
 
 def all_jobs(node: Node, queue: str, state: str) -> list[Any]:
