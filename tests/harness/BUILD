@@ -19,3 +19,20 @@ holdfast_python_test(
     main = "harness_test.py",
     tags = ["no-tsan"],
 )
+
+filegroup(
+    name = "javascript",
+    srcs = glob(["*.mjs"]),
+)
+
+sh_test(
+    name = "javascript_test",
+    size = "medium",
+    srcs = ["node_test.sh"],
+    args = ["$(rootpath //server:holdfast)"],
+    data = [
+        ":javascript",
+        "//server:holdfast",
+    ],
+    tags = ["no-tsan"],
+)

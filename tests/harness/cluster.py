@@ -14,8 +14,11 @@ from tests.harness.wait import PATIENCE_S
 def member_settings(size: int) -> list[dict[str, Any]]:
     """Reserves the addresses of a new cluster. Returns the settings of each Node."""
     addresses = dict(enumerate((ports.reserve_address() for _ in range(size)), 1))
+    if size == 1:
+        # With --node-id, a new single node would first wait for members of an earlier cluster.
+        return [{"listen": addresses[1]}]
     members = ",".join(f"{node}={address}" for node, address in addresses.items())
-    return [{"node_id": node, "listen": address, "initial_cluster": members if size > 1 else None}
+    return [{"node_id": node, "listen": address, "initial_cluster": members}
             for node, address in addresses.items()]
 
 
@@ -35,9 +38,9 @@ class Cluster:
             self.folder = pathlib.Path(folder or cleanup.enter_context(temporary_folder()))
             if tls:
                 options["tls_dir"] = create_certificates(binary, self.folder / "tls", size)
-            for settings in member_settings(size):
+            for number, settings in enumerate(member_settings(size), 1):
                 cleanup.callback(ports.release_port, ports.split_address(settings["listen"])[1])
-                node = node_class(binary, *flags, folder=self.folder / str(settings["node_id"]),
+                node = node_class(binary, *flags, folder=self.folder / str(number),
                                   **(settings | options))
                 cleanup.callback(node.close)
                 self.nodes.append(node)

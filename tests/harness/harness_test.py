@@ -62,7 +62,7 @@ class ProcessTest(unittest.TestCase):
     def test_wait_fails_with_the_log_when_the_process_ends(self):
         with Process(["sh", "-c", "echo $WHY; exit 3"], env={"WHY": "no disk"}) as process:
             with self.assertRaisesRegex(ProcessFailed, "exit code 3:\nno disk"):
-                process.wait_until(lambda: False)
+                process.wait_until(lambda: False, ignore=Exception)
 
     def test_stop_requires_a_clean_exit(self):
         with Process(["tail", "-f", "/dev/null"]) as process:

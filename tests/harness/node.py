@@ -96,7 +96,9 @@ class Node(Process):
 
     def ask(self, *arguments: object, **options: Any) -> Any:
         """Like cli(), but returns the command's JSON output, or None if there is none."""
-        return json.loads(self.cli(*arguments, "--format", "json", **options).stdout or "null")
+        end = arguments.index("--") if "--" in arguments else len(arguments)
+        done = self.cli(*arguments[:end], "--format", "json", *arguments[end:], **options)
+        return json.loads(done.stdout.strip() or "null")
 
     def _choose_address(self) -> None:
         if "listen" not in self.settings and not self._flag("listen"):

@@ -7,9 +7,9 @@ import signal
 import subprocess
 import tempfile
 from collections.abc import Callable, Container, Iterable, Mapping
-from typing import Any, Self, TypeVar
+from typing import Any, Self, TypeVar, cast
 
-from tests.harness.wait import PATIENCE_S, WaitTimeout, wait_until
+from tests.harness.wait import PATIENCE_S, Failed, WaitTimeout, place_of, wait_until
 
 _LOG_CHARS_SHOWN = 4000
 
@@ -17,7 +17,7 @@ T = TypeVar("T")
 StrPath = str | os.PathLike[str]
 
 
-class ProcessFailed(AssertionError):
+class ProcessFailed(Failed):
     """A process ended when it should run, or with the wrong exit code."""
 
 
@@ -117,15 +117,16 @@ class Process:
 
     def wait_until(self, condition: Callable[[], T | None], what: str = "", **options: Any) -> T:
         """Like wait.wait_until(), but fails as soon as the process ends, and shows its log."""
-        def check() -> T | None:
-            if not self.running():
-                raise self._ended()
-            return condition()
-
+        ended = object()
+        what = what or place_of(condition)
         try:
-            return wait_until(check, what or f"a condition of {self._name()}", **options)
+            result: Any = wait_until(lambda: condition() if self.running() else ended, what,
+                                     **options)
         except WaitTimeout as error:
-            raise WaitTimeout(f"{error}\n{self.log_tail()}") from None
+            raise WaitTimeout(f"{error}\n{self._name()}:\n{self.log_tail()}") from None
+        if result is ended:
+            raise self._ended()
+        return cast(T, result)
 
     def log_tail(self) -> str:
         return self.log.read_text(encoding="utf-8", errors="replace")[-_LOG_CHARS_SHOWN:]

@@ -13,7 +13,11 @@ T = TypeVar("T")
 Errors = type[Exception] | tuple[type[Exception], ...]
 
 
-class WaitTimeout(AssertionError):
+class Failed(AssertionError):
+    """The base of the harness's errors."""
+
+
+class WaitTimeout(Failed):
     """A condition did not come true in time."""
 
 
@@ -36,12 +40,13 @@ def wait_until(condition: Callable[[], T | None], what: str = "", *, timeout_s: 
         except ignore as error:
             last = error
         if is_last:
-            raise WaitTimeout(f"waited {timeout_s} s for {what or _place(condition)}; "
+            raise WaitTimeout(f"waited {timeout_s} s for {what or place_of(condition)}; "
                               f"the last result was {last!r}")
         time.sleep(min(pause, pause_s))
         pause = min(2 * pause, pause_s)
 
 
-def _place(condition: object) -> str:
+def place_of(condition: object) -> str:
+    """Where a condition is defined, for messages."""
     code = getattr(condition, "__code__", None)
     return f"the condition at {code.co_filename}:{code.co_firstlineno}" if code else "a condition"
