@@ -10,18 +10,17 @@ import random
 import shutil
 import struct
 import sys
-import threading
 import time
 import unittest
-from collections.abc import Callable
 from typing import Any
-from unittest import mock
 
 from tests.backup.flips import run_flips
-from tests.backup.lab import PATIENCE_S, Lab, Server, add_samples
+from tests.backup.lab import Lab, Server, add_samples
 from tests.backup.twins import run_twins
-from tests.contract.nodes import free_port
 from tests.contract.stubs import v1
+from tests.harness.ports import reserve_address
+from tests.harness.process import ProcessFailed
+from tests.harness.wait import PATIENCE_S, wait_until
 
 BINARY = os.path.abspath(sys.argv.pop(1))
 SEED = int(os.environ.get("HOLDFAST_SEED", random.randrange(1 << 32)))
@@ -50,21 +49,15 @@ def with_header_field(stream: bytes, number: int, value: int) -> bytes:
 
 class Case(unittest.TestCase):
     def setUp(self) -> None:
-        self.lab = self.enterContext(Lab(BINARY, os.environ.get("TEST_TMPDIR")))
+        self.lab = self.enterContext(Lab(BINARY))
 
     def source(self) -> Server:
-        server = self.lab.start("source", "--shards", "2").wait()
+        server = self.lab.start("source", "--shards", "2").wait_ready()
         add_samples(server, "mail")
         return server
 
     def refused(self, text: str, *words: object, code: int = 1, stdin: bytes = b"") -> None:
         self.assertIn(text, self.lab.run("backup", *words, code=code, stdin=stdin)[1])
-
-    def wait_until(self, condition: Callable[[], object]) -> None:
-        deadline = time.monotonic() + PATIENCE_S
-        while not condition():
-            self.assertLess(time.monotonic(), deadline)
-            threading.Event().wait(0.02)
 
 
 class Clusters(Case):
@@ -81,14 +74,14 @@ class Clusters(Case):
         for command in ("show", "verify"):
             self.assertEqual(self.lab.ask("backup", command, "backup"), backup)
 
-        new = self.lab.restart(self.lab.restore("backup", "new"))
+        new = self.lab.restore("backup", "new").crash()
         self.assertTrue(list(new.contents()) == list(old.contents()))
         repeated = new.call("Enqueue", queue="mail", jobs=[{"dedup_key": "once"}])
         self.assertTrue(repeated.results[0].deduplicated)
 
-        port = free_port()
-        self.lab.run("cluster", "add", 2, f"127.0.0.1:{port}", "--endpoint", new.address)
-        second = self.lab.start("second", "--node-id", "2", "--join", new.address, port=port).wait()
+        address = reserve_address()
+        self.lab.run("cluster", "add", 2, address, "--endpoint", new.address)
+        second = self.lab.start("second", node_id=2, join=new.address, listen=address).wait_ready()
         again = self.lab.back_up(second, "again")
         self.assertEqual(again["digest"], backup["digest"])
         self.assertNotEqual(again["cluster_id"], backup["cluster_id"])
@@ -99,7 +92,7 @@ class Clusters(Case):
     def test_backup_without_a_quorum_needs_stale(self) -> None:
         survivor, lost = self.lab.cluster(2, "--shards", "1")
         add_samples(survivor, "mail")
-        self.wait_until(lambda: len(list(survivor.contents(stale=True))) == 7)
+        wait_until(lambda: len(list(survivor.contents(stale=True))) == 7)
         lost.kill()
         create = ("backup", "create", "backup", "--endpoint", f"{lost.address},{survivor.address}")
         self.assertIn(self.lab.spawn(*create, "--timeout", "1s").wait(PATIENCE_S), (1, 4))
@@ -151,7 +144,7 @@ class Files(Case):
         old.enqueue("large", *[{"body": bytes(1 << 20)}] * 8)
         create = ("create", "backup", "--endpoint", old.address)
         slow = self.lab.spawn("backup", *create, "--rate", "64KiB/s")
-        self.wait_until((self.lab.folder / "backup/shard-0000.hfb").exists)
+        wait_until((self.lab.folder / "backup/shard-0000.hfb").exists)
         self.refused("another backup is writing", *create)
         slow.kill()
         slow.wait()
@@ -159,9 +152,8 @@ class Files(Case):
         self.lab.back_up(old, "backup")
         self.assertEqual(self.lab.ask("backup", "verify", "backup")["jobs"], 14)
         # The node still holds the state of the killed backup.
-        old.ask_to_stop()
-        self.wait_until(lambda: not old.running())
-        self.assertRegex(old.log(), r"stopped\n$")
+        old.stop()
+        self.assertRegex(old.log_tail(), r"stopped\n$")
 
     def test_killed_restore_cannot_serve_and_starts_over(self) -> None:
         restore = ("backup", "restore", "-", "--data-dir", "new", "--node-id", "7")
@@ -169,13 +161,13 @@ class Files(Case):
         assert stuck.stdin is not None
         stuck.stdin.write(RECORDED.read_bytes()[:-1])
         stuck.stdin.flush()
-        self.wait_until(lambda: any(self.lab.folder.glob("new/state/*.sst")))
+        wait_until(lambda: any(self.lab.folder.glob("new/state/*.sst")))
         stuck.kill()
         stuck.wait()
-        with self.assertRaisesRegex(RuntimeError, "run holdfast backup restore again"):
-            self.lab.start("new", "--node-id", "7").wait()
+        with self.assertRaisesRegex(ProcessFailed, "run holdfast backup restore again"):
+            self.lab.start("new", "--node-id", "7").wait_ready()
         self.lab.run(*restore, stdin=RECORDED.read_bytes())
-        new = self.lab.start("new", "--node-id", "7").wait()
+        new = self.lab.start("new", "--node-id", "7").wait_ready()
         self.assertEqual([job.body for job in new.jobs("mail")], READY_BODIES)
 
 
@@ -194,7 +186,7 @@ class Queues(Case):
         old.call("PauseQueue", queue="long")
         old.reserve("mail", 1)
         self.lab.back_up(old, "backup")
-        new = self.lab.start("new", "--shards", "3").wait()
+        new = self.lab.start("new", "--shards", "3").wait_ready()
         self.refused("no queue 'mial'", "restore", "backup", "--endpoint", new.address,
                      "--queue", "long,mial", code=2)
         self.assertEqual(self.restore(new, "mail", "long"), {"restored": 1206})
@@ -226,13 +218,13 @@ class Queues(Case):
     def test_deadlines_survive_a_cluster_time_that_is_a_day_behind(self) -> None:
         (library,) = glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")
         behind = {"LD_PRELOAD": library, "FAKETIME": "-1d", "FAKETIME_DONT_FAKE_MONOTONIC": "1"}
-        with mock.patch.dict(os.environ, behind):
-            old = self.lab.start("old", "--shards", "1").wait()
-        old = self.lab.restart(old)
+        old = self.lab.start("old", "--shards", "1", env=behind).wait_ready()
+        old.env = {}
+        old.crash()
         old.enqueue("mail", {"delay": {"seconds": 3600}, "ttl": {"seconds": 7200}})
         self.lab.back_up(old, "backup")
         self.assertEqual(self.restore(old, "mail"), {"still_there": 1})
-        other = self.lab.start("other", "--shards", "1").wait()
+        other = self.lab.start("other", "--shards", "1").wait_ready()
         self.restore(other, "mail")
         for server in (other, self.lab.restore("backup", "new")):
             (job,) = server.jobs("mail", v1.JOB_STATE_DELAYED)
@@ -240,7 +232,7 @@ class Queues(Case):
 
     def test_expired_jobs_are_not_handed_out(self) -> None:
         shutil.copy(RECORDED, self.lab.folder / "backup")
-        new = self.lab.start("new", "--shards", "1").wait()
+        new = self.lab.start("new", "--shards", "1").wait_ready()
         self.assertEqual(self.restore(new, "buries", "deletes"), {"restored": 1, "expired": 1})
         self.assertEqual(len(new.jobs("buries", v1.JOB_STATE_BURIED)), 1)
 

@@ -8,7 +8,7 @@ from tests.backup.lab import Lab, add_samples, require
 
 def run_flips(lab: Lab, flips: int, seed: int) -> str:
     draw = random.Random(seed)
-    server = lab.start("source", "--shards", "3").wait()
+    server = lab.start("source", "--shards", "3").wait_ready()
     for queue in "abcde":
         add_samples(server, queue)
     server.enqueue("a", *({"body": draw.randbytes(600)} for _ in range(1000)))

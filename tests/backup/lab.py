@@ -4,15 +4,15 @@ import contextlib
 import json
 import pathlib
 import subprocess
-import tempfile
-import time
 from collections.abc import Iterator
 from typing import Any
 
-from tests.contract.nodes import Node, free_port
+from tests.contract.nodes import Node
 from tests.contract.stubs import v1
+from tests.harness.cluster import member_settings
+from tests.harness.process import temporary_folder
+from tests.harness.wait import PATIENCE_S
 
-PATIENCE_S = 120
 COMMAND_S_MAX = 1800
 
 
@@ -22,18 +22,10 @@ def require(condition: object, message: str) -> None:
 
 
 class Server(Node):
-    def __init__(self, binary: str, data: pathlib.Path, port: int, flags: tuple[str, ...]) -> None:
-        self.data = data
-        self.port = port
-        self.flags = flags
-        self.address = f"127.0.0.1:{port}"
-        command = [binary, "serve", "--data-dir", str(data), "--listen", self.address,
-                   "--listen-beanstalk", "none", *flags]
-        super().__init__(command, port, data.with_suffix(".log"))
-
-    def wait(self) -> "Server":
-        self.await_start(time.monotonic() + PATIENCE_S)
-        return self
+    def crash(self) -> "Server":
+        """Kills the node and starts it again."""
+        self.kill()
+        return self.start().wait_ready()
 
     def call(self, method: str, **fields: Any) -> Any:
         request = getattr(v1, method + "Request")(**fields)
@@ -76,24 +68,18 @@ class Lab(contextlib.ExitStack):
     def __init__(self, binary: str, parent: str | None = None) -> None:
         super().__init__()
         self.binary = binary
-        self.folder = pathlib.Path(
-            self.enter_context(tempfile.TemporaryDirectory(prefix="holdfast-backup-", dir=parent)))
+        self.folder = pathlib.Path(self.enter_context(temporary_folder(parent)))
 
-    def start(self, name: str, *flags: str, port: int = 0) -> Server:
-        server = Server(self.binary, self.folder / name, port or free_port(), flags)
-        self.callback(server.kill)
+    def start(self, name: str, *flags: str, **options: Any) -> Server:
+        """Starts a node whose data directory is `name` in the folder."""
+        server = Server(self.binary, *flags, data_dir=self.folder / name, **options)
+        self.callback(server.close)
         return server
 
-    def restart(self, server: Server) -> Server:
-        server.kill()
-        return self.start(server.data.name, *server.flags, port=server.port).wait()
-
     def cluster(self, count: int, *flags: str) -> list[Server]:
-        ports = dict(enumerate((free_port() for _ in range(count)), 1))
-        members = ",".join(f"{node}=127.0.0.1:{port}" for node, port in ports.items())
-        servers = [self.start(f"node{node}", "--node-id", str(node), "--initial-cluster", members,
-                              *flags, port=port) for node, port in ports.items()]
-        return [server.wait() for server in servers]
+        servers = [self.start(f"node{number}", *flags, **settings)
+                   for number, settings in enumerate(member_settings(count), 1)]
+        return [server.wait_ready() for server in servers]
 
     def spawn(self, *words: object) -> "subprocess.Popen[bytes]":
         """Starts a command of `holdfast` in the folder."""
@@ -119,7 +105,7 @@ class Lab(contextlib.ExitStack):
 
     def restore(self, backup: object, name: str, *flags: str) -> Server:
         self.run("backup", "restore", backup, "--data-dir", name, *flags)
-        return self.start(name).wait()
+        return self.start(name).wait_ready()
 
 
 def add_samples(server: Server, queue: str) -> None:

@@ -48,7 +48,7 @@ def run_twins(lab: Lab, rounds: int, seed: int) -> str:
         work(draw.choice(nodes), original, held, draw)
         source = draw.randrange(len(nodes))
         if number % 5 == 1:
-            nodes[source] = lab.restart(nodes[source])
+            nodes[source].crash()
         lab.back_up(nodes[source], "backup")
         twin = lab.restore("backup", "twin")
         found = {job.id for queue in QUEUES for job in twin.jobs(queue)}
@@ -61,7 +61,7 @@ def run_twins(lab: Lab, rounds: int, seed: int) -> str:
             require(all(result.HasField("error") for result in results),
                     f"round {number}: the restored cluster accepts a lease of the original")
             refused += len(results)
-        twin.kill()
+        twin.close()
         shutil.rmtree(twin.data)
         shutil.rmtree(lab.folder / "backup")
     ids, tokens = original.ids & restored.ids, original.tokens & restored.tokens

@@ -9,6 +9,7 @@ filegroup(
         "programs.py",
         "starters.py",
         "verdicts.py",
+        "//tests/harness:python",
     ],
     visibility = ["//tests:__subpackages__"],
 )

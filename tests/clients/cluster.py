@@ -1,114 +1,63 @@
 """Three nodes on loopback that can be killed, silenced and started again."""
 
-import json
 import os
-import pathlib
 import signal
-import socket
-import subprocess
-import tempfile
 
-START_S = 60
+from tests.harness import cluster
+from tests.harness.ports import reserve_port
+from tests.harness.wait import PATIENCE_S
 
 
 def free_ports(count):
-    probes = [socket.socket() for _ in range(count)]
-    for probe in probes:
-        probe.bind(("127.0.0.1", 0))
-    ports = [probe.getsockname()[1] for probe in probes]
-    for probe in probes:
-        probe.close()
-    return ports
+    return [reserve_port() for _ in range(count)]
 
 
-class Cluster:
+class Cluster(cluster.Cluster):
     """Runs while the context lasts. Nodes have the numbers 0 to 2.
 
-    tls, auth: a single node requires TLS or tokens. `environment` has an admin's variables.
+    tls, auth: the nodes require TLS or tokens. `environment` has an admin's variables.
     """
 
     def __init__(self, binary, nodes=3, tls=False, auth=False):
-        self._binary = os.path.abspath(binary)
-        self._folder = tempfile.TemporaryDirectory(prefix="holdfast-clients-",
-                                                   dir=os.environ.get("TEST_TMPDIR"))
-        self._ports = free_ports(nodes)
-        self._processes = [None] * nodes
-        self.endpoints = ",".join(f"127.0.0.1:{port}" for port in self._ports)
-        self.environment = {**os.environ, "HOLDFAST_ENDPOINT": self.endpoints}
+        super().__init__(binary, nodes, tls=tls, auth="required" if auth else None)
         self._auth = auth
-        self._flags = ["--auth", "required"] if auth else []
-        if tls:
-            certificates = os.path.join(self._folder.name, "tls")
-            self._holdfast(self.endpoints, "cert", "create", "--dir", certificates)
-            self._flags += ["--tls-dir", certificates]
-            self.environment["HOLDFAST_CA"] = os.path.join(certificates, "ca.pem")
+        self.environment = {**os.environ, **self[0].client_env, "HOLDFAST_ENDPOINT": self.endpoints}
 
-    def __enter__(self):
-        try:
-            for node in range(len(self._ports)):
-                self.start(node)
-            for node in range(len(self._ports)):
-                self.await_serving(node)
-            if self._auth:
-                data = os.path.join(self._folder.name, "1")
-                token = self.create_token("root", "admin", "--data-dir", data)
-                self.environment["HOLDFAST_TOKEN"] = token
-            self._holdfast(self.endpoints, "health", "--cluster", "--wait", f"{START_S}s")
-        except BaseException:
-            self.__exit__()
-            raise
+    def wait_ready(self, timeout_s=PATIENCE_S):
+        super().wait_ready(timeout_s)
+        if self._auth and not self[0].client_env.get("HOLDFAST_TOKEN"):
+            token = self.create_token("root", "admin", "--data-dir", self[0].data)
+            for variables in (self.environment, *(node.client_env for node in self)):
+                variables["HOLDFAST_TOKEN"] = token
+        self.ask("health", "--cluster", "--wait", f"{timeout_s}s")
         return self
-
-    def __exit__(self, *_):
-        for process in self._processes:
-            if process is not None:
-                process.kill()  # a stopped process, too
-                process.wait()
-        self._folder.cleanup()
 
     def start(self, node):
         """Starts a node that does not run, with the data that it had."""
-        members = ",".join(f"{i}=127.0.0.1:{port}" for i, port in enumerate(self._ports, 1))
-        folder = pathlib.Path(self._folder.name, str(node + 1))
-        command = [self._binary, "serve", "--data-dir", str(folder), "--node-id", str(node + 1),
-                   "--listen", f"127.0.0.1:{self._ports[node]}", "--listen-beanstalk", "none"]
-        if len(self._ports) > 1:
-            command += ["--initial-cluster", members]
-        with folder.with_suffix(".log").open("ab") as log:
-            self._processes[node] = subprocess.Popen(command + self._flags, stdout=log, stderr=log)
+        self[node].start()
 
     def kill(self, node):
-        self._processes[node].kill()
-        self._processes[node].wait()
+        self[node].kill()
 
     def stop(self, node):
         """As an operator does: the node drains first."""
-        self._processes[node].terminate()
-        self._processes[node].wait(START_S)
+        self[node].stop()
 
     def silence(self, node):
-        self._processes[node].send_signal(signal.SIGSTOP)
+        self[node].signal(signal.SIGSTOP)
 
     def wake(self, node):
-        self._processes[node].send_signal(signal.SIGCONT)
+        self[node].signal(signal.SIGCONT)
 
     def ask(self, *arguments):
         """Runs a command of `holdfast` and returns what it answers as JSON."""
-        answer = self._holdfast(self.endpoints, "--format", "json", *arguments)
-        return json.loads(answer) if answer.strip() else {}
+        answer = self[0].ask(*arguments, env=self.environment)
+        return {} if answer is None else answer
 
     def create_token(self, name, allow, *flags):
         command = ("token", "create", name, "--allow", allow, *flags)
-        return self._holdfast(self.endpoints, *command).strip()
-
-    def _holdfast(self, endpoint, *arguments):
-        answer = subprocess.run([self._binary, "--endpoint", endpoint, *arguments],
-                                stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
-                                timeout=2 * START_S, check=False, env=self.environment)
-        if answer.returncode:
-            raise RuntimeError(f"holdfast {' '.join(arguments)}: {answer.stdout}{answer.stderr}")
-        return answer.stdout
+        return self[0].cli(*command, env=self.environment).stdout.strip()
 
     def await_serving(self, node):
         """Waits until a node has caught up with the others."""
-        self._holdfast(f"127.0.0.1:{self._ports[node]}", "health", "--wait", f"{START_S}s")
+        self[node].wait_ready()

@@ -13,7 +13,10 @@ holdfast_python_test(
 holdfast_python_test(
     name = "beanstalkd_test",
     size = "medium",
-    srcs = ["conversation.py"],
+    srcs = [
+        "conversation.py",
+        "//tests/harness:python",
+    ],
     args = [
         package_name() + "/beanstalk",
         "beanstalkd",
@@ -25,7 +28,10 @@ holdfast_python_test(
 [holdfast_python_test(
     name = name,
     size = "medium",
-    srcs = ["conversation.py"],
+    srcs = [
+        "conversation.py",
+        "//tests/harness:python",
+    ],
     args = [
         package_name() + "/beanstalk",
         mode,
@@ -48,6 +54,7 @@ holdfast_python_test(
         "binlogs.py",
         "conversation.py",
         "run.py",
+        "//tests/harness:python",
     ],
     args = ["$(rootpath //server:holdfast)"],
     data = ["//server:holdfast"],
@@ -63,6 +70,7 @@ holdfast_python_test(
     srcs = [
         "conversation.py",
         "run.py",
+        "//tests/harness:python",
     ],
     args = [
         "$(rootpath //server:holdfast)",

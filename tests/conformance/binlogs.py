@@ -10,6 +10,7 @@ import tempfile
 import unittest
 
 from tests.conformance import run
+from tests.harness.wait import wait_until
 
 PATIENCE_S = 30
 BEANSTALKD = "/usr/bin/beanstalkd"
@@ -97,10 +98,11 @@ def write(directory, folder, steps, seed, file_bytes=20000):
             else:
                 client.ask(prng.choice([f"kick-job {prng.randrange(1, puts + 2)}", "kick 2"]))
         # So that nothing changes by itself while two servers are compared.
-        while soon:
-            stats = client.stats_job(soon[-1])
-            if stats is None or stats["state"] != "delayed" or int(stats["time-left"]) > 1:
-                soon.pop()
+        def is_settled(job):
+            stats = client.stats_job(job)
+            return stats is None or stats["state"] != "delayed" or int(stats["time-left"]) > 1
+
+        wait_until(lambda: all(map(is_settled, soon)))
         client.close()
     return puts
 

@@ -13,6 +13,7 @@ import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent.parent))
 from tests.conformance import run  # noqa: E402
+from tests.harness.process import Process  # noqa: E402
 
 HOLDFAST, LIBPOWERCUT, POWERCUT_RESTORE = (os.path.abspath(path) for path in sys.argv[1:4])
 del sys.argv[1:4]
@@ -78,28 +79,17 @@ class DropInTest(unittest.TestCase):
             client = self.client(address)
             script = (f'LISTEN_PID=$$ LISTEN_FDS=1 exec "{HOLDFAST}" beanstalkd '
                       f'3<&{listener.fileno()}')
-            process = subprocess.Popen(["/bin/bash", "-c", script],
-                                       pass_fds=(listener.fileno(),))
-        try:
-            self.assertEqual(client.ask("list-tube-used"), "USING default")
-        finally:
-            process.kill()
-            process.wait()
+            self.enterContext(Process(["/bin/bash", "-c", script], pass_fds=[listener.fileno()]))
+        self.assertEqual(client.ask("list-tube-used"), "USING default")
 
     def test_it_listens_on_a_unix_socket(self):
         path = os.path.join(self.folder, "socket")
-        process = subprocess.Popen([HOLDFAST, "beanstalkd", "-l", "unix:" + path])
-        try:
-            while not os.path.exists(path):
-                self.assertRaises(subprocess.TimeoutExpired, process.wait, 0.02)
-            connection = socket.socket(socket.AF_UNIX)
-            connection.connect(path)
-            client = Client(connection)
-            self.addCleanup(client.close)
-            self.assertEqual(client.ask("put 0 0 60 1\r\nx"), "INSERTED 1")
-        finally:
-            process.kill()
-            process.wait()
+        process = self.enterContext(Process([HOLDFAST, "beanstalkd", "-l", "unix:" + path]))
+        connection = socket.socket(socket.AF_UNIX)
+        process.wait_until(lambda: connection.connect_ex(path) == 0)
+        client = Client(connection)
+        self.addCleanup(client.close)
+        self.assertEqual(client.ask("put 0 0 60 1\r\nx"), "INSERTED 1")
 
     def test_with_a_directory_everything_answered_outlives_a_kill(self):
         with self.server("-f0", "-b", "{folder}") as server:

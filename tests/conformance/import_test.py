@@ -16,6 +16,10 @@ from datetime import datetime
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent.parent))
 from tests.conformance import binlogs, run  # noqa: E402
+from tests.harness.node import Node  # noqa: E402
+from tests.harness.ports import reserve_address  # noqa: E402
+from tests.harness.process import Process  # noqa: E402
+from tests.harness.wait import wait_until  # noqa: E402
 
 HOLDFAST = os.path.abspath(sys.argv.pop(1))
 LEASE_MAX_S = 30 * 86400
@@ -25,18 +29,15 @@ class ImportTest(binlogs.TestCase):
 
     def setUp(self):
         super().setUp()
-        self.endpoint = None
+        self.endpoint = reserve_address()  # where nobody listens
 
     def server(self, *flags):
-        server = run.holdfast(HOLDFAST, ["--shards=4", *flags], self.folder)
-        server.__enter__()
-        self.addCleanup(server.__exit__)
-        ports = json.loads(pathlib.Path(self.folder, "data", "ports.json").read_text())
-        self.endpoint = ports["grpc"]
-        return server
+        node = Node(HOLDFAST, *flags, folder=self.folder, shards=4,
+                    max_body_bytes=run.BODY_BYTES_MAX)
+        self.endpoint = self.enterContext(node).address
 
     def holdfast(self, *words, code=0):
-        ended = subprocess.run([HOLDFAST, *words, "--endpoint", self.endpoint or "127.0.0.1:1"],
+        ended = subprocess.run([HOLDFAST, *words, "--endpoint", self.endpoint],
                                capture_output=True, text=True, timeout=120, check=False)
         self.assertEqual(ended.returncode, code, ended.stdout + ended.stderr)
         return ended
@@ -133,12 +134,10 @@ class ImportTest(binlogs.TestCase):
         self.server()
         kills = 0
         for share in (0.1, 0.4, 0.7):
-            process = subprocess.Popen(
-                [HOLDFAST, "import-binlog", self.directory, "--endpoint", self.endpoint],
-                stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-            while self.count() < share * jobs and process.poll() is None:
-                pass
-            process.kill()
+            command = [HOLDFAST, "import-binlog", self.directory, "--endpoint", self.endpoint]
+            with Process(command) as process:
+                wait_until(lambda goal=share * jobs: self.count() >= goal or not process.running(),
+                           pause_s=0)
             kills += process.wait() == -signal.SIGKILL
         self.assertGreater(kills, 0, "it was always done before it was killed")
         said = self.imported()

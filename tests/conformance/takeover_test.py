@@ -14,6 +14,7 @@ import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent.parent))
 from tests.conformance import binlogs, run  # noqa: E402
+from tests.harness.process import Process  # noqa: E402
 
 HOLDFAST = os.path.abspath(sys.argv.pop(1))
 # What a job has in both. A delayed job's time-left passes; `file` is beanstalkd's own; its `buries`
@@ -109,15 +110,11 @@ class TakeoverTest(binlogs.TestCase):
     def start_and_kill(self, after_s):
         """Kills a start after a time, or when it has moved the binlogs; returns how long it ran."""
         begin = time.monotonic()
-        process = subprocess.Popen(
-            [HOLDFAST, "beanstalkd", "-b", self.directory, "-l", "127.0.0.1", "-p",
-             str(run.free_port())], stderr=subprocess.DEVNULL)
-        deadline = begin + (60 if after_s is None else after_s)
         done = pathlib.Path(self.directory, "imported-binlogs")
-        while time.monotonic() < deadline and process.poll() is None:
-            if after_s is None and done.exists():
-                break
-        process.kill()
+        with Process([HOLDFAST, "beanstalkd", "-b", self.directory, "-l", "127.0.0.1",
+                      "-p", 0]) as process:
+            process.wait_until(done.exists if after_s is None else
+                               lambda: time.monotonic() >= begin + after_s, pause_s=0.002)
         self.assertEqual(process.wait(), -signal.SIGKILL)
         return time.monotonic() - begin
 

@@ -6,6 +6,7 @@ _SOURCES = glob(
 ) + [
     "//proto/google/rpc:sources",
     "//proto/holdfast/v1:sources",
+    "//tests/harness:python",
 ]
 
 # Nodes and the client made of proto/, for other tests.
@@ -16,6 +17,7 @@ filegroup(
         "stubs.py",
         "//proto/google/rpc:sources",
         "//proto/holdfast/v1:sources",
+        "//tests/harness:python",
     ],
     visibility = ["//tests:__subpackages__"],
 )

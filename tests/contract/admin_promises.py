@@ -1,20 +1,10 @@
 """admin.proto: nodes and the members of their cluster."""
 
-import contextlib
 import re
-import socket
-from collections.abc import Iterator
 
 from tests.contract.contract import Contract, promise
 from tests.contract.nodes import Nodes
-
-
-@contextlib.contextmanager
-def closed_port() -> Iterator[str]:
-    """The address of a port of this process where nobody listens."""
-    with socket.socket() as closed:
-        closed.bind(("127.0.0.1", 0))
-        yield f"127.0.0.1:{closed.getsockname()[1]}"
+from tests.harness.ports import reserve_address
 
 
 class Admin(Contract):
@@ -71,9 +61,8 @@ class Cluster(Contract):
     @promise("AddMemberRequest.node_id", "[1, 2^63). Required.")
     @promise("AddMember", "INVALID_ARGUMENT: a field is out of its range.")
     def test_a_node_id_is_below_2_to_63(self) -> None:
-        with closed_port() as address:
-            for node_id in (0, 2**63):
-                self.assert_invalid("node_id", "AddMember", node_id=node_id, address=address)
+        for node_id in (0, 2**63):
+            self.assert_invalid("node_id", "AddMember", node_id=node_id, address=reserve_address())
         self.assert_invalid("address", "AddMember", node_id=9, address="")
 
     @promise("RemoveMember", "safe to repeat. A node that is not a member counts as removed.")
@@ -93,7 +82,8 @@ class Cluster(Contract):
     @promise("AddMember", "Adds a node.")
     @promise("Member.disk_id", "0: it was added and has not joined yet.")
     def test_changes_of_members(self) -> None:
-        with Nodes(self.binary, 1) as nodes, closed_port() as address:
+        address = reserve_address()  # where nobody listens
+        with Nodes(self.binary, 1) as nodes:
             cluster = type("One", (Contract,), {"nodes": nodes, "runTest": None})()
             self.assertEqual(cluster.refusal("RemoveMember", node_id=1).code, "FAILED_PRECONDITION")
             for _ in range(2):  # it may be repeated

@@ -2,8 +2,6 @@
 
 import dataclasses
 import itertools
-import threading
-import time
 import unittest
 from collections.abc import Callable
 from typing import Any, TypeVar
@@ -12,6 +10,7 @@ import grpc
 
 from tests.contract.nodes import Nodes
 from tests.contract.stubs import v1
+from tests.harness.wait import wait_until
 
 WAIT_S = 60
 CALL_S = 60
@@ -182,8 +181,4 @@ class Contract(unittest.TestCase):
 
     def eventually(self, condition: Callable[[], Any], within_s: float = WAIT_S) -> Any:
         """Waits until the condition is true, and returns what it was."""
-        deadline = time.monotonic() + within_s
-        while not (result := condition()):
-            self.assertLess(time.monotonic(), deadline, "it did not come true")
-            threading.Event().wait(0.02)
-        return result
+        return wait_until(condition, timeout_s=within_s)

@@ -1,6 +1,7 @@
 """The methods of the service Holdfast that are about jobs, and their messages."""
 
 import concurrent.futures
+import signal
 from typing import Any
 
 import grpc
@@ -114,7 +115,7 @@ class Reserve(Contract):
             waiting = nodes.method("Reserve").future(request, timeout=WAIT_S)
             # Calls of one connection are taken in order.
             nodes.method("ListQueues")(v1.ListQueuesRequest(), timeout=WAIT_S)
-            nodes.nodes[0].ask_to_stop()
+            nodes.nodes[0].signal(signal.SIGTERM)
             error = waiting.exception()
         self.assertIsInstance(error, grpc.RpcError)
         self.assert_refused(Refusal.of_call(error), "UNAVAILABLE", "NODE_UNAVAILABLE")

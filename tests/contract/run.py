@@ -107,7 +107,7 @@ def main() -> int:
         failed = check_all(tests, run=True)
         ended = [node for node in nodes.nodes if not node.running()]
         for node in ended:
-            print(f"a node has ended:\n{node.log()}")
+            print(f"a node has ended:\n{node.log_tail()}")
     return int(failed > 0 or bool(ended))
 
 

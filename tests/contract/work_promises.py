@@ -1,5 +1,6 @@
 """work.proto: the Work stream."""
 
+import signal
 from collections.abc import Callable
 from typing import Any
 
@@ -302,6 +303,6 @@ class Ending(Worker):
     def test_a_drain_is_announced(self) -> None:
         with Nodes(self.binary, 1) as nodes, self.work(nodes) as stream:
             stream.until(lambda: stream.answers)
-            nodes.nodes[0].ask_to_stop()
+            nodes.nodes[0].signal(signal.SIGTERM)
             stream.until(lambda: any(answer.HasField("drain") for answer in stream.answers))
             self.assert_ends(stream, "UNAVAILABLE", "NODE_UNAVAILABLE")

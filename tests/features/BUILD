@@ -6,7 +6,7 @@ load("//tools/build:python.bzl", "holdfast_python_test")
     srcs = [
         "feature_node.py",
         "job_times.py",
-        "//tests/http:http_node.py",
+        "//tests/http:node",
     ],
     args = ["$(rootpath //server:holdfast)"],
     data = ["//server:holdfast"],

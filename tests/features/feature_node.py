@@ -2,24 +2,20 @@
 
 import json
 import shlex
-import subprocess
 from typing import Any
 
 from tests.features.job_times import LEASE_S, tick_time
-from tests.http.http_node import HOLDFAST, JSON, PATIENCE_S, Node, wait_for
+from tests.harness.wait import PATIENCE_S, wait_until
+from tests.http.http_node import JSON, Node
 
 
 class FeatureNode(Node):
     def text(self, command: str, code: int = 0) -> str:
         """Returns the command's output, or its errors if `code` is not 0."""
-        run = subprocess.run(
-            [HOLDFAST, "--endpoint", self.ports()["grpc"], f"--timeout={PATIENCE_S}s",
-             *shlex.split(command)],
-            capture_output=True, text=True, timeout=2 * PATIENCE_S, check=False)
-        self._test.assertEqual(run.returncode, code, f"{command}: {run.stderr}")
+        run = self.cli(f"--timeout={PATIENCE_S}s", *shlex.split(command), codes=[code])
         return run.stderr if code else run.stdout
 
-    def cli(self, command: str) -> Any:
+    def answer(self, command: str) -> Any:
         return json.loads(self.text(f"--format json {command}") or "null")
 
     def schedules(self, method: str, status: int = 200, **fields: Any) -> Any:
@@ -29,7 +25,7 @@ class FeatureNode(Node):
 
     def await_count(self, queue: str, counter: str, least: int) -> None:
         """Waits for a counter of the schedule that is named after its queue."""
-        wait_for(lambda: self.cli(f"schedule get {queue} --queue {queue}")[counter] >= least)
+        wait_until(lambda: self.answer(f"schedule get {queue} --queue {queue}")[counter] >= least)
 
     def reserve(self, queue: str, wait_s: int = 0, jobs: int = 1) -> Any:
         return self.call("Reserve", queues=[queue], wait=f"{wait_s}s", max_jobs=jobs,
@@ -41,7 +37,3 @@ class FeatureNode(Node):
         while jobs := self.reserve(queue, jobs=1000):
             ticks += map(tick_time, jobs)
         return ticks
-
-    def kill(self) -> None:
-        self.process.kill()
-        self.process.wait()

@@ -10,7 +10,8 @@ from unittest import mock
 
 from tests.features.feature_node import FeatureNode
 from tests.features.job_times import seconds, tick_time
-from tests.http.http_node import JSON, PATIENCE_S
+from tests.harness.wait import PATIENCE_S
+from tests.http.http_node import JSON
 
 DAY_S = 86_400
 
@@ -19,7 +20,7 @@ class SchedulesTest(unittest.TestCase):
     def setUp(self) -> None:
         # The node must not need the machine's zone files.
         self.node = FeatureNode(self, ["env", "TZDIR=/nonexistent"])
-        self.node.await_ready()
+        self.node.wait_ready()
 
     def test_life_of_a_schedule(self) -> None:
         node = self.node
@@ -28,14 +29,14 @@ class SchedulesTest(unittest.TestCase):
                       "--after 2024-03-30 --count 2"),
             "Sat 2024-03-30 02:30:00 CET\nSun 2024-03-31 03:00:00 CEST\n")
         put = "schedule set leap --queue q --cron '0 3 29 feb *' --time-zone asia/tokyo"
-        first = node.cli(f"{put} old")
+        first = node.answer(f"{put} old")
         self.assertTrue(first["created"])
         self.assertEqual(first["timing"]["time_zone"], "Asia/Tokyo")
         self.assertIn("-02-28T18:00:00", first["next_time"])
-        self.assertEqual(node.cli(f"{put} old"), {**first, "created": False})
+        self.assertEqual(node.answer(f"{put} old"), {**first, "created": False})
 
-        node.cli("schedule pause leap")
-        self.assertTrue(node.cli(f"{put} --priority 7 --attribute a=b 'new\x1b'")["paused"])
+        node.answer("schedule pause leap")
+        self.assertTrue(node.answer(f"{put} --priority 7 --attribute a=b 'new\x1b'")["paused"])
         self.assertIn("new\\x1b", node.text("schedule get leap"))
         runs = [node.schedules("RunSchedule", queue="q", name="leap", request_id="r")["job_id"]
                 for _ in range(2)]
@@ -43,15 +44,15 @@ class SchedulesTest(unittest.TestCase):
         self.assertEqual(runs, [job["id"]] * 2)
         self.assertEqual((base64.b64decode(job["body"]), job["priority"]), (b"new\x1b", 7))
         self.assertLess({("a", "b"), ("holdfast.schedule", "leap")}, job["attributes"].items())
-        self.assertEqual(node.cli("schedule resume leap")["next_time"], first["next_time"])
+        self.assertEqual(node.answer("schedule resume leap")["next_time"], first["next_time"])
 
         self.assertIn("empty", node.text("schedule delete ''", 2))
-        node.cli("schedule set leap --queue other --every 366d")
+        node.answer("schedule set leap --queue other --every 366d")
         self.assertIn("2 queues", node.text("schedule delete leap", 2))
-        node.cli("schedule delete leap --queue q")
+        node.answer("schedule delete leap --queue q")
         self.assertIn("SCHEDULE_NOT_FOUND", node.text("schedule pause leap --queue q", 1))
         node.call("DeleteQueue", name="other")
-        self.assertEqual(node.cli("schedule list"), [])
+        self.assertEqual(node.answer("schedule list"), [])
 
     def test_pages_cover_all_shards_in_order(self) -> None:
         keys = [(queue, name) for queue in "abcde" for name in "xy"]
@@ -64,17 +65,17 @@ class SchedulesTest(unittest.TestCase):
             if not (token := page.get("next_page_token")):
                 break
         self.assertEqual(listed, keys)
-        self.assertEqual(len(self.node.cli("schedule list --queue c")), 2)
+        self.assertEqual(len(self.node.answer("schedule list --queue c")), 2)
 
     def test_token_sees_only_its_queues(self) -> None:
         node = self.node
         for queue in ("a", "b", "mine", "z"):
-            node.cli(f"schedule set n --queue {queue} --cron @yearly")
+            node.answer(f"schedule set n --queue {queue} --cron @yearly")
         admin = node.text("token create root --allow admin").strip()
         with mock.patch.dict(os.environ, HOLDFAST_TOKEN=admin):
             token = node.text("token create reader --allow inspect:mine").strip()
         with mock.patch.dict(os.environ, HOLDFAST_TOKEN=token):
-            self.assertEqual(node.cli("schedule get n")["queue"], "mine")
+            self.assertEqual(node.answer("schedule get n")["queue"], "mine")
             self.assertIn("NOT_PERMITTED", node.text("schedule pause n", 1))
         page = node.request("POST", "/v1/Schedules/ListSchedules", b'{"page_size": 1}',
                             {**JSON, "Authorization": f"Bearer {token}"})[1]
@@ -102,15 +103,15 @@ class SchedulesTest(unittest.TestCase):
                             timing={"cron": "* 2 25-31 3 */7", "time_zone": "Europe/Berlin"})
         self.node.schedules("ListSchedules", 400, page_token="nonsense")
         self.assertIn("--cron", self.node.text("schedule set n --queue q", 2))
-        self.assertEqual(self.node.cli("schedule list"), [])
+        self.assertEqual(self.node.answer("schedule list"), [])
 
     def test_ticks_continue_after_an_overlap_and_a_full_queue(self) -> None:
         node = self.node
-        node.cli("queue set full --max-jobs 1")
-        node.cli("schedule set full --queue full --every 1s")
-        node.cli("schedule set slow --queue slow --every 1s --no-overlap")
+        node.answer("queue set full --max-jobs 1")
+        node.answer("schedule set full --queue full --every 1s")
+        node.answer("schedule set slow --queue slow --every 1s --no-overlap")
         jobs = {queue: node.reserve(queue, PATIENCE_S)[0] for queue in ("full", "slow")}
-        self.assertEqual(node.cli("schedule run slow"),
+        self.assertEqual(node.answer("schedule run slow"),
                          {"job_id": int(jobs["slow"]["id"]), "skipped": True})
         self.assertIn("QUEUE_FULL_JOBS", node.text("schedule run full", 1))
         self.assertNotIn("RetryInfo",
@@ -132,7 +133,7 @@ class ClockTest(unittest.TestCase):
         with mock.patch.dict(os.environ, LD_PRELOAD=library, FAKETIME=f"{offset_s:+}",
                              FAKETIME_DONT_FAKE_MONOTONIC="1"):
             node = FeatureNode(self)
-        node.await_ready()
+        node.wait_ready()
         return node
 
     def test_outage_of_1000_ticks(self) -> None:
@@ -142,12 +143,13 @@ class ClockTest(unittest.TestCase):
         every = next(n for n in range(DAY_S, 2 * DAY_S) if n / 4 < now % n < n / 2)
         node = self.start_with_clock(-1000 * every)
         for missed in kept:
-            node.cli(f"schedule set {missed} --queue {missed} --every {every}s --missed {missed}")
+            node.answer(f"schedule set {missed} --queue {missed} --every {every}s "
+                        f"--missed {missed}")
         node.kill()
         # As after a reboot, only the wall clock can tell how long the node was down.
-        (node.log.parent / "data/clock.json").unlink(missing_ok=True)
+        (node.data / "clock.json").unlink(missing_ok=True)
         node.start()
-        node.await_ready()
+        node.wait_ready()
         ticks = [(now // every + n) * every for n in range(-999, 1)]
         for missed, runs in kept.items():
             node.await_count(missed, "run_count", runs)
@@ -158,8 +160,8 @@ class ClockTest(unittest.TestCase):
         node = self.start_with_clock(DAY_S)
         node.stop()
         node.start()
-        node.await_ready()
-        saved = node.cli("schedule set q --queue q --cron '* * * * * *'")
+        node.wait_ready()
+        saved = node.answer("schedule set q --queue q --cron '* * * * * *'")
         (job,) = node.reserve("q", PATIENCE_S)
         self.assertEqual(tick_time(job), seconds(saved["next_time"]))
         self.assertAlmostEqual(tick_time(job), time.time(), delta=PATIENCE_S)

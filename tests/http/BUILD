@@ -1,11 +1,18 @@
 load("//tools/build:python.bzl", "holdfast_python_test")
 
-exports_files(["http_node.py"])
+filegroup(
+    name = "node",
+    srcs = [
+        "http_node.py",
+        "//tests/harness:python",
+    ],
+    visibility = ["//tests:__subpackages__"],
+)
 
 [holdfast_python_test(
     name = name,
     size = "medium",
-    srcs = ["http_node.py"],
+    srcs = [":node"],
     args = ["$(rootpath //server:holdfast)"],
     data = ["//server:holdfast"] + data,
     main = name + ".py",

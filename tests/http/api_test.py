@@ -10,7 +10,8 @@ from typing import Any
 
 import jsonschema
 
-from tests.http.http_node import JSON, PATIENCE_S, Node, read_response
+from tests.harness.wait import PATIENCE_S
+from tests.http.http_node import JSON, Node, read_response
 
 OPENAPI = json.loads(pathlib.Path("docs/openapi.json").read_text(encoding="utf-8"))
 # The published schemas leave room for later fields. This version must send no others.
@@ -27,7 +28,7 @@ def validate(path: str, status: int, body: Any) -> None:
 
 class ApiTest(unittest.TestCase):
     def setUp(self) -> None:
-        self.node = Node(self).await_ready()
+        self.node = Node(self).wait_ready()
 
     def test_every_method_is_served_as_described(self) -> None:
         self.node.call("Enqueue", queue="q", jobs=[{}])

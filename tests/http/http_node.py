@@ -4,29 +4,18 @@ import contextlib
 import http.client
 import json
 import os
-import pathlib
 import socket
-import subprocess
 import sys
-import tempfile
-import time
 import unittest
-from collections.abc import Callable, Sequence
-from typing import Any
+from collections.abc import Sequence
+from typing import Any, Self
+
+from tests.harness import node as harness
+from tests.harness.ports import ANY_PORT, split_address
+from tests.harness.wait import PATIENCE_S
 
 HOLDFAST = os.path.abspath(sys.argv.pop(1))
-PATIENCE_S = 90
 JSON = {"Content-Type": "application/json"}
-
-
-def wait_for(condition: Callable[[], Any]) -> Any:
-    """Polls until the condition returns something true, and returns that."""
-    deadline = time.monotonic() + PATIENCE_S
-    while not (result := condition()):
-        if time.monotonic() > deadline:
-            raise AssertionError(f"still false after {PATIENCE_S} s")
-        time.sleep(0.05)
-    return result
 
 
 def read_response(connection: socket.socket) -> tuple[int, bytes]:
@@ -35,47 +24,19 @@ def read_response(connection: socket.socket) -> tuple[int, bytes]:
         return response.status, response.read()
 
 
-class Node:
-    """A node that runs until the end of the test.
+class Node(harness.Node):
+    """A node with an HTTP port and two shards, which runs until the end of the test."""
 
-    `settings` are the flags of `holdfast serve`; None leaves one out. `wrapper` is a command that
-    executes the node.
-    """
-
-    def __init__(self, test: unittest.TestCase, wrapper: Sequence[str] = (),
+    def __init__(self, test: unittest.TestCase, prefix: Sequence[str] = (),
                  **settings: Any) -> None:
         self._test = test
-        folder = pathlib.Path(test.enterContext(tempfile.TemporaryDirectory()))
-        self.log = folder / "log"
-        self._ports = folder / "data" / "ports.json"
-        settings = {"data_dir": folder / "data", "shards": 2, "listen": "127.0.0.1:0",
-                    "listen_http": "127.0.0.1:0", "listen_beanstalk": "none", **settings}
-        self._command = [*wrapper, HOLDFAST, "serve"] + [
-            f"--{name.replace('_', '-')}={value}"
-            for name, value in settings.items() if value is not None]
-        self.start()
-
-    def start(self) -> None:
-        self._ports.unlink(missing_ok=True)
-        with self.log.open("ab") as log:
-            self.process = subprocess.Popen(self._command, stderr=log)
-        self._test.addCleanup(self.process.wait)
-        self._test.addCleanup(self.process.kill)
-
-    def stop(self) -> None:
-        self.process.terminate()
-        self._test.assertEqual(self.process.wait(PATIENCE_S), 0, self.log.read_text())
-
-    def ports(self) -> dict[str, str]:
-        def read() -> str:
-            self._test.assertIsNone(self.process.poll(), self.log.read_text())
-            return self._ports.read_text() if self._ports.exists() else ""
-        return dict(json.loads(wait_for(read)))
+        super().__init__(HOLDFAST, prefix=prefix,
+                         **{"shards": 2, "listen_http": ANY_PORT, **settings})
+        test.addCleanup(self.close)
 
     def send(self, data: bytes, protocol: str = "http") -> socket.socket:
         """Opens a connection and sends the bytes."""
-        host, port = self.ports()[protocol].split(":")
-        connection = socket.create_connection((host, int(port)), PATIENCE_S)
+        connection = socket.create_connection(split_address(self.ports()[protocol]), PATIENCE_S)
         self._test.addCleanup(connection.close)
         connection.sendall(data)
         return connection
@@ -103,8 +64,8 @@ class Node:
         self._test.assertEqual(status, 200, text)
         return json.loads(text)
 
-    def await_ready(self) -> "Node":
-        wait_for(lambda: self.request("GET", "/readyz")[0] == 200)
+    def wait_ready(self, timeout_s: float = PATIENCE_S) -> Self:
+        self.wait_until(lambda: self.request("GET", "/readyz")[0] == 200, timeout_s=timeout_s)
         return self
 
     def metrics(self) -> dict[str, float]:
@@ -115,7 +76,7 @@ class Node:
         return values
 
     def await_metric(self, series: str, value: float) -> None:
-        wait_for(lambda: self.metrics().get(series) == value)
+        self.wait_until(lambda: self.metrics().get(series) == value)
 
     def events(self, event: str) -> list[dict[str, Any]]:
         """Requires --log-format json, and fails on any line that is not JSON."""

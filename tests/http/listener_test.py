@@ -6,7 +6,8 @@ import socket
 import sys
 import unittest
 
-from tests.http.http_node import PATIENCE_S, Node, read_response, wait_for
+from tests.harness.wait import wait_until
+from tests.http.http_node import Node, read_response
 
 HEALTH = b"GET /healthz HTTP/1.1\r\nHost: localhost\r\n"
 POST = (b"POST /v1/Holdfast/ListQueues HTTP/1.1\r\nHost: localhost\r\n"
@@ -24,7 +25,7 @@ os.execv(sys.argv[1], sys.argv[1:])
 
 class ListenerTest(unittest.TestCase):
     def test_pipelined_requests_are_answered_in_order(self) -> None:
-        connection = Node(self).await_ready().send(
+        connection = Node(self).wait_ready().send(
             CHUNKED + b"1\r\n{\r\n1\r\n}\r\n0\r\n\r\n"
             + b"\r\nHEAD /metrics HTTP/1.1\r\nHost: a\r\n\r\n"
             + b"GET /nothing HTTP/1.1\r\nHost: a\r\n\r\n" + HEALTH + b"Connection: close\r\n\r\n")
@@ -34,7 +35,7 @@ class ListenerTest(unittest.TestCase):
         self.assertNotIn("# HELP", text)
 
     def test_client_that_expects_continue_gets_it(self) -> None:
-        connection = Node(self).await_ready().send(
+        connection = Node(self).wait_ready().send(
             POST + b"Expect: 100-continue\r\nContent-Length: 2\r\n\r\n")
         self.assertEqual(connection.recv(100), b"HTTP/1.1 100 Continue\r\n\r\n")
         connection.sendall(b"{}")
@@ -63,7 +64,7 @@ class ListenerTest(unittest.TestCase):
         node.stop()
 
     def test_slow_clients_are_dropped_but_a_reserve_may_wait(self) -> None:
-        node = Node(self).await_ready()
+        node = Node(self).wait_ready()
         node.call("Enqueue", queue="q", jobs=[{"buried": True}])
         worker = node.begin_reserve("q")
         silent = node.send(b"")
@@ -83,7 +84,7 @@ class ListenerTest(unittest.TestCase):
         self.assertEqual(status, 503)
         self.assertIn("--max-connections", text)
         only.close()
-        wait_for(lambda: node.request("GET", "/v1/Admin/GetNodeInfo")[0] == 200)
+        wait_until(lambda: node.request("GET", "/v1/Admin/GetNodeInfo")[0] == 200)
 
     def test_taken_default_port_is_replaced(self) -> None:
         free = Node(self, OWN_NETWORK, listen_http=None)
@@ -95,7 +96,7 @@ class ListenerTest(unittest.TestCase):
     def test_taken_explicit_port_is_an_error(self) -> None:
         taken = self.enterContext(socket.create_server(("127.0.0.1", 0)))
         node = Node(self, listen_http=f"127.0.0.1:{taken.getsockname()[1]}")
-        self.assertEqual(node.process.wait(PATIENCE_S), 1)
+        self.assertEqual(node.wait(), 1)
         self.assertIn("--listen-http takes another address", node.log.read_text())
 
     def test_port_can_be_turned_off(self) -> None:

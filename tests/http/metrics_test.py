@@ -7,7 +7,8 @@ import subprocess
 import tempfile
 import unittest
 
-from tests.http.http_node import Node, wait_for
+from tests.harness.wait import wait_until
+from tests.http.http_node import Node
 
 MANUAL = pathlib.Path("docs/monitoring.md").read_text(encoding="utf-8")
 ALERTS = pathlib.Path("deploy/monitoring/alerts.yml").read_text(encoding="utf-8")
@@ -23,7 +24,7 @@ class MetricsTest(unittest.TestCase):
         self.assertEqual(run.returncode, 0, run.stdout + run.stderr)
 
     def test_page_is_well_formed_and_has_what_the_other_files_name(self) -> None:
-        node = Node(self).await_ready()
+        node = Node(self).wait_ready()
         node.await_metric('holdfast_member_up{member="1"}', 1)
         node.call("Enqueue", queue="a+$(b);/", jobs=[{}])
         node.call("Reserve", queues=["a+$(b);/"])
@@ -44,7 +45,7 @@ class MetricsTest(unittest.TestCase):
         self.assertEqual(set(METRIC.findall(ALERTS + DASHBOARD)) - exported, set())
 
     def test_values_follow_the_jobs_of_all_protocols(self) -> None:
-        node = Node(self, listen_beanstalk="127.0.0.1:0").await_ready()
+        node = Node(self, listen_beanstalk="127.0.0.1:0").wait_ready()
         node.call("UpdateQueue", queue={"name": "q", "max_jobs": 4}, update_mask="maxJobs")
         before = node.metrics()
         self.assertEqual(before["holdfast_commit_duration_seconds_count"], 0, "counted unscraped")
@@ -76,7 +77,7 @@ class MetricsTest(unittest.TestCase):
         self.assertGreaterEqual(values[syncs], before[syncs] + 6)
 
     def test_queues_beyond_the_limit_are_summed(self) -> None:
-        node = Node(self, max_metrics_queues=1, shards=1, sync="interval:1000").await_ready()
+        node = Node(self, max_metrics_queues=1, shards=1, sync="interval:1000").wait_ready()
         for i in range(300):  # More than one slice of the survey.
             node.call("Enqueue", queue=f"q{i}", jobs=[{}] * (9 if i == 99 else 1))
         self.assertEqual({name: jobs for name, jobs in node.metrics().items() if '"ready"' in name},
@@ -84,21 +85,21 @@ class MetricsTest(unittest.TestCase):
                           'holdfast_queue_jobs{queue="*",state="ready"}': 299})
 
     def test_age_survives_a_restart_and_more_urgent_jobs(self) -> None:
-        node = Node(self).await_ready()
+        node = Node(self).wait_ready()
         node.call("Enqueue", queue="q", jobs=[{"priority": 9}])
-        wait_for(lambda: node.metrics()[AGE] > 1)
+        wait_until(lambda: node.metrics()[AGE] > 1)
         node.call("Enqueue", queue="q", jobs=[{"priority": 1}] * 20)
         self.assertGreater(node.metrics()[AGE], 1)
         node.call("Reserve", queues=["q"], max_jobs=20, lease="900s")
         node.stop()
         self.assertNotIn('event="rocksdb"', node.log.read_text(), "a normal flush warns")
         node.start()
-        self.assertGreater(node.await_ready().metrics()[AGE], 1)
+        self.assertGreater(node.wait_ready().metrics()[AGE], 1)
         # A job that comes back starts a new wait.
         job = node.call("Reserve", queues=["q"])["jobs"][0]
         node.call("Release", leases=[job["lease"]], mode="RELEASE_MODE_RETURN")
         self.assertEqual(node.metrics()[AGE], 0)
-        wait_for(lambda: node.metrics()[AGE] > 0)
+        wait_until(lambda: node.metrics()[AGE] > 0)
 
     def test_each_alert_fires_and_has_its_paragraph(self) -> None:
         tests = pathlib.Path("deploy/monitoring/alerts_test.yml")

@@ -2,11 +2,14 @@
 
 import contextlib
 import os
+import signal
 import socket
 
 from hyperframe import frame as frames
 
 from tests.contract.stubs import v1
+from tests.harness.ports import split_address
+from tests.harness.wait import wait_until
 from tests.http2 import wire as h2
 from tests.http2.wire import API, CHECK, MIB, WATCH, WireTest, framed, prefix
 
@@ -55,7 +58,7 @@ class LimitsTest(WireTest):
             self.assertFalse(any(wire.replies[stream].ended for stream in held))
         self.assertEqual(self.wire.call(API + "Enqueue", framed(self.job())).status, h2.OK)
         large = framed(self.job(bytes(15 * MIB)))
-        self.eventually(lambda: self.wire.call(API + "Enqueue", large).status == h2.OK)
+        wait_until(lambda: self.wire.call(API + "Enqueue", large).status == h2.OK)
 
     def test_pings_are_answered_until_they_flood(self) -> None:
         for _ in range(50):
@@ -92,7 +95,7 @@ class LimitsTest(WireTest):
         self.assertEqual(self.wire.goaways[0].error_code, h2.PROTOCOL_ERROR)
 
     def test_another_protocol_is_closed(self) -> None:
-        with socket.create_connection(("127.0.0.1", self.node.port), h2.PATIENCE_S) as other:
+        with socket.create_connection(split_address(self.node.address), h2.PATIENCE_S) as other:
             other.sendall(b"GET / HTTP/1.1\r\nHost: localhost\r\n\r\n")
             with other.makefile("rb") as answer:
                 self.assertIn(b"bad client magic", answer.read())
@@ -104,7 +107,7 @@ class StopTest(WireTest):
         reserve = self.wire.replies[self.wire.open(API + "Reserve", framed(self.reserve()))]
         self.wire.until(lambda: b"\x08\x01" in watch.messages)
         self.wire.sync()
-        self.node.ask_to_stop()
+        self.node.signal(signal.SIGTERM)
         self.wire.until(lambda: self.wire.closed)
         self.assertEqual((watch.messages[-1], watch.status), (b"\x08\x02", h2.UNAVAILABLE))
         self.assertEqual(reserve.reason, "NODE_UNAVAILABLE")

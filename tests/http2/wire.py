@@ -5,7 +5,6 @@ import collections
 import dataclasses
 import socket
 import sys
-import time
 import unittest
 import urllib.parse
 from collections.abc import Callable
@@ -14,8 +13,9 @@ from typing import Any
 import hpack
 from hyperframe import frame as frames
 
-from tests.contract.nodes import Node, Nodes
+from tests.contract.nodes import Node
 from tests.contract.stubs import v1
+from tests.harness.ports import split_address
 
 PATIENCE_S = 90
 API = "/holdfast.v1.Holdfast/"
@@ -185,8 +185,7 @@ class WireTest(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls) -> None:
-        nodes = Nodes(sys.argv[1], 1, "--shards=2", "--listen-http=none", "--max-body-bytes=16MiB")
-        cls.node = cls.enterClassContext(nodes).nodes[0]
+        cls.node = cls.enterClassContext(Node(sys.argv[1], shards=2, max_body_bytes="16MiB"))
 
     def setUp(self) -> None:
         self.api = self.node.stubs[0]
@@ -194,7 +193,7 @@ class WireTest(unittest.TestCase):
         self.wire = self.connect()
 
     def connect(self, window: int = 64 * MIB) -> Wire:
-        wire = Wire(self.node.port, window)
+        wire = Wire(split_address(self.node.address)[1], window)
         self.addCleanup(wire.socket.close)
         return wire
 
@@ -206,12 +205,6 @@ class WireTest(unittest.TestCase):
 
     def take(self) -> Any:
         return self.api.Reserve(self.reserve(), timeout=PATIENCE_S).jobs[0]
-
-    def eventually(self, condition: Callable[[], Any]) -> None:
-        deadline = time.monotonic() + PATIENCE_S
-        while not condition():
-            self.assertLess(time.monotonic(), deadline)
-            time.sleep(0.1)
 
 
 def main() -> None:

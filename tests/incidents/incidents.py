@@ -4,23 +4,17 @@ import dataclasses
 import os
 import pathlib
 import shutil
-import socket
 import subprocess
 import tempfile
 import time
 import unittest
-import unittest.mock
 from typing import Any
 
+from tests.harness.cluster import member_settings
 from tests.http.http_node import Node
 
 QUEUE = "mail"
 MIB = 1 << 20
-
-
-def free_address() -> str:
-    with socket.create_server(("127.0.0.1", 0)) as probe:
-        return f"127.0.0.1:{probe.getsockname()[1]}"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -42,7 +36,7 @@ class Incident:
         self.test = test
         self.produced = 5  # jobs per step
         self.worked = 10
-        self.nodes = [node.await_ready() for node in self.start_nodes()]
+        self.nodes = [node.wait_ready() for node in self.start_nodes()]
         self.step()  # Prometheus must not mistake the setup for a trend.
 
     def start_nodes(self) -> list[Node]:
@@ -99,8 +93,7 @@ class FillingDisk(Incident):
         self._disk = pathlib.Path(self.test.enterContext(tempfile.TemporaryDirectory()))
         subprocess.run(["mount", "-t", "tmpfs", "-o", "size=500m", "tmpfs", self._disk], check=True)
         self.test.addCleanup(subprocess.run, ["umount", str(self._disk)], check=True)
-        with unittest.mock.patch.object(tempfile, "tempdir", str(self._disk)):
-            return [self.node()]
+        return [self.node(folder=self._disk / "node")]
 
     def begin(self) -> None:
         self._began = time.monotonic()
@@ -122,13 +115,12 @@ class SlowNode(Incident):
     signals = Signals("Sync latency, p99", "> 1", ("HoldfastSlowDisk",), ("slow_sync",))
 
     def start_nodes(self) -> list[Node]:
-        members = ",".join(f"{i}={free_address()}" for i in (1, 2, 3))
-        return [self.node(node_id=i, initial_cluster=members, listen=None) for i in (1, 2, 3)]
+        return [self.node(**settings) for settings in member_settings(3)]
 
     def begin(self) -> None:
         tracer = self.test.enterContext(subprocess.Popen(
             ["strace", "-qq", "-f", "-o", os.devnull, "--trace=fdatasync",
-             "--inject=fdatasync:delay_enter=1500ms", f"--attach={self.nodes[2].process.pid}"]))
+             "--inject=fdatasync:delay_enter=1500ms", f"--attach={self.nodes[2].pid}"]))
         self.test.addCleanup(tracer.kill)
 
 

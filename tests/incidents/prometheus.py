@@ -4,14 +4,14 @@ import contextlib
 import http.client
 import json
 import pathlib
-import subprocess
 import tempfile
 import unittest
 import urllib.parse
 from typing import Any
 
-from tests.http.http_node import PATIENCE_S, wait_for
-from tests.incidents.incidents import free_address
+from tests.harness.ports import reserve_address
+from tests.harness.process import Process
+from tests.harness.wait import PATIENCE_S
 
 MONITORING = pathlib.Path("deploy/monitoring").resolve()
 INTERVAL = "15s"  # as in docs/monitoring.md
@@ -28,13 +28,12 @@ class Prometheus:
             "rule_files": [str(MONITORING / "alerts.yml")],
             "scrape_configs": [{"job_name": job, "static_configs": [{"targets": addresses}]}
                                for job, addresses in targets.items()]}))
-        self._address = free_address()
+        self._address = reserve_address()
         self._panels = json.loads((MONITORING / "dashboard.json").read_text())["panels"]
-        process = test.enterContext(subprocess.Popen(
+        process = test.enterContext(Process(
             ["prometheus", f"--config.file={folder}/config", f"--storage.tsdb.path={folder}/data",
              f"--web.listen-address={self._address}", "--log.level=error"]))
-        test.addCleanup(process.kill)
-        wait_for(lambda: self._targets_up() == sum(map(len, targets.values())))
+        process.wait_until(lambda: self._targets_up() == sum(map(len, targets.values())))
 
     def _get(self, path: str, **query: str) -> Any:
         connection = http.client.HTTPConnection(self._address, timeout=PATIENCE_S)

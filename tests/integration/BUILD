@@ -501,7 +501,7 @@ cc_test(
 holdfast_python_test(
     name = "disk_copy_test",
     size = "large",
-    srcs = ["node_test_case.py"],
+    srcs = ["//tests/harness:python"],
     args = ["$(rootpath //server:holdfast)"],
     data = ["//server:holdfast"],
     main = "disk_copy_test.py",
@@ -511,7 +511,7 @@ holdfast_python_test(
 holdfast_python_test(
     name = "client_buffers_test",
     size = "large",
-    srcs = ["node_test_case.py"],
+    srcs = ["//tests/harness:python"],
     args = ["$(rootpath //server:holdfast)"],
     data = ["//server:holdfast"],
     main = "client_buffers_test.py",
@@ -521,7 +521,7 @@ holdfast_python_test(
 holdfast_python_test(
     name = "many_shards_test",
     size = "large",
-    srcs = ["node_test_case.py"],
+    srcs = ["//tests/harness:python"],
     args = ["$(rootpath //server:holdfast)"],
     data = ["//server:holdfast"],
     main = "many_shards_test.py",
@@ -532,6 +532,7 @@ holdfast_python_test(
 holdfast_python_test(
     name = "clients_page_test",
     size = "large",
+    srcs = ["//tests/harness:python"],
     args = ["$(rootpath //server:holdfast)"],
     data = [
         "//docs:clients.md",
@@ -546,7 +547,7 @@ holdfast_python_test(
 holdfast_python_test(
     name = "failure_records_test",
     size = "large",
-    srcs = ["node_test_case.py"],
+    srcs = ["//tests/harness:python"],
     args = ["$(rootpath //server:holdfast)"],
     data = ["//server:holdfast"],
     main = "failure_records_test.py",
@@ -556,7 +557,7 @@ holdfast_python_test(
 holdfast_python_test(
     name = "time_of_day_test",
     size = "large",
-    srcs = ["node_test_case.py"],
+    srcs = ["//tests/harness:python"],
     args = ["$(rootpath //server:holdfast)"],
     data = ["//server:holdfast"],
     main = "time_of_day_test.py",

@@ -3,25 +3,17 @@
     client_buffers_test.py HOLDFAST
 """
 
-import pathlib
 import socket
 import struct
-import subprocess
-import threading
-import time
+import sys
 import unittest
-from collections.abc import Callable
 from typing import BinaryIO
 
-from tests.integration.node_test_case import (
-    HOLDFAST,
-    PATIENCE_S,
-    NodeTestCase,
-    await_serving,
-    free_address,
-    run,
-)
+from tests.harness.node import Node
+from tests.harness.ports import ANY_PORT, split_address
+from tests.harness.wait import PATIENCE_S
 
+HOLDFAST = sys.argv.pop(1)
 MIB = 1 << 20
 BODY = 16 * MIB
 PUT = b"put 0 0 60 %d\r\n" % BODY
@@ -84,29 +76,15 @@ def ask(stream: BinaryIO, request: bytes) -> bytes:
     return stream.readline()
 
 
-class ClientBuffers(NodeTestCase):
+class ClientBuffers(unittest.TestCase):
     def serve(self, *flags: str) -> None:
-        self.grpc, self.beanstalk = free_address(), free_address()
-        self.log = pathlib.Path(self.folder, "log")
-        with self.log.open("wb") as log:
-            self.node = subprocess.Popen(
-                [HOLDFAST, "serve", "--data-dir", f"{self.folder}/data", "--listen", self.grpc,
-                 "--listen-beanstalk", self.beanstalk, "--max-body-bytes", str(BODY),
-                 "--max-in-flight-bytes", str(2 * BODY), *flags], stderr=log)
-        self.addCleanup(self.node.wait)
-        self.addCleanup(self.node.kill)
-        await_serving(self.grpc)
+        self.node = self.enterContext(Node(HOLDFAST, *flags, listen_beanstalk=ANY_PORT,
+                                           max_body_bytes=BODY, max_in_flight_bytes=2 * BODY))
+        self.beanstalk = self.node.ports()["beanstalk"]
 
     def connect(self, address: str) -> BinaryIO:
-        host, port = address.split(":")
-        with socket.create_connection((host, int(port)), PATIENCE_S) as connection:
+        with socket.create_connection(split_address(address), PATIENCE_S) as connection:
             return connection.makefile("rwb")
-
-    def await_that(self, what: str, holds: Callable[[], bool]) -> None:
-        deadline = time.monotonic() + PATIENCE_S
-        while not holds():
-            self.assertLess(time.monotonic(), deadline, what)
-            threading.Event().wait(0.1)
 
     def test_a_body_without_room_is_refused_and_its_connection_goes_on(self) -> None:
         self.serve()
@@ -126,8 +104,7 @@ class ClientBuffers(NodeTestCase):
         ask(clients[0], PUT + bytes(BODY) + b"\r\n")
         for client in clients:
             self.assertRegex(ask(client, b"peek-ready\r\n"), b"FOUND")
-        self.await_that("no client was disconnected",
-                        lambda: "does not read its replies" in self.log.read_text())
+        self.node.wait_until(lambda: "does not read its replies" in self.node.log.read_text())
         self.assertEqual({len(client.read(BODY)) == BODY for client in clients}, {True, False})
 
     def test_the_builtin_grpc_server_ends_calls_beyond_its_quota(self) -> None:
@@ -140,7 +117,7 @@ class ClientBuffers(NodeTestCase):
 
     def check_grpc_quota(self) -> None:
         """Each message has a legal size and stays incomplete, so only the quota can end a call."""
-        calls = [EndlessCall(self.connect(self.grpc)) for _ in range(40)]
+        calls = [EndlessCall(self.connect(self.node.address)) for _ in range(40)]
         piece = bytes(16384)
         sent = 0
         with self.assertRaises(ConnectionError):
@@ -150,7 +127,7 @@ class ClientBuffers(NodeTestCase):
                     sent += len(piece)
         self.assertGreater(sent, 64 * MIB, "the largest body must fit")
         calls.clear()
-        run("enqueue", "mail", "x", "--endpoint", self.grpc)
+        self.node.cli("enqueue", "mail", "x")
 
 
 if __name__ == "__main__":

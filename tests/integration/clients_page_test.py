@@ -6,26 +6,25 @@
 import concurrent.futures
 import os
 import pathlib
-import random
 import re
 import signal
-import socket
 import subprocess
 import sys
 import tempfile
 import threading
-import time
 import types
 import unittest
 import uuid
 
 import grpc
 
+from tests.harness.cluster import Cluster
+from tests.harness.wait import PATIENCE_S, wait_until
+
 HOLDFAST = os.path.abspath(sys.argv.pop(1))
 PAGE = pathlib.Path("docs/clients.md").read_text(encoding="utf-8")
 TEMPORARY = tempfile.TemporaryDirectory(prefix="holdfast-clients-")
 FOLDER = pathlib.Path(TEMPORARY.name)
-PATIENCE_S = 60
 
 
 def fenced(language):
@@ -43,79 +42,30 @@ def generate_stubs():
 
 
 generate_stubs()
-from holdfast.v1 import enqueue_pb2, holdfast_pb2, holdfast_pb2_grpc, job_pb2  # noqa: E402
-from holdfast.v1 import settle_pb2, work_pb2  # noqa: E402
+from holdfast.v1 import enqueue_pb2, holdfast_pb2, holdfast_pb2_grpc, job_pb2, settle_pb2, work_pb2  # noqa: E402  # noqa: E402
 
 SERVICE_CONFIG, = fenced("json")
 page = types.SimpleNamespace()
 exec("\n".join(fenced("python")), page.__dict__)  # as one program, in the page's order
 
 
-def free_port():
-    """Below the ports that the system gives to connections."""
-    while True:
-        port = random.randrange(12000, 32000)
-        with socket.socket() as probe:
-            try:
-                probe.bind(("127.0.0.1", port))
-                return port
-            except OSError:
-                continue
+def stub_of(node):
+    """A plain client of one node."""
+    channel = grpc.insecure_channel(node.address, options=[
+        ("grpc.use_local_subchannel_pool", 1), ("grpc.enable_http_proxy", 0)])
+    return holdfast_pb2_grpc.HoldfastStub(channel)
 
 
-class Cluster:
-    """Three nodes, numbered from 0."""
-
-    def __init__(self):
-        self.folder = pathlib.Path(tempfile.mkdtemp(dir=FOLDER))
-        self.addresses = [f"127.0.0.1:{free_port()}" for _ in range(3)]
-        self.processes = [self.launch(i) for i in range(3)]
-        for i in range(3):
-            self.await_serving(i)
-
-    def launch(self, i):
-        members = ",".join(f"{k + 1}={address}" for k, address in enumerate(self.addresses))
-        with open(self.folder / f"{i}.log", "ab") as log:
-            return subprocess.Popen(
-                [HOLDFAST, "serve", "--data-dir", self.folder / str(i), "--node-id", str(i + 1),
-                 "--listen", self.addresses[i], "--initial-cluster", members,
-                 "--listen-beanstalk", "none", "--shards", "4", "--max-body-bytes", str(8 << 20)],
-                stdout=log, stderr=log)
-
-    def await_serving(self, i):
-        stub = self.stub(i)
-        deadline = time.monotonic() + PATIENCE_S
-        while True:
-            try:
-                return stub.ListQueues(holdfast_pb2.ListQueuesRequest(), timeout=5)
-            except grpc.RpcError:
-                if time.monotonic() > deadline:
-                    raise
-                threading.Event().wait(0.05)
-
-    def restart(self, i):
-        self.processes[i].wait(PATIENCE_S)
-        self.processes[i] = self.launch(i)
-        self.await_serving(i)
-
-    def stub(self, i):
-        """A plain client of one node."""
-        channel = grpc.insecure_channel(self.addresses[i], options=[
-            ("grpc.use_local_subchannel_pool", 1), ("grpc.enable_http_proxy", 0)])
-        return holdfast_pb2_grpc.HoldfastStub(channel)
-
-    def stop(self):
-        for process in self.processes:
-            process.kill()
-            process.wait()
+def start_again(node):
+    node.wait()
+    node.start().wait_ready()
 
 
 class ClientsPage(unittest.TestCase):
     def setUp(self):
-        self.cluster = Cluster()
-        self.addCleanup(self.cluster.stop)
-        nodes = ",".join(self.cluster.addresses)
-        self.stub = holdfast_pb2_grpc.HoldfastStub(page.open_channel(nodes, SERVICE_CONFIG))
+        self.cluster = self.enterContext(Cluster(HOLDFAST, shards=4, max_body_bytes=8 << 20))
+        channel = page.open_channel(self.cluster.endpoints, SERVICE_CONFIG)
+        self.stub = holdfast_pb2_grpc.HoldfastStub(channel)
 
     def enqueue(self, queue, body):
         request = enqueue_pb2.EnqueueRequest(queue=queue, jobs=[job_pb2.JobSpec(body=body)],
@@ -125,29 +75,32 @@ class ClientsPage(unittest.TestCase):
     def test_nodes_that_die_or_stop_are_no_error_to_anybody(self):
         large = bytes(400 << 10)  # more than gRPC repeats by default
         done = threading.Event()
+        enqueued = {f"queue-{i}": 0 for i in range(8)}
 
         def produce(queue):
-            jobs = 0
             while not done.is_set():
                 self.enqueue(queue, large if queue == "queue-0" else b"small")
-                jobs += 1
-            return jobs
+                enqueued[queue] += 1
+
+        def await_calls():
+            before = dict(enqueued)
+            wait_until(lambda: any(producer.done() for producer in producers)
+                       or all(enqueued[queue] > before[queue] + 5 for queue in before))
 
         with concurrent.futures.ThreadPoolExecutor(8) as pool:
-            queues = [f"queue-{i}" for i in range(8)]
-            producers = [pool.submit(produce, queue) for queue in queues]
+            producers = [pool.submit(produce, queue) for queue in enqueued]
             try:
                 for i, how in enumerate([signal.SIGKILL, signal.SIGTERM, signal.SIGKILL]):
-                    threading.Event().wait(0.5)  # calls are under way
-                    self.cluster.processes[i].send_signal(how)
-                    self.cluster.restart(i)
+                    await_calls()
+                    self.cluster[i].signal(how)
+                    start_again(self.cluster[i])
             finally:
                 done.set()
-            enqueued = [producer.result() for producer in producers]
-        self.assertGreater(min(enqueued), 0)
+            for producer in producers:
+                producer.result()
         counts = [self.stub.GetQueue(holdfast_pb2.GetQueueRequest(name=queue), timeout=15).counts
-                  for queue in queues]
-        self.assertEqual([count.ready for count in counts], enqueued)  # each once
+                  for queue in enqueued]
+        self.assertEqual([count.ready for count in counts], [*enqueued.values()])  # each once
 
     def test_a_producer_and_a_worker(self):
         job_id = page.enqueue(self.stub, "mail", b"hello")
@@ -169,7 +122,7 @@ class ClientsPage(unittest.TestCase):
         self.enqueue("large", body)
         request = holdfast_pb2.ReserveRequest(queues=["large"], request_id=str(uuid.uuid4()))
         with self.assertRaises(grpc.RpcError) as caught:
-            self.cluster.stub(0).Reserve(request, timeout=15)
+            stub_of(self.cluster[0]).Reserve(request, timeout=15)
         self.assertEqual(caught.exception.code(), grpc.StatusCode.RESOURCE_EXHAUSTED)
         self.assertFalse(page.nothing_was_done(caught.exception))
         self.enqueue("large", body)
@@ -180,14 +133,14 @@ class ClientsPage(unittest.TestCase):
         request = holdfast_pb2.ReserveRequest(queues=["none"])
         request.wait.seconds = 50
         for node, how, promised in ((0, signal.SIGTERM, True), (1, signal.SIGKILL, False)):
-            call = self.cluster.stub(node).Reserve.future(request, timeout=PATIENCE_S)
+            call = stub_of(self.cluster[node]).Reserve.future(request, timeout=PATIENCE_S)
             with self.assertRaises(grpc.FutureTimeoutError):
                 call.result(timeout=0.5)  # it waits at the node
-            self.cluster.processes[node].send_signal(how)
+            self.cluster[node].signal(how)
             error = call.exception()
             self.assertEqual(error.code(), grpc.StatusCode.UNAVAILABLE, error)
             self.assertEqual(page.nothing_was_done(error), promised, error)
-            self.cluster.restart(node)
+            start_again(self.cluster[node])
 
     def test_a_worker_moves_when_its_node_stops(self):
         self.enqueue("work", b"job")
@@ -199,9 +152,9 @@ class ClientsPage(unittest.TestCase):
             yield work_pb2.WorkRequest(subscribe=subscribe)
             old_ends.wait(PATIENCE_S)
 
-        old = self.cluster.stub(0).Work(say_to_old(), timeout=PATIENCE_S)
+        old = stub_of(self.cluster[0]).Work(say_to_old(), timeout=PATIENCE_S)
         job = next(job for response in old for job in response.jobs)
-        self.cluster.processes[0].send_signal(signal.SIGTERM)
+        self.cluster[0].signal(signal.SIGTERM)
         next(response for response in old if response.HasField("drain"))
         leases = [job.lease]
 
@@ -211,7 +164,7 @@ class ClientsPage(unittest.TestCase):
                 work_pb2.Settlement(sequence=2,
                                     delete_jobs=settle_pb2.DeleteRequest(leases=leases))])
 
-        new = self.cluster.stub(1).Work(say_to_new(), timeout=PATIENCE_S)
+        new = stub_of(self.cluster[1]).Work(say_to_new(), timeout=PATIENCE_S)
         old_ends.set()
         results = {result.sequence: result for response in new for result in response.results}
         for sequence in (1, 2):

@@ -1,35 +1,23 @@
 """Why a job failed, from the command line to the disk and back: failure_records_test.py HOLDFAST"""
 
 import json
-import subprocess
-import threading
-import time
+import sys
 import unittest
 from typing import Any
 
-from tests.integration.node_test_case import (
-    HOLDFAST,
-    PATIENCE_S,
-    NodeTestCase,
-    await_serving,
-    free_address,
-    run,
-)
+from tests.harness.node import Node
+from tests.harness.ports import reserve_address
+
+HOLDFAST = sys.argv.pop(1)
 
 
-class FailureRecords(NodeTestCase):
+class FailureRecords(unittest.TestCase):
     def setUp(self) -> None:
-        super().setUp()
-        self.address = free_address()
-        self.serve("--shards", "1")
+        self.node = self.enterContext(Node(HOLDFAST, shards=1))
         self.job = self.cli("enqueue", "q", "body").strip()
 
-    def serve(self, *flags: str) -> None:
-        self.node = self.start(1, f"{self.folder}/1", self.address, *flags)
-        await_serving(self.address)
-
     def cli(self, *arguments: str) -> str:
-        return run("--endpoint", self.address, *arguments)
+        return self.node.cli(*arguments).stdout
 
     def lease(self) -> str:
         return json.loads(self.cli("--format", "json", "reserve", "q"))[0]["lease"]
@@ -38,33 +26,26 @@ class FailureRecords(NodeTestCase):
         for message in messages:
             self.cli("release", self.lease(), "--fail", "--delay", "0s", "--error", message)
 
-    def records(self, address: str = "") -> list[dict[str, Any]]:
+    def records(self, node: Node | None = None) -> list[dict[str, Any]]:
         """As the node's own replica has them; none if it does not have the job."""
-        job = run("--endpoint", address or self.address, "--format", "json", "peek", "--stale",
-                  "--id", self.job, codes=range(7))
-        return json.loads(job or "{}").get("failure_records", [])
+        job = (node or self.node).ask("peek", "--stale", "--id", self.job, codes=range(7))
+        return (job or {}).get("failure_records", [])
 
     def test_records_survive_a_flush_a_crash_and_a_state_transfer(self) -> None:
         self.fail_with("a", "b", "c", "d", "e")
         # The last flush cuts the log, so a new member needs the state.
-        self.node.terminate()
-        self.assertEqual(self.node.wait(), 0)
-        self.serve()
+        self.node.restart().wait_ready()
         self.fail_with("f", "g")
         records = self.records()
         self.assertEqual([(one["number"], one["message"]) for one in records],
                          [(1, "a"), (4, "d"), (5, "e"), (6, "f"), (7, "g")])
         self.node.kill()
-        self.node.wait()
-        self.serve()
+        self.node.start().wait_ready()
         self.assertEqual(self.records(), records)
-        other = free_address()
-        self.cli("cluster", "add", "2", other)
-        self.start(2, f"{self.folder}/2", other, "--join", self.address)
-        deadline = time.monotonic() + PATIENCE_S
-        while (copied := self.records(other)) != records:
-            self.assertLess(time.monotonic(), deadline, copied)
-            threading.Event().wait(0.2)
+        address = reserve_address()
+        self.cli("cluster", "add", "2", address)
+        other = self.enterContext(Node(HOLDFAST, node_id=2, listen=address, join=self.node.address))
+        other.wait_until(lambda: self.records(other) == records)
 
     def test_text_cannot_pass_for_our_output(self) -> None:
         self.cli("bury", self.lease(), "--error-type", "Bad", "--error", "x\nid: \x1b[0m\udcff",
@@ -79,10 +60,8 @@ class FailureRecords(NodeTestCase):
     def test_work_records_how_its_command_ended(self) -> None:
         script = "seq 30000 >&2; echo no such user >&2; exit 3"
         for flags in (["--record-stderr"], []):
-            done = subprocess.run(
-                [HOLDFAST, "--endpoint", self.address, "work", "q", "--max-jobs", "1", "--quiet",
-                 *flags, "--", "sh", "-c", script],
-                capture_output=True, text=True, check=True, timeout=PATIENCE_S)
+            done = self.node.cli("work", "q", "--max-jobs", 1, "--quiet", *flags,
+                                 "--", "sh", "-c", script)
             self.assertEqual(len(done.stderr.splitlines()), 30001)
         copied, plain = self.records()
         self.assertEqual((copied["type"], copied["message"]), ("exit code 3", "no such user"))

@@ -10,6 +10,7 @@ filegroup(
 [holdfast_python_test(
     name = suite + "_" + server + "_test",
     size = "medium",
+    srcs = ["//tests/harness:python"],
     args = [suite] + command,
     data = data + [
         "beaneater_uses.rb",

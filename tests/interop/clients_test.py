@@ -9,17 +9,17 @@ What fails must be exactly what fails against beanstalkd itself: KNOWN_FAILURES.
 import json
 import os
 import pathlib
-import socket
 import subprocess
 import sys
 import tempfile
-import time
+
+from tests.harness.ports import accepts
+from tests.harness.process import Process
 
 # Where it really is: Bazel's links give each file two paths, and fivebeans compares them.
 NODE = (pathlib.Path(__file__).parent / "node" / "uses.js").resolve().parent
 MODULES = NODE / "node_modules"
-ADDRESS = ("127.0.0.1", 11300)
-PATIENCE_S = 30
+PORT = 11300
 SUITE_S = 240
 
 # By suite, with the reason.
@@ -75,20 +75,6 @@ SUITES = {
 }
 
 
-def await_server(process):
-    deadline = time.monotonic() + PATIENCE_S
-    while time.monotonic() < deadline and process.poll() is None:
-        try:
-            socket.create_connection(ADDRESS, timeout=1).close()
-            return
-        except OSError:
-            try:
-                process.wait(timeout=0.02)
-            except subprocess.TimeoutExpired:
-                pass
-    raise RuntimeError(f"no server: {process.args}")
-
-
 def main(suite, *server):
     if suite != "ruby_uses" and not MODULES.exists():
         raise RuntimeError(f"{MODULES} is missing: run tools/setup")
@@ -96,13 +82,9 @@ def main(suite, *server):
     with tempfile.TemporaryDirectory(dir="/tmp") as folder:
         # Of the clients too: none writes into the home of who runs this.
         os.environ["HOME"] = folder
-        process = subprocess.Popen([*server, "-l", ADDRESS[0], "-p", str(ADDRESS[1])])
-        try:
-            await_server(process)
+        with Process([*server, "-l", "127.0.0.1", "-p", PORT]) as process:
+            process.wait_until(lambda: accepts(f"127.0.0.1:{PORT}"))
             passed, failed = SUITES[suite]()
-        finally:
-            process.kill()
-            process.wait()
     known = KNOWN_FAILURES.get(suite, set())
     print(f"{suite}: {len(passed)} passed, {len(failed)} failed, {len(known)} of them known")
     for title in sorted(known - failed):

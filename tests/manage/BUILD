@@ -5,7 +5,7 @@ load("//tools/build:python.bzl", "holdfast_python_test")
     size = "medium",
     srcs = [
         "managed_node.py",
-        "//tests/http:http_node.py",
+        "//tests/http:node",
     ],
     args = ["$(rootpath //server:holdfast)"],
     data = ["//server:holdfast"],

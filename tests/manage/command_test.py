@@ -6,7 +6,8 @@ import subprocess
 import tempfile
 import unittest
 
-from tests.http.http_node import HOLDFAST, wait_for
+from tests.harness.wait import wait_until
+from tests.http.http_node import HOLDFAST
 from tests.manage.managed_node import ManagedNode, ids_of, start_node
 
 
@@ -31,7 +32,7 @@ class CommandTest(unittest.TestCase):
             node.run(f"jobs delete {flags}", 2)
         # An unset shell variable must not widen the selection.
         for flag in "--match", "--id", "--bound", "--state":
-            result = subprocess.run(node.command("jobs", "delete", "--queue", "q", flag, ""),
+            result = subprocess.run(node.client_line("jobs", "delete", "--queue", "q", flag, ""),
                                     stdin=subprocess.DEVNULL, capture_output=True, check=False)
             self.assertNotEqual(result.returncode, 0, flag)
         self.assertEqual(ids_of(node.jobs("q")), kept)
@@ -68,7 +69,7 @@ class CommandTest(unittest.TestCase):
         subprocess.run([HOLDFAST, "cert", "create", "--dir", folder], check=True)
         node = ManagedNode(self, tls_dir=folder, auth="required")
         node.run(f"--ca {folder}/ca.pem --tls health --wait 80s")
-        token = node.run(f"token create root --data-dir {node.log.parent}/data",
+        token = node.run(f"token create root --data-dir {node.data}",
                          HOLDFAST_CA=f"{folder}/ca.pem").strip()
         for encoding in "utf-8-sig", "utf-16":
             (folder / "ca").write_text((folder / "ca.pem").read_text(), encoding, newline="\r\n")
@@ -89,7 +90,7 @@ class CommandTest(unittest.TestCase):
             node.add_failed(queue, 2, f"{queue} error")
             node.run(f"reserve {queue} secret --worker {queue}-worker", 3)
             tasks[queue] = node.start_task("RETRY", queue, filter={"min_failures": 9})
-        wait_for(lambda: "secret" in node.run("problems"))
+        wait_until(lambda: "secret" in node.run("problems"))
         root = node.run("token create root").strip()
         reader = node.run("token create reader --allow inspect:own", HOLDFAST_TOKEN=root)
         manager = node.run("token create ops --allow inspect:own,manage:own", HOLDFAST_TOKEN=root)

@@ -6,7 +6,7 @@ import unittest
 import uuid
 from typing import Any
 
-from tests.http.http_node import wait_for
+from tests.harness.wait import wait_until
 from tests.manage.managed_node import BURIED, encode, ids_of, start_cluster, start_node
 
 
@@ -43,7 +43,7 @@ class InspectTest(unittest.TestCase):
         node.call("Release", leases=[node.call("Reserve", queues=["r"])["jobs"][0]["lease"]],
                   mode="RELEASE_MODE_FAIL", delay="900s", failure={"message": "busy"})
         expected = {"order # took # s": 12, "é" * 100: 2, "busy": 1}
-        wait_for(lambda: len(node.manage("GroupFailures")["groups"]) == 3)
+        wait_until(lambda: len(node.manage("GroupFailures")["groups"]) == 3)
         groups = node.manage("GroupFailures")["groups"]
         self.assertEqual([(group["pattern"], int(group["jobs"])) for group in groups],
                          list(expected.items()))
@@ -68,7 +68,7 @@ class InspectTest(unittest.TestCase):
         for number in range(5):
             node.call("Enqueue", queue=f"late{number}", jobs=[{}])
         node.call("PauseQueue", queue="paused", allow_missing=True)
-        wait_for(lambda: int(node.manage("GetOverview")["total_problems"]) >= 11)
+        wait_until(lambda: int(node.manage("GetOverview")["total_problems"]) >= 11)
         first = node.manage("GetOverview", max_problems=3 + sum(
             not problem["queue"] for problem in node.manage("GetOverview")["problems"]))
         self.assertEqual([problem["kind"] for problem in first["problems"] if problem["queue"]],
@@ -87,7 +87,7 @@ class InspectTest(unittest.TestCase):
         node.call("PauseQueue", queue="paused", allow_missing=True, reason="migration")
         node.run("queue set urgent --alert-age 1ms")
         node.call("Enqueue", queue="urgent", jobs=[{}])
-        wait_for(lambda: len(queue_problems()) == 4)
+        wait_until(lambda: len(queue_problems()) == 4)
         overview = node.manage("GetOverview", with_history=True)
         self.assertEqual(queue_problems(),
                          [("urgent", "queue_no_workers"), ("urgent", "queue_late"),
@@ -116,10 +116,10 @@ class InspectTest(unittest.TestCase):
 
         def workers(field: str) -> list[Any]:
             return [worker[field] for worker in node.manage("ListWorkers", queue="q")["workers"]]
-        wait_for(lambda: workers("held_jobs") == [1])
+        wait_until(lambda: workers("held_jobs") == [1])
         self.assertEqual(workers("address"), [f"127.0.0.1:{connection.getsockname()[1]}"])
         connection.sendall(b"quit\r\n")
-        wait_for(lambda: workers("state") == ["WORKER_STATE_STOPPED"])
+        wait_until(lambda: workers("state") == ["WORKER_STATE_STOPPED"])
 
     def test_any_node_knows_the_workers_of_the_others(self) -> None:
         first, second, third = start_cluster(self)
@@ -127,23 +127,23 @@ class InspectTest(unittest.TestCase):
         for _ in range(2):
             second.call("Reserve", queues=["a"], lease="900s", worker={"name": "é" * 200})
         # The command ends with the worker.
-        worker = self.enterContext(subprocess.Popen(third.command(
+        worker = self.enterContext(subprocess.Popen(third.client_line(
             "work", "b", "--", "sh", "-c", "exec tail --pid $PPID -f /dev/null")))
         self.addCleanup(worker.kill)
 
         def workers() -> list[Any]:
             return sorted((row["node_id"], row["state"], row.get("held_jobs"))
                           for row in first.run_json("workers"))
-        wait_for(lambda: workers() == [(2, "active", None), (3, "active", 1)])
-        wait_for(lambda: f"held by: {'é' * 127} at node 2" in first.run(f"peek --id {polled}"))
-        wait_for(lambda: f":{worker.pid} at node 3" in first.run(f"peek --id {pushed}"))
+        wait_until(lambda: workers() == [(2, "active", None), (3, "active", 1)])
+        wait_until(lambda: f"held by: {'é' * 127} at node 2" in first.run(f"peek --id {polled}"))
+        wait_until(lambda: f":{worker.pid} at node 3" in first.run(f"peek --id {pushed}"))
         worker.kill()
-        wait_for(lambda: (3, "lost", 1) in workers())
+        wait_until(lambda: (3, "lost", 1) in workers())
 
-        second.process.kill()
-        third.process.kill()
-        wait_for(lambda: first.manage("ListWorkers")["unreachable_node_ids"] == ["2", "3"])
-        wait_for(lambda: {"no_leader", "member_lost"} <= {
+        second.kill()
+        third.kill()
+        wait_until(lambda: first.manage("ListWorkers")["unreachable_node_ids"] == ["2", "3"])
+        wait_until(lambda: {"no_leader", "member_lost"} <= {
             problem["kind"] for problem in first.manage("GetOverview")["problems"]})
 
 

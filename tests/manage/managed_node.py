@@ -1,15 +1,15 @@
 """A node with shortcuts for the Manage service, the command line and failed jobs."""
 
 import base64
-import contextlib
 import json
-import socket
 import subprocess
 import unittest
 from collections.abc import Iterable
 from typing import Any
 
-from tests.http.http_node import HOLDFAST, JSON, PATIENCE_S, Node, wait_for
+from tests.harness.cluster import member_settings
+from tests.harness.wait import PATIENCE_S, wait_until
+from tests.http.http_node import HOLDFAST, JSON, Node
 
 BURIED = "JOB_STATE_BURIED"
 READY = "JOB_STATE_READY"
@@ -32,12 +32,12 @@ class ManagedNode(Node):
     def manage(self, method: str, **fields: Any) -> Any:
         return self.post(f"Manage/{method}", 200, **fields)
 
-    def command(self, *arguments: str) -> list[str]:
+    def client_line(self, *arguments: str) -> list[str]:
         return [HOLDFAST, "--endpoint", self.ports()["grpc"], *arguments]
 
     def run(self, line: str, code: int = 0, stdin: int = subprocess.DEVNULL, **env: str) -> str:
         """Runs a client command. Returns its output, or its errors if it is expected to fail."""
-        result = subprocess.run(self.command(*line.split()), stdin=stdin, env=env, text=True,
+        result = subprocess.run(self.client_line(*line.split()), stdin=stdin, env=env, text=True,
                                 capture_output=True, timeout=PATIENCE_S, check=False)
         self._test.assertEqual(result.returncode, code, f"{line}: {result.stdout}{result.stderr}")
         return result.stderr if code else result.stdout
@@ -74,23 +74,15 @@ class ManagedNode(Node):
 
     def await_task(self, task: str) -> int:
         """Returns how many jobs it changed."""
-        wait_for(lambda: "end_time" in self.task(task))
+        wait_until(lambda: "end_time" in self.task(task))
         self._test.assertEqual(self.task(task)["state"], "TASK_STATE_DONE")
         return int(self.task(task)["changed_jobs"])
 
 
 def start_node(test: unittest.TestCase, **settings: Any) -> ManagedNode:
-    node = ManagedNode(test, **settings)
-    node.await_ready()
-    return node
+    return ManagedNode(test, **settings).wait_ready()
 
 
 def start_cluster(test: unittest.TestCase) -> list[ManagedNode]:
-    with contextlib.ExitStack() as stack:
-        probes = [stack.enter_context(socket.create_server(("127.0.0.1", 0))) for _ in range(3)]
-        members = ",".join(f"{i}=127.0.0.1:{probe.getsockname()[1]}"
-                           for i, probe in enumerate(probes, 1))
-    nodes = [ManagedNode(test, node_id=i, initial_cluster=members, listen=None) for i in (1, 2, 3)]
-    for node in nodes:
-        node.await_ready()
-    return nodes
+    nodes = [ManagedNode(test, **settings) for settings in member_settings(3)]
+    return [node.wait_ready() for node in nodes]

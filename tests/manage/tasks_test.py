@@ -4,7 +4,7 @@ import time
 import unittest
 from typing import Any
 
-from tests.http.http_node import wait_for
+from tests.harness.wait import wait_until
 from tests.manage.managed_node import BURIED, READY, encode, ids_of, start_cluster, start_node
 
 DELAYED = "JOB_STATE_DELAYED"
@@ -54,7 +54,7 @@ class TasksTest(unittest.TestCase):
         ids = node.add_failed("q", 10, "broken", priority=7, attributes={"k": "v"}, ttl="900s")
         node.run("queue set target --max-jobs 4")
         task = node.start_task("MOVE", "q", target_queue="target")
-        wait_for(lambda: "max_jobs" in node.task(task)["error"])
+        wait_until(lambda: "max_jobs" in node.task(task)["error"])
         self.assertEqual(len(node.jobs("q")), 6)
         node.stop()
         node.start()
@@ -74,7 +74,7 @@ class TasksTest(unittest.TestCase):
         node.add_failed("clock", 10)
         began = time.monotonic()
         task = node.start_task("RETRY", "q", jobs_per_second=10)
-        wait_for(lambda: int(node.task(task)["changed_jobs"]) >= 4)
+        wait_until(lambda: int(node.task(task)["changed_jobs"]) >= 4)
         self.assertGreaterEqual(time.monotonic() - began, 0.3)
         cancelled = node.run_json(f"task cancel {task}")
         node.await_task(node.start_task("RETRY", "clock", jobs_per_second=20))
@@ -121,9 +121,9 @@ class TasksTest(unittest.TestCase):
         nodes[0].add_failed("q", 600)
         nodes[0].run("queue set target --max-jobs 500")  # The task cannot end before the kill.
         task = nodes[0].run_json("jobs move --queue q --to target --rate 500 --no-wait")["id"]
-        wait_for(lambda: nodes[0].task(task)["changed_jobs"] != "0")
-        leader = wait_for(lambda: int(nodes[0].post("Cluster/GetCluster", 200)["leaders"][0]))
-        nodes.pop(leader - 1).process.kill()
+        wait_until(lambda: nodes[0].task(task)["changed_jobs"] != "0")
+        leader = wait_until(lambda: int(nodes[0].post("Cluster/GetCluster", 200)["leaders"][0]))
+        nodes.pop(leader - 1).kill()
         nodes[0].run("--timeout 80s queue set target --max-jobs 0")
         nodes[0].run(f"--timeout 80s task wait {task}")
         moved = nodes[1].jobs("target", READY, view="JOB_VIEW_FULL")

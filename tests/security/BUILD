@@ -5,7 +5,7 @@ load("//tools/build:python.bzl", "holdfast_python_test")
     size = "medium",
     srcs = [
         "secured.py",
-        "//tests/http:http_node.py",
+        "//tests/http:node",
         "//tests/tls:tls_node.py",
     ],
     args = ["$(rootpath //server:holdfast)"],
@@ -30,7 +30,7 @@ load("//tools/build:python.bzl", "holdfast_python_test")
 holdfast_python_test(
     name = "walkthrough_test",
     size = "medium",
-    srcs = ["//tests/http:http_node.py"],
+    srcs = ["//tests/http:node"],
     args = ["$(rootpath //server:holdfast)"],
     data = [
         "//client/node:sources",

@@ -12,7 +12,9 @@ from typing import Any
 import jwt
 from cryptography.hazmat.primitives.asymmetric import ec, rsa
 
-from tests.http.http_node import JSON, PATIENCE_S, wait_for
+from tests.harness.cluster import member_settings
+from tests.harness.wait import PATIENCE_S, wait_until
+from tests.http.http_node import JSON
 from tests.security.secured import Beanstalk, SecuredNode, end_of, read
 from tests.tls.tls_node import InFolder, holdfast
 
@@ -23,27 +25,27 @@ UNKNOWN = "UNAUTHENTICATED"
 class Identities(InFolder):
     def test_optional_mode_serves_anonymous_clients_and_guards_tokens(self) -> None:
         node = SecuredNode(self, auth=None)
-        node.await_ready()
+        node.wait_ready()
         self.assertEqual(node.grpc("for-a-proxy").code("ListQueues"), "OK")
         self.assertRegex(node.beanstalk().put("oauth refresh"), "INSERTED [1-9]")
-        self.assertIn("first token", node.cli("token create w --allow work:a", 1))
-        admin = node.cli("token create admin").strip()
-        self.assertIn("admin token", node.cli("token create second --allow admin", 1))
+        self.assertIn("first token", node.text("token create w --allow work:a", 1))
+        admin = node.text("token create admin").strip()
+        self.assertIn("admin token", node.text("token create second --allow admin", 1))
         self.assertEqual(node.grpc().code("PurgeQueue", queue="default"), "OK")
         self.assertEqual(node.grpc("mistyped").code("ListQueues"), UNKNOWN)
         for allow in ("work", "work:*.mail", "monitor:a", "root", "work:a," * 33, ""):
             status, _ = node.post(admin, "Tokens/CreateToken", name="a", allow=[allow])
             self.assertEqual(status, 400, allow)
-        node.cli("token revoke admin", token=admin)
+        node.text("token revoke admin", token=admin)
         self.assertEqual(node.grpc().code("Tokens/CreateToken", name="again"), UNKNOWN)
         self.assertEqual(node.grpc("hf_disk_guess").code(WHOAMI), UNKNOWN)
-        node.cli(f"token create again --allow admin --data-dir {node.data}")
+        node.text(f"token create again --allow admin --data-dir {node.data}")
         self.assertEqual(list(node.data.glob("access-*")), [])
 
     def test_tokens_survive_and_secrets_are_written_nowhere(self) -> None:
         node = SecuredNode(self, audit_log="audit", log_level="debug").with_admin()
         admin = node.admin.token
-        token = node.cli("token create ops --allow manage:a --expires 1d --max-stored-bytes 1KiB",
+        token = node.text("token create ops --allow manage:a --expires 1d --max-stored-bytes 1KiB",
                          token=admin).strip()
         self.assertIn("TOKEN_EXISTS",
                       node.post(admin, "Tokens/CreateToken", name="ops", allow=["admin"])[1])
@@ -51,25 +53,24 @@ class Identities(InFolder):
         self.assertEqual(beanstalk.put(f"oauth {admin}"), "INSERTED 0")
         self.assertEqual(beanstalk.put(f"oauth {token}"), "NOT_PERMITTED")
         beanstalk.send(f"auth {token}")
-        self.assertNotIn(token, node.cli(f"token revoke {token}", 1, admin))
+        self.assertNotIn(token, node.text(f"token revoke {token}", 1, admin))
         node.add_job("a")
         client = node.grpc(token)
         client.call("PurgeQueue", queue="a")
         client.code("PurgeQueue", queue='b"\n')
         client.token = ""
         self.assertEqual(client.code("PurgeQueue", queue="a"), UNKNOWN)
-        wait_for(lambda: "last_use_time" in node.admin.call("Tokens/ListTokens")["tokens"][1])
-        self.assertRegex(node.cli("token list", token=admin), "ops +manage:a .*stored_bytes=1024")
-        self.assertEqual(len(json.loads(node.cli("token list --format json", token=admin))), 2)
-        node.cli("backup create backup", token=admin)
-        wait_for(lambda: b"BeginBackup" in read("audit"))
+        wait_until(lambda: "last_use_time" in node.admin.call("Tokens/ListTokens")["tokens"][1])
+        self.assertRegex(node.text("token list", token=admin), "ops +manage:a .*stored_bytes=1024")
+        self.assertEqual(len(json.loads(node.text("token list --format json", token=admin))), 2)
+        node.text("backup create backup", token=admin)
+        wait_until(lambda: b"BeginBackup" in read("audit"))
         records = [json.loads(line) for line in read("audit").splitlines()]
         self.assertEqual(
             [(r["identity"], r["queue"], r["result"]) for r in records if "Purge" in r["action"]],
             [("ops", "a", "OK"), ("ops", 'b"\\n', "QUEUE_NOT_FOUND"),
              ("", "", "NOT_AUTHENTICATED")])
-        node.process.kill()
-        node.process.wait()
+        node.kill()
         for path in (*node.log.parent.rglob("*"), *pathlib.Path().rglob("*")):
             content = path.read_bytes() if path.is_file() else b""
             self.assertFalse(token[3:].encode() in content or admin[3:].encode() in content, path)
@@ -80,20 +81,15 @@ class Identities(InFolder):
 
     def check_after_start(self, node: SecuredNode, token: str) -> None:
         node.start()
-        node.await_ready()
-        self.assertIn("ops", node.cli("token whoami", token=token))
+        node.wait_ready()
+        self.assertIn("ops", node.text("token whoami", token=token))
         node.stop()
 
     def test_revocation_ends_waiting_calls_on_other_nodes(self) -> None:
-        with contextlib.ExitStack() as stack:
-            sockets = [stack.enter_context(socket.create_server(("127.0.0.1", 0))) for _ in "123"]
-            members = {n: f"127.0.0.1:{s.getsockname()[1]}" for n, s in enumerate(sockets, 1)}
-        peers = ",".join(f"{n}={address}" for n, address in members.items())
-        first, second, third = [SecuredNode(self, node_id=n, listen=address, initial_cluster=peers)
-                                for n, address in members.items()]
+        first, second, third = [SecuredNode(self, **settings) for settings in member_settings(3)]
         token = first.with_admin().token("w", "work:a")
         reader = second.grpc(first.token("reader", "inspect:a"))
-        wait_for(lambda: reader.code(WHOAMI) == "OK")
+        wait_until(lambda: reader.code(WHOAMI) == "OK")
         client, beanstalk = second.grpc(token), second.beanstalk(token)
         # The leader may be another node, so the scope must travel with the command.
         leases = [first.add_lease(name) for name in "bcdef"]
@@ -110,9 +106,9 @@ class Identities(InFolder):
         self.assertLess(time.monotonic() - started, PATIENCE_S, "beanstalkd stayed open")
 
         # A node that is cut off may miss a revocation, so it serves only operators.
-        first.process.kill()
-        third.process.kill()
-        wait_for(lambda: reader.code("ListQueues", stale=True) == "UNAVAILABLE")
+        first.kill()
+        third.kill()
+        wait_until(lambda: reader.code("ListQueues", stale=True) == "UNAVAILABLE")
         self.assertEqual(second.grpc(first.admin.token).code("ListQueues", stale=True), "OK")
 
     def test_certificates_and_listeners_stand_for_tokens(self) -> None:
@@ -156,7 +152,7 @@ class Identities(InFolder):
         file = pathlib.Path("keys.json")
         file.write_text(json.dumps({"keys": keys}, indent=1), "utf-16", newline="\r\n")
         node = SecuredNode(self, jwt_keys=file, jwt_issuer="idp")
-        node.await_ready()
+        node.wait_ready()
 
         def signed(signer: Any = key, algorithm: str = "RS256", **changes: Any) -> str:
             claims = {"iss": "idp", "aud": ["x", "holdfast"], "sub": "anna", "holdfast": "work:a",
@@ -185,7 +181,7 @@ class Identities(InFolder):
         renewed = signed(holdfast_limits={"connections": 1})
         self.assertIn("IDENTITY_LIMIT", node.post(renewed, WHOAMI)[1])
         file.write_text("{")
-        wait_for(lambda: node.events("jwt_keys_failed"))
+        wait_until(lambda: node.events("jwt_keys_failed"))
         self.assertEqual(node.post(signed(), WHOAMI)[0], 200)
         file.write_text(json.dumps(keys[1]))
         self.assertEqual(end_of(stream), UNKNOWN)

@@ -12,7 +12,8 @@ from typing import Any
 
 import grpc
 
-from tests.http.http_node import JSON, wait_for
+from tests.harness.wait import wait_until
+from tests.http.http_node import JSON
 from tests.security.secured import METHODS, SecuredNode
 from tests.tls.tls_node import InFolder, holdfast, run, trusting
 
@@ -75,7 +76,7 @@ class Matrix(InFolder):
             self.clients[caller] = node.grpc(token, certificate)
             node.client = trusting(identity=certificate)
             self.connections[caller] = self.enterContext(contextlib.closing(node.connection()))
-        wait_for(lambda: self.clients["expired"].code("Tokens/GetIdentity") != "OK")
+        wait_until(lambda: self.clients["expired"].code("Tokens/GetIdentity") != "OK")
 
     def prepare(self, name: str) -> dict[str, Any]:
         """Creates the things that a request for the method names, and returns the request."""

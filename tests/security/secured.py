@@ -12,7 +12,8 @@ from typing import Any
 import grpc
 from google.protobuf import descriptor_pb2, descriptor_pool, json_format, message_factory
 
-from tests.http.http_node import JSON, PATIENCE_S
+from tests.harness.wait import PATIENCE_S
+from tests.http.http_node import JSON
 from tests.tls.tls_node import TlsNode, trusting
 
 
@@ -118,11 +119,10 @@ class Beanstalk:
 class SecuredNode(TlsNode):
     def __init__(self, test: unittest.TestCase, **settings: Any) -> None:
         super().__init__(test, **{"auth": "required", **settings})
-        self.data = self.log.parent / "data"
 
     def with_admin(self) -> "SecuredNode":
-        self.await_ready()
-        self.admin = self.grpc(self.cli(f"token create admin --data-dir {self.data}").strip())
+        self.wait_ready()
+        self.admin = self.grpc(self.text(f"token create admin --data-dir {self.data}").strip())
         return self
 
     def token(self, name: str, allow: str, **fields: Any) -> str:

@@ -3,7 +3,7 @@
 import unittest
 from typing import Any
 
-from tests.http.http_node import wait_for
+from tests.harness.wait import wait_until
 from tests.security.secured import SecuredNode, end_of
 from tests.tls.tls_node import InFolder, trusting
 
@@ -86,7 +86,7 @@ class Tenants(InFolder):
         self.assertEqual(client.call("Manage/GetOverview")["queues"], "4")
 
     def check_hidden(self, token: str, method: str, **fields: Any) -> None:
-        wait_for(lambda: "hidden" in str(self.node.admin.call(method, **fields)))
+        wait_until(lambda: "hidden" in str(self.node.admin.call(method, **fields)))
         self.assertNotIn("hidden", str(self.node.grpc(token).call(method, **fields)), method)
 
     def test_rates_and_storage_are_limited_for_each_identity(self) -> None:
@@ -105,7 +105,7 @@ class Tenants(InFolder):
         beanstalk.send("use stored_bytes")
         self.assertEqual(beanstalk.put("x" * 600), "OUT_OF_MEMORY")
         node.admin.call("PurgeQueue", queue="stored_bytes")
-        wait_for(lambda: beanstalk.put("x" * 600).startswith("INSERTED"))
+        wait_until(lambda: beanstalk.put("x" * 600).startswith("INSERTED"))
 
     def test_certificate_identifies_http_and_beanstalkd_clients(self) -> None:
         self.node.token("mailer", "enqueue:default", certificate_name="app")
@@ -137,7 +137,7 @@ class Tenants(InFolder):
         self.assertEqual(client.code("Reserve", queues=["a"]), "OK")
         stream.cancel()
         client.channel.close()
-        wait_for(lambda: second.code("Reserve", queues=["a"], wait="0.01s") == "OK")
+        wait_until(lambda: second.code("Reserve", queues=["a"], wait="0.01s") == "OK")
         self.assertEqual(second.code("Reserve", queues=["a"], wait="0.01s"), "OK")
 
 

@@ -1,17 +1,17 @@
 """Runs the walkthrough of docs/security.md as it is written, on free ports."""
 
-import contextlib
 import os
 import pathlib
 import re
 import shutil
 import signal
-import socket
 import subprocess
 import tempfile
 import unittest
 
-from tests.http.http_node import HOLDFAST, PATIENCE_S
+from tests.harness.ports import reserve_port
+from tests.harness.wait import PATIENCE_S
+from tests.http.http_node import HOLDFAST
 
 PORTS = r"\b(?:740|748|1130)[123]\b"
 
@@ -38,9 +38,7 @@ def install_packages(root: pathlib.Path) -> None:
 
 
 def with_free_ports(text: str) -> str:
-    with contextlib.ExitStack() as stack:
-        free = {port: stack.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1]
-                for port in set(re.findall(PORTS, text))}
+    free = {port: reserve_port() for port in set(re.findall(PORTS, text))}
     return re.sub(PORTS, lambda port: str(free[port[0]]), text)
 
 

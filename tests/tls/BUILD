@@ -7,7 +7,7 @@ exports_files(["tls_node.py"])
     size = "medium",
     srcs = [
         "tls_node.py",
-        "//tests/http:http_node.py",
+        "//tests/http:node",
     ],
     args = ["$(rootpath //server:holdfast)"],
     data = ["//server:holdfast"],

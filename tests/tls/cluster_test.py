@@ -16,7 +16,9 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
-from tests.http.http_node import JSON, PATIENCE_S, wait_for
+from tests.harness.ports import reserve_address
+from tests.harness.wait import PATIENCE_S, wait_until
+from tests.http.http_node import JSON
 from tests.tls.tls_node import InFolder, TlsNode, holdfast, issue_for_other_cluster, run, trusting
 
 
@@ -39,14 +41,7 @@ class ClusterTest(InFolder):
     def setUp(self) -> None:
         super().setUp()
         self.acknowledged = 0
-        self.addresses = [self.reserve_address() for _ in range(3)]
-
-    def reserve_address(self) -> str:
-        """The port stays bound, so that no other test takes it while its node restarts."""
-        holder = self.enterContext(socket.socket())
-        holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        holder.bind(("127.0.0.1", 0))
-        return f"127.0.0.1:{holder.getsockname()[1]}"
+        self.addresses = [reserve_address() for _ in range(3)]
 
     def member(self, number: int, size: int, **settings: Any) -> TlsNode:
         members = ",".join(f"{i + 1}={self.addresses[i]}" for i in range(size))
@@ -82,18 +77,19 @@ class ClusterTest(InFolder):
                     "peer_tls_client_ca": f"{folder}/ca.pem"}
 
         first, second = (self.member(number, 2, **peer(number)) for number in (1, 2))
-        first.await_ready()
-        second.cli("enqueue mail hello")
-        first.cli(f"cluster add 3 {self.addresses[2]}")
+        first.wait_ready()
+        second.text("enqueue mail hello")
+        first.text(f"cluster add 3 {self.addresses[2]}")
         join = {"node_id": 3, "listen": self.addresses[2], "join": self.addresses[0]}
         # The stranger trusts the cluster, but the cluster does not trust it.
         Path("foreign/ca.pem").write_text(run("cat", "foreign/ca.pem", "peers/ca.pem"))
         stranger = TlsNode(self, **join, **peer(3, "foreign"))
-        self.assertIn("verify failed", wait_for(lambda: first.events("tls_refused"))[0]["message"])
+        refusals = wait_until(lambda: first.events("tls_refused"))
+        self.assertIn("verify failed", refusals[0]["message"])
         stranger.stop()
         third = TlsNode(self, **join, **peer(3))
-        third.await_ready()
-        self.assertIn("hello", third.cli("reserve mail"))
+        third.wait_ready()
+        self.assertIn("hello", third.text("reserve mail"))
 
     def test_node_sends_nothing_to_a_server_that_is_not_a_member(self) -> None:
         holdfast("cert create --dir foreign --node 2")
@@ -115,15 +111,15 @@ class ClusterTest(InFolder):
 
         self.assertEqual(first_bytes("foreign/node-2"), b"")
         self.assertEqual(first_bytes("other"), b"")
-        wait_for(lambda: first_bytes("certs/node-2") == b"PRI")
+        wait_until(lambda: first_bytes("certs/node-2") == b"PRI")
 
     def test_securing_a_running_cluster_refuses_no_permitted_request(self) -> None:
         nodes = [self.member(number, 3, tls_dir=None) for number in (1, 2, 3)]
         for node in nodes:
             node.client = None
-            node.await_ready()
-        admin = nodes[0].cli("token create root").strip()
-        good, doomed = (nodes[0].cli(f"token create {name} --allow enqueue:*", token=admin).strip()
+            node.wait_ready()
+        admin = nodes[0].text("token create root").strip()
+        good, doomed = (nodes[0].text(f"token create {name} --allow enqueue:*", token=admin).strip()
                         for name in ("good", "doomed"))
         self.turn_tls_on(nodes, good)
 
@@ -143,15 +139,14 @@ class ClusterTest(InFolder):
             self.install(nodes, list(Path("next").glob("node-*")))
             self.install(nodes, [Path("next/ca.pem")])
             self.assertEqual(enqueue_once(nodes[1], doomed, "other"), 200)
-            nodes[0].cli("token revoke doomed", token=admin)
-            wait_for(lambda: all(enqueue_once(node, doomed, "other") == 401 for node in nodes))
+            nodes[0].text("token revoke doomed", token=admin)
+            wait_until(lambda: all(enqueue_once(node, doomed, "other") == 401 for node in nodes))
 
         # The others must dial it with their new certificates.
-        nodes[2].process.kill()
-        nodes[2].process.wait()
+        nodes[2].kill()
         nodes[2].start()
-        nodes[2].await_ready()
-        queue = nodes[2].cli("queue get load --format json", token=admin)
+        nodes[2].wait_ready()
+        queue = nodes[2].text("queue get load --format json", token=admin)
         self.assertRegex(queue, rf'"ready": ?{self.acknowledged}\b')
         print(f"{self.acknowledged} requests, 0 refused, each job stored once")
 
@@ -164,17 +159,17 @@ class ClusterTest(InFolder):
             with self.load(*(functools.partial(holdfast, line, token=token) for line in lines)):
                 for node in nodes:
                     auth = "required" if mode == "require" else "optional"
-                    node.restart("--tls-dir=certs", f"--tls-mode={mode}", f"--auth={auth}")
+                    node.restart_with(tls_dir="certs", tls_mode=mode, auth=auth)
                     node.client = trusting()
-                    node.await_ready()
+                    node.wait_ready()
 
     def install(self, nodes: list[TlsNode], files: list[Path]) -> None:
         before = {node: len(node.events("tls_reloaded")) for node in nodes}
         for file in files:
             shutil.copy(file, "certs")
         for node in nodes:
-            node.process.send_signal(signal.SIGHUP)
-        wait_for(lambda: all(len(node.events("tls_reloaded")) > before[node] for node in nodes))
+            node.signal(signal.SIGHUP)
+        wait_until(lambda: all(len(node.events("tls_reloaded")) > before[node] for node in nodes))
 
 
 if __name__ == "__main__":

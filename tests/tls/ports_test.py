@@ -12,7 +12,8 @@ from pathlib import Path
 
 import grpc
 
-from tests.http.http_node import PATIENCE_S, read_response, wait_for
+from tests.harness.wait import PATIENCE_S, wait_until
+from tests.http.http_node import read_response
 from tests.tls.tls_node import (
     InFolder,
     TlsNode,
@@ -37,8 +38,8 @@ def report_status(node: TlsNode, identity: str, server_name: str = "localhost") 
 class ProtocolTest(InFolder):
     def test_job_crosses_all_protocols_and_plaintext_is_refused(self) -> None:
         node = TlsNode(self)
-        node.await_ready()
-        node.cli("enqueue default hello")
+        node.wait_ready()
+        node.text("enqueue default hello")
         worker = node.secure("beanstalk")
         worker.sendall(b"reserve\r\n")
         self.assertRegex(worker.recv(100), rb"RESERVED \d+ 5\r\nhello")
@@ -56,7 +57,7 @@ class ProtocolTest(InFolder):
     def test_versions_and_ciphers_do_not_follow_the_machine(self) -> None:
         Path("cnf").write_text("openssl_conf=a\n[a]\nssl_conf=b\n[b]\nsystem_default=c\n[c]\n"
                                "MaxProtocol=TLSv1.2\n")
-        node = TlsNode(self, wrapper=["env", "OPENSSL_CONF=cnf"])
+        node = TlsNode(self, prefix=["env", "OPENSSL_CONF=cnf"])
         client = trusting()
         client.set_alpn_protocols(["h2", "http/1.1"])
         for version in (ssl.TLSVersion.TLSv1_3, ssl.TLSVersion.TLSv1_2):
@@ -72,7 +73,7 @@ class ProtocolTest(InFolder):
 
     def test_replies_larger_than_the_socket_arrive_whole_before_close_notify(self) -> None:
         node = TlsNode(self)
-        node.await_ready()
+        node.wait_ready()
         body = os.urandom(1_000_000)
         client = trusting()
         client.options &= ~ssl.OP_IGNORE_UNEXPECTED_EOF
@@ -86,7 +87,7 @@ class ProtocolTest(InFolder):
 
     def test_records_may_arrive_in_pieces_and_end_with_close_notify(self) -> None:
         node = TlsNode(self)
-        node.await_ready()
+        node.wait_ready()
         connection = node.send(b"", "beanstalk")
         connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         incoming, outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
@@ -133,7 +134,7 @@ class CertificateTest(InFolder):
         for identity in ("", "certs/client-app", "other"):
             self.assertEqual(report_status(node, identity), "PERMISSION_DENIED", identity)
         # A CA for clients cannot appoint members.
-        node.restart("--grpc-tls-client-ca=foreign/ca.pem")
+        node.restart_with(grpc_tls_client_ca="foreign/ca.pem")
         self.assertEqual(report_status(node, "foreign/node-2"), "PERMISSION_DENIED")
         as_node = "node.holdfast.invalid"
         self.assertEqual(report_status(node, "foreign/node-2", as_node), "UNAVAILABLE")
@@ -141,19 +142,19 @@ class CertificateTest(InFolder):
 
     def test_reload_keeps_connections_and_the_last_good_certificate(self) -> None:
         node = TlsNode(self)
-        node.await_ready()
+        node.wait_ready()
         kept = node.secure("beanstalk")
-        self.assertNotIn("certificate", node.cli("cluster status"))
+        self.assertNotIn("certificate", node.text("cluster status"))
         shutil.copytree("certs", "old")
         for part, reason in (("key", "does not belong"), ("pem", "names node 2")):
             shutil.copy(f"certs/node-2.{part}", f"certs/node-1.{part}")
-            node.process.send_signal(signal.SIGHUP)
+            node.signal(signal.SIGHUP)
             self.await_warning(node, reason)
             self.assertTrue(node.presents("old/node-1.pem"))
         node.await_metric("holdfast_tls_reload_failed", 1)
 
         holdfast("cert create --replace --days 29")
-        wait_for(lambda: node.events("tls_expiring"))
+        wait_until(lambda: node.events("tls_expiring"))
         for protocol in ("grpc", "http", "beanstalk"):
             self.assertTrue(node.presents("certs/node-1.pem", protocol))
         self.assertTrue(is_served(kept))
@@ -164,15 +165,15 @@ class CertificateTest(InFolder):
         node.stop()
 
     def await_warning(self, node: TlsNode, text: str) -> None:
-        wait_for(lambda: text in node.cli("cluster status"))
+        wait_until(lambda: text in node.text("cluster status"))
 
     def test_only_plaintext_beyond_loopback_causes_a_warning(self) -> None:
         node = TlsNode(self, listen_beanstalk="0.0.0.0:0", tls_mode="prefer")
-        node.await_ready()
-        self.assertRegex(node.cli("cluster status"), r"0\.0\.0\.0:\d+ .*plaintext")
-        node.restart("--tls-mode=require")
-        node.await_ready()
-        self.assertNotIn("plaintext", node.cli("cluster status"))
+        node.wait_ready()
+        self.assertRegex(node.text("cluster status"), r"0\.0\.0\.0:\d+ .*plaintext")
+        node.restart_with(tls_mode="require")
+        node.wait_ready()
+        self.assertNotIn("plaintext", node.text("cluster status"))
         self.assertEqual(len(node.events("plaintext_listener")), 1)
 
 

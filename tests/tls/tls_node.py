@@ -2,23 +2,21 @@
 
 import contextlib
 import http.client
-import os
 import pathlib
 import socket
 import ssl
-import subprocess
 import tempfile
 import unittest
 from typing import Any
 
-from tests.http.http_node import HOLDFAST, PATIENCE_S, Node
+from tests.harness import process
+from tests.harness.wait import PATIENCE_S
+from tests.http.http_node import HOLDFAST, Node
 
 
 def run(*command: str, code: int = 0, token: str = "") -> str:
     """Returns the standard output, or the standard error of an expected failure."""
-    done = subprocess.run(command, capture_output=True, text=True, timeout=2 * PATIENCE_S,
-                          check=False, env={**os.environ, "HOLDFAST_TOKEN": token})
-    assert done.returncode == code, f"{command}: {done.returncode}: {done.stdout}{done.stderr}"
+    done = process.run(*command, codes=[code], env={"HOLDFAST_TOKEN": token})
     return done.stderr if code else done.stdout
 
 
@@ -58,10 +56,9 @@ class TlsNode(Node):
         super().__init__(test, **{"tls_dir": "certs", "log_format": "json",
                                   "listen_beanstalk": "127.0.0.1:0", **settings})
 
-    def restart(self, *flags: str) -> None:
-        self.stop()
-        self._command += flags
-        self.start()
+    def restart_with(self, **settings: str) -> None:
+        self.settings |= settings
+        self.restart()
 
     def connection(self) -> http.client.HTTPConnection:
         address = self.ports()["http"]
@@ -87,7 +84,7 @@ class TlsNode(Node):
             expected = ssl.PEM_cert_to_DER_cert(pathlib.Path(path).read_text())
             return connection.getpeercert(binary_form=True) == expected
 
-    def cli(self, line: str, code: int = 0, token: str = "") -> str:
+    def text(self, line: str, code: int = 0, token: str = "") -> str:
         flags = "" if self.client is None else "--ca certs/ca.pem"
         return holdfast(f"{line} --endpoint {self.ports()['grpc']} {flags}", code, token)
 
