@@ -18,3 +18,9 @@ def test_sign_up_sends_a_mail_an_hour_later():
     hf.advance("1h")
     hf.drain(worker)  # runs what is ready, in this thread
     assert sent == ["anna"]
+
+
+def test_sign_up_reaches_a_real_node(holdfast_node):
+    hf = holdfast_node.client()
+    sign_up(hf, "anna")
+    assert hf.get_queue("mail").counts.delayed == 1

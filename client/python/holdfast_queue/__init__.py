@@ -2,6 +2,7 @@
 
 from ._aio import AsyncClient
 from ._client import Client
+from ._codecs import Codec, TypedJson
 from ._errors import HoldfastError, LeaseLost, QueueFull, TooLarge, Unavailable
 from ._events import Event
 from ._failures import FailureRecord
@@ -10,8 +11,11 @@ from ._job import Job
 from ._job_commands import JobInfo
 from ._options import WorkerStatus
 from ._outcomes import Bury, Retry, Return
-from ._queue_commands import QueueCounts, QueueInfo, RateLimit, RetryPolicy
+from ._queue_commands import QueueCounts, QueueInfo, RateLimit
+from ._retry_policy import RetryPolicy
 from ._schedule_commands import ScheduleInfo
+from ._specs import EnqueueResult, Item
+from ._temporary_node import TemporaryNode
 from ._tracing import trace_jobs
 from ._worker import Worker
 
@@ -19,10 +23,13 @@ __all__ = [
     "AsyncClient",
     "Bury",
     "Client",
+    "Codec",
+    "EnqueueResult",
     "Event",
     "FailureRecord",
     "FakeHoldfast",
     "HoldfastError",
+    "Item",
     "Job",
     "JobInfo",
     "LeaseLost",
@@ -34,7 +41,9 @@ __all__ = [
     "RetryPolicy",
     "Return",
     "ScheduleInfo",
+    "TemporaryNode",
     "TooLarge",
+    "TypedJson",
     "Unavailable",
     "Worker",
     "WorkerStatus",

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import asyncio
 import functools
+import inspect
+import sys
 from collections.abc import AsyncIterator, Iterable, Iterator
 from types import TracebackType
 from typing import TYPE_CHECKING, Any, Callable, TypeVar
@@ -13,7 +15,7 @@ from ._durations import Duration
 from ._job_commands import JobInfo
 from ._queue_commands import QueueInfo
 from ._schedule_commands import ScheduleInfo
-from ._specs import JobOptions
+from ._specs import EnqueueResult, JobOptions
 
 T = TypeVar("T")
 
@@ -34,6 +36,29 @@ def _on_thread(
     async def call(self: AsyncClient, /, *args: P.args, **kwargs: P.kwargs) -> T:
         return await asyncio.to_thread(method, self.sync, *args, **kwargs)
 
+    return call
+
+
+def _at_once(method: Callable[P, Coroutine[Any, Any, T]]) -> Callable[P, Coroutine[Any, Any, T]]:
+    """Makes a coroutine function whose first part runs at the call, not at the `await`.
+
+    So a caller can reuse its data while the coroutine waits in a task or in asyncio.gather.
+    """
+
+    async def fail(error: Exception) -> T:
+        raise error
+
+    @functools.wraps(method)
+    def call(*args: P.args, **kwargs: P.kwargs) -> Coroutine[Any, Any, T]:
+        try:
+            return method(*args, **kwargs)
+        except Exception as error:
+            return fail(error)
+
+    # With this mark, unittest.mock replaces it by an AsyncMock.
+    if sys.version_info >= (3, 12):
+        return inspect.markcoroutinefunction(call)
+    vars(call)["_is_coroutine"] = vars(asyncio.coroutines)["_is_coroutine"]
     return call
 
 
@@ -58,25 +83,71 @@ class AsyncClient:
     def __init__(
         self, endpoints: str | Iterable[str] | Client = "127.0.0.1:7400", **options: Any
     ) -> None:
+        if isinstance(endpoints, Client) and "codec" in options:
+            raise TypeError("codec: pass it to the Client that this AsyncClient uses")
         self.sync = endpoints if isinstance(endpoints, Client) else Client(endpoints, **options)
 
-    async def enqueue(
+    @_at_once
+    def enqueue(
         self,
         queue: str,
         data: Any,
         *,
         timeout: Duration | None = None,
         **options: Unpack[JobOptions],
-    ) -> int:
-        """Adds a job and returns its id, as Client.enqueue does."""
-        limit = self.sync._limit(timeout)
-        try:
-            future = self.sync._submit(queue, data, limit, False, options)
-        except BlockingIOError:  # the buffer is full: a thread waits for room
-            future = await asyncio.to_thread(self.sync._submit, queue, data, limit, True, options)
-        return await asyncio.wrap_future(future)
+    ) -> Coroutine[Any, Any, int]:
+        """See Client.enqueue."""
+        return self._id(queue, self.sync._spec(data, options), self.sync._limit(timeout))
 
-    enqueue_many = _on_thread(Client.enqueue_many)
+    @_at_once
+    def enqueue_with_result(
+        self,
+        queue: str,
+        data: Any,
+        *,
+        timeout: Duration | None = None,
+        **options: Unpack[JobOptions],
+    ) -> Coroutine[Any, Any, EnqueueResult]:
+        """See Client.enqueue_with_result."""
+        return self._result(queue, self.sync._spec(data, options), self.sync._limit(timeout))
+
+    @_at_once
+    def enqueue_many(
+        self,
+        queue: str,
+        items: Iterable[Any],
+        *,
+        timeout: Duration | None = None,
+        **options: Unpack[JobOptions],
+    ) -> Coroutine[Any, Any, list[int]]:
+        """See Client.enqueue_many."""
+        specs, limit = self.sync._specs(items, options), self.sync._limit(timeout)
+        return asyncio.to_thread(self.sync._ids, queue, specs, limit)
+
+    @_at_once
+    def enqueue_many_with_results(
+        self,
+        queue: str,
+        items: Iterable[Any],
+        *,
+        timeout: Duration | None = None,
+        **options: Unpack[JobOptions],
+    ) -> Coroutine[Any, Any, list[EnqueueResult]]:
+        """See Client.enqueue_many_with_results."""
+        specs, limit = self.sync._specs(items, options), self.sync._limit(timeout)
+        return asyncio.to_thread(self.sync._results, queue, specs, limit)
+
+    async def _id(self, queue: str, spec: Any, limit: float) -> int:
+        return (await self._result(queue, spec, limit)).id
+
+    async def _result(self, queue: str, spec: Any, limit: float) -> EnqueueResult:
+        try:
+            future = self.sync._submit(queue, spec, limit, wait=False)
+        except BlockingIOError:  # the buffer is full: a thread waits for room
+            future = await asyncio.to_thread(self.sync._submit, queue, spec, limit)
+        await asyncio.wrap_future(future)
+        return future.outcome()
+
     flush = _on_thread(Client.flush)
     close = _on_thread(Client.close)
     call = _on_thread(Client.call)

@@ -8,6 +8,7 @@ from typing import Any, Callable
 
 import grpc
 
+from . import _checks, _green
 from ._errors import Unavailable
 
 MESSAGE_BYTES_MAX = 128 << 20
@@ -18,6 +19,7 @@ _OPTIONS: dict[str, Any] = {
     # A silent node is noticed after 13 s. The server allows one ping in 5 s.
     "grpc.keepalive_time_ms": 8000,
     "grpc.keepalive_timeout_ms": 5000,
+    "grpc.http2.ping_timeout_ms": 5000,  # Newer versions of gRPC use this one instead.
     "grpc.keepalive_permit_without_calls": 1,
     "grpc.http2.max_pings_without_data": 0,
     # A node that starts is found at once, also under a new address.
@@ -35,6 +37,10 @@ _OPTIONS: dict[str, Any] = {
 
 def tls_credentials(tls: Any) -> Any:
     """Turns {"ca", "cert", "key"} into gRPC's credentials. Other values stay as they are."""
+    if not isinstance(tls, (Mapping, grpc.ChannelCredentials)):
+        if tls and tls != 1:
+            raise _checks.wrong_type("tls", tls, "True, a dict or grpc.ChannelCredentials")
+        return bool(tls)
     if not isinstance(tls, Mapping):
         return tls
     if set(tls) - {"ca", "cert", "key"} or ("cert" in tls) != ("key" in tls):
@@ -63,7 +69,13 @@ class ChannelOptions:
     extra: tuple[tuple[str, Any], ...] = ()
 
     def __post_init__(self) -> None:
-        if not callable(self.token):
+        if callable(self.token):
+            _checks.plain_function(self.token, "token")
+        elif not isinstance(self.token, str):  # The message must not show the value.
+            raise TypeError(
+                f"token must be a string or a function, not {type(self.token).__name__}"
+            )
+        else:
             _bearer(self.token)
 
     @property
@@ -79,6 +91,7 @@ class ChannelOptions:
 
 def open_channel(endpoint: str, options: ChannelOptions) -> Any:
     """Connects at its first call."""
+    _green.prepare_grpc()
     target = "dns:///" + endpoint.replace("%", "%25").replace("[", "%5B").replace("]", "%5D")
     arguments = list({**_OPTIONS, **dict(options.extra)}.items())
     if not options.tls:

@@ -14,18 +14,20 @@ from concurrent.futures import TimeoutError as FutureTimeout
 from types import TracebackType
 from typing import TYPE_CHECKING, Any, Callable
 
-from . import _specs, _tracing
+from . import _checks, _green, _specs
 from ._calls import Calls
 from ._channel import ChannelOptions, tls_credentials
+from ._codecs import Codec, check_codec
 from ._durations import Duration, seconds
 from ._endpoints import parse_endpoints
 from ._errors import HoldfastError, Unavailable, closed
 from ._events import Event, Listener, tell
 from ._nodes import Node, Nodes
-from ._producer import Producer
+from ._producer import Producer, Submitted
 from ._protocol import METHODS
 from ._schedule_commands import ScheduleCommands
-from ._specs import JobOptions
+from ._specs import EnqueueResult, JobOptions
+from ._tracing import trace_attributes
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -50,6 +52,7 @@ class Client(ScheduleCommands):
     tls: True, a dict with "ca", "cert" and "key" in PEM, or grpc.ChannelCredentials.
     token: an access token, or a function that returns one for each call.
     on_event: called with an Event when a node does not answer; see Event.
+    codec: an object with encode(value) and decode(body), such as TypedJson(); default: plain JSON.
     """
 
     def __init__(
@@ -60,16 +63,19 @@ class Client(ScheduleCommands):
         tls: Any = False,
         token: str | Callable[[], str] = "",
         on_event: Listener | None = None,
+        codec: Codec | None = None,
     ) -> None:
+        _checks.plain_function(on_event, "on_event")
+        self.codec = check_codec(codec)
         self.endpoints = parse_endpoints(endpoints)
-        self.timeout = seconds(timeout)
+        self.timeout = seconds(timeout, "timeout")
         self._options = ChannelOptions(tls=tls_credentials(tls), token=token or "")
         self._on_event = on_event
         self._connect()
         _clients.add(self)
 
     def _connect(self) -> None:
-        self._pid = os.getpid()
+        self._green = _green.uses_gevent()
         self._lock = threading.Lock()
         self._closed = False
         self._holders = 0
@@ -77,6 +83,15 @@ class Client(ScheduleCommands):
         self._nodes = Nodes(self.endpoints, self._options)
         self._calls = Calls(self._nodes, self._tell_retry)
         self._producer = Producer(self._calls)
+
+    def _follow_gevent(self) -> None:
+        """Replaces locks and threads from before gevent's patch, as with `gunicorn --preload`."""
+        if not self._green and not self._closed and _green.uses_gevent():
+            self._reconnect()
+
+    def _reconnect(self) -> None:
+        _abandoned.append((self._nodes, self._calls, self._producer))
+        self._connect()
 
     def _tell_retry(self, node: Node, error: HoldfastError) -> None:
         if not error.outcome_known or error.reason == "NODE_UNAVAILABLE":
@@ -96,7 +111,8 @@ class Client(ScheduleCommands):
     ) -> int:
         """Adds a job and returns its id. When it returns, the job is on stable storage.
 
-        data: anything that JSON can represent, or bytes, which are sent unchanged.
+        data: anything that JSON can represent, or bytes, which are sent unchanged; with a codec,
+        whatever that takes.
         delay: how long the job waits before it is ready. priority: 0 is the most urgent; default
         1024. lease: how long a worker may hold it without renewing its lease. ttl: how long it is
         worth doing. attributes: short texts that go with the job, as a dict of strings.
@@ -109,10 +125,21 @@ class Client(ScheduleCommands):
 
         Raises QueueFull, TooLarge, Unavailable and other HoldfastErrors.
         """
+        return self.enqueue_with_result(queue, data, timeout=timeout, **options).id
+
+    def enqueue_with_result(
+        self,
+        queue: str,
+        data: Any,
+        *,
+        timeout: Duration | None = None,
+        **options: Unpack[JobOptions],
+    ) -> EnqueueResult:
+        """Like enqueue, and also tells whether the job was a duplicate."""
         limit = self._limit(timeout)
-        future = self._submit(queue, data, limit, True, options)
+        future = self._submit(queue, self._spec(data, options), limit)
         try:
-            return future.result(limit + 1)
+            return future.outcome(min(limit + 1, threading.TIMEOUT_MAX))
         except FutureTimeout:
             raise Unavailable(
                 f"the job was not acknowledged within {limit:g} s", retryable=True
@@ -126,22 +153,45 @@ class Client(ScheduleCommands):
         timeout: Duration | None = None,
         **options: Unpack[JobOptions],
     ) -> list[int]:
-        """Adds a job for each item, with the same options, and returns their ids in order.
+        """Adds a job for each item, and returns their ids in order.
 
-        If some are refused, the others are still added. The method then raises the first refusal,
-        whose `results` has an id or an error for each item.
+        The options apply to all items; an Item has its own. If an item cannot be encoded, none is
+        added. If the server refuses some, the others are still added. The method then raises the
+        first refusal, whose `results` has an id or an error for each item.
         """
-        limit = self._limit(timeout)
-        futures = [self._submit(queue, item, limit, True, options) for item in items]
-        results: list[Any] = []
-        for future in futures:
-            try:
-                results.append(future.result())
-            except HoldfastError as error:
-                results.append(error)
+        return self._ids(queue, self._specs(items, options), self._limit(timeout))
+
+    def enqueue_many_with_results(
+        self,
+        queue: str,
+        items: Iterable[Any],
+        *,
+        timeout: Duration | None = None,
+        **options: Unpack[JobOptions],
+    ) -> list[EnqueueResult]:
+        """Like enqueue_many, with an EnqueueResult in place of each id."""
+        return self._results(queue, self._specs(items, options), self._limit(timeout))
+
+    def _ids(self, queue: str, specs: list[Any], limit: float) -> list[int]:
+        try:
+            return [result.id for result in self._results(queue, specs, limit)]
+        except HoldfastError as error:
+            error.results = [getattr(result, "id", result) for result in error.results]
+            raise
+
+    def _results(self, queue: str, specs: list[Any], limit: float) -> list[EnqueueResult]:
+        futures: list[Submitted] = []
+        unsent: list[HoldfastError] = []
+        try:
+            for spec in specs:
+                futures.append(self._submit(queue, spec, limit))
+        except HoldfastError as error:  # The buffer stayed full, or the client was closed.
+            unsent = [error] * (len(specs) - len(futures))
+        results: list[Any] = [future.exception() or future.outcome() for future in futures]
+        results += unsent
         for result in results:
-            if isinstance(result, HoldfastError):
-                result.results = results
+            if isinstance(result, BaseException):
+                vars(result)["results"] = results
                 raise result
         return results
 
@@ -158,16 +208,20 @@ class Client(ScheduleCommands):
         It waits only while 10,000 jobs or 64 MiB are unanswered. When the process exits, it waits
         5 s for the answers; call close() to be sure.
         """
-        return self._submit(queue, data, self._limit(timeout), True, options)
+        return self._submit(queue, self._spec(data, options), self._limit(timeout))
 
-    def _submit(
-        self, queue: str, data: Any, timeout: float, wait: bool, options: JobOptions
-    ) -> Future[int]:
-        traced: JobOptions = {**options, "attributes": _tracing.inject(options.get("attributes"))}
-        return self._producer.submit(queue, _specs.make_spec(data, traced), timeout, wait)
+    def _spec(self, data: Any, options: JobOptions) -> Any:
+        return _specs.make_spec(self.codec, data, options, trace_attributes())
+
+    def _specs(self, items: Iterable[Any], options: JobOptions) -> list[Any]:
+        return _specs.make_specs(self.codec, items, options, trace_attributes())
+
+    def _submit(self, queue: str, spec: Any, timeout: float, wait: bool = True) -> Submitted:
+        self._follow_gevent()
+        return self._producer.submit(_checks.text(queue, "queue"), spec, timeout, wait)
 
     def _limit(self, timeout: Duration | None) -> float:
-        return self.timeout if timeout is None else seconds(timeout)
+        return self.timeout if timeout is None else seconds(timeout, "timeout")
 
     def flush(self, timeout: Duration | None = None) -> bool:
         """Waits for the answers to all submitted jobs. Returns whether they came in time."""
@@ -184,6 +238,7 @@ class Client(ScheduleCommands):
         """
         if method not in METHODS or method in ("Work", "EnqueueStream"):
             raise ValueError(f"there is no call {method!r}; see proto/holdfast/v1")
+        self._follow_gevent()
         limit = self._limit(timeout)
         wait = fields.get("wait") if method == "Reserve" else None
         request = METHODS[method].request(**fields)
@@ -196,7 +251,7 @@ class Client(ScheduleCommands):
 
     def close(self, timeout: Duration = _CLOSE_S) -> None:
         """Closes its workers, sends the remaining jobs within `timeout`, and disconnects."""
-        deadline = time.monotonic() + seconds(timeout)
+        deadline = time.monotonic() + seconds(timeout, "timeout")
         for worker in list(self._workers):
             worker.close()
         with self._lock:
@@ -220,6 +275,7 @@ class Client(ScheduleCommands):
 
     def _hold(self) -> Callable[[], None]:
         """Keeps the channels open after close(), for jobs that still run. Returns the release."""
+        self._follow_gevent()
         with self._lock:
             if self._closed:
                 raise closed()
@@ -240,13 +296,13 @@ class Client(ScheduleCommands):
         self._nodes.close()
 
 
-def _flush_at_exit() -> None:
+def flush_clients() -> None:
     deadline = time.monotonic() + _CLOSE_S
     for client in list(_clients):
         client._producer.flush(max(deadline - time.monotonic(), 0))
 
 
-atexit.register(_flush_at_exit)
+atexit.register(flush_clients)
 _clients: weakref.WeakSet[Client] = weakref.WeakSet()
 # Channels of the parent process. To close them here would wait for threads that did not come along.
 _abandoned: list[Any] = []
@@ -254,8 +310,7 @@ _abandoned: list[Any] = []
 
 def _after_fork() -> None:
     for client in list(_clients):
-        _abandoned.append((client._nodes, client._calls, client._producer))
-        client._connect()
+        client._reconnect()
 
 
 if hasattr(os, "register_at_fork"):

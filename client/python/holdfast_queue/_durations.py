@@ -6,30 +6,46 @@ import re
 from datetime import datetime, timedelta, timezone
 from typing import Any, Union
 
+from ._checks import wrong_type
+
 Duration = Union[int, float, str, timedelta]
 
 _UNITS = {"ms": 0.001, "s": 1.0, "m": 60.0, "h": 3600.0, "d": 86400.0}
+_PROTO_MAX_S = 315_576_000_000  # what a google.protobuf.Duration can hold
 _PART = re.compile(r"(\d+(?:\.\d+)?)(ms|s|m|h|d)")
 
 
-def seconds(value: Duration) -> float:
-    """Raises ValueError for a text that is no duration, and for what is below 0."""
+def seconds(value: Duration, name: str = "duration") -> float:
+    """Raises TypeError or ValueError, with the option's name, for what is no duration."""
     if isinstance(value, timedelta):
         result = value.total_seconds()
     elif isinstance(value, str):
         if not re.fullmatch(f"(?:{_PART.pattern})+", value):
-            raise ValueError(f'{value!r} is not a duration; write 5, "250ms" or "1h30m"')
+            raise ValueError(f'{name}: {value!r} is not a duration; write 5, "250ms" or "1h30m"')
         result = sum(float(number) * _UNITS[unit] for number, unit in _PART.findall(value))
+    elif isinstance(value, (bool, complex)) or not hasattr(value, "__float__"):
+        raise wrong_type(name, value, 'seconds, a text such as "1h30m", or a timedelta')
     else:
-        result = float(value)
+        try:
+            result = float(value)
+        except OverflowError:
+            result = float("inf")
     if not 0 <= result < float("inf"):
-        raise ValueError(f"{value!r} is not a duration: it must be 0 or more")
+        raise ValueError(f"{name}: {value!r} is not a duration: it must be finite, and 0 or more")
     return result
 
 
+def span(value: Duration, name: str) -> dict[str, int]:
+    """An option as the fields of a google.protobuf.Duration."""
+    length = seconds(value, name)
+    if length > _PROTO_MAX_S:
+        raise ValueError(f"{name}: {value!r} is too long")
+    return to_proto(length)
+
+
 def to_proto(value: float) -> dict[str, int]:
-    """The fields of a google.protobuf.Duration, in whole microseconds."""
-    whole, rest = divmod(round(value * 1_000_000), 1_000_000)
+    """In whole microseconds. Only 0 becomes 0, which often means "no limit"."""
+    whole, rest = divmod(max(round(value * 1_000_000), int(value > 0)), 1_000_000)
     return {"seconds": whole, "nanos": rest * 1000}
 
 

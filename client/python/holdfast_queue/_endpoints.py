@@ -12,6 +12,8 @@ import ipaddress
 import re
 from collections.abc import Iterable
 
+from . import _checks
+
 DEFAULT_PORT = "7400"
 ENDPOINTS_MAX = 100
 
@@ -72,7 +74,8 @@ def _parse(text: str) -> str:
 
 def parse_endpoints(endpoints: str | Iterable[str]) -> list[str]:
     """Returns each as HOST:PORT, without repetitions. Raises ValueError, saying what to write."""
-    parts = [endpoints] if isinstance(endpoints, str) else list(endpoints)
+    parts = [endpoints] if isinstance(endpoints, str) else _checks.several(endpoints, "endpoints")
+    parts = [_checks.text(part, "each of the endpoints") for part in parts]
     texts = [text for part in parts for text in re.split(r"[\s,]+", part) if text]
     if not texts:
         raise ValueError("no endpoint is given; write HOST:PORT, as in 127.0.0.1:7400")

@@ -15,25 +15,26 @@ from dataclasses import dataclass
 from typing import Any, Callable
 
 from ._client import Client
-from ._durations import to_proto
+from ._durations import describe, to_proto
 from ._errors import HoldfastError
 from ._events import Event, tell
+from ._failures import message_of
 from ._feed import Feed
 from ._handlers import Handlers
 from ._identity import identity
 from ._job import Job, from_message
 from ._leases import Leases
-from ._options import OUTCOMES, Options, WorkerStatus, own_trace
-from ._outcomes import Bury, JobTimeout, Outcome, Retry, Verdict, verdict_of
+from ._options import OUTCOMES, Options, WorkerStatus
+from ._outcomes import Bury, JobTimeout, Outcome, Verdict, verdict_of
+from ._processes import Processes
 from ._protocol import DISCONNECT_RELEASE
 from ._runner import Runner
 from ._settler import Settler
 
 log = logging.getLogger("holdfast_queue")
 
-# Between the signal and the failure of a handler that takes too long, and at the end of close().
-_TIMEOUT_GRACE_S = 30.0
-_STOP_GRACE_S = 3.0
+# So many abandoned handlers give their slots back, or `concurrency` if that is more.
+_ABANDONED_MIN = 10
 _SETTLE_S = 5.0
 
 
@@ -41,7 +42,7 @@ _SETTLE_S = 5.0
 class _Run:
     job: Job
     why: str = ""  # it was interrupted: "stop", "timeout" or "lost"
-    overdue: bool = False  # it has failed, although the handler still runs
+    keeps_slot: bool = False  # although it is abandoned
     timer: Callable[[], None] = lambda: None  # cancels the next step of its timeout
 
 
@@ -53,24 +54,30 @@ class Engine:
 
     def __init__(self, client: Client, handlers: Handlers, options: Options, loop: Any) -> None:
         self._release_client = client._hold()
+        self._runner = (
+            Processes(handlers, client.codec)
+            if options.processes
+            else Runner(handlers, self.tell, loop)
+        )
+        self._codec = client.codec
         self._handlers = handlers
         self._options = options
         self._changed = threading.Condition()
         self._waiting: deque[Job] = deque()
         self._running: dict[tuple[int, int], _Run] = {}
+        self._abandoned: dict[tuple[int, int], _Run] = {}  # their jobs are no longer ours
         self._closed: threading.Event | None = None  # set when close() has returned
+        self._finished = False
         self._counts: Counter[str] = Counter()
-        self._listeners: list[Callable[[], None]] = []
         self.failure: HoldfastError | None = None
         self._leases = Leases(client._calls, self._on_lost)
         self._settler = Settler(
             client._calls,
-            options.backoff,
+            options,
             self._on_settled,
             self._on_progress,
             self._leases.attempt_timeout,
         )
-        self._runner = Runner(handlers, self._on_end, self.tell, loop)
         # Unsettled jobs beyond this cost credits, so that a slow server is not swamped.
         self._slack = 100 + 4 * options.concurrency
         subscribe: dict[str, Any] = {"queues": handlers.queues, "worker": identity(options.name)}
@@ -91,34 +98,47 @@ class Engine:
                 state = "failed"
             elif self._closed is not None:
                 state = "closed" if self._closed.is_set() else "closing"
+            elif len(self._abandoned) >= self._options.concurrency or self.slots == 0:
+                state = "stuck"
             counts = {name: self._counts[name] for name in OUTCOMES}
-            return WorkerStatus(state, node, len(self._running), counts, self.failure)
+            abandoned = len(self._abandoned)
+            running = len(self._running) + abandoned
+            return WorkerStatus(state, node, running, counts, self.failure, abandoned)
 
-    def on_end(self, listener: Callable[[], None]) -> None:
-        """Calls it once the worker is closed or has failed; at once if that is so."""
+    @property
+    def is_over(self) -> bool:
+        """Whether the worker is closed or has failed."""
+        return self.failure is not None or (self._closed is not None and self._closed.is_set())
+
+    @property
+    def slots(self) -> int:
+        """How many handlers may run beside the abandoned ones."""
         with self._changed:
-            over = self.failure is not None or (self._closed is not None and self._closed.is_set())
-            if not over:
-                self._listeners.append(listener)
-        if over:
-            listener()
+            concurrency = self._options.concurrency
+            if not self._abandoned:
+                return concurrency
+            if any(run.keeps_slot for run in self._abandoned.values()):
+                return 0
+            beyond = len(self._abandoned) - max(concurrency, _ABANDONED_MIN)
+            return max(concurrency - max(beyond, 0), 0)
 
     # --- What the feed brings: see Receiver.
 
     def wanted(self) -> int:
         with self._changed:
-            if self._closed is not None:
+            slots = self.slots
+            if self._closed is not None or slots == 0:
                 return 0
             held = len(self._running) + len(self._waiting)
             unsettled = max(self._settler.open - self._slack, 0)
-            return self._options.concurrency + self._options.prefetch - held - unsettled
+            return slots + self._options.prefetch - held - unsettled
 
     def take(self, jobs: list[Any]) -> None:
         for message in jobs:
-            job = from_message(message)
+            job = from_message(message, self._codec)
             self._leases.add(job, message)
             with self._changed:
-                late = self._closed is not None
+                late = self._closed is not None or self.slots == 0
                 if not late:
                     self._waiting.append(job)
             if late:
@@ -129,7 +149,7 @@ class Engine:
         self._leases.lost((job_id, token))
 
     def tell(self, event: Event) -> None:
-        loud = event.kind in ("disconnected", "blocked")
+        loud = event.kind in ("disconnected", "blocked", "stuck")
         log.log(logging.WARNING if loud else logging.INFO, event.message)
         tell(self._options.on_event, event)
 
@@ -138,20 +158,13 @@ class Engine:
         message = f"the server refuses this worker: {error}"
         log.error(message)
         tell(self._options.on_event, Event("refused", message, error=error))
-        self._tell_end()
-
-    def _tell_end(self) -> None:
-        with self._changed:
-            listeners, self._listeners = self._listeners, []
-        for listener in listeners:
-            listener()
 
     # --- Handlers.
 
     def _start_waiting(self) -> None:
         while True:
             with self._changed:
-                if not self._waiting or len(self._running) >= self._options.concurrency:
+                if not self._waiting or len(self._running) >= self.slots:
                     return
                 run = _Run(self._waiting.popleft())
                 self._running[run.job.key] = run
@@ -171,27 +184,47 @@ class Engine:
     def _launch(self, run: _Run) -> None:
         timeout = self._handlers.of(run.job).timeout
         if timeout:
-            run.timer = self._leases.call_later(timeout, lambda: self._on_timeout(run))
-        self._runner.start(run.job)
+            run.timer = self._leases.call_later(timeout, lambda: self._interrupt(run, "timeout"))
+        self._runner.start(run.job, self._on_end)
 
-    def _on_timeout(self, run: _Run) -> None:
-        if self._interrupt(run, "timeout"):
-            run.timer = self._leases.call_later(_TIMEOUT_GRACE_S, lambda: self._on_overdue(run))
-
-    def _on_overdue(self, run: _Run) -> None:
-        with self._changed:
-            if run.job.key not in self._running or run.why != "timeout":
-                return
-            run.overdue = True
-        self._settle(run.job, self._verdict(run, JobTimeout(self._handlers.of(run.job).timeout)))
-
-    def _interrupt(self, run: _Run, why: str) -> bool:
+    def _interrupt(self, run: _Run, why: str) -> None:
         with self._changed:
             if run.job.key not in self._running or (run.why and why != "lost"):
-                return False
+                return
+            if why != "stop" and run.why != "timeout":
+                run.timer()
+                run.timer = self._leases.call_later(self._options.grace, lambda: self._abandon(run))
             run.why = why
         self._runner.interrupt(run.job)
-        return True
+
+    def _abandon(self, run: _Run) -> None:
+        """Nothing can end a thread, so the worker goes on without it."""
+        job = run.job
+        run.keeps_slot = not self._runner.abandon(job)
+        with self._changed:
+            if self._running.pop(job.key, None) is None:
+                return
+            self._abandoned[job.key] = run
+            if run.why != "lost":
+                self._settle(job, self._verdict(run, JobTimeout(self._handlers.of(job).timeout)))
+            self._changed.notify_all()
+            count, slots = len(self._abandoned), self.slots
+        message = (
+            f"the handler of {job!r} is stuck: it did not stop within "
+            f"{describe(self._options.grace)}. Abandoned handlers: {count}, usable slots: {slots}. "
+            "With processes=True, the worker kills such handlers"
+        )
+        self.tell(Event("stuck", message, job=job))
+        if slots == 0:
+            self._give_back_waiting()
+        self._go_on()
+
+    def _give_back_waiting(self) -> None:
+        with self._changed:
+            unstarted = list(self._waiting)
+            self._waiting.clear()
+        for job in unstarted:
+            self._settle(job, Verdict("returned", 0.0))
 
     def _on_lost(self, job: Job) -> None:
         with self._changed:
@@ -206,14 +239,21 @@ class Engine:
 
     def _on_end(self, job: Job, error: BaseException | None) -> None:
         with self._changed:
-            run = self._running.pop(job.key)
+            run = self._running.pop(job.key, None)
+            self._abandoned.pop(job.key, None)
+            if run is not None:
+                run.timer()
+                if run.why != "lost":  # under the lock, so that close() waits for the outcome
+                    self._settle(job, self._verdict(run, error))
             self._changed.notify_all()
-            last = self._closed is not None and self._closed.is_set() and not self._running
-        run.timer()
-        if run.why != "lost" and not run.overdue:
-            self._settle(job, self._verdict(run, error))
+        self._go_on()
+
+    def _go_on(self) -> None:
+        """A slot may be free."""
         self._start_waiting()
         self._feed.top_up()
+        with self._changed:
+            last = self._closed is not None and self._closed.is_set() and not self._running
         if last:
             threading.Thread(target=self._finish, daemon=True).start()
 
@@ -221,18 +261,7 @@ class Engine:
         job = run.job
         if run.why == "timeout" and error is not None and not isinstance(error, Outcome):
             error = JobTimeout(self._handlers.of(job).timeout)
-        verdict = verdict_of(error, stopping=run.why == "stop")
-        if verdict.kind == "failed":
-            # Where it was raised says something of unexpected ones only.
-            trace = None if error is None or isinstance(error, (Retry, JobTimeout)) else error
-            log.warning(
-                "%r failed: %s: %s",
-                job,
-                type(error).__name__,
-                error,
-                exc_info=trace and (type(trace), trace, own_trace(trace.__traceback__)),
-            )
-        return verdict
+        return verdict_of(error, stopping=run.why == "stop")
 
     def _settle(self, job: Job, verdict: Verdict) -> None:
         self._leases.settling(job)
@@ -253,7 +282,9 @@ class Engine:
             level = logging.WARNING
         if listener is None and not log.isEnabledFor(level):
             return
-        message = f"{job!r}: {kind.replace('_', ' ')}{f': {error}' if error else ''}"
+        message = (
+            f"{job!r}: {kind.replace('_', ' ')}{'' if error is None else ': ' + message_of(error)}"
+        )
         log.log(level, message)
         tell(listener, Event(kind, message, job=job, error=error))
 
@@ -265,20 +296,17 @@ class Engine:
             first = self._closed is None
             if self._closed is None:
                 self._closed = threading.Event()
-            unstarted = list(self._waiting)
-            self._waiting.clear()
         limit = self._options.stop_timeout
         if not first:
             self._closed.wait(limit + 2 * _SETTLE_S)
-            return not self._running
-        for job in unstarted:
-            self._settle(job, Verdict("returned", 0.0))
+            return not self._running and not self._abandoned
+        self._give_back_waiting()
         deadline = time.monotonic() + limit
         self._feed.stop()
         if not self._wait_for_handlers(deadline - time.monotonic()):
             for run in list(self._running.values()):
                 self._interrupt(run, "stop")
-            self._wait_for_handlers(_STOP_GRACE_S)
+            self._wait_for_handlers(self._options.stop_grace)
         self._settler.wait(max(deadline - time.monotonic(), _SETTLE_S))
         self._feed.close()
         with self._changed:
@@ -288,8 +316,7 @@ class Engine:
             self._finish()
         else:
             log.warning("%d handlers still run; they keep their leases", len(self._running))
-        self._tell_end()
-        return ended
+        return ended and not self._abandoned
 
     def _wait_for_handlers(self, timeout: float) -> bool:
         with self._changed:
@@ -297,6 +324,10 @@ class Engine:
 
     def _finish(self) -> None:
         """Nothing runs any more, perhaps long after close()."""
+        with self._changed:
+            again, self._finished = self._finished, True
+        if again:
+            return
         self._settler.wait(_SETTLE_S)
         self._leases.close()
         self._runner.close()

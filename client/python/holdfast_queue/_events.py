@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+import threading
 from dataclasses import dataclass
 from typing import Any, Callable
 
@@ -24,6 +25,7 @@ class Event:
       "returned"      `job` was given back without a failure
       "lease_lost"    the lease of `job` has ended: another worker may run it
       "blocked"       an `async def` handler blocked the event loop
+      "stuck"         the handler of `job` did not stop when asked, and the worker abandoned it
       "refused"       the server refused the worker, and a retry cannot help: the worker ends
     """
 
@@ -43,5 +45,10 @@ def tell(listener: Listener | None, event: Event) -> None:
         return
     try:
         listener(event)
-    except Exception:
+    except BaseException as error:
+        if (
+            not isinstance(error, Exception)
+            and threading.current_thread() is threading.main_thread()
+        ):
+            raise  # Ctrl-C or sys.exit(), on the one thread where they end the program
         log.exception("on_event raised an exception for %s", event.kind)

@@ -2,19 +2,24 @@
 
 from __future__ import annotations
 
-import os
-import socket
+import logging
 import traceback
 from dataclasses import dataclass, field
 from datetime import datetime, timezone
 from typing import Any
 
+from ._identity import worker_name
 from ._options import own_trace
+
+log = logging.getLogger("holdfast_queue")
 
 CAUSE_FAILED, CAUSE_BURIED, CAUSE_LEASE_EXPIRED = 1, 2, 3
 _CAUSES = {1: "failed", 2: "buried", 3: "lease_expired", 4: "worker_lost"}
 # The bytes that the server keeps. A traceback says most at its end.
 _NAME, _MESSAGE, _STACK = slice(255), slice(1024), slice(-8192, None)
+_REPORT = "_holdfast_report"
+_GROUP_DEPTH_MAX = 5
+_GROUP_PARTS_MAX = 10
 
 
 @dataclass(frozen=True)
@@ -22,7 +27,7 @@ class FailureRecord:
     """One failed attempt. Text that nobody gave is empty.
 
     number: its place among all records that the job ever had, from 1.
-    cause: "failed", "buried", "lease_expired" or "worker_lost". worker: HOST:PID.
+    cause: "failed", "buried", "lease_expired" or "worker_lost". worker: its name, or HOST:PID.
     """
 
     number: int
@@ -52,17 +57,56 @@ def _cut(text: str, kept: slice) -> str:
     return text.encode(errors="backslashreplace")[kept].decode(errors="ignore")
 
 
-def to_report(error: BaseException | str | None) -> dict[str, str] | None:
-    """The fields of a FailureReport, within the server's limits. Never raises."""
+def message_of(error: object, depth: int = 0) -> str:
+    """Like str(error), with the exceptions inside an ExceptionGroup. Never raises."""
+    try:
+        parts = getattr(error, "exceptions", None)
+        if not isinstance(parts, (tuple, list)) or not parts or depth == _GROUP_DEPTH_MAX:
+            return str(error)
+        causes = (
+            f"{type(part).__name__}: {message_of(part, depth + 1)}"
+            for part in parts[:_GROUP_PARTS_MAX]
+        )
+        return f"{error!s} [{'; '.join(causes)}]"
+    except Exception:  # from the exception's own __str__
+        return "the error could not be printed"
+
+
+def attach_report(error: BaseException, report: dict[str, str]) -> None:
+    """Keeps what a child process has reported: a copied exception has no traceback."""
+    vars(error)[_REPORT] = report
+
+
+def describe_error(error: BaseException) -> dict[str, str]:
+    """The type, message and stack, within the server's limits. Never raises."""
+    if _REPORT in vars(error):
+        return dict(vars(error)[_REPORT])
+    try:
+        lines = traceback.format_exception(type(error), error, own_trace(error.__traceback__))
+    except Exception:
+        lines = []
+    return {
+        "type": _cut(type(error).__name__, _NAME),
+        "message": _cut(message_of(error), _MESSAGE),
+        "stack": _cut("".join(lines), _STACK),
+    }
+
+
+def log_failure(job: object, error: BaseException, with_stack: bool) -> None:
+    report = vars(error).get(_REPORT)
+    if report is not None:
+        stack = "\n" + report["stack"].rstrip() if with_stack else ""
+        log.warning("%r failed: %s: %s%s", job, report["type"], report["message"], stack)
+        return
+    trace = (type(error), error, own_trace(error.__traceback__)) if with_stack else None
+    log.warning("%r failed: %s: %s", job, type(error).__name__, message_of(error), exc_info=trace)
+
+
+def to_report(error: object, worker: str = "") -> dict[str, str] | None:
+    """The fields of a FailureReport. worker: its name; default: HOST:PID. Never raises."""
     if error is None:
         return None
-    report = {"worker": _cut(f"{socket.gethostname()}:{os.getpid()}", _NAME)}
-    try:
-        if isinstance(error, BaseException):
-            report["type"] = _cut(type(error).__name__, _NAME)
-            lines = traceback.format_exception(type(error), error, own_trace(error.__traceback__))
-            report["stack"] = _cut("".join(lines), _STACK)
-        report["message"] = _cut(str(error), _MESSAGE)
-    except Exception:  # from the exception's own __str__
-        report["message"] = "the error could not be printed"
-    return report
+    report = {"worker": _cut(worker_name(worker), _NAME)}
+    if isinstance(error, BaseException):
+        return {**report, **describe_error(error)}
+    return {**report, "message": _cut(message_of(error), _MESSAGE)}

@@ -2,24 +2,27 @@
 
 from __future__ import annotations
 
-import asyncio
 import contextlib
-import inspect
 from collections.abc import Iterator
-from concurrent.futures import Future
 from typing import Any
 
-from . import _specs
+from . import _checks
+from ._chain import Chain
 from ._client import Client
+from ._codecs import encode
 from ._durations import Duration, seconds, to_proto
 from ._errors import HoldfastError, from_status
+from ._fake_rules import BODY_BYTES_DEFAULT
 from ._fake_schedules import SchedulingFakeServer
 from ._fake_server import FakeServer
 from ._fake_state import ENDLESS, RESERVED, FakeState, Stored
 from ._job import Job, from_message
 from ._job_commands import JobInfo
 from ._outcomes import Outcome, apply_backoff, verdict_of
+from ._producer import Submitted
 from ._protocol import messages
+from ._queue_commands import state_number
+from ._retry_policy import NEW_CLUSTER_POLICY, RetryPolicy, policy_from_proto
 from ._settler import Policies, settlement
 
 _ATTEMPTS_MAX = 100_000
@@ -31,13 +34,14 @@ class _Direct:
     def __init__(self, server: FakeServer) -> None:
         self._server = server
 
-    def submit(self, queue: str, spec: Any, timeout: float, wait: bool = True) -> Future[int]:
-        future: Future[int] = Future()
+    def submit(self, queue: str, spec: Any, timeout: float, wait: bool = True) -> Submitted:
+        future = Submitted()
         request = messages.EnqueueRequest(queue=queue, jobs=[spec])
         try:
             result = self._server.call("Enqueue", request, timeout).results[0]
             if result.HasField("error"):
                 raise from_status(result.error)
+            future.duplicate = result.deduplicated
             future.set_result(result.job_id)
         except HoldfastError as error:
             future.set_exception(error)
@@ -58,7 +62,13 @@ class FakeHoldfast(Client):
     assert [job.data for job in fake.jobs("mail")] == [{"to": "anna"}]
     fake.drain(worker)                  # runs what is ready, in this thread
     fake.advance("1h")                  # delays, leases, ttls and retries see the time pass
+
+    It takes the arguments of a Client. max_body_bytes: as `holdfast serve --max-body-bytes`.
     """
+
+    def __init__(self, *args: Any, max_body_bytes: int = BODY_BYTES_DEFAULT, **options: Any):
+        super().__init__(*args, **options)
+        self._server.body_bytes_max = _checks.whole(max_body_bytes, "max_body_bytes")
 
     def _connect(self) -> None:
         if hasattr(self, "_state"):
@@ -77,12 +87,12 @@ class FakeHoldfast(Client):
 
     def jobs(self, queue: str, state: str | None = None) -> list[JobInfo]:
         """The queue's jobs by id; state: only the "ready", "delayed", "reserved" or "buried"."""
-        states = [state] if state else []
+        states = [state] if state and state_number(state) else []
         return [self.get_job(job.id) for job in self._state.of(queue, *states)]
 
     def make_job(self, data: Any, queue: str = "test", **facts: Any) -> Job:
         """Creates a job to call a handler with. facts: arguments of Job, such as attempt=3."""
-        return Job(0, queue, _specs.encode(data), **facts)
+        return Job(0, queue, encode(self.codec, data), codec=self.codec, **facts)
 
     def advance(self, duration: Duration) -> None:
         """Moves the clock: delays, leases, ttls, retries and schedules with `every` become due."""
@@ -117,9 +127,7 @@ class FakeHoldfast(Client):
         for job in self._attempts(worker):
             attempts += 1
             with self._settling(worker, job, retry):
-                result = worker.handlers.call(job)
-                if inspect.isawaitable(result):
-                    asyncio.run(_wait_for(result))
+                Chain(worker.handlers.of(job).steps, job).run()
         return attempts
 
     async def drain_async(self, worker: Any, *, retry: bool = False) -> int:
@@ -128,9 +136,7 @@ class FakeHoldfast(Client):
         for job in self._attempts(worker):
             attempts += 1
             with self._settling(worker, job, retry):
-                result = worker.handlers.call(job)
-                if inspect.isawaitable(result):
-                    await result
+                await Chain(worker.handlers.of(job).steps, job).run_async()
         return attempts
 
     def _attempts(self, worker: Any) -> Iterator[Job]:
@@ -141,7 +147,7 @@ class FakeHoldfast(Client):
             taken = self._server.call("Reserve", request, 1).jobs if self._server.connected else ()
             if not taken:
                 return
-            job = from_message(taken[0])
+            job = from_message(taken[0], self.codec)
             self._in_hand[job.id] = job
             self._state.jobs[job.id].lease_ends = ENDLESS  # renewed while the handler runs
             yield job
@@ -153,7 +159,7 @@ class FakeHoldfast(Client):
         error: BaseException | None = None
         try:
             yield
-        except Exception as raised:
+        except (Exception, SystemExit) as raised:
             error = raised
         self._in_hand.pop(job.id, None)
         if self._server.connected:
@@ -162,9 +168,19 @@ class FakeHoldfast(Client):
             if not Policies(self._calls, backoff).decide(job.queue):
                 verdict = apply_backoff(verdict, job.failures, backoff, spread=0)
             # The server refuses it if the lease has ended.
-            self._server.call(*settlement(verdict, [job]), 1)
+            self._server.call(*settlement(verdict, [job], worker.options.name), 1)
         if error is not None and not isinstance(error, Outcome) and not retry:
             raise error
+
+    def _follow_gevent(self) -> None:
+        """The fake has no threads to replace."""
+
+    def _followed_policy(self, queue: str) -> RetryPolicy:
+        stored = self._state.queues.get(queue)
+        if stored is not None and stored.options.HasField("retry_policy"):
+            return super()._followed_policy(queue)
+        default = self._state.default_retry
+        return policy_from_proto(default) if default.ListFields() else NEW_CLUSTER_POLICY
 
     def _lose(self, job: Job | JobInfo) -> Stored:
         stored = self._state.jobs.get(job.id)
@@ -172,7 +188,3 @@ class FakeHoldfast(Client):
             raise ValueError(f"{job!r} is not running in a handler")
         self._in_hand[job.id].cancelled.set()
         return stored
-
-
-async def _wait_for(result: Any) -> None:
-    await result

@@ -13,25 +13,12 @@ from google.rpc import status_pb2
 
 from ._durations import from_proto, to_proto
 from ._errors import HoldfastError, from_status
+from ._fake_rules import not_modelled
 from ._fake_server import FakeServer
 from ._fake_state import ENDLESS
 from ._protocol import METHODS, SCOPE_DONE
 
 _TICKS_MAX = 100_000
-
-
-def _interval(timing: Any) -> float:
-    """0 for a cron expression."""
-    every = from_proto(timing.every)
-    if timing.HasField("every") if timing.cron else every < 1:
-        raise HoldfastError(
-            "timing: set either cron, or every to at least 1 s",
-            reason="INVALID_FIELD",
-            code="INVALID_ARGUMENT",
-            outcome_known=True,
-            field="timing",
-        )
-    return every
 
 
 class SchedulingFakeServer(FakeServer):
@@ -67,12 +54,12 @@ class SchedulingFakeServer(FakeServer):
         spec.attributes["holdfast.schedule"] = schedule.name
         spec.attributes["holdfast.tick"] = now.isoformat().replace("+00:00", "Z")
         if schedule.no_overlap:
-            spec.dedup_key, spec.dedup_scope = f"holdfast.schedule/{schedule.name}", SCOPE_DONE
+            spec.dedup_key, spec.dedup_scope = f"holdfast.schedule:{schedule.name}", SCOPE_DONE
         return self._add(schedule.queue, spec)
 
     def _next(self, timing: Any) -> float:
         # In whole microseconds, so that rounding cannot repeat a tick.
-        every, now = round(_interval(timing) * 1e6), round(self._state.now * 1e6)
+        every, now = round(from_proto(timing.every) * 1e6), round(self._state.now * 1e6)
         return (now // every + 1) * every / 1e6 if every else ENDLESS
 
     def _schedules(self) -> list[Any]:
@@ -97,7 +84,6 @@ class SchedulingFakeServer(FakeServer):
         return fields
 
     def _PutSchedule(self, request: Any) -> dict[str, Any]:
-        _interval(request.timing)
         key = {"queue": request.queue, "name": request.name}
         new = METHODS["PutSchedule"].response(schedule=key).schedule
         schedule = self._state.queue(request.queue).schedules.setdefault(request.name, new)
@@ -133,7 +119,7 @@ class SchedulingFakeServer(FakeServer):
         return {"job_id": result["job_id"], "skipped": result["deduplicated"]}
 
     def _PreviewSchedule(self, request: Any) -> dict[str, Any]:
-        first, every = self._next(request.timing), _interval(request.timing)
+        first, every = self._next(request.timing), from_proto(request.timing.every)
         if not every:
-            raise ValueError("FakeHoldfast does not evaluate cron expressions")
+            raise not_modelled("the ticks of cron expressions")
         return {"ticks": [{"time": to_proto(first + i * every)} for i in range(request.count or 5)]}

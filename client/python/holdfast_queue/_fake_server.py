@@ -12,6 +12,7 @@ from google.rpc import error_details_pb2, status_pb2
 from ._durations import from_proto, to_proto
 from ._errors import Unavailable, from_status
 from ._failures import CAUSE_BURIED, CAUSE_FAILED
+from ._fake_rules import BODY_BYTES_DEFAULT, check_request, not_modelled
 from ._fake_state import BURIED, DELAYED, ENDLESS, READY, RESERVED, FakeState, Stored
 from ._protocol import METHODS, RELEASE_FAIL, messages
 from ._queue_commands import STATES
@@ -33,6 +34,7 @@ _NO_LEASE = _error("LEASE_INVALID", "FAILED_PRECONDITION", "The lease has ended.
 _RESERVED = _error("JOB_RESERVED", "FAILED_PRECONDITION", "A worker has the job.")
 _NOT_KICKABLE = _error("JOB_NOT_KICKABLE", "FAILED_PRECONDITION", "There is nothing to kick.")
 _FULL = _error("QUEUE_FULL_JOBS", "RESOURCE_EXHAUSTED", "The queue is full.")
+_FULL_BYTES = _error("QUEUE_FULL_BYTES", "RESOURCE_EXHAUSTED", "The job would exceed max_bytes.")
 
 
 def _place(job: Stored) -> tuple[float, int]:
@@ -46,6 +48,13 @@ def _place(job: Stored) -> tuple[float, int]:
     return places[job.state], job.id
 
 
+def _payload_bytes(spec: Any) -> int:
+    """What a job counts against max_bytes: its texts, each with its length, and its body."""
+    texts = [spec.dedup_key, *spec.attributes, *spec.attributes.values()]
+    sizes = [len(text.encode()) for text in texts]
+    return 2 + len(spec.body) + sum(size + 1 + (size >= 128) for size in sizes)
+
+
 class FakeServer:
     """Stands where a client has its Calls. Not thread-safe."""
 
@@ -53,6 +62,8 @@ class FakeServer:
 
     def __init__(self, state: FakeState) -> None:
         self.connected = True
+        self._request_ids: set[tuple[str, str]] = set()
+        self.body_bytes_max = BODY_BYTES_DEFAULT
         self._state = state
 
     def close(self) -> None:
@@ -65,7 +76,12 @@ class FakeServer:
             raise Unavailable("the fake is disconnected", code="UNAVAILABLE", retryable=True)
         answer: Callable[[Any], dict[str, Any]] | None = getattr(self, "_" + name, None)
         if answer is None:
-            raise ValueError(f"the fake does not know the call {name}")
+            raise not_modelled(f"the call {name}")
+        check_request(request, self.body_bytes_max)
+        if getattr(request, "request_id", "") and not getattr(request, "give_back", False):
+            if (name, request.request_id) in self._request_ids:
+                raise not_modelled("a repeated request_id")
+            self._request_ids.add((name, request.request_id))
         return METHODS[name].response(**answer(request))
 
     # --- Jobs. One method for each call; it returns the fields of the response.
@@ -80,7 +96,13 @@ class FakeServer:
         limit = self._state.queue(queue).options.max_jobs
         if limit and len(self._state.of(queue)) >= limit:
             return {"error": _FULL}
+        room = self._state.queue(queue).options.max_bytes
+        if room and self._bytes(queue) + _payload_bytes(spec) > room:
+            return {"error": _FULL_BYTES}
         return {"job_id": self._state.add(queue, spec), "deduplicated": False}
+
+    def _bytes(self, queue: str) -> int:
+        return sum(_payload_bytes(job.spec) for job in self._state.of(queue))
 
     def _Reserve(self, request: Any) -> dict[str, Any]:
         if request.give_back:
@@ -161,6 +183,7 @@ class FakeServer:
         return self._settle(request.leases, release)
 
     def _Kick(self, request: Any) -> dict[str, Any]:
+        self._info(request.queue)
         buried = self._state.of(request.queue, BURIED)
         jobs = (buried or self._state.of(request.queue, DELAYED))[: request.max_jobs]
         for job in jobs:
@@ -196,6 +219,7 @@ class FakeServer:
         return {"job": self._message(job)}
 
     def _ListJobs(self, request: Any) -> dict[str, Any]:
+        self._info(request.queue)
         jobs = self._state.of(request.queue, _NAMES[request.state])
         jobs.sort(key=_place)
         return {"jobs": [self._message(job) for job in jobs]}
@@ -207,6 +231,7 @@ class FakeServer:
         if queue is None:
             raise from_status(status_pb2.Status(**_NO_QUEUE))
         counts: dict[str, int] = {state: len(self._state.of(name, state)) for state in STATES}
+        counts["bytes"] = self._bytes(name)
         counts["total_enqueued"] = queue.enqueued
         counts["total_deleted"] = queue.deleted
         counts["total_timeouts"] = queue.timeouts
@@ -250,11 +275,14 @@ class FakeServer:
         return deleted
 
     def _PauseQueue(self, request: Any) -> dict[str, Any]:
+        if not request.allow_missing:
+            self._info(request.queue)
         duration = from_proto(request.duration) if request.HasField("duration") else ENDLESS
         self._state.queue(request.queue).paused_until = self._state.now + duration
         return {}
 
     def _ResumeQueue(self, request: Any) -> dict[str, Any]:
+        self._info(request.queue)
         queue = self._state.queue(request.queue)
         queue.paused_until = queue.held_until = 0.0
         return {}

@@ -106,7 +106,8 @@ class FakeState:
 
     def reserve(self, queues: Any, max_jobs: int, lease: float) -> list[Stored]:
         """lease: 0 leaves each job its own."""
-        names = [name for name in queues if self.queue(name).paused_until <= self.now]
+        known = [name for name in queues if name in self.queues]
+        names = [name for name in known if self.queues[name].paused_until <= self.now]
         ready = [job for job in self.jobs.values() if job.state == READY and job.queue in names]
         ready.sort(key=lambda job: (job.priority, job.id))
         taken: list[Stored] = []

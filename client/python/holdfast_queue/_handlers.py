@@ -1,14 +1,19 @@
-"""Which function handles the jobs of which queue, and how it is called."""
+"""Which function handles the jobs of which queue, and inside which middleware."""
 
 from __future__ import annotations
 
+import functools
 import inspect
-from collections.abc import Awaitable, Sequence
+from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Any, Callable
 
+from . import _checks
+from ._chain import Step
+from ._dropped import hidden_code
 from ._durations import Duration, seconds
 from ._job import Job
+from ._tracing import trace_jobs, trace_jobs_async
 
 Function = Callable[[Job], Any]
 Middleware = Callable[[Job, Callable[[], Any]], Any]
@@ -16,19 +21,36 @@ Middleware = Callable[[Job, Callable[[], Any]], Any]
 
 @dataclass(frozen=True)
 class Handler:
-    """timeout: how long it may take, in seconds; 0: as long as it likes."""
+    """steps: the middleware, then the handler. timeout: in seconds; 0: no limit."""
 
-    function: Function
+    steps: tuple[Step, ...]
     timeout: float
-    is_async: bool
+
+
+def _step(function: Any, name: str) -> Step:
+    if not callable(function):
+        raise _checks.wrong_type(name, function, "a function")
+    inner = function
+    while isinstance(inner, functools.partial):
+        inner = inner.func
+    forms = (inner, type(inner).__call__)  # For a callable object, its class has the function.
+    if any(inspect.isgeneratorfunction(one) or inspect.isasyncgenfunction(one) for one in forms):
+        raise TypeError(
+            f"{name} {getattr(inner, '__name__', inner)!r} is a generator, so calling it would "
+            "not run its code; write it without `yield`"
+        )
+    is_async = any(inspect.iscoroutinefunction(one) for one in forms)
+    return Step(function, is_async, hidden_code(inner))
 
 
 class Handlers:
-    """The handlers of a worker, by queue, inside its middleware."""
+    """The handlers of a worker, by queue."""
 
-    def __init__(self, timeout: float, middleware: Sequence[Middleware]) -> None:
+    def __init__(self, timeout: float, middleware: Iterable[Middleware]) -> None:
         self._timeout = timeout
-        self._middleware = tuple(middleware)
+        self._middleware = [
+            _step(one, "middleware") for one in _checks.several(middleware, "middleware")
+        ]
         self._by_queue: dict[str, Handler] = {}
 
     @property
@@ -38,21 +60,13 @@ class Handlers:
     def add(self, queue: str, function: Function, timeout: Duration | None) -> None:
         if queue in self._by_queue:
             raise ValueError(f"the queue {queue!r} already has a handler")
-        limit = self._timeout if timeout is None else seconds(timeout)
-        # Of an object that is called, its class has the function.
-        functions = (function, type(function).__call__)
-        is_async = any(inspect.iscoroutinefunction(one) for one in functions)
-        self._by_queue[queue] = Handler(function, limit, is_async)
+        limit = self._timeout if timeout is None else seconds(timeout, "timeout")
+        steps = [_step(function, "the handler")]
+        for step in reversed(self._middleware):
+            # The async form needs no thread for each job.
+            traces_async = step.function is trace_jobs and steps[0].is_async
+            steps.insert(0, Step(trace_jobs_async, True) if traces_async else step)
+        self._by_queue[queue] = Handler(tuple(steps), limit)
 
     def of(self, job: Job) -> Handler:
         return self._by_queue[job.queue]
-
-    def call(self, job: Job) -> Any | Awaitable[Any]:
-        """Runs the middleware, from the first to the last, and in it the handler."""
-
-        def run(index: int) -> Any:
-            if index == len(self._middleware):
-                return self._by_queue[job.queue].function(job)
-            return self._middleware[index](job, lambda: run(index + 1))
-
-        return run(0)

@@ -22,7 +22,10 @@ def _version() -> str:
         return "holdfast-python"
 
 
+def worker_name(name: str) -> str:
+    return name or f"{socket.gethostname()}:{os.getpid()}"
+
+
 def identity(name: str = "") -> dict[str, Any]:
     """The fields of a WorkerIdentity. An empty name means HOST:PID."""
-    name = name or f"{socket.gethostname()}:{os.getpid()}"
-    return {"name": name, "version": _version(), "start_time": _STARTED}
+    return {"name": worker_name(name), "version": _version(), "start_time": _STARTED}

@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
-import json
 import threading
 from collections.abc import Mapping
 from typing import Any
+
+from ._codecs import PLAIN_JSON, Codec
 
 
 class Job:
     """The job that a handler works on.
 
     id: its number, the same for every attempt. queue: where it came from.
-    body: the bytes as enqueued. data: the body read as JSON.
+    body: the bytes as enqueued. data: the body as the client's codec reads it; default: JSON.
     attempt: 1 for the first. failures: how many attempts failed before.
     attributes: as enqueued.
     token: rises with every attempt. If your store refuses tokens smaller than the largest one it
@@ -31,6 +32,7 @@ class Job:
         failures: int = 0,
         token: int = 1,
         attributes: Mapping[str, str] | None = None,
+        codec: Codec = PLAIN_JSON,
     ) -> None:
         self.id = id
         self.queue = queue
@@ -40,24 +42,26 @@ class Job:
         self.token = token
         self.attributes = dict(attributes or {})
         self.cancelled = threading.Event()
+        self._codec = codec
+        self._key = (id, token)
 
     @property
     def data(self) -> Any:
-        """Raises ValueError, and so fails the job, if the body is not JSON. It is parsed once."""
+        """Decoded once. A body that the codec cannot read raises an error, and so fails the job."""
         if not hasattr(self, "_data"):
-            self._data = json.loads(self.body)
+            self._data = self._codec.decode(self.body)
         return self._data
 
     @property
     def key(self) -> tuple[int, int]:
         """Names this attempt: a worker may get a job again while it still works on it."""
-        return self.id, self.token
+        return self._key
 
     def __repr__(self) -> str:
         return f"<Job {self.id} of {self.queue}, attempt {self.attempt}>"
 
 
-def from_message(message: Any) -> Job:
+def from_message(message: Any, codec: Codec) -> Job:
     return Job(
         message.id,
         message.queue,
@@ -66,4 +70,5 @@ def from_message(message: Any) -> Job:
         failures=message.failures,
         token=message.lease.token,
         attributes=message.attributes,
+        codec=codec,
     )

@@ -3,20 +3,21 @@
 from __future__ import annotations
 
 import contextlib
-import json
 import uuid
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass, field
+from dataclasses import InitVar, dataclass, field
 from datetime import datetime
 from typing import Any
 
-from ._durations import Duration, seconds, time_of, to_proto
+from ._checks import UINT64_MAX, flag, several, text, whole
+from ._codecs import PLAIN_JSON, Codec
+from ._durations import Duration, span, time_of
 from ._errors import HoldfastError, from_status
 from ._failures import FailureRecord, to_record, to_report
 from ._identity import identity
 from ._job import Job, from_message
 from ._protocol import RELEASE_FAIL, RELEASE_RETURN, VIEW_FULL
-from ._queue_commands import STATES, QueueCommands
+from ._queue_commands import STATES, QueueCommands, state_number
 
 _STATE_NAMES = {number: name for name, number in STATES.items()}
 _BURIED_REASONS = {1: "worker", 2: "attempts", 3: "expired"}
@@ -47,14 +48,18 @@ class JobInfo:
     attributes: dict[str, str]
     body: bytes = field(repr=False)
     failure_records: tuple[FailureRecord, ...] = ()
+    _codec: InitVar[Codec] = PLAIN_JSON
+
+    def __post_init__(self, _codec: Codec) -> None:
+        vars(self)["_codec"] = _codec  # not a field, so that asdict() and == leave it out
 
     @property
     def data(self) -> Any:
-        """The body read as JSON. Raises ValueError if it is not JSON."""
-        return json.loads(self.body)
+        """The body as the client's codec reads it. Raises an error if it cannot."""
+        return vars(self)["_codec"].decode(self.body)
 
 
-def to_info(job: Any) -> JobInfo:
+def to_info(job: Any, codec: Codec) -> JobInfo:
     return JobInfo(
         id=job.id,
         queue=job.queue,
@@ -70,11 +75,16 @@ def to_info(job: Any) -> JobInfo:
         attributes=dict(job.attributes),
         body=job.body,
         failure_records=tuple(map(to_record, job.failure_records)),
+        _codec=codec,
     )
 
 
 def _errors(results: Any) -> list[HoldfastError | None]:
     return [from_status(one.error) if one.HasField("error") else None for one in results]
+
+
+def _ids(ids: Iterable[int]) -> list[int]:
+    return [whole(one, "each of the ids", 0, UINT64_MAX) for one in several(ids, "ids")]
 
 
 def _lease(job: Job) -> list[dict[str, int]]:
@@ -84,24 +94,28 @@ def _lease(job: Job) -> list[dict[str, int]]:
 class JobCommands(QueueCommands):
     """A part of Client."""
 
+    codec: Codec
+
     def get_job(self, id: int) -> JobInfo:
-        return to_info(self.call("Peek", job_id=id, view=VIEW_FULL).job)
+        answer = self.call("Peek", job_id=whole(id, "id", 0, UINT64_MAX), view=VIEW_FULL)
+        return to_info(answer.job, self.codec)
 
     def list_jobs(self, queue: str, state: str) -> Iterator[JobInfo]:
         """The jobs of one state, the next one first."""
+        fields: dict[str, Any] = {"queue": text(queue, "queue"), "state": state_number(state)}
         token = ""
         while True:
-            page = self.call(
-                "ListJobs", queue=queue, state=STATES[state], view=VIEW_FULL, page_token=token
-            )
-            yield from map(to_info, page.jobs)
+            page = self.call("ListJobs", view=VIEW_FULL, page_token=token, **fields)
+            yield from (to_info(job, self.codec) for job in page.jobs)
             token = page.next_page_token
             if not token:
                 return
 
     def kick(self, queue: str, max_jobs: int) -> int:
         """Makes buried jobs ready, or delayed ones if none is buried. Returns how many."""
-        kicked = 0
+        queue, kicked = text(queue, "queue"), 0
+        if max_jobs != float("inf"):
+            max_jobs = whole(max_jobs, "max_jobs", 0, UINT64_MAX)
         while kicked < max_jobs:
             step = min(_KICKED_PER_CALL, max_jobs - kicked)
             done = int(self.call("Kick", queue=queue, max_jobs=step).kicked_jobs)
@@ -112,7 +126,7 @@ class JobCommands(QueueCommands):
 
     def kick_jobs(self, ids: Iterable[int]) -> list[HoldfastError | None]:
         """Makes buried or delayed jobs ready. For each: None, or why it was not done."""
-        return _errors(self.call("KickJobs", job_ids=list(ids)).results)
+        return _errors(self.call("KickJobs", job_ids=_ids(ids)).results)
 
     def delete_jobs(
         self, ids: Iterable[int], *, cancel_reserved: bool = False
@@ -121,7 +135,8 @@ class JobCommands(QueueCommands):
 
         cancel_reserved: also deletes jobs that a worker has, and notifies the worker.
         """
-        answer = self.call("DeleteJobs", job_ids=list(ids), cancel_reserved=cancel_reserved)
+        cancel_reserved = flag(cancel_reserved, "cancel_reserved")
+        answer = self.call("DeleteJobs", job_ids=_ids(ids), cancel_reserved=cancel_reserved)
         return _errors(answer.results)
 
     def reserve(
@@ -135,9 +150,11 @@ class JobCommands(QueueCommands):
 
         The caller renews the leases with touch(), and ends them with delete(), release() or bury().
         """
-        fields: dict[str, Any] = {"wait": to_proto(seconds(wait)), "worker": identity()}
+        queues = tuple(text(queue, "each of the queues") for queue in queues)
+        max_jobs = whole(max_jobs, "max_jobs")
+        fields: dict[str, Any] = {"wait": span(wait, "wait"), "worker": identity()}
         if lease is not None:
-            fields["lease"] = to_proto(seconds(lease))
+            fields["lease"] = span(lease, "lease")
         request_id = uuid.uuid4().hex
         try:
             answer = self.call(
@@ -149,7 +166,7 @@ class JobCommands(QueueCommands):
                 give_back = {"request_id": request_id, "give_back": True}
                 self.call("Reserve", timeout=_GIVE_BACK_S, queues=queues, **give_back)
             raise
-        return [from_message(job) for job in answer.jobs]
+        return [from_message(job, self.codec) for job in answer.jobs]
 
     def delete(self, job: Job) -> None:
         """Deletes the job: its work is done. Raises LeaseLost if another worker may have it."""
@@ -170,19 +187,19 @@ class JobCommands(QueueCommands):
         error: why it failed, which is kept with the job. Implies `failed`.
         hold_queue: the queue hands out no jobs for this long, at most an hour.
         """
-        failed = failed or error is not None
+        failed = flag(failed, "failed") or error is not None
         fields: dict[str, Any] = {"mode": RELEASE_FAIL if failed else RELEASE_RETURN}
         if delay is not None:
-            fields["delay"] = to_proto(seconds(delay))
+            fields["delay"] = span(delay, "delay")
         if hold_queue is not None:
-            fields["hold_queue"] = to_proto(seconds(hold_queue))
+            fields["hold_queue"] = span(hold_queue, "hold_queue")
         if priority is not None:
-            fields["priority"] = priority
+            fields["priority"] = whole(priority, "priority")
         self._settle("Release", job, failure=to_report(error), **fields)
 
     def touch(self, job: Job, lease: Duration | None = None) -> None:
         """Renews the lease, with the same length or another."""
-        fields = {} if lease is None else {"lease": to_proto(seconds(lease))}
+        fields = {} if lease is None else {"lease": span(lease, "lease")}
         self._settle("Touch", job, **fields)
 
     def bury(self, job: Job, *, error: BaseException | str | None = None) -> None:

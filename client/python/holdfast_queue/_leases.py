@@ -138,7 +138,7 @@ class Leases:
 
     def _renew(self, due: list[_Held]) -> None:
         attempt = self.attempt_timeout()
-        leases = [{"job_id": held.job.id, "token": held.job.token} for held in due]
+        leases = [{"job_id": held.job.key[0], "token": held.job.key[1]} for held in due]
         begin = time.monotonic()
         try:
             request = messages.TouchRequest(leases=leases)

@@ -24,16 +24,21 @@ class Options:
     release_on_disconnect: bool
     on_event: Listener | None
     name: str
+    processes: bool
+    grace: float = 30.0  # between job.cancelled and the moment at which a handler is abandoned
+    stop_grace: float = 3.0  # the same at the end of close()
 
 
 @dataclass(frozen=True)
 class WorkerStatus:
     """The state of a worker.
 
-    state: "connecting", "working", "closing", "closed" or, if the server refuses it, "failed".
+    state: "connecting", "working", "closing" or "closed"; "stuck" while at least `concurrency`
+    handlers are abandoned, or no slot is left; "failed" if the server refuses the worker.
     node: the node that sends jobs; "" if there is none.
     running: handlers. counts: of jobs since the start: "done", "failed", "returned", "buried", and
     "lost" for those whose lease ended before they were settled.
+    abandoned: how many of the running handlers did not stop when they were asked to.
     """
 
     state: str = "connecting"
@@ -41,6 +46,7 @@ class WorkerStatus:
     running: int = 0
     counts: dict[str, int] = field(default_factory=lambda: dict.fromkeys(OUTCOMES, 0))
     error: HoldfastError | None = None
+    abandoned: int = 0
 
 
 def own_trace(trace: TracebackType | None) -> TracebackType | None:

@@ -9,14 +9,18 @@ raises anything else a failure: the queue's retry policy decides, or else the wo
 
 from __future__ import annotations
 
+import logging
 import random
 from dataclasses import dataclass
 from typing import Callable
 
 from ._durations import Duration, describe, seconds
 
-# A longer hold is cut, because the server would refuse the whole verdict.
+log = logging.getLogger("holdfast_queue")
+
+# Longer holds and delays are cut, because the server would refuse the whole verdict.
 _HOLD_MAX_S = 3600.0
+_DELAY_MAX_S = 3650 * 86400.0
 
 
 class Outcome(Exception):
@@ -29,21 +33,27 @@ class Outcome(Exception):
 class Retry(Outcome):
     """The job failed, and is ready again after `delay`; default: as after any failure."""
 
+    delay: float | None = None  # also for subclasses that do not call this __init__
+    hold_queue = 0.0
+
     def __init__(
         self, message: str = "", *, delay: Duration | None = None, hold_queue: Duration = 0
     ) -> None:
         super().__init__(message)
-        self.delay = None if delay is None else seconds(delay)
-        self.hold_queue = min(seconds(hold_queue), _HOLD_MAX_S)
+        self.delay = None if delay is None else min(seconds(delay, "delay"), _DELAY_MAX_S)
+        self.hold_queue = min(seconds(hold_queue, "hold_queue"), _HOLD_MAX_S)
 
 
 class Return(Outcome):
     """The job goes back without a failure, and is ready again after `delay`."""
 
+    delay = 0.0
+    hold_queue = 0.0
+
     def __init__(self, message: str = "", *, delay: Duration = 0, hold_queue: Duration = 0) -> None:
         super().__init__(message)
-        self.delay = seconds(delay)
-        self.hold_queue = min(seconds(hold_queue), _HOLD_MAX_S)
+        self.delay = min(seconds(delay, "delay"), _DELAY_MAX_S)
+        self.hold_queue = min(seconds(hold_queue, "hold_queue"), _HOLD_MAX_S)
 
 
 class Bury(Outcome):
@@ -88,9 +98,14 @@ class Backoff:
 
     def delay(self, failures: int, spread: float) -> float:
         """failures: with this one, so at least 1."""
-        if callable(self.first):
-            return seconds(self.first(failures))
-        wait = min(self.longest, self.first * 2.0 ** min(failures - 1, 60))
+        first = self.first
+        if callable(first):
+            try:
+                return min(seconds(first(failures), "the result of backoff"), _DELAY_MAX_S)
+            except BaseException:  # It must not end the thread that settles jobs.
+                log.exception("the backoff function failed, so the default backoff applies")
+                first = 2.0
+        wait = min(self.longest, first * 2.0 ** min(failures - 1, 60))
         return float(wait * random.uniform(1 - spread, 1 + spread))
 
 

@@ -16,6 +16,7 @@ from typing import Any
 from ._calls import Calls
 from ._errors import HoldfastError, Unavailable, closed, from_status
 from ._protocol import messages
+from ._specs import EnqueueResult
 
 JOBS_MAX = 10_000
 BYTES_MAX = 64 << 20
@@ -25,12 +26,21 @@ _SENDERS_MAX = 4
 _IDLE_S = 10.0
 
 
+class Submitted(Future):  # type: ignore[type-arg]
+    """The future id of a job. duplicate: is set before the id."""
+
+    duplicate = False
+
+    def outcome(self, timeout: float | None = None) -> EnqueueResult:
+        return EnqueueResult(self.result(timeout), self.duplicate)
+
+
 @dataclass
 class _Waiting:
     spec: Any
     size: int
     deadline: float
-    id: Future[int]
+    id: Submitted
 
 
 def _settle(future: Future[int], job_id: int, error: BaseException | None = None) -> None:
@@ -57,7 +67,7 @@ class Producer:
         self._idle = 0
         self._closed = False
 
-    def submit(self, queue: str, spec: Any, timeout: float, wait: bool = True) -> Future[int]:
+    def submit(self, queue: str, spec: Any, timeout: float, wait: bool = True) -> Submitted:
         """Returns the future id of the job. Waits for room, `timeout` seconds at most.
 
         With wait=False, it raises BlockingIOError instead of waiting.
@@ -77,10 +87,10 @@ class Producer:
                         retryable=True,
                         outcome_known=True,
                     )
-                self._changed.wait(left)
+                self._changed.wait(min(left, threading.TIMEOUT_MAX))
             if self._closed:
                 raise closed()
-            job = _Waiting(spec, size, deadline, Future())
+            job = _Waiting(spec, size, deadline, Submitted())
             self._queues.setdefault(queue, deque()).append(job)
             self._jobs += 1
             self._bytes += size
@@ -172,4 +182,5 @@ class Producer:
         else:
             for job, result in zip(batch, results):
                 refused = from_status(result.error) if result.HasField("error") else None
+                job.id.duplicate = result.deduplicated
                 _settle(job.id, result.job_id, refused)

@@ -8,7 +8,17 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import TYPE_CHECKING, Any, TypedDict
 
-from ._durations import Duration, from_proto, seconds, time_of, to_proto
+from ._checks import UINT64_MAX, known, one_of, optional_text, text, whole, wrong_type
+from ._durations import Duration, from_proto, span, time_of
+from ._errors import HoldfastError
+from ._retry_policy import (
+    NEW_CLUSTER_POLICY,
+    RetryPolicy,
+    complete,
+    given_parts,
+    policy_from_proto,
+    policy_to_proto,
+)
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -16,20 +26,6 @@ if TYPE_CHECKING:
 STATES = {"ready": 1, "delayed": 2, "reserved": 3, "buried": 4}
 _EXPIRY = {"bury": 1, "delete": 2}
 _PAGE = 1000
-
-
-@dataclass(frozen=True)
-class RetryPolicy:
-    """What happens when a job of a queue fails.
-
-    max_attempts: failures after which it is buried; 0: no limit. backoff_min: the wait after the
-    first failure; it is multiplied by `multiplier` after each further one, up to backoff_max.
-    """
-
-    max_attempts: int = 0
-    backoff_min: Duration = 0
-    backoff_max: Duration = 0
-    multiplier: float = 2.0
 
 
 @dataclass(frozen=True)
@@ -97,37 +93,46 @@ class QueueOptions(TypedDict, total=False):
     alert_age: Duration
 
 
-def _to_field(name: str, value: Any) -> Any:
-    if name == "retry_policy":
-        return {
-            "max_attempts": value.max_attempts,
-            "backoff_min": to_proto(seconds(value.backoff_min)),
-            "backoff_max": to_proto(seconds(value.backoff_max)),
-            "multiplier_percent": round(value.multiplier * 100),
-        }
-    if name == "max_rate":
-        period = to_proto(seconds(value.period))
-        return {"jobs": value.jobs, "period": period, "burst": value.burst} if value.jobs else {}
-    if name == "expiry_action":
-        return _EXPIRY[value]
-    return value if name.startswith("max_") else to_proto(seconds(value))
+def state_number(state: str) -> int:
+    return one_of(state, "state", tuple(STATES))
+
+
+def _rate(rate: object, name: str) -> dict[str, Any]:
+    if not isinstance(rate, RateLimit):
+        raise wrong_type(name, rate, "a RateLimit")
+    jobs = 0 if rate.jobs is None else whole(rate.jobs, "jobs")
+    period, burst = span(rate.period, "period"), whole(rate.burst, "burst")
+    return {"jobs": jobs, "period": period, "burst": burst} if jobs else {}
+
+
+def _limit(value: object, name: str) -> int:
+    return 0 if value is None else whole(value, name, 0, UINT64_MAX)
+
+
+_OPTIONS: dict[str, Any] = {
+    "default_lease": span,
+    "retry_policy": policy_to_proto,
+    "ttl": span,
+    "expiry_action": lambda value, name: one_of(value, name, tuple(_EXPIRY)),
+    "max_jobs": _limit,
+    "max_bytes": _limit,
+    "max_reserved": _limit,
+    "dedup_window": span,
+    "max_rate": _rate,
+    "alert_age": span,
+}
 
 
 def _to_info(queue: Any) -> QueueInfo:
     counts = {field.name: getattr(queue.counts, field.name) for field in _fields(queue.counts)}
-    policy, rate = queue.retry_policy, queue.max_rate
+    rate = queue.max_rate
     limit = RateLimit(rate.jobs, from_proto(rate.period) or 1, rate.burst or 1)
     return QueueInfo(
         name=queue.name,
         paused=queue.paused,
         counts=QueueCounts(**counts),
         default_lease=from_proto(queue.default_lease),
-        retry_policy=RetryPolicy(
-            policy.max_attempts,
-            from_proto(policy.backoff_min),
-            from_proto(policy.backoff_max),
-            (policy.multiplier_percent or 200) / 100,
-        ),
+        retry_policy=policy_from_proto(queue.retry_policy),
         ttl=from_proto(queue.ttl),
         expiry_action="delete" if queue.expiry_action == _EXPIRY["delete"] else "bury",
         max_jobs=queue.max_jobs,
@@ -153,17 +158,32 @@ class QueueCommands(abc.ABC):
         """Makes a call of the server."""
 
     def get_queue(self, name: str) -> QueueInfo:
-        return _to_info(self.call("GetQueue", name=name))
+        return _to_info(self.call("GetQueue", name=text(name, "name")))
 
     def update_queue(self, name: str, **options: Unpack[QueueOptions]) -> QueueInfo:
         """Sets the given options and leaves the others. Creates the queue if necessary."""
-        queue = {key: _to_field(key, value) for key, value in options.items()}
+        name = text(name, "name")
+        known(options, _OPTIONS, "queue option")
+        queue = {key: _OPTIONS[key](value, key) for key, value in options.items()}
+        policy = options.get("retry_policy")
+        if policy is not None and len(given_parts(policy)) < len(vars(policy)):
+            queue["retry_policy"] = policy_to_proto(complete(policy, self._followed_policy(name)))
         mask = {"paths": list(options)}
         return _to_info(self.call("UpdateQueue", queue={"name": name, **queue}, update_mask=mask))
 
+    def _followed_policy(self, queue: str) -> RetryPolicy:
+        lookups: dict[str, Any] = {"GetQueue": {"name": queue}, "GetQueueDefaults": {}}
+        for method, fields in lookups.items():
+            try:
+                return policy_from_proto(self.call(method, **fields).retry_policy)
+            except HoldfastError as error:
+                if error.code not in ("NOT_FOUND", "PERMISSION_DENIED", "UNIMPLEMENTED"):
+                    raise
+        return NEW_CLUSTER_POLICY
+
     def list_queues(self, prefix: str = "") -> Iterator[QueueInfo]:
         """All queues by name, or those whose names begin with `prefix`."""
-        token = ""
+        prefix, token = optional_text(prefix, "prefix"), ""
         while True:
             page = self.call("ListQueues", prefix=prefix, page_token=token, page_size=_PAGE)
             yield from map(_to_info, page.queues)
@@ -173,19 +193,17 @@ class QueueCommands(abc.ABC):
 
     def delete_queue(self, name: str) -> int:
         """Deletes the queue, its options and all its jobs. Returns how many jobs there were."""
-        return int(self.call("DeleteQueue", name=name).deleted_jobs)
+        return int(self.call("DeleteQueue", name=text(name, "name")).deleted_jobs)
 
     def purge_queue(self, queue: str, *states: str) -> int:
         """Deletes all jobs, or those in the states, such as "buried". Returns how many."""
-        wanted = [STATES[state] for state in states]
-        return int(self.call("PurgeQueue", queue=queue, states=wanted).deleted_jobs)
+        wanted = [state_number(state) for state in states]
+        return int(self.call("PurgeQueue", queue=text(queue, "queue"), states=wanted).deleted_jobs)
 
     def pause_queue(self, queue: str, duration: Duration | None = None) -> None:
         """Stops handing out jobs of the queue, for `duration` or until resume_queue."""
-        limit: dict[str, Any] = (
-            {} if duration is None else {"duration": to_proto(seconds(duration))}
-        )
-        self.call("PauseQueue", queue=queue, allow_missing=True, **limit)
+        limit: dict[str, Any] = {} if duration is None else {"duration": span(duration, "duration")}
+        self.call("PauseQueue", queue=text(queue, "queue"), allow_missing=True, **limit)
 
     def resume_queue(self, queue: str) -> None:
-        self.call("ResumeQueue", queue=queue)
+        self.call("ResumeQueue", queue=text(queue, "queue"))

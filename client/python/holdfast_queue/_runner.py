@@ -1,23 +1,18 @@
-"""Runs handlers: `def` on threads of its own, `async def` on an event loop.
-
-The threads are daemons, so a handler that never returns does not keep the process.
-"""
+"""Runs handlers in this process: `def` on threads, `async def` on an event loop."""
 
 from __future__ import annotations
 
 import asyncio
-import queue
 import threading
-import time
-from typing import Any, Callable, Optional
+from typing import Callable, Optional
 
+from ._chain import Chain
 from ._events import Event
 from ._handlers import Handlers
 from ._job import Job
+from ._loop import Loop
+from ._threads import Threads
 
-_IDLE_S = 60.0
-_BEAT_S = 1.0
-_BLOCKED_S = 5.0  # worth a warning
 OnEnd = Callable[[Job, Optional[BaseException]], None]
 
 
@@ -27,116 +22,59 @@ class Runner:
     def __init__(
         self,
         handlers: Handlers,
-        on_end: OnEnd,
-        tell: Callable[[Event], None],
+        tell: Callable[[Event], None] | None,
         loop: asyncio.AbstractEventLoop | None,
     ) -> None:
         """loop: for `async def` handlers; None: they get a loop and a thread of their own."""
         self._handlers = handlers
-        self._on_end = on_end
         self._tell = tell
         self._lock = threading.Lock()
-        self._jobs: queue.SimpleQueue[Job] = queue.SimpleQueue()
-        self._idle = 0
-        self._loop = loop
-        self._own_loop = False
-        self._beating = False
-        self._seen: set[int] = set()  # jobs that ran on the loop since the last beat
-        self._tasks: dict[tuple[int, int], asyncio.Task[None]] = {}
+        self._threads = Threads()
+        self._loop = None if loop is None else Loop(loop, tell)
+        self._chains: dict[Job, Chain] = {}
 
-    def start(self, job: Job) -> None:
-        if self._handlers.of(job).is_async:
-            self._event_loop().call_soon_threadsafe(self._start_task, job)
-            return
-        with self._lock:
-            self._jobs.put(job)
-            if self._idle > 0:
-                self._idle -= 1  # the thread that takes it is spoken for
-                return
-        threading.Thread(target=self._run, name="holdfast-handler", daemon=True).start()
+    def chain(self, job: Job) -> Chain:
+        return Chain(self._handlers.of(job).steps, job, self._find_loop, self._threads.start)
+
+    def start(self, job: Job, on_end: OnEnd) -> None:
+        def ended(error: BaseException | None) -> None:
+            del self._chains[job]
+            on_end(job, error)
+
+        chain = self._chains[job] = self.chain(job)
+        try:
+            if self._handlers.of(job).steps[0].is_async:
+                chain.start(lambda _, error: ended(error))
+            else:
+                self._threads.start(chain.run, ended)
+        except (RuntimeError, OSError) as error:  # Handlers have used up the threads or the files.
+            ended(error)
 
     def interrupt(self, job: Job) -> None:
         """Asks a handler to stop: sets job.cancelled, and cancels the task of an `async def`."""
         job.cancelled.set()
-        loop = self._loop
-        if loop is not None and job.key in self._tasks:
-            try:
-                loop.call_soon_threadsafe(self._cancel_task, job.key)
-            except RuntimeError:
-                pass  # The loop is closed, and the task with it.
+        chain = self._chains.get(job)
+        if chain is not None:
+            chain.cancel()
+
+    def abandon(self, job: Job) -> bool:
+        """Gives up on a handler that ignores interrupt(). Returns whether other jobs can run."""
+        chain = self._chains.get(job)
+        if chain is None or chain.loop is None or not chain.blocked:
+            return True
+        with self._lock:
+            if chain.loop.is_own and chain.loop is self._loop:
+                self._loop = None  # Later jobs get a new loop.
+                chain.loop.close()
+        return chain.loop.is_own
 
     def close(self) -> None:
-        """Ends the loop that it has made. REQUIRES: nothing runs."""
-        if self._own_loop and self._loop is not None:
-            self._loop.call_soon_threadsafe(self._loop.stop)
+        with self._lock:
+            if self._loop is not None:
+                self._loop.close()
 
-    def _run(self) -> None:
-        job: Job | None = self._jobs.get()
-        while job is not None:
-            error: BaseException | None = None
-            try:
-                self._handlers.call(job)
-            except BaseException as raised:  # SystemExit, too, has failed the job
-                error = raised
-            with self._lock:
-                self._idle += 1
-            self._on_end(job, error)
-            job = error = None  # frees the body while it waits
-            job = self._next()
-
-    def _next(self) -> Job | None:
-        while True:
-            try:
-                return self._jobs.get(timeout=_IDLE_S)
-            except queue.Empty:
-                with self._lock:
-                    if self._idle > 0:
-                        self._idle -= 1
-                        return None
-
-    def _event_loop(self) -> asyncio.AbstractEventLoop:
+    def _find_loop(self) -> Loop:
         with self._lock:
             if self._loop is None:
-                self._loop, self._own_loop = asyncio.new_event_loop(), True
-                threading.Thread(
-                    target=self._loop.run_forever, name="holdfast-loop", daemon=True
-                ).start()
+                self._loop = Loop(None, self._tell)
             return self._loop
-
-    def _start_task(self, job: Job) -> None:
-        task = asyncio.get_running_loop().create_task(self._run_async(job))
-        self._tasks[job.key] = task
-        self._seen.add(job.id)
-        if not self._beating:
-            self._beating = True
-            self._beat(time.monotonic())
-
-        def ended(task: asyncio.Task[None]) -> None:
-            self._tasks.pop(job.key, None)
-            cancelled: Any = asyncio.CancelledError()
-            self._on_end(job, cancelled if task.cancelled() else task.exception())
-
-        task.add_done_callback(ended)
-
-    def _beat(self, due: float) -> None:
-        """Tells of handlers that block the loop: the others wait for them."""
-        now = time.monotonic()
-        if now - due >= _BLOCKED_S:
-            jobs = ", ".join(f"job {job_id}" for job_id in sorted(self._seen)[:5])
-            message = (
-                f"an `async def` handler blocked the event loop for {now - due:.0f} s; write it "
-                f"with `def`, or call what blocks with asyncio.to_thread. It ran {jobs}"
-            )
-            self._tell(Event("blocked", message))
-        self._seen = {job_id for job_id, _ in self._tasks}
-        self._beating = bool(self._tasks)
-        if self._beating:
-            asyncio.get_running_loop().call_later(_BEAT_S, self._beat, now + _BEAT_S)
-
-    async def _run_async(self, job: Job) -> None:
-        await self._handlers.call(job)
-
-    def _cancel_task(self, key: tuple[int, int]) -> None:
-        task = self._tasks.get(key)
-        if task is not None:
-            task.cancel()

@@ -7,9 +7,10 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from typing import TYPE_CHECKING, Any, Literal
 
-from ._durations import Duration, from_proto, seconds, time_of, to_proto
+from ._checks import flag, one_of, optional_text, text, whole
+from ._durations import Duration, from_proto, span, time_of
 from ._job_commands import JobCommands
-from ._specs import JobOptions, make_spec, one_of
+from ._specs import JobOptions, make_spec
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -38,8 +39,16 @@ class ScheduleInfo:
 
 
 def _timing(cron: str, time_zone: str, every: Duration | None) -> dict[str, Any]:
-    interval = {} if every is None else {"every": to_proto(seconds(every))}
-    return {"cron": cron, "time_zone": time_zone, **interval}
+    interval = {} if every is None else {"every": span(every, "every")}
+    texts = {
+        "cron": optional_text(cron, "cron"),
+        "time_zone": optional_text(time_zone, "time_zone"),
+    }
+    return {**texts, **interval}
+
+
+def _key(queue: str, name: str) -> dict[str, Any]:
+    return {"queue": text(queue, "queue"), "name": text(name, "name")}
 
 
 def _to_info(schedule: Any) -> ScheduleInfo:
@@ -85,21 +94,20 @@ class ScheduleCommands(JobCommands):
         """
         answer = self.call(
             "PutSchedule",
-            queue=queue,
-            name=name,
+            **_key(queue, name),
             timing=_timing(cron, time_zone, every),
-            job=make_spec(data, options),
+            job=make_spec(self.codec, data, options, {}),
             missed=one_of(missed, "missed", _MISSED),
-            no_overlap=no_overlap,
+            no_overlap=flag(no_overlap, "no_overlap"),
         )
         return _to_info(answer.schedule)
 
     def get_schedule(self, queue: str, name: str) -> ScheduleInfo:
-        return _to_info(self.call("GetSchedule", queue=queue, name=name).schedule)
+        return _to_info(self.call("GetSchedule", **_key(queue, name)).schedule)
 
     def list_schedules(self, queue: str = "") -> Iterator[ScheduleInfo]:
         """The schedules of one queue, or of all queues."""
-        token = ""
+        queue, token = optional_text(queue, "queue"), ""
         while True:
             page = self.call("ListSchedules", queue=queue, page_token=token, page_size=1000)
             yield from map(_to_info, page.schedules)
@@ -109,22 +117,23 @@ class ScheduleCommands(JobCommands):
 
     def delete_schedule(self, queue: str, name: str) -> None:
         """The jobs that the schedule has enqueued stay."""
-        self.call("DeleteSchedule", queue=queue, name=name)
+        self.call("DeleteSchedule", **_key(queue, name))
 
     def pause_schedule(self, queue: str, name: str) -> None:
         """Ticks during the pause do not run later."""
-        self.call("PauseSchedule", queue=queue, name=name)
+        self.call("PauseSchedule", **_key(queue, name))
 
     def resume_schedule(self, queue: str, name: str) -> None:
-        self.call("ResumeSchedule", queue=queue, name=name)
+        self.call("ResumeSchedule", **_key(queue, name))
 
     def run_schedule(self, queue: str, name: str) -> int:
         """Enqueues the job now. Returns its id, or that of the unfinished job with no_overlap."""
-        return int(self.call("RunSchedule", queue=queue, name=name).job_id)
+        return int(self.call("RunSchedule", **_key(queue, name)).job_id)
 
     def preview_schedule(
         self, *, cron: str = "", time_zone: str = "", every: Duration | None = None, count: int = 5
     ) -> list[datetime]:
         """Returns the next ticks of a timing, up to 100, without saving anything."""
+        count = whole(count, "count")
         answer = self.call("PreviewSchedule", timing=_timing(cron, time_zone, every), count=count)
         return [time for tick in answer.ticks if (time := time_of(tick, "time"))]

@@ -14,9 +14,10 @@ from typing import Any, Callable, Optional
 from ._calls import Calls
 from ._durations import from_proto, to_proto
 from ._errors import HoldfastError, from_status
-from ._failures import to_report
+from ._failures import log_failure, to_report
 from ._job import Job
-from ._outcomes import Backoff, Verdict, apply_backoff
+from ._options import Options
+from ._outcomes import Backoff, JobTimeout, Retry, Verdict, apply_backoff
 from ._protocol import RELEASE_FAIL, RELEASE_RETURN, messages
 
 _BATCH_MAX = 1000
@@ -70,18 +71,19 @@ class Settler:
     def __init__(
         self,
         calls: Calls,
-        backoff: Backoff,
+        options: Options,
         on_settled: OnSettled,
         on_progress: Callable[[], None],
         attempt_timeout: Callable[[], float],
     ) -> None:
         """on_progress: called when `open` has fallen. attempt_timeout: see Leases."""
         self._calls = calls
-        self._backoff = backoff
+        self._backoff = options.backoff
+        self._name = options.name
         self._on_settled = on_settled
         self._on_progress = on_progress
         self._attempt_timeout = attempt_timeout
-        self.policies = Policies(calls, backoff)
+        self.policies = Policies(calls, options.backoff)
         self._changed = threading.Condition()
         self._waiting: dict[tuple[str, float | None], list[_Finished]] = {}
         self._sending: set[Any] = set()  # keys with a call on its way
@@ -129,7 +131,7 @@ class Settler:
                     self._waiting[key] = batch[_BATCH_MAX:]
                     del batch[_BATCH_MAX:]
             if key[0] == "failed":
-                batch = [self._with_backoff(one) for one in batch]
+                batch = [self._after_failure(one) for one in batch]
             for alike in _by_request(batch):
                 self._send(alike)
             with self._changed:
@@ -141,15 +143,17 @@ class Settler:
     def _next_key(self) -> tuple[str, float | None] | None:
         return next((key for key in self._waiting if key not in self._sending), None)
 
-    def _with_backoff(self, one: _Finished) -> _Finished:
+    def _after_failure(self, one: _Finished) -> _Finished:
         verdict = one.verdict
+        if verdict.error is not None:
+            log_failure(one.job, verdict.error, not isinstance(verdict.error, (Retry, JobTimeout)))
         if not self.policies.decide(one.job.queue):
             verdict = apply_backoff(verdict, one.job.failures, self._backoff)
         return _Finished(one.job, verdict)
 
     def _send(self, batch: list[_Finished]) -> None:
         kind = batch[0].verdict.kind
-        method, request = settlement(batch[0].verdict, [one.job for one in batch])
+        method, request = settlement(batch[0].verdict, [one.job for one in batch], self._name)
         errors, unsure = self._call(method, request, len(batch))
         for one, error in zip(batch, errors):
             # A delete whose first answer was lost for long finds nothing to delete.
@@ -192,17 +196,17 @@ def _by_request(batch: list[_Finished]) -> list[list[_Finished]]:
     return list(groups.values())
 
 
-def settlement(verdict: Verdict, jobs: list[Job]) -> tuple[str, Any]:
+def settlement(verdict: Verdict, jobs: list[Job], worker: str) -> tuple[str, Any]:
     """The call that tells the server of a verdict on some jobs, and its request."""
     kind, delay = verdict.kind, verdict.delay
-    leases = [{"job_id": job.id, "token": job.token} for job in jobs]
+    leases = [{"job_id": job.key[0], "token": job.key[1]} for job in jobs]
     if kind == "done":
         return "Delete", messages.DeleteRequest(leases=leases)
     if kind == "buried":
-        return "Bury", messages.BuryRequest(leases=leases, failure=to_report(verdict.error))
+        return "Bury", messages.BuryRequest(leases=leases, failure=to_report(verdict.error, worker))
     mode = RELEASE_FAIL if kind == "failed" else RELEASE_RETURN
     fields = {} if delay is None else {"delay": to_proto(delay)}
     if verdict.hold:
         fields["hold_queue"] = to_proto(verdict.hold)
-    failure = to_report(verdict.error) if kind == "failed" else None
+    failure = to_report(verdict.error, worker) if kind == "failed" else None
     return "Release", messages.ReleaseRequest(leases=leases, mode=mode, failure=failure, **fields)

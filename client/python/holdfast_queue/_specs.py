@@ -2,20 +2,18 @@
 
 from __future__ import annotations
 
-import json
-from collections.abc import Mapping
-from typing import Any, Literal, TypedDict
+import warnings
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any, Literal, TypedDict
 
-from ._durations import Duration, seconds, to_proto
+from . import _checks
+from ._codecs import Codec, encode
+from ._durations import Duration, span
 from ._protocol import messages
 
-
-def encode(data: Any) -> bytes:
-    """Bytes as they are, all else as JSON. Raises TypeError or ValueError for what has no JSON."""
-    if isinstance(data, (bytes, bytearray, memoryview)):
-        return bytes(data)
-    text = json.dumps(data, ensure_ascii=False, allow_nan=False, separators=(",", ":"))
-    return text.encode()
+if TYPE_CHECKING:
+    from typing_extensions import Unpack
 
 
 class JobOptions(TypedDict, total=False):
@@ -32,27 +30,84 @@ class JobOptions(TypedDict, total=False):
     on_repeat: Literal["keep", "replace"] | None
 
 
-_DURATIONS = ("delay", "lease", "ttl", "dedup_window")
-_CHOICES = {"dedup_scope": ("window", "waiting", "done"), "on_repeat": ("keep", "replace")}
-_OTHERS = ("priority", "attributes", "dedup_key", *_CHOICES)
+class Item:
+    """An item for enqueue_many with its own options. They override the options of the call.
+
+    hf.enqueue_many("mail", [Item(user, dedup_key=user["email"]) for user in users])
+    """
+
+    def __init__(self, data: Any, **options: Unpack[JobOptions]) -> None:
+        self.data = data
+        self._fields = _fields(options)
 
 
-def one_of(value: object, name: str, choices: tuple[str, ...]) -> int:
-    """The number of an enum value. choices: the enum's names, from number 1 on."""
-    if value not in choices:
-        raise ValueError(f"{name}: {value!r} is not one of {', '.join(choices)}")
-    return choices.index(value) + 1
+@dataclass(frozen=True)
+class EnqueueResult:
+    """duplicate: the dedup_key was taken, so nothing was added and `id` is the earlier job's."""
+
+    id: int
+    duplicate: bool
 
 
-def make_spec(data: Any, options: JobOptions) -> Any:
-    """Returns a JobSpec."""
-    fields: dict[str, Any] = {"body": encode(data)}
-    for name, value in options.items():
-        if name not in _DURATIONS and name not in _OTHERS:
-            raise TypeError(f"unknown job option {name!r}")
-        if value is not None and name in _CHOICES:
-            fields[name] = one_of(value, name, _CHOICES[name])
-        elif value is not None:
-            duration: Any = value
-            fields[name] = to_proto(seconds(duration)) if name in _DURATIONS else value
-    return messages.JobSpec(**fields)
+def _attributes(value: object, name: str) -> dict[str, str]:
+    if not isinstance(value, Mapping):
+        raise _checks.wrong_type(name, value, "a dict of strings")
+    return {
+        _checks.text(key, f"a key of {name}"): _checks.text(text, f"{name}[{key!r}]")
+        for key, text in value.items()
+    }
+
+
+_OPTIONS: dict[str, Any] = {
+    "delay": span,
+    "priority": _checks.whole,
+    "lease": span,
+    "ttl": span,
+    "attributes": _attributes,
+    "dedup_key": _checks.text,
+    "dedup_window": span,
+    "dedup_scope": lambda value, name: _checks.one_of(value, name, ("window", "waiting", "done")),
+    "on_repeat": lambda value, name: _checks.one_of(value, name, ("keep", "replace")),
+}
+
+
+def _fields(options: JobOptions) -> dict[str, Any]:
+    _checks.known(options, _OPTIONS, "job option")
+    return {name: _OPTIONS[name](one, name) for name, one in options.items() if one is not None}
+
+
+def _spec(codec: Codec, data: Any, fields: dict[str, Any], trace: Mapping[str, str]) -> Any:
+    if trace:
+        fields = {**fields, "attributes": {**trace, **fields.get("attributes", {})}}
+    return messages.JobSpec(body=encode(codec, data), **fields)
+
+
+def make_spec(codec: Codec, data: Any, options: JobOptions, trace: Mapping[str, str]) -> Any:
+    """Returns a JobSpec. trace: attributes that the job gets unless it sets them."""
+    if isinstance(data, Item):
+        return _spec(codec, data.data, {**_fields(options), **data._fields}, trace)
+    return _spec(codec, data, _fields(options), trace)
+
+
+def make_specs(
+    codec: Codec, items: Iterable[Any], options: JobOptions, trace: Mapping[str, str]
+) -> list[Any]:
+    """Returns a JobSpec for each item, or raises an error that names the first wrong one."""
+    if isinstance(items, Mapping):
+        warnings.warn("items is a dict, so only its keys become jobs", stacklevel=4)
+    common = _fields(options)
+    specs, with_common_key = [], 0
+    for index, item in enumerate(_checks.several(items, "items")):
+        data, own = (item.data, item._fields) if isinstance(item, Item) else (item, {})
+        with_common_key += bool(common.get("dedup_key")) and "dedup_key" not in own
+        if with_common_key > 1:
+            raise ValueError(
+                "one dedup_key for several items would turn them into one job; "
+                "give each its own key with Item(data, dedup_key=...)"
+            )
+        try:
+            specs.append(_spec(codec, data, {**common, **own}, trace))
+        except (TypeError, ValueError) as error:
+            kind = TypeError if isinstance(error, TypeError) else ValueError
+            raise kind(f"items[{index}]: {error}. No job was added") from error
+    return specs

@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 import importlib
-import inspect
-from collections.abc import Awaitable, Mapping
 from typing import Any, Callable
 
 
@@ -19,13 +17,12 @@ _trace = _optional("opentelemetry.trace")
 _propagate = _optional("opentelemetry.propagate")
 
 
-def inject(attributes: Mapping[str, str] | None) -> Mapping[str, str] | None:
-    """Adds the present span, if there is one, to the attributes of a new job."""
-    if _trace is None or not _trace.get_current_span().get_span_context().is_valid:
-        return attributes
+def trace_attributes() -> dict[str, str]:
+    """The current span, if there is one, as attributes for a new job."""
     carrier: dict[str, str] = {}
-    _propagate.inject(carrier)
-    return {**carrier, **(attributes or {})}
+    if _trace is not None and _trace.get_current_span().get_span_context().is_valid:
+        _propagate.inject(carrier)
+    return carrier
 
 
 def trace_jobs(job: Any, run: Callable[[], Any]) -> Any:
@@ -33,6 +30,16 @@ def trace_jobs(job: Any, run: Callable[[], Any]) -> Any:
 
     A retry is linked to the producer's span, so each attempt is a trace of its own.
     """
+    with _span(job):
+        return run()
+
+
+async def trace_jobs_async(job: Any, run: Callable[[], Any]) -> Any:
+    with _span(job):
+        return await run()
+
+
+def _span(job: Any) -> Any:
     if _trace is None:
         raise RuntimeError("trace_jobs needs the package opentelemetry-api")
     parent = _propagate.extract(dict(job.attributes))
@@ -52,19 +59,4 @@ def trace_jobs(job: Any, run: Callable[[], Any]) -> Any:
         attributes=attributes,
         links=[] if first or not origin.is_valid else [_trace.Link(origin)],
     )
-    try:
-        with _trace.use_span(span):
-            result = run()
-    except BaseException:
-        span.end()
-        raise
-    if inspect.isawaitable(result):
-        return _finish(span, result)
-    span.end()
-    return result
-
-
-async def _finish(span: Any, result: Awaitable[Any]) -> Any:
-    """For an `async def` handler, which has only begun."""
-    with _trace.use_span(span, end_on_exit=True):
-        return await result
+    return _trace.use_span(span, end_on_exit=True)

@@ -3,18 +3,18 @@
 from __future__ import annotations
 
 import asyncio
-import logging
 import os
-import queue as queues
 import signal
-import threading
+import time
 from collections.abc import Iterable
-from types import FrameType, TracebackType
+from concurrent.futures import ThreadPoolExecutor
+from types import TracebackType
 from typing import Any, Callable, TypeVar
 
+from . import _checks, _green, _signals
 from ._aio import AsyncClient
 from ._client import Client
-from ._durations import Duration, seconds
+from ._durations import Duration, seconds, span
 from ._engine import Engine
 from ._events import Listener
 from ._fake import FakeHoldfast
@@ -22,7 +22,8 @@ from ._handlers import Function, Handlers, Middleware
 from ._options import Options, WorkerStatus
 from ._outcomes import Backoff
 
-log = logging.getLogger("holdfast_queue")
+# A signal handler can safely do no more than set a flag, so run() looks at it this often.
+_CHECK_S = 0.1
 F = TypeVar("F", bound=Function)
 
 
@@ -34,7 +35,22 @@ def _backoff(
         max_attempts = Backoff.max_attempts
     if first is None:
         first = Backoff.first
-    return Backoff(max_attempts, first if callable(first) else seconds(first), chosen=chosen)
+    if callable(first):
+        _checks.plain_function(first, "backoff")
+    else:
+        first = seconds(first, "backoff")
+    if max_attempts == float("inf"):
+        max_attempts = 0
+    return Backoff(_checks.whole(max_attempts, "max_attempts"), first, chosen=chosen)
+
+
+def _check_platform(processes: bool) -> None:
+    if _green.uses_eventlet():
+        raise RuntimeError("a worker cannot run under eventlet, because gRPC would block it")
+    if processes and _green.uses_gevent():
+        raise RuntimeError("processes=True does not work under gevent: a fork copies all greenlets")
+    if processes and not hasattr(os, "fork"):
+        raise RuntimeError("processes=True needs fork(), which this system does not have")
 
 
 class Worker:
@@ -57,7 +73,9 @@ class Worker:
     lease: how long a job stays with this worker if it dies; default: the job's own lease.
     The worker renews leases while a handler runs.
     timeout: how long a handler may take; 0: no limit. Then job.cancelled is set, and 30 s later the
-    job fails.
+    job fails and the handler is abandoned.
+    processes: runs handlers in child processes, one job at a time in each. A child is killed 2 s
+    after job.cancelled is set, and a crash fails only its job.
     max_attempts, backoff: for queues without a retry policy. backoff is the wait after the first
     failure, which doubles up to a day, 25 % more or less. It can also be a function of the number
     of failures. max_attempts=0: no limit. With neither, the cluster's default policy applies;
@@ -66,7 +84,8 @@ class Worker:
     on_disconnect: "expire" or "release"; see OnDisconnect in proto/holdfast/v1/work.proto.
     middleware: functions of (job, run), each around the next; the last run() calls the handler.
     on_event: called with an Event for each finished job, lost lease and lost node.
-    name: identifies the worker in `holdfast workers` and the console; default: HOST:PID.
+    name: identifies the worker in `holdfast workers`, the console and failure records;
+    default: HOST:PID.
     """
 
     def __init__(
@@ -84,28 +103,33 @@ class Worker:
         middleware: Iterable[Middleware] = (),
         on_event: Listener | None = None,
         name: str = "",
+        processes: bool = False,
     ) -> None:
-        if not 1 <= concurrency <= 1000 or not 0 <= prefetch <= 1000:
-            raise ValueError("concurrency is 1 to 1000, and prefetch 0 to 1000")
-        if on_disconnect not in ("expire", "release"):
-            raise ValueError('on_disconnect is "expire" or "release"')
+        if isinstance(client, (str, list)):
+            raise _checks.wrong_type("client", client, "a Client or an AsyncClient")
+        _checks.one_of(on_disconnect, "on_disconnect", ("expire", "release"))
+        _checks.plain_function(on_event, "on_event")
+        if lease is not None:
+            span(lease, "lease")
         self.options = Options(
-            concurrency=concurrency,
-            prefetch=prefetch,
+            concurrency=_checks.whole(concurrency, "concurrency", 1, 1000),
+            prefetch=_checks.whole(prefetch, "prefetch", 0, 1000),
             lease=None if lease is None else seconds(lease),
             backoff=_backoff(max_attempts, backoff),
-            stop_timeout=seconds(stop_timeout),
+            stop_timeout=seconds(stop_timeout, "stop_timeout"),
             release_on_disconnect=on_disconnect == "release",
             on_event=on_event,
-            name=name,
+            name=_checks.optional_text(name, "name"),
+            processes=_checks.flag(processes, "processes"),
         )
-        self.handlers = Handlers(seconds(timeout), list(middleware))
+        self.handlers = Handlers(seconds(timeout, "timeout"), middleware)
         self._client = client.sync if isinstance(client, AsyncClient) else client
         self._engine: Engine | None = None
         self._pid = os.getpid()
 
     def job(self, queue: str, *, timeout: Duration | None = None) -> Callable[[F], F]:
         """Decorates the handler of a queue's jobs. timeout: overrides the worker's."""
+        queue = _checks.text(queue, "queue")
 
         def add(function: F) -> F:
             if self._engine is not None:
@@ -119,17 +143,19 @@ class Worker:
         """Starts working on background threads, until close()."""
         self._start(None)
 
-    def _start(self, loop: Any) -> None:
+    def _start(self, loop: Any) -> Engine:
         if isinstance(self._client, FakeHoldfast):
             raise TypeError("a worker with a FakeHoldfast cannot start: use FakeHoldfast.drain")
         if not self.handlers.queues:
             raise RuntimeError("the worker has no handlers; add one with @worker.job(QUEUE)")
         if self._engine is not None:
             raise RuntimeError("the worker has already been started")
+        _check_platform(self.options.processes)
         self._pid = os.getpid()
         self._engine = Engine(self._client, self.handlers, self.options, loop)
         self._client._workers.add(self)
         self._engine.start()
+        return self._engine
 
     def close(self) -> bool:
         """Takes no more jobs, waits for the running ones, and returns whether all have ended.
@@ -148,57 +174,44 @@ class Worker:
     def run(self) -> None:
         """Works until SIGTERM or SIGINT, then closes. A second signal ends the process at once.
 
-        Raises a HoldfastError if the server refuses the worker and a retry cannot help.
+        Raises a HoldfastError if the server refuses the worker and a retry cannot help, and a
+        RuntimeError if abandoned handlers have taken all slots.
         """
-        # Its put() may be called by a signal handler, unlike the set() of an Event.
-        stop: queues.SimpleQueue[None] = queues.SimpleQueue()
-        before: dict[int, Any] = {}
-
-        def restore() -> None:
-            while before:
-                signal.signal(*before.popitem())
-
-        def on_signal(number: int, frame: FrameType | None) -> None:
-            restore()
-            stop.put(None)
-
-        if threading.current_thread() is threading.main_thread():
-            for number in (signal.SIGTERM, signal.SIGINT):
-                before[number] = signal.signal(number, on_signal)
-        try:
-            self.start()
-            assert self._engine is not None
-            self._engine.on_end(lambda: stop.put(None))
-            while True:
-                try:
-                    stop.get(timeout=1.0)  # Windows takes no signal while it waits
-                    break
-                except queues.Empty:
-                    pass
-            self.close()
-        finally:
-            restore()
-        if self._engine.failure is not None:
-            raise self._engine.failure
+        with _signals.Watch((signal.SIGTERM, signal.SIGINT)) as signals:
+            engine = self._start(None)
+            try:
+                while not (signals.received or engine.is_over) and engine.slots > 0:
+                    time.sleep(_CHECK_S)
+                stuck = engine.slots == 0
+            finally:
+                self.close()
+        if engine.failure is not None:
+            raise engine.failure
+        if stuck:
+            raise RuntimeError(
+                f"the worker is stuck: {engine.status().abandoned} handlers never stopped, "
+                "and no slot is left. Restart the process, or use processes=True"
+            )
 
     async def run_async(self) -> None:
-        """Works until it is cancelled or closed. `async def` handlers run on the caller's loop."""
+        """Works until it is cancelled or closed. `async def` handlers run on the caller's loop.
+
+        It also closes on SIGTERM, unless the program has its own handler for that.
+        """
         loop = asyncio.get_running_loop()
-        ended = asyncio.Event()
-        self._start(loop)
-        assert self._engine is not None
-
-        def end() -> None:
-            loop.call_soon_threadsafe(ended.set)
-
-        self._engine.on_end(end)
-        try:
-            await ended.wait()
-        finally:
-            closing = loop.run_in_executor(None, self.close)
-            await asyncio.shield(closing)
-        if self._engine.failure is not None:
-            raise self._engine.failure
+        numbers = [signal.SIGTERM] if _signals.is_unclaimed(signal.SIGTERM) else []
+        with _signals.Watch(numbers) as signals:
+            engine = self._start(loop)
+            try:
+                while not (signals.received or engine.is_over):
+                    await asyncio.sleep(_CHECK_S)
+            finally:
+                closer = ThreadPoolExecutor(1)  # Handlers may have filled the loop's executor.
+                closing = loop.run_in_executor(closer, self.close)
+                closer.shutdown(wait=False)
+                await asyncio.shield(closing)
+        if engine.failure is not None:
+            raise engine.failure
 
     def status(self) -> WorkerStatus:
         """For health checks and metrics."""

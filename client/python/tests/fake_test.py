@@ -102,7 +102,7 @@ class FakeTest(unittest.TestCase):
         def handler(job: Job) -> None:
             raise outcomes[job.data][0]
 
-        self.fake.enqueue_many("mail", outcomes)
+        self.fake.enqueue_many("mail", list(outcomes))
         self.fake.drain(self.worker(handler))
         for job in self.fake.jobs("mail"):
             _, state, failures = outcomes[job.data]

@@ -15,7 +15,7 @@ import unittest
 
 from tests.clients.cluster import Cluster
 
-from holdfast_queue import Client
+from holdfast_queue import Client, TemporaryNode
 
 EXAMPLES = pathlib.Path("client/python/examples").resolve()
 PAGES = ("client/python/README.md", "docs/python.md")
@@ -36,7 +36,7 @@ class PagesTest(unittest.TestCase):
 
 class ExamplesTest(unittest.TestCase):
     def run_example(self, name: str, endpoint: str, last_line: str) -> str:
-        """Runs it until it prints the line, then sends SIGTERM or, to asyncio, SIGINT."""
+        """Runs it until it prints the line, then sends SIGTERM."""
         code = (EXAMPLES / name).read_text(encoding="utf-8").replace("127.0.0.1:7400", endpoint)
         with subprocess.Popen(
             [sys.executable, "-uc", code], stdout=subprocess.PIPE, text=True
@@ -50,8 +50,7 @@ class ExamplesTest(unittest.TestCase):
                 self.assertTrue(line, f"{name} has ended after: {printed}")
                 printed += line
             process.send_signal(signal.SIGTERM)
-            expected = -signal.SIGTERM if "async" in name else 0
-            self.assertEqual(process.wait(PATIENCE_S), expected)
+            self.assertEqual(process.wait(PATIENCE_S), 0)
             impatience.cancel()
         return printed
 
@@ -71,6 +70,8 @@ class ExamplesTest(unittest.TestCase):
     def test_the_users_test_passes(self) -> None:
         example = runpy.run_path(str(EXAMPLES / "sign_up_test.py"))
         example["test_sign_up_sends_a_mail_an_hour_later"]()
+        with TemporaryNode(HOLDFAST) as node:
+            example["test_sign_up_reaches_a_real_node"](node)
 
 
 if __name__ == "__main__":

@@ -1,0 +1,196 @@
+"""What runs in the processes of a worker with processes=True.
+
+    worker ──fork, before its threads start──▶ nursery ──fork, on request──▶ child, child, ...
+
+The nursery has one thread, so no child inherits a lock that a thread of the worker holds.
+Each child has two connections to the worker. `jobs` carries jobs one way and outcomes the other.
+`life` ends in the nursery: a message on it kills the child, and the answer is the exit code.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import ctypes
+import os
+import pickle
+import queue
+import signal
+import socket
+import sys
+import threading
+import traceback
+from multiprocessing.connection import Connection, wait
+from typing import Any, Callable, NoReturn
+
+from . import _signals
+from ._chain import Chain
+from ._client import flush_clients
+from ._codecs import Codec
+from ._failures import describe_error
+from ._handlers import Handlers
+from ._job import Job
+from ._outcomes import Bury, Retry, Return
+from ._runner import Runner
+
+CANCEL = "cancel"
+_ORPHAN_CHECK_S = 1.0
+_PR_SET_PDEATHSIG = 1
+
+
+def fork(main: Callable[[], None]) -> int:
+    """Runs `main` in a new process group, and returns its id. The child never returns."""
+    _flush_output()
+    pid = os.fork()
+    if pid == 0:
+        _run_and_exit(main)
+    with contextlib.suppress(OSError):  # Both sides do it, because either may come first.
+        os.setpgid(pid, pid)
+    return pid
+
+
+def _run_and_exit(main: Callable[[], None]) -> NoReturn:
+    code = 1
+    try:
+        os.setpgid(0, 0)
+        # A supervisor may signal every process. The worker decides when its jobs end.
+        _signals.ignore((signal.SIGTERM, signal.SIGINT))
+        main()
+        code = 0
+    except BaseException:
+        traceback.print_exc()
+    finally:
+        _flush_output()
+        os._exit(code)
+
+
+def _flush_output() -> None:
+    for stream in (sys.stdout, sys.stderr):
+        with contextlib.suppress(Exception):
+            stream.flush()
+
+
+def _kill_group(pid: int) -> None:
+    with contextlib.suppress(OSError):
+        os.killpg(pid, signal.SIGKILL)
+
+
+class Nursery:
+    """Forks children, kills them on request, and kills them all when the worker has gone."""
+
+    def __init__(self, requests: socket.socket, worker_pid: int, serve: Callable[[int], None]):
+        """serve: runs in each child, with the descriptor of its `jobs` connection."""
+        self._requests = requests
+        self._worker_pid = worker_pid
+        self._serve = serve
+        self._lives: dict[int, Connection] = {}
+        self._killed: set[int] = set()
+        self._wake, self._waker = socket.socketpair()
+
+    def run(self) -> None:
+        self._waker.setblocking(False)
+        signal.set_wakeup_fd(self._waker.fileno(), warn_on_full_buffer=False)
+        signal.signal(signal.SIGCHLD, lambda *_: None)
+        try:
+            while os.getppid() == self._worker_pid and self._step():
+                self._reap()
+        finally:
+            signal.set_wakeup_fd(-1)
+            for pid in self._lives:
+                _kill_group(pid)
+            for pid in self._lives:
+                os.waitpid(pid, 0)
+            self._close()
+
+    def _close(self) -> None:
+        for one in (self._requests, self._wake, self._waker):
+            one.close()
+        for life in self._lives.values():
+            life.close()
+
+    def _step(self) -> bool:
+        """Waits for something to do. Returns False when the worker has closed."""
+        watched = {life: pid for pid, life in self._lives.items() if pid not in self._killed}
+        ready = wait([self._requests, self._wake, *watched], _ORPHAN_CHECK_S)
+        for life, pid in watched.items():
+            if life in ready:
+                self._killed.add(pid)
+                _kill_group(pid)
+        if self._wake in ready:
+            self._wake.recv(4096)
+        if self._requests in ready:
+            descriptors = socket.recv_fds(self._requests, 1, 2)[1]
+            if len(descriptors) != 2:
+                return False
+            self._add_child(descriptors[0], Connection(descriptors[1]))
+        return True
+
+    def _add_child(self, jobs: int, life: Connection) -> None:
+        def main() -> None:
+            signal.set_wakeup_fd(-1)
+            signal.signal(signal.SIGCHLD, signal.SIG_DFL)
+            self._close()
+            life.close()
+            os.set_inheritable(jobs, False)
+            if sys.platform == "linux":  # In case somebody kills the nursery itself.
+                ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, int(signal.SIGKILL))
+            self._serve(jobs)
+
+        try:
+            self._lives[fork(main)] = life
+        except OSError:
+            life.close()
+        os.close(jobs)
+
+    def _reap(self) -> None:
+        while self._lives:
+            pid, status = os.waitpid(-1, os.WNOHANG)
+            if pid == 0:
+                return
+            _kill_group(pid)  # what its handler has started
+            self._killed.discard(pid)
+            with self._lives.pop(pid) as life, contextlib.suppress(OSError):
+                life.send(os.waitstatus_to_exitcode(status))
+
+
+def serve_jobs(descriptor: int, handlers: Handlers, codec: Codec) -> None:
+    """Runs one job at a time on the main thread, until the worker closes the connection."""
+    jobs = Connection(descriptor)
+    runner = Runner(handlers, None, None)
+    waiting: queue.SimpleQueue[Chain | None] = queue.SimpleQueue()
+
+    def read() -> None:
+        with contextlib.suppress(EOFError, OSError):
+            job = chain = None
+            while True:
+                message = jobs.recv()
+                if message != CANCEL:
+                    job = Job(**message, codec=codec)
+                    chain = runner.chain(job)
+                    waiting.put(chain)
+                elif job is not None and chain is not None:
+                    job.cancelled.set()
+                    chain.cancel()
+        waiting.put(None)
+
+    threading.Thread(target=read, name="holdfast-child", daemon=True).start()
+    while (chain := waiting.get()) is not None:
+        outcome = None
+        try:
+            chain.run()
+        except BaseException as error:
+            outcome = _pack(error)
+        flush_clients()  # This process may be killed with jobs that the handler has submitted.
+        _flush_output()
+        with contextlib.suppress(OSError):
+            jobs.send(outcome)
+
+
+def _pack(error: BaseException) -> dict[str, Any]:
+    """Many exceptions cannot be pickled, so this has all that the worker needs in plain values."""
+    try:
+        pickled = pickle.dumps(error)
+    except Exception:
+        pickled = b""
+    kind = next((one for one in (Retry, Return, Bury) if isinstance(error, one)), None)
+    facts = {name: getattr(error, name) for name in ("delay", "hold_queue") if hasattr(kind, name)}
+    return {"pickled": pickled, "report": describe_error(error), "outcome": kind, "facts": facts}

@@ -1,0 +1,262 @@
+"""The server's limits for requests, as docs/errors-and-limits.md and the protos state them.
+
+_RULES has every field that the fake models. It raises an error for any other field that is set.
+"""
+
+from __future__ import annotations
+
+import re
+from typing import Any, Callable
+
+from ._durations import from_proto
+from ._errors import HoldfastError, TooLarge
+from ._fake_cron import cron_fault, zone_fault
+from ._protocol import ON_REPEAT_REPLACE, RELEASE_FAIL, SCOPE_DONE, SCOPE_WAITING
+
+BODY_BYTES_DEFAULT = 1 << 20
+_SCHEDULE_BODY_BYTES_MAX = 64 << 10
+_DAY = 86400
+_NAME = re.compile(r"(?!-)[A-Za-z0-9\-+/;.$_()]{1,200}")
+
+# Returns what is wrong with a value, or "". It gets the default if the field is unset.
+Rule = Callable[[Any], str]
+
+
+def _any(value: Any) -> str:
+    return ""
+
+
+def _name(value: str) -> str:
+    if _NAME.fullmatch(value):
+        return ""
+    return f"{value!r} is not 1 to 200 of A-Z a-z 0-9 - + / ; . $ _ ( ), or it begins with -"
+
+
+def _number(least: int, most: int) -> Rule:
+    return lambda n: "" if least <= n <= most else f"{n} is outside of {least}..{most}"
+
+
+def _span(least: float, most: float) -> Rule:
+    """0 means unset."""
+
+    def rule(duration: Any) -> str:
+        span = from_proto(duration)
+        return (
+            f"{span:g} s is outside of {least}..{most} s"
+            if span and not least <= span <= most
+            else ""
+        )
+
+    return rule
+
+
+def _bytes(most: int) -> Rule:
+    return lambda text: f"has more than {most} bytes" if len(text.encode()) > most else ""
+
+
+def _items(each: Rule = _any) -> Rule:
+    def rule(items: Any) -> str:
+        if not 1 <= len(items) <= 1000:
+            return f"has {len(items)} items, outside of 1..1000"
+        return next(filter(None, map(each, items)), "")
+
+    return rule
+
+
+def _attributes(pairs: Any, most: int = 32, bytes_max: int = 16 << 10) -> str:
+    if any(not 1 <= len(key.encode()) <= 255 for key in pairs):
+        return "has a key that is empty, or longer than 255 bytes"
+    size = sum(len(key.encode()) + len(value.encode()) for key, value in pairs.items())
+    too_much = len(pairs) > most or size > bytes_max
+    return f"has more than {most} pairs or {bytes_max} bytes" if too_much else ""
+
+
+_LEASE, _DELAY, _TTL = _span(0.001, 30 * _DAY), _span(0, 3650 * _DAY), _span(0.001, 3650 * _DAY)
+_WINDOW, _CAP, _ID = _span(0, 30 * _DAY), _number(0, 2**63 - 1), _number(1, 2**64 - 1)
+_PAGE = {"page_size": _number(0, 1000), "page_token": _any}
+_REQUEST_ID = {"request_id": _bytes(128), "request_id_lifetime": _span(1, 300)}
+_LEASES = {"leases": _items(), **_REQUEST_ID}
+_SCHEDULE: dict[str, Rule] = {"queue": _name, "name": _name}
+
+_RULES: dict[str, dict[str, Rule]] = {
+    "JobSpec": {
+        "body": _any,
+        "priority": _any,
+        "delay": _DELAY,
+        "lease": _LEASE,
+        "ttl": _TTL,
+        "attributes": _attributes,
+        "dedup_key": _bytes(255),
+        "dedup_window": _WINDOW,
+        "dedup_scope": _number(0, 3),
+        "on_repeat": _number(0, 2),
+    },
+    "Lease": {"job_id": _ID, "token": _ID},
+    "RetryPolicy": {
+        "max_attempts": _any,
+        "backoff_min": _span(0, _DAY),
+        "backoff_max": _span(0, _DAY),
+        "multiplier_percent": lambda percent: _number(100, 1000)(percent or 100),
+    },
+    "RateLimit": {"jobs": _number(0, 10**6), "period": _span(1, _DAY), "burst": _number(0, 10**6)},
+    "Queue": {
+        "name": _name,
+        "default_lease": _LEASE,
+        "retry_policy": _any,
+        "ttl": _TTL,
+        "expiry_action": _number(0, 2),
+        "max_jobs": _CAP,
+        "max_bytes": _CAP,
+        "max_reserved": _CAP,
+        "dedup_window": _WINDOW,
+        "max_rate": _any,
+        "alert_age": _TTL,
+    },
+    "Timing": {
+        "cron": lambda cron: cron and cron_fault(cron),
+        "time_zone": lambda zone: zone and zone_fault(zone),
+        "every": _span(1, 366 * _DAY),
+    },
+    "EnqueueRequest": {"queue": _name, "jobs": _items(), **_REQUEST_ID},
+    "ReserveRequest": {
+        "queues": _items(_name),
+        "max_jobs": _number(0, 1000),
+        "wait": _span(0, _DAY),
+        "lease": _LEASE,
+        "give_back": _any,
+        "worker": _any,
+        **_REQUEST_ID,
+    },
+    "DeleteRequest": _LEASES,
+    "TouchRequest": {"leases": _items(), "lease": _LEASE},
+    "BuryRequest": {**_LEASES, "failure": _any},
+    "ReleaseRequest": {
+        **_LEASES,
+        "mode": _number(0, 2),
+        "delay": _DELAY,
+        "priority": _any,
+        "failure": _any,
+        "hold_queue": _span(0, 3600),
+    },
+    "KickRequest": {"queue": _name, "max_jobs": _number(1, 10**6), **_REQUEST_ID},
+    "KickJobsRequest": {"job_ids": _items(_ID), **_REQUEST_ID},
+    "DeleteJobsRequest": {"job_ids": _items(_ID), "cancel_reserved": _any, **_REQUEST_ID},
+    "PeekRequest": {"job_id": _ID, "view": _any, "stale": _any},
+    "ListJobsRequest": {
+        "queue": _name,
+        "state": _number(1, 4),
+        "view": _any,
+        "stale": _any,
+        **_PAGE,
+    },
+    "GetQueueRequest": {"name": _name, "stale": _any},
+    "ListQueuesRequest": {"prefix": _bytes(200), "stale": _any, **_PAGE},
+    "UpdateQueueRequest": {"queue": _any, "update_mask": _any},
+    "GetQueueDefaultsRequest": {},
+    "UpdateQueueDefaultsRequest": {"retry_policy": _any},
+    "PurgeQueueRequest": {"queue": _name, "states": _any, **_REQUEST_ID},
+    "DeleteQueueRequest": {"name": _name, **_REQUEST_ID},
+    "PauseQueueRequest": {
+        "queue": _name,
+        "duration": _DELAY,
+        "allow_missing": _any,
+        "reason": _bytes(255),
+    },
+    "ResumeQueueRequest": {"queue": _name},
+    "PutScheduleRequest": {
+        **_SCHEDULE,
+        "timing": _any,
+        "job": _any,
+        "missed": _number(0, 3),
+        "no_overlap": _any,
+        "grace": _span(1, _DAY),
+    },
+    "GetScheduleRequest": _SCHEDULE,
+    "DeleteScheduleRequest": _SCHEDULE,
+    "PauseScheduleRequest": _SCHEDULE,
+    "ResumeScheduleRequest": _SCHEDULE,
+    "RunScheduleRequest": {**_SCHEDULE, **_REQUEST_ID},
+    "ListSchedulesRequest": {"queue": lambda queue: queue and _name(queue), **_PAGE},
+    "PreviewScheduleRequest": {"timing": _any, "count": _number(0, 100)},
+}
+
+
+def _combinations(message: Any, body_bytes_max: int) -> list[tuple[Any, str, str]]:
+    """The rules that look at several fields: whether one is broken, its field, and the reason."""
+    kind = message.DESCRIPTOR.name
+    if kind == "JobSpec":
+        scoped, keyless = message.dedup_scope in (SCOPE_WAITING, SCOPE_DONE), not message.dedup_key
+        return [
+            (len(message.body) > body_bytes_max, "body", f"has more than {body_bytes_max} bytes"),
+            (scoped and keyless, "dedup_scope", "requires a dedup_key"),
+            (
+                message.on_repeat == ON_REPEAT_REPLACE and keyless,
+                "on_repeat",
+                "requires a dedup_key",
+            ),
+            (
+                scoped and from_proto(message.dedup_window),
+                "dedup_window",
+                "excludes this dedup_scope",
+            ),
+        ]
+    if kind == "RetryPolicy":
+        reversed_ = 0 < from_proto(message.backoff_max) < from_proto(message.backoff_min)
+        return [(reversed_, "backoff_max", "is below backoff_min")]
+    if kind == "Timing":
+        every = message.HasField("every")
+        return [
+            (every == bool(message.cron), "", "set either cron or every"),
+            (every and message.time_zone, "time_zone", "applies only to a cron expression"),
+            (every and not from_proto(message.every), "every", "must be at least 1 s"),
+            (message.every.nanos % 10**6, "every", "must be a whole number of milliseconds"),
+        ]
+    if kind == "PutScheduleRequest":
+        job, own = message.job, {"holdfast.schedule", "holdfast.tick"}
+        too_many = _attributes(job.attributes, 30, 15 << 10)
+        return [
+            (not message.HasField("timing"), "timing", "is required"),
+            (len(job.body) > _SCHEDULE_BODY_BYTES_MAX, "job.body", "has more than 64 KiB"),
+            (too_many, "job.attributes", too_many),
+            (own & set(job.attributes), "job.attributes", "has a key that the server sets"),
+            (message.no_overlap and job.dedup_key, "job.dedup_key", "excludes no_overlap"),
+        ]
+    if kind == "PauseQueueRequest":
+        empty = message.HasField("duration") and not from_proto(message.duration)
+        return [(empty, "duration", "must be more than 0")]
+    if kind == "ReleaseRequest":
+        stray = message.HasField("failure") and message.mode != RELEASE_FAIL
+        return [(stray, "failure", "requires the mode RELEASE_MODE_FAIL")]
+    return []
+
+
+def _invalid(field: str, why: str) -> HoldfastError:
+    kind = TooLarge if field.endswith("body") else HoldfastError
+    facts: dict[str, Any] = {"reason": "INVALID_FIELD", "code": "INVALID_ARGUMENT", "field": field}
+    return kind(f"{field}: {why}", outcome_known=True, **facts)
+
+
+def not_modelled(what: str) -> ValueError:
+    return ValueError(f"FakeHoldfast does not model {what}; test this with a TemporaryNode")
+
+
+def check_request(message: Any, body_bytes_max: int, path: str = "") -> None:
+    """Raises what the server would answer, or a ValueError for what the fake does not model."""
+    rules = _RULES[message.DESCRIPTOR.name]
+    for field, _ in message.ListFields():
+        if field.name not in rules:
+            raise not_modelled(f"{message.DESCRIPTOR.name}.{field.name}")
+    for name, rule in rules.items():
+        if why := rule(getattr(message, name)):
+            raise _invalid(path + name, why)
+    for field, value in message.ListFields():
+        if field.message_type is None or field.message_type.name not in _RULES:
+            continue
+        if hasattr(value, "ListFields"):
+            check_request(value, body_bytes_max, f"{path}{field.name}.")
+        else:
+            for index, item in enumerate(value):
+                check_request(item, body_bytes_max, f"{path}{field.name}[{index}].")
+    for broken, name, why in _combinations(message, body_bytes_max):
+        if broken:
+            raise _invalid((path + name).rstrip("."), why)

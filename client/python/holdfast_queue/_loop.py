@@ -1,0 +1,146 @@
+"""The event loop on which the coroutines of handlers run."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import logging
+import threading
+import time
+from collections.abc import Coroutine
+from typing import Any, Callable, Optional
+
+from ._events import Event
+
+log = logging.getLogger("holdfast_queue")
+
+_BEAT_S = 1.0
+_BLOCKED_S = 5.0  # worth a warning
+OnResult = Callable[[Any, Optional[BaseException]], None]
+
+
+class Loop:
+    """Thread-safe. Survives whatever its coroutines raise."""
+
+    def __init__(
+        self, loop: asyncio.AbstractEventLoop | None, tell: Callable[[Event], None] | None = None
+    ) -> None:
+        """loop: the program's. None: creates one, on a daemon thread."""
+        self.is_own = loop is None
+        self._loop = loop or asyncio.new_event_loop()
+        self._tell = tell
+        self._closing = False
+        # Only the loop's thread uses these.
+        self._tasks: dict[asyncio.Task[Any], int] = {}  # with the ids of their jobs
+        self._seen: set[int] = set()  # jobs that ran on the loop since the last beat
+        self._beating = False
+        if self.is_own:
+            threading.Thread(target=self._run, name="holdfast-loop", daemon=True).start()
+
+    def start(self, job_id: int, work: Coroutine[Any, Any, Any], on_result: OnResult) -> Task:
+        """Runs `work` with the caller's context variables. on_result is called exactly once."""
+        task = Task(self._loop)
+        try:
+            self._loop.call_soon_threadsafe(self._start, task, job_id, work, on_result)
+        except RuntimeError as closed:
+            work.close()
+            on_result(None, closed)
+        return task
+
+    def close(self) -> None:
+        """Ends a loop that it has created, once its tasks have ended."""
+        if self.is_own:
+            with contextlib.suppress(RuntimeError):  # It has ended already.
+                self._loop.call_soon_threadsafe(self._close)
+
+    def _close(self) -> None:
+        self._closing = True
+        if not self._tasks:
+            self._loop.stop()
+
+    def _run(self) -> None:
+        # A handler can leave run_forever with loop.stop(), or with sys.exit() in one of its tasks.
+        while self._tasks or not self._closing:
+            try:
+                self._loop.run_forever()
+            except (SystemExit, KeyboardInterrupt) as error:
+                log.warning("a task of a handler raised %r; the worker goes on", error)
+        self._loop.close()
+
+    def _start(
+        self, handle: Task, job_id: int, work: Coroutine[Any, Any, Any], on_result: OnResult
+    ) -> None:
+        def ended(task: asyncio.Task[Any]) -> None:
+            del self._tasks[task]
+            work.close()  # if it was cancelled before its first step
+            if self._closing:
+                self._close()
+            if task.cancelled():
+                on_result(None, asyncio.CancelledError())
+            elif task.exception() is not None:
+                on_result(None, task.exception())
+            else:
+                on_result(*task.result())
+
+        handle.task = self._loop.create_task(_without_exit(work))
+        handle.task.add_done_callback(ended)
+        self._tasks[handle.task] = job_id
+        self._seen.add(job_id)
+        if self._tell is not None and not self._beating:
+            self._beat(time.monotonic())
+
+    def _beat(self, due: float) -> None:
+        """Reports handlers that block the loop: the others wait for them."""
+        now = time.monotonic()
+        if now - due >= _BLOCKED_S and self._tell is not None:
+            jobs = ", ".join(f"job {job_id}" for job_id in sorted(self._seen)[:5])
+            message = (
+                f"an `async def` handler blocked the event loop for {now - due:.0f} s; write it "
+                f"with `def`, or call what blocks with asyncio.to_thread. It ran {jobs}"
+            )
+            self._tell(Event("blocked", message))
+        self._seen = set(self._tasks.values())
+        self._beating = bool(self._tasks)
+        if self._beating:
+            self._loop.call_later(_BEAT_S, self._beat, now + _BEAT_S)
+
+
+class Task:
+    """A coroutine that Loop.start has accepted.
+
+    blocked: the loop has not taken up a call of cancel() yet.
+    """
+
+    def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
+        self._loop = loop
+        self.task: asyncio.Task[Any] | None = None
+        self.blocked = False
+
+    @property
+    def done(self) -> bool:
+        return self.task is not None and self.task.done()
+
+    def cancel(self) -> None:
+        """Thread-safe."""
+        self.blocked = True
+        try:
+            self._loop.call_soon_threadsafe(self._cancel)
+        except RuntimeError:
+            pass  # The loop is closed, and the task with it.
+
+    def _cancel(self) -> None:
+        self.blocked = False
+        if self.task is not None:
+            self.task.cancel()
+
+
+async def _without_exit(work: Coroutine[Any, Any, Any]) -> tuple[Any, BaseException | None]:
+    """Returns the two exceptions with which a task would stop its whole loop."""
+    try:
+        return await work, None
+    except SystemExit as error:
+        return None, error
+    except KeyboardInterrupt as error:
+        if threading.current_thread() is threading.main_thread():
+            raise  # It may be a real Ctrl-C.
+        return None, error

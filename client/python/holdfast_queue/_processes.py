@@ -1,0 +1,172 @@
+"""Runs handlers in child processes. _children.py describes their side."""
+
+from __future__ import annotations
+
+import contextlib
+import functools
+import os
+import pickle
+import signal
+import socket
+import threading
+import time
+from multiprocessing.connection import Connection, Pipe, wait
+from typing import Any
+
+from ._children import CANCEL, Nursery, fork, serve_jobs
+from ._codecs import Codec
+from ._failures import attach_report
+from ._handlers import Handlers
+from ._job import Job
+from ._runner import OnEnd
+from ._threads import Threads
+
+KILL_GRACE_S = 2.0  # between job.cancelled and SIGKILL
+_CANCEL_CHECK_S = 0.1
+_EXIT_S = 5.0
+_JOB_FIELDS = ("id", "queue", "body", "attempt", "failures", "token", "attributes")
+
+
+class ProcessEnded(Exception):
+    """Recorded as the failure of a job whose process crashed or was killed."""
+
+
+class HandlerError(Exception):
+    """Stands in for an exception that could not be copied from a child process."""
+
+
+def _describe_exit(code: int | None) -> str:
+    if code is None:
+        return "the handler's process could not start, or its parent was killed"
+    if code >= 0:
+        return f"the handler's process ended with exit code {code}"
+    names = {one.value: one.name for one in signal.Signals}
+    return f"the handler's process was killed by {names.get(-code, f'signal {-code}')}"
+
+
+def _unpack(outcome: dict[str, Any]) -> BaseException:
+    report = outcome["report"]
+    try:
+        error = pickle.loads(outcome["pickled"])
+    except Exception:
+        error = None
+    if outcome["outcome"] is not None and not isinstance(error, outcome["outcome"]):
+        error = outcome["outcome"](report["message"])
+    elif not isinstance(error, BaseException):
+        error = HandlerError(f"{report['type']}: {report['message']}")
+    vars(error).update(outcome["facts"])
+    attach_report(error, report)
+    return error  # type: ignore[no-any-return]
+
+
+class _Child:
+    """One thread at a time uses it."""
+
+    def __init__(self, jobs: Connection, life: Connection) -> None:
+        self._jobs = jobs
+        self._life = life
+
+    @property
+    def alive(self) -> bool:
+        return not self._life.closed and not wait([self._life, self._jobs], 0)
+
+    def run(self, job: Job) -> BaseException | None:
+        """Returns what the handler raised. Kills a handler that ignores job.cancelled."""
+        kill_at = None
+        with contextlib.suppress(EOFError, OSError):
+            self._jobs.send({name: getattr(job, name) for name in _JOB_FIELDS})
+            while not (ready := wait([self._jobs, self._life], _CANCEL_CHECK_S)):
+                if kill_at is None and job.cancelled.is_set():
+                    kill_at = time.monotonic() + KILL_GRACE_S
+                    self._jobs.send(CANCEL)
+                elif kill_at is not None and time.monotonic() >= kill_at:
+                    break
+            if self._jobs in ready:
+                outcome = self._jobs.recv()
+                return None if outcome is None else _unpack(outcome)
+        return ProcessEnded(_describe_exit(self.kill()))
+
+    def kill(self) -> int | None:
+        """Returns the exit code, which is its own if it has ended already."""
+        if self._life.closed:
+            return None
+        with self._jobs, self._life, contextlib.suppress(EOFError, OSError):
+            with contextlib.suppress(OSError):
+                self._life.send(None)
+            if self._life.poll(_EXIT_S):
+                return int(self._life.recv())
+        return None
+
+
+class Processes:
+    """Has the methods of a Runner. Thread-safe. Reuses children, and creates them on demand."""
+
+    def __init__(self, handlers: Handlers, codec: Codec) -> None:
+        """Forks, so call it before the worker's threads start."""
+        self._serve = functools.partial(serve_jobs, handlers=handlers, codec=codec)
+        self._lock = threading.Lock()
+        self._threads = Threads()
+        self._idle: list[_Child] = []
+        self._start_nursery()
+
+    def start(self, job: Job, on_end: OnEnd) -> None:
+        try:
+            self._threads.start(lambda: self._run(job), lambda error: on_end(job, error))
+        except RuntimeError as error:  # The system has no thread left.
+            on_end(job, error)
+
+    def interrupt(self, job: Job) -> None:
+        job.cancelled.set()
+
+    def abandon(self, job: Job) -> bool:
+        return True
+
+    def close(self) -> None:
+        """Ends all children, and waits for that."""
+        with self._lock:
+            while self._idle:
+                self._idle.pop().kill()
+            self._end_nursery()
+
+    def _run(self, job: Job) -> None:
+        child = self._take()
+        error = child.run(job)
+        with self._lock:
+            self._idle.append(child)
+        if error is not None:
+            raise error
+
+    def _take(self) -> _Child:
+        with self._lock:
+            while self._idle:
+                child = self._idle.pop()
+                if child.alive:
+                    return child
+                child.kill()
+            if wait([self._requests], 0):  # The nursery never writes, so it has ended.
+                self._end_nursery()
+                self._start_nursery()
+            (jobs, its_jobs), (life, its_life) = Pipe(), Pipe()
+            with its_jobs, its_life:
+                socket.send_fds(self._requests, [b"+"], [its_jobs.fileno(), its_life.fileno()])
+            return _Child(jobs, life)
+
+    def _start_nursery(self) -> None:
+        self._requests, theirs = socket.socketpair()
+        self._requests.setblocking(True)  # whatever socket.setdefaulttimeout says
+        worker_pid = os.getpid()
+
+        def main() -> None:
+            self._requests.close()
+            Nursery(theirs, worker_pid, self._serve).run()
+
+        with theirs:
+            self._nursery_pid = fork(main)
+
+    def _end_nursery(self) -> None:
+        if self._requests.fileno() < 0:
+            return
+        with self._requests, contextlib.suppress(OSError):
+            self._requests.shutdown(socket.SHUT_WR)  # Other forks may have a copy of the socket.
+            if wait([self._requests], _EXIT_S):
+                os.waitpid(self._nursery_pid, 0)

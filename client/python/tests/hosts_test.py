@@ -1,0 +1,129 @@
+"""The library inside other programs: gevent, gunicorn and pytest."""
+
+import concurrent.futures
+import http.client
+import os
+import re
+import socket
+from unittest import mock
+
+from node_case import PATIENCE_S, NodeTest, main, wait_until
+
+from holdfast_queue import TemporaryNode
+
+PATCH = "from gevent import monkey; monkey.patch_all()\n"
+WORKER = """
+    import gevent.event
+    together, running = gevent.event.Event(), []
+    worker = Worker(hf, concurrency=30, lease=2)
+    @worker.job(QUEUE)
+    def handle(job):
+        running.append(job)
+        if len(running) == 30:
+            time.sleep(3)  # longer than the lease
+            together.set()
+        together.wait()
+        hf.enqueue(QUEUE + ".async", job.attempt)
+    @worker.job(QUEUE + ".async")
+    async def handle_async(job):
+        await asyncio.sleep(0.01)
+        print("attempt", job.data)
+    worker.run()
+"""
+WEB = """
+    %s
+    def app(environ, respond):
+        job_id = hf.enqueue(QUEUE, 1)
+        respond("200 OK", [])
+        return [hf.get_job(job_id).state.encode()]
+"""
+
+
+class GeventTest(NodeTest):
+    def check_worker(self, code, prefix):
+        self.hf.enqueue_many(self.queue, range(30))
+        process = self.program(code, prefix=prefix)
+        self.expect("attempt 1", 30)
+        process.terminate()
+        self.assertEqual(process.wait(PATIENCE_S), 0, self.output())
+        self.assertNotIn("Traceback", self.output())
+        self.assertEqual(self.hf.get_queue(self.queue).counts.total_deleted, 30)
+
+    def test_a_worker_runs_jobs_side_by_side(self):
+        self.check_worker(WORKER, PATCH)
+
+    def test_the_patch_may_come_after_the_client(self):
+        self.check_worker("\n    " + PATCH + WORKER, "")
+
+    def check_gunicorn(self, at_import, *flags):
+        arguments = ("-m", "gunicorn", "-b", "127.0.0.1:0", "-k", "gevent", *flags, "program:app")
+        with mock.patch.dict(os.environ, HOME=str(self.folder), XDG_RUNTIME_DIR=str(self.folder)):
+            self.program(WEB % at_import, *arguments)
+        address = wait_until(lambda: re.search(r"Listening at: http://(\S+) ", self.output()))[1]
+
+        def get(_):
+            connection = http.client.HTTPConnection(address, timeout=PATIENCE_S)
+            try:
+                connection.request("GET", "/")
+                return connection.getresponse().read()
+            finally:
+                connection.close()
+
+        with concurrent.futures.ThreadPoolExecutor(20) as pool:
+            self.assertEqual(set(pool.map(get, range(40))), {b"ready"}, self.output())
+        self.assertEqual(self.hf.get_queue(self.queue).counts.ready, 40)
+
+    def test_gunicorn(self):
+        self.check_gunicorn("")
+
+    def test_gunicorn_with_preload(self):
+        self.check_gunicorn("", "--preload")
+
+    def test_gunicorn_with_preload_after_a_call(self):
+        self.check_gunicorn("hf.enqueue('at-import', 1)", "--preload")
+
+    def test_gunicorn_with_preload_after_a_patch_and_a_call(self):
+        self.check_gunicorn(PATCH.strip() + "; hf.enqueue('at-import', 1)", "--preload")
+
+
+class TemporaryNodeTest(NodeTest):
+    def test_the_fixture_gives_each_test_an_empty_node(self):
+        (self.folder / "my_test.py").write_text(
+            "import pytest\n"
+            "@pytest.mark.parametrize('n', [1, 2])\n"
+            "def test_it(holdfast_node, n):\n"
+            "    hf = holdfast_node.client()\n"
+            "    hf.enqueue('mail', n)\n"
+            "    assert [job.data for job in hf.reserve('mail', max_jobs=5)] == [n]\n"
+        )
+        (self.folder / "scratch").mkdir()
+        environment = {**os.environ, "TMPDIR": str(self.folder / "scratch"), "HOLDFAST_AUTH": "x"}
+        self.python("-m", "pytest", "-q", env=environment).wait(PATIENCE_S)
+        self.assertIn("2 passed", self.output())
+        self.assertEqual(list((self.folder / "scratch").iterdir()), [])
+
+    def test_a_killed_test_run_leaves_no_node(self):
+        process = self.program("""
+            with TemporaryNode() as node:
+                print(node.endpoint, "started")
+                signal.pause()
+        """)
+        self.expect("started")
+        process.kill()
+        host, port = self.output().split()[0].split(":")
+
+        def refuses():
+            with socket.socket() as probe:
+                return probe.connect_ex((host, int(port))) != 0
+
+        wait_until(refuses)
+
+    def test_errors_say_what_is_wrong(self):
+        with self.assertRaisesRegex(FileNotFoundError, "HOLDFAST_BIN"):
+            TemporaryNode(self.folder / "none")
+        with self.assertRaisesRegex(RuntimeError, "--no-such-flag"):
+            TemporaryNode(flags=["--no-such-flag"]).__enter__()
+
+
+if __name__ == "__main__":
+    main()

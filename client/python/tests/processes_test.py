@@ -1,0 +1,130 @@
+"""Handlers in child processes."""
+
+import os
+import re
+import signal
+import subprocess
+import threading
+import time
+from decimal import Decimal
+
+from node_case import PATIENCE_S, NodeTest, is_running, main, wait_until
+
+from holdfast_queue import Bury, Retry, Return, TypedJson
+
+
+class ProcessesTest(NodeTest):
+    def test_a_crash_fails_only_its_job_and_children_are_reused(self):
+        def handler(job):
+            if job.data == "kill":
+                os.kill(os.getpid(), signal.SIGKILL)
+            if job.data == "exit":
+                os._exit(0)
+            (self.folder / str(os.getpid())).touch()
+
+        killed, exited, *_ = self.hf.enqueue_many(self.queue, ["kill", "exit", *range(20)])
+        worker = self.work(handler, processes=True, concurrency=2, backoff="1h")
+        wait_until(lambda: self.kinds().count("done") == 20)
+        self.assertIn("killed by SIGKILL", self.failure(killed).message)
+        self.assertIn("exit code 0", self.failure(exited).message)
+        pids = [int(path.name) for path in self.folder.iterdir()]
+        self.assertIn(len(pids), (1, 2))
+        self.assertNotIn(os.getpid(), pids)
+        self.assertTrue(worker.close())
+        self.assertFalse(any(map(is_running, pids)))
+
+    def test_outcomes_and_exceptions_reach_the_server(self):
+        class Local(Exception):
+            lock = threading.Lock()
+
+        class Later(Retry):
+            def __init__(self):
+                super().__init__("later", delay="1h")
+
+        def handler(job):
+            raise [Bury("no"), Return(delay="1h"), Later(), Local("local"), KeyError("k")][job.data]
+
+        ids = self.hf.enqueue_many(self.queue, range(5))
+        self.work(handler, processes=True, backoff="2h")
+        wait_until(lambda: len(self.kinds()) == 5)
+        jobs = [self.hf.get_job(job_id) for job_id in ids]
+        self.assertEqual([job.state for job in jobs], ["buried"] + 4 * ["delayed"])
+        self.assertEqual([job.failures for job in jobs], [0, 0, 1, 1, 1])
+        self.assertLess((jobs[2].ready_at - jobs[2].created_at).total_seconds(), 4000)
+        record = jobs[3].failure_records[0]
+        self.assertEqual((record.type, record.message), ("Local", "local"))
+        self.assertIn("in handler", record.stack)
+        self.assertIn(KeyError, [type(event.error) for event in self.events])
+
+    def test_a_handler_can_use_the_client_and_its_codec(self):
+        self.hf = self.node.client(codec=TypedJson())
+        self.hf.enqueue(self.queue, Decimal("1.10"), attributes={"to": "next"})
+        self.work(lambda job: self.hf.submit(job.attributes["to"], job.data * 2), processes=True)
+        wait_until(lambda: self.kinds() == ["done"])
+        self.assertEqual([job.data for job in self.hf.reserve("next")], [Decimal("2.20")])
+
+    def test_a_timeout_kills_the_handler_and_what_it_started(self):
+        def handler(job):
+            if job.data:
+                started = subprocess.Popen(["sleep", "100"])
+                (self.folder / "pid").write_text(str(started.pid))
+                re.match("(a*)*b", "a" * 100)  # holds the interpreter's lock
+
+        hung, _ = self.hf.enqueue_many(self.queue, [1, 0])
+        self.work(handler, processes=True, concurrency=1, timeout=1, backoff="1h")
+        wait_until(lambda: sorted(self.kinds()) == ["done", "failed"])
+        self.assertEqual(self.failure(hung).type, "JobTimeout")
+        wait_until(lambda: not is_running((self.folder / "pid").read_text()))
+
+    def test_close_kills_a_handler_and_gives_its_job_back(self):
+        job_id = self.hf.enqueue(self.queue, 0)
+        worker = self.work(lambda job: time.sleep(PATIENCE_S), processes=True, stop_timeout=0)
+        wait_until(lambda: worker.status().running)
+        worker.close()
+        wait_until(lambda: self.kinds() == ["returned"])
+        self.assertEqual(self.hf.get_job(job_id).failures, 0)
+
+    def test_a_process_that_dies_between_jobs_fails_none(self):
+        def handler(job):
+            (self.folder / "pids").write_text(f"{os.getpid()} {os.getppid()}")
+
+        self.work(handler, processes=True)
+        for done, victim in enumerate((0, 1, 0), 1):
+            self.hf.enqueue(self.queue, 0)
+            wait_until(lambda done=done: self.kinds() == ["done"] * done)
+            pids = (self.folder / "pids").read_text().split()
+            os.kill(int(pids[victim]), signal.SIGKILL)
+            wait_until(lambda pids=pids: not is_running(pids[0]))
+
+    PROGRAM = """
+        worker = Worker(hf, processes=True)
+        @worker.job(QUEUE)
+        def handle(job):
+            print(f"pids {os.getpid()} {os.getppid()}.")
+            while not os.path.exists("go"):
+                time.sleep(0.01)
+        worker.run()
+    """
+
+    def start_program(self):
+        self.hf.enqueue(self.queue, 0)
+        process = self.program(self.PROGRAM)
+        pids = wait_until(lambda: re.search(r"pids (\d+) (\d+)\.", self.output())).groups()
+        return process, [int(pid) for pid in pids]
+
+    def test_children_die_with_their_worker(self):
+        process, pids = self.start_program()
+        process.kill()
+        wait_until(lambda: not any(map(is_running, pids)))
+
+    def test_sigterm_to_every_process_lets_the_job_finish(self):
+        process, pids = self.start_program()
+        for pid in (process.pid, *pids):
+            os.kill(pid, signal.SIGTERM)
+        (self.folder / "go").touch()
+        self.assertEqual(process.wait(PATIENCE_S), 0, self.output())
+        self.assertEqual(self.hf.get_queue(self.queue).counts.total_deleted, 1)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,144 @@
+"""The fake refuses what a real node refuses, and accepts what it accepts."""
+
+from node_case import NodeTest, main
+
+from holdfast_queue import FakeHoldfast, HoldfastError, RateLimit, RetryPolicy
+
+
+def enqueue(data=0, queue=None, **options):
+    return lambda hf, q: hf.enqueue(q if queue is None else queue, data, **options)
+
+
+def update(**options):
+    return lambda hf, q: hf.update_queue(q, **options)
+
+
+def schedule(data=0, name="s", **options):
+    timing = {} if "cron" in options else {"every": "300d"}
+    return lambda hf, q: hf.put_schedule(q, name, data, **{**timing, **options})
+
+
+def reserved(method, **options):
+    def call(hf, q):
+        hf.enqueue(q, 0)
+        getattr(hf, method)(hf.reserve(q)[0], **options)
+
+    return call
+
+
+def fill(max_bytes):
+    def call(hf, q):
+        hf.update_queue(q, max_bytes=max_bytes)
+        hf.enqueue(q, bytes(100), attributes={"a": "b" * 200}, dedup_key="k")
+
+    return call
+
+
+def attributes(count, size=1):
+    return {f"{n:02}": "x" * size for n in range(count)}
+
+
+ACCEPTED = [
+    enqueue(queue="aZ0-+/;.$_()"),
+    enqueue(queue="x" * 200),
+    enqueue(bytes(1 << 20), priority=2**32 - 1, dedup_key="k" * 255, dedup_window="30d"),
+    enqueue(attributes=attributes(32, 510), delay="3650d", lease="30d", ttl="3650d"),
+    enqueue(dedup_scope="window", on_repeat="keep", lease=0, ttl="1ms"),
+    update(max_rate=RateLimit(10**6, "1d", 10**6), retry_policy=RetryPolicy(1, "1d", "1d", 10)),
+    fill(308),
+    schedule(bytes(64 << 10), every="366d", attributes=attributes(30, 510)),
+    *(schedule(cron=cron) for cron in ("@Yearly", "0 0 29 feb *", "5 0 0 30 2 mon")),
+    schedule(cron=" 0,30 9-17/2 ? jan-MARCH fri-sun", time_zone="europe/berlin"),
+    reserved("release", hold_queue="1h", delay="3650d"),
+    lambda hf, q: hf.pause_queue(q, "3650d"),
+    lambda hf, q: hf.reserve(q, max_jobs=1000),
+]
+REFUSED = [
+    *(enqueue(queue=queue) for queue in ("", "tenant:42", "-a", "a b", "é", "a\n", "x" * 201)),
+    enqueue(bytes((1 << 20) + 1)),
+    enqueue(dedup_key="é" * 128),
+    *(enqueue(attributes=one) for one in (attributes(33), attributes(32, 511), {"": "x"})),
+    enqueue(attributes={"k" * 256: ""}),
+    *(enqueue(**{name: "3651d"}) for name in ("delay", "ttl")),
+    *(enqueue(**{name: "31d"}) for name in ("lease", "dedup_window")),
+    *(enqueue(**{name: 0.0001}) for name in ("lease", "ttl")),
+    enqueue(dedup_scope="done"),
+    enqueue(on_repeat="replace"),
+    enqueue(dedup_key="k", dedup_scope="waiting", dedup_window=1),
+    *(update(**{name: "3651d"}) for name in ("default_lease", "ttl", "dedup_window", "alert_age")),
+    *(update(**{name: 2**63}) for name in ("max_jobs", "max_bytes", "max_reserved")),
+    *(update(max_rate=RateLimit(*one)) for one in ([10**7], [1, 0.5], [1, "2d"], [1, 1, 10**7])),
+    *(
+        update(retry_policy=RetryPolicy(1, *one))
+        for one in (["2d"], [5, 2], [1, 2, 0.5], [1, 2, 11])
+    ),
+    fill(307),
+    schedule(name="a b"),
+    schedule(bytes((64 << 10) + 1)),
+    *(schedule(every=every) for every in (None, 0, 0.5, 1.0005, "367d")),
+    schedule(time_zone="UTC"),
+    schedule(cron="@daily", every=5),
+    schedule(cron="@daily", time_zone="Mars/Olympus"),
+    *(schedule(cron=cron) for cron in ("* * *", "61 * * * *", "*/0 * * * *", "0 0 30 2 *")),
+    *(schedule(cron=cron) for cron in ("@reboot", "0 5-1 * * *", "0 0 L * *", "0 0 * * 1#2")),
+    schedule(attributes=attributes(31)),
+    schedule(attributes={"holdfast.tick": "x"}),
+    schedule(no_overlap=True, dedup_key="k"),
+    schedule(lease="31d"),
+    reserved("release", hold_queue="2h"),
+    reserved("release", delay="3651d"),
+    reserved("touch", lease="31d"),
+    lambda hf, q: hf.reserve(),
+    lambda hf, q: hf.reserve(q, "a b"),
+    lambda hf, q: hf.reserve(q, max_jobs=1001),
+    lambda hf, q: hf.reserve(q, wait="2d"),
+    lambda hf, q: (hf.reserve(q), hf.get_queue(q)),
+    lambda hf, q: hf.pause_queue(q, 0),
+    lambda hf, q: hf.call("PauseQueue", queue=q),
+    lambda hf, q: hf.resume_queue(q),
+    lambda hf, q: hf.purge_queue(q),
+    lambda hf, q: hf.delete_queue(q),
+    lambda hf, q: hf.kick(q, 1),
+    lambda hf, q: list(hf.list_jobs(q, "ready")),
+    lambda hf, q: list(hf.list_schedules("a b")),
+    lambda hf, q: hf.get_queue("a b"),
+    lambda hf, q: hf.get_job(0),
+    lambda hf, q: hf.kick_jobs([]),
+    lambda hf, q: hf.delete_jobs(range(1, 1002)),
+    lambda hf, q: hf.preview_schedule(every=5, count=101),
+]
+
+
+def answer(call, hf, queue):
+    try:
+        call(hf, queue)
+    except HoldfastError as error:
+        return type(error), error.reason, error.code, error.field.partition("[")[0]
+    return None
+
+
+class RefusalsTest(NodeTest):
+    def test_the_fake_and_the_node_agree(self):
+        for number, call in enumerate(ACCEPTED + REFUSED):
+            with self.subTest(number=number):
+                served = answer(call, self.hf, f"q{number}")
+                self.assertEqual(answer(call, FakeHoldfast(), f"q{number}"), served)
+                self.assertEqual(served is None, call in ACCEPTED, served)
+
+    def test_the_fake_names_what_it_does_not_model(self):
+        for name, call in {
+            "GetNodeInfo": lambda hf: hf.call("GetNodeInfo"),
+            "buried": lambda hf: hf.call("Enqueue", queue="q", jobs=[{"buried": True}]),
+            "filter": lambda hf: hf.call("ListJobs", queue="q", filter={"min_failures": 1}),
+            "request_id": lambda hf: [hf.call("Reserve", queues="q", request_id="a") for _ in "12"],
+            "cron": lambda hf: hf.preview_schedule(cron="@daily"),
+        }.items():
+            with self.assertRaisesRegex(ValueError, f"does not model .*{name}.*TemporaryNode"):
+                call(FakeHoldfast())
+
+    def test_the_fake_can_have_the_limit_of_another_server(self):
+        self.assertEqual(FakeHoldfast(max_body_bytes=4 << 20).enqueue("q", bytes(2 << 20)), 1)
+
+
+if __name__ == "__main__":
+    main()
