@@ -48,6 +48,7 @@ holdfast_python_test(
     srcs = [":suite"],
     args = ["$(rootpath //server:holdfast)"],
     data = [
+        "//:README.md",
         "//client/python:sources",
         "//docs:clients.md",
         "//docs:python.md",

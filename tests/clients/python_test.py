@@ -1,26 +1,32 @@
 """Builds the Python package, installs it as users do, and tests what was installed.
 
-    python_test.py HOLDFAST [--newest] [--long]
+    python_test.py HOLDFAST [--oldest | --newest] [--python INTERPRETER] [--long]
 
-Everything happens in a temporary folder, with a virtual environment of its own. It sees Debian's
-grpcio and protobuf, the oldest versions that the package works with; --newest takes those of PyPI.
---long runs only the conformance suite, in its long form.
+Everything happens in a temporary folder, with a virtual environment of its own. By default it sees
+Debian's grpcio and protobuf. --oldest takes the oldest versions that the package declares from
+PyPI, and --newest the newest. --long runs only the conformance suite, in its long form.
 """
 
+import argparse
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 import sys
 import tempfile
-import venv
+import tomllib
 import zipfile
 
 from tests.clients import conformance, pages, starters
+from tests.clients.cluster import Cluster
 
 ROOT = pathlib.Path.cwd()
 PACKAGE = pathlib.Path("client", "python")
 TESTS = PACKAGE / "tests"
+WITHOUT_NODE = ("parsing", "fake", "channel")
+WITH_NODE = ("commands", "refusals", "values", "pages", "server", "handler_forms", "survival",
+             "processes", "hosts")
 
 
 def run(*command, **kwargs):
@@ -28,11 +34,16 @@ def run(*command, **kwargs):
     subprocess.run([str(part) for part in command], check=True, **kwargs)
 
 
-def build(python, folder):
-    """Returns the wheel. Its sources are a copy: Bazel's are links, and read-only."""
+def copy_sources(folder):
+    """Bazel's sources are links, and read-only."""
     for part in (PACKAGE, pathlib.Path("proto")):
         shutil.copytree(ROOT / part, folder / part,
                         ignore=shutil.ignore_patterns("protocol.binpb", "*.egg-info", "build"))
+
+
+def build(python, folder):
+    """Returns the wheel."""
+    copy_sources(folder)
     run(python, "-m", "pip", "install", "--quiet", "build", "setuptools", "wheel")
     # Without isolation there is less to download: protoc is here, so grpcio-tools is not needed.
     run(python, "-m", "build", "--no-isolation", "--skip-dependency-check",
@@ -60,28 +71,77 @@ def check_stubs(python, folder):
     run(python, "-c", imports, cwd=folder / "OUT")
 
 
-def main(holdfast, newest):
-    holdfast = os.path.abspath(holdfast)
+def check_first_program(holdfast, python, folder):
+    """Runs the README's program, outside the checkout."""
+    code = pages.fenced((ROOT / "README.md").read_text(encoding="utf-8"), "python")[0]
+    with Cluster(holdfast, nodes=1) as cluster:
+        (folder / "mail.py").write_text(code.replace("127.0.0.1:7400", cluster.endpoints))
+        environment = {name: value for name, value in os.environ.items() if name != "PYTHONPATH"}
+        with subprocess.Popen(["timeout", str(pages.PATIENCE_S), python, "mail.py"], cwd=folder,
+                              env=environment, stdout=subprocess.PIPE) as worker:
+            line = worker.stdout.readline()
+            worker.terminate()
+        assert b"to anna" in line, line
+
+
+def install_from_git(python, folder):
+    """Runs the command of docs/python.md, with nothing but git on the PATH: no protoc."""
+    clone, programs = folder / "clone", folder / "programs"
+    copy_sources(clone)
+    author = ("-c", "user.name=test", "-c", "user.email=test@example.com")
+    for arguments in (("init", "-q"), ("add", "."), (*author, "commit", "-qm", "sources")):
+        run("git", *arguments, cwd=clone)
+    programs.mkdir()
+    (programs / "git").symlink_to(shutil.which("git"))
+    url = re.search(r'pip install "(git\+.*)"', pages.section("python", "Install"))[1]
+    run(python, "-m", "pip", "uninstall", "--quiet", "--yes", "holdfast-queue")
+    run(python, "-m", "pip", "install", "--quiet", url.replace("/path/to/holdfast", str(clone)),
+        env={**os.environ, "PATH": str(programs)})
+
+
+def oldest_dependencies():
+    project = tomllib.loads((PACKAGE / "pyproject.toml").read_text(encoding="utf-8"))["project"]
+    return [dependency.replace(">=", "==") for dependency in project["dependencies"]]
+
+
+def check_package(holdfast, python, folder):
+    environment = {**os.environ, "PYTHONPATH": str(ROOT), "HOME": str(folder)}
+    run(python, "-m", "pip", "install", "--quiet", "gevent", "gunicorn", "pytest")
+    for test in WITHOUT_NODE + WITH_NODE:
+        arguments = [holdfast] if test in WITH_NODE else []
+        run(python, TESTS / f"{test}_test.py", *arguments, env=environment)
+    starters.check_starter(holdfast, "python", python, folder / "my starter")
+    starters.check_secure(holdfast, [python, PACKAGE / "examples/secure.py"])
+    check_stubs(python, folder)
+    check_first_program(holdfast, python, folder)
+    install_from_git(python, folder)
+    check_first_program(holdfast, python, folder)
+
+
+def main():
+    parser = argparse.ArgumentParser(usage=__doc__)
+    parser.add_argument("holdfast", type=os.path.abspath)
+    parser.add_argument("--python", default=sys.executable)
+    parser.add_argument("--long", action="store_true")
+    versions = parser.add_mutually_exclusive_group()
+    versions.add_argument("--oldest", action="store_true")
+    versions.add_argument("--newest", action="store_true")
+    options = parser.parse_args()
     with tempfile.TemporaryDirectory(prefix="holdfast-python-",
                                      dir=os.environ.get("TEST_TMPDIR")) as name:
         folder = pathlib.Path(name)
-        environment = {**os.environ, "PYTHONPATH": str(ROOT), "HOME": name}
-        venv.create(folder / "venv", with_pip=True, system_site_packages=not newest)
+        debian = [] if options.oldest or options.newest else ["--system-site-packages"]
+        run(options.python, "-m", "venv", *debian, folder / "venv")
         python = folder / "venv" / "bin" / "python"
         wheel = build(python, folder)
         check_contents(wheel)
-        run(python, "-m", "pip", "install", "--quiet", wheel)
-        short = "--long" not in sys.argv
-        if short:
-            for test in ("parsing_test.py", "fake_test.py", "channel_test.py"):
-                run(python, TESTS / test, env=environment)
-            for test in ("commands_test.py", "pages_test.py", "server_test.py"):
-                run(python, TESTS / test, holdfast, env=environment)
-            starters.check_starter(holdfast, "python", python, folder / "my starter")
-            starters.check_secure(holdfast, [python, PACKAGE / "examples/secure.py"])
-            check_stubs(python, folder)
-        conformance.check(holdfast, {"python": [python, TESTS / "conformance.py"]}, short)
+        pins = oldest_dependencies() if options.oldest else []
+        run(python, "-m", "pip", "install", "--quiet", wheel, *pins)
+        if not options.long:
+            check_package(options.holdfast, python, folder)
+        program = {"python": [python, TESTS / "conformance.py"]}
+        conformance.check(options.holdfast, program, not options.long)
 
 
 if __name__ == "__main__":
-    main(sys.argv[1], newest="--newest" in sys.argv)
+    main()
