@@ -6,7 +6,8 @@ import shutil
 import tempfile
 import time
 
-from tests.bench.measured import Process, bench, client, free_port
+from tests.bench.measured import Node, bench, client
+from tests.harness.ports import reserve_address
 
 QUEUE = "bench"
 DEGRADED = 6  # the exit code of `cluster status` while a member is missing or behind
@@ -20,7 +21,7 @@ class Cluster:
         self._binary = binary
         self._folder = pathlib.Path(tempfile.mkdtemp(dir=folder))
         self._first = range(1, nodes + 1)
-        self.addresses = {node: f"127.0.0.1:{free_port()}" for node in range(1, nodes + spares + 1)}
+        self.addresses = {node: reserve_address() for node in range(1, nodes + spares + 1)}
         self.nodes = {}
 
     def __enter__(self):
@@ -38,14 +39,12 @@ class Cluster:
         shutil.rmtree(self._folder, ignore_errors=True)
 
     def start(self, node, *flags):
-        self.nodes[node] = Process(
-            [self._binary, "serve", "--data-dir", self._folder / str(node), "--node-id", node,
-             "--listen", self.addresses[node], "--listen-beanstalk", "none", *flags],
-            self._folder / f"log-{node}")
+        self.nodes[node] = Node(self._binary, *flags, folder=self._folder / str(node), node_id=node,
+                                listen=self.addresses[node])
 
     def lose_disk(self, node):
         self.nodes[node].kill()
-        shutil.rmtree(self._folder / str(node))
+        shutil.rmtree(self.nodes[node].data)
 
     def client(self, node, *arguments):
         return client(self._binary, self.addresses[node], *arguments)

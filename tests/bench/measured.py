@@ -1,22 +1,16 @@
 """Building what is measured, asking it, and processes whose cost is read from /proc."""
 
-import contextlib
 import json
 import os
 import pathlib
-import signal
-import socket
 import subprocess
-import time
+
+from tests.harness import node, process
+from tests.harness.wait import Failed
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
-START_SECONDS_MAX = 60
 STEP_SECONDS_MAX = 900
 MIB = 1 << 20
-
-
-class Failed(Exception):
-    """The measurement cannot go on."""
 
 
 def build(*targets):
@@ -27,21 +21,9 @@ def build(*targets):
     return [pathlib.Path(folder, target.lstrip("/").replace(":", "/")) for target in targets]
 
 
-def free_port():
-    """A port of 127.0.0.1 that nobody had a moment ago."""
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return probe.getsockname()[1]
-
-
 def output(*command, environment=None, codes=(0,)):
     """What a program prints. It must exit with one of the codes."""
-    words = [str(word) for word in command]
-    run = subprocess.run(words, env=environment, capture_output=True, text=True,
-                         timeout=STEP_SECONDS_MAX, check=False)
-    if run.returncode not in codes:
-        raise Failed(f"{' '.join(words[1:])}: {run.stdout}{run.stderr}")
-    return run.stdout
+    return process.run(*command, env=environment, codes=codes, timeout_s=STEP_SECONDS_MAX).stdout
 
 
 def client(binary, endpoint, *arguments, codes=(0,)):
@@ -64,37 +46,12 @@ def light_bench(program, endpoint, scenario, connections, in_flight, seconds, en
                              seconds, environment=environment))
 
 
-class Process:
-    """A server, with what it starts, until kill(). What it says goes to the file `log`."""
-
-    def __init__(self, command, log, environment=None):
-        self._command = [str(word) for word in command]
-        self._log = pathlib.Path(log)
-        with open(self._log, "ab") as said:
-            self._process = subprocess.Popen(self._command, env=environment, stdout=said,
-                                             stderr=said, start_new_session=True)
+class Measured(process.Process):
+    """A server whose cost can be read."""
 
     def await_start(self, ready):
         """What `ready` returns once that is something; it may raise Failed, OSError, ValueError."""
-        end = time.monotonic() + START_SECONDS_MAX
-        while time.monotonic() < end and self._process.poll() is None:
-            try:
-                result = ready()
-                if result:
-                    return result
-            except (Failed, OSError, ValueError):
-                pass
-            time.sleep(0.002)
-        raise Failed(f"{self._command[0]} does not start: {self._log.read_text()[-1000:]}")
-
-    @property
-    def pid(self) -> int:
-        return self._process.pid
-
-    def kill(self):
-        with contextlib.suppress(ProcessLookupError):  # it has ended, and has been noticed
-            os.killpg(self._process.pid, signal.SIGKILL)
-        self._process.wait()
+        return self.wait_until(ready, ignore=(Failed, OSError, ValueError), pause_s=0.002)
 
     def cpu_seconds(self):
         fields = self._proc("stat").rpartition(")")[2].split()
@@ -112,19 +69,30 @@ class Process:
 
     def thread(self, name: str) -> int:
         """The id of its thread with this name."""
-        for task in pathlib.Path(f"/proc/{self._process.pid}/task").iterdir():
+        for task in pathlib.Path(f"/proc/{self.pid}/task").iterdir():
             if (task / "comm").read_text().strip() == name:
                 return int(task.name)
         raise Failed(f"there is no thread {name}")
 
     def forget_peak(self):
-        pathlib.Path(f"/proc/{self._process.pid}/clear_refs").write_text("5")
+        pathlib.Path(f"/proc/{self.pid}/clear_refs").write_text("5")
 
     def _proc(self, name):
-        return pathlib.Path(f"/proc/{self._process.pid}/{name}").read_text()
+        return pathlib.Path(f"/proc/{self.pid}/{name}").read_text()
 
     def _field(self, name, field):
         for line in self._proc(name).splitlines():
             if line.startswith(field + ":"):
                 return int(line.split()[1])
         raise Failed(f"/proc has no {field}")
+
+
+class Process(Measured):
+    """Any server. kill() also ends what it has started."""
+
+    def __init__(self, command, folder, environment=None):
+        super().__init__(command, folder=folder, env=environment, start_new_session=True)
+
+
+class Node(Measured, node.Node):
+    """A `holdfast serve`."""

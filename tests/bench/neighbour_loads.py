@@ -16,17 +16,14 @@ from collections.abc import Callable, Iterator
 from tests.bench.measured import MIB, Failed
 from tests.bench.neighbour_calls import CALLS_MAX, Calls, field, seconds
 from tests.bench.neighbour_nodes import PATIENCE_S, Nodes, put
+from tests.harness.wait import wait_until
 
 Size = Callable[[int], int]
 Steps = Iterator[None]
 
 
 def _await(what: str, holds: Callable[[], bool]) -> None:
-    deadline = time.monotonic() + PATIENCE_S
-    while not holds():
-        if time.monotonic() > deadline:
-            raise Failed(f"waited {PATIENCE_S} s for {what}")
-        time.sleep(0.05)
+    wait_until(holds, what, timeout_s=PATIENCE_S)
 
 
 def _await_ready(nodes: Nodes, jobs: int) -> None:

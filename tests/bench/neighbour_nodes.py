@@ -5,7 +5,8 @@ import pathlib
 import socket
 from collections.abc import Sequence
 
-from tests.bench.measured import MIB, Failed, Process, free_port, output
+from tests.bench.measured import MIB, Failed, Node, output
+from tests.harness.ports import reserve_address, reserve_port
 
 PATIENCE_S = 300
 PIPELINE = 500
@@ -62,9 +63,9 @@ class Nodes:
 
     def __init__(self, binary: pathlib.Path, folder: pathlib.Path, count: int) -> None:
         self.binary, self.folder, self.count = binary, folder, count
-        self.addresses = {node: f"127.0.0.1:{free_port()}" for node in range(1, count + 2)}
-        self.port = free_port()
-        self.processes: dict[int, Process] = {}
+        self.addresses = {node: reserve_address() for node in range(1, count + 2)}
+        self.port = reserve_port()
+        self.processes: dict[int, Node] = {}
 
     def start_all(self) -> None:
         first = range(1, self.count + 1)
@@ -75,13 +76,13 @@ class Nodes:
             self.await_serving(node)
 
     def start(self, node: int, *flags: str) -> None:
-        self.processes[node] = Process(
-            [self.binary, "serve", "--data-dir", self.folder / str(node), "--node-id", node,
-             "--listen", self.addresses[node], "--max-body-bytes", 16 * MIB, "--listen-beanstalk",
-             f"127.0.0.1:{self.port}" if node == 1 else "none", *flags], self.folder / f"log{node}")
+        self.processes[node] = Node(
+            self.binary, *flags, folder=self.folder / str(node), node_id=node,
+            listen=self.addresses[node], max_body_bytes=16 * MIB,
+            listen_beanstalk=f"127.0.0.1:{self.port}" if node == 1 else "none")
 
     def await_serving(self, node: int) -> None:
-        output(self.binary, "health", "--endpoint", self.addresses[node], "--wait", "120s")
+        self.processes[node].wait_ready()
 
     def close(self) -> None:
         for process in self.processes.values():
@@ -97,7 +98,7 @@ class Nodes:
         """Memory, state and log of the largest node, in MiB."""
         sizes = {"rss": max(process.rss_bytes() for process in self.processes.values())}
         for part in ("state", "log"):
-            sizes[part] = max(_bytes_in(self.folder / str(node) / part) for node in self.processes)
+            sizes[part] = max(_bytes_in(node.data / part) for node in self.processes.values())
         return {name: size / MIB for name, size in sizes.items()}
 
 

@@ -1,13 +1,13 @@
 """A cluster of RabbitMQ, of Debian's package, to measure beside ours."""
 
 import json
-import os
 import pathlib
 import shutil
 import tempfile
 import time
 
-from tests.bench.measured import Failed, Process, free_port, output
+from tests.bench.measured import Failed, Process, output
+from tests.harness.ports import reserve_port
 
 SERVER = pathlib.Path("/usr/lib/rabbitmq/bin/rabbitmq-server")
 CONTROL = pathlib.Path("/usr/lib/rabbitmq/bin/rabbitmqctl")
@@ -23,11 +23,11 @@ class RabbitMq:
         self._load = load
         self._folder = pathlib.Path(tempfile.mkdtemp(prefix="rabbitmq", dir=folder))
         self._names = [f"holdfast-bench-{node}@localhost" for node in range(1, nodes + 1)]
-        self._ports = [free_port() for _ in self._names]
+        self._ports = [reserve_port() for _ in self._names]
         self._processes = []
         (self._folder / "plugins").write_text("[].\n")
         self._environment = {
-            **os.environ, "HOME": str(self._folder), "ERL_EPMD_PORT": str(free_port()),
+            "HOME": str(self._folder), "ERL_EPMD_PORT": str(reserve_port()),
             "ERL_EPMD_ADDRESS": "127.0.0.1", "RABBITMQ_NODE_IP_ADDRESS": "127.0.0.1",
             "RABBITMQ_SERVER_START_ARGS": "-start_epmd false",
             "RABBITMQ_MNESIA_BASE": str(self._folder / "data"),
@@ -39,7 +39,7 @@ class RabbitMq:
             self._start("names", ["epmd"], {})
             nodes = [self._start(name, [SERVER],
                                  {"RABBITMQ_NODENAME": name, "RABBITMQ_NODE_PORT": str(port),
-                                  "RABBITMQ_DIST_PORT": str(free_port())})
+                                  "RABBITMQ_DIST_PORT": str(reserve_port())})
                      for name, port in zip(self._names, self._ports)]
             for name, node in zip(self._names, nodes):
                 node.await_start(lambda name=name: self._control(name, "await_startup") or True)

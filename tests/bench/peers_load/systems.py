@@ -16,7 +16,8 @@ from unittest import mock
 
 from tests.bench import rabbitmq
 from tests.bench.cluster_nodes import Cluster
-from tests.bench.measured import Failed, Process, free_port, light_bench, output
+from tests.bench.measured import Failed, Process, light_bench, output
+from tests.harness.ports import reserve_port
 
 BATCH = 100
 
@@ -43,7 +44,7 @@ class Run:
     program: Callable[[str], pathlib.Path]  # the binary of a Bazel target
 
     def start(self, *command: object) -> Process:
-        process = Process(command, self.folder / "log")
+        process = Process(command, self.folder)
         self.stack.callback(process.kill)
         return process
 
@@ -97,7 +98,7 @@ def redis(run: Run) -> Measure:
     _require("redis-server")
     if run.nodes > 1:
         raise Missing("Redis has no quorum writes")
-    port = free_port()
+    port = reserve_port()
     run.start("redis-server", "--bind", "127.0.0.1", "--port", port, "--dir", run.folder,
               "--save", "", "--appendonly", "yes", "--appendfsync", "always").await_start(
         lambda: "OK" in output("redis-cli", "-p", port, "XGROUP", "CREATE", "bench", "workers", 0,
@@ -121,8 +122,8 @@ def nats(sync: str, run: Run) -> Measure:
     _require("nats-server")
     if sync and "v2.9." in output("nats-server", "--version"):
         raise Missing("syncing each write requires NATS 2.10")
-    ports = [free_port() for _ in range(run.nodes)]
-    routes = [f"127.0.0.1:{free_port()}" for _ in ports]
+    ports = [reserve_port() for _ in range(run.nodes)]
+    routes = [f"127.0.0.1:{reserve_port()}" for _ in ports]
     for port, route in zip(ports, routes, strict=True):
         text = (f'listen: "127.0.0.1:{port}"\nserver_name: n{port}\n'
                 f'jetstream {{\nstore_dir: "{run.folder}/{port}"\n{sync}\n}}\n')
@@ -171,7 +172,7 @@ def postgres(run: Run) -> Measure:
     if os.geteuid() == 0:  # PostgreSQL does not run as root
         user = ["setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups"]
         shutil.chown(run.folder, "postgres")
-    port, data = free_port(), run.folder / "data"
+    port, data = reserve_port(), run.folder / "data"
     target = ["-h", "127.0.0.1", "-p", port, "-U", "postgres"]
     output(*user, programs / "initdb", "-A", "trust", "-U", "postgres", data)
     server = run.start(*user, programs / "postgres", "-D", data, "-h", "127.0.0.1", "-p", port,
