@@ -6,6 +6,7 @@ filegroup(
     ]) + [
         "//console:sources",
         "//docs:openapi.json",
+        "//tests/harness:javascript",
     ],
 )
 

@@ -5,7 +5,7 @@ import { existsSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { chromium } from 'playwright-core';
 import { href } from '../../console/web/lib/route.js';
-import { PATIENCE_MS, until } from './server.js';
+import { PATIENCE_MS, waitUntil } from '../harness/harness.mjs';
 
 /** @import { Browser, BrowserContextOptions, Locator, Page } from 'playwright-core' */
 
@@ -152,7 +152,7 @@ export class Visitor {
 
   /** @param {string} text */
   notified(text) {
-    return until(() => this.#notices.some((notice) => notice.includes(text)));
+    return waitUntil(() => this.#notices.some((notice) => notice.includes(text)));
   }
 
   /** @param {string} text */
@@ -165,7 +165,7 @@ export class Visitor {
     await this.page.evaluate(() => navigator.clipboard.writeText(''));
     await this.click(label);
     let text = '';
-    await until(
+    await waitUntil(
       async () => (text = await this.page.evaluate(() => navigator.clipboard.readText())),
     );
     return text;

@@ -4,7 +4,8 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { after, afterEach, describe, it } from 'node:test';
 import { DESKTOP, launch, PHONE, Visitor } from './browser.js';
-import { Server, until } from './server.js';
+import { waitUntil } from '../harness/harness.mjs';
+import { Server } from './server.js';
 
 const MARKUP = `<img src=x onerror="alert('x')">`;
 
@@ -24,7 +25,7 @@ async function overviewLinksToProblems() {
   await user.sees('"soon" is not a duration');
   await user.fill({ Duration: '2h' });
   await user.confirm(`Pause ${queue}`);
-  await until(async () => (await server.call('Manage/GetOverview', {})).problems.length);
+  await waitUntil(async () => (await server.call('Manage/GetOverview', {})).problems.length);
   await user.click('Overview');
   await user.click('See queue');
   await user.sees(/provider is down \(ends in [12]h/, page.locator('h1'));
@@ -200,7 +201,7 @@ async function scheduleLifeCycle() {
   await user.click('Pause');
   await user.sees('None while it is paused');
   await user.click('Run now');
-  await until(async () => (await server.counts(id.queue)).ready === 1);
+  await waitUntil(async () => (await server.counts(id.queue)).ready === 1);
   await user.click('Edit');
   await user.fill({ When: 'every 90s' });
   await user.confirm('Save schedule');
@@ -248,7 +249,7 @@ async function markupStaysTextOnAPhone() {
       filter: { error_contains: mark('filter') },
     },
   });
-  await until(async () =>
+  await waitUntil(async () =>
     (await server.call('Manage/GetOverview', {})).problems.some(
       (problem) => problem.queue === queue && problem.kind === 'queue_paused',
     ),

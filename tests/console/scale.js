@@ -6,7 +6,8 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { DESKTOP, launch, PHONE, Visitor } from './browser.js';
-import { Server, until } from './server.js';
+import { waitUntil } from '../harness/harness.mjs';
+import { Server } from './server.js';
 
 const { values: flags } = parseArgs({
   options: {
@@ -80,7 +81,7 @@ async function fill() {
     'holdfast schedule set nightly --queue reports --cron "0 3 * * *" --time-zone Europe/Berlin sales',
   );
   await server.sampled('reports');
-  await until(
+  await waitUntil(
     async () =>
       (await server.call('Manage/GetOverview', { with_history: true })).history?.ready[1] !==
       undefined,

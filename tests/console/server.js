@@ -1,84 +1,28 @@
 // A node of the binary in HOLDFAST_BIN, and ways to fill it with jobs.
 
 import assert from 'node:assert/strict';
-import { execFile, spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { setTimeout as pause } from 'node:timers/promises';
+import { execFile } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import { promisify } from 'node:util';
+import { Node, reserveAddress, waitUntil } from '../harness/harness.mjs';
 
-export const PATIENCE_MS = Number(process.env.PATIENCE_MS ?? 90_000);
-const BINARY = process.env.HOLDFAST_BIN ?? assert.fail('HOLDFAST_BIN must name a holdfast binary');
 const CLOCK_TICK_MS = 10;
 
-/** @param {() => unknown} condition */
-export async function until(condition) {
-  const deadline = performance.now() + PATIENCE_MS;
-  while (!(await condition())) {
-    assert(performance.now() < deadline, `still false after ${PATIENCE_MS} ms: ${condition}`);
-    await pause(50);
-  }
-}
-
-export class Server {
-  folder = mkdtempSync(join(process.env.TEST_TMPDIR ?? tmpdir(), 'holdfast-console-'));
-  ports = { grpc: '127.0.0.1:0', http: '127.0.0.1:0' };
+export class Server extends Node {
+  url = '';
   token = '';
-  /** @type {import('node:child_process').ChildProcess | undefined} */
-  #process;
 
-  constructor() {
-    process.once('exit', () => {
-      this.#process?.kill('SIGKILL');
-      rmSync(this.folder, { recursive: true, force: true, maxRetries: 3 });
-    });
-  }
-
-  get url() {
-    return `http://${this.ports.http}/`;
-  }
-
-  /**
-   * A second start uses the same data and ports.
-   * @param {string[]} flags
-   */
+  /** @param {string[]} flags */
   async start(...flags) {
-    const file = join(this.folder, 'ports.json');
-    rmSync(file, { force: true });
-    const listeners = [
-      `--listen=${this.ports.grpc}`,
-      `--listen-http=${this.ports.http}`,
-      '--listen-beanstalk=none',
-    ];
-    const child = spawn(
-      BINARY,
-      ['serve', `--data-dir=${this.folder}`, '--min-free-bytes=64MiB', ...listeners, ...flags],
-      {
-        env: {},
-      },
-    );
-    this.#process = child;
-    let log = '';
-    child.stderr.on('data', (text) => (log += text));
-    await until(() => {
-      assert.equal(child.exitCode ?? child.signalCode, null, log);
-      return existsSync(file);
-    });
-    this.ports = JSON.parse(readFileSync(file, 'utf8'));
-    await until(async () => (await fetch(`${this.url}readyz`)).ok);
-    return this;
-  }
-
-  async kill() {
-    if (this.#process?.kill('SIGKILL')) await once(this.#process, 'exit');
+    if (!this.url) {
+      this.settings['listen-http'] = await reserveAddress();
+      this.url = `http://${this.settings['listen-http']}/`;
+    }
+    return super.start('--min-free-bytes=64MiB', ...flags);
   }
 
   cpuMs() {
-    const fields = readFileSync(`/proc/${this.#process?.pid}/stat`, 'utf8')
-      .replace(/.*\) /, '')
-      .split(' ');
+    const fields = readFileSync(`/proc/${this.pid}/stat`, 'utf8').replace(/.*\) /, '').split(' ');
     return (Number(fields[11]) + Number(fields[12])) * CLOCK_TICK_MS;
   }
 
@@ -87,8 +31,8 @@ export class Server {
    * @param {string} command
    */
   async shell(command) {
-    const script = `holdfast() { "$0" "$@" --endpoint ${this.ports.grpc}; }; ${command}`;
-    const { stdout } = await promisify(execFile)('sh', ['-c', script, BINARY]);
+    const script = `holdfast() { "$0" "$@" --endpoint ${this.address}; }; ${command}`;
+    const { stdout } = await promisify(execFile)('sh', ['-c', script, this.binary]);
     return stdout.trim();
   }
 
@@ -158,6 +102,8 @@ export class Server {
    * @param {string} search
    */
   sampled(search) {
-    return until(async () => (await this.call('Holdfast/ListQueues', { search })).queues.length);
+    return waitUntil(
+      async () => (await this.call('Holdfast/ListQueues', { search })).queues.length,
+    );
   }
 }
