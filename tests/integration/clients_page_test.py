@@ -42,7 +42,14 @@ def generate_stubs():
 
 
 generate_stubs()
-from holdfast.v1 import enqueue_pb2, holdfast_pb2, holdfast_pb2_grpc, job_pb2, settle_pb2, work_pb2  # noqa: E402  # noqa: E402
+from holdfast.v1 import (  # noqa: E402
+    enqueue_pb2,
+    holdfast_pb2,
+    holdfast_pb2_grpc,
+    job_pb2,
+    settle_pb2,
+    work_pb2,
+)
 
 SERVICE_CONFIG, = fenced("json")
 page = types.SimpleNamespace()
