@@ -1,11 +1,20 @@
-// Builds the package into dist/: messages from the .proto files, the renewal thread as text,
-// JavaScript with its types, and the entry point for ES modules.
+// Builds the package into dist/: messages from the .proto files, the programs of the renewal thread
+// and of child processes as text, JavaScript with its types, and the entry point for ES modules.
 //
-//   node build.mjs        needs protoc (Debian: protobuf-compiler)
+//   node build.mjs        needs only the packages that `npm ci` installs
 
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdtempSync,
+  mkdirSync,
+  readFileSync,
+  readdirSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { createRequire } from 'node:module';
+import { tmpdir } from 'node:os';
 import { dirname, join, relative, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
@@ -13,7 +22,7 @@ const ROOT = dirname(fileURLToPath(import.meta.url));
 const GENERATED = join(ROOT, 'src/generated');
 const DIST = join(ROOT, 'dist');
 const PROTOS = process.env.HOLDFAST_PROTOS ?? join(ROOT, '../../proto');
-const ts = createRequire(import.meta.url)('typescript');
+const load = createRequire(import.meta.url);
 
 const MESSAGE_OPTIONS = [
   'esModuleInterop=true',
@@ -33,33 +42,49 @@ const MESSAGE_OPTIONS = [
 
 /** Reads the service and what it uses; google.rpc's messages stay private to this package. */
 function generateMessages() {
-  const plugin = join(ROOT, 'node_modules/.bin/protoc-gen-ts_proto');
   const files = [
     'holdfast/v1/holdfast.proto',
     'holdfast/schedule/v1/schedule.proto',
     'google/rpc/error_details.proto',
   ];
-  execFileSync(
-    'protoc',
-    [
-      `--proto_path=${PROTOS}`,
-      `--plugin=protoc-gen-ts_proto=${plugin}`,
-      `--ts_proto_out=${GENERATED}`,
-      `--ts_proto_opt=${MESSAGE_OPTIONS.join(',')}`,
-      ...files,
-    ],
-    { stdio: 'inherit' },
-  );
+  const plugin = {
+    local: [process.execPath, join(ROOT, 'node_modules/ts-proto/protoc-gen-ts_proto')],
+    out: GENERATED,
+    opt: MESSAGE_OPTIONS,
+    strategy: 'all',
+  };
+  const template = JSON.stringify({ version: 'v2', plugins: [plugin] });
+  const paths = files.flatMap((file) => ['--path', file]);
+  const buf = join(ROOT, 'node_modules/@bufbuild/buf/bin/buf');
+  // buf needs a cache folder, and the home folder may be read-only.
+  const cache = mkdtempSync(join(tmpdir(), 'holdfast-buf-'));
+  try {
+    execFileSync(
+      process.execPath,
+      [buf, 'generate', '--template', template, '--include-imports', '--include-wkt', ...paths],
+      {
+        cwd: PROTOS,
+        env: { ...process.env, BUF_CACHE_DIR: cache },
+        stdio: 'inherit',
+      },
+    );
+  } finally {
+    rmSync(cache, { recursive: true, force: true });
+  }
 }
 
-/** The thread starts from text, so that a bundler need not know its file. */
-function embedThread() {
-  const source = readFileSync(join(ROOT, 'src/renewal_thread.ts'), 'utf8');
-  const { outputText } = ts.transpileModule(source, {
-    compilerOptions: { module: 'commonjs', target: 'es2022', removeComments: true },
+/** A thread or a child process starts from text, so that a bundler need not know its file. */
+function embed(name) {
+  const { outputFiles } = load('esbuild').buildSync({
+    absWorkingDir: ROOT,
+    entryPoints: [`src/${name}.ts`],
+    bundle: true,
+    platform: 'node',
+    target: 'node18',
+    write: false,
   });
-  const text = `export const RENEWAL_THREAD = ${JSON.stringify(outputText)};\n`;
-  writeFileSync(join(GENERATED, 'renewal_thread_source.ts'), text);
+  const text = `export const ${name.toUpperCase()}: string = ${JSON.stringify(outputFiles[0].text)};\n`;
+  writeFileSync(join(GENERATED, `${name}_source.ts`), text);
 }
 
 function embedVersion() {
@@ -76,13 +101,30 @@ function compile() {
 
 /** The names that programs can import. */
 function exportedNames() {
-  return Object.keys(createRequire(import.meta.url)(join(DIST, 'index.js'))).sort();
+  return Object.keys(load(join(DIST, 'index.js'))).sort();
 }
+
+// In an ES module from esbuild, CommonJS code such as gRPC's finds Node's own modules only through
+// a global `require`. These two modules lend it one while the package loads.
+const LEND_REQUIRE = `import { createRequire } from 'node:module';
+import { resolve } from 'node:path';
+export const lent = !('require' in globalThis);
+if (lent) globalThis.require = createRequire(resolve(process.argv[1] || 'program'));
+`;
+const RETURN_REQUIRE = `import { lent } from './lend_require.mjs';
+if (lent) delete globalThis.require;
+`;
 
 /** One implementation, in CommonJS: two copies would mean two classes of each error. */
 function writeModuleEntry() {
   const names = exportedNames().join(',\n  ');
-  writeFileSync(join(DIST, 'index.mjs'), `export {\n  ${names},\n} from './index.js';\n`);
+  const entry = `import './lend_require.mjs';
+export {\n  ${names},\n} from './index.js';
+import './return_require.mjs';
+`;
+  writeFileSync(join(DIST, 'index.mjs'), entry);
+  writeFileSync(join(DIST, 'lend_require.mjs'), LEND_REQUIRE);
+  writeFileSync(join(DIST, 'return_require.mjs'), RETURN_REQUIRE);
   writeFileSync(join(DIST, 'index.d.mts'), `export * from './index.js';\n`);
 }
 
@@ -116,8 +158,6 @@ function prune() {
   const needed = new Set([
     ...reachable(join(DIST, 'index.js'), '.js'),
     ...reachable(join(DIST, 'index.d.ts'), '.d.ts'),
-    join(DIST, 'index.mjs'),
-    join(DIST, 'index.d.mts'),
   ]);
   const files = filesBelow(DIST);
   for (const file of files) if (!needed.has(file)) rmSync(file);
@@ -128,8 +168,9 @@ rmSync(DIST, { recursive: true, force: true });
 rmSync(GENERATED, { recursive: true, force: true });
 mkdirSync(GENERATED, { recursive: true });
 generateMessages();
-embedThread();
+embed('renewal_thread');
+embed('child_main');
 embedVersion();
 compile();
-writeModuleEntry();
 prune();
+writeModuleEntry();

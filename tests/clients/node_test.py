@@ -6,6 +6,7 @@ Everything happens in a temporary folder. The tools are those that tools/setup h
 --long runs only the conformance suite, in its long form.
 """
 
+import json
 import os
 import pathlib
 import shutil
@@ -25,9 +26,19 @@ def run(*command, **kwargs):
     subprocess.run([str(part) for part in command], check=True, **kwargs)
 
 
+def check_root_package():
+    """A git URL installs the package.json of the repository's root, so the two must agree."""
+    text = (MODULES.parent / "package.json").read_text(encoding="utf-8")
+    package = json.loads(text.replace('"./dist/', '"./client/node/dist/'))
+    root = json.loads((MODULES.parents[2] / "package.json").read_text(encoding="utf-8"))
+    for key in root.keys() - {"//", "files", "scripts"}:
+        assert root[key] == package[key], f"{key} differs between the two package.json files"
+
+
 def main(holdfast):
     if not MODULES.exists():
         raise SystemExit(f"{MODULES} is missing: run tools/setup")
+    check_root_package()
     holdfast = os.path.abspath(holdfast)
     with tempfile.TemporaryDirectory(prefix="holdfast-node-",
                                      dir=os.environ.get("TEST_TMPDIR")) as name:
@@ -39,7 +50,7 @@ def main(holdfast):
         package = root / PACKAGE
         (package / "node_modules").symlink_to(MODULES)
         # Bazel's sandbox does not let npm write to its usual cache.
-        environment = {**os.environ, "HOLDFAST_BIN": holdfast,
+        environment = {**os.environ, "HOLDFAST_BIN": holdfast, "TMPDIR": name,
                        "npm_config_cache": str(root / "npm-cache")}
         run("npm", "run", "--silent", "build", cwd=package)
         short = "--long" not in sys.argv

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FakeHoldfast, Worker } from 'holdfast';
+import { Client, FakeHoldfast, Worker, startTemporaryNode } from 'holdfast';
 
 async function signUp(hf, name) {
   await hf.enqueue('mail', { to: name }, { delay: '1h' });
@@ -17,4 +17,13 @@ test('a new user gets a mail after an hour', async () => {
   hf.advance('1h');
   await hf.drain(worker); // runs what is ready, one job after the other
   assert.deepEqual(sent, ['anna']);
+});
+
+test('signing up reaches a real node', async (t) => {
+  const node = await startTemporaryNode();
+  t.after(() => node.stop());
+  const hf = new Client(node.endpoint);
+
+  await signUp(hf, 'anna');
+  assert.equal((await hf.getQueue('mail')).counts.delayed, 1);
 });

@@ -1,7 +1,7 @@
 // When a failed job is tried again, where its queue has no retry policy: the server would try it
 // again at once, without end.
 
-import { type Span, fromDuration, toMs } from './duration';
+import { type Span, fromDuration, toMs, toWaitMs } from './duration';
 import type { HoldfastError } from './errors';
 import type { Job } from './job';
 import type { Service } from './nodes';
@@ -31,7 +31,7 @@ const POLICY_KNOWN_MS = 60_000;
  * @internal
  */
 export function waitMs(backoff: Backoff, failures: number, random: () => number): number {
-  if (typeof backoff === 'function') return toMs(backoff(failures), 'backoff');
+  if (typeof backoff === 'function') return toWaitMs(backoff(failures), 'backoff');
   const exact = Math.min(WAIT_MS_MAX, toMs(backoff, 'backoff') * 2 ** Math.min(failures - 1, 60));
   return exact * (1 - JITTER + 2 * JITTER * random());
 }

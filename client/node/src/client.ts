@@ -1,16 +1,28 @@
 // The connection of a program to a cluster.
 
+import { type Codec, PLAIN_JSON, toCodec } from './codec';
 import { Credentials, type TlsOptions, type Token } from './credentials';
 import { type Span, toMs } from './duration';
 import { type Endpoint, parseEndpoints } from './endpoints';
+import { describeError } from './error_text';
 import { type HoldfastError, closedError } from './errors';
 import { type HoldfastEvent, type Report, guarded } from './events';
-import { type EnqueueOptions, toJobSpec } from './job_spec';
+import { CLIENT_HINTS } from './foreign_options';
+import type { JobSpec } from './generated/holdfast/v1/job';
+import { toItems, unwrap } from './item';
+import {
+  ENQUEUE_OPTIONS,
+  type EnqueueOptions,
+  refuseJobName,
+  toAttributes,
+  toJobSpec,
+} from './job_spec';
 import { Leases } from './leases';
 import { Nodes, type Service } from './nodes';
-import { wholeNumber } from './numbers';
-import { Producer, type ProducerLimits } from './producer';
+import { OptionNames } from './options';
+import { type EnqueueResult, Producer, type ProducerLimits } from './producer';
 import { ScheduleCommands } from './schedule_commands';
+import { optional, toFunction, toText, wholeNumber } from './values';
 import { type LoopSetup, WorkLoop } from './work_loop';
 import type { Worker } from './worker';
 
@@ -25,17 +37,33 @@ export interface ClientOptions {
   maxBufferedJobs?: number;
   /** The same in bytes. By default 64 MiB. */
   maxBufferedBytes?: number;
+  /** Encodes and decodes the data of jobs, such as `TypedJson`. By default plain JSON. */
+  codec?: Codec;
   /** Adds attributes to each job, such as the context of a trace. */
   inject?: (attributes: Record<string, string>) => void;
   /** By default problems are written to standard error. */
   onEvent?: (event: HoldfastEvent) => void;
 }
 
+/** A job that is checked and ready to be sent. */
+interface Prepared {
+  spec: JobSpec;
+  timeoutMs: number;
+}
+
+const OPTIONS = new OptionNames<ClientOptions>(
+  'Client',
+  ['timeout', 'tls', 'token', 'maxBufferedJobs', 'maxBufferedBytes', 'codec', 'inject', 'onEvent'],
+  CLIENT_HINTS,
+);
+
 /** Create one per process. It connects when it is first used. */
 export class Client extends ScheduleCommands {
   /** @internal */
   readonly report: Report;
-  private readonly options: ClientOptions;
+  /** @internal */
+  readonly codec: Codec;
+  private readonly inject: ClientOptions['inject'];
   private readonly endpoints: Endpoint[];
   private readonly credentials: Credentials;
   private readonly timeoutMs: number;
@@ -48,10 +76,12 @@ export class Client extends ScheduleCommands {
   private over = false;
 
   /** `endpoints`: all nodes, such as `'node-1:7400, node-2:7400'`. */
-  constructor(endpoints: string | string[] = '127.0.0.1:7400', options: ClientOptions = {}) {
+  constructor(endpoints: string | string[] = '127.0.0.1:7400', given: ClientOptions = {}) {
     super();
     this.endpoints = parseEndpoints(endpoints);
-    this.options = options;
+    const options = OPTIONS.read(given);
+    this.codec = optional(toCodec, options.codec, 'codec') ?? PLAIN_JSON;
+    this.inject = optional(toFunction, options.inject, 'inject');
     this.credentials = new Credentials(options.tls, options.token);
     this.timeoutMs = toMs(options.timeout ?? '15s', 'timeout');
     const { maxBufferedJobs = 10_000, maxBufferedBytes = 64 << 20 } = options;
@@ -59,7 +89,7 @@ export class Client extends ScheduleCommands {
       jobsMax: wholeNumber(maxBufferedJobs, 'maxBufferedJobs', 1, 1e7),
       bytesMax: wholeNumber(maxBufferedBytes, 'maxBufferedBytes', 1, 2 ** 40),
     };
-    this.report = guarded(options.onEvent);
+    this.report = guarded(optional(toFunction, options.onEvent, 'onEvent'));
   }
 
   /** @internal */
@@ -73,34 +103,65 @@ export class Client extends ScheduleCommands {
    * while too many jobs are unanswered. An error with `outcomeKnown` promises that the job was not
    * added.
    *
-   * `data` is sent as JSON, and a Buffer or Uint8Array unchanged.
+   * Without a codec, `data` is sent as JSON, and a Buffer, Uint8Array or ArrayBuffer unchanged.
    */
-  async enqueue(queue: string, data?: unknown, options: EnqueueOptions = {}): Promise<number> {
-    // While workers close, their handlers may still add jobs.
-    if (this.over) throw closedError('the client');
-    const attributes = { ...options.attributes };
-    this.options.inject?.(attributes);
-    this.producer ??= new Producer(this.service, this.limits);
-    const timeoutMs =
-      options.timeout === undefined ? this.timeoutMs : toMs(options.timeout, 'timeout');
-    return this.producer.add(queue, toJobSpec(data, { ...options, attributes }), timeoutMs);
+  async enqueue(
+    queue: string,
+    data?: unknown,
+    options?: EnqueueOptions,
+    ...more: never[]
+  ): Promise<number> {
+    return (await this.enqueueWithResult(queue, data, options, ...more)).id;
+  }
+
+  /** Like `enqueue`, and also says whether the job was a duplicate. */
+  async enqueueWithResult(
+    queue: string,
+    data?: unknown,
+    options?: EnqueueOptions,
+    ...more: never[]
+  ): Promise<EnqueueResult> {
+    refuseJobName(data, options, more);
+    return this.send(toText(queue, 'queue'), this.prepare(data, ENQUEUE_OPTIONS.read(options)));
   }
 
   /**
-   * Adds a job for each item, with the same options, and returns their ids in order. If some are
-   * refused, the others are still added: the first error has the `results` of all.
+   * Adds a job for each item, which is data or an `Item`, and returns their ids in order. If an
+   * item cannot be encoded, none is sent. If the server refuses some, the others are still added.
+   * In both cases the error has the `results` of all items.
    */
   async enqueueMany(
     queue: string,
     items: Iterable<unknown>,
-    options: EnqueueOptions = {},
+    options?: EnqueueOptions,
   ): Promise<number[]> {
-    const added = Array.from(items, (data) => this.enqueue(queue, data, options));
-    const results = (await Promise.allSettled(added)).map((result) =>
-      result.status === 'fulfilled' ? result.value : (result.reason as HoldfastError),
+    return (await this.enqueueManyWithResults(queue, items, options)).map(({ id }) => id);
+  }
+
+  /** Like `enqueueMany`, and also says which jobs were duplicates. */
+  async enqueueManyWithResults(
+    queue: string,
+    items: Iterable<unknown>,
+    options?: EnqueueOptions,
+  ): Promise<EnqueueResult[]> {
+    const name = toText(queue, 'queue');
+    const shared = ENQUEUE_OPTIONS.read(options);
+    const jobs = toItems(items, shared).map((item, i, all) => {
+      try {
+        return this.prepare(item, shared);
+      } catch (cause) {
+        const message = `item ${i}: ${describeError(cause).message}; no item was added`;
+        const error = new TypeError(message, { cause });
+        throw Object.defineProperty(error, 'results', { value: all.map(() => error) });
+      }
+    });
+    const settled = await Promise.allSettled(jobs.map((job) => this.send(name, job)));
+    const added = settled.flatMap((one) => (one.status === 'fulfilled' ? one.value : []));
+    if (added.length === jobs.length) return added;
+    const results = settled.map((one) =>
+      one.status === 'fulfilled' ? one.value.id : (one.reason as HoldfastError),
     );
-    const refused = results.find((result) => typeof result !== 'number');
-    if (refused === undefined) return results as number[];
+    const refused = results.find((result) => typeof result !== 'number') as HoldfastError;
     refused.results = results;
     throw refused;
   }
@@ -134,6 +195,23 @@ export class Client extends ScheduleCommands {
   /** @internal */
   protected open(): Service {
     return new Nodes(this.endpoints, this.credentials, this.timeoutMs, this.report);
+  }
+
+  private prepare(item: unknown, shared: EnqueueOptions): Prepared {
+    const [data, options] = unwrap(item, shared);
+    const attributes = toAttributes(options.attributes);
+    this.inject?.(attributes);
+    return {
+      spec: toJobSpec(data, { ...options, attributes }, this.codec),
+      timeoutMs: optional(toMs, options.timeout, 'timeout') ?? this.timeoutMs,
+    };
+  }
+
+  private send(queue: string, { spec, timeoutMs }: Prepared): Promise<EnqueueResult> {
+    // While workers close, their handlers may still add jobs.
+    if (this.over) return Promise.reject(closedError('the client'));
+    this.producer ??= new Producer(this.service, this.limits);
+    return this.producer.add(queue, spec, timeoutMs);
   }
 
   private async end(): Promise<void> {

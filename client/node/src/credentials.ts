@@ -1,5 +1,8 @@
 // How to prove who calls, and how to know who answers: TLS and a token.
 
+import { OptionNames } from './options';
+import { toFlag } from './values';
+
 export interface TlsOptions {
   /** Certificates to trust, in PEM; by default those that Node trusts. */
   ca?: Buffer | string;
@@ -10,15 +13,20 @@ export interface TlsOptions {
 
 export type Token = string | (() => string | Promise<string>);
 
+const TLS_OPTIONS = new OptionNames<TlsOptions>('tls', ['ca', 'cert', 'key']);
+
 function toPem(text: Buffer | string | undefined, name: string): Buffer | undefined {
   if (text === undefined) return undefined;
-  const pem = Buffer.from(text);
+  const pem = Buffer.from(typeof text === 'string' || ArrayBuffer.isView(text) ? text : '');
   if (pem.includes('-----BEGIN ')) return pem;
   throw new TypeError(`tls.${name} must be the contents of a PEM file`);
 }
 
 /** Tokens often come from files, with a line break. gRPC's error would print the token. */
-function toHeader(token: string): string | undefined {
+function toHeader(token: unknown): string | undefined {
+  if (typeof token !== 'string') {
+    throw new TypeError(`token: got a value of type ${typeof token} instead of a string`);
+  }
   const trimmed = token.trim();
   if (/[^ -~]/.test(trimmed)) throw new TypeError('the token must be one line of ASCII text');
   return trimmed === '' ? undefined : `Bearer ${trimmed}`;
@@ -33,9 +41,11 @@ export class Credentials {
     tls: boolean | TlsOptions | undefined,
     private readonly token: Token | undefined,
   ) {
-    if (typeof token === 'string') toHeader(token);
-    if (!tls) return;
-    const { ca, cert, key }: TlsOptions = tls === true ? {} : tls;
+    if (token !== undefined && typeof token !== 'function') toHeader(token);
+    // An empty text comes from an environment variable that is not set.
+    if (tls === undefined || (tls as unknown) === '') return;
+    if (typeof tls !== 'object' && !toFlag(tls, 'tls')) return;
+    const { ca, cert, key } = TLS_OPTIONS.read(typeof tls === 'object' ? tls : {});
     if (!cert !== !key) throw new TypeError('tls.cert and tls.key must be given together');
     this.tls = { ca: toPem(ca, 'ca'), cert: toPem(cert, 'cert'), key: toPem(key, 'key') };
   }

@@ -2,6 +2,7 @@
 
 import type { Duration } from './generated/google/protobuf/duration';
 import type { Timestamp } from './generated/google/protobuf/timestamp';
+import { optional, show } from './values';
 
 /** Milliseconds, or a text such as `'250ms'`, `'5s'`, `'1h30m'` or `'7d'`. */
 export type Span = number | string;
@@ -13,6 +14,8 @@ const UNITS: Readonly<Record<string, number>> = {
   h: 3_600_000,
   d: 86_400_000,
 };
+/** The most that a protobuf Duration holds. It is far beyond every limit of the server. */
+const WIRE_MS_MAX = 315_576_000_000_000;
 const PART = /(\d+(?:\.\d+)?)(ms|s|m|h|d)/g;
 
 /**
@@ -31,13 +34,13 @@ export function toMs(span: Span, name: string): number {
     if (rest === '' && span.trim() !== '') return total;
   }
   throw new TypeError(
-    `${name}: ${JSON.stringify(span)} is not a duration; write milliseconds or text such as '5s'`,
+    `${name}: ${show(span)} is not a duration; write milliseconds or text such as '5s'`,
   );
 }
 
 /** @internal */
 export function toDuration(ms: number): Duration {
-  const micros = Math.ceil(ms * 1_000);
+  const micros = Math.ceil(Math.min(ms, WIRE_MS_MAX) * 1_000);
   return {
     seconds: BigInt(Math.floor(micros / 1_000_000)),
     nanos: (micros % 1_000_000) * 1_000,
@@ -45,11 +48,21 @@ export function toDuration(ms: number): Duration {
 }
 
 /**
- * A span in an option of a request; undefined stays undefined, for the server's default.
+ * The wait before a job's next attempt. A longer one is cut to the server's limit of 3650 days,
+ * because the server would refuse the whole verdict.
+ * @internal
+ */
+export function toWaitMs(span: Span, name: string): number {
+  return Math.min(toMs(span, name), 3650 * 86_400_000);
+}
+
+/**
+ * A span in an option of a request; undefined and null mean the server's default.
  * @internal
  */
 export function optionalDuration(span: Span | undefined, name: string): Duration | undefined {
-  return span === undefined ? undefined : toDuration(toMs(span, name));
+  const ms = optional(toMs, span, name);
+  return ms === undefined ? undefined : toDuration(ms);
 }
 
 /**

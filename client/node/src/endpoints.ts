@@ -47,9 +47,11 @@ function parseEndpoint(text: string): Endpoint {
 
 /** 1 to 100 endpoints, separated by commas or spaces, each named once. */
 export function parseEndpoints(endpoints: string | readonly string[]): Endpoint[] {
-  const texts = (typeof endpoints === 'string' ? [endpoints] : endpoints).flatMap((text) =>
-    text.split(/[\s,]+/).filter((part) => part !== ''),
-  );
+  const texts = [endpoints].flat().flatMap((text: unknown) => {
+    if (typeof text === 'string') return text.split(/[\s,]+/).filter((part) => part !== '');
+    // Not shown, because another library's settings may hold a password.
+    throw new TypeError(`endpoints: write 'HOST:PORT', not a value of type ${typeof text}`);
+  });
   if (texts.length === 0) throw new TypeError('no endpoint; write HOST:PORT');
   if (texts.length > ENDPOINTS_MAX) {
     throw new TypeError(`${texts.length} endpoints, and the limit is ${ENDPOINTS_MAX}`);

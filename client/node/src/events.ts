@@ -1,5 +1,6 @@
 // What a client and its workers tell about themselves: for logs, metrics and alerts.
 
+import { describeError } from './error_text';
 import type { Job } from './job';
 
 /** Something that happened in a client or a worker. */
@@ -15,7 +16,9 @@ export interface HoldfastEvent {
    * - `returned`: `job` was given back without a failure
    * - `lease_lost`: the lease of `job` has ended: another worker may run it
    * - `blocked`: a handler blocked the event loop; its leases were still renewed
-   * - `refused`: the server refused the worker, and a retry cannot help: the worker ends
+   * - `stuck`: the handler of `job` did not stop after its timeout or the end of its lease
+   * - `exit`: the process exits while handlers run
+   * - `refused`: the worker ends because of `error`, which a retry cannot cure
    */
   kind:
     | 'retry'
@@ -28,6 +31,8 @@ export interface HoldfastEvent {
     | 'returned'
     | 'lease_lost'
     | 'blocked'
+    | 'stuck'
+    | 'exit'
     | 'refused';
   /** A line for a log. */
   message: string;
@@ -46,12 +51,15 @@ const LOGGED = new Set<HoldfastEvent['kind']>([
   'buried',
   'lease_lost',
   'blocked',
+  'stuck',
+  'exit',
   'refused',
 ]);
 
 /** @internal */
 export function textOf(error: unknown): string {
-  return error instanceof Error ? (error.stack ?? error.message) : String(error);
+  const { stack, message } = describeError(error);
+  return stack || message;
 }
 
 /** @internal */
@@ -65,13 +73,16 @@ export function logEvent({ kind, message, error }: HoldfastEvent): void {
  * Calls `listener`; an exception of its own never reaches the library.
  * @internal
  */
-export function guarded(listener: Report | undefined): Report {
+export function guarded(listener: ((event: HoldfastEvent) => unknown) | undefined): Report {
   if (listener === undefined) return logEvent;
+  const complain = (error: unknown): void =>
+    console.warn(`holdfast: onEvent threw: ${textOf(error)}`);
   return (event) => {
     try {
-      listener(event);
+      const result = listener(event);
+      if (result !== undefined) Promise.resolve(result).catch(complain);
     } catch (error) {
-      console.warn(`holdfast: onEvent threw: ${textOf(error)}`);
+      complain(error);
     }
   };
 }

@@ -1,13 +1,13 @@
 // Why jobs failed: errors as reports for the server, and its records for programs.
 
-import { hostname } from 'node:os';
-import { inspect, types } from 'node:util';
 import { fromTimestamp } from './duration';
+import { describeError } from './error_text';
 import {
   FailureCause,
   type FailureRecord as RecordMessage,
   type FailureReport,
 } from './generated/holdfast/v1/job';
+import { defaultName } from './identity';
 
 /** One failed attempt. Text that nobody gave is empty. */
 export interface FailureRecord {
@@ -19,7 +19,7 @@ export interface FailureRecord {
   type: string;
   message: string;
   stack: string;
-  /** HOST:PID. */
+  /** The worker's `name`, by default HOST:PID. */
   worker: string;
 }
 
@@ -29,7 +29,6 @@ const CAUSES: Readonly<Partial<Record<FailureCause, FailureRecord['cause']>>> = 
   [FailureCause.LEASE_EXPIRED]: 'lease_expired',
   [FailureCause.WORKER_LOST]: 'worker_lost',
 };
-const CHAINED_ERRORS_MAX = 5;
 
 /** @internal */
 export function toFailureRecord(record: RecordMessage): FailureRecord {
@@ -39,42 +38,21 @@ export function toFailureRecord(record: RecordMessage): FailureRecord {
 }
 
 /** The whole characters that fit into so many bytes of UTF-8. */
-function cut(text: unknown, bytesMax: number): string {
+function cut(text: string, bytesMax: number): string {
   const bytes = Buffer.allocUnsafe(bytesMax);
-  return bytes.toString('utf8', 0, bytes.write(String(text)));
-}
-
-function isError(value: unknown): value is Error {
-  return value instanceof Error || types.isNativeError(value);
-}
-
-/** Leaves out an error's other properties, which often hold requests with their credentials. */
-function stackOf(error: Error): string {
-  const stacks: string[] = [];
-  for (let at: unknown = error; isError(at) && stacks.length < CHAINED_ERRORS_MAX; at = at.cause) {
-    stacks.push(at.stack ?? at.message);
-  }
-  return stacks.join('\nCaused by: ');
+  return bytes.toString('utf8', 0, bytes.write(text));
 }
 
 /**
  * Describes anything that can be thrown, within the server's limits. Never throws.
  * @internal
  */
-export function toReport(error: unknown): FailureReport {
-  const worker = cut(`${hostname()}:${process.pid}`, 255);
-  try {
-    if (!isError(error)) {
-      const text = typeof error === 'string' ? error : inspect(error, { depth: 0 });
-      return { message: cut(text, 1024), worker };
-    }
-    return {
-      type: cut(error.name === 'Error' ? error.constructor.name : error.name, 255),
-      message: cut(error.message, 1024),
-      stack: cut(stackOf(error), 8192),
-      worker,
-    };
-  } catch {
-    return { message: 'the error could not be printed', worker };
-  }
+export function toReport(error: unknown, worker = defaultName()): FailureReport {
+  const { type, message, stack } = describeError(error);
+  return {
+    type: cut(type, 255),
+    message: cut(message, 1024),
+    stack: cut(stack, 8192),
+    worker: cut(worker, 255),
+  };
 }

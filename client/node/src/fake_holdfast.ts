@@ -1,17 +1,19 @@
 // A Holdfast in memory, for the tests of programs that use this library.
 
-import { Client } from './client';
-import { type Span, toMs } from './duration';
+import { Client, type ClientOptions } from './client';
+import { type Span, toDuration, toMs } from './duration';
 import { LeaseLost } from './errors';
-import { logEvent } from './events';
+import { checkRequest } from './fake_rules';
 import { JobState } from './generated/holdfast/v1/job';
 import { runHandler } from './handler';
 import { Cancellation, Job } from './job';
 import { type JobInfo, toJobInfo } from './job_commands';
-import { type EnqueueOptions, toJobSpec } from './job_spec';
+import { ENQUEUE_OPTIONS, type EnqueueOptions, toJobSpec } from './job_spec';
 import type { Service } from './nodes';
+import { OptionNames } from './options';
 import { type JobState as StateName, toState } from './queue_commands';
-import type { Verdict } from './verdicts';
+import { settleAlone } from './settlements';
+import { optional, toFlag, toText, wholeNumber } from './values';
 import type { Worker } from './worker';
 import { FakeService } from './fake_service';
 import { FakeState } from './fake_state';
@@ -23,6 +25,15 @@ export interface DrainOptions {
   maxJobs?: number;
 }
 
+type MadeJobOptions = EnqueueOptions & { queue?: string; attempt?: number };
+
+const DRAIN_OPTIONS = new OptionNames<DrainOptions>('drain', ['retry', 'maxJobs']);
+const MADE_JOB_OPTIONS = new OptionNames<MadeJobOptions>('makeJob', [
+  ...ENQUEUE_OPTIONS.known,
+  'queue',
+  'attempt',
+]);
+
 /**
  * Replaces a `Client` in tests. Its workers do not start by themselves: `drain` runs their
  * handlers, one job after the other. Its clock moves only with `advance`.
@@ -32,8 +43,11 @@ export class FakeHoldfast extends Client {
   private readonly fake = new FakeService(this.state);
   private readonly running = new Map<number, Cancellation>();
 
-  constructor() {
-    super('fake', { onEvent: logEvent });
+  /** Takes the options of a client, such as `codec` and `inject`. Endpoints are ignored. */
+  constructor(options?: ClientOptions);
+  constructor(endpoints: string | string[] | undefined, options?: ClientOptions);
+  constructor(first?: ClientOptions | string | string[], second?: ClientOptions) {
+    super('fake', typeof first === 'object' && !Array.isArray(first) ? first : second);
   }
 
   /** The fake's clock. */
@@ -43,17 +57,29 @@ export class FakeHoldfast extends Client {
 
   /** Runs the worker's handler for every job that is ready. Returns how many it ran. */
   async drain<T>(worker: Worker<T>, options: DrainOptions = {}): Promise<number> {
-    const { retry = false, maxJobs = 10_000 } = options;
+    const set = DRAIN_OPTIONS.read(options);
+    const retry = toFlag(set.retry ?? false, 'retry');
+    const maxJobs =
+      set.maxJobs === Infinity
+        ? Infinity
+        : wholeNumber(set.maxJobs ?? 10_000, 'maxJobs', 0, Number.MAX_SAFE_INTEGER);
+    const { queues, handler, rules, name, leaseMs } = worker.setup;
+    checkRequest('reserve', { queues, lease: toDuration(leaseMs) });
     for (let ran = 0; ; ++ran) {
-      const stored = this.state.reserve(worker.queues);
+      const stored = this.state.reserve(queues);
       if (stored === undefined) return ran;
       if (ran === maxJobs) throw new Error(`more than ${maxJobs} jobs: do handlers add more?`);
       const cancellation = new Cancellation();
-      const job = new Job(this.fake.toMessage(stored), cancellation);
+      const job = new Job(this.fake.toMessage(stored), cancellation, this.codec);
       this.running.set(job.id, cancellation);
-      const verdict = await runHandler(worker.run_, job);
+      const verdict = await runHandler(handler, job);
       this.running.delete(job.id);
-      await this.settle(job, await worker.rules.apply(job, verdict));
+      await settleAlone(this.fake, {
+        lease: { jobId: BigInt(job.id), token: job.token },
+        verdict: await rules.apply(job, verdict),
+        worker: name,
+        settled: () => undefined,
+      });
       if (verdict.kind === 'fail' && !retry) throw verdict.error;
     }
   }
@@ -69,26 +95,36 @@ export class FakeHoldfast extends Client {
 
   /** The jobs of a queue by their ids: all, or those of one state. */
   jobs(queue: string, state?: StateName): (JobInfo & { data: unknown })[] {
-    const wanted = state && toState(state);
+    const name = toText(queue, 'queue');
+    const wanted = optional(toState, state, 'state');
     return [...this.state.jobs.values()]
-      .filter((job) => job.queue === queue && (wanted === undefined || job.state === wanted))
+      .filter((job) => job.queue === name && (wanted === undefined || job.state === wanted))
       .map((stored) => {
         const info = toJobInfo(this.fake.toMessage(stored));
         return Object.defineProperty(info as JobInfo & { data: unknown }, 'data', {
           enumerable: true,
-          get: () => JSON.parse(info.body.toString('utf8')) as unknown,
+          get: () => this.codec.decode(info.body),
         });
       });
   }
 
   /** A job that is in no queue, to call a handler with. */
-  makeJob<T>(data: T, options: EnqueueOptions & { queue?: string; attempt?: number } = {}): Job<T> {
-    const { queue = 'fake', attempt = 1, ...rest } = options;
-    const { body, attributes, priority } = toJobSpec(data, rest);
+  makeJob<T>(data: T, options: MadeJobOptions = {}): Job<T> {
+    const { queue = 'fake', attempt = 1, ...rest } = MADE_JOB_OPTIONS.read(options);
+    wholeNumber(attempt, 'attempt', 1, 2 ** 32 - 1);
+    const { body, attributes, priority } = toJobSpec(data, rest, this.codec);
     const lease = { jobId: 1n, token: BigInt(attempt) };
     const attempts = { attempts: attempt, failures: attempt - 1 };
-    const message = { id: 1n, queue, body, attributes, priority, lease, ...attempts };
-    return new Job<T>(message, new Cancellation());
+    const message = {
+      id: 1n,
+      queue: toText(queue, 'queue'),
+      body,
+      attributes,
+      priority,
+      lease,
+      ...attempts,
+    };
+    return new Job<T>(message, new Cancellation(), this.codec);
   }
 
   /** Ends the lease of a job while its handler runs, as if the worker had lost its connection. */
@@ -128,20 +164,5 @@ export class FakeHoldfast extends Client {
   private lose(id: number, why: string): void {
     const options = { reason: 'LEASE_INVALID', code: 'FAILED_PRECONDITION' };
     this.running.get(id)?.cancel(new LeaseLost(`job ${id}: ${why}`, options));
-  }
-
-  /** An answer that the lease has ended is what a worker gets, too. */
-  private async settle({ id, token }: Job, verdict: Verdict): Promise<void> {
-    const lease = { id, token };
-    const delay = 'delayMs' in verdict ? verdict.delayMs : undefined;
-    const error = 'error' in verdict ? verdict.error : undefined;
-    const holdQueue = 'holdMs' in verdict ? verdict.holdMs : undefined;
-    const settled =
-      verdict.kind === 'done'
-        ? this.delete(lease)
-        : verdict.kind === 'bury'
-          ? this.bury(lease, { error })
-          : this.release(lease, { delay, error, holdQueue, failed: verdict.kind === 'fail' });
-    await settled.catch(() => undefined);
   }
 }

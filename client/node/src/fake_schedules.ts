@@ -3,7 +3,7 @@
 
 import { fromDuration, toTimestamp } from './duration';
 import { fromStatus } from './errors';
-import { invalid, refusal } from './fake_errors';
+import { refusal } from './fake_errors';
 import type { FakeState } from './fake_state';
 import type {
   PutScheduleRequest,
@@ -22,9 +22,7 @@ type Answers = {
 const TICKS_MAX = 100_000;
 
 /** 0 for a cron expression. */
-function intervalOf({ cron, every }: Timing = {}): number {
-  if (Boolean(cron) === Boolean(every)) throw invalid('timing', 'set either cron or every');
-  if (every && fromDuration(every) < 1_000) throw invalid('timing.every', 'must be at least 1 s');
+function intervalOf({ every }: Timing = {}): number {
   return fromDuration(every);
 }
 
@@ -59,7 +57,10 @@ export class FakeSchedules {
       },
       previewSchedule: ({ timing, count }) => {
         const every = intervalOf(timing);
-        if (every === 0) throw new Error('FakeHoldfast does not evaluate cron expressions');
+        if (every === 0)
+          throw new Error(
+            'FakeHoldfast does not evaluate cron expressions; use startTemporaryNode',
+          );
         const times = Array.from(
           { length: count || 5 },
           (_, i) => this.next({ timing }) + i * every,
@@ -89,8 +90,7 @@ export class FakeSchedules {
   }
 
   private put(request: PutScheduleRequest): Schedule {
-    const { queue = '', name = '', timing } = request;
-    intervalOf(timing);
+    const { queue = '', name = '' } = request;
     const { schedules } = this.state.queue(queue);
     const schedule = { ...schedules.get(name), ...request };
     schedules.set(name, schedule);
@@ -100,7 +100,7 @@ export class FakeSchedules {
   private run({ queue = '', name = '', job, noOverlap }: Schedule): EnqueueResult {
     const tick = new Date(this.state.now).toISOString().replace('.000', '');
     const attributes = { ...job?.attributes, 'holdfast.schedule': name, 'holdfast.tick': tick };
-    const unique = { dedupKey: `holdfast.schedule/${name}`, dedupScope: DedupScope.DONE };
+    const unique = { dedupKey: `holdfast.schedule:${name}`, dedupScope: DedupScope.DONE };
     return this.add(queue, { ...job, attributes, ...(noOverlap ? unique : {}) });
   }
 

@@ -2,7 +2,8 @@
 
 import { fromDuration, toDuration, toTimestamp } from './duration';
 import { Unavailable, fromStatus } from './errors';
-import { invalid, refusal } from './fake_errors';
+import { refusal } from './fake_errors';
+import { checkRequest } from './fake_rules';
 import { FakeSchedules } from './fake_schedules';
 import type { Status } from './generated/google/rpc/status';
 import { type Job, type JobSpec, JobState, type Lease } from './generated/holdfast/v1/job';
@@ -12,6 +13,7 @@ import { ReleaseMode } from './generated/holdfast/v1/settle';
 import { sizeOf } from './job_spec';
 import type { RequestOf, ResponseOf, UnaryMethod } from './node';
 import type { Service } from './nodes';
+import { NEW_CLUSTER_POLICY } from './retry_policy';
 import type { FakeState, StoredJob, StoredQueue } from './fake_state';
 
 type Answers = { [M in UnaryMethod]: (request: RequestOf<M>) => ResponseOf<M> };
@@ -19,9 +21,6 @@ type Answers = { [M in UnaryMethod]: (request: RequestOf<M>) => ResponseOf<M> };
 interface Results {
   results: { error: Status | undefined }[];
 }
-
-const BODY_BYTES_MAX = 1 << 20;
-const QUEUE_NAME = /^[\w+/;.$()][\w+/;.$()-]{0,199}$/;
 
 const NO_JOB = (): Status => refusal('NOT_FOUND', 'JOB_NOT_FOUND', 'there is no such job');
 
@@ -47,6 +46,7 @@ export class FakeService implements Service {
         const options = { reason: 'NODE_UNAVAILABLE', code: 'UNAVAILABLE', retryable: true };
         throw new Unavailable(`${method}: the fake is disconnected`, options);
       }
+      checkRequest(method, request);
       resolve(this.answers[method](request));
     });
   }
@@ -62,8 +62,8 @@ export class FakeService implements Service {
       queue: job.queue,
       state: job.state,
       priority: job.priority,
-      body: job.spec.body ?? Buffer.alloc(0),
-      attributes: job.spec.attributes ?? {},
+      body: Buffer.from(job.spec.body ?? []),
+      attributes: { ...job.spec.attributes },
       dedupKey: job.spec.dedupKey ?? '',
       lease: reserved ? { jobId: BigInt(job.id), token: job.token } : undefined,
       leaseExpireTime: reserved ? toTimestamp(job.until) : undefined,
@@ -90,14 +90,9 @@ export class FakeService implements Service {
       }),
     });
     return {
-      enqueue: ({ queue = '', jobs = [] }) => {
-        if (!QUEUE_NAME.test(queue)) throw invalid('queue', `"${queue}" is not a name`);
-        jobs.forEach(({ body = Buffer.alloc(0) }, i) => {
-          if (body.length <= BODY_BYTES_MAX) return;
-          throw invalid(`jobs[${i}].body`, `has ${body.length} bytes, more than ${BODY_BYTES_MAX}`);
-        });
-        return { results: jobs.map((spec) => this.add(queue, spec)) };
-      },
+      enqueue: ({ queue = '', jobs = [] }) => ({
+        results: jobs.map((spec) => this.add(queue, spec)),
+      }),
       peek: ({ jobId, next }) => {
         const found =
           next === undefined
@@ -212,10 +207,10 @@ export class FakeService implements Service {
         stored.options = { ...stored.options, ...Object.fromEntries(changed) };
         return this.describe(stored);
       },
-      getQueueDefaults: () => ({ retryPolicy: state.defaultRetry }),
-      updateQueueDefaults: ({ retryPolicy = state.defaultRetry }) => {
-        state.defaultRetry = retryPolicy;
-        return { retryPolicy };
+      // Only to complete a queue's own policy. In a queue without one, the worker's backoff applies.
+      getQueueDefaults: () => ({ retryPolicy: NEW_CLUSTER_POLICY }),
+      updateQueueDefaults: () => {
+        throw new Error('FakeHoldfast has no cluster defaults to change; use startTemporaryNode');
       },
       listQueues: ({ prefix = '' }) => ({
         queues: [...state.queues.values()]

@@ -13,7 +13,7 @@ import {
   JobState,
   OnRepeat,
 } from './generated/holdfast/v1/job';
-import { ExpiryAction, type Queue, type RetryPolicy } from './generated/holdfast/v1/queue';
+import { ExpiryAction, type Queue } from './generated/holdfast/v1/queue';
 
 export interface StoredJob {
   readonly id: number;
@@ -59,8 +59,6 @@ export class FakeState {
   now = Date.UTC(2030, 0, 1);
   readonly jobs = new Map<number, StoredJob>();
   readonly queues = new Map<string, StoredQueue>();
-  /** Of queues without a policy. */
-  defaultRetry: RetryPolicy = {};
   private lastId = 0;
 
   queue(name: string): StoredQueue {
@@ -186,7 +184,7 @@ export class FakeState {
   /** Counts a failure. `delayMs`: unless the retry policy says otherwise. */
   fail(job: StoredJob, delayMs?: number): void {
     job.failures += 1;
-    const policy = this.queue(job.queue).options.retryPolicy ?? this.defaultRetry;
+    const policy = this.queue(job.queue).options.retryPolicy ?? {};
     if (policy.maxAttempts && job.failures >= policy.maxAttempts) {
       return this.bury(job, BuriedReason.ATTEMPTS_EXHAUSTED);
     }

@@ -1,26 +1,45 @@
-// Runs a handler for one job, inside the middleware, and says what becomes of the job.
+// Runs a handler for one job, and says what becomes of the job.
 
 import type { Job } from './job';
 import { type Verdict, verdictIn } from './verdicts';
 
-/** What it returns is ignored; what it throws is a failure, or one of Retry, Return and Bury. */
+/** Its job is done when it has ended. What it throws is a failure, or Retry, Return or Bury. */
 export type Handler<T = unknown> = (job: Job<T>) => unknown;
 
-/** Runs around the handler: for tracing, metrics and context. Must return what `next` returns. */
-export type Middleware = (job: Job, next: () => Promise<unknown>) => Promise<unknown>;
+/**
+ * The handler did not run to its end. The job fails even if middleware catches this error.
+ * @internal
+ */
+export class Unfinished extends Error {
+  override name = 'Unfinished';
+}
 
-/** @internal */
-export function withMiddleware(handler: Handler, middleware: readonly Middleware[]): Handler {
-  return middleware.reduceRight<Handler>(
-    (inner, around) => (job) => around(job, () => new Promise((resolve) => resolve(inner(job)))),
-    handler,
+/** By its methods, because compilers turn generators into plain objects. */
+function isGenerator(value: unknown): boolean {
+  if (typeof value !== 'object' || value === null) return false;
+  const methods = value as Record<string, unknown>;
+  return ['next', 'throw', 'return'].every(
+    (name) => name in methods && typeof methods[name] === 'function',
   );
 }
 
-/** @internal */
+/**
+ * Resolves with the handler's result when its work is done.
+ * @internal
+ */
+export async function callHandler(handler: Handler, job: Job): Promise<unknown> {
+  const result = await handler(job);
+  if (!isGenerator(result)) return result;
+  throw new Unfinished('the handler returned a generator, whose code has not run; remove the *');
+}
+
+/**
+ * Never rejects.
+ * @internal
+ */
 export async function runHandler(handler: Handler, job: Job): Promise<Verdict> {
   try {
-    return verdictIn(await handler(job)) ?? { kind: 'done' };
+    return verdictIn(await callHandler(handler, job)) ?? { kind: 'done' };
   } catch (error) {
     return verdictIn(error) ?? { kind: 'fail', error };
   }

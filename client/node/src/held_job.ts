@@ -5,13 +5,31 @@
 // Its lease is renewed all the time: also while the worker closes, and until the cluster has the
 // verdict.
 
+import type { Codec } from './codec';
 import type { Job as JobMessage, Lease } from './generated/holdfast/v1/job';
+import { CancelReason } from './generated/holdfast/v1/work';
 import { Cancellation, Job } from './job';
 import type { HeldLease } from './lease_table';
 import type { Leases } from './leases';
 
 /** Why the signal of a job was given. */
 export type CancelledBy = 'lease' | 'timeout' | 'close';
+
+const CANCEL_REASONS: Readonly<Record<CancelReason, string>> = {
+  [CancelReason.UNSPECIFIED]: 'its lease has ended',
+  [CancelReason.EXPIRED]: 'its lease has expired',
+  [CancelReason.DELETED]: 'it was deleted',
+  [CancelReason.PURGED]: 'its queue was purged',
+  [CancelReason.HOLDER_CLOSED]: 'the node considered this worker disconnected',
+};
+
+/** What all jobs of one worker share. */
+export interface Holder {
+  readonly leases: Leases;
+  readonly owner: number;
+  readonly codec: Codec;
+  readonly onLost: (held: HeldJob, why: string) => void;
+}
 
 export class HeldJob {
   readonly job: Job;
@@ -21,25 +39,46 @@ export class HeldJob {
   isLost = false;
   /** The program was told so. */
   lossReported = false;
-  /** A node said so: there is nothing to settle. */
-  leaseEnded = false;
-  startedAt = 0;
-  /** Its verdict was decided before the handler returned. */
-  givenUp = false;
+  /** When a node said so; Infinity: none has. */
+  leaseEndedAt = Infinity;
+  /** Infinity until its handler starts. */
+  startedAt = Infinity;
+  /** It has its verdict, though its handler may still run. */
+  decided = false;
   private readonly cancellation = new Cancellation();
   private readonly renewed: HeldLease;
 
   constructor(
     message: JobMessage,
     remainingMs: number,
-    private readonly leases: Leases,
-    private readonly onLost: (held: HeldJob, why: string) => void,
+    private readonly holder: Holder,
   ) {
+    const { leases, owner, codec } = holder;
     this.lease = message.lease ?? {};
-    this.job = new Job(message, this.cancellation);
-    this.renewed = leases.add(this.lease, remainingMs, this.job.leaseMs, (certain) => {
+    this.job = new Job(message, this.cancellation, codec);
+    this.renewed = leases.add(this.lease, remainingMs, this.job.leaseMs, owner, (certain) => {
       this.lost(certain ? 'its lease has ended' : 'no node renewed its lease in time', certain);
     });
+  }
+
+  /** There is nothing to settle. */
+  get leaseEnded(): boolean {
+    return this.leaseEndedAt < Infinity;
+  }
+
+  /** The renewal thread has failed or returned the job while the event loop was blocked. */
+  get wasTaken(): boolean {
+    return this.holder.leases.table.wasTaken(this.renewed);
+  }
+
+  start(): void {
+    this.startedAt = performance.now();
+    this.holder.leases.table.setRunning(this.renewed, true);
+  }
+
+  decide(): void {
+    this.decided = true;
+    this.holder.leases.table.setRunning(this.renewed, false);
   }
 
   cancel(by: CancelledBy, reason: Error): void {
@@ -49,14 +88,18 @@ export class HeldJob {
 
   /** Lets the lease go: the cluster has the verdict, or nobody will give one. */
   letGo(): void {
-    this.leases.remove(this.renewed);
+    this.holder.leases.remove(this.renewed);
+  }
+
+  cancelledByNode(reason = CancelReason.UNSPECIFIED): void {
+    this.lost(CANCEL_REASONS[reason], true);
   }
 
   /** The lease is over. `certain`: a node said so. */
   lost(why: string, certain: boolean): void {
-    this.leaseEnded ||= certain;
+    if (certain) this.leaseEndedAt = Math.min(this.leaseEndedAt, performance.now());
     if (this.isLost) return;
     this.isLost = true;
-    this.onLost(this, why);
+    this.holder.onLost(this, why);
   }
 }

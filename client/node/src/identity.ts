@@ -5,7 +5,11 @@ import { toTimestamp } from './duration';
 import type { WorkerIdentity } from './generated/holdfast/v1/job';
 import { VERSION } from './generated/version';
 
-export function identity(name = `${hostname()}:${process.pid}`): WorkerIdentity {
+export function defaultName(): string {
+  return `${hostname()}:${process.pid}`;
+}
+
+export function identity(name = defaultName()): WorkerIdentity {
   const startTime = toTimestamp(performance.timeOrigin);
   return { name, version: `holdfast-node/${VERSION}`, startTime };
 }

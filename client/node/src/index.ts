@@ -1,6 +1,7 @@
 // What programs import.
 
 export { Client, type ClientOptions } from './client';
+export { type Codec, TypedJson } from './codec';
 export type { TlsOptions, Token } from './credentials';
 export type { Span } from './duration';
 export {
@@ -14,19 +15,21 @@ export {
 export type { HoldfastEvent } from './events';
 export type { FailureRecord } from './failures';
 export { FakeHoldfast, type DrainOptions } from './fake_holdfast';
-export type { Handler, Middleware } from './handler';
+export type { Handler } from './handler';
+export { Item } from './item';
 export type { Job } from './job';
 export type { JobInfo, Lease, ReleaseOptions, ReserveOptions } from './job_commands';
 export type { EnqueueOptions } from './job_spec';
-export type {
-  JobState,
-  QueueCounts,
-  QueueInfo,
-  QueueOptions,
-  RateLimit,
-  RetryPolicy,
-} from './queue_commands';
+export type { Middleware } from './middleware';
+export type { EnqueueResult } from './producer';
+export type { JobState, QueueCounts, QueueInfo, QueueOptions, RateLimit } from './queue_commands';
+export type { RetryPolicy } from './retry_policy';
 export type { ScheduleInfo, ScheduleOptions, Timing } from './schedule_commands';
-export { Bury, Retry, type RetryOptions, Return } from './verdicts';
+export {
+  type TemporaryNode,
+  type TemporaryNodeOptions,
+  startTemporaryNode,
+} from './temporary_node';
+export { Bury, Retry, type RetryOptions, Return, Skip } from './verdicts';
 export { Worker, type WorkerOptions, type WorkerStatus } from './worker';
 export type { Backoff } from './backoff';

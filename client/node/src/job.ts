@@ -1,6 +1,7 @@
 // A job in the hands of a handler.
 
-import { fromDuration, fromTimestamp } from './duration';
+import { type Codec, PLAIN_JSON } from './codec';
+import { fromDuration, fromTimestamp, toDuration, toTimestamp } from './duration';
 import type { Job as JobMessage } from './generated/holdfast/v1/job';
 
 /**
@@ -39,11 +40,12 @@ export class Job<T = unknown> {
   readonly createdAt: Date;
   /** @internal */
   readonly leaseMs: number;
-  private readonly source: { readonly signal: AbortSignal };
+  private readonly cancellation: Cancellation;
+  private readonly codec: Codec;
   private parsed: { data: T } | undefined;
 
   /** @internal */
-  constructor(message: JobMessage, source: { readonly signal: AbortSignal }) {
+  constructor(message: JobMessage, cancellation: Cancellation, codec: Codec) {
     this.id = Number(message.id);
     this.queue = message.queue ?? '';
     this.attempt = message.attempts ?? 1;
@@ -54,19 +56,57 @@ export class Job<T = unknown> {
     this.token = message.lease?.token ?? 0n;
     this.createdAt = fromTimestamp(message.createTime) ?? new Date(0);
     this.leaseMs = fromDuration(message.leaseDuration);
-    this.source = source;
+    this.cancellation = cancellation;
+    this.codec = codec;
   }
 
   /** Aborted when the lease is lost, the timeout is over or the worker is closing. */
   get signal(): AbortSignal {
     // Node creates a signal when it is first read, which costs more than decoding the job.
-    return this.source.signal;
+    return this.cancellation.signal;
   }
 
-  /** The body as JSON, parsed when first read. Throws a SyntaxError if it is something else. */
+  /** The body, decoded when first read. Without a codec, throws a SyntaxError unless it is JSON. */
   get data(): T {
-    this.parsed ??= { data: JSON.parse(this.body.toString('utf8')) as T };
+    this.parsed ??= { data: this.codec.decode(this.body) as T };
     return this.parsed.data;
+  }
+
+  /**
+   * A child process can parse the body itself.
+   * @internal
+   */
+  get isUnreadJson(): boolean {
+    return this.parsed === undefined && this.codec === PLAIN_JSON;
+  }
+
+  /**
+   * What a child process builds the same job from.
+   * @internal
+   */
+  get message(): JobMessage {
+    const { queue, attempt: attempts, failures, priority, attributes, body, token } = this;
+    const times = {
+      createTime: toTimestamp(this.createdAt.getTime()),
+      leaseDuration: toDuration(this.leaseMs),
+    };
+    const id = BigInt(this.id);
+    return {
+      id,
+      queue,
+      attempts,
+      failures,
+      priority,
+      attributes,
+      body,
+      lease: { token },
+      ...times,
+    };
+  }
+
+  /** @internal */
+  cancel(reason: Error): void {
+    this.cancellation.cancel(reason);
   }
 
   /** For logs: `job 17 of mail`. */

@@ -1,5 +1,6 @@
 // The calls for single jobs: to look at them, and to work on them without a Worker.
 
+import type { Codec } from './codec';
 import { type Span, fromTimestamp, optionalDuration, toMs } from './duration';
 import { type HoldfastError, fromStatus } from './errors';
 import { type FailureRecord, toFailureRecord, toReport } from './failures';
@@ -12,9 +13,10 @@ import {
 } from './generated/holdfast/v1/job';
 import { ReleaseMode } from './generated/holdfast/v1/settle';
 import { identity } from './identity';
-import { Job } from './job';
-import { toUint64 } from './numbers';
+import { Cancellation, Job } from './job';
+import { OptionNames } from './options';
 import { type JobState, QueueCommands, toState } from './queue_commands';
+import { numeric, optional, show, toFlag, toList, toText, toUint32, toUint64 } from './values';
 
 /** The right to work on a job: a Job is one. */
 export interface Lease {
@@ -98,8 +100,44 @@ export function toJobInfo(job: JobMessage): JobInfo {
   };
 }
 
-function leasesOf({ id, token }: Lease): { leases: { jobId: bigint; token: bigint }[] } {
-  return { leases: [{ jobId: toUint64(id, 'id'), token }] };
+const RESERVE_OPTIONS = new OptionNames<ReserveOptions>('reserve', ['maxJobs', 'wait', 'lease'], {
+  batchSize: "use 'maxJobs'",
+});
+const RELEASE_OPTIONS = new OptionNames<ReleaseOptions>('release', [
+  'delay',
+  'priority',
+  'failed',
+  'error',
+  'holdQueue',
+]);
+const BURY_OPTIONS = new OptionNames<{ error?: unknown }>('bury', ['error']);
+const DELETE_OPTIONS = new OptionNames<{ cancelReserved?: boolean }>('deleteJobs', [
+  'cancelReserved',
+]);
+
+/**
+ * One name, or an array of them.
+ * @internal
+ */
+export function toQueues(queues: unknown): string[] {
+  return Array.isArray(queues) ? toList(queues, 'queues', toText) : [toText(queues, 'queues')];
+}
+
+/** A token that was stored elsewhere may come back as a number or as its digits. */
+function toToken(token: unknown): bigint {
+  const exact =
+    typeof token === 'bigint' || typeof token === 'string' || Number.isSafeInteger(token);
+  const digits = exact ? String(token) : '';
+  if (/^\d{1,20}$/.test(digits) && BigInt(digits) < 2n ** 64n) return BigInt(digits);
+  throw new TypeError(`token: ${show(token)} is not the token of a lease`);
+}
+
+function leasesOf(lease: unknown): { leases: { jobId: bigint; token: bigint }[] } {
+  if (typeof lease !== 'object' || lease === null) {
+    throw new TypeError(`lease: ${show(lease)} is not a job, or an object with id and token`);
+  }
+  const { id, token } = lease as Partial<Lease>;
+  return { leases: [{ jobId: toUint64(id, 'id'), token: toToken(token) }] };
 }
 
 function throwFirst(results: { error?: Status | undefined }[] | undefined): void {
@@ -115,6 +153,9 @@ function errorsOf(results: { error?: Status | undefined }[] = []): (HoldfastErro
 const KICKED_PER_CALL = 1_000;
 
 export abstract class JobCommands extends QueueCommands {
+  /** @internal */
+  abstract readonly codec: Codec;
+
   async getJob(id: number): Promise<JobInfo> {
     const request = { jobId: toUint64(id, 'id'), view: JobView.FULL };
     return toJobInfo((await this.service.call('peek', request)).job ?? {});
@@ -124,7 +165,12 @@ export abstract class JobCommands extends QueueCommands {
   async *listJobs(queue: string, state: JobState): AsyncGenerator<JobInfo, void, undefined> {
     let pageToken = '';
     do {
-      const request = { queue, state: toState(state), pageToken, view: JobView.FULL };
+      const request = {
+        queue: toText(queue, 'queue'),
+        state: toState(state),
+        pageToken,
+        view: JobView.FULL,
+      };
       const page = await this.service.call('listJobs', request);
       for (const job of page.jobs ?? []) yield toJobInfo(job);
       pageToken = page.nextPageToken ?? '';
@@ -133,10 +179,12 @@ export abstract class JobCommands extends QueueCommands {
 
   /** Makes up to `maxJobs` buried jobs ready, or delayed ones if none is buried. */
   async kick(queue: string, maxJobs: number): Promise<number> {
+    const name = toText(queue, 'queue');
+    const most = maxJobs === Infinity ? maxJobs : Number(toUint64(numeric(maxJobs), 'maxJobs'));
     let kicked = 0;
-    while (kicked < maxJobs) {
-      const step = Math.min(KICKED_PER_CALL, maxJobs - kicked);
-      const { kickedJobs } = await this.service.call('kick', { queue, maxJobs: step });
+    while (kicked < most) {
+      const step = Math.min(KICKED_PER_CALL, most - kicked);
+      const { kickedJobs } = await this.service.call('kick', { queue: name, maxJobs: step });
       kicked += Number(kickedJobs);
       if (Number(kickedJobs) < step) break;
     }
@@ -145,7 +193,7 @@ export abstract class JobCommands extends QueueCommands {
 
   /** Makes buried or delayed jobs ready. For each: undefined, or why it was not done. */
   async kickJobs(ids: number[]): Promise<(HoldfastError | undefined)[]> {
-    const request = { jobIds: ids.map((id) => toUint64(id, 'id')) };
+    const request = { jobIds: toList(ids, 'ids', toUint64) };
     return errorsOf((await this.service.call('kickJobs', request)).results);
   }
 
@@ -154,7 +202,12 @@ export abstract class JobCommands extends QueueCommands {
     ids: number[],
     options: { cancelReserved?: boolean } = {},
   ): Promise<(HoldfastError | undefined)[]> {
-    const request = { jobIds: ids.map((id) => toUint64(id, 'id')), ...options };
+    const cancelReserved = optional(
+      toFlag,
+      DELETE_OPTIONS.read(options).cancelReserved,
+      'cancelReserved',
+    );
+    const request = { jobIds: toList(ids, 'ids', toUint64), cancelReserved };
     return errorsOf((await this.service.call('deleteJobs', request)).results);
   }
 
@@ -166,16 +219,17 @@ export abstract class JobCommands extends QueueCommands {
     queues: string | string[],
     options: ReserveOptions = {},
   ): Promise<Job<T>[]> {
+    const { maxJobs = 1, wait, lease } = RESERVE_OPTIONS.read(options);
     const request = {
-      queues: [queues].flat(),
-      maxJobs: options.maxJobs ?? 1,
-      wait: optionalDuration(options.wait, 'wait'),
-      lease: optionalDuration(options.lease, 'lease'),
+      queues: toQueues(queues),
+      maxJobs: toUint32(maxJobs, 'maxJobs'),
+      wait: optionalDuration(wait, 'wait'),
+      lease: optionalDuration(lease, 'lease'),
       worker: identity(),
     };
-    const waitMs = toMs(options.wait ?? 0, 'wait');
+    const waitMs = toMs(wait ?? 0, 'wait');
     const { jobs = [] } = await this.service.call('reserve', request, { waitMs });
-    return jobs.map((job) => new Job<T>(job, new AbortController()));
+    return jobs.map((job) => new Job<T>(job, new Cancellation(), this.codec));
   }
 
   /** Deletes the job, because its work is done. */
@@ -185,14 +239,15 @@ export abstract class JobCommands extends QueueCommands {
 
   /** Gives the job back. */
   async release(lease: Lease, options: ReleaseOptions = {}): Promise<void> {
-    const failure = options.error === undefined ? undefined : toReport(options.error);
+    const { error, failed = false, delay, priority, holdQueue } = RELEASE_OPTIONS.read(options);
+    const failure = error === undefined ? undefined : toReport(error);
     const request = {
       ...leasesOf(lease),
-      mode: options.failed || failure ? ReleaseMode.FAIL : ReleaseMode.RETURN,
-      delay: optionalDuration(options.delay, 'delay'),
-      priority: options.priority,
+      mode: toFlag(failed, 'failed') || failure ? ReleaseMode.FAIL : ReleaseMode.RETURN,
+      delay: optionalDuration(delay, 'delay'),
+      priority: optional(toUint32, priority, 'priority'),
       failure,
-      holdQueue: optionalDuration(options.holdQueue, 'holdQueue'),
+      holdQueue: optionalDuration(holdQueue, 'holdQueue'),
     };
     throwFirst((await this.service.call('release', request)).results);
   }
@@ -205,7 +260,8 @@ export abstract class JobCommands extends QueueCommands {
 
   /** Sets the job aside until someone kicks or deletes it. `error` is kept with the job. */
   async bury(lease: Lease, options: { error?: unknown } = {}): Promise<void> {
-    const failure = options.error === undefined ? undefined : toReport(options.error);
+    const { error } = BURY_OPTIONS.read(options);
+    const failure = error === undefined ? undefined : toReport(error);
     throwFirst((await this.service.call('bury', { ...leasesOf(lease), failure })).results);
   }
 }

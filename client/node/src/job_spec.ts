@@ -1,8 +1,11 @@
 // What producers say about a job, and how it is sent.
 
+import { type Codec, toBody } from './codec';
 import { type Span, optionalDuration } from './duration';
+import { JOB_HINTS } from './foreign_options';
 import { DedupScope, type JobSpec, OnRepeat } from './generated/holdfast/v1/job';
-import { oneOf, wholeNumber } from './numbers';
+import { OptionNames } from './options';
+import { oneOf, optional, show, tagOf, toText, wholeNumber } from './values';
 
 export interface EnqueueOptions {
   /** How long the job waits before it is ready. By default, it is ready at once. */
@@ -15,8 +18,8 @@ export interface EnqueueOptions {
   ttl?: Span;
   /** Short texts that go with the job, such as the context of a trace. */
   attributes?: Record<string, string>;
-  /** Jobs with the same key, enqueued within the window, are one job. */
-  dedupKey?: string;
+  /** Jobs with the same key, enqueued within the window, are one job. Null: no key. */
+  dedupKey?: string | null | undefined;
   /** By default the queue's, 5 minutes. */
   dedupWindow?: Span;
   /** How long the key counts: for the window (default), while the job waits, or until it is done. */
@@ -27,38 +30,82 @@ export interface EnqueueOptions {
   timeout?: Span;
 }
 
+const JOB_NAME = /^[\p{L}\p{N}_.:/ -]{1,100}$/u;
 const SCOPES = { window: DedupScope.WINDOW, waiting: DedupScope.WAITING, done: DedupScope.DONE };
 const ON_REPEAT = { keep: OnRepeat.KEEP, replace: OnRepeat.REPLACE };
 
-/**
- * Bytes are sent as they are, everything else as JSON.
- * @internal
- */
-export function toBody(data: unknown): Buffer {
-  if (Buffer.isBuffer(data)) return data;
-  if (data instanceof Uint8Array) {
-    return Buffer.from(data.buffer, data.byteOffset, data.byteLength);
-  }
-  const text = JSON.stringify(data === undefined ? null : data) as string | undefined;
-  if (text === undefined) throw new TypeError(`a ${typeof data} cannot be sent as JSON`);
-  return Buffer.from(text);
-}
+/** @internal */
+export const JOB_OPTION_NAMES = [
+  'delay',
+  'priority',
+  'lease',
+  'ttl',
+  'attributes',
+  'dedupKey',
+  'dedupWindow',
+  'dedupScope',
+  'onRepeat',
+] as const;
 
 /** @internal */
-export function toJobSpec(data: unknown, options: EnqueueOptions): JobSpec {
-  const { priority } = options;
-  if (priority !== undefined) wholeNumber(priority, 'priority', 0, 2 ** 32 - 1);
+export const ENQUEUE_OPTIONS = new OptionNames<EnqueueOptions>(
+  'enqueue',
+  [...JOB_OPTION_NAMES, 'timeout'],
+  JOB_HINTS,
+);
+
+/**
+ * Refuses BullMQ's `add(name, data)`, which would store the name and drop the data.
+ * @internal
+ */
+export function refuseJobName(data: unknown, options: unknown, more: unknown[]): void {
+  if (typeof data !== 'string' || options === undefined || options === null) return;
+  const isObject = tagOf(options) === 'Object';
+  const names = isObject ? ENQUEUE_OPTIONS.unknown(options) : [];
+  // Data may have a field such as `priority`, and options may come with a setting of the program.
+  const isData = JOB_NAME.test(data) && names.length > Object.keys(options).length / 2;
+  if (isObject && !isData && more[0] === undefined) return;
+  const what = names.length > 0 ? `has no option '${names.join("', '")}'` : `got ${show(options)}`;
+  throw new TypeError(
+    `enqueue ${what}: its arguments are (queue, data, options), and a job has no name; ` +
+      'put the name into the data or the attributes',
+  );
+}
+
+/**
+ * A checked copy, without the attributes that are undefined.
+ * @internal
+ */
+export function toAttributes(given: unknown = {}): Record<string, string> {
+  if (tagOf(given) !== 'Object') {
+    throw new TypeError(`attributes: ${show(given)} is not a plain object of strings`);
+  }
+  const attributes: Record<string, string> = {};
+  for (const [key, value] of Object.entries(given as Record<string, unknown>)) {
+    if (key === '__proto__') throw new TypeError('attributes: __proto__ cannot be a name');
+    if (value === undefined) continue;
+    attributes[toText(key, 'attributes')] =
+      typeof value === 'boolean' ? String(value) : toText(value, `attributes.${key}`);
+  }
+  return attributes;
+}
+
+/**
+ * Shares nothing with its arguments, so the caller may change them before the job is sent.
+ * @internal
+ */
+export function toJobSpec(data: unknown, options: EnqueueOptions, codec: Codec): JobSpec {
   return {
-    body: toBody(data),
-    priority,
+    body: toBody(data, codec),
+    priority: optional(wholeNumber, options.priority, 'priority', 0, 2 ** 32 - 1),
     delay: optionalDuration(options.delay, 'delay'),
     lease: optionalDuration(options.lease, 'lease'),
     ttl: optionalDuration(options.ttl, 'ttl'),
-    attributes: options.attributes,
-    dedupKey: options.dedupKey,
+    attributes: toAttributes(options.attributes),
+    dedupKey: optional(toText, options.dedupKey, 'dedupKey'),
     dedupWindow: optionalDuration(options.dedupWindow, 'dedupWindow'),
-    dedupScope: oneOf(options.dedupScope, 'dedupScope', SCOPES),
-    onRepeat: oneOf(options.onRepeat, 'onRepeat', ON_REPEAT),
+    dedupScope: optional(oneOf<DedupScope>, options.dedupScope, 'dedupScope', SCOPES),
+    onRepeat: optional(oneOf<OnRepeat>, options.onRepeat, 'onRepeat', ON_REPEAT),
   };
 }
 

@@ -7,8 +7,8 @@ import { Worker as Thread } from 'node:worker_threads';
 import type { Credentials } from './credentials';
 import { type Endpoint, toText } from './endpoints';
 import { RENEWAL_THREAD } from './generated/renewal_thread_source';
-import { type HeldLease, LeaseTable, SLOTS_MAX, WORDS_PER_SLOT } from './lease_table';
-import type { EndedLease, ThreadData } from './renewal_thread';
+import { type HeldLease, LeaseTable, SLOTS_MAX } from './lease_table';
+import type { EndedLease, Owner, ThreadData, ThreadUpdate } from './renewal_thread';
 
 /** `certain`: a node said so; else no node has answered until the lease's end. */
 export type OnEnded = (certain: boolean) => void;
@@ -18,7 +18,9 @@ const AUTHORIZATION_EVERY_MS = 30_000;
 const RESTART_MS = 500;
 
 export class Leases {
-  private readonly table = new LeaseTable();
+  readonly table = new LeaseTable();
+  private readonly owners = new Map<number, Owner>();
+  private lastOwner = 0;
   private readonly listeners = new Map<number, { stamp: bigint; onEnded: OnEnded }>();
   private thread: Thread | undefined;
   private started: Promise<void> | undefined;
@@ -46,13 +48,26 @@ export class Leases {
     return () => (this.promised -= leases);
   }
 
+  /** A number for the leases of one worker. */
+  newOwner(): number {
+    return ++this.lastOwner;
+  }
+
+  /** Has the thread enforce a worker's timeout while the event loop is blocked, or no longer. */
+  setOwner(id: number, owner: Owner | undefined): void {
+    if (owner === undefined) this.owners.delete(id);
+    else this.owners.set(id, owner);
+    this.thread?.postMessage({ id, owner } satisfies ThreadUpdate);
+  }
+
   add(
     lease: { jobId?: bigint | undefined; token?: bigint | undefined },
     remainingMs: number,
     lengthMs: number,
+    owner: number,
     onEnded: OnEnded,
   ): HeldLease {
-    const held = this.table.add(lease.jobId ?? 0n, lease.token ?? 0n, remainingMs, lengthMs);
+    const held = this.table.add(lease.jobId ?? 0n, lease.token ?? 0n, remainingMs, lengthMs, owner);
     this.listeners.set(held.slot, { stamp: held.stamp, onEnded });
     return held;
   }
@@ -73,7 +88,7 @@ export class Leases {
     const scheme = tls === undefined ? 'http' : 'https';
     const workerData: ThreadData = {
       memory: this.table.memory,
-      wordsPerSlot: WORDS_PER_SLOT,
+      owners: this.owners,
       origins: this.endpoints.map((endpoint) => `${scheme}://${toText(endpoint)}`),
       tls,
       authorization: await this.credentials.authorization().catch(() => undefined),
@@ -104,7 +119,8 @@ export class Leases {
   private async renewAuthorization(): Promise<void> {
     if (!this.credentials.changes) return;
     const authorization = await this.credentials.authorization().catch(() => undefined);
-    if (authorization !== undefined) this.thread?.postMessage(authorization);
+    if (authorization !== undefined)
+      this.thread?.postMessage({ authorization } satisfies ThreadUpdate);
   }
 
   private ended({ slot, stamp, certain }: EndedLease): void {

@@ -8,11 +8,18 @@
 
 import { describe } from './duration';
 import { HoldfastError, Unavailable, closedError, fromStatus } from './errors';
-import type { EnqueueResult } from './generated/holdfast/v1/enqueue';
+import type { EnqueueResult as ResultMessage } from './generated/holdfast/v1/enqueue';
 import type { JobSpec } from './generated/holdfast/v1/job';
 import { sizeOf } from './job_spec';
 import type { Service } from './nodes';
 import { within } from './patience';
+
+export interface EnqueueResult {
+  /** Of the new job, or of the earlier one if this is a duplicate. */
+  id: number;
+  /** Nothing was added, because an earlier job has the same `dedupKey`. */
+  duplicate: boolean;
+}
 
 /** @internal */
 export interface ProducerLimits {
@@ -28,7 +35,7 @@ interface Pending {
   deadline: number;
   sent: boolean;
   settled: boolean;
-  resolve(id: number): void;
+  resolve(result: EnqueueResult): void;
   reject(error: HoldfastError): void;
 }
 
@@ -57,8 +64,8 @@ export class Producer {
     private readonly limits: ProducerLimits,
   ) {}
 
-  /** Resolves with the job's id when it is on disk on a majority of the nodes. */
-  add(queue: string, spec: JobSpec, timeoutMs: number): Promise<number> {
+  /** Resolves when the job is on disk on a majority of the nodes. */
+  add(queue: string, spec: JobSpec, timeoutMs: number): Promise<EnqueueResult> {
     if (this.closed) return Promise.reject(closedError('the client'));
     return new Promise((resolve, reject) => {
       const deadline = performance.now() + timeoutMs;
@@ -163,11 +170,11 @@ export class Producer {
     return batch.filter((job) => !invalid.includes(job));
   }
 
-  private answer(job: Pending, result: EnqueueResult | undefined): void {
+  private answer(job: Pending, result: ResultMessage | undefined): void {
     this.settle(job, () => {
       if (result === undefined) job.reject(fromStatus({ message: 'the answer has no result' }));
       else if (result.error !== undefined) job.reject(fromStatus(result.error));
-      else job.resolve(Number(result.jobId));
+      else job.resolve({ id: Number(result.jobId), duplicate: result.deduplicated ?? false });
     });
   }
 

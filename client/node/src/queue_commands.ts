@@ -1,28 +1,20 @@
 // The calls for queues: their options, counts and pauses.
 
 import { type Span, fromDuration, fromTimestamp, optionalDuration } from './duration';
+import { QUEUE_HINTS, RATE_HINTS } from './foreign_options';
 import {
   ExpiryAction,
   type Queue,
   type QueueCounts as CountsMessage,
-  type RetryPolicy as PolicyMessage,
+  type RateLimit as RateMessage,
 } from './generated/holdfast/v1/queue';
 import { JobState as StateMessage } from './generated/holdfast/v1/job';
 import type { Service } from './nodes';
-import { toUint64, wholeNumber } from './numbers';
+import { OptionNames } from './options';
+import { type RetryPolicy, completePolicy, fromPolicy, toPolicy } from './retry_policy';
+import { oneOf, optional, tagOf, toList, toText, toUint64, wholeNumber } from './values';
 
 export type JobState = 'ready' | 'delayed' | 'reserved' | 'buried';
-
-export interface RetryPolicy {
-  /** Failures after which a job is buried. 0: no limit. */
-  maxAttempts?: number;
-  /** The wait after the first failure. */
-  backoffMin?: Span;
-  /** The longest wait. */
-  backoffMax?: Span;
-  /** What each further failure multiplies the wait by. By default 2. */
-  multiplier?: number;
-}
 
 export interface RateLimit {
   /** Hand-outs per period, including retries. 0: no limit. */
@@ -82,29 +74,28 @@ const STATES: Readonly<Record<JobState, StateMessage>> = {
   buried: StateMessage.BURIED,
 };
 
+const EXPIRY_ACTIONS = { bury: ExpiryAction.BURY, delete: ExpiryAction.DELETE };
+const RATE_OPTIONS = new OptionNames<RateLimit>('maxRate', ['jobs', 'period', 'burst'], RATE_HINTS);
+const OPTIONS = new OptionNames<QueueOptions>(
+  'updateQueue',
+  [
+    'defaultLease',
+    'retryPolicy',
+    'ttl',
+    'expiryAction',
+    'maxJobs',
+    'maxBytes',
+    'maxReserved',
+    'dedupWindow',
+    'maxRate',
+    'alertAge',
+  ],
+  QUEUE_HINTS,
+);
+
 /** @internal */
-export function toState(state: JobState): StateMessage {
-  const message = STATES[state] as StateMessage | undefined;
-  if (message === undefined) throw new TypeError(`'${state}' is not a job state`);
-  return message;
-}
-
-function toPolicy(policy: RetryPolicy): PolicyMessage {
-  return {
-    maxAttempts: policy.maxAttempts,
-    backoffMin: optionalDuration(policy.backoffMin, 'backoffMin'),
-    backoffMax: optionalDuration(policy.backoffMax, 'backoffMax'),
-    multiplierPercent: policy.multiplier && Math.round(policy.multiplier * 100),
-  };
-}
-
-function fromPolicy(policy: PolicyMessage): RetryPolicy {
-  return {
-    maxAttempts: policy.maxAttempts ?? 0,
-    backoffMin: fromDuration(policy.backoffMin),
-    backoffMax: fromDuration(policy.backoffMax),
-    multiplier: (policy.multiplierPercent ?? 0) / 100,
-  };
+export function toState(state: JobState, name = 'state'): StateMessage {
+  return oneOf(state, name, STATES);
 }
 
 function fromCounts(counts: CountsMessage = {}): QueueCounts {
@@ -148,32 +139,50 @@ function toInfo(queue: Queue): QueueInfo {
   };
 }
 
+function toRate(rate: RateLimit): RateMessage {
+  const { jobs, burst = 0, period } = RATE_OPTIONS.read(rate);
+  return {
+    jobs: wholeNumber(jobs, 'maxRate.jobs', 0, 1e6),
+    burst: wholeNumber(burst, 'maxRate.burst', 0, 1e6),
+    period: optionalDuration(period, 'period'),
+  };
+}
+
+/** Stricter than other calls: an ignored name or a null would look like a change that was made. */
+function readOptions(given: QueueOptions | null | undefined): QueueOptions {
+  const [unknown] = tagOf(given) === 'Object' ? OPTIONS.unknown(given ?? {}) : [];
+  const options = OPTIONS.read(given);
+  if (unknown !== undefined) throw new TypeError(`updateQueue has no option '${unknown}'`);
+  const empty = OPTIONS.known.find((name) => (given?.[name] as unknown) === null);
+  if (empty === undefined) return options;
+  throw new TypeError(`${empty}: null is not a value; leave the option out to keep it`);
+}
+
 function toMessage(name: string, options: QueueOptions): Queue {
-  const { maxJobs, maxBytes, maxReserved, maxRate, expiryAction } = options;
   return {
     name,
     defaultLease: optionalDuration(options.defaultLease, 'defaultLease'),
-    retryPolicy: options.retryPolicy && toPolicy(options.retryPolicy),
+    retryPolicy: optional(toPolicy, options.retryPolicy, 'retryPolicy'),
     ttl: optionalDuration(options.ttl, 'ttl'),
-    expiryAction:
-      expiryAction && (expiryAction === 'delete' ? ExpiryAction.DELETE : ExpiryAction.BURY),
-    maxJobs: maxJobs === undefined ? undefined : toUint64(maxJobs, 'maxJobs'),
-    maxBytes: maxBytes === undefined ? undefined : toUint64(maxBytes, 'maxBytes'),
-    maxReserved: maxReserved === undefined ? undefined : toUint64(maxReserved, 'maxReserved'),
+    expiryAction: optional(
+      oneOf<ExpiryAction>,
+      options.expiryAction,
+      'expiryAction',
+      EXPIRY_ACTIONS,
+    ),
+    maxJobs: optional(toUint64, options.maxJobs, 'maxJobs'),
+    maxBytes: optional(toUint64, options.maxBytes, 'maxBytes'),
+    maxReserved: optional(toUint64, options.maxReserved, 'maxReserved'),
     dedupWindow: optionalDuration(options.dedupWindow, 'dedupWindow'),
-    maxRate: maxRate && {
-      jobs: wholeNumber(maxRate.jobs, 'maxRate.jobs', 0, 1e6),
-      burst: wholeNumber(maxRate.burst ?? 0, 'maxRate.burst', 0, 1e6),
-      period: optionalDuration(maxRate.period, 'period'),
-    },
+    maxRate: optional(toRate, options.maxRate, 'maxRate'),
     alertAge: optionalDuration(options.alertAge, 'alertAge'),
   };
 }
 
 function maskOf(options: QueueOptions): string[] {
-  return Object.entries(options)
-    .filter(([, value]) => value !== undefined)
-    .map(([name]) => name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`));
+  return Object.keys(options).map((name) =>
+    name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`),
+  );
 }
 
 export abstract class QueueCommands {
@@ -181,20 +190,24 @@ export abstract class QueueCommands {
   abstract get service(): Service;
 
   async getQueue(name: string): Promise<QueueInfo> {
-    return toInfo(await this.service.call('getQueue', { name }));
+    return toInfo(await this.service.call('getQueue', { name: toText(name, 'queue') }));
   }
 
   /** Sets the given options and leaves the others. Creates the queue if necessary. */
   async updateQueue(name: string, options: QueueOptions): Promise<QueueInfo> {
-    const request = { queue: toMessage(name, options), updateMask: maskOf(options) };
+    const set = readOptions(options);
+    const queue = toMessage(toText(name, 'queue'), set);
+    queue.retryPolicy &&= await completePolicy(this.service, queue.name ?? '', queue.retryPolicy);
+    const request = { queue, updateMask: maskOf(set) };
     return toInfo(await this.service.call('updateQueue', request));
   }
 
   /** All queues by name, or those whose names begin with `prefix`. */
   async *listQueues(prefix = ''): AsyncGenerator<QueueInfo, void, undefined> {
+    const request = { prefix: optional(toText, prefix, 'prefix'), pageSize: 1_000 };
     let pageToken = '';
     do {
-      const page = await this.service.call('listQueues', { prefix, pageToken, pageSize: 1_000 });
+      const page = await this.service.call('listQueues', { ...request, pageToken });
       for (const queue of page.queues ?? []) yield toInfo(queue);
       pageToken = page.nextPageToken ?? '';
     } while (pageToken !== '');
@@ -202,22 +215,28 @@ export abstract class QueueCommands {
 
   /** Deletes the queue, its options and all its jobs. Returns how many jobs there were. */
   async deleteQueue(name: string): Promise<number> {
-    return Number((await this.service.call('deleteQueue', { name })).deletedJobs);
+    return Number(
+      (await this.service.call('deleteQueue', { name: toText(name, 'queue') })).deletedJobs,
+    );
   }
 
   /** Deletes all jobs, or those in `states`. Returns how many. */
   async purgeQueue(queue: string, states: JobState[] = []): Promise<number> {
-    const request = { queue, states: states.map(toState) };
+    const request = { queue: toText(queue, 'queue'), states: toList(states, 'states', toState) };
     return Number((await this.service.call('purgeQueue', request)).deletedJobs);
   }
 
   /** Stops handing out jobs of the queue, for a while or until `resumeQueue`. */
   async pauseQueue(queue: string, duration?: Span): Promise<void> {
-    const request = { queue, duration: optionalDuration(duration, 'duration'), allowMissing: true };
+    const request = {
+      queue: toText(queue, 'queue'),
+      duration: optionalDuration(duration, 'duration'),
+      allowMissing: true,
+    };
     await this.service.call('pauseQueue', request);
   }
 
   async resumeQueue(queue: string): Promise<void> {
-    await this.service.call('resumeQueue', { queue });
+    await this.service.call('resumeQueue', { queue: toText(queue, 'queue') });
   }
 }

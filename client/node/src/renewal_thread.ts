@@ -1,10 +1,11 @@
 // The renewal thread: renews the leases of the table, whatever the handlers do to the event loop
-// of the main thread.
+// of the main thread. If that loop stays blocked beyond a worker's timeout, the thread ends the
+// worker's leases, because the main thread cannot.
 //
-// The build embeds this file as text, so that bundlers need not know it: it imports Node's own
-// modules only, and writes and reads the few protobuf fields of `Touch` by hand. Renewals have a
-// connection of their own, and any node takes them.
+// The build embeds this file as text, so that bundlers need not know it. Renewals have a connection
+// of their own, and any node takes them.
 
+import { writeSync } from 'node:fs';
 import {
   type ClientHttp2Session,
   type IncomingHttpHeaders,
@@ -12,10 +13,35 @@ import {
   connect,
 } from 'node:http2';
 import { parentPort, workerData } from 'node:worker_threads';
+import {
+  FIRST_SLOT,
+  HEARTBEAT,
+  OWNER,
+  STARTED,
+  TAKEN,
+  USED,
+  WORDS_PER_SLOT,
+  nowMicros as now,
+} from './lease_table';
+import { codesOf, releaseRequest, touchRequest } from './renewal_wire';
+
+/** A worker that has a timeout. */
+export interface Owner {
+  name: string;
+  /** The timeout and its grace period together. */
+  limitMs: number;
+  /** The message of the failure record. */
+  timedOut: string;
+  /** How much longer the event loop may stay blocked before the process is killed. */
+  killAfterMs: number;
+}
+
+/** From the main thread. */
+export type ThreadUpdate = { authorization: string } | { id: number; owner: Owner | undefined };
 
 export interface ThreadData {
   memory: SharedArrayBuffer;
-  wordsPerSlot: number;
+  owners: Map<number, Owner>;
   /** Origins, such as http://10.0.0.1:7400. */
   origins: string[];
   tls: { ca?: Uint8Array; cert?: Uint8Array; key?: Uint8Array } | undefined;
@@ -39,6 +65,7 @@ interface Known {
   due: bigint;
   ends: bigint;
   told: boolean;
+  owner: number;
 }
 
 const TICK_MS = 100;
@@ -46,6 +73,7 @@ const LEASES_PER_CALL = 1_000;
 const ATTEMPT_MICROS_MAX = 5_000_000n;
 const RETRY_MICROS = 200_000n;
 const IDLE_MS = 30_000;
+const SILENT_MICROS = 1_000_000n;
 const NEVER = 1n << 63n;
 // Codes of google.rpc.Status.
 const NOT_FOUND = 5n;
@@ -57,73 +85,8 @@ const known = new Map<number, Known>();
 const sessions = new Map<string, ClientHttp2Session>();
 let authorization = data.authorization;
 let at = Math.floor(Math.random() * data.origins.length);
-
-function now(): bigint {
-  return process.hrtime.bigint() / 1_000n;
-}
-
-function varint(value: bigint): number[] {
-  const bytes: number[] = [];
-  for (; value > 127n; value >>= 7n) bytes.push(Number(value & 127n) | 128);
-  bytes.push(Number(value));
-  return bytes;
-}
-
-/** A gRPC message with a TouchRequest. */
-function touchRequest(leases: Known[]): Buffer {
-  const bytes: number[] = [];
-  for (const { jobId, token } of leases) {
-    const lease = [8, ...varint(jobId), 16, ...varint(token)];
-    bytes.push(10, lease.length, ...lease);
-  }
-  const message = Buffer.alloc(5 + bytes.length);
-  message.writeUInt32BE(bytes.length, 1);
-  message.set(bytes, 5);
-  return message;
-}
-
-/** The fields of a protobuf message: varints as numbers, others as bytes. */
-function* fields(bytes: Buffer): Generator<[number, bigint | Buffer]> {
-  let position = 0;
-  const read = (): bigint => {
-    let value = 0n;
-    for (let shift = 0n; position < bytes.length; shift += 7n) {
-      const byte = bytes[position++] ?? 0;
-      value |= BigInt(byte & 127) << shift;
-      if (byte < 128) break;
-    }
-    return value;
-  };
-  while (position < bytes.length) {
-    const tag = Number(read());
-    const kind = tag & 7;
-    if (kind === 0) {
-      yield [tag >> 3, read()];
-      continue;
-    }
-    const length = kind === 2 ? Number(read()) : kind === 1 ? 8 : 4;
-    yield [tag >> 3, bytes.subarray(position, position + length)];
-    position += length;
-  }
-}
-
-/** The status code of each lease of a TouchResponse; 0: renewed. */
-function codesOf(message: Buffer): bigint[] {
-  const codes: bigint[] = [];
-  for (const [number, result] of fields(message)) {
-    if (number !== 1 || typeof result === 'bigint') continue;
-    let code = 0n;
-    for (const [field, error] of fields(result)) {
-      if (field !== 1 || typeof error === 'bigint') continue;
-      code = 2n;
-      for (const [part, value] of fields(error)) {
-        if (part === 1 && typeof value === 'bigint') code = value;
-      }
-    }
-    codes.push(code);
-  }
-  return codes;
-}
+/** When to kill the process, unless the main thread gives a newer heartbeat. */
+let doom: { at: bigint; heartbeat: bigint } | undefined;
 
 function sessionOf(origin: string): ClientHttp2Session {
   const open = sessions.get(origin);
@@ -141,6 +104,33 @@ function sessionOf(origin: string): ClientHttp2Session {
   session.setTimeout(IDLE_MS, () => session.destroy());
   sessions.set(origin, session);
   return session;
+}
+
+/** Calls a method. `done` gets the response, or undefined after any error. */
+function call(
+  node: number,
+  method: string,
+  request: Buffer,
+  done: (response?: Buffer) => void,
+): void {
+  const stream = sessionOf(data.origins[node % data.origins.length] ?? '').request({
+    ':method': 'POST',
+    ':path': `/holdfast.v1.Holdfast/${method}`,
+    'content-type': 'application/grpc',
+    'grpc-timeout': '10S',
+    te: 'trailers',
+    ...(authorization === undefined ? {} : { authorization }),
+  });
+  const chunks: Buffer[] = [];
+  let answered = false;
+  stream.on('data', (chunk: Buffer) => chunks.push(chunk));
+  stream.on(
+    'trailers',
+    (trailers: IncomingHttpHeaders) => (answered = Number(trailers['grpc-status']) === 0),
+  );
+  stream.on('error', () => undefined);
+  stream.on('close', () => done(answered ? Buffer.concat(chunks).subarray(5) : undefined));
+  stream.end(request);
 }
 
 function tellEnded(lease: Known, certain: boolean): void {
@@ -181,41 +171,62 @@ function renew(leases: Known[]): void {
     clearTimeout(timer);
     if (at === mine) at = (at + 1) % data.origins.length;
   }
-  const stream = sessionOf(data.origins[mine] ?? '').request({
-    ':method': 'POST',
-    ':path': '/holdfast.v1.Holdfast/Touch',
-    'content-type': 'application/grpc',
-    'grpc-timeout': '10S',
-    te: 'trailers',
-    ...(authorization === undefined ? {} : { authorization }),
-  });
-  const chunks: Buffer[] = [];
-  let answered = false;
-  stream.on('data', (chunk: Buffer) => chunks.push(chunk));
-  stream.on(
-    'trailers',
-    (trailers: IncomingHttpHeaders) => (answered = Number(trailers['grpc-status']) === 0),
-  );
-  stream.on('error', () => undefined);
-  stream.on('close', () => {
-    if (!answered) {
+  call(mine, 'Touch', touchRequest(leases), (response) => {
+    if (response === undefined) {
       for (const lease of leases)
         if (lease.due > now() + RETRY_MICROS) lease.due = now() + RETRY_MICROS;
       moveOn();
       return;
     }
     clearTimeout(timer);
-    take(leases, codesOf(Buffer.concat(chunks).subarray(5)), sent);
+    take(leases, codesOf(response), sent);
   });
-  stream.end(touchRequest(leases));
+}
+
+/** Tries each node once. If none answers, the lease expires by itself. */
+function release(request: Buffer, tries = 0): void {
+  call(at + tries, 'Release', request, (response) => {
+    if (response === undefined && tries + 1 < data.origins.length) release(request, tries + 1);
+  });
+}
+
+/** The console of a thread writes through the main thread, which is blocked. */
+function log(line: string): void {
+  try {
+    writeSync(2, `holdfast: ${line}\n`);
+  } catch {
+    // Standard error is closed or full.
+  }
+}
+
+/** Ends the lease if its worker's timeout is over. REQUIRES: the main thread is silent. */
+function takeOver(lease: Known, time: bigint, heartbeat: bigint): boolean {
+  const owner = data.owners.get(lease.owner);
+  const begin = FIRST_SLOT + lease.slot * WORDS_PER_SLOT;
+  const started = Atomics.load(words, begin + STARTED);
+  if (owner === undefined || Number(time - (started || heartbeat)) / 1_000 < owner.limitMs) {
+    return false;
+  }
+  Atomics.store(words, begin + TAKEN, lease.stamp);
+  if (started === 0n) {
+    release(releaseRequest([lease]));
+    return true;
+  }
+  const message = `${owner.timedOut}, and the event loop is blocked`;
+  release(releaseRequest([lease], { message, worker: owner.name }));
+  log(`the worker is stuck: job ${lease.jobId} ${message}; the job has failed`);
+  if (owner.killAfterMs < Infinity && doom?.heartbeat !== heartbeat) {
+    doom = { at: time + BigInt(Math.round(owner.killAfterMs)) * 1_000n, heartbeat };
+  }
+  return true;
 }
 
 /** Brings `known` up to date with one slot of the table. */
 function look(slot: number): Known | undefined {
-  const begin = 1 + slot * data.wordsPerSlot;
+  const begin = FIRST_SLOT + slot * WORDS_PER_SLOT;
   const stamp = Atomics.load(words, begin);
   const before = known.get(slot);
-  if (stamp % 2n === 0n) {
+  if (stamp % 2n === 0n || Atomics.load(words, begin + TAKEN) === stamp) {
     known.delete(slot);
     return undefined;
   }
@@ -224,20 +235,28 @@ function look(slot: number): Known | undefined {
     begin + 1,
     begin + 6,
   );
+  const owner = Number(words[begin + OWNER]);
   if (Atomics.load(words, begin) !== stamp) return undefined;
-  const lease = { slot, stamp, jobId, token, length, due, ends, told: false };
+  const lease = { slot, stamp, jobId, token, length, due, ends, told: false, owner };
   known.set(slot, lease);
   return lease;
 }
 
 function tick(): void {
   const time = now();
-  const used = Number(Atomics.load(words, 0));
+  const used = Number(Atomics.load(words, USED));
+  const heartbeat = Atomics.load(words, HEARTBEAT);
+  if (doom?.heartbeat === heartbeat && time > doom.at) {
+    doom = undefined;
+    log('the worker is still stuck: killing the process, so that its supervisor restarts it');
+    process.kill(process.pid, 'SIGKILL');
+  }
   const soon: Known[] = [];
   let due = false;
   for (let slot = 0; slot < used; ++slot) {
     const lease = look(slot);
     if (lease === undefined) continue;
+    if (time - heartbeat > SILENT_MICROS && takeOver(lease, time, heartbeat)) continue;
     if (lease.ends <= time) tellEnded(lease, false);
     due ||= lease.due <= time;
     // One call for all, if one is due.
@@ -247,5 +266,9 @@ function tick(): void {
   for (let i = 0; i < soon.length; i += LEASES_PER_CALL) renew(soon.slice(i, i + LEASES_PER_CALL));
 }
 
-parentPort?.on('message', (changed: string | undefined) => (authorization = changed));
+parentPort?.on('message', (update: ThreadUpdate) => {
+  if ('authorization' in update) authorization = update.authorization;
+  else if (update.owner === undefined) data.owners.delete(update.id);
+  else data.owners.set(update.id, update.owner);
+});
 setInterval(tick, TICK_MS);

@@ -1,14 +1,16 @@
 // The calls for recurring jobs.
 
 import { type Span, fromDuration, fromTimestamp, optionalDuration } from './duration';
+import { JOB_HINTS, TIMING_HINTS } from './foreign_options';
 import {
   MissedTicks,
   type Schedule,
   type Timing as TimingMessage,
 } from './generated/holdfast/schedule/v1/schedule';
 import { JobCommands } from './job_commands';
-import { type EnqueueOptions, toJobSpec } from './job_spec';
-import { oneOf } from './numbers';
+import { type EnqueueOptions, JOB_OPTION_NAMES, toJobSpec } from './job_spec';
+import { OptionNames } from './options';
+import { oneOf, optional, toFlag, toText, toUint32 } from './values';
 
 /** When a schedule ticks. Set either `cron` or `every`. */
 export interface Timing {
@@ -48,8 +50,27 @@ export interface ScheduleInfo {
 
 const MISSED = { one: MissedTicks.ONE, all: MissedTicks.ALL, none: MissedTicks.NONE };
 
+const TIMING_OPTIONS = new OptionNames<Timing>(
+  'previewSchedule',
+  ['cron', 'timeZone', 'every'],
+  TIMING_HINTS,
+);
+const OPTIONS = new OptionNames<ScheduleOptions>(
+  'putSchedule',
+  [...TIMING_OPTIONS.known, 'missed', 'noOverlap', ...JOB_OPTION_NAMES],
+  { ...TIMING_HINTS, ...JOB_HINTS },
+);
+
 function toTiming({ cron, timeZone, every }: Timing): TimingMessage {
-  return { cron, timeZone, every: optionalDuration(every, 'every') };
+  return {
+    cron: optional(toText, cron, 'cron'),
+    timeZone: optional(toText, timeZone, 'timeZone'),
+    every: optionalDuration(every, 'every'),
+  };
+}
+
+function keyOf(queue: string, name: string): { queue: string; name: string } {
+  return { queue: toText(queue, 'queue'), name: toText(name, 'name') };
 }
 
 function toInfo(schedule: Schedule = {}): ScheduleInfo {
@@ -79,26 +100,27 @@ export abstract class ScheduleCommands extends JobCommands {
     data: unknown,
     options: ScheduleOptions,
   ): Promise<ScheduleInfo> {
+    const set = OPTIONS.read(options);
     const { schedule } = await this.service.call('putSchedule', {
-      queue,
-      name,
-      timing: toTiming(options),
-      job: toJobSpec(data, options),
-      missed: oneOf(options.missed, 'missed', MISSED),
-      noOverlap: options.noOverlap,
+      ...keyOf(queue, name),
+      timing: toTiming(set),
+      job: toJobSpec(data, set, this.codec),
+      missed: optional(oneOf<MissedTicks>, set.missed, 'missed', MISSED),
+      noOverlap: optional(toFlag, set.noOverlap, 'noOverlap'),
     });
     return toInfo(schedule);
   }
 
   async getSchedule(queue: string, name: string): Promise<ScheduleInfo> {
-    return toInfo((await this.service.call('getSchedule', { queue, name })).schedule);
+    return toInfo((await this.service.call('getSchedule', keyOf(queue, name))).schedule);
   }
 
   /** The schedules of one queue, or of all queues. */
   async *listSchedules(queue = ''): AsyncGenerator<ScheduleInfo, void, undefined> {
+    const request = { queue: optional(toText, queue, 'queue'), pageSize: 1_000 };
     let pageToken = '';
     do {
-      const page = await this.service.call('listSchedules', { queue, pageToken, pageSize: 1_000 });
+      const page = await this.service.call('listSchedules', { ...request, pageToken });
       for (const schedule of page.schedules ?? []) yield toInfo(schedule);
       pageToken = page.nextPageToken ?? '';
     } while (pageToken !== '');
@@ -106,26 +128,29 @@ export abstract class ScheduleCommands extends JobCommands {
 
   /** The jobs that the schedule has enqueued stay. */
   async deleteSchedule(queue: string, name: string): Promise<void> {
-    await this.service.call('deleteSchedule', { queue, name });
+    await this.service.call('deleteSchedule', keyOf(queue, name));
   }
 
   /** Ticks during the pause do not run later. */
   async pauseSchedule(queue: string, name: string): Promise<void> {
-    await this.service.call('pauseSchedule', { queue, name });
+    await this.service.call('pauseSchedule', keyOf(queue, name));
   }
 
   async resumeSchedule(queue: string, name: string): Promise<void> {
-    await this.service.call('resumeSchedule', { queue, name });
+    await this.service.call('resumeSchedule', keyOf(queue, name));
   }
 
   /** Enqueues the job now and returns its id, or that of the unfinished job with `noOverlap`. */
   async runSchedule(queue: string, name: string): Promise<number> {
-    return Number((await this.service.call('runSchedule', { queue, name })).jobId);
+    return Number((await this.service.call('runSchedule', keyOf(queue, name))).jobId);
   }
 
   /** Returns the next ticks of a timing, up to 100, without saving anything. */
   async previewSchedule(timing: Timing, count = 5): Promise<Date[]> {
-    const request = { timing: toTiming(timing), count };
+    const request = {
+      timing: toTiming(TIMING_OPTIONS.read(timing)),
+      count: optional(toUint32, count, 'count'),
+    };
     const { ticks = [] } = await this.service.call('previewSchedule', request);
     return ticks.flatMap(({ time }) => fromTimestamp(time) ?? []);
   }

@@ -12,7 +12,7 @@ import type { Status } from './generated/google/rpc/status';
 import { type LeaseResult, ReleaseMode } from './generated/holdfast/v1/settle';
 import type { Settlement, SettlementResult } from './generated/holdfast/v1/work';
 import type { Lease } from './generated/holdfast/v1/job';
-import type { Nodes } from './nodes';
+import type { Service } from './nodes';
 import type { Verdict } from './verdicts';
 import type { WorkStream } from './work_stream';
 
@@ -20,6 +20,8 @@ import type { WorkStream } from './work_stream';
 export interface Unsettled {
   readonly lease: Lease;
   readonly verdict: Verdict;
+  /** The worker's name, for the failure record. */
+  readonly worker: string;
   /** `lost`: the lease had ended before. */
   settled(outcome: 'done' | 'lost'): void;
 }
@@ -54,9 +56,9 @@ export class Settlements {
   }
 
   add(unsettled: Unsettled): void {
-    const { lease, verdict } = unsettled;
+    const { lease, verdict, worker } = unsettled;
     const settled = unsettled.settled.bind(unsettled);
-    this.unsent.push({ lease, verdict, settled, notBefore: 0, perhapsDone: false });
+    this.unsent.push({ lease, verdict, worker, settled, notBefore: 0, perhapsDone: false });
   }
 
   /** Takes what can be sent now: all deletions in one settlement, the others one by one. */
@@ -152,18 +154,18 @@ function itemError(results: LeaseResult[] | undefined, i: number): Status | unde
   return results?.[i]?.error;
 }
 
-function actionOf({ lease, verdict }: Unsettled): Omit<Settlement, 'sequence'> {
+function actionOf({ lease, verdict, worker }: Unsettled): Omit<Settlement, 'sequence'> {
   const leases = [lease];
   switch (verdict.kind) {
     case 'done':
       return { deleteJobs: { leases } };
     case 'bury':
-      return { buryJobs: { leases, failure: toReport(verdict.error) } };
+      return { buryJobs: { leases, failure: toReport(verdict.error, worker) } };
     case 'fail':
     case 'return': {
       const mode = verdict.kind === 'fail' ? ReleaseMode.FAIL : ReleaseMode.RETURN;
       const delay = verdict.delayMs === undefined ? undefined : toDuration(verdict.delayMs);
-      const failure = verdict.kind === 'fail' ? toReport(verdict.error) : undefined;
+      const failure = verdict.kind === 'fail' ? toReport(verdict.error, worker) : undefined;
       const holdQueue = verdict.holdMs ? toDuration(verdict.holdMs) : undefined;
       return { releaseJobs: { leases, mode, delay, failure, holdQueue } };
     }
@@ -171,7 +173,7 @@ function actionOf({ lease, verdict }: Unsettled): Omit<Settlement, 'sequence'> {
 }
 
 /** After the stream's end: for a handler that returns after the worker was closed. */
-export async function settleAlone(nodes: Nodes, unsettled: Unsettled): Promise<void> {
+export async function settleAlone(nodes: Service, unsettled: Unsettled): Promise<void> {
   const { deleteJobs, releaseJobs, buryJobs } = actionOf(unsettled);
   try {
     if (deleteJobs !== undefined) await nodes.call('delete', deleteJobs);

@@ -5,8 +5,12 @@
 //   Retry            a failure, with a delay of the handler's choice
 //   Return           given back without a failure
 //   Bury             set aside for people to look at; no more attempts
+//   Skip             done, without the work
 
-import { type Span, toMs } from './duration';
+import { type Span, toMs, toWaitMs } from './duration';
+import { isError, toMessage } from './error_text';
+import { OptionNames } from './options';
+import { optional } from './values';
 
 /** @internal */
 export type Verdict =
@@ -33,10 +37,19 @@ export interface RetryOptions {
 }
 
 const HOLD_MS_MAX = 3_600_000;
+const RETRY_OPTIONS = new OptionNames<RetryOptions>('Retry', ['delay', 'cause', 'holdQueue']);
+const RETURN_OPTIONS = new OptionNames<RetryOptions>('Return', ['delay', 'holdQueue']);
+const BURY_OPTIONS = new OptionNames<RetryOptions>('Bury', ['cause']);
 
 /** A longer hold is cut, because the server would refuse the whole verdict. */
 function toHoldMs(span: Span | undefined): number | undefined {
   return span === undefined ? undefined : Math.min(toMs(span, 'holdQueue'), HOLD_MS_MAX);
+}
+
+/** The arguments for Error. An error as the reason gives its message and becomes the cause. */
+function explained(reason: unknown, cause: unknown): [string, { cause: unknown }] {
+  if (isError(reason)) return [toMessage(reason.message), { cause: cause ?? reason }];
+  return [toMessage(reason ?? ''), { cause }];
 }
 
 /** The job failed; the next attempt comes after `delay`. Counts as a failure. */
@@ -46,10 +59,11 @@ export class Retry extends Fate {
   readonly [VERDICT]: Verdict;
 
   /** `new Retry('the printer is busy', { delay: '30s' })`; both arguments are optional. */
-  constructor(reason: string | RetryOptions = {}, options: RetryOptions = {}) {
-    const { delay, cause, holdQueue } = typeof reason === 'string' ? options : reason;
-    super(typeof reason === 'string' ? reason : 'the job should be retried', { cause });
-    const delayMs = delay === undefined ? undefined : toMs(delay, 'delay');
+  constructor(reason: string | Error | RetryOptions = {}, options?: RetryOptions) {
+    const isReason = typeof reason === 'string' || isError(reason) || options !== undefined;
+    const { delay, cause, holdQueue } = RETRY_OPTIONS.read(isReason ? options : reason);
+    super(...(isReason ? explained(reason, cause) : explained('the job should be retried', cause)));
+    const delayMs = optional(toWaitMs, delay, 'delay');
     this[VERDICT] = { kind: 'fail', error: this, delayMs, holdMs: toHoldMs(holdQueue) };
   }
 }
@@ -62,10 +76,11 @@ export class Return extends Fate {
 
   constructor(options: Omit<RetryOptions, 'cause'> = {}) {
     super('the job is given back');
+    const { delay = 0, holdQueue } = RETURN_OPTIONS.read(options);
     this[VERDICT] = {
       kind: 'return',
-      delayMs: toMs(options.delay ?? 0, 'delay'),
-      holdMs: toHoldMs(options.holdQueue),
+      delayMs: toWaitMs(delay, 'delay'),
+      holdMs: toHoldMs(holdQueue),
     };
   }
 }
@@ -76,9 +91,20 @@ export class Bury extends Fate {
   /** @internal */
   readonly [VERDICT]: Verdict;
 
-  constructor(reason: string, options: { cause?: unknown } = {}) {
-    super(reason, options);
+  constructor(reason: string | Error, options: { cause?: unknown } = {}) {
+    super(...explained(reason, BURY_OPTIONS.read(options).cause));
     this[VERDICT] = { kind: 'bury', error: this };
+  }
+}
+
+/** The job is deleted, because it needs no work. For middleware that does not call `next`. */
+export class Skip extends Fate {
+  override name = 'Skip';
+  /** @internal */
+  readonly [VERDICT]: Verdict = { kind: 'done' };
+
+  constructor() {
+    super('the job needs no work');
   }
 }
 
@@ -88,5 +114,10 @@ export class Bury extends Fate {
  */
 export function verdictIn(value: unknown): Verdict | undefined {
   if (typeof value !== 'object' || value === null) return undefined;
-  return (value as Partial<Fate>)[VERDICT];
+  try {
+    // A proxy, such as a mock, may answer anything or throw.
+    return VERDICT in value ? (value as Fate)[VERDICT] : undefined;
+  } catch {
+    return undefined;
+  }
 }

@@ -1,63 +1,55 @@
 // The inside of a worker: takes jobs, runs handlers, settles verdicts, and ends in order.
 
+import { isMainThread } from 'node:worker_threads';
 import { Arrivals, TICK_MS } from './arrivals';
+import type { ChildPool } from './child_pool';
+import type { Codec } from './codec';
 import { Connection, type Conversation } from './connection';
+import { describeError } from './error_text';
 import { HoldfastError, LeaseLost } from './errors';
 import type { Report } from './events';
-import {
-  CancelReason,
-  OnDisconnect,
-  type WorkRequest,
-  type WorkResponse,
-} from './generated/holdfast/v1/work';
-import { describe, toDuration } from './duration';
+import { OnDisconnect, type WorkRequest, type WorkResponse } from './generated/holdfast/v1/work';
+import { toDuration } from './duration';
 import type { Job as JobMessage } from './generated/holdfast/v1/job';
 import { type Handler, runHandler } from './handler';
-import { HeldJob } from './held_job';
+import { HeldJob, type Holder } from './held_job';
 import { identity } from './identity';
 import type { Leases } from './leases';
 import type { Nodes } from './nodes';
 import type { RetryRules } from './backoff';
+import { TIMER_MS_MAX } from './patience';
+import { ABANDONED_MAX, type Limits, RunningJobs } from './running_jobs';
 import { Settlements, settleAlone } from './settlements';
 import type { Verdict } from './verdicts';
 import type { WorkStream } from './work_stream';
 
-export interface LoopSetup {
+export interface LoopSetup extends Limits {
   handler: Handler;
+  /** Runs the handler, with the option `processes`. */
+  pool: ChildPool | undefined;
+  codec: Codec;
   rules: RetryRules;
   report: Report;
   onOver: () => void;
-  name: string | undefined;
+  name: string;
   queues: string[];
-  concurrency: number;
   prefetch: number;
   leaseMs: number;
-  timeoutMs: number;
   stopTimeoutMs: number;
   onDisconnect: 'expire' | 'release';
 }
 
 /** A handler has so long to react to its signal. */
-const AFTER_TIMEOUT_MS = 30_000;
 const AFTER_STOP_MS = 3_000;
 /** How long a stop waits for the node to say that no more jobs follow. */
 const PUSHING_STOPS_MS = 2_000;
 const STREAM_ENDS_MS = 1_000;
-const BLOCKED_MS = 2_000;
 /** Verdicts without an answer, beyond which no more jobs are taken. */
 const UNSETTLED_MAX = 2_000;
 const DAY_MS = 86_400_000;
 
-const CANCEL_REASONS: Readonly<Record<CancelReason, string>> = {
-  [CancelReason.UNSPECIFIED]: 'its lease has ended',
-  [CancelReason.EXPIRED]: 'its lease has expired',
-  [CancelReason.DELETED]: 'it was deleted',
-  [CancelReason.PURGED]: 'its queue was purged',
-  [CancelReason.HOLDER_CLOSED]: 'the node considered this worker disconnected',
-};
-
 export class WorkLoop implements Conversation {
-  readonly running = new Set<HeldJob>();
+  readonly running: RunningJobs;
   readonly counts = { done: 0, failed: 0, returned: 0, buried: 0, lost: 0 };
   /** Why the worker ended by itself. */
   failure: HoldfastError | undefined;
@@ -66,8 +58,7 @@ export class WorkLoop implements Conversation {
   private readonly settlements = new Settlements();
   private readonly ticker: NodeJS.Timeout;
   private readonly arrivals: Arrivals;
-  /** Jobs whose handlers ran since the last tick: one of them may have blocked the event loop. */
-  private ran = new Set<HeldJob>();
+  private readonly holder: Holder;
   private stoppingSince: number | undefined;
   private over = false;
   private readonly report: Report;
@@ -80,14 +71,28 @@ export class WorkLoop implements Conversation {
   ) {
     this.report = options.report;
     this.giveRoom = leases.reserve(options.concurrency + options.prefetch + UNSETTLED_MAX);
+    this.running = new RunningJobs(options, options.report);
+    const onLost = (held: HeldJob, why: string): void => this.lost(held, why);
+    this.holder = { leases, owner: leases.newOwner(), codec: options.codec, onLost };
+    this.watchForBlocks('keep');
     this.connection = new Connection(nodes, this, options.report);
     this.arrivals = new Arrivals(nodes, (job, remainingMs) => this.accept(job, remainingMs));
     // Keeps the process alive, also while there is no server.
     this.ticker = setInterval(() => this.tick(), TICK_MS);
-    leases.start().then(
+    Promise.all([leases.start(), options.pool?.grow(1)]).then(
       () => this.connection.connect(),
-      (cause: unknown) => this.refused(cannotRenew(cause)),
+      (cause: unknown) => this.refused(failed('it could not start', 'WORKER_NOT_STARTED', cause)),
     );
+  }
+
+  /** Says what the renewal thread does with the process if a handler never ends its block. */
+  watchForBlocks(process: 'keep' | 'kill'): void {
+    const { name, timeoutMs, graceMs } = this.options;
+    if (timeoutMs === 0 || this.over) return;
+    const killAfterMs = process === 'kill' && isMainThread ? graceMs : Infinity;
+    const timedOut = this.running.timeoutError().message;
+    const limitMs = timeoutMs + graceMs;
+    this.leases.setOwner(this.holder.owner, { name, limitMs, timedOut, killAfterMs });
   }
 
   /** Takes no more jobs, and ends when the running ones are settled or out of time. */
@@ -103,7 +108,7 @@ export class WorkLoop implements Conversation {
     const stopping = this.stoppingSince !== undefined;
     const { concurrency, prefetch, leaseMs } = this.options;
     const { checking } = this.arrivals;
-    const held = this.running.size + this.waiting.length + checking + stream.credits;
+    const held = this.running.active.size + this.waiting.length + checking + stream.credits;
     const room = Math.min(concurrency + prefetch, UNSETTLED_MAX - this.settlements.size + 1);
     const credits = stopping ? 0 : Math.max(0, room - held);
     stream.credits += credits;
@@ -126,11 +131,10 @@ export class WorkLoop implements Conversation {
     this.arrivals.receive(response.jobs ?? []);
     for (const result of response.results ?? []) this.settlements.answered(result);
     for (const { lease, reason } of response.cancelled ?? []) {
-      const held = [...this.running, ...this.waiting].find(
+      const held = [...this.running.active, ...this.waiting].find(
         (one) => one.lease.jobId === lease?.jobId && one.lease.token === lease?.token,
       );
-      const why = CANCEL_REASONS[reason ?? CancelReason.UNSPECIFIED];
-      held?.lost(why, true);
+      held?.cancelledByNode(reason);
     }
     this.endIfReady();
   }
@@ -144,14 +148,14 @@ export class WorkLoop implements Conversation {
   }
 
   refused(error: HoldfastError): void {
+    if (this.over) return;
     this.failure = error;
     this.report({ kind: 'refused', message: `the worker stopped: ${error.message}`, error });
     this.stop();
   }
 
   private accept(message: JobMessage, remainingMs: number): void {
-    const onLost = (held: HeldJob, why: string): void => this.lost(held, why);
-    const held = new HeldJob(message, remainingMs, this.leases, onLost);
+    const held = new HeldJob(message, remainingMs, this.holder);
     if (this.stoppingSince !== undefined) return this.settle(held, { kind: 'return' });
     this.waiting.push(held);
     // All jobs of a message are known before a handler can block the event loop.
@@ -159,22 +163,27 @@ export class WorkLoop implements Conversation {
   }
 
   private pump(): void {
-    while (this.running.size < this.options.concurrency) {
+    while (this.running.active.size < this.options.concurrency) {
       const held = this.waiting.shift();
       if (held === undefined) return;
-      if (held.isLost) this.settle(held, { kind: 'return' });
+      if (held.isLost || held.wasTaken) this.settle(held, { kind: 'return' });
       else void this.run(held);
     }
   }
 
   private async run(held: HeldJob): Promise<void> {
-    held.startedAt = performance.now();
+    const { pool, handler } = this.options;
     this.running.add(held);
-    this.ran.add(held);
-    let verdict = await runHandler(this.options.handler, held.job);
-    // Who stops because the worker closes has not failed.
+    // The start of a child does not count toward the timeout. If it fails, the handler says why.
+    if (pool !== undefined) await pool.grow(this.running.active.size).catch(() => undefined);
+    held.start();
+    let verdict = await runHandler(handler, held.job);
+    // A handler that stops because the worker closes has not failed.
     if (held.cancelledBy === 'close' && verdict.kind === 'fail') verdict = { kind: 'return' };
-    if (!held.givenUp) await this.conclude(held, verdict);
+    if (!held.decided) {
+      if (held.wasTaken) this.running.reportStuck(held, 'it has returned, but too late');
+      await this.conclude(held, verdict);
+    }
     this.running.delete(held);
     this.pump();
     this.connection.flush();
@@ -182,8 +191,11 @@ export class WorkLoop implements Conversation {
   }
 
   private async conclude(held: HeldJob, verdict: Verdict): Promise<void> {
+    held.decide();
     let complete = verdict;
-    if (verdict.kind === 'fail' && !held.leaseEnded) {
+    if (held.wasTaken) {
+      complete = { kind: 'fail', error: this.running.timeoutError() };
+    } else if (verdict.kind === 'fail' && !held.leaseEnded) {
       complete = await this.options.rules.apply(held.job, verdict);
     }
     if (complete.kind === 'fail' || complete.kind === 'bury') {
@@ -195,9 +207,11 @@ export class WorkLoop implements Conversation {
   }
 
   private settle(held: HeldJob, verdict: Verdict): void {
+    if (held.wasTaken)
+      return this.settled(held, verdict, verdict.kind === 'done' ? 'lost' : 'done');
     if (held.leaseEnded) return this.settled(held, verdict, 'lost');
     const settled = (outcome: 'done' | 'lost'): void => this.settled(held, verdict, outcome);
-    const unsettled = { lease: held.lease, verdict, settled };
+    const unsettled = { lease: held.lease, verdict, worker: this.options.name, settled };
     if (this.over) void settleAlone(this.nodes, unsettled);
     else this.settlements.add(unsettled);
   }
@@ -220,7 +234,7 @@ export class WorkLoop implements Conversation {
       code: 'FAILED_PRECONDITION',
     });
     held.cancel('lease', error);
-    if (this.running.has(held)) this.reportLost(held, why);
+    if (this.running.active.has(held)) this.reportLost(held, why);
   }
 
   private reportLost(held: HeldJob, why: string): void {
@@ -231,34 +245,19 @@ export class WorkLoop implements Conversation {
   }
 
   private tick(): void {
-    const now = performance.now();
-    const blockedMs = this.arrivals.tick();
-    if (blockedMs > BLOCKED_MS) {
-      const jobs = [...this.ran].map(({ job }) => job.describe()).join(', ');
-      const message = `a handler blocked the event loop for ${describe(blockedMs)}: ${jobs}`;
-      this.report({ kind: 'blocked', message, job: [...this.ran][0]?.job });
+    this.leases.table.beat();
+    for (const held of this.running.tick(this.arrivals.tick())) {
+      void this.conclude(held, { kind: 'fail', error: held.job.signal.reason });
     }
-    this.ran = new Set(this.running);
-    for (const held of this.running) this.limit(held, now);
+    if (this.stoppingSince === undefined) {
+      if (this.running.abandoned.size < ABANDONED_MAX) this.pump();
+      else this.refused(failed(`${ABANDONED_MAX} handlers are stuck`, 'WORKER_STUCK'));
+    } else if (performance.now() - this.stoppingSince > this.options.stopTimeoutMs) {
+      for (const held of this.running.active)
+        held.cancel('close', new Error('the worker is closing'));
+    }
     this.connection.tick();
     this.endIfReady();
-  }
-
-  /** Ends what runs for too long: first by the signal, then by a verdict. */
-  private limit(held: HeldJob, now: number): void {
-    const { timeoutMs, stopTimeoutMs } = this.options;
-    const ranMs = now - held.startedAt;
-    if (timeoutMs > 0 && ranMs > timeoutMs && !held.givenUp) {
-      const error = new Error(`timed out after ${describe(timeoutMs)}`);
-      held.cancel('timeout', error);
-      if (ranMs > timeoutMs + AFTER_TIMEOUT_MS) {
-        held.givenUp = true;
-        void this.conclude(held, { kind: 'fail', error });
-      }
-    }
-    if (this.stoppingSince !== undefined && now - this.stoppingSince > stopTimeoutMs) {
-      held.cancel('close', new Error('the worker is closing'));
-    }
   }
 
   private endIfReady(): void {
@@ -267,27 +266,31 @@ export class WorkLoop implements Conversation {
     const { stream } = this.connection;
     const quiet = stream === undefined || stream.pushingStopped || ms > PUSHING_STOPS_MS;
     const settled = this.settlements.size === 0 || this.failure !== undefined;
-    const idle = this.running.size === 0 && settled;
+    const idle = this.running.active.size === 0 && settled;
     const outOfTime = ms > this.options.stopTimeoutMs + AFTER_STOP_MS;
     if (!(idle && quiet) && !outOfTime) return;
     this.over = true;
     clearInterval(this.ticker);
     for (const unsettled of this.settlements.abandon()) void settleAlone(this.nodes, unsettled);
     // No second copy starts beside a handler that still runs, until its timeout.
-    for (const held of this.running) {
+    for (const held of this.running.active) {
       const leftMs = held.startedAt + (this.options.timeoutMs || DAY_MS) - performance.now();
-      setTimeout(() => held.letGo(), Math.max(0, leftMs)).unref();
+      setTimeout(() => held.letGo(), Math.min(Math.max(0, leftMs), TIMER_MS_MAX)).unref();
     }
-    void this.connection.close(STREAM_ENDS_MS).then(() => {
-      this.giveRoom();
-      this.options.onOver();
-    });
+    this.running.close();
+    this.leases.setOwner(this.holder.owner, undefined);
+    void Promise.all([this.connection.close(STREAM_ENDS_MS), this.options.pool?.close()]).then(
+      () => {
+        this.giveRoom();
+        this.options.onOver();
+      },
+    );
   }
 }
 
-function cannotRenew(cause: unknown): HoldfastError {
-  const message = `the thread that renews leases did not start: ${String(cause)}`;
-  return new HoldfastError(message, { reason: 'INTERNAL_ERROR', code: 'INTERNAL', cause });
+function failed(what: string, reason: string, cause?: unknown): HoldfastError {
+  const message = cause === undefined ? what : `${what}: ${describeError(cause).message}`;
+  return new HoldfastError(message, { reason, code: 'INTERNAL', cause });
 }
 
 const FAILED = ['failed', 'failed'] as const;

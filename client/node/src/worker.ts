@@ -1,16 +1,22 @@
 // Runs a handler for each job of some queues.
 
 import { type Backoff, DEFAULT_BACKOFF, DEFAULT_MAX_ATTEMPTS, RetryRules } from './backoff';
+import { ChildPool } from './child_pool';
 import type { Client } from './client';
 import { type Span, toMs } from './duration';
 import type { HoldfastError } from './errors';
 import { type HoldfastEvent, guarded } from './events';
-import { type Handler, type Middleware, withMiddleware } from './handler';
-import { wholeNumber } from './numbers';
-import type { WorkLoop } from './work_loop';
+import { WORKER_HINTS } from './foreign_options';
+import type { Handler } from './handler';
+import { defaultName } from './identity';
+import { toQueues } from './job_commands';
+import { type Middleware, withMiddleware } from './middleware';
+import { OptionNames } from './options';
+import { oneOf, optional, show, toFlag, toFunction, toList, toText, wholeNumber } from './values';
+import type { LoopSetup, WorkLoop } from './work_loop';
 
 export interface WorkerOptions {
-  /** Identifies the worker in `holdfast workers` and the console. By default HOST:PID. */
+  /** Identifies the worker in `holdfast workers`, the console and failure records. By default HOST:PID. */
   name?: string;
   /** How many handlers run at once. By default 10. */
   concurrency?: number;
@@ -20,6 +26,16 @@ export interface WorkerOptions {
   lease?: Span;
   /** When a handler gets its signal; 30 s later its job fails. By default 1 h; 0: never. */
   timeout?: Span;
+  /**
+   * Replaces the 30 s after the timeout, for this package's tests.
+   * @internal
+   */
+  timeoutGrace?: Span;
+  /**
+   * Runs each job in a child process, which is killed after the timeout. The handler is then the
+   * path or URL of a module whose default export handles the job.
+   */
+  processes?: boolean;
   /**
    * For queues without a retry policy: failures after which a job is buried. Without this and
    * `backoff`, the cluster's default policy applies. If it has none, they are 25 and 2 s.
@@ -38,9 +54,14 @@ export interface WorkerOptions {
 }
 
 export interface WorkerStatus {
-  /** `failed`: the worker ended because a retry cannot help. */
-  state: 'connecting' | 'working' | 'closing' | 'closed' | 'failed';
+  /**
+   * `stuck`: at least `concurrency` handlers are abandoned, though the worker still takes jobs.
+   * `failed`: the worker ended because a retry cannot help.
+   */
+  state: 'connecting' | 'working' | 'stuck' | 'closing' | 'closed' | 'failed';
   running: number;
+  /** Handlers that still run 30 s after their timeout or the end of their lease. */
+  abandoned: number;
   /** Since the start. `lost`: the lease ended before the job was settled. */
   counts: { done: number; failed: number; returned: number; buried: number; lost: number };
   error: HoldfastError | undefined;
@@ -48,15 +69,77 @@ export interface WorkerStatus {
 
 const CONCURRENCY_MAX = 1_000;
 const PREFETCH_MAX = 8_000;
+const ON_DISCONNECT = { expire: 'expire', release: 'release' } as const;
+const OPTIONS = new OptionNames<WorkerOptions>(
+  'Worker',
+  [
+    'name',
+    'concurrency',
+    'prefetch',
+    'lease',
+    'timeout',
+    'timeoutGrace',
+    'processes',
+    'maxAttempts',
+    'backoff',
+    'stopTimeout',
+    'onDisconnect',
+    'middleware',
+    'onEvent',
+  ],
+  WORKER_HINTS,
+);
+
+function toRules(client: Client, { maxAttempts, backoff }: WorkerOptions): RetryRules {
+  if (typeof backoff !== 'function') optional(toMs, backoff, 'backoff');
+  return new RetryRules(client.service, {
+    maxAttempts: wholeNumber(maxAttempts ?? DEFAULT_MAX_ATTEMPTS, 'maxAttempts', 0, 2 ** 32 - 1),
+    backoff: backoff ?? DEFAULT_BACKOFF,
+    chosen: maxAttempts !== undefined || backoff !== undefined,
+  });
+}
+
+function toHandler(handler: unknown, pool: ChildPool | undefined): Handler {
+  if (pool !== undefined) return (job) => pool.run(job);
+  if (typeof handler === 'string' || handler instanceof URL) {
+    throw new TypeError(`handler: ${show(String(handler))} is a module, so set processes: true`);
+  }
+  return toFunction(handler as Handler, 'handler');
+}
+
+function toSetup(
+  client: Client,
+  queues: unknown,
+  handler: unknown,
+  options: WorkerOptions,
+): Omit<LoopSetup, 'onOver'> {
+  const concurrency = wholeNumber(options.concurrency ?? 10, 'concurrency', 1, CONCURRENCY_MAX);
+  const inChildren = toFlag(options.processes ?? false, 'processes');
+  const pool = inChildren ? new ChildPool(handler, concurrency) : undefined;
+  const middleware = toList(options.middleware ?? [], 'middleware', toFunction<Middleware>);
+  const onEvent = optional(toFunction, options.onEvent, 'onEvent');
+  return {
+    handler: withMiddleware(toHandler(handler, pool), middleware),
+    pool,
+    codec: client.codec,
+    rules: toRules(client, options),
+    report: onEvent === undefined ? client.report : guarded(onEvent),
+    name: optional(toText, options.name, 'name') || defaultName(),
+    queues: toQueues(queues),
+    concurrency,
+    prefetch: wholeNumber(options.prefetch ?? 0, 'prefetch', 0, PREFETCH_MAX),
+    leaseMs: toMs(options.lease ?? 0, 'lease'),
+    timeoutMs: toMs(options.timeout ?? '1h', 'timeout'),
+    graceMs: toMs(options.timeoutGrace ?? '30s', 'timeoutGrace'),
+    stopTimeoutMs: toMs(options.stopTimeout ?? '25s', 'stopTimeout'),
+    onDisconnect: oneOf(options.onDisconnect ?? 'expire', 'onDisconnect', ON_DISCONNECT),
+  };
+}
 
 /** Starts at once and ends with `close`. It does not handle the system's signals. */
 export class Worker<T = unknown> {
   /** @internal */
-  readonly queues: string[];
-  /** @internal */
-  readonly run_: Handler;
-  /** @internal */
-  readonly rules: RetryRules;
+  readonly setup: Omit<LoopSetup, 'onOver'>;
   private readonly loop: WorkLoop | undefined;
   private readonly over: Promise<void>;
   private end: () => void = () => undefined;
@@ -65,42 +148,24 @@ export class Worker<T = unknown> {
   constructor(
     client: Client,
     queues: string | string[],
-    handler: Handler<T>,
+    handler: Handler<T> | string | URL,
     options: WorkerOptions = {},
   ) {
-    this.queues = [queues].flat();
-    if (this.queues.length === 0) throw new TypeError('a worker needs a queue');
-    if (typeof handler !== 'function') throw new TypeError('a worker needs a handler');
-    this.run_ = withMiddleware(handler as Handler, options.middleware ?? []);
-    this.rules = new RetryRules(client.service, {
-      maxAttempts: wholeNumber(
-        options.maxAttempts ?? DEFAULT_MAX_ATTEMPTS,
-        'maxAttempts',
-        0,
-        2 ** 32 - 1,
-      ),
-      backoff: options.backoff ?? DEFAULT_BACKOFF,
-      chosen: options.maxAttempts !== undefined || options.backoff !== undefined,
-    });
+    if (typeof (client as Partial<Client> | null | undefined)?.work !== 'function') {
+      throw new TypeError('client: the arguments of Worker are (client, queues, handler, options)');
+    }
+    this.setup = toSetup(client, queues, handler, OPTIONS.read(options));
+    if (this.setup.queues.length === 0) throw new TypeError('queues: a worker needs a queue');
     this.over = new Promise((resolve) => (this.end = resolve));
-    this.loop = client.work(this, {
-      handler: this.run_,
-      rules: this.rules,
-      report: options.onEvent === undefined ? client.report : guarded(options.onEvent),
-      onOver: () => this.closed(),
-      name: options.name,
-      queues: this.queues,
-      concurrency: wholeNumber(options.concurrency ?? 10, 'concurrency', 1, CONCURRENCY_MAX),
-      prefetch: wholeNumber(options.prefetch ?? 0, 'prefetch', 0, PREFETCH_MAX),
-      leaseMs: toMs(options.lease ?? 0, 'lease'),
-      timeoutMs: toMs(options.timeout ?? '1h', 'timeout'),
-      stopTimeoutMs: toMs(options.stopTimeout ?? '25s', 'stopTimeout'),
-      onDisconnect: options.onDisconnect ?? 'expire',
-    });
+    this.loop = client.work(this, { ...this.setup, onOver: () => this.closed() });
   }
 
-  /** Resolves once the worker is closed; rejects if it ended because a retry cannot help. */
+  /**
+   * Resolves once the worker is closed; rejects if it ended because a retry cannot help. If a
+   * handler still blocks the event loop a minute after its timeout, the process is killed.
+   */
   async run(): Promise<void> {
+    this.loop?.watchForBlocks('kill');
     await this.over;
     if (this.loop?.failure !== undefined) throw this.loop.failure;
   }
@@ -111,8 +176,12 @@ export class Worker<T = unknown> {
    */
   async close(): Promise<void> {
     if (this.state === 'open') this.state = 'closing';
-    if (this.loop === undefined) this.closed();
-    else this.loop.stop();
+    if (this.loop === undefined) {
+      await this.setup.pool?.close();
+      this.closed();
+    } else {
+      this.loop.stop();
+    }
     await this.over;
   }
 
@@ -120,10 +189,11 @@ export class Worker<T = unknown> {
   status(): WorkerStatus {
     const error = this.loop?.failure;
     const connected = this.loop?.connection.stream !== undefined;
-    const open = connected ? 'working' : 'connecting';
+    const open = this.loop?.running.stuck ? 'stuck' : connected ? 'working' : 'connecting';
     return {
       state: error !== undefined ? 'failed' : this.state === 'open' ? open : this.state,
-      running: this.loop?.running.size ?? 0,
+      running: this.loop?.running.active.size ?? 0,
+      abandoned: this.loop?.running.abandoned.size ?? 0,
       counts: { ...(this.loop?.counts ?? { done: 0, failed: 0, returned: 0, buried: 0, lost: 0 }) },
       error,
     };

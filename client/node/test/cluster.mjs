@@ -1,12 +1,11 @@
 // Nodes for the tests: one or several on loopback, each with a folder of its own.
 
-import { spawn } from 'node:child_process';
-import { mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import holdfast from '../dist/index.js';
+import { Client, startTemporaryNode } from '../dist/index.mjs';
 
 const START_MS = 60_000;
 
@@ -18,55 +17,48 @@ async function freePort() {
   return port;
 }
 
+/** A temporary node that can start again with the same options. */
 class Node {
-  constructor(binary, flags, log) {
-    this.binary = binary;
-    this.flags = flags;
-    this.log = log;
-    this.start();
+  constructor(options) {
+    this.options = options;
   }
 
-  start() {
-    const output = openSync(this.log, 'a');
-    this.process = spawn(this.binary, this.flags, { stdio: ['ignore', output, output] });
-    this.ended = new Promise((resolve) => this.process.once('exit', resolve));
+  async start() {
+    this.running = await startTemporaryNode(this.options);
+    this.running.process.ref();
+    this.ended = new Promise((resolve) => this.running.process.once('exit', resolve));
   }
 
   /** SIGTERM drains it, SIGSTOP silences it until SIGCONT. */
   signal(name) {
-    this.process.kill(name);
+    this.running.process.kill(name);
   }
 
-  async stop(name = 'SIGKILL') {
-    if (this.process.exitCode !== null || this.process.signalCode !== null) return;
-    this.process.kill(name);
-    await this.ended;
+  async stop() {
+    await this.running?.stop();
   }
+}
+
+/** Members must know each other's addresses before they start, so they cannot use port 0. */
+async function members(count, flags, folder) {
+  const addresses = [];
+  for (let i = 0; i < count; ++i) addresses.push(`127.0.0.1:${await freePort()}`);
+  const list = addresses.map((address, i) => `${i + 1}=${address}`).join(',');
+  return addresses.map((address, i) => {
+    const own = ['--node-id', `${i + 1}`, '--listen', address, '--initial-cluster', list];
+    return new Node({ flags: [...own, ...flags], dataDir: join(folder, `${i + 1}`) });
+  });
 }
 
 /** Starts `count` nodes of the binary in HOLDFAST_BIN and waits until they take jobs. */
 export async function startCluster(count = 1, flags = [], clientOptions = {}) {
-  const binary = process.env.HOLDFAST_BIN;
-  if (!binary) throw new Error('HOLDFAST_BIN must name a holdfast binary');
-  const folder = mkdtempSync(join(process.env.TEST_TMPDIR ?? tmpdir(), 'holdfast-node-'));
-  const ports = [];
-  for (let i = 0; i < count; ++i) ports.push(await freePort());
-  const members = ports.map((port, i) => `${i + 1}=127.0.0.1:${port}`).join(',');
-  const nodes = ports.map((port, i) => {
-    const own = ['serve', '--node-id', `${i + 1}`, '--listen', `127.0.0.1:${port}`];
-    own.push('--data-dir', join(folder, `${i + 1}`), '--listen-beanstalk', 'none');
-    if (count > 1) own.push('--initial-cluster', members);
-    return new Node(binary, [...own, ...flags], join(folder, `${i + 1}.log`));
-  });
-  // A test that throws leaves none behind.
-  process.once('exit', () => nodes.forEach((node) => node.process.kill('SIGKILL')));
-  const endpoints = ports.map((port) => `127.0.0.1:${port}`);
+  const folder = mkdtempSync(join(tmpdir(), 'holdfast-cluster-'));
+  const nodes = count === 1 ? [new Node({ flags })] : await members(count, flags, folder);
   const cluster = {
     nodes,
-    endpoints,
     /** Resolves when every node takes calls. */
     async ready() {
-      await Promise.all(endpoints.map((endpoint) => awaitLeader(endpoint, clientOptions)));
+      await Promise.all(cluster.endpoints.map((endpoint) => awaitLeader(endpoint, clientOptions)));
     },
     async stop() {
       await Promise.all(nodes.map((node) => node.stop()));
@@ -74,21 +66,18 @@ export async function startCluster(count = 1, flags = [], clientOptions = {}) {
     },
   };
   try {
+    await Promise.all(nodes.map((node) => node.start()));
+    cluster.endpoints = nodes.map((node) => node.running.endpoint);
     await cluster.ready();
   } catch (error) {
-    const logs = nodes.map(({ log }) => readFileSync(log, 'utf8').slice(-2000)).join('\n');
     await cluster.stop();
-    throw new Error(`no start: ${error.message}\n${logs}`);
+    throw error;
   }
   return cluster;
 }
 
 async function awaitLeader(endpoint, options) {
-  const client = new holdfast.Client(endpoint, {
-    ...options,
-    timeout: START_MS,
-    onEvent: () => {},
-  });
+  const client = new Client(endpoint, { ...options, timeout: START_MS, onEvent: () => {} });
   try {
     for await (const queue of client.listQueues()) void queue;
   } finally {
@@ -97,9 +86,16 @@ async function awaitLeader(endpoint, options) {
 }
 
 /** Resolves when `condition` holds; looks every 10 ms. */
-export async function until(condition, patienceMs = 20_000) {
+export async function until(condition, patienceMs = 60_000) {
   for (let waited = 0; !(await condition()); waited += 10) {
     if (waited > patienceMs) throw new Error(`not within ${patienceMs} ms: ${condition}`);
     await pause(10);
   }
+}
+
+/** Everything that an async iterator yields. */
+export async function all(iterator) {
+  const found = [];
+  for await (const item of iterator) found.push(item);
+  return found;
 }

@@ -38,7 +38,7 @@ after(async () => {
 async function run(name, enough, flags = []) {
   const text = readFileSync(join(EXAMPLES, name), 'utf8');
   // Inside of the package, so that the package's name leads to it.
-  const file = join(PACKAGE, `.${name}`);
+  const file = join(EXAMPLES, `.${name}`);
   writeFileSync(file, text.replaceAll('127.0.0.1:7400', cluster.endpoints[0]));
   const lines = [];
   try {
@@ -80,9 +80,15 @@ test('features.mjs saves its schedule and its rate', async () => {
   assert.equal((await client.getQueue('sync')).maxRate.burst, 20);
 });
 
+test('invoices.mjs adds each invoice once, and renders it in a child process', async () => {
+  const lines = await run('invoices.mjs', (printed) => printed.length === 3);
+  const due = [17, 18].map((id) => `invoice ${id} is due in 2027`);
+  assert.deepEqual(lines.sort(), ['1 was already there', ...due]);
+});
+
 test('sign_up_test.mjs passes', async () => {
   const lines = await run('sign_up_test.mjs', () => false, ['--test-reporter=tap']);
-  assert.ok(lines.includes('# pass 1'));
+  assert.ok(lines.includes('# pass 2'));
 });
 
 test('tracing.mjs continues the trace of the producer', async () => {

@@ -2,12 +2,14 @@
 // against a real node.
 
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { execFile, execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
 import { startCluster } from './cluster.mjs';
 
 const PACKAGE = join(dirname(fileURLToPath(import.meta.url)), '..');
@@ -27,8 +29,16 @@ const IN_COMMONJS = `
 const { Client, Worker } = require('holdfast');
 (async () => {${PROGRAM}})();
 `;
+// The job outlasts its lease.
+const BUNDLED = `
+const [endpoint, queue, handler] = process.argv.slice(2);
+const hf = new Client(endpoint);
+const onEvent = ({ kind, job }) => job && (console.log(kind, job.attempt, 'require' in globalThis), hf.close());
+new Worker(hf, queue, handler, { processes: true, onEvent });
+hf.enqueue(queue, 4500, { lease: '4s' });
+`;
 const TYPED = `
-import { Client, FakeHoldfast, type Job, QueueFull, Worker } from 'holdfast';
+import { Client, FakeHoldfast, Item, type Job, QueueFull, TypedJson, Worker, startTemporaryNode } from 'holdfast';
 interface Mail { to: string }
 async function send(job: Job<Mail>): Promise<void> {
   const to: string = job.data.to;
@@ -45,7 +55,12 @@ export async function main(hf: Client): Promise<number> {
     throw error;
   });
 }
-void main(new FakeHoldfast());
+void main(new FakeHoldfast({ codec: new TypedJson() }));
+void startTemporaryNode().then(async ({ endpoint }) => {
+  const hf = new Client(endpoint, { codec: TypedJson });
+  const [first] = await hf.enqueueManyWithResults('q', [new Item(1, { dedupKey: null })]);
+  return first?.duplicate ?? new Worker(hf, 'q', 'handler.js', { processes: true });
+});
 `;
 
 let folder;
@@ -79,7 +94,7 @@ test('the package has nothing but the library', () => {
   const installed = join(folder, 'node_modules/holdfast');
   assert.deepEqual(readdirSync(installed).sort(), ['README.md', 'dist', 'package.json']);
   const kinds = readdirSync(join(installed, 'dist')).filter(
-    (name) => !/^(generated|[a-z_]+(\.js|\.d\.ts)|index\.mjs|index\.d\.mts)$/.test(name),
+    (name) => !/^(generated|[a-z_]+(\.js|\.d\.ts)|[a-z_]+\.mjs|index\.d\.mts)$/.test(name),
   );
   assert.deepEqual(kinds, []);
 });
@@ -88,10 +103,46 @@ test('ES modules', () => works('esm.mjs', `import { Client, Worker } from 'holdf
 
 test('CommonJS', () => works('common.cjs', IN_COMMONJS));
 
-test('a bundler', () => {
-  const esbuild = join(TOOLS, '.bin/esbuild');
-  run(esbuild, 'common.cjs', '--bundle', '--minify', '--platform=node', '--outfile=bundle.cjs');
-  assert.equal(run(process.execPath, 'bundle.cjs', cluster.endpoints[0], 'bundle'), 'anna');
+test("the README's first program", async () => {
+  const readme = readFileSync(join(folder, 'node_modules/holdfast/README.md'), 'utf8');
+  const [, program] = /```js\n(.*?)```/s.exec(readme);
+  writeFileSync(join(folder, 'mail.mjs'), program.replace('127.0.0.1:7400', cluster.endpoints[0]));
+  const mail = spawn(process.execPath, ['mail.mjs'], { cwd: folder, timeout: 100_000 });
+  const ended = once(mail, 'exit');
+  const [line] = await Promise.race([once(mail.stdout, 'data'), ended]);
+  mail.kill('SIGTERM');
+  assert.deepEqual([String(line), await ended], ['to anna\n', [0, null]]);
+});
+
+test('bundles of both kinds renew leases and start children, away from node_modules', (t) => {
+  const away = mkdtempSync(join(tmpdir(), 'holdfast-bundle-'));
+  t.after(() => rmSync(away, { recursive: true }));
+  const handler = join(away, 'handler.mjs');
+  writeFileSync(
+    handler,
+    'export default (job) => new Promise((end) => setTimeout(end, job.data));',
+  );
+  writeFileSync(join(folder, 'main.mjs'), `import { Client, Worker } from 'holdfast';${BUNDLED}`);
+  writeFileSync(
+    join(folder, 'main.cjs'),
+    `const { Client, Worker } = require('holdfast');${BUNDLED}`,
+  );
+  const runs = [];
+  for (const source of ['main.mjs', 'main.cjs']) {
+    for (const [format, ending] of [
+      ['esm', 'mjs'],
+      ['cjs', 'cjs'],
+    ]) {
+      const name = `${source}.${ending}`;
+      const flags = ['--bundle', '--minify', '--platform=node', `--format=${format}`];
+      run(join(TOOLS, '.bin/esbuild'), source, ...flags, `--outfile=${join(away, name)}`);
+      const words = [name, cluster.endpoints[0], name, handler];
+      runs.push(promisify(execFile)(process.execPath, words, { cwd: away, timeout: 100_000 }));
+    }
+  }
+  return Promise.all(runs).then((results) => {
+    assert.deepEqual(results, new Array(4).fill({ stdout: 'done 1 false\n', stderr: '' }));
+  });
 });
 
 test('TypeScript, as strict as it can be', () => {

@@ -74,6 +74,7 @@ function recorder() {
 }
 
 const LIMITS = { jobsMax: 10_000, bytesMax: 1 << 20 };
+const idsOf = async (added) => (await Promise.all(added)).map(({ id }) => id);
 const spec = (text) => ({ body: Buffer.from(text) });
 
 test('while a message is under way, the next one collects', async () => {
@@ -90,11 +91,11 @@ test('while a message is under way, the next one collects', async () => {
   );
   service.calls[0].answer();
   service.calls[1].answer();
-  assert.deepEqual(await Promise.all(first), [1, 2]);
+  assert.deepEqual(await idsOf(first), [1, 2]);
   await pause(1);
   assert.deepEqual(service.calls[2].bodies, ['3', '4']);
   service.calls[2].answer();
-  assert.deepEqual(await Promise.all([other, ...rest]), [3, 4, 5]);
+  assert.deepEqual(await idsOf([other, ...rest]), [3, 4, 5]);
 });
 
 test('beyond the limit a job waits for room', async () => {
@@ -107,7 +108,7 @@ test('beyond the limit a job waits for room', async () => {
   await pause(1);
   assert.deepEqual(service.calls[1].bodies, ['3']);
   service.calls[1].answer();
-  assert.deepEqual(await Promise.all(added), [1, 2, 3]);
+  assert.deepEqual(await idsOf(added), [1, 2, 3]);
   await producer.close();
 });
 
@@ -122,7 +123,7 @@ test('an invalid job does not harm those that it travels with', async () => {
   await pause(1);
   assert.deepEqual(service.calls[1].bodies, ['1', '3']);
   service.calls[1].answer();
-  assert.deepEqual([await added[0], await added[2]], [1, 2]);
+  assert.deepEqual(await idsOf([added[0], added[2]]), [1, 2]);
 });
 
 test('a job that is not answered in time fails, and says whether it was sent', async () => {

@@ -2,14 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { Client, FakeHoldfast, Return, Worker } from '../dist/index.mjs';
-import { startCluster } from './cluster.mjs';
-
-async function all(jobs) {
-  const found = [];
-  for await (const job of jobs) found.push(job);
-  return found;
-}
+import { Client, FakeHoldfast, Item, Return, Worker } from '../dist/index.mjs';
+import { all, startCluster } from './cluster.mjs';
 
 /** `connect` returns the client to try. */
 function rules(connect) {
@@ -37,6 +31,35 @@ function rules(connect) {
     const first = await hf.enqueue('dedup', 1, { dedupKey: 'k' });
     assert.equal(await hf.enqueue('dedup', 2, { dedupKey: 'k' }), first);
     assert.notEqual(await hf.enqueue('dedup', 3, { dedupKey: 'other' }), first);
+  });
+
+  test('items have options of their own, and results name the duplicates', async () => {
+    const item = (dedupKey) => new Item(0, { dedupKey, priority: 5, attributes: { own: 'a' } });
+    const items = [item('a'), item('b'), item('a'), { data: 1, options: { priority: 1 } }];
+    const shared = { priority: 9, attributes: { shared: 'b' } };
+    const results = await hf.enqueueManyWithResults('items', items, shared);
+    assert.deepEqual(
+      results.map(({ duplicate }) => duplicate),
+      [false, false, true, false],
+    );
+    const [first, plain] = [await hf.getJob(results[0].id), await hf.getJob(results[3].id)];
+    assert.deepEqual(
+      [first.priority, first.attributes, plain.priority],
+      [5, { own: 'a', shared: 'b' }, 9],
+    );
+    assert.deepEqual(await hf.enqueueWithResult('items', item('a')), {
+      id: first.id,
+      duplicate: true,
+    });
+  });
+
+  test('the unset parts of a retry policy come from the one that the queue follows', async () => {
+    const set = async (retryPolicy) =>
+      Object.values((await hf.updateQueue('partial', { retryPolicy })).retryPolicy);
+    assert.deepEqual(await set({ maxAttempts: 5 }), [5, 1_000, 3_600_000, 2]);
+    assert.deepEqual(await set({ backoffMin: '2h' }), [5, 7_200_000, 7_200_000, 2]);
+    assert.deepEqual(await set({ backoffMax: 500 }), [5, 500, 500, 2]);
+    assert.deepEqual(await set({ maxAttempts: 0, backoffMin: 0 }), [0, 0, 500, 2]);
   });
 
   test('a key counts while its job waits, or until it is done', async () => {
@@ -110,7 +133,7 @@ function rules(connect) {
 
   test('a job keeps its first failure record and the last four', async () => {
     const id = await hf.enqueue('records', {});
-    const unprintable = Object.assign(new Error(), { message: Object.create(null) });
+    const unprintable = Object.defineProperty(new Error(), 'message', { get: assert.fail });
     for (const error of [
       new TypeError('first'),
       'dropped',

@@ -1,11 +1,11 @@
 // What a worker promises, on one real node.
 
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
 import { after, before, test } from 'node:test';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Bury, Client, Retry, Return, Worker } from '../dist/index.mjs';
 import { startCluster, until } from './cluster.mjs';
+import { startProgram } from './program.mjs';
 
 let cluster;
 let client;
@@ -75,6 +75,13 @@ test('what a handler throws is kept with its job', async () => {
   assert.match(first.stack, /worker_test[^]*Caused by: RangeError: full/);
   assert.ok(first.worker.endsWith(`:${process.pid}`));
   assert.deepEqual([last.cause, last.type, last.message], ['buried', 'Bury', 'hopeless']);
+});
+
+test('failure records name the worker', async () => {
+  const id = await client.enqueue('named');
+  const failed = async () => (await client.getJob(id)).failures > 0;
+  await work('named', () => assert.fail(), failed, { name: 'mailer-1' });
+  assert.equal((await client.getJob(id)).failureRecords[0].worker, 'mailer-1');
 });
 
 test('bytes arrive as they were sent', async () => {
@@ -230,30 +237,26 @@ test('a worker that cannot work says why and ends', async () => {
 });
 
 /** Runs a program of a few lines and expects that it ends by itself. */
-async function endsByItself(source, endpoints) {
-  const text = `import { Client, Worker } from ${JSON.stringify(new URL('../dist/index.mjs', import.meta.url).href)};
-    const endpoints = ${JSON.stringify(endpoints)};\n${source}`;
-  const flags = ['--input-type=module', '--eval', text];
-  await new Promise((resolve, reject) => {
-    execFile(process.execPath, flags, { timeout: 20_000 }, (error, _stdout, stderr) => {
-      if (error === null) resolve();
-      else reject(new Error(`${error.message}\n${stderr}`));
-    });
-  });
+async function endsByItself(t, source, endpoints) {
+  const program = startProgram(t, source, endpoints);
+  await until(() => program.child.exitCode !== null);
+  assert.equal(await program.ended, 0, program.output);
 }
 
-test('a program that only enqueues ends by itself', () =>
-  endsByItself(`await new Client(endpoints).enqueue('short', {});`, cluster.endpoints));
+test('a program that only enqueues ends by itself', (t) =>
+  endsByItself(t, `await new Client(endpoints).enqueue('short', {});`, cluster.endpoints));
 
-test('a program ends by itself when its worker is closed', () =>
+test('a program ends by itself when its worker is closed', (t) =>
   endsByItself(
+    t,
     `const worker = new Worker(new Client(endpoints), 'short', () => void worker.close());
      await worker.run();`,
     cluster.endpoints,
   ));
 
-test('close completes without a server', () =>
+test('close completes without a server', (t) =>
   endsByItself(
+    t,
     `const client = new Client(endpoints, { timeout: '1s' });
      client.enqueue('nowhere', {}).catch((error) => {
        if (!error.outcomeKnown) throw error;

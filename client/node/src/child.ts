@@ -1,0 +1,183 @@
+// One child process that runs a handler's module, for one job at a time.
+
+import { type ChildProcess, spawn } from 'node:child_process';
+import type { Socket } from 'node:net';
+import {
+  type FromChild,
+  LIFELINE_FD,
+  type ToChild,
+  packError,
+  unpackError,
+} from './child_messages';
+import { describe } from './duration';
+import { describeError } from './error_text';
+import { CHILD_MAIN } from './generated/child_main_source';
+import { Unfinished } from './handler';
+import type { Job } from './job';
+
+/** A child has so long to stop after its job's signal. */
+const KILL_AFTER_MS = 1_000;
+const LOAD_MS_MAX = 120_000;
+const HAS_GROUPS = process.platform !== 'win32';
+
+/** The program comes as the first message, which keeps it out of the process list. */
+const BOOTSTRAP =
+  "/* holdfast handler */ process.once('message', ({ source, url }) => { const module = {};" +
+  " new Function('module', 'require', source)(module, require);" +
+  ' module.exports.main(url, (name) => import(name))' +
+  '.catch((error) => setImmediate(() => { throw error; })); })';
+
+const NOT_FOR_CHILDREN = /^(-[epi]+$|--(eval|print|input-type|inspect|debug|test|watch))/;
+
+/** The program's flags, such as a TypeScript loader, without those that choose what Node runs. */
+function inheritedFlags(): string[] {
+  let kept = true;
+  return process.execArgv.filter((word) => {
+    // Any other word is the value of the flag before it.
+    if (word.startsWith('-')) kept = !NOT_FOR_CHILDREN.test(word);
+    return kept;
+  });
+}
+
+/** Returns the error instead, so that the handler gets it when it reads `job.data`. */
+function decode(job: Job): (ToChild & { holdfast: 'job' })['decoded'] {
+  if (job.isUnreadJson) return undefined;
+  try {
+    return { data: job.data };
+  } catch (error) {
+    return { error: packError(error) };
+  }
+}
+
+export class Child {
+  /** Resolves when the module is loaded. */
+  readonly ready: Promise<unknown>;
+  /** Resolves when the process is gone. */
+  readonly ended: Promise<void>;
+  /** False once the process is ending. */
+  usable = true;
+  private readonly process: ChildProcess;
+  private waiter: { resolve(result: unknown): void; reject(error: Error): void } | undefined;
+  private killedBecause: string | undefined;
+  private crash: Error | undefined;
+  private killer: NodeJS.Timeout | undefined;
+
+  constructor(url: string) {
+    this.process = spawn(process.execPath, [...inheritedFlags(), '-e', BOOTSTRAP], {
+      stdio: ['ignore', 'inherit', 'inherit', 'ipc', 'pipe'],
+      serialization: 'advanced',
+      // A group of its own, so that the programs that a handler starts are killed with it.
+      detached: HAS_GROUPS,
+    });
+    this.process.on('message', (message: FromChild | null) => this.receive(message));
+    this.process.on('error', (error) => (this.crash ??= error));
+    this.process.once('exit', () => this.kill());
+    this.ended = new Promise((resolve) => {
+      this.process.once('close', (code, signal) => {
+        this.usable = false;
+        this.take()?.reject(this.ending(code, signal));
+        resolve();
+      });
+    });
+    // Without a free file descriptor, Node creates no pipes and only reports the error.
+    if (this.process.pid !== undefined) {
+      (this.process.stdio[LIFELINE_FD] as Socket).on('error', () => undefined).unref();
+    }
+    this.ready = this.ask({ source: CHILD_MAIN, url });
+    this.killAfter(LOAD_MS_MAX, `${url} did not load within ${describe(LOAD_MS_MAX)}`);
+  }
+
+  /** Ends as the handler does. Rejects with Unfinished if the process ends first. */
+  async run(job: Job): Promise<unknown> {
+    const { signal } = job;
+    const cancel = (): void => {
+      this.send({ holdfast: 'cancel', reason: packError(signal.reason) });
+      this.killAfter(KILL_AFTER_MS, describeError(signal.reason).message);
+    };
+    const answer = this.ask({ holdfast: 'job', job: job.message, decoded: decode(job) });
+    signal.addEventListener('abort', cancel);
+    try {
+      return await answer;
+    } finally {
+      signal.removeEventListener('abort', cancel);
+    }
+  }
+
+  async stop(): Promise<void> {
+    this.usable = false;
+    this.keepParentAlive(true);
+    this.send({ holdfast: 'stop' });
+    this.killAfter(KILL_AFTER_MS, 'the worker is closing');
+    await this.ended;
+  }
+
+  private ask(message: ToChild | { source: string; url: string }): Promise<unknown> {
+    try {
+      this.send(message);
+    } catch (cause) {
+      const why = describeError(cause).message;
+      throw new Unfinished(`the job's data cannot be copied to a child process: ${why}`);
+    }
+    this.keepParentAlive(true);
+    return new Promise((resolve, reject) => (this.waiter = { resolve, reject }));
+  }
+
+  /** A failed write means that the process is ending, which answers the waiter. */
+  private send(message: object): void {
+    if (this.process.connected) this.process.send(message, () => undefined);
+  }
+
+  /** Ignores the messages that a handler sends itself. */
+  private receive(message: FromChild | null): void {
+    if (message?.holdfast === 'ready') this.take()?.resolve(undefined);
+    else if (message?.holdfast === 'returned') this.take()?.resolve(message.result);
+    else if (message?.holdfast === 'threw') this.take()?.reject(unpackError(message.error));
+    else if (message?.holdfast === 'crashing') this.crash = unpackError(message.error);
+  }
+
+  private take(): typeof this.waiter {
+    const { waiter } = this;
+    this.waiter = undefined;
+    if (this.usable) {
+      clearTimeout(this.killer);
+      this.keepParentAlive(false);
+    }
+    return waiter;
+  }
+
+  private keepParentAlive(keep: boolean): void {
+    for (const handle of [this.process, this.process.channel]) handle?.[keep ? 'ref' : 'unref']();
+  }
+
+  private killAfter(ms: number, why: string): void {
+    clearTimeout(this.killer);
+    this.killer = setTimeout(() => {
+      this.killedBecause = why;
+      this.kill();
+    }, ms).unref();
+    if (this.process.exitCode !== null || this.process.signalCode !== null) {
+      clearTimeout(this.killer);
+    }
+  }
+
+  private kill(): void {
+    this.usable = false;
+    clearTimeout(this.killer);
+    const { pid } = this.process;
+    try {
+      if (pid !== undefined && HAS_GROUPS) process.kill(-pid, 'SIGKILL');
+      else this.process.kill('SIGKILL');
+    } catch {
+      // The group is empty already.
+    }
+  }
+
+  private ending(code: number | null, signal: string | null): Error {
+    if (this.killedBecause !== undefined) {
+      return new Unfinished(`${this.killedBecause}; the handler's process was killed`);
+    }
+    const how = signal === null ? `exited with code ${code ?? 0}` : `was killed by ${signal}`;
+    const why = this.crash === undefined ? '' : `: ${this.crash.message}`;
+    return new Unfinished(`the handler's process ${how}${why}`, { cause: this.crash });
+  }
+}

@@ -1,0 +1,95 @@
+// The program of a child process: loads the handler's module, and runs one job at a time.
+//
+// The build embeds it as text with all that it imports, so that bundlers need not know it.
+
+import { Worker as Thread } from 'node:worker_threads';
+import { type FromChild, LIFELINE_FD, type ToChild, packError } from './child_messages';
+import { type Codec, PLAIN_JSON } from './codec';
+import { type Handler, callHandler } from './handler';
+import { Cancellation, Job } from './job';
+import { verdictIn } from './verdicts';
+
+interface HandlerModule {
+  default?: unknown;
+  codec?: Codec;
+}
+
+/** A thread, so that the process dies with its parent even in an endless loop. */
+const WATCHDOG = `
+  const lifeline = new (require('node:net').Socket)({ fd: ${LIFELINE_FD}, writable: false });
+  const group = process.platform === 'win32' ? process.pid : -process.pid;
+  lifeline.on('error', () => {}).on('close', () => process.kill(group, 'SIGKILL')).resume();
+`;
+
+function send(message: FromChild): void {
+  if (process.connected) process.send?.(message);
+}
+
+/** The module's own codec decodes here. Otherwise the worker has decoded the data already. */
+function toJob(
+  { job, decoded }: ToChild & { holdfast: 'job' },
+  cancellation: Cancellation,
+  codec: Codec | undefined,
+): Job {
+  if (codec !== undefined || decoded === undefined) {
+    return new Job(job, cancellation, codec ?? PLAIN_JSON);
+  }
+  const decode = (): unknown => {
+    if ('data' in decoded) return decoded.data;
+    throw Object.assign(new Error(), decoded.error.fields);
+  };
+  return new Job(job, cancellation, { ...PLAIN_JSON, decode });
+}
+
+async function run(handler: Handler, job: Job): Promise<void> {
+  let result: unknown;
+  try {
+    result = await callHandler(handler, job);
+  } catch (error) {
+    send({ holdfast: 'threw', error: packError(error) });
+    return;
+  }
+  if (verdictIn(result) !== undefined) {
+    send({ holdfast: 'threw', error: packError(result) });
+    return;
+  }
+  try {
+    send({ holdfast: 'returned', result });
+  } catch {
+    // The result cannot be cloned, and only middleware would read it.
+    send({ holdfast: 'returned', result: undefined });
+  }
+}
+
+function serve(handler: Handler, codec: Codec | undefined): void {
+  let cancellation = new Cancellation();
+  process.on('message', (message: ToChild) => {
+    if (message.holdfast === 'stop') process.exit(0);
+    if (message.holdfast === 'job') {
+      cancellation = new Cancellation();
+      void run(handler, toJob(message, cancellation, codec));
+    } else {
+      cancellation.cancel(Object.assign(new Error(), message.reason.fields));
+    }
+  });
+}
+
+/** `load` imports a module. */
+export async function main(url: string, load: (url: string) => Promise<unknown>): Promise<void> {
+  new Thread(WATCHDOG, { eval: true, execArgv: [] }).unref();
+  // Supervisors signal every process of a service. The worker decides when its children stop.
+  for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => undefined);
+  process.on('uncaughtExceptionMonitor', (error) => {
+    send({ holdfast: 'crashing', error: packError(error) });
+  });
+  // Processes and threads that the handler starts must not inherit this program.
+  process.execArgv.splice(-2);
+  const loaded = (await load(url)) as HandlerModule;
+  // TypeScript and Babel put the exports of CommonJS one level deeper.
+  const exported = (typeof loaded.default === 'object' ? loaded.default : loaded) as HandlerModule;
+  if (typeof exported.default !== 'function') {
+    throw new TypeError(`the default export of ${url} is not a function`);
+  }
+  serve(exported.default as Handler, exported.codec);
+  send({ holdfast: 'ready' });
+}

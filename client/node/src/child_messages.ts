@@ -1,0 +1,61 @@
+// What a worker and its child processes say to each other. Messages are structured clones.
+
+import { describeError, isError } from './error_text';
+import type { Job as JobMessage } from './generated/holdfast/v1/job';
+import { Unfinished } from './handler';
+import { Bury, Retry, Return, Skip, type Verdict, verdictIn } from './verdicts';
+
+/** A pipe that carries nothing. Its end tells a child that the worker is gone. */
+export const LIFELINE_FD = 4;
+
+export interface PackedError {
+  /** Name, message, stack, and simple properties such as `code`. */
+  fields: Record<string, unknown>;
+  unfinished: boolean;
+  verdict: { kind: Verdict['kind']; delayMs?: number; holdMs?: number } | undefined;
+}
+
+export type ToChild =
+  | {
+      holdfast: 'job';
+      job: JobMessage;
+      /** Undefined: the body is plain JSON that nobody has read. */
+      decoded: { data: unknown } | { error: PackedError } | undefined;
+    }
+  | { holdfast: 'cancel'; reason: PackedError }
+  | { holdfast: 'stop' };
+
+export type FromChild =
+  | { holdfast: 'ready' }
+  | { holdfast: 'returned'; result: unknown }
+  | { holdfast: 'threw' | 'crashing'; error: PackedError };
+
+const SIMPLE = ['string', 'number', 'boolean', 'bigint'];
+const BUILT_IN = [TypeError, RangeError, SyntaxError, ReferenceError, URIError];
+
+export function packError(error: unknown): PackedError {
+  const { type, message, stack } = describeError(error);
+  const own = type !== '' && isError(error) ? Object.entries(error) : [];
+  const simple = Object.fromEntries(own.filter(([, value]) => SIMPLE.includes(typeof value)));
+  const verdict = verdictIn(error);
+  return {
+    fields: { ...simple, name: type, message, stack },
+    unfinished: type === 'Unfinished',
+    verdict: verdict && Object.assign({ ...verdict }, { error: undefined }),
+  };
+}
+
+function emptyError({ fields, unfinished, verdict }: PackedError): Error {
+  const options = { delay: verdict?.delayMs, holdQueue: verdict?.holdMs };
+  if (verdict?.kind === 'fail') return new Retry(options);
+  if (verdict?.kind === 'return') return new Return(options);
+  if (verdict?.kind === 'bury') return new Bury('');
+  if (verdict?.kind === 'done') return new Skip();
+  if (unfinished) return new Unfinished();
+  return new (BUILT_IN.find(({ name }) => name === fields.name) ?? Error)();
+}
+
+/** An error for middleware and failure records. Only built-in classes and outcomes are restored. */
+export function unpackError(packed: PackedError): Error {
+  return Object.assign(emptyError(packed), packed.fields);
+}

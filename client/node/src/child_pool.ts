@@ -1,0 +1,79 @@
+// The child processes of a worker. They start when needed and are reused between jobs.
+
+import { existsSync } from 'node:fs';
+import { pathToFileURL } from 'node:url';
+import { Child } from './child';
+import { describeError } from './error_text';
+import { Unfinished } from './handler';
+import type { Job } from './job';
+import { show, tagOf } from './values';
+
+function toUrl(module: unknown): URL {
+  if (tagOf(module) !== 'URL' && (typeof module !== 'string' || module === '')) {
+    throw new TypeError(
+      `handler: with 'processes', pass the path or URL of a module, not ${show(module)}`,
+    );
+  }
+  const text = String(module);
+  const url = text.startsWith('file:') ? new URL(text) : pathToFileURL(text);
+  if (!existsSync(url)) throw new TypeError(`handler: there is no file ${url.href}`);
+  return url;
+}
+
+export class ChildPool {
+  private readonly url: string;
+  private readonly all = new Set<Child>();
+  private idle: Child[] = [];
+  private readonly waiters: (() => void)[] = [];
+  private closed = false;
+
+  constructor(
+    module: unknown,
+    private readonly size: number,
+  ) {
+    this.url = toUrl(module).href;
+  }
+
+  /** Starts another child if there are fewer than `count`. Rejects if the module does not load. */
+  async grow(count: number): Promise<void> {
+    if (this.closed || this.all.size >= Math.min(count, this.size)) return;
+    const child = new Child(this.url);
+    this.all.add(child);
+    void child.ended.then(() => {
+      this.all.delete(child);
+      this.idle = this.idle.filter((other) => other !== child);
+      this.wake();
+    });
+    await child.ready;
+    this.putBack(child);
+  }
+
+  /** The worker's handler: runs the job in a free child. */
+  async run(job: Job): Promise<unknown> {
+    for (;;) {
+      if (this.closed) throw new Unfinished('the worker is closed');
+      if (job.signal.aborted) throw new Unfinished(describeError(job.signal.reason).message);
+      const child = this.idle.pop();
+      if (child?.usable) return child.run(job).finally(() => this.putBack(child));
+      if (child !== undefined) continue;
+      if (this.all.size < this.size) await this.grow(this.size);
+      else await new Promise<void>((resolve) => this.waiters.push(resolve));
+    }
+  }
+
+  /** Resolves when all children are gone. */
+  async close(): Promise<void> {
+    this.closed = true;
+    this.wake();
+    await Promise.all([...this.all].map((child) => child.stop()));
+  }
+
+  private putBack(child: Child): void {
+    if (child.usable) this.idle.push(child);
+    this.wake();
+  }
+
+  private wake(): void {
+    for (const resolve of this.waiters.splice(0)) resolve();
+  }
+}

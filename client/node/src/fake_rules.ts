@@ -1,0 +1,202 @@
+// The requests that a server with default settings refuses. The fake refuses them too, with the
+// same field. docs/errors-and-limits.md and the .proto files have the rules.
+
+import { describe, fromDuration } from './duration';
+import { cronProblem } from './fake_cron';
+import { invalid } from './fake_errors';
+import type { Duration } from './generated/google/protobuf/duration';
+import type { PutScheduleRequest, Timing } from './generated/holdfast/schedule/v1/schedule';
+import { DedupScope, type JobSpec, type Lease, OnRepeat } from './generated/holdfast/v1/job';
+import type { Queue } from './generated/holdfast/v1/queue';
+import type { RequestOf, UnaryMethod } from './node';
+
+type Range = readonly [minMs: number, maxMs: number];
+
+const DAY_MS = 86_400_000;
+const LEASE: Range = [1, 30 * DAY_MS];
+const DELAY: Range = [0, 3650 * DAY_MS];
+const TTL: Range = [1, 3650 * DAY_MS];
+const DEDUP_WINDOW: Range = [0, 30 * DAY_MS];
+const UP_TO_A_DAY: Range = [0, DAY_MS];
+const NAME = /^[\w+/;.$()][\w+/;.$()-]{0,199}$/;
+/** Node also takes offsets, and abbreviations such as PST. */
+const NOT_IANA = /^[+-]|^SystemV|^(?!UTC|UCT|GMT|[CEMW]ET|[EMH]ST|PRC|RO[CK])[a-z]{3}$/i;
+const ITEMS_MAX = 1_000;
+const TICK_ATTRIBUTES = ['holdfast.schedule', 'holdfast.tick'];
+
+function name(field: string, text = ''): void {
+  if (NAME.test(text)) return;
+  const rule = 'needs 1 to 200 of A-Z a-z 0-9 - + / ; . $ _ ( ), not starting with -';
+  throw invalid(field, `"${text}" ${rule}`);
+}
+
+function between(field: string, value: number, min: number, max: number, unit = ''): void {
+  if (value < min || value > max)
+    throw invalid(field, `${value}${unit} is outside of ${min}..${max}`);
+}
+
+/** Unset and 0 mean the default. */
+function span(field: string, duration: Duration | undefined, [minMs, maxMs]: Range): void {
+  const ms = fromDuration(duration);
+  if (ms === 0 || (ms >= minMs && ms <= maxMs)) return;
+  throw invalid(field, `${describe(ms)} is outside of ${describe(minMs)}..${describe(maxMs)}`);
+}
+
+function ids(field: string, list: (bigint | undefined)[] = [], suffix = ''): void {
+  between(field, list.length, 1, ITEMS_MAX, ' items');
+  const zero = list.findIndex((id) => !id);
+  if (zero >= 0) throw invalid(`${field}[${zero}]${suffix}`, 'is 0');
+}
+
+function leases(list: Lease[] = []): void {
+  ids(
+    'leases',
+    list.map(({ jobId }) => jobId),
+    '.job_id',
+  );
+  ids(
+    'leases',
+    list.map(({ token }) => token),
+    '.token',
+  );
+}
+
+function attributes(field: string, job: JobSpec, pairsMax: number, bytesMax: number): void {
+  const pairs = Object.entries(job.attributes ?? {});
+  between(field, pairs.length, 0, pairsMax, ' pairs');
+  for (const [key] of pairs) between(field, Buffer.byteLength(key), 1, 255, ' bytes in a key');
+  between(field, Buffer.byteLength(pairs.flat().join('')), 0, bytesMax, ' bytes');
+}
+
+function jobSpec(at: string, job: JobSpec, bodyBytesMax: number): void {
+  between(`${at}.body`, job.body?.length ?? 0, 0, bodyBytesMax, ' bytes');
+  attributes(`${at}.attributes`, job, 32, 16 << 10);
+  between(`${at}.dedup_key`, Buffer.byteLength(job.dedupKey ?? ''), 0, 255, ' bytes');
+  span(`${at}.delay`, job.delay, DELAY);
+  span(`${at}.lease`, job.lease, LEASE);
+  span(`${at}.ttl`, job.ttl, TTL);
+  span(`${at}.dedup_window`, job.dedupWindow, DEDUP_WINDOW);
+  const scoped = job.dedupScope === DedupScope.WAITING || job.dedupScope === DedupScope.DONE;
+  if (!job.dedupKey && (scoped || job.onRepeat === OnRepeat.REPLACE)) {
+    throw invalid(`${at}.${scoped ? 'dedup_scope' : 'on_repeat'}`, 'requires a dedup_key');
+  }
+  if (scoped && fromDuration(job.dedupWindow) > 0) {
+    throw invalid(`${at}.dedup_window`, 'applies only to the scope window');
+  }
+}
+
+function queueOptions({ retryPolicy = {}, maxRate = {}, ...queue }: Queue = {}): void {
+  name('queue.name', queue.name);
+  span('queue.default_lease', queue.defaultLease, LEASE);
+  span('queue.ttl', queue.ttl, TTL);
+  span('queue.dedup_window', queue.dedupWindow, DEDUP_WINDOW);
+  span('queue.alert_age', queue.alertAge, TTL);
+  const { backoffMin, backoffMax, multiplierPercent } = retryPolicy;
+  span('queue.retry_policy.backoff_min', backoffMin, UP_TO_A_DAY);
+  span('queue.retry_policy.backoff_max', backoffMax, [fromDuration(backoffMin), DAY_MS]);
+  between('queue.retry_policy.multiplier_percent', multiplierPercent || 200, 100, 1_000);
+  if (maxRate.burst || maxRate.period) between('queue.max_rate.jobs', maxRate.jobs ?? 0, 1, 1e6);
+  span('queue.max_rate.period', maxRate.period, [1_000, DAY_MS]);
+}
+
+function isTimeZone(timeZone: string): boolean {
+  if (NOT_IANA.test(timeZone)) return false;
+  try {
+    return Boolean(new Intl.DateTimeFormat('en', { timeZone }));
+  } catch {
+    return false;
+  }
+}
+
+function timing({ cron, every, timeZone }: Timing = {}): void {
+  if (Boolean(cron) === Boolean(every)) throw invalid('timing', 'needs either cron or every');
+  if (!cron) {
+    if (timeZone) throw invalid('timing.time_zone', 'applies only to a cron expression');
+    const ms = fromDuration(every);
+    between('timing.every', ms, 1_000, 366 * DAY_MS, ' ms');
+    if (ms % 1 !== 0) throw invalid('timing.every', 'must be a whole number of milliseconds');
+    return;
+  }
+  const problem = cronProblem(cron);
+  if (problem !== undefined) throw invalid('timing.cron', problem);
+  if (timeZone && !isTimeZone(timeZone)) {
+    throw invalid('timing.time_zone', `'${timeZone}' is not an IANA time zone`);
+  }
+}
+
+function scheduleKey(key: { queue?: string | undefined; name?: string | undefined }): void {
+  name('queue', key.queue);
+  name('name', key.name);
+}
+
+function schedule({ job = {}, ...request }: PutScheduleRequest): void {
+  scheduleKey(request);
+  timing(request.timing);
+  jobSpec('job', job, 64 << 10);
+  attributes('job.attributes', job, 30, 15 << 10);
+  const taken = TICK_ATTRIBUTES.find((key) => key in (job.attributes ?? {}));
+  if (taken) throw invalid('job.attributes', `has the key ${taken}, which the server sets`);
+  if (request.noOverlap && job.dedupKey) {
+    throw invalid('job.dedup_key', 'cannot be combined with no_overlap, which sets the key');
+  }
+}
+
+const RULES: { [M in UnaryMethod]?: (request: RequestOf<M>) => void } = {
+  enqueue({ queue, jobs = [] }) {
+    name('queue', queue);
+    jobs.forEach((job, i) => jobSpec(`jobs[${i}]`, job, 1 << 20));
+  },
+  reserve({ queues = [], maxJobs = 0, wait, lease }) {
+    between('queues', queues.length, 1, ITEMS_MAX, ' items');
+    queues.forEach((queue, i) => name(`queues[${i}]`, queue));
+    between('max_jobs', maxJobs, 0, ITEMS_MAX);
+    span('wait', wait, UP_TO_A_DAY);
+    span('lease', lease, LEASE);
+  },
+  delete: (request) => leases(request.leases),
+  bury: (request) => leases(request.leases),
+  release(request) {
+    span('hold_queue', request.holdQueue, [0, 3_600_000]);
+    span('delay', request.delay, DELAY);
+    leases(request.leases);
+  },
+  touch(request) {
+    span('lease', request.lease, LEASE);
+    leases(request.leases);
+  },
+  peek({ jobId }) {
+    if (jobId === 0n) throw invalid('job_id', 'is 0');
+  },
+  listJobs: ({ queue }) => name('queue', queue),
+  kick: ({ queue }) => name('queue', queue),
+  kickJobs: ({ jobIds }) => ids('job_ids', jobIds),
+  deleteJobs: ({ jobIds }) => ids('job_ids', jobIds),
+  getQueue: (request) => name('name', request.name),
+  deleteQueue: (request) => name('name', request.name),
+  updateQueue: ({ queue }) => queueOptions(queue),
+  listQueues: ({ prefix = '' }) => between('prefix', Buffer.byteLength(prefix), 0, 200, ' bytes'),
+  purgeQueue: ({ queue }) => name('queue', queue),
+  pauseQueue({ queue, duration }) {
+    name('queue', queue);
+    if (duration) between('duration', fromDuration(duration), 0.001, DELAY[1], ' ms');
+  },
+  resumeQueue: ({ queue }) => name('queue', queue),
+  putSchedule: schedule,
+  getSchedule: scheduleKey,
+  deleteSchedule: scheduleKey,
+  pauseSchedule: scheduleKey,
+  resumeSchedule: scheduleKey,
+  runSchedule: scheduleKey,
+  listSchedules({ queue }) {
+    if (queue) name('queue', queue);
+  },
+  previewSchedule(request) {
+    timing(request.timing);
+    between('count', request.count ?? 0, 0, 100);
+  },
+};
+
+/** Throws the HoldfastError with which the server refuses the request, if it does. */
+export function checkRequest<M extends UnaryMethod>(method: M, request: RequestOf<M>): void {
+  RULES[method]?.(request);
+}

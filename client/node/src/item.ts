@@ -1,0 +1,59 @@
+// The items of a bulk enqueue, and their own options.
+
+import { ENQUEUE_OPTIONS, type EnqueueOptions, toAttributes } from './job_spec';
+import { warnOnce } from './options';
+import { show } from './values';
+
+/** Found on the items of every copy of this package. */
+const ITEM = Symbol.for('holdfast.item');
+
+/** A job for `enqueueMany` with options of its own. They override those of the call. */
+export class Item<T = unknown> {
+  /** @internal */
+  readonly [ITEM] = true;
+
+  constructor(
+    readonly data: T,
+    readonly options: EnqueueOptions = {},
+  ) {}
+}
+
+function isItem(value: unknown): value is Item {
+  return typeof value === 'object' && value !== null && ITEM in value;
+}
+
+/**
+ * The data and the options of an Item or of plain data. Attributes are merged.
+ * @internal
+ */
+export function unwrap(item: unknown, shared: EnqueueOptions): [unknown, EnqueueOptions] {
+  if (!isItem(item)) return [item, shared];
+  const own = ENQUEUE_OPTIONS.read(item.options);
+  const attributes = { ...toAttributes(shared.attributes), ...toAttributes(own.attributes) };
+  return [item.data, { ...shared, ...own, attributes }];
+}
+
+/**
+ * Refuses what would add other jobs than the caller meant, or none.
+ * @internal
+ */
+export function toItems(items: unknown, shared: EnqueueOptions): unknown[] {
+  const isList = typeof items === 'object' && items !== null && Symbol.iterator in items;
+  if (!isList || items instanceof Uint8Array) {
+    throw new TypeError(`items: ${show(items)} is not an array or another iterable of jobs`);
+  }
+  const list = Array.from(items as Iterable<unknown>);
+  const sharesKey = (item: unknown): boolean =>
+    !isItem(item) || ENQUEUE_OPTIONS.read(item.options).dedupKey === undefined;
+  if ((shared.dedupKey ?? '') !== '' && list.filter(sharesKey).length > 1) {
+    throw new TypeError(
+      'dedupKey: one key would turn all items into one job; ' +
+        'give each its own with new Item(data, { dedupKey })',
+    );
+  }
+  const [first] = list;
+  if (typeof first === 'object' && first !== null && 'data' in first && 'opts' in first) {
+    warnOnce("enqueueMany stores an item's 'opts' as data; for options, pass new Item(data, opts)");
+  }
+  return list;
+}

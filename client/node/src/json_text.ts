@@ -1,0 +1,113 @@
+// Writes JSON, and refuses the values that JSON.stringify would change or drop without a word.
+
+import { types } from 'node:util';
+import { show, tagOf } from './values';
+
+/**
+ * How a codec extends JSON.
+ * @internal
+ */
+export interface Extension {
+  /** What to write for a value; undefined: the usual. */
+  special(value: unknown): unknown;
+  /** What to write for an object, whose values are converted already. */
+  object(fields: object): object;
+}
+
+const WITH_CODEC = "; the client's codec TypedJson can send it";
+const AS_ARRAY = '; convert it with Array.from';
+const ADVICE: Readonly<Record<string, string>> = {
+  BigInt: WITH_CODEC,
+  Uint8Array: WITH_CODEC,
+  ArrayBuffer: WITH_CODEC,
+  Map: '; convert it with Object.fromEntries',
+  Set: AS_ARRAY,
+  Promise: '; await it first',
+  Blob: '; send `await blob.arrayBuffer()`',
+  File: '; send `await file.arrayBuffer()`',
+};
+
+/** Whether the object's own properties miss what it holds. */
+function hidesContents(value: object): boolean {
+  if (Symbol.asyncIterator in value) return true;
+  if (Symbol.iterator in value && (tagOf(value) !== 'Object' || Object.keys(value).length === 0))
+    return true;
+  if ('then' in value && typeof value.then === 'function') return true;
+  if (types.isNativeError(value) || ArrayBuffer.isView(value)) return true;
+  if (Object.keys(value).length > 0) return false;
+  if (tagOf(value) !== 'Object') return true;
+  // An instance without fields keeps its state in private ones if its class has getters.
+  const prototype = Object.getPrototypeOf(value) as object | null;
+  return Object.entries(Object.getOwnPropertyDescriptors(prototype ?? {})).some(
+    ([name, property]) => name !== '__proto__' && property.get !== undefined,
+  );
+}
+
+class Converter {
+  private readonly path: (string | number)[] = [];
+  private readonly ancestors: object[] = [];
+
+  constructor(private readonly extension: Extension | undefined) {}
+
+  /** Returns a copy that holds only what JSON has. */
+  convert(given: unknown): unknown {
+    if (typeof given === 'string' || typeof given === 'boolean' || given === null) return given;
+    if (types.isDate(given) && Number.isNaN(given.getTime())) throw this.refusal(given);
+    const special = this.extension?.special(given);
+    if (special !== undefined) return special;
+    const toJson = (Object(given) as { toJSON?: unknown }).toJSON;
+    let value: unknown = given;
+    if (typeof toJson === 'function') value = toJson.call(given, String(this.path.at(-1) ?? ''));
+    if (typeof value === 'object' && types.isBoxedPrimitive(value)) value = value.valueOf();
+    if (typeof value === 'string' || typeof value === 'boolean' || value === null) return value;
+    if (typeof value === 'number' && Number.isFinite(value)) return value;
+    // A property that is left out reads as undefined again. In an array it would turn into null.
+    if (value === undefined && typeof this.path.at(-1) === 'string') return undefined;
+    if (typeof value !== 'object') throw this.refusal(value);
+    if (this.ancestors.includes(value)) throw new TypeError(`${this.where()} contains itself`);
+    this.ancestors.push(value);
+    const copy = Array.isArray(value)
+      ? Array.from(value, (item, i) => this.below(i, item))
+      : this.fields(value);
+    this.ancestors.pop();
+    return copy;
+  }
+
+  private fields(value: object): object {
+    const isPlain = Object.getPrototypeOf(value) === Object.prototype;
+    if (!isPlain && hidesContents(value)) throw this.refusal(value);
+    const copy: Record<string, unknown> = {};
+    for (const key of Object.keys(value)) {
+      const field = this.below(key, (value as Record<string, unknown>)[key]);
+      if (field === undefined) continue;
+      if (key !== '__proto__') copy[key] = field;
+      else Object.defineProperty(copy, key, { value: field, enumerable: true });
+    }
+    return this.extension?.object(copy) ?? copy;
+  }
+
+  private below(key: string | number, value: unknown): unknown {
+    this.path.push(key);
+    const converted = this.convert(value);
+    this.path.pop();
+    return converted;
+  }
+
+  private where(): string {
+    const steps = this.path.map((key) => (typeof key === 'number' ? `[${key}]` : `.${key}`));
+    return `data${steps.join('')}`;
+  }
+
+  private refusal(value: unknown): TypeError {
+    const advice = ADVICE[tagOf(value)] ?? (ArrayBuffer.isView(value) ? AS_ARRAY : '');
+    return new TypeError(`${this.where()}: JSON cannot represent ${show(value)}${advice}`);
+  }
+}
+
+/**
+ * Throws a TypeError with the path of the first value that would not arrive.
+ * @internal
+ */
+export function toJsonText(data: unknown, extension?: Extension): string {
+  return JSON.stringify(new Converter(extension).convert(data ?? null));
+}

@@ -1,0 +1,130 @@
+// Puts middleware around a handler. Whatever the middleware does, the job counts as done only after
+// the handler has ended.
+//
+//   the middleware                         the job
+//   waits for next()                       ends as the middleware does
+//   returns without waiting for next()     ends as the handler does, when it does
+//   returns without calling next()         fails, unless the result is an outcome such as Skip
+//   throws                                 fails, and a handler that still runs gets its signal
+
+import { setImmediate } from 'node:timers';
+import { type Handler, Unfinished, callHandler } from './handler';
+import type { Job } from './job';
+import { verdictIn } from './verdicts';
+
+/** Runs around the handler: for tracing, metrics and context. It must call `next`. */
+export type Middleware = (job: Job, next: () => Promise<unknown>) => unknown;
+
+/** Taken now, because tests replace the timers later. */
+const afterMicrotasks = setImmediate;
+
+function ignore(): void {
+  // The outcome is read elsewhere.
+}
+
+/** The promise that `next` returns. It knows whether anybody waits for it. */
+class Watched extends Promise<unknown> {
+  readonly derived: Promise<unknown>[] = [];
+
+  static override get [Symbol.species](): PromiseConstructor {
+    return Promise;
+  }
+
+  override then<A, B>(
+    fulfilled?: ((value: unknown) => A | PromiseLike<A>) | null,
+    rejected?: ((reason: unknown) => B | PromiseLike<B>) | null,
+  ): Promise<A | B> {
+    const derived = super.then(fulfilled, rejected);
+    this.derived.push(derived);
+    return derived;
+  }
+
+  /** Keeps a rejection from ending the process, without counting as a wait. */
+  silence(): void {
+    for (const promise of [super.then(), ...this.derived]) promise.catch(ignore);
+  }
+}
+
+/** One call of `next`. */
+class Call {
+  /** For the middleware. */
+  readonly promise: Watched;
+  readonly outcome: Promise<unknown>;
+  delivered = false;
+
+  constructor(inner: Handler, job: Job) {
+    this.outcome = callHandler(inner, job);
+    this.promise = new Watched((resolve, reject) => {
+      const deliver = (settle: (value: unknown) => void, value: unknown): void => {
+        this.delivered = true;
+        settle(value);
+      };
+      this.outcome.then(
+        (result) => deliver(resolve, result),
+        // Middleware that does not wait has returned by then, even if the handler threw at once.
+        (error: unknown) => afterMicrotasks(() => deliver(reject, error)),
+      );
+    });
+    this.promise.silence();
+  }
+
+  /** The middleware has seen how the call ended. */
+  get seen(): boolean {
+    return this.delivered && this.promise.derived.length > 0;
+  }
+}
+
+async function runAround(around: Middleware, inner: Handler, job: Job): Promise<unknown> {
+  const calls: Call[] = [];
+  let returned = false;
+  const next = (): Promise<unknown> => {
+    // The job is failed or settled by now, so the handler must not start.
+    const call = new Call(returned ? refuseLateCall : inner, job);
+    if (returned) afterMicrotasks(() => call.promise.silence());
+    else calls.push(call);
+    return call.promise;
+  };
+  let result: unknown;
+  try {
+    result = await around(job, next);
+  } catch (error) {
+    if (calls.some((call) => !call.delivered)) job.cancel(new Error('its middleware has ended'));
+    throw error;
+  } finally {
+    returned = true;
+    for (const call of calls) call.promise.silence();
+  }
+  const last = calls.at(-1);
+  if (last === undefined) {
+    if (verdictIn(result) !== undefined) return result;
+    throw new Unfinished(
+      'middleware returned without calling next(), so the handler did not run; ' +
+        'to delete the job on purpose, return new Skip()',
+    );
+  }
+  const { seen } = last;
+  if (calls.length > 1) await Promise.allSettled(calls.map((call) => call.outcome));
+  try {
+    const own = await last.outcome;
+    // Middleware that drops the result must not drop a returned Retry, Return or Bury.
+    return verdictIn(result) === undefined && verdictIn(own) !== undefined ? own : result;
+  } catch (error) {
+    if (verdictIn(result) !== undefined) return result;
+    // Middleware may forgive an exception, but not a handler that was cut short or asks for more.
+    const cutShort = error instanceof Unfinished || job.signal.aborted;
+    if (!seen || cutShort || verdictIn(error) !== undefined) throw error;
+    return result;
+  }
+}
+
+function refuseLateCall(): never {
+  throw new Unfinished('next() was called after the middleware had returned');
+}
+
+/** @internal */
+export function withMiddleware(handler: Handler, middleware: readonly Middleware[]): Handler {
+  return middleware.reduceRight<Handler>(
+    (inner, around) => (job) => runAround(around, inner, job),
+    handler,
+  );
+}

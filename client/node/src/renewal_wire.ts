@@ -1,0 +1,97 @@
+// The few protobuf messages of the renewal thread, written and read by hand, because the thread
+// can import only Node's own modules.
+
+export interface WireLease {
+  jobId: bigint;
+  token: bigint;
+}
+
+const RELEASE_MODE_FAIL = 2;
+const UNKNOWN = 2n;
+
+function varint(value: bigint): number[] {
+  const bytes: number[] = [];
+  for (; value > 127n; value >>= 7n) bytes.push(Number(value & 127n) | 128);
+  bytes.push(Number(value));
+  return bytes;
+}
+
+/** A field that holds a message or a text. */
+function nested(number: number, contents: number[] | string): number[] {
+  const bytes = typeof contents === 'string' ? Buffer.from(contents) : contents;
+  return [(number << 3) | 2, ...varint(BigInt(bytes.length)), ...bytes];
+}
+
+function leaseFields(leases: readonly WireLease[]): number[] {
+  return leases.flatMap(({ jobId, token }) =>
+    nested(1, [8, ...varint(jobId), 16, ...varint(token)]),
+  );
+}
+
+function grpcMessage(bytes: number[]): Buffer {
+  const message = Buffer.alloc(5 + bytes.length);
+  message.writeUInt32BE(bytes.length, 1);
+  message.set(bytes, 5);
+  return message;
+}
+
+export function touchRequest(leases: readonly WireLease[]): Buffer {
+  return grpcMessage(leaseFields(leases));
+}
+
+/** Without a failure, the jobs are given back unharmed. */
+export function releaseRequest(
+  leases: readonly WireLease[],
+  failure?: { message: string; worker: string },
+): Buffer {
+  if (failure === undefined) return grpcMessage(leaseFields(leases));
+  const report = [
+    ...nested(1, 'Error'),
+    ...nested(2, failure.message),
+    ...nested(4, failure.worker),
+  ];
+  return grpcMessage([...leaseFields(leases), 16, RELEASE_MODE_FAIL, ...nested(7, report)]);
+}
+
+/** The fields of a protobuf message: varints as numbers, others as bytes. */
+function* fields(bytes: Buffer): Generator<[number, bigint | Buffer]> {
+  let position = 0;
+  const read = (): bigint => {
+    let value = 0n;
+    for (let shift = 0n; position < bytes.length; shift += 7n) {
+      const byte = bytes[position++] ?? 0;
+      value |= BigInt(byte & 127) << shift;
+      if (byte < 128) break;
+    }
+    return value;
+  };
+  while (position < bytes.length) {
+    const tag = Number(read());
+    const kind = tag & 7;
+    if (kind === 0) {
+      yield [tag >> 3, read()];
+      continue;
+    }
+    const length = kind === 2 ? Number(read()) : kind === 1 ? 8 : 4;
+    yield [tag >> 3, bytes.subarray(position, position + length)];
+    position += length;
+  }
+}
+
+/** The status code of each lease of a TouchResponse; 0: renewed. */
+export function codesOf(message: Buffer): bigint[] {
+  const codes: bigint[] = [];
+  for (const [number, result] of fields(message)) {
+    if (number !== 1 || typeof result === 'bigint') continue;
+    let code = 0n;
+    for (const [field, error] of fields(result)) {
+      if (field !== 1 || typeof error === 'bigint') continue;
+      code = UNKNOWN;
+      for (const [part, value] of fields(error)) {
+        if (part === 1 && typeof value === 'bigint') code = value;
+      }
+    }
+    codes.push(code);
+  }
+  return codes;
+}

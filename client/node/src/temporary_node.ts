@@ -1,0 +1,121 @@
+// Starts a real Holdfast node for a test.
+
+import { type ChildProcess, spawn } from 'node:child_process';
+import { closeSync, existsSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
+import { type Span, describe, toMs } from './duration';
+import { OptionNames } from './options';
+import { optional, toList, toText } from './values';
+
+export interface TemporaryNodeOptions {
+  /** The `holdfast` program. By default HOLDFAST_BIN, or else the one in PATH. */
+  binary?: string | undefined;
+  /** More flags for `holdfast serve`. They override the defaults. */
+  flags?: string[];
+  /** A data directory that outlives the node, for tests of restarts. */
+  dataDir?: string;
+  /** How long the start may take. By default 60 s. */
+  timeout?: Span;
+}
+
+export interface TemporaryNode {
+  /** HOST:PORT, for `new Client`. */
+  readonly endpoint: string;
+  /** For tests that send signals. It does not keep the test's process alive. */
+  readonly process: ChildProcess;
+  /** Kills the node and deletes its files. This also happens when the test's process exits. */
+  stop(): Promise<void>;
+}
+
+const OPTIONS = new OptionNames<TemporaryNodeOptions>('startTemporaryNode', [
+  'binary',
+  'flags',
+  'dataDir',
+  'timeout',
+]);
+const PORT_FLAGS = [
+  '--listen',
+  '127.0.0.1:0',
+  '--listen-beanstalk',
+  'none',
+  '--listen-http',
+  'none',
+];
+const POLL_MS = 10;
+const LOG_CHARS_MAX = 2_000;
+
+/** What is left to do when the process exits. */
+const cleanUps = new Set<() => void>();
+
+function cleanUpAll(): void {
+  for (const cleanUp of cleanUps) cleanUp();
+}
+
+function launch(binary: string, flags: string[], log: string): ChildProcess {
+  // The node would take settings from these variables, which are meant for another one.
+  const variables = Object.entries(process.env).filter(([name]) => !name.startsWith('HOLDFAST_'));
+  const output = openSync(log, 'a');
+  try {
+    const env = Object.fromEntries(variables);
+    return spawn(binary, ['serve', ...flags], { env, stdio: ['ignore', output, output] });
+  } finally {
+    closeSync(output);
+  }
+}
+
+/** Resolves when the node listens, on a free port of 127.0.0.1, with an empty data directory. */
+export async function startTemporaryNode(options?: TemporaryNodeOptions): Promise<TemporaryNode> {
+  const set = OPTIONS.read(options);
+  const binary = optional(toText, set.binary, 'binary') || process.env.HOLDFAST_BIN || 'holdfast';
+  const flags = toList(set.flags ?? [], 'flags', toText);
+  const timeoutMs = toMs(set.timeout ?? '60s', 'timeout');
+  const keptDir = optional(toText, set.dataDir, 'dataDir');
+
+  const folder = mkdtempSync(join(tmpdir(), 'holdfast-node-'));
+  const dataDir = keptDir ?? join(folder, 'data');
+  const [log, ports] = [join(folder, 'log'), join(dataDir, 'ports.json')];
+  rmSync(ports, { force: true });
+  const child = launch(binary, ['--data-dir', dataDir, ...PORT_FLAGS, ...flags], log);
+  let problem: string | undefined;
+  const ended = new Promise<void>((resolve) => {
+    child.on('error', (error) => {
+      problem = `${error.message}; name the program in 'binary' or HOLDFAST_BIN, or put it in PATH`;
+      resolve();
+    });
+    child.once('exit', (code, signal) => {
+      problem = `it ended with ${signal ?? `exit code ${code ?? 0}`}`;
+      resolve();
+    });
+  });
+  const cleanUp = (): void => {
+    child.kill('SIGKILL');
+    rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
+    cleanUps.delete(cleanUp);
+    if (cleanUps.size === 0) process.off('exit', cleanUpAll);
+  };
+  if (cleanUps.size === 0) process.on('exit', cleanUpAll);
+  cleanUps.add(cleanUp);
+  const stop = async (): Promise<void> => {
+    child.ref();
+    child.kill('SIGKILL');
+    await ended;
+    cleanUp();
+  };
+
+  // The node writes this file in one step, after it has opened its ports.
+  for (let waitedMs = 0; !existsSync(ports); waitedMs += POLL_MS) {
+    if (waitedMs > timeoutMs) problem ??= `it did not listen within ${describe(timeoutMs)}`;
+    if (problem !== undefined) {
+      const output = readFileSync(log, 'utf8').slice(-LOG_CHARS_MAX);
+      const error = new Error(`could not start ${binary}: ${problem}\n${output}`.trim());
+      await stop();
+      throw error;
+    }
+    await pause(POLL_MS);
+  }
+  child.unref();
+  const { grpc: endpoint } = JSON.parse(readFileSync(ports, 'utf8')) as { grpc: string };
+  return { endpoint, process: child, stop };
+}
