@@ -1,3 +1,5 @@
+load("//tools/build:python.bzl", "holdfast_python_test")
+
 package(
     default_testonly = True,
     default_visibility = ["//visibility:public"],
@@ -97,4 +99,11 @@ cc_binary(
         "@nghttp2",
         "@openssl",
     ],
+)
+
+holdfast_python_test(
+    name = "cost_counts_test",
+    size = "small",
+    srcs = ["cost_counts.py"],
+    main = "cost_counts_test.py",
 )
