@@ -44,7 +44,7 @@ def copy_sources(folder):
 def build(python, folder):
     """Returns the wheel."""
     copy_sources(folder)
-    run(python, "-m", "pip", "install", "--quiet", "build", "setuptools", "wheel")
+    run(python, "-m", "pip", "install", "--quiet", "build", "setuptools>=61", "wheel")
     # Without isolation there is less to download: protoc is here, so grpcio-tools is not needed.
     run(python, "-m", "build", "--no-isolation", "--skip-dependency-check",
         "--outdir", folder / "dist", folder / PACKAGE, stdout=subprocess.DEVNULL)
