@@ -1,8 +1,16 @@
-load("//tools/build:joined.bzl", "release_sources")
+load("//tools/build:package.bzl", "holdfast_package")
 
 package(default_visibility = ["//visibility:public"])
 
-release_sources()
+holdfast_package(
+    end_to_end = ["//tests/console:browser_test"],
+    exclude = ["console_files.h"],
+    unit = "cold",
+    deps = [
+        ":files",
+        "//server/frontend/http",
+    ],
+)
 
 genrule(
     name = "embed",
@@ -21,16 +29,6 @@ cc_library(
     name = "files",
     srcs = ["console_files.cc"],
     hdrs = ["console_files.h"],
-)
-
-cc_library(
-    name = "console",
-    srcs = ["console.cc"],
-    hdrs = ["console.h"],
-    deps = [
-        ":files",
-        "//server/frontend/http:http_message",
-    ],
 )
 
 filegroup(

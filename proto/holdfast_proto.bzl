@@ -3,6 +3,8 @@
 protoc, its C++ plugins and google/protobuf/*.proto are Debian's.
 """
 
+load("//tools/build:joined.bzl", "JoinedInfo")
+
 _ProtoSources = provider(
     doc = "The .proto files of a library and of what it imports.",
     fields = {"sources": "depset of File"},
@@ -16,11 +18,13 @@ def _join(ctx, name, code):
     """One source that includes all of `code`, so that the libraries' headers are parsed once."""
     lines = []
     private = ["file_default_instances", "schemas"]  # protoc uses these names in every file
-    for number, file in enumerate(code):
+    for file in code:
+        number = hash(file.short_path) % 1000003
         lines += ["#define %s %s_%d" % (word, word, number) for word in private]
-        lines.append('#include "%s"' % file.basename)
+        lines.append('#include "%s/%s"' % (ctx.label.package, file.basename))
         lines += ["#undef " + word for word in private]
-    headers = ['#include "%s.h"' % file.basename[:-len(".cc")] for file in code]
+    stems = [file.basename[:-len(".cc")] for file in code]
+    headers = ['#include "%s/%s.h"' % (ctx.label.package, stem) for stem in stems]
     joined = ctx.actions.declare_file("%s_%s.cc" % (ctx.label.name, name))
     ctx.actions.write(joined, "\n".join(headers + lines) + "\n")
     return joined
@@ -75,8 +79,9 @@ def _generate_impl(ctx):
     if services:
         joined.append(_join(ctx, "services", services))
     return [
-        DefaultInfo(files = depset(headers + code)),
-        OutputGroupInfo(headers = depset(headers), code = depset(code), joined = depset(joined)),
+        DefaultInfo(files = depset(joined)),
+        JoinedInfo(sources = joined, unit = ctx.attr.unit),
+        OutputGroupInfo(headers = depset(headers), code = depset(code)),
         _ProtoSources(sources = inputs),
     ]
 
@@ -88,6 +93,7 @@ _generate = rule(
         "grpc": attr.bool(),
         "root": attr.string(),
         "srcs": attr.label_list(allow_files = [".proto"], mandatory = True),
+        "unit": attr.string(),
     },
 )
 
@@ -97,6 +103,7 @@ def holdfast_proto_library(
         deps = [],
         grpc = False,
         root = "",
+        unit = "proto",
         visibility = None,
         **kwargs):
     """Declares a cc_library with the code generated from .proto files of this package.
@@ -112,6 +119,7 @@ def holdfast_proto_library(
       grpc: whether to generate services too.
       root: a folder above this package, whose BUILD file has the target include_root; empty: the
         repository's root. The same in all of `deps`.
+      unit: its unit in the release binary: see tools/build/release.bzl.
       visibility: as everywhere.
       **kwargs: testonly, tags.
     """
@@ -122,10 +130,11 @@ def holdfast_proto_library(
         descriptor_set = name + "_descriptor_set.pb",
         grpc = grpc,
         root = root,
+        unit = unit,
         visibility = visibility,
         **kwargs
     )
-    for group in ["headers", "code", "joined"]:
+    for group in ["headers", "code"]:
         native.filegroup(
             name = name + "_" + group,
             srcs = [name + "_generated"],
@@ -134,7 +143,7 @@ def holdfast_proto_library(
         )
     native.cc_library(
         name = name,
-        srcs = [name + "_joined"],
+        srcs = [name + "_generated"],
         textual_hdrs = [name + "_code"],
         hdrs = [name + "_headers"],
         copts = ["-w"],

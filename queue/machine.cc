@@ -25,21 +25,6 @@ Outcome ExecuteNew(const Command& command, RequestShare share, MachineParts* mac
 
 }  // namespace
 
-Machine::Totals& Machine::Totals::operator+=(const Totals& other) {
-  for (int state = 0; state < kJobStates; ++state)
-    jobs_by_state[state] += other.jobs_by_state[state];
-  urgent_jobs += other.urgent_jobs;
-  enqueued += other.enqueued;
-  timeouts += other.timeouts;
-  queues += other.queues;
-  hot_jobs += other.hot_jobs;
-  garbage_jobs += other.garbage_jobs;
-  holders += other.holders;
-  requests += other.requests;
-  sessions += other.sessions;
-  return *this;
-}
-
 MachineParts::MachineParts(const Machine::Options& options)
     : globals(options.shard, options.shards),
       dedups(&tables),

@@ -39,6 +39,7 @@
 #include "queue/job.h"
 #include "queue/outcome.h"
 #include "queue/records.h"
+#include "queue/totals.h"
 
 namespace holdfast {
 
@@ -127,21 +128,7 @@ class Machine {
   // Holders of this and earlier incarnations of the node are closed; 0: none.
   uint64_t LostIncarnation(NodeId node) const;
 
-  struct Totals {
-    uint64_t jobs_by_state[kJobStates] = {};
-    uint64_t urgent_jobs = 0;  // ready with priority < 1024
-    uint64_t enqueued = 0;     // jobs that ever were; after a kept id all below it count
-    uint64_t timeouts = 0;     // leases that expired since this object was made
-    uint64_t queues = 0;
-    uint64_t hot_jobs = 0;
-    uint64_t garbage_jobs = 0;  // ended, not yet collected
-    uint64_t holders = 0;
-    uint64_t requests = 0;
-    uint64_t sessions = 0;
-
-    // The totals of several shards.
-    Totals& operator+=(const Totals& other);
-  };
+  using Totals = ShardTotals;
   Totals totals() const;
 
   // Equal iff the states are (with overwhelming likelihood), whatever is hot; cheap.

@@ -1,17 +1,12 @@
-load("//tools/build:joined.bzl", "release_sources")
+load("//tools/build:package.bzl", "holdfast_package")
 
 package(default_visibility = ["//visibility:public"])
 
-release_sources()
-
-cc_library(
-    name = "replicated_log",
-    hdrs = ["replicated_log.h"],
+holdfast_package(
+    unit = "log",
     deps = [
         "//base:pure",
-        "//replication/raft:types",
-        "@absl//:functional",
-        "@absl//:status",
-        "@absl//:types",
+        "//replication/raft",
+        "@absl",
     ],
 )

@@ -1,41 +1,15 @@
 load("//tools/build:fuzz.bzl", "holdfast_fuzz_test")
-load("//tools/build:joined.bzl", "release_sources")
+load("//tools/build:package.bzl", "holdfast_package")
 
 package(default_visibility = ["//visibility:public"])
 
-release_sources()
-
-cc_library(
-    name = "binlog",
-    srcs = [
-        "binlog.cc",
-        "record.cc",
-    ],
-    hdrs = [
-        "binlog.h",
-        "record.h",
-    ],
+holdfast_package(
+    end_to_end = ["//tests/conformance:import_test"],
+    test_deps = ["//base:pure"],
+    unit = "cold",
     deps = [
-        "//base:errno_status",
-        "//base:status_macros",
-        "//base:text",
-        "@absl//:containers",
-        "@absl//:status",
-        "@absl//:strings",
-        "@absl//:time",
-    ],
-)
-
-cc_test(
-    name = "binlog_test",
-    size = "small",
-    srcs = ["binlog_test.cc"],
-    deps = [
-        ":binlog",
-        "//base:pure",
-        "@absl//:status",
-        "@absl//:time",
-        "@gtest//:gtest_main",
+        "//base",
+        "@absl",
     ],
 )
 

@@ -1,20 +1,13 @@
-load("//tools/build:joined.bzl", "release_sources")
+load("//tools/build:package.bzl", "holdfast_package")
 
 package(default_visibility = ["//client/cli:__pkg__"])
 
-release_sources()
-
-cc_library(
-    name = "init_command",
-    srcs = [
-        "init_command.cc",
-        "starters.h",
-    ],
-    hdrs = ["init_command.h"],
+holdfast_package(
+    private = ["starters.h"],
+    unit = "cold",
     deps = [
-        "//base:text",
-        "@absl//:status",
-        "@absl//:strings",
+        "//base",
+        "@absl",
         "@cli11",
     ],
 )

@@ -5,6 +5,6 @@ package(default_visibility = ["//visibility:public"])
 library_archive(
     name = "library",
     cmake_config = "holdfast-config.cmake",
-    library = "//client:worker",
+    library = "//client",
     pkg_config = "holdfast.pc.in",
 )

@@ -1,24 +1,39 @@
-load("//tools/build:joined.bzl", "release_sources")
+load("//tools/build:package.bzl", "holdfast_package")
 
-package(default_visibility = ["//visibility:private"])
+package(default_visibility = ["//visibility:public"])
 
-release_sources()
-
-# What speaks of Raft without being it: messages, entries, configurations, and their bytes.
-cc_library(
-    name = "types",
-    srcs = [
-        "config_changer.cc",
-        "configuration.cc",
+holdfast_package(
+    end_to_end = [
+        "//replication/raft/testing:script_test",
+        "//tests/search:search_test",
     ],
-    hdrs = [
-        "config_changer.h",
-        "configuration.h",
-        "log_reader.h",
-        "progress.h",
-        "types.h",
+    optimize = True,
+    private = [
+        "consensus.h",
+        "core_impl.h",
+        "election.h",
+        "election_timer.h",
+        "follower.h",
+        "inflights.h",
+        "leadership.h",
+        "membership.h",
+        "message_kind.h",
+        "peer.h",
+        "pending_messages.h",
+        "quorum.h",
+        "raft_log.h",
+        "read_queue.h",
+        "read_requests.h",
+        "ready_maker.h",
+        "replica_state.h",
+        "replication.h",
+        "ring.h",
+        "snapshot.h",
+        "tracker.h",
+        "unstable_log.h",
     ],
-    visibility = ["//visibility:public"],
+    test_deps = ["//replication/raft/testing"],
+    unit = "log",
     deps = ["//base:pure"],
 )
 
@@ -36,281 +51,6 @@ alias(
     name = "script_runner",
     testonly = True,
     actual = "//replication/raft/testing:script_runner",
-    visibility = ["//visibility:public"],
-)
-
-# The core with all that a user of it needs.
-cc_library(
-    name = "raft",
-    srcs = [
-        "consensus.cc",
-        "consensus.h",
-        "core.cc",
-        "core_impl.h",
-        "election.cc",
-        "election.h",
-        "follower.cc",
-        "follower.h",
-        "invariants.cc",
-        "leadership.cc",
-        "leadership.h",
-        "read_requests.cc",
-        "read_requests.h",
-        "ready_maker.cc",
-        "ready_maker.h",
-        "replica_state.cc",
-        "replica_state.h",
-        "replication.cc",
-        "replication.h",
-        "snapshot.cc",
-        "snapshot.h",
-        "state.cc",
-    ],
-    hdrs = [
-        "config_changer.h",
-        "configuration.h",
-        "core.h",
-        "log_reader.h",
-        "progress.h",
-        "types.h",
-    ],
-    visibility = ["//visibility:public"],
-    deps = [
-        ":parts",
-        ":types",
-        "//base:pure",
-    ],
-)
-
-# What the core is made of.
-cc_library(
-    name = "parts",
-    srcs = [
-        "inflights.cc",
-        "membership.cc",
-        "peer.cc",
-        "pending_messages.cc",
-        "quorum.cc",
-        "raft_log.cc",
-        "read_queue.cc",
-        "tracker.cc",
-        "unstable_log.cc",
-    ],
-    hdrs = [
-        "election_timer.h",
-        "inflights.h",
-        "membership.h",
-        "message_kind.h",
-        "peer.h",
-        "pending_messages.h",
-        "quorum.h",
-        "raft_log.h",
-        "read_queue.h",
-        "ring.h",
-        "tracker.h",
-        "unstable_log.h",
-    ],
-    deps = [
-        ":types",
-        "//base:pure",
-    ],
-)
-
-cc_test(
-    name = "core_test",
-    size = "small",
-    srcs = ["core_test.cc"],
-    deps = [
-        ":raft",
-        "//replication/raft/testing:core_cluster",
-        "@gtest//:gtest_main",
-    ],
-)
-
-cc_test(
-    name = "config_changer_test",
-    size = "small",
-    srcs = ["config_changer_test.cc"],
-    deps = [
-        ":parts",
-        ":raft",
-        "//base:pure",
-        "@gtest//:gtest_main",
-    ],
-)
-
-cc_test(
-    name = "configuration_test",
-    size = "small",
-    srcs = ["configuration_test.cc"],
-    deps = [
-        ":raft",
-        "@gtest//:gtest_main",
-    ],
-)
-
-cc_test(
-    name = "inflights_test",
-    size = "small",
-    srcs = ["inflights_test.cc"],
-    deps = [
-        ":parts",
-        "//base:pure",
-        "@gtest//:gtest_main",
-    ],
-)
-
-cc_test(
-    name = "quorum_test",
-    size = "small",
-    srcs = ["quorum_test.cc"],
-    deps = [
-        ":parts",
-        ":raft",
-        "@gtest//:gtest_main",
-    ],
-)
-
-cc_test(
-    name = "raft_log_test",
-    size = "small",
-    srcs = ["raft_log_test.cc"],
-    deps = [
-        ":parts",
-        ":raft",
-        "//replication/raft/testing:core_cluster",
-        "@gtest//:gtest_main",
-    ],
-)
-
-cc_test(
-    name = "peer_test",
-    size = "small",
-    srcs = ["peer_test.cc"],
-    deps = [
-        ":parts",
-        "@gtest//:gtest_main",
-    ],
-)
-
-cc_test(
-    name = "pending_messages_test",
-    size = "small",
-    srcs = ["pending_messages_test.cc"],
-    deps = [
-        ":parts",
-        ":types",
-        "//base:pure",
-        "@gtest//:gtest_main",
-    ],
-)
-
-cc_test(
-    name = "election_timer_test",
-    size = "small",
-    srcs = ["election_timer_test.cc"],
-    deps = [
-        ":parts",
-        "@gtest//:gtest_main",
-    ],
-)
-
-cc_test(
-    name = "election_test",
-    size = "small",
-    srcs = ["election_test.cc"],
-    deps = [
-        ":raft",
-        "//replication/raft/testing:core_cluster",
-        "@gtest//:gtest_main",
-    ],
-)
-
-cc_test(
-    name = "replication_test",
-    size = "small",
-    srcs = ["replication_test.cc"],
-    deps = [
-        ":raft",
-        "//replication/raft/testing:core_cluster",
-        "@gtest//:gtest_main",
-    ],
-)
-
-cc_test(
-    name = "flow_control_test",
-    size = "small",
-    srcs = ["flow_control_test.cc"],
-    deps = [
-        ":raft",
-        "//replication/raft/testing:core_cluster",
-        "@gtest//:gtest_main",
-    ],
-)
-
-cc_test(
-    name = "read_index_test",
-    size = "small",
-    srcs = ["read_index_test.cc"],
-    deps = [
-        ":raft",
-        "//replication/raft/testing:core_cluster",
-        "@gtest//:gtest_main",
-    ],
-)
-
-cc_test(
-    name = "transfer_test",
-    size = "small",
-    srcs = ["transfer_test.cc"],
-    deps = [
-        ":raft",
-        "//replication/raft/testing:core_cluster",
-        "@gtest//:gtest_main",
-    ],
-)
-
-cc_test(
-    name = "membership_test",
-    size = "small",
-    srcs = ["membership_test.cc"],
-    deps = [
-        ":raft",
-        "//replication/raft/testing:core_cluster",
-        "@gtest//:gtest_main",
-    ],
-)
-
-cc_test(
-    name = "snapshot_test",
-    size = "small",
-    srcs = ["snapshot_test.cc"],
-    deps = [
-        ":raft",
-        "//replication/raft/testing:core_cluster",
-        "@gtest//:gtest_main",
-    ],
-)
-
-cc_test(
-    name = "storage_writes_test",
-    size = "small",
-    srcs = ["storage_writes_test.cc"],
-    deps = [
-        ":raft",
-        "//replication/raft/testing:core_cluster",
-        "@gtest//:gtest_main",
-    ],
-)
-
-cc_test(
-    name = "mutant_switch_test",
-    size = "small",
-    srcs = ["mutant_switch_test.cc"],
-    deps = [
-        "//base:pure",
-        "@gtest//:gtest_main",
-    ],
 )
 
 cc_binary(
@@ -321,7 +61,7 @@ cc_binary(
     deps = [
         ":raft",
         "//base:pure",
-        "@benchmark//:benchmark",
+        "@benchmark",
         "@benchmark//:benchmark_main",
     ],
 )

@@ -30,7 +30,7 @@
 #include "proto/holdfast/peer/v1/peer.grpc.pb.h"
 #include "server/cluster/membership.h"
 #include "server/cluster/node_channel.h"
-#include "server/frontend/beanstalk/client_totals.h"
+#include "server/engine/client_totals.h"
 
 namespace holdfast {
 

@@ -198,8 +198,8 @@ void HoldTheOnlyJob(TestCluster& cluster, NodeId node) {
   cluster.StartAll();
   ASSERT_TRUE(cluster.AwaitLeaders());
   ASSERT_TRUE(cluster.Enqueue(Queue(0), "x").ok());
-  const Holder holder = cluster.engine(node).router()->OpenHolder(
-      LeasesAtClose::kRelease, [](const Machine::EndedLease&) {});
+  const Holder holder =
+      cluster.engine(node).router()->OpenHolder(LeasesAtClose::kRelease, [](const EndedLease&) {});
   const ExecuteResult held = cluster.ReserveAt(node, As(holder, absl::Seconds(20)));
   ASSERT_EQ(held.outcome.grants.size(), 1u) << held.status;
   EXPECT_EQ(ReadyAt(cluster, NodeId(1)), 0u);
@@ -240,7 +240,7 @@ TEST(Cluster, ANodeThatWasJudgedLostAndLivesGoesOnAsAnotherRun) {
   const NodeId other = leader == NodeId(1) ? NodeId(2) : NodeId(1);
   std::atomic<int> ended{0};
   const Holder holder = cluster.engine(other).router()->OpenHolder(
-      LeasesAtClose::kRelease, [&](const Machine::EndedLease&) { ++ended; });
+      LeasesAtClose::kRelease, [&](const EndedLease&) { ++ended; });
   ASSERT_TRUE(cluster.Enqueue(Queue(0), "x").ok());
   const ExecuteResult held = cluster.ReserveAt(other, As(holder, absl::Seconds(20)));
   ASSERT_EQ(held.outcome.grants.size(), 1u) << held.status;

@@ -32,11 +32,13 @@
 #include "absl/time/time.h"
 #include "base/types.h"
 #include "queue/command.h"
+#include "queue/ended_lease.h"
 #include "queue/failure_record.h"
+#include "queue/feature_level.h"
 #include "queue/job.h"
-#include "queue/machine.h"
 #include "queue/outcome.h"
 #include "queue/records.h"
+#include "queue/totals.h"
 #include "server/codec/command_codec.h"
 #include "server/codec/payload_ref.h"
 #include "server/engine/wall_shift.h"
@@ -195,7 +197,7 @@ struct QueryResult {
   std::vector<QueueRecord> queues;
   bool more = false;  // lists: there are more after the last one
   SetKey last;        // job lists: pass as `after` for the next page
-  Machine::Totals totals;
+  ShardTotals totals;
   std::vector<ReplicaView> replicas;  // by shard
   ClusterRecordRow cluster_record;
   // Queues and totals: the policy of queues that have none. It differs between shards only if a
@@ -214,7 +216,7 @@ struct QueryResult {
 };
 using QueryDone = absl::AnyInvocable<void(QueryResult) &&>;
 
-using LeaseEndedFn = std::function<void(const Machine::EndedLease&)>;
+using LeaseEndedFn = std::function<void(const EndedLease&)>;
 
 // What becomes of a holder's leases when it closes.
 enum class LeasesAtClose : uint8_t {

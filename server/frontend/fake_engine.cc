@@ -117,11 +117,11 @@ void FakeEngine::AnswerReserve(std::string_view queue, ExecuteResult result) {
   parked_.erase(found);
 }
 
-void FakeEngine::EndLease(JobId job, LeaseToken token, Machine::EndedLease::Why why) {
+void FakeEngine::EndLease(JobId job, LeaseToken token, EndedLease::Why why) {
   absl::MutexLock lock(&mutex_);
   CHECK(!holders_.empty());
   const auto& [holder, ended] = *holders_.rbegin();
-  Post([ended = ended, lease = Machine::EndedLease{job, token, holder, why}] { ended(lease); });
+  Post([ended = ended, lease = EndedLease{job, token, holder, why}] { ended(lease); });
 }
 
 std::vector<CommandBody> FakeEngine::WaitForCommands(size_t n) {

@@ -49,7 +49,7 @@ class FakeEngine final : public Engine {
   // Answers the first waiting reserve of this queue.
   void AnswerReserve(std::string_view queue, ExecuteResult result);
   // A lease of the newest holder ends.
-  void EndLease(JobId job, LeaseToken token, Machine::EndedLease::Why why);
+  void EndLease(JobId job, LeaseToken token, EndedLease::Why why);
 
   // --- What the test sees.
   // Waits until `n` commands have arrived in all (10 s at most), and returns them.

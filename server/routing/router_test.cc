@@ -202,8 +202,7 @@ TEST(Admitting, AHolderThatClosesWhileTheNodeIsBusyIsClosedLater) {
     EXPECT_TRUE(answer.has_value() && answer->status.ok());
   };
   commit(node.Enqueue("mail", "x"));
-  const Holder holder =
-      node.router().OpenHolder(LeasesAtClose::kRelease, [](const Machine::EndedLease&) {});
+  const Holder holder = node.router().OpenHolder(LeasesAtClose::kRelease, [](const EndedLease&) {});
   ReserveRequest request;
   request.queues = {"mail"};
   request.holder = holder;

@@ -1,9 +1,69 @@
 load("//tools/build:fuzz.bzl", "holdfast_fuzz_test")
-load("//tools/build:joined.bzl", "release_sources")
+load("//tools/build:package.bzl", "holdfast_library", "holdfast_package")
 
 package(default_visibility = ["//visibility:public"])
 
-release_sources()
+holdfast_package(
+    end_to_end = ["//tests/features:schedules_test"],
+    exclude = [
+        "cron.*",
+        "schedule_spec.*",
+        "tick_plan.*",
+        "ticker.*",
+        "time_zones.*",
+        "timetable.*",
+        "zone_data.h",
+    ],
+    test_deps = [":zone_data"],
+    unit = "node",
+    deps = [
+        ":ticking",
+        "//base",
+        "//base:pure",
+        "//proto/holdfast/schedule/v1:schedule",
+        "//queue",
+        "//rpc",
+        "//server/answer",
+        "//server/auth",
+        "//server/engine",
+        "//server/messages",
+        "//server/node",
+        "@absl",
+        "@spdlog",
+    ],
+)
+
+# Separate, so that the simulator does not depend on gRPC.
+holdfast_library(
+    name = "ticking",
+    srcs = [
+        "cron.cc",
+        "schedule_spec.cc",
+        "tick_plan.cc",
+        "ticker.cc",
+        "time_zones.cc",
+        "timetable.cc",
+    ],
+    hdrs = [
+        "cron.h",
+        "schedule_spec.h",
+        "tick_plan.h",
+        "ticker.h",
+        "time_zones.h",
+        "timetable.h",
+    ],
+    unit = "node",
+    deps = [
+        ":zone_data",
+        "//base",
+        "//base:pure",
+        "//queue",
+        "//server/codec",
+        "//server/engine",
+        "//server/shard",
+        "@absl",
+    ],
+)
 
 genrule(
     name = "embed_zones",
@@ -18,142 +78,12 @@ cc_library(
     hdrs = ["zone_data.h"],
 )
 
-cc_library(
-    name = "time_zones",
-    srcs = ["time_zones.cc"],
-    hdrs = ["time_zones.h"],
-    deps = [
-        ":zone_data",
-        "@absl//:strings",
-        "@absl//:time",
-    ],
-)
-
-cc_library(
-    name = "timetable",
-    srcs = [
-        "cron.cc",
-        "tick_plan.cc",
-        "timetable.cc",
-    ],
-    hdrs = [
-        "cron.h",
-        "tick_plan.h",
-        "timetable.h",
-    ],
-    deps = [
-        "//base:pure",
-        "//base:status_macros",
-        "@absl//:status",
-        "@absl//:strings",
-        "@absl//:time",
-    ],
-)
-
-cc_library(
-    name = "schedule_spec",
-    srcs = ["schedule_spec.cc"],
-    hdrs = ["schedule_spec.h"],
-    deps = [
-        ":time_zones",
-        ":timetable",
-        "//base:pure",
-        "//base:status_macros",
-        "//queue",
-        "//server/codec:payload_codec",
-        "@absl//:status",
-        "@absl//:time",
-    ],
-)
-
-cc_library(
-    name = "ticker",
-    srcs = ["ticker.cc"],
-    hdrs = ["ticker.h"],
-    deps = [
-        ":schedule_spec",
-        ":timetable",
-        "//base:executor",
-        "//base:status_macros",
-        "//queue",
-        "//server/codec:command_codec",
-        "//server/engine:engine_interface",
-        "//server/engine:failed_result",
-        "//server/shard",
-        "@absl//:containers",
-        "@absl//:status",
-    ],
-)
-
-cc_library(
-    name = "schedule_service",
-    srcs = [
-        "schedule_editor.cc",
-        "schedule_messages.cc",
-        "schedule_service.cc",
-    ],
-    hdrs = [
-        "schedule_editor.h",
-        "schedule_messages.h",
-        "schedule_service.h",
-    ],
-    deps = [
-        ":schedule_spec",
-        ":time_zones",
-        ":timetable",
-        "//base:executor",
-        "//base:pure",
-        "//base:status_macros",
-        "//proto/holdfast/schedule/v1:schedule",
-        "//queue",
-        "//rpc",
-        "//server/answer:failure",
-        "//server/auth:caller",
-        "//server/engine:engine_interface",
-        "//server/messages",
-        "@absl//:status",
-        "@absl//:strings",
-    ],
-)
-
-cc_library(
-    name = "recurring_jobs",
-    srcs = ["recurring_jobs.cc"],
-    hdrs = ["recurring_jobs.h"],
-    deps = [
-        ":schedule_service",
-        ":ticker",
-        "//base:text",
-        "//rpc",
-        "//server/node:node_engine",
-        "@absl//:status",
-        "@spdlog",
-    ],
-)
-
-cc_test(
-    name = "schedule_test",
-    size = "small",
-    srcs = ["schedule_test.cc"],
-    deps = [
-        ":schedule_spec",
-        ":time_zones",
-        ":timetable",
-        ":zone_data",
-        "@absl//:strings",
-        "@absl//:time",
-        "@gtest//:gtest_main",
-    ],
-)
-
 holdfast_fuzz_test(
     name = "schedule_fuzz",
     srcs = ["schedule_fuzz.cc"],
     corpus = "testdata/corpus",
     deps = [
-        ":schedule_spec",
-        ":time_zones",
-        ":timetable",
+        ":ticking",
         "//base:pure",
     ],
 )

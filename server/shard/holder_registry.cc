@@ -52,7 +52,7 @@ void HolderRegistry::Close(const Holder& holder) {
   listener->ended = nullptr;
 }
 
-void HolderRegistry::Notify(const Machine::EndedLease& lease) {
+void HolderRegistry::Notify(const EndedLease& lease) {
   if (!IsOfThisRun(lease.holder)) return;
   std::shared_ptr<Listener> listener;
   {

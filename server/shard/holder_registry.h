@@ -39,7 +39,7 @@ class HolderRegistry {
   Holder Open(LeasesAtClose leases, LeaseEndedFn ended, EndsHeard heard = EndsHeard::kUnsettled);
   void Close(const Holder& holder);
   // Does nothing for a holder that is closed or another node's.
-  void Notify(const Machine::EndedLease& lease);
+  void Notify(const EndedLease& lease);
 
   // The node's incarnations up to this one are lost, as the log says. True if its holders were of
   // one of them: from now on they are of a later one.

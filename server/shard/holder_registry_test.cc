@@ -7,8 +7,8 @@
 namespace holdfast {
 namespace {
 
-Machine::EndedLease LeaseOf(const Holder& holder, uint64_t job) {
-  Machine::EndedLease lease{};
+EndedLease LeaseOf(const Holder& holder, uint64_t job) {
+  EndedLease lease{};
   lease.job = JobId(job);
   lease.holder = holder;
   return lease;
@@ -18,7 +18,7 @@ class Holders : public testing::Test {
  protected:
   Holder Open() {
     return registry_.Open(LeasesAtClose::kRelease,
-                          [this](const Machine::EndedLease& lease) { told_.push_back(lease.job); });
+                          [this](const EndedLease& lease) { told_.push_back(lease.job); });
   }
 
   HolderRegistry registry_{NodeId(1), 1};
@@ -40,7 +40,7 @@ TEST_F(Holders, AreToldOfTheirOwnLeases) {
 TEST_F(Holders, MayCloseWhenTheyAreToldOfALease) {
   Holder holder;
   int calls = 0;
-  holder = registry_.Open(LeasesAtClose::kExpire, [&](const Machine::EndedLease&) {
+  holder = registry_.Open(LeasesAtClose::kExpire, [&](const EndedLease&) {
     ++calls;
     registry_.Close(holder);
   });

@@ -175,7 +175,7 @@ TEST(Admission, OneCommandIsTakenWhateverItsSize) {
   EXPECT_TRUE(admission.Admit(1000, {}));
 }
 
-TEST(Holders, AreToldOfTheirOwnLeasesUntilTheyClose) {
+TEST(OpenHolders, AreToldOfTheirOwnLeasesUntilTheyClose) {
   HolderRegistry registry(NodeId(1), 7);
   int told = 0;
   const Holder holder =
@@ -194,7 +194,7 @@ TEST(Holders, AreToldOfTheirOwnLeasesUntilTheyClose) {
   EXPECT_EQ(told, 2);
 }
 
-TEST(Holders, GoOnUnderAnotherIncarnationWhenTheirNodeWasJudgedLost) {
+TEST(OpenHolders, GoOnUnderAnotherIncarnationWhenTheirNodeWasJudgedLost) {
   HolderRegistry registry(NodeId(1), 7);
   int told = 0;
   const Holder before =

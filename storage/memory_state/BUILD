@@ -1,20 +1,13 @@
-load("//tools/build:joined.bzl", "release_sources")
+load("//tools/build:package.bzl", "holdfast_package")
 
 package(default_visibility = ["//visibility:public"])
 
-release_sources()
-
-cc_library(
-    name = "memory_state_store",
-    srcs = ["memory_state_store.cc"],
-    hdrs = ["memory_state_store.h"],
+holdfast_package(
+    optimize = True,
+    unit = "log",
     deps = [
         "//base:pure",
-        "//storage:staging_check",
-        "//storage:state_store",
-        "@absl//:base",
-        "@absl//:containers",
-        "@absl//:status",
-        "@absl//:synchronization",
+        "//storage",
+        "@absl",
     ],
 )

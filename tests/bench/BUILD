@@ -1,3 +1,4 @@
+load("//tools/build:package.bzl", "holdfast_package")
 load("//tools/build:python.bzl", "holdfast_python_test")
 
 package(
@@ -5,26 +6,11 @@ package(
     default_visibility = ["//visibility:public"],
 )
 
-cc_library(
-    name = "load",
-    srcs = [
-        "load.cc",
-        "load_connection.cc",
-        "waiting.cc",
-    ],
-    hdrs = [
-        "load.h",
-        "load_connection.h",
-        "waiting.h",
-    ],
+holdfast_package(
+    spare_units = 1,
     deps = [
-        "//base:errno_status",
-        "//base:status_macros",
-        "@absl//:containers",
-        "@absl//:functional",
-        "@absl//:status",
-        "@absl//:strings",
-        "@absl//:time",
+        "//base",
+        "@absl",
     ],
 )
 
@@ -32,12 +18,9 @@ cc_binary(
     name = "amqp_load",
     srcs = ["amqp_load_main.cc"],
     deps = [
-        "//base:status_macros",
-        "@absl//:containers",
-        "@absl//:status",
-        "@absl//:strings",
-        "@absl//:synchronization",
-        "@cli11//:cli11",
+        "//base",
+        "@absl",
+        "@cli11",
         "@nlohmann_json//:json",
         "@rabbitmq//:rabbitmq",
     ],
@@ -47,10 +30,10 @@ cc_binary(
     name = "beanstalk_load",
     srcs = ["beanstalk_load_main.cc"],
     deps = [
-        ":load",
-        "//base:status_macros",
-        "@absl//:status",
-        "@cli11//:cli11",
+        ":bench",
+        "//base",
+        "@absl",
+        "@cli11",
         "@nlohmann_json//:json",
     ],
 )
@@ -59,17 +42,12 @@ cc_binary(
     name = "failover_measurement",
     srcs = ["failover_main.cc"],
     deps = [
-        "//base:status_macros",
+        "//base",
         "//client",
-        "//tests/integration/chaos:cluster",
-        "//tests/integration/chaos:sandbox",
-        "//tests/support:process",
-        "@absl//:base",
-        "@absl//:status",
-        "@absl//:strings",
-        "@absl//:synchronization",
-        "@absl//:time",
-        "@cli11//:cli11",
+        "//tests/integration/chaos:library",
+        "//tests/support",
+        "@absl",
+        "@cli11",
     ],
 )
 
@@ -77,12 +55,11 @@ cc_binary(
     name = "library_client",
     srcs = ["library_client_main.cc"],
     deps = [
+        "//base:grpc",
         "//base:monotonic_time",
         "//base:pure",
-        "//base:spare_poller",
         "//proto/holdfast/v1",
-        "@absl//:synchronization",
-        "@absl//:time",
+        "@absl",
         "@grpc//:grpc++",
     ],
 )
@@ -93,9 +70,9 @@ cc_binary(
     deps = [
         "//base:monotonic_time",
         "//base:pure",
-        "//client/bench:histogram",
+        "//client/bench",
         "//proto/holdfast/v1",
-        "@absl//:time",
+        "@absl",
         "@nghttp2",
         "@openssl",
     ],

@@ -67,7 +67,6 @@ cc_binary(
     srcs = ["cpp_library_test.cc"],
     deps = [
         "//client",
-        "//client:worker",
         "@gtest//:gtest_main",
     ],
 )

@@ -1,3 +1,5 @@
+load("//tools/build:server_test.bzl", "server_aware_test")
+
 filegroup(
     name = "sources",
     srcs = glob([
@@ -19,7 +21,7 @@ sh_test(
     tags = ["no-tsan"],
 )
 
-sh_test(
+server_aware_test(
     name = "browser_test",
     size = "medium",
     srcs = ["run.sh"],

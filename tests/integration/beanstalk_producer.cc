@@ -11,7 +11,7 @@
 namespace holdfast::testing {
 namespace {
 
-class BeanstalkProducer final : public Client {
+class BeanstalkProducer final : public WorkloadClient {
  public:
   BeanstalkProducer(SharedState* shared, uint64_t seed) : shared_(shared), random_(seed) {}
 
@@ -93,7 +93,7 @@ class BeanstalkProducer final : public Client {
 
 }  // namespace
 
-std::unique_ptr<Client> MakeBeanstalkProducer(SharedState* shared, uint64_t seed) {
+std::unique_ptr<WorkloadClient> MakeBeanstalkProducer(SharedState* shared, uint64_t seed) {
   return std::make_unique<BeanstalkProducer>(shared, seed);
 }
 

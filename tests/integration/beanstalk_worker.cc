@@ -206,7 +206,7 @@ class Session {
   std::deque<HeldJob> late_;
 };
 
-class BeanstalkWorker final : public Client {
+class BeanstalkWorker final : public WorkloadClient {
  public:
   BeanstalkWorker(SharedState* shared, uint64_t seed) : shared_(shared), random_(seed) {}
 
@@ -222,7 +222,7 @@ class BeanstalkWorker final : public Client {
 
 }  // namespace
 
-std::unique_ptr<Client> MakeBeanstalkWorker(SharedState* shared, uint64_t seed) {
+std::unique_ptr<WorkloadClient> MakeBeanstalkWorker(SharedState* shared, uint64_t seed) {
   return std::make_unique<BeanstalkWorker>(shared, seed);
 }
 

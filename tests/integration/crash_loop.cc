@@ -162,7 +162,7 @@ class CrashLoop {
   Prng random_;
   TrackedDisk disk_;
   SharedState shared_;
-  std::vector<std::unique_ptr<Client>> clients_;
+  std::vector<std::unique_ptr<WorkloadClient>> clients_;
   CrashLoopReport report_;
   bool queues_made_ = false;
 };

@@ -15,7 +15,7 @@ namespace {
 
 using google::protobuf::util::TimeUtil;
 
-class Producer final : public Client {
+class Producer final : public WorkloadClient {
  public:
   Producer(SharedState* shared, uint64_t seed) : shared_(shared), random_(seed) {}
 
@@ -129,7 +129,7 @@ class Producer final : public Client {
 
 int64_t NowMicros() { return absl::ToUnixMicros(absl::Now()); }
 
-std::unique_ptr<Client> MakeProducer(SharedState* shared, uint64_t seed) {
+std::unique_ptr<WorkloadClient> MakeProducer(SharedState* shared, uint64_t seed) {
   return std::make_unique<Producer>(shared, seed);
 }
 

@@ -142,7 +142,7 @@ class Session {
   std::map<std::pair<uint64_t, uint64_t>, HeldLease> held_;  // by job and token
 };
 
-class StreamWorker final : public Client {
+class StreamWorker final : public WorkloadClient {
  public:
   StreamWorker(SharedState* shared, uint64_t seed) : shared_(shared), random_(seed) {}
 
@@ -159,7 +159,7 @@ class StreamWorker final : public Client {
 
 }  // namespace
 
-std::unique_ptr<Client> MakeStreamWorker(SharedState* shared, uint64_t seed) {
+std::unique_ptr<WorkloadClient> MakeStreamWorker(SharedState* shared, uint64_t seed) {
   return std::make_unique<StreamWorker>(shared, seed);
 }
 

@@ -18,7 +18,7 @@ using google::protobuf::util::TimeUtil;
 // Leases kept for later, some of them past their expiry and over crashes.
 constexpr size_t kHeldMax = 8;
 
-class Worker final : public Client {
+class Worker final : public WorkloadClient {
  public:
   Worker(SharedState* shared, uint64_t seed) : shared_(shared), random_(seed) {}
 
@@ -227,7 +227,7 @@ class Worker final : public Client {
 
 }  // namespace
 
-std::unique_ptr<Client> MakeWorker(SharedState* shared, uint64_t seed) {
+std::unique_ptr<WorkloadClient> MakeWorker(SharedState* shared, uint64_t seed) {
   return std::make_unique<Worker>(shared, seed);
 }
 

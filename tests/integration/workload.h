@@ -89,22 +89,22 @@ struct Round {
 int64_t NowMicros();
 
 // Thread-safety: thread-compatible; one thread at a time.
-class Client {
+class WorkloadClient {
  public:
-  virtual ~Client() = default;
+  virtual ~WorkloadClient() = default;
   // Uses the server until the round stops or a call is left without an answer.
   virtual void Run(const Round& round) = 0;
   // Sends again what is not known yet, and writes down as unknown what still is not known then.
   virtual void Settle(const Round& round) = 0;
 };
 
-std::unique_ptr<Client> MakeProducer(SharedState* shared, uint64_t seed);
-std::unique_ptr<Client> MakeWorker(SharedState* shared, uint64_t seed);
+std::unique_ptr<WorkloadClient> MakeProducer(SharedState* shared, uint64_t seed);
+std::unique_ptr<WorkloadClient> MakeWorker(SharedState* shared, uint64_t seed);
 // On Work streams, of which some end in good order and others are broken off.
-std::unique_ptr<Client> MakeStreamWorker(SharedState* shared, uint64_t seed);
+std::unique_ptr<WorkloadClient> MakeStreamWorker(SharedState* shared, uint64_t seed);
 // Of beanstalkd's protocol.
-std::unique_ptr<Client> MakeBeanstalkProducer(SharedState* shared, uint64_t seed);
-std::unique_ptr<Client> MakeBeanstalkWorker(SharedState* shared, uint64_t seed);
+std::unique_ptr<WorkloadClient> MakeBeanstalkProducer(SharedState* shared, uint64_t seed);
+std::unique_ptr<WorkloadClient> MakeBeanstalkWorker(SharedState* shared, uint64_t seed);
 
 // Kicks, reserves and deletes until all the queues are empty. DEADLINE_EXCEEDED, with the counts,
 // when they are not within `timeout`.

@@ -1,25 +1,20 @@
+load("//tools/build:package.bzl", "holdfast_package")
+
 package(
     default_testonly = True,
     default_visibility = ["//visibility:private"],
 )
 
-cc_library(
-    name = "search_lib",
-    srcs = [
-        "replica.cc",
-        "search.cc",
-        "world.cc",
-    ],
-    hdrs = [
-        "replica.h",
-        "search.h",
-        "world.h",
-    ],
+holdfast_package(
+    name = "library",
+    optimize = True,
+    test_options = {
+        "search_test": {"size": "medium"},
+    },
     deps = [
         "//base:pure",
         "//replication/raft",
-        "@absl//:containers",
-        "@absl//:strings",
+        "@absl",
     ],
 )
 
@@ -27,18 +22,8 @@ cc_binary(
     name = "search",
     srcs = ["search_main.cc"],
     deps = [
-        ":search_lib",
-        "//base/testing:choose_mutant",
+        ":library",
+        "//base/testing",
         "@cli11",
-    ],
-)
-
-cc_test(
-    name = "search_test",
-    size = "medium",
-    srcs = ["search_test.cc"],
-    deps = [
-        ":search_lib",
-        "@gtest//:gtest_main",
     ],
 )

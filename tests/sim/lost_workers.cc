@@ -44,7 +44,7 @@ void LostWorkers::Reserve(const TryPtr& one, std::function<void()> then) {
   Engine* const engine = engine_();
   if (engine == nullptr) return;
   // Its leases outlive its node, so nothing but its own end returns the jobs.
-  one->holder = engine->OpenHolder(LeasesAtClose::kExpire, [](const Machine::EndedLease&) {});
+  one->holder = engine->OpenHolder(LeasesAtClose::kExpire, [](const EndedLease&) {});
   ReserveRequest request;
   request.queues = {one->queue};
   request.max = one->jobs;

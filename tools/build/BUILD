@@ -1,4 +1,5 @@
 load(":python.bzl", "holdfast_python_test")
+load(":server_test.bzl", "tested_server")
 
 package(default_visibility = ["//visibility:public"])
 
@@ -64,10 +65,39 @@ config_setting(
     define_values = {"tsan": "on"},
 )
 
-# On under --config=opt: see joined.bzl.
+# On in every named configuration: see joined.bzl.
 config_setting(
     name = "joined",
     define_values = {"joined": "on"},
+)
+
+# On under --config=opt: see release.bzl.
+config_setting(
+    name = "release",
+    define_values = {"release": "on"},
+)
+
+# On under --config=given_server: see server_test.bzl.
+config_setting(
+    name = "given_server",
+    define_values = {"given_server": "on"},
+)
+
+tested_server(
+    name = "tested_server",
+    testonly = True,
+    program = select({
+        ":given_server": "@given_server//:holdfast",
+        "//conditions:default": "//server:holdfast",
+    }),
+    tags = ["manual"],
+)
+
+cc_library(
+    name = "test_main",
+    testonly = True,
+    srcs = ["test_main.cc"],
+    deps = ["@gtest"],
 )
 
 # On under --config=fuzz.
@@ -92,18 +122,18 @@ exports_files([
     "json_value.py",
     "python_test.sh",
     "release_binary",
+    "run_program.sh",
 ])
 
-holdfast_python_test(
-    name = "count_results_test",
+[holdfast_python_test(
+    name = name + "_test",
     size = "small",
-    srcs = ["count_results.py"],
-    main = "count_results_test.py",
-)
-
-holdfast_python_test(
-    name = "json_value_test",
-    size = "small",
-    srcs = ["json_value.py"],
-    main = "json_value_test.py",
-)
+    srcs = [name + ".py"],
+    main = name + "_test.py",
+) for name in [
+    "build_cache",
+    "changed",
+    "count_results",
+    "join_sources",
+    "json_value",
+]]

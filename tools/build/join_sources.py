@@ -1,11 +1,12 @@
-"""Joins sources into a few files, so that each header and template is compiled only a few times.
+"""Joins C++ sources into a few files, so that headers and templates are compiled less often.
 
-    join_sources.py OUTPUT... -- SOURCE... [-SOURCE...]
+    join_sources.py OUTPUT... -- PLACE:SOURCE...
 
-Each output includes some of the sources, but none that is also named with a minus. A name that a
-source defines in its unnamed namespace must mean nothing else in the same output, so such sources
-go to different outputs. Outputs may stay empty.
-Run it in the root of the repository, where it reads the headers too.
+PLACE is the index of the output that a source belongs in. The size of a source never affects its
+place, so an edit changes only one output. A source moves to a later output only if a name in its
+unnamed namespace has another meaning in its own. Outputs may stay empty.
+
+Run it in the root of the repository, where it also reads the headers.
 """
 
 import dataclasses
@@ -14,14 +15,12 @@ import pathlib
 import re
 import sys
 
-# Lines of a joined file at most: a core compiles them in about a minute, with under 3 GB of memory.
-_LINES = 9000
-
 _NAMESPACE = re.compile(r"^namespace \{$(.*?)^\}  // namespace$", re.DOTALL | re.MULTILINE)
 _TYPE = re.compile(r"(?:template <.*> )?(?:struct|class|enum class|enum|union|using) (\w+)\b(?!:)")
 _VALUE = re.compile(r"\b([A-Za-z_][\w:]*)(?:\(|\[| = |;|\{)")
 _TEMPLATE_ARGUMENTS = re.compile(r"<[^<>]*>")
 _MACRO = re.compile(r"^#define (\w+)", re.MULTILINE)
+_UNDEFINED = re.compile(r"^#undef (\w+)", re.MULTILINE)
 _USING = re.compile(r"^using [\w:]+::(\w+);", re.MULTILINE)
 _INCLUDE = re.compile(r'^#include "(.+)"', re.MULTILINE)
 
@@ -30,23 +29,22 @@ _INCLUDE = re.compile(r'^#include "(.+)"', re.MULTILINE)
 class Unit:
     """Sources that are compiled together."""
 
-    sources: list[str]
-    lines: int
-    private: set[str]  # the names in unnamed namespaces, and macros
-    public: set[str]  # the names in the included headers
-    imported: set[str]  # the names that `using a::b;` brings in, which may be repeated
+    text: str = ""
+    # The names in unnamed namespaces, and macros.
+    private: set[str] = dataclasses.field(default_factory=set)
+    # The names in the included headers.
+    public: set[str] = dataclasses.field(default_factory=set)
+    # The names that `using a::b;` brings in, which may be repeated.
+    imported: set[str] = dataclasses.field(default_factory=set)
 
-    def fits(self, other: "Unit") -> bool:
-        """Whether the two can be one."""
-        return self.lines + other.lines <= _LINES and not any(
-            (a.private | a.imported) & (b.private | b.public)
-            for a, b in ((self, other), (other, self))
-        )
+    def clashes(self, other: "Unit") -> set[str]:
+        """The names that would have two meanings if the units were one."""
+        return {name for a, b in ((self, other), (other, self))
+                for name in (a.private | a.imported) & (b.private | b.public)}
 
     def add(self, other: "Unit") -> None:
-        """Takes the other's sources."""
-        self.sources += other.sources
-        self.lines += other.lines
+        """Appends the other's sources."""
+        self.text += other.text
         self.private |= other.private
         self.public |= other.public
         self.imported |= other.imported
@@ -66,32 +64,40 @@ def declared_names(text: str) -> set[str]:
 
 
 @functools.cache
-def included_names(path: str) -> frozenset[str]:
-    """The names in our own headers that a file includes, directly or not."""
-    names: set[str] = set()
-    for header in _INCLUDE.findall(pathlib.Path(path).read_text(encoding="utf-8")):
-        if pathlib.Path(header).exists():
-            names |= declared_names(pathlib.Path(header).read_text(encoding="utf-8"))
-            names |= included_names(header)
-    return frozenset(names)
+def header_names(path: str) -> frozenset[str]:
+    """The names in a header of ours and in those that it includes. Empty for other headers."""
+    if not path.endswith(".h") or not pathlib.Path(path).exists():
+        return frozenset()
+    text = pathlib.Path(path).read_text(encoding="utf-8")
+    return frozenset(declared_names(text).union(*map(header_names, _INCLUDE.findall(text))))
 
 
 def read_unit(source: str) -> Unit:
-    """One source alone."""
-    text = pathlib.Path(source).read_text(encoding="utf-8")
-    private = declared_names("".join(_NAMESPACE.findall(text))) | set(_MACRO.findall(text))
-    public = set(included_names(source))
-    return Unit([source], text.count("\n"), private, public, set(_USING.findall(text)) - public)
+    """One source alone. Compilers and __FILE__ still report its own path and lines."""
+    text = f'#line 1 "{source}"\n' + pathlib.Path(source).read_text(encoding="utf-8")
+    if source.endswith("_test.cc"):
+        # Nothing outside a test file uses its names, so a namespace hides them from other files.
+        name = pathlib.Path(source).stem
+        return Unit(_NAMESPACE.sub(rf"namespace {name} {{ namespace {{\1}} }}", text))
+    macros = set(_MACRO.findall(text)) - set(_UNDEFINED.findall(text))
+    private = declared_names("".join(_NAMESPACE.findall(text))) | macros
+    public = {name for header in _INCLUDE.findall(text) for name in header_names(header)}
+    return Unit(text, private, public, set(_USING.findall(text)) - public)
 
 
-def join(sources: list[str]) -> list[Unit]:
-    """Puts each source into the first unit that it fits, so that a folder mostly stays together."""
-    units: list[Unit] = []
-    for alone in map(read_unit, sources):
-        if unit := next((unit for unit in units if unit.fits(alone)), None):
-            unit.add(alone)
-        else:
-            units.append(alone)
+def join(places: dict[str, int], count: int) -> list[Unit]:
+    """Puts each source into the first unit without a clash, starting at the source's place."""
+    units = [Unit() for _ in range(count)]
+    for source, place in places.items():
+        alone = read_unit(source)
+        candidates = units[place:] + units[:place]
+        unit = next((unit for unit in candidates if not unit.clashes(alone)), None)
+        if unit is None:
+            raise SystemExit(
+                f"{source}: other sources give another meaning to "
+                f"{', '.join(sorted(units[place].clashes(alone)))}. "
+                "Rename it, or raise spare_units in the BUILD file.")
+        unit.add(alone)
     return units
 
 
@@ -99,14 +105,10 @@ def main() -> None:
     """Writes the outputs."""
     middle = sys.argv.index("--")
     outputs = sys.argv[1:middle]
-    names = [name for name in sys.argv[middle + 1 :] if name.endswith(".cc")]
-    units = join([name for name in names if name[0] != "-" and "-" + name not in names])
-    if len(units) > len(outputs):
-        raise SystemExit(f"{len(units)} files are needed: raise _FILES in tools/build/joined.bzl")
-    for index, output in enumerate(outputs):
-        sources = units[index].sources if index < len(units) else []
-        text = "".join(f'#include "{source}"\n' for source in sources)
-        pathlib.Path(output).write_text(text, encoding="utf-8")
+    pairs = (argument.split(":", 1) for argument in sys.argv[middle + 1:])
+    units = join({source: int(place) for place, source in pairs}, len(outputs))
+    for output, unit in zip(outputs, units):
+        pathlib.Path(output).write_text(unit.text, encoding="utf-8")
 
 
 if __name__ == "__main__":

@@ -1,62 +1,82 @@
-"""Joined sources: the release binary is compiled from a few large files.
+"""Joined sources: the compiler gets a few large files instead of many small ones.
 
-Most of the time of a clean build goes into headers, which every source includes again. With
---config=opt //server:holdfast is therefore made of joined files; tests use the libraries.
+Most of the time for a small file goes into headers and templates, which every file repeats. All
+named configurations therefore join the sources of each library. A build without a configuration
+compiles each file alone, and so finds missing includes.
 """
 
-# Joined files of one group at most.
-_FILES = 8
+JoinedInfo = provider(
+    doc = "What a joined file was made from.",
+    fields = {
+        "sources": "list of File",
+        "unit": "the name of their unit in the release binary; see release.bzl",
+    },
+)
 
-def release_sources(exclude = []):
-    """Declares :release_sources, what a package gives to the release binary.
+JOINER = attr.label(default = Label("//tools/build:join_sources.py"), allow_single_file = True)
 
-    Args:
-      exclude: sources that only tests use, beside *_test.cc, *_fuzz.cc and *_bench.cc.
-    """
-    native.filegroup(
-        name = "release_sources",
-        srcs = native.glob(
-            ["*.cc", "*.h"],
-            exclude = ["*_test.cc", "*_fuzz.cc", "*_bench.cc"] + exclude,
-        ),
-        visibility = ["//server:__pkg__"],
-    )
+# One edit recompiles about this many files.
+_FILES_IN_A_UNIT = 14
 
-def joined_sources(name, groups, deps):
-    """Declares the files to compile, and :NAME_headers, which they need.
+def join(ctx, names, places, headers):
+    """Registers the action that joins sources, and returns the joined files.
 
     Args:
-      name: a filegroup.
-      groups: lists of packages with :release_sources, by a name for their files. The sources of one
-        group are joined, so they should include much the same libraries. A source that a
-        list names by its path leaves the group of its package.
-      deps: libraries that are not joined.
+      ctx: of a rule that has JOINER as `_joiner`.
+      names: the names of the joined files.
+      places: for each source File, the index in `names` of the file that it belongs in.
+      headers: Files whose names the sources must not hide.
     """
-    moved = [path for paths in groups.values() for path in paths if path.endswith(".cc")]
-    labels = {
-        group: ["//%s:release_sources" % folder for folder in folders if folder not in moved]
-        for group, folders in groups.items()
-    }
-    everything = [label for group in labels.values() for label in group]
-    outs = []
-    for group, sources in labels.items():
-        parts = ["%s/%s_%d.cc" % (name, group, i) for i in range(_FILES)]
-        native.genrule(
-            name = "%s_%s" % (name, group),
-            srcs = everything,  # The headers of other groups are read too.
-            outs = parts,
-            cmd = "/usr/bin/python3 $(location //tools/build:join_sources.py) $(OUTS) -- " +
-                  " ".join(["$(locations %s)" % label for label in sources] +
-                           [path if path in groups[group] else "-" + path for path in moved]),
-            tools = ["//tools/build:join_sources.py"],
-        )
-        outs += parts
-    native.filegroup(
-        name = name,
-        srcs = outs,
+    outputs = [ctx.actions.declare_file(name) for name in names]
+    arguments = ctx.actions.args()
+    arguments.add_all(["-I", "-S", ctx.file._joiner] + outputs + ["--"])
+    arguments.add_all(["%d:%s" % (place, file.path) for file, place in places.items()])
+    ctx.actions.run(
+        executable = "/usr/bin/python3",
+        arguments = [arguments],
+        inputs = [ctx.file._joiner] + places.keys() + headers,
+        outputs = outputs,
+        mnemonic = "JoinSources",
+        progress_message = "Joining the sources of %s" % ctx.label,
     )
-    native.cc_library(
-        name = name + "_headers",
-        textual_hdrs = everything,
-        deps = deps,
-    )
+    return outputs
+
+def _joined_sources_impl(ctx):
+    count = (len(ctx.files.srcs) + _FILES_IN_A_UNIT - 1) // _FILES_IN_A_UNIT
+
+    # .bazelrc recognizes this ending.
+    ending = ".optimized.cc" if ctx.attr.optimize else ".cc"
+    names = ["%s_%d%s" % (ctx.label.name, i, ending) for i in range(count + ctx.attr.spare_units)]
+    places = {file: hash(file.basename) % count for file in ctx.files.srcs}
+    return [
+        DefaultInfo(files = depset(join(ctx, names, places, ctx.files.hdrs))),
+        JoinedInfo(sources = ctx.files.srcs, unit = ctx.attr.unit),
+    ]
+
+_joined_sources = rule(
+    implementation = _joined_sources_impl,
+    attrs = {
+        "hdrs": attr.label_list(allow_files = True),
+        "optimize": attr.bool(),
+        "spare_units": attr.int(),
+        "srcs": attr.label_list(allow_files = [".cc"]),
+        "unit": attr.string(),
+        "_joiner": JOINER,
+    },
+)
+
+def joined_sources(name, srcs, **kwargs):
+    """Returns the `srcs` for the C++ rule `name`: joined or not, as the configuration says.
+
+    Args:
+      name: the C++ rule.
+      srcs: its .cc files.
+      **kwargs: hdrs, optimize, spare_units, unit and testonly, as in holdfast_library.
+    """
+    if not srcs:
+        return []
+    _joined_sources(name = name + "_joined", srcs = srcs, tags = ["manual"], **kwargs)
+    return select({
+        str(Label("//tools/build:joined")): [name + "_joined"],
+        "//conditions:default": srcs,
+    })

@@ -3,6 +3,8 @@
 Bazel's own py_test looks for a program named python, which Debian does not have.
 """
 
+load(":server_test.bzl", "server_aware_test")
+
 def holdfast_python_test(name, main, srcs = [], data = [], args = [], **kwargs):
     """Declares a test that runs a file of this package with the Python of Debian.
 
@@ -14,7 +16,7 @@ def holdfast_python_test(name, main, srcs = [], data = [], args = [], **kwargs):
       args: arguments of main.
       **kwargs: size, tags, ... of sh_test.
     """
-    native.sh_test(
+    server_aware_test(
         name = name,
         srcs = ["//tools/build:python_test.sh"],
         args = [native.package_name() + "/" + main] + args,

@@ -1,14 +1,19 @@
 """Runs clang-tidy on the C++ of each target: `bazel build --config=tidy //...`.
 
 Each source is an action, so the cache keeps its result until the source or a header of its target
-changes. The files of clang_tidy_exempt.bzl are left out.
+changes. The files of clang_tidy_exempt.bzl are left out. The output group clang_tidy has all
+results, and tidy:PATH has the result for one file.
 """
 
+load("//tools/build:joined.bzl", "JoinedInfo")
 load(":clang_tidy_exempt.bzl", "EXEMPT")
 
 def _files(ctx, ending):
     """The target's own files with the ending that are checked."""
     files = ctx.rule.files.srcs + getattr(ctx.rule.files, "hdrs", [])
+    for src in ctx.rule.attr.srcs:
+        if JoinedInfo in src:
+            files += src[JoinedInfo].sources
     return [
         file
         for file in files
@@ -42,6 +47,8 @@ def _clang_tidy_impl(target, ctx):
     options.add_all(context.system_includes, before_each = "-isystem")
 
     results = []
+    groups = {}
+    private = [file for file in ctx.rule.files.srcs if file.extension == "h"]
     for unit, others in units.items():
         result = ctx.actions.declare_file("%s.%s.tidy" % (ctx.label.name, unit.basename))
         files = ctx.actions.args()
@@ -52,13 +59,15 @@ def _clang_tidy_impl(target, ctx):
             executable = ctx.executable._clang_tidy,
             arguments = [files, options],
             inputs = depset(
-                [ctx.file._config, ctx.file._precompiled, ctx.file._scope] + ctx.rule.files.srcs,
+                [ctx.file._config, ctx.file._precompiled, ctx.file._scope, unit] + private,
                 transitive = [context.headers],
             ),
             outputs = [result],
+            use_default_shell_env = True,
         )
         results.append(result)
-    return [OutputGroupInfo(clang_tidy = depset(results))]
+        groups.update({"tidy:" + file.path: depset([result]) for file in [unit] + others})
+    return [OutputGroupInfo(clang_tidy = depset(results), **groups)]
 
 clang_tidy = aspect(
     implementation = _clang_tidy_impl,

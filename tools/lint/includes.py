@@ -93,7 +93,7 @@ def pure_headers(tree):
     """The headers of //base:pure, by its BUILD file."""
     if not tree.has("base/BUILD"):
         return frozenset()
-    target = re.search(r'cc_library\(\s*name = "pure".*?\n\)', tree.text("base/BUILD"), re.DOTALL)
+    target = re.search(r'_library\(\s*name = "pure".*?\n\)', tree.text("base/BUILD"), re.DOTALL)
     names = re.search(r"hdrs = \[(.*?)\]", target.group(), re.DOTALL) if target else None
     return frozenset("base/" + name for name in re.findall(r'"([^"]+)"', names.group(1))) \
         if names else frozenset()

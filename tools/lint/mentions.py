@@ -82,6 +82,8 @@ class _Code:
         self._paths = set(tree.folders())
         for path in tree.paths():
             self._paths |= {path, path.partition(".")[0]}
+            if path.endswith("_test.cc"):  # Each of these files is a test target.
+                self._words.add(path.rpartition("/")[2].removesuffix(".cc"))
             if not path.endswith(".md") and path not in _WITH_WRONG_NAMES:
                 self._add(path, tree.text(path))
 

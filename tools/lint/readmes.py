@@ -46,6 +46,11 @@ def _target_exists(tree, package, name):
     name = name or package.rpartition("/")[2]
     if name in ("all", "all-targets"):
         return True
+    # holdfast_package names the library after the folder, and each test after its file.
+    implied = name == package.rpartition("/")[2] or (
+        name.endswith("_test") and tree.has(f"{package}/{name}.cc"))
+    if implied and "holdfast_package(" in tree.text(build):
+        return True
     return re.search(rf'"{re.escape(name)}"', tree.text(build)) is not None
 
 

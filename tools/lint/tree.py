@@ -8,6 +8,8 @@ import pathlib
 _SKIPPED = (".git", "holdfast-data", "node_modules", "__pycache__", ".mypy_cache", ".ruff_cache")
 _SKIPPED_PATHS = ("client/node/dist", "client/node/src/generated", "client/python/build",
                   "client/python/dist", "dist")
+# Settings for one machine.
+_SKIPPED_FILES = ("cache.bazelrc", "user.bazelrc")
 
 
 class Tree:
@@ -29,9 +31,9 @@ class Tree:
                 and pathlib.Path(folder, name).relative_to(root).as_posix() not in _SKIPPED_PATHS)
             for name in sorted(names):
                 path = pathlib.Path(folder, name)
-                if name in _SKIPPED or name.startswith("bazel-") or path.is_symlink():
+                if name in _SKIPPED + _SKIPPED_FILES or name.startswith("bazel-"):
                     continue
-                if not path.is_file():
+                if path.is_symlink() or not path.is_file():
                     continue
                 try:
                     text = path.read_text(encoding="utf-8")

@@ -8,7 +8,6 @@ cc_binary(
     srcs = ["conformance.cc"],
     deps = [
         "//client",
-        "//client:worker",
-        "@absl//:synchronization",
+        "@absl",
     ],
 )

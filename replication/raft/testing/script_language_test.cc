@@ -9,7 +9,7 @@ namespace {
 
 using Lines = std::vector<std::string>;
 
-TEST(Script, WordsAndListsInBothForms) {
+TEST(ScriptLanguage, WordsAndListsInBothForms) {
   const std::optional<Command> command =
       ParseCommand("add-nodes 3 voters=(1, 2 3) prevote=true  x=()");
   ASSERT_TRUE(command.has_value());
@@ -24,7 +24,7 @@ TEST(Script, WordsAndListsInBothForms) {
   EXPECT_FALSE(ParseCommand("  ").has_value());
 }
 
-TEST(Script, NumbersAreWholeWords) {
+TEST(ScriptLanguage, NumbersAreWholeWords) {
   EXPECT_EQ(ParseNumber("18446744073709551615"), UINT64_MAX);
   EXPECT_FALSE(ParseNumber("1x").has_value());
   EXPECT_FALSE(ParseNumber("-1").has_value());
@@ -50,7 +50,7 @@ constexpr std::string_view kScript =
     "----\n"
     "----\n";
 
-TEST(Script, BlocksKeepWhatIsBetweenThem) {
+TEST(ScriptLanguage, BlocksKeepWhatIsBetweenThem) {
   const std::vector<ScriptBlock> blocks = ParseScript(kScript);
   ASSERT_EQ(blocks.size(), 2u);
   EXPECT_EQ(blocks[0].before, "# A comment.\n\n");
@@ -61,7 +61,7 @@ TEST(Script, BlocksKeepWhatIsBetweenThem) {
   EXPECT_EQ(blocks[1].expected, "two\n\nlines\n") << "enclosed in a second pair of dashes";
 }
 
-TEST(Script, WhatIsRenderedParsesTheSame) {
+TEST(ScriptLanguage, WhatIsRenderedParsesTheSame) {
   const std::vector<ScriptBlock> blocks = ParseScript(kScript);
   const std::string text = RenderScript(blocks, {blocks[0].expected, blocks[1].expected});
   const std::vector<ScriptBlock> again = ParseScript(text);

@@ -1,25 +1,17 @@
-load("//tools/build:joined.bzl", "release_sources")
+load("//tools/build:package.bzl", "holdfast_package")
 
 package(default_visibility = ["//visibility:public"])
 
-release_sources()
-
-cc_library(
-    name = "token_commands",
-    srcs = ["token_commands.cc"],
-    hdrs = ["token_commands.h"],
+holdfast_package(
+    end_to_end = ["//tests/security:walkthrough_test"],
+    unit = "cold",
     deps = [
-        "//base:status_macros",
-        "//base:text",
+        "//base",
         "//client",
-        "//client:duration",
         "//client/cli",
-        "//client/cli:values",
         "//proto/holdfast/auth/v1:auth",
-        "//server/auth:calendar",
-        "//server/auth:disk_proof",
-        "@absl//:status",
-        "@absl//:strings",
+        "//server/auth",
+        "@absl",
         "@cli11",
         "@nlohmann_json//:json",
     ],

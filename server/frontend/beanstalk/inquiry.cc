@@ -151,7 +151,7 @@ void Inquiry::StatsOfTube(const QueryResult& result, std::string* reply) const {
 
 Inquiry::Progress Inquiry::StatsOfNode(const QueryResult& result, std::string* reply) {
   if (totals_ == nullptr) {
-    totals_ = std::make_unique<Machine::Totals>(result.totals);
+    totals_ = std::make_unique<ShardTotals>(result.totals);
     return Progress::kNeedsMore;
   }
   tubes_->Add(result.queues, result.now);

@@ -18,8 +18,8 @@
 
 #include "absl/status/statusor.h"
 #include "server/auth/permissions.h"
+#include "server/engine/client_totals.h"
 #include "server/engine/engine.h"
-#include "server/frontend/beanstalk/client_totals.h"
 #include "server/frontend/beanstalk/node_view.h"
 #include "server/frontend/beanstalk/request.h"
 
@@ -61,9 +61,9 @@ class Inquiry {
   const JobId job_;         // peek, stats-job
   const std::string tube_;  // stats-tube, peek-ready and the like
   std::shared_ptr<const ClientTotals> others_;
-  std::unique_ptr<TubeList> tubes_;          // stats, list-tubes
-  std::unique_ptr<Machine::Totals> totals_;  // stats: the answer to the first query
-  std::string after_;  // list-tubes: the last queue that the engine has listed
+  std::unique_ptr<TubeList> tubes_;      // stats, list-tubes
+  std::unique_ptr<ShardTotals> totals_;  // stats: the answer to the first query
+  std::string after_;                    // list-tubes: the last queue that the engine has listed
 };
 
 }  // namespace holdfast::beanstalk

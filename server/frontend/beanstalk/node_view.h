@@ -11,9 +11,9 @@
 #include <string>
 
 #include "base/monotonic_time.h"
+#include "server/engine/client_totals.h"
 #include "server/engine/engine.h"
 #include "server/frontend/beanstalk/buffer_watch.h"
-#include "server/frontend/beanstalk/client_totals.h"
 #include "server/frontend/beanstalk/refusal_log.h"
 #include "server/frontend/beanstalk/request.h"
 #include "server/frontend/beanstalk/tube_table.h"

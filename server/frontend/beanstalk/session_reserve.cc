@@ -156,8 +156,7 @@ void Session::HandOut(const Job& job, const PayloadRef& ref, Place place) {
 Holder Session::MyHolder() {
   if (holder_.none()) {
     holder_ = node_->engine->OpenHolder(
-        LeasesAtClose::kRelease,
-        [weak = weak_from_this(), loop = loop_](const Machine::EndedLease& lease) {
+        LeasesAtClose::kRelease, [weak = weak_from_this(), loop = loop_](const EndedLease& lease) {
           loop->Post([weak, job = lease.job, token = lease.token] {
             const std::shared_ptr<Session> self = weak.lock();
             if (self == nullptr) return;

@@ -222,7 +222,7 @@ TEST_F(SessionTest, ALeaseThatWasNotGivenUpCanBeGivenUpAgain) {
 
 TEST_F(SessionTest, AJobWhoseLeaseHasEndedIsDeletedAsAnybodys) {
   Reserve();
-  engine_.EndLease(JobId(7), LeaseToken(1), Machine::EndedLease::Why::kExpired);
+  engine_.EndLease(JobId(7), LeaseToken(1), EndedLease::Why::kExpired);
   // The notice and the command race: both roads lead there.
   engine_.on_command = [](const DecodedCommand& command) {
     ExecuteResult result;

@@ -112,8 +112,8 @@ std::string StatsTube(std::string_view name, const QueueRecord& queue, const Tub
   return yaml.text();
 }
 
-std::string StatsNode(const NodeView& node, const Machine::Totals& totals,
-                      const ClientTotals& others, uint64_t tubes, const RetryPolicy& retry) {
+std::string StatsNode(const NodeView& node, const ShardTotals& totals, const ClientTotals& others,
+                      uint64_t tubes, const RetryPolicy& retry) {
   Yaml yaml;
   AddJobCounts(totals.urgent_jobs, totals.jobs_by_state, &yaml);
   const Counters& counters = node.counters;

@@ -27,8 +27,8 @@ std::string StatsTube(std::string_view name, const QueueRecord& queue, const Tub
 // `totals` and `tubes`: of the whole cluster. `others`: what clients of the other nodes do.
 // `retry`: the cluster's default, which beanstalkd has not: told if it is another than beanstalkd's
 // rules.
-std::string StatsNode(const NodeView& node, const Machine::Totals& totals,
-                      const ClientTotals& others, uint64_t tubes, const RetryPolicy& retry);
+std::string StatsNode(const NodeView& node, const ShardTotals& totals, const ClientTotals& others,
+                      uint64_t tubes, const RetryPolicy& retry);
 
 }  // namespace holdfast::beanstalk
 

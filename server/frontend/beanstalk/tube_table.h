@@ -21,7 +21,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/synchronization/mutex.h"
 #include "base/string_hash.h"
-#include "server/frontend/beanstalk/client_totals.h"
+#include "server/engine/client_totals.h"
 
 namespace holdfast::beanstalk {
 

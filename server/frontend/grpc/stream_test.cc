@@ -282,7 +282,7 @@ TEST_F(StreamTest, EndedLeasesAreTold) {
   engine_.Grant("q", {{8, "x"}});
   v1::WorkResponse response;
   ASSERT_TRUE(stream->Read(&response));
-  engine_.EndLease(JobId(8), LeaseToken(1), Machine::EndedLease::Why::kPurged);
+  engine_.EndLease(JobId(8), LeaseToken(1), EndedLease::Why::kPurged);
   ASSERT_TRUE(stream->Read(&response));
   ASSERT_EQ(response.cancelled_size(), 1);
   EXPECT_EQ(response.cancelled(0).lease().job_id(), 8u);

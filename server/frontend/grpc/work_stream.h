@@ -107,7 +107,7 @@ class WorkStreamCall final : private rpc::Observer, private LastingCall {
   void TakeGrants(ExecuteResult result, Next* next) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // For good. Jobs that are not written go back.
   void StopPushing(Next* next) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void LeaseEnded(const Machine::EndedLease& lease);
+  void LeaseEnded(const EndedLease& lease);
   // Now and then, for leases whose ends were not told.
   void DecideLook(Next* next) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Asks the engine whether the worker still holds it.

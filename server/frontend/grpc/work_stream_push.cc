@@ -19,8 +19,8 @@ constexpr absl::Duration kReservePause = absl::Milliseconds(10);
 constexpr absl::Duration kLookEvery = absl::Seconds(5);
 constexpr size_t kLooksMax = 100;
 
-v1::CancelReason ReasonOf(Machine::EndedLease::Why why) {
-  using Why = Machine::EndedLease::Why;
+v1::CancelReason ReasonOf(EndedLease::Why why) {
+  using Why = EndedLease::Why;
   switch (why) {
     case Why::kExpired:
       return v1::CANCEL_REASON_EXPIRED;
@@ -130,13 +130,13 @@ void WorkStreamCall::StopPushing(Next* next) {
   }
 }
 
-void WorkStreamCall::LeaseEnded(const Machine::EndedLease& lease) {
+void WorkStreamCall::LeaseEnded(const EndedLease& lease) {
   Next next;
   {
     absl::MutexLock lock(&mutex_);
     ++acting_;
     budget_.LetGo({lease.job, lease.token});
-    if (!broken_ && lease.why != Machine::EndedLease::Why::kSettled) {
+    if (!broken_ && lease.why != EndedLease::Why::kSettled) {
       outbox_.cancelled.push_back({lease.job, lease.token, ReasonOf(lease.why)});
     }
     Decide(&next);

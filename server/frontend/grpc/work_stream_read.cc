@@ -144,7 +144,7 @@ Violation WorkStreamCall::Subscribe(const v1::Subscribe& message) {
   at_close_ = message.on_disconnect() == v1::ON_DISCONNECT_RELEASE ? LeasesAtClose::kRelease
                                                                    : LeasesAtClose::kExpire;
   holder_ = environment_.engine->OpenHolder(
-      at_close_, [this](const Machine::EndedLease& lease) { LeaseEnded(lease); },
+      at_close_, [this](const EndedLease& lease) { LeaseEnded(lease); },
       held_jobs_max_ > 0 ? EndsHeard::kAll : EndsHeard::kUnsettled);
   absl::MutexLock lock(&mutex_);
   if (phase_ != Phase::kOpening) return nullptr;  // cancelled meanwhile

@@ -1,59 +1,24 @@
 load("//tools/build:fuzz.bzl", "holdfast_fuzz_test")
-load("//tools/build:joined.bzl", "release_sources")
+load("//tools/build:package.bzl", "holdfast_package")
 
 package(default_visibility = ["//visibility:public"])
 
-release_sources()
-
-cc_library(
-    name = "session",
-    srcs = [
-        "grpc_headers.cc",
-        "http2_call.cc",
-        "http2_session.cc",
-        "message_reader.cc",
+holdfast_package(
+    end_to_end = [
+        "//tests/http2:calls_test",
+        "//tests/http2:limits_test",
     ],
-    hdrs = [
-        "buffer_pool.h",
-        "grpc_headers.h",
-        "http2_call.h",
-        "http2_session.h",
-        "message_reader.h",
-    ],
+    unit = "api",
     deps = [
-        "//base:executor",
+        "//base",
+        "//base:monotonic_time",
         "//base:pure",
         "//rpc",
-        "//rpc:call_driver",
         "//server/net",
-        "@absl//:containers",
-        "@absl//:strings",
+        "@absl",
         "@nghttp2",
-        "@zlib",
-    ],
-)
-
-cc_library(
-    name = "http2",
-    srcs = [
-        "grpc_listener.cc",
-        "http2_server.cc",
-    ],
-    hdrs = [
-        "grpc_listener.h",
-        "http2_server.h",
-    ],
-    deps = [
-        ":session",
-        "//base:monotonic_time",
-        "//base:status_macros",
-        "//rpc",
-        "//rpc:call_driver",
-        "//server/net",
-        "//server/net:event_loop",
-        "@absl//:status",
-        "@absl//:synchronization",
         "@spdlog",
+        "@zlib",
     ],
 )
 
@@ -62,12 +27,10 @@ holdfast_fuzz_test(
     srcs = ["session_fuzz.cc"],
     corpus = "testdata/corpus",
     deps = [
-        ":session",
-        "//base:executor",
+        ":http2",
+        "//base",
         "//base:pure",
-        "//base:timer_heap",
         "//rpc",
-        "//rpc:standard_services",
         "@protobuf",
     ],
 )

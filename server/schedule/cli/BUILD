@@ -1,29 +1,16 @@
-load("//tools/build:joined.bzl", "release_sources")
+load("//tools/build:package.bzl", "holdfast_package")
 
 package(default_visibility = ["//visibility:public"])
 
-release_sources()
-
-cc_library(
-    name = "schedule_commands",
-    srcs = [
-        "schedule_commands.cc",
-        "schedule_output.cc",
-    ],
-    hdrs = [
-        "schedule_commands.h",
-        "schedule_output.h",
-    ],
+holdfast_package(
+    end_to_end = ["//tests/features:schedules_test"],
+    unit = "cold",
     deps = [
-        "//base:status_macros",
-        "//base:text",
+        "//base",
+        "//client",
         "//client/cli",
-        "//client/cli:values",
-        "//client:duration",
         "//proto/holdfast/schedule/v1:schedule",
-        "@absl//:status",
-        "@absl//:strings",
-        "@absl//:time",
+        "@absl",
         "@nlohmann_json//:json",
     ],
 )

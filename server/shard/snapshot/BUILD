@@ -1,110 +1,46 @@
 load("//tools/build:fuzz.bzl", "holdfast_fuzz_test")
-load("//tools/build:joined.bzl", "release_sources")
+load("//tools/build:package.bzl", "holdfast_library", "holdfast_package")
 
 package(default_visibility = ["//visibility:public"])
 
-release_sources(exclude = ["sample_shard.cc"])
-
-cc_library(
-    name = "chunk_codec",
-    srcs = ["chunk_codec.cc"],
-    hdrs = ["chunk_codec.h"],
+holdfast_package(
+    end_to_end = ["//tests/backup:files_test"],
+    exclude = ["sample_shard.*"],
+    optimize = True,
+    test_deps = [
+        ":test_support",
+        "//storage/faulty",
+        "//storage/memory_state",
+        "//storage/rocksdb",
+        "//storage/rocksdb:test_support",
+    ],
+    test_options = {
+        "chunk_codec_test": {"data": ["testdata/golden_v1.txt"]},
+    },
+    unit = "machine",
     deps = [
-        "//base:crc32c",
+        "//base",
         "//base:pure",
-        "//base:status_macros",
-        "//storage:state_store",
-        "@absl//:status",
-        "@absl//:strings",
+        "//server/codec",
+        "//server/shard/overlay",
+        "//storage",
+        "@absl",
         "@xxhash",
     ],
 )
 
-cc_library(
-    name = "snapshot_pins",
-    srcs = ["snapshot_pins.cc"],
-    hdrs = ["snapshot_pins.h"],
-    deps = [
-        ":chunk_codec",
-        "//base:pure",
-        "//base:status_macros",
-        "//server/codec:row_codec",
-        "//server/shard/overlay:cold_reader",
-        "//storage:state_store",
-        "@absl//:base",
-        "@absl//:status",
-        "@absl//:strings",
-        "@absl//:synchronization",
-    ],
-)
-
-cc_library(
-    name = "snapshot_stager",
-    srcs = ["snapshot_stager.cc"],
-    hdrs = ["snapshot_stager.h"],
-    deps = [
-        ":chunk_codec",
-        "//base:pure",
-        "//base:status_macros",
-        "//server/codec:row_codec",
-        "//storage:state_store",
-        "@absl//:status",
-        "@absl//:strings",
-    ],
-)
-
-# --- Tests.
-
-cc_library(
-    name = "sample_shard",
-    testonly = True,
+holdfast_library(
+    name = "test_support",
     srcs = ["sample_shard.cc"],
     hdrs = ["sample_shard.h"],
+    optimize = True,
     deps = [
         "//base:pure",
         "//queue",
-        "//server/codec:command_codec",
-        "//server/codec:entry_codec",
-        "//server/codec:payload_codec",
-        "//server/codec:row_codec",
-        "//server/shard/overlay:cold_reader",
-        "//server/shard/overlay:dirty_overlay",
-        "//server/shard/overlay:flush_batch",
-        "//server/shard/overlay:restore_machine",
-        "//storage:state_store",
-        "@absl//:status",
-    ],
-)
-
-cc_test(
-    name = "chunk_codec_test",
-    size = "small",
-    srcs = ["chunk_codec_test.cc"],
-    data = ["testdata/golden_v1.txt"],
-    deps = [
-        ":chunk_codec",
-        "//base:pure",
-        "@gtest//:gtest_main",
-    ],
-)
-
-cc_test(
-    name = "snapshot_test",
-    srcs = ["snapshot_test.cc"],
-    deps = [
-        ":sample_shard",
-        ":snapshot_pins",
-        ":snapshot_stager",
-        "//base:pure",
-        "//server/codec:row_codec",
-        "//server/shard/overlay:cold_reader",
-        "//server/shard/overlay:restore_machine",
-        "//storage/faulty:faulty_state_store",
-        "//storage/memory_state:memory_state_store",
-        "//storage/rocksdb:rocksdb_state_store",
-        "//storage/rocksdb:scratch_directory",
-        "@absl//:strings",
-        "@gtest//:gtest_main",
+        "//server/codec",
+        "//server/shard/overlay",
+        "//storage",
+        "@absl",
     ],
 )
 
@@ -113,11 +49,10 @@ holdfast_fuzz_test(
     srcs = ["chunk_codec_fuzz.cc"],
     corpus = "testdata/corpus/chunk",
     deps = [
-        ":chunk_codec",
-        ":snapshot_stager",
-        "//base:crc32c",
+        ":snapshot",
+        "//base",
         "//base:pure",
-        "//storage/memory_state:memory_state_store",
+        "//storage/memory_state",
     ],
 )
 
@@ -127,11 +62,10 @@ cc_binary(
     srcs = ["snapshot_bench.cc"],
     tags = ["manual"],
     deps = [
-        ":sample_shard",
-        ":snapshot_pins",
-        ":snapshot_stager",
+        ":snapshot",
+        ":test_support",
         "//base:pure",
-        "//server/shard/overlay:restore_machine",
-        "//storage/rocksdb:rocksdb_state_store",
+        "//server/shard/overlay",
+        "//storage/rocksdb",
     ],
 )

@@ -1,8 +1,21 @@
-load("//tools/build:joined.bzl", "release_sources")
+load("//tools/build:package.bzl", "holdfast_package")
 
 package(default_visibility = ["//visibility:public"])
 
-release_sources()
+holdfast_package(
+    end_to_end = ["//tests/tls:files_test"],
+    exclude = ["bill_of_materials.h"],
+    unit = "cold",
+    deps = [
+        ":bill_of_materials",
+        "//base",
+        "//client/cli",
+        "//server/tls",
+        "@absl",
+        "@cli11",
+        "@nlohmann_json//:json",
+    ],
+)
 
 # dpkg's status is an input, so that the list follows an upgrade of a package.
 genrule(
@@ -20,21 +33,4 @@ cc_library(
     name = "bill_of_materials",
     srcs = ["bill_of_materials_data.cc"],
     hdrs = ["bill_of_materials.h"],
-)
-
-cc_library(
-    name = "security_commands",
-    srcs = ["security_commands.cc"],
-    hdrs = ["security_commands.h"],
-    deps = [
-        ":bill_of_materials",
-        "//base:text",
-        "//base:version",
-        "//client/cli",
-        "//server/tls:authority",
-        "@absl//:status",
-        "@absl//:time",
-        "@cli11",
-        "@nlohmann_json//:json",
-    ],
 )

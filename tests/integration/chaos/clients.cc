@@ -26,7 +26,7 @@ Clients::~Clients() { Stop(); }
 
 void Clients::Start(int count, Maker make, Protocol protocol, Prng* random, SharedState* shared) {
   for (int i = 0; i < count; ++i) {
-    Client* const client = clients_.emplace_back(make(shared, random->Next())).get();
+    WorkloadClient* const client = clients_.emplace_back(make(shared, random->Next())).get();
     threads_.emplace_back(
         [this, client, protocol, seed = random->Next()] { Drive(client, protocol, seed); });
   }
@@ -43,7 +43,7 @@ void Clients::Settle(v1::Holdfast::StubInterface* server) {
   for (const auto& client : clients_) client->Settle({.server = server, .stop = &never});
 }
 
-void Clients::Drive(Client* client, Protocol protocol, uint64_t seed) {
+void Clients::Drive(WorkloadClient* client, Protocol protocol, uint64_t seed) {
   Prng random(seed);
   while (!stop_.IsSet()) {
     const int node = static_cast<int>(random.Below(static_cast<uint64_t>(cluster_.size())));

@@ -43,14 +43,14 @@ class Clients {
 
  private:
   enum class Protocol { kGrpc, kBeanstalkd };
-  using Maker = std::unique_ptr<Client> (*)(SharedState*, uint64_t);
+  using Maker = std::unique_ptr<WorkloadClient> (*)(SharedState*, uint64_t);
 
   void Start(int count, Maker make, Protocol protocol, Prng* random, SharedState* shared);
-  void Drive(Client* client, Protocol protocol, uint64_t seed);
+  void Drive(WorkloadClient* client, Protocol protocol, uint64_t seed);
 
   const Cluster& cluster_;
   StopSignal stop_;
-  std::vector<std::unique_ptr<Client>> clients_;
+  std::vector<std::unique_ptr<WorkloadClient>> clients_;
   std::vector<std::thread> threads_;
 };
 

@@ -54,7 +54,7 @@ LibraryWorkers::LibraryWorkers(const std::vector<std::string>& addresses) {
                                               post->handled_micros.push_back(NowMicros());
                                               post->handled.fetch_add(1);
                                               stop_.WaitFor(kJobTakes);
-                                              return Verdict::Done();
+                                              return holdfast::Verdict::Done();
                                             });
     post->producing = std::thread([this, post] { Produce(post); });
     post->working = std::thread([this, post] { Work(post); });

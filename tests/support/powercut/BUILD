@@ -42,10 +42,9 @@ cc_library(
     ],
     hdrs = ["restore.h"],
     deps = [
+        "//base",
         "//base:pure",
-        "//base:status_macros",
-        "@absl//:status",
-        "@absl//:strings",
+        "@absl",
     ],
 )
 
@@ -71,7 +70,7 @@ cc_test(
     ],
     deps = [
         ":restore",
-        "@absl//:strings",
+        "@absl",
         "@gtest//:gtest_main",
     ],
 )
@@ -96,9 +95,8 @@ cc_test(
     deps = [
         ":restore",
         "//base:pure",
-        "//tests/support:process",
-        "@absl//:strings",
-        "@absl//:time",
+        "//tests/support",
+        "@absl",
         "@gtest//:gtest_main",
     ],
 )

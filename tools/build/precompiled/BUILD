@@ -22,7 +22,6 @@ precompiled_toolchain(
 precompiled_toolchain(
     name = "asan",
     variants = {"asan.pch": [
-        "-O1",
         "-fsanitize=address,undefined",
         "-fno-sanitize=vptr,function",
     ]},
@@ -39,8 +38,5 @@ precompiled_toolchain(
 
 precompiled_toolchain(
     name = "tsan",
-    variants = {"tsan.pch": [
-        "-O1",
-        "-fsanitize=thread",
-    ]},
+    variants = {"tsan.pch": ["-fsanitize=thread"]},
 )

@@ -25,6 +25,7 @@ def _precompiled_header_impl(ctx):
         arguments = [ctx.file._list.path, "-o", ctx.outputs.out.path] + _OPTIONS + ctx.attr.copts,
         inputs = [ctx.file._list],
         outputs = [ctx.outputs.out],
+        use_default_shell_env = True,  # It has the versions of the libraries: see build_cache.py.
         mnemonic = "PrecompileHeaders",
         progress_message = "Precompiling the libraries' headers",
     )

@@ -12,4 +12,5 @@ holdfast_proto_library(
     srcs = ["auth.proto"],
     grpc = True,
     root = "proto",
+    unit = "cold_proto",
 )

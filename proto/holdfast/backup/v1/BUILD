@@ -7,4 +7,5 @@ holdfast_proto_library(
     srcs = ["backup.proto"],
     grpc = True,
     root = "proto",
+    unit = "cold_proto",
 )

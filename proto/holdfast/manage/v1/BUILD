@@ -11,5 +11,6 @@ holdfast_proto_library(
     name = "manage",
     srcs = ["manage.proto"],
     root = "proto",
+    unit = "cold_proto",
     deps = ["//proto/holdfast/v1"],
 )

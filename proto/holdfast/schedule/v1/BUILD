@@ -11,5 +11,6 @@ holdfast_proto_library(
     name = "schedule",
     srcs = ["schedule.proto"],
     root = "proto",
+    unit = "cold_proto",
     deps = ["//proto/holdfast/v1"],
 )

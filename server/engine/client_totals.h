@@ -2,8 +2,8 @@
 //
 // Thread-safety: ClientTotals is a value; OtherNodes is thread-safe.
 
-#ifndef HOLDFAST_SERVER_FRONTEND_BEANSTALK_CLIENT_TOTALS_H_
-#define HOLDFAST_SERVER_FRONTEND_BEANSTALK_CLIENT_TOTALS_H_
+#ifndef HOLDFAST_SERVER_ENGINE_CLIENT_TOTALS_H_
+#define HOLDFAST_SERVER_ENGINE_CLIENT_TOTALS_H_
 
 #include <cstdint>
 #include <memory>
@@ -51,4 +51,4 @@ class OtherNodes {
 
 }  // namespace holdfast::beanstalk
 
-#endif  // HOLDFAST_SERVER_FRONTEND_BEANSTALK_CLIENT_TOTALS_H_
+#endif  // HOLDFAST_SERVER_ENGINE_CLIENT_TOTALS_H_

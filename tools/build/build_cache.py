@@ -1,0 +1,105 @@
+"""Sets up the build cache, by writing cache.bazelrc in the root of the repository.
+
+The cache is in the folder HOLDFAST_CACHE, by default holdfast in the user's cache folder, and all
+clones share it. HOLDFAST_CACHE=off turns it off.
+
+Bazel does not see Debian's compilers, headers and libraries. So a digest of their versions goes
+into the environment of every action, which is part of the action's key.
+"""
+
+import contextlib
+import hashlib
+import os
+import pathlib
+import re
+import shlex
+import subprocess
+import sys
+import time
+
+_ROOT = pathlib.Path(__file__).resolve().parents[2]
+_BYTES_MAX = 5 << 30
+_PRUNE_INTERVAL_SECONDS = 3600
+
+# The version of each installed package, and the packages that it depends on.
+Installed = dict[str, tuple[str, list[str]]]
+
+
+def parse_installed(listing: str) -> Installed:
+    """Reads lines of name, version and dependencies, separated by tabs."""
+    rows = (line.split("\t") for line in listing.splitlines())
+    return {name: (version, re.findall(r"(?:^|[,|])\s*([a-z0-9][a-z0-9+.-]*)", depends))
+            for name, version, depends in rows}
+
+
+def versions_digest(wanted: list[str], installed: Installed) -> str:
+    """A digest of the versions of these packages and of all that they depend on."""
+    versions: dict[str, str] = {}
+    pending = list(wanted)
+    while pending:
+        name = pending.pop()
+        if name in installed and name not in versions:
+            versions[name], depends = installed[name]
+            pending += depends
+    return hashlib.sha256(repr(sorted(versions.items())).encode()).hexdigest()[:16]
+
+
+def prune(folder: pathlib.Path, bytes_max: int) -> None:
+    """Deletes the least recently used files until the rest fits."""
+    files = []
+    for path in folder.glob("*/*/*"):
+        with contextlib.suppress(FileNotFoundError):  # Another clone may be pruning too.
+            status = path.stat()
+            files.append((max(status.st_atime, status.st_mtime), status.st_size, path))
+    kept = 0
+    for _, size, path in sorted(files, reverse=True):
+        kept += size
+        if kept > bytes_max:
+            path.unlink(missing_ok=True)
+
+
+def _cache_folder() -> pathlib.Path | None:
+    """Creates and prunes the cache. None: it is off, or cannot be written."""
+    chosen = os.environ.get("HOLDFAST_CACHE")
+    if chosen == "off":
+        return None
+    caches = os.environ.get("XDG_CACHE_HOME") or "~/.cache"
+    folder = pathlib.Path(chosen or f"{caches}/holdfast").expanduser().absolute() / "build"
+    stamp = folder / "pruned"
+    try:
+        folder.mkdir(parents=True, exist_ok=True)
+        if not stamp.exists() or abs(time.time() - stamp.stat().st_mtime) > _PRUNE_INTERVAL_SECONDS:
+            stamp.touch()
+            prune(folder, _BYTES_MAX)
+    except OSError as error:
+        print(f"tools/setup: building without a cache: {error}", file=sys.stderr)
+        return None
+    return folder
+
+
+def _listed(name: str) -> list[str]:
+    return re.sub("#.*", "", (_ROOT / "tools" / name).read_text(encoding="utf-8")).split()
+
+
+def main() -> None:
+    """Writes the file."""
+    installed = parse_installed(subprocess.check_output(
+        ["dpkg-query", "--show", r"--showformat=${Package}\t${Version}\t${Depends},${Pre-Depends}\n"],
+        text=True))
+    server = _listed("packages.txt")
+    everything = versions_digest(server + _listed("packages-tests.txt"), installed)
+    lines = [
+        "# Written by tools/setup.",
+        f"build --action_env=HOLDFAST_PACKAGES={everything}",
+        f"build --host_action_env=HOLDFAST_PACKAGES={everything}",
+        "# Installing the packages of the tests does not rebuild the release.",
+        f"build:opt --action_env=HOLDFAST_PACKAGES={versions_digest(server, installed)}",
+        f"test --test_env=HOLDFAST_PACKAGES={everything}",
+    ]
+    if folder := _cache_folder():
+        lines.append("build " + shlex.quote(f"--disk_cache={folder}"))
+    (_ROOT / "cache.bazelrc").write_text("\n".join(lines) + "\n", encoding="utf-8")
+
+
+if __name__ == "__main__":
+    main()

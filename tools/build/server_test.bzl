@@ -1,0 +1,54 @@
+"""Lets end-to-end tests run on a server binary that another configuration has built.
+
+A test names //server:holdfast in its data, and finds it as server/holdfast. If HOLDFAST_BIN is
+set in the environment of `bazel test --config=given_server`, the test gets that file instead.
+"""
+
+_SERVER = "//server:holdfast"
+_PATH = "server/holdfast"
+
+def server_aware_test(name, args = [], data = [], tags = [], **kwargs):
+    """Declares an sh_test. If it uses the server, it gets the tag "end-to-end".
+
+    Args:
+      name: the test.
+      args: as in sh_test.
+      data: as in sh_test.
+      tags: as in sh_test.
+      **kwargs: as in sh_test.
+    """
+    if _SERVER in data:
+        args = [argument.replace("$(rootpath %s)" % _SERVER, _PATH) for argument in args]
+        data = [label for label in data if label != _SERVER] + ["//tools/build:tested_server"]
+        tags = tags + ["end-to-end"]
+
+    # Any package may name the test in its `end_to_end`.
+    kwargs.setdefault("visibility", ["//visibility:public"])
+    native.sh_test(name = name, args = args, data = data, tags = tags, **kwargs)
+
+def _tested_server_impl(ctx):
+    return [DefaultInfo(runfiles = ctx.runfiles(symlinks = {_PATH: ctx.file.program}))]
+
+tested_server = rule(
+    implementation = _tested_server_impl,
+    attrs = {"program": attr.label(allow_single_file = True, mandatory = True)},
+)
+
+def _given_server_impl(ctx):
+    path = ctx.os.environ.get("HOLDFAST_BIN", "")
+    if path.startswith("/") and ctx.path(path).exists:
+        ctx.symlink(path, "holdfast")
+        ctx.file("BUILD", 'exports_files(["holdfast"])')
+    else:
+        # Queries load this repository too, so only a build that needs the file may fail.
+        message = "HOLDFAST_BIN must be the absolute path of a holdfast binary"
+        ctx.file("BUILD", "\n".join([
+            'genrule(name = "missing", outs = ["holdfast"], cmd = "echo %s >&2; false",' % message,
+            '        visibility = ["//visibility:public"])',
+        ]))
+
+given_server = repository_rule(
+    implementation = _given_server_impl,
+    environ = ["HOLDFAST_BIN"],
+    local = True,
+)
