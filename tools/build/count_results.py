@@ -1,10 +1,12 @@
 """Counts the test results of Bazel commands: `count_results.py FOLDER`.
 
 For each command NAME the folder has NAME.json, Bazel's build events, and NAME.status, its exit
-status. Prints what failed, then "N passed, N failed"; the exit status is 1 if anything failed.
+status. It may also have NAME.seconds. Prints those times, the slowest tests, what failed, and then
+"N passed, N failed". The exit status is 1 if anything failed.
 A command that did not build all it should is one failure more.
 """
 
+import collections
 import json
 import pathlib
 import sys
@@ -42,7 +44,26 @@ def count(name, events, status):
     return passed, failures
 
 
+def print_times(folder):
+    """Prints the time of each command in their order, and the ten slowest tests that really ran."""
+    tests = collections.Counter()
+    parts = sorted(pathlib.Path(folder).glob("*.seconds"), key=lambda path: path.stat().st_mtime_ns)
+    for part in parts:
+        print(f"{int(part.read_text()):6} s  {part.stem}")
+        for event in read_events(part.with_suffix(".json")):
+            result = event.get("testResult", {})
+            if result and not (result.get("cachedLocally")
+                               or result.get("executionInfo", {}).get("cachedRemotely")):
+                label = f"{part.stem} {event['id']['testResult']['label']}"
+                tests[label] += int(result.get("testAttemptDurationMillis", 0))
+    if tests:
+        print("The slowest tests:")
+    for label, millis in tests.most_common(10):
+        print(f"{millis / 1000:6.0f} s  {label}")
+
+
 def main(folder):
+    print_times(folder)
     passed = 0
     failures = []
     for status_file in sorted(pathlib.Path(folder).glob("*.status")):

@@ -37,6 +37,24 @@ class CountResults(unittest.TestCase):
         })
         self.assertEqual((status, lines), (0, ["3 passed, 0 failed"]))
 
+    def test_slowest_tests_add_their_shards_and_omit_cached_results(self):
+        def result(label, seconds, **more):
+            return json.dumps({"id": {"testResult": {"label": label}},
+                               "testResult": {"testAttemptDurationMillis": str(seconds * 1000),
+                                              **more}})
+
+        events = [result("//a", 7), result("//b", 5), result("//b", 4),
+                  result("//c", 99, cachedLocally=True),
+                  result("//d", 99, executionInfo={"cachedRemotely": True})]
+        out = io.StringIO()
+        with tempfile.TemporaryDirectory() as folder, contextlib.redirect_stdout(out):
+            pathlib.Path(folder, "unit.json").write_text("\n".join(events), encoding="utf-8")
+            pathlib.Path(folder, "unit.seconds").write_text("20\n", encoding="utf-8")
+            count_results.print_times(folder)
+        self.assertEqual([line.split() for line in out.getvalue().splitlines()], [
+            ["20", "s", "unit"], ["The", "slowest", "tests:"],
+            ["9", "s", "unit", "//b"], ["7", "s", "unit", "//a"]])
+
     def test_every_other_result_is_a_failure(self):
         for result in ("FAILED", "FLAKY", "TIMEOUT", "NO_STATUS", "FAILED_TO_BUILD", "INCOMPLETE"):
             status, lines = self.run_main({"usual": ([summary("//a", result)], 3)})
