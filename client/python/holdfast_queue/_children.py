@@ -2,7 +2,7 @@
 
     worker ──fork, before its threads start──▶ nursery ──fork, on request──▶ child, child, ...
 
-The nursery has one thread, so no child inherits a lock that a thread of the worker holds.
+The nursery has one Python thread, so no child inherits a lock that a thread of the worker holds.
 Each child has two connections to the worker. `jobs` carries jobs one way and outcomes the other.
 `life` ends in the nursery: a message on it kills the child, and the answer is the exit code.
 """
@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import contextlib
 import ctypes
+import gc
 import os
 import pickle
 import queue
@@ -40,17 +41,38 @@ _PR_SET_PDEATHSIG = 1
 def fork(main: Callable[[], None]) -> int:
     """Runs `main` in a new process group, and returns its id. The child never returns."""
     _flush_output()
+    highest = _highest_descriptor()
     pid = os.fork()
     if pid == 0:
-        _run_and_exit(main)
+        _run_and_exit(main, highest)
     with contextlib.suppress(OSError):  # Both sides do it, because either may come first.
         os.setpgid(pid, pid)
     return pid
 
 
-def _run_and_exit(main: Callable[[], None]) -> NoReturn:
+def _highest_descriptor() -> int:
+    try:
+        return max(int(name) for name in os.listdir("/dev/fd"))
+    except OSError:
+        return 0
+
+
+def _plug(highest: int) -> None:
+    """Points every free descriptor up to `highest` at the null device.
+
+    gRPC closes its descriptors in a child, but may still write to their numbers. By then a number
+    could belong to the connection to the worker, or to a handler's file.
+    """
+    while (number := os.open(os.devnull, os.O_RDWR)) <= highest:
+        pass
+    os.close(number)
+
+
+def _run_and_exit(main: Callable[[], None], highest: int) -> NoReturn:
     code = 1
     try:
+        gc.freeze()  # The parent's garbage may own connections that the parent still shares.
+        _plug(highest)
         os.setpgid(0, 0)
         # A supervisor may signal every process. The worker decides when its jobs end.
         _signals.ignore((signal.SIGTERM, signal.SIGINT))
