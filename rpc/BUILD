@@ -4,6 +4,7 @@ package(default_visibility = ["//visibility:public"])
 
 holdfast_package(
     end_to_end = ["//tests/contract:one_node_test"],
+    test_deps = ["//base/testing"],
     unit = "api",
     deps = [
         "//base",

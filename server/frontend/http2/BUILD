@@ -8,6 +8,10 @@ holdfast_package(
         "//tests/http2:calls_test",
         "//tests/http2:limits_test",
     ],
+    test_deps = [
+        "//base/testing",
+        "@protobuf",
+    ],
     unit = "api",
     deps = [
         "//base",
