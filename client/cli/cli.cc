@@ -34,12 +34,13 @@ void AddNamesOnly(CLI::App* app, CliContext* context) {
 }
 
 void AddVersion(CLI::App* app, CliContext* context) {
-  app->add_subcommand("version", "Prints the version")->callback([context] {
-    if (context->json()) {
-      context->PrintJson({{"version", kVersion}});
-    } else {
-      std::printf("holdfast %s\n", kVersion);
-    }
+  const auto text = [context] {
+    return context->json() ? nlohmann::json({{"version", kVersion}}).dump(2)
+                           : absl::StrCat("holdfast ", kVersion);
+  };
+  app->set_version_flag("--version", text, "Print the version and exit");
+  app->add_subcommand("version", "Prints the version")->callback([text] {
+    std::printf("%s\n", text().c_str());
   });
 }
 
@@ -49,7 +50,8 @@ int CommandAt(int argc, const char* const* argv) {
   while (at < argc && argv[at][0] == '-') {
     const bool takes_next =
         std::strncmp(argv[at], "--", 2) == 0 && std::strchr(argv[at], '=') == nullptr &&
-        std::strcmp(argv[at], "--help") != 0 && std::strcmp(argv[at], "--tls") != 0;
+        std::strcmp(argv[at], "--help") != 0 && std::strcmp(argv[at], "--tls") != 0 &&
+        std::strcmp(argv[at], "--version") != 0;
     at += takes_next ? 2 : 1;
   }
   return std::min(at, argc);

@@ -15,6 +15,7 @@
 #include "base/printable.h"
 #include "base/version.h"
 #include "console/console.h"
+#include "queue/feature_level.h"
 #include "server/cluster/disk_reserve.h"
 #include "server/config/address.h"
 #include "server/config/logging.h"
@@ -39,6 +40,10 @@ void WriteNodeMetrics(const ServedNode& node, MetricsText* text) {
       .Value(1, absl::StrCat(MetricLabel("version", kVersion), ",",
                              MetricLabel("cluster_id", identity.cluster.cluster_id), ",",
                              MetricLabel("node_id", absl::StrCat(identity.node.value()))));
+  text->Gauge("holdfast_feature_level", "The cluster's feature level.")
+      .Value(node.membership->Get()->level.value());
+  text->Gauge("holdfast_feature_level_max", "The highest feature level that this node supports.")
+      .Value(kNewestLevel.value());
   text->Gauge("process_start_time_seconds", "When the node opened its ports, as Unix time.")
       .Value(static_cast<uint64_t>(node.grpc->Info().start_time().seconds()));
   text->Gauge("holdfast_ready", "1 if /readyz answers 200.")

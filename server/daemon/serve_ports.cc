@@ -7,7 +7,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "base/status_macros.h"
-#include "base/version.h"
 #include "server/daemon/serve_data.h"
 #include "server/daemon/serve_http.h"
 #include "server/daemon/serve_security.h"
@@ -51,7 +50,6 @@ absl::StatusOr<std::string> OpenGrpcPort(const ServeConfig& config, ServedNode* 
   grpc.inspector = node->manager->inspector();
   grpc.connections = node->connections.get();
   grpc.body_bytes_max = config.body_bytes_max;
-  grpc.version = kVersion;
   grpc.sync = config.sync_interval == absl::ZeroDuration()
                   ? "always"
                   : absl::StrCat("interval:", absl::ToInt64Milliseconds(config.sync_interval));

@@ -3,8 +3,11 @@
     tests/data/recorded_test.py HOLDFAST
 """
 
+import contextlib
+import http.client
 import json
 import pathlib
+import re
 import sys
 import tempfile
 import unittest
@@ -21,6 +24,7 @@ from tests.data.recording import (
     replicas_are_equal,
     unpack,
 )
+from tests.harness.ports import ANY_PORT
 from tests.harness.wait import wait_until
 
 BINARY = str(pathlib.Path(sys.argv.pop(1)).resolve()) if len(sys.argv) > 1 else ""
@@ -33,6 +37,14 @@ LATER = {
     "RESERVED": {"RESERVED", "DELAYED", "READY"},
     "BURIED": {"BURIED"},
 }
+
+
+def feature_levels(node: Node) -> tuple[int, ...]:
+    """The level and the highest level, from the metrics."""
+    with contextlib.closing(http.client.HTTPConnection(node.ports()["http"])) as connection:
+        connection.request("GET", "/metrics")
+        page = connection.getresponse().read().decode()
+    return tuple(map(int, re.findall(r"^holdfast_feature_level(?:_max)? (\d+)$", page, re.M)))
 
 
 class Recorded(unittest.TestCase):
@@ -103,6 +115,16 @@ class Recorded(unittest.TestCase):
             self.assertLessEqual(known["jobs"].items(), now.items())
             self.assertFalse(now.keys() & {str(job) for job in known["deleted"]})
             node.close()
+
+    def test_metrics_show_the_recorded_level_until_an_upgrade(self) -> None:
+        for data, _ in self.each_level("killed"):
+            with Node(BINARY, data, 1, "--listen-http", ANY_PORT) as node:
+                level, newest = feature_levels(node)
+                self.assertEqual(f"level{level}", data.name)
+                self.assertEqual(newest, node.ask("cluster", "status")["members"][0]["status"][
+                    "feature_level_max"])
+                node.cli("cluster", "upgrade")
+                self.assertEqual(feature_levels(node), (newest, newest))
 
     def test_a_beanstalkd_has_its_jobs(self) -> None:
         for data, known in self.each_level("beanstalkd"):

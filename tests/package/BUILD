@@ -31,3 +31,19 @@ holdfast_python_test(
     main = "kubernetes_test.py",
     tags = ["requires-network"],
 )
+
+holdfast_python_test(
+    name = "version_test",
+    size = "medium",
+    srcs = ["//tests/harness:python"],
+    args = ["$(rootpath //server:holdfast)"],
+    data = [
+        "//:README.md",
+        "//:tools/package",
+        "//deploy/container:files",
+        "//deploy/package:files",
+        "//server:holdfast",
+        "//tools/packaging:files",
+    ],
+    main = "version_test.py",
+)

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/status_macros.h"
+#include "base/version.h"
 #include "server/codec/payload_codec.h"
 #include "server/frontend/grpc/library_server.h"
 #include "server/frontend/http2/http2_server.h"
@@ -118,7 +119,7 @@ v1::NodeInfo GrpcServer::Info() const {
   const EngineInfo engine = engine_->Info();
   v1::NodeInfo info;
   info.set_node_id(engine.node.value());
-  info.set_version(options_.version);
+  info.set_version(kVersion);
   info.set_shards(engine.shards);
   const int64_t micros = absl::ToUnixMicros(started_);
   info.mutable_start_time()->set_seconds(micros / 1'000'000);

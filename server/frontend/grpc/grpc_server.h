@@ -46,7 +46,6 @@ struct GrpcServerOptions {
   // Memory for the requests of all connections together. Responses, and the traffic of other nodes,
   // each get as much again. With gRPC's library, all three share it.
   size_t transport_bytes_max = 256 << 20;
-  std::string version = "0.1.0";
   std::string sync = "always";
   // Served on the same port; they outlive the server.
   std::vector<rpc::Service*> services = {};
