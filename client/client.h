@@ -63,7 +63,7 @@ class Client {
     std::function<void(const std::string&)> on_notice = nullptr;
     // TLS and a token. Default: neither.
     ClientCredentials credentials = {};
-    // Adds attributes, such as a W3C traceparent, to the jobs of Enqueue and EnqueueMany. Runs on
+    // Adds attributes, such as a W3C traceparent, to the jobs of every kind of Enqueue. Runs on
     // the caller's thread. May be empty.
     std::function<void(std::map<std::string, std::string>*)> inject = nullptr;
   };
@@ -76,8 +76,15 @@ class Client {
   // RESOURCE_EXHAUSTED: the queue is full. DetailsOf (status.h) gives the reason of any error.
   absl::StatusOr<uint64_t> Enqueue(const std::string& queue, std::string body,
                                    const EnqueueOptions& options = {});
-  // Adds jobs in batches, and returns an id or an error for each body. If a whole batch fails, the
-  // later jobs are not sent and get ABORTED. All jobs share the options, including a dedup_key.
+  // Like Enqueue, and also says whether the job was a duplicate.
+  absl::StatusOr<EnqueuedJob> EnqueueWithResult(const std::string& queue, std::string body,
+                                                const EnqueueOptions& options = {});
+  // Adds jobs in batches, and returns a result or an error for each item. If a whole batch fails,
+  // the later jobs are not sent and get ABORTED. If CheckJobText refuses an item, none is sent.
+  std::vector<absl::StatusOr<EnqueuedJob>> EnqueueItems(const std::string& queue,
+                                                        std::vector<EnqueueItem> items);
+  // Like EnqueueItems, with the same options for all jobs.
+  // INVALID_ARGUMENT: several bodies share a dedup_key, which would make them one job.
   std::vector<absl::StatusOr<uint64_t>> EnqueueMany(const std::string& queue,
                                                     std::vector<std::string> bodies,
                                                     EnqueueOptions options = {});
@@ -126,6 +133,8 @@ class Client {
   using Attempt = std::function<grpc::Status(const Node&, grpc::ClientContext*)>;
 
   Client(const Options& options, const absl::StatusOr<std::vector<std::string>>& endpoints);
+  std::vector<absl::StatusOr<EnqueuedJob>> EnqueueSpecs(const std::string& queue,
+                                                        std::vector<v1::JobSpec> specs);
   // Adds a request id to `*request`, and repeats `send`, which sends it.
   template <class Response, class Request, class Send>
   absl::StatusOr<Response> Invoke(Request* request, const Send& send) {

@@ -3,6 +3,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/printable.h"
+#include "base/utf8.h"
 #include "client/client.h"
 #include "client/failure_reason.h"
 #include "client/hook.h"
@@ -25,47 +27,105 @@ v1::JobSpec SpecWithoutBody(const EnqueueOptions& options) {
   return spec;
 }
 
+absl::Status NotUtf8(const std::string& what, const std::string& text) {
+  return absl::InvalidArgumentError(
+      absl::StrCat(what, " '", Printable(text), "' is not UTF-8; encode it, for example as hex"));
+}
+
+absl::Status NotSentBecause(const absl::Status& error) {
+  return absl::AbortedError(absl::StrCat("not sent after an earlier error: ", error.message()));
+}
+
 }  // namespace
+
+absl::Status CheckJobText(const v1::JobSpec& spec) {
+  if (!IsUtf8(spec.dedup_key())) return NotUtf8("the dedup_key", spec.dedup_key());
+  for (const auto& [name, value] : spec.attributes()) {
+    if (!IsUtf8(name) || !IsUtf8(value)) return NotUtf8("the attribute", name);
+  }
+  return absl::OkStatus();
+}
 
 absl::StatusOr<uint64_t> Client::Enqueue(const std::string& queue, std::string body,
                                          const EnqueueOptions& options) {
-  std::vector<std::string> bodies;
-  bodies.push_back(std::move(body));
-  return EnqueueMany(queue, std::move(bodies), options).front();
+  const absl::StatusOr<EnqueuedJob> job = EnqueueWithResult(queue, std::move(body), options);
+  if (!job.ok()) return job.status();
+  return job->id;
+}
+
+absl::StatusOr<EnqueuedJob> Client::EnqueueWithResult(const std::string& queue, std::string body,
+                                                      const EnqueueOptions& options) {
+  std::vector<EnqueueItem> items;
+  items.push_back({.body = std::move(body), .options = options});
+  return EnqueueItems(queue, std::move(items)).front();
+}
+
+std::vector<absl::StatusOr<EnqueuedJob>> Client::EnqueueItems(const std::string& queue,
+                                                              std::vector<EnqueueItem> items) {
+  std::vector<v1::JobSpec> specs;
+  specs.reserve(items.size());
+  for (EnqueueItem& item : items) {
+    CallHook(options_.inject, &item.options.attributes);
+    specs.emplace_back(SpecWithoutBody(item.options)).set_body(std::move(item.body));
+  }
+  return EnqueueSpecs(queue, std::move(specs));
 }
 
 std::vector<absl::StatusOr<uint64_t>> Client::EnqueueMany(const std::string& queue,
                                                           std::vector<std::string> bodies,
                                                           EnqueueOptions options) {
+  std::vector<absl::StatusOr<uint64_t>> ids;
+  if (bodies.size() > 1 && !options.dedup_key.empty()) {
+    ids.resize(bodies.size(), absl::InvalidArgumentError(absl::StrCat(
+                                  "one dedup_key would turn ", bodies.size(),
+                                  " jobs into one; give each job its own key with EnqueueItems")));
+    return ids;
+  }
+  CallHook(options_.inject, &options.attributes);
+  std::vector<v1::JobSpec> specs(bodies.size(), SpecWithoutBody(options));
+  for (size_t i = 0; i < bodies.size(); ++i) specs[i].set_body(std::move(bodies[i]));
+  for (const absl::StatusOr<EnqueuedJob>& job : EnqueueSpecs(queue, std::move(specs))) {
+    ids.push_back(job.ok() ? absl::StatusOr<uint64_t>(job->id) : job.status());
+  }
+  return ids;
+}
+
+std::vector<absl::StatusOr<EnqueuedJob>> Client::EnqueueSpecs(const std::string& queue,
+                                                              std::vector<v1::JobSpec> specs) {
   constexpr int kJobsPerCall = 1000;
   constexpr size_t kBytesPerCall = 3 << 20;
-  CallHook(options_.inject, &options.attributes);
-  const v1::JobSpec spec = SpecWithoutBody(options);
-  const size_t spec_bytes = spec.ByteSizeLong();
-  std::vector<absl::StatusOr<uint64_t>> ids;
-  while (ids.size() < bodies.size()) {
+  std::vector<absl::StatusOr<EnqueuedJob>> jobs;
+  for (size_t i = 0; i < specs.size(); ++i) {
+    const absl::Status text = IsUtf8(queue) ? CheckJobText(specs[i]) : NotUtf8("the queue", queue);
+    if (text.ok()) continue;
+    jobs.resize(specs.size(), NotSentBecause(text));
+    jobs[i] = text;
+    return jobs;
+  }
+  while (jobs.size() < specs.size()) {
     v1::EnqueueRequest request;
     request.set_queue(queue);
-    size_t end = ids.size();
-    for (size_t bytes = 0; end < bodies.size() && request.jobs_size() < kJobsPerCall; ++end) {
-      bytes += spec_bytes + bodies[end].size();
+    size_t end = jobs.size();
+    for (size_t bytes = 0; end < specs.size() && request.jobs_size() < kJobsPerCall; ++end) {
+      bytes += specs[end].ByteSizeLong();
       if (bytes > kBytesPerCall && request.jobs_size() > 0) break;
-      (*request.add_jobs() = spec).set_body(std::move(bodies[end]));
+      *request.add_jobs() = std::move(specs[end]);
     }
     const auto response = Call(&v1::Holdfast::Stub::Enqueue, std::move(request));
     if (!response.ok()) {
-      ids.resize(end, response.status());
-      ids.resize(bodies.size(), absl::AbortedError(absl::StrCat("not sent after an earlier error: ",
-                                                                response.status().message())));
+      jobs.resize(end, response.status());
+      jobs.resize(specs.size(), NotSentBecause(response.status()));
       break;
     }
     for (const v1::EnqueueResult& result : response->results()) {
-      ids.emplace_back(result.job_id());
-      if (result.has_error()) ids.back() = FromRpcStatus(result.error());
+      jobs.emplace_back(EnqueuedJob{.id = result.job_id(),
+                                    .duplicate = result.deduplicated(),
+                                    .replaced = result.replaced()});
+      if (result.has_error()) jobs.back() = FromRpcStatus(result.error());
     }
-    ids.resize(end, absl::InternalError("the answer has no result for this job"));
+    jobs.resize(end, absl::InternalError("the answer has no result for this job"));
   }
-  return ids;
+  return jobs;
 }
 
 absl::StatusOr<std::optional<JobHandle>> Client::Reserve(const std::string& queue,

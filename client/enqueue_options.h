@@ -1,6 +1,6 @@
-// The options of Client::Enqueue. JobSpec in proto/holdfast/v1/job.proto has the ranges.
+// What Client::Enqueue takes and returns. JobSpec in proto/holdfast/v1/job.proto has the ranges.
 //
-// Thread-safety: a value.
+// Thread-safety: values, and a function without state.
 
 #ifndef HOLDFAST_CLIENT_ENQUEUE_OPTIONS_H_
 #define HOLDFAST_CLIENT_ENQUEUE_OPTIONS_H_
@@ -10,6 +10,7 @@
 #include <optional>
 #include <string>
 
+#include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "proto/holdfast/v1/job.pb.h"
 
@@ -28,6 +29,22 @@ struct EnqueueOptions {
   v1::DedupScope dedup_scope = v1::DEDUP_SCOPE_UNSPECIFIED;
   v1::OnRepeat on_repeat = v1::ON_REPEAT_UNSPECIFIED;
 };
+
+// One job of Client::EnqueueItems.
+struct EnqueueItem {
+  std::string body = {};
+  EnqueueOptions options = {};
+};
+
+struct EnqueuedJob {
+  uint64_t id = 0;         // for a duplicate, the id of the earlier job
+  bool duplicate = false;  // the dedup_key was taken, so nothing was added
+  bool replaced = false;   // the job replaced a waiting job with the same dedup_key
+};
+
+// INVALID_ARGUMENT names a dedup key or an attribute that is not UTF-8. A server cannot parse a
+// request with such text, so it could not say what is wrong.
+absl::Status CheckJobText(const v1::JobSpec& spec);
 
 }  // namespace holdfast
 

@@ -1,11 +1,17 @@
 #include "client/failure_reason.h"
 
+#include <cxxabi.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdlib>
+#include <exception>
+#include <memory>
 #include <string_view>
+#include <typeinfo>
 
+#include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "base/utf8.h"
 #include "base/version.h"
@@ -37,7 +43,56 @@ std::string HostAndPid() {
   return absl::StrCat(host, ":", getpid());
 }
 
+std::string TypeOfException() {
+  const std::type_info* const type = abi::__cxa_current_exception_type();
+  int error = 0;
+  const std::unique_ptr<char, decltype(&std::free)> name(
+      abi::__cxa_demangle(type->name(), nullptr, nullptr, &error), std::free);
+  return name != nullptr ? name.get() : type->name();
+}
+
+FailureReason DescribeWithoutCause(const std::exception_ptr& exception) {
+  try {
+    std::rethrow_exception(exception);
+  } catch (const std::exception& error) {
+    return {.type = TypeOfException(), .message = error.what() != nullptr ? error.what() : ""};
+  } catch (const absl::Status& status) {
+    return {.type = "absl::Status", .message = status.ToString()};
+  } catch (const std::string& text) {
+    return {.type = "std::string", .message = text};
+  } catch (const char* text) {
+    return {.type = TypeOfException(), .message = text != nullptr ? text : ""};
+  } catch (...) {
+    const std::string type = TypeOfException();
+    return {.type = type, .message = absl::StrCat("an exception of type ", type)};
+  }
+}
+
+std::exception_ptr CauseOf(const std::exception_ptr& exception) {
+  try {
+    std::rethrow_exception(exception);
+  } catch (const std::nested_exception& nested) {
+    return nested.nested_ptr();
+  } catch (...) {
+    return nullptr;
+  }
+}
+
 }  // namespace
+
+FailureReason DescribeException() {
+  constexpr int kCausesMax = 10;
+  std::exception_ptr exception = std::current_exception();
+  if (exception == nullptr) return {.message = "an exception that is not from C++"};
+  FailureReason reason = DescribeWithoutCause(exception);
+  for (int i = 0; i < kCausesMax; ++i) {
+    exception = CauseOf(exception);
+    if (exception == nullptr) break;
+    const FailureReason cause = DescribeWithoutCause(exception);
+    absl::StrAppend(&reason.message, "\ncaused by ", cause.type, ": ", cause.message);
+  }
+  return reason;
+}
 
 v1::FailureReport ToReport(const FailureReason& reason) {
   v1::FailureReport report;

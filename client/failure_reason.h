@@ -19,6 +19,10 @@ struct FailureReason {
   std::string worker = {};  // empty: HOST:PID of this process
 };
 
+// Describes the exception that is being handled, with up to ten nested causes in the message.
+// REQUIRES: called in a catch block.
+FailureReason DescribeException();
+
 // For ReleaseRequest and BuryRequest. Cuts the text to what the server keeps, and replaces bytes
 // that are not UTF-8 with U+FFFD, because the server would refuse the whole request.
 v1::FailureReport ToReport(const FailureReason& reason);

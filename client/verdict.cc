@@ -30,8 +30,8 @@ v1::Settlement ToSettlement(const Verdict& verdict, const v1::Lease& lease) {
         *release->mutable_hold_queue() =
             ToProto(std::clamp(*verdict.hold, absl::ZeroDuration(), absl::Hours(1)));
       }
-      if (verdict.kind == Verdict::Kind::kFail && verdict.reason.has_value()) {
-        *release->mutable_failure() = ToReport(*verdict.reason);
+      if (verdict.kind == Verdict::Kind::kFail) {
+        *release->mutable_failure() = ToReport(verdict.reason.value_or(FailureReason()));
       }
       break;
     }

@@ -1,16 +1,9 @@
 #include "client/worker.h"
 
-#include <cxxabi.h>
-
 #include <algorithm>
-#include <cstdlib>
-#include <exception>
-#include <thread>
-#include <typeinfo>
+#include <cstdio>
 
-#include "absl/strings/str_cat.h"
 #include "client/duration.h"
-#include "client/hook.h"
 
 namespace holdfast {
 namespace {
@@ -18,22 +11,22 @@ namespace {
 constexpr absl::Duration kLookEvery = absl::Milliseconds(50);
 constexpr absl::Duration kWorkerRetryPause = absl::Milliseconds(200);
 
-// Of the exception that is being handled. Empty if it is not from C++.
-std::string TypeOfException() {
-  const std::type_info* const type = abi::__cxa_current_exception_type();
-  if (type == nullptr) return "";
-  int error = 0;
-  const std::unique_ptr<char, decltype(&std::free)> name(
-      abi::__cxa_demangle(type->name(), nullptr, nullptr, &error), std::free);
-  return name != nullptr ? name.get() : type->name();
-}
-
 }  // namespace
 
 Worker::Worker(Client* client, Options options, Handler handler)
     : client_(client), options_(std::move(options)), handler_(std::move(handler)) {}
 
-Worker::~Worker() = default;
+Worker::~Worker() {
+  std::map<std::thread::id, std::thread> threads;
+  {
+    const absl::MutexLock lock(&mutex_);
+    if (!stuck_.empty()) {
+      std::fprintf(stderr, "holdfast: waiting for %zu stuck handlers\n", stuck_.size());
+    }
+    threads.swap(threads_);
+  }
+  for (auto& [id, thread] : threads) thread.join();
+}
 
 Worker::Counts Worker::counts() const {
   absl::MutexLock lock(&mutex_);
@@ -42,14 +35,16 @@ Worker::Counts Worker::counts() const {
 
 absl::Status Worker::Run() {
   if (!client_->status().ok()) return client_->status();
-  std::vector<std::thread> handlers;
-  for (uint32_t i = 0; i < options_.parallel; ++i) {
-    handlers.emplace_back([this] { RunHandlers(); });
+  if (options_.parallel == 0 || options_.job_timeout <= absl::ZeroDuration() || !handler_) {
+    return absl::InvalidArgumentError(
+        "a worker needs a handler, and parallel and job_timeout must be above zero");
   }
   {
     absl::MutexLock lock(&mutex_);
     last_job_ = MonotonicTime::Now();
     for (MonotonicTime now = last_job_; !ShouldEnd(now); now = MonotonicTime::Now()) {
+      EnforceTimeouts(now);
+      ReplaceThreads();
       if (MayConnect(now)) Connect(now);
       LookAfterLink(now);
       settlements_.SendDue(now, stream());
@@ -59,12 +54,13 @@ absl::Status Worker::Run() {
     ending_ = true;
     changed_.SignalAll();
     for (auto& [number, link] : links_) link.stream->Close();
+    while (serving_ > 0) changed_.Wait(&mutex_);
+    ReplaceThreads();
   }
-  for (std::thread& handler : handlers) handler.join();
   EndStreams();
   ReturnLate();
   absl::MutexLock lock(&mutex_);
-  return failure_;
+  return failure_.ok() ? thread_error_ : failure_;
 }
 
 void Worker::ReturnLate() {
@@ -148,57 +144,6 @@ void Worker::Take(const v1::SettlementResult& result, MonotonicTime now) {
   }
 }
 
-std::shared_ptr<WorkItem> Worker::TakeItem() {
-  absl::MutexLock lock(&mutex_);
-  while (waiting_.empty() && !ending_) changed_.Wait(&mutex_);
-  if (ending_) return nullptr;
-  std::shared_ptr<WorkItem> item = std::move(waiting_.front());
-  waiting_.pop_front();
-  const v1::Job& job = item->job();
-  const absl::Duration lease =
-      FromProto(job.has_lease_remaining() ? job.lease_remaining() : job.lease_duration());
-  running_[KeyOf(job.lease())] = {.item = item, .touch_at = MonotonicTime::Now() + lease / 3};
-  return item;
-}
-
-Verdict Worker::Handle(const WorkItem& item) const {
-  const auto next = [&] { return Guard(item, [&] { return handler_(item); }); };
-  Verdict verdict =
-      options_.middleware ? Guard(item, [&] { return options_.middleware(item, next); }) : next();
-  if (verdict.reason.has_value() && verdict.reason->worker.empty()) {
-    verdict.reason->worker = options_.name;
-  }
-  return verdict;
-}
-
-Verdict Worker::Guard(const WorkItem& item, const std::function<Verdict()>& run) const {
-  std::string type;
-  std::string what;
-  try {
-    return run();
-  } catch (const std::exception& error) {
-    type = TypeOfException();
-    what = error.what();
-  } catch (...) {
-    type = TypeOfException();
-    what = type.empty() ? "an exception that is not from C++"
-                        : absl::StrCat("an exception of type ", type);
-  }
-  CallHook(options_.on_exception, item, what);
-  return Verdict::Failed().Because({.type = std::move(type), .message = std::move(what)});
-}
-
-void Worker::RunHandlers() {
-  while (const std::shared_ptr<WorkItem> item = TakeItem()) {
-    const Verdict verdict = Handle(*item);
-    absl::MutexLock lock(&mutex_);
-    running_.erase(KeyOf(item->job().lease()));
-    last_job_ = MonotonicTime::Now();
-    Settle(item->job(), verdict);
-    changed_.SignalAll();
-  }
-}
-
 void Worker::Settle(const v1::Job& job, const Verdict& verdict) {
   WorkStream* const stream = this->stream();
   settlements_.Settle(job, verdict, stream);
@@ -212,7 +157,7 @@ MonotonicTime Worker::TouchLeases(MonotonicTime now) {
   if (stream == nullptr) return next;
   bool unanswered = false;
   for (auto& [lease, running] : running_) {
-    if (running.item->cancelled()) continue;
+    if (running.item->cancelled() && !running.item->timed_out()) continue;
     if (running.touch_at <= now) {
       const v1::Job& job = running.item->job();
       unanswered |= running.touching;

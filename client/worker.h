@@ -9,10 +9,14 @@
 // It keeps the leases of running jobs alive by touching them at a third of their length, and tells
 // handlers whose lease has ended anyway. When the node is about to stop, falls silent or breaks the
 // connection, it subscribes at the next one, where it also settles the jobs in progress, if their
-// leases still hold. A handler that throws has failed the job, and the exception's type and message
-// are kept with the job. It stops gracefully: no new jobs, then the running ones to their end.
+// leases still hold. A handler that throws or ends its thread has failed the job, and the reason is
+// kept with the job. It stops gracefully: no new jobs, then the running ones to their end.
 //
-// Thread-safety: Run once; Stop from any thread. The handler runs on up to `parallel` threads.
+//   running ──job_timeout──▶ cancelled ──timeout_grace──▶ stuck: the job fails, and a new thread
+//                            (fails when it returns)      takes the handler's place
+//
+// Bounds: `parallel` threads that serve, and at most twice as many that are stuck.
+// Thread-safety: Run once; the others from any thread. The handler runs on several threads.
 
 #ifndef HOLDFAST_CLIENT_WORKER_H_
 #define HOLDFAST_CLIENT_WORKER_H_
@@ -23,7 +27,9 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -45,13 +51,18 @@ class WorkItem {
   explicit WorkItem(v1::Job job) : job_(std::move(job)) {}
 
   const v1::Job& job() const { return job_; }
-  // The lease has ended: what the handler does from here on may be done by another as well.
-  bool cancelled() const { return cancelled_.load(std::memory_order_relaxed); }
-  void Cancel() { cancelled_.store(true, std::memory_order_relaxed); }
+  // The handler should stop: the lease has ended or the job has timed out. Another worker may do
+  // the job again.
+  bool cancelled() const { return cancelled_.load() || timed_out(); }
+  // The job has run longer than Worker::Options::job_timeout. It will not be deleted.
+  bool timed_out() const { return timed_out_.load(); }
+  void Cancel() { cancelled_.store(true); }
+  void TimeOut() { timed_out_.store(true); }
 
  private:
   const v1::Job job_;
   std::atomic<bool> cancelled_{false};
+  std::atomic<bool> timed_out_{false};
 };
 
 class Worker {
@@ -79,25 +90,37 @@ class Worker {
         nullptr;
     // Identifies the worker to operators and in failure records. Empty: HOST:PID.
     std::string name = {};
+    // How long a handler may run, above zero. Then it is cancelled, and its job fails.
+    absl::Duration job_timeout = absl::InfiniteDuration();
+    // How long a handler that has timed out keeps its lease and its slot. Then it counts as stuck,
+    // and the worker says so on standard error.
+    absl::Duration timeout_grace = absl::Seconds(30);
   };
   using Counts = SettlementCounts;
   using Handler = std::function<Verdict(const WorkItem&)>;
 
   Worker(Client* client, Options options, Handler handler);
+  // Waits for stuck handlers, which may be forever. Check stuck() first.
   ~Worker();
 
   // Works until Stop(), jobs_max or idle_exit: ok. Errors: INVALID_ARGUMENT and others of the
-  // Work method that a retry does not mend; UNAVAILABLE after give_up.
+  // Work method that a retry does not mend; UNAVAILABLE after give_up; ABORTED if more than
+  // `parallel` handlers are stuck; RESOURCE_EXHAUSTED if a thread cannot be started. It does
+  // not wait for stuck handlers.
   absl::Status Run();
   // Takes no more jobs; Run returns when the running ones are settled. Async-signal-safe.
   void Stop() { stop_.store(true); }
 
   Counts counts() const;
+  // How many handlers still run although the worker has given up on them. Nothing can stop a
+  // thread, so if this is not zero after Run, end the process with std::_Exit.
+  size_t stuck() const;
 
  private:
   struct Running {
     std::shared_ptr<WorkItem> item;
     MonotonicTime touch_at;
+    MonotonicTime started;
     bool touching = false;  // the stream in use owes the result of a touch
   };
   // A Work stream and the node at its other end.
@@ -122,6 +145,12 @@ class Worker {
   bool IsIdle() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Returns when the next one is due.
   MonotonicTime TouchLeases(MonotonicTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  // Cancels the handlers that have timed out, and gives up on those that do not return.
+  void EnforceTimeouts(MonotonicTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  // Joins the threads that have ended, and starts others until `parallel` serve.
+  void ReplaceThreads() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  // Settles a running job. False: the worker has already given up on its handler.
+  bool Finish(const WorkItem& item, Verdict verdict) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Settle(const v1::Job& job, const Verdict& verdict) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Take(const v1::SettlementResult& result, MonotonicTime now)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
@@ -143,6 +172,8 @@ class Worker {
   void OnResponse(uint64_t number, const v1::WorkResponse& response) ABSL_LOCKS_EXCLUDED(mutex_);
   void OnStreamEnded(uint64_t number, const absl::Status& status) ABSL_LOCKS_EXCLUDED(mutex_);
   void RunHandlers() ABSL_LOCKS_EXCLUDED(mutex_);
+  // The last act of a handler's thread. `item`: the job that it did not settle, or nullptr.
+  void OnThreadEnd(const WorkItem* item) ABSL_LOCKS_EXCLUDED(mutex_);
   Verdict Handle(const WorkItem& item) const;
   // Turns an exception of `run` into a failure.
   Verdict Guard(const WorkItem& item, const std::function<Verdict()>& run) const;
@@ -164,10 +195,15 @@ class Worker {
   uint64_t failures_in_a_row_ ABSL_GUARDED_BY(mutex_) = 0;  // of links, without an answer
   std::deque<std::shared_ptr<WorkItem>> waiting_ ABSL_GUARDED_BY(mutex_);
   std::map<LeaseKey, Running> running_ ABSL_GUARDED_BY(mutex_);
+  std::map<std::thread::id, std::thread> threads_ ABSL_GUARDED_BY(mutex_);
+  std::vector<std::thread::id> ended_threads_ ABSL_GUARDED_BY(mutex_);  // not joined yet
+  uint32_t serving_ ABSL_GUARDED_BY(mutex_) = 0;  // threads that are neither stuck nor ended
+  std::set<const WorkItem*> stuck_ ABSL_GUARDED_BY(mutex_);
   Settlements settlements_ ABSL_GUARDED_BY(mutex_);
   uint64_t taken_ ABSL_GUARDED_BY(mutex_) = 0;
   bool ending_ ABSL_GUARDED_BY(mutex_) = false;  // handlers' threads return
   absl::Status failure_ ABSL_GUARDED_BY(mutex_);
+  absl::Status thread_error_ ABSL_GUARDED_BY(mutex_);  // unlike failure_, after a graceful stop
   MonotonicTime unreachable_since_ ABSL_GUARDED_BY(mutex_) = MonotonicTime::InfiniteFuture();
   MonotonicTime next_connect_ ABSL_GUARDED_BY(mutex_);
   MonotonicTime last_job_ ABSL_GUARDED_BY(mutex_);

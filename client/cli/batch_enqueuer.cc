@@ -18,8 +18,11 @@ constexpr absl::Duration kWorthANotice = absl::Seconds(1);
 
 }  // namespace
 
-BatchEnqueuer::BatchEnqueuer(Client* client, Source source, Progress progress)
-    : client_(client), source_(std::move(source)), progress_(std::move(progress)) {}
+BatchEnqueuer::BatchEnqueuer(Client* client, Source source, Progress progress, OnAnswer on_answer)
+    : client_(client),
+      source_(std::move(source)),
+      progress_(std::move(progress)),
+      on_answer_(std::move(on_answer)) {}
 
 absl::Status BatchEnqueuer::Run() {
   if (!client_->status().ok()) return client_->status();
@@ -29,7 +32,8 @@ absl::Status BatchEnqueuer::Run() {
     const MonotonicTime begin = MonotonicTime::Now();
     const absl::Status status = RunStream(node);
     // Each message has a request id: whatever became of it, it may be sent again.
-    if (status.ok() || source_failed_ || !IsPassing(status)) return status;
+    if (status.ok()) return message_error_;
+    if (source_failed_ || !IsPassing(status)) return status;
     const MonotonicTime now = MonotonicTime::Now();
     const bool first = failing_since_ == MonotonicTime::InfiniteFuture();
     failing_since_ = std::min(failing_since_, now);
@@ -72,7 +76,7 @@ absl::Status BatchEnqueuer::Send(
   for (const v1::EnqueueStreamRequest& message : open_) {
     if (!stream->Write(message)) return absl::OkStatus();
   }
-  for (;;) {
+  while (message_error_.ok()) {
     if (open_.size() < kMessagesOpen) {
       v1::EnqueueStreamRequest message;
       const absl::StatusOr<bool> more = source_(&message);
@@ -89,6 +93,7 @@ absl::Status BatchEnqueuer::Send(
     if (!stream->Read(&response)) return absl::OkStatus();
     RETURN_IF_ERROR(TakeAcknowledgements(response));
   }
+  return absl::OkStatus();
 }
 
 absl::Status BatchEnqueuer::TakeAcknowledgements(const v1::EnqueueStreamResponse& response) {
@@ -97,7 +102,12 @@ absl::Status BatchEnqueuer::TakeAcknowledgements(const v1::EnqueueStreamResponse
       return message.sequence() == acknowledgement.sequence();
     });
     if (sent == open_.end()) continue;
-    if (acknowledgement.has_error()) return FromRpcStatus(acknowledgement.error());
+    if (acknowledgement.has_error()) {
+      absl::Status error = FromRpcStatus(acknowledgement.error());
+      if (IsPassing(error)) return error;
+      message_error_.Update(std::move(error));
+    }
+    if (on_answer_) on_answer_(acknowledgement);
     for (const v1::EnqueueResult& result : acknowledgement.results()) {
       if (result.has_error()) {
         if (refused_++ == 0) first_refusal_ = result.error();

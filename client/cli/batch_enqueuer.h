@@ -25,10 +25,13 @@ class BatchEnqueuer {
   using Source = std::function<absl::StatusOr<bool>(v1::EnqueueStreamRequest*)>;
   // Called after every acknowledgement.
   using Progress = std::function<void()>;
-  BatchEnqueuer(Client* client, Source source, Progress progress);
+  // Called with the final answer to each message. The messages have the sequences 1, 2, 3...
+  using OnAnswer = std::function<void(const v1::EnqueueAcknowledgement&)>;
+  BatchEnqueuer(Client* client, Source source, Progress progress, OnAnswer on_answer = nullptr);
 
   // Until the source has no more. Errors: of the source; of the stream, when for
-  // Client::Options::timeout nothing was acknowledged on any; what was is in the counts.
+  // Client::Options::timeout nothing was acknowledged on any; what was is in the counts. If a
+  // whole message is refused, Run waits for those in flight and returns that error.
   absl::Status Run();
 
   uint64_t enqueued() const { return enqueued_; }
@@ -47,8 +50,10 @@ class BatchEnqueuer {
   Client* const client_;
   const Source source_;
   const Progress progress_;
+  const OnAnswer on_answer_;
   std::deque<v1::EnqueueStreamRequest> open_;  // sent or to be sent, not acknowledged
   bool source_failed_ = false;
+  absl::Status message_error_;  // of the first message that was refused as a whole
   uint64_t sequence_ = 0;
   uint64_t enqueued_ = 0;
   uint64_t deduplicated_ = 0;

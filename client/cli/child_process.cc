@@ -99,9 +99,7 @@ absl::StatusOr<pid_t> Spawn(const std::vector<std::string>& command,
   sigset_t signals;
   sigemptyset(&signals);
   posix_spawnattr_setsigmask(&attributes, &signals);
-  sigaddset(&signals, SIGPIPE);
-  sigaddset(&signals, SIGINT);
-  sigaddset(&signals, SIGTERM);
+  sigfillset(&signals);
   posix_spawnattr_setsigdefault(&attributes, &signals);
   posix_spawnattr_setpgroup(&attributes, 0);
   posix_spawnattr_setflags(&attributes,
@@ -137,6 +135,17 @@ void Feed(int* fd, std::string_view* input) {
   }
 }
 
+// The command's children may outlive it, and would go on with a job that is handed out again.
+void EndGroup(pid_t group, MonotonicTime kill_at) {
+  while (kill(-group, 0) == 0) {
+    if (MonotonicTime::Now() >= kill_at) {
+      kill(-group, SIGKILL);
+      return;
+    }
+    poll(nullptr, 0, kLookEveryMs);
+  }
+}
+
 }  // namespace
 
 absl::StatusOr<ChildResult> RunChild(
@@ -157,11 +166,6 @@ absl::StatusOr<ChildResult> RunChild(
   int status = 0;
   pid_t ended = 0;
   while ((ended = waitpid(*pid, &status, WNOHANG)) == 0) {
-    Feed(&input_fd, &input);
-    pollfd fds[] = {
-        {ended_fd, POLLIN, 0}, {input_fd, POLLOUT, 0}, {error_pipe.read_end(), POLLIN, 0}};
-    poll(fds, 3, kLookEveryMs);
-    error_pipe.Copy(&result.errors);
     if (!result.killed && should_end()) {
       result.killed = true;
       kill(-*pid, SIGTERM);
@@ -169,7 +173,13 @@ absl::StatusOr<ChildResult> RunChild(
     } else if (MonotonicTime::Now() >= kill_at) {
       kill(-*pid, SIGKILL);
     }
+    Feed(&input_fd, &input);
+    pollfd fds[] = {
+        {ended_fd, POLLIN, 0}, {input_fd, POLLOUT, 0}, {error_pipe.read_end(), POLLIN, 0}};
+    poll(fds, 3, kLookEveryMs);
+    error_pipe.Copy(&result.errors);
   }
+  if (result.killed) EndGroup(*pid, kill_at);
   if (input_fd >= 0) close(input_fd);
   if (ended_fd >= 0) close(ended_fd);
   if (ended < 0) {

@@ -18,7 +18,7 @@ namespace holdfast {
 struct ChildResult {
   int exit_code = 0;    // of a process that ended by itself
   int signal = 0;       // that ended it; 0: none
-  bool killed = false;  // because `should_end` said so
+  bool killed = false;  // `should_end` said so. The command may still exit with 0
   // With ChildErrors::kCopy: the last kChildErrorBytesMax bytes of its standard error.
   std::string errors = {};
 };
@@ -33,7 +33,7 @@ inline constexpr size_t kChildErrorBytesMax = 8000;
 // this process's (and replacing what has the same name there), and standard output and error
 // inherited, until it ends. It runs in a process group of its own, so that a Ctrl-C at a terminal
 // does not reach it, and with default signal handling. Asks `should_end` some ten times a second;
-// when it says yes the group gets SIGTERM, and SIGKILL five seconds later.
+// when it says yes the group gets SIGTERM, and what is left of it gets SIGKILL five seconds later.
 //
 // A command that does not read its input is fine. REQUIRES: SIGPIPE is ignored and SIGCHLD is not.
 // Errors: NOT_FOUND if there is no such command or it is not executable; RESOURCE_EXHAUSTED if

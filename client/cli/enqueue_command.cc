@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <cstdio>
 #include <optional>
 #include <string>
@@ -7,15 +8,19 @@
 #include "absl/strings/str_cat.h"
 #include "base/input_file.h"
 #include "base/text_lines.h"
+#include "base/utf8.h"
 #include "client/cli/batch_enqueuer.h"
 #include "client/cli/context.h"
 #include "client/cli/line_jobs.h"
+#include "client/cli/missing_lines.h"
 #include "client/cli/progress.h"
 
 namespace holdfast {
 namespace {
 
 constexpr uint64_t kCountMax = 1'000'000;
+// The server takes 128 bytes, and later batches add "#" and a number below kCountMax.
+constexpr size_t kBatchRequestIdBytesMax = 121;
 
 struct EnqueueArguments {
   std::string queue;
@@ -31,6 +36,7 @@ struct EnqueueArguments {
   uint64_t count = 1;
   std::string lines;
   bool raw = false;
+  bool with_options = false;
   std::string request_id;
 };
 
@@ -49,6 +55,10 @@ absl::StatusOr<v1::JobSpec> EnqueueSpecOf(const EnqueueArguments& arguments) {
     if (!attribute.ok()) return attribute.status();
     (*spec.mutable_attributes())[attribute->first] = attribute->second;
   }
+  if (!IsUtf8(arguments.queue) || !IsUtf8(arguments.request_id)) {
+    return absl::InvalidArgumentError("the queue's name and --request-id must be UTF-8");
+  }
+  if (absl::Status text = CheckJobText(spec); !text.ok()) return text;
   return spec;
 }
 
@@ -81,14 +91,22 @@ void EnqueueCopies(CliContext* context, const EnqueueArguments& arguments, v1::J
   } else {
     spec.set_body(arguments.body);
   }
+  // One message stays below the server's bound on messages whatever the body.
+  const uint64_t batch = std::clamp<uint64_t>((4 << 20) / (spec.body().size() + 1), 1, 1000);
+  if (arguments.count > batch && arguments.request_id.size() > kBatchRequestIdBytesMax) {
+    return context->Misuse(absl::InvalidArgumentError(absl::StrCat(
+        "with this --count, --request-id may have at most ", kBatchRequestIdBytesMax, " bytes")));
+  }
   nlohmann::json results = nlohmann::json::array();
   for (uint64_t left = arguments.count; left > 0;) {
     v1::EnqueueRequest request;
     request.set_queue(arguments.queue);
     request.set_request_id(arguments.request_id);
-    // One message stays below the server's bound on messages whatever the body.
-    const uint64_t fits = std::max<uint64_t>(1, (4 << 20) / (spec.body().size() + 1));
-    const uint64_t now = std::min<uint64_t>({left, 1000, fits});
+    // Under the same id, a batch would count as a repeat of the first one.
+    if (!arguments.request_id.empty() && left < arguments.count) {
+      absl::StrAppend(request.mutable_request_id(), "#", arguments.count - left);
+    }
+    const uint64_t now = std::min(left, batch);
     for (uint64_t i = 0; i < now; ++i) *request.add_jobs() = spec;
     const auto response = context->Call(&v1::Holdfast::Stub::Enqueue, request);
     if (!response.has_value()) break;
@@ -121,24 +139,35 @@ void EnqueueLines(CliContext* context, const EnqueueArguments& arguments, const 
   absl::StatusOr<InputFile> file =
       arguments.lines == "-" ? InputFile::StandardInput() : InputFile::Open(arguments.lines);
   if (!file.ok()) return context->Misuse(file.status());
-  LineJobs jobs([&file](char* to, size_t size) { return file->Read(to, size); },
-                arguments.raw ? TextLines::Form::kBytes : TextLines::Form::kText, arguments.queue,
-                spec);
+  LineJobs jobs(
+      [&file](char* to, size_t size) { return file->Read(to, size); },
+      arguments.raw ? TextLines::Form::kBytes : TextLines::Form::kText, arguments.queue, spec,
+      arguments.with_options ? LineJobs::Content::kBodyAndOptions : LineJobs::Content::kBody);
   Progress progress("jobs enqueued");
+  const auto say = [&](const std::string& text) {
+    std::fprintf(stderr, "holdfast: %s: %s\n", file->name().c_str(), text.c_str());
+  };
+  MissingLines missing([&](const std::string& text) {
+    progress.End();
+    say(text);
+  });
+  const auto next = [&](v1::EnqueueStreamRequest* message) {
+    const bool more = jobs.Next(message);
+    if (more) missing.Sent(jobs.numbers());
+    return more;
+  };
   BatchEnqueuer enqueuer(
-      &context->client(), [&jobs](v1::EnqueueStreamRequest* message) { return jobs.Next(message); },
-      [&] { progress.Show(enqueuer.answered()); });
+      &context->client(), next, [&] { progress.Show(enqueuer.answered()); },
+      [&](const v1::EnqueueAcknowledgement& answer) { missing.Answered(answer); });
   const absl::Status status = enqueuer.Run();
   progress.End();
-  for (const std::string& note : jobs.notes()) {
-    std::fprintf(stderr, "holdfast: %s: %s\n", file->name().c_str(), note.c_str());
-  }
+  missing.Finish(status);
+  for (const std::string& note : jobs.notes()) say(note);
   PrintEnqueueCounts(context, enqueuer, jobs.empty_lines());
   if (enqueuer.refused() > 0) context->FailItem("a line was refused", enqueuer.first_refusal());
   if (!status.ok()) context->Fail(status);
   if (!jobs.status().ok()) {
-    std::fprintf(stderr, "holdfast: %s: %s; the rest of the file was not enqueued\n",
-                 file->name().c_str(), std::string(jobs.status().message()).c_str());
+    say(absl::StrCat(jobs.status().message(), "; the rest of the file was not enqueued"));
     context->SetExit(enqueuer.answered() == 0 ? kExitUsage : kExitRefused);
   }
 }
@@ -201,12 +230,18 @@ void AddEnqueueCommand(CLI::App* app, CliContext* context) {
       ->allow_extra_args(false);
   command->add_option("--count", arguments->count, "Number of copies")
       ->check(CLI::Range(uint64_t{1}, kCountMax));
-  command->add_option("--lines", arguments->lines,
-                      "Add a job for each non-empty line of a text file, in UTF-8 or UTF-16; '-' "
-                      "reads standard input");
-  command->add_flag(
+  CLI::Option* const lines = command->add_option(
+      "--lines", arguments->lines,
+      "Add a job for each non-empty line of a text file, in UTF-8 or UTF-16; '-' "
+      "reads standard input");
+  CLI::Option* const raw = command->add_flag(
       "--raw", arguments->raw,
       "With --lines: take the bytes of each line as they are, and add jobs for empty lines, too");
+  command
+      ->add_flag("--with-options", arguments->with_options,
+                 "With --lines: each line is a JSON object with a body and the job's options")
+      ->needs(lines)
+      ->excludes(raw);
   command->add_option("--request-id", arguments->request_id,
                       "Repeating the command with the same id within 5 minutes adds nothing");
   command->callback(

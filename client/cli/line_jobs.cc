@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/utf8.h"
+#include "client/cli/job_line.h"
 
 namespace holdfast {
 namespace {
@@ -15,14 +16,16 @@ constexpr size_t kBytesMax = 1 << 20;
 }  // namespace
 
 LineJobs::LineJobs(TextLines::Source source, TextLines::Form form, std::string queue,
-                   v1::JobSpec spec)
+                   v1::JobSpec spec, Content content)
     : form_(form),
       queue_(std::move(queue)),
       spec_(std::move(spec)),
+      content_(content),
       lines_(std::move(source), form, kInputBytesMax) {}
 
 bool LineJobs::Next(v1::EnqueueStreamRequest* message) {
   message->set_queue(queue_);
+  numbers_.clear();
   size_t bytes = 0;
   std::string line;
   while (status_.ok() && message->jobs_size() < kJobsMax && bytes < kBytesMax) {
@@ -36,20 +39,36 @@ bool LineJobs::Next(v1::EnqueueStreamRequest* message) {
         continue;
       }
     }
-    v1::JobSpec* const job = message->add_jobs();
-    *job = spec_;
-    bytes += line.size();
-    job->set_body(std::move(line));
-    line.clear();
+    // With a shared key, a second job must be found before the first one is sent.
+    if (spec_.dedup_key().empty()) bytes += line.size();
+    status_ = Add(std::exchange(line, {}), message);
   }
   return message->jobs_size() > 0;
+}
+
+absl::Status LineJobs::Add(std::string line, v1::EnqueueStreamRequest* message) {
+  if (!spec_.dedup_key().empty() && message->jobs_size() > 0) {
+    message->clear_jobs();
+    return absl::InvalidArgumentError(
+        "one --dedup-key would turn all lines into one job; give each line its own key with "
+        "--with-options");
+  }
+  v1::JobSpec job = spec_;
+  if (content_ == Content::kBody) {
+    job.set_body(std::move(line));
+  } else if (const absl::Status read = ReadJobLine(line, &job); !read.ok()) {
+    return absl::InvalidArgumentError(absl::StrCat("line ", lines_.number(), ": ", read.message()));
+  }
+  *message->add_jobs() = std::move(job);
+  numbers_.push_back(lines_.number());
+  return absl::OkStatus();
 }
 
 void LineJobs::LookAt(const std::string& line) {
   if (lines_.number() == 1 && lines_.has_mac_ends()) {
     notes_.push_back("the lines end with carriage returns only, as on an old Mac");
   }
-  if (!is_text_) return;
+  if (!is_text_ || content_ != Content::kBody) return;
   const bool has_nul = line.find('\0') != std::string::npos;
   is_text_ = !has_nul && IsUtf8(line);
   if (is_text_) return;

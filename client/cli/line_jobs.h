@@ -24,25 +24,34 @@ inline constexpr size_t kInputBytesMax = 64 << 20;
 
 class LineJobs {
  public:
-  // Each job is like `spec`, with its line as the body.
-  LineJobs(TextLines::Source source, TextLines::Form form, std::string queue, v1::JobSpec spec);
+  enum class Content : uint8_t { kBody, kBodyAndOptions };  // of a line; see job_line.h
+
+  // Each job is like `spec`, apart from what its line says. If `spec` has a dedup key, a text with
+  // more than one job gives an error and no message.
+  LineJobs(TextLines::Source source, TextLines::Form form, std::string queue, v1::JobSpec spec,
+           Content content = Content::kBody);
 
   // Fills in the next message. False: there are no more, and status() says whether the text was
   // read to its end. The lines before an error have been given.
   bool Next(v1::EnqueueStreamRequest* message);
   const absl::Status& status() const { return status_; }
 
+  // The line number of each job in the latest message.
+  const std::vector<uint64_t>& numbers() const { return numbers_; }
   uint64_t empty_lines() const { return empty_lines_; }  // left out
   // What the user should know of the text, a sentence each. At most two.
   const std::vector<std::string>& notes() const { return notes_; }
 
  private:
+  absl::Status Add(std::string line, v1::EnqueueStreamRequest* message);
   void LookAt(const std::string& line);
 
   const TextLines::Form form_;
   const std::string queue_;
   const v1::JobSpec spec_;
+  const Content content_;
   TextLines lines_;
+  std::vector<uint64_t> numbers_;
   absl::Status status_;
   uint64_t empty_lines_ = 0;
   bool is_text_ = true;  // so far

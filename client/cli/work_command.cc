@@ -22,6 +22,7 @@ struct WorkArguments {
   std::optional<absl::Duration> lease;
   std::optional<absl::Duration> idle_exit;
   std::optional<absl::Duration> give_up;
+  std::optional<absl::Duration> job_timeout;
   uint64_t max_jobs = 0;
   bool quiet = false;
   bool record_stderr = false;
@@ -50,6 +51,12 @@ void HandleSignals() {
   action.sa_handler = OnSignal;
   sigaction(SIGINT, &action, nullptr);
   sigaction(SIGTERM, &action, nullptr);
+  // A parent may have left them blocked.
+  sigset_t stops;
+  sigemptyset(&stops);
+  sigaddset(&stops, SIGINT);
+  sigaddset(&stops, SIGTERM);
+  pthread_sigmask(SIG_UNBLOCK, &stops, nullptr);
   signal(SIGPIPE, SIG_IGN);
   signal(SIGCHLD, SIG_DFL);  // ignored, as some parents leave it, exit codes would be lost
 }
@@ -103,14 +110,18 @@ Verdict Handle(const WorkArguments& arguments, const WorkItem& item, CliContext*
     if (Worker* worker = running_worker.load()) worker->Stop();
     return Verdict::Returned();  // the job is not to blame
   }
-  if (result->exit_code == 0 && result->signal == 0) return Verdict::Done();
+  // A command that traps SIGTERM may exit with 0 in the middle of its work.
+  const bool interrupted = result->killed || item.timed_out();
+  if (!interrupted && result->exit_code == 0 && result->signal == 0) return Verdict::Done();
   if (result->killed && !item.cancelled()) return Verdict::Returned();  // in a hurry
   const std::string how = result->signal != 0 ? absl::StrCat("signal ", result->signal)
                                               : absl::StrCat("exit code ", result->exit_code);
   if (!arguments.quiet) {
     std::fprintf(stderr, "holdfast work: job %llu failed with %s%s\n",
                  static_cast<unsigned long long>(job.id()), how.c_str(),
-                 result->killed ? " after its lease ended" : "");
+                 item.timed_out() ? " after its timeout"
+                 : result->killed ? " after its lease ended"
+                                  : "");
   }
   return FailedWithBackoff(job, context)
       .Because({.type = how, .message = LastLineOf(result->errors), .stack = result->errors});
@@ -144,6 +155,7 @@ void RunWorkCommand(CliContext* context, const WorkArguments& arguments) {
   options.jobs_max = arguments.max_jobs;
   options.idle_exit = arguments.idle_exit.value_or(absl::InfiniteDuration());
   options.give_up = arguments.give_up.value_or(options.give_up);
+  if (arguments.job_timeout > absl::ZeroDuration()) options.job_timeout = *arguments.job_timeout;
   options.on_unreachable = [&arguments](const absl::Status& status) {
     if (arguments.quiet) return;
     std::fprintf(stderr, "holdfast work: %s\n", Printable(std::string(status.message())).c_str());
@@ -158,6 +170,11 @@ void RunWorkCommand(CliContext* context, const WorkArguments& arguments) {
   PrintCounts(context, worker.counts(), arguments.quiet);
   context->SetExit(cannot_run.load());
   if (!status.ok()) context->Fail(status);
+  if (worker.stuck() > 0) {  // Even SIGKILL does not end a command that waits for a dead disk.
+    context->SetExit(kExitRefused);
+    std::fflush(nullptr);
+    _exit(context->exit_code());
+  }
 }
 
 }  // namespace
@@ -178,6 +195,8 @@ void AddWorkCommand(CLI::App* app, CliContext* context) {
       ->check(CLI::Range(1u, 1000u));
   AddDuration(command, "--lease", &arguments->lease,
               "Length of the leases; default: the jobs' own");
+  AddDuration(command, "--job-timeout", &arguments->job_timeout,
+              "End a command and fail its job after this long; default and 0: no limit");
   AddDuration(command, "--idle-exit", &arguments->idle_exit, "Exit after this long without a job");
   command->add_option("--max-jobs", arguments->max_jobs, "Exit after this many jobs; 0: no limit")
       ->capture_default_str();

@@ -5,6 +5,7 @@ filegroup(
     srcs = [
         "cluster.py",
         "conformance.py",
+        "endings.py",
         "pages.py",
         "programs.py",
         "starters.py",
@@ -61,12 +62,22 @@ holdfast_python_test(
     tags = ["requires-network"],
 )
 
+holdfast_python_test(
+    name = "commands_test",
+    size = "medium",
+    srcs = [":suite"],
+    args = ["$(rootpath //server:holdfast)"],
+    data = ["//server:holdfast"],
+    main = "commands_test.py",
+)
+
 cc_binary(
     name = "cpp_library",
     testonly = True,
     srcs = ["cpp_library_test.cc"],
     deps = [
         "//client",
+        "@absl",
         "@gtest//:gtest_main",
     ],
 )
@@ -84,6 +95,7 @@ holdfast_python_test(
         "cpp_library_test.cc",
         ":cpp_library",
         "//client/examples/cpp:conformance",
+        "//client/examples/cpp:conformance.cc",
         "//client/examples/cpp:mail.cc",
         "//docs:cpp.md",
         "//server:holdfast",

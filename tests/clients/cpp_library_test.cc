@@ -9,6 +9,8 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/match.h"
+#include "absl/synchronization/notification.h"
 #include "client/client.h"
 #include "client/worker.h"
 #include "gtest/gtest.h"
@@ -95,6 +97,97 @@ TEST(Enqueue, ManyJobsGetOneResultEach) {
   const auto refused = client.EnqueueMany("not a name", bodies);
   EXPECT_TRUE(absl::IsInvalidArgument(refused.at(999).status()));
   EXPECT_TRUE(absl::IsAborted(refused.at(1000).status()));
+}
+
+TEST(Enqueue, ItemsHaveTheirOwnOptionsAndResults) {
+  Client client(Secure());
+  const auto jobs = client.EnqueueItems(
+      "items", {{.body = "anna", .options = {.priority = 1, .dedup_key = "user-1"}},
+                {.body = "ben", .options = {.dedup_key = "user-2"}},
+                {.body = "anna again", .options = {.dedup_key = "user-1"}}});
+  EXPECT_EQ(client.GetJob(jobs.at(0)->id)->priority(), 1U);
+  EXPECT_EQ(client.GetJob(jobs.at(1)->id)->priority(), 1024U);
+  EXPECT_FALSE(jobs.at(1)->duplicate);
+  EXPECT_TRUE(jobs.at(2)->duplicate);
+  EXPECT_EQ(jobs.at(2)->id, jobs.at(0)->id);
+}
+
+TEST(Enqueue, OneDedupKeyForSeveralBodiesIsRefused) {
+  Client client(Secure());
+  const auto ids = client.EnqueueMany("one-key", {"a", "b"}, {.dedup_key = "key"});
+  EXPECT_TRUE(absl::IsInvalidArgument(ids.at(0).status()));
+  EXPECT_TRUE(absl::StrContains(ids.at(1).status().message(), "EnqueueItems"));
+  EXPECT_TRUE(absl::IsNotFound(client.GetQueue("one-key").status()));
+  EXPECT_TRUE(client.EnqueueMany("one-key", {"a"}, {.dedup_key = "key"}).at(0).ok());
+}
+
+TEST(Enqueue, TextThatIsNotUtf8IsRefusedByNameBeforeAnyJobIsSent) {
+  Client client(Secure());
+  const std::pair<const char*, EnqueueOptions> cases[] = {
+      {"dedup_key", {.dedup_key = "\xff"}}, {"'city'", {.attributes = {{"city", "k\xf6ln"}}}}};
+  for (const auto& [name, options] : cases) {
+    const auto jobs = client.EnqueueItems("text", {{.body = "fine"}, {.options = options}});
+    EXPECT_TRUE(absl::IsAborted(jobs.at(0).status()));
+    EXPECT_TRUE(absl::IsInvalidArgument(jobs.at(1).status()));
+    EXPECT_TRUE(absl::StrContains(jobs.at(1).status().message(), name)) << jobs.at(1).status();
+  }
+  EXPECT_TRUE(absl::IsNotFound(client.GetQueue("text").status()));
+}
+
+TEST(Queue, RetryPolicyKeepsThePartsThatAreCopied) {
+  Client client(Secure());
+  const auto defaults =
+      client.Call(&v1::Holdfast::Stub::GetQueueDefaults, v1::GetQueueDefaultsRequest());
+  v1::UpdateQueueRequest request;
+  request.mutable_queue()->set_name("retries");
+  *request.mutable_queue()->mutable_retry_policy() = defaults.value().retry_policy();
+  request.mutable_queue()->mutable_retry_policy()->set_max_attempts(5);
+  const auto queue = client.Call(&v1::Holdfast::Stub::UpdateQueue, request);
+  EXPECT_EQ(queue->retry_policy().max_attempts(), 5U);
+  EXPECT_EQ(queue->retry_policy().backoff_min().seconds(), 1);
+}
+
+Verdict Fail(const WorkItem&) { return Verdict::Failed(); }
+
+TEST(Worker, FailureWithoutReasonNamesTheWorker) {
+  Client client(Secure());
+  const uint64_t id = client.Enqueue("named", "").value();
+  Worker worker(&client, {.queues = {"named"}, .jobs_max = 1, .name = "mailer"}, Fail);
+  ASSERT_TRUE(worker.Run().ok());
+  EXPECT_EQ(client.GetJob(id)->failure_records(0).worker(), "mailer");
+
+  const uint64_t handled = client.Enqueue("unnamed", "").value();
+  ASSERT_TRUE(Take(client, "unnamed").Settle(Verdict::Failed()).ok());
+  EXPECT_EQ(client.GetJob(handled)->failure_records(0).worker(), DescribeThisWorker("").name());
+}
+
+TEST(Worker, RefusesOptionsThatCannotRunAJob) {
+  Client client(Secure());
+  EXPECT_TRUE(absl::IsInvalidArgument(Worker(&client, {.queues = {"q"}}, nullptr).Run()));
+  EXPECT_TRUE(
+      absl::IsInvalidArgument(Worker(&client, {.queues = {"q"}, .parallel = 0}, Fail).Run()));
+  EXPECT_TRUE(
+      absl::IsInvalidArgument(Worker(&client, {.queues = {"q"}, .job_timeout = {}}, Fail).Run()));
+}
+
+TEST(Worker, StuckHandlerThatReturnsLateCannotDeleteItsJob) {
+  Client client(Secure());
+  const uint64_t id = client.Enqueue("late", "").value();
+  absl::Notification release;
+  {
+    const Worker::Options options = {.queues = {"late"},
+                                     .jobs_max = 1,
+                                     .job_timeout = absl::Milliseconds(1),
+                                     .timeout_grace = {}};
+    Worker worker(&client, options, [&](const WorkItem&) {
+      release.WaitForNotification();
+      return Verdict::Done();
+    });
+    EXPECT_TRUE(worker.Run().ok());
+    EXPECT_EQ(worker.stuck(), 1U);
+    release.Notify();
+  }
+  EXPECT_EQ(client.GetJob(id).value().failure_records(0).type(), "Timeout");
 }
 
 TEST(Hooks, CarryTraceAndSeeExceptions) {

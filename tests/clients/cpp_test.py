@@ -4,12 +4,16 @@ import pathlib
 import subprocess
 import sys
 
-from tests.clients import conformance, pages
+from tests.clients import conformance, endings, pages
 from tests.clients.cluster import Cluster
 
 
 def main(holdfast: str, library_test: str, program: str) -> None:
-    quoted = ("client/examples/cpp/mail.cc", "tests/clients/cpp_library_test.cc")
+    quoted = (
+        "client/examples/cpp/mail.cc",
+        "client/examples/cpp/conformance.cc",
+        "tests/clients/cpp_library_test.cc",
+    )
     pages.check_quotes(pages.fenced(pages.section("cpp"), "cpp"), *map(pathlib.Path, quoted))
     with Cluster(holdfast, nodes=1, tls=True, auth=True) as cluster:
         environment = {
@@ -18,6 +22,7 @@ def main(holdfast: str, library_test: str, program: str) -> None:
             "TOKEN": cluster.environment["HOLDFAST_TOKEN"],
         }
         subprocess.run([library_test], env=environment, check=True, timeout=120)
+    endings.check(holdfast, {"cpp": [program]})
     conformance.check(holdfast, {"cpp": [program]}, short="--long" not in sys.argv)
 
 

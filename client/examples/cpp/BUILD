@@ -1,6 +1,9 @@
 package(default_visibility = ["//tests:__subpackages__"])
 
-exports_files(["mail.cc"])
+exports_files([
+    "conformance.cc",
+    "mail.cc",
+])
 
 cc_binary(
     name = "conformance",

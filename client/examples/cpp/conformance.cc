@@ -1,8 +1,13 @@
 // The C++ program for the conformance suite in tests/clients.
 
+#include <pthread.h>
+
 #include <csignal>
 #include <cstdio>
+#include <cstdlib>
+#include <exception>
 #include <iostream>
+#include <new>
 #include <stdexcept>
 #include <string>
 
@@ -24,10 +29,32 @@ void Say(const char* event, const std::string& task) {
   std::fflush(stdout);
 }
 
+// Has the kinds of tests/clients/endings.py.
+void Misbehave(const std::string& kind, const holdfast::WorkItem& item) {
+  if (kind == "hang") absl::Notification().WaitForNotification();
+  while (kind == "give_up" && !item.cancelled()) {
+    absl::Notification().WaitForNotificationWithTimeout(absl::Milliseconds(10));
+  }
+  if (kind == "garbled") throw std::runtime_error("garbled \xff" + std::string(80 << 20, 'x'));
+  if (kind == "exit_thread") pthread_exit(nullptr);
+  if (kind == "throw") throw 7;
+  if (kind == "throw_text") throw "plain text";
+  if (kind == "throw_status") throw absl::NotFoundError("no such user");
+  if (kind == "no_memory") throw std::bad_alloc();
+  if (kind != "caused") return;
+  try {
+    throw std::out_of_range("inner");
+  } catch (const std::out_of_range&) {
+    std::throw_with_nested(std::runtime_error("outer"));
+  }
+}
+
 holdfast::Verdict Handle(const holdfast::WorkItem& item) {
   const std::string& task = item.job().body();
   const std::string kind = Field(task, "kind");
   Say("start", task);
+  Misbehave(kind, item);
+  if (kind == "no_reason") return holdfast::Verdict::Failed();
   const int ms = kind == "slow" ? 3000 : std::stoi(Field(task, "ms"));
   absl::Notification().WaitForNotificationWithTimeout(absl::Milliseconds(ms));
   const bool fails = kind == "poison" || (kind == "fail_once" && item.job().attempts() == 1);
@@ -41,11 +68,25 @@ holdfast::Verdict Handle(const holdfast::WorkItem& item) {
 int main(int argc, char** argv) {
   if (argc != 4) return 2;
   holdfast::Client client({.endpoint = argv[2], .timeout = absl::Seconds(60)});
-  if (std::string(argv[1]) == "work") {
-    holdfast::Worker worker(&client, {.queues = {argv[3]}, .parallel = 8}, Handle);
+  const std::string role = argv[1];
+  if (role == "unique") {
+    const auto job = client.EnqueueWithResult(argv[3], "", {.dedup_key = "key"});
+    if (!job.ok()) return 1;
+    std::cout << "{\"id\": " << job->id << ", \"duplicate\": " << std::boolalpha << job->duplicate
+              << "}\n";
+    return 0;
+  }
+  if (role != "enqueue") {
+    holdfast::Worker::Options options = {.queues = {argv[3]}, .parallel = 8};
+    if (role == "hurry") options.job_timeout = absl::Seconds(2);
+    options.timeout_grace = absl::Milliseconds(500);
+    holdfast::Worker worker(&client, options, Handle);
     running_worker = &worker;
     std::signal(SIGTERM, [](int) { running_worker->Stop(); });
-    return worker.Run().ok() ? 0 : 1;
+    const absl::Status status = worker.Run();
+    if (!status.ok()) std::cerr << status.message() << '\n';
+    if (worker.stuck() > 0) std::_Exit(1);
+    return status.ok() ? 0 : 1;
   }
   for (std::string task; std::getline(std::cin, task);) {
     if (client.Enqueue(argv[3], task).ok()) Say("added", task);

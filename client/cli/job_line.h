@@ -1,0 +1,23 @@
+// A job with its options as one line of JSON, for `holdfast enqueue --lines --with-options`.
+//
+//   {"body": "anna", "dedup_key": "user-17", "delay": "5m", "attributes": {"lang": "sv"}}
+//
+// Thread-safety: a function without state.
+
+#ifndef HOLDFAST_CLIENT_CLI_JOB_LINE_H_
+#define HOLDFAST_CLIENT_CLI_JOB_LINE_H_
+
+#include <string>
+
+#include "absl/status/status.h"
+#include "proto/holdfast/v1/job.pb.h"
+
+namespace holdfast {
+
+// Sets the fields of `*job` that the line names, and adds its attributes. Only "body" is required.
+// INVALID_ARGUMENT names a key that is unknown or has the wrong kind of value.
+absl::Status ReadJobLine(const std::string& line, v1::JobSpec* job);
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_CLIENT_CLI_JOB_LINE_H_

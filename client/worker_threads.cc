@@ -1,0 +1,148 @@
+// The worker's threads: how they run handlers, and what follows if a handler never returns.
+
+#include <cxxabi.h>
+
+#include <cstdio>
+#include <system_error>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "client/duration.h"
+#include "client/hook.h"
+#include "client/worker.h"
+
+namespace holdfast {
+namespace {
+
+// A cancelled handler may return early, so even Done does not show that the work is complete.
+Verdict AfterTimeout(Verdict verdict, absl::Duration timeout) {
+  if (verdict.kind == Verdict::Kind::kBury) return verdict;
+  FailureReason reason = verdict.reason.value_or(FailureReason());
+  if (reason.stack.empty()) reason.stack = reason.message;
+  reason.type = "Timeout";
+  reason.message = absl::StrCat("the job ran longer than ", absl::FormatDuration(timeout));
+  verdict.kind = Verdict::Kind::kFail;
+  return verdict.Because(std::move(reason));
+}
+
+}  // namespace
+
+size_t Worker::stuck() const {
+  const absl::MutexLock lock(&mutex_);
+  return stuck_.size();
+}
+
+void Worker::ReplaceThreads() {
+  for (const std::thread::id id : std::exchange(ended_threads_, {})) {
+    threads_.extract(id).mapped().join();
+  }
+  try {
+    for (; !ending_ && thread_error_.ok() && serving_ < options_.parallel; ++serving_) {
+      std::thread thread([this] { RunHandlers(); });
+      const std::thread::id id = thread.get_id();
+      threads_.emplace(id, std::move(thread));
+    }
+  } catch (const std::system_error& error) {
+    thread_error_ = absl::ResourceExhaustedError(
+        absl::StrCat("could not start a thread for handlers: ", error.what()));
+    Stop();
+  }
+}
+
+void Worker::EnforceTimeouts(MonotonicTime now) {
+  if (options_.job_timeout == absl::InfiniteDuration()) return;
+  std::vector<std::shared_ptr<WorkItem>> hung;
+  for (const auto& [lease, running] : running_) {
+    const absl::Duration overdue = now - running.started - options_.job_timeout;
+    if (overdue < absl::ZeroDuration()) continue;
+    running.item->TimeOut();
+    if (overdue >= options_.timeout_grace) hung.push_back(running.item);
+  }
+  if (stuck_.size() + hung.size() > options_.parallel) {
+    thread_error_ = absl::AbortedError(
+        absl::StrCat(stuck_.size() + hung.size(), " handlers are stuck; restart the worker"));
+    Stop();
+  }
+  for (const std::shared_ptr<WorkItem>& item : hung) {
+    std::fprintf(stderr, "holdfast: job %llu timed out, and its handler is stuck\n",
+                 static_cast<unsigned long long>(item->job().id()));
+    Finish(*item, Verdict::Failed());
+    stuck_.insert(item.get());
+    --serving_;
+  }
+}
+
+std::shared_ptr<WorkItem> Worker::TakeItem() {
+  const absl::MutexLock lock(&mutex_);
+  while (waiting_.empty() && !ending_) changed_.Wait(&mutex_);
+  if (ending_) return nullptr;
+  std::shared_ptr<WorkItem> item = std::move(waiting_.front());
+  waiting_.pop_front();
+  const v1::Job& job = item->job();
+  const absl::Duration lease =
+      FromProto(job.has_lease_remaining() ? job.lease_remaining() : job.lease_duration());
+  const MonotonicTime now = MonotonicTime::Now();
+  running_[KeyOf(job.lease())] = {.item = item, .touch_at = now + lease / 3, .started = now};
+  return item;
+}
+
+void Worker::RunHandlers() {
+  std::shared_ptr<WorkItem> item;
+  try {
+    for (item = TakeItem(); item != nullptr; item = TakeItem()) {
+      Verdict verdict = Handle(*item);
+      const absl::MutexLock lock(&mutex_);
+      if (!Finish(*item, std::move(verdict))) break;
+    }
+  } catch (const abi::__forced_unwind&) {
+    OnThreadEnd(item.get());
+    throw;
+  }
+  OnThreadEnd(item.get());
+}
+
+void Worker::OnThreadEnd(const WorkItem* item) {
+  const absl::MutexLock lock(&mutex_);
+  if (stuck_.erase(item) == 0) {
+    --serving_;
+    const FailureReason exited = {.type = "ThreadExit", .message = "the handler ended its thread"};
+    if (item != nullptr) Finish(*item, Verdict::Failed().Because(exited));
+  }
+  ended_threads_.push_back(std::this_thread::get_id());
+  changed_.SignalAll();
+}
+
+Verdict Worker::Handle(const WorkItem& item) const {
+  const auto next = [&] { return Guard(item, [&] { return handler_(item); }); };
+  if (!options_.middleware) return next();
+  return Guard(item, [&] { return options_.middleware(item, next); });
+}
+
+Verdict Worker::Guard(const WorkItem& item, const std::function<Verdict()>& run) const {
+  FailureReason reason;
+  try {
+    return run();
+  } catch (const abi::__forced_unwind&) {
+    throw;  // From pthread_exit or pthread_cancel. Swallowing it would abort the process.
+  } catch (...) {
+    reason = DescribeException();
+  }
+  CallHook(options_.on_exception, item, reason.message);
+  return Verdict::Failed().Because(std::move(reason));
+}
+
+bool Worker::Finish(const WorkItem& item, Verdict verdict) {
+  if (stuck_.contains(&item)) return false;
+  if (item.timed_out()) verdict = AfterTimeout(std::move(verdict), options_.job_timeout);
+  if (verdict.kind == Verdict::Kind::kFail && !verdict.reason.has_value()) verdict.reason.emplace();
+  if (verdict.reason.has_value() && verdict.reason->worker.empty()) {
+    verdict.reason->worker = options_.name;
+  }
+  running_.erase(KeyOf(item.job().lease()));
+  last_job_ = MonotonicTime::Now();
+  Settle(item.job(), verdict);
+  changed_.SignalAll();
+  return true;
+}
+
+}  // namespace holdfast

@@ -1,0 +1,176 @@
+"""`holdfast work` and `holdfast enqueue` never lose a job: commands_test.py HOLDFAST"""
+
+import contextlib
+import json
+import os
+import signal
+import subprocess
+import sys
+import unittest
+
+from tests.clients.cluster import Cluster
+
+HOLDFAST = os.path.abspath(sys.argv.pop(1))
+PATIENCE_S = 60
+# Exits with 0 in the middle of its work, as many programs do on SIGTERM.
+POLITE = "trap 'exit 0' TERM; echo started; while :; do sleep 0.1; done"
+
+
+class CommandTest(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.cluster = cls.enterClassContext(Cluster(HOLDFAST, nodes=1))
+
+    def setUp(self):
+        self.queue = self.id().rpartition(".")[2]
+        self.cluster.ask("queue", "set", self.queue, "--max-attempts", "1")
+
+    def counts(self):
+        return self.cluster.ask("queue", "get", self.queue)["counts"]
+
+    def jobs(self, state):
+        return self.cluster.ask("jobs", "list", self.queue, "--state", state, "--bodies")
+
+    def enqueue(self, *arguments, lines=()):
+        return subprocess.run(
+            [HOLDFAST, "enqueue", self.queue, *arguments],
+            input="".join(line + "\n" for line in lines),
+            env=self.cluster.environment,
+            capture_output=True,
+            text=True,
+            timeout=PATIENCE_S,
+        )
+
+
+class Work(CommandTest):
+    @contextlib.contextmanager
+    def work(self, *arguments, before=()):
+        with subprocess.Popen(
+            [*before, HOLDFAST, "work", self.queue, *arguments],
+            env=self.cluster.environment,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.PIPE,
+            text=True,
+        ) as worker:
+            try:
+                yield worker
+            finally:
+                worker.kill()
+
+    def test_interrupted_command_keeps_its_job_although_it_exits_with_0(self):
+        self.enqueue("x")
+        with self.work("--", "sh", "-c", POLITE) as worker:
+            self.assertEqual(worker.stdout.readline(), "started\n")
+            worker.terminate()
+            self.assertIn("waiting for the running commands", worker.stderr.readline())
+            worker.terminate()
+            self.assertIn("0 done, 0 failed, 1 returned", worker.communicate(timeout=PATIENCE_S)[1])
+        self.assertEqual(self.counts()["ready"], 1)
+
+    def test_hung_command_fails_at_its_timeout_and_the_next_job_runs(self):
+        self.enqueue("--lines", "-", lines=[POLITE, "true"])
+        with self.work("--job-timeout", "2s", "--max-jobs", "2", "--", "sh") as worker:
+            errors = worker.communicate(timeout=PATIENCE_S)[1]
+        self.assertIn("after its timeout", errors)
+        self.assertIn("1 done, 1 failed", errors)
+        (job,) = self.jobs("buried")
+        self.assertEqual((job["body"], job["failure_records"][0]["type"]), (POLITE, "Timeout"))
+
+    def test_children_of_an_ended_command_do_not_survive_it(self):
+        self.enqueue("(trap '' TERM; echo started; exec sleep 100) & wait")
+        with self.work("--job-timeout", "1s", "--max-jobs", "1", "--", "sh") as worker:
+            # The output ends only when the child, which shares it, has ended too.
+            self.assertEqual(worker.communicate(timeout=PATIENCE_S)[0], "started\n")
+        self.assertEqual(self.counts()["buried"], 1)
+
+    def test_signals_that_the_parent_blocked_or_ignored_work_again(self):
+        self.enqueue("x")
+        careless = ["env", "--ignore-signal=HUP,QUIT,USR1", "--block-signal=TERM,USR2"]
+        show = ["grep", "-E", "^Sig(Blk|Ign)", "/proc/self/status"]
+        with self.work("--", *show, before=careless) as worker:
+            for _ in range(2):
+                name, mask = worker.stdout.readline().split()
+                self.assertEqual(int(mask, 16) % (1 << signal.SIGSYS), 0, name)
+            worker.terminate()
+            self.assertEqual(worker.wait(PATIENCE_S), 0)
+
+
+class Enqueue(CommandTest):
+    def test_one_dedup_key_for_several_lines_is_refused(self):
+        for first in ("a", "a" * (1 << 20)):
+            done = self.enqueue("--lines", "-", "--dedup-key", "key", lines=[first, "b"])
+            self.assertEqual(done.returncode, 2)
+            self.assertIn("--with-options", done.stderr)
+        self.assertEqual(self.counts()["total_enqueued"], 0)
+        done = self.enqueue("--lines", "-", "--dedup-key", "key", lines=["a", ""])
+        self.assertEqual((done.returncode, self.counts()["ready"]), (0, 1))
+
+    def test_lines_have_their_own_options(self):
+        unique = {"body": "å", "priority": 1, "dedup_key": "a", "attributes": {"lang": "sv"}}
+        later = {"body": "old", "delay": "1h", "dedup_key": "b", "dedup_scope": "waiting"}
+        jobs = [
+            unique,
+            unique,
+            {"body": ""},
+            later,
+            later | {"body": "new", "on_repeat": "replace"},
+        ]
+        flags = ("--lines", "-", "--with-options", "--priority", "7")
+        done = self.enqueue(*flags, lines=map(json.dumps, jobs))
+        self.assertEqual(done.stdout, "4 jobs enqueued, 1 duplicates\n", done.stderr)
+        ready = self.jobs("ready")
+        self.assertEqual([(job["body"], job["priority"]) for job in ready], [("å", 1), ("", 7)])
+        self.assertEqual(ready[0]["attributes"], {"lang": "sv"})
+        self.assertEqual([job["body"] for job in self.jobs("delayed")], ["new"])
+
+    def test_wrong_option_of_a_line_is_refused_by_name(self):
+        wrong = {
+            "body": [None, 1, {}],
+            "dedup_key": [None, 17],
+            "dedupKey": ["a"],
+            "priority": [-1, 1.5, 1 << 32, "1", True],
+            "delay": [5, "soon"],
+            "lease": [None],
+            "ttl": [[]],
+            "dedup_scope": ["forever", 1],
+            "on_repeat": [True],
+            "attributes": [["a"], {"a": 1}],
+        }
+        for key, values in wrong.items():
+            for value in values:
+                line = json.dumps({"body": "x", key: value})
+                done = self.enqueue("--lines", "-", "--with-options", lines=["", line])
+                self.assertEqual(done.returncode, 2, line)
+                self.assertRegex(done.stderr, f'line 2: .*"{key}"')
+        self.assertEqual(self.counts()["total_enqueued"], 0)
+
+    def test_refused_lines_are_named(self):
+        self.cluster.ask("queue", "set", self.queue, "--max-jobs", "2")
+        done = self.enqueue("--lines", "-", lines=["a", "", "b", "c", "", "d"])
+        self.assertEqual(done.returncode, 1)
+        self.assertIn("not enqueued: lines 4 to 6\n", done.stderr)
+
+    def test_counts_are_exact_after_a_refused_batch(self):
+        lines = ["x"] * 5000
+        lines[299] = "x" * (2 << 20)
+        done = self.enqueue("--lines", "-", lines=lines)
+        added = self.counts()["ready"]
+        self.assertEqual((done.returncode, done.stdout), (1, f"{added} jobs enqueued\n"))
+        self.assertIn("not enqueued: lines 201 to 300\n", done.stderr)
+        self.assertIn(f"nothing after line {added + 100} was enqueued", done.stderr)
+
+    def test_request_id_covers_all_batches_of_a_count(self):
+        for _ in range(2):
+            done = self.enqueue("x", "--count", "2500", "--request-id", "once")
+            self.assertEqual(len(set(done.stdout.split())), 2500, done.stderr)
+            self.assertEqual(self.counts()["ready"], 2500)
+
+    def test_text_that_is_not_utf8_is_refused_by_name(self):
+        for flag, name in (("--dedup-key", "dedup_key"), ("--attribute", "'city'")):
+            done = self.enqueue("x", flag, b"city=k\xf6ln")
+            self.assertEqual(done.returncode, 2)
+            self.assertIn(name, done.stderr)
+
+
+if __name__ == "__main__":
+    unittest.main()
