@@ -1,6 +1,9 @@
 // Handlers that hang, block the event loop or end the process. None does so silently.
 
 import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { Client, Worker } from '../dist/index.mjs';
 import { startCluster, until } from './cluster.mjs';
@@ -58,20 +61,24 @@ test('a worker with 1000 abandoned handlers ends, and run() says why', async () 
   await assert.rejects(worker.run(), { reason: 'WORKER_STUCK' });
 });
 
-/** A worker whose handler blocks on the job 'block', until a byte comes on standard input. */
-function blockingWorker(queue) {
+/** A worker whose handler blocks on the job 'block', until the file `gate` exists. */
+function blockingWorker(queue, gate = '') {
   const options = { ...SHORT, name: 'parser', concurrency: 1, prefetch: 1 };
-  return `import { readSync } from 'node:fs';
+  return `import { existsSync } from 'node:fs';
+    const cell = new Int32Array(new SharedArrayBuffer(4));
     const worker = new Worker(new Client(endpoints), '${queue}', (job) => {
-      if (job.data === 'block') readSync(0, Buffer.alloc(1));
-      else console.log('ran attempt', job.attempt);
+      if (job.data !== 'block') console.log('ran attempt', job.attempt);
+      else while (!existsSync(${JSON.stringify(gate)})) Atomics.wait(cell, 0, 0, 20);
     }, ${JSON.stringify(options)});`;
 }
 
 test('a blocked event loop fails its job and gives back the waiting ones', async (t) => {
   await client.updateQueue('blocked', { retryPolicy: { maxAttempts: 1 } });
   const [blocker, next] = await client.enqueueMany('blocked', ['block', 'next']);
-  const program = startProgram(t, blockingWorker('blocked'), cluster.endpoints);
+  const folder = mkdtempSync(join(tmpdir(), 'holdfast-gate-'));
+  t.after(() => rmSync(folder, { recursive: true }));
+  const gate = join(folder, 'open');
+  const program = startProgram(t, blockingWorker('blocked', gate), cluster.endpoints);
   await until(async () => (await client.getJob(blocker)).state === 'buried');
   const [{ message, worker }] = (await client.getJob(blocker)).failureRecords;
   assert.deepEqual(
@@ -83,7 +90,7 @@ test('a blocked event loop fails its job and gives back the waiting ones', async
   await until(() => /the worker is stuck: job \d+ timed out/.test(program.output));
 
   // The worker recovers, and does not run the copy that was given back.
-  program.child.stdin.write('x');
+  writeFileSync(gate, '');
   await until(() => program.output.includes('ran attempt 2'));
   assert.doesNotMatch(program.output, /ran attempt 1/);
   assert.equal((await client.getJob(blocker)).state, 'buried');
@@ -93,6 +100,7 @@ test('with run(), a process whose event loop stays blocked is killed', async (t)
   const id = await client.enqueue('doomed', 'block');
   const source = `${blockingWorker('doomed')} await worker.run();`;
   const program = startProgram(t, source, cluster.endpoints);
+  await until(() => program.child.signalCode !== null);
   assert.equal(await program.ended, 'SIGKILL');
   assert.match(program.output, /killing the process/);
   await until(async () => (await client.getJob(id)).failures === 1);
