@@ -5,6 +5,7 @@ package(default_visibility = ["//visibility:public"])
 
 holdfast_package(
     end_to_end = ["//tests/security:matrix_test"],
+    test_deps = ["//proto/holdfast/v1"],
     unit = "api",
     deps = [
         "//base",

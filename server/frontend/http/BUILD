@@ -7,6 +7,7 @@ package(default_visibility = ["//visibility:public"])
 holdfast_package(
     end_to_end = ["//tests/http:api_test"],
     local_defines = ["BOOST_DISABLE_ASSERTS"],
+    test_deps = ["//proto/holdfast/v1"],
     unit = "node",
     deps = [
         "//base",

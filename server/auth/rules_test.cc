@@ -1,0 +1,67 @@
+#include "server/auth/rules.h"
+
+#include <google/protobuf/descriptor.h>
+
+#include <string>
+#include <vector>
+
+#include "absl/strings/str_split.h"
+#include "gtest/gtest.h"
+#include "proto/holdfast/v1/holdfast.pb.h"
+#include "server/auth/request_fields.h"
+
+namespace holdfast::auth {
+namespace {
+
+using google::protobuf::Descriptor;
+using google::protobuf::FieldDescriptor;
+
+// nullptr: the path leads nowhere.
+const FieldDescriptor* FieldAt(const Descriptor* type, const std::string& path) {
+  const FieldDescriptor* field = nullptr;
+  for (const std::string& name : std::vector<std::string>(absl::StrSplit(path, '.'))) {
+    field = type == nullptr ? nullptr : type->FindFieldByName(name);
+    type = field == nullptr ? nullptr : field->message_type();
+  }
+  return field;
+}
+
+TEST(RulesTest, EveryJobMethodNeedsCredentialsAndChecksTheQueuesThatItNames) {
+  const auto* const service =
+      v1::EnqueueRequest::descriptor()->file()->pool()->FindServiceByName("holdfast.v1.Holdfast");
+  ASSERT_NE(service, nullptr);
+  for (int i = 0; i < service->method_count(); ++i) {
+    const auto& method = *service->method(i);
+    SCOPED_TRACE(method.name());
+    const Rule* const rule = FindRule("/holdfast.v1.Holdfast/" + method.name());
+    ASSERT_NE(rule, nullptr);
+    EXPECT_FALSE(rule->Has(kPublic));
+    if (rule->queue_field.empty()) {
+      EXPECT_EQ(FieldAt(method.input_type(), "queue"), nullptr);
+      EXPECT_EQ(FieldAt(method.input_type(), "queues"), nullptr);
+      continue;
+    }
+    const auto* const field = FieldAt(method.input_type(), std::string(rule->queue_field));
+    ASSERT_NE(field, nullptr);
+    EXPECT_EQ(field->type(), FieldDescriptor::TYPE_STRING);
+  }
+}
+
+TEST(RulesTest, QueuesAreFoundInRepeatedAndNestedFields) {
+  v1::WorkRequest request;
+  EXPECT_EQ(QueuesIn(request, "subscribe.queues"), QueueNames());
+  for (const char* const name : {"a", "", "b"}) request.mutable_subscribe()->add_queues(name);
+  EXPECT_EQ(QueuesIn(request, "subscribe.queues"), (QueueNames{"a", "b"}));
+}
+
+TEST(RulesTest, AuditedArgumentsLeaveOutJobContents) {
+  v1::EnqueueRequest request;
+  request.set_queue("two\nlines");
+  request.set_request_id("id");
+  request.add_jobs()->set_body("private");
+  (*request.mutable_jobs(0)->mutable_attributes())["to"] = "private";
+  EXPECT_EQ(ArgumentsOf(request), R"(queue="two\nlines")");
+}
+
+}  // namespace
+}  // namespace holdfast::auth
