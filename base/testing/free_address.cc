@@ -5,40 +5,35 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include <random>
+#include <deque>
+#include <mutex>
 
 #include "base/check.h"
 
 namespace holdfast {
-namespace {
 
-constexpr uint16_t kPortMin = 12'000;
-constexpr uint16_t kPortMax = 32'000;  // net.ipv4.ip_local_port_range begins at 32768
-constexpr int kTriesMax = 1'000;
-
-bool IsFree(uint16_t port) {
+std::string FreeAddress() {
   const int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
   CHECK_GE(fd, 0);
   sockaddr_in address = {};
   address.sin_family = AF_INET;
   address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-  address.sin_port = htons(port);
-  const bool free = bind(fd, reinterpret_cast<sockaddr*>(&address), sizeof(address)) == 0;
-  close(fd);
-  return free;
-}
+  socklen_t size = sizeof(address);
+  CHECK_EQ(bind(fd, reinterpret_cast<sockaddr*>(&address), size), 0);
+  CHECK_EQ(getsockname(fd, reinterpret_cast<sockaddr*>(&address), &size), 0);
+  // Set after bind, so that the kernel cannot pick a port that another reservation holds.
+  const int on = 1;
+  CHECK_EQ(setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)), 0);
 
-}  // namespace
-
-std::string FreeAddress() {
-  std::random_device random;
-  std::uniform_int_distribution<uint16_t> ports(kPortMin, kPortMax);
-  for (int i = 0; i < kTriesMax; ++i) {
-    const uint16_t port = ports(random);
-    if (IsFree(port)) return "127.0.0.1:" + std::to_string(port);
+  static std::mutex mutex;
+  static auto* const held = new std::deque<int>;
+  const std::lock_guard lock(mutex);
+  held->push_back(fd);
+  if (held->size() > kFreeAddressesHeld) {
+    close(held->front());
+    held->pop_front();
   }
-  CHECK(false);  // a machine on which every port is taken
-  return "";
+  return "127.0.0.1:" + std::to_string(ntohs(address.sin_port));
 }
 
 }  // namespace holdfast

@@ -22,6 +22,7 @@ holdfast_package(
         "//base",
         "//base:pure",
         "//base/testing",
+        "//tests/harness",
         "//tests/support",
         "@absl",
         "@grpc//:grpc++",

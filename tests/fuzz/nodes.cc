@@ -9,6 +9,7 @@
 #include "absl/strings/str_join.h"
 #include "base/status_macros.h"
 #include "base/testing/free_address.h"
+#include "tests/harness/server_process.h"
 
 namespace holdfast::testing {
 namespace {
@@ -45,19 +46,15 @@ Nodes::Nodes(std::string binary, std::string directory, int count)
 
 absl::Status Nodes::Launch(int node) {
   const std::string id = absl::StrCat(node + 1);
-  ProcessOptions options = {
-      .command = {binary_, "serve", "--data-dir", absl::StrCat(directory_, "/", id), "--node-id",
-                  id, "--listen", addresses_[node], "--listen-beanstalk", "none"},
-      .log_path = absl::StrCat(directory_, "/", id, ".log")};
+  ServerOptions options = {.binary = binary_,
+                           .data_directory = absl::StrCat(directory_, "/", id),
+                           .address = addresses_[node],
+                           .arguments = {"--node-id", id},
+                           .log_path = absl::StrCat(directory_, "/", id, ".log")};
   if (addresses_.size() > 1) {
-    std::vector<std::string> members;
-    for (const std::string& address : addresses_) {
-      members.push_back(absl::StrCat(members.size() + 1, "=", address));
-    }
-    options.command.insert(options.command.end(),
-                           {"--initial-cluster", absl::StrJoin(members, ",")});
+    options.arguments.push_back("--initial-cluster=" + InitialCluster(addresses_));
   }
-  ASSIGN_OR_RETURN(processes_[node], Process::Start(options));
+  ASSIGN_OR_RETURN(processes_[node], LaunchServer(options));
   return absl::OkStatus();
 }
 

@@ -1,6 +1,27 @@
+load("//tools/build:package.bzl", "holdfast_package")
 load("//tools/build:python.bzl", "holdfast_python_test")
+load("//tools/build:server_test.bzl", "server_aware_test")
 
 package(default_visibility = ["//visibility:public"])
+
+holdfast_package(
+    test_options = {
+        "server_process_test": {
+            "size": "medium",
+            "data": ["//server:holdfast"],
+        },
+    },
+    deps = [
+        "//base",
+        "//base:monotonic_time",
+        "//base:pure",
+        "//base/testing",
+        "//client",
+        "//tests/support",
+        "@absl",
+        "@nlohmann_json//:json",
+    ],
+)
 
 filegroup(
     name = "python",
@@ -25,7 +46,7 @@ filegroup(
     srcs = glob(["*.mjs"]),
 )
 
-sh_test(
+server_aware_test(
     name = "javascript_test",
     size = "medium",
     srcs = ["node_test.sh"],

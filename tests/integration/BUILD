@@ -70,6 +70,7 @@ holdfast_package(
         "//client",
         "//proto/google/rpc",
         "//proto/holdfast/v1",
+        "//tests/harness",
         "//tests/support",
         "//tests/support/powercut:restore",
         "@absl",

@@ -19,6 +19,7 @@
 #include "base/prng.h"
 #include "base/testing/flip_bit.h"
 #include "gtest/gtest.h"
+#include "tests/harness/server_process.h"
 #include "tests/integration/connection.h"
 #include "tests/integration/file_damage.h"
 #include "tests/integration/tracked_jobs.h"
@@ -38,7 +39,6 @@ class BitFlipTest : public ::testing::Test {
  protected:
   absl::StatusOr<std::unique_ptr<ServerProcess>> StartServer(const fs::path& data) {
     ServerOptions options;
-    options.binary = BuiltFile("server/holdfast");
     options.data_directory = data.string();
     options.log_path = directory_.path() + "/server.log";
     return ServerProcess::Start(options, kTimeout);

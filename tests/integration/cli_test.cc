@@ -17,7 +17,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "base/check.h"
+#include "base/testing/free_address.h"
 #include "gtest/gtest.h"
+#include "tests/harness/server_process.h"
 #include "tests/support/process.h"
 
 namespace holdfast {
@@ -43,10 +45,8 @@ void ExpectSays(const Said& said, int exit, const std::string& part) {
 class Cli : public ::testing::Test {
  protected:
   Cli() {
-    auto server = ServerProcess::Start({.binary = binary_,
-                                        .data_directory = directory_.path() + "/data",
-                                        .arguments = {},
-                                        .environment = {},
+    auto server = ServerProcess::Start({.data_directory = directory_.path() + "/data",
+                                        .address = FreeAddress(),
                                         .log_path = directory_.path() + "/server.log"},
                                        kPatience);
     CHECK(server.ok());
@@ -79,14 +79,12 @@ class Cli : public ::testing::Test {
     const nlohmann::json json = Json({"queue", "get", queue});
     return json.is_object() && json.contains("counts") ? json["counts"][name].get<uint64_t>() : 0;
   }
-  // Asks until it is so; each question is a process, so this does not spin.
   void Await(const std::string& queue, const char* name, uint64_t at_least) {
-    const absl::Time deadline = absl::Now() + kPatience;
-    while (Count(queue, name) < at_least) ASSERT_LT(absl::Now(), deadline) << queue << name;
+    ASSERT_TRUE(testing::WaitUntil([&] { return Count(queue, name) >= at_least; }))
+        << queue << name;
   }
   static void AwaitSaid(const Process& process, const std::string& part) {
-    const absl::Time deadline = absl::Now() + kPatience;
-    while (!absl::StrContains(process.Log(), part)) ASSERT_LT(absl::Now(), deadline) << part;
+    ASSERT_TRUE(testing::WaitUntil([&] { return absl::StrContains(process.Log(), part); })) << part;
   }
   std::string Write(const std::string& name, const std::string& text) {
     const std::string path = directory_.path() + "/" + name;
@@ -324,11 +322,9 @@ TEST_F(Cli, LinesSurviveAKilledServerWithoutLossOrDouble) {
   Await("q", "ready", 1);
   server_->process().Kill();
   EXPECT_TRUE(enqueue->Running());
-  const auto again =
-      Process::Start({.command = {binary_, "serve", "--data-dir", directory_.path() + "/data",
-                                  "--listen", server_->address(), "--listen-beanstalk", "none"},
-                      .environment = {},
-                      .log_path = directory_.path() + "/server.log"});
+  const auto again = testing::LaunchServer({.data_directory = directory_.path() + "/data",
+                                            .address = server_->address(),
+                                            .log_path = directory_.path() + "/server.log"});
   ASSERT_TRUE(again.ok());
   ExpectSays(End(enqueue.get()), 0, absl::StrCat(kLines, " jobs enqueued"));
   EXPECT_EQ(Count("q", "ready"), static_cast<uint64_t>(kLines));

@@ -9,7 +9,8 @@
 #include "absl/strings/str_cat.h"
 #include "client/client.h"
 #include "gtest/gtest.h"
-#include "tests/integration/static_cluster.h"
+#include "tests/harness/static_cluster.h"
+#include "tests/harness/wait.h"
 #include "tests/support/process.h"
 
 namespace holdfast {
@@ -63,8 +64,7 @@ TEST_F(ClientMovesTest, LinesWhoseNodeFallsSilentAreEnqueuedOnceAtAnother) {
   };
   write(5000);
   Client others({.endpoint = cluster_.endpoints(1), .timeout = kPatience});
-  const MonotonicTime deadline = MonotonicTime::Now() + kPatience;
-  while (Ready(&others) == 0) ASSERT_LT(MonotonicTime::Now(), deadline) << (*process)->Log();
+  ASSERT_TRUE(testing::WaitUntil([&] { return Ready(&others) > 0; })) << (*process)->Log();
   cluster_.Pause(0);
   write(5000);
   lines.close();

@@ -12,6 +12,7 @@
 #include "base/check.h"
 #include "client/worker.h"
 #include "gtest/gtest.h"
+#include "tests/harness/server_process.h"
 #include "tests/support/process.h"
 
 namespace holdfast {
@@ -26,10 +27,7 @@ constexpr absl::Duration kPatience = absl::Minutes(1);
 class ClientWorkerTest : public ::testing::Test {
  protected:
   ClientWorkerTest() {
-    auto server = ServerProcess::Start({.binary = binary_,
-                                        .data_directory = directory_.path() + "/data",
-                                        .arguments = {},
-                                        .environment = {},
+    auto server = ServerProcess::Start({.data_directory = directory_.path() + "/data",
                                         .log_path = directory_.path() + "/server.log"},
                                        kPatience);
     CHECK(server.ok());

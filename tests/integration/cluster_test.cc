@@ -3,7 +3,6 @@
 
 #include <signal.h>
 
-#include <algorithm>
 #include <atomic>
 #include <map>
 #include <memory>
@@ -13,69 +12,35 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
-#include "base/testing/free_address.h"
 #include "client/client.h"
 #include "gtest/gtest.h"
+#include "tests/harness/static_cluster.h"
 #include "tests/integration/connection.h"
-#include "tests/support/process.h"
 
 namespace holdfast {
 namespace {
 
-using testing::BuiltFile;
 using testing::Connection;
-using testing::Process;
-using testing::TemporaryDirectory;
+using testing::StaticCluster;
 
-constexpr int kNodes = 3;
+constexpr int kNodes = StaticCluster::kNodes;
 constexpr absl::Duration kAnswerWithin = absl::Seconds(20);
 
 class ClusterTest : public ::testing::Test {
  protected:
   ClusterTest() {
-    for (int i = 0; i < kNodes; ++i) {
-      addresses_.push_back(FreeAddress());
-      absl::StrAppend(&initial_cluster_, i == 0 ? "" : ",", i + 1, "=", addresses_.back());
-    }
-    nodes_.resize(kNodes);
     connections_.resize(kNodes);
-    for (int i = 0; i < kNodes; ++i) Launch(i);
     for (int i = 0; i < kNodes; ++i) Connect(i);
-    for (int i = 0; i < kNodes; ++i) AwaitServing(i);
   }
 
-  void Launch(int node, const std::string& folder = "") {
-    const std::string data =
-        absl::StrCat(directory_.path(), "/", folder.empty() ? absl::StrCat(node) : folder);
-    auto process = Process::Start(
-        {.command = {BuiltFile("server/holdfast"), "serve", "--data-dir", data, "--node-id",
-                     absl::StrCat(node + 1), "--initial-cluster", initial_cluster_,
-                     "--listen-beanstalk", "none", "--shards", "4"},
-         .log_path = absl::StrCat(directory_.path(), "/log-", node)});
-    ASSERT_TRUE(process.ok()) << process.status();
-    nodes_[node] = *std::move(process);
-  }
   void Connect(int node) {
-    auto connection = Connection::Open(addresses_[node]);
-    ASSERT_TRUE(connection.ok()) << connection.status() << nodes_[node]->Log();
+    auto connection = Connection::Open(cluster_.address(node));
+    ASSERT_TRUE(connection.ok()) << connection.status() << cluster_.node(node).Log();
     connections_[node] = *std::move(connection);
   }
-  // A node that waits for the others answers UNAVAILABLE, and ends that server when they are there.
-  void AwaitServing(int node) {
-    const absl::Time deadline = absl::Now() + kAnswerWithin;
-    grpc::Status status;
-    do {
-      v1::ListQueuesResponse response;
-      grpc::ClientContext context;
-      context.set_deadline(absl::ToChronoTime(deadline));
-      status = connections_[node]->stub()->ListQueues(&context, {}, &response);
-    } while (!status.ok() && absl::Now() < deadline);
-    ASSERT_TRUE(status.ok()) << status.error_code() << " " << status.error_message();
-  }
   void Restart(int node) {
-    Launch(node);
+    cluster_.Launch(node);
     Connect(node);
   }
 
@@ -123,10 +88,7 @@ class ClusterTest : public ::testing::Test {
   }
 
   static constexpr int kQueues = 8;
-  TemporaryDirectory directory_;
-  std::vector<std::string> addresses_;
-  std::string initial_cluster_;
-  std::vector<std::unique_ptr<Process>> nodes_;
+  StaticCluster cluster_;
   std::vector<std::unique_ptr<Connection>> connections_;
   int jobs_ = 0;
   std::multiset<std::string> expected_;
@@ -135,7 +97,7 @@ class ClusterTest : public ::testing::Test {
 TEST_F(ClusterTest, EachIsKilledInTurnAndTheOthersServe) {
   EnqueueSome(0, 50);
   for (int node = 0; node < kNodes; ++node) {
-    nodes_[node]->Kill();
+    cluster_.node(node).Kill();
     EnqueueSome((node + 1) % kNodes, 40);
     EnqueueSome((node + 2) % kNodes, 40);
     Restart(node);
@@ -146,9 +108,9 @@ TEST_F(ClusterTest, EachIsKilledInTurnAndTheOthersServe) {
 
 TEST_F(ClusterTest, AllAreKilledAtOnceAndNothingIsLost) {
   for (int node = 0; node < kNodes; ++node) EnqueueSome(node, 40);
-  for (const auto& node : nodes_) node->Signal(SIGKILL);
-  for (const auto& node : nodes_) node->Kill();
-  for (int node = 0; node < kNodes; ++node) Launch(node);
+  for (int node = 0; node < kNodes; ++node) cluster_.node(node).Signal(SIGKILL);
+  for (int node = 0; node < kNodes; ++node) cluster_.node(node).Kill();
+  for (int node = 0; node < kNodes; ++node) cluster_.Launch(node);
   for (int node = 0; node < kNodes; ++node) Connect(node);
   EXPECT_EQ(Drain(2), expected_);
 }
@@ -156,11 +118,11 @@ TEST_F(ClusterTest, AllAreKilledAtOnceAndNothingIsLost) {
 TEST_F(ClusterTest, ARollingRestartIsNoErrorToAnybody) {
   for (int node = 0; node < kNodes; ++node) {
     EnqueueSome((node + 1) % kNodes, 20);
-    nodes_[node]->Signal(SIGTERM);
+    cluster_.node(node).Signal(SIGTERM);
     EnqueueSome((node + 1) % kNodes, 40);
-    const auto ended = nodes_[node]->Wait(absl::Seconds(20));
+    const auto ended = cluster_.node(node).Wait(absl::Seconds(20));
     ASSERT_TRUE(ended.ok()) << ended.status();
-    EXPECT_EQ(ended->code, 0) << nodes_[node]->Log();
+    EXPECT_EQ(ended->code, 0) << cluster_.node(node).Log();
     Restart(node);
   }
   EXPECT_EQ(Drain(0), expected_);
@@ -173,9 +135,7 @@ TEST_F(ClusterTest, ARollingRestartIsNoErrorToClientsOfTheNodeThatStops) {
   std::vector<std::multiset<std::string>> enqueued(8);
   for (size_t i = 0; i < enqueued.size(); ++i) {
     threads.emplace_back([this, i, &stop, bodies = &enqueued[i]] {
-      std::vector<std::string> nodes = addresses_;
-      std::rotate(nodes.begin(), nodes.begin() + static_cast<int64_t>(i % kNodes), nodes.end());
-      Client client({.endpoint = absl::StrJoin(nodes, ",")});
+      Client client({.endpoint = cluster_.endpoints(static_cast<int>(i))});
       while (!stop.load()) {
         v1::EnqueueRequest request;
         request.set_queue(absl::StrCat("queue-", i % kQueues));
@@ -188,11 +148,11 @@ TEST_F(ClusterTest, ARollingRestartIsNoErrorToClientsOfTheNodeThatStops) {
   }
   for (int node = 0; node < kNodes; ++node) {
     EnqueueSome((node + 1) % kNodes, 20);
-    nodes_[node]->Signal(SIGTERM);
-    const auto ended = nodes_[node]->Wait(absl::Seconds(20));
+    cluster_.node(node).Signal(SIGTERM);
+    const auto ended = cluster_.node(node).Wait(absl::Seconds(20));
     EXPECT_TRUE(ended.ok()) << ended.status();
     Restart(node);
-    AwaitServing(node);
+    cluster_.AwaitServing(node);
   }
   stop.store(true);
   for (std::thread& thread : threads) thread.join();
@@ -202,13 +162,14 @@ TEST_F(ClusterTest, ARollingRestartIsNoErrorToClientsOfTheNodeThatStops) {
 
 TEST_F(ClusterTest, AWipedDiskUnderAnOldIdIsRefusedAndSaysWhatToDo) {
   EnqueueSome(0, 10);
-  nodes_[2]->Kill();
-  Launch(2, "empty");
-  const auto ended = nodes_[2]->Wait(absl::Seconds(20));
+  cluster_.node(2).Kill();
+  cluster_.Launch(2, "empty");
+  const auto ended = cluster_.node(2).Wait(absl::Seconds(20));
   ASSERT_TRUE(ended.ok()) << ended.status();
   EXPECT_EQ(ended->code, 1);
-  EXPECT_NE(nodes_[2]->Log().find("Start the node with its old --data-dir"), std::string::npos)
-      << nodes_[2]->Log();
+  EXPECT_NE(cluster_.node(2).Log().find("Start the node with its old --data-dir"),
+            std::string::npos)
+      << cluster_.node(2).Log();
   EnqueueSome(1, 10);
   EXPECT_EQ(Drain(0), expected_);
 }

@@ -10,6 +10,7 @@
 #include "absl/time/clock.h"
 #include "base/prng.h"
 #include "base/status_macros.h"
+#include "tests/harness/server_process.h"
 #include "tests/integration/connection.h"
 #include "tests/integration/tracked_disk.h"
 #include "tests/integration/workload.h"

@@ -13,6 +13,7 @@
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
+#include "tests/harness/server_process.h"
 #include "tests/integration/connection.h"
 #include "tests/integration/tracked_jobs.h"
 #include "tests/support/powercut/restore.h"
@@ -39,7 +40,6 @@ class DiskFaultTest : public ::testing::Test {
 
   absl::StatusOr<std::unique_ptr<ServerProcess>> StartServer(const std::string& fault = "none") {
     ServerOptions options;
-    options.binary = BuiltFile("server/holdfast");
     options.data_directory = root() + "/data";
     options.log_path = directory_.path() + "/server.log";
     options.environment = {{"LD_PRELOAD", BuiltFile("tests/support/powercut/libpowercut.so")},
@@ -153,12 +153,12 @@ TEST_F(DiskFaultTest, OnceThereIsRoomAgainEnqueuesSucceedWithoutARestart) {
   const Answer refused = EnqueueUntilRefused();
   ASSERT_EQ(refused.outcome.reason, "DISK_FULL");
   ASSERT_NO_FATAL_FAILURE(Fault(DiskFault::kNone));
-  const absl::Time deadline = absl::Now() + kTimeout;
   Answer answer = refused;
-  while (answer.outcome.ended != Ended::kOk && absl::Now() < deadline) {
+  const auto is_accepted = [&] {
     answer = jobs_.Enqueue(connection_->stub());
-  }
-  EXPECT_TRUE(answer.status.ok()) << answer.status.error_message();
+    return answer.outcome.ended == Ended::kOk;
+  };
+  EXPECT_TRUE(testing::WaitUntil(is_accepted, kTimeout)) << answer.status.error_message();
   ASSERT_NO_FATAL_FAILURE(ExpectAllIsKept());
 }
 

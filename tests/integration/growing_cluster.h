@@ -13,11 +13,12 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "absl/synchronization/notification.h"
 #include "absl/time/clock.h"
 #include "base/testing/free_address.h"
 #include "gtest/gtest.h"
 #include "proto/holdfast/v1/admin.grpc.pb.h"
+#include "tests/harness/server_process.h"
+#include "tests/harness/wait.h"
 #include "tests/integration/connection.h"
 #include "tests/support/process.h"
 
@@ -42,21 +43,16 @@ class GrowingCluster : public ::testing::Test {
   // Node i + 1. `flags`, `environment`: further ones.
   void Launch(int node, const std::string& folder, const std::vector<std::string>& flags,
               const std::map<std::string, std::string>& environment = {}) {
-    std::vector<std::string> command = {BuiltFile("server/holdfast"),
-                                        "serve",
-                                        "--data-dir",
-                                        absl::StrCat(directory_.path(), "/", folder),
-                                        "--listen",
-                                        addresses_[node],
-                                        "--listen-beanstalk",
-                                        "none"};
+    ServerOptions options = {.data_directory = absl::StrCat(directory_.path(), "/", folder),
+                             .address = addresses_[node],
+                             .arguments = flags,
+                             .environment = environment,
+                             .log_path = absl::StrCat(directory_.path(), "/log-", folder)};
     // With its id, a new node alone would first listen for members of another cluster.
-    if (node != 0) command.insert(command.end(), {"--node-id", absl::StrCat(node + 1)});
-    command.insert(command.end(), flags.begin(), flags.end());
-    if (node == 0) command.insert(command.end(), {"--shards", absl::StrCat(kShards)});
-    auto process = Process::Start({.command = command,
-                                   .environment = environment,
-                                   .log_path = absl::StrCat(directory_.path(), "/log-", folder)});
+    options.arguments.insert(options.arguments.begin(), node == 0
+                                                            ? absl::StrCat("--shards=", kShards)
+                                                            : absl::StrCat("--node-id=", node + 1));
+    auto process = LaunchServer(options);
     ASSERT_TRUE(process.ok()) << process.status();
     nodes_[node] = *std::move(process);
   }
@@ -110,17 +106,11 @@ class GrowingCluster : public ::testing::Test {
   }
 
   void Await(const std::string& what, const std::function<bool()>& holds) {
-    const absl::Time deadline = absl::Now() + kChangeWithin;
-    while (!holds()) {
-      if (absl::Now() > deadline) {
-        for (const auto& node : nodes_) {
-          if (node != nullptr) ADD_FAILURE() << what << "\n" << node->Log();
-        }
-        FAIL() << "not within a minute: " << what << "\n" << View(0).DebugString();
-      }
-      // What is asked tells nobody of its changes.
-      absl::Notification().WaitForNotificationWithTimeout(absl::Milliseconds(50));
+    if (WaitUntil(holds, kChangeWithin)) return;
+    for (const auto& node : nodes_) {
+      if (node != nullptr) ADD_FAILURE() << what << "\n" << node->Log();
     }
+    FAIL() << "not within a minute: " << what << "\n" << View(0).DebugString();
   }
   // A voter leads only what it votes in, so leaders on each node mean that all have been promoted.
   void AwaitLeadersOn(const std::vector<int>& nodes) {

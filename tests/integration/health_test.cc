@@ -12,9 +12,10 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/check.h"
-#include "base/monotonic_time.h"
 #include "base/testing/free_address.h"
 #include "gtest/gtest.h"
+#include "tests/harness/server_process.h"
+#include "tests/harness/wait.h"
 #include "tests/support/process.h"
 
 namespace holdfast {
@@ -34,12 +35,8 @@ struct Said {
 class Health : public ::testing::Test {
  protected:
   Health() {
-    std::vector<std::string> members;
-    for (int node = 1; node <= 3; ++node) {
-      addresses_.push_back(FreeAddress());
-      members.push_back(absl::StrCat(node, "=", addresses_.back()));
-    }
-    for (int node = 1; node <= 3; ++node) Launch(node, absl::StrJoin(members, ","));
+    for (int node = 1; node <= 3; ++node) addresses_.push_back(FreeAddress());
+    for (int node = 1; node <= 3; ++node) Launch(node, testing::InitialCluster(addresses_));
   }
 
   std::string FolderOf(int node) { return absl::StrCat(directory_.path(), "/node #", node); }
@@ -49,7 +46,7 @@ class Health : public ::testing::Test {
     std::ofstream(file) << "\xef\xbb\xbf# Node " << node << "\r\nNODE_ID = " << node
                         << "\r\ndata-dir = \"" << FolderOf(node)
                         << "\"\r\ninitial-cluster = " << members
-                        << "\r\nlisten-beanstalk = none\r\nshards = 4\r\n";
+                        << "\r\nlisten-beanstalk = none\r\nlisten-http = none\r\nshards = 4\r\n";
     auto process = Process::Start({.command = {binary_, "serve", "--config", file},
                                    .environment = {},
                                    .log_path = absl::StrCat(directory_.path(), "/log", node)});
@@ -68,18 +65,14 @@ class Health : public ::testing::Test {
     return {.exit = exit->code, .text = (*process)->Log()};
   }
 
-  // Runs it until it ends with this code. Each run is a process, so this does not spin.
+  // Runs it until it ends with this code.
   std::string AwaitExit(int code, const std::vector<std::string>& arguments,
                         const std::string& endpoint) {
-    const MonotonicTime deadline = MonotonicTime::Now() + kPatience;
-    for (;;) {
-      const Said said = Run(arguments, endpoint);
-      if (said.exit == code) return said.text;
-      if (MonotonicTime::Now() < deadline) continue;
-      ADD_FAILURE() << absl::StrJoin(arguments, " ") << " ends with " << said.exit << ", not "
-                    << code << ": " << said.text;
-      return said.text;
-    }
+    Said said;
+    EXPECT_TRUE(testing::WaitUntil([&] { return (said = Run(arguments, endpoint)).exit == code; }))
+        << absl::StrJoin(arguments, " ") << " ends with " << said.exit << ", not " << code << ": "
+        << said.text;
+    return said.text;
   }
 
   const std::string binary_ = BuiltFile("server/holdfast");

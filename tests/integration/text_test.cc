@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
 #include "gtest/gtest.h"
+#include "tests/harness/server_process.h"
 #include "tests/support/process.h"
 
 namespace holdfast {
@@ -32,10 +33,7 @@ struct Said {
 class Text : public ::testing::Test {
  protected:
   Text() {
-    auto server = ServerProcess::Start({.binary = binary_,
-                                        .data_directory = directory_.path() + "/data",
-                                        .arguments = {},
-                                        .environment = {},
+    auto server = ServerProcess::Start({.data_directory = directory_.path() + "/data",
                                         .log_path = directory_.path() + "/server.log"},
                                        kPatience);
     CHECK(server.ok());

@@ -18,7 +18,7 @@
 #include "base/monotonic_time.h"
 #include "client/worker.h"
 #include "gtest/gtest.h"
-#include "tests/integration/static_cluster.h"
+#include "tests/harness/static_cluster.h"
 
 namespace holdfast {
 namespace {

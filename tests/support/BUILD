@@ -11,6 +11,5 @@ holdfast_package(
         "//base",
         "//base:pure",
         "@absl",
-        "@nlohmann_json//:json",
     ],
 )

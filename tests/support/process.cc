@@ -1,13 +1,9 @@
 #include "tests/support/process.h"
 
-#include <arpa/inet.h>
 #include <fcntl.h>
-#include <netinet/in.h>
 #include <poll.h>
 #include <signal.h>
 #include <spawn.h>
-#include <sys/inotify.h>
-#include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
@@ -18,15 +14,11 @@
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
-#include <optional>
 #include <sstream>
 
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "base/check.h"
-#include "base/status_macros.h"
-#include "nlohmann/json.hpp"
 
 extern char** environ;
 
@@ -60,42 +52,9 @@ std::string ReadFrom(const std::string& path, int64_t begin) {
   return bytes.str();
 }
 
-std::string LastBytes(const std::string& text, size_t bytes_max) {
-  return text.size() <= bytes_max ? text : text.substr(text.size() - bytes_max);
-}
-
 int MillisLeft(absl::Time deadline) {
   const int64_t millis = absl::ToInt64Milliseconds(deadline - absl::Now());
   return static_cast<int>(std::clamp<int64_t>(millis, 0, 60'000));
-}
-
-// True iff something accepts connections at HOST:PORT of an IPv4 address.
-bool Accepts(const std::string& address) {
-  const size_t colon = address.rfind(':');
-  int port = 0;
-  if (colon == std::string::npos || !absl::SimpleAtoi(address.substr(colon + 1), &port)) {
-    return false;
-  }
-  sockaddr_in target = {};
-  target.sin_family = AF_INET;
-  target.sin_port = htons(static_cast<uint16_t>(port));
-  if (inet_pton(AF_INET, address.substr(0, colon).c_str(), &target.sin_addr) != 1) return false;
-  const int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-  if (fd < 0) return false;
-  const bool connected =
-      connect(fd, reinterpret_cast<const sockaddr*>(&target), sizeof(target)) == 0;
-  close(fd);
-  return connected;
-}
-
-// The gRPC address in ports.json, once it is whole and written by this start of the server.
-std::optional<std::string> AddressIn(const std::string& path) {
-  const nlohmann::json ports =
-      nlohmann::json::parse(ReadFrom(path, 0), nullptr, /*allow_exceptions=*/false);
-  if (!ports.is_object() || !ports.contains("grpc") || !ports["grpc"].is_string()) {
-    return std::nullopt;
-  }
-  return ports["grpc"].get<std::string>();
 }
 
 }  // namespace
@@ -175,58 +134,6 @@ uint64_t Process::ResidentBytes() const {
 }
 
 std::string Process::Log() const { return ReadFrom(log_path_, log_begin_); }
-
-absl::StatusOr<std::unique_ptr<ServerProcess>> ServerProcess::Start(const ServerOptions& options,
-                                                                    absl::Duration timeout) {
-  const absl::Time deadline = absl::Now() + timeout;
-  const std::string ports_path = options.data_directory + "/ports.json";
-  const std::string parent = fs::path(options.data_directory).parent_path().string();
-  // What an earlier start left would name a port of the past.
-  std::error_code ignored;
-  fs::remove(ports_path, ignored);
-  ProcessOptions process_options;
-  process_options.command = {options.binary,         "serve",    "--data-dir",
-                             options.data_directory, "--listen", "127.0.0.1:0",
-                             "--listen-beanstalk",   "none"};
-  process_options.command.insert(process_options.command.end(), options.arguments.begin(),
-                                 options.arguments.end());
-  process_options.environment = options.environment;
-  process_options.log_path = options.log_path;
-  const int watch = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
-  CHECK_GE(watch, 0);
-  constexpr uint32_t kEvents = IN_CREATE | IN_CLOSE_WRITE | IN_MOVED_TO;
-  inotify_add_watch(watch, parent.c_str(), kEvents);
-  ASSIGN_OR_RETURN(std::unique_ptr<Process> process, Process::Start(process_options));
-  absl::Status failure;
-  std::optional<std::string> address;
-  while (true) {
-    // The data directory may have come to exist only now; adding it twice is harmless.
-    inotify_add_watch(watch, options.data_directory.c_str(), kEvents);
-    address = AddressIn(ports_path);
-    if (address.has_value() && Accepts(*address)) break;
-    if (!process->Running()) {
-      failure = absl::FailedPreconditionError(
-          absl::StrCat("the server ended with ", process->Wait(absl::ZeroDuration())->ToString(),
-                       ": ", LastBytes(process->Log(), 2000)));
-      break;
-    }
-    if (absl::Now() >= deadline) {
-      failure = absl::DeadlineExceededError(absl::StrCat("the server accepts nothing after ",
-                                                         absl::FormatDuration(timeout), ": ",
-                                                         LastBytes(process->Log(), 2000)));
-      break;
-    }
-    // Wakes at a change of the directory; the bound covers the moment between file and listen.
-    pollfd poll_fd = {.fd = watch, .events = POLLIN, .revents = 0};
-    if (poll(&poll_fd, 1, std::min(MillisLeft(deadline), 5)) == 1) {
-      char events[4096];
-      while (read(watch, events, sizeof(events)) > 0) continue;
-    }
-  }
-  close(watch);
-  if (!failure.ok()) return failure;
-  return std::unique_ptr<ServerProcess>(new ServerProcess(std::move(process), *address));
-}
 
 std::string BuiltFile(const std::string& path) {
   const char* const folder = std::getenv("TEST_SRCDIR");

@@ -1,7 +1,4 @@
 // A child process of a test: started with its own environment, watched, and ended in any way.
-//
-// Nothing here sleeps for a fixed time: everything waits for an event (the child's end by a
-// process descriptor, a file by inotify, a port by connecting) under a deadline.
 
 #ifndef HOLDFAST_TESTS_SUPPORT_PROCESS_H_
 #define HOLDFAST_TESTS_SUPPORT_PROCESS_H_
@@ -66,32 +63,6 @@ class Process {
 
 // Debian's libfaketime, for LD_PRELOAD: a process whose wall clock is wrong.
 inline constexpr char kClockLibrary[] = "/usr/lib/x86_64-linux-gnu/faketime/libfaketime.so.1";
-
-struct ServerOptions {
-  std::string binary;  // `holdfast`
-  std::string data_directory;
-  std::vector<std::string> arguments;  // after `serve --data-dir DIR --listen 127.0.0.1:0`
-  std::map<std::string, std::string> environment;
-  std::string log_path;
-};
-
-// A `holdfast serve`. Thread-safety: thread-compatible.
-class ServerProcess {
- public:
-  // Starts it and waits until its gRPC port accepts. Errors: FAILED_PRECONDITION when it ended
-  // first (with how, and its log's end), DEADLINE_EXCEEDED.
-  static absl::StatusOr<std::unique_ptr<ServerProcess>> Start(const ServerOptions& options,
-                                                              absl::Duration timeout);
-  // HOST:PORT of gRPC.
-  const std::string& address() const { return address_; }
-  Process& process() { return *process_; }
-
- private:
-  ServerProcess(std::unique_ptr<Process> process, std::string address)
-      : process_(std::move(process)), address_(std::move(address)) {}
-  const std::unique_ptr<Process> process_;
-  const std::string address_;
-};
 
 // The file that Bazel built at `path` (from the repository's root), for a test or a run by hand.
 std::string BuiltFile(const std::string& path);

@@ -2,9 +2,6 @@
 
 #include <signal.h>
 
-#include <filesystem>
-#include <fstream>
-
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
 
@@ -19,17 +16,6 @@ class ProcessTest : public ::testing::Test {
                                    .log_path = directory_.path() + "/log"});
     EXPECT_TRUE(process.ok()) << process.status();
     return *std::move(process);
-  }
-  // A script that stands for the server: it is started with the server's arguments.
-  ServerOptions Server(const std::string& script) {
-    const std::string path = directory_.path() + "/server";
-    std::ofstream(path) << "#!/bin/sh\n" << script;
-    std::filesystem::permissions(path, std::filesystem::perms::owner_all);
-    return {.binary = path,
-            .data_directory = directory_.path() + "/data",
-            .arguments = {},
-            .environment = {},
-            .log_path = directory_.path() + "/log"};
   }
   TemporaryDirectory directory_;
 };
@@ -72,32 +58,6 @@ TEST_F(ProcessTest, AMissingProgramIsAnError) {
                                .environment = {},
                                .log_path = directory_.path() + "/log"})
                    .ok());
-}
-
-TEST_F(ProcessTest, AServerThatEndsIsReportedWithItsLog) {
-  const auto server =
-      ServerProcess::Start(Server("echo cannot open it; exit 3"), absl::Seconds(30));
-  EXPECT_EQ(server.status().code(), absl::StatusCode::kFailedPrecondition);
-  EXPECT_NE(server.status().message().find("exit code 3: cannot open it"), std::string::npos)
-      << server.status();
-}
-
-TEST_F(ProcessTest, AServerIsUpWhenItsPortAccepts) {
-  const char* const kScript =
-      "mkdir -p $3\nexec python3 -c 'import os, socket, sys\n"
-      "s = socket.create_server((\"127.0.0.1\", 0))\n"
-      "text = \"{\\\"grpc\\\": \\\"127.0.0.1:%d\\\"}\" % s.getsockname()[1]\n"
-      "open(sys.argv[1] + \"/ports.json\", \"w\").write(text)\n"
-      "while True: s.accept()' $3\n";
-  const auto server = ServerProcess::Start(Server(kScript), absl::Seconds(60));
-  ASSERT_TRUE(server.ok()) << server.status();
-  EXPECT_EQ((*server)->address().substr(0, 10), "127.0.0.1:");
-}
-
-TEST_F(ProcessTest, AServerThatNeverListensIsGivenUp) {
-  const auto server =
-      ServerProcess::Start(Server("while :; do read x; done < /dev/zero"), absl::Milliseconds(50));
-  EXPECT_EQ(server.status().code(), absl::StatusCode::kDeadlineExceeded);
 }
 
 }  // namespace

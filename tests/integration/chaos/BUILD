@@ -20,6 +20,7 @@ holdfast_package(
         "//base/testing",
         "//client",
         "//proto/holdfast/v1",
+        "//tests/harness",
         "//tests/integration",
         "//tests/support",
         "@absl",

@@ -20,6 +20,7 @@
 #include "absl/time/clock.h"
 #include "base/check.h"
 #include "base/status_macros.h"
+#include "tests/harness/server_process.h"
 #include "tests/integration/connection.h"
 #include "tests/integration/workload.h"
 
@@ -168,25 +169,12 @@ absl::Status Cluster::SetClock(int node, int seconds) {
 }
 
 std::vector<std::string> Cluster::ArgumentsOf(int node) const {
-  std::vector<std::string> arguments = {"serve",
-                                        "--data-dir",
-                                        DataDirectory(node),
-                                        "--node-id",
-                                        absl::StrCat(node + 1),
-                                        "--listen",
-                                        AddressOf(node),
-                                        "--listen-beanstalk",
-                                        BeanstalkAddressOf(node),
-                                        "--shards",
+  std::vector<std::string> arguments = {"--node-id", absl::StrCat(node + 1), "--shards",
                                         absl::StrCat(options_.shards)};
   if (nodes_[static_cast<size_t>(node)].disks_lost > 0) {
     arguments.insert(arguments.end(), {"--join", AddressOf(All()[All()[0] == node ? 1 : 0])});
   } else {
-    std::string initial_cluster;
-    for (int i = 0; i < size(); ++i) {
-      absl::StrAppend(&initial_cluster, i == 0 ? "" : ",", i + 1, "=", AddressOf(i));
-    }
-    arguments.insert(arguments.end(), {"--initial-cluster", initial_cluster});
+    arguments.insert(arguments.end(), {"--initial-cluster", InitialCluster(Addresses())});
   }
   arguments.insert(arguments.end(), options_.arguments.begin(), options_.arguments.end());
   return arguments;
@@ -195,18 +183,19 @@ std::vector<std::string> Cluster::ArgumentsOf(int node) const {
 absl::Status Cluster::Start(int node) {
   Node& at = nodes_[static_cast<size_t>(node)];
   CHECK(at.process == nullptr);
-  ProcessOptions options;
-  options.command = network_->Prefix(node);
-  options.command.push_back("/usr/bin/env");
-  // Only of the node: what puts it into its place is not followed.
+  ServerOptions options = {.binary = binary_,
+                           .data_directory = DataDirectory(node),
+                           .address = AddressOf(node),
+                           .beanstalk_address = BeanstalkAddressOf(node),
+                           .arguments = ArgumentsOf(node),
+                           .prefix = network_->Prefix(node),
+                           .log_path = absl::StrCat(options_.directory, "/log", node)};
+  // Through `env`, so that the preloaded libraries affect only the node and not `ip`.
+  options.prefix.emplace_back("/usr/bin/env");
   for (const auto& [name, value] : EnvironmentOf(at)) {
-    options.command.push_back(absl::StrCat(name, "=", value));
+    options.prefix.push_back(absl::StrCat(name, "=", value));
   }
-  options.command.push_back(binary_);
-  const std::vector<std::string> arguments = ArgumentsOf(node);
-  options.command.insert(options.command.end(), arguments.begin(), arguments.end());
-  options.log_path = absl::StrCat(options_.directory, "/log", node);
-  ASSIGN_OR_RETURN(at.process, Process::Start(options));
+  ASSIGN_OR_RETURN(at.process, LaunchServer(options));
   NoteMajority();
   return absl::OkStatus();
 }
@@ -214,14 +203,14 @@ absl::Status Cluster::Start(int node) {
 absl::Status Cluster::RunUnmounted(int node) {
   CHECK(!Running(node));
   const TemporaryDirectory mount_point;
-  ProcessOptions options;
-  options.command = network_->Prefix(node);
-  options.command.insert(options.command.end(),
-                         {binary_, "serve", "--data-dir", mount_point.path() + "/data", "--node-id",
-                          absl::StrCat(node + 1), "--listen", AddressOf(node), "--listen-beanstalk",
-                          BeanstalkAddressOf(node)});
-  options.log_path = mount_point.path() + "/log";
-  ASSIGN_OR_RETURN(const std::unique_ptr<Process> process, Process::Start(options));
+  const ServerOptions options = {.binary = binary_,
+                                 .data_directory = mount_point.path() + "/data",
+                                 .address = AddressOf(node),
+                                 .beanstalk_address = BeanstalkAddressOf(node),
+                                 .arguments = {"--node-id", absl::StrCat(node + 1)},
+                                 .prefix = network_->Prefix(node),
+                                 .log_path = mount_point.path() + "/log"};
+  ASSIGN_OR_RETURN(const std::unique_ptr<Process> process, LaunchServer(options));
   ASSIGN_OR_RETURN(const Exit exit, process->Wait(kStopTimeout));
   const std::string log = process->Log();
   if (!exit.signalled && absl::StrContains(log, "cluster replace")) return absl::OkStatus();

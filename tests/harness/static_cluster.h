@@ -1,8 +1,8 @@
 // Three real nodes that are one cluster from the start: nodes are 0, 1 and 2, with the ids 1, 2
 // and 3.
 
-#ifndef HOLDFAST_TESTS_INTEGRATION_STATIC_CLUSTER_H_
-#define HOLDFAST_TESTS_INTEGRATION_STATIC_CLUSTER_H_
+#ifndef HOLDFAST_TESTS_HARNESS_STATIC_CLUSTER_H_
+#define HOLDFAST_TESTS_HARNESS_STATIC_CLUSTER_H_
 
 #include <signal.h>
 #include <sys/wait.h>
@@ -16,6 +16,7 @@
 #include "base/check.h"
 #include "base/testing/free_address.h"
 #include "client/client.h"
+#include "tests/harness/server_process.h"
 #include "tests/support/process.h"
 
 namespace holdfast::testing {
@@ -26,28 +27,26 @@ class StaticCluster {
   static constexpr int kNodes = 3;
 
   StaticCluster() {
-    for (int i = 0; i < kNodes; ++i) {
-      addresses_.push_back(FreeAddress());
-      absl::StrAppend(&members_, i == 0 ? "" : ",", i + 1, "=", addresses_.back());
-    }
+    for (int i = 0; i < kNodes; ++i) addresses_.push_back(FreeAddress());
     nodes_.resize(kNodes);
     for (int i = 0; i < kNodes; ++i) Launch(i);
     for (int i = 0; i < kNodes; ++i) AwaitServing(i);
   }
 
-  void Launch(int node) {
+  // Does not wait. `folder` names another data directory than the node's own.
+  void Launch(int node, const std::string& folder = "data") {
     auto process =
-        Process::Start({.command = {BuiltFile("server/holdfast"), "serve", "--data-dir",
-                                    absl::StrCat(directory_.path(), "/", node), "--node-id",
-                                    absl::StrCat(node + 1), "--initial-cluster", members_,
-                                    "--listen-beanstalk", "none", "--shards", "4"},
-                        .log_path = absl::StrCat(directory_.path(), "/log-", node)});
+        LaunchServer({.data_directory = absl::StrCat(directory_.path(), "/", folder, "-", node),
+                      .address = address(node),
+                      .arguments = {"--node-id", absl::StrCat(node + 1), "--initial-cluster",
+                                    InitialCluster(addresses_), "--shards", "4"},
+                      .log_path = absl::StrCat(directory_.path(), "/log-", node)});
     CHECK(process.ok());
     nodes_[static_cast<size_t>(node)] = *std::move(process);
   }
   // Until it answers, and so has the others.
   void AwaitServing(int node) const {
-    Client client({.endpoint = address(node), .timeout = absl::Seconds(60)});
+    Client client({.endpoint = address(node), .timeout = kWaitPatience});
     const auto queues = client.Call(&v1::Holdfast::Stub::ListQueues, v1::ListQueuesRequest());
     CHECK(queues.ok());
   }
@@ -74,10 +73,9 @@ class StaticCluster {
  private:
   const TemporaryDirectory directory_;
   std::vector<std::string> addresses_;
-  std::string members_;
   std::vector<std::unique_ptr<Process>> nodes_;
 };
 
 }  // namespace holdfast::testing
 
-#endif  // HOLDFAST_TESTS_INTEGRATION_STATIC_CLUSTER_H_
+#endif  // HOLDFAST_TESTS_HARNESS_STATIC_CLUSTER_H_
