@@ -5,6 +5,7 @@ exports_files([
     "CHANGELOG.md",
     "README.md",
     "WORKSPACE",
+    "package.json",
     "tools/install",
     "tools/package",
     "tools/packages.txt",

@@ -30,6 +30,7 @@ holdfast_python_test(
     srcs = [":suite"],
     args = ["$(rootpath //server:holdfast)"],
     data = [
+        "//:package.json",
         "//client/node:sources",
         "//docs:node.md",
         "//proto/google/rpc:sources",

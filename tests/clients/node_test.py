@@ -28,9 +28,9 @@ def run(*command, **kwargs):
 
 def check_root_package():
     """A git URL installs the package.json of the repository's root, so the two must agree."""
-    text = (MODULES.parent / "package.json").read_text(encoding="utf-8")
+    text = (PACKAGE / "package.json").read_text(encoding="utf-8")
     package = json.loads(text.replace('"./dist/', '"./client/node/dist/'))
-    root = json.loads((MODULES.parents[2] / "package.json").read_text(encoding="utf-8"))
+    root = json.loads(pathlib.Path("package.json").read_text(encoding="utf-8"))
     for key in root.keys() - {"//", "files", "scripts"}:
         assert root[key] == package[key], f"{key} differs between the two package.json files"
 
