@@ -115,16 +115,17 @@ TEST_F(JwtVerifierTest, OnlyTheProvidersSignatureCounts) {
   const std::string signature = good.substr(good.rfind('.'));
   const std::string admin = "." + absl::WebSafeBase64Escape(ClaimsWith(R"({"holdfast":"admin"})"));
   const std::string unsigned_header = absl::WebSafeBase64Escape(R"({"alg":"none"})");
-  for (const std::string& jwt : {
-           JwtSigner().Sign(ClaimsWith("{}")),
-           header + admin + signature,
-           unsigned_header + admin + ".",
-           unsigned_header + admin + signature,
-           absl::WebSafeBase64Escape(R"({"alg":"HS256"})") + admin + signature,
-           good + "==",
-           good + signature,
-           std::string(),
-       }) {
+  const std::string refused[] = {
+      JwtSigner().Sign(ClaimsWith("{}")),
+      header + admin + signature,
+      unsigned_header + admin + ".",
+      unsigned_header + admin + signature,
+      absl::WebSafeBase64Escape(R"({"alg":"HS256"})") + admin + signature,
+      good + "==",
+      good + signature,
+      std::string(),
+  };
+  for (const std::string& jwt : refused) {
     EXPECT_TRUE(absl::StrContains(Verdict(jwt), "not signed")) << jwt << ": " << Verdict(jwt);
   }
 }
