@@ -26,9 +26,6 @@ class Connection {
     arguments.SetMaxReceiveMessageSize(64 << 20);
     // A pool of its own: the port may have belonged to a server that is dead now.
     arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
-    // A node that is starting refuses the first attempt, and gRPC would then wait for a second.
-    arguments.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, 100);
-    arguments.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, 200);
     auto channel =
         grpc::CreateCustomChannel(address, grpc::InsecureChannelCredentials(), arguments);
     const auto deadline = absl::ToChronoTime(absl::Now() + timeout);

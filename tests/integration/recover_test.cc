@@ -49,6 +49,12 @@ class RecoverTest : public testing::GrowingCluster {
     Connect(0);
     Await("it serves", [&] { return View(0).members_size() == 1 && Leads() == kShards; });
   }
+  bool IsReady(int node) {
+    v1::NodeInfo info;
+    grpc::ClientContext context;
+    context.set_deadline(absl::ToChronoTime(absl::Now() + kChangeWithin));
+    return connections_[node]->admin()->GetNodeInfo(&context, {}, &info).ok() && info.ready();
+  }
   int Leads() {
     const v1::ClusterView view = View(0);
     return static_cast<int>(std::count(view.leaders().begin(), view.leaders().end(), 1));
@@ -88,6 +94,8 @@ TEST_F(RecoverTest, TheOldMajorityComesBackAndIsRefused) {
     Launch(node, absl::StrCat(node), {});
     Connect(node);
   }
+  // A node accepts connections before it has reached the others.
+  Await("the old members serve", [&] { return IsReady(1) && IsReady(2); });
   EnqueueSome(1, 20);  // they are a majority of what was, and know no better
   Await("the old members are refused",
         [&] { return nodes_[1]->Log().find("leads to the wrong node") != std::string::npos; });
