@@ -84,7 +84,7 @@ class Client {
   std::vector<absl::StatusOr<EnqueuedJob>> EnqueueItems(const std::string& queue,
                                                         std::vector<EnqueueItem> items);
   // Like EnqueueItems, with the same options for all jobs.
-  // INVALID_ARGUMENT: several bodies share a dedup_key, which would make them one job.
+  // INVALID_ARGUMENT: several bodies share a dedup_key without ON_REPEAT_REPLACE.
   std::vector<absl::StatusOr<uint64_t>> EnqueueMany(const std::string& queue,
                                                     std::vector<std::string> bodies,
                                                     EnqueueOptions options = {});

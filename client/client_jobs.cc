@@ -46,6 +46,10 @@ absl::Status CheckJobText(const v1::JobSpec& spec) {
   return absl::OkStatus();
 }
 
+bool DropsAllButFirst(const v1::JobSpec& spec) {
+  return !spec.dedup_key().empty() && spec.on_repeat() != v1::ON_REPEAT_REPLACE;
+}
+
 absl::StatusOr<uint64_t> Client::Enqueue(const std::string& queue, std::string body,
                                          const EnqueueOptions& options) {
   const absl::StatusOr<EnqueuedJob> job = EnqueueWithResult(queue, std::move(body), options);
@@ -75,14 +79,15 @@ std::vector<absl::StatusOr<uint64_t>> Client::EnqueueMany(const std::string& que
                                                           std::vector<std::string> bodies,
                                                           EnqueueOptions options) {
   std::vector<absl::StatusOr<uint64_t>> ids;
-  if (bodies.size() > 1 && !options.dedup_key.empty()) {
+  CallHook(options_.inject, &options.attributes);
+  const v1::JobSpec spec = SpecWithoutBody(options);
+  if (bodies.size() > 1 && DropsAllButFirst(spec)) {
     ids.resize(bodies.size(), absl::InvalidArgumentError(absl::StrCat(
                                   "one dedup_key would turn ", bodies.size(),
                                   " jobs into one; give each job its own key with EnqueueItems")));
     return ids;
   }
-  CallHook(options_.inject, &options.attributes);
-  std::vector<v1::JobSpec> specs(bodies.size(), SpecWithoutBody(options));
+  std::vector<v1::JobSpec> specs(bodies.size(), spec);
   for (size_t i = 0; i < bodies.size(); ++i) specs[i].set_body(std::move(bodies[i]));
   for (const absl::StatusOr<EnqueuedJob>& job : EnqueueSpecs(queue, std::move(specs))) {
     ids.push_back(job.ok() ? absl::StatusOr<uint64_t>(job->id) : job.status());

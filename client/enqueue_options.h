@@ -1,6 +1,6 @@
 // What Client::Enqueue takes and returns. JobSpec in proto/holdfast/v1/job.proto has the ranges.
 //
-// Thread-safety: values, and a function without state.
+// Thread-safety: values, and functions without state.
 
 #ifndef HOLDFAST_CLIENT_ENQUEUE_OPTIONS_H_
 #define HOLDFAST_CLIENT_ENQUEUE_OPTIONS_H_
@@ -45,6 +45,10 @@ struct EnqueuedJob {
 // INVALID_ARGUMENT names a dedup key or an attribute that is not UTF-8. A server cannot parse a
 // request with such text, so it could not say what is wrong.
 absl::Status CheckJobText(const v1::JobSpec& spec);
+
+// Whether several jobs with these options would be dropped as duplicates of the first one. With
+// ON_REPEAT_REPLACE, a shared key is deliberate: only the latest job should run.
+bool DropsAllButFirst(const v1::JobSpec& spec);
 
 }  // namespace holdfast
 

@@ -147,7 +147,7 @@ class Worker {
   MonotonicTime TouchLeases(MonotonicTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Cancels the handlers that have timed out, and gives up on those that do not return.
   void EnforceTimeouts(MonotonicTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  // Joins the threads that have ended, and starts others until `parallel` serve.
+  // Joins the threads that have ended, without the lock, and starts others until `parallel` serve.
   void ReplaceThreads() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Settles a running job. False: the worker has already given up on its handler.
   bool Finish(const WorkItem& item, Verdict verdict) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);

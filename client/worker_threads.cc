@@ -34,7 +34,10 @@ size_t Worker::stuck() const {
 
 void Worker::ReplaceThreads() {
   for (const std::thread::id id : std::exchange(ended_threads_, {})) {
-    threads_.extract(id).mapped().join();
+    std::thread thread = std::move(threads_.extract(id).mapped());
+    mutex_.Unlock();  // The destructors of a handler's thread_local objects may call the worker.
+    thread.join();
+    mutex_.Lock();
   }
   try {
     for (; !ending_ && thread_error_.ok() && serving_ < options_.parallel; ++serving_) {

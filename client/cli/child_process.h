@@ -32,8 +32,9 @@ inline constexpr size_t kChildErrorBytesMax = 8000;
 // Runs `command` (looked up in PATH) with `input` on its standard input, `environment` added to
 // this process's (and replacing what has the same name there), and standard output and error
 // inherited, until it ends. It runs in a process group of its own, so that a Ctrl-C at a terminal
-// does not reach it, and with default signal handling. Asks `should_end` some ten times a second;
-// when it says yes the group gets SIGTERM, and what is left of it gets SIGKILL five seconds later.
+// does not reach it. SIGINT, SIGTERM and SIGPIPE have their default actions; other signals that are
+// ignored, as by nohup, stay ignored. Asks `should_end` some ten times a second; when it says yes
+// the group gets SIGTERM, and what is left of it gets SIGKILL five seconds later.
 //
 // A command that does not read its input is fine. REQUIRES: SIGPIPE is ignored and SIGCHLD is not.
 // Errors: NOT_FOUND if there is no such command or it is not executable; RESOURCE_EXHAUSTED if

@@ -218,14 +218,12 @@ void AddEnqueueCommand(CLI::App* app, CliContext* context) {
                    "How long the key counts: for the queue's dedup window, while the job is "
                    "waiting, or until it is done")
       ->capture_default_str()
-      ->check(CLI::IsMember({"window", "waiting", "done"}))
-      ->needs(key);
+      ->check(CLI::IsMember({"window", "waiting", "done"}));
   command
       ->add_option("--on-repeat", arguments->on_repeat,
                    "Whether to keep or replace a waiting job with the same key")
       ->capture_default_str()
-      ->check(CLI::IsMember({"keep", "replace"}))
-      ->needs(key);
+      ->check(CLI::IsMember({"keep", "replace"}));
   command->add_option("--attribute", arguments->attributes, "NAME=VALUE; may be repeated")
       ->allow_extra_args(false);
   command->add_option("--count", arguments->count, "Number of copies")
@@ -241,11 +239,18 @@ void AddEnqueueCommand(CLI::App* app, CliContext* context) {
       ->add_flag("--with-options", arguments->with_options,
                  "With --lines: each line is a JSON object with a body and the job's options")
       ->needs(lines)
-      ->excludes(raw);
+      ->excludes(raw, key);
   command->add_option("--request-id", arguments->request_id,
                       "Repeating the command with the same id within 5 minutes adds nothing");
-  command->callback(
-      [context, arguments, body] { RunEnqueueCommand(context, *arguments, body->count() > 0); });
+  command->callback([context, arguments, command, body, key] {
+    for (const char* flag : {"--dedup-scope", "--on-repeat"}) {
+      if (command->count(flag) > 0 && key->count() == 0 && !arguments->with_options) {
+        return context->Misuse(
+            absl::InvalidArgumentError(absl::StrCat(flag, " requires --dedup-key")));
+      }
+    }
+    RunEnqueueCommand(context, *arguments, body->count() > 0);
+  });
 }
 
 }  // namespace holdfast

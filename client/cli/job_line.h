@@ -14,8 +14,8 @@
 
 namespace holdfast {
 
-// Sets the fields of `*job` that the line names, and adds its attributes. Only "body" is required.
-// INVALID_ARGUMENT names a key that is unknown or has the wrong kind of value.
+// Sets the fields of `*job` that the line names, and adds its attributes. Only "body" is required,
+// and an option that is null counts as absent. INVALID_ARGUMENT says what is wrong with the line.
 absl::Status ReadJobLine(const std::string& line, v1::JobSpec* job);
 
 }  // namespace holdfast

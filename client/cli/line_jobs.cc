@@ -2,9 +2,11 @@
 
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "base/utf8.h"
 #include "client/cli/job_line.h"
+#include "client/enqueue_options.h"
 
 namespace holdfast {
 namespace {
@@ -34,20 +36,20 @@ bool LineJobs::Next(v1::EnqueueStreamRequest* message) {
     if (!more.ok() || !*more) break;
     if (form_ == TextLines::Form::kText) {
       LookAt(line);
-      if (line.empty()) {
+      if (content_ == Content::kBody ? line.empty() : absl::StripAsciiWhitespace(line).empty()) {
         ++empty_lines_;
         continue;
       }
     }
     // With a shared key, a second job must be found before the first one is sent.
-    if (spec_.dedup_key().empty()) bytes += line.size();
+    if (!DropsAllButFirst(spec_)) bytes += line.size();
     status_ = Add(std::exchange(line, {}), message);
   }
   return message->jobs_size() > 0;
 }
 
 absl::Status LineJobs::Add(std::string line, v1::EnqueueStreamRequest* message) {
-  if (!spec_.dedup_key().empty() && message->jobs_size() > 0) {
+  if (DropsAllButFirst(spec_) && message->jobs_size() > 0) {
     message->clear_jobs();
     return absl::InvalidArgumentError(
         "one --dedup-key would turn all lines into one job; give each line its own key with "

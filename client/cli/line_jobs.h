@@ -26,7 +26,7 @@ class LineJobs {
  public:
   enum class Content : uint8_t { kBody, kBodyAndOptions };  // of a line; see job_line.h
 
-  // Each job is like `spec`, apart from what its line says. If `spec` has a dedup key, a text with
+  // Each job is like `spec`, apart from what its line says. If DropsAllButFirst(spec), a text with
   // more than one job gives an error and no message.
   LineJobs(TextLines::Source source, TextLines::Form form, std::string queue, v1::JobSpec spec,
            Content content = Content::kBody);

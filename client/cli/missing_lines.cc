@@ -1,5 +1,6 @@
 #include "client/cli/missing_lines.h"
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 
 namespace holdfast {
@@ -13,6 +14,10 @@ void MissingLines::Answered(const v1::EnqueueAcknowledgement& answer) {
   for (const uint64_t line : message.mapped()) {
     const bool accepted = index < answer.results_size() && !answer.results(index).has_error();
     Note(line, accepted ? Fate::kEnqueued : Fate::kRefused);
+    // The server names a job by its place in the message, which the user never sees.
+    if (absl::StartsWith(answer.error().message(), absl::StrCat("jobs[", index, "]"))) {
+      say_(absl::StrCat("the server refused a batch because of line ", line));
+    }
     ++index;
   }
 }

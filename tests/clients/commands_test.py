@@ -38,6 +38,7 @@ class CommandTest(unittest.TestCase):
             env=self.cluster.environment,
             capture_output=True,
             text=True,
+            errors="surrogateescape",
             timeout=PATIENCE_S,
         )
 
@@ -83,14 +84,14 @@ class Work(CommandTest):
             self.assertEqual(worker.communicate(timeout=PATIENCE_S)[0], "started\n")
         self.assertEqual(self.counts()["buried"], 1)
 
-    def test_signals_that_the_parent_blocked_or_ignored_work_again(self):
+    def test_stop_signals_work_again_and_nohup_still_covers_commands(self):
         self.enqueue("x")
-        careless = ["env", "--ignore-signal=HUP,QUIT,USR1", "--block-signal=TERM,USR2"]
+        parent = ["env", "--default-signal", "--ignore-signal=HUP,INT", "--block-signal=TERM,USR2"]
         show = ["grep", "-E", "^Sig(Blk|Ign)", "/proc/self/status"]
-        with self.work("--", *show, before=careless) as worker:
-            for _ in range(2):
+        with self.work("--", *show, before=parent) as worker:
+            for expected in (0, 1 << (signal.SIGHUP - 1)):
                 name, mask = worker.stdout.readline().split()
-                self.assertEqual(int(mask, 16) % (1 << signal.SIGSYS), 0, name)
+                self.assertEqual(int(mask, 16) % (1 << signal.SIGSYS), expected, name)
             worker.terminate()
             self.assertEqual(worker.wait(PATIENCE_S), 0)
 
@@ -104,6 +105,50 @@ class Enqueue(CommandTest):
         self.assertEqual(self.counts()["total_enqueued"], 0)
         done = self.enqueue("--lines", "-", "--dedup-key", "key", lines=["a", ""])
         self.assertEqual((done.returncode, self.counts()["ready"]), (0, 1))
+
+    def test_lines_may_replace_each_other(self):
+        flags = ("--lines", "-", "--dedup-key", "key", "--on-repeat", "replace")
+        self.assertEqual(self.enqueue(*flags, lines=["old", "new"]).returncode, 0)
+        self.assertEqual([job["body"] for job in self.jobs("ready")], ["new"])
+
+    def test_dedup_flags_apply_to_the_keys_of_lines(self):
+        lines = [json.dumps({"body": body, "dedup_key": body[0]}) for body in ("a1", "b1", "a2")]
+        flags = ("--lines", "-", "--dedup-scope", "waiting", "--on-repeat", "replace")
+        self.assertIn("requires --dedup-key", self.enqueue(*flags, lines=lines).stderr)
+        self.assertEqual(self.enqueue(*flags, "--with-options", lines=lines).returncode, 0)
+        self.assertEqual([job["body"] for job in self.jobs("ready")], ["b1", "a2"])
+
+    def test_lines_as_tools_for_tables_write_them(self):
+        lines = [
+            '{"body":"a","priority":5.0,"dedup_key":null}',
+            " ",
+            '{"body":"b","priority":null}',
+        ]
+        done = self.enqueue("--lines", "-", "--with-options", "--priority", "7", lines=lines)
+        self.assertEqual(done.stdout, "2 jobs enqueued, 1 empty line skipped\n", done.stderr)
+        self.assertEqual([job["priority"] for job in self.jobs("ready")], [5, 7])
+
+    def test_broken_line_is_refused_with_its_cause(self):
+        causes = {
+            '{"body":"a","body":"b"}': '"body" appears twice',
+            '{"body":"","attributes":{"a":"1","a":"2"}}': '"a" appears twice',
+            '{"body":"a"}\0{"body":"b"}': "found a NUL byte",
+            '{"body":"k\udcf6ln"}': "not UTF-8",
+            '{"body":"a",}': "invalid JSON at byte 13",
+            '[{"body":"a"},{"body":"b"}]': "found a JSON array",
+            '{"Body":"a"}': 'unknown key "Body"',
+            '{"priority":1}': '"body" is missing',
+            '{"body":"a","priority":1e999}': "a number is too large",
+        }
+        for line, cause in causes.items():
+            done = self.enqueue("--lines", "-", "--with-options", lines=[""] * 50 + [line])
+            self.assertEqual(done.returncode, 2, line)
+            self.assertIn(f"line 51: {cause}", done.stderr)
+
+    def test_line_that_spoils_its_batch_is_named(self):
+        lines = ['{"body":"a"}', "", '{"body":"b","dedup_scope":"done"}', '{"body":"c"}']
+        done = self.enqueue("--lines", "-", "--with-options", lines=lines)
+        self.assertIn("because of line 3\n", done.stderr)
 
     def test_lines_have_their_own_options(self):
         unique = {"body": "å", "priority": 1, "dedup_key": "a", "attributes": {"lang": "sv"}}
@@ -126,12 +171,12 @@ class Enqueue(CommandTest):
     def test_wrong_option_of_a_line_is_refused_by_name(self):
         wrong = {
             "body": [None, 1, {}],
-            "dedup_key": [None, 17],
+            "dedup_key": [17],
             "dedupKey": ["a"],
             "priority": [-1, 1.5, 1 << 32, "1", True],
             "delay": [5, "soon"],
-            "lease": [None],
-            "ttl": [[]],
+            "lease": [True],
+            "ttl": [[], [{"a": 1}, {"a": 1}]],
             "dedup_scope": ["forever", 1],
             "on_repeat": [True],
             "attributes": [["a"], {"a": 1}],
@@ -157,6 +202,7 @@ class Enqueue(CommandTest):
         added = self.counts()["ready"]
         self.assertEqual((done.returncode, done.stdout), (1, f"{added} jobs enqueued\n"))
         self.assertIn("not enqueued: lines 201 to 300\n", done.stderr)
+        self.assertIn("because of line 300\n", done.stderr)
         self.assertIn(f"nothing after line {added + 100} was enqueued", done.stderr)
 
     def test_request_id_covers_all_batches_of_a_count(self):

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/cleanup/cleanup.h"
 #include "absl/strings/match.h"
 #include "absl/synchronization/notification.h"
 #include "client/client.h"
@@ -121,6 +122,14 @@ TEST(Enqueue, OneDedupKeyForSeveralBodiesIsRefused) {
   EXPECT_TRUE(client.EnqueueMany("one-key", {"a"}, {.dedup_key = "key"}).at(0).ok());
 }
 
+TEST(Enqueue, SeveralBodiesMayReplaceEachOther) {
+  Client client(Secure());
+  const auto ids = client.EnqueueMany("latest", {"a", "b"},
+                                      {.dedup_key = "key", .on_repeat = v1::ON_REPEAT_REPLACE});
+  EXPECT_TRUE(absl::IsNotFound(client.GetJob(ids.at(0).value()).status()));
+  EXPECT_EQ(client.GetJob(ids.at(1).value()).value().body(), "b");
+}
+
 TEST(Enqueue, TextThatIsNotUtf8IsRefusedByNameBeforeAnyJobIsSent) {
   Client client(Secure());
   const std::pair<const char*, EnqueueOptions> cases[] = {
@@ -188,6 +197,22 @@ TEST(Worker, StuckHandlerThatReturnsLateCannotDeleteItsJob) {
     release.Notify();
   }
   EXPECT_EQ(client.GetJob(id).value().failure_records(0).type(), "Timeout");
+}
+
+TEST(Worker, ThreadLocalsOfHandlersMayUseTheWorkerWhenTheyEnd) {
+  Client client(Secure());
+  ASSERT_TRUE(client.Enqueue("locals", "").ok());
+  uint64_t done = 0;
+  Worker worker(&client, {.queues = {"locals"}, .jobs_max = 1}, [&](const WorkItem&) {
+    thread_local const absl::Cleanup report = [&] {
+      // Lets Run reach the join first.
+      absl::Notification().WaitForNotificationWithTimeout(absl::Milliseconds(100));
+      done = worker.counts().done;
+    };
+    return Verdict::Done();
+  });
+  EXPECT_TRUE(worker.Run().ok());
+  EXPECT_EQ(done, 1U);
 }
 
 TEST(Hooks, CarryTraceAndSeeExceptions) {
