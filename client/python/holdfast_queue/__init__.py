@@ -10,7 +10,7 @@ from ._fake import FakeHoldfast
 from ._job import Job
 from ._job_commands import JobInfo
 from ._options import WorkerStatus
-from ._outcomes import Bury, Retry, Return
+from ._outcomes import Bury, Retry, Return, Skip
 from ._queue_commands import QueueCounts, QueueInfo, RateLimit
 from ._retry_policy import RetryPolicy
 from ._schedule_commands import ScheduleInfo
@@ -41,6 +41,7 @@ __all__ = [
     "RetryPolicy",
     "Return",
     "ScheduleInfo",
+    "Skip",
     "TemporaryNode",
     "TooLarge",
     "TypedJson",

@@ -6,6 +6,7 @@ import base64
 import json
 import math
 import re
+import warnings
 from datetime import date, datetime
 from decimal import Decimal
 from typing import Any, Callable, Protocol
@@ -58,16 +59,31 @@ def _plain_parts(value: Any, special: Callable[[Any], Any] | None) -> Any:
     is_dict = isinstance(value, dict)
     parts = {}
     for key, part in value.items() if is_dict else enumerate(value):
-        if is_dict and not isinstance(key, str):
-            raise _Refused(TypeError, f"has the key {key!r}, but JSON has only strings as keys")
+        name = _key(key, special is None) if is_dict else key
+        if name in parts:
+            raise _Refused(ValueError, f"has two keys that are both {name!r} in JSON")
         try:
-            parts[_plain(key, None) if is_dict else key] = _plain(part, special)
+            parts[name] = _plain(part, special)
         except _Refused as refused:
             refused.path = f"[{key!r}]{refused.path}"
             raise
     if not is_dict:
         return list(parts.values())
     return {"$type": "object", "value": parts} if special and "$type" in parts else parts
+
+
+def _key(key: object, converts: bool) -> Any:
+    """converts: numbers, booleans and None become text, as in Python's json module."""
+    if isinstance(key, str):
+        return _plain(key, None)
+    if not converts or not (key is None or isinstance(key, (int, float))):
+        raise _Refused(TypeError, f"has the key {key!r}, but JSON has only strings as keys")
+    warnings.warn(
+        f"data has a dict with {type(key).__name__} keys, which workers get as strings; "
+        "convert them with str()",
+        stacklevel=1,  # So Python shows it once, wherever the call is.
+    )
+    return _ENCODER.encode(_plain(key, None))
 
 
 def _unknown(value: object) -> _Refused:
@@ -85,7 +101,7 @@ def _dump(value: Any, special: Callable[[Any], Any] | None) -> bytes:
 
 
 class PlainJson:
-    """The default: bytes as they are, all else as JSON. Refuses what JSON would change."""
+    """The default: bytes as they are, all else as JSON. Refuses what JSON cannot hold."""
 
     def encode(self, value: Any, /) -> bytes:
         return bytes(value) if isinstance(value, _BYTES) else _dump(value, None)

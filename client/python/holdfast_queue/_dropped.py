@@ -1,6 +1,6 @@
-"""Notices a decorator that calls an `async def` handler and drops the coroutine.
+"""Notices a handler or decorator that calls an `async def` for the job and drops the coroutine.
 
-The decorator returns None, so the result shows nothing. The only sign is Python's warning
+The caller returns None, so the result shows nothing. The only sign is Python's warning
 "coroutine was never awaited", which it issues through a function of the module `warnings`.
 """
 
@@ -14,7 +14,9 @@ from types import CodeType
 from typing import Any, Callable
 
 _HOOK = "_warn_unawaited_coroutine"
-_watched: contextvars.ContextVar[tuple[CodeType, list[str]]] = contextvars.ContextVar("holdfast")
+# The job is there as its id(), so that an idle thread does not keep the body.
+_watched: contextvars.ContextVar[tuple[CodeType | None, int, list[str]]]
+_watched = contextvars.ContextVar("holdfast")
 
 
 def hidden_code(function: Callable[..., Any]) -> CodeType | None:
@@ -22,13 +24,19 @@ def hidden_code(function: Callable[..., Any]) -> CodeType | None:
     inner = inspect.unwrap(function)
     if inner is function or not inspect.iscoroutinefunction(inner):
         return None
-    _install()
     return getattr(inner, "__code__", None)
 
 
-def watch(code: CodeType, dropped: list[str]) -> None:
-    """If this context drops a coroutine of `code`, its name is put into `dropped`."""
-    _watched.set((code, dropped))
+def watch(code: CodeType | None, job: object, dropped: list[str]) -> None:
+    """Notes in `dropped` if this context drops a coroutine of `code`, or one that got `job`."""
+    _install()
+    _watched.set((code, 0 if job is None else id(job), dropped))
+
+
+def _arguments(coroutine: Any) -> list[int]:
+    values = list(coroutine.cr_frame.f_locals.values()) if coroutine.cr_frame else []
+    values += [part for value in values if isinstance(value, tuple) for part in value]  # *args
+    return [id(value) for value in values]
 
 
 @functools.cache
@@ -38,9 +46,9 @@ def _install() -> None:
         return
 
     def warn(coroutine: Any) -> None:
-        watched = _watched.get(None)
-        if watched is not None and watched[0] is coroutine.cr_code:
-            watched[1][:] = [coroutine.__qualname__]
+        code, job, dropped = _watched.get((None, 0, []))
+        if code is coroutine.cr_code or (job and job in _arguments(coroutine)):
+            dropped[:] = [coroutine.__qualname__]
         original(coroutine)
 
     setattr(warnings, _HOOK, warn)

@@ -1,6 +1,7 @@
 """How a handler says what shall become of its job, and what that means for the server.
 
 returns              the job is done and deleted
+raises Skip          the same, without the rest of the work
 raises Retry         a failure, with a delay of the handler's choice
 raises Return        given back without a failure
 raises Bury          set aside: no more attempts
@@ -24,7 +25,7 @@ _DELAY_MAX_S = 3650 * 86400.0
 
 
 class Outcome(Exception):
-    """A handler raises this to say what happens to its job.
+    """A handler or middleware raises or returns this to say what happens to its job.
 
     With hold_queue, Retry and Return also stop the queue for that long, at most an hour.
     """
@@ -58,6 +59,10 @@ class Return(Outcome):
 
 class Bury(Outcome):
     """The job is set aside until someone kicks or deletes it."""
+
+
+class Skip(Outcome):
+    """The job needs no work and is deleted. A middleware that does not call run() must say so."""
 
 
 class JobTimeout(Exception):

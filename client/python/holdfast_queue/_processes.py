@@ -24,6 +24,8 @@ from ._threads import Threads
 KILL_GRACE_S = 2.0  # between job.cancelled and SIGKILL
 _CANCEL_CHECK_S = 0.1
 _EXIT_S = 5.0
+_START_S = 10.0
+_STARTS_MAX = 3
 _JOB_FIELDS = ("id", "queue", "body", "attempt", "failures", "token", "attributes")
 
 
@@ -60,7 +62,7 @@ def _unpack(outcome: dict[str, Any]) -> BaseException:
 
 
 class _Child:
-    """One thread at a time uses it."""
+    """One thread at a time uses it, except for request_kill."""
 
     def __init__(self, jobs: Connection, life: Connection) -> None:
         self._jobs = jobs
@@ -80,19 +82,23 @@ class _Child:
                     kill_at = time.monotonic() + KILL_GRACE_S
                     self._jobs.send(CANCEL)
                 elif kill_at is not None and time.monotonic() >= kill_at:
-                    break
+                    self.kill()
+                    return ProcessEnded("the handler was cancelled, did not stop, and was killed")
             if self._jobs in ready:
                 outcome = self._jobs.recv()
                 return None if outcome is None else _unpack(outcome)
         return ProcessEnded(_describe_exit(self.kill()))
+
+    def request_kill(self) -> None:
+        with contextlib.suppress(OSError):
+            self._life.send(None)
 
     def kill(self) -> int | None:
         """Returns the exit code, which is its own if it has ended already."""
         if self._life.closed:
             return None
         with self._jobs, self._life, contextlib.suppress(EOFError, OSError):
-            with contextlib.suppress(OSError):
-                self._life.send(None)
+            self.request_kill()
             if self._life.poll(_EXIT_S):
                 return int(self._life.recv())
         return None
@@ -107,6 +113,7 @@ class Processes:
         self._lock = threading.Lock()
         self._threads = Threads()
         self._idle: list[_Child] = []
+        self._busy: dict[Job, _Child] = {}
         self._start_nursery()
 
     def start(self, job: Job, on_end: OnEnd) -> None:
@@ -119,6 +126,10 @@ class Processes:
         job.cancelled.set()
 
     def abandon(self, job: Job) -> bool:
+        """The child has stopped in the middle of a message, so its thread cannot kill it."""
+        child = self._busy.get(job)
+        if child is not None:
+            child.request_kill()
         return True
 
     def close(self) -> None:
@@ -129,10 +140,10 @@ class Processes:
             self._end_nursery()
 
     def _run(self, job: Job) -> None:
-        child = self._take()
+        child = self._busy[job] = self._take()
         error = child.run(job)
         with self._lock:
-            self._idle.append(child)
+            self._idle.append(self._busy.pop(job))
         if error is not None:
             raise error
 
@@ -143,7 +154,8 @@ class Processes:
                 if child.alive:
                     return child
                 child.kill()
-            if wait([self._requests], 0):  # The nursery never writes, so it has ended.
+            # A nursery writes nothing after its greeting, so input means that it has ended.
+            if self._requests.fileno() < 0 or wait([self._requests], 0):
                 self._end_nursery()
                 self._start_nursery()
             (jobs, its_jobs), (life, its_life) = Pipe(), Pipe()
@@ -152,12 +164,28 @@ class Processes:
             return _Child(jobs, life)
 
     def _start_nursery(self) -> None:
+        """A fork hangs if another thread, such as one of gRPC's, held a lock at that moment."""
+        for _ in range(_STARTS_MAX):
+            self._fork_nursery()
+            if wait([self._requests], _START_S) and self._requests.recv(1):
+                return
+            self._requests.close()
+            with contextlib.suppress(OSError):
+                os.kill(self._nursery_pid, signal.SIGKILL)
+                os.waitpid(self._nursery_pid, 0)
+        raise RuntimeError(
+            "processes=True: forks of this program hang or end at once; "
+            "start the worker before other threads, and before the client's first call"
+        )
+
+    def _fork_nursery(self) -> None:
         self._requests, theirs = socket.socketpair()
         self._requests.setblocking(True)  # whatever socket.setdefaulttimeout says
         worker_pid = os.getpid()
 
         def main() -> None:
             self._requests.close()
+            theirs.send(b"+")
             Nursery(theirs, worker_pid, self._serve).run()
 
         with theirs:

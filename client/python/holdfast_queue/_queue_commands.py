@@ -166,7 +166,7 @@ class QueueCommands(abc.ABC):
         known(options, _OPTIONS, "queue option")
         queue = {key: _OPTIONS[key](value, key) for key, value in options.items()}
         policy = options.get("retry_policy")
-        if policy is not None and len(given_parts(policy)) < len(vars(policy)):
+        if policy is not None and 0 < len(given_parts(policy)) < len(vars(policy)):
             queue["retry_policy"] = policy_to_proto(complete(policy, self._followed_policy(name)))
         mask = {"paths": list(options)}
         return _to_info(self.call("UpdateQueue", queue={"name": name, **queue}, update_mask=mask))

@@ -29,7 +29,7 @@ class RetryPolicy:
     first failure; it is multiplied by `multiplier` after each further one, up to backoff_max.
 
     update_queue takes the parts that you leave out from the policy that the queue follows: its own,
-    or else the cluster's default.
+    or else the cluster's default. The empty RetryPolicy() retries at once, without a limit.
     """
 
     max_attempts: int = _ZERO

@@ -10,8 +10,10 @@ import shutil
 import subprocess
 import tempfile
 import time
+from collections.abc import Iterable
 from typing import Any
 
+from ._checks import several
 from ._client import Client
 from ._durations import Duration, seconds
 
@@ -48,11 +50,11 @@ class TemporaryNode:
         self,
         binary: str | os.PathLike[str] | None = None,
         *,
-        flags: tuple[str, ...] | list[str] = (),
+        flags: Iterable[object] = (),
         timeout: Duration = 60,
     ) -> None:
         self._binary = _find_binary(binary)
-        self._flags = list(flags)
+        self._flags = [str(flag) for flag in several(flags, "flags")]
         self._timeout = seconds(timeout, "timeout")
         self._cleanup = contextlib.ExitStack()
         self.endpoint = ""

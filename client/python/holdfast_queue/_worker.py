@@ -66,7 +66,7 @@ class Worker:
 
     A handler written with `def` runs on a thread, and may block it. One written with `async def`
     runs on an event loop, and must not block it. When the handler returns, the job is done. Any
-    exception is a failure, except Return and Bury.
+    exception is a failure, except Return, Bury and Skip.
 
     concurrency: how many jobs run at once.
     prefetch: how many more jobs to hold; useful for jobs that take less than 5 ms.
@@ -83,6 +83,7 @@ class Worker:
     stop_timeout: how long close() waits for handlers before it sets job.cancelled.
     on_disconnect: "expire" or "release"; see OnDisconnect in proto/holdfast/v1/work.proto.
     middleware: functions of (job, run), each around the next; the last run() calls the handler.
+    One that does not call run() fails the job, unless it returns or raises Skip.
     on_event: called with an Event for each finished job, lost lease and lost node.
     name: identifies the worker in `holdfast workers`, the console and failure records;
     default: HOST:PID.

@@ -12,7 +12,7 @@ import warnings
 
 from node_case import PATIENCE_S, NodeTest, main, wait_until
 
-from holdfast_queue import FakeHoldfast, Worker
+from holdfast_queue import Bury, FakeHoldfast, Retry, Return, Skip, Worker
 
 TENANT = contextvars.ContextVar("tenant", default=None)
 
@@ -138,7 +138,49 @@ def middleware(cells, forms):
         with around(job):
             return await run()
 
-    return [{"d": plain, "a": coroutine, "w": decorated(coroutine)}[form] for form in forms]
+    return [in_form(form, plain, coroutine) for form in forms]
+
+
+def in_form(form, plain, coroutine):
+    return {"d": plain, "a": coroutine, "w": decorated(coroutine)}[form]
+
+
+def catches(form):
+    def plain(job, run):
+        with contextlib.suppress(BaseException):
+            run()
+
+    async def coroutine(job, run):
+        with contextlib.suppress(BaseException):
+            await run()
+
+    return in_form(form, plain, coroutine)
+
+
+def does(form, action):
+    """A middleware that never calls run(), or a handler."""
+
+    async def coroutine(job, run=None):
+        return action()
+
+    return in_form(form, lambda job, run=None: action(), coroutine)
+
+
+def throw(error):
+    raise error
+
+
+# What a step does, and the job's state if that is a middleware and if it is the handler.
+ACTIONS = (
+    (lambda: None, "delayed", None),
+    (lambda: throw(KeyError()), "delayed", None),
+    (Skip, None, None),
+    (lambda: Skip, None, None),
+    (lambda: throw(Skip()), None, None),
+    (lambda: throw(Return(delay=60)), "delayed", "delayed"),
+    (Retry, "delayed", "delayed"),
+    (lambda: Bury, "buried", "buried"),
+)
 
 
 def expected_log(form, layers, ending):
@@ -217,6 +259,86 @@ class TableTest(NodeTest):
                 self.judge(fake, cells, forms)
 
 
+class SkipTest(NodeTest):
+    def test_a_job_is_deleted_only_after_its_handler_or_a_skip(self):
+        for (action, *states), outer, form, is_handler in itertools.product(
+            ACTIONS, "daw", "daw", (False, True)
+        ):
+            fake = FakeHoldfast()
+            inner = [] if is_handler else [does(form, action)]
+            worker = Worker(fake, middleware=[catches(outer), *inner], backoff=60)
+            worker.job("q")(does(form, action if is_handler else self.fail))
+            fake.enqueue("q", 0)
+            with self.subTest(line=ACTIONS.index((action, *states)), forms=outer + form):
+                fake.drain(worker, retry=True)
+                self.assertEqual(
+                    [job.state for job in fake.jobs("q")] or [None], [states[is_handler]]
+                )
+
+    def test_each_form_of_handler_behind_a_middleware_that_does_not_call_run(self):
+        for form, processes in (("d", False), ("a", False), ("w", True)):
+            cells = {}
+
+            def gate(job, run):
+                return Skip() if job.data == "skip" else None
+
+            async def async_gate(job, run):
+                if job.data == "skip":
+                    raise Skip
+
+            step = in_form(form, gate, async_gate)
+            with contextlib.closing(
+                Worker(
+                    self.hf, middleware=[step], max_attempts=1, processes=processes, concurrency=2
+                )
+            ) as worker:
+                for name, make in HANDLERS.items():
+                    cell = Cell(self.folder, f"{self.queue}.{form}.{name}", "return")
+                    worker.job(cell.queue)(make(cell))
+                    cells[self.hf.enqueue_many(cell.queue, ["forget", "skip"])[0]] = cell
+                worker.start()
+                for job_id, cell in cells.items():
+                    self.assertRegex(self.failure(job_id).message, r"gate' .* run\(\).*Skip\(\)")
+                    wait_until(lambda c=cell: self.hf.get_queue(c.queue).counts.total_deleted == 1)
+                    self.assertEqual(cell.log(), [])
+
+    def test_a_middleware_cannot_forgive_a_handler_that_was_cut_short(self):
+        def stops(job):
+            job.cancelled.wait(PATIENCE_S)
+            raise InterruptedError
+
+        async def sleeps(job):
+            await asyncio.sleep(PATIENCE_S)
+
+        async def impatient(job, run):
+            with contextlib.suppress(asyncio.TimeoutError):
+                await asyncio.wait_for(run(), 0.01)
+
+        for step, handler, timeout in (
+            (catches("d"), stops, 0.1),
+            (catches("a"), stops, 0.1),
+            (catches("d"), sleeps, 0.1),
+            (impatient, sleeps, 0),
+        ):
+            self.queue += "x"
+            job_id = self.hf.enqueue(self.queue, 0)
+            self.work(handler, middleware=[step], timeout=timeout, max_attempts=1)
+            self.assertEqual(
+                self.failure(job_id).type, "JobTimeout" if timeout else "CancelledError"
+            )
+
+    def test_a_middleware_may_run_the_handler_again(self):
+        def twice(job, run):
+            with contextlib.suppress(Retry):
+                run()
+            run()
+
+        results = [None, Retry()]
+        self.hf.enqueue(self.queue, 0)
+        self.work(lambda job: results.pop(), middleware=[twice])
+        wait_until(lambda: self.kinds() == ["done"])
+
+
 class LazyWorkTest(NodeTest):
     def test_generators_are_refused_by_name(self):
         cell = Cell(self.folder, "q", "return")
@@ -244,12 +366,18 @@ class LazyWorkTest(NodeTest):
         async def drops_async(job):
             cell.coroutine(job)
 
+        async def takes_any(*arguments):
+            pass
+
         for step, handler, message in (
             (swallows, decorated(cell.generator), "yield"),
             (swallows, contextlib.contextmanager(cell.generator), "yield"),
             (swallows, lambda job: map(print, "never"), "map"),
+            (swallows, decorated, "parentheses"),
             (swallows, drops, "Cell.coroutine never ran"),
             (swallows, drops_async, "Cell.coroutine never ran"),
+            (swallows, lambda job: cell.coroutine(job) and None, "Cell.coroutine never ran"),
+            (swallows, lambda job: takes_any(job) and None, "takes_any never ran"),
             (forgets_await, cell.plain, "await run()"),
         ):
             self.queue += "x"
@@ -271,6 +399,16 @@ class LazyWorkTest(NodeTest):
             job_id = self.hf.enqueue(self.queue, 0)
             self.work(lambda job: pool.submit(lambda: 1 / job.data))
             self.assertEqual(self.failure(job_id).type, "ZeroDivisionError")
+
+    def test_a_def_middleware_that_awaits_run_gets_the_result_and_a_warning(self):
+        def limited(job, run):
+            return asyncio.wait_for(run(), PATIENCE_S)
+
+        self.hf.enqueue(self.queue, 0)
+        with self.assertLogs("holdfast_queue", "WARNING") as logs:
+            self.work(does("a", lambda: 42), middleware=[limited])
+            wait_until(lambda: self.kinds() == ["done"])
+        self.assertRegex("".join(logs.output), "'limited'.*async def")
 
     def test_context_variables_cross_threads_and_the_loop(self):
         def plain(job, run):

@@ -5,6 +5,7 @@ import http.client
 import os
 import re
 import socket
+import sys
 from unittest import mock
 
 from node_case import PATIENCE_S, NodeTest, main, wait_until
@@ -54,6 +55,17 @@ class GeventTest(NodeTest):
 
     def test_the_patch_may_come_after_the_client(self):
         self.check_worker("\n    " + PATCH + WORKER, "")
+
+    def test_processes_are_refused(self):
+        code = "w = Worker(hf, processes=True); w.job(QUEUE)(print); w.run()"
+        self.assertEqual(self.program(code, prefix=PATCH).wait(PATIENCE_S), 1)
+        self.assertIn("processes=True does not work under gevent", self.output())
+
+    def test_eventlet_is_refused(self):
+        patcher = mock.Mock(is_monkey_patched=lambda module: module == "thread")
+        patched = mock.patch.dict(sys.modules, {"eventlet.patcher": patcher})
+        with patched, self.assertRaisesRegex(RuntimeError, "eventlet"):
+            self.work(print)
 
     def check_gunicorn(self, at_import, *flags):
         arguments = ("-m", "gunicorn", "-b", "127.0.0.1:0", "-k", "gevent", *flags, "program:app")
@@ -122,7 +134,9 @@ class TemporaryNodeTest(NodeTest):
         with self.assertRaisesRegex(FileNotFoundError, "HOLDFAST_BIN"):
             TemporaryNode(self.folder / "none")
         with self.assertRaisesRegex(RuntimeError, "--no-such-flag"):
-            TemporaryNode(flags=["--no-such-flag"]).__enter__()
+            TemporaryNode(flags=["--no-such-flag", 5, self.folder]).__enter__()
+        with self.assertRaisesRegex(TypeError, "flags must be a list"):
+            TemporaryNode(flags="--max-body-bytes 100")
 
 
 if __name__ == "__main__":

@@ -30,8 +30,10 @@ def wait_until(condition, what="it"):
 
 
 def is_running(pid):
+    """A process keeps its files open until its last thread has ended."""
     try:
-        return pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(") ")[2][0] != "Z"
+        state = pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(") ")[2][0]
+        return state != "Z" or len(os.listdir(f"/proc/{pid}/task")) > 1
     except OSError:
         return False
 

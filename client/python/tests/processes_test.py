@@ -7,10 +7,11 @@ import subprocess
 import threading
 import time
 from decimal import Decimal
+from unittest import mock
 
 from node_case import PATIENCE_S, NodeTest, is_running, main, wait_until
 
-from holdfast_queue import Bury, Retry, Return, TypedJson
+from holdfast_queue import Bury, Retry, Return, TypedJson, _processes
 
 
 class ProcessesTest(NodeTest):
@@ -94,7 +95,27 @@ class ProcessesTest(NodeTest):
             wait_until(lambda done=done: self.kinds() == ["done"] * done)
             pids = (self.folder / "pids").read_text().split()
             os.kill(int(pids[victim]), signal.SIGKILL)
-            wait_until(lambda pids=pids: not is_running(pids[0]))
+            wait_until(lambda dead=pids[: victim + 1]: not any(map(is_running, dead)))
+
+    def test_a_child_that_does_not_read_its_job_is_killed(self):
+        def handler(job):
+            (self.folder / "pid").write_text(f"{os.getpid()} {len(job.body)}")
+
+        self.work(handler, processes=True, concurrency=1, timeout=2, grace=0.1, backoff="1h")
+        largest = bytes(1 << 20)
+        self.hf.enqueue(self.queue, largest)
+        wait_until(lambda: self.kinds() == ["done"])
+        pid, size = map(int, (self.folder / "pid").read_text().split())
+        self.assertEqual(size, len(largest))
+        os.kill(pid, signal.SIGSTOP)
+        self.assertEqual(self.failure(self.hf.enqueue(self.queue, largest)).type, "JobTimeout")
+        wait_until(lambda: not is_running(pid))
+
+    def test_forks_that_hang_are_reported_at_the_start(self):
+        hangs = mock.patch("gc.freeze", lambda: time.sleep(PATIENCE_S))
+        impatient = mock.patch.object(_processes, "_START_S", 0.05)
+        with hangs, impatient, self.assertRaisesRegex(RuntimeError, "forks of this program hang"):
+            self.work(print, processes=True)
 
     PROGRAM = """
         worker = Worker(hf, processes=True)

@@ -5,6 +5,7 @@ import itertools
 import json
 import os
 import random
+import warnings
 from datetime import date, datetime, timedelta, timezone
 from decimal import Decimal
 from unittest import mock
@@ -187,13 +188,25 @@ class DataTest(NodeTest):
             for _ in range(1000):
                 data = {"x": draw(rng)}
                 try:
-                    job_id = hf.enqueue("q", data)
+                    with warnings.catch_warnings():
+                        warnings.simplefilter("error")
+                        job_id = hf.enqueue("q", data)
+                except UserWarning as warning:
+                    self.assertNotIsInstance(hf.codec, TypedJson)
+                    self.assertIn("keys", str(warning))
                 except (TypeError, ValueError) as error:
                     self.assertIn("data['x']", str(error), f"seed {SEED}")
                 else:
                     self.assertEqual(repr(hf.get_job(job_id).data), repr(data), f"seed {SEED}")
                     accepted += 1
             self.assertTrue(300 < accepted < 1000)
+
+    def test_keys_that_json_turns_into_text_cause_a_warning(self):
+        hf, data = FakeHoldfast(), {"x": {7: 0, 2.5: 1, None: 2, False: 3}}
+        with self.assertWarnsRegex(UserWarning, "int keys"):
+            self.assertEqual(hf.get_job(hf.enqueue("q", data)).data, json.loads(json.dumps(data)))
+            with self.assertRaisesRegex(ValueError, r"data\['x'\] has two keys"):
+                hf.enqueue("q", {"x": {7: 0, "7": 1}})
 
     def test_the_wire_format_of_typed_json(self):
         tags = [
@@ -286,6 +299,9 @@ class BulkTest(NodeTest):
             ):
                 info = hf.update_queue(self.queue, retry_policy=given)
                 self.assertEqual(info.retry_policy, expected)
+            hf.update_queue(self.queue, retry_policy=RetryPolicy(5, 1))
+            empty = hf.update_queue(self.queue, retry_policy=RetryPolicy()).retry_policy
+            self.assertEqual((empty.max_attempts, empty.backoff_min), (0, 0))
 
 
 if __name__ == "__main__":
