@@ -8,6 +8,7 @@ PyPI, and --newest the newest. --long runs only the conformance suite, in its lo
 """
 
 import argparse
+import concurrent.futures
 import os
 import pathlib
 import re
@@ -25,8 +26,11 @@ ROOT = pathlib.Path.cwd()
 PACKAGE = pathlib.Path("client", "python")
 TESTS = PACKAGE / "tests"
 WITHOUT_NODE = ("parsing", "fake", "channel")
-WITH_NODE = ("commands", "refusals", "values", "pages", "server", "handler_forms", "survival",
-             "processes", "hosts")
+# The slowest first. They spend most of their time waiting, so several run at once.
+WITH_NODE = ("handler_forms", "server", "hosts", "processes", "pages", "survival", "values",
+             "refusals", "commands")
+TESTS_AT_ONCE = 3
+TEST_TIMEOUT_S = 600
 
 
 def run(*command, **kwargs):
@@ -88,7 +92,8 @@ def install_from_git(python, folder):
     """Runs the command of docs/python.md, with nothing but git on the PATH: no protoc."""
     clone, programs = folder / "clone", folder / "programs"
     copy_sources(clone)
-    author = ("-c", "user.name=test", "-c", "user.email=test@example.com")
+    author = ("-c", "user.name=test", "-c", "user.email=test@example.com",
+              "-c", "commit.gpgsign=false")
     for arguments in (("init", "-q"), ("add", "."), (*author, "commit", "-qm", "sources")):
         run("git", *arguments, cwd=clone)
     programs.mkdir()
@@ -104,12 +109,31 @@ def oldest_dependencies():
     return [dependency.replace(">=", "==") for dependency in project["dependencies"]]
 
 
-def check_package(holdfast, python, folder):
+def run_tests(holdfast, python, folder):
+    """Runs every file of tests, and shows the output of those that fail."""
     environment = {**os.environ, "PYTHONPATH": str(ROOT), "HOME": str(folder)}
+
+    def passes(name):
+        command = [python, TESTS / f"{name}_test.py", *([holdfast] if name in WITH_NODE else [])]
+        # A file, because processes that a failed test leaves behind would keep a pipe open.
+        log = folder / f"{name}.log"
+        with log.open("wb") as output:
+            code = subprocess.call(["timeout", "--foreground", str(TEST_TIMEOUT_S), *command],
+                                   env=environment, stdout=output, stderr=output)
+        if code:
+            print(log.read_text(errors="replace"))
+        print(f"{name}_test.py:", f"exit code {code}" if code else "passed", flush=True)
+        return code == 0
+
+    with concurrent.futures.ThreadPoolExecutor(TESTS_AT_ONCE) as pool:
+        results = list(pool.map(passes, WITH_NODE + WITHOUT_NODE))
+    if not all(results):
+        raise SystemExit("tests of the package failed")
+
+
+def check_package(holdfast, python, folder):
     run(python, "-m", "pip", "install", "--quiet", "gevent", "gunicorn", "pytest")
-    for test in WITHOUT_NODE + WITH_NODE:
-        arguments = [holdfast] if test in WITH_NODE else []
-        run(python, TESTS / f"{test}_test.py", *arguments, env=environment)
+    run_tests(holdfast, python, folder)
     starters.check_starter(holdfast, "python", python, folder / "my starter")
     starters.check_secure(holdfast, [python, PACKAGE / "examples/secure.py"])
     check_stubs(python, folder)
