@@ -3,9 +3,9 @@
 // The build embeds it as text with all that it imports, so that bundlers need not know it.
 
 import { Worker as Thread } from 'node:worker_threads';
-import { type FromChild, LIFELINE_FD, type ToChild, packError } from './child_messages';
+import { type FromChild, IN_CHILD, LIFELINE_FD, type ToChild, packError } from './child_messages';
 import { type Codec, PLAIN_JSON } from './codec';
-import { type Handler, callHandler } from './handler';
+import { type Handler, callHandler, toHandler } from './handler';
 import { Cancellation, Job } from './job';
 import { verdictIn } from './verdicts';
 
@@ -84,12 +84,13 @@ export async function main(url: string, load: (url: string) => Promise<unknown>)
   });
   // Processes and threads that the handler starts must not inherit this program.
   process.execArgv.splice(-2);
+  Object.assign(globalThis, { [IN_CHILD]: true });
   const loaded = (await load(url)) as HandlerModule;
   // TypeScript and Babel put the exports of CommonJS one level deeper.
   const exported = (typeof loaded.default === 'object' ? loaded.default : loaded) as HandlerModule;
   if (typeof exported.default !== 'function') {
     throw new TypeError(`the default export of ${url} is not a function`);
   }
-  serve(exported.default as Handler, exported.codec);
+  serve(toHandler(exported.default as Handler), exported.codec);
   send({ holdfast: 'ready' });
 }

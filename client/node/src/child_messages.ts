@@ -8,6 +8,9 @@ import { Bury, Retry, Return, Skip, type Verdict, verdictIn } from './verdicts';
 /** A pipe that carries nothing. Its end tells a child that the worker is gone. */
 export const LIFELINE_FD = 4;
 
+/** A global that is set in a child process, for every copy of this package. */
+export const IN_CHILD = Symbol.for('holdfast.child');
+
 export interface PackedError {
   /** Name, message, stack, and simple properties such as `code`. */
   fields: Record<string, unknown>;

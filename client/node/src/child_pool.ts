@@ -1,12 +1,25 @@
 // The child processes of a worker. They start when needed and are reused between jobs.
 
 import { existsSync } from 'node:fs';
+import { setTimeout as pause } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
+import { types } from 'node:util';
 import { Child } from './child';
+import { IN_CHILD } from './child_messages';
 import { describeError } from './error_text';
 import { Unfinished } from './handler';
 import type { Job } from './job';
 import { show, tagOf } from './values';
+
+const NO_CHILD_MS = 1_000;
+
+/** No child could be started for a job, which is not the job's fault. */
+class NoChild extends Unfinished {}
+
+/** Takes anything that a handler can throw. `instanceof` alone throws for a revoked proxy. */
+export function isNoChild(error: unknown): error is Error {
+  return types.isNativeError(error) && error instanceof NoChild;
+}
 
 function toUrl(module: unknown): URL {
   if (tagOf(module) !== 'URL' && (typeof module !== 'string' || module === '')) {
@@ -20,6 +33,14 @@ function toUrl(module: unknown): URL {
   return url;
 }
 
+/** Waits first, so that a broken module is not loaded in a tight loop. */
+async function failToStart(cause: unknown): Promise<never> {
+  await pause(NO_CHILD_MS);
+  throw new NoChild(`no child process could be started: ${describeError(cause).message}`, {
+    cause,
+  });
+}
+
 export class ChildPool {
   private readonly url: string;
   private readonly all = new Set<Child>();
@@ -31,6 +52,13 @@ export class ChildPool {
     module: unknown,
     private readonly size: number,
   ) {
+    // Each child would load the module and start the next one, without end.
+    if (IN_CHILD in globalThis) {
+      throw new TypeError(
+        "processes: a handler's module cannot start a worker with child processes; " +
+          'move the handler to a module that does not import the worker',
+      );
+    }
     this.url = toUrl(module).href;
   }
 
@@ -56,7 +84,7 @@ export class ChildPool {
       const child = this.idle.pop();
       if (child?.usable) return child.run(job).finally(() => this.putBack(child));
       if (child !== undefined) continue;
-      if (this.all.size < this.size) await this.grow(this.size);
+      if (this.all.size < this.size) await this.grow(this.size).catch(failToStart);
       else await new Promise<void>((resolve) => this.waiters.push(resolve));
     }
   }

@@ -17,6 +17,7 @@ export interface HoldfastEvent {
    * - `lease_lost`: the lease of `job` has ended: another worker may run it
    * - `blocked`: a handler blocked the event loop; its leases were still renewed
    * - `stuck`: the handler of `job` did not stop after its timeout or the end of its lease
+   * - `no_child`: no child process could be started for `job`, which is given back
    * - `exit`: the process exits while handlers run
    * - `refused`: the worker ends because of `error`, which a retry cannot cure
    */
@@ -32,6 +33,7 @@ export interface HoldfastEvent {
     | 'lease_lost'
     | 'blocked'
     | 'stuck'
+    | 'no_child'
     | 'exit'
     | 'refused';
   /** A line for a log. */
@@ -52,6 +54,7 @@ const LOGGED = new Set<HoldfastEvent['kind']>([
   'lease_lost',
   'blocked',
   'stuck',
+  'no_child',
   'exit',
   'refused',
 ]);

@@ -1,6 +1,7 @@
 // Runs a handler for one job, and says what becomes of the job.
 
 import type { Job } from './job';
+import { toFunction } from './values';
 import { type Verdict, verdictIn } from './verdicts';
 
 /** Its job is done when it has ended. What it throws is a failure, or Retry, Return or Bury. */
@@ -12,6 +13,21 @@ export type Handler<T = unknown> = (job: Job<T>) => unknown;
  */
 export class Unfinished extends Error {
   override name = 'Unfinished';
+}
+
+/** The second parameter of a function in the style of Bull, Kue and Agenda. */
+const CALLBACK = /^[^(]*\([^,()]+,\s*(done|cb|callback)\s*\)/;
+
+/**
+ * Refuses a function that would return before its work is done.
+ * @internal
+ */
+export function toHandler(handler: Handler): Handler {
+  toFunction(handler, 'handler');
+  if (handler.length !== 2 || !CALLBACK.test(String(handler))) return handler;
+  throw new TypeError(
+    'handler: it gets no callback, and its job is done when it returns; return a promise instead',
+  );
 }
 
 /** By its methods, because compilers turn generators into plain objects. */

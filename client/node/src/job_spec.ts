@@ -5,7 +5,7 @@ import { type Span, optionalDuration } from './duration';
 import { JOB_HINTS } from './foreign_options';
 import { DedupScope, type JobSpec, OnRepeat } from './generated/holdfast/v1/job';
 import { OptionNames } from './options';
-import { oneOf, optional, show, tagOf, toText, wholeNumber } from './values';
+import { oneOf, optional, show, tagOf, toObject, toText, wholeNumber } from './values';
 
 export interface EnqueueOptions {
   /** How long the job waits before it is ready. By default, it is ready at once. */
@@ -31,6 +31,8 @@ export interface EnqueueOptions {
 }
 
 const JOB_NAME = /^[\p{L}\p{N}_.:/ -]{1,100}$/u;
+/** More likely data than a name: a number, a path, a URL, an id or a sentence. */
+const VALUE = /^\P{L}|:\/\/|[\da-f]{8}| .* .* /u;
 const SCOPES = { window: DedupScope.WINDOW, waiting: DedupScope.WAITING, done: DedupScope.DONE };
 const ON_REPEAT = { keep: OnRepeat.KEEP, replace: OnRepeat.REPLACE };
 
@@ -59,11 +61,11 @@ export const ENQUEUE_OPTIONS = new OptionNames<EnqueueOptions>(
  * @internal
  */
 export function refuseJobName(data: unknown, options: unknown, more: unknown[]): void {
-  if (typeof data !== 'string' || options === undefined || options === null) return;
+  if (typeof data !== 'string' || (!options && more[0] === undefined)) return;
   const isObject = tagOf(options) === 'Object';
-  const names = isObject ? ENQUEUE_OPTIONS.unknown(options) : [];
-  // Data may have a field such as `priority`, and options may come with a setting of the program.
-  const isData = JOB_NAME.test(data) && names.length > Object.keys(options).length / 2;
+  const names = isObject ? ENQUEUE_OPTIONS.unknown(options as object) : [];
+  // Data often has a field such as `priority`, so known names prove nothing.
+  const isData = names.length > (VALUE.test(data) ? 1 : 0) && JOB_NAME.test(data);
   if (isObject && !isData && more[0] === undefined) return;
   const what = names.length > 0 ? `has no option '${names.join("', '")}'` : `got ${show(options)}`;
   throw new TypeError(
@@ -76,12 +78,10 @@ export function refuseJobName(data: unknown, options: unknown, more: unknown[]):
  * A checked copy, without the attributes that are undefined.
  * @internal
  */
-export function toAttributes(given: unknown = {}): Record<string, string> {
-  if (tagOf(given) !== 'Object') {
-    throw new TypeError(`attributes: ${show(given)} is not a plain object of strings`);
-  }
+export function toAttributes(given: unknown): Record<string, string> {
+  if (!given) return {};
   const attributes: Record<string, string> = {};
-  for (const [key, value] of Object.entries(given as Record<string, unknown>)) {
+  for (const [key, value] of Object.entries(toObject(given, 'attributes'))) {
     if (key === '__proto__') throw new TypeError('attributes: __proto__ cannot be a name');
     if (value === undefined) continue;
     attributes[toText(key, 'attributes')] =

@@ -27,6 +27,14 @@ const ADVICE: Readonly<Record<string, string>> = {
   File: '; send `await file.arrayBuffer()`',
 };
 
+/** Since Node.js 21. */
+const { isRawJSON: isRawJson } = JSON as { isRawJSON?: (value: unknown) => boolean };
+
+function isScalar(value: unknown): boolean {
+  const type = typeof value;
+  return type === 'string' || type === 'boolean' || value === null || Number.isFinite(value);
+}
+
 /** Whether the object's own properties miss what it holds. */
 function hidesContents(value: object): boolean {
   if (Symbol.asyncIterator in value) return true;
@@ -51,7 +59,7 @@ class Converter {
 
   /** Returns a copy that holds only what JSON has. */
   convert(given: unknown): unknown {
-    if (typeof given === 'string' || typeof given === 'boolean' || given === null) return given;
+    if (isScalar(given)) return given;
     if (types.isDate(given) && Number.isNaN(given.getTime())) throw this.refusal(given);
     const special = this.extension?.special(given);
     if (special !== undefined) return special;
@@ -59,17 +67,20 @@ class Converter {
     let value: unknown = given;
     if (typeof toJson === 'function') value = toJson.call(given, String(this.path.at(-1) ?? ''));
     if (typeof value === 'object' && types.isBoxedPrimitive(value)) value = value.valueOf();
-    if (typeof value === 'string' || typeof value === 'boolean' || value === null) return value;
-    if (typeof value === 'number' && Number.isFinite(value)) return value;
+    if (isScalar(value) || isRawJson?.(value)) return value;
     // A property that is left out reads as undefined again. In an array it would turn into null.
     if (value === undefined && typeof this.path.at(-1) === 'string') return undefined;
-    if (typeof value !== 'object') throw this.refusal(value);
+    if (typeof value !== 'object' || value === null) throw this.refusal(value);
     if (this.ancestors.includes(value)) throw new TypeError(`${this.where()} contains itself`);
     this.ancestors.push(value);
-    const copy = Array.isArray(value)
-      ? Array.from(value, (item, i) => this.below(i, item))
-      : this.fields(value);
+    const copy = Array.isArray(value) ? this.items(value) : this.fields(value);
     this.ancestors.pop();
+    return copy;
+  }
+
+  private items(value: unknown[]): unknown[] {
+    const copy = [];
+    for (let i = 0; i < value.length; ++i) copy.push(this.below(i, value[i]));
     return copy;
   }
 
@@ -87,6 +98,7 @@ class Converter {
   }
 
   private below(key: string | number, value: unknown): unknown {
+    if (isScalar(value)) return value;
     this.path.push(key);
     const converted = this.convert(value);
     this.path.pop();

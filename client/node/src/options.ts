@@ -2,7 +2,7 @@
 // error: a misspelling, or an option of another library. Any other name only gets a warning,
 // because programs pass objects that also hold their own settings.
 
-import { show, tagOf } from './values';
+import { toObject } from './values';
 
 /**
  * By option of another library, what to do instead. Keys hold several names.
@@ -67,15 +67,16 @@ export class OptionNames<T extends object> {
   /** Returns the known options that are set. Null and undefined mean "not set". */
   read(options: T | null | undefined): Partial<T> {
     const set: Partial<T> = {};
-    if (options === undefined || options === null) return set;
-    if (tagOf(options) !== 'Object') {
-      throw new TypeError(`${this.owner}: ${show(options)} is not an object of options`);
-    }
-    for (const name of this.unknown(options)) {
-      const hint = hintFor(name, this.known, this.hints);
+    // As from `urgent && { priority: 0 }`.
+    if (!options) return set;
+    for (const name of this.unknown(toObject(options, `the options of ${this.owner}`))) {
       const problem = `${this.owner} has no option '${name}'`;
+      const warning = `${problem}, and ignores it`;
+      // The search for a hint costs more than the rest of an enqueue.
+      if (warned.has(warning)) continue;
+      const hint = hintFor(name, this.known, this.hints);
       if (hint !== undefined) throw new TypeError(`${problem}: ${hint}`);
-      warnOnce(`${problem}, and ignores it`);
+      warnOnce(warning);
     }
     for (const name of this.known) {
       const value = options[name] as T[typeof name] | null | undefined;

@@ -7,7 +7,7 @@ import { POLICY_HINTS } from './foreign_options';
 import type { RetryPolicy as PolicyMessage } from './generated/holdfast/v1/queue';
 import type { Service } from './nodes';
 import { OptionNames } from './options';
-import { numeric, optional, show, toUint32 } from './values';
+import { numeric, optional, show, toObject, toUint32 } from './values';
 
 /** Parts that are not set come from the policy that the queue follows now. */
 export interface RetryPolicy {
@@ -47,7 +47,9 @@ function toPercent(given: unknown, name: string): number {
 
 /** @internal */
 export function toPolicy(policy: RetryPolicy): PolicyMessage {
-  const set = OPTIONS.read(policy);
+  const set = OPTIONS.read(toObject(policy, 'retryPolicy'));
+  // Only `{}` is the empty policy. `{ maxAttempts: undefined }` must not remove the backoff.
+  if (Object.keys({ ...policy, ...set }).length === 0) return {};
   return {
     maxAttempts: optional(toUint32, set.maxAttempts, 'maxAttempts'),
     backoffMin: optionalDuration(set.backoffMin, 'backoffMin'),
@@ -87,7 +89,7 @@ async function followedPolicy(service: Service, name: string): Promise<PolicyMes
 }
 
 /**
- * Fills in the unset parts. An empty policy stays empty: it retries at once, without a limit.
+ * Fills in the unset parts. The empty policy stays empty.
  * @internal
  */
 export async function completePolicy(
@@ -96,7 +98,7 @@ export async function completePolicy(
   given: PolicyMessage,
 ): Promise<PolicyMessage> {
   const set = Object.entries(given).filter(([, value]) => value !== undefined);
-  if (set.length === 0 || set.length === OPTIONS.known.length) return given;
+  if (Object.keys(given).length === 0 || set.length === OPTIONS.known.length) return given;
   const policy: PolicyMessage = {
     ...(await followedPolicy(service, queue)),
     ...Object.fromEntries(set),

@@ -4,9 +4,11 @@
 //
 // An abandoned handler cannot be stopped. Its job fails and its slot is free again.
 
+import { setTimeout as pause } from 'node:timers/promises';
 import { describe } from './duration';
 import type { Report } from './events';
 import type { HeldJob } from './held_job';
+import { TIMER_MS_MAX } from './patience';
 
 /** @internal */
 export interface Limits {
@@ -20,6 +22,7 @@ export interface Limits {
 /** Each abandoned handler may hold memory and sockets. */
 export const ABANDONED_MAX = 1_000;
 const BLOCKED_MS = 2_000;
+const DAY_MS = 86_400_000;
 
 /** Of all workers of the process, which share one listener for its exit. */
 const watched = new Set<RunningJobs>();
@@ -104,8 +107,15 @@ export class RunningJobs {
     this.report({ kind: 'exit', message, job: open[0]?.job });
   }
 
-  close(): void {
+  /** Keeps the leases of running handlers until their timeout, so that no second copy starts. */
+  async close(): Promise<void> {
     watched.delete(this);
     if (watched.size === 0) process.off('exit', reportExit);
+    const letGoLater = async (held: HeldJob): Promise<void> => {
+      const leftMs = held.startedAt + (this.limits.timeoutMs || DAY_MS) - performance.now();
+      await pause(Math.min(Math.max(0, leftMs), TIMER_MS_MAX), undefined, { ref: false });
+      held.letGo();
+    };
+    await Promise.all(Array.from(this.active, letGoLater));
   }
 }

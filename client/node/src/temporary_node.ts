@@ -25,7 +25,7 @@ export interface TemporaryNode {
   readonly endpoint: string;
   /** For tests that send signals. It does not keep the test's process alive. */
   readonly process: ChildProcess;
-  /** Kills the node and deletes its files. This also happens when the test's process exits. */
+  /** Kills the node and deletes its files. This also happens when the test's process ends. */
   stop(): Promise<void>;
 }
 
@@ -46,11 +46,21 @@ const PORT_FLAGS = [
 const POLL_MS = 10;
 const LOG_CHARS_MAX = 2_000;
 
-/** What is left to do when the process exits. */
-const cleanUps = new Set<() => void>();
+/** Its input ends with this process. A line before that says that the node has ended. */
+const GUARD = 'read -r _ || kill -9 "$1"; read -r _; rm -rf "$2"';
 
-function cleanUpAll(): void {
-  for (const cleanUp of cleanUps) cleanUp();
+/** Cleans up however this process ends. Test runners kill theirs, and then no listener runs. */
+function startGuard(node: ChildProcess, folder: string): ChildProcess {
+  const guard = spawn('/bin/sh', ['-c', GUARD, 'holdfast-guard', String(node.pid), folder], {
+    stdio: ['pipe', 'ignore', 'ignore'],
+    // Ctrl-C must not reach it.
+    detached: true,
+  });
+  // Without a shell, only `stop` cleans up.
+  for (const emitter of [guard, guard.stdin]) emitter.on('error', () => undefined);
+  node.once('exit', () => guard.stdin.write('\n'));
+  guard.unref();
+  return guard;
 }
 
 function launch(binary: string, flags: string[], log: string): ChildProcess {
@@ -89,19 +99,13 @@ export async function startTemporaryNode(options?: TemporaryNodeOptions): Promis
       resolve();
     });
   });
-  const cleanUp = (): void => {
-    child.kill('SIGKILL');
-    rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
-    cleanUps.delete(cleanUp);
-    if (cleanUps.size === 0) process.off('exit', cleanUpAll);
-  };
-  if (cleanUps.size === 0) process.on('exit', cleanUpAll);
-  cleanUps.add(cleanUp);
+  const guard = child.pid === undefined ? undefined : startGuard(child, folder);
   const stop = async (): Promise<void> => {
     child.ref();
     child.kill('SIGKILL');
     await ended;
-    cleanUp();
+    guard?.kill('SIGKILL');
+    rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
   };
 
   // The node writes this file in one step, after it has opened its ports.

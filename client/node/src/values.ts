@@ -71,8 +71,8 @@ export function toText(value: unknown, name: string): string {
 
 /** @internal */
 export function toFlag(value: unknown, name: string): boolean {
-  if (value === true || value === 1 || value === 'true') return true;
-  if (value === false || value === 0 || value === 'false') return false;
+  if (value === true || value === 1 || value === 'true' || value === '1') return true;
+  if (value === false || value === 0 || value === 'false' || value === '0') return false;
   throw new TypeError(`${name}: ${show(value)} is not true or false`);
 }
 
@@ -81,6 +81,12 @@ export function toFunction<F>(value: F, name: string): F {
   if (typeof value !== 'function') throw new TypeError(`${name}: ${show(value)} is not a function`);
   if (!types.isGeneratorFunction(value)) return value;
   throw new TypeError(`${name}: calling a generator function runs none of its code; remove the *`);
+}
+
+/** @internal */
+export function toObject<T>(value: T, name: string): T {
+  if (tagOf(value) === 'Object') return value;
+  throw new TypeError(`${name}: ${show(value)} is not a plain object`);
 }
 
 /** @internal */

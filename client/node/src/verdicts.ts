@@ -46,6 +46,11 @@ function toHoldMs(span: Span | undefined): number | undefined {
   return span === undefined ? undefined : Math.min(toMs(span, 'holdQueue'), HOLD_MS_MAX);
 }
 
+/** An error in place of the options is the cause, as in `new Bury('no such user', error)`. */
+function orCause(options: RetryOptions | undefined): RetryOptions | undefined {
+  return isError(options) ? { cause: options } : options;
+}
+
 /** The arguments for Error. An error as the reason gives its message and becomes the cause. */
 function explained(reason: unknown, cause: unknown): [string, { cause: unknown }] {
   if (isError(reason)) return [toMessage(reason.message), { cause: cause ?? reason }];
@@ -61,7 +66,7 @@ export class Retry extends Fate {
   /** `new Retry('the printer is busy', { delay: '30s' })`; both arguments are optional. */
   constructor(reason: string | Error | RetryOptions = {}, options?: RetryOptions) {
     const isReason = typeof reason === 'string' || isError(reason) || options !== undefined;
-    const { delay, cause, holdQueue } = RETRY_OPTIONS.read(isReason ? options : reason);
+    const { delay, cause, holdQueue } = RETRY_OPTIONS.read(isReason ? orCause(options) : reason);
     super(...(isReason ? explained(reason, cause) : explained('the job should be retried', cause)));
     const delayMs = optional(toWaitMs, delay, 'delay');
     this[VERDICT] = { kind: 'fail', error: this, delayMs, holdMs: toHoldMs(holdQueue) };
@@ -92,7 +97,7 @@ export class Bury extends Fate {
   readonly [VERDICT]: Verdict;
 
   constructor(reason: string | Error, options: { cause?: unknown } = {}) {
-    super(...explained(reason, BURY_OPTIONS.read(options).cause));
+    super(...explained(reason, BURY_OPTIONS.read(orCause(options)).cause));
     this[VERDICT] = { kind: 'bury', error: this };
   }
 }

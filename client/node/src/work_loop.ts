@@ -2,7 +2,7 @@
 
 import { isMainThread } from 'node:worker_threads';
 import { Arrivals, TICK_MS } from './arrivals';
-import type { ChildPool } from './child_pool';
+import { type ChildPool, isNoChild } from './child_pool';
 import type { Codec } from './codec';
 import { Connection, type Conversation } from './connection';
 import { describeError } from './error_text';
@@ -17,7 +17,6 @@ import { identity } from './identity';
 import type { Leases } from './leases';
 import type { Nodes } from './nodes';
 import type { RetryRules } from './backoff';
-import { TIMER_MS_MAX } from './patience';
 import { ABANDONED_MAX, type Limits, RunningJobs } from './running_jobs';
 import { Settlements, settleAlone } from './settlements';
 import type { Verdict } from './verdicts';
@@ -46,7 +45,6 @@ const PUSHING_STOPS_MS = 2_000;
 const STREAM_ENDS_MS = 1_000;
 /** Verdicts without an answer, beyond which no more jobs are taken. */
 const UNSETTLED_MAX = 2_000;
-const DAY_MS = 86_400_000;
 
 export class WorkLoop implements Conversation {
   readonly running: RunningJobs;
@@ -174,10 +172,15 @@ export class WorkLoop implements Conversation {
   private async run(held: HeldJob): Promise<void> {
     const { pool, handler } = this.options;
     this.running.add(held);
-    // The start of a child does not count toward the timeout. If it fails, the handler says why.
+    // The start of a child does not count toward the timeout. If it fails, the pool tries again.
     if (pool !== undefined) await pool.grow(this.running.active.size).catch(() => undefined);
     held.start();
     let verdict = await runHandler(handler, held.job);
+    if (verdict.kind === 'fail' && isNoChild(verdict.error)) {
+      const message = `${held.job.describe()} is given back: ${verdict.error.message}`;
+      this.report({ kind: 'no_child', message, job: held.job });
+      verdict = { kind: 'return' };
+    }
     // A handler that stops because the worker closes has not failed.
     if (held.cancelledBy === 'close' && verdict.kind === 'fail') verdict = { kind: 'return' };
     if (!held.decided) {
@@ -269,16 +272,12 @@ export class WorkLoop implements Conversation {
     const idle = this.running.active.size === 0 && settled;
     const outOfTime = ms > this.options.stopTimeoutMs + AFTER_STOP_MS;
     if (!(idle && quiet) && !outOfTime) return;
+    this.watchForBlocks('keep');
     this.over = true;
     clearInterval(this.ticker);
     for (const unsettled of this.settlements.abandon()) void settleAlone(this.nodes, unsettled);
-    // No second copy starts beside a handler that still runs, until its timeout.
-    for (const held of this.running.active) {
-      const leftMs = held.startedAt + (this.options.timeoutMs || DAY_MS) - performance.now();
-      setTimeout(() => held.letGo(), Math.min(Math.max(0, leftMs), TIMER_MS_MAX)).unref();
-    }
-    this.running.close();
-    this.leases.setOwner(this.holder.owner, undefined);
+    // The thread goes on watching, because a handler that blocks also keeps timers from firing.
+    void this.running.close().then(() => this.leases.setOwner(this.holder.owner, undefined));
     void Promise.all([this.connection.close(STREAM_ENDS_MS), this.options.pool?.close()]).then(
       () => {
         this.giveRoom();

@@ -7,7 +7,7 @@ import { type Span, toMs } from './duration';
 import type { HoldfastError } from './errors';
 import { type HoldfastEvent, guarded } from './events';
 import { WORKER_HINTS } from './foreign_options';
-import type { Handler } from './handler';
+import { type Handler, toHandler } from './handler';
 import { defaultName } from './identity';
 import { toQueues } from './job_commands';
 import { type Middleware, withMiddleware } from './middleware';
@@ -99,12 +99,12 @@ function toRules(client: Client, { maxAttempts, backoff }: WorkerOptions): Retry
   });
 }
 
-function toHandler(handler: unknown, pool: ChildPool | undefined): Handler {
+function toInnermost(handler: unknown, pool: ChildPool | undefined): Handler {
   if (pool !== undefined) return (job) => pool.run(job);
   if (typeof handler === 'string' || handler instanceof URL) {
     throw new TypeError(`handler: ${show(String(handler))} is a module, so set processes: true`);
   }
-  return toFunction(handler as Handler, 'handler');
+  return toHandler(handler as Handler);
 }
 
 function toSetup(
@@ -119,7 +119,7 @@ function toSetup(
   const middleware = toList(options.middleware ?? [], 'middleware', toFunction<Middleware>);
   const onEvent = optional(toFunction, options.onEvent, 'onEvent');
   return {
-    handler: withMiddleware(toHandler(handler, pool), middleware),
+    handler: withMiddleware(toInnermost(handler, pool), middleware),
     pool,
     codec: client.codec,
     rules: toRules(client, options),

@@ -57,6 +57,7 @@ test('everything else is written as JSON.stringify writes it', async () => {
     ],
     ...[{ gone: undefined }, [twice, twice], { file: Buffer.from('ab') }, Object(5), '\ud800'],
     ...[JSON.parse('{"__proto__":{"a":1}}'), Object.create(null), runInNewContext('({ a: {} })')],
+    { exact: JSON.rawJSON?.('1e1000') },
   ];
   for (const value of values)
     assert.equal(String((await arriving(value)).body), JSON.stringify(value));
@@ -140,6 +141,8 @@ test('failure records show every cause, and never [object Object]', async () => 
     [Object.assign(new Error(), { message: { code: 7 } }), /^{ code: 7 }/],
     [new Bury({ code: 7 }), /^{ code: 7 }/],
     [new Retry(new RangeError('full')), /^full[^]*Caused by: RangeError: full/],
+    [new Bury('gone', new RangeError('404')), /^gone[^]*Caused by: RangeError: 404/],
+    [new Retry('busy', new RangeError('429')), /^busy[^]*Caused by: RangeError: 429/],
     [ring, /^ring[^]*Caused by: AggregateError/],
   ];
   for (const [error, expected] of cases) {

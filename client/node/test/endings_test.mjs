@@ -125,6 +125,23 @@ test('generator functions are refused at once', () => {
   }
 });
 
+test('a handler that expects a callback is refused at once', () => {
+  const fake = new FakeHoldfast();
+  const service = {
+    handle({ data }, callback) {
+      setTimeout(callback, data);
+    },
+  };
+  for (const handler of [
+    (_job, done) => setImmediate(done),
+    async (_job, cb) => cb(),
+    service.handle,
+  ]) {
+    assert.throws(() => new Worker(fake, 'q', handler), /handler: it gets no callback/);
+  }
+  new Worker(fake, 'q', (job, token) => [job, token].map((_one, done) => done));
+});
+
 test('no middleware drops an outcome, whether it is thrown or returned', async () => {
   const outcomes = [
     [() => new Retry({ delay: '1h' }), 'delayed'],

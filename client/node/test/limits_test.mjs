@@ -6,7 +6,8 @@ import { dirname } from 'node:path';
 import { test } from 'node:test';
 import { inspect } from 'node:util';
 import { Client, FakeHoldfast, Worker, startTemporaryNode } from '../dist/index.mjs';
-import { all } from './cluster.mjs';
+import { all, until } from './cluster.mjs';
+import { startProgram } from './program.mjs';
 
 const text = (length) => 'x'.repeat(length);
 const pairs = (count) => Object.fromEntries(Array.from({ length: count }, (_, i) => [`k${i}`, '']));
@@ -204,4 +205,17 @@ test('a temporary node cleans up, and says why it cannot start', async () => {
   assert.deepEqual([existsSync(folder), node.process.signalCode], [false, 'SIGKILL']);
   await assert.rejects(startTemporaryNode({ binary: './missing' }), /ENOENT.*HOLDFAST_BIN/);
   await assert.rejects(startTemporaryNode({ flags: ['--shards', 'many'] }), /exit code[^]*shards/);
+});
+
+test('a temporary node ends with a process that is killed', async (t) => {
+  const source = `const { endpoint, process: { spawnargs } } = await startTemporaryNode();
+    console.log(JSON.stringify([endpoint, spawnargs[spawnargs.indexOf('--data-dir') + 1]]));
+    process.kill(process.pid, 'SIGKILL');`;
+  const program = startProgram(t, source, []);
+  await program.ended;
+  const [endpoint, dataDir] = JSON.parse(program.output);
+  await until(() => !existsSync(dirname(dataDir)));
+  const hf = new Client(endpoint, { timeout: '500ms', onEvent: () => {} });
+  t.after(() => hf.close());
+  await assert.rejects(hf.getQueue('q'), { name: 'Unavailable' });
 });

@@ -94,7 +94,8 @@ const OPTIONS = [
   ...rows('enqueue', 'priority dedupKey', echoed, async (o, name) => (await stored(o))[name]),
   ...rows('enqueue', 'delay lease ttl dedupWindow', isNumber, (o) => hf.enqueue(fresh(), {}, o)),
   ...rows('enqueue', 'timeout', isNumber, (o) => new FakeHoldfast().enqueue('q', {}, o)),
-  ...rows('enqueue', 'attributes dedupScope onRepeat', never, stored),
+  ...rows('enqueue', 'attributes', (v) => !v, stored),
+  ...rows('enqueue', 'dedupScope onRepeat', never, stored),
   ...rows(
     'attributes',
     'user',
@@ -254,8 +255,6 @@ test('misspellings and options of other libraries are refused, with advice', asy
     [update, { maxRate: { max: 3 } }, /use 'jobs'/],
     [update, { colour: 'red' }, /no option 'colour'/],
     [(o) => new Retry(o), { delai: 3 }, /did you mean 'delay'/],
-    [(o) => hf.enqueue('q', 'welcome', o), { to: 'anna' }, /a job has no name/],
-    [(o) => hf.enqueue('q', 'welcome', o), { to: 'a', cc: 'b', priority: 1 }, /a job has no name/],
     [(o) => hf.enqueue('q', 'welcome', {}, o), { delay: 1 }, /a job has no name/],
     [(o) => new Worker('q', noop, o), {}, /\(client, queues, handler, options\)/],
   ];
@@ -264,10 +263,47 @@ test('misspellings and options of other libraries are refused, with advice', asy
   }
 });
 
+test("BullMQ's (name, data) is refused, also if the data has fields like options", async () => {
+  const data = [
+    { to: 'a' },
+    { to: 'a', subject: 'b' },
+    { priority: 1, userId: 7 },
+    { delay: 5, url: 'u' },
+    { delay: 5, ttl: 9, url: 'u' },
+    [1],
+    'text',
+    7,
+  ];
+  for (const name of ['welcome', 'send mail', 'user.created', 'mail/send', 'größe']) {
+    for (const one of data) await assert.rejects(hf.enqueue('named', name, one), /has no name/);
+  }
+  await assert.rejects(hf.enqueue('named', '17', { to: 'a', subject: 'b' }), /has no name/);
+  await assert.rejects(hf.getQueue('named'), { code: 'NOT_FOUND' });
+});
+
+test('options may be the result of `condition && options`', async () => {
+  for (const unset of [false, 0, '']) {
+    for (const data of [{}, 'text']) await hf.enqueue('optional', data, unset);
+    await hf.enqueueMany('optional', [1], { attributes: unset });
+  }
+  assert.equal((await hf.getQueue('optional')).counts.ready, 9);
+});
+
 test('any other unknown option gets one warning', async (t) => {
   const warn = t.mock.method(console, 'warn', noop);
-  for (let i = 0; i < 3; ++i) await hf.enqueue('warned', 'text', { priority: 1, tenant: 'a' });
-  await hf.enqueue('warned', '{"is":"no name"}', { tenant: 'a' });
+  const texts = [
+    '{"is":"no name"}',
+    'https://a.example/b',
+    '/var/a.pdf',
+    '17',
+    'anna@example.com',
+    'ab1f09c2-0000-4000-8000-000000000000',
+    'this is a sentence',
+  ];
+  for (const data of [{ to: 'anna' }, 17, Buffer.from('a'), ...texts]) {
+    await hf.enqueue('warned', data, { tenant: 'a' });
+    await hf.enqueue('warned', data, { priority: 1, tenant: 'a' });
+  }
   const lines = warn.mock.calls.map((call) => call.arguments[0]);
   assert.deepEqual(lines, ["holdfast: enqueue has no option 'tenant', and ignores it"]);
 });

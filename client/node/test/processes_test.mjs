@@ -71,6 +71,12 @@ test('a job arrives whole, and a child survives a SIGTERM that is meant for the 
   assert.equal((await client.getQueue('echo')).counts.totalDeleted, 3);
 });
 
+test('a job of 1 MiB reaches a child and comes back', async () => {
+  const bytes = new Uint8Array(3 << 18).subarray(100).fill(7);
+  const { results } = await work('large', ['echo'], {}, bytes);
+  assert.deepEqual(results[0].data, bytes);
+});
+
 test('errors and outcomes reach the middleware and the job', async () => {
   const { ids, results } = await work('outcomes', ['error', 'retry', 'return', 'bury']);
   assert.ok(results[0] instanceof RangeError && results[0].code === 7);
@@ -132,6 +138,12 @@ test('a module that does not load ends the worker before it takes a job', async 
   const id = await client.enqueue('broken');
   const modules = {
     'throws.mjs': ['throw new Error("no database")', /no database/],
+    'recursive.mjs': [
+      `import { FakeHoldfast, Worker } from '${new URL('../dist/index.mjs', import.meta.url)}';
+       new Worker(new FakeHoldfast(), 'q', import.meta.url, { processes: true });
+       export default () => {};`,
+      /cannot start a worker with child processes/,
+    ],
     'empty.cjs': ['', /default export .* is not a function/],
   };
   for (const [name, [source, message]] of Object.entries(modules)) {
@@ -143,6 +155,28 @@ test('a module that does not load ends the worker before it takes a job', async 
   assert.throws(() => new Worker(client, 'q', 'missing.mjs', { processes: true }), /no file/);
   assert.throws(() => new Worker(client, 'q', () => {}, { processes: true }), /path or URL/);
   assert.throws(() => new Worker(client, 'q', MODULE), /set processes: true/);
+});
+
+test('a job does not pay for a module that fails to load later', async () => {
+  const module = join(folder, 'changing.cjs');
+  // The first job breaks the module, and ends the only child.
+  const breaks = "require('fs').writeFileSync(__filename, 'throw new Error(`no database`)')";
+  writeFileSync(module, `module.exports = () => { ${breaks}; process.exit(1); }`);
+  const [, id] = await client.enqueueMany('reload', [1, 2]);
+  const events = [];
+  const onEvent = (event) => {
+    if (event.job?.id === id) events.push(event);
+    if (event.kind === 'no_child') writeFileSync(module, 'module.exports = () => {}');
+  };
+  const options = { processes: true, concurrency: 1, maxAttempts: 1, onEvent };
+  const worker = new Worker(client, 'reload', module, options);
+  await until(() => worker.status().counts.done + worker.status().counts.buried === 2);
+  await worker.close();
+  assert.deepEqual(
+    events.map(({ kind }) => kind),
+    ['no_child', 'returned', 'done'],
+  );
+  assert.match(events[0].message, /no database/);
 });
 
 test("CommonJS modules work, with the fake too, and a module's codec decodes in the child", async () => {

@@ -4,9 +4,9 @@ import { spawn } from 'node:child_process';
 
 const ENTRY = new URL('../dist/index.mjs', import.meta.url).href;
 
-/** The source can use `Client`, `Worker` and `endpoints`. The test `t` kills what is left. */
+/** The source can use `Client`, `Worker`, `startTemporaryNode` and `endpoints`. `t` kills it. */
 export function startProgram(t, source, endpoints) {
-  const text = `import { Client, Worker } from ${JSON.stringify(ENTRY)};
+  const text = `import { Client, Worker, startTemporaryNode } from ${JSON.stringify(ENTRY)};
     const endpoints = ${JSON.stringify(endpoints)};\n${source}`;
   const child = spawn(process.execPath, ['--input-type=module', '--eval', text]);
   t.after(() => child.kill('SIGKILL'));

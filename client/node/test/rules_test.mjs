@@ -57,9 +57,11 @@ function rules(connect) {
     const set = async (retryPolicy) =>
       Object.values((await hf.updateQueue('partial', { retryPolicy })).retryPolicy);
     assert.deepEqual(await set({ maxAttempts: 5 }), [5, 1_000, 3_600_000, 2]);
+    assert.deepEqual(await set({ maxAttempts: undefined }), [5, 1_000, 3_600_000, 2]);
     assert.deepEqual(await set({ backoffMin: '2h' }), [5, 7_200_000, 7_200_000, 2]);
     assert.deepEqual(await set({ backoffMax: 500 }), [5, 500, 500, 2]);
     assert.deepEqual(await set({ maxAttempts: 0, backoffMin: 0 }), [0, 0, 500, 2]);
+    assert.deepEqual((await set({})).slice(0, 2), [0, 0]);
   });
 
   test('a key counts while its job waits, or until it is done', async () => {

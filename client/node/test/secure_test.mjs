@@ -51,8 +51,7 @@ test('everything goes through TLS, renewals too', async () => {
   let runs = 0;
   const worker = new Worker(hf, 'secret', () => {
     runs += 1;
-    const end = performance.now() + 2_500;
-    while (performance.now() < end);
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2_500);
   });
   await until(() => worker.status().counts.done === 1);
   await hf.close();
@@ -88,6 +87,12 @@ test('a certificate for another address is refused', async (t) => {
   hf.getQueue('q').catch(() => undefined);
   await until(() => errors.length > 0);
   assert.match(errors[0], /does not match certificate/);
+});
+
+test('a flag may be text, as from an environment variable', () => {
+  const usesTls = (flag) =>
+    new Client(cluster.endpoints, { tls: flag }).credentials.tls !== undefined;
+  assert.deepEqual(['1', 'true', '0', 'false', ''].map(usesTls), [true, true, false, false, false]);
 });
 
 test('unusable credentials are refused at once', () => {

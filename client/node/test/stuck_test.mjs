@@ -106,6 +106,17 @@ test('with run(), a process whose event loop stays blocked is killed', async (t)
   await until(async () => (await client.getJob(id)).failures === 1);
 });
 
+test('a handler that blocks after its worker has closed loses its job at the timeout', async (t) => {
+  const id = await client.enqueue('late');
+  const source = `const worker = new Worker(new Client(endpoints), 'late', async () => {
+    await worker.close();
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 300_000);
+  }, { timeout: '5s', timeoutGrace: 0, stopTimeout: 0, lease: '10s' });
+  setInterval(() => {}, 1_000);`;
+  startProgram(t, source, cluster.endpoints);
+  await until(async () => (await client.getJob(id)).failures === 1);
+});
+
 test('process.exit in a handler is logged, and the job stays', async (t) => {
   const id = await client.enqueue('exit');
   const source = `new Worker(new Client(endpoints), 'exit', () => process.exit(0));`;

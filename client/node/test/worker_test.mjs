@@ -23,8 +23,7 @@ after(async () => {
 });
 
 function block(ms) {
-  const end = performance.now() + ms;
-  while (performance.now() < end);
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 }
 
 /** Works on a queue until `condition` holds, then closes the worker. */
