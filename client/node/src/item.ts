@@ -45,7 +45,9 @@ export function toItems(items: unknown, shared: EnqueueOptions): unknown[] {
   const list = Array.from(items as Iterable<unknown>);
   const sharesKey = (item: unknown): boolean =>
     !isItem(item) || ENQUEUE_OPTIONS.read(item.options).dedupKey === undefined;
-  if ((shared.dedupKey ?? '') !== '' && list.filter(sharesKey).length > 1) {
+  // With `replace`, the caller asks for the last item to win.
+  const drops = (shared.dedupKey ?? '') !== '' && shared.onRepeat !== 'replace';
+  if (drops && list.filter(sharesKey).length > 1) {
     throw new TypeError(
       'dedupKey: one key would turn all items into one job; ' +
         'give each its own with new Item(data, { dedupKey })',

@@ -81,6 +81,16 @@ function rules(connect) {
     await assert.rejects(add('finished'), /one of window, waiting, done/);
   });
 
+  test('items with one key may replace each other', async () => {
+    const options = { dedupKey: 'k', dedupScope: 'waiting', onRepeat: 'replace' };
+    await hf.enqueueMany('latest', [1, 2, 3], options);
+    const jobs = await hf.reserve('latest', { maxJobs: 3 });
+    assert.deepEqual(
+      jobs.map((job) => job.data),
+      [3],
+    );
+  });
+
   test('a rate and a hold limit hand-outs', async () => {
     const maxRate = { jobs: 1, period: 3_600_000, burst: 2 };
     assert.deepEqual((await hf.updateQueue('rate', { maxRate })).maxRate, maxRate);
