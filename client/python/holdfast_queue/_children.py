@@ -3,7 +3,8 @@
     worker ──fork, before its threads start──▶ nursery ──fork, on request──▶ child, child, ...
 
 The nursery has one Python thread, so no child inherits a lock that a thread of the worker holds.
-Each child has two connections to the worker. `jobs` carries jobs one way and outcomes the other.
+Each child has two connections to the worker. `jobs` carries jobs one way, and a greeting and
+then outcomes the other.
 `life` ends in the nursery: a message on it kills the child, and the answer is the exit code.
 """
 
@@ -195,6 +196,7 @@ def serve_jobs(descriptor: int, handlers: Handlers, codec: Codec) -> None:
         waiting.put(None)
 
     threading.Thread(target=read, name="holdfast-child", daemon=True).start()
+    jobs.send(None)  # the greeting
     while (chain := waiting.get()) is not None:
         outcome = None
         try:

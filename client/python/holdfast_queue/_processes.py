@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import functools
+import logging
 import os
 import pickle
 import signal
@@ -20,6 +21,8 @@ from ._handlers import Handlers
 from ._job import Job
 from ._runner import OnEnd
 from ._threads import Threads
+
+log = logging.getLogger("holdfast_queue")
 
 KILL_GRACE_S = 2.0  # between job.cancelled and SIGKILL
 _CANCEL_CHECK_S = 0.1
@@ -71,6 +74,14 @@ class _Child:
     @property
     def alive(self) -> bool:
         return not self._life.closed and not wait([self._life, self._jobs], 0)
+
+    def greets(self) -> bool:
+        """Waits until a new child is ready. One that has ended counts too: run() reports that."""
+        ready = wait([self._jobs, self._life], _START_S)
+        if self._jobs in ready:
+            with contextlib.suppress(EOFError, OSError):
+                self._jobs.recv()
+        return bool(ready)
 
     def run(self, job: Job) -> BaseException | None:
         """Returns what the handler raised. Kills a handler that ignores job.cancelled."""
@@ -154,38 +165,35 @@ class Processes:
                 if child.alive:
                     return child
                 child.kill()
-            # A nursery writes nothing after its greeting, so input means that it has ended.
-            if self._requests.fileno() < 0 or wait([self._requests], 0):
-                self._end_nursery()
-                self._start_nursery()
-            (jobs, its_jobs), (life, its_life) = Pipe(), Pipe()
-            with its_jobs, its_life:
-                socket.send_fds(self._requests, [b"+"], [its_jobs.fileno(), its_life.fileno()])
-            return _Child(jobs, life)
+            for _ in range(_STARTS_MAX):
+                child = self._request_child()
+                if child.greets():
+                    return child
+                log.warning("a new child process hangs; the worker forks another one")
+                # A nursery that was forked while a thread of gRPC held a lock never recovers.
+                if child.kill() is None or not self._busy:
+                    with contextlib.suppress(OSError):
+                        os.kill(self._nursery_pid, signal.SIGKILL)
+                    self._end_nursery()
+        raise ProcessEnded("forks of this program hang; start the worker before other threads")
+
+    def _request_child(self) -> _Child:
+        # The nursery never writes, so input means that it has ended.
+        if self._requests.fileno() < 0 or wait([self._requests], 0):
+            self._end_nursery()
+            self._start_nursery()
+        (jobs, its_jobs), (life, its_life) = Pipe(), Pipe()
+        with its_jobs, its_life:
+            socket.send_fds(self._requests, [b"+"], [its_jobs.fileno(), its_life.fileno()])
+        return _Child(jobs, life)
 
     def _start_nursery(self) -> None:
-        """A fork hangs if another thread, such as one of gRPC's, held a lock at that moment."""
-        for _ in range(_STARTS_MAX):
-            self._fork_nursery()
-            if wait([self._requests], _START_S) and self._requests.recv(1):
-                return
-            self._requests.close()
-            with contextlib.suppress(OSError):
-                os.kill(self._nursery_pid, signal.SIGKILL)
-                os.waitpid(self._nursery_pid, 0)
-        raise RuntimeError(
-            "processes=True: forks of this program hang or end at once; "
-            "start the worker before other threads, and before the client's first call"
-        )
-
-    def _fork_nursery(self) -> None:
         self._requests, theirs = socket.socketpair()
         self._requests.setblocking(True)  # whatever socket.setdefaulttimeout says
         worker_pid = os.getpid()
 
         def main() -> None:
             self._requests.close()
-            theirs.send(b"+")
             Nursery(theirs, worker_pid, self._serve).run()
 
         with theirs:

@@ -1,5 +1,6 @@
 """Handlers in child processes."""
 
+import functools
 import os
 import re
 import signal
@@ -59,6 +60,7 @@ class ProcessesTest(NodeTest):
 
     def test_a_handler_can_use_the_client_and_its_codec(self):
         self.hf = self.node.client(codec=TypedJson())
+        self.addCleanup(self.hf.close)
         self.hf.enqueue(self.queue, Decimal("1.10"), attributes={"to": "next"})
         self.work(lambda job: self.hf.submit(job.attributes["to"], job.data * 2), processes=True)
         wait_until(lambda: self.kinds() == ["done"])
@@ -111,11 +113,29 @@ class ProcessesTest(NodeTest):
         self.assertEqual(self.failure(self.hf.enqueue(self.queue, largest)).type, "JobTimeout")
         wait_until(lambda: not is_running(pid))
 
-    def test_forks_that_hang_are_reported_at_the_start(self):
-        hangs = mock.patch("gc.freeze", lambda: time.sleep(PATIENCE_S))
-        impatient = mock.patch.object(_processes, "_START_S", 0.05)
-        with hangs, impatient, self.assertRaisesRegex(RuntimeError, "forks of this program hang"):
-            self.work(print, processes=True)
+    def test_a_fork_that_hangs_is_replaced(self):
+        def hang(hanging):
+            with (self.folder / self.queue).open("a") as forks:
+                forks.write("x")
+                number = forks.tell()
+            if number in hanging:
+                time.sleep(PATIENCE_S)
+
+        # The first fork is the nursery, and the second its child.
+        for hanging, patience, kind in (
+            ([1], 2, "done"),
+            ([2], 2, "done"),
+            (range(9), 0, "failed"),
+        ):
+            self.queue += "x"
+            self.events.clear()
+            job_id = self.hf.enqueue(self.queue, 0)
+            limits = mock.patch.multiple(_processes, _START_S=patience, _EXIT_S=0.2)
+            with limits, mock.patch("gc.freeze", functools.partial(hang, hanging)):
+                worker = self.work(lambda job: None, processes=True, backoff="1h")
+                self.assertEqual(wait_until(self.kinds), [kind])
+                worker.close()
+        self.assertIn("forks of this program hang", self.failure(job_id).message)
 
     PROGRAM = """
         worker = Worker(hf, processes=True)
