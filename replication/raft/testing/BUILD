@@ -9,14 +9,14 @@ holdfast_package(
     optimize = True,
     spare_units = 2,
     test_options = {
+        # The binary lists the scripts when it starts.
+        "*": {"data": ["//replication/raft:testdata"]},
         "mutant_test": {
-            "data": ["//replication/raft:testdata"],
             "target_compatible_with": select({
                 "//base:mutants": [],
                 "//conditions:default": ["//base:only_with_mutants"],
             }),
         },
-        "script_test": {"data": ["//replication/raft:testdata"]},
     },
     deps = [
         "//base:pure",
