@@ -43,10 +43,7 @@ def join(ctx, names, places, headers):
 
 def _joined_sources_impl(ctx):
     count = (len(ctx.files.srcs) + _FILES_IN_A_UNIT - 1) // _FILES_IN_A_UNIT
-
-    # .bazelrc recognizes this ending.
-    ending = ".optimized.cc" if ctx.attr.optimize else ".cc"
-    names = ["%s_%d%s" % (ctx.label.name, i, ending) for i in range(count + ctx.attr.spare_units)]
+    names = ["%s_%d.cc" % (ctx.label.name, i) for i in range(count + ctx.attr.spare_units)]
     places = {file: hash(file.basename) % count for file in ctx.files.srcs}
     return [
         DefaultInfo(files = depset(join(ctx, names, places, ctx.files.hdrs))),
@@ -57,7 +54,6 @@ _joined_sources = rule(
     implementation = _joined_sources_impl,
     attrs = {
         "hdrs": attr.label_list(allow_files = True),
-        "optimize": attr.bool(),
         "spare_units": attr.int(),
         "srcs": attr.label_list(allow_files = [".cc"]),
         "unit": attr.string(),
@@ -65,18 +61,22 @@ _joined_sources = rule(
     },
 )
 
-def joined_sources(name, srcs, **kwargs):
+def joined_sources(name, srcs, optimize = False, **kwargs):
     """Returns the `srcs` for the C++ rule `name`: joined or not, as the configuration says.
 
     Args:
       name: the C++ rule.
       srcs: its .cc files.
-      **kwargs: hdrs, optimize, spare_units, unit and testonly, as in holdfast_library.
+      optimize: as in holdfast_library.
+      **kwargs: hdrs, spare_units, unit and testonly, as in holdfast_library.
     """
     if not srcs:
         return []
-    _joined_sources(name = name + "_joined", srcs = srcs, tags = ["manual"], **kwargs)
+
+    # .bazelrc looks for "_optimized", which must be in both the label and the files' names.
+    joined = name + ("_optimized" if optimize else "_joined")
+    _joined_sources(name = joined, srcs = srcs, tags = ["manual"], **kwargs)
     return select({
-        str(Label("//tools/build:joined")): [name + "_joined"],
+        str(Label("//tools/build:joined")): [joined],
         "//conditions:default": srcs,
     })
