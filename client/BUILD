@@ -4,7 +4,7 @@ package(default_visibility = ["//visibility:public"])
 
 holdfast_package(
     end_to_end = ["//tests/integration:client_worker_test"],
-    unit = "client",
+    unit = "daemon",
     deps = [
         "//base",
         "//base:grpc",

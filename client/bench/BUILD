@@ -7,7 +7,7 @@ holdfast_package(
         "bench_run.h",
         "scenarios.h",
     ],
-    unit = "client",
+    unit = "daemon",
     deps = [
         "//base",
         "//base:grpc",

@@ -33,7 +33,7 @@ holdfast_package(
         "unstable_log.h",
     ],
     test_deps = ["//replication/raft/testing"],
-    unit = "log",
+    unit = "machine",
     deps = ["//base:pure"],
 )
 

@@ -13,7 +13,7 @@ holdfast_package(
             ],
         },
     },
-    unit = "cold",
+    unit = "daemon",
     deps = [
         ":private_files",
         "//base",
@@ -32,7 +32,7 @@ holdfast_library(
     name = "private_files",
     srcs = ["private_files.cc"],
     hdrs = ["private_files.h"],
-    unit = "cold",
+    unit = "daemon",
     deps = [
         "//base",
         "@absl",

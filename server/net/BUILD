@@ -4,7 +4,7 @@ package(default_visibility = ["//visibility:public"])
 
 holdfast_package(
     end_to_end = ["//tests/http:listener_test"],
-    unit = "node",
+    unit = "shard",
     deps = [
         "//base",
         "//base:pure",

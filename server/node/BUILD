@@ -9,7 +9,7 @@ holdfast_package(
         "//storage/memory_log",
         "//storage/memory_state",
     ],
-    unit = "node",
+    unit = "shard",
     deps = [
         "//base",
         "//base:monotonic_time",

@@ -14,7 +14,7 @@ holdfast_package(
         "//server/codec:test_support",
         "//server/routing/testing",
     ],
-    unit = "node",
+    unit = "shard",
     deps = [
         "//base",
         "//base:monotonic_time",

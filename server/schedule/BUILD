@@ -15,7 +15,7 @@ holdfast_package(
         "zone_data.h",
     ],
     test_deps = [":zone_data"],
-    unit = "node",
+    unit = "daemon",
     deps = [
         ":ticking",
         "//base",
@@ -52,7 +52,7 @@ holdfast_library(
         "time_zones.h",
         "timetable.h",
     ],
-    unit = "node",
+    unit = "daemon",
     deps = [
         ":zone_data",
         "//base",

@@ -9,7 +9,7 @@ holdfast_package(
     ],
     optimize = True,
     test_deps = ["//server/routing/testing"],
-    unit = "machine",
+    unit = "shard",
     deps = [
         "//base",
         "//base:pure",

@@ -5,7 +5,7 @@ package(default_visibility = ["//visibility:public"])
 
 holdfast_package(
     end_to_end = ["//tests/tls:ports_test"],
-    unit = "node",
+    unit = "daemon",
     deps = [
         "//base",
         "//base:pure",

@@ -9,20 +9,11 @@ load(":joined.bzl", "JOINER", "JoinedInfo", "join")
 
 # The sources of a unit should include much the same libraries, and have some 10,000 lines: gcc
 # compiles those in about a minute, with under 3 GB of memory.
-#
-# .bazelrc optimizes the "cold" units less, so no code on the path of a job may be in them. They
-# come last, because the linker keeps the first copy of a template.
-_UNITS = [
-    "machine",
-    "log",
-    "node",
-    "api",
-    "cluster",
-    "client",
-    "proto",
-    "cold",
-    "cold_proto",
-]
+_HOT = ["machine", "log", "shard", "api", "cluster", "daemon", "proto"]
+
+# .bazelrc optimizes these less, so no code on the path of a job may be in them. They are linked
+# last, because the linker keeps the first copy of a template.
+_COLD = ["cold", "cold_proto"]
 
 _Libraries = provider(
     doc = "The libraries with joined sources below a target.",
@@ -39,12 +30,12 @@ _libraries = aspect(implementation = _libraries_impl, attr_aspects = ["deps"])
 
 def _release_units_impl(ctx):
     libraries = depset(transitive = [dep[_Libraries].all for dep in ctx.attr.deps]).to_list()
-    places = {}
+    unit_of = {}
     for library in libraries:
-        if library.unit not in _UNITS:
-            fail("%s is in the release, so its unit must be one of %s" % (library.label, _UNITS))
-        places.update({file: _UNITS.index(library.unit) for file in library.sources})
-    places = {file: places[file] for file in sorted(places, key = _path)}
+        if library.unit not in _HOT + _COLD:
+            fail("%s is in the release, so it needs a unit of %s" % (library.label, _HOT + _COLD))
+        unit_of.update({file: library.unit for file in library.sources})
+    sources = sorted(unit_of, key = _path)
 
     everything = cc_common.merge_cc_infos(cc_infos = [dep[CcInfo] for dep in ctx.attr.deps])
     headers = [file for file in everything.compilation_context.headers.to_list() if file.is_source]
@@ -54,9 +45,14 @@ def _release_units_impl(ctx):
         for linker_input in everything.linking_context.linker_inputs.to_list()
         if linker_input.owner not in joined
     ]
-    names = ["%s/%s.cc" % (ctx.label.name, unit) for unit in _UNITS]
+
+    # Two actions, so that a clash of names never moves a hot source into a cold unit.
+    files = []
+    for units in (_HOT, _COLD):
+        places = {file: units.index(unit_of[file]) for file in sources if unit_of[file] in units}
+        files += join(ctx, ["%s/%s.cc" % (ctx.label.name, unit) for unit in units], places, headers)
     return [
-        DefaultInfo(files = depset(join(ctx, names, places, headers))),
+        DefaultInfo(files = depset(files)),
         CcInfo(
             compilation_context = everything.compilation_context,
             linking_context = cc_common.create_linking_context(linker_inputs = depset(others)),

@@ -11,7 +11,7 @@ holdfast_package(
         ":test_support",
         "//server/frontend",
     ],
-    unit = "node",
+    unit = "shard",
     deps = [
         "//base",
         "//base:monotonic_time",

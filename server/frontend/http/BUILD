@@ -8,7 +8,7 @@ holdfast_package(
     end_to_end = ["//tests/http:api_test"],
     local_defines = ["BOOST_DISABLE_ASSERTS"],
     test_deps = ["//proto/holdfast/v1"],
-    unit = "node",
+    unit = "daemon",
     deps = [
         "//base",
         "//base:monotonic_time",

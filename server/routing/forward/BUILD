@@ -7,7 +7,7 @@ package(default_visibility = ["//visibility:public"])
 holdfast_package(
     end_to_end = ["//tests/integration:cluster_requests_test"],
     test_deps = ["//server/codec:test_support"],
-    unit = "node",
+    unit = "shard",
     deps = [
         "//base",
         "//base:pure",

@@ -6,7 +6,7 @@ holdfast_package(
     end_to_end = ["//tests/data:recorded_test"],
     optimize = True,
     test_deps = ["//storage/memory_state"],
-    unit = "machine",
+    unit = "shard",
     deps = [
         "//base",
         "//base:pure",

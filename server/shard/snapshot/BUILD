@@ -17,7 +17,7 @@ holdfast_package(
     test_options = {
         "chunk_codec_test": {"data": ["testdata/golden_v1.txt"]},
     },
-    unit = "machine",
+    unit = "shard",
     deps = [
         "//base",
         "//base:pure",
