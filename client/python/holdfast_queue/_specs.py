@@ -96,10 +96,12 @@ def make_specs(
     if isinstance(items, Mapping):
         warnings.warn("items is a dict, so only its keys become jobs", stacklevel=4)
     common = _fields(options)
+    # With "replace", the caller asks for the last item to win.
+    drops = bool(common.get("dedup_key")) and options.get("on_repeat") != "replace"
     specs, with_common_key = [], 0
     for index, item in enumerate(_checks.several(items, "items")):
         data, own = (item.data, item._fields) if isinstance(item, Item) else (item, {})
-        with_common_key += bool(common.get("dedup_key")) and "dedup_key" not in own
+        with_common_key += drops and "dedup_key" not in own
         if with_common_key > 1:
             raise ValueError(
                 "one dedup_key for several items would turn them into one job; "

@@ -104,6 +104,8 @@ def limit_jobs(hf: Client, said: list[Any]) -> None:
         hf.bury(job)
         ids.append(hf.enqueue(scope, 4, **unique))
         said.append((job.data, [ids.index(one) for one in ids]))
+    hf.enqueue_many("latest", [1, 2, 3], dedup_key="k", dedup_scope="waiting", on_repeat="replace")
+    assert [job.data for job in hf.reserve("latest", max_jobs=3)] == [3]
     said.append(hf.update_queue("rate", max_rate=RateLimit(1, "1h", burst=2)).max_rate)
     hf.enqueue_many("rate", range(5))
     job, _ = hf.reserve("rate", max_jobs=5)
