@@ -83,9 +83,9 @@ def _listed(name: str) -> list[str]:
 
 def main() -> None:
     """Writes the file."""
-    installed = parse_installed(subprocess.check_output(
-        ["dpkg-query", "--show", r"--showformat=${Package}\t${Version}\t${Depends},${Pre-Depends}\n"],
-        text=True))
+    columns = r"--showformat=${Package}\t${Version}\t${Depends},${Pre-Depends}\n"
+    listing = subprocess.check_output(["dpkg-query", "--show", columns], text=True)
+    installed = parse_installed(listing)
     server = _listed("packages.txt")
     everything = versions_digest(server + _listed("packages-tests.txt"), installed)
     lines = [

@@ -107,7 +107,7 @@ def main() -> None:
     outputs = sys.argv[1:middle]
     pairs = (argument.split(":", 1) for argument in sys.argv[middle + 1:])
     units = join({source: int(place) for place, source in pairs}, len(outputs))
-    for output, unit in zip(outputs, units):
+    for output, unit in zip(outputs, units, strict=True):
         pathlib.Path(output).write_text(unit.text, encoding="utf-8")
 
 
