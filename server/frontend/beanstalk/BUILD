@@ -31,6 +31,7 @@ holdfast_package(
 holdfast_library(
     name = "test_support",
     hdrs = ["testing/client.h"],
+    deps = ["//base:pure"],
 )
 
 holdfast_fuzz_test(
