@@ -62,6 +62,11 @@ holdfast_package(
             "size": "medium",
             "tags": [],
         },
+        "tracked_disk_test": {
+            "size": "small",
+            "data": [],
+            "tags": [],
+        },
     },
     deps = [
         "//base",

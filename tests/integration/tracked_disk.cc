@@ -1,6 +1,7 @@
 #include "tests/integration/tracked_disk.h"
 
 #include <filesystem>
+#include <fstream>
 
 namespace holdfast::testing {
 
@@ -11,6 +12,8 @@ TrackedDisk::TrackedDisk(const std::string& directory, const std::string& preloa
       syncs_(syncs) {
   std::filesystem::create_directories(root_);
   std::filesystem::create_directories(journal_);
+  // A cut needs the lock, and a server may be killed before it has created it.
+  const std::ofstream lock(journal_ + "/lock", std::ios::app);
 }
 
 std::map<std::string, std::string> TrackedDisk::Environment() const {
