@@ -7,9 +7,14 @@ holdfast_package(
         "check.*",
         "coding.h",
         "grpc_deadline.h",
+        "log_format.*",
+        "log_limit.h",
+        "logging.*",
+        "metrics_text.*",
         "monotonic_time.h",
         "monotonic_waits.cc",
         "mutant.*",
+        "private_files.*",
         "prng.h",
         "shrink.h",
         "spare_poller.*",
@@ -19,9 +24,11 @@ holdfast_package(
     optimize = True,
     test_deps = [
         ":grpc",
+        ":logging",
         ":monotonic_time",
         "//base/testing:wall_clock",
         "@grpc//:grpc++",
+        "@spdlog",
     ],
     unit = "log",
     deps = [
@@ -82,6 +89,48 @@ holdfast_library(
         ":monotonic_time",
         "@absl",
         "@grpc//:grpc++",
+    ],
+)
+
+# These three are separate, so that the client library does not contain them.
+holdfast_library(
+    name = "logging",
+    srcs = [
+        "log_format.cc",
+        "logging.cc",
+    ],
+    hdrs = [
+        "log_format.h",
+        "log_limit.h",
+        "logging.h",
+    ],
+    unit = "cold",
+    deps = [
+        ":base",
+        "@absl",
+        "@grpc//:grpc++",
+        "@nlohmann_json//:json",
+        "@protobuf",
+        "@spdlog",
+    ],
+)
+
+holdfast_library(
+    name = "metrics_text",
+    srcs = ["metrics_text.cc"],
+    hdrs = ["metrics_text.h"],
+    unit = "api",
+    deps = ["@absl"],
+)
+
+holdfast_library(
+    name = "private_files",
+    srcs = ["private_files.cc"],
+    hdrs = ["private_files.h"],
+    unit = "daemon",
+    deps = [
+        ":base",
+        "@absl",
     ],
 )
 

@@ -45,7 +45,7 @@ enum class Mutant : uint8_t {
   kStickinessForever,            // Q
   kProbeOneByOne,                // R: probing steps back one entry per heartbeat
   kAppendUnbounded,              // R: no limit on append size and messages in flight
-  // --- replication/node, server/shard
+  // --- replication/node, server/engine/shard
   kWipedDiskVotes,       // S
   kLogCutBeyondFlushed,  // T
   kReplayFlushed,        // T: state replayed over a flushed index
@@ -53,7 +53,7 @@ enum class Mutant : uint8_t {
   kLogTimeFromOwnClock,  // U: an hour fast expires every lease
   kLogTimeFrozen,        // U: the successor freezes log time
   kLogTimeDoubled,       // U: log time runs at double speed
-  // --- queue, server/shard
+  // --- queue, server/engine/shard
   kLeaseSurvivesToken,  // a stale token still settles
   kExpiryBeforeTime,    // a lease ends early
   kOrderByWrongKey,     // by id without priority

@@ -3,7 +3,7 @@ load("//tools/build:package.bzl", "holdfast_package")
 package(default_visibility = ["//visibility:public"])
 
 holdfast_package(
-    end_to_end = ["//tests/integration:client_worker_test"],
+    end_to_end = ["//tests/cluster:client_worker_test"],
     unit = "daemon",
     deps = [
         "//base",

@@ -1,34 +1,20 @@
-load("//tools/build:package.bzl", "holdfast_package")
-
 package(default_visibility = ["//visibility:public"])
 
-holdfast_package(
-    end_to_end = ["//tests/console:browser_test"],
-    exclude = ["console_files.h"],
-    unit = "cold",
-    deps = [
-        ":files",
-        "//server/frontend/http",
-    ],
-)
-
-genrule(
-    name = "embed",
+# What the server embeds.
+filegroup(
+    name = "web",
     srcs = glob(["web/**/*." + suffix for suffix in [
         "css",
         "html",
         "js",
         "svg",
     ]]),
-    outs = ["console_files.cc"],
-    cmd = "/usr/bin/python3 $(location embed.py) $@ $(SRCS)",
-    tools = ["embed.py"],
 )
 
-cc_library(
-    name = "files",
-    srcs = ["console_files.cc"],
-    hdrs = ["console_files.h"],
+test_suite(
+    name = "end_to_end",
+    tags = ["manual"],
+    tests = ["//tests/console:browser_test"],
 )
 
 filegroup(

@@ -8,9 +8,9 @@ COPTS = ["-Wno-maybe-uninitialized"]
 holdfast_package(
     copts = COPTS,
     end_to_end = [
-        "//tests/contract:one_node_test",
         ":oracle_test",
         ":script_test",
+        "//tests/api/contract:one_node_test",
     ],
     exclude = ["script_test.cc"],
     optimize = True,

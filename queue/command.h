@@ -1,7 +1,7 @@
 // Commands: everything that can change a shard's state, as the log carries it.
 //
 // String views point into the buffer that the command was decoded from, which must outlive
-// Machine::Apply; the machine copies what it keeps. Their encoding is server/codec's.
+// Machine::Apply; the machine copies what it keeps. Their encoding is server/engine/codec's.
 //
 // Bounds (the frontends refuse more; the machine answers kInvalidArgument): 1000 jobs, leases or
 // ids a command; queue name 1..200 bytes; dedup key 1..255 bytes; 1000 queues a reserve.
@@ -283,7 +283,7 @@ struct PutClusterRecordCommand {
 inline constexpr size_t kClusterRecordBytesMax = 64 << 10;
 
 // Raises the shard's feature level. A level that it has already changes nothing. Replicas that do
-// not support the level refuse the log from here on (server/codec).
+// not support the level refuse the log from here on (server/engine/codec).
 struct RaiseLevelCommand {
   FeatureLevel level;
   // Of a new cluster: the default that a shard of the first level begins with; others keep theirs.

@@ -59,7 +59,7 @@ struct NodeRun {
   auto operator<=>(const NodeRun&) const = default;
 };
 
-// Plain data, trivially copyable; its stored form is server/codec/row_codec.h.
+// Plain data, trivially copyable; its stored form is server/engine/codec/row_codec.h.
 struct Job {
   JobId id;
   QueueId queue;

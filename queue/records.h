@@ -1,4 +1,5 @@
-// The machine's durable records other than jobs. Plain data; stored form: server/codec/row_codec.
+// The machine's durable records other than jobs. Plain data; stored form:
+// server/engine/codec/row_codec.
 
 #ifndef HOLDFAST_QUEUE_RECORDS_H_
 #define HOLDFAST_QUEUE_RECORDS_H_

@@ -3,7 +3,7 @@ load("//tools/build:package.bzl", "holdfast_package")
 package(default_visibility = ["//visibility:public"])
 
 holdfast_package(
-    end_to_end = ["//tests/contract:one_node_test"],
+    end_to_end = ["//tests/api/contract:one_node_test"],
     test_deps = ["//base/testing"],
     unit = "api",
     deps = [

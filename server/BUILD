@@ -3,15 +3,14 @@ load("//tools/build:release.bzl", "release_units")
 package(default_visibility = ["//visibility:public"])
 
 _LIBRARIES = [
-    "//client/cli",
-    "//server/auth/cli",
-    "//server/backup/cli",
+    "//cli",
+    "//cli/auth",
+    "//cli/backup",
+    "//cli/schedule",
+    "//cli/security",
     "//server/config",
     "//server/daemon",
-    "//server/schedule/cli",
-    "//server/tls",
-    "//server/tls/cli",
-    "@absl",
+    "//server/net/tls",
 ]
 
 release_units(
@@ -22,7 +21,7 @@ release_units(
 
 cc_binary(
     name = "holdfast",
-    srcs = ["main.cc"] + select({
+    srcs = ["//cli:main.cc"] + select({
         "//tools/build:release": [":release"],
         "//conditions:default": [],
     }),

@@ -3,7 +3,7 @@ load("//tools/build:package.bzl", "holdfast_package")
 package(default_visibility = ["//visibility:public"])
 
 holdfast_package(
-    end_to_end = ["//tests/integration:cluster_test"],
+    end_to_end = ["//tests/cluster:cluster_test"],
     optimize = True,
     test_deps = [
         "//base/testing:wall_clock",

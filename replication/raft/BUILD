@@ -5,7 +5,7 @@ package(default_visibility = ["//visibility:public"])
 holdfast_package(
     end_to_end = [
         "//replication/raft/testing:script_test",
-        "//tests/search:search_test",
+        "//tests/sim/search:search_test",
     ],
     optimize = True,
     private = [

@@ -5,8 +5,8 @@ package(default_visibility = ["//visibility:public"])
 
 holdfast_package(
     end_to_end = [
-        "//tests/integration:cluster_test",
         ":peer_transport_test",
+        "//tests/cluster:cluster_test",
     ],
     test_deps = ["//replication/transport/testing"],
     test_options = {

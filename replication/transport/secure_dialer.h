@@ -1,4 +1,4 @@
-// Opens channels to other nodes with mutual TLS. server/tls implements it.
+// Opens channels to other nodes with mutual TLS. server/net/tls implements it.
 //
 // Thread-safety: thread-safe.
 

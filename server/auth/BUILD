@@ -4,20 +4,20 @@ load("//tools/build:package.bzl", "holdfast_package")
 package(default_visibility = ["//visibility:public"])
 
 holdfast_package(
-    end_to_end = ["//tests/security:matrix_test"],
+    end_to_end = ["//tests/api/security:matrix_test"],
     test_deps = ["//proto/holdfast/v1"],
     unit = "api",
     deps = [
         "//base",
+        "//base:logging",
+        "//base:metrics_text",
         "//base:monotonic_time",
         "//base:pure",
         "//proto/holdfast/auth/v1:auth",
         "//queue",
         "//rpc",
-        "//server/answer",
-        "//server/config",
+        "//server/api",
         "//server/engine",
-        "//server/metrics",
         "//server/net",
         "@absl",
         "@cjose",

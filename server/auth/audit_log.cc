@@ -8,10 +8,10 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "base/errno_status.h"
+#include "base/logging.h"
 #include "base/printable.h"
 #include "server/auth/calendar.h"
 #include "server/auth/secret.h"
-#include "server/config/logging.h"
 
 namespace holdfast::auth {
 namespace {

@@ -24,8 +24,8 @@
 #include "absl/status/status.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
+#include "base/log_limit.h"
 #include "server/net/event_loop.h"
-#include "server/net/log_limit.h"
 
 namespace holdfast::auth {
 

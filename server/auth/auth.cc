@@ -6,6 +6,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/notification.h"
+#include "base/logging.h"
+#include "base/metrics_text.h"
 #include "base/monotonic_time.h"
 #include "base/status_macros.h"
 #include "server/auth/call_guard.h"
@@ -13,8 +15,6 @@
 #include "server/auth/storage_survey.h"
 #include "server/auth/token_service.h"
 #include "server/auth/token_store.h"
-#include "server/config/logging.h"
-#include "server/metrics/metrics_text.h"
 #include "server/net/event_loop.h"
 
 namespace holdfast::auth {

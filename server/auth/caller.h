@@ -13,7 +13,7 @@
 #include <utility>
 
 #include "absl/time/time.h"
-#include "server/answer/failure.h"
+#include "server/api/failure.h"
 #include "server/auth/permissions.h"
 #include "server/auth/usage.h"
 #include "server/engine/engine.h"

@@ -10,7 +10,7 @@
 #include <string>
 
 #include "absl/time/time.h"
-#include "server/answer/failure.h"
+#include "server/api/failure.h"
 #include "server/auth/calendar.h"
 #include "server/auth/caller.h"
 #include "server/auth/usage.h"

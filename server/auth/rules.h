@@ -1,5 +1,5 @@
 // The permission that each method and command of each protocol needs. An action without a rule is
-// refused to every identity, and fails tests/security:matrix_test.
+// refused to every identity, and fails tests/api/security:matrix_test.
 //
 // Thread-safety: constant.
 

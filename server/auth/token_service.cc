@@ -8,7 +8,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "base/printable.h"
-#include "server/answer/failure.h"
+#include "server/api/failure.h"
 #include "server/auth/calendar.h"
 #include "server/auth/caller.h"
 #include "server/auth/secret.h"

@@ -5,7 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/status_macros.h"
-#include "server/cluster/members_codec.h"
+#include "server/cluster/members/members_codec.h"
 #include "server/config/address.h"
 
 namespace holdfast {

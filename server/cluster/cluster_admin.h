@@ -16,8 +16,8 @@
 #include "absl/synchronization/mutex.h"
 #include "base/types.h"
 #include "server/cluster/cluster_node.h"
-#include "server/cluster/member_change.h"
-#include "server/cluster/membership.h"
+#include "server/cluster/members/member_change.h"
+#include "server/cluster/members/membership.h"
 #include "server/engine/engine.h"
 
 namespace holdfast {

@@ -6,7 +6,7 @@
 
 #include "base/check.h"
 #include "replication/node/group.h"
-#include "server/cluster/members_codec.h"
+#include "server/cluster/members/members_codec.h"
 
 namespace holdfast {
 namespace {

@@ -9,8 +9,8 @@
 #include "absl/strings/str_cat.h"
 #include "google/protobuf/util/time_util.h"
 #include "replication/transport/peer_types.h"
-#include "server/answer/failure.h"
-#include "server/cluster/cluster_status.h"
+#include "server/api/failure.h"
+#include "server/cluster/status/cluster_status.h"
 #include "server/config/member_address.h"
 
 namespace holdfast {

@@ -8,11 +8,11 @@
 #include "proto/holdfast/v1/admin.pb.h"
 #include "rpc/service.h"
 #include "server/cluster/cluster_admin.h"
-#include "server/cluster/cluster_monitor.h"
 #include "server/cluster/feature_upgrade.h"
-#include "server/cluster/membership.h"
+#include "server/cluster/members/membership.h"
 #include "server/cluster/node_report.h"
-#include "server/node/node_engine.h"
+#include "server/cluster/status/cluster_monitor.h"
+#include "server/engine/node/node_engine.h"
 
 namespace holdfast {
 

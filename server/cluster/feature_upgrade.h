@@ -18,7 +18,7 @@
 #include "base/types.h"
 #include "queue/feature_level.h"
 #include "server/cluster/cluster_admin.h"
-#include "server/cluster/cluster_monitor.h"
+#include "server/cluster/status/cluster_monitor.h"
 
 namespace holdfast {
 

@@ -23,14 +23,14 @@
 #include "replication/node/group.h"
 #include "replication/raft/core.h"
 #include "server/cluster/leader_placement.h"
-#include "server/cluster/member_reconciler.h"
-#include "server/cluster/membership.h"
-#include "server/cluster/peer_liveness.h"
-#include "server/cluster/quorum_reporter.h"
-#include "server/cluster/replicas_in_use.h"
-#include "server/routing/leader_client.h"
-#include "server/routing/leader_table.h"
-#include "server/shard/shard.h"
+#include "server/cluster/members/member_reconciler.h"
+#include "server/cluster/members/membership.h"
+#include "server/cluster/members/replicas_in_use.h"
+#include "server/cluster/peers/peer_liveness.h"
+#include "server/cluster/status/quorum_reporter.h"
+#include "server/engine/routing/leader_client.h"
+#include "server/engine/routing/leader_table.h"
+#include "server/engine/shard/shard.h"
 
 namespace holdfast {
 

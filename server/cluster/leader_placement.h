@@ -16,9 +16,9 @@
 #include "base/types.h"
 #include "replication/node/group.h"
 #include "replication/raft/core.h"
-#include "server/cluster/leader_balancer.h"
-#include "server/cluster/membership.h"
-#include "server/cluster/peer_liveness.h"
+#include "server/cluster/members/leader_balancer.h"
+#include "server/cluster/members/membership.h"
+#include "server/cluster/peers/peer_liveness.h"
 
 namespace holdfast {
 

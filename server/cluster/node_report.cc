@@ -6,7 +6,7 @@
 
 #include "base/disk_space.h"
 #include "google/protobuf/util/time_util.h"
-#include "server/cluster/members_codec.h"
+#include "server/cluster/members/members_codec.h"
 
 namespace holdfast {
 namespace {

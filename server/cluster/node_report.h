@@ -22,7 +22,7 @@
 #include "queue/feature_level.h"
 #include "rpc/service.h"
 #include "server/cluster/cluster_node.h"
-#include "server/cluster/membership.h"
+#include "server/cluster/members/membership.h"
 #include "server/net/event_loop.h"
 
 namespace holdfast {

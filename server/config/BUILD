@@ -4,7 +4,7 @@ load("//tools/build:package.bzl", "holdfast_package")
 package(default_visibility = ["//visibility:public"])
 
 holdfast_package(
-    end_to_end = ["//tests/integration:text_test"],
+    end_to_end = ["//tests/cluster:text_test"],
     private = [
         "serve_settings.h",
         "serve_sources.h",
@@ -15,7 +15,6 @@ holdfast_package(
     unit = "cold",
     deps = [
         "//base",
-        "//server/net",
         "@absl",
         "@cli11",
         "@grpc//:grpc++",

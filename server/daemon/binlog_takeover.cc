@@ -17,7 +17,7 @@
 #include "absl/time/clock.h"
 #include "base/errno_status.h"
 #include "base/status_macros.h"
-#include "server/codec/payload_codec.h"
+#include "server/engine/codec/payload_codec.h"
 #include "storage/posix_file_system.h"
 
 namespace holdfast {

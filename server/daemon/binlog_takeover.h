@@ -18,8 +18,8 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "client/binlog/binlog.h"
 #include "server/engine/engine.h"
+#include "server/frontend/beanstalk/binlog/binlog.h"
 
 namespace holdfast {
 

@@ -1,5 +1,5 @@
 // What a start makes of each state that a crash can leave. That jobs come over is
-// tests/conformance/takeover_test.py's to show.
+// tests/compat/conformance/takeover_test.py's to show.
 
 #include "server/daemon/binlog_takeover.h"
 

@@ -10,8 +10,8 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "server/cluster/clock_offset.h"
-#include "server/data_dir/saved_clock.h"
+#include "server/cluster/data_dir/saved_clock.h"
+#include "server/cluster/status/clock_offset.h"
 
 namespace holdfast {
 namespace {

@@ -15,8 +15,8 @@
 #include <optional>
 
 #include "replication/node/cluster_clock.h"
-#include "server/data_dir/data_dir.h"
-#include "server/node/system_clocks.h"
+#include "server/cluster/data_dir/data_dir.h"
+#include "server/engine/node/system_clocks.h"
 
 namespace holdfast {
 

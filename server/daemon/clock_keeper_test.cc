@@ -13,8 +13,8 @@
 #include "base/types.h"
 #include "gtest/gtest.h"
 #include "replication/node/cluster_clock.h"
-#include "server/data_dir/data_dir.h"
-#include "server/data_dir/saved_clock.h"
+#include "server/cluster/data_dir/data_dir.h"
+#include "server/cluster/data_dir/saved_clock.h"
 
 namespace holdfast {
 namespace {

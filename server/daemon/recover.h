@@ -1,5 +1,6 @@
 // `holdfast cluster recover`: a node that does not run becomes the only member of a new cluster,
-// since the majority of the old one is lost for good (server/cluster/recovery.h). Wiring only.
+// since the majority of the old one is lost for good (server/cluster/members/recovery.h). Wiring
+// only.
 //
 //   identity.json says that a recovery was begun, and of which new cluster
 //   ─▶ log and state are made those of an only voter ─▶ members.json

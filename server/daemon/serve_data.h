@@ -8,10 +8,10 @@
 #include <string>
 
 #include "absl/status/status.h"
+#include "server/cluster/data_dir/data_dir.h"
 #include "server/config/serve_config.h"
 #include "server/daemon/serve_node.h"
 #include "server/daemon/serve_signals.h"
-#include "server/data_dir/data_dir.h"
 
 namespace holdfast {
 

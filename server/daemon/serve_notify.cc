@@ -13,7 +13,7 @@
 #include <system_error>
 
 #include "absl/strings/str_cat.h"
-#include "server/config/logging.h"
+#include "base/logging.h"
 
 namespace holdfast {
 namespace {

@@ -3,12 +3,12 @@ load("//tools/build:package.bzl", "holdfast_package")
 package(default_visibility = ["//visibility:public"])
 
 holdfast_package(
-    end_to_end = ["//tests/contract:one_node_test"],
+    end_to_end = ["//tests/api/contract:one_node_test"],
     unit = "machine",
     deps = [
         "//base:pure",
         "//queue",
-        "//server/codec",
+        "//server/engine/codec",
         "@absl",
     ],
 )

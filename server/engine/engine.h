@@ -39,8 +39,8 @@
 #include "queue/outcome.h"
 #include "queue/records.h"
 #include "queue/totals.h"
-#include "server/codec/command_codec.h"
-#include "server/codec/payload_ref.h"
+#include "server/engine/codec/command_codec.h"
+#include "server/engine/codec/payload_ref.h"
 #include "server/engine/wall_shift.h"
 
 namespace holdfast {

@@ -15,8 +15,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "base/private_files.h"
 #include "base/status_macros.h"
-#include "server/data_dir/private_files.h"
 
 namespace holdfast {
 namespace {

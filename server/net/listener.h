@@ -18,8 +18,8 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "base/log_limit.h"
 #include "server/net/event_loop.h"
-#include "server/net/log_limit.h"
 
 namespace holdfast {
 

@@ -305,7 +305,7 @@ TEST_F(StreamTest, RequestOvertakesManyHangUps) {
   EXPECT_FALSE(recorders.back().peer_done_);
 }
 
-// tests/tls has the tests with real handshakes.
+// tests/api/tls has the tests with real handshakes.
 class ImpatientTls final : public TlsAcceptor {
  public:
   const Policy& policy() const override { return rules; }

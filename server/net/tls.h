@@ -1,4 +1,4 @@
-// TLS as a Stream sees it. server/tls implements these interfaces with OpenSSL.
+// TLS as a Stream sees it. server/net/tls implements these interfaces with OpenSSL.
 
 #ifndef HOLDFAST_SERVER_NET_TLS_H_
 #define HOLDFAST_SERVER_NET_TLS_H_

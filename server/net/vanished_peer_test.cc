@@ -1,4 +1,4 @@
-// What can be seen without a network that fails; tests/conformance has one.
+// What can be seen without a network that fails; tests/compat/conformance has one.
 
 #include "server/net/vanished_peer.h"
 

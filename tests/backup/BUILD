@@ -7,7 +7,7 @@ load("//tools/build:python.bzl", "holdfast_python_test")
         "flips.py",
         "lab.py",
         "twins.py",
-        "//tests/contract:helpers",
+        "//tests/api/contract:helpers",
     ],
     args = [
         "$(rootpath //server:holdfast)",
@@ -15,7 +15,7 @@ load("//tools/build:python.bzl", "holdfast_python_test")
     ],
     data = [
         "//server:holdfast",
-        "//server/backup:testdata/corpus/format1.hfb",
+        "//server/services/backup:testdata/corpus/format1.hfb",
     ],
     main = "backup_test.py",
     tags = ["no-tsan"],

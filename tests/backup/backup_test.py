@@ -17,7 +17,7 @@ from typing import Any
 from tests.backup.flips import run_flips
 from tests.backup.lab import Lab, Server, add_samples
 from tests.backup.twins import run_twins
-from tests.contract.stubs import v1
+from tests.api.contract.stubs import v1
 from tests.harness.ports import reserve_address
 from tests.harness.process import ProcessFailed
 from tests.harness.wait import PATIENCE_S, wait_until
@@ -26,7 +26,7 @@ BINARY = os.path.abspath(sys.argv.pop(1))
 SEED = int(os.environ.get("HOLDFAST_SEED", random.randrange(1 << 32)))
 # Has the queue "mail" of add_samples, with the urgent job reserved. The queues "buries" and
 # "deletes" are named for their expiry action, and each has a job whose ttl has ended since.
-RECORDED = pathlib.Path("server/backup/testdata/corpus/format1.hfb").absolute()
+RECORDED = pathlib.Path("server/services/backup/testdata/corpus/format1.hfb").absolute()
 READY_BODIES = [b"urgent", b"first", b"\x00\xff", b""]
 
 

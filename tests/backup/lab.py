@@ -7,8 +7,8 @@ import subprocess
 from collections.abc import Iterator
 from typing import Any
 
-from tests.contract.nodes import Node
-from tests.contract.stubs import v1
+from tests.api.contract.nodes import Node
+from tests.api.contract.stubs import v1
 from tests.harness.cluster import member_settings
 from tests.harness.process import temporary_folder
 from tests.harness.wait import PATIENCE_S

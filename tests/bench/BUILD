@@ -44,7 +44,7 @@ cc_binary(
     deps = [
         "//base",
         "//client",
-        "//tests/integration/chaos:library",
+        "//tests/cluster/chaos:library",
         "//tests/support",
         "@absl",
         "@cli11",
@@ -70,7 +70,7 @@ cc_binary(
     deps = [
         "//base:monotonic_time",
         "//base:pure",
-        "//client/bench",
+        "//cli/bench",
         "//proto/holdfast/v1",
         "@absl",
         "@nghttp2",

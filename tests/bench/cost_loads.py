@@ -14,7 +14,7 @@ from collections.abc import Callable, Iterator
 from typing import Any, Self
 
 from tests.bench.cost_connections import BeanstalkConnection, GrpcConnection
-from tests.contract.stubs import v1
+from tests.api.contract.stubs import v1
 from tests.harness import ports
 from tests.harness.node import Node
 from tests.harness.process import Process

@@ -26,8 +26,8 @@
 #include "absl/time/time.h"
 #include "base/status_macros.h"
 #include "client/client.h"
-#include "tests/integration/chaos/cluster.h"
-#include "tests/integration/chaos/sandbox.h"
+#include "tests/cluster/chaos/cluster.h"
+#include "tests/cluster/chaos/sandbox.h"
 #include "tests/support/process.h"
 
 namespace holdfast::testing {

@@ -26,7 +26,7 @@
 #include "absl/time/time.h"
 #include "base/check.h"
 #include "base/monotonic_time.h"
-#include "client/bench/histogram.h"
+#include "cli/bench/histogram.h"
 #include "proto/holdfast/v1/holdfast.pb.h"
 
 namespace holdfast {

@@ -7,7 +7,7 @@ holdfast_python_test(
     srcs = [
         "beanstalk.py",
         "recording.py",
-        "//tests/contract:helpers",
+        "//tests/api/contract:helpers",
     ],
     args = ["$(rootpath //server:holdfast)"],
     data = ["//server:holdfast"] + glob(["level*/**"]),
@@ -22,7 +22,7 @@ holdfast_python_test(
         "json_node.py",
         "record_features.py",
         "recording.py",
-        "//tests/contract:helpers",
+        "//tests/api/contract:helpers",
     ],
     args = ["$(rootpath //server:holdfast)"],
     data = ["//server:holdfast"] + glob(["level*/**"]),

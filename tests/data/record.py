@@ -15,7 +15,7 @@ from typing import Any
 
 import grpc
 
-from tests.contract.stubs import v1
+from tests.api.contract.stubs import v1
 from tests.data.beanstalk import drop_in
 from tests.data.record_features import record_features
 from tests.data.recording import (

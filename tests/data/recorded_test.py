@@ -13,7 +13,7 @@ import tempfile
 import unittest
 from typing import Any
 
-from tests.contract.stubs import v1
+from tests.api.contract.stubs import v1
 from tests.data.beanstalk import drop_in
 from tests.data.recording import (
     CALL_S,

@@ -11,8 +11,8 @@ import pathlib
 import subprocess
 from typing import Any, Self
 
-from tests.contract import nodes
-from tests.contract.stubs import v1
+from tests.api.contract import nodes
+from tests.api.contract.stubs import v1
 
 PORT = 7481
 CALL_S = 30

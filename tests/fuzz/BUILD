@@ -48,8 +48,8 @@ holdfast_fuzz_test(
     deps = [
         "//base:pure",
         "//proto/holdfast/v1",
+        "//server/api",
         "//server/auth",
-        "//server/codec",
-        "//server/messages",
+        "//server/engine/codec",
     ],
 )

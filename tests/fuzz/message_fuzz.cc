@@ -9,11 +9,11 @@
 
 #include "base/check.h"
 #include "proto/holdfast/v1/holdfast.pb.h"
+#include "server/api/message_enqueue.h"
+#include "server/api/message_queue.h"
+#include "server/api/message_settle.h"
 #include "server/auth/request_fields.h"
-#include "server/codec/command_codec.h"
-#include "server/messages/message_enqueue.h"
-#include "server/messages/message_queue.h"
-#include "server/messages/message_settle.h"
+#include "server/engine/codec/command_codec.h"
 
 namespace holdfast {
 namespace {

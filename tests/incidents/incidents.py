@@ -11,7 +11,7 @@ import unittest
 from typing import Any
 
 from tests.harness.cluster import member_settings
-from tests.http.http_node import Node
+from tests.api.http.http_node import Node
 
 QUEUE = "mail"
 MIB = 1 << 20

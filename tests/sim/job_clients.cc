@@ -7,7 +7,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
-#include "server/codec/payload_codec.h"
+#include "server/engine/codec/payload_codec.h"
 
 namespace holdfast::sim {
 namespace {

@@ -1,7 +1,7 @@
 #include "tests/sim/patient_client.h"
 
 #include "absl/status/status.h"
-#include "server/codec/payload_codec.h"
+#include "server/engine/codec/payload_codec.h"
 
 namespace holdfast::sim {
 namespace {

@@ -5,8 +5,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "base/check.h"
-#include "server/codec/payload_codec.h"
-#include "server/schedule/tick_plan.h"
+#include "server/engine/codec/payload_codec.h"
+#include "server/services/schedule/tick_plan.h"
 
 namespace holdfast::sim {
 namespace {

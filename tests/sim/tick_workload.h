@@ -14,7 +14,7 @@
 #include <string>
 #include <vector>
 
-#include "server/schedule/schedule_spec.h"
+#include "server/services/schedule/schedule_spec.h"
 #include "tests/sim/patient_client.h"
 
 namespace holdfast::sim {

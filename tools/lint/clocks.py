@@ -12,18 +12,18 @@ from tools.lint import tree as trees
 # File -> what it needs the time of day for.
 _WALL_CLOCK = {
     "base/monotonic_waits.cc": "turns Abseil's timeouts into monotonic ones",
-    "client/cli/binlog_source.cc": "beanstalkd's binlog stores times of day",
-    "client/cli/import_command.cc": "beanstalkd's binlog stores times of day",
+    "cli/binlog_source.cc": "beanstalkd's binlog stores times of day",
+    "cli/import_command.cc": "beanstalkd's binlog stores times of day",
     "server/auth/calendar.h": "tokens expire at a time of day, and the audit log has one",
-    "server/backup/cli/queue_restorer.cc": "a backup stores times of day",
+    "cli/backup/queue_restorer.cc": "a backup stores times of day",
     "server/daemon/binlog_takeover.cc": "beanstalkd's binlog stores times of day",
-    "server/data_dir/data_dir.cc": "the directory's identity says when it was made",
-    "server/messages/message_job.cc": "people read times of day",
+    "server/cluster/data_dir/data_dir.cc": "the directory's identity says when it was made",
+    "server/api/message_job.cc": "people read times of day",
     "server/frontend/grpc/grpc_server.h": "a node tells when it started",
-    "server/manage/wall_time.h": "people read times of day",
+    "server/services/manage/wall_time.h": "people read times of day",
     "server/net/event_loop.cc": "a node tells since when something is so",
-    "server/node/system_clocks.cc": "the cluster's clock begins with the time of day",
-    "server/tls/node_tls.cc": "certificates expire at a time of day",
+    "server/engine/node/system_clocks.cc": "the cluster's clock begins with the time of day",
+    "server/net/tls/node_tls.cc": "certificates expire at a time of day",
 }
 
 _PRODUCT = ("base/", "client/", "queue/", "replication/", "rpc/", "server/", "storage/")

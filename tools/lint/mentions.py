@@ -4,7 +4,7 @@
     `Queue.max_jobs`          a field or method of a message or service
     `NodeEngine`, `max_jobs`  a word of the code
     `--max-body-bytes`        a flag of a program or script
-    `server/shard/shard.h`   a file or folder; the ending may be left out
+    `server/engine/shard/shard.h`   a file or folder; the ending may be left out
 
 Documents name things between backticks and in code blocks, headers anywhere in their comments. The
 changelog is left out: it keeps the names of its time.

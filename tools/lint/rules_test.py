@@ -98,28 +98,28 @@ class Includes(RuleTest):
                 ("storage/log_store.cc", "proto/holdfast/v1/job.pb.h"),
                 ("replication/node/loop.cc", "queue/job.h"),
                 ("replication/raft/core.cc", "storage/log_store.h"),
-                ("server/shard/shard.cc", "proto/holdfast/v1/job.pb.h"),
-                ("server/codec/row_codec.cc", "storage/log_store.h"),
-                ("server/frontend/grpc/service.cc", "storage/log_store.h"),
-                ("server/frontend/grpc/service.cc", "server/codec/row_codec.h"),
+                ("server/engine/shard/shard.cc", "proto/holdfast/v1/job.pb.h"),
+                ("server/engine/codec/row_codec.cc", "storage/log_store.h"),
+                ("server/services/jobs/service.cc", "storage/log_store.h"),
+                ("server/services/jobs/service.cc", "server/engine/codec/row_codec.h"),
                 ("client/client.cc", "server/engine/engine.h"),
                 ("client/client.cc", "queue/job.h"),
         ):
             self.caught(path, f'"{header}"', "may not include it")
 
     def test_frontends_do_not_include_one_another_or_the_machine(self):
-        self.caught("server/frontend/http/session.cc", '"server/frontend/grpc/service.h"',
+        self.caught("server/net/http/session.cc", '"server/services/jobs/service.h"',
                     "may not")
-        self.caught("server/frontend/grpc/service.cc", '"queue/machine.h"', "vocabulary")
-        self.clean("server/frontend/grpc/service.cc", '"server/answer/outcome_table.h"',
-                   '"server/frontend/grpc/service.h"', '"queue/outcome.h"',
+        self.caught("server/services/jobs/service.cc", '"queue/machine.h"', "vocabulary")
+        self.clean("server/services/jobs/service.cc", '"server/api/outcome_table.h"',
+                   '"server/services/jobs/service.h"', '"queue/outcome.h"',
                    '"server/engine/engine.h"', '"proto/holdfast/v1/job.pb.h"')
 
     def test_test_code_stays_in_tests(self):
-        self.caught("server/shard/shard.cc", '"tests/support/cluster.h"', "nothing includes")
-        self.caught("server/shard/shard.cc", '"storage/faulty/faulty_file_system.h"', "for tests")
+        self.caught("server/engine/shard/shard.cc", '"tests/support/cluster.h"', "nothing includes")
+        self.caught("server/engine/shard/shard.cc", '"storage/faulty/faulty_file_system.h"', "for tests")
         self.caught("queue/machine.cc", '"queue/testing/oracle.h"', "only tests")
-        self.clean("server/shard/shard_test.cc", '"storage/faulty/faulty_file_system.h"')
+        self.clean("server/engine/shard/shard_test.cc", '"storage/faulty/faulty_file_system.h"')
 
     def test_an_include_relative_to_the_file_is_caught(self):
         self.assert_caught(includes, {"storage/a.h": "", "storage/a.cc": '#include "a.h"\n'},
@@ -262,7 +262,7 @@ class Readmes(RuleTest):
 
     def test_folders_of_data_need_none(self):
         self.assert_clean(readmes, {"queue/testdata/a.txt": "", "tests/data/a.txt": "",
-                                    "third_party/a.bzl": "", "server/codec/row_corpus/1": ""})
+                                    "third_party/a.bzl": "", "server/engine/codec/row_corpus/1": ""})
 
     def test_a_readme_too_short_or_too_long_is_caught(self):
         self.assert_caught(readmes, {"queue/README.md": "# queue\n"}, "1 lines")

@@ -1,5 +1,5 @@
 filegroup(
     name = "files",
     srcs = glob(["*.py"]),
-    visibility = ["//tests/package:__pkg__"],
+    visibility = ["//tests/compat/package:__pkg__"],
 )

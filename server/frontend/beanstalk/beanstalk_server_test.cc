@@ -7,8 +7,8 @@
 
 #include "base/check.h"
 #include "gtest/gtest.h"
+#include "server/engine/testing/fake_engine.h"
 #include "server/frontend/beanstalk/testing/client.h"
-#include "server/frontend/fake_engine.h"
 #include "server/net/connection_limit.h"
 
 namespace holdfast::beanstalk {

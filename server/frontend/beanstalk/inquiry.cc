@@ -6,7 +6,7 @@
 
 #include "absl/container/flat_hash_set.h"
 #include "base/string_hash.h"
-#include "server/codec/payload_codec.h"
+#include "server/engine/codec/payload_codec.h"
 #include "server/frontend/beanstalk/reply.h"
 #include "server/frontend/beanstalk/stats.h"
 

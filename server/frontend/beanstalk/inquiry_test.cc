@@ -4,9 +4,9 @@
 
 #include "gtest/gtest.h"
 #include "server/engine/engine.h"
+#include "server/engine/testing/fake_engine.h"
 #include "server/frontend/beanstalk/node_view.h"
 #include "server/frontend/beanstalk/request.h"
-#include "server/frontend/fake_engine.h"
 
 namespace holdfast::beanstalk {
 namespace {

@@ -11,8 +11,8 @@
 #include <string_view>
 #include <utility>
 
+#include "base/log_limit.h"
 #include "server/frontend/beanstalk/request.h"
-#include "server/net/log_limit.h"
 
 namespace holdfast::beanstalk {
 

@@ -3,7 +3,7 @@
 #include <functional>
 
 #include "base/check.h"
-#include "server/answer/outcome_table.h"
+#include "server/api/outcome_table.h"
 #include "server/frontend/beanstalk/refusal.h"
 #include "server/frontend/beanstalk/reply.h"
 

@@ -49,8 +49,8 @@
 #include "server/frontend/beanstalk/parser.h"
 #include "server/frontend/beanstalk/reply_queue.h"
 #include "server/frontend/beanstalk/reserve_batch.h"
-#include "server/manage/worker_registry.h"
 #include "server/net/stream.h"
+#include "server/services/manage/worker_registry.h"
 
 namespace holdfast::beanstalk {
 

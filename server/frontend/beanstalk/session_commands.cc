@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "server/answer/outcome_table.h"
-#include "server/codec/command_codec.h"
-#include "server/codec/payload_codec.h"
+#include "server/api/outcome_table.h"
+#include "server/engine/codec/command_codec.h"
+#include "server/engine/codec/payload_codec.h"
 #include "server/frontend/beanstalk/reply.h"
 #include "server/frontend/beanstalk/session.h"
 

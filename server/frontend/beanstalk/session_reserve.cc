@@ -5,8 +5,8 @@
 
 #include "absl/time/time.h"
 #include "base/check.h"
-#include "server/answer/outcome_table.h"
-#include "server/codec/payload_codec.h"
+#include "server/api/outcome_table.h"
+#include "server/engine/codec/payload_codec.h"
 #include "server/frontend/beanstalk/reply.h"
 #include "server/frontend/beanstalk/session.h"
 

@@ -1,5 +1,5 @@
 // What a session does when the engine is slow, fails, or takes jobs away: an engine without rules
-// and real sockets. What it answers otherwise is told by tests/conformance/beanstalk.
+// and real sockets. What it answers otherwise is told by tests/compat/conformance/beanstalk.
 
 #include "server/frontend/beanstalk/session.h"
 
@@ -12,9 +12,9 @@
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
 #include "gtest/gtest.h"
+#include "server/engine/testing/fake_engine.h"
 #include "server/frontend/beanstalk/beanstalk_server.h"
 #include "server/frontend/beanstalk/testing/client.h"
-#include "server/frontend/fake_engine.h"
 
 namespace holdfast::beanstalk {
 namespace {

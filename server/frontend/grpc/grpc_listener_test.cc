@@ -1,6 +1,6 @@
 // Which connections the gRPC port takes, over real channels.
 
-#include "server/frontend/http2/grpc_listener.h"
+#include "server/net/http2/grpc_listener.h"
 
 #include <fcntl.h>
 #include <grpcpp/create_channel.h>
@@ -31,7 +31,7 @@
 #include "gtest/gtest.h"
 #include "proto/holdfast/v1/admin.grpc.pb.h"
 #include "proto/holdfast/v1/holdfast.grpc.pb.h"
-#include "server/frontend/fake_engine.h"
+#include "server/engine/testing/fake_engine.h"
 #include "server/frontend/grpc/grpc_server.h"
 
 namespace holdfast {

@@ -7,9 +7,9 @@
 #include "absl/strings/str_cat.h"
 #include "base/status_macros.h"
 #include "base/version.h"
-#include "server/codec/payload_codec.h"
+#include "server/engine/codec/payload_codec.h"
 #include "server/frontend/grpc/library_server.h"
-#include "server/frontend/http2/http2_server.h"
+#include "server/net/http2/http2_server.h"
 
 namespace holdfast {
 namespace {

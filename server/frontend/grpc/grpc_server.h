@@ -26,13 +26,13 @@
 #include "rpc/health_service.h"
 #include "rpc/method_table.h"
 #include "rpc/reflection_service.h"
-#include "server/answer/request_gate.h"
+#include "server/api/request_gate.h"
 #include "server/engine/engine.h"
-#include "server/frontend/grpc/admin_service.h"
-#include "server/frontend/grpc/call_registry.h"
-#include "server/frontend/grpc/service.h"
-#include "server/frontend/http2/grpc_listener.h"
+#include "server/net/http2/grpc_listener.h"
 #include "server/net/tls.h"
+#include "server/services/jobs/admin_service.h"
+#include "server/services/jobs/call_registry.h"
+#include "server/services/jobs/service.h"
 
 namespace holdfast {
 
@@ -53,7 +53,7 @@ struct GrpcServerOptions {
   ConnectionLimit* connections = nullptr;
   // Calls run on these loops, which must run until Stop returns. Empty: the server starts one.
   std::vector<EventLoop*> loops = {};
-  // Serve with gRPC's library instead of server/frontend/http2. It does not support TLS.
+  // Serve with gRPC's library instead of server/net/http2. It does not support TLS.
   bool use_library = false;
   // Each of these may be nullptr, and outlives the server.
   TlsAcceptor* tls = nullptr;

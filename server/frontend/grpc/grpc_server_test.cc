@@ -20,8 +20,8 @@
 #include "proto/google/rpc/status.pb.h"
 #include "proto/holdfast/v1/admin.grpc.pb.h"
 #include "proto/holdfast/v1/holdfast.grpc.pb.h"
-#include "server/codec/payload_codec.h"
-#include "server/frontend/fake_engine.h"
+#include "server/engine/codec/payload_codec.h"
+#include "server/engine/testing/fake_engine.h"
 
 namespace holdfast {
 namespace {

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "rpc/method_table.h"
-#include "server/frontend/http2/grpc_listener.h"
+#include "server/net/http2/grpc_listener.h"
 
 namespace holdfast {
 

@@ -1,6 +1,6 @@
 // Reserve over a real channel: waiting, request ids, and what is left of leases.
 
-#include "server/frontend/grpc/reserve_call.h"
+#include "server/services/jobs/reserve_call.h"
 
 #include <grpcpp/create_channel.h>
 #include <grpcpp/security/credentials.h>
@@ -16,7 +16,7 @@
 #include "proto/google/rpc/error_details.pb.h"
 #include "proto/google/rpc/status.pb.h"
 #include "proto/holdfast/v1/holdfast.grpc.pb.h"
-#include "server/frontend/fake_engine.h"
+#include "server/engine/testing/fake_engine.h"
 #include "server/frontend/grpc/grpc_server.h"
 
 namespace holdfast {

@@ -12,7 +12,7 @@
 #include "proto/google/rpc/error_details.pb.h"
 #include "proto/google/rpc/status.pb.h"
 #include "proto/holdfast/v1/holdfast.grpc.pb.h"
-#include "server/frontend/fake_engine.h"
+#include "server/engine/testing/fake_engine.h"
 #include "server/frontend/grpc/grpc_server.h"
 
 namespace holdfast {

@@ -1,0 +1,18 @@
+load("//tools/build:package.bzl", "holdfast_package")
+
+package(default_visibility = ["//visibility:public"])
+
+holdfast_package(
+    end_to_end = ["//tests/api/security:walkthrough_test"],
+    unit = "cold",
+    deps = [
+        "//base",
+        "//cli",
+        "//client",
+        "//proto/holdfast/auth/v1:auth",
+        "//server/auth",
+        "@absl",
+        "@cli11",
+        "@nlohmann_json//:json",
+    ],
+)

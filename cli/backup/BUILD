@@ -1,0 +1,23 @@
+load("//tools/build:package.bzl", "holdfast_package")
+
+package(default_visibility = ["//visibility:public"])
+
+holdfast_package(
+    end_to_end = ["//tests/backup:queues_test"],
+    unit = "cold",
+    deps = [
+        "//base",
+        "//base:grpc",
+        "//base:monotonic_time",
+        "//base:pure",
+        "//cli",
+        "//client",
+        "//proto/holdfast/backup/v1:backup",
+        "//queue",
+        "//server/engine/codec",
+        "//server/services/backup",
+        "@absl",
+        "@cli11",
+        "@nlohmann_json//:json",
+    ],
+)

@@ -1,0 +1,251 @@
+#include "cli/backup/backup_commands.h"
+
+#include <unistd.h>
+
+#include <CLI/CLI.hpp>
+#include <csignal>
+#include <cstdint>
+#include <cstdio>
+#include <filesystem>
+#include <memory>
+#include <nlohmann/json.hpp>
+#include <string>
+#include <system_error>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "base/printable.h"
+#include "base/quantity.h"
+#include "base/status_macros.h"
+#include "cli/backup/backup_download.h"
+#include "cli/backup/backup_output.h"
+#include "cli/backup/queue_restorer.h"
+#include "cli/context.h"
+#include "cli/progress.h"
+#include "client/endpoint_list.h"
+#include "server/services/backup/backup_reader.h"
+#include "server/services/backup/backup_writer.h"
+#include "server/services/backup/restore_node.h"
+
+namespace holdfast {
+namespace {
+
+// Slower backups would look idle to the node.
+constexpr uint64_t kBackupRateMin = 64 << 10;
+
+struct BackupArguments {
+  std::string path;
+  std::string rate = "32MiB";
+  bool stale = false;
+  bool list_queues = false;
+  std::string data_dir;
+  uint64_t node_id = 1;
+  uint32_t generation = 1;
+  std::vector<std::string> queues;
+};
+
+// Calls `work` with a function that shows its progress.
+template <class Work>
+auto WithProgress(const char* what, Work work) {
+  Progress progress(what);
+  auto result = work([&progress](uint64_t bytes) { progress.Show(bytes); });
+  progress.End();
+  return result;
+}
+
+absl::StatusOr<backup::v1::Trailer> ReadWholeBackup(BackupReader* reader, BackupVisitor* visitor) {
+  return WithProgress("bytes read",
+                      [&](const BackupProgress& show) { return reader->Read(visitor, show); });
+}
+
+void PrintBackupResult(const CliContext& context, const nlohmann::json& json,
+                       const std::string& text) {
+  if (context.json()) return context.PrintJson(json);
+  std::fputs(text.c_str(), stdout);
+}
+
+absl::StatusOr<uint64_t> ParseBackupRate(std::string text) {
+  if (text.ends_with("/s")) text.resize(text.size() - 2);
+  ASSIGN_OR_RETURN(const uint64_t rate, ParseSize(text));
+  if (rate == 0 || rate >= kBackupRateMin) return rate;
+  return absl::InvalidArgumentError(
+      absl::StrCat("--rate ", text, " is below ", SizeText(kBackupRateMin),
+                   " per second. Write a unit, as in 50MiB, or 0 for no limit"));
+}
+
+absl::Status CreateBackup(const BackupArguments& arguments, CliContext* context) {
+  const bool is_stream = arguments.path == "-";
+  if (is_stream && isatty(STDOUT_FILENO) != 0) {
+    return absl::InvalidArgumentError("a backup is binary: send it to a file or another program");
+  }
+  BackupDownload::Options options;
+  ASSIGN_OR_RETURN(options.bytes_per_second, ParseBackupRate(arguments.rate));
+  ASSIGN_OR_RETURN(options.endpoints, ParseEndpoints(context->client().options().endpoint));
+  options.timeout = context->client().options().timeout;
+  options.credentials = context->client().options().credentials;
+  options.stale = arguments.stale;
+  // A closed pipe becomes an error, after which the node's state is released.
+  std::signal(SIGPIPE, SIG_IGN);
+  ASSIGN_OR_RETURN(BackupWriter writer, BackupWriter::Create(arguments.path));
+  BackupDownload download(options);
+  const auto run = [&](const BackupProgress& show) { return download.Run(&writer, show); };
+  ASSIGN_OR_RETURN(const backup::v1::Trailer trailer, WithProgress("bytes written", run));
+  // The writer has its own descriptor. The summary must not end up in the stream.
+  if (is_stream && dup2(STDERR_FILENO, STDOUT_FILENO) < 0) return absl::OkStatus();
+  PrintBackupResult(*context, BackupJson(download.header(), trailer),
+                    BackupText(download.header(), trailer));
+  return absl::OkStatus();
+}
+
+absl::Status VerifyBackup(const BackupArguments& arguments, CliContext* context) {
+  ASSIGN_OR_RETURN(BackupReader reader, BackupReader::Open(arguments.path));
+  BackupVisitor nobody;
+  ASSIGN_OR_RETURN(const backup::v1::Trailer trailer, ReadWholeBackup(&reader, &nobody));
+  PrintBackupResult(
+      *context, BackupJson(reader.header(), trailer),
+      BackupText(reader.header(), trailer) + "\nThe backup is complete and intact.\n");
+  return absl::OkStatus();
+}
+
+absl::Status ShowBackup(const BackupArguments& arguments, CliContext* context) {
+  ASSIGN_OR_RETURN(BackupReader reader, BackupReader::Open(arguments.path));
+  QueueCatalog catalog;
+  ASSIGN_OR_RETURN(const backup::v1::Trailer trailer,
+                   arguments.list_queues ? ReadWholeBackup(&reader, &catalog) : reader.Skim());
+  nlohmann::json json = BackupJson(reader.header(), trailer);
+  std::string text = BackupText(reader.header(), trailer);
+  if (arguments.list_queues) {
+    json["queues"] = catalog.Json();
+    absl::StrAppend(&text, "\n", catalog.Text());
+  }
+  PrintBackupResult(*context, json, text);
+  return absl::OkStatus();
+}
+
+absl::Status RestoreCluster(const BackupArguments& arguments, CliContext* context) {
+  ASSIGN_OR_RETURN(BackupReader reader, BackupReader::Open(arguments.path));
+  const NodeRestoreOptions options = {.data_dir = arguments.data_dir,
+                                      .node = NodeId(arguments.node_id),
+                                      .generation = arguments.generation};
+  const auto run = [&](const BackupProgress& show) { return RestoreNode(options, &reader, show); };
+  ASSIGN_OR_RETURN(const RestoredNode node, WithProgress("bytes restored", run));
+  nlohmann::json json = BackupJson(reader.header(), node.trailer);
+  json["restored_cluster_id"] = node.cluster_id;
+  PrintBackupResult(
+      *context, json,
+      absl::StrCat(
+          BackupText(reader.header(), node.trailer), "\nRestored as the new cluster ",
+          node.cluster_id, ".\nStart it: holdfast serve --data-dir ", Printable(arguments.data_dir),
+          " --node-id ", arguments.node_id, " (without --initial-cluster).\n",
+          "Add other nodes on empty directories: holdfast cluster add, then holdfast serve "
+          "--join.\n",
+          "Then take a new backup. To replace this cluster from an older one, use --generation ",
+          arguments.generation + 1, ".\n"));
+  return absl::OkStatus();
+}
+
+// Reads the whole backup, so that damage or a mistyped name is found before anything is added.
+absl::Status CheckChosenQueues(const BackupArguments& arguments) {
+  std::error_code ignored;  // opening the file reports it
+  if (arguments.path == "-" || std::filesystem::is_other(arguments.path, ignored)) {
+    return absl::InvalidArgumentError("--queue reads the backup twice: save the stream to a file");
+  }
+  ASSIGN_OR_RETURN(BackupReader reader, BackupReader::Open(arguments.path));
+  QueueCatalog catalog;
+  RETURN_IF_ERROR(ReadWholeBackup(&reader, &catalog).status());
+  for (const std::string& name : arguments.queues) {
+    if (catalog.Has(name)) continue;
+    return absl::InvalidArgumentError(absl::StrCat(
+        "the backup has no queue '", name, "': holdfast backup show --queues lists its queues"));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status RestoreQueues(const BackupArguments& arguments, CliContext* context) {
+  RETURN_IF_ERROR(CheckChosenQueues(arguments));
+  ASSIGN_OR_RETURN(BackupReader reader, BackupReader::Open(arguments.path));
+  QueueRestorer restorer(&context->client(), reader.header().cluster_id(),
+                         LogDuration::Micros(reader.header().wall_shift_micros()),
+                         {arguments.queues.begin(), arguments.queues.end()});
+  const absl::Status status = ReadWholeBackup(&reader, &restorer).status();
+  const QueueRestorer::Counts& counts = restorer.counts();
+  PrintBackupResult(
+      *context,
+      {{"restored", counts.restored},
+       {"restored_before", counts.restored_before},
+       {"still_there", counts.still_there},
+       {"expired", counts.expired}},
+      absl::StrCat(counts.restored, " restored, ", counts.restored_before, " restored before, ",
+                   counts.still_there, " still there, ", counts.expired, " expired\n"));
+  return status;
+}
+
+absl::Status RestoreBackup(const BackupArguments& arguments, CliContext* context) {
+  if (!arguments.queues.empty()) return RestoreQueues(arguments, context);
+  if (!arguments.data_dir.empty()) return RestoreCluster(arguments, context);
+  return absl::InvalidArgumentError(
+      "restore needs --data-dir DIR for a new cluster, or --queue NAME for a running one");
+}
+
+// The context takes each code for a node's. Errors without a reason come from this machine.
+void ReportBackupFailure(const absl::Status& status, CliContext* context) {
+  const bool is_local = DetailsOf(status).reason.empty();
+  if (is_local && absl::IsInvalidArgument(status)) return context->Misuse(status);
+  context->Fail(is_local && absl::IsUnknown(status) ? absl::InternalError(status.message())
+                                                    : status);
+}
+
+void AddRestoreFlags(CLI::App* restore, BackupArguments* arguments) {
+  CLI::Option* const data_dir =
+      restore->add_option("--data-dir", arguments->data_dir,
+                          "A new or empty directory for the first node of a new cluster");
+  restore->add_option("--node-id", arguments->node_id, "The id of that node")
+      ->capture_default_str()
+      ->check(CLI::Range(uint64_t{1}, uint64_t{INT64_MAX}))
+      ->needs(data_dir);
+  restore
+      ->add_option("--generation", arguments->generation,
+                   "Advance ids and tokens by this times 2^32: 2 for a backup's second restore")
+      ->capture_default_str()
+      ->check(CLI::Range(1u, 1000u))
+      ->needs(data_dir);
+  restore
+      ->add_option("--queue", arguments->queues,
+                   "Add only these queues to the cluster at --endpoint; safe to run again")
+      ->delimiter(',')
+      ->excludes(data_dir);
+}
+
+}  // namespace
+
+void AddBackupCommands(CLI::App* app, CliContext* context) {
+  CLI::App* const group = app->add_subcommand("backup", "Creates, checks and restores backups");
+  group->require_subcommand(1);
+  const auto arguments = std::make_shared<BackupArguments>();
+  const auto add = [&](const char* name, const char* help, const char* path_help, auto* run) {
+    CLI::App* const command = group->add_subcommand(name, help);
+    command->add_option("path", arguments->path, path_help)->required();
+    command->callback([arguments, context, run] {
+      const absl::Status status = run(*arguments, context);
+      if (!status.ok()) ReportBackupFailure(status, context);
+    });
+    return command;
+  };
+  CLI::App* const create = add("create", "Backs up a running node or cluster",
+                               "A new or empty directory, or - for standard output", CreateBackup);
+  create->add_option("--rate", arguments->rate, "Bytes per second at most; 0: no limit")
+      ->type_name("SIZE")
+      ->capture_default_str();
+  AddStale(create, &arguments->stale);
+  const char* const source = "A backup's directory, a file with a stream, or - for standard input";
+  add("verify", "Reads a whole backup and checks it", source, VerifyBackup);
+  add("show", "Describes a backup", source, ShowBackup)
+      ->add_flag("--queues", arguments->list_queues, "List its queues; reads the whole backup");
+  AddRestoreFlags(add("restore", "Makes a new cluster from a backup, or restores single queues",
+                      source, RestoreBackup),
+                  arguments.get());
+}
+
+}  // namespace holdfast

@@ -1,0 +1,116 @@
+#include "cli/backup/backup_output.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "absl/time/time.h"
+#include "base/printable.h"
+
+namespace holdfast {
+namespace {
+
+backup::v1::ShardSummary SumOfShards(const backup::v1::Trailer& trailer) {
+  backup::v1::ShardSummary sum;
+  for (const backup::v1::ShardSummary& shard : trailer.shards()) {
+    sum.set_bytes(sum.bytes() + shard.bytes());
+    sum.set_digest(sum.digest() + shard.digest());
+    sum.set_queues(sum.queues() + shard.queues());
+    sum.set_ready(sum.ready() + shard.ready());
+    sum.set_delayed(sum.delayed() + shard.delayed());
+    sum.set_reserved(sum.reserved() + shard.reserved());
+    sum.set_buried(sum.buried() + shard.buried());
+  }
+  return sum;
+}
+
+uint64_t JobsIn(const backup::v1::ShardSummary& summary) {
+  return summary.ready() + summary.delayed() + summary.reserved() + summary.buried();
+}
+
+std::string TimeAfterStart(const backup::v1::Header& header, int64_t micros) {
+  return absl::FormatTime(
+      "%Y-%m-%dT%H:%M:%E3SZ",
+      absl::FromUnixMicros(header.start_time_micros()) + absl::Microseconds(micros),
+      absl::UTCTimeZone());
+}
+
+}  // namespace
+
+nlohmann::json BackupJson(const backup::v1::Header& header, const backup::v1::Trailer& trailer) {
+  nlohmann::json shards = nlohmann::json::array();
+  for (const backup::v1::ShardSummary& shard : trailer.shards()) {
+    shards.push_back({{"shard", shards.size()},
+                      {"index", shard.index()},
+                      {"term", shard.term()},
+                      {"jobs", JobsIn(shard)},
+                      {"bytes", shard.bytes()}});
+  }
+  const backup::v1::ShardSummary sum = SumOfShards(trailer);
+  return {{"backup_id", absl::StrFormat("%016x", header.backup_id())},
+          {"cluster_id", header.cluster_id()},
+          {"node_id", header.node_id()},
+          {"version", header.version()},
+          {"format", header.format()},
+          {"feature_level", header.feature_level()},
+          {"stale", header.stale()},
+          {"start_time", TimeAfterStart(header, 0)},
+          {"end_time", TimeAfterStart(header, trailer.duration_micros())},
+          {"bytes", sum.bytes()},
+          {"digest", absl::StrFormat("%016x", sum.digest())},
+          {"queue_count", sum.queues()},
+          {"jobs", JobsIn(sum)},
+          {"ready", sum.ready()},
+          {"delayed", sum.delayed()},
+          {"reserved", sum.reserved()},
+          {"buried", sum.buried()},
+          {"shards", std::move(shards)}};
+}
+
+std::string BackupText(const backup::v1::Header& header, const backup::v1::Trailer& trailer) {
+  const backup::v1::ShardSummary sum = SumOfShards(trailer);
+  std::string text = absl::StrFormat("backup   %016x\n", header.backup_id());
+  absl::StrAppendFormat(&text, "source   node %d of cluster %s%s\n", header.node_id(),
+                        Printable(header.cluster_id()),
+                        header.stale() ? ", possibly out of date (--stale)" : "");
+  absl::StrAppendFormat(&text, "version  %s, feature level %d\n", Printable(header.version()),
+                        header.feature_level());
+  absl::StrAppendFormat(&text, "began    %s\nended    %s\n", TimeAfterStart(header, 0),
+                        TimeAfterStart(header, trailer.duration_micros()));
+  absl::StrAppendFormat(&text, "shards   %d\nqueues   %d\n", header.shards(), sum.queues());
+  absl::StrAppendFormat(&text, "jobs     %d: %d ready, %d delayed, %d reserved, %d buried\n",
+                        JobsIn(sum), sum.ready(), sum.delayed(), sum.reserved(), sum.buried());
+  absl::StrAppendFormat(&text, "bytes    %d\ndigest   %016x\n", sum.bytes(), sum.digest());
+  return text;
+}
+
+absl::Status QueueCatalog::OnQueue(const QueueRecord& queue) {
+  counts_[queue.name] = std::to_array(queue.counts);
+  return absl::OkStatus();
+}
+
+nlohmann::json QueueCatalog::Json() const {
+  nlohmann::json queues = nlohmann::json::array();
+  for (const auto& [name, counts] : counts_) {
+    const auto [ready, delayed, reserved, buried] = counts;
+    queues.push_back({{"name", name},
+                      {"ready", ready},
+                      {"delayed", delayed},
+                      {"reserved", reserved},
+                      {"buried", buried}});
+  }
+  return queues;
+}
+
+std::string QueueCatalog::Text() const {
+  std::string text =
+      absl::StrFormat("%10s %10s %10s %10s  QUEUE\n", "READY", "DELAYED", "RESERVED", "BURIED");
+  for (const auto& [name, counts] : counts_) {
+    for (const uint64_t count : counts) absl::StrAppendFormat(&text, "%10d ", count);
+    absl::StrAppend(&text, " ", Printable(name), "\n");
+  }
+  return text;
+}
+
+}  // namespace holdfast

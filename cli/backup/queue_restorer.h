@@ -1,0 +1,97 @@
+// Adds some queues of a backup to a running cluster, through the public API.
+//
+// Each job gets a dedup key made of its old cluster and id, so a second run adds nothing. One
+// request is in flight at a time, which keeps the jobs' order even across retries.
+//
+// Bounds: a shard's job rows come before its payloads, so one SavedJob for each chosen job of the
+// shard is in memory, and one request.
+// Thread-safety: thread-compatible. Ownership: the client outlives it.
+
+#ifndef HOLDFAST_CLI_BACKUP_QUEUE_RESTORER_H_
+#define HOLDFAST_CLI_BACKUP_QUEUE_RESTORER_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "base/types.h"
+#include "client/client.h"
+#include "queue/job.h"
+#include "queue/records.h"
+#include "server/services/backup/backup_visitor.h"
+
+namespace holdfast {
+
+// Errors of all methods: those of the calls. A refused job ends the restore.
+class QueueRestorer final : public BackupVisitor {
+ public:
+  struct Counts {
+    uint64_t restored = 0;
+    uint64_t restored_before = 0;  // by an earlier run
+    uint64_t still_there = 0;      // the queue has the original job
+    uint64_t expired = 0;          // the ttl has ended, and the queue deletes such jobs
+  };
+
+  // `cluster_id` and `wall_shift`: from the backup's header.
+  QueueRestorer(Client* client, std::string cluster_id, LogDuration wall_shift,
+                std::set<std::string> names)
+      : client_(client),
+        cluster_id_(std::move(cluster_id)),
+        wall_shift_(wall_shift),
+        names_(std::move(names)) {}
+
+  absl::Status OnQueue(const QueueRecord& queue) override;
+  absl::Status OnJob(const Job& job, const QueueRecord* queue) override;
+  absl::Status OnPayload(JobId id, std::string_view payload) override;
+  absl::Status EndShard() override;
+
+  const Counts& counts() const { return counts_; }
+
+ private:
+  struct Target {
+    v1::Queue queue;  // as the running cluster has it
+    v1::EnqueueRequest batch;
+  };
+  struct SavedJob {
+    JobId id;
+    Target* target = nullptr;
+    LogTime created;
+    LogTime due;
+    LogTime expires;
+    LogDuration lease;
+    uint32_t priority = 0;
+    JobState state = JobState::kReady;
+    bool still_there = false;
+  };
+
+  // nullptr: the job was not chosen.
+  SavedJob* Find(JobId id);
+  // Marks the jobs that the running queue still has in this state.
+  absl::Status MarkOriginals(const Target& target, v1::JobState state);
+  absl::StatusOr<v1::JobSpec> ToSpec(const SavedJob& job, std::string_view payload) const;
+  absl::Status SendBatches();
+
+  Client* const client_;
+  const std::string cluster_id_;
+  const LogDuration wall_shift_;
+  const std::set<std::string> names_;
+  Counts counts_;
+
+  // Of the current shard.
+  std::map<QueueId, Target> targets_;
+  std::deque<SavedJob> jobs_;  // by id
+  bool originals_marked_ = false;
+  size_t batched_jobs_ = 0;
+  size_t batched_bytes_ = 0;
+};
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_CLI_BACKUP_QUEUE_RESTORER_H_

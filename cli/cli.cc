@@ -1,0 +1,131 @@
+#include "cli/cli.h"
+
+#include <algorithm>
+#include <cstdio>
+#include <cstring>
+#include <string>
+#include <vector>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "base/printable.h"
+#include "base/quantity.h"
+#include "base/version.h"
+#include "cli/bench/bench_command.h"
+#include "cli/context.h"
+#include "cli/health_command.h"
+#include "cli/init/init_command.h"
+#include "cli/task_commands.h"
+
+namespace holdfast {
+namespace {
+
+// `serve` and `bench` parse their own arguments; here they only stand in the help.
+void AddNamesOnly(CLI::App* app, CliContext* context) {
+  const auto add = [app, context](const char* name, const char* help) {
+    app->add_subcommand(name, help)->callback([context, name] {
+      context->Misuse(absl::InvalidArgumentError(
+          absl::StrCat("'", name, "' must come before its flags; see holdfast ", name, " --help")));
+    });
+  };
+  add("serve", "Runs a node (holdfast serve --help)");
+  add("beanstalkd", "Replaces beanstalkd and takes its flags (holdfast beanstalkd -h)");
+  add("bench", "Measures throughput and latency under load (holdfast bench --help)");
+}
+
+void AddVersion(CLI::App* app, CliContext* context) {
+  const auto text = [context] {
+    return context->json() ? nlohmann::json({{"version", kVersion}}).dump(2)
+                           : absl::StrCat("holdfast ", kVersion);
+  };
+  app->set_version_flag("--version", text, "Print the version and exit");
+  app->add_subcommand("version", "Prints the version")->callback([text] {
+    std::printf("%s\n", text().c_str());
+  });
+}
+
+// The command's name: the first argument that is not a global flag or its value. argc: none.
+int CommandAt(int argc, const char* const* argv) {
+  int at = 1;
+  while (at < argc && argv[at][0] == '-') {
+    const bool takes_next =
+        std::strncmp(argv[at], "--", 2) == 0 && std::strchr(argv[at], '=') == nullptr &&
+        std::strcmp(argv[at], "--help") != 0 && std::strcmp(argv[at], "--tls") != 0 &&
+        std::strcmp(argv[at], "--version") != 0;
+    at += takes_next ? 2 : 1;
+  }
+  return std::min(at, argc);
+}
+
+// CLI11 reads 010 as 8. Options that take numbers refuse it, as those of the server do.
+void RefuseOctalNumbers(CLI::App* app) {
+  for (CLI::Option* const option : app->get_options()) {
+    const std::string type = option->get_type_name();
+    if (!type.starts_with("INT") && !type.starts_with("UINT")) continue;
+    option->check([](const std::string& text) {
+      const bool is_octal = text.size() > 1 && text[0] == '0' && absl::ascii_isdigit(text[1]);
+      const absl::StatusOr<uint64_t> number = is_octal ? ParseNumber(text) : 0;
+      return number.ok() ? std::string() : std::string(number.status().message());
+    });
+  }
+  for (CLI::App* const command : app->get_subcommands(nullptr)) RefuseOctalNumbers(command);
+}
+
+bool IsCommand(CLI::App& app, const std::string& name) {
+  const std::vector<CLI::App*> commands = app.get_subcommands(nullptr);
+  return std::any_of(commands.begin(), commands.end(),
+                     [&name](const CLI::App* command) { return command->check_name(name); });
+}
+
+// `holdfast work QUEUE... -- COMMAND...`: cuts the command off, which is not ours to parse.
+int CutCommand(int argc, const char* const* argv, CliContext* context) {
+  const int name = CommandAt(argc, argv);
+  if (name == argc || std::strcmp(argv[name], "work") != 0) return argc;
+  for (int i = name + 1; i < argc; ++i) {
+    if (std::strcmp(argv[i], "--") != 0) continue;
+    context->set_command({argv + i + 1, argv + argc});
+    return i;
+  }
+  return argc;
+}
+
+}  // namespace
+
+int RunCli(int argc, const char* const* argv, AddCommands add_more) {
+  if (argc > 1 && std::strcmp(argv[1], "bench") == 0) return RunBenchCommand(argc - 1, argv + 1);
+  CliContext context;
+  CLI::App app("Holdfast, a replicated job queue", "holdfast");
+  app.require_subcommand(1);
+  app.fallthrough();
+  context.AddFlags(&app);
+  AddNamesOnly(&app, &context);
+  AddEnqueueCommand(&app, &context);
+  AddReserveCommand(&app, &context);
+  AddSettleCommands(&app, &context);
+  AddWorkCommand(&app, &context);
+  AddInspectCommands(&app, &context);
+  AddQueueCommands(&app, &context);
+  AddMonitorCommands(&app, &context);
+  AddTaskCommands(&app, &context);
+  AddImportCommand(&app, &context);
+  AddClusterCommands(&app, &context);
+  AddInitCommand(&app, [&context](const absl::Status& status) { context.Fail(status); });
+  AddHealthCommand(&app, &context);
+  AddVersion(&app, &context);
+  if (add_more != nullptr) add_more(&app, &context);
+  RefuseOctalNumbers(&app);
+  const int name = CommandAt(argc, argv);
+  if (name < argc && !IsCommand(app, argv[name])) {
+    context.Misuse(absl::InvalidArgumentError(
+        absl::StrCat("there is no command '", Printable(argv[name]), "'; see holdfast help")));
+    return context.exit_code();
+  }
+  try {
+    app.parse(CutCommand(argc, argv, &context), argv);
+  } catch (const CLI::ParseError& error) {
+    return app.exit(error) == 0 ? kExitOk : kExitUsage;
+  }
+  return context.exit_code();
+}
+
+}  // namespace holdfast

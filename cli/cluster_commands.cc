@@ -1,0 +1,197 @@
+#include <algorithm>
+#include <cstdio>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/synchronization/notification.h"
+#include "cli/cluster_health.h"
+#include "cli/cluster_output.h"
+#include "cli/context.h"
+
+namespace holdfast {
+namespace {
+
+struct ClusterArguments {
+  uint64_t node = 0;
+  std::string address;
+  bool learner = false;
+  std::vector<uint32_t> shards;
+};
+
+void PrintView(CliContext* context, const v1::ClusterView& view) {
+  if (context->json()) return context->PrintJson(ClusterJson(view));
+  std::fputs(ClusterText(view).c_str(), stdout);
+}
+
+template <class Request>
+void CallAndPrint(CliContext* context,
+                  grpc::Status (v1::Cluster::Stub::*method)(grpc::ClientContext*, const Request&,
+                                                            v1::ClusterView*),
+                  const Request& request) {
+  const auto view = context->Call(method, request);
+  if (view.has_value()) PrintView(context, *view);
+}
+
+// A subcommand about one node.
+template <class Run>
+CLI::App* AddOnNode(CLI::App* cluster, const char* name, const char* help,
+                    const std::shared_ptr<ClusterArguments>& arguments, Run run) {
+  CLI::App* const command = cluster->add_subcommand(name, help);
+  command->add_option("NODE", arguments->node, "The node's id")
+      ->required()
+      ->check(CLI::Range(uint64_t{1}, uint64_t{INT64_MAX}));
+  command->callback([arguments, run] { run(*arguments); });
+  return command;
+}
+
+void AddShow(CLI::App* cluster, CliContext* context) {
+  const auto show = [context] {
+    const auto view = context->Call(&v1::Cluster::Stub::GetCluster, v1::GetClusterRequest());
+    if (!view.has_value()) return;
+    PrintView(context, *view);
+    const ClusterHealth health = HealthOf(*view);
+    if (health.exit_code == kExitOk) return;
+    std::fflush(stdout);
+    std::fprintf(stderr, "holdfast: %s\n", health.text.c_str());
+    context->SetExit(health.exit_code);
+  };
+  cluster->add_subcommand("status", "Shows the state of the members and the shards")
+      ->alias("members")
+      ->callback(show);
+}
+
+void AddChanges(CLI::App* cluster, CliContext* context) {
+  auto add = std::make_shared<ClusterArguments>();
+  CLI::App* command =
+      AddOnNode(cluster, "add", "Adds a node to the cluster. Then start it with --join", add,
+                [context](const ClusterArguments& arguments) {
+                  v1::AddMemberRequest request;
+                  request.set_node_id(arguments.node);
+                  request.set_address(arguments.address);
+                  request.set_learner(arguments.learner);
+                  CallAndPrint(context, &v1::Cluster::Stub::AddMember, request);
+                });
+  command->add_option("ADDRESS", add->address, "HOST:PORT at which the other nodes reach it")
+      ->required();
+  command->add_flag("--learner", add->learner,
+                    "Add a copy that does not vote until you promote it");
+
+  AddOnNode(cluster, "remove", "Removes a node from the cluster permanently",
+            std::make_shared<ClusterArguments>(), [context](const ClusterArguments& arguments) {
+              v1::RemoveMemberRequest request;
+              request.set_node_id(arguments.node);
+              CallAndPrint(context, &v1::Cluster::Stub::RemoveMember, request);
+            });
+
+  auto replace = std::make_shared<ClusterArguments>();
+  command = AddOnNode(cluster, "replace",
+                      "Replaces the lost disk of a node that is down. Then start it with --join",
+                      replace, [context](const ClusterArguments& arguments) {
+                        v1::ReplaceMemberRequest request;
+                        request.set_node_id(arguments.node);
+                        request.set_address(arguments.address);
+                        CallAndPrint(context, &v1::Cluster::Stub::ReplaceMember, request);
+                      });
+  command->add_option("ADDRESS", replace->address, "HOST:PORT, if the address has changed");
+
+  AddOnNode(cluster, "promote", "Lets a learner vote", std::make_shared<ClusterArguments>(),
+            [context](const ClusterArguments& arguments) {
+              v1::PromoteMemberRequest request;
+              request.set_node_id(arguments.node);
+              CallAndPrint(context, &v1::Cluster::Stub::PromoteMember, request);
+            });
+
+  auto move = std::make_shared<ClusterArguments>();
+  command = AddOnNode(cluster, "move", "Changes the address at which the other nodes reach a node",
+                      move, [context](const ClusterArguments& arguments) {
+                        v1::UpdateMemberAddressRequest request;
+                        request.set_node_id(arguments.node);
+                        request.set_address(arguments.address);
+                        CallAndPrint(context, &v1::Cluster::Stub::UpdateMemberAddress, request);
+                      });
+  command->add_option("ADDRESS", move->address, "HOST:PORT")->required();
+
+  auto transfer = std::make_shared<ClusterArguments>();
+  command = AddOnNode(cluster, "transfer", "Makes a node the leader of all shards, or of some",
+                      transfer, [context](const ClusterArguments& arguments) {
+                        v1::TransferLeadershipRequest request;
+                        request.set_node_id(arguments.node);
+                        for (const uint32_t shard : arguments.shards) request.add_shards(shard);
+                        CallAndPrint(context, &v1::Cluster::Stub::TransferLeadership, request);
+                      });
+  command->add_option("--shard", transfer->shards, "Only this shard; may be repeated")
+      ->allow_extra_args(false);
+}
+
+// Whether the leader of each shard has logged the level.
+bool EveryShardHas(uint32_t level, const v1::ClusterView& view) {
+  std::vector<bool> has(static_cast<size_t>(view.leaders_size()));
+  for (const v1::Member& member : view.members()) {
+    for (const v1::ReplicaStatus& replica : member.status().replicas()) {
+      if (!replica.leading() || replica.shard() >= has.size()) continue;
+      if (replica.feature_level() >= level) has[replica.shard()] = true;
+    }
+  }
+  return std::all_of(has.begin(), has.end(), [](bool shard) { return shard; });
+}
+
+void Upgrade(CliContext* context, uint32_t level) {
+  constexpr int kLooks = 50;
+  v1::RaiseFeatureLevelRequest request;
+  request.set_level(level);
+  auto view = context->Call(&v1::Cluster::Stub::RaiseFeatureLevel, request);
+  if (!view.has_value()) return;
+  const uint32_t raised = view->feature_level();
+  for (int look = 0; look < kLooks && !EveryShardHas(raised, *view); ++look) {
+    absl::Notification().WaitForNotificationWithTimeout(absl::Milliseconds(100));
+    view = context->Call(&v1::Cluster::Stub::GetCluster, v1::GetClusterRequest());
+    if (!view.has_value()) return;
+  }
+  PrintView(context, *view);
+  if (EveryShardHas(raised, *view)) return;
+  std::fflush(stdout);
+  std::fprintf(stderr,
+               "holdfast: the members agreed on feature level %u, but some shards do not use it "
+               "yet; check holdfast cluster status\n",
+               raised);
+  context->SetExit(kExitUnreachable);
+}
+
+void AddUpgrade(CLI::App* cluster, CliContext* context) {
+  auto level = std::make_shared<uint32_t>(0);
+  CLI::App* const command =
+      cluster->add_subcommand("upgrade",
+                              "Turns on the features of a new version when all nodes run it. The "
+                              "previous version cannot start again after that");
+  command
+      ->add_option("--level", *level,
+                   "The feature level; 0: the highest one that the contacted node supports")
+      ->check(CLI::Range(0u, 255u));
+  command->callback([context, level] { Upgrade(context, *level); });
+}
+
+// It works on the data directory of a node that does not run, and parses its own arguments.
+void AddRecover(CLI::App* cluster, CliContext* context) {
+  const char* const help =
+      "Makes a new cluster from one node after the loss of a majority (holdfast cluster recover "
+      "--help)";
+  cluster->add_subcommand("recover", help)->callback([context] {
+    context->Misuse(absl::InvalidArgumentError(
+        "'cluster recover' must come before its flags; see holdfast cluster recover --help"));
+  });
+}
+
+}  // namespace
+
+void AddClusterCommands(CLI::App* app, CliContext* context) {
+  CLI::App* const cluster =
+      app->add_subcommand("cluster", "Shows and changes the members of the cluster");
+  cluster->require_subcommand(1);
+  AddShow(cluster, context);
+  AddChanges(cluster, context);
+  AddUpgrade(cluster, context);
+  AddRecover(cluster, context);
+}
+
+}  // namespace holdfast

@@ -1,0 +1,67 @@
+#include "cli/cluster_health.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+
+namespace holdfast {
+namespace {
+
+int64_t CountOf(const v1::ClusterView& view, v1::ShardHealth health) {
+  return std::count_if(view.shards().begin(), view.shards().end(),
+                       [health](const v1::ShardStatus& shard) { return shard.health() == health; });
+}
+
+// Whether a node has come with a disk and may vote.
+bool IsVoter(const v1::Member& member) {
+  return member.state() == v1::MEMBER_STATE_VOTER && member.disk_id() != 0;
+}
+
+// "node 2 is", "nodes 2, 3 are".
+std::string NodesAre(const std::vector<uint64_t>& nodes) {
+  return absl::StrCat(nodes.size() == 1 ? "node " : "nodes ", absl::StrJoin(nodes, ", "),
+                      nodes.size() == 1 ? " is" : " are");
+}
+
+}  // namespace
+
+ClusterHealth HealthOf(const v1::ClusterView& view) {
+  int voters = 0;
+  std::vector<uint64_t> lost_voters;
+  std::vector<uint64_t> missing;
+  for (const v1::Member& member : view.members()) {
+    const bool is_there = member.connected() && member.has_status();
+    if (!is_there && member.state() != v1::MEMBER_STATE_LEAVING) {
+      missing.push_back(member.node_id());
+    }
+    if (!IsVoter(member)) continue;
+    ++voters;
+    if (!member.connected()) lost_voters.push_back(member.node_id());
+  }
+  const int64_t without = CountOf(view, v1::SHARD_HEALTH_NO_LEADER);
+  if (without > 0 && 2 * lost_voters.size() >= static_cast<size_t>(voters) && voters > 0) {
+    return {.exit_code = kExitNoLeader,
+            .text = absl::StrCat("no majority: ", lost_voters.size(), " of ", voters,
+                                 " voting members cannot be reached (", NodesAre(lost_voters),
+                                 " missing), so no job can be added or handed out")};
+  }
+  if (without > 0) {
+    return {.exit_code = kExitNoLeader,
+            .text = absl::StrCat(without, " of ", view.shards_size(),
+                                 " shards have no leader right now")};
+  }
+  if (!missing.empty()) {
+    return {.exit_code = kExitMemberMissing,
+            .text = absl::StrCat("the cluster serves, but ", NodesAre(missing), " missing")};
+  }
+  if (const int64_t behind = CountOf(view, v1::SHARD_HEALTH_DEGRADED); behind > 0) {
+    return {.exit_code = kExitMemberMissing,
+            .text = absl::StrCat("the cluster serves, but a member is behind in ", behind, " of ",
+                                 view.shards_size(), " shards")};
+  }
+  return {};
+}
+
+}  // namespace holdfast

@@ -1,0 +1,30 @@
+// How well a cluster serves, for people in a sentence and for scripts as an exit code.
+//
+// Thread-safety: functions without state.
+
+#ifndef HOLDFAST_CLI_CLUSTER_HEALTH_H_
+#define HOLDFAST_CLI_CLUSTER_HEALTH_H_
+
+#include <string>
+
+#include "proto/holdfast/v1/admin.pb.h"
+
+namespace holdfast {
+
+// Further exit codes than those of context.h. Documented in docs/cli.md.
+enum HealthExitCode : int {
+  kExitNoLeader = 5,       // some or all shards have no leader, mostly for lack of a majority
+  kExitMemberMissing = 6,  // every shard is served, but a member is away or behind
+  kExitNotReady = 7,       // a node answers and does not serve yet, or no longer
+};
+
+struct ClusterHealth {
+  int exit_code = 0;  // 0 or one of the first two above
+  std::string text;   // why; "" with code 0
+};
+// REQUIRES: the answer to GetCluster, which tells of every shard.
+ClusterHealth HealthOf(const v1::ClusterView& view);
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_CLI_CLUSTER_HEALTH_H_

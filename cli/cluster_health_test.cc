@@ -1,0 +1,67 @@
+#include "cli/cluster_health.h"
+
+#include "gtest/gtest.h"
+
+namespace holdfast {
+namespace {
+
+// Three voters, two shards, all well.
+v1::ClusterView View() {
+  v1::ClusterView view;
+  for (uint64_t node = 1; node <= 3; ++node) {
+    v1::Member* const member = view.add_members();
+    member->set_node_id(node);
+    member->set_disk_id(node);
+    member->set_state(v1::MEMBER_STATE_VOTER);
+    member->set_connected(true);
+    member->mutable_status();
+  }
+  view.add_shards()->set_health(v1::SHARD_HEALTH_OK);
+  view.add_shards()->set_health(v1::SHARD_HEALTH_OK);
+  return view;
+}
+
+void Lose(v1::ClusterView* view, int member) {
+  view->mutable_members(member)->set_connected(false);
+  view->mutable_members(member)->clear_status();
+}
+
+void ExpectHealth(const v1::ClusterView& view, int exit_code, const std::string& text) {
+  const ClusterHealth health = HealthOf(view);
+  EXPECT_EQ(health.exit_code, exit_code) << health.text;
+  EXPECT_EQ(health.text, text);
+}
+
+TEST(ClusterHealth, IsZeroWhenAllIsWell) { ExpectHealth(View(), 0, ""); }
+
+// It was 0.
+TEST(ClusterHealth, SaysThatTheMajorityIsLost) {
+  v1::ClusterView view = View();
+  Lose(&view, 1);
+  Lose(&view, 2);
+  for (v1::ShardStatus& shard : *view.mutable_shards()) {
+    shard.set_health(v1::SHARD_HEALTH_NO_LEADER);
+  }
+  ExpectHealth(view, 5,
+               "no majority: 2 of 3 voting members cannot be reached (nodes 2, 3 are missing), so "
+               "no job can be added or handed out");
+}
+
+TEST(ClusterHealth, TellsAnElectionFromALostMajority) {
+  v1::ClusterView view = View();
+  Lose(&view, 2);
+  view.mutable_shards(0)->set_health(v1::SHARD_HEALTH_NO_LEADER);
+  ExpectHealth(view, 5, "1 of 2 shards have no leader right now");
+}
+
+TEST(ClusterHealth, NamesAMemberThatIsMissing) {
+  v1::ClusterView view = View();
+  Lose(&view, 1);
+  view.mutable_shards(0)->set_health(v1::SHARD_HEALTH_DEGRADED);
+  ExpectHealth(view, 6, "the cluster serves, but node 2 is missing");
+  view.mutable_members(1)->set_state(v1::MEMBER_STATE_LEAVING);
+  ExpectHealth(view, 6, "the cluster serves, but a member is behind in 1 of 2 shards");
+}
+
+}  // namespace
+}  // namespace holdfast

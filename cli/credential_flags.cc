@@ -1,0 +1,86 @@
+#include "cli/credential_flags.h"
+
+#include <cstddef>
+#include <cstdlib>
+#include <string>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "base/input_file.h"
+#include "base/status_macros.h"
+#include "base/text_lines.h"
+
+namespace holdfast {
+namespace {
+
+constexpr size_t kCredentialFileBytesMax = 4 << 20;
+
+// Drops what editors add: a byte-order mark, CRLF, blank lines and indentation.
+absl::StatusOr<std::string> ReadCredentialText(const std::string& path) {
+  ASSIGN_OR_RETURN(InputFile file, InputFile::Open(path));
+  size_t bytes = 0;
+  TextLines lines([&file](char* to, size_t size) { return file.Read(to, size); },
+                  TextLines::Form::kText, kCredentialFileBytesMax);
+  std::string text;
+  for (std::string line; bytes <= kCredentialFileBytesMax;) {
+    ASSIGN_OR_RETURN(const bool more, lines.Next(&line));
+    if (!more && text.empty()) return absl::InvalidArgumentError(file.name() + " is empty");
+    if (!more) return text;
+    bytes += line.size() + 1;
+    absl::StripAsciiWhitespace(&line);
+    if (!line.empty()) absl::StrAppend(&text, line, "\n");
+  }
+  return absl::InvalidArgumentError(file.name() + " is larger than 4 MiB");
+}
+
+absl::Status ReadCredential(const char* flag, const std::string& path, std::string* out) {
+  if (path.empty()) return absl::OkStatus();
+  absl::StatusOr<std::string> text = ReadCredentialText(path);
+  if (text.ok()) {
+    *out = *std::move(text);
+    return absl::OkStatus();
+  }
+  const bool is_secret =
+      path.starts_with("hf_") || path.starts_with("eyJ") || path.starts_with("-----");
+  return absl::InvalidArgumentError(
+      is_secret ? absl::StrCat(flag, " takes the name of a readable file, not its contents")
+                : absl::StrCat(flag, ": ", text.status().message()));
+}
+
+}  // namespace
+
+void CredentialFlags::AddTo(CLI::App* app) {
+  const auto add_file = [app](const char* flag, std::string* path, const char* variable,
+                              const char* help) {
+    app->add_option(flag, *path, help)->type_name("FILE")->envname(variable);
+  };
+  app->add_flag("--tls", tls_, "Use TLS. --ca, --cert and --server-name imply it")
+      ->envname("HOLDFAST_USE_TLS");
+  add_file("--ca", &ca_file_, "HOLDFAST_CA", "Certificates to trust; default: the system's");
+  add_file("--cert", &cert_file_, "HOLDFAST_CERT", "The client's certificate");
+  add_file("--key", &key_file_, "HOLDFAST_KEY", "The private key of --cert");
+  app->add_option("--server-name", server_name_,
+                  "The name in the server's certificate; default: the endpoint's host")
+      ->envname("HOLDFAST_SERVER_NAME");
+  add_file("--token-file", &token_file_, "HOLDFAST_TOKEN_FILE",
+           "A file with an access token; default: the token in HOLDFAST_TOKEN");
+}
+
+absl::StatusOr<ClientCredentials> CredentialFlags::Load() const {
+  if (cert_file_.empty() != key_file_.empty()) {
+    return absl::InvalidArgumentError("--cert and --key work only together");
+  }
+  ClientCredentials credentials = {.tls = tls_, .server_name = server_name_};
+  if (const char* const token = std::getenv("HOLDFAST_TOKEN")) credentials.token = token;
+  RETURN_IF_ERROR(ReadCredential("--ca", ca_file_, &credentials.ca_pem));
+  RETURN_IF_ERROR(ReadCredential("--cert", cert_file_, &credentials.cert_pem));
+  RETURN_IF_ERROR(ReadCredential("--key", key_file_, &credentials.key_pem));
+  RETURN_IF_ERROR(ReadCredential("--token-file", token_file_, &credentials.token));
+  RETURN_IF_ERROR(CheckCredentials(credentials));
+  return credentials;
+}
+
+}  // namespace holdfast

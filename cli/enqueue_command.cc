@@ -1,0 +1,256 @@
+#include <algorithm>
+#include <cstdio>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "base/input_file.h"
+#include "base/text_lines.h"
+#include "base/utf8.h"
+#include "cli/batch_enqueuer.h"
+#include "cli/context.h"
+#include "cli/line_jobs.h"
+#include "cli/missing_lines.h"
+#include "cli/progress.h"
+
+namespace holdfast {
+namespace {
+
+constexpr uint64_t kCountMax = 1'000'000;
+// The server takes 128 bytes, and later batches add "#" and a number below kCountMax.
+constexpr size_t kBatchRequestIdBytesMax = 121;
+
+struct EnqueueArguments {
+  std::string queue;
+  std::string body;
+  std::optional<uint32_t> priority;
+  std::optional<absl::Duration> delay;
+  std::optional<absl::Duration> lease;
+  std::optional<absl::Duration> ttl;
+  std::string dedup_key;
+  std::string dedup_scope = "window";
+  std::string on_repeat = "keep";
+  std::vector<std::string> attributes;
+  uint64_t count = 1;
+  std::string lines;
+  bool raw = false;
+  bool with_options = false;
+  std::string request_id;
+};
+
+absl::StatusOr<v1::JobSpec> EnqueueSpecOf(const EnqueueArguments& arguments) {
+  v1::JobSpec spec;
+  if (arguments.priority.has_value()) spec.set_priority(*arguments.priority);
+  if (arguments.delay.has_value()) *spec.mutable_delay() = ToProto(*arguments.delay);
+  if (arguments.lease.has_value()) *spec.mutable_lease() = ToProto(*arguments.lease);
+  if (arguments.ttl.has_value()) *spec.mutable_ttl() = ToProto(*arguments.ttl);
+  spec.set_dedup_key(arguments.dedup_key);
+  if (arguments.dedup_scope == "waiting") spec.set_dedup_scope(v1::DEDUP_SCOPE_WAITING);
+  if (arguments.dedup_scope == "done") spec.set_dedup_scope(v1::DEDUP_SCOPE_DONE);
+  if (arguments.on_repeat == "replace") spec.set_on_repeat(v1::ON_REPEAT_REPLACE);
+  for (const std::string& text : arguments.attributes) {
+    const auto attribute = ParseAttribute(text);
+    if (!attribute.ok()) return attribute.status();
+    (*spec.mutable_attributes())[attribute->first] = attribute->second;
+  }
+  if (!IsUtf8(arguments.queue) || !IsUtf8(arguments.request_id)) {
+    return absl::InvalidArgumentError("the queue's name and --request-id must be UTF-8");
+  }
+  if (absl::Status text = CheckJobText(spec); !text.ok()) return text;
+  return spec;
+}
+
+void PrintResults(CliContext* context, const v1::EnqueueResponse& response,
+                  nlohmann::json* results) {
+  for (const v1::EnqueueResult& result : response.results()) {
+    if (result.has_error()) {
+      context->FailItem("job refused", result.error());
+      results->push_back({{"error", result.error().message()}});
+    } else if (context->json()) {
+      results->push_back({{"id", result.job_id()}, {"deduplicated", result.deduplicated()}});
+      if (result.replaced()) results->back()["replaced"] = true;
+      if (result.existing_state() != v1::JOB_STATE_UNSPECIFIED) {
+        results->back()["existing_state"] = StateText(result.existing_state());
+      }
+    } else {
+      std::printf("%llu%s\n", static_cast<unsigned long long>(result.job_id()),
+                  result.deduplicated() ? " (duplicate of an earlier job)"
+                  : result.replaced()   ? " (replaced an earlier job)"
+                                        : "");
+    }
+  }
+}
+
+void EnqueueCopies(CliContext* context, const EnqueueArguments& arguments, v1::JobSpec spec) {
+  if (arguments.body == "-") {
+    absl::StatusOr<std::string> body = InputFile::StandardInput().ReadAll(kInputBytesMax);
+    if (!body.ok()) return context->Misuse(body.status());
+    spec.set_body(*std::move(body));
+  } else {
+    spec.set_body(arguments.body);
+  }
+  // One message stays below the server's bound on messages whatever the body.
+  const uint64_t batch = std::clamp<uint64_t>((4 << 20) / (spec.body().size() + 1), 1, 1000);
+  if (arguments.count > batch && arguments.request_id.size() > kBatchRequestIdBytesMax) {
+    return context->Misuse(absl::InvalidArgumentError(absl::StrCat(
+        "with this --count, --request-id may have at most ", kBatchRequestIdBytesMax, " bytes")));
+  }
+  nlohmann::json results = nlohmann::json::array();
+  for (uint64_t left = arguments.count; left > 0;) {
+    v1::EnqueueRequest request;
+    request.set_queue(arguments.queue);
+    request.set_request_id(arguments.request_id);
+    // Under the same id, a batch would count as a repeat of the first one.
+    if (!arguments.request_id.empty() && left < arguments.count) {
+      absl::StrAppend(request.mutable_request_id(), "#", arguments.count - left);
+    }
+    const uint64_t now = std::min(left, batch);
+    for (uint64_t i = 0; i < now; ++i) *request.add_jobs() = spec;
+    const auto response = context->Call(&v1::Holdfast::Stub::Enqueue, request);
+    if (!response.has_value()) break;
+    PrintResults(context, *response, &results);
+    left -= now;
+  }
+  if (context->json()) context->PrintJson(results);
+}
+
+void PrintEnqueueCounts(CliContext* context, const BatchEnqueuer& enqueuer, uint64_t empty_lines) {
+  if (context->json()) {
+    return context->PrintJson({{"enqueued", enqueuer.enqueued()},
+                               {"deduplicated", enqueuer.deduplicated()},
+                               {"refused", enqueuer.refused()},
+                               {"empty_lines", empty_lines}});
+  }
+  std::string text = absl::StrCat(enqueuer.enqueued(), " jobs enqueued");
+  if (enqueuer.deduplicated() > 0) {
+    absl::StrAppend(&text, ", ", enqueuer.deduplicated(), " duplicates");
+  }
+  if (enqueuer.refused() > 0) absl::StrAppend(&text, ", ", enqueuer.refused(), " refused");
+  if (empty_lines > 0) {
+    absl::StrAppend(&text, ", ", empty_lines, empty_lines == 1 ? " empty line" : " empty lines",
+                    " skipped");
+  }
+  std::printf("%s\n", text.c_str());
+}
+
+void EnqueueLines(CliContext* context, const EnqueueArguments& arguments, const v1::JobSpec& spec) {
+  absl::StatusOr<InputFile> file =
+      arguments.lines == "-" ? InputFile::StandardInput() : InputFile::Open(arguments.lines);
+  if (!file.ok()) return context->Misuse(file.status());
+  LineJobs jobs(
+      [&file](char* to, size_t size) { return file->Read(to, size); },
+      arguments.raw ? TextLines::Form::kBytes : TextLines::Form::kText, arguments.queue, spec,
+      arguments.with_options ? LineJobs::Content::kBodyAndOptions : LineJobs::Content::kBody);
+  Progress progress("jobs enqueued");
+  const auto say = [&](const std::string& text) {
+    std::fprintf(stderr, "holdfast: %s: %s\n", file->name().c_str(), text.c_str());
+  };
+  MissingLines missing([&](const std::string& text) {
+    progress.End();
+    say(text);
+  });
+  const auto next = [&](v1::EnqueueStreamRequest* message) {
+    const bool more = jobs.Next(message);
+    if (more) missing.Sent(jobs.numbers());
+    return more;
+  };
+  BatchEnqueuer enqueuer(
+      &context->client(), next, [&] { progress.Show(enqueuer.answered()); },
+      [&](const v1::EnqueueAcknowledgement& answer) { missing.Answered(answer); });
+  const absl::Status status = enqueuer.Run();
+  progress.End();
+  missing.Finish(status);
+  for (const std::string& note : jobs.notes()) say(note);
+  PrintEnqueueCounts(context, enqueuer, jobs.empty_lines());
+  if (enqueuer.refused() > 0) context->FailItem("a line was refused", enqueuer.first_refusal());
+  if (!status.ok()) context->Fail(status);
+  if (!jobs.status().ok()) {
+    say(absl::StrCat(jobs.status().message(), "; the rest of the file was not enqueued"));
+    context->SetExit(enqueuer.answered() == 0 ? kExitUsage : kExitRefused);
+  }
+}
+
+void RunEnqueueCommand(CliContext* context, const EnqueueArguments& arguments, bool has_body) {
+  const absl::StatusOr<v1::JobSpec> spec = EnqueueSpecOf(arguments);
+  if (!spec.ok()) return context->Misuse(spec.status());
+  if (arguments.lines.empty()) {
+    if (arguments.raw) {
+      return context->Misuse(absl::InvalidArgumentError(
+          "--raw works only with --lines; a BODY is always taken as it is"));
+    }
+    if (!has_body) {
+      return context->Misuse(absl::InvalidArgumentError(
+          "enqueue needs a BODY ('-' reads it from standard input), or --lines FILE"));
+    }
+    return EnqueueCopies(context, arguments, *spec);
+  }
+  if (has_body || arguments.count != 1 || !arguments.request_id.empty()) {
+    return context->Misuse(
+        absl::InvalidArgumentError("--lines takes the bodies from a file, so it does not work with "
+                                   "BODY, --count or --request-id"));
+  }
+  EnqueueLines(context, arguments, *spec);
+}
+
+}  // namespace
+
+void AddEnqueueCommand(CLI::App* app, CliContext* context) {
+  CLI::App* command = app->add_subcommand("enqueue", "Adds a job and prints its id");
+  auto arguments = std::make_shared<EnqueueArguments>();
+  command->add_option("queue", arguments->queue, "Queue")->required();
+  CLI::Option* body = command->add_option(
+      "body", arguments->body, "The job's body; '-' reads it from standard input, byte for byte");
+  command->add_option("--priority", arguments->priority,
+                      "The smallest number comes first; default 1024");
+  AddDuration(command, "--delay", &arguments->delay, "How long the job waits before it is ready");
+  AddDuration(
+      command, "--lease", &arguments->lease,
+      "How long a worker may hold the job before it must renew the lease; default: the queue's");
+  AddDuration(command, "--ttl", &arguments->ttl,
+              "Time to live: if no worker takes the job in time, it is buried or deleted");
+  CLI::Option* const key = command->add_option(
+      "--dedup-key", arguments->dedup_key,
+      "A name for the work: while the queue remembers it, no second job with it is added");
+  command
+      ->add_option("--dedup-scope", arguments->dedup_scope,
+                   "How long the key counts: for the queue's dedup window, while the job is "
+                   "waiting, or until it is done")
+      ->capture_default_str()
+      ->check(CLI::IsMember({"window", "waiting", "done"}));
+  command
+      ->add_option("--on-repeat", arguments->on_repeat,
+                   "Whether to keep or replace a waiting job with the same key")
+      ->capture_default_str()
+      ->check(CLI::IsMember({"keep", "replace"}));
+  command->add_option("--attribute", arguments->attributes, "NAME=VALUE; may be repeated")
+      ->allow_extra_args(false);
+  command->add_option("--count", arguments->count, "Number of copies")
+      ->check(CLI::Range(uint64_t{1}, kCountMax));
+  CLI::Option* const lines = command->add_option(
+      "--lines", arguments->lines,
+      "Add a job for each non-empty line of a text file, in UTF-8 or UTF-16; '-' "
+      "reads standard input");
+  CLI::Option* const raw = command->add_flag(
+      "--raw", arguments->raw,
+      "With --lines: take the bytes of each line as they are, and add jobs for empty lines, too");
+  command
+      ->add_flag("--with-options", arguments->with_options,
+                 "With --lines: each line is a JSON object with a body and the job's options")
+      ->needs(lines)
+      ->excludes(raw, key);
+  command->add_option("--request-id", arguments->request_id,
+                      "Repeating the command with the same id within 5 minutes adds nothing");
+  command->callback([context, arguments, command, body, key] {
+    for (const char* flag : {"--dedup-scope", "--on-repeat"}) {
+      if (command->count(flag) > 0 && key->count() == 0 && !arguments->with_options) {
+        return context->Misuse(
+            absl::InvalidArgumentError(absl::StrCat(flag, " requires --dedup-key")));
+      }
+    }
+    RunEnqueueCommand(context, *arguments, body->count() > 0);
+  });
+}
+
+}  // namespace holdfast

@@ -1,0 +1,128 @@
+#include "cli/job_line.h"
+
+#include <cmath>
+#include <cstdint>
+#include <limits>
+#include <nlohmann/json.hpp>
+#include <optional>
+#include <set>
+#include <utility>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "base/printable.h"
+#include "base/quantity.h"
+#include "base/utf8.h"
+#include "client/duration.h"
+
+namespace holdfast {
+namespace {
+
+absl::Status KeyMustBe(const std::string& key, const char* expected) {
+  return absl::InvalidArgumentError(absl::StrCat("\"", key, "\" must be ", expected));
+}
+
+absl::Status ReadLineDuration(const std::string& key, const nlohmann::json& value,
+                              google::protobuf::Duration* to) {
+  if (!value.is_string()) return KeyMustBe(key, "a string such as \"30s\"");
+  const absl::StatusOr<absl::Duration> duration = ParseDuration(value.get<std::string>());
+  if (!duration.ok()) {
+    return absl::InvalidArgumentError(absl::StrCat("\"", key, "\": ", duration.status().message()));
+  }
+  *to = ToProto(*duration);
+  return absl::OkStatus();
+}
+
+absl::Status ReadLineAttributes(const nlohmann::json& value, v1::JobSpec* job) {
+  if (!value.is_object()) return KeyMustBe("attributes", "an object of strings");
+  for (const auto& [name, text] : value.items()) {
+    if (!text.is_string()) return KeyMustBe("attributes", "an object of strings");
+    (*job->mutable_attributes())[name] = text.get<std::string>();
+  }
+  return absl::OkStatus();
+}
+
+absl::Status ReadLineField(const std::string& key, const nlohmann::json& value, v1::JobSpec* job) {
+  if (key == "delay") return ReadLineDuration(key, value, job->mutable_delay());
+  if (key == "lease") return ReadLineDuration(key, value, job->mutable_lease());
+  if (key == "ttl") return ReadLineDuration(key, value, job->mutable_ttl());
+  if (key == "attributes") return ReadLineAttributes(value, job);
+  if (key == "body" || key == "dedup_key") {
+    if (!value.is_string()) return KeyMustBe(key, "a string");
+    *(key == "body" ? job->mutable_body() : job->mutable_dedup_key()) = value.get<std::string>();
+  } else if (key == "priority") {
+    // Tools for tables write 5 as 5.0.
+    const double number = value.is_number() ? value.get<double>() : -1;
+    if (number < 0 || number > std::numeric_limits<uint32_t>::max() ||
+        number != std::floor(number)) {
+      return KeyMustBe(key, "a whole number from 0 to 4294967295");
+    }
+    job->set_priority(static_cast<uint32_t>(number));
+  } else if (key == "dedup_scope") {
+    if (value != "window" && value != "waiting" && value != "done") {
+      return KeyMustBe(key, "window, waiting or done");
+    }
+    job->set_dedup_scope(value == "waiting" ? v1::DEDUP_SCOPE_WAITING
+                         : value == "done"  ? v1::DEDUP_SCOPE_DONE
+                                            : v1::DEDUP_SCOPE_UNSPECIFIED);
+  } else if (key == "on_repeat") {
+    if (value != "keep" && value != "replace") return KeyMustBe(key, "keep or replace");
+    job->set_on_repeat(value == "replace" ? v1::ON_REPEAT_REPLACE : v1::ON_REPEAT_UNSPECIFIED);
+  } else {
+    return absl::InvalidArgumentError(absl::StrCat(
+        "unknown key \"", Printable(key),
+        "\"; use body, priority, delay, lease, ttl, dedup_key, dedup_scope, on_repeat or "
+        "attributes"));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status NotAJobLine(const std::string& cause) {
+  return absl::InvalidArgumentError(
+      absl::StrCat(cause, R"(; each line must be one JSON object such as {"body": "text"})"));
+}
+
+// Also refuses what the parser would drop: text after a NUL byte, and a repeated key's first value.
+absl::StatusOr<nlohmann::json> ParseJobLine(const std::string& line) {
+  using Event = nlohmann::json::parse_event_t;
+  if (!IsUtf8(line)) return absl::InvalidArgumentError("not UTF-8; save the file as UTF-8");
+  if (line.find('\0') != std::string::npos) return NotAJobLine("found a NUL byte");
+  std::set<std::pair<int, std::string>> keys;
+  std::optional<std::string> repeated;
+  bool has_array = false;
+  const auto look = [&](int depth, Event event, const nlohmann::json& value) {
+    has_array |= event == Event::array_start;
+    // No option takes an array, and keeping its objects would take quadratic time.
+    if (has_array) return event != Event::object_start;
+    if (event == Event::key && depth <= 2 &&
+        !keys.emplace(depth, value.get<std::string>()).second) {
+      repeated = value.get<std::string>();
+    }
+    return true;
+  };
+  try {
+    nlohmann::json fields = nlohmann::json::parse(line, look);
+    if (!fields.is_object()) return NotAJobLine(absl::StrCat("found a JSON ", fields.type_name()));
+    if (!repeated.has_value()) return fields;
+    return absl::InvalidArgumentError(absl::StrCat("\"", Printable(*repeated), "\" appears twice"));
+  } catch (const nlohmann::json::parse_error& error) {
+    return NotAJobLine(absl::StrCat("invalid JSON at byte ", error.byte));
+  } catch (const nlohmann::json::out_of_range&) {
+    return absl::InvalidArgumentError("a number is too large");
+  }
+}
+
+}  // namespace
+
+absl::Status ReadJobLine(const std::string& line, v1::JobSpec* job) {
+  const absl::StatusOr<nlohmann::json> fields = ParseJobLine(line);
+  if (!fields.ok()) return fields.status();
+  for (const auto& [key, value] : fields->items()) {
+    if (value.is_null() && key != "body") continue;
+    if (absl::Status status = ReadLineField(key, value, job); !status.ok()) return status;
+  }
+  if (!fields->contains("body")) return absl::InvalidArgumentError(R"("body" is missing)");
+  return absl::OkStatus();
+}
+
+}  // namespace holdfast

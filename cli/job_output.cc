@@ -1,0 +1,281 @@
+#include "cli/job_output.h"
+
+#include <unistd.h>
+
+#include <sstream>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "base/printable.h"
+#include "base/utf8.h"
+#include "cli/values.h"
+
+namespace holdfast {
+namespace {
+
+using nlohmann::json;
+
+std::string DurationText(const google::protobuf::Duration& duration) {
+  return absl::FormatDuration(FromProto(duration));
+}
+
+// One "name: value" line, nothing if there is no value.
+void AppendLine(std::string* out, const std::string& name, const std::string& value) {
+  if (!value.empty()) absl::StrAppend(out, Printable(name), ": ", Printable(value), "\n");
+}
+
+std::string Number(uint64_t value) { return value == 0 ? "" : absl::StrCat(value); }
+
+json RetryJson(const v1::RetryPolicy& retry) {
+  return {{"max_attempts", retry.max_attempts()},
+          {"backoff_min", DurationText(retry.backoff_min())},
+          {"backoff_max", DurationText(retry.backoff_max())},
+          {"multiplier_percent", retry.multiplier_percent()}};
+}
+
+void AppendRetry(std::string* out, const v1::RetryPolicy& retry) {
+  AppendLine(out, "max attempts", Number(retry.max_attempts()));
+  AppendLine(
+      out, "backoff",
+      absl::StrCat(DurationText(retry.backoff_min()), " to ", DurationText(retry.backoff_max()),
+                   ", x", retry.multiplier_percent(), "%"));
+}
+
+std::string CauseText(v1::FailureCause cause) {
+  switch (cause) {
+    case v1::FAILURE_CAUSE_FAILED:
+      return "failed";
+    case v1::FAILURE_CAUSE_BURIED:
+      return "buried";
+    case v1::FAILURE_CAUSE_LEASE_EXPIRED:
+      return "lease_expired";
+    case v1::FAILURE_CAUSE_WORKER_LOST:
+      return "worker_lost";
+    default:
+      return "unknown";
+  }
+}
+
+json FailureRecordJson(const v1::FailureRecord& record) {
+  return {{"number", record.number()},       {"cause", CauseText(record.cause())},
+          {"time", TimeText(record.time())}, {"attempt", record.attempt()},
+          {"type", record.type()},           {"message", record.message()},
+          {"stack", record.stack()},         {"worker", record.worker()}};
+}
+
+void AppendFailureRecord(std::string* out, const v1::FailureRecord& record) {
+  absl::StrAppend(out, "failure ", record.number(), ": ", FailureSummary(record), "\n");
+  AppendLine(out, "  time", TimeText(record.time()));
+  AppendLine(out, "  attempt", Number(record.attempt()));
+  AppendLine(out, "  worker", record.worker());
+  std::istringstream stack(record.stack());
+  for (std::string line; std::getline(stack, line);) {
+    absl::StrAppend(out, "  | ", PrintableLines(line), "\n");
+  }
+}
+
+std::string HolderText(const v1::JobHolder& holder) {
+  const std::string& name =
+      holder.worker().name().empty() ? holder.address() : holder.worker().name();
+  return absl::StrCat(name.empty() ? "a worker" : name, " at node ", holder.node_id());
+}
+
+}  // namespace
+
+std::string FailureSummary(const v1::FailureRecord& record) {
+  std::string text = CauseText(record.cause());
+  if (!record.type().empty()) absl::StrAppend(&text, ": ", record.type());
+  if (!record.message().empty()) absl::StrAppend(&text, ": ", record.message());
+  return Printable(text);
+}
+
+json WorkerIdentityJson(const v1::WorkerIdentity& worker) {
+  return {{"name", worker.name()},
+          {"version", worker.version()},
+          {"start_time", TimeText(worker.start_time())}};
+}
+
+json JobJson(const v1::Job& job) {
+  json out = {{"id", job.id()},
+              {"queue", job.queue()},
+              {"state", StateText(job.state())},
+              {"priority", job.priority()},
+              {"attempts", job.attempts()},
+              {"failures", job.failures()},
+              {"losses", job.losses()},
+              {"payload_bytes", job.payload_bytes()},
+              {"attributes", json::object()}};
+  for (const auto& [name, value] : job.attributes()) out["attributes"][name] = value;
+  if (!job.dedup_key().empty()) out["dedup_key"] = job.dedup_key();
+  if (job.has_lease()) {
+    out["lease"] = LeaseText(job.lease());
+    out["token"] = job.lease().token();
+    out["lease_expire_time"] = TimeText(job.lease_expire_time());
+    if (job.has_lease_remaining()) out["lease_remaining"] = DurationText(job.lease_remaining());
+  }
+  if (job.has_holder()) {
+    const v1::JobHolder& holder = job.holder();
+    out["holder"] = {{"node_id", holder.node_id()},
+                     {"address", holder.address()},
+                     {"worker", WorkerIdentityJson(holder.worker())}};
+  }
+  out["lease_duration"] = DurationText(job.lease_duration());
+  out["create_time"] = TimeText(job.create_time());
+  if (job.has_ready_time()) out["ready_time"] = TimeText(job.ready_time());
+  if (job.has_expire_time()) out["expire_time"] = TimeText(job.expire_time());
+  if (job.has_bury_time()) out["bury_time"] = TimeText(job.bury_time());
+  if (job.state() == v1::JOB_STATE_BURIED) out["buried_reason"] = ReasonText(job.buried_reason());
+  for (const v1::FailureRecord& record : job.failure_records()) {
+    out["failure_records"].push_back(FailureRecordJson(record));
+  }
+  if (IsUtf8(job.body())) {
+    out["body"] = job.body();
+  } else {
+    out["body_base64"] = absl::Base64Escape(job.body());
+  }
+  return out;
+}
+
+std::string JobText(const v1::Job& job) {
+  std::string out;
+  AppendLine(&out, "id", absl::StrCat(job.id()));
+  AppendLine(&out, "queue", job.queue());
+  AppendLine(&out, "state", StateText(job.state()));
+  if (job.state() == v1::JOB_STATE_BURIED) {
+    AppendLine(&out, "reason", ReasonText(job.buried_reason()));
+  }
+  if (job.has_lease()) {
+    AppendLine(&out, "lease", LeaseText(job.lease()));
+    AppendLine(&out, "lease ends", TimeText(job.lease_expire_time()));
+    if (job.has_lease_remaining()) {
+      AppendLine(&out, "lease left", DurationText(job.lease_remaining()));
+    }
+  }
+  if (job.has_holder()) AppendLine(&out, "held by", HolderText(job.holder()));
+  AppendLine(&out, "priority", absl::StrCat(job.priority()));
+  AppendLine(&out, "created", TimeText(job.create_time()));
+  AppendLine(&out, "ready at", TimeText(job.ready_time()));
+  AppendLine(&out, "expires", TimeText(job.expire_time()));
+  AppendLine(&out, "buried at", TimeText(job.bury_time()));
+  AppendLine(&out, "attempts", Number(job.attempts()));
+  AppendLine(&out, "failures", Number(job.failures()));
+  AppendLine(&out, "losses", Number(job.losses()));
+  AppendLine(&out, "dedup key", job.dedup_key());
+  for (const auto& [name, value] : job.attributes()) {
+    AppendLine(&out, "attribute " + name, value);
+  }
+  for (const v1::FailureRecord& record : job.failure_records()) AppendFailureRecord(&out, record);
+  return out;
+}
+
+void PrintBody(const std::string& body, std::FILE* out) {
+  const std::string text = isatty(fileno(out)) != 0 ? PrintableLines(body) : body;
+  std::fwrite(text.data(), 1, text.size(), out);
+  std::fputc('\n', out);
+}
+
+json QueueJson(const v1::Queue& queue) {
+  const v1::QueueCounts& counts = queue.counts();
+  json out = {
+      {"name", queue.name()},
+      {"default_lease", DurationText(queue.default_lease())},
+      {"retry_policy", RetryJson(queue.retry_policy())},
+      {"retry_policy_is_default", queue.retry_policy_is_default()},
+      {"ttl", DurationText(queue.ttl())},
+      {"expiry_action", queue.expiry_action() == v1::EXPIRY_ACTION_DELETE ? "delete" : "bury"},
+      {"max_jobs", queue.max_jobs()},
+      {"max_bytes", queue.max_bytes()},
+      {"max_reserved", queue.max_reserved()},
+      {"dedup_window", DurationText(queue.dedup_window())},
+      {"create_time", TimeText(queue.create_time())},
+      {"paused", queue.paused()},
+      {"counts",
+       {{"ready", counts.ready()},
+        {"delayed", counts.delayed()},
+        {"reserved", counts.reserved()},
+        {"buried", counts.buried()},
+        {"urgent", counts.urgent()},
+        {"bytes", counts.bytes()},
+        {"total_enqueued", counts.total_enqueued()},
+        {"total_deleted", counts.total_deleted()},
+        {"total_failed", counts.total_failed()},
+        {"total_buried", counts.total_buried()},
+        {"total_timeouts", counts.total_timeouts()}}}};
+  if (queue.has_max_rate()) {
+    const v1::RateLimit& rate = queue.max_rate();
+    out["max_rate"] = {
+        {"jobs", rate.jobs()}, {"period", DurationText(rate.period())}, {"burst", rate.burst()}};
+  }
+  if (queue.has_activity()) {
+    const v1::QueueActivity& activity = queue.activity();
+    out["counts"]["oldest_ready_age"] = DurationText(counts.oldest_ready_age());
+    out["activity"] = {{"enqueued_per_minute", activity.enqueued_per_minute()},
+                       {"deleted_per_minute", activity.deleted_per_minute()},
+                       {"failed_per_minute", activity.failed_per_minute()}};
+  }
+  if (queue.has_alert_age()) out["alert_age"] = DurationText(queue.alert_age());
+  if (queue.has_hold_end_time()) out["hold_end_time"] = TimeText(queue.hold_end_time());
+  if (queue.has_pause_time()) out["pause_time"] = TimeText(queue.pause_time());
+  if (!queue.pause_reason().empty()) out["pause_reason"] = queue.pause_reason();
+  if (queue.has_resume_time()) out["resume_time"] = TimeText(queue.resume_time());
+  return out;
+}
+
+std::string QueueText(const v1::Queue& queue) {
+  const v1::QueueCounts& counts = queue.counts();
+  std::string out;
+  AppendLine(&out, "queue", queue.name());
+  AppendLine(&out, "ready", absl::StrCat(counts.ready()));
+  AppendLine(&out, "delayed", absl::StrCat(counts.delayed()));
+  AppendLine(&out, "reserved", absl::StrCat(counts.reserved()));
+  AppendLine(&out, "buried", absl::StrCat(counts.buried()));
+  AppendLine(&out, "bytes", absl::StrCat(counts.bytes()));
+  AppendLine(&out, "total enqueued", absl::StrCat(counts.total_enqueued()));
+  AppendLine(&out, "total deleted", absl::StrCat(counts.total_deleted()));
+  AppendLine(&out, "total timeouts", absl::StrCat(counts.total_timeouts()));
+  AppendLine(&out, "total failed", Number(counts.total_failed()));
+  AppendLine(&out, "total buried", Number(counts.total_buried()));
+  if (queue.paused()) {
+    AppendLine(&out, "paused until",
+               queue.has_resume_time() ? TimeText(queue.resume_time()) : "resumed");
+  }
+  AppendLine(&out, "pause reason", queue.pause_reason());
+  AppendLine(&out, "on hold until", TimeText(queue.hold_end_time()));
+  AppendLine(&out, "default lease", DurationText(queue.default_lease()));
+  AppendRetry(&out, queue.retry_policy());
+  if (queue.retry_policy_is_default()) {
+    AppendLine(&out, "retry policy", "the cluster's default");
+  }
+  if (FromProto(queue.ttl()) > absl::ZeroDuration()) {
+    AppendLine(
+        &out, "ttl",
+        absl::StrCat(DurationText(queue.ttl()), ", then ",
+                     queue.expiry_action() == v1::EXPIRY_ACTION_DELETE ? "deleted" : "buried"));
+  }
+  AppendLine(&out, "max jobs", Number(queue.max_jobs()));
+  AppendLine(&out, "max bytes", Number(queue.max_bytes()));
+  AppendLine(&out, "max reserved", Number(queue.max_reserved()));
+  if (queue.has_max_rate()) {
+    const v1::RateLimit& rate = queue.max_rate();
+    AppendLine(
+        &out, "max rate",
+        absl::StrCat(rate.jobs(), "/", DurationText(rate.period()), ", burst ", rate.burst()));
+  }
+  if (queue.has_alert_age()) AppendLine(&out, "alert age", DurationText(queue.alert_age()));
+  AppendLine(&out, "dedup window", DurationText(queue.dedup_window()));
+  return out;
+}
+
+json DefaultsJson(const v1::QueueDefaults& defaults) {
+  return {{"retry_policy", RetryJson(defaults.retry_policy())}, {"mixed", defaults.mixed()}};
+}
+
+std::string DefaultsText(const v1::QueueDefaults& defaults) {
+  std::string out;
+  AppendRetry(&out, defaults.retry_policy());
+  if (defaults.mixed()) AppendLine(&out, "mixed", "a change failed midway: repeat it");
+  return out;
+}
+
+}  // namespace holdfast

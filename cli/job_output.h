@@ -1,0 +1,32 @@
+// Jobs and queues as text for people and JSON for programs. JSON keys are the proto's field
+// names; a body that is not UTF-8 is given as "body_base64".
+
+#ifndef HOLDFAST_CLI_JOB_OUTPUT_H_
+#define HOLDFAST_CLI_JOB_OUTPUT_H_
+
+#include <cstdio>
+#include <nlohmann/json.hpp>
+#include <string>
+
+#include "proto/holdfast/v1/job.pb.h"
+#include "proto/holdfast/v1/queue.pb.h"
+
+namespace holdfast {
+
+nlohmann::json WorkerIdentityJson(const v1::WorkerIdentity& worker);
+nlohmann::json JobJson(const v1::Job& job);
+nlohmann::json QueueJson(const v1::Queue& queue);
+// Several lines, each "name: value", without the body.
+std::string JobText(const v1::Job& job);
+// One printable line, without its end: "failed: TimeoutError: no answer".
+std::string FailureSummary(const v1::FailureRecord& record);
+// The body and a line end. A terminal gets it without what it would obey, and so that no line can
+// pass for one of ours; a file or another program gets it byte for byte.
+void PrintBody(const std::string& body, std::FILE* out);
+std::string QueueText(const v1::Queue& queue);
+nlohmann::json DefaultsJson(const v1::QueueDefaults& defaults);
+std::string DefaultsText(const v1::QueueDefaults& defaults);
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_CLI_JOB_OUTPUT_H_

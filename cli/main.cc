@@ -1,0 +1,75 @@
+// The one binary: `holdfast serve` runs a node, `holdfast beanstalkd` one in the place of
+// beanstalkd, and so does the binary under the name beanstalkd; `holdfast cluster recover` repairs
+// one that does not run; everything else is a client command.
+
+#include <cstring>
+#include <string_view>
+#include <vector>
+
+#include "absl/synchronization/mutex.h"
+#include "cli/auth/token_commands.h"
+#include "cli/backup/backup_commands.h"
+#include "cli/cli.h"
+#include "cli/schedule/schedule_commands.h"
+#include "cli/security/security_commands.h"
+#include "server/config/dropin_config.h"
+#include "server/config/recover_config.h"
+#include "server/config/serve_config.h"
+#include "server/daemon/dropin.h"
+#include "server/daemon/recover.h"
+#include "server/daemon/serve.h"
+#include "server/net/tls/library.h"
+
+namespace {
+
+int RunDropIn(int argc, const char* const* argv) {
+  const holdfast::ParsedDropIn parsed = holdfast::ParseDropIn(argc, argv);
+  return parsed.config.has_value() ? holdfast::ServeDropIn(*parsed.config) : parsed.exit_code;
+}
+
+bool IsNamedBeanstalkd(std::string_view program) {
+  return program.substr(program.rfind('/') + 1) == "beanstalkd";
+}
+
+// `holdfast help` is `holdfast --help`, `holdfast help queue set` is `holdfast queue set --help`.
+std::vector<const char*> SpellOutHelp(int argc, const char* const* argv) {
+  std::vector<const char*> arguments(argv, argv + argc);
+  if (argc > 1 && std::strcmp(argv[1], "help") == 0) {
+    arguments.erase(arguments.begin() + 1);
+    arguments.push_back("--help");
+  }
+  arguments.push_back(nullptr);
+  return arguments;
+}
+
+void AddServerCommands(CLI::App* app, holdfast::CliContext* context) {
+  holdfast::AddScheduleCommands(app, context);
+  holdfast::AddBackupCommands(app, context);
+  holdfast::AddTokenCommands(app, context);
+  holdfast::AddSecurityCommands(app, context);
+}
+
+int Run(int argc, const char* const* argv) {
+  if (argc > 0 && IsNamedBeanstalkd(argv[0])) return RunDropIn(argc, argv);
+  if (argc > 1 && std::strcmp(argv[1], "beanstalkd") == 0) return RunDropIn(argc - 1, argv + 1);
+  if (argc > 1 && std::strcmp(argv[1], "serve") == 0) {
+    const holdfast::ParsedServe parsed =
+        holdfast::ParseServe(argc - 1, argv + 1, holdfast::CheckServeFiles);
+    return parsed.config.has_value() ? holdfast::Serve(*parsed.config) : parsed.exit_code;
+  }
+  if (argc > 2 && std::strcmp(argv[1], "cluster") == 0 && std::strcmp(argv[2], "recover") == 0) {
+    const holdfast::ParsedRecover parsed = holdfast::ParseRecover(argc - 2, argv + 2);
+    return parsed.config.has_value() ? holdfast::Recover(*parsed.config) : parsed.exit_code;
+  }
+  return holdfast::RunCli(argc, argv, AddServerCommands);
+}
+
+}  // namespace
+
+int main(int argc, char** argv) {
+  holdfast::InitTlsLibrary();
+  // Debian builds Abseil with it on; it costs a twentieth of the server's time. Tests keep it on.
+  absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
+  const std::vector<const char*> arguments = SpellOutHelp(argc, argv);
+  return Run(static_cast<int>(arguments.size()) - 1, arguments.data());
+}

@@ -1,0 +1,436 @@
+#include <algorithm>
+#include <cstdio>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_format.h"
+#include "base/printable.h"
+#include "cli/context.h"
+#include "cli/job_output.h"
+
+namespace holdfast {
+namespace {
+
+// The longest wait of a queue that is given a shortest one only.
+constexpr absl::Duration kBackoffMax = absl::Hours(1);
+
+struct QueueArguments {
+  std::string queue;
+  std::string from = "any";
+  uint32_t max = 1000;
+  std::vector<std::string> states;
+  std::optional<absl::Duration> duration;
+  std::string prefix;
+  std::string search;
+  std::string order;
+  uint32_t limit = UINT32_MAX;
+  std::string reason;
+  bool stale = false;
+};
+
+// What is to change of a retry policy; the rest stays.
+struct RetryChanges {
+  std::optional<uint32_t> max_attempts;
+  std::optional<absl::Duration> backoff_min;
+  std::optional<absl::Duration> backoff_max;
+  std::optional<uint32_t> multiplier;
+
+  bool any() const {
+    return max_attempts.has_value() || multiplier.has_value() || backoff_min.has_value() ||
+           backoff_max.has_value();
+  }
+};
+
+// The options of `queue set`; unset ones stay as they are.
+struct QueueChanges {
+  std::string queue;
+  std::optional<absl::Duration> default_lease;
+  std::optional<absl::Duration> ttl;
+  std::optional<absl::Duration> dedup_window;
+  RetryChanges retry;
+  bool default_retry = false;
+  std::optional<uint64_t> max_jobs;
+  std::optional<uint64_t> max_bytes;
+  std::optional<uint64_t> max_reserved;
+  std::string on_expiry;
+  std::optional<std::string> max_rate;
+  std::optional<uint32_t> burst;
+  std::optional<absl::Duration> alert_age;
+};
+
+void PrintNumber(CliContext* context, const char* name, uint64_t number, const char* text) {
+  if (context->json()) return context->PrintJson({{name, number}});
+  std::printf("%llu %s %s\n", static_cast<unsigned long long>(number), number == 1 ? "job" : "jobs",
+              text);
+}
+
+void Kick(CliContext* context, const QueueArguments& arguments) {
+  v1::KickRequest request;
+  request.set_queue(arguments.queue);
+  request.set_max_jobs(arguments.max);
+  request.set_from(arguments.from == "buried"    ? v1::KICK_FROM_BURIED
+                   : arguments.from == "delayed" ? v1::KICK_FROM_DELAYED
+                                                 : v1::KICK_FROM_BURIED_ELSE_DELAYED);
+  const auto response = context->Call(&v1::Holdfast::Stub::Kick, request);
+  if (response.has_value()) PrintNumber(context, "kicked", response->kicked_jobs(), "kicked");
+}
+
+void Purge(CliContext* context, const QueueArguments& arguments) {
+  v1::PurgeQueueRequest request;
+  request.set_queue(arguments.queue);
+  for (const std::string& text : arguments.states) {
+    const absl::StatusOr<v1::JobState> state = ParseState(text);
+    if (!state.ok()) return context->Misuse(state.status());
+    request.add_states(*state);
+  }
+  const auto response = context->Call(&v1::Holdfast::Stub::PurgeQueue, request);
+  if (response.has_value()) PrintNumber(context, "deleted", response->deleted_jobs(), "deleted");
+}
+
+void PrintDone(CliContext* context, const std::string& queue, const char* done) {
+  if (context->json()) return context->PrintJson({{"queue", queue}, {"result", done}});
+  std::printf("queue %s %s\n", Printable(queue).c_str(), done);
+}
+
+void Pause(CliContext* context, const QueueArguments& arguments) {
+  v1::PauseQueueRequest request;
+  request.set_queue(arguments.queue);
+  request.set_reason(arguments.reason);
+  if (arguments.duration.has_value()) *request.mutable_duration() = ToProto(*arguments.duration);
+  const auto response = context->Call(&v1::Holdfast::Stub::PauseQueue, request);
+  if (response.has_value()) PrintDone(context, arguments.queue, "paused");
+}
+
+void Resume(CliContext* context, const QueueArguments& arguments) {
+  v1::ResumeQueueRequest request;
+  request.set_queue(arguments.queue);
+  const auto response = context->Call(&v1::Holdfast::Stub::ResumeQueue, request);
+  if (response.has_value()) PrintDone(context, arguments.queue, "resumed");
+}
+
+std::string QueueRemarks(const v1::Queue& queue) {
+  std::string text = queue.paused() ? "  paused" : "";
+  if (queue.has_hold_end_time()) text += "  on hold";
+  if (const int64_t age = queue.counts().oldest_ready_age().seconds(); age > 0) {
+    text += "  oldest " + absl::FormatDuration(absl::Seconds(age));
+  }
+  const double failures = queue.activity().failed_per_minute();
+  return failures > 0 ? absl::StrFormat("%s  %.1f failures/min", text, failures) : text;
+}
+
+void ListQueues(CliContext* context, const QueueArguments& arguments) {
+  v1::ListQueuesRequest request;
+  if (v1::QueueOrder order;
+      v1::QueueOrder_Parse("QUEUE_ORDER_" + absl::AsciiStrToUpper(arguments.order), &order)) {
+    request.set_order(order);
+  }
+  request.set_search(arguments.search);
+  request.set_prefix(arguments.prefix);
+  request.set_stale(arguments.stale);
+  nlohmann::json queues = nlohmann::json::array();
+  uint32_t left = arguments.limit;
+  do {
+    request.set_page_size(std::min(left, 1000u));
+    const bool first = request.page_token().empty();
+    const auto response = context->Call(&v1::Holdfast::Stub::ListQueues, request);
+    if (!response.has_value()) return;
+    // An older node ignores unknown fields, and would list every queue.
+    const bool is_ranked = !arguments.order.empty() || !arguments.search.empty();
+    if (is_ranked && response->queues_size() > 0 && response->matching_queues() == 0) {
+      return context->Fail(
+          absl::UnimplementedError("the node's version does not support --order or --search"));
+    }
+    if (first && !context->json()) {
+      std::printf("%-32s %12s %12s %12s %12s\n", "QUEUE", "READY", "DELAYED", "RESERVED", "BURIED");
+    }
+    for (const v1::Queue& queue : response->queues()) {
+      if (context->json()) {
+        queues.push_back(QueueJson(queue));
+        continue;
+      }
+      const v1::QueueCounts& counts = queue.counts();
+      std::printf("%-32s %12llu %12llu %12llu %12llu%s\n", Printable(queue.name()).c_str(),
+                  static_cast<unsigned long long>(counts.ready()),
+                  static_cast<unsigned long long>(counts.delayed()),
+                  static_cast<unsigned long long>(counts.reserved()),
+                  static_cast<unsigned long long>(counts.buried()), QueueRemarks(queue).c_str());
+    }
+    request.set_page_token(response->next_page_token());
+    left -= std::min(left, static_cast<uint32_t>(response->queues_size()));
+  } while (left > 0 && !request.page_token().empty());
+  if (context->json()) context->PrintJson(queues);
+}
+
+void PrintQueue(CliContext* context, const v1::Queue& queue) {
+  if (context->json()) return context->PrintJson(QueueJson(queue));
+  std::printf("%s", QueueText(queue).c_str());
+}
+
+void GetQueue(CliContext* context, const QueueArguments& arguments) {
+  v1::GetQueueRequest request;
+  request.set_name(arguments.queue);
+  request.set_stale(arguments.stale);
+  const auto response = context->Call(&v1::Holdfast::Stub::GetQueue, request);
+  if (response.has_value()) PrintQueue(context, *response);
+}
+
+void DeleteQueue(CliContext* context, const QueueArguments& arguments) {
+  v1::DeleteQueueRequest request;
+  request.set_name(arguments.queue);
+  const auto response = context->Call(&v1::Holdfast::Stub::DeleteQueue, request);
+  if (response.has_value()) PrintNumber(context, "deleted", response->deleted_jobs(), "deleted");
+}
+
+v1::UpdateQueueRequest ToRequest(const QueueChanges& changes) {
+  v1::UpdateQueueRequest request;
+  v1::Queue* queue = request.mutable_queue();
+  queue->set_name(changes.queue);
+  const auto set = [&request](const auto& value, const char* path, const auto& store) {
+    if (!value.has_value()) return;
+    request.mutable_update_mask()->add_paths(path);
+    store(*value);
+  };
+  set(changes.default_lease, "default_lease",
+      [&](absl::Duration d) { *queue->mutable_default_lease() = ToProto(d); });
+  set(changes.ttl, "ttl", [&](absl::Duration d) { *queue->mutable_ttl() = ToProto(d); });
+  set(changes.dedup_window, "dedup_window",
+      [&](absl::Duration d) { *queue->mutable_dedup_window() = ToProto(d); });
+  set(changes.alert_age, "alert_age",
+      [&](absl::Duration d) { *queue->mutable_alert_age() = ToProto(d); });
+  set(changes.max_jobs, "max_jobs", [&](uint64_t n) { queue->set_max_jobs(n); });
+  set(changes.max_bytes, "max_bytes", [&](uint64_t n) { queue->set_max_bytes(n); });
+  set(changes.max_reserved, "max_reserved", [&](uint64_t n) { queue->set_max_reserved(n); });
+  if (!changes.on_expiry.empty()) {
+    request.mutable_update_mask()->add_paths("expiry_action");
+    queue->set_expiry_action(changes.on_expiry == "delete" ? v1::EXPIRY_ACTION_DELETE
+                                                           : v1::EXPIRY_ACTION_BURY);
+  }
+  return request;
+}
+
+void Apply(const RetryChanges& changes, v1::RetryPolicy* retry) {
+  if (changes.max_attempts.has_value()) retry->set_max_attempts(*changes.max_attempts);
+  if (changes.multiplier.has_value()) retry->set_multiplier_percent(*changes.multiplier);
+  if (changes.backoff_max.has_value()) {
+    *retry->mutable_backoff_max() = ToProto(*changes.backoff_max);
+  }
+  if (!changes.backoff_min.has_value()) return;
+  *retry->mutable_backoff_min() = ToProto(*changes.backoff_min);
+  if (!changes.backoff_max.has_value() && FromProto(retry->backoff_max()) < *changes.backoff_min) {
+    *retry->mutable_backoff_max() = ToProto(std::max(kBackoffMax, *changes.backoff_min));
+  }
+}
+
+// A retry policy is set as a whole: what is not named is taken from the one that the queue follows.
+// False after a complaint.
+bool AddRetryPolicy(CliContext* context, const QueueChanges& changes,
+                    v1::UpdateQueueRequest* request) {
+  v1::GetQueueRequest get;
+  get.set_name(changes.queue);
+  const auto queue = context->client().Call(&v1::Holdfast::Stub::GetQueue, get);
+  if (!queue.ok() && !absl::IsNotFound(queue.status())) {
+    context->Fail(queue.status());
+    return false;
+  }
+  v1::RetryPolicy* retry = request->mutable_queue()->mutable_retry_policy();
+  if (queue.ok()) {
+    *retry = queue->retry_policy();
+  } else {
+    // Servers of earlier versions have no defaults.
+    const auto defaults = context->client().Call(&v1::Holdfast::Stub::GetQueueDefaults,
+                                                 v1::GetQueueDefaultsRequest());
+    if (defaults.ok()) *retry = defaults->retry_policy();
+  }
+  Apply(changes.retry, retry);
+  request->mutable_update_mask()->add_paths("retry_policy");
+  return true;
+}
+
+// A rate limit is set as a whole, too, so a part that is not named comes from the queue. False
+// after a complaint.
+bool AddRateLimit(CliContext* context, const QueueChanges& changes,
+                  v1::UpdateQueueRequest* request) {
+  absl::StatusOr<v1::RateLimit> rate = ParseRateLimit(changes.max_rate.value_or("none"));
+  if (!rate.ok()) {
+    context->Misuse(rate.status());
+    return false;
+  }
+  v1::GetQueueRequest get;
+  get.set_name(changes.queue);
+  absl::StatusOr<v1::Queue> queue = v1::Queue();
+  if (!changes.max_rate.has_value() || (rate->jobs() > 0 && !changes.burst.has_value())) {
+    queue = context->client().Call(&v1::Holdfast::Stub::GetQueue, get);
+  }
+  if (!queue.ok() && !absl::IsNotFound(queue.status())) {
+    context->Fail(queue.status());
+    return false;
+  }
+  const v1::RateLimit current = queue.value_or(v1::Queue()).max_rate();
+  if (!changes.max_rate.has_value()) rate = current;
+  if (rate->jobs() == 0 && changes.burst.has_value()) {
+    context->Misuse(absl::InvalidArgumentError("--burst needs a rate, such as --max-rate 100/s"));
+    return false;
+  }
+  rate->set_burst(changes.burst.value_or(current.burst()));
+  *request->mutable_queue()->mutable_max_rate() = *rate;
+  request->mutable_update_mask()->add_paths("max_rate");
+  return true;
+}
+
+void PrintDefaults(CliContext* context, const v1::QueueDefaults& defaults) {
+  if (context->json()) return context->PrintJson(DefaultsJson(defaults));
+  std::printf("%s", DefaultsText(defaults).c_str());
+}
+
+void Defaults(CliContext* context, const RetryChanges& changes) {
+  auto defaults =
+      context->Call(&v1::Holdfast::Stub::GetQueueDefaults, v1::GetQueueDefaultsRequest());
+  if (!defaults.has_value()) return;
+  if (!changes.any()) return PrintDefaults(context, *defaults);
+  v1::UpdateQueueDefaultsRequest request;
+  *request.mutable_retry_policy() = defaults->retry_policy();
+  Apply(changes, request.mutable_retry_policy());
+  defaults = context->Call(&v1::Holdfast::Stub::UpdateQueueDefaults, request);
+  if (defaults.has_value()) PrintDefaults(context, *defaults);
+}
+
+void SetQueue(CliContext* context, const QueueChanges& changes) {
+  v1::UpdateQueueRequest request = ToRequest(changes);
+  if (changes.default_retry) request.mutable_update_mask()->add_paths("retry_policy");
+  if (changes.retry.any() && !AddRetryPolicy(context, changes, &request)) return;
+  const bool changes_rate = changes.max_rate.has_value() || changes.burst.has_value();
+  if (changes_rate && !AddRateLimit(context, changes, &request)) return;
+  if (request.update_mask().paths_size() == 0) {
+    return context->Misuse(absl::InvalidArgumentError(
+        "queue set needs at least one option; see holdfast queue set --help"));
+  }
+  const auto response = context->Call(&v1::Holdfast::Stub::UpdateQueue, request);
+  if (response.has_value()) PrintQueue(context, *response);
+}
+
+// `*value` is what was given, checked; untouched if it was not given.
+void AddSize(CLI::App* app, const std::string& flag, std::optional<uint64_t>* value,
+             const std::string& help) {
+  app->add_option_function<std::string>(
+         flag, [value](const std::string& text) { *value = *ParseSize(text); }, help)
+      ->type_name("SIZE")
+      ->check([](const std::string& text) {
+        const auto parsed = ParseSize(text);
+        return parsed.ok() ? std::string() : std::string(parsed.status().message());
+      });
+}
+
+void AddRetryOptions(CLI::App* command, RetryChanges* changes) {
+  command->add_option("--max-attempts", changes->max_attempts,
+                      "Failures after which a job is buried; 0: never");
+  AddDuration(command, "--backoff-min", &changes->backoff_min, "Wait after the first failure");
+  AddDuration(command, "--backoff-max", &changes->backoff_max,
+              "Longest wait; default: 1h if --backoff-min is set");
+  command->add_option("--backoff-multiplier", changes->multiplier,
+                      "Each wait as a percentage of the one before, 100 to 1000; 200 doubles it");
+}
+
+void AddQueueSet(CLI::App* queue, CliContext* context) {
+  CLI::App* command = queue->add_subcommand(
+      "set", "Changes the options that you name, and creates the queue if necessary");
+  auto changes = std::make_shared<QueueChanges>();
+  command->add_option("queue", changes->queue, "Queue")->required();
+  AddDuration(command, "--default-lease", &changes->default_lease,
+              "Lease of jobs that are enqueued without one");
+  AddDuration(command, "--ttl", &changes->ttl,
+              "Time to live of jobs that are enqueued without one; 0: no limit");
+  command
+      ->add_option("--on-expiry", changes->on_expiry,
+                   "What happens to jobs whose time to live ends")
+      ->check(CLI::IsMember({"bury", "delete"}));
+  AddDuration(command, "--dedup-window", &changes->dedup_window,
+              "How long the queue remembers dedup keys");
+  AddRetryOptions(command, &changes->retry);
+  command->add_flag("--default-retry", changes->default_retry,
+                    "Use the cluster's default retry policy; see holdfast queue defaults");
+  command->add_option("--max-jobs", changes->max_jobs, "Maximum number of jobs; 0: no limit");
+  AddSize(command, "--max-bytes", &changes->max_bytes,
+          "Maximum size of all jobs, e.g. 2GiB; 0: no limit");
+  command->add_option("--max-reserved", changes->max_reserved,
+                      "Maximum number of jobs that are reserved at once; 0: no limit");
+  command
+      ->add_option("--max-rate", changes->max_rate,
+                   "Maximum rate of hand-outs to all workers, e.g. 100/s or 500/h; none: no limit")
+      ->type_name("RATE");
+  command
+      ->add_option("--burst", changes->burst,
+                   "Jobs that --max-rate allows at once after a quiet time; default 1")
+      ->check(CLI::Range(1u, 1'000'000u));
+  AddDuration(command, "--alert-age", &changes->alert_age,
+              "Warn when a job has been ready for longer; 0: use the nodes' setting");
+  command->callback([context, changes] {
+    if (changes->default_retry && changes->retry.any()) {
+      return context->Misuse(absl::InvalidArgumentError(
+          "--default-retry leaves the queue without a retry policy: give no other retry options"));
+    }
+    SetQueue(context, *changes);
+  });
+}
+
+CLI::App* AddOnQueue(CLI::App* app, CliContext* context, const char* name, const char* help,
+                     void (*run)(CliContext*, const QueueArguments&),
+                     const std::shared_ptr<QueueArguments>& arguments) {
+  CLI::App* command = app->add_subcommand(name, help);
+  command->add_option("queue", arguments->queue, "Queue")->required();
+  command->callback([context, run, arguments] { run(context, *arguments); });
+  return command;
+}
+
+}  // namespace
+
+void AddQueueCommands(CLI::App* app, CliContext* context) {
+  auto kick = std::make_shared<QueueArguments>();
+  CLI::App* command =
+      AddOnQueue(app, context, "kick", "Makes buried or delayed jobs ready", Kick, kick);
+  command->add_option("--max", kick->max, "Maximum number of jobs to kick")->capture_default_str();
+  command
+      ->add_option("--from", kick->from,
+                   "Which jobs: buried, delayed, or any (the buried ones, or the delayed ones if "
+                   "none is buried)")
+      ->capture_default_str()
+      ->check(CLI::IsMember({"any", "buried", "delayed"}));
+
+  auto pause = std::make_shared<QueueArguments>();
+  command = AddOnQueue(app, context, "pause", "Stops handing out a queue's jobs", Pause, pause);
+  AddDuration(command, "--for", &pause->duration, "How long; default: until you resume the queue");
+  command->add_option("--reason", pause->reason, "Why; shown wherever the queue appears");
+
+  AddOnQueue(app, context, "resume", "Ends a pause or a hold", Resume,
+             std::make_shared<QueueArguments>());
+
+  auto purge = std::make_shared<QueueArguments>();
+  command = AddOnQueue(app, context, "purge", "Deletes all jobs of a queue", Purge, purge);
+  command->add_option("--state", purge->states, "Only jobs in this state; may be repeated")
+      ->allow_extra_args(false);
+
+  CLI::App* queue = app->add_subcommand("queue", "Lists, shows, changes or deletes queues");
+  queue->require_subcommand(1);
+  auto list = std::make_shared<QueueArguments>();
+  command = queue->add_subcommand("list", "Lists queues and their counts");
+  command->add_option("--prefix", list->prefix, "Only queues whose names begin with this");
+  command->add_option("--search", list->search, "Only queues whose names contain this");
+  command->add_option("--order", list->order, "Sort by this, with the largest value first")
+      ->check(
+          CLI::IsMember({"name", "trouble", "ready", "age", "buried", "failures", "throughput"}));
+  command->add_option("--limit", list->limit, "Maximum number of queues; default: all")
+      ->check(CLI::Range(1u, UINT32_MAX));
+  AddStale(command, &list->stale);
+  command->callback([context, list] { ListQueues(context, *list); });
+  auto get = std::make_shared<QueueArguments>();
+  command = AddOnQueue(queue, context, "get", "Shows a queue's counts and options", GetQueue, get);
+  AddStale(command, &get->stale);
+  AddQueueSet(queue, context);
+  auto defaults = std::make_shared<RetryChanges>();
+  command = queue->add_subcommand(
+      "defaults", "Shows or changes what applies to all queues without a retry policy");
+  AddRetryOptions(command, defaults.get());
+  command->callback([context, defaults] { Defaults(context, *defaults); });
+  AddOnQueue(queue, context, "delete", "Deletes a queue with all its jobs", DeleteQueue,
+             std::make_shared<QueueArguments>());
+}
+
+}  // namespace holdfast

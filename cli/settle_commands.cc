@@ -1,0 +1,150 @@
+#include <cstdio>
+#include <vector>
+
+#include "cli/context.h"
+#include "client/failure_reason.h"
+
+namespace holdfast {
+namespace {
+
+struct SettleArguments {
+  std::vector<std::string> leases;
+  std::optional<uint32_t> priority;
+  std::optional<absl::Duration> delay;
+  std::optional<absl::Duration> lease;
+  std::optional<absl::Duration> hold;
+  bool fail = false;
+  FailureReason reason;
+};
+
+template <class Request>
+void AddFailureReport(const FailureReason& reason, Request* request) {
+  const bool given = !(reason.type + reason.message + reason.stack + reason.worker).empty();
+  if (given) *request->mutable_failure() = ToReport(reason);
+}
+
+std::vector<CLI::Option*> AddReasonOptions(CLI::App* command, FailureReason* reason) {
+  return {
+      command->add_option("--error", reason->message, "What went wrong; kept with the jobs"),
+      command->add_option("--error-type", reason->type, "The kind of error"),
+      command->add_option("--error-stack", reason->stack, "A stack trace or other detail"),
+      command->add_option("--worker", reason->worker, "Who reports the error; default HOST:PID")};
+}
+
+// Adds the leases given to `request`; false after a complaint.
+template <class Request>
+bool AddLeases(CliContext* context, const SettleArguments& arguments, Request* request) {
+  for (const std::string& text : arguments.leases) {
+    const absl::StatusOr<v1::Lease> lease = ParseLease(text);
+    if (!lease.ok()) {
+      context->Misuse(lease.status());
+      return false;
+    }
+    *request->add_leases() = *lease;
+  }
+  return true;
+}
+
+template <class Response>
+void PrintSettled(CliContext* context, const SettleArguments& arguments, const Response& response,
+                  const char* done) {
+  nlohmann::json results = nlohmann::json::array();
+  for (int i = 0; i < response.results_size(); ++i) {
+    const v1::LeaseResult& result = response.results(i);
+    const std::string& lease = arguments.leases[static_cast<size_t>(i)];
+    if (result.has_error()) {
+      context->FailItem(lease, result.error());
+      results.push_back({{"lease", lease}, {"error", result.error().message()}});
+    } else {
+      if (!context->json()) std::printf("%s %s\n", lease.c_str(), done);
+      nlohmann::json ok = {{"lease", lease}, {"result", done}};
+      if (result.has_lease_expire_time()) {
+        ok["lease_expire_time"] = TimeText(result.lease_expire_time());
+      }
+      if (result.has_lease_remaining()) {
+        ok["lease_remaining"] = absl::FormatDuration(FromProto(result.lease_remaining()));
+      }
+      if (result.has_ready_time()) ok["ready_time"] = TimeText(result.ready_time());
+      results.push_back(ok);
+    }
+  }
+  if (context->json()) context->PrintJson(results);
+}
+
+void Delete(CliContext* context, const SettleArguments& arguments) {
+  v1::DeleteRequest request;
+  if (!AddLeases(context, arguments, &request)) return;
+  const auto response = context->Call(&v1::Holdfast::Stub::Delete, request);
+  if (response.has_value()) PrintSettled(context, arguments, *response, "deleted");
+}
+
+void Release(CliContext* context, const SettleArguments& arguments) {
+  v1::ReleaseRequest request;
+  if (!AddLeases(context, arguments, &request)) return;
+  if (arguments.priority.has_value()) request.set_priority(*arguments.priority);
+  if (arguments.delay.has_value()) *request.mutable_delay() = ToProto(*arguments.delay);
+  if (arguments.hold.has_value()) *request.mutable_hold_queue() = ToProto(*arguments.hold);
+  request.set_mode(arguments.fail ? v1::RELEASE_MODE_FAIL : v1::RELEASE_MODE_RETURN);
+  AddFailureReport(arguments.reason, &request);
+  const auto response = context->Call(&v1::Holdfast::Stub::Release, request);
+  if (response.has_value()) PrintSettled(context, arguments, *response, "released");
+}
+
+void Touch(CliContext* context, const SettleArguments& arguments) {
+  v1::TouchRequest request;
+  if (!AddLeases(context, arguments, &request)) return;
+  if (arguments.lease.has_value()) *request.mutable_lease() = ToProto(*arguments.lease);
+  const auto response = context->Call(&v1::Holdfast::Stub::Touch, request);
+  if (response.has_value()) PrintSettled(context, arguments, *response, "touched");
+}
+
+void Bury(CliContext* context, const SettleArguments& arguments) {
+  v1::BuryRequest request;
+  if (!AddLeases(context, arguments, &request)) return;
+  if (arguments.priority.has_value()) request.set_priority(*arguments.priority);
+  AddFailureReport(arguments.reason, &request);
+  const auto response = context->Call(&v1::Holdfast::Stub::Bury, request);
+  if (response.has_value()) PrintSettled(context, arguments, *response, "buried");
+}
+
+CLI::App* Add(CLI::App* app, CliContext* context, const char* name, const char* help,
+              void (*run)(CliContext*, const SettleArguments&),
+              std::shared_ptr<SettleArguments> arguments) {
+  CLI::App* command = app->add_subcommand(name, help);
+  command->add_option("lease", arguments->leases, "JOB_ID:TOKEN, as reserve prints it")
+      ->required()
+      ->expected(1, 1000);
+  command->callback([context, run, arguments] { run(context, *arguments); });
+  return command;
+}
+
+}  // namespace
+
+void AddSettleCommands(CLI::App* app, CliContext* context) {
+  Add(app, context, "delete", "Deletes leased jobs whose work is done", Delete,
+      std::make_shared<SettleArguments>());
+
+  auto release = std::make_shared<SettleArguments>();
+  CLI::App* command =
+      Add(app, context, "release", "Gives leased jobs back to their queue", Release, release);
+  command->add_option("--priority", release->priority, "A new priority");
+  AddDuration(command, "--delay", &release->delay,
+              "How long the jobs wait before they are ready again");
+  AddDuration(command, "--hold-queue", &release->hold,
+              "Hand out no jobs of their queue for this long, at most 1h");
+  CLI::Option* const fail =
+      command->add_flag("--fail", release->fail,
+                        "Count a failure: the queue's retry policy decides what happens next");
+  for (CLI::Option* option : AddReasonOptions(command, &release->reason)) option->needs(fail);
+
+  auto touch = std::make_shared<SettleArguments>();
+  command = Add(app, context, "touch", "Renews leases", Touch, touch);
+  AddDuration(command, "--lease", &touch->lease, "New length of the leases; default: as before");
+
+  auto bury = std::make_shared<SettleArguments>();
+  command = Add(app, context, "bury", "Sets leased jobs aside until they are kicked", Bury, bury);
+  command->add_option("--priority", bury->priority, "A new priority");
+  AddReasonOptions(command, &bury->reason);
+}
+
+}  // namespace holdfast

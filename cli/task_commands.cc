@@ -1,0 +1,276 @@
+#include "cli/task_commands.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <cstdint>
+#include <cstdio>
+#include <functional>
+#include <iostream>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "absl/synchronization/notification.h"
+#include "absl/time/time.h"
+#include "base/printable.h"
+#include "base/status_macros.h"
+#include "cli/progress.h"
+#include "proto/holdfast/manage/v1/manage.pb.h"
+
+namespace holdfast {
+namespace {
+
+struct BulkArguments {
+  BulkAction action = BulkAction::kRetry;
+  std::string queue;
+  std::string state = "buried";
+  std::string target;
+  std::vector<std::string> matches;
+  std::vector<uint64_t> jobs;
+  std::string bound;
+  uint32_t rate = 0;
+  bool yes = false;
+  bool dry_run = false;
+  bool no_wait = false;
+};
+
+std::string TaskActionWord(const manage::v1::TaskSpec& spec) {
+  return EnumWord(manage::v1::TaskAction_Name(spec.action()), "TASK_ACTION_");
+}
+
+std::string TaskStateWord(const manage::v1::Task& task) {
+  return EnumWord(manage::v1::TaskState_Name(task.state()), "TASK_STATE_");
+}
+
+// "buried jobs of mail to mail.old".
+std::string TaskObjectText(const manage::v1::TaskSpec& spec) {
+  return Printable(absl::StrCat(StateText(spec.state()), " jobs of ", spec.queue(),
+                                spec.target_queue().empty() ? "" : " to ", spec.target_queue()));
+}
+
+nlohmann::json TaskJson(const manage::v1::Task& task) {
+  const manage::v1::TaskSpec& spec = task.spec();
+  return {{"id", task.id()},
+          {"spec",
+           {{"action", TaskActionWord(spec)},
+            {"queue", spec.queue()},
+            {"state", StateText(spec.state())},
+            {"target_queue", spec.target_queue()},
+            {"jobs_per_second", spec.jobs_per_second()}}},
+          {"state", TaskStateWord(task)},
+          {"creator", task.creator()},
+          {"create_time", TimeText(task.create_time())},
+          {"end_time", TimeText(task.end_time())},
+          {"total_jobs", task.total_jobs()},
+          {"scanned_jobs", task.scanned_jobs()},
+          {"changed_jobs", task.changed_jobs()},
+          {"skipped_jobs", task.skipped_jobs()},
+          {"error", task.error()}};
+}
+
+void PrintTask(CliContext* context, const manage::v1::Task& task) {
+  if (context->json()) return context->PrintJson(TaskJson(task));
+  const std::string text = absl::StrCat(
+      "task ", task.id(), " (", TaskActionWord(task.spec()), " ", TaskObjectText(task.spec()), ") ",
+      TaskStateWord(task), ": ", task.changed_jobs(), " changed, ", task.skipped_jobs(),
+      " skipped, ", task.scanned_jobs(), " examined", task.error().empty() ? "" : ": ",
+      task.error());
+  std::printf("%s\n", Printable(text).c_str());
+}
+
+std::optional<manage::v1::Task> FetchTask(CliContext* context, const std::string& id) {
+  manage::v1::GetTaskRequest request;
+  request.set_id(id);
+  return CallManage<manage::v1::Task>(context, "GetTask", request);
+}
+
+void ShowTask(CliContext* context, const std::string& id) {
+  if (const auto task = FetchTask(context, id)) PrintTask(context, *task);
+}
+
+void AwaitTask(CliContext* context, const std::string& id) {
+  std::optional<manage::v1::Task> task = FetchTask(context, id);
+  if (!task.has_value()) return;
+  Progress progress("jobs examined", task->total_jobs());
+  std::string error;
+  for (; task.has_value() && !task->has_end_time(); task = FetchTask(context, id)) {
+    progress.Show(std::min(task->scanned_jobs(), task->total_jobs()));
+    if (!task->error().empty() && task->error() != error) {
+      error = task->error();
+      std::fprintf(stderr, "holdfast: the task is waiting: %s\n", Printable(error).c_str());
+    }
+    absl::Notification().WaitForNotificationWithTimeout(absl::Milliseconds(200));
+  }
+  progress.End();
+  if (!task.has_value()) return;
+  PrintTask(context, *task);
+  if (task->state() != manage::v1::TASK_STATE_DONE) context->SetExit(kExitRefused);
+}
+
+void CancelTask(CliContext* context, const std::string& id) {
+  manage::v1::CancelTaskRequest request;
+  request.set_id(id);
+  const auto task = CallManage<manage::v1::Task>(context, "CancelTask", request);
+  if (task.has_value()) PrintTask(context, *task);
+}
+
+void ListTasks(CliContext* context) {
+  const auto response = CallManage<manage::v1::ListTasksResponse>(context, "ListTasks",
+                                                                  manage::v1::ListTasksRequest());
+  if (!response.has_value()) return;
+  nlohmann::json tasks = nlohmann::json::array();
+  std::vector<TableRow> rows = {{"TASK", "STATE", "CHANGED", "STARTED", "BY", "ACTION"}};
+  for (const manage::v1::Task& task : response->tasks()) {
+    tasks.push_back(TaskJson(task));
+    rows.push_back({Printable(task.id()), TaskStateWord(task), absl::StrCat(task.changed_jobs()),
+                    TimeText(task.create_time()), Printable(task.creator()),
+                    TaskActionWord(task.spec()) + " " + TaskObjectText(task.spec())});
+  }
+  if (context->json()) return context->PrintJson(tasks);
+  std::printf("%s", TableText(rows).c_str());
+}
+
+absl::StatusOr<manage::v1::TaskSpec> TaskSpecOf(const BulkArguments& arguments) {
+  if (arguments.queue.empty()) {
+    return absl::InvalidArgumentError(arguments.action == BulkAction::kDelete
+                                          ? "jobs delete needs ids, or --queue QUEUE"
+                                          : "--queue QUEUE is required");
+  }
+  manage::v1::TaskSpec spec;
+  spec.set_action(arguments.action == BulkAction::kRetry  ? manage::v1::TASK_ACTION_RETRY
+                  : arguments.action == BulkAction::kMove ? manage::v1::TASK_ACTION_MOVE
+                                                          : manage::v1::TASK_ACTION_DELETE);
+  spec.set_queue(arguments.queue);
+  ASSIGN_OR_RETURN(const v1::JobState state, ParseState(arguments.state));
+  spec.set_state(state);
+  ASSIGN_OR_RETURN(*spec.mutable_filter(), ParseMatches(arguments.matches));
+  spec.mutable_filter()->set_bound(arguments.bound);
+  spec.mutable_job_ids()->Add(arguments.jobs.begin(), arguments.jobs.end());
+  spec.set_target_queue(arguments.target);
+  spec.set_jobs_per_second(arguments.rate);
+  return spec;
+}
+
+// Also fixes the bound, so that the task cannot change a job that was not counted.
+std::optional<uint64_t> CountForTask(CliContext* context, manage::v1::TaskSpec* spec) {
+  manage::v1::CountJobsRequest request;
+  request.set_queue(spec->queue());
+  request.set_state(spec->state());
+  uint64_t jobs = 0;
+  do {
+    *request.mutable_filter() = spec->filter();
+    const auto page = CallManage<manage::v1::CountJobsResponse>(context, "CountJobs", request);
+    if (!page.has_value()) return std::nullopt;
+    jobs += page->matching_jobs();
+    spec->mutable_filter()->set_bound(page->bound());
+    request.set_page_token(page->next_page_token());
+  } while (!request.page_token().empty());
+  return jobs;
+}
+
+// True if the task should start.
+bool ConfirmTask(CliContext* context, const BulkArguments& arguments, manage::v1::TaskSpec* spec) {
+  const bool asks = !arguments.yes && arguments.jobs.empty() && isatty(STDIN_FILENO) != 0;
+  if (!asks && !arguments.dry_run) return true;
+  const std::optional<uint64_t> jobs = CountForTask(context, spec);
+  if (!jobs.has_value()) return false;
+  const std::string text =
+      absl::StrCat(TaskActionWord(*spec), " ", *jobs, " ", TaskObjectText(*spec));
+  if (arguments.dry_run) {
+    const std::string& bound = spec->filter().bound();
+    if (context->json()) {
+      context->PrintJson({{"matching_jobs", *jobs}, {"bound", bound}});
+    } else {
+      std::printf("would %s (--bound %s)\n", text.c_str(), Printable(bound).c_str());
+    }
+    return false;
+  }
+  std::fprintf(stderr, "%s? [y/N] ", text.c_str());
+  std::string answer;
+  std::getline(std::cin, answer);
+  answer = absl::AsciiStrToLower(absl::StripAsciiWhitespace(answer));
+  if (answer == "y" || answer == "yes") return true;
+  context->Fail(absl::CancelledError("nothing was changed"));
+  return false;
+}
+
+void RunBulkAction(CliContext* context, const BulkArguments& arguments) {
+  absl::StatusOr<manage::v1::TaskSpec> spec = TaskSpecOf(arguments);
+  if (!spec.ok()) return context->Misuse(spec.status());
+  if (!ConfirmTask(context, arguments, &*spec)) return;
+  manage::v1::StartTaskRequest request;
+  *request.mutable_spec() = *std::move(spec);
+  const auto task = CallManage<manage::v1::Task>(context, "StartTask", request);
+  if (!task.has_value()) return;
+  if (arguments.no_wait) return PrintTask(context, *task);
+  std::fprintf(stderr,
+               "holdfast: the task runs on the server. To stop it: holdfast task cancel %s\n",
+               Printable(task->id()).c_str());
+  AwaitTask(context, task->id());
+}
+
+}  // namespace
+
+void AddMatchOption(CLI::App* command, std::vector<std::string>* matches) {
+  command
+      ->add_option("--match", *matches,
+                   "Only jobs with error=TEXT, body=TEXT, prefix=TEXT, attribute.NAME=VALUE, "
+                   "failures=N or group=ID; may be repeated")
+      ->allow_extra_args(false);
+}
+
+std::function<void()> AddBulkOptions(CLI::App* command, CliContext* context, BulkAction action) {
+  auto arguments = std::make_shared<BulkArguments>();
+  arguments->action = action;
+  CLI::Option* const queue = command->add_option("--queue", arguments->queue, "Queue");
+  if (action == BulkAction::kMove) {
+    command->add_option("--to", arguments->target, "The target queue")->required();
+  }
+  command
+      ->add_option("--state", arguments->state,
+                   action == BulkAction::kRetry ? "buried or delayed" : "buried, delayed or ready")
+      ->capture_default_str();
+  AddMatchOption(command, &arguments->matches);
+  command->add_option("--id", arguments->jobs, "Only this job; may be repeated")
+      ->allow_extra_args(false);
+  command->add_option("--bound", arguments->bound,
+                      "Only jobs that the --dry-run with this bound counted");
+  command->add_option("--rate", arguments->rate, "Maximum jobs per second; default 5000")
+      ->check(CLI::Range(1u, 100'000u));
+  command->add_flag("--dry-run", arguments->dry_run, "Only count the jobs")->excludes("--id");
+  command->add_flag("--yes", arguments->yes, "Do not ask for confirmation on a terminal");
+  command->add_flag("--no-wait", arguments->no_wait, "Return as soon as the task has started");
+  // `jobs delete ID --dry-run` must not delete the job, and an unset variable must not select all.
+  for (const char* const flag : {"--state", "--match", "--id", "--bound", "--rate", "--dry-run"}) {
+    command->get_option(flag)->needs(queue)->check([](const std::string& text) {
+      return std::string(text.empty() ? "must not be empty" : "");
+    });
+  }
+  return [context, arguments] { RunBulkAction(context, *arguments); };
+}
+
+void AddTaskCommands(CLI::App* app, CliContext* context) {
+  CLI::App* const task = app->add_subcommand("task", "Lists, follows or cancels bulk tasks");
+  task->require_subcommand(1);
+  task->add_subcommand("list", "Lists the latest tasks")->callback([context] {
+    ListTasks(context);
+  });
+  const auto add = [task, context](const char* name, const char* help, auto* run) {
+    auto id = std::make_shared<std::string>();
+    CLI::App* const command = task->add_subcommand(name, help);
+    command->add_option("id", *id, "The task's id")->required();
+    command->callback([context, run, id] { run(context, *id); });
+  };
+  add("show", "Shows a task's progress", ShowTask);
+  add("wait", "Waits for a task to end", AwaitTask);
+  add("cancel", "Stops a task without undoing it", CancelTask);
+}
+
+}  // namespace holdfast

@@ -1,0 +1,31 @@
+// Bulk tasks on the command line: `holdfast jobs retry|move|delete` and `holdfast task`.
+
+#ifndef HOLDFAST_CLI_TASK_COMMANDS_H_
+#define HOLDFAST_CLI_TASK_COMMANDS_H_
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cli/context.h"
+
+namespace holdfast {
+
+enum class BulkAction : uint8_t { kRetry, kMove, kDelete };
+
+// Adds the flags that select jobs. The result starts the task, once they are parsed.
+std::function<void()> AddBulkOptions(CLI::App* command, CliContext* context, BulkAction action);
+void AddMatchOption(CLI::App* command, std::vector<std::string>* matches);
+void AddTaskCommands(CLI::App* app, CliContext* context);
+
+template <class Response, class Request>
+std::optional<Response> CallManage(CliContext* context, const std::string& method,
+                                   const Request& request) {
+  return context->Call<Response>("/holdfast.manage.v1.Manage/" + method, request);
+}
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_CLI_TASK_COMMANDS_H_

@@ -1,0 +1,165 @@
+#include "cli/values.h"
+
+#include <algorithm>
+#include <set>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+
+namespace holdfast {
+namespace {
+
+bool SetMatch(const std::string& key, const std::string& value, v1::JobFilter* filter) {
+  const std::string attribute = "attribute.";
+  if (key.starts_with(attribute) && key != attribute) {
+    (*filter->mutable_attributes())[key.substr(attribute.size())] = value;
+    return true;
+  }
+  uint32_t failures = 0;
+  if (key == "error") {
+    filter->set_error_contains(value);
+  } else if (key == "group") {
+    filter->set_error_group(value);
+  } else if (key == "body") {
+    filter->set_body_contains(value);
+  } else if (key == "prefix") {
+    filter->set_body_prefix(value);
+  } else if (key == "failures" && absl::SimpleAtoi(value, &failures)) {
+    filter->set_min_failures(failures);
+  } else {
+    return false;
+  }
+  return !value.empty();
+}
+
+// Accepts a bare unit, as in "100/s" or "100/minute".
+absl::StatusOr<absl::Duration> ParseRatePeriod(const std::string& text) {
+  for (const char* const unit :
+       {"s", "sec", "second", "m", "min", "minute", "h", "hour", "d", "day"}) {
+    if (text == unit) return ParseDuration("1" + text.substr(0, 1));
+  }
+  return ParseDuration(text);
+}
+
+}  // namespace
+
+absl::StatusOr<v1::Lease> ParseLease(const std::string& text) {
+  const size_t colon = text.find(':');
+  uint64_t id = 0;
+  uint64_t token = 0;
+  if (colon == std::string::npos || !absl::SimpleAtoi(text.substr(0, colon), &id) ||
+      !absl::SimpleAtoi(text.substr(colon + 1), &token)) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        "'", text, "' is not a lease; it has the form JOB_ID:TOKEN, as 'holdfast reserve' prints"));
+  }
+  v1::Lease lease;
+  lease.set_job_id(id);
+  lease.set_token(token);
+  return lease;
+}
+
+absl::StatusOr<std::pair<std::string, std::string>> ParseAttribute(const std::string& text) {
+  const size_t equals = text.find('=');
+  if (equals == std::string::npos || equals == 0) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("'", text, "' is not an attribute; it has the form NAME=VALUE"));
+  }
+  return std::make_pair(text.substr(0, equals), text.substr(equals + 1));
+}
+
+absl::StatusOr<v1::JobState> ParseState(const std::string& text) {
+  v1::JobState state = v1::JOB_STATE_UNSPECIFIED;
+  if (!v1::JobState_Parse("JOB_STATE_" + absl::AsciiStrToUpper(text), &state) ||
+      state == v1::JOB_STATE_UNSPECIFIED) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        "'", text, "' is not a state; states are ready, delayed, reserved and buried"));
+  }
+  return state;
+}
+
+absl::StatusOr<v1::RateLimit> ParseRateLimit(const std::string& text) {
+  const std::string plain = absl::AsciiStrToLower(absl::StripAsciiWhitespace(text));
+  v1::RateLimit rate;
+  if (plain == "0" || plain == "none") return rate;
+  const size_t slash = plain.find('/');
+  uint32_t jobs = 0;
+  if (slash != std::string::npos && absl::SimpleAtoi(plain.substr(0, slash), &jobs) && jobs > 0) {
+    const auto period =
+        ParseRatePeriod(std::string(absl::StripAsciiWhitespace(plain.substr(slash + 1))));
+    if (period.ok() && *period > absl::ZeroDuration()) {
+      rate.set_jobs(jobs);
+      *rate.mutable_period() = ToProto(*period);
+      return rate;
+    }
+  }
+  return absl::InvalidArgumentError(
+      absl::StrCat("'", text,
+                   "' is not a rate; write a positive whole number of jobs per period, such as "
+                   "100/s, 500/h or 1/30s, or none"));
+}
+
+absl::StatusOr<v1::JobFilter> ParseMatches(const std::vector<std::string>& matches) {
+  v1::JobFilter filter;
+  std::set<std::string> keys;
+  for (const std::string& text : matches) {
+    const auto match = ParseAttribute(text);
+    if (!match.ok() || !SetMatch(match->first, match->second, &filter)) {
+      return absl::InvalidArgumentError(
+          absl::StrCat("'", text,
+                       "' is not a match; write error=TEXT, body=TEXT, prefix=TEXT, "
+                       "attribute.NAME=VALUE, failures=N or group=ID"));
+    }
+    if (!keys.insert(match->first).second) {
+      return absl::InvalidArgumentError(absl::StrCat("--match ", match->first, " is given twice"));
+    }
+  }
+  return filter;
+}
+
+std::string LeaseText(const v1::Lease& lease) {
+  return absl::StrCat(lease.job_id(), ":", lease.token());
+}
+
+std::string StateText(v1::JobState state) {
+  const std::string name = v1::JobState_Name(state);
+  const std::string prefix = "JOB_STATE_";
+  return name.rfind(prefix, 0) == 0 ? absl::AsciiStrToLower(name.substr(prefix.size()))
+                                    : absl::StrCat("state ", static_cast<int>(state));
+}
+
+std::string ReasonText(v1::BuriedReason reason) {
+  const std::string name = v1::BuriedReason_Name(reason);
+  const std::string prefix = "BURIED_REASON_";
+  return name.rfind(prefix, 0) == 0 ? absl::AsciiStrToLower(name.substr(prefix.size()))
+                                    : absl::StrCat("reason ", static_cast<int>(reason));
+}
+
+std::string TimeText(const google::protobuf::Timestamp& time) {
+  if (time.seconds() == 0 && time.nanos() == 0) return "";
+  return absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ",
+                          absl::FromUnixSeconds(time.seconds()) + absl::Nanoseconds(time.nanos()),
+                          absl::UTCTimeZone());
+}
+
+std::string EnumWord(const std::string& name, const std::string& prefix) {
+  return name.starts_with(prefix) ? absl::AsciiStrToLower(name.substr(prefix.size())) : "unknown";
+}
+
+std::string TableText(const std::vector<TableRow>& rows) {
+  std::vector<size_t> widths(rows.front().size());
+  for (const TableRow& row : rows) {
+    for (size_t i = 0; i < row.size(); ++i) widths[i] = std::max(widths[i], row[i].size());
+  }
+  std::string text;
+  for (const TableRow& row : rows) {
+    std::string line;
+    for (size_t i = 0; i < row.size(); ++i) {
+      absl::StrAppend(&line, row[i], std::string(widths[i] + 2 - row[i].size(), ' '));
+    }
+    absl::StrAppend(&text, absl::StripTrailingAsciiWhitespace(line), "\n");
+  }
+  return text;
+}
+
+}  // namespace holdfast

@@ -1,0 +1,52 @@
+// The forms in which the command line takes and prints values.
+//
+//   lease      JOB_ID:TOKEN, as `holdfast reserve` prints it
+//   attribute  NAME=VALUE
+//   rate       JOBS/PERIOD, such as 100/s, 500/h or 10/30s
+//   match      error=TEXT, body=TEXT, prefix=TEXT, attribute.NAME=VALUE, failures=N or group=ID
+//
+// base/quantity.h has those of durations and sizes.
+//
+// Thread-safety: functions without state.
+
+#ifndef HOLDFAST_CLI_VALUES_H_
+#define HOLDFAST_CLI_VALUES_H_
+
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "base/quantity.h"
+#include "client/duration.h"
+#include "google/protobuf/timestamp.pb.h"
+#include "proto/holdfast/v1/job.pb.h"
+#include "proto/holdfast/v1/queue.pb.h"
+
+namespace holdfast {
+
+absl::StatusOr<v1::Lease> ParseLease(const std::string& text);
+absl::StatusOr<std::pair<std::string, std::string>> ParseAttribute(const std::string& text);
+// "ready", "delayed", "reserved", "buried".
+absl::StatusOr<v1::JobState> ParseState(const std::string& text);
+// "0" and "none" give an empty message: no limit.
+absl::StatusOr<v1::RateLimit> ParseRateLimit(const std::string& text);
+// Refuses an empty text, so that an unset shell variable cannot select every job.
+absl::StatusOr<v1::JobFilter> ParseMatches(const std::vector<std::string>& matches);
+
+std::string LeaseText(const v1::Lease& lease);
+std::string StateText(v1::JobState state);
+std::string ReasonText(v1::BuriedReason reason);
+// RFC 3339 in UTC with milliseconds; "" for an unset time.
+std::string TimeText(const google::protobuf::Timestamp& time);
+// "TASK_STATE_DONE" without the prefix "TASK_STATE_" gives "done". An empty name gives "unknown".
+std::string EnumWord(const std::string& name, const std::string& prefix);
+
+using TableRow = std::vector<std::string>;
+// Aligned columns. REQUIRES: at least one row, and none is longer than the first.
+std::string TableText(const std::vector<TableRow>& rows);
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_CLI_VALUES_H_

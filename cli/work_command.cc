@@ -1,0 +1,211 @@
+#include <signal.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <atomic>
+#include <cstdio>
+#include <string_view>
+#include <thread>
+
+#include "absl/strings/str_cat.h"
+#include "base/printable.h"
+#include "cli/child_process.h"
+#include "cli/context.h"
+#include "client/worker.h"
+
+namespace holdfast {
+namespace {
+
+struct WorkArguments {
+  std::vector<std::string> queues;
+  uint32_t parallel = 1;
+  std::optional<absl::Duration> lease;
+  std::optional<absl::Duration> idle_exit;
+  std::optional<absl::Duration> give_up;
+  std::optional<absl::Duration> job_timeout;
+  uint64_t max_jobs = 0;
+  bool quiet = false;
+  bool record_stderr = false;
+};
+
+std::atomic<Worker*> running_worker{nullptr};
+std::atomic<int> signals_seen{0};
+std::atomic<bool> hurry{false};        // ends the commands, too
+std::atomic<bool> tells{false};        // on stderr, what becomes of it
+std::atomic<int> cannot_run{kExitOk};  // the exit code if the command cannot be started
+
+// The first signal stops gracefully, the second also ends the commands, the third is the end.
+void OnSignal(int number) {
+  Worker* worker = running_worker.load();
+  const int seen = signals_seen.fetch_add(1) + 1;
+  if (worker == nullptr || seen >= 3) _exit(128 + number);
+  if (seen == 2) hurry.store(true);
+  worker->Stop();
+  if (seen > 1 || !tells.load()) return;
+  constexpr std::string_view kText = "holdfast work: waiting for the running commands to finish\n";
+  [[maybe_unused]] const ssize_t written = write(STDERR_FILENO, kText.data(), kText.size());
+}
+
+void HandleSignals() {
+  struct sigaction action = {};
+  action.sa_handler = OnSignal;
+  sigaction(SIGINT, &action, nullptr);
+  sigaction(SIGTERM, &action, nullptr);
+  // A parent may have left them blocked.
+  sigset_t stops;
+  sigemptyset(&stops);
+  sigaddset(&stops, SIGINT);
+  sigaddset(&stops, SIGTERM);
+  pthread_sigmask(SIG_UNBLOCK, &stops, nullptr);
+  signal(SIGPIPE, SIG_IGN);
+  signal(SIGCHLD, SIG_DFL);  // ignored, as some parents leave it, exit codes would be lost
+}
+
+std::vector<std::pair<std::string, std::string>> EnvironmentOf(const v1::Job& job) {
+  std::vector<std::pair<std::string, std::string>> environment = {
+      {"HOLDFAST_JOB_ID", absl::StrCat(job.id())},
+      {"HOLDFAST_JOB_QUEUE", job.queue()},
+      {"HOLDFAST_JOB_TOKEN", absl::StrCat(job.lease().token())},
+      {"HOLDFAST_JOB_ATTEMPTS", absl::StrCat(job.attempts())},
+  };
+  for (const auto& [name, value] : job.attributes()) {
+    const bool plain = name.find('=') == std::string::npos &&
+                       name.find('\0') == std::string::npos &&
+                       value.find('\0') == std::string::npos;
+    if (plain) environment.emplace_back("HOLDFAST_ATTRIBUTE_" + name, value);
+  }
+  return environment;
+}
+
+// A queue with a backoff of its own decides when a failed job is tried again; in one without, it
+// waits here: 1 s after the first failure, twice as long after each further one, at most 5 min.
+Verdict FailedWithBackoff(const v1::Job& job, CliContext* context) {
+  Verdict verdict = Verdict::Failed();
+  v1::GetQueueRequest request;
+  request.set_name(job.queue());
+  const auto queue = context->client().Call(&v1::Holdfast::Stub::GetQueue, request);
+  if (queue.ok() && FromProto(queue->retry_policy().backoff_min()) == absl::ZeroDuration()) {
+    verdict.delay =
+        std::min(absl::Seconds(1) * (1 << std::min(job.failures(), 9u)), absl::Minutes(5));
+  }
+  return verdict;
+}
+
+// Most programs say last why they failed.
+std::string LastLineOf(const std::string& text) {
+  const std::string trimmed = text.substr(0, text.find_last_not_of(" \t\r\n") + 1);
+  return trimmed.substr(trimmed.rfind('\n') + 1);
+}
+
+Verdict Handle(const WorkArguments& arguments, const WorkItem& item, CliContext* context) {
+  const v1::Job& job = item.job();
+  const absl::StatusOr<ChildResult> result = RunChild(
+      context->command(), job.body(), EnvironmentOf(job),
+      [&item] { return item.cancelled() || hurry.load(); },
+      arguments.record_stderr ? ChildErrors::kCopy : ChildErrors::kInherit);
+  if (!result.ok()) {
+    std::fprintf(stderr, "holdfast work: %s\n",
+                 Printable(std::string(result.status().message())).c_str());
+    cannot_run.store(absl::IsNotFound(result.status()) ? kExitUsage : kExitRefused);
+    if (Worker* worker = running_worker.load()) worker->Stop();
+    return Verdict::Returned();  // the job is not to blame
+  }
+  // A command that traps SIGTERM may exit with 0 in the middle of its work.
+  const bool interrupted = result->killed || item.timed_out();
+  if (!interrupted && result->exit_code == 0 && result->signal == 0) return Verdict::Done();
+  if (result->killed && !item.cancelled()) return Verdict::Returned();  // in a hurry
+  const std::string how = result->signal != 0 ? absl::StrCat("signal ", result->signal)
+                                              : absl::StrCat("exit code ", result->exit_code);
+  if (!arguments.quiet) {
+    std::fprintf(stderr, "holdfast work: job %llu failed with %s%s\n",
+                 static_cast<unsigned long long>(job.id()), how.c_str(),
+                 item.timed_out() ? " after its timeout"
+                 : result->killed ? " after its lease ended"
+                                  : "");
+  }
+  return FailedWithBackoff(job, context)
+      .Because({.type = how, .message = LastLineOf(result->errors), .stack = result->errors});
+}
+
+void PrintCounts(CliContext* context, const Worker::Counts& counts, bool quiet) {
+  if (context->json()) {
+    return context->PrintJson({{"done", counts.done},
+                               {"failed", counts.failed},
+                               {"returned", counts.returned},
+                               {"lost", counts.lost}});
+  }
+  if (quiet) return;
+  std::fprintf(stderr, "holdfast work: %llu done, %llu failed, %llu returned, %llu lost\n",
+               static_cast<unsigned long long>(counts.done),
+               static_cast<unsigned long long>(counts.failed),
+               static_cast<unsigned long long>(counts.returned),
+               static_cast<unsigned long long>(counts.lost));
+}
+
+void RunWorkCommand(CliContext* context, const WorkArguments& arguments) {
+  if (context->command().empty()) {
+    return context->Misuse(absl::InvalidArgumentError(
+        "work needs a command: holdfast work QUEUE -- COMMAND ARGUMENT..."));
+  }
+  tells.store(!arguments.quiet);
+  Worker::Options options;
+  options.queues = arguments.queues;
+  options.parallel = arguments.parallel;
+  options.lease = arguments.lease.value_or(absl::ZeroDuration());
+  options.jobs_max = arguments.max_jobs;
+  options.idle_exit = arguments.idle_exit.value_or(absl::InfiniteDuration());
+  options.give_up = arguments.give_up.value_or(options.give_up);
+  if (arguments.job_timeout > absl::ZeroDuration()) options.job_timeout = *arguments.job_timeout;
+  options.on_unreachable = [&arguments](const absl::Status& status) {
+    if (arguments.quiet) return;
+    std::fprintf(stderr, "holdfast work: %s\n", Printable(std::string(status.message())).c_str());
+  };
+  Worker worker(&context->client(), options, [&arguments, context](const WorkItem& item) {
+    return Handle(arguments, item, context);
+  });
+  running_worker.store(&worker);
+  HandleSignals();
+  const absl::Status status = worker.Run();
+  running_worker.store(nullptr);
+  PrintCounts(context, worker.counts(), arguments.quiet);
+  context->SetExit(cannot_run.load());
+  if (!status.ok()) context->Fail(status);
+  if (worker.stuck() > 0) {  // Even SIGKILL does not end a command that waits for a dead disk.
+    context->SetExit(kExitRefused);
+    std::fflush(nullptr);
+    _exit(context->exit_code());
+  }
+}
+
+}  // namespace
+
+void AddWorkCommand(CLI::App* app, CliContext* context) {
+  CLI::App* command = app->add_subcommand(
+      "work",
+      "Runs a command for each job, with the job's body on standard input. Exit code 0 deletes\n"
+      "the job. Anything else counts as a failure, and the queue's retry policy applies. The\n"
+      "worker renews the lease while the command runs. After SIGINT or SIGTERM, it takes no more\n"
+      "jobs and waits for the running commands. A second signal ends the commands and gives their\n"
+      "jobs back.\n"
+      "holdfast work QUEUE... [FLAGS] -- COMMAND [ARGUMENT...]");
+  auto arguments = std::make_shared<WorkArguments>();
+  command->add_option("queue", arguments->queues, "Queues to take from")->required();
+  command->add_option("--parallel", arguments->parallel, "Number of commands that run at once")
+      ->capture_default_str()
+      ->check(CLI::Range(1u, 1000u));
+  AddDuration(command, "--lease", &arguments->lease,
+              "Length of the leases; default: the jobs' own");
+  AddDuration(command, "--job-timeout", &arguments->job_timeout,
+              "End a command and fail its job after this long; default and 0: no limit");
+  AddDuration(command, "--idle-exit", &arguments->idle_exit, "Exit after this long without a job");
+  command->add_option("--max-jobs", arguments->max_jobs, "Exit after this many jobs; 0: no limit")
+      ->capture_default_str();
+  AddDuration(command, "--give-up", &arguments->give_up,
+              "Exit if the server cannot be reached for this long; default 60s");
+  command->add_flag("--record-stderr", arguments->record_stderr,
+                    "Keep the end of a failed command's standard error with the job");
+  command->add_flag("--quiet", arguments->quiet, "Do not print failures and counts");
+  command->callback([context, arguments] { RunWorkCommand(context, *arguments); });
+}
+
+}  // namespace holdfast

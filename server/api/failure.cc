@@ -1,0 +1,132 @@
+#include "server/api/failure.h"
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "base/check.h"
+#include "proto/google/rpc/error_details.pb.h"
+
+namespace holdfast {
+namespace {
+
+constexpr char kDomain[] = "holdfast";
+
+Failure MakeFailure(const Answer& answer, std::string message, absl::Duration retry_after) {
+  CHECK(!answer.ok());
+  Failure failure{.answer = &answer, .message = std::move(message)};
+  if (answer.retry_after_ms > 0) {
+    failure.retry_after = retry_after > absl::ZeroDuration()
+                              ? retry_after
+                              : absl::Milliseconds(answer.retry_after_ms);
+  }
+  return failure;
+}
+
+// `use`: what the id was used for, and what became of this request.
+Failure ReusedRequestId(const std::string& use) {
+  return FailureOf(
+      FieldError{.field = "request_id",
+                 .description = absl::StrCat("was used before, for ", use,
+                                             " Use a new request_id for each new request")});
+}
+
+std::string Items(size_t count) { return absl::StrCat(count, count == 1 ? " item" : " items"); }
+
+}  // namespace
+
+void Failure::Fill(google::rpc::Status* out) const {
+  out->set_code(static_cast<int>(answer->status));
+  if (message.empty()) {
+    out->set_message(answer->sentence.data(), answer->sentence.size());
+  } else {
+    out->set_message(message);
+  }
+  google::rpc::ErrorInfo info;
+  info.set_reason(answer->reason.data(), answer->reason.size());
+  info.set_domain(kDomain);
+  if (!field.empty()) (*info.mutable_metadata())["field"] = field;
+  if (replayed) (*info.mutable_metadata())["replayed"] = "true";
+  out->add_details()->PackFrom(info);
+  if (retry_after > absl::ZeroDuration()) {
+    google::rpc::RetryInfo retry;
+    const int64_t nanos = absl::ToInt64Nanoseconds(retry_after);
+    retry.mutable_retry_delay()->set_seconds(nanos / 1'000'000'000);
+    retry.mutable_retry_delay()->set_nanos(static_cast<int32_t>(nanos % 1'000'000'000));
+    out->add_details()->PackFrom(retry);
+  }
+  if (!field.empty()) {
+    google::rpc::BadRequest bad;
+    auto* violation = bad.add_field_violations();
+    violation->set_field(field);
+    violation->set_description(out->message());
+    out->add_details()->PackFrom(bad);
+  }
+}
+
+grpc::Status Failure::ToGrpc() const {
+  google::rpc::Status status;
+  Fill(&status);
+  return grpc::Status(static_cast<grpc::StatusCode>(status.code()), status.message(),
+                      status.SerializeAsString());
+}
+
+Failure FailureOf(const FieldError& error) {
+  Failure failure = MakeFailure(AnswerFor(Trouble::kInvalidField),
+                                absl::StrCat(error.field, ": ", error.description, "."), {});
+  failure.field = error.field;
+  return failure;
+}
+
+Failure FailureOf(OutcomeCode code) {
+  const Answer& answer = AnswerFor(code);
+  if (!answer.ok()) return MakeFailure(answer, "", {});
+  return MakeFailure(AnswerFor(Trouble::kInternal),
+                     absl::StrCat("Outcome ", static_cast<int>(code),
+                                  " is not an error, but was reported as one."),
+                     {});
+}
+
+Failure ItemFailure(const Outcome& outcome, const ItemOutcome& item) {
+  // The frontends have checked the arguments, so only the id can be wrong: the shard remembers it
+  // for another request, which had other items there.
+  if (outcome.replayed && item.code == OutcomeCode::kInvalidArgument) {
+    return ReusedRequestId("a request with other items; nothing was done for this item.");
+  }
+  Failure failure = FailureOf(item.code);
+  failure.replayed = outcome.replayed;
+  return failure;
+}
+
+Failure FailureOf(const absl::Status& status, absl::Duration retry_after) {
+  return MakeFailure(AnswerFor(TroubleOf(status)), std::string(status.message()), retry_after);
+}
+
+Failure DrainingFailure() {
+  return MakeFailure(AnswerFor(Trouble::kUnavailable),
+                     "The node is about to stop; nothing was done.", {});
+}
+
+std::optional<Failure> WholeFailure(const ExecuteResult& result, size_t items) {
+  if (!result.status.ok()) return FailureOf(result.status, result.retry_after);
+  const Outcome& outcome = result.outcome;
+  if (outcome.items.empty() && !AnswerFor(outcome.code).ok()) {
+    Failure failure = FailureOf(outcome.code);
+    failure.replayed = outcome.replayed;
+    return failure;
+  }
+  if (outcome.items.size() == items) return std::nullopt;
+  if (outcome.replayed) {
+    return ReusedRequestId(absl::StrCat("a request with ", Items(outcome.items.size()),
+                                        ", but this one has ", items, "; nothing was done."));
+  }
+  return MakeFailure(AnswerFor(Trouble::kInternal),
+                     absl::StrCat("The outcome of a request with ", Items(items), " has ",
+                                  outcome.items.size(), "."),
+                     {});
+}
+
+}  // namespace holdfast

@@ -1,0 +1,37 @@
+// Enqueue requests to commands, and outcomes to their results; for Enqueue and EnqueueStream.
+//
+// Thread-safety: functions without state.
+
+#ifndef HOLDFAST_SERVER_API_MESSAGE_ENQUEUE_H_
+#define HOLDFAST_SERVER_API_MESSAGE_ENQUEUE_H_
+
+#include <google/protobuf/repeated_field.h>
+
+#include <cstddef>
+#include <optional>
+
+#include "proto/holdfast/v1/enqueue.pb.h"
+#include "queue/outcome.h"
+#include "server/api/failure.h"
+#include "server/engine/codec/command_codec.h"
+#include "server/engine/codec/payload_codec.h"
+
+namespace holdfast {
+
+// The results point into `job`.
+Violation CheckJob(const v1::JobSpec& job, size_t body_bytes_max, JobSpec* spec,
+                   PayloadView* payload);
+
+// Checks and encodes in one pass; each body is copied once, into the command.
+// A violation leaves `out` unspecified.
+Violation EncodeEnqueue(const v1::EnqueueRequest& request, size_t body_bytes_max,
+                        std::optional<EnqueueEncoder>* out);
+Violation EncodeEnqueue(const v1::EnqueueStreamRequest& request, size_t body_bytes_max,
+                        std::optional<EnqueueEncoder>* out);
+
+void FillEnqueueResults(const Outcome& outcome,
+                        google::protobuf::RepeatedPtrField<v1::EnqueueResult>* out);
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_SERVER_API_MESSAGE_ENQUEUE_H_

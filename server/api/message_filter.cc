@@ -1,0 +1,201 @@
+#include "server/api/message_filter.h"
+
+#include <string.h>
+#include <xxhash.h>
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "base/coding.h"
+#include "server/api/message_failure.h"
+#include "server/api/validation.h"
+#include "server/engine/codec/payload_codec.h"
+
+namespace holdfast {
+namespace {
+
+constexpr uint8_t kBoundVersion = 1;
+constexpr size_t kFilterTextBytesMax = 1024;
+constexpr size_t kFilterAttributeBytesMax = 4096;
+constexpr size_t kErrorPatternBytes = 200;
+
+uint32_t BoundQueueTag(std::string_view queue) {
+  return static_cast<uint32_t>(XXH3_64bits(queue.data(), queue.size()));
+}
+
+Violation ParseBound(const std::string& text, std::string_view queue, JobBound* out) {
+  std::string bytes;
+  const bool decoded = absl::WebSafeBase64Unescape(text, &bytes);
+  uint8_t version = 0;
+  uint32_t tag = 0;
+  uint64_t last_job = 0;
+  uint64_t micros = 0;
+  ByteReader reader(bytes);
+  reader.Fixed8(&version);
+  reader.Fixed32(&tag);
+  reader.Varint(&last_job);
+  reader.Varint(&micros);
+  if (!decoded || !reader.Done() || version != kBoundVersion || tag != BoundQueueTag(queue)) {
+    return MakeViolation("filter.bound", "was not returned by a list of this queue");
+  }
+  *out = {JobId(last_job), LogTime::FromMicros(micros)};
+  return nullptr;
+}
+
+bool IsWithinBound(const JobView& view, const JobBound& bound) {
+  const Job& job = view.job;
+  if (job.id > bound.last_job) return false;
+  if (!view.failures.empty() && view.failures.back().time > bound.time) return false;
+  if (job.state == JobState::kBuried) return job.due <= bound.time;
+  if (job.state != JobState::kDelayed) return true;
+  // A backoff leaves Job::delay unchanged. Its start is the failure, which was checked above.
+  const bool backs_off = view.failures.empty() ? job.failures > 0 || job.losses > 0
+                                               : view.failures.back().attempt == job.attempts;
+  return backs_off || job.due <= bound.time + job.delay;
+}
+
+// Unlike std::string_view::find, memmem stays fast on repetitive input.
+bool ContainsBytes(std::string_view bytes, std::string_view part) {
+  return part.empty() || (bytes.size() >= part.size() &&
+                          memmem(bytes.data(), bytes.size(), part.data(), part.size()) != nullptr);
+}
+
+// The length of the word at the start of `text`. A UUID counts as one word.
+size_t PatternWordLength(std::string_view text) {
+  size_t length = 0;
+  while (length < text.size() && length < 36) {
+    const bool wants_dash = length == 8 || length == 13 || length == 18 || length == 23;
+    if (wants_dash ? text[length] != '-' : !absl::ascii_isxdigit(text[length])) break;
+    ++length;
+  }
+  if (length == 36) return length;
+  return static_cast<size_t>(std::find_if_not(text.begin(), text.end(), absl::ascii_isalnum) -
+                             text.begin());
+}
+
+}  // namespace
+
+std::string BoundText(std::string_view queue, const JobBound& bound) {
+  std::string bytes;
+  PutFixed8(&bytes, kBoundVersion);
+  PutFixed32(&bytes, BoundQueueTag(queue));
+  PutVarint(&bytes, bound.last_job.value());
+  PutVarint(&bytes, bound.time.micros());
+  return absl::WebSafeBase64Escape(bytes);
+}
+
+std::string ErrorPattern(std::string_view message) {
+  message.remove_prefix(std::min(message.find_first_not_of(" \t\r\n"), message.size()));
+  message = message.substr(0, message.find_first_of("\r\n"));
+  std::string pattern;
+  while (!message.empty()) {
+    const bool continues_character = (static_cast<unsigned char>(message[0]) & 0xc0) == 0x80;
+    if (pattern.size() >= kErrorPatternBytes && !continues_character) break;
+    const std::string_view word =
+        message.substr(0, std::max<size_t>(PatternWordLength(message), 1));
+    message.remove_prefix(word.size());
+    const bool is_id =
+        std::any_of(word.begin(), word.end(), absl::ascii_isdigit) ||
+        (word.size() >= 8 && std::all_of(word.begin(), word.end(), absl::ascii_isxdigit));
+    if (!is_id) {
+      pattern.append(word);
+    } else if (pattern.ends_with("#.") || pattern.ends_with("#,")) {
+      pattern.pop_back();  // "1.5" and "2" give the same pattern.
+    } else {
+      pattern.push_back('#');
+    }
+  }
+  return pattern;
+}
+
+std::string ErrorGroup::Id() const {
+  const std::string text = absl::StrCat(type, "\n", pattern);
+  return absl::StrCat(absl::Hex(XXH3_64bits(text.data(), text.size()), absl::kZeroPad16));
+}
+
+ErrorGroup ErrorGroupOf(const JobView& view) {
+  if (view.job.buried_reason == BuriedReason::kExpired) return {"", "its time to live ended"};
+  if (view.failures.empty()) return {};
+  return {view.failures.back().type, ErrorPattern(FailureMessageOf(view.failures.back()))};
+}
+
+Violation JobMatcher::Parse(const v1::JobFilter& filter, std::string_view queue, JobMatcher* out) {
+  const std::pair<const char*, std::string_view> texts[] = {
+      {"filter.body_prefix", filter.body_prefix()},
+      {"filter.body_contains", filter.body_contains()},
+      {"filter.error_contains", filter.error_contains()},
+      {"filter.error_group", filter.error_group()},
+      {"filter.bound", filter.bound()}};
+  for (const auto& [field, text] : texts) {
+    if (Violation violation = CheckLength(field, text, kFilterTextBytesMax)) return violation;
+  }
+  size_t bytes = 0;
+  for (const auto& [name, value] : filter.attributes()) bytes += name.size() + value.size();
+  if (filter.attributes().size() > kAttributesMax || bytes > kFilterAttributeBytesMax) {
+    return MakeViolation(
+        "filter.attributes",
+        absl::StrCat("has ", filter.attributes().size(), " pairs and ", bytes,
+                     " bytes; the limits are ", kAttributesMax, " and ", kFilterAttributeBytesMax));
+  }
+  // Ignoring a newer client's condition would select too many jobs.
+  if (!v1::JobFilter::GetReflection()->GetUnknownFields(filter).empty()) {
+    return MakeViolation("filter", "has a condition that this version does not know");
+  }
+  out->filter_ = filter;
+  return filter.bound().empty() ? nullptr
+                                : ParseBound(filter.bound(), queue, &out->bound_.emplace());
+}
+
+bool JobMatcher::needs_payload() const {
+  return !filter_.attributes().empty() || !filter_.body_prefix().empty() ||
+         !filter_.body_contains().empty();
+}
+
+bool JobMatcher::Matches(const JobView& view) const {
+  if (bound_.has_value() && !IsWithinBound(view, *bound_)) return false;
+  if (uint64_t{view.job.failures} + view.job.losses < filter_.min_failures()) return false;
+  return MatchesError(view) && (!needs_payload() || MatchesPayload(view));
+}
+
+bool JobMatcher::MatchesError(const JobView& view) const {
+  if (!filter_.error_group().empty() && ErrorGroupOf(view).Id() != filter_.error_group())
+    return false;
+  const std::string& part = filter_.error_contains();
+  if (part.empty()) return true;
+  if (view.failures.empty()) return false;
+  const FailureRecord& newest = view.failures.back();
+  return ContainsBytes(newest.type, part) || ContainsBytes(FailureMessageOf(newest), part);
+}
+
+bool JobMatcher::MatchesPayload(const JobView& view) const {
+  const absl::StatusOr<PayloadView> payload = DecodePayload(view.payload.bytes);
+  if (!payload.ok() || !payload->body.starts_with(filter_.body_prefix())) return false;
+  const auto& present = payload->attributes;
+  for (const auto& [name, value] : filter_.attributes()) {
+    if (std::find(present.begin(), present.end(), Attribute{name, value}) == present.end())
+      return false;
+  }
+  return ContainsBytes(payload->body, filter_.body_contains());
+}
+
+Violation CheckScanLimit(uint32_t scan_limit, uint32_t* out) {
+  *out = scan_limit == 0 ? 10'000 : scan_limit;
+  return CheckAtMost("scan_limit", scan_limit, 100'000);
+}
+
+std::optional<Failure> QueryFailure(const QueryResult& result) {
+  if (!result.status.ok()) return FailureOf(result.status);
+  if (!AnswerFor(result.code).ok()) return FailureOf(result.code);
+  return std::nullopt;
+}
+
+}  // namespace holdfast

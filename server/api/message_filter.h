@@ -1,0 +1,71 @@
+// Decides which jobs a JobFilter selects. Lists, counts, failure groups and bulk tasks all use it,
+// so they cannot disagree.
+//
+// Thread-safety: values, and functions without state.
+
+#ifndef HOLDFAST_SERVER_API_MESSAGE_FILTER_H_
+#define HOLDFAST_SERVER_API_MESSAGE_FILTER_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/types.h"
+#include "proto/holdfast/v1/job.pb.h"
+#include "server/api/failure.h"
+#include "server/engine/engine.h"
+
+namespace holdfast {
+
+// The moment at which a list was drawn, in terms of the shard's log. No node's clock affects it.
+struct JobBound {
+  JobId last_job;
+  LogTime time;
+};
+inline JobBound BoundOf(const QueryResult& list) { return {list.last_job, list.applied_time}; }
+// The opaque form for JobFilter.bound, valid only for this queue.
+std::string BoundText(std::string_view queue, const JobBound& bound);
+
+// The first line, up to about 200 bytes, with "#" for each number and id. Keeps UTF-8 valid.
+std::string ErrorPattern(std::string_view message);
+
+struct ErrorGroup {
+  std::string type;
+  std::string pattern;
+
+  // For JobFilter.error_group. Tasks store it, so its computation must not change.
+  std::string Id() const;
+};
+// REQUIRES: the view has the job's newest failure record, if there is one.
+ErrorGroup ErrorGroupOf(const JobView& view);
+
+// A checked JobFilter. The default matches every job.
+class JobMatcher {
+ public:
+  static Violation Parse(const v1::JobFilter& filter, std::string_view queue, JobMatcher* out);
+
+  // REQUIRES: as ErrorGroupOf, and the view has its payload if needs_payload().
+  bool Matches(const JobView& view) const;
+  bool needs_payload() const;
+
+  const std::optional<JobBound>& bound() const { return bound_; }
+  void set_bound(const JobBound& bound) { bound_ = bound; }
+
+ private:
+  bool MatchesError(const JobView& view) const;
+  bool MatchesPayload(const JobView& view) const;
+
+  v1::JobFilter filter_;
+  std::optional<JobBound> bound_;
+};
+
+// Applies the default for 0.
+Violation CheckScanLimit(uint32_t scan_limit, uint32_t* out);
+
+// nullopt: the query succeeded and found what it names.
+std::optional<Failure> QueryFailure(const QueryResult& result);
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_SERVER_API_MESSAGE_FILTER_H_

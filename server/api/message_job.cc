@@ -1,0 +1,163 @@
+#include "server/api/message_job.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <string>
+#include <string_view>
+
+#include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
+#include "server/engine/codec/payload_codec.h"
+
+namespace holdfast {
+
+void FillTime(LogTime time, LogDuration shift, google::protobuf::Timestamp* out) {
+  const auto by = static_cast<uint64_t>(std::abs(shift.micros()));
+  const uint64_t micros =
+      shift < LogDuration() ? time.micros() - std::min(by, time.micros()) : time.micros() + by;
+  out->set_seconds(static_cast<int64_t>(micros / 1'000'000));
+  out->set_nanos(static_cast<int32_t>(micros % 1'000'000 * 1000));
+}
+
+void FillSpan(LogDuration span, google::protobuf::Duration* out) {
+  out->set_seconds(span.micros() / 1'000'000);
+  out->set_nanos(static_cast<int32_t>(span.micros() % 1'000'000 * 1000));
+}
+
+void FillRemaining(LogTime due, LogTime now, google::protobuf::Duration* out) {
+  FillSpan(due > now ? due - now : LogDuration(), out);
+}
+
+v1::JobState ToMessage(JobState state) {
+  return static_cast<v1::JobState>(static_cast<int>(state) + 1);
+}
+static_assert(static_cast<int>(v1::JOB_STATE_READY) == static_cast<int>(JobState::kReady) + 1);
+static_assert(static_cast<int>(v1::JOB_STATE_BURIED) == static_cast<int>(JobState::kBuried) + 1);
+
+static_assert(static_cast<int>(v1::BURIED_REASON_BY_WORKER) ==
+              static_cast<int>(BuriedReason::kByWorker));
+static_assert(static_cast<int>(v1::BURIED_REASON_ATTEMPTS_EXHAUSTED) ==
+              static_cast<int>(BuriedReason::kAttemptsExhausted));
+static_assert(static_cast<int>(v1::BURIED_REASON_EXPIRED) ==
+              static_cast<int>(BuriedReason::kExpired));
+
+namespace {
+
+absl::Status FillPayload(const Job& job, const PayloadRef& payload, v1::Job* out) {
+  const auto view = DecodePayload(payload.bytes);
+  if (!view.ok()) {
+    return absl::DataLossError(absl::StrCat("the payload of job ", job.id.value(),
+                                            " is damaged: ", view.status().message()));
+  }
+  out->set_body(view->body.data(), view->body.size());
+  for (const Attribute& attribute : view->attributes) {
+    (*out->mutable_attributes())[std::string(attribute.name)].assign(attribute.value);
+  }
+  if (!view->dedup_key.empty()) {
+    out->set_dedup_key(view->dedup_key.data(), view->dedup_key.size());
+  }
+  return absl::OkStatus();
+}
+
+void FillStateTimes(const Job& job, LogTime now, LogDuration shift, v1::Job* out) {
+  switch (job.state) {
+    case JobState::kReady:
+      break;
+    case JobState::kDelayed:
+      FillTime(job.due, shift, out->mutable_ready_time());
+      break;
+    case JobState::kReserved:
+      out->mutable_lease()->set_job_id(job.id.value());
+      out->mutable_lease()->set_token(job.token.value());
+      FillTime(job.due, shift, out->mutable_lease_expire_time());
+      if (now != LogTime()) FillRemaining(job.due, now, out->mutable_lease_remaining());
+      break;
+    case JobState::kBuried:
+      FillTime(job.due, shift, out->mutable_bury_time());
+      out->set_buried_reason(static_cast<v1::BuriedReason>(job.buried_reason));
+      break;
+  }
+}
+
+}  // namespace
+
+absl::Status FillJob(const Job& job, std::string_view queue, const PayloadRef& payload,
+                     JobParts parts, LogTime now, LogDuration shift, v1::Job* out) {
+  out->set_id(job.id.value());
+  out->set_queue(queue.data(), queue.size());
+  out->set_state(ToMessage(job.state));
+  out->set_priority(job.priority);
+  FillStateTimes(job, now, shift, out);
+  FillSpan(job.state == JobState::kReserved ? job.current_lease : job.lease,
+           out->mutable_lease_duration());
+  FillTime(job.created, shift, out->mutable_create_time());
+  if (job.expires != LogTime::Never()) FillTime(job.expires, shift, out->mutable_expire_time());
+  out->set_attempts(job.attempts);
+  out->set_failures(job.failures);
+  out->set_losses(job.losses);
+  out->set_payload_bytes(job.payload_size_bytes);
+  if (parts != JobParts::kHandOut) {
+    auto* counters = out->mutable_counters();
+    counters->set_reserves(job.reserves);
+    counters->set_timeouts(job.timeouts);
+    counters->set_releases(job.releases);
+    counters->set_buries(job.buries);
+    counters->set_kicks(job.kicks);
+  }
+  if (parts == JobParts::kRecord) return absl::OkStatus();
+  return FillPayload(job, payload, out);
+}
+
+void FillRetryPolicy(const RetryPolicy& policy, v1::RetryPolicy* out) {
+  out->set_max_attempts(policy.max_attempts);
+  if (policy.backoff_min > LogDuration()) FillSpan(policy.backoff_min, out->mutable_backoff_min());
+  if (policy.backoff_max > LogDuration()) FillSpan(policy.backoff_max, out->mutable_backoff_max());
+  out->set_multiplier_percent(policy.multiplier_percent);
+}
+
+void FillQueue(const QueueRecord& record, const RetryPolicy& default_retry, LogTime now,
+               LogDuration shift, v1::Queue* out) {
+  const QueueOptions& options = record.options;
+  out->set_name(record.name);
+  FillSpan(options.default_lease, out->mutable_default_lease());
+  FillRetryPolicy(PolicyOr(options.retry, default_retry), out->mutable_retry_policy());
+  out->set_retry_policy_is_default(options.retry == RetryPolicy());
+  if (options.ttl > LogDuration()) FillSpan(options.ttl, out->mutable_ttl());
+  out->set_expiry_action(options.on_expiry == ExpiryAction::kDelete ? v1::EXPIRY_ACTION_DELETE
+                                                                    : v1::EXPIRY_ACTION_BURY);
+  out->set_max_jobs(options.max_jobs);
+  out->set_max_bytes(options.max_bytes);
+  out->set_max_reserved(options.max_reserved);
+  FillSpan(options.dedup_window, out->mutable_dedup_window());
+  if (!options.max_rate.none()) {
+    v1::RateLimit* const rate = out->mutable_max_rate();
+    rate->set_jobs(options.max_rate.jobs);
+    rate->set_burst(options.max_rate.burst);
+    FillSpan(options.max_rate.period, rate->mutable_period());
+  }
+  if (options.alert_age > LogDuration()) FillSpan(options.alert_age, out->mutable_alert_age());
+  FillTime(record.created, shift, out->mutable_create_time());
+  out->set_paused(record.paused_until > now);
+  if (out->paused() && record.paused_until != LogTime::Never()) {
+    FillTime(record.paused_until, shift, out->mutable_resume_time());
+  }
+  if (out->paused() && record.paused_since != LogTime()) {
+    FillTime(record.paused_since, shift, out->mutable_pause_time());
+  }
+  if (out->paused()) out->set_pause_reason(record.pause_reason);
+  if (record.held_until > now) FillTime(record.held_until, shift, out->mutable_hold_end_time());
+  auto* counts = out->mutable_counts();
+  counts->set_ready(record.counts[static_cast<int>(JobState::kReady)]);
+  counts->set_delayed(record.counts[static_cast<int>(JobState::kDelayed)]);
+  counts->set_reserved(record.counts[static_cast<int>(JobState::kReserved)]);
+  counts->set_buried(record.counts[static_cast<int>(JobState::kBuried)]);
+  counts->set_urgent(record.urgent);
+  counts->set_bytes(record.bytes);
+  counts->set_total_enqueued(record.total_enqueued);
+  counts->set_total_deleted(record.total_deleted);
+  counts->set_total_timeouts(record.total_timeouts);
+  counts->set_total_failed(record.total_failed);
+  counts->set_total_buried(record.total_buried);
+}
+
+}  // namespace holdfast

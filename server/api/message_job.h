@@ -1,0 +1,52 @@
+// Jobs, queues and times as messages.
+//
+// Thread-safety: functions without state.
+
+#ifndef HOLDFAST_SERVER_API_MESSAGE_JOB_H_
+#define HOLDFAST_SERVER_API_MESSAGE_JOB_H_
+
+#include <google/protobuf/duration.pb.h>
+#include <google/protobuf/timestamp.pb.h>
+
+#include <cstdint>
+#include <string_view>
+
+#include "absl/status/status.h"
+#include "base/types.h"
+#include "proto/holdfast/v1/job.pb.h"
+#include "proto/holdfast/v1/queue.pb.h"
+#include "queue/job.h"
+#include "queue/records.h"
+#include "server/engine/codec/payload_ref.h"
+
+namespace holdfast {
+
+// `shift`, here and below: WallShift::Now(), taken once for each answer.
+void FillTime(LogTime time, LogDuration shift, google::protobuf::Timestamp* out);
+void FillSpan(LogDuration span, google::protobuf::Duration* out);
+v1::JobState ToMessage(JobState state);
+
+// Which parts of a job a message carries besides the record.
+enum class JobParts : uint8_t {
+  kRecord = 0,            // JOB_VIEW_BASIC
+  kRecordAndPayload = 1,  // JOB_VIEW_FULL
+  kHandOut = 2,           // with payload, without counters: Reserve and Work
+};
+
+// What is left of a lease or another deadline; none if it is over.
+void FillRemaining(LogTime due, LogTime now, google::protobuf::Duration* out);
+
+// DataLoss if the payload cannot be decoded; then `out` is incomplete. `now`: log time in the job's
+// shard at the answer; if it is 0, `out` does not tell what is left of the lease.
+absl::Status FillJob(const Job& job, std::string_view queue, const PayloadRef& payload,
+                     JobParts parts, LogTime now, LogDuration shift, v1::Job* out);
+
+void FillRetryPolicy(const RetryPolicy& policy, v1::RetryPolicy* out);
+// `default_retry`: of queues that have none. `now`: the shard's log time, which tells whether a
+// pause is over.
+void FillQueue(const QueueRecord& record, const RetryPolicy& default_retry, LogTime now,
+               LogDuration shift, v1::Queue* out);
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_SERVER_API_MESSAGE_JOB_H_

@@ -1,0 +1,127 @@
+#include "server/api/message_settle.h"
+
+#include <string>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "server/api/message_failure.h"
+#include "server/api/message_job.h"
+#include "server/api/request_identity.h"
+#include "server/api/validation.h"
+
+namespace holdfast {
+
+Violation ToCommand(const v1::DeleteRequest& request, Command* out) {
+  auto& command = out->body.emplace<DeleteCommand>();
+  if (Violation violation = ReadRequestIdentity("Delete", "", request, &out->request)) {
+    return violation;
+  }
+  return CheckLeases(request.leases(), &command.leases);
+}
+
+Violation ToCommand(const v1::ReleaseRequest& request, Command* out) {
+  auto& command = out->body.emplace<ReleaseCommand>();
+  if (Violation violation = ReadRequestIdentity("Release", "", request, &out->request)) {
+    return violation;
+  }
+  switch (request.mode()) {
+    case v1::RELEASE_MODE_UNSPECIFIED:
+    case v1::RELEASE_MODE_RETURN:
+      command.mode = ReleaseMode::kReturn;
+      break;
+    case v1::RELEASE_MODE_FAIL:
+      command.mode = ReleaseMode::kFail;
+      break;
+    default:
+      return MakeViolation("mode", absl::StrCat(static_cast<int>(request.mode()),
+                                                " is not a ReleaseMode (RETURN, FAIL)"));
+  }
+  if (request.has_priority()) command.priority = request.priority();
+  command.failure = ToFailureText(request.failure(), static_cast<size_t>(request.leases_size()));
+  if (!command.failure.empty() && command.mode != ReleaseMode::kFail) {
+    return MakeViolation("failure", "requires the mode RELEASE_MODE_FAIL");
+  }
+  if (request.has_hold_queue()) {
+    if (Violation violation = CheckSpan("hold_queue", request.hold_queue(),
+                                        {LogDuration(), kHoldMax}, &command.hold)) {
+      return violation;
+    }
+  }
+  if (request.has_delay()) {
+    LogDuration delay;
+    if (Violation violation = CheckSpan("delay", request.delay(), kDelayRange, &delay)) {
+      return violation;
+    }
+    command.delay = delay;
+  }
+  return CheckLeases(request.leases(), &command.leases);
+}
+
+Violation ToCommand(const v1::TouchRequest& request, Command* out) {
+  auto& command = out->body.emplace<TouchCommand>();
+  out->request = RequestIdentity();
+  if (Violation violation = CheckSpan("lease", request.lease(), kLeaseRange, &command.lease)) {
+    return violation;
+  }
+  return CheckLeases(request.leases(), &command.leases);
+}
+
+Violation ToCommand(const v1::BuryRequest& request, Command* out) {
+  auto& command = out->body.emplace<BuryCommand>();
+  if (Violation violation = ReadRequestIdentity("Bury", "", request, &out->request)) {
+    return violation;
+  }
+  if (request.has_priority()) command.priority = request.priority();
+  command.failure = ToFailureText(request.failure(), static_cast<size_t>(request.leases_size()));
+  return CheckLeases(request.leases(), &command.leases);
+}
+
+Violation ToCommand(const v1::Settlement& settlement, Command* out, SettleKind* kind,
+                    size_t* leases) {
+  const auto count = [](const auto& request) { return static_cast<size_t>(request.leases_size()); };
+  switch (settlement.action_case()) {
+    case v1::Settlement::kDeleteJobs:
+      *kind = SettleKind::kDelete;
+      *leases = count(settlement.delete_jobs());
+      return ToCommand(settlement.delete_jobs(), out);
+    case v1::Settlement::kReleaseJobs:
+      *kind = SettleKind::kRelease;
+      *leases = count(settlement.release_jobs());
+      return ToCommand(settlement.release_jobs(), out);
+    case v1::Settlement::kTouchJobs:
+      *kind = SettleKind::kTouch;
+      *leases = count(settlement.touch_jobs());
+      return ToCommand(settlement.touch_jobs(), out);
+    case v1::Settlement::kBuryJobs:
+      *kind = SettleKind::kBury;
+      *leases = count(settlement.bury_jobs());
+      return ToCommand(settlement.bury_jobs(), out);
+    case v1::Settlement::ACTION_NOT_SET:
+      break;
+  }
+  return MakeViolation("action", "is required");
+}
+
+void FillLeaseResults(SettleKind kind, const ExecuteResult& result, LogDuration shift,
+                      google::protobuf::RepeatedPtrField<v1::LeaseResult>* out) {
+  const auto& items = result.outcome.items;
+  out->Reserve(static_cast<int>(items.size()));
+  for (size_t i = 0; i < items.size(); ++i) {
+    const ItemOutcome& item = items[i];
+    v1::LeaseResult* told = out->Add();
+    if (item.code != OutcomeCode::kOk) {
+      ItemFailure(result.outcome, item).Fill(told->mutable_error());
+      continue;
+    }
+    if (kind == SettleKind::kDelete) continue;
+    told->set_state(ToMessage(item.state));
+    if (kind == SettleKind::kTouch) {
+      FillTime(item.due, shift, told->mutable_lease_expire_time());
+      FillRemaining(item.due, result.TimeOf(i), told->mutable_lease_remaining());
+    } else if (item.state == JobState::kDelayed) {
+      FillTime(item.due, shift, told->mutable_ready_time());
+    }
+  }
+}
+
+}  // namespace holdfast

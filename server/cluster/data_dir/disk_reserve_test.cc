@@ -1,0 +1,47 @@
+#include "server/cluster/data_dir/disk_reserve.h"
+
+#include "gtest/gtest.h"
+
+namespace holdfast {
+namespace {
+
+using Verdict = DiskReserve::Verdict;
+
+constexpr uint64_t kMiB = 1 << 20;
+constexpr uint64_t kDisk = 10'000 * kMiB;
+
+TEST(DiskReserveTest, TheDefaultFollowsTheDisk) {
+  EXPECT_EQ(DiskReserve::BytesFor(0, 400 * kMiB), 128 * kMiB);
+  EXPECT_EQ(DiskReserve::BytesFor(0, kDisk), 500 * kMiB);
+  EXPECT_EQ(DiskReserve::BytesFor(0, 1000 * kDisk), 1024 * kMiB);
+  EXPECT_EQ(DiskReserve::BytesFor(5, kDisk), 5u);
+}
+
+TEST(DiskReserveTest, JobsAreRefusedBelowTheReserveAndSomewhatAboveItAfterwards) {
+  DiskReserve reserve(100 * kMiB);
+  EXPECT_EQ(reserve.Judge({.total_bytes = kDisk, .free_bytes = 300 * kMiB}), Verdict::kEnough);
+  EXPECT_EQ(reserve.Judge({.total_bytes = kDisk, .free_bytes = 299 * kMiB}), Verdict::kScarce);
+  EXPECT_EQ(reserve.Judge({.total_bytes = kDisk, .free_bytes = 100 * kMiB}), Verdict::kScarce);
+  EXPECT_EQ(reserve.Judge({.total_bytes = kDisk, .free_bytes = 99 * kMiB}), Verdict::kRefuseJobs);
+  EXPECT_EQ(reserve.text(),
+            "99 MiB of its disk are free, and it reserves 100 MiB (--min-free-bytes)");
+  EXPECT_EQ(reserve.Judge({.total_bytes = kDisk, .free_bytes = 109 * kMiB}), Verdict::kRefuseJobs);
+  EXPECT_EQ(reserve.Judge({.total_bytes = kDisk, .free_bytes = 110 * kMiB}), Verdict::kScarce);
+  EXPECT_EQ(reserve.Judge({.total_bytes = kDisk, .free_bytes = 109 * kMiB}), Verdict::kScarce);
+}
+
+TEST(DiskReserveTest, AMemberIsNamedBeforeAndAfterItRefuses) {
+  v1::Member member;
+  member.set_node_id(3);
+  member.mutable_status()->set_disk_free_bytes(300 * kMiB);
+  EXPECT_EQ(DiskWarning(member), "") << "an older version keeps nothing";
+  member.mutable_status()->set_disk_reserve_bytes(100 * kMiB);
+  EXPECT_EQ(DiskWarning(member), "");
+  member.mutable_status()->set_disk_free_bytes(200 * kMiB);
+  EXPECT_TRUE(DiskWarning(member).starts_with("node 3 will soon refuse new jobs: 200 MiB"));
+  member.mutable_status()->set_disk_free_bytes(50 * kMiB);
+  EXPECT_TRUE(DiskWarning(member).starts_with("node 3 refuses new jobs: 50 MiB"));
+}
+
+}  // namespace
+}  // namespace holdfast

@@ -1,0 +1,218 @@
+#include "server/cluster/members/member_change.h"
+
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/strings/cord.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "base/status_macros.h"
+#include "server/config/member_address.h"
+
+namespace holdfast {
+namespace {
+
+using Kind = MemberChange::Kind;
+
+std::string NameOfNode(NodeId node) { return absl::StrCat("node ", node.value()); }
+
+absl::Status RefuseChange(const std::string& why) { return absl::FailedPreconditionError(why); }
+
+absl::Status CheckNewAddress(const MembersView& now, const MemberChange& change) {
+  RETURN_IF_ERROR(CheckMemberAddress(change.address));
+  for (const auto& [node, member] : now.members) {
+    if (node == change.node || member.address != change.address) continue;
+    absl::Status status =
+        RefuseChange(absl::StrCat(change.address, " is already the address of ", NameOfNode(node)));
+    status.SetPayload(kRefusedField, absl::Cord("address"));
+    return status;
+  }
+  return absl::OkStatus();
+}
+
+// That those who vote without `node` can go on without it.
+absl::Status CheckMajorityWithout(const MembersView& now, NodeId node, const std::set<NodeId>& up) {
+  std::vector<uint64_t> voters;
+  std::vector<uint64_t> down;
+  for (const auto& [other, member] : now.members) {
+    if (other == node || member.state != MemberState::kVoter || member.disk == DiskId()) continue;
+    voters.push_back(other.value());
+    if (!up.contains(other)) down.push_back(other.value());
+  }
+  if (voters.empty()) {
+    return RefuseChange(
+        absl::StrCat(NameOfNode(node),
+                     " is the only voter, and the cluster would be lost without it. Add "
+                     "another node first (holdfast cluster add)"));
+  }
+  if (2 * (voters.size() - down.size()) > voters.size()) return absl::OkStatus();
+  return RefuseChange(
+      absl::StrCat("without ", NameOfNode(node), " the voting members are ",
+                   absl::StrJoin(voters, ", "), ", of which ", absl::StrJoin(down, ", "),
+                   " cannot be reached, so there would be no majority. Bring them back first"));
+}
+
+// Changes a table of the next version in place.
+class Changer {
+ public:
+  Changer(MembersView* next, const MemberChange& change, const std::set<NodeId>& up)
+      : next_(*next), change_(change), up_(up) {
+    const auto it = next_.members.find(change.node);
+    if (it != next_.members.end()) member_ = &it->second;
+  }
+
+  absl::Status Apply() {
+    switch (change_.kind) {
+      case Kind::kAdd:
+        return Add();
+      case Kind::kRemove:
+        return Remove();
+      case Kind::kReplace:
+        return Replace();
+      case Kind::kPromote:
+        return Promote();
+      case Kind::kMove:
+        return Move();
+      case Kind::kJoin:
+        return Join();
+      case Kind::kForget:
+        return Forget();
+      case Kind::kLevel:
+        next_.level = std::max(next_.level, change_.level);
+        return absl::OkStatus();
+    }
+    return absl::InternalError("an unknown change of the members");
+  }
+
+ private:
+  absl::Status NotAMember() const {
+    return RefuseChange(
+        absl::StrCat(NameOfNode(change_.node),
+                     " is not a member of the cluster: add it first (holdfast cluster add)"));
+  }
+  absl::Status IsLeaving() const {
+    return RefuseChange(absl::StrCat(
+        NameOfNode(change_.node),
+        " is being removed: try again when holdfast cluster status no longer shows it"));
+  }
+
+  absl::Status Add() {
+    RETURN_IF_ERROR(CheckNewAddress(next_, change_));
+    if (member_ == nullptr) {
+      if (next_.members.size() >= kMembersMax) {
+        return RefuseChange(
+            absl::StrCat("the cluster has ", kMembersMax, " members, which is the limit"));
+      }
+      next_.members[change_.node] = {
+          .node = change_.node, .disk = {}, .address = change_.address, .state = change_.as};
+      return absl::OkStatus();
+    }
+    if (member_->state == MemberState::kLeaving) return IsLeaving();
+    if (member_->address == change_.address) return absl::OkStatus();
+    return RefuseChange(
+        absl::StrCat(NameOfNode(change_.node), " is already a member, at ", member_->address,
+                     ". To change its address, use holdfast cluster move. To replace a "
+                     "lost disk, use holdfast cluster replace"));
+  }
+
+  absl::Status Remove() {
+    if (member_ == nullptr || member_->state == MemberState::kLeaving) return absl::OkStatus();
+    if (member_->disk == DiskId()) {
+      next_.members.erase(change_.node);
+      return absl::OkStatus();
+    }
+    if (member_->state == MemberState::kVoter) {
+      RETURN_IF_ERROR(CheckMajorityWithout(next_, change_.node, up_));
+    }
+    member_->state = MemberState::kLeaving;
+    return absl::OkStatus();
+  }
+
+  absl::Status Replace() {
+    if (member_ == nullptr) return NotAMember();
+    if (member_->state == MemberState::kLeaving) return IsLeaving();
+    if (!change_.address.empty()) {
+      RETURN_IF_ERROR(CheckNewAddress(next_, change_));
+      member_->address = change_.address;
+    }
+    if (member_->disk == DiskId()) return absl::OkStatus();
+    if (up_.contains(change_.node)) {
+      return RefuseChange(
+          absl::StrCat(NameOfNode(change_.node),
+                       " is running, so its disk is not lost. To replace the disk anyway, stop the "
+                       "node first. To remove the node permanently, use holdfast cluster remove"));
+    }
+    if (member_->state == MemberState::kVoter) {
+      RETURN_IF_ERROR(CheckMajorityWithout(next_, change_.node, up_));
+    }
+    member_->disk = DiskId();
+    return absl::OkStatus();
+  }
+
+  absl::Status Promote() {
+    if (member_ == nullptr) return NotAMember();
+    if (member_->state == MemberState::kLeaving) return IsLeaving();
+    member_->state = MemberState::kVoter;
+    return absl::OkStatus();
+  }
+
+  absl::Status Move() {
+    if (member_ == nullptr) return NotAMember();
+    RETURN_IF_ERROR(CheckNewAddress(next_, change_));
+    member_->address = change_.address;
+    return absl::OkStatus();
+  }
+
+  absl::Status Join() {
+    if (member_ == nullptr) return NotAMember();
+    if (member_->state == MemberState::kLeaving) return IsLeaving();
+    if (change_.level < next_.level) {
+      return RefuseChange(absl::StrCat("the cluster has feature level ", next_.level.value(),
+                                       ", and ", NameOfNode(change_.node), " supports ",
+                                       change_.level.value(),
+                                       ": start it with the version that the other nodes run"));
+    }
+    RETURN_IF_ERROR(CheckNewAddress(next_, change_));
+    if (member_->disk != DiskId() && member_->disk != change_.disk) {
+      return RefuseChange(absl::StrCat(
+          NameOfNode(change_.node), " is expected to have disk ",
+          absl::Hex(member_->disk.value(), absl::kZeroPad16), ", but this data directory has ",
+          absl::Hex(change_.disk.value(), absl::kZeroPad16),
+          ". Start the node with its old --data-dir. If that is lost, "
+          "replace the disk (holdfast cluster replace ",
+          change_.node.value(), ") and start the node with --join again"));
+    }
+    member_->disk = change_.disk;
+    member_->address = change_.address;
+    return absl::OkStatus();
+  }
+
+  absl::Status Forget() {
+    if (member_ != nullptr && member_->state == MemberState::kLeaving &&
+        member_->disk == change_.disk) {
+      next_.members.erase(change_.node);
+    }
+    return absl::OkStatus();
+  }
+
+  MembersView& next_;
+  const MemberChange& change_;
+  const std::set<NodeId>& up_;
+  ClusterMember* member_ = nullptr;
+};
+
+}  // namespace
+
+absl::StatusOr<MembersView> Changed(const MembersView& now, const MemberChange& change,
+                                    const std::set<NodeId>& up) {
+  if (change.node == NodeId() && change.kind != Kind::kLevel) {
+    return absl::InvalidArgumentError("the node id is 0");
+  }
+  MembersView next = now;
+  RETURN_IF_ERROR(Changer(&next, change, up).Apply());
+  if (next != now) ++next.version;
+  return next;
+}
+
+}  // namespace holdfast

@@ -1,0 +1,26 @@
+#include "server/cluster/status/replica_progress.h"
+
+#include <algorithm>
+#include <vector>
+
+namespace holdfast {
+
+std::optional<ReplicaProgress> ProgressOf(ShardId id, const Group& group, const Shard& shard) {
+  const std::optional<raft::Status> status = group.GetStatus();
+  if (!status.has_value()) return std::nullopt;
+  const std::vector<ReplicaId>& voters = status->configuration.voters;
+  const AppliedRow& applied = shard.applied();
+  return ReplicaProgress{
+      .shard = id,
+      .leading = group.leading(),
+      .votes = std::find(voters.begin(), voters.end(), status->id) != voters.end(),
+      .term = status->hard_state.term,
+      .applied = applied.index,
+      .commit = status->hard_state.commit,
+      .last = group.last_index(),
+      .level = shard.machine().level(),
+      .state_hash = applied.state_hash,
+      .mark = shard.mark()};
+}
+
+}  // namespace holdfast

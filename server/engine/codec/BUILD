@@ -1,0 +1,77 @@
+load("//tools/build:fuzz.bzl", "holdfast_fuzz_test")
+load("//tools/build:package.bzl", "holdfast_package")
+
+package(default_visibility = ["//visibility:public"])
+
+holdfast_package(
+    end_to_end = ["//tests/data:recorded_test"],
+    optimize = True,
+    private = ["job_spec_codec.h"],
+    spare_units = 2,
+    test_deps = [
+        "//queue/testing",
+        "//server/engine/testing:random_values",
+    ],
+    test_options = {
+        "golden_test": {"data": glob(["testdata/golden_v*.txt"])},
+    },
+    unit = "machine",
+    deps = [
+        "//base",
+        "//base:pure",
+        "//queue",
+        "@absl",
+        "@xxhash",
+    ],
+)
+
+holdfast_fuzz_test(
+    name = "payload_codec_fuzz",
+    srcs = ["payload_codec_fuzz.cc"],
+    corpus = "testdata/corpus/payload",
+    deps = [
+        ":codec",
+        "//base:pure",
+    ],
+)
+
+holdfast_fuzz_test(
+    name = "entry_codec_fuzz",
+    srcs = ["entry_codec_fuzz.cc"],
+    corpus = "testdata/corpus/entry",
+    deps = [
+        ":codec",
+        "//base:pure",
+    ],
+)
+
+holdfast_fuzz_test(
+    name = "command_codec_fuzz",
+    srcs = ["command_codec_fuzz.cc"],
+    corpus = "testdata/corpus/command",
+    deps = [
+        ":codec",
+        "//base:pure",
+    ],
+)
+
+holdfast_fuzz_test(
+    name = "row_codec_fuzz",
+    srcs = ["row_codec_fuzz.cc"],
+    corpus = "testdata/corpus/row",
+    deps = [
+        ":codec",
+        "//base:pure",
+    ],
+)
+
+cc_binary(
+    name = "codec_bench",
+    testonly = True,
+    srcs = ["codec_bench.cc"],
+    tags = ["manual"],
+    deps = [
+        ":codec",
+        "@benchmark",
+    ],
+)

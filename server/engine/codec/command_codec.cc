@@ -1,0 +1,677 @@
+#include "server/engine/codec/command_codec.h"
+
+#include <algorithm>
+#include <type_traits>
+#include <utility>
+#include <variant>
+
+#include "base/check.h"
+#include "base/coding.h"
+#include "server/engine/codec/field_codec.h"
+#include "server/engine/codec/job_spec_codec.h"
+
+namespace holdfast {
+namespace {
+
+using field_codec::Put;
+using field_codec::PutEach;
+using field_codec::PutEnum;
+using field_codec::Read;
+using field_codec::ReadCount;
+using field_codec::ReadEach;
+using field_codec::ReadEnum;
+using field_codec::ReadFlags;
+using field_codec::WriteFixed64;
+
+// A kind is its body's place in the variant, plus one.
+static_assert(std::variant_size_v<CommandBody> == static_cast<size_t>(CommandKind::kTick));
+static_assert(std::is_same_v<std::variant_alternative_t<0, CommandBody>, EnqueueCommand>);
+static_assert(std::is_same_v<std::variant_alternative_t<13, CommandBody>, PutQueueOptionsCommand>);
+
+enum RequestFlag : uint8_t {
+  kHasSession = 1,
+  kHasDigest = 2,
+  kHasLifetime = 4,
+  kNeedsLevel = 8,  // the command's last byte is the feature level that it needs
+  kHasScope = 16,   // Command::scope follows the identity
+};
+enum ChangeFlag : uint8_t { kSetsPriority = 1, kSetsDelay = 2, kHasFailure = 4, kSetsHold = 8 };
+enum PauseFlag : uint8_t { kCreatesQueue = 1, kHasPauseReason = 2 };
+constexpr uint8_t kAllStates = 0xf;
+// Kind, flags.
+constexpr size_t kHeadBytesMin = 2;
+// Flags, size, digest.
+constexpr size_t kJobBytesMin = 1 + 1 + 8;
+
+void PutHead(std::string* out, CommandKind kind, const RequestIdentity& request) {
+  const bool has_lifetime = request.has_digest() && request.lifetime != kRequestLifetimeMax;
+  PutEnum(out, kind);
+  PutFixed8(out, static_cast<uint8_t>((request.has_session() ? kHasSession : 0) |
+                                      (request.has_digest() ? kHasDigest : 0) |
+                                      (has_lifetime ? kHasLifetime : 0)));
+  if (request.has_session()) {
+    Put(out, request.session);
+    Put(out, request.sequence);
+    Put(out, request.floor);
+  }
+  if (request.has_digest()) {
+    PutFixed64(out, request.digest_high);
+    PutFixed64(out, request.digest_low);
+  }
+  if (has_lifetime) Put(out, request.lifetime);
+}
+
+void PutScope(std::string* head, std::string_view scope) {
+  if (scope.empty()) return;
+  CHECK_LE(scope.size(), kScopeBytesMax);
+  (*head)[1] = static_cast<char>((*head)[1] | kHasScope);
+  PutBytes(head, scope);
+}
+
+bool ReadHead(ByteReader* in, uint8_t* kind, Command* command) {
+  RequestIdentity* const request = &command->request;
+  uint8_t flags = 0;
+  constexpr uint8_t kFlags = kHasSession | kHasDigest | kHasLifetime | kNeedsLevel | kHasScope;
+  if (!in->Fixed8(kind) || !ReadFlags(in, kFlags, &flags)) {
+    return false;
+  }
+  if ((flags & kHasSession) != 0) {
+    if (!Read(in, &request->session) || !Read(in, &request->sequence) ||
+        !Read(in, &request->floor) || !request->has_session()) {
+      return false;
+    }
+  }
+  if ((flags & kHasDigest) != 0) {
+    if (!in->Fixed64(&request->digest_high) || !in->Fixed64(&request->digest_low) ||
+        !request->has_digest()) {
+      return false;
+    }
+  }
+  if ((flags & kHasLifetime) != 0) {
+    if (!request->has_digest() || !Read(in, &request->lifetime) ||
+        request->lifetime >= kRequestLifetimeMax) {
+      return false;
+    }
+  }
+  if ((flags & kHasScope) == 0) return true;
+  return *kind != static_cast<uint8_t>(CommandKind::kEnqueue) && in->Bytes(&command->scope) &&
+         !command->scope.empty() && command->scope.size() <= kScopeBytesMax;
+}
+
+// --- Lists.
+void PutLeases(std::string* out, const LeaseRefs& leases) {
+  CHECK_LE(leases.size(), kItemsPerCommandMax);
+  Put(out, leases.size());
+  for (const LeaseRef& lease : leases) {
+    Put(out, lease.job);
+    Put(out, lease.token);
+  }
+}
+bool ReadLeases(ByteReader* in, LeaseRefs* leases) {
+  uint64_t count = 0;
+  if (!ReadCount(in, kItemsPerCommandMax, 2, &count)) return false;
+  leases->resize(count);
+  for (LeaseRef& lease : *leases) {
+    if (!Read(in, &lease.job) || !Read(in, &lease.token)) return false;
+  }
+  return true;
+}
+
+void PutJobs(std::string* out, const absl::InlinedVector<JobId, 1>& jobs) {
+  CHECK_LE(jobs.size(), kItemsPerCommandMax);
+  Put(out, jobs.size());
+  for (const JobId job : jobs) Put(out, job);
+}
+bool ReadJobs(ByteReader* in, absl::InlinedVector<JobId, 1>* jobs) {
+  uint64_t count = 0;
+  if (!ReadCount(in, kItemsPerCommandMax, 1, &count)) return false;
+  jobs->resize(count);
+  for (JobId& job : *jobs) {
+    if (!Read(in, &job)) return false;
+  }
+  return true;
+}
+
+// --- Bodies. An enqueue's is EnqueueEncoder's and ReadEnqueue's.
+void PutBody(std::string* out, const ReserveCommand& body) {
+  CHECK_LE(body.queues.size(), kQueuesPerReserveMax);
+  Put(out, uint64_t{body.max});
+  Put(out, body.holder);
+  Put(out, body.lease);
+  Put(out, body.queues.size());
+  for (const std::string_view queue : body.queues) PutBytes(out, queue);
+}
+bool ReadBody(ByteReader* in, ReserveCommand* body) {
+  uint64_t count = 0;
+  if (!Read(in, &body->max) || !Read(in, &body->holder) || !Read(in, &body->lease) ||
+      !ReadCount(in, kQueuesPerReserveMax, 1, &count)) {
+    return false;
+  }
+  body->queues.resize(count);
+  for (std::string_view& queue : body->queues) {
+    if (!in->Bytes(&queue)) return false;
+  }
+  return true;
+}
+
+void PutBody(std::string* out, const ReserveJobCommand& body) {
+  Put(out, body.job);
+  Put(out, body.holder);
+  Put(out, body.lease);
+}
+bool ReadBody(ByteReader* in, ReserveJobCommand* body) {
+  return Read(in, &body->job) && Read(in, &body->holder) && Read(in, &body->lease);
+}
+
+void PutBody(std::string* out, const DeleteCommand& body) { PutLeases(out, body.leases); }
+bool ReadBody(ByteReader* in, DeleteCommand* body) { return ReadLeases(in, &body->leases); }
+
+void PutBody(std::string* out, const DeleteJobCommand& body) {
+  PutEnum(out, body.reserved);
+  PutJobs(out, body.jobs);
+}
+bool ReadBody(ByteReader* in, DeleteJobCommand* body) {
+  return ReadEnum(in, ReservedJobs::kCancel, &body->reserved) && ReadJobs(in, &body->jobs);
+}
+
+bool ReadFailure(ByteReader* in, FailureText* text) {
+  return field_codec::ReadFailureText(in, text) && !text->empty();
+}
+
+void PutBody(std::string* out, const ReleaseCommand& body) {
+  PutEnum(out, body.mode);
+  PutFixed8(out, static_cast<uint8_t>((body.priority ? kSetsPriority : 0) |
+                                      (body.delay ? kSetsDelay : 0) |
+                                      (body.hold == LogDuration() ? 0 : kSetsHold) |
+                                      (body.failure.empty() ? 0 : kHasFailure)));
+  if (body.priority) Put(out, uint64_t{*body.priority});
+  if (body.delay) Put(out, *body.delay);
+  if (!body.failure.empty()) field_codec::PutFailureText(out, body.failure);
+  if (body.hold != LogDuration()) Put(out, body.hold);
+  PutLeases(out, body.leases);
+}
+bool ReadBody(ByteReader* in, ReleaseCommand* body) {
+  uint8_t flags = 0;
+  return ReadEnum(in, ReleaseMode::kFail, &body->mode) &&
+         ReadFlags(in, kSetsPriority | kSetsDelay | kHasFailure | kSetsHold, &flags) &&
+         ((flags & kSetsPriority) == 0 || Read(in, &body->priority.emplace())) &&
+         ((flags & kSetsDelay) == 0 || Read(in, &body->delay.emplace())) &&
+         ((flags & kHasFailure) == 0 || ReadFailure(in, &body->failure)) &&
+         ((flags & kSetsHold) == 0 || (Read(in, &body->hold) && body->hold != LogDuration())) &&
+         ReadLeases(in, &body->leases);
+}
+
+void PutBody(std::string* out, const TouchCommand& body) {
+  Put(out, body.lease);
+  PutLeases(out, body.leases);
+}
+bool ReadBody(ByteReader* in, TouchCommand* body) {
+  return Read(in, &body->lease) && ReadLeases(in, &body->leases);
+}
+
+void PutBody(std::string* out, const BuryCommand& body) {
+  PutFixed8(out, static_cast<uint8_t>((body.priority ? kSetsPriority : 0) |
+                                      (body.failure.empty() ? 0 : kHasFailure)));
+  if (body.priority) Put(out, uint64_t{*body.priority});
+  if (!body.failure.empty()) field_codec::PutFailureText(out, body.failure);
+  PutLeases(out, body.leases);
+}
+bool ReadBody(ByteReader* in, BuryCommand* body) {
+  uint8_t flags = 0;
+  return ReadFlags(in, kSetsPriority | kHasFailure, &flags) &&
+         ((flags & kSetsPriority) == 0 || Read(in, &body->priority.emplace())) &&
+         ((flags & kHasFailure) == 0 || ReadFailure(in, &body->failure)) &&
+         ReadLeases(in, &body->leases);
+}
+
+void PutBody(std::string* out, const ReturnUndeliveredCommand& body) {
+  PutLeases(out, body.leases);
+}
+bool ReadBody(ByteReader* in, ReturnUndeliveredCommand* body) {
+  return ReadLeases(in, &body->leases);
+}
+
+void PutBody(std::string* out, const KickCommand& body) {
+  PutBytes(out, body.queue);
+  Put(out, uint64_t{body.bound});
+  PutEnum(out, body.from);
+}
+bool ReadBody(ByteReader* in, KickCommand* body) {
+  return in->Bytes(&body->queue) && Read(in, &body->bound) &&
+         ReadEnum(in, KickFrom::kDelayed, &body->from);
+}
+
+void PutBody(std::string* out, const KickJobsCommand& body) { PutJobs(out, body.jobs); }
+bool ReadBody(ByteReader* in, KickJobsCommand* body) { return ReadJobs(in, &body->jobs); }
+
+void PutBody(std::string* out, const PauseQueueCommand& body) {
+  PutBytes(out, body.queue);
+  Put(out, body.duration);
+  PutFixed8(out, static_cast<uint8_t>((body.existence == Existence::kCreate ? kCreatesQueue : 0) |
+                                      (body.reason.empty() ? 0 : kHasPauseReason)));
+  if (!body.reason.empty()) PutBytes(out, body.reason);
+}
+bool ReadBody(ByteReader* in, PauseQueueCommand* body) {
+  uint8_t flags = 0;
+  if (!in->Bytes(&body->queue) || !Read(in, &body->duration) ||
+      !ReadFlags(in, kCreatesQueue | kHasPauseReason, &flags)) {
+    return false;
+  }
+  if ((flags & kCreatesQueue) != 0) body->existence = Existence::kCreate;
+  return (flags & kHasPauseReason) == 0 || (in->Bytes(&body->reason) && !body->reason.empty());
+}
+
+void PutBody(std::string* out, const PurgeQueueCommand& body) {
+  CHECK_LE(body.states, kAllStates);
+  PutBytes(out, body.queue);
+  PutFixed8(out, body.states);
+}
+bool ReadBody(ByteReader* in, PurgeQueueCommand* body) {
+  return in->Bytes(&body->queue) && ReadFlags(in, kAllStates, &body->states);
+}
+
+void PutBody(std::string* out, const PutQueueOptionsCommand& body) {
+  PutBytes(out, body.queue);
+  Put(out, uint64_t{body.fields});
+  field_codec::PutOptions(out, body.options, body.fields);
+}
+bool ReadBody(ByteReader* in, PutQueueOptionsCommand* body) {
+  return in->Bytes(&body->queue) && Read(in, &body->fields) &&
+         field_codec::ReadOptions(in, body->fields, &body->options);
+}
+
+void PutBody(std::string* out, const DeleteQueueCommand& body) { PutBytes(out, body.queue); }
+bool ReadBody(ByteReader* in, DeleteQueueCommand* body) { return in->Bytes(&body->queue); }
+
+void PutBody(std::string* out, const CloseHolderCommand& body) {
+  Put(out, body.holder);
+  if (body.end != HolderEnd::kOrderly) PutEnum(out, body.end);
+}
+bool ReadBody(ByteReader* in, CloseHolderCommand* body) {
+  return Read(in, &body->holder) &&
+         (in->remaining() == 0 ||
+          (ReadEnum(in, HolderEnd::kLost, &body->end) && body->end != HolderEnd::kOrderly));
+}
+
+void PutBody(std::string* out, const NodeLostCommand& body) {
+  Put(out, body.node);
+  Put(out, body.incarnation);
+}
+bool ReadBody(ByteReader* in, NodeLostCommand* body) {
+  return Read(in, &body->node) && Read(in, &body->incarnation);
+}
+
+void PutBody(std::string* out, const ExpireCommand& body) {
+  Put(out, uint64_t{body.max});
+  if (body.order != DueOrder::kOldestFirst) PutEnum(out, body.order);
+}
+bool ReadBody(ByteReader* in, ExpireCommand* body) {
+  return Read(in, &body->max) &&
+         (in->remaining() == 0 || (ReadEnum(in, DueOrder::kNewestFirst, &body->order) &&
+                                   body->order != DueOrder::kOldestFirst));
+}
+
+void PutBody(std::string* out, const OpenSessionCommand& body) { Put(out, body.idle_limit); }
+bool ReadBody(ByteReader* in, OpenSessionCommand* body) { return Read(in, &body->idle_limit); }
+
+void PutBody(std::string* out, const CloseSessionCommand& body) { Put(out, body.session); }
+bool ReadBody(ByteReader* in, CloseSessionCommand* body) { return Read(in, &body->session); }
+
+void PutBody(std::string* out, const PutSettingsCommand& body) {
+  field_codec::PutSettings(out, body.settings);
+}
+bool ReadBody(ByteReader* in, PutSettingsCommand* body) {
+  return field_codec::ReadSettings(in, &body->settings);
+}
+
+void PutBody(std::string* out, const PutClusterRecordCommand& body) {
+  CHECK_LE(body.record.size(), kClusterRecordBytesMax);
+  Put(out, body.version);
+  PutBytes(out, body.record);
+}
+bool ReadBody(ByteReader* in, PutClusterRecordCommand* body) {
+  return Read(in, &body->version) && in->Bytes(&body->record) &&
+         body->record.size() <= kClusterRecordBytesMax;
+}
+
+// Its level is the one that the command needs.
+void PutBody(std::string* out, const RaiseLevelCommand& body) {
+  if (body.default_retry == RetryPolicy()) return;
+  CHECK_GE(body.level, kLevelOfDefaultRetry);
+  PutFixed8(out, 0);  // which is no level, so that no part of the command is a whole one
+  field_codec::PutRetry(out, body.default_retry);
+}
+bool ReadBody(ByteReader* in, RaiseLevelCommand* body) {
+  if (in->remaining() == 0) return true;
+  uint8_t zero = 0;
+  return ReadFlags(in, 0, &zero) && field_codec::ReadRetry(in, &body->default_retry) &&
+         body->default_retry != RetryPolicy();
+}
+
+void PutBody(std::string*, const MarkStateCommand&) {}
+bool ReadBody(ByteReader*, MarkStateCommand*) { return true; }
+
+void PutBody(std::string* out, const PutDefaultRetryCommand& body) {
+  field_codec::PutRetry(out, body.retry);
+}
+bool ReadBody(ByteReader* in, PutDefaultRetryCommand* body) {
+  return field_codec::ReadRetry(in, &body->retry);
+}
+
+void PutBody(std::string* out, const PutCatalogCommand& body) {
+  CHECK_LE(body.writes.size(), kCatalogWritesMax);
+  Put(out, body.writes.size());
+  for (const CatalogWrite& write : body.writes) {
+    PutBytes(out, write.key);
+    Put(out, write.version);
+    PutFixed8(out, write.value.has_value() ? 1 : 0);
+    if (write.value.has_value()) PutBytes(out, *write.value);
+  }
+}
+bool ReadBody(ByteReader* in, PutCatalogCommand* body) {
+  uint64_t count = 0;
+  if (!ReadCount(in, kCatalogWritesMax, 3, &count)) return false;
+  body->writes.resize(count);
+  return std::all_of(body->writes.begin(), body->writes.end(), [in](CatalogWrite& write) {
+    uint8_t has_value = 0;
+    return in->Bytes(&write.key) && Read(in, &write.version) && ReadFlags(in, 1, &has_value) &&
+           (has_value == 0 || in->Bytes(&write.value.emplace()));
+  });
+}
+
+void PutBody(std::string* out, const PutScheduleCommand& body) {
+  for (const std::string_view bytes : {body.queue, body.name, body.spec}) PutBytes(out, bytes);
+  PutEach(out, body.next, body.shift, body.expected_version, body.expected_next);
+}
+bool ReadBody(ByteReader* in, PutScheduleCommand* body) {
+  return in->Bytes(&body->queue) && in->Bytes(&body->name) && in->Bytes(&body->spec) &&
+         ReadEach(in, &body->next, &body->shift, &body->expected_version, &body->expected_next);
+}
+
+void PutBody(std::string* out, const DeleteScheduleCommand& body) {
+  PutBytes(out, body.queue);
+  PutBytes(out, body.name);
+}
+bool ReadBody(ByteReader* in, DeleteScheduleCommand* body) {
+  return in->Bytes(&body->queue) && in->Bytes(&body->name);
+}
+
+void PutBody(std::string* out, const TickCommand& body) {
+  PutBytes(out, body.queue);
+  PutBytes(out, body.name);
+  PutEach(out, body.version, body.expected, body.next, body.shift, body.missed, body.tick);
+  PutFixed8(out, body.job.has_value() ? 1 : 0);
+  if (!body.job.has_value()) return;
+  PutJobSpec(out, *body.job, body.payload.size());
+  PutFixed64(out, PayloadDigest(body.payload));
+  out->append(body.payload);
+}
+bool ReadBody(ByteReader* in, TickCommand* body) {
+  uint8_t has_job = 0;
+  return in->Bytes(&body->queue) && in->Bytes(&body->name) &&
+         ReadEach(in, &body->version, &body->expected, &body->next, &body->shift, &body->missed,
+                  &body->tick) &&
+         ReadFlags(in, 1, &has_job) &&
+         (has_job == 0 || ReadJobSpec(in, &body->job.emplace(), &body->payload));
+}
+
+// --- Feature levels.
+FeatureLevel LevelOf(const EnqueueCommand& body) {
+  FeatureLevel level = kFirstLevel;
+  for (const JobSpec& job : body.jobs) level = std::max(level, LevelOfJobSpec(job));
+  return level;
+}
+FeatureLevel LevelOf(const PauseQueueCommand& body) {
+  return body.reason.empty() ? kFirstLevel : kLevelOfPauseReasons;
+}
+FeatureLevel LevelOf(const PutQueueOptionsCommand& body) {
+  return body.fields <= kFirstLevelOptionFields ? kFirstLevel : kLevelOfRates;
+}
+FeatureLevel LevelOf(const RaiseLevelCommand& body) { return body.level; }
+FeatureLevel LevelOf(const CloseHolderCommand& body) {
+  return body.end == HolderEnd::kOrderly ? kFirstLevel : kLevelOfLosses;
+}
+FeatureLevel LevelOf(const ExpireCommand& body) {
+  return body.order == DueOrder::kOldestFirst ? kFirstLevel : kLevelOfDueOrder;
+}
+FeatureLevel LevelOf(const ReleaseCommand& body) {
+  if (body.hold != LogDuration()) return kLevelOfRates;
+  return body.failure.empty() ? kFirstLevel : kLevelOfFailureRecords;
+}
+FeatureLevel LevelOf(const BuryCommand& body) {
+  return body.failure.empty() ? kFirstLevel : kLevelOfFailureRecords;
+}
+template <class Body>
+FeatureLevel LevelOf(const Body&) {
+  if constexpr (requires { Body::kLevel; }) return Body::kLevel;
+  return kFirstLevel;
+}
+
+FeatureLevel LevelNeededBy(const Command& command) {
+  const FeatureLevel level =
+      std::visit([](const auto& body) { return LevelOf(body); }, command.body);
+  return command.scope.empty() ? level : std::max(level, kLevelOfScopes);
+}
+
+// See FitToLevel. False if this kind of command has nothing to drop.
+bool DropOptionalParts(FeatureLevel level, CommandBody* body) {
+  if (auto* release = std::get_if<ReleaseCommand>(body)) {
+    if (level < kLevelOfFailureRecords) release->failure = {};
+  } else if (auto* bury = std::get_if<BuryCommand>(body)) {
+    if (level < kLevelOfFailureRecords) bury->failure = {};
+  } else if (auto* pause = std::get_if<PauseQueueCommand>(body)) {
+    if (level < kLevelOfPauseReasons) pause->reason = {};
+  } else if (auto* put = std::get_if<PutQueueOptionsCommand>(body)) {
+    const bool sets_none =
+        put->options.max_rate == RateLimit() && put->options.alert_age == LogDuration();
+    if (level < kLevelOfRates && sets_none) put->fields &= kFirstLevelOptionFields;
+  } else {
+    return false;
+  }
+  return true;
+}
+
+// Nothing for the first level, so that its commands stay as they were.
+void PutLevel(std::string* command, FeatureLevel level) {
+  if (level <= kFirstLevel) return;
+  CHECK_LE(level.value(), uint32_t{UINT8_MAX});
+  (*command)[1] = static_cast<char>((*command)[1] | kNeedsLevel);
+  PutFixed8(command, static_cast<uint8_t>(level.value()));
+}
+
+// Takes the level off the end of a command that has one; false: it cannot be one.
+bool TakeLevel(std::string_view* command, FeatureLevel* level) {
+  *level = kFirstLevel;
+  if (command->size() < kHeadBytesMin || ((*command)[1] & kNeedsLevel) == 0) return true;
+  if (command->size() == kHeadBytesMin) return false;
+  *level = FeatureLevel(static_cast<uint8_t>(command->back()));
+  command->remove_suffix(1);
+  return *level > kFirstLevel;
+}
+
+// --- Enqueue.
+bool ReadEnqueue(ByteReader* in, EnqueueCommand* body,
+                 absl::InlinedVector<std::string_view, 1>* payloads) {
+  uint8_t low = 0;
+  uint8_t high = 0;
+  if (!in->Bytes(&body->queue) || !in->Fixed8(&low) || !in->Fixed8(&high)) return false;
+  const size_t count = low | static_cast<size_t>(high) << 8;
+  if (count > kItemsPerCommandMax || count > in->remaining() / kJobBytesMin) return false;
+  body->jobs.resize(count);
+  payloads->resize(count);
+  for (size_t i = 0; i < count; ++i) {
+    if (!ReadJobSpec(in, &body->jobs[i], &(*payloads)[i])) return false;
+  }
+  return true;
+}
+
+template <class Body>
+bool ReadInto(ByteReader* in, CommandBody* body) {
+  return ReadBody(in, &body->emplace<Body>());
+}
+
+using BodyReader = bool (*)(ByteReader*, CommandBody*);
+
+template <size_t... kIndex>
+bool ReadBodyOf(size_t index, ByteReader* in, CommandBody* body, std::index_sequence<kIndex...>) {
+  // Alternative 0 is the enqueue.
+  static constexpr BodyReader kReaders[] = {
+      &ReadInto<std::variant_alternative_t<kIndex + 1, CommandBody>>...};
+  return kReaders[index - 1](in, body);
+}
+
+}  // namespace
+
+bool HasRequestIdentity(std::string_view command) {
+  CHECK_GE(command.size(), kHeadBytesMin);
+  return (command[1] & (kHasSession | kHasDigest)) != 0;
+}
+
+FeatureLevel LevelOf(std::string_view command) {
+  FeatureLevel level;
+  TakeLevel(&command, &level);
+  return level;
+}
+
+void FitToLevel(FeatureLevel level, std::string* command) {
+  if (LevelOf(std::string_view(*command)) <= level) return;
+  DecodedCommand decoded;
+  if (!DecodeCommand(*command, &decoded).ok()) return;
+  if (DropOptionalParts(level, &decoded.command.body)) *command = EncodeCommand(decoded.command);
+}
+
+void AppendWithSession(std::string* out, std::string_view command, const RequestIdentity& request) {
+  CHECK(!HasRequestIdentity(command));
+  CHECK(request.has_session() && !request.has_digest());
+  const size_t begin = out->size();
+  PutHead(out, static_cast<CommandKind>(command[0]), request);
+  (*out)[begin + 1] = static_cast<char>((*out)[begin + 1] | command[1]);
+  out->append(command.substr(kHeadBytesMin));
+}
+
+EnqueueEncoder::EnqueueEncoder(const RequestIdentity& request, std::string_view queue,
+                               size_t bytes_hint) {
+  constexpr size_t kHeadBytesMax = 2 + 30 + 16 + 10 + 10 + 2;
+  bytes_.reserve(kHeadBytesMax + queue.size() + bytes_hint);
+  PutHead(&bytes_, CommandKind::kEnqueue, request);
+  PutBytes(&bytes_, queue);
+  count_offset_ = bytes_.size();
+  bytes_.append(2, '\0');
+}
+
+void EnqueueEncoder::BeginJob(const JobSpec& spec, size_t payload_size) {
+  CHECK_LT(jobs_, kItemsPerCommandMax);
+  ++jobs_;
+  Needs(LevelOfJobSpec(spec));
+  PutJobSpec(&bytes_, spec, payload_size);
+}
+
+void EnqueueEncoder::Add(const JobSpec& spec, const PayloadView& payload) {
+  const size_t size = PayloadSize(payload);
+  BeginJob(spec, size);
+  const size_t digest_offset = bytes_.size();
+  bytes_.append(8, '\0');
+  AppendPayload(&bytes_, payload);
+  const size_t payload_offset = digest_offset + 8;
+  CHECK_EQ(bytes_.size() - payload_offset, size);
+  WriteFixed64(&bytes_[digest_offset],
+               PayloadDigest(std::string_view(bytes_).substr(payload_offset)));
+}
+
+void EnqueueEncoder::AddInPlace(const JobSpec& spec, std::string body) {
+  CHECK_LE(body.size(), kBodyBytesMax);
+  BeginJob(spec, PayloadSize({.attributes = {}, .dedup_key = {}, .body = body}));
+  const size_t digest_offset = bytes_.size();
+  bytes_.append(8, '\0');
+  AppendPayload(&bytes_, {});
+  body.insert(0, bytes_);
+  bytes_ = std::move(body);
+  WriteFixed64(&bytes_[digest_offset],
+               PayloadDigest(std::string_view(bytes_).substr(digest_offset + 8)));
+}
+
+void EnqueueEncoder::AddEncoded(const JobSpec& spec, std::string_view payload) {
+  AddEncoded(spec, payload, PayloadDigest(payload));
+}
+
+void EnqueueEncoder::AddEncoded(const JobSpec& spec, std::string_view payload, uint64_t digest) {
+  BeginJob(spec, payload.size());
+  PutFixed64(&bytes_, digest);
+  bytes_.append(payload);
+}
+
+std::string EnqueueEncoder::Finish() && {
+  bytes_[count_offset_] = static_cast<char>(jobs_ & 0xff);
+  bytes_[count_offset_ + 1] = static_cast<char>(jobs_ >> 8);
+  PutLevel(&bytes_, level_);
+  return std::move(bytes_);
+}
+
+std::string EncodeCommand(const Command& command, absl::Span<const std::string_view> payloads) {
+  if (const auto* enqueue = std::get_if<EnqueueCommand>(&command.body)) {
+    CHECK_EQ(enqueue->jobs.size(), payloads.size());
+    size_t bytes = 0;
+    for (const std::string_view payload : payloads) bytes += payload.size();
+    EnqueueEncoder encoder(command.request, enqueue->queue, bytes + 32 * payloads.size());
+    for (size_t i = 0; i < payloads.size(); ++i) {
+      const JobSpec& job = enqueue->jobs[i];
+      CHECK_EQ(job.payload_size_bytes, payloads[i].size());
+      encoder.AddEncoded(job, payloads[i], job.payload_digest);
+    }
+    return std::move(encoder).Finish();
+  }
+  CHECK(payloads.empty());
+  std::string out;
+  PutHead(&out, static_cast<CommandKind>(command.body.index() + 1), command.request);
+  PutScope(&out, command.scope);
+  std::visit(
+      [&out](const auto& body) {
+        if constexpr (!std::is_same_v<std::decay_t<decltype(body)>, EnqueueCommand>) {
+          PutBody(&out, body);
+        }
+      },
+      command.body);
+  PutLevel(&out, LevelNeededBy(command));
+  return out;
+}
+
+absl::Status DecodeCommand(std::string_view bytes, DecodedCommand* out) {
+  FeatureLevel level;
+  bool ok = TakeLevel(&bytes, &level);
+  if (level > kNewestLevel) {
+    return absl::FailedPreconditionError(
+        "it needs feature level " + std::to_string(level.value()) + ", and this version supports " +
+        std::to_string(kNewestLevel.value()) + ": start a newer version of holdfast");
+  }
+  ByteReader in(bytes);
+  uint8_t kind = 0;
+  out->command.request = RequestIdentity();
+  out->command.scope = {};
+  out->payloads.clear();
+  ok = ok && ReadHead(&in, &kind, &out->command);
+  if (ok && kind == static_cast<uint8_t>(CommandKind::kEnqueue)) {
+    ok = ReadEnqueue(&in, &out->command.body.emplace<EnqueueCommand>(), &out->payloads);
+  } else if (ok) {
+    constexpr size_t kKinds = std::variant_size_v<CommandBody>;
+    ok = kind >= 1 && kind <= kKinds &&
+         ReadBodyOf(kind - 1, &in, &out->command.body, std::make_index_sequence<kKinds - 1>());
+    if (auto* raise = std::get_if<RaiseLevelCommand>(&out->command.body)) {
+      raise->level = level;
+      ok = ok && level > kFirstLevel &&
+           (level >= kLevelOfDefaultRetry || raise->default_retry == RetryPolicy());
+    }
+  }
+  // One encoding of each command: no level where none is needed, and none missing.
+  if (ok && in.Done() && level == LevelNeededBy(out->command)) return absl::OkStatus();
+  return absl::DataLossError("command of kind " + std::to_string(kind) + ", " +
+                             std::to_string(bytes.size()) + " bytes: malformed at byte " +
+                             std::to_string(bytes.size() - in.remaining()));
+}
+
+absl::StatusOr<DecodedCommand> DecodeCommand(std::string_view bytes) {
+  absl::StatusOr<DecodedCommand> decoded(absl::in_place);
+  if (absl::Status status = DecodeCommand(bytes, &*decoded); !status.ok()) return status;
+  return decoded;
+}
+
+}  // namespace holdfast

@@ -1,0 +1,390 @@
+// The stored bytes of fixed values, against testdata/golden_v<level>.txt: lines of a name and hex.
+// Those bytes are in people's logs and stores. A line never changes; a new version of something
+// adds lines to the file of its feature level (FORMAT.md, "Changing the format").
+//
+// With HOLDFAST_WRITE_GOLDEN=DIRECTORY the test writes what it made there.
+
+#include <cstdlib>
+#include <fstream>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "gtest/gtest.h"
+#include "server/engine/codec/entry_codec.h"
+#include "server/engine/codec/outcome_codec.h"
+#include "server/engine/codec/row_codec.h"
+#include "server/engine/codec/row_keys.h"
+
+namespace holdfast {
+namespace {
+
+using Lines = std::vector<std::pair<std::string, std::string>>;
+
+constexpr ShardId kShard(3);
+
+std::string Hex(std::string_view bytes) {
+  constexpr char kDigits[] = "0123456789abcdef";
+  std::string hex;
+  for (const char c : bytes) {
+    hex += kDigits[static_cast<uint8_t>(c) >> 4];
+    hex += kDigits[static_cast<uint8_t>(c) & 0xf];
+  }
+  return hex;
+}
+
+const LogTime kNow = LogTime::FromMicros(1'764'000'000'000'000);
+
+Job GoldenJob() {
+  Job job;
+  job.id = JobId(35);
+  job.queue = QueueId(2);
+  job.state = JobState::kReserved;
+  job.buried_reason = BuriedReason::kByWorker;
+  job.priority = 1000;
+  job.epoch = 1;
+  job.due = kNow + LogDuration::Seconds(60);
+  job.created = kNow;
+  job.expires = kNow + LogDuration::Seconds(3600);
+  job.lease = LogDuration::Seconds(60);
+  job.delay = LogDuration::Seconds(5);
+  job.token = LeaseToken(9);
+  job.attempts = 1;
+  job.failures = 2;
+  job.reserves = 3;
+  job.timeouts = 4;
+  job.releases = 5;
+  job.buries = 6;
+  job.kicks = 7;
+  job.payload_size_bytes = 300;
+  job.payload_digest = 0x0123456789abcdef;
+  job.holder = {NodeId(1), 17, 400};
+  job.current_lease = LogDuration::Seconds(30);
+  return job;
+}
+
+Outcome GoldenOutcome() {
+  Outcome outcome;
+  outcome.code = OutcomeCode::kPartial;
+  outcome.more = true;
+  outcome.count = 2;
+  outcome.session = SessionId(5);
+  outcome.items = {{OutcomeCode::kOk, JobState::kDelayed, true, JobId(35), kNow},
+                   {OutcomeCode::kLeaseInvalid, JobState::kReady, false, JobId(51), LogTime()}};
+  outcome.grants = {{GoldenJob(), "mail"}};
+  return outcome;
+}
+
+Lines Payloads() {
+  PayloadView payload;
+  payload.attributes = {{"content-type", "text/plain"}, {"trace", "1"}};
+  payload.dedup_key = "order-7";
+  payload.body = "hello";
+  std::string bytes;
+  AppendPayload(&bytes, payload);
+  return {{"payload", bytes}};
+}
+
+EnqueueCommand GoldenEnqueue(std::string_view payload) {
+  EnqueueCommand enqueue;
+  enqueue.queue = "mail";
+  enqueue.jobs = {{1000, LogDuration::Seconds(5), LogDuration::Seconds(60), LogDuration::Max(),
+                   "order-7", static_cast<uint32_t>(payload.size()), PayloadDigest(payload)},
+                  {0, LogDuration(), LogDuration(), LogDuration(), "",
+                   static_cast<uint32_t>(payload.size()), PayloadDigest(payload)}};
+  return enqueue;
+}
+
+Lines Commands() {
+  const Holder holder = {NodeId(1), 17, 400};
+  const LeaseRefs leases = {{JobId(35), LeaseToken(9)}, {JobId(51), LeaseToken(1)}};
+  const RequestIdentity session = {SessionId(5), 300, 299, 0, 0};
+  const RequestIdentity digest = {SessionId(), 0, 0, 0x1111111111111111, 0x2222222222222222};
+  RequestIdentity minute = digest;
+  minute.lifetime = LogDuration::Seconds(60);
+  const std::string payload = Payloads()[0].second;
+  QueueOptions options;
+  options.default_lease = LogDuration::Seconds(30);
+  options.retry = {5, LogDuration::Seconds(1), LogDuration::Seconds(100), 150};
+  options.ttl = LogDuration::Seconds(86400);
+  options.on_expiry = ExpiryAction::kDelete;
+  options.max_jobs = 1000;
+  options.max_bytes = 1'000'000;
+  options.max_reserved = 10;
+  options.dedup_window = LogDuration::Seconds(60);
+  const LogDuration lease = LogDuration::Seconds(30);
+  const std::vector<std::pair<const char*, Command>> commands = {
+      {"reserve", {session, ReserveCommand{{"mail", "sms"}, 10, holder, lease}}},
+      {"reserve_job", {digest, ReserveJobCommand{JobId(35), holder, lease}}},
+      {"delete", {{}, DeleteCommand{leases}}},
+      {"delete_for_a_minute", {minute, DeleteCommand{leases}}},
+      {"delete_job", {{}, DeleteJobCommand{{JobId(35)}, ReservedJobs::kCancel}}},
+      {"release", {{}, ReleaseCommand{leases, ReleaseMode::kFail, 7, lease}}},
+      {"touch", {{}, TouchCommand{leases, lease}}},
+      {"bury", {{}, BuryCommand{leases, 7}}},
+      {"return_undelivered", {{}, ReturnUndeliveredCommand{leases}}},
+      {"kick", {{}, KickCommand{"mail", 100, KickFrom::kDelayed}}},
+      {"kick_jobs", {{}, KickJobsCommand{{JobId(35), JobId(51)}}}},
+      {"pause_queue", {{}, PauseQueueCommand{"mail", LogDuration::Max(), Existence::kCreate}}},
+      {"purge_queue", {{}, PurgeQueueCommand{"mail", 0x9}}},
+      {"put_queue_options", {{}, PutQueueOptionsCommand{"mail", options, kFirstLevelOptionFields}}},
+      {"delete_queue", {{}, DeleteQueueCommand{"mail"}}},
+      {"close_holder", {{}, CloseHolderCommand{holder}}},
+      {"close_lost_holder", {{}, CloseHolderCommand{holder, HolderEnd::kLost}}},
+      {"node_lost", {{}, NodeLostCommand{NodeId(1), 17}}},
+      {"expire", {{}, ExpireCommand{1000}}},
+      {"open_session", {{}, OpenSessionCommand{LogDuration::Seconds(60)}}},
+      {"close_session", {{}, CloseSessionCommand{SessionId(5)}}},
+      {"put_settings", {{}, PutSettingsCommand{{1, 2, 3, 4, LogDuration::Seconds(60)}}}},
+      {"put_cluster_record", {{}, PutClusterRecordCommand{300, "members"}}},
+      {"raise_level", {{}, RaiseLevelCommand{FeatureLevel(2)}}},
+      {"raise_level_of_new_cluster", {{}, RaiseLevelCommand{FeatureLevel(3), options.retry}}},
+      {"mark_state", {{}, MarkStateCommand{}}},
+      {"put_default_retry", {{}, PutDefaultRetryCommand{options.retry}}},
+  };
+  Lines lines = {
+      {"command.enqueue", EncodeCommand({digest, GoldenEnqueue(payload)}, {payload, payload})}};
+  for (const auto& [name, command] : commands) {
+    lines.emplace_back(std::string("command.") + name, EncodeCommand(command));
+  }
+  EnqueueCommand kept = GoldenEnqueue(payload);
+  kept.jobs[0].dedup_window = LogDuration::Seconds(90);
+  kept.jobs[0].buried = true;
+  kept.jobs[1].past = {JobId(35), kNow, LogDuration::Seconds(9), 3, 4, 5, 6, 7};
+  lines.emplace_back("command.enqueue_more", EncodeCommand({{}, kept}, {payload, payload}));
+  lines.emplace_back("entry", *BuildEntry(kNow, {std::string_view(lines[0].second),
+                                                 std::string_view(lines[1].second)}));
+  return lines;
+}
+
+Lines Rows() {
+  QueueRecord queue;
+  queue.id = QueueId(2);
+  queue.name = "mail";
+  queue.has_options = true;
+  queue.created = kNow;
+  queue.paused_until = LogTime::Never();
+  queue.pause = LogDuration::Max();
+  queue.idle_since = kNow;
+  for (uint32_t i = 0; i < 5; ++i) queue.epochs[i] = i;
+  for (uint64_t i = 0; i < 4; ++i) queue.counts[i] = 100 * i;
+  for (uint64_t i = 0; i < 4; ++i) queue.hash_by_state[i] = 0x0101010101010101 * i;
+  queue.urgent = 1;
+  queue.ttl_count = 2;
+  queue.dedup_count = 3;
+  queue.bytes = 400;
+  queue.total_enqueued = 5;
+  queue.total_deleted = 6;
+  queue.total_timeouts = 7;
+  queue.total_pauses = 8;
+  Job fresh;
+  fresh.queue = QueueId(2);
+  fresh.created = kNow;
+  fresh.expires = LogTime::Never();
+  fresh.payload_size_bytes = 8;
+  Job lost = GoldenJob();
+  lost.losses = 300;
+  lost.last_try = true;
+  const DedupRecord dedup = {QueueId(2), "order-7", JobId(35), kNow};
+  std::string outcome;
+  AppendOutcome(&outcome, GoldenOutcome());
+  return {
+      {"row.job", EncodeJobRow(GoldenJob())},
+      {"row.job_fresh", EncodeJobRow(fresh)},
+      {"row.job_lost", EncodeJobRow(lost)},
+      {"row.layout", EncodeLayoutRow(1)},
+      {"row.applied", EncodeAppliedRow({LogIndex(1000), Term(7), 0x0123456789abcdef})},
+      {"row.applied_2",
+       EncodeAppliedRow({LogIndex(1000), Term(7), 0x0123456789abcdef, "members", true})},
+      {"row.queue", EncodeQueueRow(queue)},
+      {"row.dedup", EncodeDedupRow(dedup)},
+      {"row.dedup_index", EncodeDedupIndexRow(dedup.key)},
+      {"row.globals", EncodeSmallRow(GlobalsRow{1, 100, 3, 6, kNow, Settings()})},
+      {"row.globals_retry",
+       EncodeSmallRow(
+           GlobalsRow{3, 100, 3, 6, kNow, Settings(),
+                      RetryPolicy{25, LogDuration::Seconds(1), LogDuration::Seconds(3600), 200}})},
+      {"row.holder", EncodeSmallRow(HolderRow{1, 12})},
+      {"row.holder_2", EncodeSmallRow(HolderRow{300, 12})},
+      {"row.holder_lost", EncodeSmallRow(HolderRow{300, 12, 3, true})},
+      {"row.node_floor", EncodeSmallRow(NodeFloorRow{17})},
+      {"row.request", EncodeSmallRow(RequestRow{GoldenOutcome()})},
+      {"row.session", EncodeSmallRow(SessionRow{LogDuration::Seconds(60), kNow, 299})},
+      {"row.session_outcome", EncodeSmallRow(SessionOutcomeRow{GoldenOutcome()})},
+      {"row.grave", EncodeSmallRow(GraveRow{1000})},
+      {"row.cluster_record", EncodeSmallRow(ClusterRecordRow{300, "members"})},
+      {"outcome", outcome},
+  };
+}
+
+Lines Keys() {
+  const Holder holder = {NodeId(1), 17, 400};
+  const auto index = [&](SetKind kind) {
+    return IndexKey(kShard, {kind, QueueId(2), 1, holder}, {1000, 35});
+  };
+  const SetRef grave = {SetKind::kReserved, QueueId(2), 1, Holder()};
+  return {
+      {"key.job", JobRowKey(kShard, JobId(35))},
+      {"key.layout", LayoutKey(kShard)},
+      {"key.applied", AppliedKey(kShard)},
+      {"key.queue", QueueRowKey(kShard, QueueId(2))},
+      {"key.dedup", DedupRowKey(kShard, QueueId(2), "order-7")},
+      {"key.globals", SmallRowKeyBytes(kShard, GlobalsKey{})},
+      {"key.holder", SmallRowKeyBytes(kShard, HolderKey{holder})},
+      {"key.node_floor", SmallRowKeyBytes(kShard, NodeFloorKey{NodeId(1)})},
+      {"key.request", SmallRowKeyBytes(kShard, RequestKey{kNow, 1, 2})},
+      {"key.session", SmallRowKeyBytes(kShard, SessionKey{SessionId(5)})},
+      {"key.session_outcome", SmallRowKeyBytes(kShard, SessionOutcomeKey{SessionId(5), 300})},
+      {"key.grave", SmallRowKeyBytes(kShard, GraveKey{grave})},
+      {"key.cluster_record", SmallRowKeyBytes(kShard, ClusterRecordKey{})},
+      {"key.index.ready", index(SetKind::kReady)},
+      {"key.index.delayed", index(SetKind::kDelayed)},
+      {"key.index.reserved", index(SetKind::kReserved)},
+      {"key.index.buried", index(SetKind::kBuried)},
+      {"key.index.ttl", index(SetKind::kTtl)},
+      {"key.index.held", index(SetKind::kHeld)},
+      {"key.index.dedup", index(SetKind::kDedup)},
+  };
+}
+
+Lines FailuresAndShares() {
+  const LeaseRefs leases = {{JobId(35), LeaseToken(9)}};
+  const FailureText text = {"Timeout", "no answer", "send:12", "host:7"};
+  FailureRecord record = {7, FailureCause::kBuried, kNow, 3, NodeId(1)};
+  record.SetText(text);
+  Job job = GoldenJob();
+  job.failure_records = {7, {300, 0, 29, 1, 2}};
+  const ReleaseCommand release = {leases, ReleaseMode::kFail, 7, LogDuration::Seconds(30), text};
+  return {
+      {"command.release_failure", EncodeCommand({{}, release})},
+      {"command.bury_failure", EncodeCommand({{}, BuryCommand{leases, 7, text}})},
+      {"key.failure", FailureRowKey(kShard, JobId(35), FailureSlotOf(record.number))},
+      {"row.failure", EncodeFailureRow(record)},
+      {"row.job_failed", EncodeJobRow(job)},
+      {"row.request_share", EncodeSmallRow(RequestRow{Outcome(), RequestShare(301)})},
+  };
+}
+
+Lines Level5Commands() {
+  const LeaseRefs leases = {{JobId(35), LeaseToken(9)}};
+  const LogDuration minute = LogDuration::Seconds(60);
+  const std::string payload = Payloads()[0].second;
+  EnqueueCommand unique = GoldenEnqueue(payload);
+  unique.jobs[0].dedup_scope = DedupScope::kDone;
+  unique.jobs[1].dedup_scope = DedupScope::kWaiting;
+  unique.jobs[1].on_repeat = OnRepeat::kReplace;
+  QueueOptions options;
+  options.max_rate = {100, 20, minute};
+  options.alert_age = LogDuration::Seconds(5);
+  const auto bytes = [](CommandBody body) { return EncodeCommand({{}, std::move(body)}); };
+  return {
+      {"command.enqueue_unique", EncodeCommand({{}, unique}, {payload, payload})},
+      {"command.delete_scoped", EncodeCommand({{}, DeleteCommand{leases}, "mail.*,sms"})},
+      {"command.release_hold", bytes(ReleaseCommand{leases, {}, {}, {}, {}, minute})},
+      {"command.pause_reason", bytes(PauseQueueCommand{"mail", minute, {}, "deploy"})},
+      {"command.expire_newest", bytes(ExpireCommand{1000, DueOrder::kNewestFirst})},
+      {"command.put_rate", bytes(PutQueueOptionsCommand{"mail", options, 0x300})},
+      {"command.put_catalog", bytes(PutCatalogCommand{{{"token/a", "x", 3}, {"token/b"}}})},
+      {"command.put_schedule",
+       bytes(PutScheduleCommand{"mail", "s", "spec", kNow + minute, minute, 3, kNow})},
+      {"command.delete_schedule", bytes(DeleteScheduleCommand{"mail", "s"})},
+      {"command.tick", bytes(TickCommand{"mail", "s", 3, kNow, kNow + minute, minute, 2, kNow,
+                                         unique.jobs[0], payload})},
+  };
+}
+
+Lines Level5Rows() {
+  const auto at = [](uint64_t micros) { return LogTime::FromMicros(micros); };
+  Job job = GoldenJob();
+  job.key_scope = DedupScope::kDone;
+  QueueRecord queue;
+  queue.name = "mail";
+  queue.options.max_rate = {100, 20, LogDuration::Seconds(60)};
+  queue.options.alert_age = LogDuration::Seconds(5);
+  queue.total_failed = 1;
+  queue.total_buried = 2;
+  queue.held_until = at(3);
+  queue.bucket = {4, at(5), at(6)};
+  queue.schedule_bytes = 7;
+  queue.paused_since = at(8);
+  queue.pause_reason = "deploy";
+  Outcome repeats;
+  repeats.items.resize(2);
+  repeats.items[0].replaced = true;
+  repeats.items[1].state_known = true;
+  const ScheduleRow schedule = {1, "spec", at(2), LogDuration::Micros(3), at(4), JobId(5), 6, 7, 8};
+  return {
+      {"entry.part", *BuildPartEntry(kNow, {.command_bytes = 300, .offset = 7, .bytes = "abc"})},
+      {"key.first_parts", FirstPartsKey(kShard)},
+      {"key.catalog", SmallRowKeyBytes(kShard, CatalogKey{"token/a"})},
+      {"key.schedule", SmallRowKeyBytes(kShard, ScheduleKey{"mail", "s"})},
+      {"row.catalog", EncodeSmallRow(CatalogRow{3, "x"})},
+      {"row.schedule", EncodeSmallRow(schedule)},
+      {"row.globals_version", EncodeSmallRow(GlobalsRow{5, 100, 3, 6, kNow, Settings(), {}, 9})},
+      {"row.job_unique", EncodeJobRow(job)},
+      {"row.queue_limited", EncodeQueueRow(queue)},
+      {"row.request_repeats", EncodeSmallRow(RequestRow{repeats})},
+  };
+}
+
+// Rows that only a shard of a higher level writes, by their names. All others must be readable by
+// the first release.
+const std::map<std::string, FeatureLevel>& RowLevels() {
+  static const auto* const kLevels =
+      new std::map<std::string, FeatureLevel>{{"row.job_lost", kLevelOfLosses},
+                                              {"row.holder_lost", kLevelOfLosses},
+                                              {"row.globals_retry", kLevelOfDefaultRetry},
+                                              {"key.failure", kLevelOfFailureRecords},
+                                              {"row.failure", kLevelOfFailureRecords},
+                                              {"row.job_failed", kLevelOfFailureRecords},
+                                              {"row.request_share", kLevelOfRequestShares}};
+  return *kLevels;
+}
+
+FeatureLevel LevelOfLine(const std::string& name, const std::string& bytes) {
+  if (name.starts_with("command.")) return LevelOf(bytes);
+  const auto row = RowLevels().find(name);
+  return row == RowLevels().end() ? kFirstLevel : row->second;
+}
+
+std::string FileOf(FeatureLevel level) {
+  return "server/engine/codec/testdata/golden_v" + std::to_string(level.value()) + ".txt";
+}
+
+std::map<std::string, std::string> ReadLines(const std::string& path) {
+  std::map<std::string, std::string> lines;
+  std::ifstream in(path);
+  EXPECT_TRUE(in.good()) << path;
+  std::string name;
+  std::string hex;
+  while (in >> name >> hex) lines[name] = hex;
+  return lines;
+}
+
+// What is written at each level is in that level's file, and nothing else is. The file of a
+// released level never changes: a new line of level 1 means that a new command or field is not
+// gated (queue/feature_level.h).
+TEST(Golden, StoredBytesOfEachLevelHaveNotChanged) {
+  std::map<FeatureLevel, std::map<std::string, std::string>> made;
+  for (Lines (*part)() :
+       {&Payloads, &Commands, &Rows, &Keys, &FailuresAndShares, &Level5Commands}) {
+    for (const auto& [name, bytes] : part()) made[LevelOfLine(name, bytes)][name] = Hex(bytes);
+  }
+  for (const auto& [name, bytes] : Level5Rows()) made[FeatureLevel(5)][name] = Hex(bytes);
+  if (const char* directory = std::getenv("HOLDFAST_WRITE_GOLDEN"); directory != nullptr) {
+    for (const auto& [level, lines] : made) {
+      const std::string path = directory + ("/golden_v" + std::to_string(level.value())) + ".txt";
+      std::ofstream out(path);
+      for (const auto& [name, hex] : lines) out << name << ' ' << hex << '\n';
+      ASSERT_TRUE(out.good()) << path;
+    }
+  }
+  for (FeatureLevel level = kFirstLevel; level <= kNewestLevel;
+       level = FeatureLevel(level.value() + 1)) {
+    EXPECT_EQ(made[level], ReadLines(FileOf(level))) << "level " << level.value();
+  }
+}
+
+}  // namespace
+}  // namespace holdfast

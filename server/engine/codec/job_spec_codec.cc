@@ -1,0 +1,121 @@
+#include "server/engine/codec/job_spec_codec.h"
+
+#include <array>
+#include <cstdint>
+
+#include "base/check.h"
+#include "server/engine/codec/field_codec.h"
+#include "server/engine/codec/payload_codec.h"
+
+namespace holdfast {
+namespace {
+
+using field_codec::Put;
+using field_codec::Read;
+using field_codec::ReadFlags;
+using field_codec::WriteVarint;
+
+enum JobFlag : uint8_t {
+  kHasPriority = 1,
+  kHasDelay = 2,
+  kHasLease = 4,
+  kHasTtl = 8,
+  kHasDedupKey = 16,
+  kHasMore = 32,
+  kAllJobFlags = 63,
+};
+// In a second byte, where the first says so.
+enum MoreJobFlag : uint8_t {
+  kHasDedupWindow = 1,
+  kBeginsBuried = 2,
+  kHasPast = 4,
+  kUniqueWhileWaiting = 8,
+  kUniqueUntilDone = 16,
+  kReplacesEarlier = 32,
+  kAllMoreJobFlags = 63,
+};
+
+uint8_t MoreFlagsOf(const JobSpec& spec) {
+  return static_cast<uint8_t>((spec.dedup_window == LogDuration() ? 0 : kHasDedupWindow) |
+                              (spec.buried ? kBeginsBuried : 0) |
+                              (spec.past.has_value() ? kHasPast : 0) |
+                              (spec.dedup_scope == DedupScope::kWaiting ? kUniqueWhileWaiting : 0) |
+                              (spec.dedup_scope == DedupScope::kDone ? kUniqueUntilDone : 0) |
+                              (spec.on_repeat == OnRepeat::kReplace ? kReplacesEarlier : 0));
+}
+
+void PutMore(std::string* out, uint8_t more, const JobSpec& job) {
+  PutFixed8(out, more);
+  if ((more & kHasDedupWindow) != 0) Put(out, job.dedup_window);
+  if (!job.past.has_value()) return;
+  const JobPast& past = *job.past;
+  Put(out, past.id);
+  Put(out, past.created);
+  Put(out, past.delay);
+  for (const uint32_t count :
+       {past.reserves, past.timeouts, past.releases, past.buries, past.kicks}) {
+    Put(out, uint64_t{count});
+  }
+}
+bool ReadPast(ByteReader* in, JobPast* past) {
+  return Read(in, &past->id) && Read(in, &past->created) && Read(in, &past->delay) &&
+         Read(in, &past->reserves) && Read(in, &past->timeouts) && Read(in, &past->releases) &&
+         Read(in, &past->buries) && Read(in, &past->kicks);
+}
+bool ReadMore(ByteReader* in, JobSpec* job) {
+  uint8_t more = 0;
+  if (!ReadFlags(in, kAllMoreJobFlags, &more) || more == 0) return false;
+  job->buried = (more & kBeginsBuried) != 0;
+  if ((more & kUniqueWhileWaiting) != 0 && (more & kUniqueUntilDone) != 0) return false;
+  if ((more & kUniqueWhileWaiting) != 0) job->dedup_scope = DedupScope::kWaiting;
+  if ((more & kUniqueUntilDone) != 0) job->dedup_scope = DedupScope::kDone;
+  if ((more & kReplacesEarlier) != 0) job->on_repeat = OnRepeat::kReplace;
+  return ((more & kHasDedupWindow) == 0 || Read(in, &job->dedup_window)) &&
+         ((more & kHasPast) == 0 || ReadPast(in, &job->past.emplace()));
+}
+
+}  // namespace
+
+bool ReadJobSpec(ByteReader* in, JobSpec* job, std::string_view* payload) {
+  uint8_t flags = 0;
+  return ReadFlags(in, kAllJobFlags, &flags) &&
+         ((flags & kHasPriority) == 0 || Read(in, &job->priority)) &&
+         ((flags & kHasDelay) == 0 || Read(in, &job->delay)) &&
+         ((flags & kHasLease) == 0 || Read(in, &job->lease)) &&
+         ((flags & kHasTtl) == 0 || Read(in, &job->ttl)) &&
+         ((flags & kHasDedupKey) == 0 || in->Bytes(&job->dedup_key)) &&
+         ((flags & kHasMore) == 0 || ReadMore(in, job)) && Read(in, &job->payload_size_bytes) &&
+         in->Fixed64(&job->payload_digest) && in->Skip(job->payload_size_bytes, payload);
+}
+
+void PutJobSpec(std::string* out, const JobSpec& spec, size_t payload_size) {
+  CHECK_LE(payload_size, kPayloadBytesMax);
+  std::array<char, 1 + 5 * field_codec::kVarintBytesMax> buffer = {};
+  char* const head = buffer.data();
+  char* p = head + 1;
+  uint8_t flags = 0;
+  const auto field = [&](JobFlag flag, uint64_t v) {
+    if (v == 0) return;
+    flags |= flag;
+    p = WriteVarint(p, v);
+  };
+  field(kHasPriority, spec.priority);
+  field(kHasDelay, static_cast<uint64_t>(spec.delay.micros()));
+  field(kHasLease, static_cast<uint64_t>(spec.lease.micros()));
+  field(kHasTtl, static_cast<uint64_t>(spec.ttl.micros()));
+  const uint8_t more = MoreFlagsOf(spec);
+  if (!spec.dedup_key.empty()) flags |= kHasDedupKey;
+  if (more != 0) flags |= kHasMore;
+  head[0] = static_cast<char>(flags);
+  if ((flags & (kHasDedupKey | kHasMore)) == 0) {
+    p = WriteVarint(p, payload_size);
+    out->append(head, static_cast<size_t>(p - head));
+  } else {
+    out->append(head, static_cast<size_t>(p - head));
+    if (!spec.dedup_key.empty()) PutBytes(out, spec.dedup_key);
+    if (more != 0) PutMore(out, more, spec);
+    PutVarint(out, payload_size);
+  }
+}
+
+}  // namespace holdfast

@@ -1,0 +1,30 @@
+// One job of an enqueue or a tick, as bytes: its spec, payload size, digest and payload. Internal
+// to server/engine/codec. Layout: FORMAT.md, "Command".
+
+#ifndef HOLDFAST_SERVER_ENGINE_CODEC_JOB_SPEC_CODEC_H_
+#define HOLDFAST_SERVER_ENGINE_CODEC_JOB_SPEC_CODEC_H_
+
+#include <cstddef>
+#include <string>
+#include <string_view>
+
+#include "base/coding.h"
+#include "queue/command.h"
+#include "queue/feature_level.h"
+
+namespace holdfast {
+
+// Appends the spec and `payload_size`. The caller appends the digest and the payload.
+void PutJobSpec(std::string* out, const JobSpec& spec, size_t payload_size);
+// Reads all four parts. False if they are malformed.
+bool ReadJobSpec(ByteReader* in, JobSpec* job, std::string_view* payload);
+
+inline FeatureLevel LevelOfJobSpec(const JobSpec& spec) {
+  const bool is_plain =
+      spec.dedup_scope == DedupScope::kWindow && spec.on_repeat == OnRepeat::kKeep;
+  return is_plain ? kFirstLevel : kLevelOfUniqueJobs;
+}
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_SERVER_ENGINE_CODEC_JOB_SPEC_CODEC_H_

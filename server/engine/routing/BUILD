@@ -1,0 +1,31 @@
+load("//tools/build:package.bzl", "holdfast_package")
+
+package(default_visibility = ["//visibility:public"])
+
+holdfast_package(
+    end_to_end = [
+        "//tests/api/contract:one_node_test",
+        "//tests/cluster:cluster_requests_test",
+    ],
+    private = ["schedule_pages.h"],
+    test_deps = [
+        "//queue",
+        "//queue/testing",
+        "//server/engine/routing/testing",
+        "//server/engine/testing:random_values",
+    ],
+    unit = "shard",
+    deps = [
+        "//base",
+        "//base:monotonic_time",
+        "//base:pure",
+        "//server/engine",
+        "//server/engine/codec",
+        "//server/engine/routing/forward",
+        "//server/engine/shard",
+        "//server/engine/shard/pacing",
+        "//storage",
+        "@absl",
+        "@xxhash",
+    ],
+)

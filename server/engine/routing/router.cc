@@ -1,0 +1,446 @@
+#include "server/engine/routing/router.h"
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <set>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "base/check.h"
+#include "server/engine/codec/command_codec.h"
+#include "server/engine/failed_result.h"
+#include "server/engine/routing/router_gathering.h"
+#include "server/engine/routing/schedule_pages.h"
+#include "xxhash.h"
+
+namespace holdfast {
+namespace {
+
+// A reserve that never ends waits this long: a year.
+constexpr absl::Duration kWaitMax = absl::Hours(24 * 365);
+// The leases of a closed holder that could not be ended are ended so much later, so often.
+constexpr int64_t kReleaseAgainMicros = 1'000'000;
+constexpr int kReleaseTries = 60;
+
+template <class Refs>
+Refs Pick(const Refs& refs, const std::vector<size_t>& places) {
+  Refs picked;
+  for (const size_t place : places) picked.push_back(refs[place]);
+  return picked;
+}
+
+// How many queues to ask each shard for. Names spread evenly, so this nearly always fills the page.
+uint32_t PageShare(uint32_t limit, size_t shards) {
+  return static_cast<uint32_t>(std::min<size_t>(limit, limit / shards * 5 / 4 + 16));
+}
+
+// Keeps the first `limit` queues by name. Records are large, so only their addresses are sorted.
+void KeepFirstQueues(uint32_t limit, QueryResult* result) {
+  std::vector<QueueRecord*> order;
+  order.reserve(result->queues.size());
+  for (QueueRecord& queue : result->queues) order.push_back(&queue);
+  std::sort(order.begin(), order.end(),
+            [](const QueueRecord* a, const QueueRecord* b) { return a->name < b->name; });
+  if (order.size() > limit) {
+    order.resize(limit);
+    result->more = true;
+  }
+  std::vector<QueueRecord> first;
+  first.reserve(order.size());
+  for (QueueRecord* queue : order) first.push_back(std::move(*queue));
+  result->queues = std::move(first);
+}
+
+// An enqueue counts for its queue and for its client. Other commands count apart from enqueues, so
+// producers cannot shut out the workers that would relieve the node, even on the same connection.
+Admission::Users UsersOf(const Submission& submission, uint32_t shard, ClientKey client) {
+  const std::string& queue = submission.queue;
+  const uint64_t key = client.value();
+  const uint64_t sender = XXH3_64bits_withSeed(&key, sizeof(key), queue.empty() ? 1 : 0);
+  if (queue.empty()) return {.first = client == ClientKey() ? shard : sender};
+  Admission::Users users = {.first = XXH3_64bits(queue.data(), queue.size())};
+  if (client != ClientKey()) users.second = sender;
+  return users;
+}
+
+}  // namespace
+
+Router::Router(std::vector<LeaderClientOnLoop> shards, HolderRegistry* holders,
+               const Admission::Limits& limits, const EngineInfo& info, const EnqueueGate* gate)
+    : shards_(std::move(shards)), holders_(holders), admission_(limits), info_(info), gate_(gate) {
+  CHECK_EQ(shards_.size(), size_t{info.shards});
+}
+
+Router::~Router() = default;
+
+uint32_t Router::ShardOfQueue(std::string_view queue) const {
+  return static_cast<uint32_t>(XXH3_64bits(queue.data(), queue.size()) % shards_.size());
+}
+
+void Router::Send(uint32_t shard, Submission submission, ClientKey client) {
+  submission.permit = admission_.Admit(static_cast<int64_t>(submission.command.size()),
+                                       UsersOf(submission, shard, client));
+  if (!submission.permit) {
+    return std::move(submission.done)(FailedResult(absl::ResourceExhaustedError(
+        absl::StrCat("the node is busy: ", admission_.commands(), " commands with ",
+                     admission_.bytes(), " bytes are in flight"))));
+  }
+  const LeaderClientOnLoop& at = shards_[shard];
+  if (at.loop->IsCurrent()) return at.leader_client->Submit(std::move(submission));
+  at.loop->Post([to = at.leader_client, submission = std::move(submission)]() mutable {
+    to->Submit(std::move(submission));
+  });
+}
+
+void Router::Submit(uint32_t shard, std::string command, ExecuteDone done, ClientKey client) {
+  Submission submission;
+  submission.command = std::move(command);
+  submission.done = std::move(done);
+  Send(shard, std::move(submission), client);
+}
+
+void Router::Enqueue(std::string_view queue, EnqueueEncoder command, ExecuteDone done,
+                     ClientKey client) {
+  if (absl::Status full = gate_->Check(); !full.ok()) return std::move(done)(FailedResult(full));
+  Submission submission;
+  submission.jobs = static_cast<uint32_t>(command.jobs());
+  submission.queue = std::string(queue);
+  submission.command = std::move(command).Finish();
+  submission.done = std::move(done);
+  Send(ShardOfQueue(queue), std::move(submission), client);
+}
+
+// A tick with a job counts as an enqueue.
+void Router::SubmitTick(const Command& command, const TickCommand& tick, ExecuteDone done) {
+  Submission submission;
+  if (tick.job.has_value()) {
+    if (absl::Status full = gate_->Check(); !full.ok()) return std::move(done)(FailedResult(full));
+    submission.jobs = 1;
+  }
+  submission.queue = std::string(tick.queue);
+  submission.command = EncodeCommand(command);
+  submission.done = std::move(done);
+  Send(ShardOfQueue(tick.queue), std::move(submission));
+}
+
+// Sends part(places) to each shard that has items; `part` gives the command for some items.
+template <class Part>
+void Router::Split(const Command& whole, const std::vector<uint32_t>& shard_of_item,
+                   const Part& part, ExecuteDone done, ClientKey client) {
+  std::map<uint32_t, std::vector<size_t>> places;
+  for (size_t i = 0; i < shard_of_item.size(); ++i) places[shard_of_item[i]].push_back(i);
+  if (places.empty()) return std::move(done)(ExecuteResult());
+  auto gathering =
+      std::make_shared<Gathering>(places.size(), shard_of_item.size(), std::move(done));
+  for (const auto& [shard, some] : places) {
+    Submit(
+        shard, EncodeCommand({.request = whole.request, .body = part(some), .scope = whole.scope}),
+        [gathering, at = some](ExecuteResult result) { gathering->Add(at, std::move(result)); },
+        client);
+  }
+}
+
+void Router::ToAllShards(const Command& command, ExecuteDone done, ClientKey client) {
+  const std::string bytes = EncodeCommand(command);
+  auto gathering = std::make_shared<Gathering>(shards_.size(), 0, std::move(done));
+  for (uint32_t shard = 0; shard < shards_.size(); ++shard) {
+    Submit(
+        shard, bytes, [gathering](ExecuteResult result) { gathering->Add({}, std::move(result)); },
+        client);
+  }
+}
+
+template <class Body, class Refs>
+void Router::ToShardsOf(const Command& command, const Body& body, Refs Body::*refs,
+                        ExecuteDone done, ClientKey client) {
+  std::vector<uint32_t> shards;
+  for (const auto& ref : body.*refs) shards.push_back(ShardOf(ref));
+  const bool in_one = !shards.empty() && std::all_of(shards.begin(), shards.end(), [&](uint32_t s) {
+    return s == shards.front();
+  });
+  if (in_one) return Submit(shards.front(), EncodeCommand(command), std::move(done), client);
+  Split(
+      command, shards,
+      [&](const std::vector<size_t>& places) {
+        Body some = body;
+        some.*refs = Pick(body.*refs, places);
+        return some;
+      },
+      std::move(done), client);
+}
+
+void Router::Execute(const Command& command, ExecuteDone done, ClientKey client) {
+  const RequestIdentity& request = command.request;
+  std::visit(
+      [&](const auto& body) {
+        using Body = std::decay_t<decltype(body)>;
+        if constexpr (requires { body.leases; }) {
+          ToShardsOf(command, body, &Body::leases, std::move(done), client);
+        } else if constexpr (requires { body.jobs.front().value(); }) {
+          ToShardsOf(command, body, &Body::jobs, std::move(done), client);
+        } else if constexpr (std::is_same_v<Body, ReserveJobCommand>) {
+          Body now = body;
+          now.holder = holders_->CurrentHolder(body.holder);
+          Submit(
+              ShardOf(body.job),
+              EncodeCommand({.request = request, .body = std::move(now), .scope = command.scope}),
+              Leasing(body.holder, ShardOf(body.job), std::move(done)), client);
+        } else if constexpr (std::is_same_v<Body, TickCommand>) {
+          SubmitTick(command, body, std::move(done));
+        } else if constexpr (requires { body.queue; } && !std::is_same_v<Body, EnqueueCommand>) {
+          Submit(ShardOfQueue(body.queue), EncodeCommand(command), std::move(done), client);
+        } else if constexpr (std::is_same_v<Body, PutClusterRecordCommand> ||
+                             std::is_same_v<Body, PutCatalogCommand>) {
+          Submit(0, EncodeCommand(command), std::move(done));
+        } else if constexpr (std::is_same_v<Body, CloseHolderCommand> ||
+                             std::is_same_v<Body, PutSettingsCommand> ||
+                             std::is_same_v<Body, PutDefaultRetryCommand>) {
+          ToAllShards(command, std::move(done), client);
+        } else {
+          std::move(done)(FailedResult(absl::InvalidArgumentError(
+              "this command does not come from a frontend through Execute")));
+        }
+      },
+      command.body);
+}
+
+ReserveId Router::Reserve(ReserveRequest request, ExecuteDone done) {
+  if (draining_.load(std::memory_order_relaxed)) request.wait = absl::ZeroDuration();
+  request.wait = std::min(request.wait, kWaitMax);
+  request.holder = holders_->CurrentHolder(request.holder);
+  std::sort(request.queues.begin(), request.queues.end());
+  request.queues.erase(std::unique(request.queues.begin(), request.queues.end()),
+                       request.queues.end());
+  CHECK(!request.queues.empty());
+  const uint64_t n = ++reserves_;
+  const uint32_t first = ShardOfQueue(request.queues.front());
+  done = Leasing(request.holder, first, std::move(done));
+  const bool in_one =
+      std::all_of(request.queues.begin() + 1, request.queues.end(),
+                  [&](const std::string& queue) { return ShardOfQueue(queue) == first; });
+  // The shard is in the low bits, S for a reserve that takes several steps.
+  const bool at_once = in_one && !request.request.has_digest();
+  const ReserveId id(n * (shards_.size() + 1) + (at_once ? first : shards_.size()));
+  if (!at_once) {
+    ReserveInSteps(id, std::move(request), std::move(done));
+    return id;
+  }
+  auto waiter = std::make_unique<Waiter>();
+  waiter->id = id;
+  waiter->deadline_micros =
+      shards_[first].loop->MonotonicMicros() + absl::ToInt64Microseconds(request.wait);
+  waiter->request = std::move(request);
+  waiter->done = std::move(done);
+  // Also from the shard's own loop: it may be in the middle of waking those who wait longer.
+  shards_[first].loop->Post(
+      [to = shards_[first].leader_client, waiter = std::move(waiter)]() mutable {
+        to->Reserve(std::move(waiter));
+      });
+  return id;
+}
+
+void Router::ReserveInSteps(ReserveId id, ReserveRequest request, ExecuteDone done) {
+  std::map<uint32_t, MultiReserve::Part> parts;
+  for (const std::string& queue : request.queues) {
+    const uint32_t shard = ShardOfQueue(queue);
+    MultiReserve::Part& part = parts[shard];
+    part.at = shards_[shard];
+    part.queues.push_back(queue);
+  }
+  std::vector<MultiReserve::Part> list;
+  for (auto& [shard, part] : parts) {
+    holder_shards_.Note(request.holder, shard);
+    list.push_back(std::move(part));
+  }
+  // A session counts the requests of one shard only.
+  if (!request.request.has_digest()) request.request = RequestIdentity();
+  const RequestIdentity delivery = DeliveryOf(request.request);
+  auto multi = std::make_shared<MultiReserve>(
+      id, std::move(request), std::move(list),
+      [this, delivery](const Outcome& outcome) {
+        ReturnUndeliveredCommand command;
+        for (const Grant& grant : outcome.grants) {
+          command.leases.push_back({grant.job.id, grant.job.token});
+        }
+        Execute({.request = delivery, .body = std::move(command)}, [](ExecuteResult) {});
+      },
+      [this, id, done = std::move(done)](ExecuteResult result) mutable {
+        {
+          absl::MutexLock lock(&mutex_);
+          multi_reserves_.erase(id);
+        }
+        std::move(done)(std::move(result));
+      });
+  {
+    absl::MutexLock lock(&mutex_);
+    multi_reserves_.emplace(id, multi);
+  }
+  multi->Start();
+}
+
+void Router::CancelReserve(ReserveId id) {
+  const uint64_t where = id.value() % (shards_.size() + 1);
+  if (where < shards_.size()) {
+    shards_[where].loop->Post([to = shards_[where].leader_client, id] { to->CancelReserve(id); });
+    return;
+  }
+  std::shared_ptr<MultiReserve> multi;
+  {
+    absl::MutexLock lock(&mutex_);
+    const auto it = multi_reserves_.find(id);
+    if (it == multi_reserves_.end()) return;
+    multi = it->second;
+  }
+  multi->Cancel();
+}
+
+void Router::Ask(Query query, QueryDone done) {
+  uint32_t shard = 0;
+  if (const auto* job = std::get_if<JobQuery>(&query)) {
+    shard = ShardOf(job->job);
+  } else if (const auto* list = std::get_if<JobListQuery>(&query)) {
+    shard = ShardOfQueue(list->queue);
+  } else if (const auto* queue = std::get_if<QueueQuery>(&query)) {
+    shard = ShardOfQueue(queue->queue);
+  } else if (const auto* schedule = std::get_if<ScheduleQuery>(&query)) {
+    shard = ShardOfQueue(schedule->queue);
+  } else if (const auto* schedules = std::get_if<ScheduleListQuery>(&query)) {
+    if (schedules->queue.empty()) return AskAllShards(query, schedules->limit, std::move(done));
+    shard = ShardOfQueue(schedules->queue);
+  } else if (std::holds_alternative<ClusterRecordQuery>(query) ||
+             std::holds_alternative<CatalogQuery>(query)) {
+    shard = 0;
+  } else if (const auto* queues = std::get_if<QueueListQuery>(&query)) {
+    QueueListQuery share = *queues;
+    share.limit = PageShare(queues->limit, shards_.size());
+    return AskAllShards(share, queues->limit, std::move(done));
+  } else {
+    return AskAllShards(query, 0, std::move(done));
+  }
+  shards_[shard].loop->Post([to = shards_[shard].leader_client->shard(), query = std::move(query),
+                             done = std::move(done)]() mutable {
+    to->queries()->Ask(std::move(query), std::move(done));
+  });
+}
+
+void Router::AskAllShards(const Query& query, uint32_t limit, QueryDone done) {
+  struct Lists {
+    absl::Mutex mutex;
+    size_t left ABSL_GUARDED_BY(mutex) = 0;
+    bool has_part ABSL_GUARDED_BY(mutex) = false;
+    QueryResult result ABSL_GUARDED_BY(mutex);
+    // Queues after this name may be missing: a shard had more than it was asked for.
+    std::optional<std::string> horizon ABSL_GUARDED_BY(mutex);
+    QueryDone done;
+  };
+  auto lists = std::make_shared<Lists>();
+  lists->done = std::move(done);
+  {
+    absl::MutexLock lock(&lists->mutex);
+    lists->left = shards_.size();
+  }
+  for (const LeaderClientOnLoop& at : shards_) {
+    at.loop->Post([this, to = at.leader_client->shard(), query, limit, lists] {
+      to->queries()->Ask(query, [this, query, lists, limit](QueryResult part) {
+        absl::MutexLock lock(&lists->mutex);
+        QueryResult& all = lists->result;
+        all.status.Update(part.status);
+        if (!part.schedules.empty()) MergeSchedulePage(&part, limit, &all);
+        all.more |= part.more;
+        all.now = std::max(all.now, part.now);
+        all.totals += part.totals;
+        const bool is_first = !std::exchange(lists->has_part, true);
+        all.defaults_differ |= !is_first && part.default_retry != all.default_retry;
+        all.default_retry = part.default_retry;
+        if (part.more && !part.queues.empty()) {
+          const std::string& last = part.queues.back().name;
+          if (!lists->horizon.has_value() || last < *lists->horizon) lists->horizon = last;
+        }
+        std::move(part.queues.begin(), part.queues.end(), std::back_inserter(all.queues));
+        std::move(part.replicas.begin(), part.replicas.end(), std::back_inserter(all.replicas));
+        if (--lists->left > 0) return;
+        std::sort(all.replicas.begin(), all.replicas.end(),
+                  [](const ReplicaView& a, const ReplicaView& b) { return a.shard < b.shard; });
+        KeepFirstQueues(limit, &all);
+        if (all.status.ok() && lists->horizon.has_value() &&
+            (all.queues.size() < limit || all.queues.back().name > *lists->horizon)) {
+          QueueListQuery whole = std::get<QueueListQuery>(query);
+          whole.limit = limit;
+          return AskAllShards(whole, limit, std::move(lists->done));
+        }
+        std::move(lists->done)(std::move(all));
+      });
+    });
+  }
+}
+
+Holder Router::OpenHolder(LeasesAtClose leases, LeaseEndedFn ended, EndsHeard heard) {
+  const Holder holder = holders_->Open(leases, std::move(ended), heard);
+  holder_shards_.Open(holder);
+  return holder;
+}
+
+void Router::CloseHolder(Holder holder, LeasesAtClose leases) {
+  holders_->Close(holder);
+  const std::vector<uint32_t> shards = holder_shards_.Close(holder, leases);
+  if (leases == LeasesAtClose::kExpire) return;
+  for (const uint32_t shard : shards) ReleaseLeases(shard, holder, leases, kReleaseTries);
+}
+
+// A close may overtake a reserve of its holder. The shard then refuses the reserve, unless more
+// than kClosedHoldersMax other holders have closed in between.
+ExecuteDone Router::Leasing(const Holder& holder, uint32_t shard, ExecuteDone done) {
+  HolderShards::Fate fate = holder_shards_.Note(holder, shard);
+  if (fate == nullptr) return done;
+  return
+      [this, holder, fate = std::move(fate), done = std::move(done)](ExecuteResult result) mutable {
+        if (const LeasesAtClose leases = fate->load(); leases != LeasesAtClose::kExpire) {
+          std::set<uint32_t> granting;
+          for (const Grant& grant : result.outcome.grants) granting.insert(ShardOf(grant.job.id));
+          for (const uint32_t at : granting) ReleaseLeases(at, holder, leases, kReleaseTries);
+        }
+        std::move(done)(std::move(result));
+      };
+}
+
+void Router::ReleaseLeases(uint32_t shard, Holder holder, LeasesAtClose leases, int tries) {
+  Executor* const loop = shards_[shard].loop;
+  const auto again = [=, this](const ExecuteResult& result) {
+    if (result.status.ok() || tries == 1) return;
+    loop->Post([=, this] {
+      loop->RunAt(loop->MonotonicMicros() + kReleaseAgainMicros,
+                  [=, this] { ReleaseLeases(shard, holder, leases, tries - 1); });
+    });
+  };
+  const auto close = [=, this](HolderEnd end) {
+    // What it held as an earlier run is nobody's already.
+    const CloseHolderCommand command{holders_->CurrentHolder(holder), end};
+    Submit(shard, EncodeCommand({.request = {}, .body = command}), again);
+  };
+  if (leases != LeasesAtClose::kLose) return close(HolderEnd::kOrderly);
+  loop->Post([close, to = shards_[shard].leader_client] {
+    // Every later leader has the level that this replica has. One that has yet to apply it
+    // refuses the command, which is then tried again.
+    const bool counts_losses = to->shard()->machine().level() >= kLevelOfLosses;
+    close(counts_losses ? HolderEnd::kLost : HolderEnd::kOrderly);
+  });
+}
+
+EngineInfo Router::Info() const {
+  EngineInfo info = info_;
+  info.serving = serving_.load(std::memory_order_relaxed);
+  return info;
+}
+
+void Router::Drain() {
+  draining_.store(true, std::memory_order_relaxed);
+  for (const LeaderClientOnLoop& at : shards_) {
+    at.loop->Post([to = at.leader_client] {
+      to->Drain();
+      to->shard()->Drain();
+    });
+  }
+}
+
+}  // namespace holdfast

@@ -1,0 +1,102 @@
+// Finds the shards of a command and puts their answers together: what frontends talk to.
+//
+//   queue name ── XXH3-64 mod S ──▶ shard          job id ── mod S ──▶ shard
+//
+// A reserve over queues of several shards asks each for its best jobs, reserves the best of them,
+// and starts again when it lost the race; one with a request id looks first for what it was
+// answered before (multi_reserve.h).
+//
+// Thread-safety: thread-safe. Ownership: the shards, their loops and the holder table outlive it.
+
+#ifndef HOLDFAST_SERVER_ENGINE_ROUTING_ROUTER_H_
+#define HOLDFAST_SERVER_ENGINE_ROUTING_ROUTER_H_
+
+#include <atomic>
+#include <cstdint>
+#include <memory>
+#include <string_view>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/container/flat_hash_map.h"
+#include "absl/synchronization/mutex.h"
+#include "server/engine/engine.h"
+#include "server/engine/routing/holder_shards.h"
+#include "server/engine/routing/leader_client.h"
+#include "server/engine/routing/multi_reserve.h"
+#include "server/engine/shard/holder_registry.h"
+#include "server/engine/shard/pacing/admission.h"
+#include "server/engine/shard/pacing/enqueue_gate.h"
+#include "server/engine/shard/shard.h"
+
+namespace holdfast {
+
+class Router final : public Engine {
+ public:
+  Router(std::vector<LeaderClientOnLoop> shards, HolderRegistry* holders,
+         const Admission::Limits& limits, const EngineInfo& info, const EnqueueGate* gate);
+  ~Router() override;
+
+  void Enqueue(std::string_view queue, EnqueueEncoder command, ExecuteDone done,
+               ClientKey client = {}) override;
+  void Execute(const Command& command, ExecuteDone done, ClientKey client = {}) override;
+  ReserveId Reserve(ReserveRequest request, ExecuteDone done) override;
+  void CancelReserve(ReserveId id) override;
+  void Ask(Query query, QueryDone done) override;
+  Holder OpenHolder(LeasesAtClose leases, LeaseEndedFn ended,
+                    EndsHeard heard = EndsHeard::kUnsettled) override;
+  void CloseHolder(Holder holder, LeasesAtClose leases) override;
+  EngineInfo Info() const override;
+
+  void SetServing(bool serving) { serving_.store(serving, std::memory_order_relaxed); }
+  // Commands that were taken and are not answered.
+  int64_t in_flight() const { return admission_.commands(); }
+  // Waiting reserves end, new ones do not wait; commands in flight go on.
+  void Drain();
+
+ private:
+  uint32_t ShardOfQueue(std::string_view queue) const;
+  uint32_t ShardOf(JobId job) const { return static_cast<uint32_t>(job.value() % shards_.size()); }
+  uint32_t ShardOf(const LeaseRef& lease) const { return ShardOf(lease.job); }
+  // Admits the submission and gives it to its shard, or refuses it.
+  void Send(uint32_t shard, Submission submission, ClientKey client = {});
+  void Submit(uint32_t shard, std::string command, ExecuteDone done, ClientKey client = {});
+  template <class Part>
+  void Split(const Command& whole, const std::vector<uint32_t>& shard_of_item, const Part& part,
+             ExecuteDone done, ClientKey client);
+  // `body` is the command's, and `refs` are the jobs or leases that it is about.
+  template <class Body, class Refs>
+  void ToShardsOf(const Command& command, const Body& body, Refs Body::*refs, ExecuteDone done,
+                  ClientKey client);
+  void SubmitTick(const Command& command, const TickCommand& tick, ExecuteDone done);
+  void ToAllShards(const Command& command, ExecuteDone done, ClientKey client);
+  // Notes that `holder` asks `shard` for leases. Returns `done`, extended to end leases that are
+  // granted after the holder has closed.
+  ExecuteDone Leasing(const Holder& holder, uint32_t shard, ExecuteDone done);
+  // Tells the shard that the holder has closed, at most `tries` times: nobody else would retry, and
+  // the jobs would be back only when their leases expire. Doing it again changes nothing.
+  void ReleaseLeases(uint32_t shard, Holder holder, LeasesAtClose leases, int tries);
+  // A reserve over several shards, or with a request id.
+  void ReserveInSteps(ReserveId id, ReserveRequest request, ExecuteDone done);
+  // Queues, schedules, totals and replicas of all shards; of a list the first `limit`. The
+  // query's own limit is for each shard, and is raised if it proves too low.
+  void AskAllShards(const Query& query, uint32_t limit, QueryDone done);
+
+  const std::vector<LeaderClientOnLoop> shards_;
+  HolderRegistry* const holders_;
+  HolderShards holder_shards_;
+  Admission admission_;
+  const EngineInfo info_;
+  const EnqueueGate* const gate_;
+  std::atomic<bool> serving_{false};
+  std::atomic<bool> draining_{false};
+  std::atomic<uint64_t> reserves_{0};
+
+  absl::Mutex mutex_;
+  absl::flat_hash_map<ReserveId, std::shared_ptr<MultiReserve>> multi_reserves_
+      ABSL_GUARDED_BY(mutex_);
+};
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_SERVER_ENGINE_ROUTING_ROUTER_H_

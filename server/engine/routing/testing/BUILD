@@ -1,0 +1,22 @@
+load("//tools/build:package.bzl", "holdfast_package")
+
+package(default_visibility = ["//visibility:public"])
+
+holdfast_package(
+    deps = [
+        "//base",
+        "//base:pure",
+        "//base/testing",
+        "//replication",
+        "//replication/node",
+        "//replication/raft",
+        "//server/engine/routing",
+        "//server/engine/shard",
+        "//server/engine/shard/overlay",
+        "//server/engine/shard/pacing",
+        "//server/engine/shard/snapshot",
+        "//storage/faulty",
+        "@absl",
+        "@xxhash",
+    ],
+)

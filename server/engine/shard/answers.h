@@ -1,0 +1,57 @@
+// Answers to commands that a shard has applied: completes them with their payloads and hands them
+// over.
+//
+// Most payloads are in memory, and their answers go out at once. The others wait until the whole
+// entry is answered and are then read together, because jobs that are handed out together are
+// stored together.
+//
+// Thread-safety: loop-bound with its shard; `done` may also be called on a reader's thread.
+// Ownership: all pointers outlive it.
+
+#ifndef HOLDFAST_SERVER_ENGINE_SHARD_ANSWERS_H_
+#define HOLDFAST_SERVER_ENGINE_SHARD_ANSWERS_H_
+
+#include <optional>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "base/types.h"
+#include "queue/command.h"
+#include "queue/machine.h"
+#include "queue/outcome.h"
+#include "server/engine/engine.h"
+#include "server/engine/shard/payload_reader.h"
+
+namespace holdfast {
+
+// `as_of`: the last entry that the shard had applied.
+ExecuteResult NothingReady(LogIndex as_of = LogIndex());
+// The command that gives back the jobs of a reserve whose caller has gone; nullopt: there are none,
+// or they belong to the caller of the first request with this identity.
+std::optional<Command> ReturnOf(const Outcome& outcome, const RequestIdentity& reserve);
+
+class Answers {
+ public:
+  Answers(const Machine* machine, PayloadReader* payloads)
+      : machine_(machine), payloads_(payloads) {}
+
+  // Calls `done` at once if `result` has all its payloads, else after DeliverCold. An empty payload
+  // stands for one that is in the store.
+  void Deliver(ExecuteResult result, ExecuteDone done);
+  // Reads the missing payloads of all answers since the last call.
+  void DeliverCold();
+
+ private:
+  struct ColdAnswer {
+    ExecuteResult result;
+    ExecuteDone done;
+  };
+
+  const Machine* const machine_;
+  PayloadReader* const payloads_;
+  std::vector<ColdAnswer> cold_;
+};
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_SERVER_ENGINE_SHARD_ANSWERS_H_

@@ -1,0 +1,111 @@
+#include "server/engine/shard/leader_commands.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "server/engine/codec/command_codec.h"
+
+namespace holdfast {
+namespace {
+
+// Jobs and entries that one Expire may end or collect. A step holds up other clients, so it should
+// take less time than a commit. It grows with the time that the last one took, so that a slow disk
+// or a busy shard still keeps up.
+constexpr int64_t kExpireStepMin = 128;
+constexpr int64_t kExpireStepMax = 1000;
+constexpr int64_t kCommitMicrosPerExpiredJob = 4;
+// How often replicas note the hash of their state, unless the shard is idle.
+constexpr int64_t kMarkEveryMicros = 30'000'000;
+
+}  // namespace
+
+void LeaderCommands::AddDue(LogTime now) {
+  AddLevel();
+  AddExpire(now);
+  AddMark();
+}
+
+void LeaderCommands::AddLevel() {
+  if (wanted_level_ <= std::max(machine_->level(), proposed_level_)) return;
+  proposed_level_ = wanted_level_;
+  const bool is_new = machine_->level() == kFirstLevel && wanted_level_ >= kLevelOfDefaultRetry;
+  proposer_->SubmitInternal(
+      {.request = {},
+       .body = RaiseLevelCommand{.level = wanted_level_,
+                                 .default_retry = is_new ? new_default_retry_ : RetryPolicy()}});
+}
+
+bool LeaderCommands::MayExpire() const {
+  const BulkWork work = proposer_->bulk_terms().work;
+  if (expiry_ != Expiry::kIdle || work == BulkWork::kRests) return false;
+  return !has_backlog_ || work == BulkWork::kGoesOn;
+}
+
+void LeaderCommands::AddExpire(LogTime now) {
+  if (!MayExpire()) return;
+  if (machine_->NextDeadline() > now && !machine_->HasGarbage()) return;
+  expiry_ = Expiry::kQueued;
+  expire_began_micros_ = executor_->MonotonicMicros();
+  const auto step = static_cast<uint32_t>(
+      std::clamp(expire_took_micros_ / kCommitMicrosPerExpiredJob, kExpireStepMin, kExpireStepMax));
+  // In a backlog, every second step serves the queues that have come due since it began.
+  const bool turns = has_backlog_ && machine_->level() >= kLevelOfDueOrder;
+  expire_order_ = turns && expire_order_ == DueOrder::kOldestFirst ? DueOrder::kNewestFirst
+                                                                   : DueOrder::kOldestFirst;
+  proposer_->SubmitInternal({.request = {}, .body = ExpireCommand{step, expire_order_}});
+}
+
+// Marks only go beside other commands, so that an idle shard logs nothing.
+void LeaderCommands::AddMark() {
+  if (machine_->level() < kLevelOfStateMarks || !proposer_->HasWork()) return;
+  const int64_t now = executor_->MonotonicMicros();
+  if (now < next_mark_micros_) return;
+  next_mark_micros_ = now + kMarkEveryMicros;
+  proposer_->SubmitInternal({.request = {}, .body = MarkStateCommand{}});
+}
+
+void LeaderCommands::Proposed(LogPosition position) {
+  if (expiry_ != Expiry::kQueued) return;
+  expiry_ = Expiry::kProposed;
+  expire_index_ = position.index;
+}
+
+void LeaderCommands::Applied(LogPosition position) {
+  if (expiry_ != Expiry::kProposed || position.index < expire_index_) return;
+  expiry_ = Expiry::kIdle;
+  expire_took_micros_ = executor_->MonotonicMicros() - expire_began_micros_;
+  has_backlog_ = machine_->HasGarbage() || machine_->NextDeadline() <= machine_->now();
+}
+
+LogTime LeaderCommands::NextDeadline() const {
+  return MayExpire() ? machine_->NextDeadline() : LogTime::Never();
+}
+
+void LeaderCommands::RaiseTo(FeatureLevel level) { wanted_level_ = std::max(wanted_level_, level); }
+
+absl::Status LeaderCommands::CheckLevel(std::string_view command) const {
+  const FeatureLevel needed = LevelOf(command);
+  // A pending raise counts: it precedes the command in this term's log.
+  const FeatureLevel has = std::max(machine_->level(), wanted_level_);
+  if (needed <= has) return absl::OkStatus();
+  return absl::UnimplementedError(absl::StrCat(
+      "this needs feature level ", needed.value(), ", but the cluster has level ", has.value(),
+      ". When all nodes run the new version, run holdfast cluster upgrade"));
+}
+
+void LeaderCommands::ExpireNode(const NodeRun& run) {
+  proposer_->SubmitInternal(
+      {.request = {}, .body = NodeLostCommand{.node = run.node, .incarnation = run.incarnation}});
+}
+
+bool LeaderCommands::ExpireNodes(absl::FunctionRef<bool(NodeId)> is_dead) {
+  bool any = false;
+  for (const NodeRun& run : machine_->OpenRuns()) {
+    if (!is_dead(run.node)) continue;
+    ExpireNode(run);
+    any = true;
+  }
+  return any;
+}
+
+}  // namespace holdfast

@@ -1,0 +1,55 @@
+// What a reserve could be given now, as far as a replica's memory tells.
+//
+// Thread-safety: functions without state; called on the machine's loop.
+
+#ifndef HOLDFAST_SERVER_ENGINE_SHARD_OFFER_H_
+#define HOLDFAST_SERVER_ENGINE_SHARD_OFFER_H_
+
+#include <algorithm>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/statusor.h"
+#include "base/types.h"
+#include "queue/machine.h"
+
+namespace holdfast {
+
+// The best jobs that a reserve over some queues of one shard could be given now.
+struct Offer {
+  struct Head {
+    uint32_t priority = 0;
+    LogTime created;
+    JobId job;
+    auto operator<=>(const Head&) const = default;
+  };
+  std::vector<Head> heads;  // in the order in which they would be handed out; may be empty
+};
+using OfferDone = absl::AnyInvocable<void(absl::StatusOr<Offer>) &&>;
+
+// At most `max` heads. Jobs that are not in memory count as one head that comes first.
+// `now` counts for rate tokens: the machine's time stands still in an idle shard.
+Offer OfferNow(const Machine& machine, const std::vector<std::string>& queues, uint32_t max,
+               LogTime now);
+
+// How many more leases the queue's limits allow now, whether or not jobs are ready. Every limit on
+// hand-outs belongs here, or waiting reserves are woken for nothing.
+uint64_t LeaseRoom(const Machine& machine, std::string_view queue);
+// How many jobs of the queue could be handed out now, or `at` a later time.
+uint64_t AvailableJobs(const Machine& machine, std::string_view queue, LogTime at = LogTime());
+
+// False: a reserve of this queue would find nothing ready.
+bool MayFindJob(const Machine& machine, std::string_view queue);
+// The same for several queues, a range of strings.
+template <class Queues>
+bool MayFindJobIn(const Machine& machine, const Queues& queues) {
+  return std::any_of(queues.begin(), queues.end(),
+                     [&machine](const auto& queue) { return MayFindJob(machine, queue); });
+}
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_SERVER_ENGINE_SHARD_OFFER_H_

@@ -1,0 +1,15 @@
+load("//tools/build:package.bzl", "holdfast_package")
+
+package(default_visibility = ["//visibility:public"])
+
+holdfast_package(
+    optimize = True,
+    unit = "shard",
+    deps = [
+        "//queue",
+        "//replication",
+        "//server/engine",
+        "//server/engine/codec",
+        "@absl",
+    ],
+)

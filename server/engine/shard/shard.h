@@ -1,0 +1,232 @@
+// One shard of the queue on this node: takes commands, puts them into the log, applies what is
+// committed, and answers.
+//
+//        Submit, Reserve                                      Answers
+//              │                                                 ▲
+//          Proposer ──entry──▶ ReplicatedLog ──OnCommitted──▶ Applier ──▶ Machine
+//              ▲                                                 │
+//       WaitingReserves ◀──────────── wake-ups ──────────────────┤
+//                                                        DirtyOverlay ──Freeze──▶ flusher
+//
+// The shard decides what happens when. Each of its parts has one duty and does not know the shard:
+//
+//   leading        ShardLeadership, Proposer, LeaderCommands, BulkPace, LargePace, WaitingReserves
+//   applying       Applier, Answers, PayloadReader, StateNotices
+//   reading        ApplyBarriers, ShardQueries
+//   storing        ShardFlush, StateTransfer
+//
+// Reserves that find nothing wait here, outside the log. Deadlines become Expire commands.
+//
+// Thread-safety: loop-bound to its executor: every method, unless it says otherwise, and every
+// callback. Ownership: what Parts points to outlives it; the executor must have run, or dropped,
+// all its tasks before it is destroyed.
+
+#ifndef HOLDFAST_SERVER_ENGINE_SHARD_SHARD_H_
+#define HOLDFAST_SERVER_ENGINE_SHARD_SHARD_H_
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string_view>
+#include <utility>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/types/span.h"
+#include "base/executor.h"
+#include "base/types.h"
+#include "queue/machine.h"
+#include "replication/node/state_machine.h"
+#include "replication/replicated_log.h"
+#include "server/engine/engine.h"
+#include "server/engine/shard/answers.h"
+#include "server/engine/shard/applier.h"
+#include "server/engine/shard/apply_barriers.h"
+#include "server/engine/shard/command_source.h"
+#include "server/engine/shard/holder_registry.h"
+#include "server/engine/shard/leader_commands.h"
+#include "server/engine/shard/overlay/dirty_overlay.h"
+#include "server/engine/shard/pacing/bulk_pace.h"
+#include "server/engine/shard/pacing/large_pace.h"
+#include "server/engine/shard/payload_reader.h"
+#include "server/engine/shard/proposer.h"
+#include "server/engine/shard/shard_flush.h"
+#include "server/engine/shard/shard_leadership.h"
+#include "server/engine/shard/shard_queries.h"
+#include "server/engine/shard/snapshot/snapshot_pins.h"
+#include "server/engine/shard/state_notices.h"
+#include "server/engine/shard/state_transfer.h"
+#include "server/engine/shard/waiter_table.h"
+#include "server/engine/shard/waiting_reserves.h"
+#include "storage/state_store.h"
+
+namespace holdfast {
+
+class Shard final : public StateMachine {
+ public:
+  struct Options {
+    ShardId shard;
+    NodeId node;
+    uint64_t incarnation = 0;
+    Machine::Options machine;
+    Proposer::Options proposer;
+    size_t waiters_max = 100'000;
+    // With more unflushed bytes than this nothing is proposed until a flush has ended. Bulk work
+    // waits from three quarters of it on, so a flush must begin below that.
+    uint64_t overlay_bytes_max = 0;
+    // kNothing: the log is cut behind what is applied. REQUIRES: no other replicas; the store is
+    // empty and stays so.
+    Backing backing = Backing::kStore;
+    // Of a new cluster: the retry policy of queues that have none, logged with the shard's first
+    // feature level. RetryPolicy(): at once, without limit.
+    RetryPolicy new_default_retry = {};
+    // How long the outcome of what was proposed is waited for when leadership has ended.
+    int64_t undecided_micros_max = 10'000'000;
+    // How long a flush waits for a command's last part, to avoid storing the earlier ones.
+    int64_t parts_wait_micros = 2'000'000;
+  };
+  // What the shards of a node share, to pace their bulk work.
+  struct Paces {
+    std::atomic<int64_t> clients_seen_micros{0};
+    LargePace::Node large;
+  };
+  struct Parts {
+    Executor* executor = nullptr;
+    Executor* reader = nullptr;  // where blocking reads run
+    StateStore* store = nullptr;
+    HolderRegistry* holders = nullptr;
+    std::atomic<uint64_t>* overlay_bytes = nullptr;  // of all shards of the node
+    SnapshotPins* pins = nullptr;
+    // Runs a task that writes to the store, on a thread on which no flush runs meanwhile.
+    std::function<void(Task)> between_flushes;
+    std::function<void(const absl::Status&)> on_fatal;
+    std::function<void()> on_dirty;    // overlay_bytes has grown
+    std::function<void()> flush_soon;  // somebody waits for what is not flushed yet
+    // The cluster's record, at the start and when it is another one. May be empty.
+    std::function<void(const ClusterRecordRow&)> on_cluster_record;
+    // This node was judged lost; the others are to be told of `holders->lost()`. May be empty.
+    std::function<void()> on_lost = nullptr;
+    Paces* paces = nullptr;
+    Executor* large_reader = nullptr;  // for large payloads; may be `reader`
+  };
+
+  using Frozen = ShardFlush::Frozen;
+
+  Shard(const Options& options, Parts parts);
+
+  // The log that this shard proposes to, and where its commands come from. Before anything else.
+  // `source` may be nullptr: then commands that cannot be executed are answered UNAVAILABLE.
+  void Attach(ReplicatedLog* log, CommandSource* source);
+  // Reads back what the last flush left: what the log is to be started from.
+  // Errors: DATA_LOSS and others of the store.
+  absl::StatusOr<AppliedState> Restore();
+
+  // --- Only where the shard leads; elsewhere these go back to their source.
+  void Submit(Submission submission);
+  void Reserve(WaiterPtr waiter);
+
+  // Where the shard leads: ends all leases of the nodes that `is_lost` names, which can then be
+  // leased nothing until they start again. May be repeated; costs nothing for nodes without leases.
+  // Never affects this node.
+  void ExpireDeadNodes(absl::FunctionRef<bool(NodeId)> is_lost);
+
+  // The shard's feature level is to be at least this, as soon as it leads. Commands that need a
+  // higher level than it has are refused UNIMPLEMENTED.
+  void RaiseTo(FeatureLevel level);
+
+  // Calls `changed` when this replica begins to lead, and then after each entry that changed a
+  // schedule. It may submit commands. nullptr ends the calls.
+  void WatchSchedules(std::function<void()> changed) {
+    notices_.WatchSchedules(std::move(changed));
+  }
+
+  // --- On every replica.
+  // Calls the waiter's `done` with kOk and no grants when this replica knows of a job for it.
+  void WaitForOffer(WaiterPtr waiter);
+  void CancelReserve(ReserveId id);
+  size_t WaitersFor(std::string_view queue) { return waiting_.table()->CountFor(queue); }
+  ShardQueries* queries() { return &queries_; }
+  ApplyBarriers* barriers() { return &barriers_; }
+  // Log time now. Where the shard does not lead, an estimate: the clock that its leader follows.
+  LogTime TimeNow() { return leadership_.Now(); }
+
+  // Ends all waiting reserves with kNothingReady and lets no more wait.
+  void Drain();
+  // The node ends: answers everything, what is not known with UNKNOWN, now and from now on.
+  void Stop();
+
+  // --- Flushing.
+  // As ShardFlush::Freeze.
+  void Freeze(ShardFlush::FreezeDone done) { flush_.Freeze(std::move(done)); }
+  // A flush of the node has ended, and what this shard had frozen for it, if anything, is in the
+  // store. Returns what should be freed on another thread; may be nullptr.
+  std::shared_ptr<const Generation> Flushed();
+
+  // --- StateMachine.
+  void OnAppended(absl::Span<const raft::Entry> entries) override;
+  void OnCommitted(absl::Span<const raft::Entry> entries) override;
+  void OnLeaderStart(Term term) override;
+  void OnLeaderStop(const absl::Status& why) override;
+  void Pin(StateTransfer::PinDone done) override;
+  absl::StatusOr<std::shared_ptr<StagedState>> Stage(
+      const raft::SnapshotDescriptor& snapshot) override;
+  void Install(const raft::SnapshotDescriptor& snapshot, std::shared_ptr<StagedState> staged,
+               absl::AnyInvocable<void(const absl::Status&) &&> done) override;
+
+  bool leading() const { return leadership_.leading(); }
+  const Machine& machine() const { return *machine_; }
+  const AppliedRow& applied() const { return applier_.applied(); }
+  // The last state that replicas can be compared by.
+  const Applier::StateMark& mark() const { return applier_.mark(); }
+
+ private:
+  // Arranges for Pump() to run after the tasks that are queued now, so that what they submit
+  // goes into one entry.
+  void SchedulePump();
+  // Proposes entries while there is work and room for them.
+  void Pump();
+  // Arranges for Pump() to run when the next deadline comes, of a job or of a waiting reserve.
+  void SetTimer();
+  void OnApplied(Applier::Applied applied);
+  void AnswerReserve(WaiterPtr waiter, ExecuteResult result);
+  // The store has another replica's rows in the place of this shard's.
+  absl::Status UseInstalledState();
+
+  const Options options_;
+  const Parts parts_;
+  ReplicatedLog* log_ = nullptr;
+  CommandSource* source_ = nullptr;
+
+  // The queue's state as of the last entry applied.
+  std::optional<Machine> machine_;  // made again after a state transfer, in the same place
+  DirtyOverlay overlay_;
+  Applier applier_;
+
+  ShardLeadership leadership_;
+  WaitingReserves waiting_;
+  Proposer proposer_;
+  LeaderCommands leader_commands_;
+  BulkPace pace_;
+  LargePace large_pace_;
+
+  PayloadReader payloads_;
+  Answers answers_;
+  ApplyBarriers barriers_;
+  ShardQueries queries_;
+  StateNotices notices_;
+  ShardFlush flush_;
+  StateTransfer transfer_;
+
+  LogIndex committed_;  // delivered here; applied or waiting to be
+  bool pump_scheduled_ = false;
+  bool retry_scheduled_ = false;
+  int64_t timer_micros_ = INT64_MAX;  // the earliest timer that is set
+};
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_SERVER_ENGINE_SHARD_SHARD_H_

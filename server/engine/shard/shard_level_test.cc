@@ -1,0 +1,121 @@
+// A shard's feature level: nothing of a higher level gets into its log before it is raised.
+
+#include <string>
+#include <utility>
+
+#include "gtest/gtest.h"
+#include "server/engine/codec/command_codec.h"
+#include "server/engine/routing/testing/test_node.h"
+
+namespace holdfast {
+namespace {
+
+constexpr RetryPolicy kRetry = {.max_attempts = 25,
+                                .backoff_min = LogDuration::Seconds(1),
+                                .backoff_max = LogDuration::Seconds(3600),
+                                .multiplier_percent = 200};
+
+class ShardLevel : public ::testing::Test {
+ protected:
+  explicit ShardLevel(const TestNode::Options& options = {}) : node_(options) { node_.Start(); }
+
+  Answer<ExecuteResult> Submit(const CommandBody& body) {
+    Answer<ExecuteResult> answer;
+    node_.OnLoop([&] {
+      Submission submission;
+      submission.command = EncodeCommand({.request = {}, .body = body});
+      submission.done = answer.Done();
+      node_.shard().Submit(std::move(submission));
+    });
+    return answer;
+  }
+  void RaiseTo(FeatureLevel level) {
+    node_.OnLoop([&] { node_.shard().RaiseTo(level); });
+    node_.events().RunUntilIdle();
+  }
+  FeatureLevel level() { return node_.shard().machine().level(); }
+  const RetryPolicy& default_retry() { return node_.shard().machine().default_retry(); }
+
+  TestNode node_;
+};
+
+TEST_F(ShardLevel, RefusesNewCommandsBeforeItIsRaised) {
+  EXPECT_EQ(level(), kFirstLevel);
+  const LogIndex before = node_.log().last();
+  const auto refused = Submit(MarkStateCommand{});
+  const absl::Status& status = node_.Await(refused).status;
+  EXPECT_EQ(status.code(), absl::StatusCode::kUnimplemented);
+  EXPECT_NE(status.message().find("needs feature level 2"), std::string::npos) << status;
+  EXPECT_NE(status.message().find("holdfast cluster upgrade"), std::string::npos) << status;
+  EXPECT_EQ(node_.log().last(), before) << "nothing of it reaches the log";
+}
+
+TEST_F(ShardLevel, TakesNewCommandsOnceItIsRaised) {
+  RaiseTo(FeatureLevel(2));
+  EXPECT_EQ(level(), FeatureLevel(2));
+  EXPECT_TRUE(node_.Await(Submit(MarkStateCommand{})).status.ok());
+}
+
+TEST_F(ShardLevel, KeepsItsLevelThroughARestart) {
+  RaiseTo(FeatureLevel(2));
+  node_.Flush();
+  node_.Crash();
+  node_.Start();
+  EXPECT_EQ(level(), FeatureLevel(2));
+}
+
+TEST_F(ShardLevel, MarksItsStateBesideOtherCommandsOnly) {
+  RaiseTo(FeatureLevel(2));
+  node_.Enqueued(node_.Enqueue("mail", "x"));
+  const Applier::StateMark first = node_.shard().mark();
+  EXPECT_EQ(first.index, node_.shard().applied().index);
+  EXPECT_EQ(first.state_hash, node_.shard().machine().StateHash());
+  node_.events().RunFor(120'000'000);
+  EXPECT_EQ(node_.shard().mark().index, first.index) << "an idle shard logs nothing";
+  node_.Enqueued(node_.Enqueue("mail", "y"));
+  EXPECT_GT(node_.shard().mark().index, first.index);
+}
+
+TEST_F(ShardLevel, MarksNothingAtTheFirstLevel) {
+  node_.Enqueued(node_.Enqueue("mail", "x"));
+  EXPECT_EQ(node_.shard().mark().index, LogIndex());
+}
+
+class NewCluster : public ShardLevel {
+ protected:
+  NewCluster() : ShardLevel({.new_default_retry = kRetry}) {}
+};
+
+TEST_F(NewCluster, BeginsWithADefaultRetryPolicy) {
+  EXPECT_EQ(default_retry(), RetryPolicy());
+  RaiseTo(kLevelOfDefaultRetry);
+  EXPECT_EQ(default_retry(), kRetry);
+}
+
+TEST_F(NewCluster, KeepsAChangedDefaultThroughRestartsAndUpgrades) {
+  RaiseTo(kLevelOfDefaultRetry);
+  RetryPolicy other;
+  other.max_attempts = 3;
+  ASSERT_TRUE(node_.Await(Submit(PutDefaultRetryCommand{other})).status.ok());
+  node_.Flush();
+  node_.Crash();
+  node_.Start();
+  RaiseTo(kLevelOfDefaultRetry);
+  EXPECT_EQ(default_retry(), other);
+}
+
+// It was made by a version without defaults, and is upgraded.
+TEST_F(NewCluster, GivesNoDefaultToAShardThatHadALevel) {
+  RaiseTo(FeatureLevel(2));
+  RaiseTo(kLevelOfDefaultRetry);
+  EXPECT_EQ(level(), kLevelOfDefaultRetry);
+  EXPECT_EQ(default_retry(), RetryPolicy());
+}
+
+TEST_F(ShardLevel, AnUpgradeFromTheFirstLevelBringsNoDefault) {
+  RaiseTo(kLevelOfDefaultRetry);
+  EXPECT_EQ(default_retry(), RetryPolicy());
+}
+
+}  // namespace
+}  // namespace holdfast

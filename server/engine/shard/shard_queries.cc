@@ -1,0 +1,372 @@
+#include "server/engine/shard/shard_queries.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <optional>
+#include <utility>
+#include <variant>
+
+#include "absl/status/status.h"
+#include "base/check.h"
+#include "queue/catalog.h"
+#include "queue/schedule_table.h"
+#include "server/engine/failed_result.h"
+#include "server/engine/shard/answers.h"
+#include "server/engine/shard/overlay/cold_reader.h"
+#include "server/engine/shard/overlay/failure_reader.h"
+
+namespace holdfast {
+namespace {
+
+QueryResult Failure(const absl::Status& status) {
+  QueryResult result;
+  result.status = status;
+  return result;
+}
+
+QueryResult NotFound(OutcomeCode code, LogTime now) {
+  QueryResult result;
+  result.code = code;
+  result.now = now;
+  return result;
+}
+
+SetKey KeyOf(const Job& job) { return PlacesOf(job).state_key; }
+
+// The next possible key after `key`.
+SetKey After(SetKey key) {
+  if (key.id != UINT64_MAX) return {key.key, key.id + 1};
+  return key.key == UINT64_MAX ? SetKey::Max() : SetKey{key.key + 1, 0};
+}
+
+// The first place that the list may include.
+SetKey ListStart(const JobListQuery& query) {
+  const SetKey after = query.after;
+  if (query.order == SetOrder::kAscending) return after == SetKey() ? SetKey::Min() : After(after);
+  if (after == SetKey()) return SetKey::Max();
+  return after.id > 0 ? SetKey{after.key, after.id - 1} : SetKey{after.key - 1, UINT64_MAX};
+}
+
+bool ComesBefore(SetKey a, SetKey b, SetOrder order) {
+  return order == SetOrder::kAscending ? a < b : b < a;
+}
+
+}  // namespace
+
+QueryResult ShardQueries::ResultNow() {
+  QueryResult result;
+  result.now = parts_.leadership->Now();
+  return result;
+}
+
+void ShardQueries::Ask(Query query, QueryDone done) {
+  CHECK(parts_.executor->IsCurrent());
+  if (std::visit([](const auto& asked) { return asked.stale; }, query)) {
+    if (parts_.applier->stopped()) {
+      return std::move(done)(Failure(absl::UnavailableError("the shard is starting")));
+    }
+    return std::visit([&](const auto& asked) { Answer(asked, std::move(done)); }, query);
+  }
+  parts_.barriers->AfterBarrier(
+      [this, query = std::move(query), done = std::move(done)](const absl::Status& status) mutable {
+        if (!status.ok()) return std::move(done)(Failure(status));
+        std::visit([&](const auto& asked) { Answer(asked, std::move(done)); }, query);
+      });
+}
+
+void ShardQueries::AskOffer(std::vector<std::string> queues, uint32_t max, OfferDone done) {
+  CHECK(parts_.executor->IsCurrent());
+  if (parts_.leadership->leading()) return LoadOffer(std::move(queues), max, std::move(done));
+  // This replica may be behind: it may see jobs that are gone, and miss new ones.
+  parts_.barriers->AfterBarrier([this, queues = std::move(queues), max,
+                                 done = std::move(done)](const absl::Status& status) mutable {
+    if (!status.ok()) return std::move(done)(status);
+    LoadOffer(std::move(queues), max, std::move(done));
+  });
+}
+
+void ShardQueries::AnswerNothingReady(ExecuteDone done) {
+  parts_.barriers->AfterBarrier([this, done = std::move(done)](const absl::Status& status) mutable {
+    std::move(done)(status.ok() ? NothingReady(parts_.applier->applied().index)
+                                : FailedResult(status));
+  });
+}
+
+// The caller compares the best jobs of several shards, so those must be in memory, as they must be
+// for a reserve.
+void ShardQueries::LoadOffer(std::vector<std::string> queues, uint32_t max, OfferDone done) {
+  Command command;
+  auto& reserve = command.body.emplace<ReserveCommand>();
+  reserve.queues.assign(queues.begin(), queues.end());
+  reserve.max = max;
+  const LogTime now = parts_.leadership->Now();
+  Needs needs = machine_->NeedsOf(command, now);
+  if (needs.empty()) return std::move(done)(OfferNow(*machine_, queues, max, now));
+  parts_.applier->Load(std::move(needs), [this, queues = std::move(queues), max, now,
+                                          done = std::move(done)]() mutable {
+    std::move(done)(OfferNow(*machine_, queues, max, now));
+  });
+}
+
+void ShardQueries::Answer(const JobQuery& query, QueryDone done) {
+  if (const Job* job = machine_->FindHotJob(query.job); job != nullptr) {
+    return AnswerJob(query, *job, std::move(done));
+  }
+  if (machine_->IsJobKnown(query.job) || parts_.overlay->IsDirty(query.job)) {
+    return std::move(done)(NotFound(OutcomeCode::kJobNotFound, machine_->now()));
+  }
+  parts_.reader->Post([this, query, snapshot = parts_.applier->snapshot(),
+                       releases = parts_.overlay->releases(), done = std::move(done)]() mutable {
+    Needs needs;
+    needs.jobs.push_back(query.job);
+    absl::StatusOr<Loaded> loaded = FetchNeeds(*snapshot, parts_.shard, needs);
+    snapshot.reset();
+    parts_.executor->Post(
+        [this, query, releases, loaded = std::move(loaded), done = std::move(done)]() mutable {
+          if (!loaded.ok()) return std::move(done)(Failure(loaded.status()));
+          parts_.applier->Drain();
+          const std::optional<Loaded> current =
+              FilterLoaded(*std::move(loaded), releases, *parts_.overlay);
+          // The job has changed meanwhile, so what was read is out of date.
+          if (!current.has_value() || parts_.overlay->IsDirty(query.job)) {
+            return Answer(query, std::move(done));
+          }
+          if (current->jobs.empty()) {
+            return std::move(done)(NotFound(OutcomeCode::kJobNotFound, machine_->now()));
+          }
+          AnswerJob(query, current->jobs.front(), std::move(done));
+        });
+  });
+}
+
+void ShardQueries::AnswerJob(const JobQuery& query, const Job& job, QueryDone done) {
+  if (!machine_->IsAlive(job)) {
+    return std::move(done)(NotFound(OutcomeCode::kJobNotFound, machine_->now()));
+  }
+  QueryResult result = ResultNow();
+  const QueueRecord* queue = machine_->FindQueue(job.queue);
+  result.jobs.push_back({job, queue == nullptr ? "" : queue->name, {}});
+  QueryDone finish = AddFailures(&result, query.failures_max, std::move(done));
+  AddPayloads(std::move(result), UINT64_MAX, std::move(finish));
+}
+
+void ShardQueries::Answer(const JobListQuery& query, QueryDone done) {
+  const QueueRecord* queue = machine_->FindQueue(query.queue);
+  if (queue == nullptr) {
+    return std::move(done)(NotFound(OutcomeCode::kQueueNotFound, machine_->now()));
+  }
+  const SetRef set = machine_->StateSet(queue->id, query.state);
+  if (!machine_->IsFullyHot(set)) return ListDurable(query, set, std::move(done));
+  const SetKey from = ListStart(query);
+  std::vector<Job> jobs = machine_->HotRange(set, from, size_t{query.limit} + 1, query.order);
+  const bool more = jobs.size() > query.limit;
+  if (more) jobs.pop_back();
+  FinishList(query, std::move(jobs), more, std::move(done));
+}
+
+// Merges the set's members in the store with those in memory, which are newer.
+void ShardQueries::ListDurable(JobListQuery query, SetRef set, QueryDone done) {
+  const SetKey from = ListStart(query);
+  parts_.reader->Post([this, query = std::move(query), set, from,
+                       snapshot = parts_.applier->snapshot(), releases = parts_.overlay->releases(),
+                       done = std::move(done)]() mutable {
+    Needs needs;
+    needs.scans.push_back(
+        {.set = set, .from = from, .limit = size_t{query.limit} + 1, .order = query.order});
+    absl::StatusOr<Loaded> loaded = FetchNeeds(*snapshot, parts_.shard, needs);
+    snapshot.reset();
+    parts_.executor->Post([this, query = std::move(query), set, from, releases,
+                           loaded = std::move(loaded), done = std::move(done)]() mutable {
+      if (!loaded.ok()) return std::move(done)(Failure(loaded.status()));
+      parts_.applier->Drain();
+      std::optional<Loaded> current = FilterLoaded(*std::move(loaded), releases, *parts_.overlay);
+      const QueueRecord* queue = machine_->FindQueue(query.queue);
+      if (!current.has_value() || queue == nullptr ||
+          machine_->StateSet(queue->id, query.state) != set) {
+        return Answer(query, std::move(done));
+      }
+      const Loaded::Scan& scan = current->scans.front();
+      std::vector<Job> jobs = machine_->HotRange(set, from, size_t{query.limit} + 1, query.order);
+      jobs.insert(jobs.end(), scan.jobs.begin(), scan.jobs.end());
+      // Beyond the last row that was read, the store may have members that memory lacks.
+      std::erase_if(jobs, [&](const Job& job) {
+        return !scan.exhausted && ComesBefore(scan.last, KeyOf(job), query.order);
+      });
+      const auto before = [&](const Job& a, const Job& b) {
+        return ComesBefore(KeyOf(a), KeyOf(b), query.order);
+      };
+      std::sort(jobs.begin(), jobs.end(), before);
+      const auto same = [](const Job& a, const Job& b) { return a.id == b.id; };
+      jobs.erase(std::unique(jobs.begin(), jobs.end(), same), jobs.end());
+      bool more = !scan.exhausted;
+      if (jobs.size() > query.limit) {
+        jobs.resize(query.limit);
+        more = true;
+      }
+      if (jobs.empty() && more) {  // every member that was read has gone since
+        query.after = scan.last;
+        return ListDurable(std::move(query), set, std::move(done));
+      }
+      FinishList(query, std::move(jobs), more, std::move(done));
+    });
+  });
+}
+
+void ShardQueries::FinishList(const JobListQuery& query, std::vector<Job> jobs, bool more,
+                              QueryDone done) {
+  QueryResult result = ResultNow();
+  uint64_t bytes = 0;
+  for (const Job& job : jobs) {
+    bytes += CountedBytesOf(job);
+    if (query.payload_bytes_max != 0 && !result.jobs.empty() && bytes > query.payload_bytes_max) {
+      more = true;
+      break;
+    }
+    result.jobs.push_back({job, query.queue, {}});
+    result.last = KeyOf(job);
+  }
+  result.more = more;
+  result.last_job = JobId(machine_->totals().enqueued * parts_.shards + parts_.shard.value());
+  result.applied_time = machine_->now();
+  QueryDone finish = AddFailures(&result, query.failures_max, std::move(done));
+  AddPayloads(std::move(result), query.payload_bytes_max, std::move(finish));
+}
+
+QueryDone ShardQueries::AddFailures(QueryResult* result, uint32_t failures_max, QueryDone done) {
+  // An entry that waits for rows halfway has records and payloads that the overlay still lacks.
+  parts_.applier->Drain();
+  FailureReader failures(parts_.shard);
+  for (JobView& view : result->jobs) {
+    failures.Add(view.job, failures_max, *parts_.overlay, &view.failures);
+  }
+  if (failures.complete()) return done;
+  QueryDone read = [failures = std::move(failures), snapshot = parts_.applier->snapshot(),
+                    done = std::move(done)](QueryResult answer) mutable {
+    // A failed answer has no jobs to fill in.
+    const absl::Status status = answer.status.ok() ? failures.ReadStored(*snapshot) : answer.status;
+    snapshot.reset();
+    std::move(done)(status.ok() ? std::move(answer) : Failure(status));
+  };
+  return [this, read = std::move(read)](QueryResult answer) mutable {
+    if (!parts_.executor->IsCurrent()) return std::move(read)(std::move(answer));
+    parts_.reader->Post([read = std::move(read), answer = std::move(answer)]() mutable {
+      std::move(read)(std::move(answer));
+    });
+  };
+}
+
+void ShardQueries::AddPayloads(QueryResult result, uint64_t payload_bytes_max, QueryDone done) {
+  WantedPayloads wanted;
+  for (size_t i = 0; i < result.jobs.size() && payload_bytes_max > 0; ++i) {
+    JobView& view = result.jobs[i];
+    if (std::optional<PayloadRef> payload = parts_.overlay->FindPayload(view.job.id);
+        payload.has_value()) {
+      view.payload = *std::move(payload);
+    } else {
+      wanted.Add(view.job, &view.payload);
+    }
+  }
+  if (wanted.queries.empty()) return std::move(done)(std::move(result));
+  parts_.payloads->Read(std::move(wanted), [result = std::move(result), done = std::move(done)](
+                                               const absl::Status& status) mutable {
+    std::move(done)(status.ok() ? std::move(result) : Failure(status));
+  });
+}
+
+void ShardQueries::Answer(const QueueQuery& query, QueryDone done) {
+  const QueueRecord* queue = machine_->FindQueue(query.queue);
+  if (queue == nullptr) {
+    return std::move(done)(NotFound(OutcomeCode::kQueueNotFound, machine_->now()));
+  }
+  QueryResult result = ResultNow();
+  result.default_retry = machine_->default_retry();
+  result.queues.push_back(*queue);
+  std::move(done)(std::move(result));
+}
+
+void ShardQueries::Answer(const QueueListQuery& query, QueryDone done) {
+  QueryResult result = ResultNow();
+  result.default_retry = machine_->default_retry();
+  // Names before the prefix are skipped by starting just before it.
+  const bool behind = query.after >= query.prefix;
+  std::string after = behind ? query.after : query.prefix;
+  if (!behind && !query.prefix.empty() && machine_->FindQueue(query.prefix) != nullptr) {
+    result.queues.push_back(*machine_->FindQueue(query.prefix));
+  }
+  const std::vector<std::string> names = machine_->ListQueues(after, size_t{query.limit} + 1);
+  result.queues.reserve(names.size() + 1);
+  for (const std::string& name : names) {
+    if (!name.starts_with(query.prefix)) break;
+    result.queues.push_back(*machine_->FindQueue(name));
+  }
+  if (result.queues.size() > query.limit) {
+    result.queues.resize(query.limit);
+    result.more = true;
+  }
+  std::move(done)(std::move(result));
+}
+
+void ShardQueries::Answer(const TotalsQuery&, QueryDone done) {
+  QueryResult result = ResultNow();
+  result.totals = machine_->totals();
+  result.default_retry = machine_->default_retry();
+  std::move(done)(std::move(result));
+}
+
+void ShardQueries::Answer(const ClusterRecordQuery&, QueryDone done) {
+  QueryResult result = ResultNow();
+  result.cluster_record = machine_->cluster_record();
+  std::move(done)(std::move(result));
+}
+
+void ShardQueries::Answer(const CatalogQuery& query, QueryDone done) {
+  QueryResult result = ResultNow();
+  result.catalog_stamp = machine_->catalog().StampOf(query.prefix);
+  const Catalog::Rows& rows = machine_->catalog().rows();
+  auto row =
+      query.after < query.prefix ? rows.lower_bound(query.prefix) : rows.upper_bound(query.after);
+  for (size_t bytes = 0; row != rows.end() && row->first.starts_with(query.prefix); ++row) {
+    result.more = result.catalog.size() >= query.limit || bytes >= kRowPageBytesMax;
+    if (result.more) break;
+    result.catalog.push_back({row->first, row->second.version, row->second.value});
+    bytes += row->second.value.size();
+  }
+  std::move(done)(std::move(result));
+}
+
+void ShardQueries::Answer(const ScheduleQuery& query, QueryDone done) {
+  QueryResult result = ResultNow();
+  const ScheduleKey key = {query.queue, query.name};
+  if (const ScheduleRow* row = machine_->schedules().Find(key)) {
+    result.schedules.push_back({key, *row});
+  } else {
+    result.code = OutcomeCode::kScheduleNotFound;
+  }
+  std::move(done)(std::move(result));
+}
+
+void ShardQueries::Answer(const ScheduleListQuery& query, QueryDone done) {
+  QueryResult result = ResultNow();
+  const ScheduleTable::ByName& rows = machine_->schedules().by_name();
+  auto row = rows.upper_bound(std::max(query.after, ScheduleKey{.queue = query.queue}));
+  for (size_t bytes = 0; row != rows.end(); ++row) {
+    if (!query.queue.empty() && row->first.queue != query.queue) break;
+    result.more = result.schedules.size() >= query.limit || bytes >= kRowPageBytesMax;
+    if (result.more) break;
+    result.schedules.push_back({row->first, row->second});
+    bytes += row->second.spec.size();
+  }
+  std::move(done)(std::move(result));
+}
+
+void ShardQueries::Answer(const ReplicasQuery&, QueryDone done) {
+  QueryResult result = ResultNow();
+  const AppliedRow& applied = parts_.applier->applied();
+  result.replicas.push_back({.shard = parts_.shard,
+                             .leading = parts_.leadership->leading(),
+                             .applied = applied.index,
+                             .state_hash = applied.state_hash});
+  std::move(done)(std::move(result));
+}
+
+}  // namespace holdfast

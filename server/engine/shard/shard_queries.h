@@ -1,0 +1,79 @@
+// Answers queries about one shard from this node's replica of it.
+//
+// What is in memory is answered on the loop. What is not is read from the state store off the loop
+// and then merged with what is in memory.
+//
+// Thread-safety: loop-bound with its shard; `done` may also be called on a reader's thread.
+// Ownership: what Parts points to outlives it, and it outlives the tasks that it has posted.
+
+#ifndef HOLDFAST_SERVER_ENGINE_SHARD_SHARD_QUERIES_H_
+#define HOLDFAST_SERVER_ENGINE_SHARD_SHARD_QUERIES_H_
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "base/executor.h"
+#include "base/types.h"
+#include "queue/machine.h"
+#include "server/engine/engine.h"
+#include "server/engine/shard/applier.h"
+#include "server/engine/shard/apply_barriers.h"
+#include "server/engine/shard/offer.h"
+#include "server/engine/shard/overlay/dirty_overlay.h"
+#include "server/engine/shard/payload_reader.h"
+#include "server/engine/shard/shard_leadership.h"
+
+namespace holdfast {
+
+class ShardQueries {
+ public:
+  struct Parts {
+    ShardId shard;
+    uint32_t shards = 1;
+    Executor* executor = nullptr;
+    Executor* reader = nullptr;  // where blocking reads run
+    const Machine* machine = nullptr;
+    const DirtyOverlay* overlay = nullptr;
+    Applier* applier = nullptr;
+    ShardLeadership* leadership = nullptr;
+    ApplyBarriers* barriers = nullptr;
+    PayloadReader* payloads = nullptr;
+  };
+
+  explicit ShardQueries(const Parts& parts) : parts_(parts), machine_(parts.machine) {}
+
+  // Linearizable, unless the query may be stale. Errors: of ApplyBarriers::AfterBarrier.
+  void Ask(Query query, QueryDone done);
+  // What could be reserved now; at most `max` heads. Never waits for a job.
+  void AskOffer(std::vector<std::string> queues, uint32_t max, OfferDone done);
+  // Answers a reserve that nothing is ready, once it is certain that this replica still leads.
+  void AnswerNothingReady(ExecuteDone done);
+
+ private:
+  void Answer(const JobQuery& query, QueryDone done);
+  void Answer(const JobListQuery& query, QueryDone done);
+  void Answer(const QueueQuery& query, QueryDone done);
+  void Answer(const QueueListQuery& query, QueryDone done);
+  void Answer(const TotalsQuery& query, QueryDone done);
+  void Answer(const ReplicasQuery& query, QueryDone done);
+  void Answer(const ClusterRecordQuery& query, QueryDone done);
+  void Answer(const CatalogQuery& query, QueryDone done);
+  void Answer(const ScheduleQuery& query, QueryDone done);
+  void Answer(const ScheduleListQuery& query, QueryDone done);
+  void AnswerJob(const JobQuery& query, const Job& job, QueryDone done);
+  void ListDurable(JobListQuery query, SetRef set, QueryDone done);
+  void FinishList(const JobListQuery& query, std::vector<Job> jobs, bool more, QueryDone done);
+  // Adds the records that are in memory. Returns what adds the others and then calls `done`.
+  QueryDone AddFailures(QueryResult* result, uint32_t failures_max, QueryDone done);
+  void AddPayloads(QueryResult result, uint64_t payload_bytes_max, QueryDone done);
+  void LoadOffer(std::vector<std::string> queues, uint32_t max, OfferDone done);
+  QueryResult ResultNow();
+
+  const Parts parts_;
+  const Machine* const machine_;
+};
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_SERVER_ENGINE_SHARD_SHARD_QUERIES_H_

@@ -1,0 +1,140 @@
+// How one queue's mass events and large jobs share a shard with other queues.
+
+#include <atomic>
+#include <cstdint>
+#include <string>
+
+#include "absl/time/time.h"
+#include "gtest/gtest.h"
+#include "server/engine/routing/testing/test_node.h"
+#include "server/engine/shard/pacing/bulk_pace.h"
+#include "server/engine/shard/payload_reader.h"
+
+namespace holdfast {
+namespace {
+
+constexpr int64_t kSecond = 1'000'000;
+constexpr int64_t kMassJobs = 5 * BulkPace::kBurstJobs;
+constexpr int64_t kPacedMicros = (kMassJobs - BulkPace::kBurstJobs) * BulkPace::kMicrosPerJob;
+
+class MassEventTest : public testing::Test {
+ protected:
+  void StartWithJobsDueInASecond(FeatureLevel level) {
+    node_.Start();
+    node_.OnLoop([&] { node_.shard().RaiseTo(level); });
+    JobSpec spec;
+    spec.delay = LogDuration::Seconds(1);
+    for (int64_t i = 0; i < kMassJobs; ++i) node_.Enqueue("mass", "x", spec);
+    node_.events().RunUntilIdle();
+  }
+  void RunBesideAClient(int64_t micros) {
+    for (constexpr int64_t kStep = 10'000; micros > 0; micros -= kStep) {
+      node_.Enqueue("neighbour", "x");
+      node_.events().RunFor(kStep);
+    }
+  }
+  int64_t Ready(const std::string& queue) {
+    return static_cast<int64_t>(
+        node_.shard().machine().FindQueue(queue)->counts[static_cast<int>(JobState::kReady)]);
+  }
+
+  TestNode node_{{.overlay_bytes_max = UINT64_MAX}};
+};
+
+TEST_F(MassEventTest, RunsAtFullSpeedWithoutClients) {
+  StartWithJobsDueInASecond(kNewestLevel);
+  node_.events().RunFor(kSecond + 1000);
+  EXPECT_EQ(Ready("mass"), kMassJobs);
+}
+
+TEST_F(MassEventTest, IsPacedBesideAClient) {
+  StartWithJobsDueInASecond(kNewestLevel);
+  RunBesideAClient(kSecond + kPacedMicros / 2);
+  EXPECT_GT(Ready("mass"), kMassJobs / 2);
+  EXPECT_LT(Ready("mass"), kMassJobs * 3 / 4);
+  RunBesideAClient(kPacedMicros / 2 + 20'000);
+  EXPECT_EQ(Ready("mass"), kMassJobs);
+}
+
+TEST_F(MassEventTest, EndsAfterTheClientHasLeft) {
+  StartWithJobsDueInASecond(kNewestLevel);
+  RunBesideAClient(kSecond + 10'000);
+  ASSERT_LT(Ready("mass"), kMassJobs);
+  node_.events().RunFor(BulkPace::kQuietMicros + 10'000);
+  EXPECT_EQ(Ready("mass"), kMassJobs);
+}
+
+// A waiting worker got its job only after the other queue's whole backlog had been worked off.
+TEST_F(MassEventTest, DoesNotHoldUpAnotherQueuesDelay) {
+  StartWithJobsDueInASecond(kNewestLevel);
+  JobSpec spec;
+  spec.delay = LogDuration::Micros(kSecond + 50'000);
+  node_.Enqueue("other", "x", spec);
+  const auto reserve = node_.Reserve("other", absl::Seconds(10));
+  RunBesideAClient(kSecond + 70'000);
+  ASSERT_TRUE(reserve.has_value());
+  EXPECT_EQ(reserve->outcome.grants.size(), 1u);
+  EXPECT_LT(Ready("mass"), kMassJobs / 2);
+}
+
+TEST_F(MassEventTest, GoesOldestFirstAtALowerFeatureLevel) {
+  StartWithJobsDueInASecond(kLevelOfRequestShares);
+  JobSpec spec;
+  spec.delay = LogDuration::Micros(kSecond + 50'000);
+  node_.Enqueue("other", "x", spec);
+  RunBesideAClient(kSecond + 70'000);
+  EXPECT_EQ(Ready("other"), 0);
+  RunBesideAClient(kPacedMicros);
+  EXPECT_EQ(Ready("other"), 1);
+}
+
+// They ran at once but were charged, so everything that could rest paid their debt.
+TEST_F(MassEventTest, SmallKicksDoNotHoldUpALargeJob) {
+  StartWithJobsDueInASecond(kNewestLevel);
+  for (int64_t kicked = 0; kicked < kMassJobs; kicked += 500) {
+    node_.Enqueue("neighbour", "x");
+    ASSERT_EQ(node_.Await(node_.Execute(KickCommand{"mass", 500})).outcome.count, 500u);
+  }
+  const auto large = node_.Enqueue("large", std::string(1 << 20, 'x'));
+  node_.events().RunUntilIdle();
+  EXPECT_TRUE(large.has_value());
+}
+
+TEST(BulkPace, TrafficOfTheShardPaysForItsExpiry) {
+  std::atomic<int64_t> seen = 0;
+  BulkPace pace(&seen);
+  for (int64_t now = kSecond; now < 2 * kSecond; now += 1000) {
+    pace.Applied({.client_jobs = 1000}, now);
+    pace.Applied({.bulk_jobs = 1000}, now);
+    ASSERT_LE(pace.rests_until_micros(), now);
+  }
+}
+
+TEST(BulkPace, ClientsOfAnotherShardCount) {
+  std::atomic<int64_t> seen = 0;
+  BulkPace busy(&seen);
+  BulkPace mass(&seen);
+  mass.Applied({.bulk_jobs = kMassJobs}, kSecond);
+  EXPECT_LE(mass.rests_until_micros(), kSecond);
+  busy.Applied({.client_jobs = 1}, kSecond);
+  mass.Applied({.bulk_jobs = kMassJobs}, kSecond);
+  EXPECT_EQ(mass.rests_until_micros(), kSecond + BulkPace::kRestMicrosMax);
+}
+
+TEST(LargeJob, ReadFromTheStoreDoesNotHoldUpASmallOne) {
+  TestNode node({.overlay_bytes_max = UINT64_MAX});
+  node.Start();
+  node.Enqueued(node.Enqueue("large", std::string(PayloadReader::kLargeBytes, 'x')));
+  node.Enqueued(node.Enqueue("small", "x"));
+  node.Flush();
+  node.large_reader().Pause();
+  const auto large = node.Reserve("large", absl::ZeroDuration());
+  node.events().RunUntilIdle();
+  EXPECT_EQ(node.Await(node.Reserve("small", absl::ZeroDuration())).payloads.size(), 1u);
+  EXPECT_FALSE(large.has_value());
+  node.large_reader().Resume();
+  EXPECT_GT(node.Await(large).payloads.at(0).bytes.size(), PayloadReader::kLargeBytes);
+}
+
+}  // namespace
+}  // namespace holdfast

@@ -1,0 +1,66 @@
+// Tells the node what a shard's state says about the node itself: the cluster's record, and that
+// the node was declared dead. Also reports changes of schedules.
+//
+// Thread-safety: loop-bound with its shard. Ownership: the registry outlives it.
+
+#ifndef HOLDFAST_SERVER_ENGINE_SHARD_STATE_NOTICES_H_
+#define HOLDFAST_SERVER_ENGINE_SHARD_STATE_NOTICES_H_
+
+#include <cstdint>
+#include <functional>
+#include <utility>
+
+#include "base/types.h"
+#include "queue/machine.h"
+#include "queue/records.h"
+#include "queue/schedule_table.h"
+#include "server/engine/shard/holder_registry.h"
+
+namespace holdfast {
+
+class StateNotices {
+ public:
+  // `on_record`: with the cluster's record, at the start and whenever it changes. `on_expired`:
+  // this node runs, but was silent for so long that its leases were ended. Both may be empty.
+  StateNotices(NodeId node, HolderRegistry* holders,
+               std::function<void(const ClusterRecordRow&)> on_record,
+               std::function<void()> on_expired)
+      : node_(node),
+        holders_(holders),
+        on_record_(std::move(on_record)),
+        on_expired_(std::move(on_expired)) {}
+
+  // After a restore and after each entry.
+  void Send(const Machine& machine) {
+    const ClusterRecordRow& record = machine.cluster_record();
+    if (record.version > sent_version_) {
+      sent_version_ = record.version;
+      if (on_record_) on_record_(record);
+    }
+    if (holders_->Lose(machine.LostIncarnation(node_)) && on_expired_) on_expired_();
+  }
+
+  void WatchSchedules(std::function<void()> changed) { on_schedules_ = std::move(changed); }
+  // When a term begins.
+  void SendSchedules(const Machine& machine) {
+    schedules_hash_ = machine.schedules().hash();
+    if (on_schedules_) on_schedules_();
+  }
+  // After each entry, on the leader.
+  void SendChangedSchedules(const Machine& machine) {
+    if (machine.schedules().hash() != schedules_hash_) SendSchedules(machine);
+  }
+
+ private:
+  const NodeId node_;
+  HolderRegistry* const holders_;
+  const std::function<void(const ClusterRecordRow&)> on_record_;
+  const std::function<void()> on_expired_;
+  uint64_t sent_version_ = 0;  // of the record
+  std::function<void()> on_schedules_;
+  uint64_t schedules_hash_ = 0;  // when it was last called
+};
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_SERVER_ENGINE_SHARD_STATE_NOTICES_H_

@@ -1,0 +1,263 @@
+#include "server/frontend/json/json_mapping.h"
+
+#include <google/protobuf/type.pb.h>
+#include <google/protobuf/util/json_util.h>
+#include <google/protobuf/util/type_resolver.h>
+#include <google/protobuf/util/type_resolver_util.h>
+
+#include <algorithm>
+#include <cstddef>
+#include <map>
+#include <memory>
+#include <nlohmann/json.hpp>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "absl/synchronization/mutex.h"
+#include "base/printable.h"
+#include "base/status_macros.h"
+#include "proto/google/rpc/error_details.pb.h"
+#include "proto/google/rpc/status.pb.h"
+#include "server/api/outcome_table.h"
+
+namespace holdfast {
+namespace {
+
+namespace pb = google::protobuf;
+
+constexpr std::string_view kApiServices[] = {
+    "holdfast.v1.Holdfast",    "holdfast.v1.Admin",         "holdfast.v1.Cluster",
+    "holdfast.auth.v1.Tokens", "holdfast.manage.v1.Manage", "holdfast.schedule.v1.Schedules"};
+constexpr char kTypeUrlHost[] = "type.googleapis.com";
+// Protobuf's errors quote the value, which may have megabytes.
+constexpr size_t kJsonErrorBytesMax = 300;
+constexpr size_t kJsonDepthMax = 32;
+
+// Protobuf would describe every type of a message again for each conversion, which takes longer
+// than the conversion. Only types that exist are kept, so clients cannot make it grow. Thread-safe.
+class CachedTypes final : public pb::util::TypeResolver {
+ public:
+  pb::util::Status ResolveMessageType(const std::string& url, pb::Type* type) override {
+    absl::MutexLock lock(&mutex_);
+    return Resolve(&TypeResolver::ResolveMessageType, url, &messages_, type);
+  }
+  pb::util::Status ResolveEnumType(const std::string& url, pb::Enum* type) override {
+    absl::MutexLock lock(&mutex_);
+    return Resolve(&TypeResolver::ResolveEnumType, url, &enums_, type);
+  }
+
+ private:
+  template <class Method, class Type>
+  pb::util::Status Resolve(Method describe, const std::string& url,
+                           std::map<std::string, Type>* cache, Type* type) {
+    if (const auto known = cache->find(url); known != cache->end()) {
+      *type = known->second;
+      return {};
+    }
+    const pb::util::Status status = (*pool_.*describe)(url, type);
+    if (status.ok()) cache->emplace(url, *type);
+    return status;
+  }
+
+  const std::unique_ptr<TypeResolver> pool_{pb::util::NewTypeResolverForDescriptorPool(
+      kTypeUrlHost, pb::DescriptorPool::generated_pool())};
+  absl::Mutex mutex_;
+  std::map<std::string, pb::Type> messages_ ABSL_GUARDED_BY(mutex_);
+  std::map<std::string, pb::Enum> enums_ ABSL_GUARDED_BY(mutex_);
+};
+
+pb::util::TypeResolver* ApiTypes() {
+  static auto* const types = new CachedTypes;
+  return types;
+}
+
+std::string TypeUrlOf(const pb::Descriptor& type) {
+  return absl::StrCat(kTypeUrlHost, "/", type.full_name());
+}
+
+absl::Status BadApiRequest(std::string_view why) {
+  return absl::InvalidArgumentError(Printable(why.substr(0, kJsonErrorBytesMax)));
+}
+
+absl::StatusOr<std::string> PercentDecoded(const std::string& text) {
+  std::string decoded;
+  for (size_t i = 0; i < text.size(); ++i) {
+    if (text[i] != '%') {
+      decoded += text[i] == '+' ? ' ' : text[i];
+      continue;
+    }
+    const std::string digits = text.substr(i + 1, 2);
+    if (digits.size() < 2 || !std::all_of(digits.begin(), digits.end(), absl::ascii_isxdigit)) {
+      return BadApiRequest("A % in the query lacks its two hexadecimal digits: " + text);
+    }
+    decoded += absl::HexStringToBytes(digits);
+    i += 2;
+  }
+  return decoded;
+}
+
+// The place in `json` for the parameter `name`, such as "next.queue".
+absl::StatusOr<nlohmann::json*> PlaceOfParameter(const pb::Descriptor* type,
+                                                 const std::string& name, nlohmann::json* json) {
+  for (const std::string& part : std::vector<std::string>(absl::StrSplit(name, '.'))) {
+    const pb::FieldDescriptor* field = nullptr;
+    if (type != nullptr) field = type->FindFieldByName(part);
+    if (type != nullptr && field == nullptr) field = type->FindFieldByCamelcaseName(part);
+    if (field == nullptr) return BadApiRequest("The request has no field '" + name + "'.");
+    if (json->is_string()) break;
+    json = &(*json)[field->name()];
+    if (field->is_repeated()) json = &json->emplace_back();
+    type = field->is_repeated() ? nullptr : field->message_type();
+  }
+  if (!json->is_null()) return BadApiRequest("The query sets '" + name + "' twice.");
+  return json;
+}
+
+// All values become strings, which protobuf also takes for numbers and booleans.
+absl::StatusOr<std::string> QueryAsJson(const pb::Descriptor& type, const std::string& query) {
+  nlohmann::json json = nlohmann::json::object();
+  for (const absl::string_view parameter : absl::StrSplit(query, '&', absl::SkipEmpty())) {
+    const std::pair<std::string, std::string> sides =
+        absl::StrSplit(parameter, absl::MaxSplits('=', 1));
+    ASSIGN_OR_RETURN(const std::string name, PercentDecoded(sides.first));
+    ASSIGN_OR_RETURN(const std::string value, PercentDecoded(sides.second));
+    ASSIGN_OR_RETURN(nlohmann::json* const place, PlaceOfParameter(&type, name, &json));
+    *place = value;
+  }
+  try {
+    return json.dump();
+  } catch (const nlohmann::json::type_error&) {
+    return BadApiRequest("The query is not UTF-8.");
+  }
+}
+
+// Two rules that protobuf lacks. It does not limit the depth of arrays. And it skips null in an
+// array, so a purge of the states [null] would purge all states.
+absl::Status CheckJsonArrays(std::string_view json) {
+  std::string open;  // the brackets that are not closed yet
+  char quote = 0;    // protobuf also takes strings in single quotes
+  for (size_t i = 0; i < json.size(); ++i) {
+    const char c = json[i];
+    if (quote != 0) {
+      if (c == '\\') ++i;
+      if (c == quote) quote = 0;
+    } else if (c == '"' || c == '\'') {
+      quote = c;
+    } else if (c == '[' || c == '{') {
+      open += c;
+      if (open.size() > kJsonDepthMax) return BadApiRequest("The JSON is nested too deeply.");
+    } else if (c == ']' || c == '}') {
+      if (!open.empty()) open.pop_back();
+    } else if (open.ends_with('[') && json.substr(i).starts_with("null")) {
+      return BadApiRequest("An array must not contain null.");
+    }
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::string> EncodeJson(const pb::Descriptor& type, std::string_view json) {
+  RETURN_IF_ERROR(CheckJsonArrays(json));
+  std::string encoded;
+  const auto status = pb::util::JsonToBinaryString(ApiTypes(), TypeUrlOf(type),
+                                                   {json.data(), json.size()}, &encoded);
+  if (status.ok()) return encoded;
+  const std::string why(status.message());
+  const char* const hint = why.ends_with("TYPE_BYTES") ? " (bytes must be base64)" : "";
+  return BadApiRequest(absl::StrCat("This is not a valid ", type.name(), hint, ": ", why));
+}
+
+int HttpStatusOfReason(const std::string& reason) {
+  for (const auto answers : {OutcomeAnswers(), TroubleAnswers()}) {
+    for (const Answer& answer : answers) {
+      if (!answer.ok() && answer.reason == reason) return answer.http;
+    }
+  }
+  return 500;
+}
+
+}  // namespace
+
+const pb::MethodDescriptor* FindApiMethod(std::string_view path) {
+  if (!path.starts_with(kApiPathPrefix)) return nullptr;
+  const std::string rest(path.substr(kApiPathPrefix.size()));
+  const std::vector<std::string> names = absl::StrSplit(rest, '/');
+  if (names.size() != 2) return nullptr;
+  const pb::ServiceDescriptor* service = nullptr;
+  for (const std::string_view name : kApiServices) {
+    if (name.substr(name.rfind('.') + 1) != names[0]) continue;
+    service = pb::DescriptorPool::generated_pool()->FindServiceByName(std::string(name));
+  }
+  if (service == nullptr) return nullptr;
+  const pb::MethodDescriptor* const method = service->FindMethodByName(names[1]);
+  if (method == nullptr || method->client_streaming() || method->server_streaming()) return nullptr;
+  return method;
+}
+
+bool IsReadMethod(const pb::MethodDescriptor& method) {
+  const std::string& name = method.name();
+  return name.starts_with("Get") || name.starts_with("List") || name.starts_with("Peek");
+}
+
+absl::StatusOr<std::string> EncodeApiRequest(const pb::Descriptor& type,
+                                             const HttpRequest& request) {
+  if (request.is_read()) {
+    if (!request.body.empty())
+      return BadApiRequest("GET takes its fields in the query. To send a body, use POST.");
+    ASSIGN_OR_RETURN(const std::string json, QueryAsJson(type, request.query));
+    return EncodeJson(type, json);
+  }
+  if (!request.query.empty())
+    return BadApiRequest("POST takes its fields in the body, not in the query.");
+  std::string_view json = request.body;
+  // Editors on Windows begin files with a byte order mark.
+  if (json.starts_with("\xEF\xBB\xBF")) json.remove_prefix(3);
+  const size_t first = json.find_first_not_of(" \t\r\n");
+  if (first == std::string_view::npos) return std::string();
+  if (json[first] != '{') return BadApiRequest("The body must be a JSON object in UTF-8.");
+  return EncodeJson(type, json);
+}
+
+HttpResponse ApiResponse(const pb::Descriptor& type, const std::string& encoded) {
+  pb::util::JsonPrintOptions options;
+  options.always_print_primitive_fields = true;
+  options.preserve_proto_field_names = true;
+  HttpResponse response = {.content_type = "application/json"};
+  const auto status =
+      pb::util::BinaryToJsonString(ApiTypes(), TypeUrlOf(type), encoded, &response.body, options);
+  if (!status.ok()) return HttpError(500, "The response has no JSON form: " + status.ToString());
+  response.body += '\n';
+  return response;
+}
+
+HttpResponse ApiError(const grpc::Status& status) {
+  google::rpc::Status error;
+  if (status.error_details().empty() || !error.ParseFromString(status.error_details())) {
+    error.set_code(status.error_code());
+    error.set_message(Printable(status.error_message()));
+  }
+  HttpResponse response =
+      ApiResponse(*google::rpc::Status::descriptor(), error.SerializeAsString());
+  response.status = status.error_code() == grpc::StatusCode::UNAVAILABLE ? 503 : 500;
+  for (const pb::Any& detail : error.details()) {
+    if (google::rpc::ErrorInfo info; detail.UnpackTo(&info)) {
+      response.status = HttpStatusOfReason(info.reason());
+    } else if (google::rpc::RetryInfo retry; detail.UnpackTo(&retry)) {
+      const pb::Duration& delay = retry.retry_delay();
+      response.headers.push_back(
+          absl::StrCat("Retry-After: ", delay.seconds() + (delay.nanos() > 0 ? 1 : 0)));
+    }
+  }
+  if (response.status == 401) response.headers.emplace_back("WWW-Authenticate: Bearer");
+  return response;
+}
+
+}  // namespace holdfast

@@ -1,0 +1,42 @@
+// Translates between HTTP with JSON and the encoded messages of the API. It works from the
+// descriptors, so a new method or field needs no code here.
+//
+// Thread-safety: thread-safe functions.
+
+#ifndef HOLDFAST_SERVER_FRONTEND_JSON_JSON_MAPPING_H_
+#define HOLDFAST_SERVER_FRONTEND_JSON_JSON_MAPPING_H_
+
+#include <google/protobuf/descriptor.h>
+#include <grpcpp/support/status.h>
+
+#include <string>
+#include <string_view>
+
+#include "absl/status/statusor.h"
+#include "server/net/http/http_message.h"
+
+namespace holdfast {
+
+inline constexpr std::string_view kApiPathPrefix = "/v1/";
+
+// The unary method of a public service at "/v1/SERVICE/METHOD". nullptr: there is none.
+const google::protobuf::MethodDescriptor* FindApiMethod(std::string_view path);
+
+// Whether GET may call the method: its name begins with Get, List or Peek.
+bool IsReadMethod(const google::protobuf::MethodDescriptor& method);
+
+// The encoded message, from the query of a GET or the body of a POST.
+// Errors: INVALID_ARGUMENT, with a short message of valid UTF-8.
+absl::StatusOr<std::string> EncodeApiRequest(const google::protobuf::Descriptor& type,
+                                             const HttpRequest& request);
+
+// 200 with the encoded message as JSON.
+HttpResponse ApiResponse(const google::protobuf::Descriptor& type, const std::string& encoded);
+
+// The google.rpc.Status as JSON, with the HTTP status that the outcome table gives its reason.
+// REQUIRES: !status.ok().
+HttpResponse ApiError(const grpc::Status& status);
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_SERVER_FRONTEND_JSON_JSON_MAPPING_H_

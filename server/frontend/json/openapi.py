@@ -1,0 +1,168 @@
+#!/usr/bin/python3
+"""Generates docs/openapi.json from the .proto files. Run it from the repository's root."""
+
+import argparse
+import glob
+import json
+import pathlib
+import subprocess
+import sys
+import tempfile
+from collections.abc import Iterator
+from typing import Any
+
+from google.protobuf import descriptor_pb2
+
+Json = dict[str, Any]
+Field = descriptor_pb2.FieldDescriptorProto
+# A declaration: its file, followed by its path as in SourceCodeInfo.
+Place = tuple[str | int, ...]
+
+OUTPUT = pathlib.Path("docs/openapi.json")
+PACKAGE = "holdfast.v1"
+PACKAGES = (PACKAGE, "holdfast.auth.v1", "holdfast.manage.v1", "holdfast.schedule.v1")
+PEER_SERVICES = ("NodeWorkers",)
+# The same rule as IsReadMethod in json_mapping.h.
+READS = ("Get", "List", "Peek")
+
+SCALARS: dict[int, Json] = {
+    Field.TYPE_BOOL: {"type": "boolean"},
+    Field.TYPE_BYTES: {"type": "string", "format": "byte"},
+    Field.TYPE_DOUBLE: {"type": "number", "format": "double"},
+    Field.TYPE_FIXED32: {"type": "integer", "format": "int64", "minimum": 0},
+    Field.TYPE_FIXED64: {"type": "string", "format": "uint64"},
+    Field.TYPE_FLOAT: {"type": "number", "format": "float"},
+    Field.TYPE_INT32: {"type": "integer", "format": "int32"},
+    Field.TYPE_INT64: {"type": "string", "format": "int64"},
+    Field.TYPE_STRING: {"type": "string"},
+    Field.TYPE_UINT32: {"type": "integer", "format": "int64", "minimum": 0},
+    Field.TYPE_UINT64: {"type": "string", "format": "uint64"},
+}
+WELL_KNOWN: dict[str, Json] = {
+    ".google.protobuf.Any": {"type": "object", "properties": {"@type": {"type": "string"}},
+                             "additionalProperties": True},
+    ".google.protobuf.Duration": {"type": "string", "pattern": r"^-?[0-9]+(\.[0-9]+)?s$"},
+    ".google.protobuf.FieldMask": {"type": "string", "examples": ["maxJobs,retryPolicy"]},
+    ".google.protobuf.Timestamp": {"type": "string", "format": "date-time"},
+}
+
+
+def read_protos() -> descriptor_pb2.FileDescriptorSet:
+    files = [file for package in PACKAGES
+             for file in sorted(glob.glob(f"proto/{package.replace('.', '/')}/*.proto"))]
+    with tempfile.NamedTemporaryFile() as out:
+        subprocess.run(["protoc", "-Iproto", "-I/usr/include", "--include_imports",
+                        "--include_source_info", f"--descriptor_set_out={out.name}", *files],
+                       check=True)
+        return descriptor_pb2.FileDescriptorSet.FromString(out.read())
+
+
+class Generator:
+    """Describes every unary method, and the types that these methods use."""
+
+    def __init__(self, protos: descriptor_pb2.FileDescriptorSet) -> None:
+        self._files = protos.file
+        self._comments: dict[Place, str] = {}
+        self._types: dict[str, tuple[Any, Place]] = {}
+        self._schemas: Json = {}
+        for file in protos.file:
+            for location in file.source_code_info.location:
+                text = location.leading_comments.replace("\n ", "\n").strip()
+                self._comments[(file.name, *location.path)] = text
+            self._index(f".{file.package}", file.message_type, (file.name, 4))
+            self._index(f".{file.package}", file.enum_type, (file.name, 5))
+
+    def _index(self, scope: str, types: Any, place: Place) -> None:
+        for i, declared in enumerate(types):
+            name = f"{scope}.{declared.name}"
+            self._types[name] = declared, (*place, i)
+            if isinstance(declared, descriptor_pb2.DescriptorProto):
+                self._index(name, declared.nested_type, (*place, i, 3))
+                self._index(name, declared.enum_type, (*place, i, 4))
+
+    def _reference(self, name: str) -> Json:
+        if name in WELL_KNOWN:
+            return WELL_KNOWN[name]
+        short = name.removeprefix(f".{PACKAGE}").lstrip(".")
+        if short not in self._schemas:
+            self._schemas[short] = {}  # A type may contain itself.
+            self._schemas[short] = self._schema(*self._types[name])
+        return {"$ref": f"#/components/schemas/{short}"}
+
+    def _schema(self, declared: Any, place: Place) -> Json:
+        description = self._comments[place]
+        if isinstance(declared, descriptor_pb2.EnumDescriptorProto):
+            for i, value in enumerate(declared.value):
+                description += f"\n- {value.name}: {self._comments[(*place, 2, i)]}"
+            return {"type": "string", "description": description,
+                    "enum": [value.name for value in declared.value]}
+        return {"type": "object", "description": description, "properties": {
+            field.name: {**self._field(field), "description": self._comments[(*place, 2, i)]}
+            for i, field in enumerate(declared.field)}}
+
+    def _field(self, field: Field) -> Json:
+        if field.type == Field.TYPE_MESSAGE:
+            entry, _ = self._types[field.type_name]
+            if entry.options.map_entry:
+                return {"type": "object", "additionalProperties": self._field(entry.field[1])}
+        one = self._reference(field.type_name) if field.type_name else SCALARS[field.type]
+        return {"type": "array", "items": one} if field.label == Field.LABEL_REPEATED else one
+
+    def _parameters(self, name: str, prefix: str = "") -> Iterator[Json]:
+        message, place = self._types[name]
+        for i, field in enumerate(message.field):
+            if field.type != Field.TYPE_MESSAGE or field.type_name in WELL_KNOWN:
+                yield {"name": prefix + field.name, "in": "query", "schema": self._field(field),
+                       "description": self._comments[(*place, 2, i)]}
+            elif field.label != Field.LABEL_REPEATED:
+                yield from self._parameters(field.type_name, f"{prefix}{field.name}.")
+
+    def _content(self, name: str) -> Json:
+        return {"content": {"application/json": {"schema": self._reference(name)}}}
+
+    def _path(self, service: str, method: Any, place: Place) -> Json:
+        name = f"{service}_{method.name}"
+        operation = {"tags": [service], "description": self._comments[place], "responses": {
+            "200": {"description": "The answer.", **self._content(method.output_type)},
+            "default": {"$ref": "#/components/responses/Error"}}}
+        path = {"post": {"operationId": name, **operation,
+                         "requestBody": {"required": True, **self._content(method.input_type)}}}
+        if method.name.startswith(READS):
+            path["get"] = {"operationId": f"{name}ByQuery", **operation,
+                           "parameters": list(self._parameters(method.input_type))}
+        return path
+
+    def document(self) -> Json:
+        paths = {f"/v1/{service.name}/{method.name}":
+                 self._path(service.name, method, (file.name, 6, i, 2, j))
+                 for file in self._files if file.package in PACKAGES
+                 for i, service in enumerate(file.service) if service.name not in PEER_SERVICES
+                 for j, method in enumerate(service.method)
+                 if not method.client_streaming and not method.server_streaming}
+        error = {"description": "An error.", **self._content(".google.rpc.Status")}
+        return {
+            "openapi": "3.1.0",
+            "info": {"title": "Holdfast", "version": "v1", "description":
+                     "Generated by server/frontend/json/openapi.py. See docs/http.md."},
+            "servers": [{"url": "http://127.0.0.1:7480"}],
+            "security": [{}, {"token": []}],
+            "paths": paths,
+            "components": {"responses": {"Error": error},
+                           "securitySchemes": {"token": {"type": "http", "scheme": "bearer"}},
+                           "schemas": dict(sorted(self._schemas.items()))},
+        }
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--check", action="store_true", help="only fail if it is out of date")
+    check = parser.parse_args().check
+    text = json.dumps(Generator(read_protos()).document(), indent=1) + "\n"
+    if not check:
+        OUTPUT.write_text(text, encoding="utf-8")
+    elif OUTPUT.read_text(encoding="utf-8") != text:
+        sys.exit(f"{OUTPUT} differs from the protos: run server/frontend/json/openapi.py")
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,65 @@
+// HTTP requests and responses, as handlers see them.
+//
+// Thread-safety: values, and functions without state.
+
+#ifndef HOLDFAST_SERVER_NET_HTTP_HTTP_MESSAGE_H_
+#define HOLDFAST_SERVER_NET_HTTP_HTTP_MESSAGE_H_
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace holdfast {
+
+namespace rpc {
+struct Connection;
+}  // namespace rpc
+
+struct HttpRequest {
+  std::string method;
+  std::string path;          // as sent, without the query
+  std::string query;         // as sent, without the "?"
+  std::string host;          // in lower case, with the port if one was sent
+  std::string content_type;  // in lower case, without parameters
+  std::string body;
+  bool keep_alive = false;
+  // The Authorization header. Without one, the console's login cookie in the same form.
+  std::string authorization = {};
+  // It has the header X-Holdfast-Console, which a browser lets only this node's pages send.
+  bool is_from_console = false;
+  bool is_from_https_page = false;  // by its Origin, so also behind a proxy that ends TLS
+  std::shared_ptr<rpc::Connection> connection = nullptr;  // set by the server
+
+  bool is_read() const { return method == "GET" || method == "HEAD"; }
+  bool operator==(const HttpRequest&) const = default;
+};
+
+struct HttpResponse {
+  int status = 200;
+  std::string content_type = "text/plain; charset=utf-8";
+  std::string body = {};
+  // Further header lines, such as "Allow: GET". REQUIRES: no text of users.
+  std::vector<std::string> headers = {};
+};
+
+// Sends the response. Call it once, from any thread. It does nothing if the client has gone.
+using HttpRespond = std::function<void(HttpResponse)>;
+// Called if the client hangs up before the response. May be empty.
+using HttpCancel = std::function<void()>;
+// Runs on the server's loop, and must not block.
+using HttpHandler = std::function<HttpCancel(HttpRequest, HttpRespond)>;
+
+// An error of the HTTP layer, in the form of the API's errors: a google.rpc.Status as JSON.
+// `message` may contain any bytes.
+HttpResponse HttpError(int status, std::string_view message);
+// 405. `allowed`: the methods, separated by commas.
+HttpResponse WrongHttpMethod(const std::string& allowed);
+
+// Browsers share cookies between the ports of a host, so the name includes the port.
+std::string LoginCookieName(const std::string& host);
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_SERVER_NET_HTTP_HTTP_MESSAGE_H_

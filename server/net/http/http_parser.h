@@ -1,0 +1,65 @@
+// Reads one HTTP/1.0 or HTTP/1.1 request (RFC 9112) from bytes that arrive in pieces.
+//
+// Boost.Beast parses. This class adds the limits, and refuses every Transfer-Encoding but a single
+// "chunked": a proxy might disagree about where such a request ends.
+//
+// Bounds: kHeaderBytesMax for the header, and again for a chunk's size line or the trailer.
+// Thread-safety: thread-compatible.
+
+#ifndef HOLDFAST_SERVER_NET_HTTP_HTTP_PARSER_H_
+#define HOLDFAST_SERVER_NET_HTTP_HTTP_PARSER_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "server/net/http/http_message.h"
+
+namespace holdfast {
+
+class HttpParser {
+ public:
+  static constexpr size_t kHeaderBytesMax = 16 << 10;
+  enum class State : uint8_t { kHeader, kBody, kDone, kRefused };
+
+  explicit HttpParser(size_t body_bytes_max);
+  ~HttpParser();
+
+  // Returns how many bytes it took: all, unless the request ends or is refused within them.
+  size_t Feed(std::string_view bytes);
+
+  State state() const { return state_; }
+  // True once, if the client waits for "100 Continue" before it sends the body.
+  bool TakeContinue() { return state_ == State::kBody && std::exchange(expects_continue_, false); }
+  // REQUIRES: kDone.
+  HttpRequest TakeRequest() { return std::move(request_); }
+  // REQUIRES: kRefused.
+  const HttpResponse& refusal() const { return refusal_; }
+
+ private:
+  struct Beast;
+
+  void ParsePending();
+  void ReadHeader();
+  void Refuse(int status, const std::string& message);
+  bool wants_more() const { return state_ == State::kHeader || state_ == State::kBody; }
+
+  const size_t body_bytes_max_;
+  const std::unique_ptr<Beast> beast_;
+  State state_ = State::kHeader;
+  std::string pending_;  // Beast takes only whole lines
+  size_t header_bytes_ = 0;
+  bool expects_continue_ = false;
+  HttpRequest request_;
+  HttpResponse refusal_;
+};
+
+// "Not Found" for 404.
+std::string HttpStatusText(int status);
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_SERVER_NET_HTTP_HTTP_PARSER_H_

@@ -1,0 +1,173 @@
+#include "server/net/http2/http2_server.h"
+
+#include <algorithm>
+#include <memory>
+#include <string_view>
+#include <unordered_set>
+#include <utility>
+
+#include "server/net/http2/http2_session.h"
+#include "server/net/stream.h"
+#include "server/net/sweep.h"
+#include "server/net/wake_batching.h"
+
+namespace holdfast {
+namespace {
+
+// Ticks without input. Counting ticks spares the clients of a node that was paused.
+constexpr int kHttp2PingAfterTicks = 30;
+constexpr int kHttp2CloseAfterTicks = 40;
+constexpr int kHttp2TicksPerLook = VanishedPeer::kLookEveryMicros / Http2Session::kTickMicros;
+
+}  // namespace
+
+// Bound to its loop.
+struct Http2Server::LoopConnections : std::enable_shared_from_this<LoopConnections> {
+  void KeepTicking(int64_t last_tick_micros);
+
+  EventLoop* loop = nullptr;
+  std::unordered_set<std::shared_ptr<Connection>> connections;
+  bool ticking = false;
+};
+
+// Joins a socket to a session, and closes it if the client falls silent.
+class Http2Server::Connection final : public std::enable_shared_from_this<Connection>,
+                                      private Stream::Handler,
+                                      private Http2Session::Socket {
+ public:
+  Connection(Http2Server* server, LoopConnections* home, int fd, ConnectionLimit* limit, Room room,
+             std::shared_ptr<void> usage)
+      : usage_(std::move(usage)),
+        server_(server),
+        home_(home),
+        limit_(limit),
+        room_(room),
+        stream_(home->loop, fd, this, server->options_.tls) {}
+
+  void Start() {
+    home_->connections.insert(shared_from_this());
+    home_->KeepTicking(home_->loop->MonotonicMicros());
+    stream_.Start();
+    if (room_ == Room::kWithinLimit) return;
+    home_->loop->RunAt(home_->loop->MonotonicMicros() + kBeyondLimitAgeMs * 1000,
+                       [weak = weak_from_this()] {
+                         if (const auto self = weak.lock()) self->GoAway();
+                       });
+  }
+
+  void Tick() {
+    if (++silent_ticks_ > kHttp2CloseAfterTicks) return Close();
+    if (session_ == nullptr) return;
+    if (silent_ticks_ == kHttp2PingAfterTicks) session_->Ping();
+    session_->Tick();
+    if (silent_ticks_ % kHttp2TicksPerLook == 0) stream_.LookForPeer();
+  }
+
+  void GoAway() {
+    if (session_ == nullptr) return Close();
+    session_->GoAway();
+  }
+
+  void Close() { stream_.Close(); }
+
+ private:
+  // At the first input, when the TLS handshake is over.
+  void OpenSession() {
+    auto peer = std::make_shared<rpc::Connection>();
+    peer->peer = stream_.peer();
+    peer->may_be_node = stream_.may_be_node();
+    peer->beyond_limit = room_ == Room::kBeyondLimit;
+    if (const TlsPeer* const tls = stream_.tls_peer()) {
+      peer->tls = true;
+      peer->certificate_names = tls->names;
+      peer->certificate_expires_seconds = tls->expires_seconds;
+      peer->node_id = tls->node_id;
+    }
+    session_ = std::make_shared<Http2Session>(Http2Session::Parts{.table = server_->options_.table,
+                                                                  .pools = &server_->pools_,
+                                                                  .loop = home_->loop,
+                                                                  .socket = this,
+                                                                  .connection = std::move(peer),
+                                                                  .usage = usage_});
+  }
+
+  size_t OnInput(std::string_view bytes) override {
+    if (session_ == nullptr) OpenSession();
+    silent_ticks_ = 0;
+    return session_->Receive(bytes) ? bytes.size() : 0;
+  }
+  void OnSent() override {
+    if (session_ != nullptr) session_->OnSent();
+  }
+  void OnPeerDone() override {}
+  void OnInputEnd() override { Close(); }
+  void OnClosed() override {
+    if (session_ != nullptr) std::exchange(session_, nullptr)->OnClosed();
+    if (limit_ != nullptr) limit_->Return();
+    home_->loop->Post([self = shared_from_this()] { self->home_->connections.erase(self); });
+  }
+
+  void Send(std::string_view bytes) override { stream_.Write(bytes); }
+  size_t Unsent() const override { return stream_.unsent(); }
+  void Finish() override { stream_.Finish(); }
+
+  const std::shared_ptr<void> usage_;
+  Http2Server* const server_;
+  LoopConnections* const home_;
+  ConnectionLimit* const limit_;
+  const Room room_;
+  int silent_ticks_ = 0;
+  Stream stream_;
+  std::shared_ptr<Http2Session> session_;
+};
+
+void Http2Server::LoopConnections::KeepTicking(int64_t last_tick_micros) {
+  if (connections.empty() || std::exchange(ticking, true)) return;
+  loop->RunAt(last_tick_micros + Http2Session::kTickMicros, [self = shared_from_this()] {
+    Sweep<Connection>(self->loop, {self->connections.begin(), self->connections.end()},
+                      &Connection::Tick, [self, begin = self->loop->MonotonicMicros()] {
+                        self->ticking = false;
+                        self->KeepTicking(begin);
+                      });
+  });
+}
+
+Http2Server::Http2Server(Options options)
+    : options_(std::move(options)),
+      // One connection needs room for the largest message, compressed and decompressed.
+      pools_(std::max(options_.pool_bytes, 5 * options_.table->options().message_bytes_max)) {
+  for (EventLoop* const loop : options_.loops) {
+    loops_.emplace_back(std::make_shared<LoopConnections>())->loop = loop;
+    loop->Post(BatchWakeUpsOfThisLoop);
+  }
+}
+
+Http2Server::~Http2Server() { Stop(MonotonicTime::Now()); }
+
+bool Http2Server::Take(int fd, ConnectionLimit* limit, Room room) {
+  if (limit != nullptr && !limit->Take()) return false;
+  LoopConnections* const home = loops_[next_loop_++ % loops_.size()].get();
+  home->loop->Post([this, home, fd, limit, room, usage = usage_.Token()] {
+    std::make_shared<Connection>(this, home, fd, limit, room, usage)->Start();
+  });
+  return true;
+}
+
+void Http2Server::PostToConnections(void (Connection::*action)()) {
+  for (const std::shared_ptr<LoopConnections>& home : loops_) {
+    home->loop->Post([home, action] {
+      for (const auto& connection : home->connections) (*connection.*action)();
+    });
+  }
+}
+
+void Http2Server::Stop(MonotonicTime deadline) {
+  PostToConnections(&Connection::GoAway);
+  if (!usage_.AwaitUnused(deadline - MonotonicTime::Now())) {
+    PostToConnections(&Connection::Close);
+    usage_.AwaitUnused();
+  }
+  loops_.clear();
+}
+
+}  // namespace holdfast

@@ -1,0 +1,61 @@
+// The gRPC service of backup.proto. It reads on its own thread, so a backup holds up neither the
+// shards' loops nor their readers.
+//
+// Bounds: kCallsMax calls wait for the thread; more are refused with RESOURCE_EXHAUSTED.
+// Thread-safety: thread-safe. Ownership: what Parts points to outlives it. The gRPC server must
+// stop before the engine does.
+
+#ifndef HOLDFAST_SERVER_SERVICES_BACKUP_BACKUP_SERVICE_H_
+#define HOLDFAST_SERVER_SERVICES_BACKUP_BACKUP_SERVICE_H_
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <string>
+
+#include "absl/status/status.h"
+#include "proto/holdfast/backup/v1/backup.pb.h"
+#include "rpc/service.h"
+#include "server/cluster/members/membership.h"
+#include "server/engine/node/node_engine.h"
+#include "server/net/event_loop.h"
+#include "server/services/backup/backup_sessions.h"
+#include "storage/state_store.h"
+
+namespace holdfast {
+
+class BackupService final : public rpc::Service {
+ public:
+  static constexpr int kCallsMax = 32;
+
+  struct Parts {
+    NodeEngine* engine = nullptr;
+    const StateStore* store = nullptr;
+    const Membership* membership = nullptr;
+    std::string data_path;
+    // As for DiskReserve. With less than half of the reserve free, the node ends its backups.
+    uint64_t disk_free_bytes_min = 0;
+  };
+  explicit BackupService(const Parts& parts);
+  ~BackupService() override;
+
+  void BeginBackup(rpc::Call* call, const backup::v1::BeginBackupRequest* request,
+                   backup::v1::BeginBackupResponse* response);
+  void ReadBackup(rpc::Call* call, const backup::v1::ReadBackupRequest* request,
+                  backup::v1::ReadBackupResponse* response);
+  void EndBackup(rpc::Call* call, const backup::v1::EndBackupRequest* request,
+                 backup::v1::EndBackupResponse* response);
+
+ private:
+  // Runs `work` on the thread, and finishes the call with its status.
+  void Run(rpc::Call* call, std::function<absl::Status()> work);
+  void KeepExpiring();
+
+  std::atomic<int> calls_{0};
+  EventLoop loop_{"backup"};
+  BackupSessions sessions_;  // bound to the loop
+};
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_SERVER_SERVICES_BACKUP_BACKUP_SERVICE_H_

@@ -1,0 +1,121 @@
+#include "server/services/backup/backup_sessions.h"
+
+#include <gtest/gtest.h>
+
+#include <string>
+
+#include "base/status_macros.h"
+#include "base/testing/simulated_executor.h"
+#include "server/engine/testing/sample_shard.h"
+#include "storage/memory_state/memory_state_store.h"
+
+namespace holdfast {
+namespace {
+
+class Sessions : public testing::Test {
+ protected:
+  Sessions() {
+    shard_.Enqueue("q", {std::string(1 << 20, 'x')});
+    EXPECT_TRUE(shard_.Flush().ok());
+  }
+
+  BackupSessions::Parts MakeParts() {
+    backup::v1::Header header;
+    header.set_shards(1);
+    return {.clocks = &clocks_,
+            .store = &store_,
+            .describe = [header] { return header; },
+            .find_position = [this](ShardId, auto, auto done) { done(shard_.applied().index); },
+            .flush_soon = [this] { flush_wanted_ = true; },
+            .disk_has_room = [this] { return has_room_; }};
+  }
+  // Whether the backup is ready.
+  absl::StatusOr<bool> Begin(uint64_t id) {
+    backup::v1::BeginBackupRequest request;
+    request.set_backup_id(id);
+    backup::v1::BeginBackupResponse response;
+    RETURN_IF_ERROR(sessions_.Begin(request, &response));
+    return response.has_header();
+  }
+  absl::StatusOr<std::string> Read(uint64_t chunk, ShardId shard = ShardId(0)) {
+    backup::v1::ReadBackupRequest request;
+    request.set_backup_id(1);
+    request.set_shard(shard.value());
+    request.set_chunk(chunk);
+    backup::v1::ReadBackupResponse response;
+    RETURN_IF_ERROR(sessions_.Read(request, &response));
+    return response.chunk();
+  }
+  void Pass(int64_t micros) {
+    events_.RunFor(micros);
+    sessions_.Expire();
+  }
+
+  EventQueue events_;
+  SimulatedExecutor clocks_{&events_};
+  MemoryStateStore store_;
+  SampleShard shard_{&store_, ShardId(0), 1};
+  bool flush_wanted_ = false;
+  bool has_room_ = true;
+  BackupSessions sessions_{MakeParts()};
+};
+
+TEST_F(Sessions, PinWaitsForAcknowledgedChangesAndIgnoresLaterOnes) {
+  shard_.Enqueue("q", {"acknowledged"});
+  const LogIndex acknowledged = shard_.applied().index;
+  EXPECT_FALSE(Begin(1).value());
+  EXPECT_TRUE(flush_wanted_);
+  EXPECT_FALSE(Read(0).ok());
+  ASSERT_TRUE(shard_.Flush().ok());
+  shard_.Enqueue("q", {"later"});
+  EXPECT_TRUE(Begin(1).value());
+  ASSERT_TRUE(shard_.Flush().ok());
+  EXPECT_EQ(DecodeChunk(Read(0).value())->descriptor->index, acknowledged);
+}
+
+TEST_F(Sessions, ChunksCanBeRepeatedButNotSkipped) {
+  ASSERT_TRUE(Begin(1).value());
+  EXPECT_TRUE(absl::IsInvalidArgument(Read(1).status()));
+  ASSERT_TRUE(Read(0).ok());
+  const std::string second = Read(1).value();
+  EXPECT_TRUE(Read(1).value() == second);
+  EXPECT_TRUE(absl::IsInvalidArgument(Read(3).status()));
+  EXPECT_TRUE(absl::IsInvalidArgument(Read(0, ShardId(1)).status()));
+  EXPECT_TRUE(Read(2).ok());
+}
+
+TEST_F(Sessions, OnlyIdleBackupsMakeRoomAtTheLimit) {
+  for (uint64_t id = 1; id <= BackupSessions::kSessionsMax; ++id) ASSERT_TRUE(Begin(id).ok());
+  EXPECT_TRUE(absl::IsResourceExhausted(Begin(99).status()));
+  Pass(BackupSessions::kYieldMicros);
+  EXPECT_TRUE(Read(0).ok());
+  EXPECT_TRUE(Begin(99).ok());
+  EXPECT_TRUE(Read(1).ok());
+}
+
+TEST_F(Sessions, IdleBackupEnds) {
+  ASSERT_TRUE(Begin(1).ok());
+  Pass(BackupSessions::kIdleMicrosMax + 1);
+  EXPECT_TRUE(absl::IsFailedPrecondition(Read(0).status()));
+}
+
+TEST_F(Sessions, BusyBackupEndsWhenItIsTooOld) {
+  ASSERT_TRUE(Begin(1).ok());
+  while (events_.now_micros() < BackupSessions::kAgeMicrosMax) {
+    Pass(BackupSessions::kIdleMicrosMax);
+    ASSERT_TRUE(Read(0).ok());
+  }
+  Pass(1);
+  EXPECT_TRUE(absl::IsFailedPrecondition(Read(0).status()));
+}
+
+TEST_F(Sessions, FullDiskEndsAndRefusesBackups) {
+  ASSERT_TRUE(Begin(1).ok());
+  has_room_ = false;
+  Pass(1);
+  EXPECT_TRUE(absl::IsFailedPrecondition(Read(0).status()));
+  EXPECT_TRUE(absl::IsFailedPrecondition(Begin(2).status()));
+}
+
+}  // namespace
+}  // namespace holdfast

@@ -1,0 +1,41 @@
+// Receives the rows of a backup, shard by shard, in the order of tables and keys. So a shard's
+// queues come before its jobs, and its jobs before their payloads.
+//
+// A row has passed its checksums when it arrives, but a later part of the backup may be damaged. An
+// error from a method ends the reading. This base class ignores everything.
+//
+// Thread-safety: called by one thread. Ownership: arguments are valid during the call only.
+
+#ifndef HOLDFAST_SERVER_SERVICES_BACKUP_BACKUP_VISITOR_H_
+#define HOLDFAST_SERVER_SERVICES_BACKUP_BACKUP_VISITOR_H_
+
+#include <string_view>
+
+#include "absl/status/status.h"
+#include "base/types.h"
+#include "queue/job.h"
+#include "queue/records.h"
+#include "server/engine/shard/snapshot/chunk_codec.h"
+#include "storage/state_batch.h"
+
+namespace holdfast {
+
+class BackupVisitor {
+ public:
+  virtual ~BackupVisitor() = default;
+
+  virtual absl::Status BeginShard(const ShardSnapshotDescriptor&) { return absl::OkStatus(); }
+  virtual absl::Status OnQueue(const QueueRecord&) { return absl::OkStatus(); }
+  // The queue is nullptr for a purged job that waits to be collected.
+  virtual absl::Status OnJob(const Job&, const QueueRecord*) { return absl::OkStatus(); }
+  virtual absl::Status OnPayload(JobId, std::string_view) { return absl::OkStatus(); }
+  // Every other row, including kinds that this folder does not know.
+  virtual absl::Status OnOtherRow(Table, std::string_view /*key*/, std::string_view /*value*/) {
+    return absl::OkStatus();
+  }
+  virtual absl::Status EndShard() { return absl::OkStatus(); }
+};
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_SERVER_SERVICES_BACKUP_BACKUP_VISITOR_H_

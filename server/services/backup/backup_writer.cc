@@ -1,0 +1,120 @@
+#include "server/services/backup/backup_writer.h"
+
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstdio>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "base/errno_status.h"
+#include "base/private_files.h"
+#include "base/status_macros.h"
+#include "storage/posix_file_system.h"
+
+namespace holdfast {
+namespace {
+
+constexpr char kUnfinishedTrailerFile[] = "trailer.hfb.new";
+// One large sync at the end would stall the log of a node that shares the disk.
+constexpr uint64_t kBackupSyncBytes = 2 << 20;
+
+absl::Status BackupIoError(const char* operation, const std::string& path) {
+  const int error = errno;
+  return ErrnoStatus(error, absl::StrCat(operation, " ", path));
+}
+
+absl::Status RemoveInterruptedBackup(const std::string& directory) {
+  ASSIGN_OR_RETURN(std::vector<std::string> names, PosixFileSystem().List(directory));
+  std::erase(names, "lost+found");
+  for (const std::string& name : names) {
+    const bool is_shard = name.starts_with("shard-") && name.ends_with(".hfb");
+    if (is_shard || name == kBackupHeaderFile || name == kUnfinishedTrailerFile) continue;
+    return absl::FailedPreconditionError(absl::StrCat(
+        directory, " already has ", name == kBackupTrailerFile ? "a backup" : "'" + name + "'",
+        ": give each backup a new or empty directory"));
+  }
+  for (const std::string& name : names) {
+    RETURN_IF_ERROR(PosixFileSystem().Remove(absl::StrCat(directory, "/", name)));
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::StatusOr<BackupWriter> BackupWriter::Create(const std::string& path) {
+  BackupWriter writer;
+  if (path == "-") {
+    writer.name_ = "standard output";
+    writer.file_.reset(fdopen(dup(STDOUT_FILENO), "wb"));
+    if (writer.file_ == nullptr) return BackupIoError("open", writer.name_);
+    return writer;
+  }
+  CreatePrivateFiles();
+  if (mkdir(path.c_str(), 0700) != 0 && errno != EEXIST) {
+    return BackupIoError("create directory", path);
+  }
+  writer.directory_ = path;
+  writer.lock_.reset(std::fopen(path.c_str(), "re"));
+  if (writer.lock_ == nullptr) return BackupIoError("open", path);
+  // Some network file systems cannot lock a directory. That is no reason to go without a backup.
+  if (flock(fileno(writer.lock_.get()), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
+    return absl::FailedPreconditionError(absl::StrCat("another backup is writing to ", path));
+  }
+  RETURN_IF_ERROR(RemoveInterruptedBackup(path));
+  RETURN_IF_ERROR(PosixFileSystem().SyncDirectory(path + "/.."));
+  return writer;
+}
+
+absl::Status BackupWriter::Sync() {
+  unsynced_bytes_ = 0;
+  // EINVAL: a pipe or a socket.
+  if (fdatasync(fileno(file_.get())) != 0 && errno != EINVAL) return BackupIoError("sync", name_);
+  return absl::OkStatus();
+}
+
+absl::Status BackupWriter::TurnTo(const std::string& file) {
+  if (directory_.empty()) return absl::OkStatus();
+  if (file_ != nullptr) RETURN_IF_ERROR(Sync());
+  name_ = absl::StrCat(directory_, "/", file);
+  file_.reset();
+  file_.reset(std::fopen(name_.c_str(), "wbxe"));
+  return file_ == nullptr ? BackupIoError("create", name_) : absl::OkStatus();
+}
+
+absl::Status BackupWriter::Write(BackupFrameKind kind, std::string_view body) {
+  const std::string head = BackupFrameHead(kind, body);
+  if (std::fwrite(head.data(), 1, head.size(), file_.get()) != head.size() ||
+      std::fwrite(body.data(), 1, body.size(), file_.get()) != body.size() ||
+      std::fflush(file_.get()) != 0) {
+    return BackupIoError("write", name_);
+  }
+  unsynced_bytes_ += body.size();
+  return unsynced_bytes_ >= kBackupSyncBytes ? Sync() : absl::OkStatus();
+}
+
+absl::Status BackupWriter::WriteHeader(const backup::v1::Header& header) {
+  RETURN_IF_ERROR(TurnTo(kBackupHeaderFile));
+  return Write(BackupFrameKind::kHeader, header.SerializeAsString());
+}
+
+absl::Status BackupWriter::BeginShard(ShardId shard) { return TurnTo(BackupShardFile(shard)); }
+
+absl::Status BackupWriter::WriteChunk(std::string_view chunk) {
+  return Write(BackupFrameKind::kChunk, chunk);
+}
+
+absl::Status BackupWriter::WriteTrailer(const backup::v1::Trailer& trailer) {
+  RETURN_IF_ERROR(TurnTo(kUnfinishedTrailerFile));
+  RETURN_IF_ERROR(Write(BackupFrameKind::kTrailer, trailer.SerializeAsString()));
+  RETURN_IF_ERROR(Sync());
+  if (directory_.empty()) return absl::OkStatus();
+  RETURN_IF_ERROR(PosixFileSystem().SyncDirectory(directory_));
+  RETURN_IF_ERROR(
+      PosixFileSystem().Rename(name_, absl::StrCat(directory_, "/", kBackupTrailerFile)));
+  return PosixFileSystem().SyncDirectory(directory_);
+}
+
+}  // namespace holdfast

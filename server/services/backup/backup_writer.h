@@ -1,0 +1,54 @@
+// Writes a backup to a directory or to standard output.
+//
+//   WriteHeader ─▶ for each shard: BeginShard, WriteChunk ... ─▶ WriteTrailer
+//
+// The trailer's file appears atomically, after everything else is on stable storage. So a directory
+// with a trailer holds a complete backup. Errors of all methods: those of base/errno_status.h.
+//
+// Thread-safety: thread-compatible. Ownership: locks the directory until it is destroyed.
+
+#ifndef HOLDFAST_SERVER_SERVICES_BACKUP_BACKUP_WRITER_H_
+#define HOLDFAST_SERVER_SERVICES_BACKUP_BACKUP_WRITER_H_
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "base/types.h"
+#include "proto/holdfast/backup/v1/backup.pb.h"
+#include "server/services/backup/backup_format.h"
+
+namespace holdfast {
+
+class BackupWriter {
+ public:
+  // `path`: "-" for standard output, or a directory, which is created if need be. Removes the files
+  // of an interrupted backup. FAILED_PRECONDITION, and nothing changes, if the directory is in use
+  // or has a complete backup or other files.
+  static absl::StatusOr<BackupWriter> Create(const std::string& path);
+
+  absl::Status WriteHeader(const backup::v1::Header& header);
+  absl::Status BeginShard(ShardId shard);
+  absl::Status WriteChunk(std::string_view chunk);
+  absl::Status WriteTrailer(const backup::v1::Trailer& trailer);
+
+ private:
+  BackupWriter() = default;
+
+  // In a directory, syncs the current file and creates the next one.
+  absl::Status TurnTo(const std::string& file);
+  absl::Status Write(BackupFrameKind kind, std::string_view body);
+  absl::Status Sync();
+
+  std::string directory_;  // empty: a stream
+  StdioFile lock_;         // the open directory
+  StdioFile file_;
+  std::string name_;  // of the current file
+  uint64_t unsynced_bytes_ = 0;
+};
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_SERVER_SERVICES_BACKUP_BACKUP_WRITER_H_

@@ -1,0 +1,130 @@
+#include "server/services/backup/shard_audit.h"
+
+#include <cstddef>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "base/status_macros.h"
+#include "queue/state_hash.h"
+#include "server/engine/codec/payload_codec.h"
+#include "server/engine/codec/row_codec.h"
+#include "server/engine/codec/row_keys.h"
+
+namespace holdfast {
+namespace {
+
+// In kMeta and kIndex, the byte after the shard says what the row is.
+constexpr size_t kRowKindAt = 4;
+
+uint64_t PayloadMark(JobId job, uint64_t size_bytes, uint64_t digest) {
+  return RecordHash(0).Add(job.value(), size_bytes).Add(digest, 0).Finish();
+}
+
+uint64_t IndexMark(std::string_view key) { return RecordHash(0).Add(key).Finish(); }
+
+// Covers all that a restore keeps, including the payload's digest and the fields that order jobs.
+uint64_t LastingDigest(Job job, const QueueRecord& queue) {
+  if (job.state == JobState::kReserved) job = WithoutLease(job, queue);
+  job.token = LeaseToken();
+  return HashOf(job);
+}
+
+uint64_t LastingDigest(const QueueRecord& queue) {
+  // Such a queue disappears by itself within a minute.
+  if (queue.idle_since != LogTime() && !queue.has_options && queue.paused_until == LogTime()) {
+    return 0;
+  }
+  QueueRecord lasting;
+  lasting.id = queue.id;
+  lasting.name = queue.name;
+  lasting.options = queue.options;
+  lasting.paused_until = queue.paused_until;
+  return HashOf(lasting);
+}
+
+}  // namespace
+
+Job WithoutLease(Job job, const QueueRecord& queue) {
+  job.state = JobState::kReady;
+  job.epoch = queue.epochs[static_cast<int>(JobState::kReady)];
+  job.due = LogTime();
+  job.holder = Holder();
+  job.last_try = false;
+  job.current_lease = LogDuration();
+  return job;
+}
+
+absl::Status ShardAudit::Add(Table table, std::string_view key, std::string_view value) {
+  if (key.size() <= kRowKindAt) return absl::DataLossError("a key is too short");
+  const auto kind = static_cast<uint8_t>(key[kRowKindAt]);
+  switch (table) {
+    case Table::kMeta:
+      if (kind == static_cast<uint8_t>(MetaKind::kQueue)) return AddQueue(key, value);
+      break;
+    case Table::kJob:
+      return AddJob(key, value);
+    case Table::kPayload:
+      // The table may have other rows beside the payloads.
+      if (const auto job = ParseJobRowKey(shard_, key); job.ok()) {
+        payload_balance_ -= PayloadMark(*job, value.size(), PayloadDigest(value));
+        return visitor_->OnPayload(*job, value);
+      }
+      break;
+    case Table::kIndex:
+      if (kind <= static_cast<uint8_t>(SetKind::kHeld)) index_balance_ -= IndexMark(key);
+      break;
+  }
+  return visitor_->OnOtherRow(table, key, value);
+}
+
+absl::Status ShardAudit::AddQueue(std::string_view key, std::string_view value) {
+  ASSIGN_OR_RETURN(const QueueId id, ParseQueueRowKey(shard_, key));
+  QueueRecord& record = queues_[id].record;
+  ASSIGN_OR_RETURN(record, DecodeQueueRow(id, value));
+  digest_ += LastingDigest(record);
+  return visitor_->OnQueue(record);
+}
+
+absl::Status ShardAudit::AddJob(std::string_view key, std::string_view value) {
+  ASSIGN_OR_RETURN(const JobId id, ParseJobRowKey(shard_, key));
+  ASSIGN_OR_RETURN(const Job job, DecodeJobRow(id, value));
+  payload_balance_ += PayloadMark(id, job.payload_size_bytes, job.payload_digest);
+  for (const IndexPlace& place : IndexPlacesOf(id, PlacesOf(job))) {
+    index_balance_ += IndexMark(IndexKey(shard_, place.set, place.key));
+  }
+  const int state = static_cast<int>(job.state);
+  const auto found = queues_.find(job.queue);
+  if (found == queues_.end() || found->second.record.epochs[state] != job.epoch) {
+    return visitor_->OnJob(job, nullptr);
+  }
+  AuditedQueue& queue = found->second;
+  ++queue.counts[state];
+  queue.hashes[state] += HashOf(job);
+  digest_ += LastingDigest(job, queue.record);
+  return visitor_->OnJob(job, &queue.record);
+}
+
+absl::Status ShardAudit::Finish(backup::v1::ShardSummary* summary) const {
+  uint64_t jobs[kJobStates] = {};
+  for (const auto& [id, queue] : queues_) {
+    for (int state = 0; state < kJobStates; ++state) {
+      if (queue.counts[state] != queue.record.counts[state] ||
+          queue.hashes[state] != queue.record.hash_by_state[state]) {
+        return absl::DataLossError(
+            absl::StrCat("the jobs of queue '", queue.record.name, "' do not match its record"));
+      }
+      jobs[state] += queue.counts[state];
+    }
+  }
+  if (payload_balance_ != 0) return absl::DataLossError("the payloads do not match the jobs");
+  if (index_balance_ != 0) return absl::DataLossError("the index does not match the jobs");
+  summary->set_digest(digest_);
+  summary->set_queues(queues_.size());
+  summary->set_ready(jobs[static_cast<int>(JobState::kReady)]);
+  summary->set_delayed(jobs[static_cast<int>(JobState::kDelayed)]);
+  summary->set_reserved(jobs[static_cast<int>(JobState::kReserved)]);
+  summary->set_buried(jobs[static_cast<int>(JobState::kBuried)]);
+  return absl::OkStatus();
+}
+
+}  // namespace holdfast

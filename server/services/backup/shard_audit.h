@@ -1,0 +1,59 @@
+// Decodes the rows of one shard and checks that they fit together: each queue has exactly the jobs
+// that its counts and hashes stand for, and each job has its payload and its places in the index.
+// Checksums only prove that a backup is what the node sent. This checks what the node sent.
+//
+// Bounds: the shard's queues are in memory, its jobs are not.
+// Thread-safety: thread-compatible. Ownership: the visitor outlives it.
+
+#ifndef HOLDFAST_SERVER_SERVICES_BACKUP_SHARD_AUDIT_H_
+#define HOLDFAST_SERVER_SERVICES_BACKUP_SHARD_AUDIT_H_
+
+#include <cstdint>
+#include <map>
+#include <string_view>
+
+#include "absl/status/status.h"
+#include "base/types.h"
+#include "proto/holdfast/backup/v1/backup.pb.h"
+#include "queue/job.h"
+#include "queue/records.h"
+#include "server/services/backup/backup_visitor.h"
+#include "storage/state_batch.h"
+
+namespace holdfast {
+
+// The job as it is when its lease has ended without a failure. REQUIRES: it is reserved in `queue`.
+Job WithoutLease(Job job, const QueueRecord& queue);
+
+class ShardAudit {
+ public:
+  ShardAudit(ShardId shard, BackupVisitor* visitor) : shard_(shard), visitor_(visitor) {}
+
+  // Passes the next row to the visitor. Errors: DATA_LOSS if it is malformed; those of the visitor.
+  // REQUIRES: the key begins with the shard.
+  absl::Status Add(Table table, std::string_view key, std::string_view value);
+  // After the last row: sets the counts and the digest. DATA_LOSS if the rows do not fit together.
+  absl::Status Finish(backup::v1::ShardSummary* summary) const;
+
+ private:
+  struct AuditedQueue {
+    QueueRecord record;
+    uint64_t counts[kJobStates] = {};  // of the jobs seen so far
+    uint64_t hashes[kJobStates] = {};
+  };
+
+  absl::Status AddQueue(std::string_view key, std::string_view value);
+  absl::Status AddJob(std::string_view key, std::string_view value);
+
+  const ShardId shard_;
+  BackupVisitor* const visitor_;
+  std::map<QueueId, AuditedQueue> queues_;
+  // A job adds the hash of each row that it needs, and the row subtracts it. Both end at 0.
+  uint64_t payload_balance_ = 0;
+  uint64_t index_balance_ = 0;
+  uint64_t digest_ = 0;
+};
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_SERVER_SERVICES_BACKUP_SHARD_AUDIT_H_

@@ -1,0 +1,150 @@
+#include "server/services/backup/state_restorer.h"
+
+#include <algorithm>
+#include <variant>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "base/status_macros.h"
+#include "queue/command.h"
+#include "queue/feature_level.h"
+#include "queue/machine.h"
+#include "queue/state_hash.h"
+#include "server/engine/codec/row_keys.h"
+#include "server/engine/shard/overlay/cold_reader.h"
+#include "server/services/backup/shard_audit.h"
+
+namespace holdfast {
+namespace {
+
+// See QueueRecord::urgent.
+constexpr uint32_t kUrgentPriorityEnd = 1024;
+
+// `after` is in the same state as `before`, or has gone from reserved to ready.
+void Recount(const Job& before, const Job& after, QueueRecord* queue) {
+  --queue->counts[static_cast<int>(before.state)];
+  ++queue->counts[static_cast<int>(after.state)];
+  queue->hash_by_state[static_cast<int>(before.state)] -= HashOf(before);
+  queue->hash_by_state[static_cast<int>(after.state)] += HashOf(after);
+  if (before.state == after.state) return;
+  if (after.priority < kUrgentPriorityEnd) ++queue->urgent;
+  if (after.expires != LogTime::Never()) ++queue->ttl_count;
+  queue->deadline = std::min(queue->deadline, after.expires);
+}
+
+absl::StatusOr<SmallRow> SmallRowOf(ShardId shard, std::string_view key, std::string_view value) {
+  ASSIGN_OR_RETURN(const SmallRowKey parsed, ParseSmallRowKey(shard, key));
+  return DecodeSmallRow(parsed, value);
+}
+
+}  // namespace
+
+absl::Status StateRestorer::BeginShard(const ShardSnapshotDescriptor& descriptor) {
+  shard_ = descriptor.shard;
+  applied_.index = descriptor.index;
+  applied_.term = descriptor.term;
+  applied_.configuration = options_.configuration;
+  globals_ = GlobalsRow();  // a shard that has applied no command has no such row
+  const KeyRange range = ShardRange(shard_);
+  ASSIGN_OR_RETURN(staging_, store_->Stage(range.begin, range.end));
+  return absl::OkStatus();
+}
+
+absl::Status StateRestorer::OnQueue(const QueueRecord& queue) {
+  queues_[queue.id] = queue;
+  return absl::OkStatus();
+}
+
+absl::Status StateRestorer::OnJob(const Job& job, const QueueRecord* queue) {
+  Job restored = job;
+  if (job.state == JobState::kReserved) {
+    // A purged job stays in its set until it is collected, but it loses its holder, too.
+    restored.holder = Holder();
+    restored.last_try = false;
+    if (queue != nullptr) restored = WithoutLease(job, *queue);
+    MoveInIndex(job, restored);
+  }
+  restored.token = LeaseToken(job.token.value() + options_.advance);
+  if (queue != nullptr) Recount(job, restored, &queues_[job.queue]);
+  return staging_->Add(Table::kJob, JobRowKey(shard_, job.id), EncodeJobRow(restored));
+}
+
+void StateRestorer::MoveInIndex(const Job& before, const Job& after) {
+  for (const IndexPlace& place : IndexPlacesOf(before.id, PlacesOf(before))) {
+    changes_.Delete(Table::kIndex, IndexKey(shard_, place.set, place.key));
+  }
+  for (const IndexPlace& place : IndexPlacesOf(after.id, PlacesOf(after))) {
+    changes_.Put(Table::kIndex, IndexKey(shard_, place.set, place.key), "");
+  }
+}
+
+absl::Status StateRestorer::OnPayload(JobId job, std::string_view payload) {
+  return staging_->Add(Table::kPayload, JobRowKey(shard_, job), payload);
+}
+
+absl::Status StateRestorer::OnOtherRow(Table table, std::string_view key, std::string_view value) {
+  if (table != Table::kMeta) return staging_->Add(table, key, value);
+  switch (static_cast<MetaKind>(key[sizeof(ShardId)])) {
+    case MetaKind::kApplied:
+    case MetaKind::kFirstParts:
+    case MetaKind::kHolder:
+    case MetaKind::kNodeFloor:
+    case MetaKind::kSession:
+    case MetaKind::kSessionOutcome:
+    case MetaKind::kClusterRecord:
+      return absl::OkStatus();
+    case MetaKind::kGlobals: {
+      ASSIGN_OR_RETURN(const SmallRow row, SmallRowOf(shard_, key, value));
+      globals_ = std::get<GlobalsRow>(row);
+      if (globals_.machine_version <= kNewestLevel.value()) return absl::OkStatus();
+      return absl::DataLossError("the shard has a higher feature level than the header");
+    }
+    case MetaKind::kRequest: {
+      ASSIGN_OR_RETURN(const SmallRow row, SmallRowOf(shard_, key, value));
+      if (!std::get<RequestRow>(row).outcome.grants.empty()) return absl::OkStatus();
+      break;
+    }
+    default:
+      break;
+  }
+  return staging_->Add(table, key, value);
+}
+
+absl::Status StateRestorer::AdvanceCounters() {
+  const uint64_t end = kJobIdEnd / options_.shards;
+  // The new cluster needs room for its own ids, too.
+  if (globals_.next_sequence >= end ||
+      end - globals_.next_sequence < options_.advance + kRestoreStep) {
+    return absl::OutOfRangeError(absl::StrCat(
+        "shard ", shard_.value(), " cannot skip ", options_.advance,
+        " job ids, because ids must stay below 2^53. Restore with --queue, which gives new ids"));
+  }
+  globals_.next_sequence += options_.advance;
+  globals_.next_session += options_.advance;
+  changes_.Put(Table::kMeta, SmallRowKeyBytes(shard_, GlobalsKey()), EncodeSmallRow(globals_));
+  return absl::OkStatus();
+}
+
+absl::Status StateRestorer::EndShard() {
+  RETURN_IF_ERROR(AdvanceCounters());
+  for (const auto& [id, queue] : queues_) {
+    changes_.Put(Table::kMeta, QueueRowKey(shard_, id), EncodeQueueRow(queue));
+  }
+  RETURN_IF_ERROR(staging_->Finish());
+  RETURN_IF_ERROR(staging_->Install(changes_));
+  staging_.reset();
+  changes_.Clear();
+  queues_.clear();
+  // The hash comes from the stored rows, read as a starting node reads them.
+  Machine machine({.shard = shard_, .shards = options_.shards});
+  RETURN_IF_ERROR(ReadRecords(
+      *store_->Snapshot(), shard_, [&](const QueueRecord& queue) { machine.Restore(queue); },
+      [&](const SmallRowKey& key, const SmallRow& row) { machine.Restore(key, row); }));
+  applied_.state_hash = machine.StateHash();
+  applied_rows_.Put(Table::kMeta, AppliedKey(shard_), EncodeAppliedRow(applied_));
+  return absl::OkStatus();
+}
+
+absl::Status StateRestorer::Finish() { return store_->Flush(applied_rows_); }
+
+}  // namespace holdfast

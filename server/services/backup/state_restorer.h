@@ -1,0 +1,75 @@
+// Writes the shards of a backup into a state store, as the state of a new cluster.
+//
+//   the next job id, each job's token     advanced, so that none is issued a second time
+//   reserved jobs                         ready, in their old place; no failure is counted
+//   holders, lost nodes, members,
+//   sessions, answers that granted jobs   dropped: they belong to the old cluster
+//   every other row                       copied unchanged, whether this class knows it or not
+//
+// Bounds: the queues and the reserved jobs of one shard are in memory.
+// Thread-safety: thread-compatible. Ownership: the store outlives it.
+
+#ifndef HOLDFAST_SERVER_SERVICES_BACKUP_STATE_RESTORER_H_
+#define HOLDFAST_SERVER_SERVICES_BACKUP_STATE_RESTORER_H_
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "base/types.h"
+#include "queue/job.h"
+#include "queue/records.h"
+#include "server/engine/codec/row_codec.h"
+#include "server/services/backup/backup_visitor.h"
+#include "storage/state_store.h"
+
+namespace holdfast {
+
+// More ids than a shard, and more tokens than a job, can have used since the backup.
+inline constexpr uint64_t kRestoreStep = uint64_t{1} << 32;
+
+// Errors of all methods: DATA_LOSS for a malformed row; OUT_OF_RANGE if the ids would run out;
+// those of the store. After an error, the store must not be used.
+class StateRestorer final : public BackupVisitor {
+ public:
+  struct Options {
+    uint32_t shards = 0;
+    uint64_t advance = kRestoreStep;  // below kJobIdEnd
+    std::string configuration = {};   // the replicas of each shard in the new cluster
+  };
+  StateRestorer(Options options, StateStore* store) : options_(std::move(options)), store_(store) {}
+
+  absl::Status BeginShard(const ShardSnapshotDescriptor& descriptor) override;
+  absl::Status OnQueue(const QueueRecord& queue) override;
+  absl::Status OnJob(const Job& job, const QueueRecord* queue) override;
+  absl::Status OnPayload(JobId job, std::string_view payload) override;
+  absl::Status OnOtherRow(Table table, std::string_view key, std::string_view value) override;
+  absl::Status EndShard() override;
+
+  // After the last shard: stores the log positions and state hashes, which makes the shards usable.
+  absl::Status Finish();
+
+ private:
+  absl::Status AdvanceCounters();
+  void MoveInIndex(const Job& before, const Job& after);
+
+  const Options options_;
+  StateStore* const store_;
+  StateBatch applied_rows_;  // of the finished shards
+
+  // Of the current shard. Staged rows must come in order, so the others wait in `changes_`.
+  ShardId shard_;
+  AppliedRow applied_;
+  std::unique_ptr<StateStaging> staging_;
+  StateBatch changes_;
+  GlobalsRow globals_;
+  std::map<QueueId, QueueRecord> queues_;
+};
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_SERVER_SERVICES_BACKUP_STATE_RESTORER_H_

@@ -1,0 +1,24 @@
+load("//tools/build:package.bzl", "holdfast_package")
+
+package(default_visibility = ["//visibility:public"])
+
+holdfast_package(
+    copts = ["-Wno-maybe-uninitialized"],
+    end_to_end = ["//tests/api/contract:one_node_test"],
+    unit = "api",
+    deps = [
+        "//base",
+        "//base:monotonic_time",
+        "//base:pure",
+        "//proto/holdfast/v1",
+        "//queue",
+        "//rpc",
+        "//server/api",
+        "//server/auth",
+        "//server/engine",
+        "//server/engine/codec",
+        "//server/services/manage",
+        "@absl",
+        "@protobuf",
+    ],
+)

@@ -1,0 +1,120 @@
+// One EnqueueStream call: reads messages of jobs, has them enqueued, and acknowledges whatever is
+// done by the time the previous acknowledgement has left.
+//
+// Invariants: at most one read and one write are under way; messages are given to the engine in
+// the order read; the stream is finished only when the engine owes it no answer, by the last
+// thread that acts for it.
+// Bounds: kMessagesMax messages or kBytesMax bytes in work, or kResultsMax results that the client
+// does not read; then reading stops, so that the client's writes wait.
+// Thread-safety: thread-safe (its loop and the engine's meet here). Ownership: deletes itself in
+// OnDone.
+
+#ifndef HOLDFAST_SERVER_SERVICES_JOBS_ENQUEUE_STREAM_H_
+#define HOLDFAST_SERVER_SERVICES_JOBS_ENQUEUE_STREAM_H_
+
+#include <google/protobuf/arena.h>
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string_view>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/synchronization/mutex.h"
+#include "base/monotonic_time.h"
+#include "proto/holdfast/v1/enqueue.pb.h"
+#include "rpc/call.h"
+#include "server/api/failure.h"
+#include "server/engine/codec/command_codec.h"
+#include "server/engine/engine.h"
+#include "server/services/jobs/call_registry.h"
+#include "server/services/jobs/result_order.h"
+#include "server/services/jobs/service.h"
+
+namespace holdfast {
+
+class EnqueueStreamCall final : private rpc::Observer, private LastingCall {
+ public:
+  static constexpr uint32_t kMessagesMax = 64;
+  static constexpr uint64_t kBytesMax = 8 << 20;
+  // What one message carries at most, so that it fits into a client's default message limit.
+  static constexpr size_t kResultsPerMessageMax = 10'000;
+  static constexpr size_t kResultsMax = 100'000;
+
+  static void Start(const CallEnvironment& environment, rpc::Call* call);
+
+ private:
+  // A message as it was read. `command` is empty if it is refused.
+  struct Message {
+    uint64_t sequence = 0;
+    size_t bytes = 0;
+    std::string_view queue = {};  // until the next read
+    size_t jobs = 0;
+    Lanes lanes = kAllLanes;
+    grpc::Status refused = {};
+    std::optional<EnqueueEncoder> command = {};
+  };
+  // A message that is done, acknowledged with the next write.
+  struct Done {
+    uint64_t sequence = 0;
+    size_t jobs = 0;
+    grpc::Status refused = {};  // not OK: by this frontend or the guard
+    ExecuteResult result = {};  // otherwise
+  };
+  // What to do next, decided under the lock and done without it: the engine may call
+  // back at once.
+  struct Next {
+    bool read = false;
+    bool write = false;
+  };
+
+  EnqueueStreamCall(const CallEnvironment& environment, rpc::Call* call)
+      : environment_(environment), call_(call) {}
+
+  Message Parse(const rpc::Received& received);
+  // `number`: of order_.
+  void Submit(Message message, uint64_t number);
+  void Complete(uint64_t number, size_t bytes, Done done);
+  // Whatever happens: lock, ++acting_, change, Decide, unlock, Act.
+  Next Decide() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void Act(Next next);
+  // True: everything is over, and the caller is the one to Finish.
+  bool DecideFinish() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void WriteAcknowledgements();
+  static void FillAcknowledgement(const Done& done, v1::EnqueueAcknowledgement* out);
+
+  void OnRead(const rpc::Received* received) override;
+  void OnWriteDone(bool ok) override;
+  void OnCancel() override;
+  void OnDone() override;
+  void Drain(MonotonicTime deadline) override;
+
+  const CallEnvironment environment_;
+  rpc::Call* const call_;
+
+  // Of the read that is under way; used by no one else.
+  google::protobuf::Arena read_arena_;
+  // Of the write that is under way.
+  google::protobuf::Arena write_arena_;
+  std::vector<Done> writing_done_;
+
+  absl::Mutex mutex_;
+  int acting_ ABSL_GUARDED_BY(mutex_) = 0;  // threads that are not done with this call
+  bool reading_ ABSL_GUARDED_BY(mutex_) = false;
+  bool writing_ ABSL_GUARDED_BY(mutex_) = false;
+  bool window_told_ ABSL_GUARDED_BY(mutex_) = false;
+  bool read_all_ ABSL_GUARDED_BY(mutex_) = false;  // half-closed, or broken
+  bool broken_ ABSL_GUARDED_BY(mutex_) = false;    // nothing can be written any more
+  bool draining_ ABSL_GUARDED_BY(mutex_) = false;
+  bool finished_ ABSL_GUARDED_BY(mutex_) = false;
+  uint64_t bytes_in_flight_ ABSL_GUARDED_BY(mutex_) = 0;
+  // Messages without an acknowledgement that may leave. By queue.
+  ResultOrder<Done> order_ ABSL_GUARDED_BY(mutex_);
+  std::vector<Done> done_ ABSL_GUARDED_BY(mutex_);
+  size_t results_ ABSL_GUARDED_BY(mutex_) = 0;  // of done_
+};
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_SERVER_SERVICES_JOBS_ENQUEUE_STREAM_H_

@@ -1,0 +1,201 @@
+#include "server/services/jobs/reserve_call.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_join.h"
+#include "base/check.h"
+#include "server/api/failure.h"
+#include "server/api/message_job.h"
+#include "server/api/request_identity.h"
+#include "server/api/validation.h"
+#include "server/services/jobs/unary.h"
+
+namespace holdfast {
+namespace {
+
+// More than two readings of a clock can differ by rounding.
+constexpr absl::Duration kEarly = absl::Milliseconds(1);
+
+Violation ToRequest(const v1::ReserveRequest& message, ReserveRequest* out) {
+  if (auto violation = CheckQueueNames("queues", message.queues(), &out->queues)) {
+    return violation;
+  }
+  if (auto violation = CheckAtMost("max_jobs", message.max_jobs(), kItemsPerCommandMax)) {
+    return violation;
+  }
+  out->max = std::max(message.max_jobs(), 1u);
+  LogDuration wait;
+  if (auto violation = CheckSpan("wait", message.wait(), kWaitRange, &wait)) return violation;
+  out->wait = absl::Microseconds(wait.micros());
+  std::string names;
+  if (!message.request_id().empty()) {
+    // A repeat may name the same queues in another order.
+    std::vector<std::string> sorted = out->queues;
+    std::sort(sorted.begin(), sorted.end());
+    names = absl::StrJoin(sorted, ",");
+  }
+  if (auto violation = ReadRequestIdentity("Reserve", names, message, &out->request)) {
+    return violation;
+  }
+  out->give_back = message.give_back();
+  if (out->give_back && message.request_id().empty()) {
+    return MakeViolation("give_back", "requires a request_id");
+  }
+  return CheckSpan("lease", message.lease(), kLeaseRange, &out->lease);
+}
+
+}  // namespace
+
+void ReturnUndelivered(Engine* engine, LeaseRefs leases, const RequestIdentity& reserve) {
+  if (leases.empty()) return;
+  Command command;
+  command.request = DeliveryOf(reserve);
+  command.body = ReturnUndeliveredCommand{.leases = std::move(leases)};
+  engine->Execute(command, [](ExecuteResult) {});
+}
+
+void ReserveCall::Start(const CallEnvironment& environment, rpc::Call* call,
+                        const v1::ReserveRequest& message, v1::ReserveResponse* response) {
+  ReserveRequest request;
+  if (const Violation violation = ToRequest(message, &request)) return Refuse(call, *violation);
+  request.client = ClientOf(call);
+  auto* const reserve = new ReserveCall(environment, call, response);
+  call->Observe(reserve);
+  if (request.give_back) request.wait = absl::ZeroDuration();
+  if (request.wait > absl::ZeroDuration()) {
+    reserve->entered_ = environment.calls->Enter(reserve);
+    if (!reserve->entered_) {
+      absl::MutexLock lock(&reserve->mutex_);
+      reserve->answered_ = true;
+      return call->Finish(DrainingFailure().ToGrpc());
+    }
+  }
+  if (const auto& worker = message.worker();
+      environment.workers != nullptr && !worker.name().empty()) {
+    reserve->presence_ =
+        environment.workers->Arrive({.protocol = WorkerProtocol::kReserve,
+                                     .address = call->connection().peer,
+                                     .queues = request.queues,
+                                     .name = worker.name(),
+                                     .version = worker.version(),
+                                     .start_unix_seconds = worker.start_time().seconds()});
+  }
+  reserve->Begin(std::move(request));
+}
+
+// Events arrive only after the handler has returned: `this` lives until the end of Begin, and
+// OnCancel finds the id.
+void ReserveCall::Begin(ReserveRequest request) {
+  identity_ = request.request;
+  waits_until_ = MonotonicTime::Now() + request.wait;
+  const ReserveId id = environment_.engine->Reserve(
+      std::move(request), [this](ExecuteResult result) { Answered(std::move(result)); });
+  bool cancel = false;
+  {
+    absl::MutexLock lock(&mutex_);
+    id_ = id;
+    cancel = draining_ && !answered_;
+  }
+  if (cancel) environment_.engine->CancelReserve(id);
+}
+
+void ReserveCall::Answered(ExecuteResult result) {
+  bool cancelled = false;
+  bool draining = false;
+  {
+    absl::MutexLock lock(&mutex_);
+    CHECK(!answered_);
+    answered_ = true;
+    cancelled = cancelled_;
+    draining = draining_;
+  }
+  if (const auto failure = WholeFailure(result, 0)) {
+    call_->Finish(failure->ToGrpc());
+    return;
+  }
+  replayed_ = identity_.has_digest() && result.outcome.replayed;
+  if (cancelled) {
+    for (const Grant& grant : result.outcome.grants) {
+      told_.push_back({grant.job.id, grant.job.token});
+    }
+    call_->Finish(FailureOf(absl::CancelledError("")).ToGrpc());  // OnDone gives them back
+    return;
+  }
+  // The engine ends a wait early only when the node drains.
+  const bool early = draining || waits_until_ - MonotonicTime::Now() > kEarly;
+  if (result.outcome.grants.empty() && !replayed_ && early) {
+    call_->Finish(DrainingFailure().ToGrpc());
+    return;
+  }
+  if (presence_ != nullptr) presence_->Granted(result.outcome.grants);
+  response_->set_replayed(replayed_);
+  const absl::Status told = TellGrants(result);
+  call_->Finish(told.ok() ? grpc::Status::OK : FailureOf(told).ToGrpc());
+}
+
+absl::Status ReserveCall::TellGrants(const ExecuteResult& result) {
+  const auto& grants = result.outcome.grants;
+  CHECK_EQ(grants.size(), result.payloads.size());
+  const LogDuration shift = environment_.wall_shift.Now();
+  LeaseRefs left_over;
+  size_t bytes = 0;
+  absl::Status status;
+  for (size_t i = 0; i < grants.size(); ++i) {
+    const LeaseRef lease = {grants[i].job.id, grants[i].job.token};
+    bytes += result.payloads[i].bytes.size();
+    if (!status.ok() || (i > 0 && bytes > kPayloadBytesMax)) {
+      left_over.push_back(lease);
+      continue;
+    }
+    told_.push_back(lease);
+    status = FillJob(grants[i].job, grants[i].queue, result.payloads[i], JobParts::kHandOut,
+                     result.TimeOf(i), shift, response_->add_jobs());
+  }
+  if (!status.ok()) {
+    left_over.insert(left_over.end(), told_.begin(), told_.end());
+    told_.clear();
+  }
+  ReturnUndelivered(environment_.engine, std::move(left_over));
+  return status;
+}
+
+void ReserveCall::OnCancel() {
+  ReserveId id;
+  {
+    absl::MutexLock lock(&mutex_);
+    cancelled_ = true;
+    if (answered_) return;
+    id = id_;
+  }
+  environment_.engine->CancelReserve(id);
+}
+
+void ReserveCall::Drain(MonotonicTime) {
+  ReserveId id;
+  {
+    absl::MutexLock lock(&mutex_);
+    draining_ = true;
+    if (answered_ || id_ == ReserveId()) return;
+    id = id_;
+  }
+  environment_.engine->CancelReserve(id);
+}
+
+void ReserveCall::OnDone() {
+  if (entered_) environment_.calls->Leave(this);
+  bool cancelled = false;
+  {
+    absl::MutexLock lock(&mutex_);
+    cancelled = cancelled_;
+  }
+  // Jobs of a repeated answer may have been delivered by the first one.
+  if (cancelled && !replayed_) {
+    ReturnUndelivered(environment_.engine, std::move(told_), identity_);
+  }
+  delete this;
+}
+
+}  // namespace holdfast

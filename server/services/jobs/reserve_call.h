@@ -1,0 +1,72 @@
+// One Reserve call: waits in the engine, and gives the jobs back if the caller is gone.
+//
+// Thread-safety: thread-safe (its loop and the engine's meet here). Ownership: deletes itself in
+// OnDone.
+
+#ifndef HOLDFAST_SERVER_SERVICES_JOBS_RESERVE_CALL_H_
+#define HOLDFAST_SERVER_SERVICES_JOBS_RESERVE_CALL_H_
+
+#include <memory>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/synchronization/mutex.h"
+#include "absl/time/time.h"
+#include "base/monotonic_time.h"
+#include "proto/holdfast/v1/holdfast.pb.h"
+#include "queue/command.h"
+#include "rpc/call.h"
+#include "server/engine/engine.h"
+#include "server/services/jobs/call_registry.h"
+#include "server/services/jobs/service.h"
+#include "server/services/manage/worker_registry.h"
+
+namespace holdfast {
+
+// Tells the engine that these grants never reached anybody. Fire and forget: if it fails, the
+// leases expire. `reserve`: the identity of the request that was granted them.
+void ReturnUndelivered(Engine* engine, LeaseRefs leases, const RequestIdentity& reserve = {});
+
+class ReserveCall final : private rpc::Observer, private LastingCall {
+ public:
+  // What one answer carries at most, so that it fits into a client's default message limit.
+  static constexpr size_t kPayloadBytesMax = 3 << 20;
+
+  static void Start(const CallEnvironment& environment, rpc::Call* call,
+                    const v1::ReserveRequest& request, v1::ReserveResponse* response);
+
+ private:
+  ReserveCall(const CallEnvironment& environment, rpc::Call* call, v1::ReserveResponse* response)
+      : environment_(environment), call_(call), response_(response) {}
+
+  void Begin(ReserveRequest request);
+  void Answered(ExecuteResult result);
+  // The grants as jobs of the response, as many as fit; the others are returned.
+  absl::Status TellGrants(const ExecuteResult& result);
+
+  void OnCancel() override;
+  void OnDone() override;
+  void Drain(MonotonicTime deadline) override;
+
+  const CallEnvironment environment_;
+  rpc::Call* const call_;
+  v1::ReserveResponse* const response_;
+  // Set before the engine is asked.
+  bool entered_ = false;  // in the registry
+  RequestIdentity identity_;
+  MonotonicTime waits_until_;
+  std::unique_ptr<WorkerPresence> presence_;  // nullptr: the worker is anonymous
+
+  // Written before Finish, read in OnDone.
+  bool replayed_ = false;
+  LeaseRefs told_;  // leases in the response
+
+  absl::Mutex mutex_;
+  ReserveId id_ ABSL_GUARDED_BY(mutex_);
+  bool answered_ ABSL_GUARDED_BY(mutex_) = false;
+  bool cancelled_ ABSL_GUARDED_BY(mutex_) = false;
+  bool draining_ ABSL_GUARDED_BY(mutex_) = false;
+};
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_SERVER_SERVICES_JOBS_RESERVE_CALL_H_

@@ -1,0 +1,75 @@
+// The service holdfast.v1.Holdfast: each method checks its request, makes one command or query of
+// it, and answers when the engine has.
+//
+// No thread ever waits: a call's answer is sent from the engine's callback. Methods are in files
+// by duty: service.cc (Reserve and the streams), service_enqueue.cc, service_settle.cc,
+// service_inspect.cc, service_queues.cc.
+//
+// Thread-safety: thread-safe (every loop calls it). Ownership: engine and registry
+// must outlive it.
+
+#ifndef HOLDFAST_SERVER_SERVICES_JOBS_SERVICE_H_
+#define HOLDFAST_SERVER_SERVICES_JOBS_SERVICE_H_
+
+#include <cstddef>
+
+#include "proto/holdfast/v1/holdfast.pb.h"
+#include "rpc/service.h"
+#include "server/engine/engine.h"
+#include "server/services/jobs/call_registry.h"
+
+namespace holdfast {
+
+class Inspector;
+class RequestGate;
+class WorkerRegistry;
+
+// What every call works with.
+struct CallEnvironment {
+  Engine* engine = nullptr;
+  CallRegistry* calls = nullptr;
+  const RequestGate* gate = nullptr;
+  size_t body_bytes_max = 1 << 20;
+  WorkerRegistry* workers = nullptr;  // may be nullptr
+  Inspector* inspector = nullptr;     // may be nullptr
+  WallShift wall_shift = engine == nullptr ? WallShift() : engine->Info().wall_shift;
+};
+
+class HoldfastService final : public rpc::Service {
+ public:
+  explicit HoldfastService(const CallEnvironment& environment);
+
+  void Enqueue(rpc::Call*, const v1::EnqueueRequest*, v1::EnqueueResponse*);
+  void Reserve(rpc::Call*, const v1::ReserveRequest*, v1::ReserveResponse*);
+  void Delete(rpc::Call*, const v1::DeleteRequest*, v1::DeleteResponse*);
+  void Release(rpc::Call*, const v1::ReleaseRequest*, v1::ReleaseResponse*);
+  void Touch(rpc::Call*, const v1::TouchRequest*, v1::TouchResponse*);
+  void Bury(rpc::Call*, const v1::BuryRequest*, v1::BuryResponse*);
+  void Kick(rpc::Call*, const v1::KickRequest*, v1::KickResponse*);
+  void KickJobs(rpc::Call*, const v1::KickJobsRequest*, v1::KickJobsResponse*);
+  void Peek(rpc::Call*, const v1::PeekRequest*, v1::PeekResponse*);
+  void ListJobs(rpc::Call*, const v1::ListJobsRequest*, v1::ListJobsResponse*);
+  void DeleteJobs(rpc::Call*, const v1::DeleteJobsRequest*, v1::DeleteJobsResponse*);
+  void PurgeQueue(rpc::Call*, const v1::PurgeQueueRequest*, v1::PurgeQueueResponse*);
+  void PauseQueue(rpc::Call*, const v1::PauseQueueRequest*, v1::PauseQueueResponse*);
+  void ResumeQueue(rpc::Call*, const v1::ResumeQueueRequest*, v1::ResumeQueueResponse*);
+  void GetQueue(rpc::Call*, const v1::GetQueueRequest*, v1::Queue*);
+  void UpdateQueue(rpc::Call*, const v1::UpdateQueueRequest*, v1::Queue*);
+  void ListQueues(rpc::Call*, const v1::ListQueuesRequest*, v1::ListQueuesResponse*);
+  void DeleteQueue(rpc::Call*, const v1::DeleteQueueRequest*, v1::DeleteQueueResponse*);
+  void GetQueueDefaults(rpc::Call*, const v1::GetQueueDefaultsRequest*, v1::QueueDefaults*);
+  void UpdateQueueDefaults(rpc::Call*, const v1::UpdateQueueDefaultsRequest*, v1::QueueDefaults*);
+  // EnqueueStream: EnqueueStreamCall. Work: WorkStreamCall.
+
+ private:
+  // The engine, confined to what the caller may do. Valid for as long as the call.
+  Engine* EngineOf(rpc::Call* call) const;
+  // environment_ with that engine.
+  CallEnvironment EnvironmentOf(rpc::Call* call) const;
+
+  const CallEnvironment environment_;
+};
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_SERVER_SERVICES_JOBS_SERVICE_H_

@@ -1,0 +1,31 @@
+#include <optional>
+#include <utility>
+
+#include "server/api/message_enqueue.h"
+#include "server/services/jobs/service.h"
+#include "server/services/jobs/unary.h"
+
+namespace holdfast {
+
+void HoldfastService::Enqueue(rpc::Call* call, const v1::EnqueueRequest* request,
+                              v1::EnqueueResponse* response) {
+  std::optional<EnqueueEncoder> command;
+  if (const Violation violation = EncodeEnqueue(*request, environment_.body_bytes_max, &command)) {
+    return Refuse(call, *violation);
+  }
+  const auto items = static_cast<size_t>(request->jobs_size());
+  EngineOf(call)->Enqueue(
+      request->queue(), *std::move(command),
+      [call, items, response](ExecuteResult result) {
+        if (const auto failure = WholeFailure(result, items)) {
+          call->Finish(failure->ToGrpc());
+          return;
+        }
+        FillEnqueueResults(result.outcome, response->mutable_results());
+        response->set_replayed(result.outcome.replayed);
+        call->Finish(grpc::Status::OK);
+      },
+      ClientOf(call));
+}
+
+}  // namespace holdfast

@@ -1,0 +1,202 @@
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "server/api/message_failure.h"
+#include "server/api/message_filter.h"
+#include "server/api/message_job.h"
+#include "server/api/message_queue.h"
+#include "server/api/validation.h"
+#include "server/services/jobs/service.h"
+#include "server/services/jobs/unary.h"
+#include "server/services/manage/inspector.h"
+
+namespace holdfast {
+namespace {
+
+// As with reserves: what fits into a client's default message limit.
+constexpr uint64_t kPagePayloadBytesMax = 3 << 20;
+
+JobParts PartsOf(v1::JobView view) {
+  return view == v1::JOB_VIEW_BASIC ? JobParts::kRecord : JobParts::kRecordAndPayload;
+}
+
+JobParts ListedParts(v1::JobView view) {
+  return view == v1::JOB_VIEW_FULL ? JobParts::kRecordAndPayload : JobParts::kRecord;
+}
+
+uint32_t FailuresShown(JobParts parts) { return parts == JobParts::kRecord ? 1 : kFailureSlots; }
+
+absl::Status FillJobView(const JobView& view, JobParts parts, LogTime now, LogDuration shift,
+                         v1::Job* out) {
+  for (const FailureRecord& record : view.failures) {
+    v1::FailureRecord* const told = out->add_failure_records();
+    FillFailureRecord(record, shift, told);
+    if (parts == JobParts::kRecord) told->clear_stack();
+  }
+  return FillJob(view.job, view.queue, view.payload, parts, now, shift, out);
+}
+
+Violation CheckView(v1::JobView view) {
+  if (v1::JobView_IsValid(view)) return nullptr;
+  return MakeViolation("view",
+                       std::to_string(static_cast<int>(view)) + " is not a JobView (BASIC, FULL)");
+}
+
+// Fills one message for each job of the result, and finishes the call. `add` returns the next
+// message.
+template <class Request, class Add>
+void AnswerWithJobs(rpc::Call* call, const Request& request, const QueryResult& result,
+                    JobParts parts, const CallEnvironment& environment, Add add) {
+  const LogDuration shift = environment.wall_shift.Now();
+  std::vector<Inspector::HeldJob> held;
+  for (const JobView& view : result.jobs) {
+    v1::Job* const job = add();
+    const absl::Status status = FillJobView(view, parts, result.now, shift, job);
+    if (!status.ok()) return call->Finish(FailureOf(status).ToGrpc());
+    if (const uint32_t max = request.body_bytes_max(); max != 0 && job->body().size() > max) {
+      job->set_omitted_body_bytes(static_cast<uint32_t>(job->body().size()) - max);
+      job->mutable_body()->resize(max);
+    }
+    if (view.job.state != JobState::kReserved) continue;
+    if (!view.job.holder.none()) job->mutable_holder()->set_node_id(view.job.holder.node.value());
+    if (request.with_worker()) held.push_back({view.job.holder, job});
+  }
+  if (held.empty() || environment.inspector == nullptr) return call->Finish(grpc::Status::OK);
+  environment.inspector->NameHolders(call, std::move(held));
+}
+
+void RefuseWithoutInspector(rpc::Call* call, const char* field) {
+  Refuse(call, {.field = field, .description = "is supported only by holdfast serve"});
+}
+
+// A page token is valid in only one direction. No queue's name starts with "-".
+std::string ListNameOf(const v1::ListJobsRequest& request) {
+  return request.newest_first() ? "-" + request.queue() : request.queue();
+}
+
+Violation ToQuery(const v1::PeekRequest& request, Query* out) {
+  if (Violation violation = CheckView(request.view())) return violation;
+  const uint32_t failures_max = FailuresShown(PartsOf(request.view()));
+  if (request.target_case() == v1::PeekRequest::kJobId) {
+    out->emplace<JobQuery>() = {
+        .job = JobId(request.job_id()), .stale = request.stale(), .failures_max = failures_max};
+    return CheckJobId("job_id", request.job_id());
+  }
+  if (request.target_case() == v1::PeekRequest::kNext) {
+    auto& query = out->emplace<JobListQuery>();
+    query.queue = request.next().queue();
+    query.stale = request.stale();
+    query.failures_max = failures_max;
+    query.payload_bytes_max = request.view() == v1::JOB_VIEW_BASIC ? 0 : 1;
+    if (auto violation = CheckQueueName("next.queue", query.queue)) return violation;
+    return CheckState("next.state", request.next().state(), &query.state);
+  }
+  return MakeViolation("target", "is required");
+}
+
+Violation ToQuery(const v1::ListJobsRequest& request, JobListQuery* out) {
+  if (Violation violation = CheckQueueName("queue", request.queue())) return violation;
+  if (Violation violation = CheckState("state", request.state(), &out->state)) return violation;
+  if (Violation violation = CheckPageSize(request.page_size(), &out->limit)) return violation;
+  if (Violation violation = CheckView(request.view())) return violation;
+  out->queue = request.queue();
+  out->stale = request.stale();
+  out->payload_bytes_max = request.view() == v1::JOB_VIEW_FULL ? kPagePayloadBytesMax : 0;
+  out->failures_max = FailuresShown(ListedParts(request.view()));
+  out->order = request.newest_first() ? SetOrder::kDescending : SetOrder::kAscending;
+  return ParseJobPageToken(request.page_token(), ListNameOf(request), out->state, &out->after);
+}
+
+}  // namespace
+
+void HoldfastService::Peek(rpc::Call* call, const v1::PeekRequest* request,
+                           v1::PeekResponse* response) {
+  Query query;
+  if (const Violation violation = ToQuery(*request, &query)) return Refuse(call, *violation);
+  EngineOf(call)->Ask(std::move(query), [this, call, request, response](QueryResult result) {
+    if (const auto failure = QueryFailure(result)) return call->Finish(failure->ToGrpc());
+    if (result.jobs.empty()) return call->Finish(FailureOf(OutcomeCode::kJobNotFound).ToGrpc());
+    result.jobs.resize(1);
+    AnswerWithJobs(call, *request, result, PartsOf(request->view()), environment_,
+                   [response] { return response->mutable_job(); });
+  });
+}
+
+void HoldfastService::ListJobs(rpc::Call* call, const v1::ListJobsRequest* request,
+                               v1::ListJobsResponse* response) {
+  JobListQuery query;
+  if (const Violation violation = ToQuery(*request, &query)) return Refuse(call, *violation);
+  const auto answer = [this, call, request, response, state = query.state](
+                          const QueryResult& result, size_t scanned) {
+    if (const auto failure = QueryFailure(result)) return call->Finish(failure->ToGrpc());
+    response->set_scanned_jobs(static_cast<uint32_t>(scanned));
+    response->set_bound(BoundText(request->queue(), BoundOf(result)));
+    if (result.more) {
+      response->set_next_page_token(JobPageToken(ListNameOf(*request), state, result.last));
+    }
+    AnswerWithJobs(call, *request, result, ListedParts(request->view()), environment_,
+                   [response] { return response->add_jobs(); });
+  };
+  if (request->filter().ByteSizeLong() == 0) {
+    return EngineOf(call)->Ask(std::move(query), [answer](const QueryResult& result) {
+      answer(result, result.jobs.size());
+    });
+  }
+  if (environment_.inspector == nullptr) return RefuseWithoutInspector(call, "filter");
+  environment_.inspector->FindJobs(call, request, std::move(query), answer);
+}
+
+void HoldfastService::GetQueue(rpc::Call* call, const v1::GetQueueRequest* request,
+                               v1::Queue* response) {
+  if (const Violation violation = CheckQueueName("name", request->name())) {
+    return Refuse(call, *violation);
+  }
+  const QueueQuery query = {.queue = request->name(), .stale = request->stale()};
+  const LogDuration shift = environment_.wall_shift.Now();
+  EngineOf(call)->Ask(query, [call, shift, response](QueryResult result) {
+    if (const auto failure = QueryFailure(result)) {
+      call->Finish(failure->ToGrpc());
+    } else if (result.queues.empty()) {
+      call->Finish(FailureOf(OutcomeCode::kQueueNotFound).ToGrpc());
+    } else {
+      FillQueue(result.queues.front(), result.default_retry, result.now, shift, response);
+      call->Finish(grpc::Status::OK);
+    }
+  });
+}
+
+void HoldfastService::ListQueues(rpc::Call* call, const v1::ListQueuesRequest* request,
+                                 v1::ListQueuesResponse* response) {
+  if (request->order() != v1::QUEUE_ORDER_UNSPECIFIED || !request->search().empty()) {
+    if (environment_.inspector != nullptr)
+      return environment_.inspector->RankQueues(call, request, response);
+    return RefuseWithoutInspector(call, request->search().empty() ? "order" : "search");
+  }
+  QueueListQuery query;
+  query.prefix = request->prefix();
+  query.stale = request->stale();
+  Violation violation = CheckAtMost("prefix", request->prefix().size(), kQueueNameBytesMax);
+  if (violation == nullptr) violation = CheckPageSize(request->page_size(), &query.limit);
+  if (violation == nullptr) {
+    violation = ParseQueuePageToken(request->page_token(), query.prefix, &query.after);
+  }
+  if (violation != nullptr) return Refuse(call, *violation);
+  const LogDuration shift = environment_.wall_shift.Now();
+  EngineOf(call)->Ask(std::move(query), [call, shift, request, response](QueryResult result) {
+    if (const auto failure = QueryFailure(result)) {
+      call->Finish(failure->ToGrpc());
+      return;
+    }
+    for (const QueueRecord& record : result.queues) {
+      FillQueue(record, result.default_retry, result.now, shift, response->add_queues());
+    }
+    if (result.more && !result.queues.empty()) {
+      response->set_next_page_token(QueuePageToken(request->prefix(), result.queues.back().name));
+    }
+    call->Finish(grpc::Status::OK);
+  });
+}
+
+}  // namespace holdfast

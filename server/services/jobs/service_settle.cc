@@ -1,0 +1,73 @@
+#include "server/api/message_queue.h"
+#include "server/api/message_settle.h"
+#include "server/services/jobs/service.h"
+#include "server/services/jobs/unary.h"
+
+namespace holdfast {
+namespace {
+
+template <SettleKind kKind, class Request, class Response>
+void Settle(const CallEnvironment& environment, rpc::Call* call, const Request& request,
+            Response* response) {
+  Command command;
+  if (const Violation violation = ToCommand(request, &command)) return Refuse(call, *violation);
+  return ExecuteUnary(
+      environment.engine, call, command, static_cast<size_t>(request.leases_size()),
+      [response, shift = environment.wall_shift.Now()](const ExecuteResult& result) {
+        FillLeaseResults(kKind, result, shift, response->mutable_results());
+        if constexpr (kKind != SettleKind::kTouch) {
+          response->set_replayed(result.outcome.replayed);
+        }
+      });
+}
+
+// KickJobs and DeleteJobs.
+template <class Request, class Response>
+void ActOnJobs(Engine* engine, rpc::Call* call, const Request& request, Response* response) {
+  Command command;
+  if (const Violation violation = ToCommand(request, &command)) return Refuse(call, *violation);
+  return ExecuteUnary(engine, call, command, static_cast<size_t>(request.job_ids_size()),
+                      [response](const Outcome& outcome) {
+                        for (const ItemOutcome& item : outcome.items) {
+                          v1::JobResult* result = response->add_results();
+                          if (item.code != OutcomeCode::kOk) {
+                            FailureOf(item.code).Fill(result->mutable_error());
+                          }
+                        }
+                        response->set_replayed(outcome.replayed);
+                      });
+}
+
+}  // namespace
+
+void HoldfastService::Delete(rpc::Call* call, const v1::DeleteRequest* request,
+                             v1::DeleteResponse* response) {
+  return Settle<SettleKind::kDelete>(EnvironmentOf(call), call, *request, response);
+}
+
+void HoldfastService::Release(rpc::Call* call, const v1::ReleaseRequest* request,
+                              v1::ReleaseResponse* response) {
+  return Settle<SettleKind::kRelease>(EnvironmentOf(call), call, *request, response);
+}
+
+void HoldfastService::Touch(rpc::Call* call, const v1::TouchRequest* request,
+                            v1::TouchResponse* response) {
+  return Settle<SettleKind::kTouch>(EnvironmentOf(call), call, *request, response);
+}
+
+void HoldfastService::Bury(rpc::Call* call, const v1::BuryRequest* request,
+                           v1::BuryResponse* response) {
+  return Settle<SettleKind::kBury>(EnvironmentOf(call), call, *request, response);
+}
+
+void HoldfastService::KickJobs(rpc::Call* call, const v1::KickJobsRequest* request,
+                               v1::KickJobsResponse* response) {
+  return ActOnJobs(EngineOf(call), call, *request, response);
+}
+
+void HoldfastService::DeleteJobs(rpc::Call* call, const v1::DeleteJobsRequest* request,
+                                 v1::DeleteJobsResponse* response) {
+  return ActOnJobs(EngineOf(call), call, *request, response);
+}
+
+}  // namespace holdfast

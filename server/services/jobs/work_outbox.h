@@ -1,0 +1,76 @@
+// What a Work call has to tell its worker, and the messages that carry it.
+//
+// Bounds: the call's, which also limits what is granted while something waits here. A message
+// carries at most the k...Max below, so that it fits into a client's default message limit.
+// Thread-safety: thread-compatible.
+
+#ifndef HOLDFAST_SERVER_SERVICES_JOBS_WORK_OUTBOX_H_
+#define HOLDFAST_SERVER_SERVICES_JOBS_WORK_OUTBOX_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "base/types.h"
+#include "proto/holdfast/v1/work.pb.h"
+#include "queue/command.h"
+#include "server/api/failure.h"
+#include "server/api/message_settle.h"
+#include "server/engine/codec/payload_ref.h"
+#include "server/engine/engine.h"
+
+namespace holdfast {
+
+struct WorkOutbox {
+  static constexpr size_t kPayloadBytesMax = 3 << 20;
+  static constexpr size_t kJobsPerMessageMax = 1000;
+  static constexpr size_t kResultsPerMessageMax = 10'000;
+
+  // What its result needs of a settlement.
+  struct Settling {
+    uint64_t sequence = 0;
+    SettleKind kind = SettleKind::kDelete;
+    size_t leases = 0;
+    LeaseRefs known = {};  // the leases, if the budget knows those that the worker holds
+  };
+  // A settlement that is done.
+  struct Settled {
+    Settling settling;
+    std::optional<Failure> refused = {};  // by this frontend
+    ExecuteResult result = {};            // otherwise
+  };
+  struct GrantedJob {
+    Grant grant;
+    PayloadRef payload;
+    LogTime now;  // when the engine granted it
+  };
+  struct CancelledLease {
+    JobId job;
+    LeaseToken token;
+    v1::CancelReason reason;
+  };
+
+  bool empty() const;
+
+  // Moves what fits into one message to `message`, whose jobs, results and cancelled leases are
+  // dropped.
+  void MoveMessageTo(WorkOutbox* message);
+
+  // Writes everything to `out`. Jobs that cannot be written are left out, and why is returned.
+  // `shift`: WallShift::Now().
+  absl::Status Fill(LogDuration shift, v1::WorkResponse* out, LeaseRefs* left_out) const;
+
+  std::optional<uint32_t> settlements_max;  // of the window
+  bool pushing_stopped = false;
+  std::optional<absl::Duration> drain;
+  std::vector<GrantedJob> jobs;
+  std::vector<Settled> settled;
+  std::vector<CancelledLease> cancelled;
+};
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_SERVER_SERVICES_JOBS_WORK_OUTBOX_H_

@@ -1,0 +1,177 @@
+// WorkStreamCall: jobs for the worker.
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "base/check.h"
+#include "server/services/jobs/unary.h"
+#include "server/services/jobs/work_stream.h"
+
+namespace holdfast {
+namespace {
+
+// A reserve waits for long and is then sent again.
+constexpr absl::Duration kReserveWait = absl::Hours(1);
+// Between a reserve that ended with nothing by itself and the next.
+constexpr absl::Duration kReservePause = absl::Milliseconds(10);
+// How often leases that have outlived their length are looked for, and how many at once.
+constexpr absl::Duration kLookEvery = absl::Seconds(5);
+constexpr size_t kLooksMax = 100;
+
+v1::CancelReason ReasonOf(EndedLease::Why why) {
+  using Why = EndedLease::Why;
+  switch (why) {
+    case Why::kExpired:
+      return v1::CANCEL_REASON_EXPIRED;
+    case Why::kDeleted:
+      return v1::CANCEL_REASON_DELETED;
+    case Why::kPurged:
+      return v1::CANCEL_REASON_PURGED;
+    case Why::kHolderClosed:
+      return v1::CANCEL_REASON_HOLDER_CLOSED;
+    case Why::kSettled:
+      break;
+  }
+  return v1::CANCEL_REASON_UNSPECIFIED;
+}
+
+}  // namespace
+
+void WorkStreamCall::DecideReserve(Next* next) {
+  const uint32_t free = budget_.free();
+  if (phase_ != Phase::kRunning || !pushing_ || pause_.set || free == 0) return;
+  if (waiting_.size() >= (plenty_ ? kReservesMax : 1) || outbox_.jobs.size() >= kReserveJobsMax) {
+    return;
+  }
+  next->reserve_number = next_number_++;
+  next->reserve_max = std::min(free, kReserveJobsMax);
+  budget_.Reserve(next->reserve_max);
+  waiting_.push_back({.number = next->reserve_number, .jobs = next->reserve_max, .id = {}});
+}
+
+void WorkStreamCall::Reserve(uint64_t number, uint32_t max) {
+  ReserveRequest request{.queues = queues_,
+                         .max = max,
+                         .wait = kReserveWait,
+                         .holder = holder_,
+                         .lease = lease_,
+                         .request = {},
+                         .client = ClientOf(call_)};
+  const ReserveId id = environment_.engine->Reserve(
+      std::move(request),
+      [this, number](ExecuteResult result) { Reserved(number, std::move(result)); });
+  bool cancel = false;
+  {
+    absl::MutexLock lock(&mutex_);
+    for (Waiting& waiting : waiting_) {
+      if (waiting.number != number) continue;
+      waiting.id = id;
+      cancel = waiting.cancel;
+    }
+  }
+  if (cancel) environment_.engine->CancelReserve(id);
+}
+
+void WorkStreamCall::Reserved(uint64_t number, ExecuteResult result) {
+  Next next;
+  {
+    absl::MutexLock lock(&mutex_);
+    ++acting_;
+    const auto waiting = std::find_if(waiting_.begin(), waiting_.end(),
+                                      [&](const Waiting& w) { return w.number == number; });
+    CHECK(waiting != waiting_.end());
+    const auto granted = static_cast<uint32_t>(result.outcome.grants.size());
+    budget_.Reserved(waiting->jobs, granted);
+    plenty_ = granted == waiting->jobs;
+    waiting_.erase(waiting);
+    TakeGrants(std::move(result), &next);
+    Decide(&next);
+  }
+  Act(std::move(next));
+}
+
+void WorkStreamCall::TakeGrants(ExecuteResult result, Next* next) {
+  std::vector<Grant>& grants = result.outcome.grants;
+  CHECK_EQ(grants.size(), result.payloads.size());
+  if (!pushing_) {
+    for (const Grant& grant : grants) next->give_back.push_back({grant.job.id, grant.job.token});
+    return;
+  }
+  if (absl::IsResourceExhausted(result.status)) {
+    Set(&pause_, std::max(result.retry_after, kReservePause));
+  } else if (!result.status.ok()) {
+    End(FailureOf(result.status, result.retry_after).ToGrpc(), next);
+  } else if (!AnswerFor(result.outcome.code).ok()) {
+    End(FailureOf(result.outcome.code).ToGrpc(), next);
+  } else if (grants.empty()) {
+    Set(&pause_, kReservePause);
+  }
+  const MonotonicTime now = MonotonicTime::Now();
+  for (size_t i = 0; i < grants.size(); ++i) {
+    budget_.Hold(grants[i].job, now);
+    outbox_.jobs.push_back({std::move(grants[i]), std::move(result.payloads[i]), result.TimeOf(i)});
+  }
+}
+
+void WorkStreamCall::StopPushing(Next* next) {
+  if (!pushing_) return;
+  pushing_ = false;
+  budget_.Stop();
+  for (const GrantedJob& job : outbox_.jobs) {
+    const LeaseRef lease = {job.grant.job.id, job.grant.job.token};
+    budget_.LetGo(lease);
+    next->give_back.push_back(lease);
+  }
+  outbox_.jobs.clear();
+  for (Waiting& waiting : waiting_) {
+    waiting.cancel = true;
+    if (waiting.id != ReserveId()) next->cancel.push_back(waiting.id);
+  }
+}
+
+void WorkStreamCall::LeaseEnded(const EndedLease& lease) {
+  Next next;
+  {
+    absl::MutexLock lock(&mutex_);
+    ++acting_;
+    budget_.LetGo({lease.job, lease.token});
+    if (!broken_ && lease.why != EndedLease::Why::kSettled) {
+      outbox_.cancelled.push_back({lease.job, lease.token, ReasonOf(lease.why)});
+    }
+    Decide(&next);
+  }
+  Act(std::move(next));
+}
+
+void WorkStreamCall::DecideLook(Next* next) {
+  if (look_.set || budget_.held() == 0) return;
+  Set(&look_, kLookEvery);
+  if (looking_ > 0) return;  // the last ones are not answered
+  next->look_at = budget_.Doubtful(kLooksMax, MonotonicTime::Now());
+  looking_ = next->look_at.size();
+}
+
+void WorkStreamCall::LookAt(const LeaseRef& lease) {
+  environment_.engine->Ask(JobQuery{.job = lease.job}, [this, lease](const QueryResult& result) {
+    Next next;
+    {
+      absl::MutexLock lock(&mutex_);
+      ++acting_;
+      --looking_;
+      const Job* const job = result.jobs.empty() ? nullptr : &result.jobs.front().job;
+      if (!result.status.ok()) {
+        // Nobody knows now; it stays doubtful.
+      } else if (job != nullptr && job->state == JobState::kReserved && job->token == lease.token) {
+        const LogDuration remaining = job->due - result.now;
+        budget_.Renew(lease, absl::Microseconds(remaining.micros()), MonotonicTime::Now());
+      } else {
+        budget_.LetGo(lease);
+      }
+      Decide(&next);
+    }
+    Act(std::move(next));
+  });
+}
+
+}  // namespace holdfast

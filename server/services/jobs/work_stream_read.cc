@@ -1,0 +1,242 @@
+// WorkStreamCall: what the worker says.
+
+#include <google/protobuf/io/zero_copy_stream_impl_lite.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "server/api/request_gate.h"
+#include "server/api/validation.h"
+#include "server/services/jobs/unary.h"
+#include "server/services/jobs/work_stream.h"
+
+namespace holdfast {
+namespace {
+
+using Leases = google::protobuf::RepeatedPtrField<v1::Lease>;
+
+const Leases& LeasesOf(const v1::Settlement& settlement) {
+  switch (settlement.action_case()) {
+    case v1::Settlement::kDeleteJobs:
+      return settlement.delete_jobs().leases();
+    case v1::Settlement::kReleaseJobs:
+      return settlement.release_jobs().leases();
+    case v1::Settlement::kTouchJobs:
+      return settlement.touch_jobs().leases();
+    case v1::Settlement::kBuryJobs:
+      return settlement.bury_jobs().leases();
+    case v1::Settlement::ACTION_NOT_SET:
+      break;
+  }
+  return v1::DeleteRequest::default_instance().leases();
+}
+
+// Whether the worker no longer holds a lease whose settlement came to this.
+bool IsOver(SettleKind kind, OutcomeCode code) {
+  if (code == OutcomeCode::kOk) return kind != SettleKind::kTouch;
+  return code == OutcomeCode::kJobNotFound || code == OutcomeCode::kLeaseInvalid;
+}
+
+}  // namespace
+
+void WorkStreamCall::OnRead(const rpc::Received* received) {
+  {
+    absl::MutexLock lock(&mutex_);
+    ++acting_;
+  }
+  Next next;
+  const grpc::Status status = received == nullptr ? grpc::Status() : TakeRead(*received);
+  {
+    absl::MutexLock lock(&mutex_);
+    reading_ = false;
+    if (received == nullptr) {
+      read_all_ = true;
+      End(grpc::Status::OK, &next);
+    } else if (!status.ok()) {
+      End(status, &next);
+    } else if (presence_ != nullptr) {
+      presence_->Heard();
+    }
+    Decide(&next);
+  }
+  Act(std::move(next));
+}
+
+grpc::Status WorkStreamCall::TakeRead(const rpc::Received& received) {
+  const RequestGate& gate = *environment_.gate;
+  auto* const message = google::protobuf::Arena::CreateMessage<v1::WorkRequest>(&read_arena_);
+  SettlementFaults faults;
+  if (Violation violation = gate.Parse(received, message)) {
+    const bool too_large = received.size > gate.message_bytes_max();
+    google::protobuf::io::ArrayInputStream reader(received.bytes.data(),
+                                                  static_cast<int>(received.bytes.size()));
+    if (too_large || !ParseWithoutFaults(&reader, kSettlementsPerMessageMax, message, &faults)) {
+      return FailureOf(*violation).ToGrpc();
+    }
+  }
+  if (grpc::Status status = call_->Admit(*message, received.size); !status.ok()) return status;
+  const Violation violation = Take(*message, faults);
+  return violation == nullptr ? grpc::Status() : FailureOf(*violation).ToGrpc();
+}
+
+Violation WorkStreamCall::Take(const v1::WorkRequest& message, const SettlementFaults& faults) {
+  bool opening = false;
+  {
+    absl::MutexLock lock(&mutex_);
+    if (phase_ == Phase::kEnding || phase_ == Phase::kClosed) return nullptr;
+    opening = phase_ == Phase::kOpening;
+  }
+  if (opening != message.has_subscribe()) {
+    return MakeViolation("subscribe", opening ? "is required in the first message"
+                                              : "is allowed only in the first message");
+  }
+  if (message.settlements_size() > kSettlementsPerMessageMax) {
+    return MakeViolation(
+        "settlements", absl::StrCat("has ", message.settlements_size(), " settlements, more than ",
+                                    kSettlementsPerMessageMax));
+  }
+  if (opening) {
+    if (Violation violation = Subscribe(message.subscribe())) return violation;
+  }
+  if (Violation violation = AddCredits(message.add_credits())) return violation;
+  for (int i = 0; i < message.settlements_size(); ++i) {
+    const auto fault = faults.find(i);
+    Settle(message.settlements(i), fault == faults.end() ? nullptr : &fault->second);
+  }
+  if (!message.stop_pushing()) return nullptr;
+  Next next;
+  {
+    absl::MutexLock lock(&mutex_);
+    ++acting_;
+    if (stop_notice_ == StopNotice::kNotAsked) stop_notice_ = StopNotice::kOwed;
+    StopPushing(&next);
+    Decide(&next);
+  }
+  Act(std::move(next));
+  return nullptr;
+}
+
+Violation WorkStreamCall::Subscribe(const v1::Subscribe& message) {
+  if (auto violation = CheckQueueNames("subscribe.queues", message.queues(), &queues_)) {
+    return violation;
+  }
+  if (auto violation = CheckSpan("subscribe.lease", message.lease(), kLeaseRange, &lease_)) {
+    return violation;
+  }
+  if (auto violation = CheckAtMost("subscribe.credits", message.credits(), kCreditsMax)) {
+    return violation;
+  }
+  if (!v1::OnDisconnect_IsValid(message.on_disconnect())) {
+    return MakeViolation("subscribe.on_disconnect",
+                         absl::StrCat(static_cast<int>(message.on_disconnect()),
+                                      " is not an OnDisconnect (EXPIRE, RELEASE)"));
+  }
+  held_jobs_max_ = message.max_held_jobs();
+  if (auto violation = CheckAtMost("subscribe.max_held_jobs", held_jobs_max_, kCreditsMax)) {
+    return violation;
+  }
+  if (held_jobs_max_ > 0 && message.credits() > 0) {
+    return MakeViolation("subscribe.credits", absl::StrCat("is ", message.credits(),
+                                                           "; it must be 0 with max_held_jobs"));
+  }
+  shards_ = std::max(environment_.engine->Info().shards, 1u);
+  at_close_ = message.on_disconnect() == v1::ON_DISCONNECT_RELEASE ? LeasesAtClose::kRelease
+                                                                   : LeasesAtClose::kExpire;
+  holder_ = environment_.engine->OpenHolder(
+      at_close_, [this](const EndedLease& lease) { LeaseEnded(lease); },
+      held_jobs_max_ > 0 ? EndsHeard::kAll : EndsHeard::kUnsettled);
+  absl::MutexLock lock(&mutex_);
+  if (phase_ != Phase::kOpening) return nullptr;  // cancelled meanwhile
+  phase_ = Phase::kRunning;
+  budget_ = held_jobs_max_ > 0 ? PushBudget::OfHeldJobs(held_jobs_max_)
+                               : PushBudget::OfCredits(message.credits());
+  outbox_.settlements_max = kSettlementsMax;
+  if (environment_.workers != nullptr) {
+    presence_ = environment_.workers->Arrive(
+        {.protocol = WorkerProtocol::kStream,
+         .address = call_->connection().peer,
+         .queues = queues_,
+         .holder = holder_,
+         .name = message.worker().name(),
+         .version = message.worker().version(),
+         .start_unix_seconds = message.worker().start_time().seconds()});
+  }
+  return nullptr;
+}
+
+Violation WorkStreamCall::AddCredits(uint32_t credits) {
+  if (credits == 0) return nullptr;
+  if (held_jobs_max_ > 0) {
+    return MakeViolation("add_credits",
+                         absl::StrCat("is ", credits, "; it must be 0 with max_held_jobs"));
+  }
+  if (Violation violation = CheckAtMost("add_credits", credits, kCreditsMax)) return violation;
+  absl::MutexLock lock(&mutex_);
+  budget_.AddCredits(credits);
+  return nullptr;
+}
+
+void WorkStreamCall::Settle(const v1::Settlement& settlement, const FieldError* fault) {
+  Command command;
+  Settling settling{.sequence = settlement.sequence()};
+  Violation violation;
+  if (fault != nullptr) {
+    violation = MakeViolation(fault->field, fault->description);
+  } else {
+    violation = ToCommand(settlement, &command, &settling.kind, &settling.leases);
+  }
+  Lanes lanes = 0;
+  for (const v1::Lease& lease : LeasesOf(settlement)) {
+    lanes |= LaneOf(lease.job_id() % shards_);
+    if (held_jobs_max_ > 0) {
+      settling.known.push_back({JobId(lease.job_id()), LeaseToken(lease.token())});
+    }
+  }
+  uint64_t number = 0;
+  {
+    absl::MutexLock lock(&mutex_);
+    number = order_.Begin(lanes == 0 ? kAllLanes : lanes);
+  }
+  if (violation != nullptr) {
+    Answer(number, {.settling = std::move(settling), .refused = FailureOf(*violation)});
+    return;
+  }
+  environment_.engine->Execute(
+      command,
+      [this, number, settling = std::move(settling)](ExecuteResult result) mutable {
+        Answer(number, {.settling = std::move(settling), .result = std::move(result)});
+      },
+      ClientOf(call_));
+}
+
+void WorkStreamCall::Answer(uint64_t number, Settled settled) {
+  Next next;
+  {
+    absl::MutexLock lock(&mutex_);
+    ++acting_;
+    LetGoOf(settled);
+    order_.Finish(number, std::move(settled), &outbox_.settled);
+    if (broken_) outbox_.settled.clear();
+    Decide(&next);
+  }
+  Act(std::move(next));
+}
+
+void WorkStreamCall::LetGoOf(const Settled& settled) {
+  const Outcome& outcome = settled.result.outcome;
+  // The first answer to a repeated request has counted.
+  if (outcome.replayed) return;
+  const LeaseRefs& known = settled.settling.known;
+  for (size_t i = 0; i < outcome.items.size(); ++i) {
+    const ItemOutcome& item = outcome.items[i];
+    if (!IsOver(settled.settling.kind, item.code)) continue;
+    if (i < known.size()) {
+      budget_.LetGo(known[i]);
+    } else if (item.code == OutcomeCode::kOk) {
+      budget_.LetGo({item.job, LeaseToken()});
+    }
+  }
+}
+
+}  // namespace holdfast

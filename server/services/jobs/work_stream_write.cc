@@ -1,0 +1,54 @@
+// WorkStreamCall: telling the worker.
+
+#include <string>
+#include <utility>
+
+#include "server/services/jobs/work_stream.h"
+
+namespace holdfast {
+
+void WorkStreamCall::Write() {
+  {
+    absl::MutexLock lock(&mutex_);
+    outbox_.MoveMessageTo(&writing_outbox_);
+  }
+  auto* response = google::protobuf::Arena::CreateMessage<v1::WorkResponse>(&write_arena_);
+  LeaseRefs left_out;
+  const absl::Status status =
+      writing_outbox_.Fill(environment_.wall_shift.Now(), response, &left_out);
+  std::string encoded = response->SerializeAsString();
+  write_arena_.Reset();
+  if (!status.ok()) {
+    Next next;
+    {
+      absl::MutexLock lock(&mutex_);
+      ++acting_;
+      End(FailureOf(status).ToGrpc(), &next);
+      next.give_back.insert(next.give_back.end(), left_out.begin(), left_out.end());
+    }
+    Act(std::move(next));
+  }
+  call_->StartWrite(std::move(encoded));
+}
+
+void WorkStreamCall::OnWriteDone(bool ok) {
+  Next next;
+  {
+    absl::MutexLock lock(&mutex_);
+    ++acting_;
+    writing_ = false;
+    if (ok) {
+      writing_outbox_ = WorkOutbox();  // lets go of the payloads
+      Decide(&next);
+    } else {
+      // The stream is broken: these jobs never left.
+      for (const GrantedJob& job : writing_outbox_.jobs) {
+        next.give_back.push_back({job.grant.job.id, job.grant.job.token});
+      }
+      Break(&next);
+    }
+  }
+  Act(std::move(next));
+}
+
+}  // namespace holdfast

@@ -1,0 +1,52 @@
+load("//tools/build:fuzz.bzl", "holdfast_fuzz_test")
+load("//tools/build:package.bzl", "holdfast_package")
+
+package(default_visibility = ["//visibility:public"])
+
+holdfast_package(
+    end_to_end = [
+        "//tests/api/manage:inspect_test",
+        "//tests/api/manage:tasks_test",
+    ],
+    private = [
+        "call_lane.h",
+        "cluster_workers.h",
+    ],
+    unit = "cluster",
+    deps = [
+        "//base",
+        "//base:grpc",
+        "//base:logging",
+        "//base:monotonic_time",
+        "//base:pure",
+        "//proto/holdfast/manage/v1:manage",
+        "//proto/holdfast/v1",
+        "//queue",
+        "//rpc",
+        "//server/api",
+        "//server/auth",
+        "//server/cluster/members",
+        "//server/cluster/peers",
+        "//server/engine",
+        "//server/engine/codec",
+        "//server/engine/node",
+        "//server/net",
+        "//server/services/metrics",
+        "@absl",
+        "@grpc//:grpc++",
+        "@protobuf",
+    ],
+)
+
+holdfast_fuzz_test(
+    name = "filter_fuzz",
+    srcs = ["filter_fuzz.cc"],
+    corpus = "testdata/corpus",
+    deps = [
+        ":manage",
+        "//base",
+        "//base:pure",
+        "//server/api",
+        "@absl",
+    ],
+)

@@ -1,0 +1,38 @@
+// The engine for threads that may wait. After 30 s or Cancel, a query gives up with UNAVAILABLE,
+// and a command with UNKNOWN.
+//
+// Thread-safety: thread-safe, but never on a thread of the engine.
+
+#ifndef HOLDFAST_SERVER_SERVICES_MANAGE_BLOCKING_ENGINE_H_
+#define HOLDFAST_SERVER_SERVICES_MANAGE_BLOCKING_ENGINE_H_
+
+#include <atomic>
+#include <string_view>
+#include <vector>
+
+#include "server/engine/engine.h"
+
+namespace holdfast {
+
+class BlockingEngine {
+ public:
+  explicit BlockingEngine(Engine* engine) : engine_(engine) {}
+
+  QueryResult Ask(Query query);
+  // Runs the queries concurrently. One result for each, in order.
+  std::vector<QueryResult> AskAll(std::vector<Query> queries);
+  ExecuteResult Execute(const Command& command);
+  ExecuteResult Enqueue(std::string_view queue, EnqueueEncoder command);
+  LogDuration wall_shift() const { return engine_->Info().wall_shift.Now(); }
+
+  // Makes calls give up soon, now and from now on.
+  void Cancel() { cancelled_ = true; }
+
+ private:
+  Engine* const engine_;
+  std::atomic<bool> cancelled_{false};
+};
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_SERVER_SERVICES_MANAGE_BLOCKING_ENGINE_H_

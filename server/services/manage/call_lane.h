@@ -1,0 +1,59 @@
+// A thread that serves slow calls one at a time, and may block. It starts with its first call.
+//
+// Identities take turns, so one of them cannot starve the others.
+//
+// Bounds: 64 waiting calls for each identity, and 1,024 in all. Further calls, and those that have
+// waited for 10 s, get OVERLOADED.
+// Thread-safety: thread-safe.
+
+#ifndef HOLDFAST_SERVER_SERVICES_MANAGE_CALL_LANE_H_
+#define HOLDFAST_SERVER_SERVICES_MANAGE_CALL_LANE_H_
+
+#include <atomic>
+#include <cstddef>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/synchronization/mutex.h"
+#include "base/monotonic_time.h"
+#include "rpc/call.h"
+#include "server/api/failure.h"
+#include "server/net/event_loop.h"
+
+namespace holdfast {
+
+class CallLane {
+ public:
+  // `name`: of the thread, at most 15 characters.
+  explicit CallLane(const char* name) : name_(name) {}
+
+  // Either runs `work`, which must finish the call sooner or later, or refuses the call.
+  void Run(rpc::Call* call, std::function<void()> work);
+  // As Run, but finishes the call with the result of `work`.
+  void Answer(rpc::Call* call, std::function<std::optional<Failure>()> work);
+  // Waits for the running work. Refuses waiting and later calls.
+  void Stop();
+
+ private:
+  struct Waiting {
+    rpc::Call* call = nullptr;
+    std::function<void()> work;
+    MonotonicTime since;
+  };
+  Waiting TakeNext();
+
+  const char* const name_;
+  std::atomic<bool> stopped_{false};
+  absl::Mutex mutex_;
+  std::multimap<std::string, Waiting> waiting_ ABSL_GUARDED_BY(mutex_);  // by identity
+  std::string last_served_ ABSL_GUARDED_BY(mutex_);
+  std::unique_ptr<EventLoop> loop_ ABSL_GUARDED_BY(mutex_);
+};
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_SERVER_SERVICES_MANAGE_CALL_LANE_H_

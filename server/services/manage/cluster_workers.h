@@ -1,0 +1,70 @@
+// Combines the worker registries of all nodes, and serves this node's registry to the others.
+//
+// Bounds: 64 rounds in flight. A node has a second to answer, with 1,000 workers and 3 MiB.
+// Thread-safety: thread-safe. Ownership: the parts outlive Stop.
+
+#ifndef HOLDFAST_SERVER_SERVICES_MANAGE_CLUSTER_WORKERS_H_
+#define HOLDFAST_SERVER_SERVICES_MANAGE_CLUSTER_WORKERS_H_
+
+#include <cstddef>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/synchronization/mutex.h"
+#include "proto/holdfast/manage/v1/manage.pb.h"
+#include "rpc/service.h"
+#include "server/cluster/members/membership.h"
+#include "server/cluster/peers/node_channel.h"
+#include "server/services/manage/call_lane.h"
+#include "server/services/manage/inspector.h"
+#include "server/services/manage/worker_registry.h"
+
+namespace holdfast {
+
+class ClusterWorkers final : public rpc::Service {
+ public:
+  struct Parts {
+    std::string cluster_id;
+    NodeId self;
+    const WorkerRegistry* workers = nullptr;
+    const Membership* membership = nullptr;
+    AddressBook* names = nullptr;
+  };
+  explicit ClusterWorkers(Parts parts);
+
+  // Both finish the call.
+  void List(rpc::Call* call, const manage::v1::ListWorkersRequest* request,
+            manage::v1::ListWorkersResponse* response);
+  void NameHolders(rpc::Call* call, std::vector<Inspector::HeldJob> jobs);
+  // Waits for the rounds in flight, and refuses later calls.
+  void Stop();
+
+ private:
+  using Request = manage::v1::ListNodeWorkersRequest;
+  using Response = manage::v1::ListNodeWorkersResponse;
+  // nullopt: the node did not answer.
+  using Answers = std::map<NodeId, std::optional<Response>>;
+  struct Round;
+
+  void ListNodeWorkers(rpc::Call* call, const Request* request, Response* response);
+  Response AnswerLocally(const Request& request) const;
+  // On the lane. Calls `merge` on any thread, and then finishes the call.
+  void AskNodes(rpc::Call* call, Request request, std::function<void(Answers&)> merge);
+  void AskPeer(NodeId node, const std::string& address, const std::shared_ptr<Round>& round);
+  void Answered(Round* round);
+
+  const Parts parts_;
+  std::map<NodeId, NodeLine> lines_;  // on the lane
+  absl::Mutex mutex_;
+  size_t rounds_ ABSL_GUARDED_BY(mutex_) = 0;
+  CallLane lane_{"workers"};
+};
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_SERVER_SERVICES_MANAGE_CLUSTER_WORKERS_H_

@@ -1,0 +1,52 @@
+// Everything in this folder that a node runs: the Manage service, the slow reads and bulk tasks.
+//
+// Thread-safety: Start and Stop from one thread. Ownership: the objects in Options run until Stop
+// has returned. It outlives the servers that use its services.
+
+#ifndef HOLDFAST_SERVER_SERVICES_MANAGE_MANAGER_H_
+#define HOLDFAST_SERVER_SERVICES_MANAGE_MANAGER_H_
+
+#include <memory>
+#include <vector>
+
+namespace holdfast {
+
+namespace rpc {
+class Service;
+}  // namespace rpc
+
+class AddressBook;
+class Inspector;
+class ManageService;
+class Membership;
+class MetricsCollector;
+class NodeEngine;
+class WorkerRegistry;
+
+class Manager {
+ public:
+  struct Options {
+    NodeEngine* node = nullptr;
+    MetricsCollector* collector = nullptr;
+    const WorkerRegistry* workers = nullptr;
+    const Membership* membership = nullptr;
+    AddressBook* names = nullptr;
+  };
+  explicit Manager(const Options& options);
+  ~Manager();
+
+  std::vector<rpc::Service*> services();
+  Inspector* inspector();
+
+  // Starts running bulk tasks. REQUIRES: the engine has started.
+  void Start();
+  // Ends the calls in flight, and refuses later ones.
+  void Stop();
+
+ private:
+  const std::unique_ptr<ManageService> service_;
+};
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_SERVER_SERVICES_MANAGE_MANAGER_H_

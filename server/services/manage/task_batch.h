@@ -1,0 +1,41 @@
+// Plans a bulk task, and carries it out one batch at a time.
+//
+// A batch is safe to repeat, which is how a task survives a failover. A job that was changed has
+// left the set, and the bound keeps it out if it returns. A move gives each copy a dedup key, so a
+// repeat within a day adds no second copy.
+//
+// Bounds: a batch examines 5,000 jobs, changes 1,000, and copies 2 MiB or one job.
+// Thread-safety: as BlockingEngine.
+
+#ifndef HOLDFAST_SERVER_SERVICES_MANAGE_TASK_BATCH_H_
+#define HOLDFAST_SERVER_SERVICES_MANAGE_TASK_BATCH_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "proto/holdfast/manage/v1/manage.pb.h"
+#include "server/api/failure.h"
+#include "server/services/manage/blocking_engine.h"
+
+namespace holdfast {
+
+Violation CheckTaskSpec(const manage::v1::TaskSpec& spec);
+
+// Fixes the task's bound, rate and cursor. REQUIRES: its spec passed CheckTaskSpec.
+std::optional<Failure> PlanTask(BlockingEngine* engine, manage::v1::Task* task);
+
+struct TaskBatch {
+  uint64_t scanned = 0;
+  uint64_t changed = 0;
+  uint64_t skipped = 0;
+  std::string cursor;  // after this batch
+  bool is_last = false;
+  // If set, the batch must be repeated, and only `changed` counts.
+  std::optional<Failure> failure;
+};
+TaskBatch RunTaskBatch(BlockingEngine* engine, const manage::v1::Task& task);
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_SERVER_SERVICES_MANAGE_TASK_BATCH_H_

@@ -1,0 +1,22 @@
+load("//tools/build:package.bzl", "holdfast_package")
+
+package(default_visibility = ["//visibility:public"])
+
+holdfast_package(
+    end_to_end = ["//tests/api/http:metrics_test"],
+    unit = "api",
+    deps = [
+        "//base:logging",
+        "//base:metrics_text",
+        "//base:monotonic_time",
+        "//base:pure",
+        "//proto/holdfast/v1",
+        "//queue",
+        "//server/api",
+        "//server/engine",
+        "//server/engine/node",
+        "//server/net",
+        "//storage",
+        "@absl",
+    ],
+)

@@ -1,0 +1,127 @@
+#include "server/services/metrics/member_metrics.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <cstdlib>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "base/logging.h"
+#include "base/monotonic_time.h"
+
+namespace holdfast {
+namespace {
+
+constexpr absl::Duration kRoundsApart = absl::Seconds(3);
+// The same thresholds as the log warnings of server/cluster.
+constexpr uint64_t kDiskFillingReserves = 3;
+constexpr int64_t kMemberClockOffMicros = 500'000;
+
+// A shard that the member does not report counts in full.
+uint64_t EntriesBehind(std::map<uint32_t, uint64_t> committed, const v1::NodeStatus& status) {
+  for (const v1::ReplicaStatus& replica : status.replicas()) {
+    uint64_t& missing = committed[replica.shard()];
+    missing -= std::min(missing, replica.applied_index());
+  }
+  uint64_t entries = 0;
+  for (const auto& shard : committed) entries += shard.second;
+  return entries;
+}
+
+void LogLag(NodeId node, uint64_t entries) {
+  if (entries == 0) {
+    return LogEvent(Severity::kInfo, "member_caught_up",
+                    absl::StrCat("node ", node.value(), " has caught up"),
+                    {{"member", node.value()}});
+  }
+  LogEvent(Severity::kWarning, "member_lagging",
+           absl::StrCat("node ", node.value(),
+                        " is several seconds behind. If it is not catching up after a start, check "
+                        "its disk and network"),
+           {{"member", node.value()}, {"entries", entries}});
+}
+
+}  // namespace
+
+void MemberMetrics::Observe(const Round& round, MonotonicTime now) {
+  absl::MutexLock lock(&mutex_);
+  if (now < next_round_) return;
+  next_round_ = now + kRoundsApart;
+  std::map<NodeId, Member> before = std::exchange(members_, {});
+  for (const auto& [node, report] : round) {
+    const uint64_t old_lag = before[node].lag_entries;
+    const uint64_t lag = report.answered ? EntriesBehind(committed_, report.status) : old_lag;
+    if ((lag > 0) != (old_lag > 0)) LogLag(node, lag);
+    members_[node] = {.up = report.answered,
+                      .lag_entries = lag,
+                      .slow_sync_ms = report.status.slow_sync_ms(),
+                      .disk_free_bytes = report.status.disk_free_bytes(),
+                      .disk_reserve_bytes = report.status.disk_reserve_bytes(),
+                      .clock_offset_micros = report.clock_offset_micros};
+  }
+  for (const auto& member : round) {
+    for (const v1::ReplicaStatus& replica : member.second.status.replicas()) {
+      uint64_t& committed = committed_[replica.shard()];
+      committed = std::max(committed, replica.commit_index());
+    }
+  }
+}
+
+std::vector<NodeProblem> MemberMetrics::Problems() const {
+  std::vector<NodeProblem> problems;
+  absl::MutexLock lock(&mutex_);
+  for (const auto& [node, member] : members_) {
+    const auto add = [&problems, id = node.value()](ProblemKind kind, const std::string& text) {
+      problems.push_back(
+          {.kind = kind, .node = id, .message = absl::StrCat("node ", id, " ", text)});
+    };
+    if (!member.up) {
+      add(ProblemKind::kMemberLost, "does not answer");
+      continue;
+    }
+    const std::string disk =
+        absl::StrCat(member.disk_free_bytes >> 20, " MiB of its disk are free, and it reserves ",
+                     member.disk_reserve_bytes >> 20, " MiB");
+    if (member.disk_free_bytes < member.disk_reserve_bytes) {
+      add(ProblemKind::kDiskFull, "refuses new jobs: " + disk);
+    } else if (member.disk_free_bytes / kDiskFillingReserves < member.disk_reserve_bytes) {
+      add(ProblemKind::kDiskFilling, "will soon refuse new jobs: " + disk);
+    }
+    if (member.slow_sync_ms > 0) {
+      add(ProblemKind::kSlowSync,
+          absl::StrCat("has a slow disk: a sync took ", member.slow_sync_ms, " ms"));
+    }
+    if (member.lag_entries > 0) {
+      add(ProblemKind::kMemberLagging, "is several seconds behind: check its disk and network");
+    }
+    if (const int64_t offset = member.clock_offset_micros;
+        std::abs(offset) > kMemberClockOffMicros) {
+      add(ProblemKind::kClockOffset, absl::StrCat("has a clock that is ", std::abs(offset) / 1000,
+                                                  offset < 0 ? " ms behind" : " ms ahead"));
+    }
+  }
+  return problems;
+}
+
+void MemberMetrics::WriteMetrics(MetricsText* text) const {
+  const auto label = [](NodeId node) { return MetricLabel("member", absl::StrCat(node.value())); };
+  absl::MutexLock lock(&mutex_);
+  text->Gauge("holdfast_member_up", "1 if the member answered this node's last status request.");
+  for (const auto& [node, member] : members_) text->Value(member.up ? 1 : 0, label(node));
+  text->Gauge("holdfast_member_lag_entries",
+              "Entries that the member has not applied several seconds after their commit.");
+  for (const auto& [node, member] : members_) {
+    if (member.up) text->Value(member.lag_entries, label(node));
+  }
+  text->Gauge("holdfast_member_clock_offset_seconds",
+              "How far the member's clock is ahead of this node's.");
+  for (const auto& [node, member] : members_) {
+    if (member.up) text->Micros(member.clock_offset_micros, label(node));
+  }
+}
+
+}  // namespace holdfast

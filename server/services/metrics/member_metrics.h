@@ -1,0 +1,60 @@
+// The metrics of the cluster's members, from the status that nodes exchange anyway. Warns of a
+// member that lags.
+//
+// The reports of one round are not from the same moment. So a member's lag is what was committed
+// by the previous round and is still not applied: 0 under any load that the member keeps up with.
+//
+// Thread-safety: thread-safe.
+
+#ifndef HOLDFAST_SERVER_SERVICES_METRICS_MEMBER_METRICS_H_
+#define HOLDFAST_SERVER_SERVICES_METRICS_MEMBER_METRICS_H_
+
+#include <cstdint>
+#include <map>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/synchronization/mutex.h"
+#include "base/metrics_text.h"
+#include "base/monotonic_time.h"
+#include "base/types.h"
+#include "proto/holdfast/v1/admin.pb.h"
+#include "server/services/metrics/problem.h"
+
+namespace holdfast {
+
+class MemberMetrics {
+ public:
+  struct Report {
+    bool answered = false;
+    v1::NodeStatus status;
+    int64_t clock_offset_micros = 0;
+  };
+  // Of all members, including this node.
+  using Round = std::map<NodeId, Report>;
+
+  // Ignores a round that comes within 3 s of the last one that counted.
+  void Observe(const Round& round, MonotonicTime now);
+  void WriteMetrics(MetricsText* text) const;
+  // As of the last round, without their `since`.
+  std::vector<NodeProblem> Problems() const;
+
+ private:
+  struct Member {
+    bool up = false;
+    uint64_t lag_entries = 0;
+    uint64_t slow_sync_ms = 0;
+    uint64_t disk_free_bytes = 0;
+    uint64_t disk_reserve_bytes = 0;
+    int64_t clock_offset_micros = 0;
+  };
+
+  mutable absl::Mutex mutex_;
+  MonotonicTime next_round_ ABSL_GUARDED_BY(mutex_) = MonotonicTime::InfinitePast();
+  std::map<uint32_t, uint64_t> committed_ ABSL_GUARDED_BY(mutex_);  // by shard
+  std::map<NodeId, Member> members_ ABSL_GUARDED_BY(mutex_);
+};
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_SERVER_SERVICES_METRICS_MEMBER_METRICS_H_

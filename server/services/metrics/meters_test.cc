@@ -1,0 +1,182 @@
+#include <cstdint>
+#include <string>
+
+#include "absl/time/time.h"
+#include "base/metrics_text.h"
+#include "base/monotonic_time.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "server/services/metrics/member_metrics.h"
+#include "server/services/metrics/queue_history.h"
+#include "server/services/metrics/queue_metrics.h"
+#include "server/services/metrics/queue_trends.h"
+
+namespace holdfast {
+namespace {
+
+using ::testing::HasSubstr;
+using ::testing::Not;
+
+template <class Meter>
+std::string TextOf(const Meter& meter) {
+  MetricsText text;
+  meter.WriteMetrics(&text);
+  return text.Take();
+}
+
+// A queue whose jobs are deleted at once.
+QueueSample Flowing(const std::string& name, uint64_t enqueued, QueueId id = QueueId(1)) {
+  QueueSample queue;
+  queue.name = name;
+  queue.id = id;
+  queue.totals.enqueued = enqueued;
+  queue.totals.deleted = enqueued;
+  return queue;
+}
+
+MemberMetrics::Report AppliedUpTo(uint64_t index) {
+  MemberMetrics::Report report;
+  report.answered = true;
+  v1::ReplicaStatus* const replica = report.status.add_replicas();
+  replica->set_applied_index(index);
+  replica->set_commit_index(index);
+  return report;
+}
+
+TEST(MetricsText, BucketsAreCumulativeAndIncludeTheirBound) {
+  DurationHistogram histogram;
+  for (const int64_t micros : {-5, 250, 251, 60'000'000}) histogram.Add(kLatencyBounds, micros);
+  MetricsText text;
+  text.Histogram("h", "Help.").Buckets(kLatencyBounds, histogram);
+  const std::string page = text.Take();
+  EXPECT_THAT(page, HasSubstr("h_bucket{le=\"0.00025\"} 2\nh_bucket{le=\"0.0005\"} 3\n"));
+  EXPECT_THAT(page, HasSubstr("\"10\"} 3\nh_bucket{le=\"+Inf\"} 4\nh_sum 60.000501\nh_count 4\n"));
+}
+
+TEST(MetricsText, LabelCannotForgeASeries) {
+  EXPECT_EQ(MetricLabel("queue", "a\"\n\\"), "queue=\"a\\\"\\n\\\\\"");
+}
+
+TEST(QueueMetrics, OtherQueuesCountOnlyWhatHappenedWhileTheyWereNotListed) {
+  QueueMetrics metrics(1);
+  metrics.Update({Flowing("a", 1000), Flowing("b", 1000)}, {});
+  metrics.Update({Flowing("a", 1010), Flowing("b", 1015)}, {});
+  EXPECT_THAT(TextOf(metrics), HasSubstr("enqueued_total{queue=\"a\"} 1010\n"));
+  EXPECT_THAT(TextOf(metrics), HasSubstr("enqueued_total{queue=\"*\"} 15\n"));
+
+  metrics.Update({Flowing("a", 1011), Flowing("b", 1100)}, {});
+  EXPECT_THAT(TextOf(metrics), Not(HasSubstr("queue=\"a\"")));
+  EXPECT_THAT(TextOf(metrics), HasSubstr("enqueued_total{queue=\"*\"} 16\n"));
+
+  // Deleted and created again.
+  metrics.Update({Flowing("a", 2, QueueId(2)), Flowing("b", 1200)}, {});
+  EXPECT_THAT(TextOf(metrics), HasSubstr("enqueued_total{queue=\"*\"} 18\n"));
+}
+
+TEST(MemberMetrics, MemberLagsOnlyIfItLacksWhatThePreviousRoundHadCommitted) {
+  MemberMetrics metrics;
+  const auto observe = [&metrics](int second, uint64_t leader, uint64_t follower) {
+    metrics.Observe({{NodeId(1), AppliedUpTo(leader)}, {NodeId(2), AppliedUpTo(follower)}},
+                    MonotonicTime() + absl::Seconds(second));
+    return TextOf(metrics);
+  };
+  observe(0, 100, 50);
+  EXPECT_THAT(observe(1, 120, 60), HasSubstr("lag_entries{member=\"2\"} 0\n"));
+  EXPECT_THAT(observe(5, 200, 150), HasSubstr("lag_entries{member=\"2\"} 0\n"));
+  EXPECT_THAT(observe(10, 300, 160), HasSubstr("lag_entries{member=\"2\"} 40\n"));
+}
+
+class Trends : public testing::Test {
+ protected:
+  Trends() {
+    queue_.age = LogDuration::Seconds(9999);
+    After(1000);
+  }
+
+  // Surveys the queue again, and returns the names of its problems.
+  std::string After(int seconds) {
+    trends_ = trends_.Next({queue_}, trends_.time + absl::Seconds(seconds));
+    std::string names;
+    for (const QueueProblem& problem : trends_.queues[0].problems) {
+      names += std::string(names.empty() ? "" : " ") + TypeOfProblem(problem.kind).name;
+    }
+    return names;
+  }
+  uint64_t& Jobs(JobState state) { return queue_.jobs[static_cast<size_t>(state)]; }
+
+  QueueSample queue_ = Flowing("q", 5000);
+  QueueTrends trends_;
+};
+
+TEST_F(Trends, RatesExcludeTheTimeBeforeTheFirstSurvey) {
+  EXPECT_EQ(trends_.all.recent().enqueued, 0u);
+  for (int i = 0; i < 20; ++i) {
+    queue_.totals.enqueued += 100;
+    After(10);
+  }
+  EXPECT_DOUBLE_EQ(trends_.PerMinute(trends_.queues[0].recent().enqueued), 600);
+  queue_ = Flowing("q", 7, QueueId(2));  // deleted and created again
+  After(10);
+  EXPECT_EQ(trends_.all.sample.totals.enqueued, 2007u);
+}
+
+TEST_F(Trends, WaitingJobMeansNoWorkersUnlessSomethingElseExplainsIt) {
+  Jobs(JobState::kReady) = 1;
+  queue_.oldest_ready = LogDuration::Seconds(500);
+  EXPECT_EQ(After(20), "");
+  EXPECT_EQ(After(20), "queue_no_workers");
+  queue_.token_interval = LogDuration::Seconds(3600);
+  EXPECT_EQ(After(40), "");
+  queue_.token_interval = {};
+  ++queue_.totals.deleted;
+  EXPECT_EQ(After(40), "");
+  queue_.held = true;
+  EXPECT_EQ(After(40), "queue_held");
+}
+
+TEST_F(Trends, LateQueueRecoversAtHalfOfItsLimit) {
+  Jobs(JobState::kReserved) = 1;
+  queue_.alert_age = LogDuration::Seconds(100);
+  for (const auto& [age, problems] :
+       {std::pair(90, ""), {101, "queue_late"}, {90, "queue_late"}, {49, ""}}) {
+    queue_.oldest_ready = LogDuration::Seconds(age);
+    EXPECT_EQ(After(10), problems) << age;
+  }
+}
+
+TEST_F(Trends, SteadyRiseIsGrowthButOneBatchIsNot) {
+  Jobs(JobState::kReady) = 1000;
+  for (int i = 0; i < 9; ++i) EXPECT_EQ(After(10), "");
+  for (int i = 0; i < 6; ++i) {
+    Jobs(JobState::kReady) += 50;
+    After(10);
+  }
+  EXPECT_EQ(After(10), "queue_growing");
+  EXPECT_EQ(After(30), "");
+}
+
+TEST_F(Trends, FailuresAndBurialsStopBeingNews) {
+  queue_.totals.failed = 3;
+  queue_.totals.buried = Jobs(JobState::kBuried) = 1;
+  EXPECT_EQ(After(10), "queue_failing queue_buried");
+  queue_.totals.deleted += 100;
+  EXPECT_EQ(After(10), "queue_buried");
+  EXPECT_EQ(After(900), "");
+}
+
+TEST_F(Trends, HistoryKeepsOneHour) {
+  QueueHistory history;
+  for (int i = 0; i < 400; ++i) {
+    queue_.totals.enqueued += 30;
+    After(10);
+    history = history.Next(trends_);
+  }
+  for (const char* const series : {"q", ""}) {
+    ASSERT_EQ(history.Of(series).size(), 360u);
+    EXPECT_FLOAT_EQ(history.Of(series).back().enqueued_per_second, 3);
+  }
+}
+
+}  // namespace
+
+}  // namespace holdfast

@@ -1,0 +1,69 @@
+// The kinds of trouble that the console, the log and /metrics report.
+//
+// Thread-safety: values.
+
+#ifndef HOLDFAST_SERVER_SERVICES_METRICS_PROBLEM_H_
+#define HOLDFAST_SERVER_SERVICES_METRICS_PROBLEM_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+
+#include "base/monotonic_time.h"
+
+namespace holdfast {
+
+// Within the nodes' kinds and the queues' kinds, the worst comes first.
+enum class ProblemKind : uint8_t {
+  kNoLeader,
+  kDiskFull,
+  kMemberLost,
+  kMemberLagging,
+  kSlowSync,
+  kDiskFilling,
+  kClockOffset,
+  kQueueNoWorkers,
+  kQueueLate,
+  kQueueFailing,
+  kQueueBuried,
+  kQueueGrowing,
+  kQueuePaused,
+  kQueueHeld,
+};
+
+enum class Urgency : uint8_t { kNotice = 1, kWarning = 2, kCritical = 3 };
+
+struct ProblemType {
+  const char* name;
+  Urgency urgency;
+};
+// In the order of ProblemKind.
+inline constexpr ProblemType kProblemTypes[] = {
+    {"no_leader", Urgency::kCritical},   {"disk_full", Urgency::kCritical},
+    {"member_lost", Urgency::kCritical}, {"member_lagging", Urgency::kWarning},
+    {"slow_sync", Urgency::kWarning},    {"disk_filling", Urgency::kWarning},
+    {"clock_offset", Urgency::kWarning}, {"queue_no_workers", Urgency::kCritical},
+    {"queue_late", Urgency::kWarning},   {"queue_failing", Urgency::kWarning},
+    {"queue_buried", Urgency::kWarning}, {"queue_growing", Urgency::kWarning},
+    {"queue_paused", Urgency::kNotice},  {"queue_held", Urgency::kNotice},
+};
+
+constexpr const ProblemType& TypeOfProblem(ProblemKind kind) {
+  return kProblemTypes[static_cast<size_t>(kind)];
+}
+
+struct NodeProblem {
+  ProblemKind kind = ProblemKind::kNoLeader;
+  uint64_t node = 0;  // 0: the cluster as a whole
+  std::string message = {};
+  MonotonicTime since = {};
+};
+
+struct QueueProblem {
+  ProblemKind kind = ProblemKind::kQueueLate;
+  MonotonicTime since = {};
+};
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_SERVER_SERVICES_METRICS_PROBLEM_H_

@@ -1,0 +1,114 @@
+#include "server/services/metrics/queue_metrics.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <iterator>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/container/flat_hash_map.h"
+
+namespace holdfast {
+
+std::vector<QueueMetrics::Ranked> QueueMetrics::Rank(const std::vector<QueueSample>& queues) {
+  absl::flat_hash_map<std::string, Previous> current;
+  current.reserve(queues.size());
+  std::vector<Ranked> ranked;
+  ranked.reserve(queues.size());
+  for (const QueueSample& queue : queues) {
+    // The first update only sets the baseline: a restart must not look like a burst of jobs.
+    QueueTotals before = series_.empty() ? queue.totals : QueueTotals();
+    const auto known = previous_.find(queue.name);
+    if (known != previous_.end() && known->second.id == queue.id) before = known->second.totals;
+    const QueueTotals growth = queue.totals - before;
+    uint64_t load = growth.enqueued + growth.deleted;
+    for (const uint64_t jobs : queue.jobs) load += jobs;
+    if (series_.contains(queue.name)) load = 2 * load + 1;
+    ranked.push_back({.queue = &queue, .growth = growth, .load = load});
+    current[queue.name] = {.id = queue.id, .totals = queue.totals};
+  }
+  previous_ = std::move(current);
+  const auto listed = static_cast<ptrdiff_t>(std::min(listed_max_, ranked.size()));
+  std::nth_element(ranked.begin(), ranked.begin() + listed, ranked.end(),
+                   [](const Ranked& a, const Ranked& b) {
+                     return a.load != b.load ? a.load > b.load : a.queue->name < b.queue->name;
+                   });
+  return ranked;
+}
+
+void QueueMetrics::Update(const std::vector<QueueSample>& queues,
+                          const HandOutsByQueue& hand_outs) {
+  const std::vector<Ranked> ranked = Rank(queues);
+  std::map<std::string, Series> before = std::exchange(series_, {});
+  Series& others = series_[kOtherQueues];
+  others.hand_outs = before[kOtherQueues].hand_outs;
+  QueueSample& sum = others.sample;
+  sum.totals = before[kOtherQueues].sample.totals;
+  for (size_t i = 0; i < ranked.size(); ++i) {
+    const QueueSample& queue = *ranked[i].queue;
+    if (i < listed_max_) {
+      series_[queue.name] = {.sample = queue, .hand_outs = before[queue.name].hand_outs};
+      continue;
+    }
+    sum.Include(queue);
+    sum.totals = sum.totals + ranked[i].growth;
+  }
+  for (const auto& [name, counts] : hand_outs) {
+    const auto listed = series_.find(name);
+    (listed == series_.end() ? others : listed->second).hand_outs += counts;
+  }
+}
+
+void QueueMetrics::WriteMetrics(MetricsText* text) const {
+  constexpr const char* kStateLabels[kJobStates] = {",state=\"ready\"", ",state=\"delayed\"",
+                                                    ",state=\"reserved\"", ",state=\"buried\""};
+  std::vector<std::pair<std::string, const Series*>> all;
+  all.reserve(series_.size());
+  for (const auto& [name, series] : series_) all.emplace_back(MetricLabel("queue", name), &series);
+
+  text->Gauge("holdfast_queues", "Queues that exist, listed or not.").Value(previous_.size());
+  text->Gauge("holdfast_queue_jobs", "Jobs by state.");
+  for (const auto& [label, queue] : all) {
+    for (size_t state = 0; state < std::size(kStateLabels); ++state) {
+      text->Value(queue->sample.jobs[state], label + kStateLabels[state]);
+    }
+  }
+  text->Gauge("holdfast_queue_payload_bytes", "Size of the jobs' payloads.");
+  for (const auto& [label, queue] : all) text->Value(queue->sample.bytes, label);
+  text->Gauge("holdfast_queue_paused", "1 if the queue is paused.");
+  for (const auto& [label, queue] : all) text->Value(queue->sample.paused ? 1 : 0, label);
+  text->Gauge("holdfast_queue_held", "1 if a worker has put the queue on hold.");
+  for (const auto& [label, queue] : all) text->Value(queue->sample.held ? 1 : 0, label);
+  text->Gauge("holdfast_queue_alert_age_seconds",
+              "The age above which the queue is late. 0: none.");
+  for (const auto& [label, queue] : all) text->Micros(queue->sample.alert_age.micros(), label);
+  text->Gauge("holdfast_queue_oldest_ready_age_seconds",
+              "How long the oldest ready job has waited, at least.");
+  for (const auto& [label, queue] : all) text->Micros(queue->sample.oldest_ready.micros(), label);
+  text->Counter("holdfast_queue_enqueued_total", "Jobs enqueued.");
+  for (const auto& [label, queue] : all) text->Value(queue->sample.totals.enqueued, label);
+  text->Counter("holdfast_queue_deleted_total", "Jobs deleted or purged.");
+  for (const auto& [label, queue] : all) text->Value(queue->sample.totals.deleted, label);
+  text->Counter("holdfast_queue_timeouts_total", "Leases that expired.");
+  for (const auto& [label, queue] : all) text->Value(queue->sample.totals.timeouts, label);
+  text->Counter("holdfast_queue_failed_total", "Attempts that a worker reported as failed.");
+  for (const auto& [label, queue] : all) text->Value(queue->sample.totals.failed, label);
+  text->Counter("holdfast_queue_buried_total", "Jobs buried, for any reason.");
+  for (const auto& [label, queue] : all) text->Value(queue->sample.totals.buried, label);
+
+  text->Gauge("holdfast_queue_waiting_workers", "Reserves that wait at this node.");
+  for (const auto& [label, queue] : all) text->Value(queue->sample.waiting_workers, label);
+  text->Counter("holdfast_queue_handed_out_total", "Jobs handed out to this node's workers.");
+  for (const auto& [label, queue] : all) text->Value(queue->hand_outs.jobs, label);
+  text->Counter("holdfast_queue_retries_total",
+                "Hand-outs at this node that were not first attempts.");
+  for (const auto& [label, queue] : all) text->Value(queue->hand_outs.retries, label);
+  text->Histogram("holdfast_queue_wait_duration_seconds",
+                  "Time from ready to the first hand-out, at this node.");
+  for (const auto& [label, queue] : all) text->Buckets(kWaitBounds, queue->hand_outs.waits, label);
+}
+
+}  // namespace holdfast

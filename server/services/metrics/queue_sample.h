@@ -1,0 +1,65 @@
+// What one look at a queue shows.
+//
+// Thread-safety: values.
+
+#ifndef HOLDFAST_SERVER_SERVICES_METRICS_QUEUE_SAMPLE_H_
+#define HOLDFAST_SERVER_SERVICES_METRICS_QUEUE_SAMPLE_H_
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+
+#include "base/types.h"
+#include "queue/job.h"
+
+namespace holdfast {
+
+struct QueueTotals {
+  uint64_t enqueued = 0;
+  uint64_t deleted = 0;
+  uint64_t timeouts = 0;
+  uint64_t failed = 0;  // without the timeouts
+  uint64_t buried = 0;
+
+  uint64_t failures() const { return failed + timeouts; }
+  QueueTotals operator+(const QueueTotals& more) const {
+    return {enqueued + more.enqueued, deleted + more.deleted, timeouts + more.timeouts,
+            failed + more.failed, buried + more.buried};
+  }
+  QueueTotals operator-(const QueueTotals& less) const {
+    return {enqueued - less.enqueued, deleted - less.deleted, timeouts - less.timeouts,
+            failed - less.failed, buried - less.buried};
+  }
+};
+
+struct QueueSample {
+  std::string name;
+  QueueId id;  // changes when a queue is deleted and created again
+  std::array<uint64_t, kJobStates> jobs = {};
+  uint64_t bytes = 0;
+  uint64_t waiting_workers = 0;
+  bool paused = false;
+  bool held = false;
+  std::string pause_reason;
+  LogDuration age;             // of the queue itself
+  LogDuration paused_for;      // 0: unknown
+  LogDuration token_interval;  // between two hand-outs at its rate limit; 0: it has none
+  LogDuration alert_age;       // the queue's, or else the node's; 0: none
+  LogDuration oldest_ready;    // a lower bound; 0 without ready jobs
+  QueueTotals totals;
+
+  uint64_t count(JobState state) const { return jobs[static_cast<size_t>(state)]; }
+  // Adds the gauges of another queue, but not its totals.
+  void Include(const QueueSample& other) {
+    for (size_t state = 0; state < jobs.size(); ++state) jobs[state] += other.jobs[state];
+    bytes += other.bytes;
+    waiting_workers += other.waiting_workers;
+    if (!other.paused) oldest_ready = std::max(oldest_ready, other.oldest_ready);
+  }
+};
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_SERVER_SERVICES_METRICS_QUEUE_SAMPLE_H_

@@ -1,0 +1,152 @@
+#include "server/services/metrics/queue_survey.h"
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/synchronization/notification.h"
+#include "absl/time/time.h"
+#include "server/services/metrics/hand_outs.h"
+
+namespace holdfast {
+namespace {
+
+constexpr size_t kQueuesPerSlice = 256;
+constexpr size_t kColdReadsMax = 256;
+constexpr int kPrioritiesSurveyed = 8;
+constexpr size_t kJobsPerPriority = 4;
+constexpr absl::Duration kSurveyPatience = absl::Seconds(2);
+
+// Shared with another thread, which may answer after the survey has given up.
+template <class T>
+struct Awaited {
+  T value;
+  absl::Notification done;
+};
+
+}  // namespace
+
+void QueueSurvey::Note(const Sighting& job, LogTime now, Row* row) {
+  if (job.since.has_value()) {
+    row->sample.oldest_ready = std::max(row->sample.oldest_ready, now - *job.since);
+  } else if (!row->came_back.has_value()) {
+    row->came_back = job.stay;
+  }
+}
+
+void QueueSurvey::ReadAge(const Machine& machine, const QueueRecord& queue, LogTime now, Row* row) {
+  constexpr auto kReady = static_cast<size_t>(JobState::kReady);
+  if (queue.counts[kReady] == 0) return;
+  const SetRef ready = machine.StateSet(queue.id, JobState::kReady);
+  bool cold = false;
+  machine.Front(ready, &cold);
+  if (cold) row->cold_hash = queue.hash_by_state[kReady];
+  SetKey from = SetKey::Min();
+  for (int i = 0; i < kPrioritiesSurveyed; ++i) {
+    const std::vector<Job> jobs = machine.HotRange(ready, from, kJobsPerPriority);
+    for (const Job& job : jobs) Note({{job.id, job.token}, ReadySince(job)}, now, row);
+    if (jobs.size() < kJobsPerPriority) return;
+    from = {.key = uint64_t{jobs.front().priority} + 1, .id = 0};
+  }
+}
+
+QueueSurvey::Slice QueueSurvey::ReadSlice(Shard* shard, const std::string& after) {
+  const Machine& machine = shard->machine();
+  Slice slice = {.now = shard->TimeNow(), .rows = {}};
+  for (std::string& name : machine.ListQueues(after, kQueuesPerSlice)) {
+    const QueueRecord& queue = *machine.FindQueue(name);
+    Row& row = slice.rows.emplace_back();
+    QueueSample& sample = row.sample;
+    sample.name = std::move(name);
+    sample.id = queue.id;
+    sample.jobs = std::to_array(queue.counts);
+    sample.bytes = queue.bytes;
+    sample.waiting_workers = shard->WaitersFor(queue.name);
+    sample.paused = queue.paused_until > slice.now;
+    sample.pause_reason = queue.pause_reason;
+    sample.held = queue.held_until > slice.now;
+    sample.age = slice.now - queue.created;
+    if (queue.paused_since != LogTime()) sample.paused_for = slice.now - queue.paused_since;
+    if (const RateLimit& rate = queue.options.max_rate; !rate.none()) {
+      sample.token_interval = LogDuration::Micros(rate.period.micros() / rate.jobs);
+    }
+    sample.alert_age = queue.options.alert_age;
+    sample.totals = {.enqueued = queue.total_enqueued,
+                     .deleted = queue.total_deleted,
+                     .timeouts = queue.total_timeouts,
+                     .failed = queue.total_failed,
+                     .buried = queue.total_buried};
+    ReadAge(machine, queue, slice.now, &row);
+  }
+  return slice;
+}
+
+std::optional<QueueSurvey::Sighting> QueueSurvey::ColdHead(const std::string& queue,
+                                                           uint64_t hash) {
+  if (const auto known = memory_.cold_heads.find(hash); known != memory_.cold_heads.end())
+    return known->second;
+  if (reads_left_ == 0 || cancelled_) return std::nullopt;
+  --reads_left_;
+  JobListQuery query;
+  query.queue = queue;
+  query.stale = true;
+  const auto answer = std::make_shared<Awaited<QueryResult>>();
+  engine_->router()->Ask(std::move(query), [answer](QueryResult result) {
+    answer->value = std::move(result);
+    answer->done.Notify();
+  });
+  if (!answer->done.WaitForNotificationWithTimeout(kSurveyPatience)) {
+    reads_left_ = 0;
+    return std::nullopt;
+  }
+  if (answer->value.jobs.empty()) return std::nullopt;
+  const Job& job = answer->value.jobs.front().job;
+  return Sighting{{job.id, job.token}, ReadySince(job)};
+}
+
+void QueueSurvey::CompleteAge(LogTime now, Row* row, Memory* next) {
+  if (row->cold_hash.has_value()) {
+    if (const std::optional<Sighting> head = ColdHead(row->sample.name, *row->cold_hash)) {
+      next->cold_heads[*row->cold_hash] = *head;
+      Note(*head, now, row);
+    }
+  }
+  if (!row->came_back.has_value()) return;
+  const auto seen = memory_.first_seen.find(*row->came_back);
+  const LogTime since = seen == memory_.first_seen.end() ? now : seen->second;
+  next->first_seen[*row->came_back] = since;
+  Note({*row->came_back, since}, now, row);
+}
+
+std::optional<std::vector<QueueSample>> QueueSurvey::Run(size_t queues_max) {
+  std::vector<QueueSample> queues;
+  Memory next;
+  reads_left_ = kColdReadsMax;
+  for (uint32_t i = 0; i < engine_->options().shards; ++i) {
+    Executor* const loop = engine_->loop(engine_->LoopIndexOf(ShardId(i)));
+    for (std::string after;; after = queues.back().name) {
+      if (cancelled_ || queues.size() > queues_max) return std::nullopt;
+      const auto slice = std::make_shared<Awaited<Slice>>();
+      loop->Post([slice, after, shard = engine_->shard(ShardId(i))] {
+        slice->value = ReadSlice(shard, after);
+        slice->done.Notify();
+      });
+      if (!slice->done.WaitForNotificationWithTimeout(kSurveyPatience)) return std::nullopt;
+      for (Row& row : slice->value.rows) {
+        CompleteAge(slice->value.now, &row, &next);
+        queues.push_back(std::move(row.sample));
+      }
+      if (slice->value.rows.size() < kQueuesPerSlice) break;
+    }
+  }
+  memory_ = std::move(next);
+  return queues;
+}
+
+}  // namespace holdfast

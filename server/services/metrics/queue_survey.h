@@ -1,0 +1,75 @@
+// Reads all queues from this node's replicas, without a quorum and in short slices, so that
+// commands run in between.
+//
+// No index orders ready jobs by age. The survey looks at the first jobs of a queue's most urgent
+// priorities, and counts a job that came back from the first survey that saw it.
+//
+// Bounds: a slice has 256 queues. A survey reads the disk for at most 256 queues whose next job is
+// not in memory, and remembers the results while these queues do not change.
+// Thread-safety: Cancel from any thread; the rest from one thread that may block and is not the
+// engine's. Ownership: the engine runs until the last Run has returned.
+
+#ifndef HOLDFAST_SERVER_SERVICES_METRICS_QUEUE_SURVEY_H_
+#define HOLDFAST_SERVER_SERVICES_METRICS_QUEUE_SURVEY_H_
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/container/flat_hash_map.h"
+#include "server/engine/node/node_engine.h"
+#include "server/services/metrics/queue_sample.h"
+
+namespace holdfast {
+
+class QueueSurvey {
+ public:
+  explicit QueueSurvey(NodeEngine* engine) : engine_(engine) {}
+
+  // nullopt: a shard did not answer within 2 s, there are too many queues, or Cancel was called.
+  std::optional<std::vector<QueueSample>> Run(size_t queues_max);
+  // Makes Run return soon, now and from now on.
+  void Cancel() { cancelled_ = true; }
+
+ private:
+  // A ready job, and how often it has been handed out.
+  using Stay = std::pair<JobId, LeaseToken>;
+  struct Sighting {
+    Stay stay;
+    std::optional<LogTime> since;
+  };
+  struct Row {
+    QueueSample sample;
+    std::optional<Stay> came_back;      // the first job whose record lacks the time
+    std::optional<uint64_t> cold_hash;  // of the ready jobs, if the first one is only on disk
+  };
+  struct Slice {
+    LogTime now;
+    std::vector<Row> rows;
+  };
+  // What one survey leaves for the next.
+  struct Memory {
+    absl::flat_hash_map<Stay, LogTime> first_seen;
+    absl::flat_hash_map<uint64_t, Sighting> cold_heads;
+  };
+
+  // These two run on the shard's loop.
+  static Slice ReadSlice(Shard* shard, const std::string& after);
+  static void ReadAge(const Machine& machine, const QueueRecord& queue, LogTime now, Row* row);
+  static void Note(const Sighting& job, LogTime now, Row* row);
+  void CompleteAge(LogTime now, Row* row, Memory* next);
+  std::optional<Sighting> ColdHead(const std::string& queue, uint64_t hash);
+
+  NodeEngine* const engine_;
+  std::atomic<bool> cancelled_{false};
+  Memory memory_;
+  size_t reads_left_ = 0;
+};
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_SERVER_SERVICES_METRICS_QUEUE_SURVEY_H_

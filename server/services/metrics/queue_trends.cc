@@ -1,0 +1,191 @@
+#include "server/services/metrics/queue_trends.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "absl/time/time.h"
+#include "base/monotonic_time.h"
+
+namespace holdfast {
+namespace {
+
+constexpr absl::Duration kRateWindow = absl::Minutes(1);
+constexpr absl::Duration kUnattendedAfter = absl::Seconds(30);
+constexpr absl::Duration kBurialIsNewFor = absl::Minutes(15);
+constexpr absl::Duration kGrowingAfter = absl::Minutes(1);
+constexpr uint64_t kGrowthJobsMin = 100;
+constexpr uint64_t kRecentFailuresMin = 3;
+
+absl::Duration TrendSpan(LogDuration span) { return absl::Microseconds(span.micros()); }
+
+void FollowRise(MonotonicTime now, QueueTrend* queue) {
+  const uint64_t ready = queue->sample.count(JobState::kReady);
+  if (ready <= queue->peak) {
+    // A short plateau or a small dip does not end a rise.
+    if (ready > queue->rise_from && ready >= queue->peak - queue->peak / 10 &&
+        now - queue->peaked < kGrowingAfter / 2) {
+      return;
+    }
+    queue->rise_began = now;
+    queue->rise_from = ready;
+  }
+  queue->peak = ready;
+  queue->peaked = now;
+}
+
+std::vector<QueueProblem> JudgeQueue(const QueueTrend& queue, MonotonicTime now) {
+  std::vector<QueueProblem> problems;
+  const auto rule = [&](ProblemKind kind, bool applies, MonotonicTime since) {
+    if (!applies) return;
+    const QueueProblem* const open = queue.Find(kind);
+    problems.push_back({kind, open == nullptr ? since : open->since});
+  };
+  const QueueSample& sample = queue.sample;
+  const absl::Duration age = TrendSpan(sample.oldest_ready);
+  const absl::Duration limit =
+      sample.alert_age > LogDuration() ? TrendSpan(sample.alert_age) : absl::InfiniteDuration();
+  const absl::Duration idle = std::min(age, now - queue.attended);
+  // A queue's alert age also says how long it may go without workers, as a nightly batch does.
+  const absl::Duration patience = sample.alert_age > LogDuration() ? limit : kUnattendedAfter;
+  rule(ProblemKind::kQueueNoWorkers, idle > patience + TrendSpan(sample.token_interval),
+       now - idle);
+  // A late queue recovers at half of its limit, so that the warning does not flap.
+  const bool was_late = queue.Find(ProblemKind::kQueueLate) != nullptr;
+  rule(ProblemKind::kQueueLate, !sample.paused && age > (was_late ? limit / 2 : limit),
+       now - (age - limit));
+  const QueueTotals recent = queue.recent();
+  rule(ProblemKind::kQueueFailing,
+       recent.failures() >= kRecentFailuresMin &&
+           recent.failures() * 10 >= recent.failures() + recent.deleted,
+       now);
+  rule(ProblemKind::kQueueBuried,
+       sample.count(JobState::kBuried) > 0 && now - queue.last_burial < kBurialIsNewFor, now);
+  rule(ProblemKind::kQueueGrowing,
+       !sample.paused && queue.peaked - queue.rise_began >= kGrowingAfter &&
+           queue.peak - queue.rise_from >= kGrowthJobsMin,
+       queue.rise_began);
+  rule(ProblemKind::kQueuePaused, sample.paused, now - TrendSpan(sample.paused_for));
+  rule(ProblemKind::kQueueHeld, sample.held, now);
+  return problems;
+}
+
+// The state to compare with when a queue is seen for the first time. Only a queue that was created
+// since the last survey counts from zero: a restart must not look like a burst of jobs.
+QueueTrend FirstTrend(const QueueSample& sample, MonotonicTime last_survey, MonotonicTime now) {
+  QueueTrend queue;
+  queue.attended = queue.rise_began = queue.peaked = now;
+  queue.rise_from = queue.peak = sample.count(JobState::kReady);
+  if (TrendSpan(sample.age) > now - last_survey + absl::Seconds(5)) {
+    queue.sample.totals = queue.older = queue.newer = sample.totals;
+  } else {
+    queue.attended = last_survey;
+  }
+  return queue;
+}
+
+std::string JobCountText(uint64_t jobs, const char* state) {
+  return absl::StrCat(jobs, " ", state, jobs == 1 ? " job" : " jobs");
+}
+
+}  // namespace
+
+const QueueProblem* QueueTrend::Find(ProblemKind kind) const {
+  for (const QueueProblem& problem : problems) {
+    if (problem.kind == kind) return &problem;
+  }
+  return nullptr;
+}
+
+QueueTrends QueueTrends::Next(std::vector<QueueSample> samples, MonotonicTime now) const {
+  const bool is_first = time == MonotonicTime();
+  const bool marks = !is_first && now - newer_mark >= kRateWindow;
+  QueueTrends next;
+  next.time = now;
+  next.older_mark = is_first ? now : marks ? newer_mark : older_mark;
+  next.newer_mark = is_first || marks ? now : newer_mark;
+  next.all.sample.totals = all.sample.totals;
+  QueueTotals recent;
+  // The samples come as one sorted run for each shard, which suits a merge sort.
+  std::vector<QueueSample*> by_name;
+  by_name.reserve(samples.size());
+  for (QueueSample& sample : samples) by_name.push_back(&sample);
+  std::stable_sort(by_name.begin(), by_name.end(),
+                   [](const QueueSample* a, const QueueSample* b) { return a->name < b->name; });
+  next.queues.reserve(samples.size());
+  auto known = queues.begin();
+  for (QueueSample* const sample : by_name) {
+    while (known != queues.end() && known->sample.name < sample->name) ++known;
+    const bool is_known = known != queues.end() && known->sample.name == sample->name &&
+                          known->sample.id == sample->id;
+    QueueTrend& queue = next.queues.emplace_back(
+        is_known ? *known : FirstTrend(*sample, is_first ? now : time, now));
+    const QueueTotals growth = sample->totals - queue.sample.totals;
+    if (growth.buried > 0) queue.last_burial = now;
+    if (growth.deleted + growth.failed + growth.buried > 0 || sample->paused || sample->held ||
+        sample->count(JobState::kReserved) > 0 || sample->waiting_workers > 0) {
+      queue.attended = now;
+    }
+    if (marks) queue.older = std::exchange(queue.newer, sample->totals);
+    queue.sample = std::move(*sample);
+    FollowRise(now, &queue);
+    queue.problems = JudgeQueue(queue, now);
+    next.all.sample.Include(queue.sample);
+    next.all.sample.totals = next.all.sample.totals + growth;
+    recent = recent + queue.recent();
+  }
+  next.all.older = next.all.sample.totals - recent;
+  return next;
+}
+
+const QueueTrend* QueueTrends::Find(std::string_view name) const {
+  const auto found =
+      std::partition_point(queues.begin(), queues.end(),
+                           [name](const QueueTrend& queue) { return queue.sample.name < name; });
+  return found != queues.end() && found->sample.name == name ? &*found : nullptr;
+}
+
+double QueueTrends::PerMinute(uint64_t count) const {
+  return static_cast<double>(count) /
+         absl::ToDoubleMinutes(std::max(time - older_mark, kRateWindow));
+}
+
+std::string QueueTrends::Describe(const QueueTrend& queue, ProblemKind kind) const {
+  const QueueSample& sample = queue.sample;
+  const std::string name = absl::StrCat("queue '", sample.name, "'");
+  const std::string ready = JobCountText(sample.count(JobState::kReady), "ready");
+  const QueueTotals recent = queue.recent();
+  switch (kind) {
+    case ProblemKind::kQueueNoWorkers:
+      return absl::StrCat(name, " has ", ready, ", but no worker is taking any");
+    case ProblemKind::kQueueLate:
+      return absl::StrCat(
+          "a job of ", name, " has been ready for ", sample.oldest_ready.micros() / 1'000'000,
+          " s: ",
+          sample.held                                           ? "the queue is on hold"
+          : queue.Find(ProblemKind::kQueueNoWorkers) != nullptr ? "no worker is taking its jobs"
+          : sample.token_interval > LogDuration() ? "check its rate limit and its workers"
+                                                  : "its workers are not keeping up");
+    case ProblemKind::kQueueFailing:
+      return absl::StrCat(recent.failures(), " of the last ", recent.failures() + recent.deleted,
+                          " attempts in ", name, " failed");
+    case ProblemKind::kQueueBuried:
+      return absl::StrCat(name, " has ", JobCountText(sample.count(JobState::kBuried), "buried"));
+    case ProblemKind::kQueueGrowing:
+      return absl::StrFormat("%s has grown from %d to %s: %.0f arrive and %.0f finish per minute",
+                             name, queue.rise_from, ready, PerMinute(recent.enqueued),
+                             PerMinute(recent.deleted));
+    case ProblemKind::kQueuePaused:
+      return absl::StrCat(name, " is paused with ", ready,
+                          sample.pause_reason.empty() ? "" : " (" + sample.pause_reason + ")");
+    default:
+      return absl::StrCat("a worker has put ", name, " on hold");
+  }
+}
+
+}  // namespace holdfast

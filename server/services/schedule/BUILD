@@ -1,0 +1,89 @@
+load("//tools/build:fuzz.bzl", "holdfast_fuzz_test")
+load("//tools/build:package.bzl", "holdfast_library", "holdfast_package")
+
+package(default_visibility = ["//visibility:public"])
+
+holdfast_package(
+    end_to_end = ["//tests/api/features:schedules_test"],
+    exclude = [
+        "cron.*",
+        "schedule_spec.*",
+        "tick_plan.*",
+        "ticker.*",
+        "time_zones.*",
+        "timetable.*",
+        "zone_data.h",
+    ],
+    test_deps = [":zone_data"],
+    unit = "daemon",
+    deps = [
+        ":ticking",
+        "//base",
+        "//base:pure",
+        "//proto/holdfast/schedule/v1:schedule",
+        "//queue",
+        "//rpc",
+        "//server/api",
+        "//server/auth",
+        "//server/engine",
+        "//server/engine/node",
+        "@absl",
+        "@spdlog",
+    ],
+)
+
+# Separate, so that the simulator does not depend on gRPC.
+holdfast_library(
+    name = "ticking",
+    srcs = [
+        "cron.cc",
+        "schedule_spec.cc",
+        "tick_plan.cc",
+        "ticker.cc",
+        "time_zones.cc",
+        "timetable.cc",
+    ],
+    hdrs = [
+        "cron.h",
+        "schedule_spec.h",
+        "tick_plan.h",
+        "ticker.h",
+        "time_zones.h",
+        "timetable.h",
+    ],
+    unit = "daemon",
+    deps = [
+        ":zone_data",
+        "//base",
+        "//base:pure",
+        "//queue",
+        "//server/engine",
+        "//server/engine/codec",
+        "//server/engine/shard",
+        "//server/engine/shard/pacing",
+        "@absl",
+    ],
+)
+
+genrule(
+    name = "embed_zones",
+    srcs = ["embed_zones.py"],
+    outs = ["zone_data.cc"],
+    cmd = "/usr/bin/python3 $< /usr/share/zoneinfo > $@",
+)
+
+cc_library(
+    name = "zone_data",
+    srcs = ["zone_data.cc"],
+    hdrs = ["zone_data.h"],
+)
+
+holdfast_fuzz_test(
+    name = "schedule_fuzz",
+    srcs = ["schedule_fuzz.cc"],
+    corpus = "testdata/corpus",
+    deps = [
+        ":ticking",
+        "//base:pure",
+    ],
+)

@@ -1,0 +1,43 @@
+#include "server/services/schedule/recurring_jobs.h"
+
+#include <cstdint>
+#include <string>
+
+#include "absl/status/status.h"
+#include "base/printable.h"
+#include "server/engine/node/node_engine.h"
+#include "server/services/schedule/schedule_service.h"
+#include "server/services/schedule/ticker.h"
+#include "spdlog/spdlog.h"
+
+namespace holdfast {
+namespace {
+
+void LogUnreadableSchedule(const ScheduleKey& key, const absl::Status& why) {
+  spdlog::error("cannot run schedule {} of queue {}: {}", Printable(key.name), key.queue,
+                Printable(std::string(why.message())));
+}
+
+}  // namespace
+
+RecurringJobs::RecurringJobs(NodeEngine* node, Engine* engine, size_t body_bytes_max)
+    : node_(node), service_(MakeScheduleService(engine, body_bytes_max)) {}
+
+RecurringJobs::~RecurringJobs() = default;
+
+void RecurringJobs::Start() {
+  for (uint32_t number = 0; number < node_->options().shards; ++number) {
+    const ShardId shard(number);
+    Executor* const loop = node_->loop(node_->LoopIndexOf(shard));
+    tickers_.push_back(std::make_unique<Ticker>(loop, node_->shard(shard), node_->enqueue_gate(),
+                                                node_->router()->Info().wall_shift,
+                                                LogUnreadableSchedule));
+    loop->Post([ticker = tickers_.back().get()] { ticker->Start(); });
+  }
+}
+
+void RecurringJobs::Stop() {
+  for (const std::unique_ptr<Ticker>& ticker : tickers_) ticker->Stop();
+}
+
+}  // namespace holdfast

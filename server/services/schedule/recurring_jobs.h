@@ -1,0 +1,41 @@
+// Recurring jobs on one node: the Schedules service, and a ticker for each shard.
+//
+// Thread-safety: call the methods from one thread. Ownership: destroy it after NodeEngine::Stop.
+
+#ifndef HOLDFAST_SERVER_SERVICES_SCHEDULE_RECURRING_JOBS_H_
+#define HOLDFAST_SERVER_SERVICES_SCHEDULE_RECURRING_JOBS_H_
+
+#include <cstddef>
+#include <memory>
+#include <vector>
+
+#include "rpc/service.h"
+
+namespace holdfast {
+
+class Engine;
+class NodeEngine;
+class Ticker;
+
+class RecurringJobs {
+ public:
+  // `engine` executes the service's calls.
+  RecurringJobs(NodeEngine* node, Engine* engine, size_t body_bytes_max);
+  ~RecurringJobs();
+
+  rpc::Service* service() const { return service_.get(); }
+
+  // REQUIRES: NodeEngine::Start has succeeded.
+  void Start();
+  // Ends the ticks on this node. The next leader continues them.
+  void Stop();
+
+ private:
+  NodeEngine* const node_;
+  const std::unique_ptr<rpc::Service> service_;
+  std::vector<std::unique_ptr<Ticker>> tickers_;
+};
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_SERVER_SERVICES_SCHEDULE_RECURRING_JOBS_H_

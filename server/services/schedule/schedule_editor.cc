@@ -1,0 +1,109 @@
+#include "server/services/schedule/schedule_editor.h"
+
+#include <memory>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "base/status_macros.h"
+#include "server/services/schedule/schedule_spec.h"
+#include "server/services/schedule/tick_plan.h"
+
+namespace holdfast {
+namespace {
+
+constexpr int kScheduleConflictsMax = 16;
+
+absl::StatusOr<Timetable> StoredTimetable(const ScheduleRow& row) {
+  ASSIGN_OR_RETURN(const ScheduleSpec spec, DecodeScheduleSpec(row.spec));
+  return TimetableOf(spec);
+}
+
+// `old` has version 0 if the schedule is new.
+std::optional<Failure> ApplyScheduleEdit(const ScheduleEdit& edit, const ScheduleRow& old,
+                                         ShiftedTime now, ScheduleRow* row) {
+  const bool is_put = edit.kind == ScheduleEdit::Kind::kPut;
+  if (old.version == 0 && !is_put) return FailureOf(OutcomeCode::kScheduleNotFound);
+  if (edit.kind == ScheduleEdit::Kind::kPause) {
+    row->next = LogTime::Never();
+    return std::nullopt;
+  }
+  if (is_put) row->spec = edit.spec;
+  const absl::StatusOr<Timetable> timetable = StoredTimetable(*row);
+  if (!timetable.ok()) return FailureOf(timetable.status());
+  const bool is_paused = old.next == LogTime::Never();
+  const bool restarts = is_put ? !is_paused && StoredTimetable(old) != timetable : is_paused;
+  if (!restarts) return std::nullopt;
+
+  ShiftedTime first = FirstTick(*timetable, now);
+  // This node's clock may be a little behind the one that ran the last tick.
+  if (first.time_of_day() <= old.last_tick &&
+      old.last_tick - first.time_of_day() < LogDuration::Seconds(5)) {
+    first = FirstTick(*timetable,
+                      {first.log_time + (old.last_tick - first.time_of_day()), first.shift});
+  }
+  if (first.log_time == LogTime::Never()) return NeverTicksFailure();
+  row->next = first.log_time;
+  row->shift = first.shift;
+  return std::nullopt;
+}
+
+class ScheduleEditor : public std::enable_shared_from_this<ScheduleEditor> {
+ public:
+  ScheduleEditor(Engine* engine, ScheduleEdit edit, ScheduleEditDone done)
+      : engine_(engine), edit_(std::move(edit)), done_(std::move(done)) {}
+
+  void Read() {
+    engine_->Ask(ScheduleQuery{edit_.key.queue, edit_.key.name},
+                 [self = shared_from_this()](const QueryResult& result) { self->Write(result); });
+  }
+
+ private:
+  void Write(const QueryResult& read) {
+    if (!read.status.ok()) return done_({.failure = FailureOf(read.status)});
+    const ScheduleRow old = read.schedules.empty() ? ScheduleRow() : read.schedules[0].row;
+    edited_ = {.schedule = {edit_.key, old}, .created = read.schedules.empty()};
+    ScheduleRow& row = edited_.schedule.row;
+    edited_.failure =
+        ApplyScheduleEdit(edit_, old, {read.now, engine_->Info().wall_shift.Now()}, &row);
+    if (edited_.failure.has_value() || row == old) return done_(edited_);
+    const PutScheduleCommand put = {.queue = edit_.key.queue,
+                                    .name = edit_.key.name,
+                                    .spec = row.spec,
+                                    .next = row.next,
+                                    .shift = row.shift,
+                                    .expected_version = old.version,
+                                    .expected_next = old.next};
+    engine_->Execute(
+        {.request = {}, .body = put},
+        [self = shared_from_this()](const ExecuteResult& result) { self->Finish(result); });
+  }
+
+  void Finish(const ExecuteResult& result) {
+    if (!result.status.ok() || result.outcome.code != OutcomeCode::kRecordChanged) {
+      edited_.failure = WholeFailure(result, 0);
+      return done_(edited_);
+    }
+    if (++conflicts_ < kScheduleConflictsMax) return Read();
+    done_({.failure = FailureOf(absl::UnavailableError(
+               "the schedule is catching up or being changed by others; try again"))});
+  }
+
+  Engine* const engine_;
+  const ScheduleEdit edit_;
+  const ScheduleEditDone done_;
+  EditedSchedule edited_;
+  int conflicts_ = 0;
+};
+
+}  // namespace
+
+Failure NeverTicksFailure() {
+  return FailureOf(FieldError{"timing.cron", "never ticks: clock changes skip all its times"});
+}
+
+void EditSchedule(Engine* engine, ScheduleEdit edit, ScheduleEditDone done) {
+  std::make_shared<ScheduleEditor>(engine, std::move(edit), std::move(done))->Read();
+}
+
+}  // namespace holdfast

@@ -1,0 +1,261 @@
+#include "server/services/schedule/schedule_service.h"
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "base/executor.h"
+#include "proto/holdfast/schedule/v1/schedule.pb.h"
+#include "server/api/failure.h"
+#include "server/api/request_identity.h"
+#include "server/api/validation.h"
+#include "server/auth/caller.h"
+#include "server/engine/engine.h"
+#include "server/services/schedule/schedule_editor.h"
+#include "server/services/schedule/schedule_messages.h"
+#include "server/services/schedule/schedule_spec.h"
+
+namespace holdfast {
+namespace {
+
+namespace sv1 = schedule::v1;
+
+constexpr uint32_t kPreviewTicksMax = 100;
+constexpr int64_t kPreviewEndUnixSeconds = 7'258'118'400;  // the year 2200
+
+// Ends the call and returns true if there is a violation.
+bool RefusesScheduleCall(rpc::Call* call, const Violation& violation) {
+  if (violation != nullptr) call->Finish(FailureOf(*violation).ToGrpc());
+  return violation != nullptr;
+}
+
+void FinishScheduleCall(rpc::Call* call, const absl::Status& status) {
+  call->Finish(status.ok() ? grpc::Status::OK : FailureOf(status).ToGrpc());
+}
+
+template <class Request>
+Violation CheckScheduleKey(const Request& request) {
+  if (Violation violation = CheckQueueName("queue", request.queue())) return violation;
+  return CheckQueueName("name", request.name());
+}
+
+// A page token is "QUEUE:NAME" of the last schedule on the previous page.
+Violation CheckScheduleList(const sv1::ListSchedulesRequest& request, ScheduleListQuery* query) {
+  query->queue = request.queue();
+  if (!query->queue.empty()) {
+    if (Violation violation = CheckQueueName("queue", query->queue)) return violation;
+  }
+  if (const std::string& token = request.page_token(); !token.empty()) {
+    const size_t colon = token.find(':');
+    if (colon != std::string::npos)
+      query->after = {token.substr(0, colon), token.substr(colon + 1)};
+    if (!IsValidQueueName(query->after.queue) || !IsValidQueueName(query->after.name)) {
+      return MakeViolation("page_token", "is not a next_page_token of ListSchedules");
+    }
+  }
+  return CheckPageSize(request.page_size(), &query->limit);
+}
+
+class ScheduleService final : public rpc::Service {
+ public:
+  ScheduleService(Engine* engine, size_t body_bytes_max)
+      : Service("holdfast.schedule.v1.Schedules", rpc::Audience::kClients),
+        engine_(engine),
+        body_bytes_max_(body_bytes_max) {
+    Serve("PutSchedule", &ScheduleService::Put);
+    Serve("GetSchedule", &ScheduleService::Get);
+    Serve("ListSchedules", &ScheduleService::List);
+    Serve("DeleteSchedule", &ScheduleService::Delete);
+    Serve("PauseSchedule", &ScheduleService::Pause);
+    Serve("ResumeSchedule", &ScheduleService::Resume);
+    Serve("RunSchedule", &ScheduleService::Run);
+    Serve("PreviewSchedule", &ScheduleService::Preview);
+  }
+
+ private:
+  void Put(rpc::Call* call, const sv1::PutScheduleRequest* request,
+           sv1::PutScheduleResponse* response) {
+    ScheduleSpec spec;
+    if (RefusesScheduleCall(call, CheckScheduleKey(*request))) return;
+    if (RefusesScheduleCall(call, CheckScheduleSpec(*request, body_bytes_max_, &spec))) return;
+    EditSchedule(
+        engine_,
+        {ScheduleEdit::Kind::kPut, {request->queue(), request->name()}, EncodeScheduleSpec(spec)},
+        [this, call, response](const EditedSchedule& edited) {
+          if (edited.failure.has_value()) return call->Finish(edited.failure->ToGrpc());
+          response->set_created(edited.created);
+          Show(call, edited.schedule, response->mutable_schedule(), response->mutable_ticks());
+        });
+  }
+
+  void Get(rpc::Call* call, const sv1::GetScheduleRequest* request,
+           sv1::GetScheduleResponse* response) {
+    if (RefusesScheduleCall(call, CheckScheduleKey(*request))) return;
+    Find(call, {request->queue(), request->name()},
+         [this, call, response](const QueryResult& found) {
+           Show(call, found.schedules[0], response->mutable_schedule(), response->mutable_ticks());
+         });
+  }
+
+  void List(rpc::Call* call, const sv1::ListSchedulesRequest* request,
+            sv1::ListSchedulesResponse* response) {
+    ScheduleListQuery query;
+    if (RefusesScheduleCall(call, CheckScheduleList(*request, &query))) return;
+    ListVisible(call, query, response);
+  }
+
+  // A page token must not reveal another tenant's names, so this reads on until it finds a schedule
+  // that the caller may see. Each round passes a full page and the rest of its last queue.
+  void ListVisible(rpc::Call* call, const ScheduleListQuery& query,
+                   sv1::ListSchedulesResponse* response) {
+    engine_->Ask(query, [this, call, query, response](const QueryResult& result) {
+      absl::Status status = result.status;
+      const LogDuration shift = Shift();
+      const ScheduleKey* last = nullptr;
+      for (const ScheduleView& view : result.schedules) {
+        if (!auth::CallerOf(call).May(auth::Permission::kInspect, view.key.queue)) continue;
+        status.Update(FillSchedule(view, ScheduleParts::kWithoutJob, shift,
+                                   response->add_schedules(), nullptr));
+        last = &view.key;
+      }
+      if (!status.ok() || !result.more || result.schedules.empty())
+        return FinishScheduleCall(call, status);
+      if (last != nullptr) {
+        response->set_next_page_token(last->queue + ":" + last->name);
+        return call->Finish(grpc::Status::OK);
+      }
+      ScheduleListQuery rest = query;
+      rest.after = {result.schedules.back().key.queue, "~"};  // after every valid name
+      call->loop()->Post([this, call, rest, response] { ListVisible(call, rest, response); });
+    });
+  }
+
+  void Delete(rpc::Call* call, const sv1::DeleteScheduleRequest* request,
+              sv1::DeleteScheduleResponse*) {
+    if (RefusesScheduleCall(call, CheckScheduleKey(*request))) return;
+    engine_->Execute(
+        {.request = {}, .body = DeleteScheduleCommand{request->queue(), request->name()}},
+        [call](const ExecuteResult& result) {
+          const std::optional<Failure> failure = WholeFailure(result, 0);
+          call->Finish(failure.has_value() ? failure->ToGrpc() : grpc::Status::OK);
+        });
+  }
+
+  void Pause(rpc::Call* call, const sv1::PauseScheduleRequest* request,
+             sv1::PauseScheduleResponse* response) {
+    if (RefusesScheduleCall(call, CheckScheduleKey(*request))) return;
+    Switch(call, {ScheduleEdit::Kind::kPause, {request->queue(), request->name()}},
+           response->mutable_schedule());
+  }
+
+  void Resume(rpc::Call* call, const sv1::ResumeScheduleRequest* request,
+              sv1::ResumeScheduleResponse* response) {
+    if (RefusesScheduleCall(call, CheckScheduleKey(*request))) return;
+    Switch(call, {ScheduleEdit::Kind::kResume, {request->queue(), request->name()}},
+           response->mutable_schedule());
+  }
+
+  void Run(rpc::Call* call, const sv1::RunScheduleRequest* request,
+           sv1::RunScheduleResponse* response) {
+    if (RefusesScheduleCall(call, CheckScheduleKey(*request))) return;
+    RequestIdentity identity;
+    const std::string method = "RunSchedule " + request->name();
+    if (RefusesScheduleCall(call,
+                            ReadRequestIdentity(method, request->queue(), *request, &identity)))
+      return;
+    Find(call, {request->queue(), request->name()},
+         [this, call, identity, response](const QueryResult& found) {
+           const auto& [key, row] = found.schedules[0];
+           const absl::StatusOr<ScheduleSpec> spec = DecodeScheduleSpec(row.spec);
+           if (!spec.ok()) return FinishScheduleCall(call, spec.status());
+           const ScheduledJob job(*spec, key.name, found.now + Shift());
+           EnqueueEncoder command(identity, key.queue, job.payload().size());
+           command.AddEncoded(job.spec(), job.payload());
+           auth::EngineOf(call, engine_)
+               ->Enqueue(key.queue, std::move(command),
+                         [call, response](const ExecuteResult& result) {
+                           FinishRun(call, result, response);
+                         });
+         });
+  }
+
+  static void FinishRun(rpc::Call* call, const ExecuteResult& result,
+                        sv1::RunScheduleResponse* response) {
+    if (const auto failure = WholeFailure(result, 1)) return call->Finish(failure->ToGrpc());
+    const ItemOutcome& item = result.outcome.items[0];
+    if (item.code != OutcomeCode::kOk) {
+      Failure failure = ItemFailure(result.outcome, item);
+      // Clients would retry under the same request id, which only replays this refusal.
+      failure.retry_after = {};
+      return call->Finish(failure.ToGrpc());
+    }
+    response->set_job_id(item.job.value());
+    response->set_skipped(item.deduplicated);
+    call->Finish(grpc::Status::OK);
+  }
+
+  void Preview(rpc::Call* call, const sv1::PreviewScheduleRequest* request,
+               sv1::PreviewScheduleResponse* response) {
+    ScheduleSpec spec;
+    if (RefusesScheduleCall(call, CheckTiming(request->timing(), &spec))) return;
+    if (RefusesScheduleCall(call, CheckAtMost("count", request->count(), kPreviewTicksMax))) return;
+    int64_t after_micros = call->loop()->WallMicros();
+    if (request->has_after_time()) {
+      const google::protobuf::Timestamp& time = request->after_time();
+      if (time.seconds() < 0 || time.seconds() >= kPreviewEndUnixSeconds || time.nanos() < 0) {
+        return call->Finish(
+            FailureOf(FieldError{"after_time", "must be in the years 1970 to 2199"}).ToGrpc());
+      }
+      after_micros = time.seconds() * 1'000'000 + time.nanos() / 1000;
+    }
+    const Timetable timetable = *TimetableOf(spec);
+    const LogDuration shift = Shift();
+    const ShiftedTime after = {LogTime() + (LogDuration::Micros(after_micros) - shift), shift};
+    FillTicks(timetable, FirstTick(timetable, after),
+              request->count() == 0 ? kTicksShownByDefault : request->count(), shift,
+              response->mutable_ticks());
+    call->Finish(response->ticks().empty() ? NeverTicksFailure().ToGrpc() : grpc::Status::OK);
+  }
+
+  // Ends the call if the schedule cannot be read.
+  void Find(rpc::Call* call, ScheduleQuery query, std::function<void(const QueryResult&)> found) {
+    engine_->Ask(std::move(query), [call, found = std::move(found)](const QueryResult& result) {
+      if (!result.status.ok()) return FinishScheduleCall(call, result.status);
+      if (result.schedules.empty())
+        return call->Finish(FailureOf(OutcomeCode::kScheduleNotFound).ToGrpc());
+      found(result);
+    });
+  }
+
+  void Switch(rpc::Call* call, ScheduleEdit edit, sv1::Schedule* out) {
+    EditSchedule(engine_, std::move(edit), [this, call, out](const EditedSchedule& edited) {
+      if (edited.failure.has_value()) return call->Finish(edited.failure->ToGrpc());
+      Show(call, edited.schedule, out, nullptr);
+    });
+  }
+
+  void Show(rpc::Call* call, const ScheduleView& view, sv1::Schedule* out,
+            TickMessages* ticks) const {
+    // Permission to pause a schedule does not include reading its job.
+    const bool may_read = auth::CallerOf(call).May(auth::Permission::kInspect, view.key.queue);
+    const ScheduleParts parts = may_read ? ScheduleParts::kWithJob : ScheduleParts::kWithoutJob;
+    FinishScheduleCall(call, FillSchedule(view, parts, Shift(), out, ticks));
+  }
+
+  LogDuration Shift() const { return engine_->Info().wall_shift.Now(); }
+
+  Engine* const engine_;
+  const size_t body_bytes_max_;
+};
+
+}  // namespace
+
+std::unique_ptr<rpc::Service> MakeScheduleService(Engine* engine, size_t body_bytes_max) {
+  return std::make_unique<ScheduleService>(engine, body_bytes_max);
+}
+
+}  // namespace holdfast

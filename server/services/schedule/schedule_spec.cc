@@ -1,0 +1,137 @@
+#include "server/services/schedule/schedule_spec.h"
+
+#include <cstdint>
+
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "base/coding.h"
+#include "base/status_macros.h"
+#include "server/services/schedule/cron.h"
+#include "server/services/schedule/time_zones.h"
+
+namespace holdfast {
+namespace {
+
+constexpr uint8_t kScheduleSpecVersion = 1;
+// About 35 years, which is beyond every limit of the API.
+constexpr uint64_t kScheduleSpanMicrosMax = uint64_t{1} << 50;
+
+bool ReadScheduleSpan(ByteReader* reader, LogDuration* out) {
+  uint64_t micros = 0;
+  if (!reader->Varint(&micros) || micros > kScheduleSpanMicrosMax) return false;
+  *out = LogDuration::Micros(static_cast<int64_t>(micros));
+  return true;
+}
+
+template <class Choice>
+bool ReadScheduleChoice(ByteReader* reader, Choice last, Choice* out) {
+  uint8_t value = 0;
+  if (!reader->Fixed8(&value) || value > static_cast<uint8_t>(last)) return false;
+  *out = static_cast<Choice>(value);
+  return true;
+}
+
+}  // namespace
+
+bool HasRoomForTickAttributes(const PayloadView& payload) {
+  size_t bytes = 0;
+  for (const Attribute& attribute : payload.attributes) {
+    bytes += attribute.name.size() + attribute.value.size();
+  }
+  return payload.attributes.size() <= kScheduleAttributesMax && bytes <= kScheduleAttributeBytesMax;
+}
+
+std::string EncodeScheduleSpec(const ScheduleSpec& spec) {
+  const JobSpec& job = spec.job;
+  std::string out;
+  PutFixed8(&out, kScheduleSpecVersion);
+  PutBytes(&out, spec.cron);
+  PutBytes(&out, spec.time_zone);
+  for (const LogDuration span :
+       {spec.every, spec.outage.grace, job.delay, job.lease, job.ttl, job.dedup_window}) {
+    PutVarint(&out, static_cast<uint64_t>(span.micros()));
+  }
+  PutVarint(&out, job.priority);
+  PutFixed8(&out, static_cast<uint8_t>(spec.outage.missed));
+  PutFixed8(&out, static_cast<uint8_t>(spec.no_overlap));
+  PutFixed8(&out, static_cast<uint8_t>(job.buried));
+  PutFixed8(&out, static_cast<uint8_t>(job.dedup_scope));
+  PutFixed8(&out, static_cast<uint8_t>(job.on_repeat));
+  AppendPayload(&out, spec.payload);
+  return out;
+}
+
+absl::StatusOr<ScheduleSpec> DecodeScheduleSpec(std::string_view bytes) {
+  ByteReader reader(bytes);
+  ScheduleSpec spec;
+  JobSpec& job = spec.job;
+  uint8_t version = 0;
+  bool ok = reader.Fixed8(&version) && version == kScheduleSpecVersion &&
+            reader.Bytes(&spec.cron) && reader.Bytes(&spec.time_zone);
+  for (LogDuration* const span :
+       {&spec.every, &spec.outage.grace, &job.delay, &job.lease, &job.ttl, &job.dedup_window}) {
+    ok = ok && ReadScheduleSpan(&reader, span);
+  }
+  ok = ok && reader.Varint32(&job.priority) &&
+       ReadScheduleChoice(&reader, MissedTicks::kNone, &spec.outage.missed) &&
+       ReadScheduleChoice(&reader, true, &spec.no_overlap) &&
+       ReadScheduleChoice(&reader, true, &job.buried) &&
+       ReadScheduleChoice(&reader, DedupScope::kDone, &job.dedup_scope) &&
+       ReadScheduleChoice(&reader, OnRepeat::kReplace, &job.on_repeat);
+  if (!ok || spec.cron.empty() == (spec.every == LogDuration())) {
+    return absl::DataLossError("the schedule's stored definition is malformed");
+  }
+  ASSIGN_OR_RETURN(spec.payload, DecodePayload(bytes.substr(bytes.size() - reader.remaining())));
+  if (!HasRoomForTickAttributes(spec.payload)) {
+    return absl::DataLossError("the schedule's stored job has too many attributes");
+  }
+  job.dedup_key = spec.payload.dedup_key;
+  return spec;
+}
+
+absl::StatusOr<Timetable> TimetableOf(const ScheduleSpec& spec) {
+  if (spec.cron.empty()) return Timetable(spec.every);
+  ASSIGN_OR_RETURN(const Cron cron, Cron::Parse(spec.cron));
+  const std::optional<NamedTimeZone> zone = FindTimeZone(spec.time_zone);
+  if (zone.has_value()) return Timetable(cron, zone->rules);
+  return absl::UnimplementedError("this build lacks the time zone " + std::string(spec.time_zone) +
+                                  "; upgrade this node");
+}
+
+ScheduledJob::ScheduledJob(const ScheduleSpec& spec, std::string_view name, LogTime tick)
+    : spec_(spec.job) {
+  PayloadView payload = spec.payload;
+  if (spec.no_overlap) {
+    overlap_key_.append(kScheduleAttribute).append(":").append(name);
+    spec_.dedup_key = payload.dedup_key = overlap_key_;
+    spec_.dedup_scope = DedupScope::kDone;
+  }
+  const std::string time = absl::FormatTime(
+      "%Y-%m-%d%ET%H:%M:%E*SZ", absl::FromUnixMicros(static_cast<int64_t>(tick.micros())),
+      absl::UTCTimeZone());
+  payload.attributes.push_back({kScheduleAttribute, name});
+  payload.attributes.push_back({kTickAttribute, time});
+  payload_.reserve(PayloadSize(payload));
+  AppendPayload(&payload_, payload);
+}
+
+TickCommand MakeTickCommand(const ScheduleKey& key, const ScheduleRow& row,
+                            const ScheduleSpec& spec, const TickPlan& plan,
+                            std::optional<ScheduledJob>* job) {
+  TickCommand tick = {.queue = key.queue,
+                      .name = key.name,
+                      .version = row.version,
+                      .expected = row.next,
+                      .next = plan.next.log_time,
+                      .shift = plan.next.shift,
+                      .missed = plan.missed};
+  if (plan.run.has_value()) {
+    const ScheduledJob& made = job->emplace(spec, key.name, *plan.run);
+    tick.tick = *plan.run;
+    tick.job = made.spec();
+    tick.payload = made.payload();
+  }
+  return tick;
+}
+
+}  // namespace holdfast

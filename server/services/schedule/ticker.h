@@ -1,0 +1,90 @@
+// Proposes the due ticks of one shard while this node leads it.
+//
+// Correctness does not depend on the ticker's memory: a TickCommand compares and sets the stored
+// schedule, so a repeat or a tick from a former leader changes nothing.
+//
+// Bounds: 1024 ticks and 1 MiB in flight, and one tick per schedule. Without schedules it never
+// sets a timer.
+// Thread-safety: loop-bound with its shard, except for the constructor and Stop.
+// Ownership: the loop must have run or dropped all its tasks before the ticker is destroyed.
+
+#ifndef HOLDFAST_SERVER_SERVICES_SCHEDULE_TICKER_H_
+#define HOLDFAST_SERVER_SERVICES_SCHEDULE_TICKER_H_
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+
+#include "absl/container/flat_hash_map.h"
+#include "absl/container/flat_hash_set.h"
+#include "absl/status/status.h"
+#include "base/executor.h"
+#include "queue/records.h"
+#include "server/engine/engine.h"
+#include "server/services/schedule/tick_plan.h"
+#include "server/services/schedule/timetable.h"
+
+namespace holdfast {
+
+class EnqueueGate;
+class Shard;
+struct ScheduleSpec;
+
+class Ticker {
+ public:
+  // Reports a schedule that this build cannot run, once. It stays due for another leader.
+  using OnUnreadable = std::function<void(const ScheduleKey&, const absl::Status&)>;
+
+  Ticker(Executor* loop, Shard* shard, const EnqueueGate* gate, WallShift wall_shift,
+         OnUnreadable on_unreadable);
+
+  void Start();
+  // No further scan begins. Ticks in flight may still commit.
+  void Stop() { stopped_.store(true, std::memory_order_relaxed); }
+
+ private:
+  // A queue that refused a tick. All its schedules wait together, so that they cannot fill the log
+  // with refused commands.
+  struct Backoff {
+    int64_t until_micros = 0;  // monotonic
+    bool is_full = false;
+  };
+  struct Sent {
+    std::string queue;
+    uint64_t version = 0;
+    size_t bytes = 0;
+  };
+
+  void ScanIn(int64_t micros);
+  void Scan();
+  void Propose(const ScheduleKey& key, const ScheduleRow& row, ShiftedTime now);
+  absl::Status LoadTimetable(const ScheduleSpec& spec);
+  void Submit(const TickCommand& tick);
+  void OnAnswer(const Sent& sent, const ExecuteResult& result);
+
+  Executor* const loop_;
+  Shard* const shard_;
+  const EnqueueGate* const gate_;
+  const WallShift wall_shift_;
+  const OnUnreadable on_unreadable_;
+  std::atomic<bool> stopped_{false};
+
+  int64_t timer_micros_ = INT64_MAX;  // the earliest timer that is set
+  int64_t rest_until_micros_ = 0;
+  absl::flat_hash_set<uint64_t> in_flight_;  // versions of schedules
+  size_t in_flight_bytes_ = 0;
+  absl::flat_hash_set<uint64_t> unreadable_;  // versions of schedules
+  absl::flat_hash_map<std::string, Backoff> backoffs_;
+
+  // The last timetable. Schedules that are due together tend to share it.
+  std::optional<Timetable> timetable_;
+  std::string cron_;
+  std::string time_zone_;
+};
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_SERVER_SERVICES_SCHEDULE_TICKER_H_

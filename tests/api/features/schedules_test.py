@@ -1,0 +1,171 @@
+"""Recurring jobs on one node."""
+
+import base64
+import glob
+import os
+import time
+import unittest
+from typing import Any
+from unittest import mock
+
+from tests.api.features.feature_node import FeatureNode
+from tests.api.features.job_times import seconds, tick_time
+from tests.harness.wait import PATIENCE_S
+from tests.api.http.http_node import JSON
+
+DAY_S = 86_400
+
+
+class SchedulesTest(unittest.TestCase):
+    def setUp(self) -> None:
+        # The node must not need the machine's zone files.
+        self.node = FeatureNode(self, ["env", "TZDIR=/nonexistent"])
+        self.node.wait_ready()
+
+    def test_life_of_a_schedule(self) -> None:
+        node = self.node
+        self.assertEqual(
+            node.text("schedule preview --cron '30 2 * * *' --time-zone Europe/Berlin "
+                      "--after 2024-03-30 --count 2"),
+            "Sat 2024-03-30 02:30:00 CET\nSun 2024-03-31 03:00:00 CEST\n")
+        put = "schedule set leap --queue q --cron '0 3 29 feb *' --time-zone asia/tokyo"
+        first = node.answer(f"{put} old")
+        self.assertTrue(first["created"])
+        self.assertEqual(first["timing"]["time_zone"], "Asia/Tokyo")
+        self.assertIn("-02-28T18:00:00", first["next_time"])
+        self.assertEqual(node.answer(f"{put} old"), {**first, "created": False})
+
+        node.answer("schedule pause leap")
+        self.assertTrue(node.answer(f"{put} --priority 7 --attribute a=b 'new\x1b'")["paused"])
+        self.assertIn("new\\x1b", node.text("schedule get leap"))
+        runs = [node.schedules("RunSchedule", queue="q", name="leap", request_id="r")["job_id"]
+                for _ in range(2)]
+        (job,) = node.reserve("q", jobs=5)
+        self.assertEqual(runs, [job["id"]] * 2)
+        self.assertEqual((base64.b64decode(job["body"]), job["priority"]), (b"new\x1b", 7))
+        self.assertLess({("a", "b"), ("holdfast.schedule", "leap")}, job["attributes"].items())
+        self.assertEqual(node.answer("schedule resume leap")["next_time"], first["next_time"])
+
+        self.assertIn("empty", node.text("schedule delete ''", 2))
+        node.answer("schedule set leap --queue other --every 366d")
+        self.assertIn("2 queues", node.text("schedule delete leap", 2))
+        node.answer("schedule delete leap --queue q")
+        self.assertIn("SCHEDULE_NOT_FOUND", node.text("schedule pause leap --queue q", 1))
+        node.call("DeleteQueue", name="other")
+        self.assertEqual(node.answer("schedule list"), [])
+
+    def test_pages_cover_all_shards_in_order(self) -> None:
+        keys = [(queue, name) for queue in "abcde" for name in "xy"]
+        for queue, name in keys:
+            self.node.schedules("PutSchedule", queue=queue, name=name, timing={"cron": "@yearly"})
+        listed, token = [], ""
+        for _ in keys:
+            page = self.node.schedules("ListSchedules", page_size=3, page_token=token)
+            listed += [(row["queue"], row["name"]) for row in page["schedules"]]
+            if not (token := page.get("next_page_token")):
+                break
+        self.assertEqual(listed, keys)
+        self.assertEqual(len(self.node.answer("schedule list --queue c")), 2)
+
+    def test_token_sees_only_its_queues(self) -> None:
+        node = self.node
+        for queue in ("a", "b", "mine", "z"):
+            node.answer(f"schedule set n --queue {queue} --cron @yearly")
+        admin = node.text("token create root --allow admin").strip()
+        with mock.patch.dict(os.environ, HOLDFAST_TOKEN=admin):
+            token = node.text("token create reader --allow inspect:mine").strip()
+        with mock.patch.dict(os.environ, HOLDFAST_TOKEN=token):
+            self.assertEqual(node.answer("schedule get n")["queue"], "mine")
+            self.assertIn("NOT_PERMITTED", node.text("schedule pause n", 1))
+        page = node.request("POST", "/v1/Schedules/ListSchedules", b'{"page_size": 1}',
+                            {**JSON, "Authorization": f"Bearer {token}"})[1]
+        self.assertIn('"mine:n"', page)
+
+    def test_errors_name_the_field(self) -> None:
+        good = {"queue": "q", "name": "n", "timing": {"every": "1s"}}
+        faults: list[tuple[str, dict[str, Any]]] = [
+            ("name", {"name": "a b"}),
+            ("timing", {"timing": {}}),
+            ("timing", {"timing": {"cron": "@daily", "every": "1s"}}),
+            ("timing.cron", {"timing": {"cron": "0 0 30 2 *"}}),
+            ("timing.every", {"timing": {"every": "0s"}}),
+            ("timing.time_zone", {"timing": {"cron": "@daily", "time_zone": str(self.node.log)}}),
+            ("grace", {"grace": "-1s"}),
+            ("missed", {"missed": 9}),
+            ("job.body", {"job": {"body": "AAAA" * 22_000}}),
+            ("job.attributes", {"job": {"attributes": {str(n): "" for n in range(31)}}}),
+            ("job.attributes", {"job": {"attributes": {"holdfast.tick": ""}}}),
+            ("job.dedup_key", {"job": {"dedup_key": "k"}, "no_overlap": True}),
+        ]
+        for field, fault in faults:
+            self.assertIn(repr(field), str(self.node.schedules("PutSchedule", 400, **good | fault)))
+        self.node.schedules("PreviewSchedule", 400,
+                            timing={"cron": "* 2 25-31 3 */7", "time_zone": "Europe/Berlin"})
+        self.node.schedules("ListSchedules", 400, page_token="nonsense")
+        self.assertIn("--cron", self.node.text("schedule set n --queue q", 2))
+        self.assertEqual(self.node.answer("schedule list"), [])
+
+    def test_ticks_continue_after_an_overlap_and_a_full_queue(self) -> None:
+        node = self.node
+        node.answer("queue set full --max-jobs 1")
+        node.answer("schedule set full --queue full --every 1s")
+        node.answer("schedule set slow --queue slow --every 1s --no-overlap")
+        jobs = {queue: node.reserve(queue, PATIENCE_S)[0] for queue in ("full", "slow")}
+        self.assertEqual(node.answer("schedule run slow"),
+                         {"job_id": int(jobs["slow"]["id"]), "skipped": True})
+        self.assertIn("QUEUE_FULL_JOBS", node.text("schedule run full", 1))
+        self.assertNotIn("RetryInfo",
+                         str(node.schedules("RunSchedule", 507, queue="full", name="full")))
+        node.await_count("slow", "skipped_count", 1)
+        node.await_count("full", "missed_count", 1)
+        for queue, job in jobs.items():
+            self.assertEqual(node.reserve(queue), [])
+            node.call("Delete", leases=[job["lease"]])
+        for queue, job in jobs.items():
+            (following,) = node.reserve(queue, PATIENCE_S)
+            self.assertGreaterEqual(tick_time(following), tick_time(job) + 2)
+
+
+class ClockTest(unittest.TestCase):
+    def start_with_clock(self, offset_s: int) -> FeatureNode:
+        """The clock is right again after a restart."""
+        (library,) = glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")
+        with mock.patch.dict(os.environ, LD_PRELOAD=library, FAKETIME=f"{offset_s:+}",
+                             FAKETIME_DONT_FAKE_MONOTONIC="1"):
+            node = FeatureNode(self)
+        node.wait_ready()
+        return node
+
+    def test_outage_of_1000_ticks(self) -> None:
+        kept = {"one": 1, "none": 0, "all": 1000}
+        # An interval of about a day whose ticks are hours away from now.
+        now = int(time.time())
+        every = next(n for n in range(DAY_S, 2 * DAY_S) if n / 4 < now % n < n / 2)
+        node = self.start_with_clock(-1000 * every)
+        for missed in kept:
+            node.answer(f"schedule set {missed} --queue {missed} --every {every}s "
+                        f"--missed {missed}")
+        node.kill()
+        # As after a reboot, only the wall clock can tell how long the node was down.
+        (node.data / "clock.json").unlink(missing_ok=True)
+        node.start()
+        node.wait_ready()
+        ticks = [(now // every + n) * every for n in range(-999, 1)]
+        for missed, runs in kept.items():
+            node.await_count(missed, "run_count", runs)
+            node.await_count(missed, "missed_count", 1000 - runs)
+            self.assertEqual(node.take_ticks(missed), ticks[1000 - runs:])
+
+    def test_cron_follows_the_wall_clock_when_the_clusters_time_differs(self) -> None:
+        node = self.start_with_clock(DAY_S)
+        node.stop()
+        node.start()
+        node.wait_ready()
+        saved = node.answer("schedule set q --queue q --cron '* * * * * *'")
+        (job,) = node.reserve("q", PATIENCE_S)
+        self.assertEqual(tick_time(job), seconds(saved["next_time"]))
+        self.assertAlmostEqual(tick_time(job), time.time(), delta=PATIENCE_S)
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,109 @@
+"""HTTP itself, as clients send it: well, badly and slowly."""
+
+import json
+import re
+import socket
+import sys
+import unittest
+
+from tests.harness.wait import wait_until
+from tests.api.http.http_node import Node, read_response
+
+HEALTH = b"GET /healthz HTTP/1.1\r\nHost: localhost\r\n"
+POST = (b"POST /v1/Holdfast/ListQueues HTTP/1.1\r\nHost: localhost\r\n"
+        b"Content-Type: application/json\r\n")
+CHUNKED = POST + b"Transfer-Encoding: chunked\r\n\r\n"
+
+OWN_NETWORK = ["unshare", "-rn", "sh", "-c", 'ip link set lo up && exec "$@"', "sh"]
+TAKE_DEFAULT_PORT = [sys.executable, "-c", """
+import os, socket, sys
+taken = socket.create_server(("127.0.0.1", 7480))
+taken.set_inheritable(True)
+os.execv(sys.argv[1], sys.argv[1:])
+"""]
+
+
+class ListenerTest(unittest.TestCase):
+    def test_pipelined_requests_are_answered_in_order(self) -> None:
+        connection = Node(self).wait_ready().send(
+            CHUNKED + b"1\r\n{\r\n1\r\n}\r\n0\r\n\r\n"
+            + b"\r\nHEAD /metrics HTTP/1.1\r\nHost: a\r\n\r\n"
+            + b"GET /nothing HTTP/1.1\r\nHost: a\r\n\r\n" + HEALTH + b"Connection: close\r\n\r\n")
+        with connection.makefile("rb") as stream:
+            text = stream.read().decode()
+        self.assertEqual(re.findall(r"HTTP/1.1 (\d+)", text), ["200", "200", "404", "200"])
+        self.assertNotIn("# HELP", text)
+
+    def test_client_that_expects_continue_gets_it(self) -> None:
+        connection = Node(self).wait_ready().send(
+            POST + b"Expect: 100-continue\r\nContent-Length: 2\r\n\r\n")
+        self.assertEqual(connection.recv(100), b"HTTP/1.1 100 Continue\r\n\r\n")
+        connection.sendall(b"{}")
+        self.assertEqual(read_response(connection)[0], 200)
+
+    def test_malformed_and_oversized_requests_are_refused(self) -> None:
+        node = Node(self)
+        for status, request in [
+                (400, b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"),
+                (400, b"\x16\x03\x01\x02\x00\x01"),
+                (400, b"GET /healthz HTTP/1.1\r\n\r\n"),
+                (400, POST + b"Transfer-Encoding: xchunked\r\nContent-Length: 2\r\n\r\n{}"),
+                (400, POST + b"Transfer-Encoding: gzip, chunked\r\n\r\n0\r\n\r\n"),
+                (400, POST + b"Transfer-Encoding: chunked\r\nContent-Length: 2\r\n\r\n{}"),
+                (400, POST + b"Content-Length: 2\r\nContent-Length: 3\r\n\r\n{} "),
+                (405, b"POST /metrics HTTP/1.0\r\n\r\n"),
+                (413, POST + b"Content-Length: 99999999\r\n\r\n" + b"x" * 500_000),
+                (413, CHUNKED + b"fffffff\r\n"),
+                (415, POST + b"Content-Encoding: gzip\r\n\r\n"),
+                (431, HEALTH + b"A: b\r\n" * 4000 + b"\r\n"),
+                (431, CHUNKED + b"0\r\nA: " + b"b" * 70_000 + b"\r\n\r\n")]:
+            with self.subTest(request=request[:160]):
+                found, body = read_response(node.send(request))
+                self.assertEqual(found, status, body)
+                self.assertTrue(json.loads(body)["message"])
+        node.stop()
+
+    def test_slow_clients_are_dropped_but_a_reserve_may_wait(self) -> None:
+        node = Node(self).wait_ready()
+        node.call("Enqueue", queue="q", jobs=[{"buried": True}])
+        worker = node.begin_reserve("q")
+        silent = node.send(b"")
+        for slow in [node.send(HEALTH), node.send(POST + b"Content-Length: 2\r\n\r\n{")]:
+            self.assertEqual(read_response(slow)[0], 408)
+        self.assertEqual(silent.recv(1), b"")
+        node.call("Enqueue", queue="q", jobs=[{"body": "aGk="}])
+        self.assertIn(b"aGk=", read_response(worker)[1])
+
+    def test_full_node_still_answers_probes(self) -> None:
+        node = Node(self, max_connections=1)
+        only = node.send(HEALTH + b"\r\n")
+        read_response(only)
+        self.assertEqual(node.request("GET", "/healthz"), (200, "ok\n"))
+        self.assertEqual(node.metrics()["holdfast_connections"], 1)
+        status, text = node.request("GET", "/v1/Admin/GetNodeInfo")
+        self.assertEqual(status, 503)
+        self.assertIn("--max-connections", text)
+        only.close()
+        wait_until(lambda: node.request("GET", "/v1/Admin/GetNodeInfo")[0] == 200)
+
+    def test_taken_default_port_is_replaced(self) -> None:
+        free = Node(self, OWN_NETWORK, listen_http=None)
+        taken = Node(self, OWN_NETWORK + TAKE_DEFAULT_PORT, listen_http=None, log_format="json")
+        self.assertEqual(free.ports()["http"], "127.0.0.1:7480")
+        self.assertNotEqual(taken.ports()["http"], "127.0.0.1:7480")
+        self.assertTrue(taken.events("http_port_taken"))
+
+    def test_taken_explicit_port_is_an_error(self) -> None:
+        taken = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        node = Node(self, listen_http=f"127.0.0.1:{taken.getsockname()[1]}")
+        self.assertEqual(node.wait(), 1)
+        self.assertIn("--listen-http takes another address", node.log.read_text())
+
+    def test_port_can_be_turned_off(self) -> None:
+        node = Node(self, listen_http="none")
+        self.assertNotIn("http", node.ports())
+        node.stop()
+
+
+if __name__ == "__main__":
+    unittest.main()

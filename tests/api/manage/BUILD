@@ -1,0 +1,18 @@
+load("//tools/build:python.bzl", "holdfast_python_test")
+
+[holdfast_python_test(
+    name = name,
+    size = "medium",
+    srcs = [
+        "managed_node.py",
+        "//tests/api/http:node",
+    ],
+    args = ["$(rootpath //server:holdfast)"],
+    data = ["//server:holdfast"],
+    main = name + ".py",
+    tags = ["no-tsan"],
+) for name in [
+    "command_test",
+    "inspect_test",
+    "tasks_test",
+]]

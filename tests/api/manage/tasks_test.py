@@ -1,0 +1,135 @@
+"""Bulk tasks change exactly the jobs that were selected, whatever happens in between."""
+
+import time
+import unittest
+from typing import Any
+
+from tests.harness.wait import wait_until
+from tests.api.manage.managed_node import BURIED, READY, encode, ids_of, start_cluster, start_node
+
+DELAYED = "JOB_STATE_DELAYED"
+
+
+class TasksTest(unittest.TestCase):
+    def test_task_spares_jobs_that_arrived_or_failed_after_the_list(self) -> None:
+        node = start_node(self)
+        seen = node.add_failed("q", 700, "timeout")
+        other = node.add_failed("q", 2, "refused")
+        bound = node.call("ListJobs", queue="q", state=BURIED)["bound"]
+        node.call("KickJobs", job_ids=seen[:3])
+        again = node.bury_ready("q")
+        later = node.add_failed("q", 5, "timeout")
+        task = node.start_task("DELETE", "q", filter={"bound": bound, "error_contains": "timeout"})
+        self.assertEqual(node.await_task(task), 697)
+        self.assertEqual(ids_of(node.jobs("q")), other + again + later)
+
+    def test_bound_applies_to_ready_and_delayed_jobs(self) -> None:
+        node = start_node(self)
+        node.run("queue set q --backoff-min 1h")
+        node.call("Enqueue", queue="q", jobs=[{}, {}, {}, {"delay": "900s"}])
+        leases = [job["lease"] for job in node.call("Reserve", queues=["q"], max_jobs=3)["jobs"]]
+        node.call("Release", leases=leases[:1], mode="RELEASE_MODE_FAIL")
+        mixed = [{"priority": i % 3} for i in range(30)]
+        node.call("Enqueue", queue="q", jobs=mixed)
+        bounded = {"bound": node.call("ListJobs", queue="q", state=READY)["bound"]}
+        node.call("Release", leases=leases[1:2], mode="RELEASE_MODE_FAIL")
+        node.call("Release", leases=leases[2:], delay="900s")
+        later = [row["job_id"] for row in node.call("Enqueue", queue="q", jobs=mixed)["results"]]
+        for state in READY, DELAYED:
+            node.await_task(
+                node.start_task("DELETE", "q", state=state, filter=bounded, jobs_per_second=100))
+        self.assertCountEqual(ids_of(node.jobs("q", READY)), later)
+        self.assertCountEqual(ids_of(node.jobs("q", DELAYED)),
+                              [lease["job_id"] for lease in leases[1:]])
+
+    def test_ids_of_other_queues_are_ignored(self) -> None:
+        node = start_node(self)
+        own, foreign = node.add_failed("q", 3), node.add_failed("other", 1)
+        node.await_task(node.start_task("RETRY", "q", job_ids=[*foreign, own[1], own[1], 99999]))
+        self.assertEqual(ids_of(node.jobs("q", READY)), own[1:2])
+        self.assertEqual(ids_of(node.jobs("other")), foreign)
+
+    def test_move_waits_for_room_and_survives_a_restart(self) -> None:
+        node = start_node(self)
+        ids = node.add_failed("q", 10, "broken", priority=7, attributes={"k": "v"}, ttl="900s")
+        node.run("queue set target --max-jobs 4")
+        task = node.start_task("MOVE", "q", target_queue="target")
+        wait_until(lambda: "max_jobs" in node.task(task)["error"])
+        self.assertEqual(len(node.jobs("q")), 6)
+        node.stop()
+        node.start()
+        node.run("queue set target --max-jobs 0")
+        self.assertEqual(node.await_task(task), 10)
+        self.assertEqual(
+            [(job["body"], job["priority"], job["attributes"], "expire_time" in job)
+             for job in node.jobs("target", READY, view="JOB_VIEW_FULL")],
+            [(encode(i), 7, {"k": "v"}, True) for i in range(10)])
+        # A repeated batch would send this key.
+        repeat = node.run_json(f"enqueue target x --dedup-key move-{task}-{ids[0]}")
+        self.assertTrue(repeat[0]["deduplicated"])
+
+    def test_rate_is_limited_and_cancelling_stops_the_task(self) -> None:
+        node = start_node(self)
+        node.add_failed("q", 1000)
+        node.add_failed("clock", 10)
+        began = time.monotonic()
+        task = node.start_task("RETRY", "q", jobs_per_second=10)
+        wait_until(lambda: int(node.task(task)["changed_jobs"]) >= 4)
+        self.assertGreaterEqual(time.monotonic() - began, 0.3)
+        cancelled = node.run_json(f"task cancel {task}")
+        node.await_task(node.start_task("RETRY", "clock", jobs_per_second=20))
+        changed = int(node.task(task)["changed_jobs"])
+        self.assertLessEqual(changed, cancelled["changed_jobs"] + 1)
+        self.assertEqual(len(node.jobs("q", READY)), changed)
+        node.run(f"task wait {task}", 1)
+
+    def test_wrong_and_repeated_requests_start_nothing(self) -> None:
+        node = start_node(self)
+        node.add_failed("q", 1)
+        node.add_failed("other", 1)
+        spec = {"action": "TASK_ACTION_RETRY", "queue": "q", "state": BURIED}
+        wrong: dict[str, Any] = {
+            "action": 0, "queue": "", "state": READY, "target_queue": "t", "job_ids": [0],
+            "jobs_per_second": 100_001,
+            "filter": {"bound": node.call("ListJobs", queue="other", state=BURIED)["bound"]}}
+        for field, value in wrong.items():
+            error = node.post("Manage/StartTask", 400, spec={**spec, field: value})
+            self.assertIn(f"spec.{field}", error["message"])
+        node.post("Manage/StartTask", 404, spec={**spec, "queue": "missing"})
+        node.post("Manage/GetTask", 404, id="0" * 16)
+        task = node.manage("StartTask", spec=spec, request_id="once")["id"]
+        node.call("DeleteQueue", name="q")
+        self.assertEqual(node.manage("StartTask", spec=spec, request_id="once")["id"], task)
+        self.assertEqual(ids_of(node.manage("ListTasks")["tasks"]), [task])
+
+    def test_tasks_are_bounded_and_only_ended_ones_are_forgotten(self) -> None:
+        node = start_node(self)
+        node.add_failed("q", 1)
+        node.run("queue set full --max-bytes 1")
+        running = [node.start_task("MOVE", "q", target_queue="full") for _ in range(32)]
+        node.post("Manage/StartTask", 429, spec=node.task(running[0])["spec"])
+        for task in running[1:]:
+            node.manage("CancelTask", id=task)
+        for _ in range(70):
+            node.manage("CancelTask", id=node.start_task("MOVE", "q", target_queue="full"))
+        listed = ids_of(node.manage("ListTasks")["tasks"])
+        self.assertEqual(len(listed), 100)
+        self.assertIn(running[0], listed)
+
+    def test_move_continues_without_duplicates_when_its_node_is_killed(self) -> None:
+        nodes = start_cluster(self)
+        nodes[0].add_failed("q", 600)
+        nodes[0].run("queue set target --max-jobs 500")  # The task cannot end before the kill.
+        task = nodes[0].run_json("jobs move --queue q --to target --rate 500 --no-wait")["id"]
+        wait_until(lambda: nodes[0].task(task)["changed_jobs"] != "0")
+        leader = wait_until(lambda: int(nodes[0].post("Cluster/GetCluster", 200)["leaders"][0]))
+        nodes.pop(leader - 1).kill()
+        nodes[0].run("--timeout 80s queue set target --max-jobs 0")
+        nodes[0].run(f"--timeout 80s task wait {task}")
+        moved = nodes[1].jobs("target", READY, view="JOB_VIEW_FULL")
+        self.assertEqual([job["body"] for job in moved], [encode(i) for i in range(600)])
+        self.assertEqual(nodes[1].jobs("q"), [])
+
+
+if __name__ == "__main__":
+    unittest.main()

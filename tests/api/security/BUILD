@@ -1,0 +1,46 @@
+load("//tools/build:python.bzl", "holdfast_python_test")
+
+[holdfast_python_test(
+    name = name,
+    size = "medium",
+    srcs = [
+        "secured.py",
+        "//tests/api/http:node",
+        "//tests/api/tls:tls_node.py",
+    ],
+    args = ["$(rootpath //server:holdfast)"],
+    data = [
+        "matrix.md",
+        "//proto/holdfast/auth/v1:auth_descriptor_set.pb",
+        "//proto/holdfast/backup/v1:backup_descriptor_set.pb",
+        "//proto/holdfast/manage/v1:manage_descriptor_set.pb",
+        "//proto/holdfast/peer/v1:peer_descriptor_set.pb",
+        "//proto/holdfast/schedule/v1:schedule_descriptor_set.pb",
+        "//proto/holdfast/v1:v1_descriptor_set.pb",
+        "//server:holdfast",
+    ],
+    main = name + ".py",
+    tags = ["no-tsan"],
+) for name in [
+    "identities_test",
+    "matrix_test",
+    "tenants_test",
+]]
+
+holdfast_python_test(
+    name = "walkthrough_test",
+    size = "medium",
+    srcs = ["//tests/api/http:node"],
+    args = ["$(rootpath //server:holdfast)"],
+    data = [
+        "//client/node:sources",
+        "//client/python:sources",
+        "//docs:security.md",
+        "//proto/google/rpc:sources",
+        "//proto/holdfast/schedule/v1:sources",
+        "//proto/holdfast/v1:sources",
+        "//server:holdfast",
+    ],
+    main = "walkthrough_test.py",
+    tags = ["no-tsan"],
+)

@@ -1,0 +1,145 @@
+"""One identity cannot see or change another's jobs, or exceed its limits."""
+
+import unittest
+from typing import Any
+
+from tests.harness.wait import wait_until
+from tests.api.security.secured import SecuredNode, end_of
+from tests.api.tls.tls_node import InFolder, trusting
+
+EXHAUSTED = "RESOURCE_EXHAUSTED"
+
+
+def first(responses: Any, field: str) -> Any:
+    return next(response[field] for response in responses if field in response)
+
+
+class Tenants(InFolder):
+    def setUp(self) -> None:
+        super().setUp()
+        self.node = SecuredNode(self).with_admin()
+
+    def test_foreign_jobs_look_like_missing_ones(self) -> None:
+        node = self.node
+        token = node.token("a", "work:a.*,enqueue:a.*,inspect:b")
+        client = node.grpc(token)
+        foreign, missing = node.add_lease("b"), {"job_id": 10**9, "token": 1}
+        results = client.call("Delete", leases=[node.add_lease("a.1"), foreign, missing])["results"]
+        self.assertNotIn("error", results[0])
+        self.assertEqual(results[1], results[2])
+
+        send, responses = client.stream("Work", subscribe={"queues": ["a.1"]})
+        send({"settlements": [{"sequence": 1, "bury_jobs": {"leases": [foreign]}}]})
+        self.assertEqual(first(responses, "results")[0]["results"], results[2:])
+        self.assertEqual(client.call("Peek", job_id=foreign["job_id"])["job"]["state"],
+                         "JOB_STATE_RESERVED")
+
+        send, responses = client.stream("EnqueueStream", sequence=1, queue="a.1", jobs=[{}])
+        self.assertNotIn("error", first(responses, "acknowledgements")[0])
+        send({"sequence": 2, "queue": "c", "jobs": [{}]})
+        self.assertEqual(first(responses, "acknowledgements")[0]["error"]["code"], 5)
+        self.assertEqual(client.code("Reserve", queues=["a.1", "c"]), "NOT_FOUND")
+        self.assertEqual(client.code("Peek", next={"queue": "a.1", "state": "JOB_STATE_READY"}),
+                         "PERMISSION_DENIED")
+
+        node.add_job("default")
+        beanstalk = node.beanstalk(token)
+        beanstalk.send("watch a.empty")
+        self.assertEqual(beanstalk.send("reserve-with-timeout 0"), "TIMED_OUT")
+
+        # The same request id must not replay another identity's jobs.
+        self.assertIn("jobs", node.admin.call("Reserve", queues=["default"], request_id="same"))
+        own = client.call("Reserve", queues=["a.1"], request_id="same")["jobs"][0]
+        self.assertEqual(own["queue"], "a.1")
+        repeat = client.call("Reserve", queues=["a.1"], request_id="same")
+        self.assertEqual(repeat["jobs"][0]["lease"], own["lease"])
+
+    def test_lists_hold_only_what_the_caller_may_inspect(self) -> None:
+        node = self.node
+        visible = ["a.1", "a.2", "c", "e"]
+        for name in [*visible, "a-hidden", "c.hidden", "hidden"]:
+            node.add_job(name, buried=True)
+        token = node.token("a", "inspect:e,inspect:a.*,inspect:a.1,inspect:c,inspect:h,work:*")
+        client = node.grpc(token)
+        for size in (1, 2, 3, 100):
+            names, page = [], {"next_page_token": ""}
+            while "next_page_token" in page:
+                page = found = client.call("ListQueues", page_size=size,
+                                           page_token=page["next_page_token"])
+                names += [queue["name"] for queue in found["queues"]]
+            self.assertEqual(names, visible)
+        self.assertEqual(client.call("ListQueues", prefix="c."), {})
+
+        worker = node.beanstalk(node.admin.token)
+        for line in ("watch hidden", "watch c", "reserve-with-timeout 0"):
+            worker.send(line)
+        tubes = node.beanstalk(token).send("list-tubes").split("\n- ")[1:]
+        self.assertEqual(sorted(tubes), visible)
+        node.admin.call("Schedules/PutSchedule", queue="hidden", name="x", job={},
+                        timing={"every": "86400s"})
+        node.admin.call("Manage/StartTask", spec={
+            "queue": "c.hidden", "action": "TASK_ACTION_RETRY", "state": "JOB_STATE_BURIED"})
+        self.check_hidden(token, "ListQueues", order="QUEUE_ORDER_BURIED")
+        for method in ("Manage/ListWorkers", "Manage/ListTasks", "Manage/GroupFailures",
+                       "Schedules/ListSchedules"):
+            self.check_hidden(token, method)
+        self.assertEqual(client.call("Manage/GetOverview")["queues"], "4")
+
+    def check_hidden(self, token: str, method: str, **fields: Any) -> None:
+        wait_until(lambda: "hidden" in str(self.node.admin.call(method, **fields)))
+        self.assertNotIn("hidden", str(self.node.grpc(token).call(method, **fields)), method)
+
+    def test_rates_and_storage_are_limited_for_each_identity(self) -> None:
+        node = self.node
+        job = {"body": "AAAA" * 200}
+        for limit, value in {"calls_per_second": 1, "bytes_per_second": 1, "stored_jobs": 1,
+                             "stored_bytes": 1000}.items():
+            token = node.token(limit, f"enqueue:{limit}", limits={limit: value})
+            answers = [node.post(token, "Holdfast/Enqueue", queue=limit, jobs=[job])
+                       for _ in range(5)]
+            self.assertEqual(answers[0][0], 200)
+            self.assertRegex(max(answers)[1], f"limited to {value} {limit.replace('_', ' ')}")
+            self.assertRegex(max(answers)[1], "(?s)IDENTITY_LIMIT.*RetryInfo")
+            node.add_job(limit)
+        beanstalk = node.beanstalk(token)
+        beanstalk.send("use stored_bytes")
+        self.assertEqual(beanstalk.put("x" * 600), "OUT_OF_MEMORY")
+        node.admin.call("PurgeQueue", queue="stored_bytes")
+        wait_until(lambda: beanstalk.put("x" * 600).startswith("INSERTED"))
+
+    def test_certificate_identifies_http_and_beanstalkd_clients(self) -> None:
+        self.node.token("mailer", "enqueue:default", certificate_name="app")
+        self.node.client = trusting(identity="certs/client-app")
+        self.assertIn("mailer", self.node.request("GET", "/v1/Tokens/GetIdentity")[1])
+        beanstalk = self.node.beanstalk(certificate="certs/client-app")
+        self.assertRegex(beanstalk.put("x"), "INSERTED [1-9]")
+        self.assertEqual(beanstalk.send("stats"), "NOT_PERMITTED")
+
+    def test_stream_over_its_rate_still_settles_its_jobs(self) -> None:
+        self.node.admin.call("Enqueue", queue="a", jobs=[{}] * 10)
+        client = self.node.grpc(self.node.token("a", "work:a", limits={"calls_per_second": 1}))
+        send, responses = client.stream("Work", subscribe={"queues": ["a"], "credits": 10})
+        for number, job in enumerate(first(responses, "jobs"), 1):
+            send({"settlements": [{"sequence": number, "delete_jobs": {"leases": [job["lease"]]}}]})
+            self.assertNotIn("error", str(first(responses, "results")))
+        self.assertEqual(client.code("Tokens/GetIdentity"), EXHAUSTED)
+
+    def test_connections_and_waiting_workers_are_limited_and_come_back(self) -> None:
+        node = self.node
+        token = node.token("a", "work:a", limits={"connections": 1, "waiting_workers": 1})
+        client, second = node.grpc(token), node.grpc(token)
+        _, stream = client.stream("Work", subscribe={"queues": ["a"], "credits": 1})
+        next(stream)
+        self.assertEqual(second.code("Tokens/GetIdentity"), EXHAUSTED)
+        self.assertEqual(node.beanstalk().put(f"oauth {token}"), "OUT_OF_MEMORY")
+        self.assertEqual(client.code("Reserve", queues=["a"], wait="0.01s"), EXHAUSTED)
+        self.assertEqual(end_of(client.stream("Work", subscribe={"queues": ["a"]})[1]), EXHAUSTED)
+        self.assertEqual(client.code("Reserve", queues=["a"]), "OK")
+        stream.cancel()
+        client.channel.close()
+        wait_until(lambda: second.code("Reserve", queues=["a"], wait="0.01s") == "OK")
+        self.assertEqual(second.code("Reserve", queues=["a"], wait="0.01s"), "OK")
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,181 @@
+load("//tools/build:package.bzl", "holdfast_package")
+load("//tools/build:python.bzl", "holdfast_python_test")
+
+package(
+    default_testonly = True,
+    default_visibility = ["//visibility:public"],
+)
+
+holdfast_package(
+    exclude = ["reference_server.cc"],
+    spare_units = 1,
+    test_deps = [
+        "//base:monotonic_time",
+        "@nlohmann_json//:json",
+    ],
+    test_options = {
+        "*": {
+            "size": "large",
+            "data": ["//server:holdfast"],
+            "tags": ["no-tsan"],
+        },
+        "bitflip_test": {"tags": ["large"]},
+        "cli_test": {
+            "data": [
+                "//docs:cli.md",
+                "//server:holdfast",
+            ],
+            "tags": [],
+        },
+        "client_worker_test": {"size": "medium"},
+        "cluster_requests_test": {"size": "medium"},
+        "cluster_test": {"size": "medium"},
+        "crash_loop_defects_test": {
+            "data": [
+                ":reference_server",
+                "//tests/support/powercut:libpowercut.so",
+            ],
+            "tags": [
+                "exclusive",
+                "large",
+            ],
+        },
+        "crash_loop_test": {
+            "data": [
+                "//server:holdfast",
+                "//tests/support/powercut:libpowercut.so",
+            ],
+            "tags": [
+                "exclusive",
+                "large",
+            ],
+        },
+        "disk_fault_test": {
+            "data": [
+                "//server:holdfast",
+                "//tests/support/powercut:libpowercut.so",
+            ],
+            "tags": [],
+        },
+        "health_test": {"tags": []},
+        "text_test": {
+            "size": "medium",
+            "tags": [],
+        },
+        "tracked_disk_test": {
+            "size": "small",
+            "data": [],
+            "tags": [],
+        },
+    },
+    deps = [
+        "//base",
+        "//base:pure",
+        "//base/testing",
+        "//client",
+        "//proto/google/rpc",
+        "//proto/holdfast/v1",
+        "//tests/harness",
+        "//tests/support",
+        "//tests/support/powercut:restore",
+        "@absl",
+        "@grpc//:grpc++",
+        "@gtest",
+        "@protobuf",
+    ],
+)
+
+cc_binary(
+    name = "crash",
+    srcs = ["crash_main.cc"],
+    deps = [
+        ":cluster",
+        "//tests/support",
+        "@absl",
+        "@cli11",
+    ],
+)
+
+# What the crash loop is itself tested with.
+cc_binary(
+    name = "reference_server",
+    srcs = ["reference_server.cc"],
+    deps = [
+        "//base",
+        "//base:pure",
+        "//proto/google/rpc",
+        "//proto/holdfast/v1",
+        "@absl",
+        "@grpc//:grpc++",
+        "@protobuf",
+    ],
+)
+
+holdfast_python_test(
+    name = "disk_copy_test",
+    size = "large",
+    srcs = ["//tests/harness:python"],
+    args = ["$(rootpath //server:holdfast)"],
+    data = ["//server:holdfast"],
+    main = "disk_copy_test.py",
+    tags = ["no-tsan"],
+)
+
+holdfast_python_test(
+    name = "client_buffers_test",
+    size = "large",
+    srcs = ["//tests/harness:python"],
+    args = ["$(rootpath //server:holdfast)"],
+    data = ["//server:holdfast"],
+    main = "client_buffers_test.py",
+    tags = ["no-tsan"],
+)
+
+holdfast_python_test(
+    name = "many_shards_test",
+    size = "large",
+    srcs = ["//tests/harness:python"],
+    args = ["$(rootpath //server:holdfast)"],
+    data = ["//server:holdfast"],
+    main = "many_shards_test.py",
+    tags = ["no-tsan"],
+)
+
+# What the page shows, as a reader would run it.
+holdfast_python_test(
+    name = "clients_page_test",
+    size = "large",
+    srcs = ["//tests/harness:python"],
+    args = ["$(rootpath //server:holdfast)"],
+    data = [
+        "//docs:clients.md",
+        "//proto/google/rpc:sources",
+        "//proto/holdfast/v1:sources",
+        "//server:holdfast",
+    ],
+    main = "clients_page_test.py",
+    tags = ["no-tsan"],
+)
+
+holdfast_python_test(
+    name = "failure_records_test",
+    size = "large",
+    srcs = ["//tests/harness:python"],
+    args = ["$(rootpath //server:holdfast)"],
+    data = ["//server:holdfast"],
+    main = "failure_records_test.py",
+    tags = ["no-tsan"],
+)
+
+holdfast_python_test(
+    name = "time_of_day_test",
+    size = "large",
+    srcs = ["//tests/harness:python"],
+    args = ["$(rootpath //server:holdfast)"],
+    data = ["//server:holdfast"],
+    main = "time_of_day_test.py",
+    tags = [
+        "no-asan",
+        "no-tsan",
+    ],
+)
