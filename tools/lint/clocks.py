@@ -26,7 +26,7 @@ _WALL_CLOCK = {
     "server/net/tls/node_tls.cc": "certificates expire at a time of day",
 }
 
-_PRODUCT = ("base/", "client/", "queue/", "replication/", "rpc/", "server/", "storage/")
+_PRODUCT = ("base/", "cli/", "client/", "queue/", "replication/", "rpc/", "server/", "storage/")
 _WALL = re.compile(r"\babsl::Now\b|\bGetCurrentTimeNanos\b|\bsystem_clock\b|\bgettimeofday\b"
                    r"|\bCLOCK_REALTIME\b|\bstd::time\(")
 # Abseil's waits until a time of day.

@@ -8,71 +8,58 @@ import re
 
 from tools.lint import tree as trees
 
-# What a service on top of the engine may include.
-_SERVICE = ["base/", "proto/", "queue/", "rpc/", "server/api/", "server/engine/codec/",
-            "base/logging.h", "server/engine/", "server/api/"]
+# The folders of server/, from the top down. Each may include only those after it, so they cannot
+# form a loop. A new folder must take a place here.
+SERVER_LAYERS = ("daemon", "frontend", "services", "auth", "cluster", "api", "engine", "net",
+                 "config")
+
+_CALLS = ["base/", "proto/", "rpc/", "server/"]
+_REPLICAS = ["base/", "queue/", "replication/", "server/", "storage/"]
+# Code that turns bytes into calls, or calls into commands, sees the engine only by its interface.
+_ABOVE_ENGINE = ["base/", "proto/", "rpc/", "server/api/", "server/auth/", "server/engine/engine.h",
+                 "server/engine/client_totals.h", "server/engine/testing/", "server/net/",
+                 "server/services/jobs/", "server/services/manage/inspector.h",
+                 "server/services/manage/worker_registry.h"]
+_FRONTENDS = ("server/frontend", "server/services/jobs")
 
 # Folder -> the prefixes of our own headers that its files may include besides its own. The
 # longest matching folder counts. "base/pure" stands for the headers of //base:pure.
 _ARROWS = {
     "base": [],
+    "cli": ["base/", "client/", "proto/", "queue/", "server/"],
     "client": ["base/", "proto/"],
-    "console": ["server/net/http/http_message.h"],
     "proto": [],
     "queue": ["base/pure"],
     "replication": ["base/", "storage/"],
     "replication/raft": ["base/pure"],
     "replication/transport": ["base/", "proto/", "replication/", "rpc/", "storage/"],
     "rpc": ["base/", "proto/grpc/"],
-    "server": ["base/", "proto/", "queue/"],
-    "server/api": ["base/", "proto/", "queue/", "rpc/", "server/engine/engine.h"],
-    "server/auth": [*_SERVICE, "base/metrics_text.h", "server/net/"],
-    "cli/auth": ["base/", "client/", "proto/", "server/auth/"],
-    "server/services/backup": ["base/", "proto/", "queue/", "replication/", "rpc/", "server/", "storage/"],
-    "cli/backup": ["base/", "client/", "proto/", "queue/", "server/services/backup/",
-                          "server/engine/codec/"],
-    "server/cluster": ["base/", "proto/", "queue/feature_level.h", "replication/", "rpc/",
-                       "server/", "storage/"],
-    "server/engine/codec": ["base/", "proto/", "queue/"],
-    "server/daemon": ["base/", "console/", "queue/", "replication/", "rpc/", "server/", "storage/"],
-    "server/daemon/binlog_takeover.h": ["server/frontend/beanstalk/binlog/", "server/"],
-    "server/cluster/data_dir/saved_clock.h": ["replication/node/cluster_clock.h"],
-    "server/engine": ["base/", "queue/", "server/engine/codec/"],
-    "server/frontend": ["base/", "proto/", "rpc/", "server/api/", "server/auth/",
-                        "server/engine/", "server/net/http2/", "server/services/manage/inspector.h",
-                        "server/services/manage/worker_registry.h", "server/api/", "server/net/"],
-    "cli/main.cc": ["base/", "client/", "server/"],
-    "server/services/manage": [*_SERVICE, "server/auth/", "server/cluster/", "server/services/metrics/",
-                      "server/net/", "server/engine/node/"],
-    "server/api": _SERVICE,
-    "server/services/metrics": ["base/", "proto/", "queue/", "server/api/", "base/logging.h",
-                       "server/engine/", "server/net/event_loop.h", "server/engine/node/", "storage/"],
-    "server/engine/node": ["base/", "queue/", "replication/", "server/engine/codec/", "server/engine/",
-                    "server/net/event_loop.h", "server/engine/routing/", "server/engine/shard/", "storage/"],
-    "server/engine/routing": ["base/", "queue/", "replication/", "server/engine/codec/", "server/engine/",
-                       "server/engine/shard/", "storage/"],
-    "server/services/schedule": [*_SERVICE, "server/auth/caller.h", "server/net/", "server/engine/node/",
-                        "server/engine/shard/"],
-    "cli/schedule": ["base/", "client/", "proto/", "server/services/schedule/"],
-    # Its tests run it with a router above it.
-    "server/engine/shard": ["base/", "queue/", "replication/", "server/engine/codec/", "server/engine/",
-                     "server/engine/routing/testing/", "storage/"],
-    "server/net/tls": ["base/", "replication/transport/secure_dialer.h", "server/config/",
-                   "base/metrics_text.h", "server/net/"],
-    "cli/security": ["base/", "client/", "server/net/tls/"],
+    "server/api": [*_CALLS, "queue/"],
+    "server/auth": [*_CALLS, "queue/"],
+    "server/cluster": [*_CALLS, "queue/feature_level.h", "replication/", "storage/"],
+    "server/config": ["base/"],
+    "server/daemon": [*_REPLICAS, "rpc/"],
+    "server/engine": _REPLICAS,
+    "server/engine/codec": ["base/", "queue/", "server/engine/testing/"],
+    "server/frontend": _ABOVE_ENGINE,
+    "server/net": ["base/", "replication/transport/secure_dialer.h", "server/"],
+    "server/net/http": ["base/", "rpc/", "server/"],
+    "server/net/http2": _CALLS,
+    "server/services": [*_CALLS, *_REPLICAS],
+    "server/services/jobs": _ABOVE_ENGINE,
     "storage": ["base/"],
-    "tests": ["base/", "client/", "proto/", "queue/", "replication/", "server/", "storage/"],
+    "tests": ["base/", "cli/", "client/", "proto/", "queue/", "replication/", "server/",
+              "storage/"],
     "tools": [],
 }
 
 # What a frontend may know of the queue and the codec: the words that the engine's interface is
 # made of, never the machine.
-_VOCABULARY = ("queue/command.h", "queue/job.h", "queue/limits.h", "queue/outcome.h",
+_VOCABULARY = ("queue/command.h", "queue/failure_record.h", "queue/job.h", "queue/outcome.h",
                "queue/queue_options.h", "queue/records.h", "server/engine/codec/command_codec.h",
-               "server/engine/codec/payload_codec.h", "server/engine/codec/payload_ref.h",
-               "queue/failure_record.h")
+               "server/engine/codec/payload_codec.h", "server/engine/codec/payload_ref.h")
 
-_OURS = re.compile(r"^(base|client|console|proto|queue|replication|rpc|server|storage|tests|tools)/")
+_OURS = re.compile(r"^(base|cli|client|proto|queue|replication|rpc|server|storage|tests|tools)/")
 _INCLUDE = re.compile(r'^\s*#\s*include\s+[<"]([^>"]+)[>"]')
 
 _PURE_FOLDERS = ("queue", "replication/raft")
@@ -117,6 +104,16 @@ def _own(path, zone):
     return zone + "/"
 
 
+def _layer(path):
+    """The place of a file's folder in SERVER_LAYERS, or None."""
+    top, folder, *_ = [*path.split("/"), ""]
+    return SERVER_LAYERS.index(folder) if top == "server" and folder in SERVER_LAYERS else None
+
+
+def _points_upward(path, included):
+    return None not in (_layer(path), _layer(included)) and _layer(included) < _layer(path)
+
+
 def _ours_problem(path, included, zone, pure):
     """Why a file may not include one of our headers, or None."""
     if included.startswith("storage/faulty/") and not (
@@ -130,13 +127,13 @@ def _ours_problem(path, included, zone, pure):
         return None
     if included.startswith(_own(path, zone)):
         return None
-    if zone == "server/frontend":
-        if re.fullmatch(r"server/frontend/[^/]+", included) or included in _VOCABULARY:
+    if _points_upward(path, included):
+        return f"it is above {zone}/, which may not include it"
+    if zone in _FRONTENDS:
+        if included in _VOCABULARY:
             return None
         if included.startswith("queue/"):
             return "a frontend includes only the queue's vocabulary"
-    elif zone == "server" and included.startswith("server/"):
-        return None
     for allowed in _ARROWS[zone]:
         if allowed == "base/pure":
             if included in pure:
@@ -163,6 +160,8 @@ def check(tree):
     problems = []
     for path in tree.cpp():
         zone = _zone(path)
+        if path.startswith("server/") and _layer(path) is None:
+            problems.append(f"{path}: not in a folder of SERVER_LAYERS")
         if zone is None:
             continue
         for number, line in enumerate(tree.lines(path), 1):

@@ -50,7 +50,7 @@ _CAMEL = re.compile(r"(?<![\w:])(?:[A-Z][a-z0-9]+){2,}\b")
 _SNAKE = re.compile(r"(?<![\w/.:-])[a-z][a-z0-9]*(?:_[a-z0-9]+)+(?![\w/-]|\.\w)")
 _CONSTANT = re.compile(r"(?<![\w/.-])[A-Z][A-Z0-9]*(?:_[A-Z0-9]+)+\b")
 _FLAG = re.compile(r"(?<![\w-])--([a-z][a-z0-9]*(?:-[a-z0-9]+)*)(?![\w-])")
-_PATH = re.compile(r"(?<![\w./$-])(?:base|client|docs|proto|queue|replication|server|storage|tests"
+_PATH = re.compile(r"(?<![\w./$-])(?:base|cli|client|docs|proto|queue|replication|server|storage|tests"
                    r"|tools)/[\w./-]*\w")
 
 # Declarations. What follows a declared name ends it, or begins its parameters, value or body.

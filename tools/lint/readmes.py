@@ -1,17 +1,13 @@
-"""Every folder explains itself, and what a README says exists."""
+"""The main folders explain themselves, and what a document names exists."""
 
 import re
 
 LINES_MIN = 10
 LINES_MAX = 40
 
-# The folders that must have a README, with every folder below them that holds files.
-_TOP = ("base", "client", "console", "deploy", "docs", "proto", "queue", "replication", "rpc",
-        "server", "storage", "tests", "tools")
-# Folders of data, explained where they are used.
-_DATA = re.compile(r"(^|/)(testdata|corpus|[a-z_]+_corpus|data|adr|golden)(/|$)|^third_party/")
-# The package hierarchy of .proto files is one folder to a reader.
-_NESTED = re.compile(r"^proto/")
+# The top-level folders that must have a README. So must each folder directly in server/.
+_TOP = ("base", "cli", "client", "console", "deploy", "docs", "proto", "queue", "replication",
+        "rpc", "server", "storage", "tests", "tools")
 
 _FENCE = re.compile(r"^```[^\n]*\n(.*?)^```", re.MULTILINE | re.DOTALL)
 _SPAN = re.compile(r"`([^`\n]+)`")
@@ -25,14 +21,7 @@ _CHECKED = re.compile(r"(^|/)README\.md$|^docs/.+\.md$")
 
 
 def _needs_readme(folder):
-    if _DATA.search(folder) or _NESTED.match(folder):
-        return False
-    return folder.split("/")[0] in _TOP
-
-
-def _holds_files(tree, folder):
-    prefix = folder + "/"
-    return any(path.startswith(prefix) and "/" not in path[len(prefix):] for path in tree.paths())
+    return folder in _TOP or folder.rpartition("/")[0] == "server"
 
 
 def _target_exists(tree, package, name):
@@ -109,7 +98,7 @@ def check(tree):
     """Returns the violations, one line each."""
     problems = []
     for folder in tree.folders():
-        if not _needs_readme(folder) or not _holds_files(tree, folder):
+        if not _needs_readme(folder):
             continue
         readme = folder + "/README.md"
         if readme not in tree.paths():

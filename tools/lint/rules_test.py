@@ -108,16 +108,25 @@ class Includes(RuleTest):
             self.caught(path, f'"{header}"', "may not include it")
 
     def test_frontends_do_not_include_one_another_or_the_machine(self):
-        self.caught("server/net/http/session.cc", '"server/services/jobs/service.h"',
+        self.caught("server/frontend/json/json_api.cc", '"server/frontend/grpc/grpc_server.h"',
                     "may not")
         self.caught("server/services/jobs/service.cc", '"queue/machine.h"', "vocabulary")
         self.clean("server/services/jobs/service.cc", '"server/api/outcome_table.h"',
                    '"server/services/jobs/service.h"', '"queue/outcome.h"',
                    '"server/engine/engine.h"', '"proto/holdfast/v1/job.pb.h"')
 
+    def test_no_folder_of_the_server_includes_one_above_it(self):
+        for place, upper in enumerate(includes.SERVER_LAYERS):
+            for lower in includes.SERVER_LAYERS[place + 1:]:
+                self.caught(f"server/{lower}/a_test.cc", f'"server/{upper}/b.h"', "it is above")
+
+    def test_a_new_folder_of_the_server_needs_a_place_among_the_layers(self):
+        self.caught("server/push/a.cc", "<vector>", "not in a folder of SERVER_LAYERS")
+
     def test_test_code_stays_in_tests(self):
         self.caught("server/engine/shard/shard.cc", '"tests/support/cluster.h"', "nothing includes")
-        self.caught("server/engine/shard/shard.cc", '"storage/faulty/faulty_file_system.h"', "for tests")
+        self.caught("server/engine/shard/shard.cc", '"storage/faulty/faulty_file_system.h"',
+                    "for tests")
         self.caught("queue/machine.cc", '"queue/testing/oracle.h"', "only tests")
         self.clean("server/engine/shard/shard_test.cc", '"storage/faulty/faulty_file_system.h"')
 
@@ -256,13 +265,15 @@ class Readmes(RuleTest):
     def readme(*lines):
         return "\n".join(("# a",) + lines + ("text",) * 10) + "\n"
 
-    def test_a_folder_without_a_readme_is_caught(self):
-        self.assert_caught(readmes, {"queue/a.cc": "", "queue/README.md": self.readme(),
-                                     "queue/testing/a.cc": ""}, "queue/testing: no README.md")
+    def test_a_main_folder_without_a_readme_is_caught(self):
+        self.assert_caught(readmes, {"queue/a.cc": ""}, "queue: no README.md")
+        self.assert_caught(readmes, {"server/README.md": self.readme(), "server/net/tls/a.cc": ""},
+                           "server/net: no README.md")
 
-    def test_folders_of_data_need_none(self):
-        self.assert_clean(readmes, {"queue/testdata/a.txt": "", "tests/data/a.txt": "",
-                                    "third_party/a.bzl": "", "server/engine/codec/row_corpus/1": ""})
+    def test_deeper_folders_need_none(self):
+        self.assert_clean(readmes, {"queue/README.md": self.readme(), "queue/testing/a.cc": "",
+                                    "server/README.md": self.readme(), "server/net/tls/a.cc": "",
+                                    "server/net/README.md": self.readme(), "third_party/a.bzl": ""})
 
     def test_a_readme_too_short_or_too_long_is_caught(self):
         self.assert_caught(readmes, {"queue/README.md": "# queue\n"}, "1 lines")

@@ -75,6 +75,6 @@ class Tree:
 def is_test_code(path):
     """Whether a file is part of tests or benchmarks only, by its name or folder."""
     stem = path.rpartition("/")[2].rpartition(".")[0]
-    if stem.endswith(("_test", "_fuzz", "_bench")):
+    if stem.endswith(("_test", "_fuzz", "_bench", "_fixture")):
         return True
     return path.startswith("tests/") or "/testing/" in path
