@@ -14,10 +14,10 @@ import time
 import unittest
 from typing import Any
 
+from tests.api.contract.stubs import v1
 from tests.backup.flips import run_flips
 from tests.backup.lab import Lab, Server, add_samples
 from tests.backup.twins import run_twins
-from tests.api.contract.stubs import v1
 from tests.harness.ports import reserve_address
 from tests.harness.process import ProcessFailed
 from tests.harness.wait import PATIENCE_S, wait_until

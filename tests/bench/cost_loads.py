@@ -13,8 +13,8 @@ import pathlib
 from collections.abc import Callable, Iterator
 from typing import Any, Self
 
-from tests.bench.cost_connections import BeanstalkConnection, GrpcConnection
 from tests.api.contract.stubs import v1
+from tests.bench.cost_connections import BeanstalkConnection, GrpcConnection
 from tests.harness import ports
 from tests.harness.node import Node
 from tests.harness.process import Process

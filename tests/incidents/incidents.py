@@ -10,8 +10,8 @@ import time
 import unittest
 from typing import Any
 
-from tests.harness.cluster import member_settings
 from tests.api.http.http_node import Node
+from tests.harness.cluster import member_settings
 
 QUEUE = "mail"
 MIB = 1 << 20

@@ -5,7 +5,15 @@ from typing import Any
 
 import grpc
 
-from tests.api.contract.contract import CALL_S, LONG_S, Contract, Refusal, promise, span, with_binary_id
+from tests.api.contract.contract import (
+    CALL_S,
+    LONG_S,
+    Contract,
+    Refusal,
+    promise,
+    span,
+    with_binary_id,
+)
 from tests.api.contract.stubs import v1
 
 

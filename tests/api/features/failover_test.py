@@ -5,9 +5,9 @@ import unittest
 
 from tests.api.features.feature_node import FeatureNode
 from tests.api.features.job_times import LEASE_S, excess, hand_out_time, seconds
+from tests.api.http.http_node import JSON
 from tests.harness.cluster import member_settings
 from tests.harness.wait import PATIENCE_S, wait_until
-from tests.api.http.http_node import JSON
 
 RATE, BURST = 50, 5
 

@@ -5,8 +5,8 @@ import shlex
 from typing import Any
 
 from tests.api.features.job_times import LEASE_S, tick_time
-from tests.harness.wait import PATIENCE_S, wait_until
 from tests.api.http.http_node import JSON, Node
+from tests.harness.wait import PATIENCE_S, wait_until
 
 
 class FeatureNode(Node):

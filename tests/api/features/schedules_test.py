@@ -10,8 +10,8 @@ from unittest import mock
 
 from tests.api.features.feature_node import FeatureNode
 from tests.api.features.job_times import seconds, tick_time
-from tests.harness.wait import PATIENCE_S
 from tests.api.http.http_node import JSON
+from tests.harness.wait import PATIENCE_S
 
 DAY_S = 86_400
 

@@ -10,8 +10,8 @@ from typing import Any
 
 import jsonschema
 
-from tests.harness.wait import PATIENCE_S
 from tests.api.http.http_node import JSON, Node, read_response
+from tests.harness.wait import PATIENCE_S
 
 OPENAPI = json.loads(pathlib.Path("docs/openapi.json").read_text(encoding="utf-8"))
 # The published schemas leave room for later fields. This version must send no others.

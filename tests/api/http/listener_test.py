@@ -6,8 +6,8 @@ import socket
 import sys
 import unittest
 
-from tests.harness.wait import wait_until
 from tests.api.http.http_node import Node, read_response
+from tests.harness.wait import wait_until
 
 HEALTH = b"GET /healthz HTTP/1.1\r\nHost: localhost\r\n"
 POST = (b"POST /v1/Holdfast/ListQueues HTTP/1.1\r\nHost: localhost\r\n"

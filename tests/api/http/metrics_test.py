@@ -7,8 +7,8 @@ import subprocess
 import tempfile
 import unittest
 
-from tests.harness.wait import wait_until
 from tests.api.http.http_node import Node
+from tests.harness.wait import wait_until
 
 MANUAL = pathlib.Path("docs/monitoring.md").read_text(encoding="utf-8")
 ALERTS = pathlib.Path("deploy/monitoring/alerts.yml").read_text(encoding="utf-8")

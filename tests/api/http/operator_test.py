@@ -5,9 +5,9 @@ import tempfile
 import unittest
 import uuid
 
+from tests.api.http.http_node import Node
 from tests.harness.cluster import member_settings
 from tests.harness.wait import PATIENCE_S, wait_until
-from tests.api.http.http_node import Node
 
 AS_JOURNAL = ["sh", "-c", 'export JOURNAL_STREAM=$(stat -Lc %d:%i /dev/stderr); exec "$@"', "sh"]
 

@@ -8,10 +8,10 @@ import socket
 from hyperframe import frame as frames
 
 from tests.api.contract.stubs import v1
-from tests.harness.ports import split_address
-from tests.harness.wait import wait_until
 from tests.api.http2 import wire as h2
 from tests.api.http2.wire import API, CHECK, MIB, WATCH, WireTest, framed, prefix
+from tests.harness.ports import split_address
+from tests.harness.wait import wait_until
 
 
 class LimitsTest(WireTest):

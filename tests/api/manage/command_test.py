@@ -6,9 +6,9 @@ import subprocess
 import tempfile
 import unittest
 
-from tests.harness.wait import wait_until
 from tests.api.http.http_node import HOLDFAST
 from tests.api.manage.managed_node import ManagedNode, ids_of, start_node
+from tests.harness.wait import wait_until
 
 
 class CommandTest(unittest.TestCase):

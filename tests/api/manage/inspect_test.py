@@ -6,8 +6,8 @@ import unittest
 import uuid
 from typing import Any
 
-from tests.harness.wait import wait_until
 from tests.api.manage.managed_node import BURIED, encode, ids_of, start_cluster, start_node
+from tests.harness.wait import wait_until
 
 
 class InspectTest(unittest.TestCase):

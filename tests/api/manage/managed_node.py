@@ -7,9 +7,9 @@ import unittest
 from collections.abc import Iterable
 from typing import Any
 
+from tests.api.http.http_node import HOLDFAST, JSON, Node
 from tests.harness.cluster import member_settings
 from tests.harness.wait import PATIENCE_S, wait_until
-from tests.api.http.http_node import HOLDFAST, JSON, Node
 
 BURIED = "JOB_STATE_BURIED"
 READY = "JOB_STATE_READY"

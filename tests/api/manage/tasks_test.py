@@ -4,8 +4,8 @@ import time
 import unittest
 from typing import Any
 
-from tests.harness.wait import wait_until
 from tests.api.manage.managed_node import BURIED, READY, encode, ids_of, start_cluster, start_node
+from tests.harness.wait import wait_until
 
 DELAYED = "JOB_STATE_DELAYED"
 

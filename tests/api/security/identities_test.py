@@ -12,11 +12,11 @@ from typing import Any
 import jwt
 from cryptography.hazmat.primitives.asymmetric import ec, rsa
 
-from tests.harness.cluster import member_settings
-from tests.harness.wait import PATIENCE_S, wait_until
 from tests.api.http.http_node import JSON
 from tests.api.security.secured import Beanstalk, SecuredNode, end_of, read
 from tests.api.tls.tls_node import InFolder, holdfast
+from tests.harness.cluster import member_settings
+from tests.harness.wait import PATIENCE_S, wait_until
 
 WHOAMI = "Tokens/GetIdentity"
 UNKNOWN = "UNAUTHENTICATED"

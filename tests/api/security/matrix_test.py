@@ -12,10 +12,10 @@ from typing import Any
 
 import grpc
 
-from tests.harness.wait import wait_until
 from tests.api.http.http_node import JSON
 from tests.api.security.secured import METHODS, SecuredNode
 from tests.api.tls.tls_node import InFolder, holdfast, run, trusting
+from tests.harness.wait import wait_until
 
 GOLDEN = pathlib.Path("tests/api/security/matrix.md").resolve()
 HEAD = """# Answers by caller

@@ -12,9 +12,9 @@ from typing import Any
 import grpc
 from google.protobuf import descriptor_pb2, descriptor_pool, json_format, message_factory
 
-from tests.harness.wait import PATIENCE_S
 from tests.api.http.http_node import JSON
 from tests.api.tls.tls_node import TlsNode, trusting
+from tests.harness.wait import PATIENCE_S
 
 
 def _load_methods() -> dict[str, Any]:

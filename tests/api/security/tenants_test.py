@@ -3,9 +3,9 @@
 import unittest
 from typing import Any
 
-from tests.harness.wait import wait_until
 from tests.api.security.secured import SecuredNode, end_of
 from tests.api.tls.tls_node import InFolder, trusting
+from tests.harness.wait import wait_until
 
 EXHAUSTED = "RESOURCE_EXHAUSTED"
 

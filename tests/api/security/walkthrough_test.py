@@ -9,9 +9,9 @@ import subprocess
 import tempfile
 import unittest
 
+from tests.api.http.http_node import HOLDFAST
 from tests.harness.ports import reserve_port
 from tests.harness.wait import PATIENCE_S
-from tests.api.http.http_node import HOLDFAST
 
 PORTS = r"\b(?:740|748|1130)[123]\b"
 

@@ -16,10 +16,17 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
+from tests.api.http.http_node import JSON
+from tests.api.tls.tls_node import (
+    InFolder,
+    TlsNode,
+    holdfast,
+    issue_for_other_cluster,
+    run,
+    trusting,
+)
 from tests.harness.ports import reserve_address
 from tests.harness.wait import PATIENCE_S, wait_until
-from tests.api.http.http_node import JSON
-from tests.api.tls.tls_node import InFolder, TlsNode, holdfast, issue_for_other_cluster, run, trusting
 
 
 def enqueue(connection: http.client.HTTPConnection, token: str, queue: str = "load") -> int:

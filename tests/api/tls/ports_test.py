@@ -12,7 +12,6 @@ from pathlib import Path
 
 import grpc
 
-from tests.harness.wait import PATIENCE_S, wait_until
 from tests.api.http.http_node import read_response
 from tests.api.tls.tls_node import (
     InFolder,
@@ -23,6 +22,7 @@ from tests.api.tls.tls_node import (
     run,
     trusting,
 )
+from tests.harness.wait import PATIENCE_S, wait_until
 
 
 def report_status(node: TlsNode, identity: str, server_name: str = "localhost") -> str:

@@ -9,9 +9,9 @@ import tempfile
 import unittest
 from typing import Any
 
+from tests.api.http.http_node import HOLDFAST, Node
 from tests.harness import process
 from tests.harness.wait import PATIENCE_S
-from tests.api.http.http_node import HOLDFAST, Node
 
 
 def run(*command: str, code: int = 0, token: str = "") -> str:
