@@ -40,8 +40,8 @@ class ConfinedEngine final : public Engine {
   void set_scope(std::string_view scope) { options_.scope = scope; }
 
   void Enqueue(std::string_view queue, EnqueueEncoder command, ExecuteDone done,
-               ClientKey client = {}) override;
-  void Execute(const Command& command, ExecuteDone done, ClientKey client = {}) override;
+               ClientKey client) override;
+  void Execute(const Command& command, ExecuteDone done, ClientKey client) override;
   ReserveId Reserve(ReserveRequest request, ExecuteDone done) override;
   void Ask(Query query, QueryDone done) override;
 

@@ -57,10 +57,12 @@ void TokenStore::Ask(CatalogQuery query, std::function<void(QueryResult)> done) 
 
 void TokenStore::Write(std::vector<CatalogWrite> writes, Written done) {
   if (is_stopped_) return done(FailedResult(absl::UnavailableError("the node is stopping")));
-  engine_->Execute({.request = {}, .body = PutCatalogCommand{std::move(writes)}},
-                   [loop = loop_, done = std::move(done)](ExecuteResult result) {
-                     loop->Post([done, result = std::move(result)] { done(result); });
-                   });
+  engine_->Execute(
+      {.request = {}, .body = PutCatalogCommand{std::move(writes)}},
+      [loop = loop_, done = std::move(done)](ExecuteResult result) {
+        loop->Post([done, result = std::move(result)] { done(result); });
+      },
+      kNoClient);
 }
 
 void TokenStore::Poll() {

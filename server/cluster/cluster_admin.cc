@@ -64,15 +64,17 @@ void ClusterAdmin::Try(const MemberChange& change, int tries_left, Done done) {
     const std::string record = EncodeMembers(*next);
     const PutClusterRecordCommand put{.version = result.cluster_record.version, .record = record};
     parts_.engine->Execute(
-        {.request = {}, .body = put}, [this, change, tries_left, next = *std::move(next),
-                                       done = std::move(done)](ExecuteResult executed) mutable {
+        {.request = {}, .body = put},
+        [this, change, tries_left, next = *std::move(next),
+         done = std::move(done)](ExecuteResult executed) mutable {
           if (!executed.status.ok()) return std::move(done)(executed.status);
           if (executed.outcome.code == OutcomeCode::kOk) return std::move(done)(std::move(next));
           if (executed.outcome.code == OutcomeCode::kRecordChanged && tries_left > 1) {
             return Try(change, tries_left - 1, std::move(done));
           }
           std::move(done)(absl::AbortedError("the members of the cluster changed in the meantime"));
-        });
+        },
+        kNoClient);
   });
 }
 

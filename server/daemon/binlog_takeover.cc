@@ -142,8 +142,9 @@ class Importer {
       ++commands_;
       bytes_ += bytes;
     }
-    engine_->Enqueue(tube_, std::move(*encoder),
-                     [this, bytes](ExecuteResult result) { Done(result, bytes); });
+    engine_->Enqueue(
+        tube_, std::move(*encoder), [this, bytes](ExecuteResult result) { Done(result, bytes); },
+        kNoClient);
     return absl::OkStatus();
   }
 
@@ -228,10 +229,13 @@ absl::Status UseUp(JobId id, Importer* importer, Engine* engine) {
   RETURN_IF_ERROR(importer->SendAndAwait());
   absl::Status deleted;
   absl::Notification done;
-  engine->Execute({{}, DeleteJobCommand{.jobs = {id}}}, [&](ExecuteResult result) {
-    deleted = result.status;
-    done.Notify();
-  });
+  engine->Execute(
+      {{}, DeleteJobCommand{.jobs = {id}}},
+      [&](ExecuteResult result) {
+        deleted = result.status;
+        done.Notify();
+      },
+      kNoClient);
   done.WaitForNotification();
   return deleted;
 }

@@ -65,8 +65,10 @@ struct ExecuteResult {
 using ExecuteDone = absl::AnyInvocable<void(ExecuteResult) &&>;
 
 // The connection that a request came from, for its share of the node's limits. Any number that no
-// other open connection has. 0: none, and only the shares of queues and shards apply.
+// other open connection has.
 using ClientKey = StrongInt<struct ClientKeyTag, uint64_t>;
+// For the node's own work. Only the shares of queues and shards apply.
+inline constexpr ClientKey kNoClient;
 
 // A reserve that may wait.
 struct ReserveRequest {
@@ -250,13 +252,13 @@ class Engine {
   // One enqueue command, encoded by the caller: its payloads are copied once, from the request
   // into the command. `queue` is the one that the encoder was made for.
   virtual void Enqueue(std::string_view queue, EnqueueEncoder command, ExecuteDone done,
-                       ClientKey client = {}) = 0;
+                       ClientKey client) = 0;
 
   // Any command but EnqueueCommand and ReserveCommand. Copies what it needs before it returns. A
   // command whose jobs or leases are in several shards is split and its items are put together
   // again in order; then it is atomic per shard only. A failure of one shard fails the whole
   // answer, although other shards may have done their part.
-  virtual void Execute(const Command& command, ExecuteDone done, ClientKey client = {}) = 0;
+  virtual void Execute(const Command& command, ExecuteDone done, ClientKey client) = 0;
 
   // The jobs granted are leased when `done` runs: smallest priority first, then the one that was
   // enqueued first. A caller that can no longer deliver them says so with a

@@ -25,10 +25,13 @@ void FailingJobs::Begin(Slot slot) {
   JobSpec spec;
   spec.lease = LogDuration::Millis(300);
   encoder.Add(spec, PayloadView());
-  engine->Enqueue("failing", std::move(encoder), [this, slot](const ExecuteResult& result) {
-    if (!result.status.ok() || result.outcome.code != OutcomeCode::kOk) return;
-    Step({.job = result.outcome.items[0].job, .slot = slot});
-  });
+  engine->Enqueue(
+      "failing", std::move(encoder),
+      [this, slot](const ExecuteResult& result) {
+        if (!result.status.ok() || result.outcome.code != OutcomeCode::kOk) return;
+        Step({.job = result.outcome.items[0].job, .slot = slot});
+      },
+      kNoClient);
 }
 
 void FailingJobs::Step(Watched watched) {
@@ -58,13 +61,16 @@ void FailingJobs::FailOnce(const Watched& watched, Engine* engine) {
     fail.leases.push_back({job.id, job.token});
     fail.mode = ReleaseMode::kFail;
     fail.failure.message = message;
-    now->Execute({.request = {}, .body = fail}, [this](const ExecuteResult& released) {
-      if (!absl::IsUnimplemented(released.status)) return;
-      checker_->Fail("jobs can fail at any level", std::string(released.status.message()));
-    });
+    now->Execute(
+        {.request = {}, .body = fail},
+        [this](const ExecuteResult& released) {
+          if (!absl::IsUnimplemented(released.status)) return;
+          checker_->Fail("jobs can fail at any level", std::string(released.status.message()));
+        },
+        kNoClient);
   };
   engine->Execute({.request = {}, .body = ReserveJobCommand{watched.job, Holder(), LogDuration()}},
-                  release);
+                  release, kNoClient);
 }
 
 void FailingJobs::Judge(const JobView& view) {

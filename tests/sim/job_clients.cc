@@ -130,9 +130,10 @@ void JobClients::TryEnqueue(const std::shared_ptr<EnqueueRequest>& request, Slot
     encoder.Add(request->specs[i], {.attributes = {}, .dedup_key = {}, .body = body});
   }
   const CallPtr call = BeginCall(OperationKind::kEnqueue);
-  engine->Enqueue(request->queue, std::move(encoder), [this, request, call](ExecuteResult result) {
-    OnEnqueued(request, call, &result);
-  });
+  engine->Enqueue(
+      request->queue, std::move(encoder),
+      [this, request, call](ExecuteResult result) { OnEnqueued(request, call, &result); },
+      kNoClient);
   GiveUpLater(call, [this, request, call] { OnEnqueued(request, call, nullptr); });
 }
 
@@ -230,19 +231,22 @@ void JobClients::ReserveAfterClose(const std::string& queue, Slot slot) {
   late.holder = engine->OpenHolder(LeasesAtClose::kRelease, [](const EndedLease&) {});
   Command close;
   close.body = CloseHolderCommand{late.holder};
-  engine->Execute(close, [this, late](const ExecuteResult& closed) {
-    if (!closed.status.ok() || closed.outcome.code != OutcomeCode::kOk) return;
-    around_.timeline->After(SimTime(20'000), [this, late] {
-      Engine* const leader = around_.engine_at(kLeaderSlot);
-      if (leader == nullptr) return;
-      leader->Reserve(late, [this](const ExecuteResult& result) {
-        if (!result.status.ok() || result.outcome.grants.empty()) return;
-        around_.checker->Fail("closed holders get nothing",
-                              absl::StrCat("job ", result.outcome.grants[0].job.id.value(),
-                                           " is granted to a holder that was closed"));
-      });
-    });
-  });
+  engine->Execute(
+      close,
+      [this, late](const ExecuteResult& closed) {
+        if (!closed.status.ok() || closed.outcome.code != OutcomeCode::kOk) return;
+        around_.timeline->After(SimTime(20'000), [this, late] {
+          Engine* const leader = around_.engine_at(kLeaderSlot);
+          if (leader == nullptr) return;
+          leader->Reserve(late, [this](const ExecuteResult& result) {
+            if (!result.status.ok() || result.outcome.grants.empty()) return;
+            around_.checker->Fail("closed holders get nothing",
+                                  absl::StrCat("job ", result.outcome.grants[0].job.id.value(),
+                                               " is granted to a holder that was closed"));
+          });
+        });
+      },
+      kNoClient);
 }
 
 // --- Settle.
@@ -287,7 +291,8 @@ void JobClients::Settle(const Lease& lease, OperationKind kind, Slot slot, Prng 
   settled.key = lease.grant.key;
   settled.token = lease.grant.token;
   call->operation.settled.push_back(settled);
-  engine->Execute(command, [this, call](ExecuteResult result) { OnSettled(call, &result); });
+  engine->Execute(
+      command, [this, call](ExecuteResult result) { OnSettled(call, &result); }, kNoClient);
   GiveUpLater(call, [this, call] { OnSettled(call, nullptr); });
 }
 
@@ -313,7 +318,8 @@ void JobClients::Kick(const std::string& queue, Slot slot) {
   if (engine == nullptr) return;
   Command command;
   command.body = KickCommand{queue, kKickMax, KickFrom::kBuried};
-  engine->Execute(command, [](const ExecuteResult&) {});
+  engine->Execute(
+      command, [](const ExecuteResult&) {}, kNoClient);
 }
 
 void JobClients::Count(const std::string& queue, Slot slot,

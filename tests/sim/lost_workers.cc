@@ -17,10 +17,12 @@ constexpr int kLooksMax = 100;
 void LostWorkers::Do(CommandBody body, Then then) {
   Engine* const engine = engine_();
   if (engine == nullptr) return;
-  engine->Execute({.request = {}, .body = std::move(body)},
-                  [then = std::move(then)](const ExecuteResult& result) {
-                    if (result.status.ok() && result.outcome.code == OutcomeCode::kOk) then(result);
-                  });
+  engine->Execute(
+      {.request = {}, .body = std::move(body)},
+      [then = std::move(then)](const ExecuteResult& result) {
+        if (result.status.ok() && result.outcome.code == OutcomeCode::kOk) then(result);
+      },
+      kNoClient);
 }
 
 void LostWorkers::Begin(const RetryPolicy& retry, const TryPtr& one, std::function<void()> then) {
@@ -34,9 +36,12 @@ void LostWorkers::Begin(const RetryPolicy& retry, const TryPtr& one, std::functi
     JobSpec spec;
     spec.lease = kLease;
     for (uint32_t i = 0; i < one->jobs; ++i) encoder.Add(spec, PayloadView());
-    engine->Enqueue(one->queue, std::move(encoder), [this, one, then](const ExecuteResult& result) {
-      if (result.status.ok() && result.outcome.code == OutcomeCode::kOk) Reserve(one, then);
-    });
+    engine->Enqueue(
+        one->queue, std::move(encoder),
+        [this, one, then](const ExecuteResult& result) {
+          if (result.status.ok() && result.outcome.code == OutcomeCode::kOk) Reserve(one, then);
+        },
+        kNoClient);
   });
 }
 

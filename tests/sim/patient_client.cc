@@ -50,7 +50,7 @@ void PatientClient::Execute(const CommandBody& body, OnOutcome done) {
   Insist<ExecuteResult>(
       [command = Command{.request = NewRequest(), .body = body}](Engine* engine,
                                                                  Done<ExecuteResult> answer) {
-        engine->Execute(command, std::move(answer));
+        engine->Execute(command, std::move(answer), kNoClient);
       },
       [done = std::move(done)](const ExecuteResult& result) { done(result.outcome); });
 }
@@ -65,7 +65,7 @@ void PatientClient::Enqueue(const std::string& queue, const std::vector<JobSpec>
   }
   Insist<ExecuteResult>(
       [queue, command](Engine* engine, Done<ExecuteResult> answer) {
-        engine->Enqueue(queue, command, std::move(answer));
+        engine->Enqueue(queue, command, std::move(answer), kNoClient);
       },
       [done = std::move(done)](const ExecuteResult& result) { done(result.outcome); });
 }

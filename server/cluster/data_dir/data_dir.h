@@ -4,9 +4,8 @@
 //   DATA_DIR/identity.json  checksummed: cluster as it was made, node and disk id, incarnation
 //   DATA_DIR/log/           storage/log_store
 //   DATA_DIR/state/         storage/state_store
-//   DATA_DIR/clock.json     the cluster's time, for the next start
-//   (server/cluster/data_dir/saved_clock.h) DATA_DIR/ports.json     the addresses of the running
-//   process; not durable, not read back
+//   DATA_DIR/clock.json     the cluster's time, for the next start (saved_clock.h)
+//   DATA_DIR/ports.json     the addresses of the running process; not durable, not read back
 //
 // Thread-safety: thread-compatible. Ownership: holds the lock until destroyed.
 

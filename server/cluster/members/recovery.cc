@@ -191,7 +191,8 @@ absl::StatusOr<MembersView> LogMembers(Engine* engine, const ClusterMember& self
           status = absl::InternalError("the members changed in the meantime");
         }
         done.Notify();
-      });
+      },
+      kNoClient);
   done.WaitForNotification();
   RETURN_IF_ERROR(status);
   return members;

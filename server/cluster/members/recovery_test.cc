@@ -65,7 +65,7 @@ class RecoveryTest : public ::testing::Test {
     for (int i = 0; i < jobs; ++i) {
       encoder.Add({}, {.attributes = {}, .dedup_key = {}, .body = "0123456789"});
     }
-    engine_->router()->Enqueue(name, std::move(encoder), std::move(done));
+    engine_->router()->Enqueue(name, std::move(encoder), std::move(done), kNoClient);
   }
   void EnqueueSome(int count) {
     for (int i = 0; i < count; ++i) {

@@ -133,10 +133,13 @@ class FlusherTest : public testing::Test {
       EnqueueEncoder command({}, "queue", kBody);
       command.Add({}, {.attributes = {}, .dedup_key = {}, .body = body});
       absl::Notification done;
-      engine_.router()->Enqueue("queue", std::move(command), [&](ExecuteResult result) {
-        EXPECT_TRUE(result.status.ok()) << result.status;
-        done.Notify();
-      });
+      engine_.router()->Enqueue(
+          "queue", std::move(command),
+          [&](ExecuteResult result) {
+            EXPECT_TRUE(result.status.ok()) << result.status;
+            done.Notify();
+          },
+          kNoClient);
       done.WaitForNotification();
     }
   }

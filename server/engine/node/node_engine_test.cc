@@ -74,7 +74,7 @@ class NodeEngineTest : public ::testing::Test {
     EnqueueEncoder encoder({}, queue, bytes);
     encoder.Add({}, {.attributes = {}, .dedup_key = {}, .body = std::string(bytes, 'x')});
     Awaited<ExecuteResult> answer;
-    router().Enqueue(queue, std::move(encoder), answer.Done());
+    router().Enqueue(queue, std::move(encoder), answer.Done(), kNoClient);
     return answer.Get().status;
   }
   uint64_t ReadyIn(const std::string& queue) {
@@ -159,7 +159,8 @@ TEST_F(NodeEngineTest, FullDiskRefusesEnqueuesAloneUntilThereIsRoom) {
   while (!full_.HasBeenNotified()) enqueued += Enqueue(Queue(0), 1000).ok() ? 1 : 0;
   EXPECT_EQ(Enqueue(Queue(0)).code(), absl::StatusCode::kResourceExhausted);
   Awaited<ExecuteResult> purge;
-  router().Execute({.request = {}, .body = PurgeQueueCommand{.queue = "queue-0"}}, purge.Done());
+  router().Execute({.request = {}, .body = PurgeQueueCommand{.queue = "queue-0"}}, purge.Done(),
+                   kNoClient);
   EXPECT_TRUE(purge.Get().status.ok());
   EXPECT_EQ(purge.Get().outcome.count, enqueued);
   full = false;
@@ -243,7 +244,7 @@ TEST_F(NodeEngineTest, ManyClientsAtOnceAreAllServed) {
     EnqueueEncoder encoder({}, Queue(i % 4), 200);
     encoder.Add({}, {.attributes = {}, .dedup_key = {}, .body = std::string(200, 'x')});
     enqueues.push_back(std::make_unique<Awaited<ExecuteResult>>());
-    router().Enqueue(Queue(i % 4), std::move(encoder), enqueues.back()->Done());
+    router().Enqueue(Queue(i % 4), std::move(encoder), enqueues.back()->Done(), kNoClient);
   }
   for (auto& enqueue : enqueues) EXPECT_TRUE(enqueue->Get().status.ok());
   std::set<JobId> jobs;

@@ -170,11 +170,12 @@ TEST_F(Features, ScopeHoldsWhenACommandIsSplit) {
   const std::string own = node().QueueIn(0);
   const JobId other = Put(node().QueueIn(1));
   const Answer<ExecuteResult> deleted;
-  node().router().Execute({{}, DeleteJobCommand{{Put(own), other}}, own}, deleted.Done());
+  node().router().Execute({{}, DeleteJobCommand{{Put(own), other}}, own}, deleted.Done(),
+                          kNoClient);
   EXPECT_EQ(node().Await(deleted).outcome.items.at(0).code, OutcomeCode::kOk);
   EXPECT_EQ(deleted->outcome.items.at(1).code, OutcomeCode::kJobNotFound);
   const Answer<ExecuteResult> reserved;
-  node().router().Execute({{}, ReserveJobCommand{other, {}, {}}, own}, reserved.Done());
+  node().router().Execute({{}, ReserveJobCommand{other, {}, {}}, own}, reserved.Done(), kNoClient);
   EXPECT_EQ(node().Await(reserved).outcome.code, OutcomeCode::kJobNotFound);
 }
 

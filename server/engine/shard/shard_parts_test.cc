@@ -194,7 +194,8 @@ TEST_F(PartsTest, BatchOfSmallJobsDoesNotRest) {
   EnqueueEncoder batch(RequestIdentity(), "mail", 0);
   const std::string body(1000, 'x');
   for (int i = 0; i < 1000; ++i) batch.Add({}, {.attributes = {}, .dedup_key = {}, .body = body});
-  node_.router().Enqueue("mail", std::move(batch), [](const ExecuteResult&) {});
+  node_.router().Enqueue(
+      "mail", std::move(batch), [](const ExecuteResult&) {}, kNoClient);
   Commit(1, 1000);
   EXPECT_EQ(node_.log().last(), Next(node_.log().committed()));
 }

@@ -135,7 +135,8 @@ class Session final : public std::enable_shared_from_this<Session>, private Stre
   template <class Then>
   void Execute(CommandBody body, Then then) {
     Engine* const engine = access_.EngineFor(body);
-    engine->Execute({.request = {}, .body = std::move(body)}, Back<ExecuteResult>(std::move(then)));
+    engine->Execute({.request = {}, .body = std::move(body)}, Back<ExecuteResult>(std::move(then)),
+                    kNoClient);
   }
 
   // --- Commands and queries (session_commands.cc).

@@ -79,7 +79,8 @@ void Session::Put(const Request& request, Place place) {
                   const JobId job = result.outcome.items.front().job;
                   AppendNumber(self->replies_.At(place), "INSERTED", job.value());
                   self->replies_.Finish(place);
-                }));
+                }),
+                kNoClient);
 }
 
 void Session::Settle(const Request& request, Place place) {

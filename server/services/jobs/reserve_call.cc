@@ -54,7 +54,8 @@ void ReturnUndelivered(Engine* engine, LeaseRefs leases, const RequestIdentity& 
   Command command;
   command.request = DeliveryOf(reserve);
   command.body = ReturnUndeliveredCommand{.leases = std::move(leases)};
-  engine->Execute(command, [](ExecuteResult) {});
+  engine->Execute(
+      command, [](ExecuteResult) {}, kNoClient);
 }
 
 void ReserveCall::Start(const CallEnvironment& environment, rpc::Call* call,

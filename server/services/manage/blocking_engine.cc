@@ -66,13 +66,13 @@ std::vector<QueryResult> BlockingEngine::AskAll(std::vector<Query> queries) {
 
 ExecuteResult BlockingEngine::Execute(const Command& command) {
   const PendingAnswer<ExecuteResult> answer;
-  if (!cancelled_) engine_->Execute(command, answer.Callback());
+  if (!cancelled_) engine_->Execute(command, answer.Callback(), kNoClient);
   return answer.Await(cancelled_, absl::StatusCode::kUnknown);
 }
 
 ExecuteResult BlockingEngine::Enqueue(std::string_view queue, EnqueueEncoder command) {
   const PendingAnswer<ExecuteResult> answer;
-  if (!cancelled_) engine_->Enqueue(queue, std::move(command), answer.Callback());
+  if (!cancelled_) engine_->Enqueue(queue, std::move(command), answer.Callback(), kNoClient);
   return answer.Await(cancelled_, absl::StatusCode::kUnknown);
 }
 

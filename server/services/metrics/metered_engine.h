@@ -38,8 +38,8 @@ class MeteredEngine final : public Engine {
   void WriteMetrics(MetricsText* text);
 
   void Enqueue(std::string_view queue, EnqueueEncoder command, ExecuteDone done,
-               ClientKey client = {}) override;
-  void Execute(const Command& command, ExecuteDone done, ClientKey client = {}) override;
+               ClientKey client) override;
+  void Execute(const Command& command, ExecuteDone done, ClientKey client) override;
   ReserveId Reserve(ReserveRequest request, ExecuteDone done) override;
   void CancelReserve(ReserveId id) override { engine_->CancelReserve(id); }
   void Ask(Query query, QueryDone done) override;

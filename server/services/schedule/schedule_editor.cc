@@ -76,7 +76,8 @@ class ScheduleEditor : public std::enable_shared_from_this<ScheduleEditor> {
                                     .expected_next = old.next};
     engine_->Execute(
         {.request = {}, .body = put},
-        [self = shared_from_this()](const ExecuteResult& result) { self->Finish(result); });
+        [self = shared_from_this()](const ExecuteResult& result) { self->Finish(result); },
+        kNoClient);
   }
 
   void Finish(const ExecuteResult& result) {

@@ -142,7 +142,8 @@ class ScheduleService final : public rpc::Service {
         [call](const ExecuteResult& result) {
           const std::optional<Failure> failure = WholeFailure(result, 0);
           call->Finish(failure.has_value() ? failure->ToGrpc() : grpc::Status::OK);
-        });
+        },
+        kNoClient);
   }
 
   void Pause(rpc::Call* call, const sv1::PauseScheduleRequest* request,
@@ -176,10 +177,12 @@ class ScheduleService final : public rpc::Service {
            EnqueueEncoder command(identity, key.queue, job.payload().size());
            command.AddEncoded(job.spec(), job.payload());
            auth::EngineOf(call, engine_)
-               ->Enqueue(key.queue, std::move(command),
-                         [call, response](const ExecuteResult& result) {
-                           FinishRun(call, result, response);
-                         });
+               ->Enqueue(
+                   key.queue, std::move(command),
+                   [call, response](const ExecuteResult& result) {
+                     FinishRun(call, result, response);
+                   },
+                   kNoClient);
          });
   }
 

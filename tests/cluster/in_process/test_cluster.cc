@@ -257,7 +257,7 @@ ExecuteResult TestCluster::EnqueueAt(NodeId node, const std::string& queue,
   EnqueueEncoder encoder({}, queue, body.size());
   encoder.Add({}, {.attributes = {}, .dedup_key = {}, .body = body});
   return AnswerOf<ExecuteResult>([&](auto done) {
-    engine(node).router()->Enqueue(queue, std::move(encoder), std::move(done));
+    engine(node).router()->Enqueue(queue, std::move(encoder), std::move(done), kNoClient);
   });
 }
 
@@ -280,7 +280,8 @@ ExecuteResult TestCluster::DeleteAt(NodeId node, const Grant& grant) {
   DeleteCommand command;
   command.leases.push_back({grant.job.id, grant.job.token});
   return AnswerOf<ExecuteResult>([&](auto done) {
-    engine(node).router()->Execute({.request = {}, .body = std::move(command)}, std::move(done));
+    engine(node).router()->Execute({.request = {}, .body = std::move(command)}, std::move(done),
+                                   kNoClient);
   });
 }
 

@@ -118,13 +118,13 @@ Answer<ExecuteResult> TestNode::Enqueue(const std::string& queue, std::string_vi
   Answer<ExecuteResult> answer;
   EnqueueEncoder encoder({}, queue, body.size());
   encoder.Add(spec, {.attributes = {}, .dedup_key = spec.dedup_key, .body = body});
-  router_->Enqueue(queue, std::move(encoder), answer.Done());
+  router_->Enqueue(queue, std::move(encoder), answer.Done(), kNoClient);
   return answer;
 }
 
 Answer<ExecuteResult> TestNode::Execute(CommandBody body, const RequestIdentity& request) {
   Answer<ExecuteResult> answer;
-  router_->Execute({.request = request, .body = std::move(body)}, answer.Done());
+  router_->Execute({.request = request, .body = std::move(body)}, answer.Done(), kNoClient);
   return answer;
 }
 

@@ -1,6 +1,6 @@
 // What it costs to send one shard's state from one store to another, within one process.
-//   bazel run --config=opt //server/engine/shard/snapshot:snapshot_bench -- DIRECTORY [jobs] [chunk
-//   bytes]
+//   bazel run --config=opt //server/engine/shard/snapshot:snapshot_bench --
+//     DIRECTORY [jobs] [chunk bytes]
 //
 // Fills a store with ready jobs of 100 bytes (in a process of its own, so that the peak memory that
 // is shown is the transfer's), sends it to an empty store, and once more over what is there then.
