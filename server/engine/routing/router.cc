@@ -263,7 +263,8 @@ void Router::ReserveInSteps(ReserveId id, ReserveRequest request, ExecuteDone do
         for (const Grant& grant : outcome.grants) {
           command.leases.push_back({grant.job.id, grant.job.token});
         }
-        Execute({.request = delivery, .body = std::move(command)}, [](ExecuteResult) {});
+        Execute(
+            {.request = delivery, .body = std::move(command)}, [](ExecuteResult) {}, kNoClient);
       },
       [this, id, done = std::move(done)](ExecuteResult result) mutable {
         {
