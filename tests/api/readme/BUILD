@@ -29,3 +29,13 @@ holdfast_python_test(
         "no-tsan",
     ],
 )
+
+holdfast_python_test(
+    name = "speed_test",
+    size = "small",
+    data = [
+        "//:README.md",
+        "//docs:performance.md",
+    ],
+    main = "speed_test.py",
+)

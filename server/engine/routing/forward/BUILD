@@ -1,7 +1,7 @@
 load("//tools/build:fuzz.bzl", "holdfast_fuzz_test")
 load("//tools/build:package.bzl", "holdfast_package")
 
-# Commands on their way between nodes (README.md).
+# Commands on their way between nodes (FORMAT.md).
 package(default_visibility = ["//visibility:public"])
 
 holdfast_package(
