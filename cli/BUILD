@@ -28,10 +28,12 @@ holdfast_package(
         "//proto/grpc:standard",
         "//proto/holdfast/manage/v1:manage",
         "//proto/holdfast/v1",
+        "//queue",
         "//server/frontend/beanstalk/binlog",
         "@absl",
         "@cli11",
         "@nlohmann_json//:json",
+        "@protobuf",
         "@xxhash",
     ],
 )

@@ -3,13 +3,16 @@
 #include <unistd.h>
 
 #include <sstream>
+#include <type_traits>
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "absl/time/time.h"
 #include "base/printable.h"
 #include "base/utf8.h"
 #include "cli/values.h"
+#include "queue/option_table.h"
 
 namespace holdfast {
 namespace {
@@ -79,6 +82,63 @@ std::string HolderText(const v1::JobHolder& holder) {
   const std::string& name =
       holder.worker().name().empty() ? holder.address() : holder.worker().name();
   return absl::StrCat(name.empty() ? "a worker" : name, " at node ", holder.node_id());
+}
+
+template <class Row>
+bool HasOption(const v1::Queue& queue, const Row& option) {
+  return v1::Queue::GetReflection()->HasField(queue, QueueField(option.name));
+}
+
+template <class Row>
+json OptionJson(const v1::Queue& queue, const Row& option) {
+  using Value = typename Row::Value;
+  const google::protobuf::Reflection& reflection = *v1::Queue::GetReflection();
+  const google::protobuf::FieldDescriptor* const field = QueueField(option.name);
+  if constexpr (std::is_same_v<Value, LogDuration>) {
+    google::protobuf::Duration span;
+    span.CopyFrom(reflection.GetMessage(queue, field));
+    return DurationText(span);
+  } else if constexpr (std::is_same_v<Value, uint64_t>) {
+    return reflection.GetUInt64(queue, field);
+  } else if constexpr (std::is_enum_v<Value>) {
+    auto place = static_cast<size_t>(reflection.GetEnumValue(queue, field)) - 1;
+    if (place >= option.range.size()) place = static_cast<size_t>(option.Default());
+    return std::string(option.range.words[place]);
+  } else if constexpr (std::is_same_v<Value, std::string>) {
+    return reflection.GetString(queue, field);
+  } else if constexpr (std::is_same_v<Value, RetryPolicy>) {
+    return RetryJson(queue.retry_policy());
+  } else {
+    static_assert(std::is_same_v<Value, RateLimit>);
+    const v1::RateLimit& rate = queue.max_rate();
+    return {
+        {"jobs", rate.jobs()}, {"period", DurationText(rate.period())}, {"burst", rate.burst()}};
+  }
+}
+
+template <class Row>
+void AppendOption(std::string* out, const v1::Queue& queue, const Row& option) {
+  using Value = typename Row::Value;
+  const std::string name = absl::StrReplaceAll(std::string(option.name), {{"_", " "}});
+  if constexpr (std::is_same_v<Value, RetryPolicy>) {
+    AppendRetry(out, queue.retry_policy());
+    if (queue.retry_policy_is_default()) AppendLine(out, name, "the cluster's default");
+  } else if constexpr (std::is_same_v<Value, RateLimit>) {
+    if (!queue.has_max_rate()) return;
+    const v1::RateLimit& rate = queue.max_rate();
+    AppendLine(
+        out, name,
+        absl::StrCat(rate.jobs(), "/", DurationText(rate.period()), ", burst ", rate.burst()));
+  } else if constexpr (std::is_same_v<Value, ExpiryAction>) {
+    // The ttl and its action share a line.
+    if (FromProto(queue.ttl()) <= absl::ZeroDuration()) return;
+    const bool deletes = queue.expiry_action() == v1::EXPIRY_ACTION_DELETE;
+    AppendLine(out, "ttl",
+               DurationText(queue.ttl()) + (deletes ? ", then deleted" : ", then buried"));
+  } else if (HasOption(queue, option) || option.Default() != Value()) {
+    const json value = OptionJson(queue, option);
+    AppendLine(out, name, value.is_string() ? value.get<std::string>() : value.dump());
+  }
 }
 
 }  // namespace
@@ -177,36 +237,27 @@ void PrintBody(const std::string& body, std::FILE* out) {
 
 json QueueJson(const v1::Queue& queue) {
   const v1::QueueCounts& counts = queue.counts();
-  json out = {
-      {"name", queue.name()},
-      {"default_lease", DurationText(queue.default_lease())},
-      {"retry_policy", RetryJson(queue.retry_policy())},
-      {"retry_policy_is_default", queue.retry_policy_is_default()},
-      {"ttl", DurationText(queue.ttl())},
-      {"expiry_action", queue.expiry_action() == v1::EXPIRY_ACTION_DELETE ? "delete" : "bury"},
-      {"max_jobs", queue.max_jobs()},
-      {"max_bytes", queue.max_bytes()},
-      {"max_reserved", queue.max_reserved()},
-      {"dedup_window", DurationText(queue.dedup_window())},
-      {"create_time", TimeText(queue.create_time())},
-      {"paused", queue.paused()},
-      {"counts",
-       {{"ready", counts.ready()},
-        {"delayed", counts.delayed()},
-        {"reserved", counts.reserved()},
-        {"buried", counts.buried()},
-        {"urgent", counts.urgent()},
-        {"bytes", counts.bytes()},
-        {"total_enqueued", counts.total_enqueued()},
-        {"total_deleted", counts.total_deleted()},
-        {"total_failed", counts.total_failed()},
-        {"total_buried", counts.total_buried()},
-        {"total_timeouts", counts.total_timeouts()}}}};
-  if (queue.has_max_rate()) {
-    const v1::RateLimit& rate = queue.max_rate();
-    out["max_rate"] = {
-        {"jobs", rate.jobs()}, {"period", DurationText(rate.period())}, {"burst", rate.burst()}};
-  }
+  json out = {{"name", queue.name()},
+              {"retry_policy_is_default", queue.retry_policy_is_default()},
+              {"create_time", TimeText(queue.create_time())},
+              {"paused", queue.paused()},
+              {"counts",
+               {{"ready", counts.ready()},
+                {"delayed", counts.delayed()},
+                {"reserved", counts.reserved()},
+                {"buried", counts.buried()},
+                {"urgent", counts.urgent()},
+                {"bytes", counts.bytes()},
+                {"total_enqueued", counts.total_enqueued()},
+                {"total_deleted", counts.total_deleted()},
+                {"total_failed", counts.total_failed()},
+                {"total_buried", counts.total_buried()},
+                {"total_timeouts", counts.total_timeouts()}}}};
+  ForEachOption(kAllQueueOptionFields, [&](const auto& option) {
+    if (option.level == kFirstLevel || HasOption(queue, option)) {
+      out[std::string(option.name)] = OptionJson(queue, option);
+    }
+  });
   if (queue.has_activity()) {
     const v1::QueueActivity& activity = queue.activity();
     out["counts"]["oldest_ready_age"] = DurationText(counts.oldest_ready_age());
@@ -214,7 +265,6 @@ json QueueJson(const v1::Queue& queue) {
                        {"deleted_per_minute", activity.deleted_per_minute()},
                        {"failed_per_minute", activity.failed_per_minute()}};
   }
-  if (queue.has_alert_age()) out["alert_age"] = DurationText(queue.alert_age());
   if (queue.has_hold_end_time()) out["hold_end_time"] = TimeText(queue.hold_end_time());
   if (queue.has_pause_time()) out["pause_time"] = TimeText(queue.pause_time());
   if (!queue.pause_reason().empty()) out["pause_reason"] = queue.pause_reason();
@@ -242,28 +292,9 @@ std::string QueueText(const v1::Queue& queue) {
   }
   AppendLine(&out, "pause reason", queue.pause_reason());
   AppendLine(&out, "on hold until", TimeText(queue.hold_end_time()));
-  AppendLine(&out, "default lease", DurationText(queue.default_lease()));
-  AppendRetry(&out, queue.retry_policy());
-  if (queue.retry_policy_is_default()) {
-    AppendLine(&out, "retry policy", "the cluster's default");
-  }
-  if (FromProto(queue.ttl()) > absl::ZeroDuration()) {
-    AppendLine(
-        &out, "ttl",
-        absl::StrCat(DurationText(queue.ttl()), ", then ",
-                     queue.expiry_action() == v1::EXPIRY_ACTION_DELETE ? "deleted" : "buried"));
-  }
-  AppendLine(&out, "max jobs", Number(queue.max_jobs()));
-  AppendLine(&out, "max bytes", Number(queue.max_bytes()));
-  AppendLine(&out, "max reserved", Number(queue.max_reserved()));
-  if (queue.has_max_rate()) {
-    const v1::RateLimit& rate = queue.max_rate();
-    AppendLine(
-        &out, "max rate",
-        absl::StrCat(rate.jobs(), "/", DurationText(rate.period()), ", burst ", rate.burst()));
-  }
-  if (queue.has_alert_age()) AppendLine(&out, "alert age", DurationText(queue.alert_age()));
-  AppendLine(&out, "dedup window", DurationText(queue.dedup_window()));
+  const auto append = [&](const auto& option) { AppendOption(&out, queue, option); };
+  ForEachOption(~(kFieldTtl | kFieldDedupWindow), append);
+  ForEachOption(kFieldDedupWindow, append);
   return out;
 }
 

@@ -1,11 +1,19 @@
 #include <algorithm>
 #include <cstdio>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <type_traits>
+#include <vector>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_format.h"
 #include "base/printable.h"
 #include "cli/context.h"
 #include "cli/job_output.h"
+#include "cli/values.h"
+#include "queue/option_table.h"
 
 namespace holdfast {
 namespace {
@@ -43,18 +51,13 @@ struct RetryChanges {
 // The options of `queue set`; unset ones stay as they are.
 struct QueueChanges {
   std::string queue;
-  std::optional<absl::Duration> default_lease;
-  std::optional<absl::Duration> ttl;
-  std::optional<absl::Duration> dedup_window;
+  // One for each option with a single flag. It adds the option to the request if the flag was
+  // given.
+  std::vector<std::function<void(v1::UpdateQueueRequest*)>> setters;
   RetryChanges retry;
   bool default_retry = false;
-  std::optional<uint64_t> max_jobs;
-  std::optional<uint64_t> max_bytes;
-  std::optional<uint64_t> max_reserved;
-  std::string on_expiry;
   std::optional<std::string> max_rate;
   std::optional<uint32_t> burst;
-  std::optional<absl::Duration> alert_age;
 };
 
 void PrintNumber(CliContext* context, const char* name, uint64_t number, const char* text) {
@@ -182,28 +185,8 @@ void DeleteQueue(CliContext* context, const QueueArguments& arguments) {
 
 v1::UpdateQueueRequest ToRequest(const QueueChanges& changes) {
   v1::UpdateQueueRequest request;
-  v1::Queue* queue = request.mutable_queue();
-  queue->set_name(changes.queue);
-  const auto set = [&request](const auto& value, const char* path, const auto& store) {
-    if (!value.has_value()) return;
-    request.mutable_update_mask()->add_paths(path);
-    store(*value);
-  };
-  set(changes.default_lease, "default_lease",
-      [&](absl::Duration d) { *queue->mutable_default_lease() = ToProto(d); });
-  set(changes.ttl, "ttl", [&](absl::Duration d) { *queue->mutable_ttl() = ToProto(d); });
-  set(changes.dedup_window, "dedup_window",
-      [&](absl::Duration d) { *queue->mutable_dedup_window() = ToProto(d); });
-  set(changes.alert_age, "alert_age",
-      [&](absl::Duration d) { *queue->mutable_alert_age() = ToProto(d); });
-  set(changes.max_jobs, "max_jobs", [&](uint64_t n) { queue->set_max_jobs(n); });
-  set(changes.max_bytes, "max_bytes", [&](uint64_t n) { queue->set_max_bytes(n); });
-  set(changes.max_reserved, "max_reserved", [&](uint64_t n) { queue->set_max_reserved(n); });
-  if (!changes.on_expiry.empty()) {
-    request.mutable_update_mask()->add_paths("expiry_action");
-    queue->set_expiry_action(changes.on_expiry == "delete" ? v1::EXPIRY_ACTION_DELETE
-                                                           : v1::EXPIRY_ACTION_BURY);
-  }
+  request.mutable_queue()->set_name(changes.queue);
+  for (const auto& set : changes.setters) set(&request);
   return request;
 }
 
@@ -329,29 +312,82 @@ void AddRetryOptions(CLI::App* command, RetryChanges* changes) {
                       "Each wait as a percentage of the one before, 100 to 1000; 200 doubles it");
 }
 
-void AddQueueSet(CLI::App* queue, CliContext* context) {
-  CLI::App* command = queue->add_subcommand(
-      "set", "Changes the options that you name, and creates the queue if necessary");
-  auto changes = std::make_shared<QueueChanges>();
-  command->add_option("queue", changes->queue, "Queue")->required();
-  AddDuration(command, "--default-lease", &changes->default_lease,
-              "Lease of jobs that are enqueued without one");
-  AddDuration(command, "--ttl", &changes->ttl,
-              "Time to live of jobs that are enqueued without one; 0: no limit");
+// Returns the variable for an option's flag. If the flag is given, `store` puts its value into the
+// option's field.
+template <class Value, class Store>
+std::optional<Value>* FlagVariable(std::string_view name, QueueChanges* changes, Store store) {
+  auto value = std::make_shared<std::optional<Value>>();
+  changes->setters.push_back([name, value, store](v1::UpdateQueueRequest* request) {
+    if (!value->has_value()) return;
+    request->mutable_update_mask()->add_paths(std::string(name));
+    store(*v1::Queue::GetReflection(), request->mutable_queue(), QueueField(name), **value);
+  });
+  return value.get();
+}
+
+template <class Row>
+void AddOptionFlags(CLI::App* command, const Row& option, const OptionRange<LogDuration>& /*range*/,
+                    QueueChanges* changes) {
+  const auto store = [](const auto& reflection, auto* queue, auto* field, absl::Duration span) {
+    reflection.MutableMessage(queue, field)->CopyFrom(ToProto(span));
+  };
+  AddDuration(command, std::string(option.flag),
+              FlagVariable<absl::Duration>(option.name, changes, store), std::string(option.help));
+}
+
+template <class Row>
+void AddOptionFlags(CLI::App* command, const Row& option, const OptionRange<uint64_t>& range,
+                    QueueChanges* changes) {
+  const auto store = [](const auto& reflection, auto* queue, auto* field, uint64_t number) {
+    reflection.SetUInt64(queue, field, number);
+  };
+  std::optional<uint64_t>* const value = FlagVariable<uint64_t>(option.name, changes, store);
+  const std::string flag(option.flag);
+  const std::string help(option.help);
+  if (range.unit == OptionUnit::kBytes) return AddSize(command, flag, value, help);
+  command->add_option(flag, *value, help);
+}
+
+template <class Row, class Enum>
+requires std::is_enum_v<Enum>
+void AddOptionFlags(CLI::App* command, const Row& option, const OptionRange<Enum>& range,
+                    QueueChanges* changes) {
+  const std::vector<std::string> words(range.words.begin(), range.words.begin() + range.size());
+  const auto store = [words](const auto& reflection, auto* queue, auto* field, const auto& word) {
+    const auto place = std::find(words.begin(), words.end(), word) - words.begin();
+    reflection.SetEnumValue(queue, field, static_cast<int>(place) + 1);
+  };
   command
-      ->add_option("--on-expiry", changes->on_expiry,
-                   "What happens to jobs whose time to live ends")
-      ->check(CLI::IsMember({"bury", "delete"}));
-  AddDuration(command, "--dedup-window", &changes->dedup_window,
-              "How long the queue remembers dedup keys");
+      ->add_option(std::string(option.flag),
+                   *FlagVariable<std::string>(option.name, changes, store),
+                   std::string(option.help))
+      ->check(CLI::IsMember(words));
+}
+
+template <class Row>
+void AddOptionFlags(CLI::App* command, const Row& option, const OptionRange<std::string>& /*range*/,
+                    QueueChanges* changes) {
+  const auto store = [](const auto& reflection, auto* queue, auto* field, const auto& text) {
+    reflection.SetString(queue, field, text);
+  };
+  std::optional<std::string>* const value = FlagVariable<std::string>(option.name, changes, store);
+  // CLI11 would take "" for a missing value, but it restores the default.
+  command->add_option_function<std::string>(
+      std::string(option.flag), [value](const std::string& text) { *value = text; },
+      std::string(option.help));
+}
+
+template <class Row>
+void AddOptionFlags(CLI::App* command, const Row& /*option*/, OptionRange<RetryPolicy> /*range*/,
+                    QueueChanges* changes) {
   AddRetryOptions(command, &changes->retry);
   command->add_flag("--default-retry", changes->default_retry,
                     "Use the cluster's default retry policy; see holdfast queue defaults");
-  command->add_option("--max-jobs", changes->max_jobs, "Maximum number of jobs; 0: no limit");
-  AddSize(command, "--max-bytes", &changes->max_bytes,
-          "Maximum size of all jobs, e.g. 2GiB; 0: no limit");
-  command->add_option("--max-reserved", changes->max_reserved,
-                      "Maximum number of jobs that are reserved at once; 0: no limit");
+}
+
+template <class Row>
+void AddOptionFlags(CLI::App* command, const Row& /*option*/, OptionRange<RateLimit> /*range*/,
+                    QueueChanges* changes) {
   command
       ->add_option("--max-rate", changes->max_rate,
                    "Maximum rate of hand-outs to all workers, e.g. 100/s or 500/h; none: no limit")
@@ -359,9 +395,21 @@ void AddQueueSet(CLI::App* queue, CliContext* context) {
   command
       ->add_option("--burst", changes->burst,
                    "Jobs that --max-rate allows at once after a quiet time; default 1")
-      ->check(CLI::Range(1u, 1'000'000u));
-  AddDuration(command, "--alert-age", &changes->alert_age,
-              "Warn when a job has been ready for longer; 0: use the nodes' setting");
+      ->check(CLI::Range(1u, kRateJobsMax));
+}
+
+void AddQueueSet(CLI::App* queue, CliContext* context) {
+  CLI::App* command = queue->add_subcommand(
+      "set", "Changes the options that you name, and creates the queue if necessary");
+  auto changes = std::make_shared<QueueChanges>();
+  command->add_option("queue", changes->queue, "Queue")->required();
+  const auto add = [&](const auto& option) {
+    AddOptionFlags(command, option, option.range, changes.get());
+  };
+  constexpr uint32_t kListedFirst =
+      kFieldDefaultLease | kFieldTtl | kFieldOnExpiry | kFieldDedupWindow;
+  ForEachOption(kListedFirst, add);
+  ForEachOption(~kListedFirst, add);
   command->callback([context, changes] {
     if (changes->default_retry && changes->retry.any()) {
       return context->Misuse(absl::InvalidArgumentError(

@@ -146,6 +146,10 @@ std::string EnumWord(const std::string& name, const std::string& prefix) {
   return name.starts_with(prefix) ? absl::AsciiStrToLower(name.substr(prefix.size())) : "unknown";
 }
 
+const google::protobuf::FieldDescriptor* QueueField(std::string_view name) {
+  return v1::Queue::descriptor()->FindFieldByName(std::string(name));
+}
+
 std::string TableText(const std::vector<TableRow>& rows) {
   std::vector<size_t> widths(rows.front().size());
   for (const TableRow& row : rows) {

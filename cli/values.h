@@ -13,6 +13,7 @@
 #define HOLDFAST_CLI_VALUES_H_
 
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -20,6 +21,7 @@
 #include "absl/time/time.h"
 #include "base/quantity.h"
 #include "client/duration.h"
+#include "google/protobuf/descriptor.h"
 #include "google/protobuf/timestamp.pb.h"
 #include "proto/holdfast/v1/job.pb.h"
 #include "proto/holdfast/v1/queue.pb.h"
@@ -42,6 +44,9 @@ std::string ReasonText(v1::BuriedReason reason);
 std::string TimeText(const google::protobuf::Timestamp& time);
 // "TASK_STATE_DONE" without the prefix "TASK_STATE_" gives "done". An empty name gives "unknown".
 std::string EnumWord(const std::string& name, const std::string& prefix);
+
+// The field of holdfast.v1.Queue for a row of queue/option_table.h.
+const google::protobuf::FieldDescriptor* QueueField(std::string_view name);
 
 using TableRow = std::vector<std::string>;
 // Aligned columns. REQUIRES: at least one row, and none is longer than the first.

@@ -20,6 +20,7 @@
 #include "queue/failure_record.h"
 #include "queue/feature_level.h"
 #include "queue/job.h"
+#include "queue/option_table.h"
 #include "queue/queue_options.h"
 
 namespace holdfast {
@@ -205,7 +206,7 @@ struct PurgeQueueCommand {
   uint8_t states = 0xf;
 };
 
-// Creates the queue if need be and sets the options named by `fields` (QueueOptionField bits).
+// Creates the queue if need be and sets the options named by `fields` (option_table.h).
 struct PutQueueOptionsCommand {
   std::string_view queue;
   QueueOptions options;
@@ -293,14 +294,11 @@ struct RaiseLevelCommand {
 
 // Changes nothing: each replica notes the hash of its state after this entry, so that replicas can
 // be compared while they run.
-struct MarkStateCommand {
-  static constexpr FeatureLevel kLevel = kLevelOfStateMarks;
-};
+struct MarkStateCommand {};
 
 // The retry policy of all queues that have none, from now on. RetryPolicy(): at once, without
 // limit.
 struct PutDefaultRetryCommand {
-  static constexpr FeatureLevel kLevel = kLevelOfDefaultRetry;
   RetryPolicy retry;
 };
 
@@ -317,7 +315,6 @@ struct CatalogWrite {
 // Changes catalog rows (catalog.h), all or none. The keys are distinct. The outcome's count is the
 // rows' new version. Codes: kRecordChanged, kCatalogFull.
 struct PutCatalogCommand {
-  static constexpr FeatureLevel kLevel = kLevelOfCatalog;
   std::vector<CatalogWrite> writes;
 };
 
@@ -327,7 +324,6 @@ inline constexpr size_t kScheduleSpecBytesMax = 96 << 10;
 // Creates or changes a schedule (ScheduleRow), and creates its queue. Keeps the counters. The
 // outcome's count is the new version. Codes: kRecordChanged, kTooManySchedules, kTooManyQueues.
 struct PutScheduleCommand {
-  static constexpr FeatureLevel kLevel = kLevelOfSchedules;
   std::string_view queue = {};
   std::string_view name = {};
   std::string_view spec = {};
@@ -338,7 +334,6 @@ struct PutScheduleCommand {
 };
 
 struct DeleteScheduleCommand {
-  static constexpr FeatureLevel kLevel = kLevelOfSchedules;
   std::string_view queue = {};
   std::string_view name = {};
 };
@@ -347,7 +342,6 @@ struct DeleteScheduleCommand {
 // With a job, the outcome has its item; a deduplicated job counts as skipped. The schedule stays
 // unchanged on kScheduleNotFound, kRecordChanged, kTickNotDue, and if the queue refuses the job.
 struct TickCommand {
-  static constexpr FeatureLevel kLevel = kLevelOfSchedules;
   std::string_view queue = {};
   std::string_view name = {};
   uint64_t version = 0;
@@ -360,6 +354,7 @@ struct TickCommand {
   std::string_view payload = {};              // encoded; the machine does not read it
 };
 
+// Each of them has a row in command_traits.h.
 using CommandBody =
     std::variant<EnqueueCommand, ReserveCommand, ReserveJobCommand, DeleteCommand, DeleteJobCommand,
                  ReleaseCommand, TouchCommand, BuryCommand, ReturnUndeliveredCommand, KickCommand,

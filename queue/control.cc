@@ -6,36 +6,10 @@
 #include "base/mutant.h"
 #include "queue/commands.h"
 #include "queue/hand_out_limits.h"
+#include "queue/option_table.h"
 
 namespace holdfast {
 namespace {
-
-bool IsValidPolicy(const RetryPolicy& retry) {
-  return retry.backoff_min >= LogDuration() && retry.backoff_max >= LogDuration() &&
-         retry.multiplier_percent >= 100 && retry.multiplier_percent <= 1000;
-}
-
-bool AreValid(const QueueOptions& options) {
-  const LogDuration none;
-  return options.default_lease > none && IsValidPolicy(options.retry) && options.ttl >= none &&
-         options.dedup_window > none && options.dedup_window <= kDedupWindowMax &&
-         options.on_expiry <= ExpiryAction::kDelete && options.max_rate.valid() &&
-         options.alert_age >= none;
-}
-
-QueueOptions Merged(QueueOptions options, const QueueOptions& update, uint32_t fields) {
-  if (fields & kFieldDefaultLease) options.default_lease = update.default_lease;
-  if (fields & kFieldRetry) options.retry = update.retry;
-  if (fields & kFieldTtl) options.ttl = update.ttl;
-  if (fields & kFieldOnExpiry) options.on_expiry = update.on_expiry;
-  if (fields & kFieldMaxJobs) options.max_jobs = update.max_jobs;
-  if (fields & kFieldMaxBytes) options.max_bytes = update.max_bytes;
-  if (fields & kFieldMaxReserved) options.max_reserved = update.max_reserved;
-  if (fields & kFieldDedupWindow) options.dedup_window = update.dedup_window;
-  if (fields & kFieldMaxRate) options.max_rate = update.max_rate;
-  if (fields & kFieldAlertAge) options.alert_age = update.alert_age;
-  return options;
-}
 
 // The mutant. A new leader's first entry has a mark.
 void FillAllBuckets(Queues* queues) {
@@ -102,8 +76,8 @@ Outcome Execute(const PutQueueOptionsCommand& command, MachineParts* machine) {
   Queues& queues = machine->tables.queues;
   const QueueState* existing = queues.Find(command.queue);
   const QueueOptions base = existing == nullptr ? QueueOptions() : existing->record.options;
-  const QueueOptions merged = Merged(base, command.options, command.fields);
-  if (!AreValid(merged)) return Refused(OutcomeCode::kInvalidArgument);
+  const QueueOptions merged = MergeOptions(base, command.options, command.fields);
+  if (!AreValidOptions(merged)) return Refused(OutcomeCode::kInvalidArgument);
   OutcomeCode code = OutcomeCode::kOk;
   QueueState* queue = FindOrCreateQueue(command.queue, machine, &code);
   if (queue == nullptr) return Refused(code);

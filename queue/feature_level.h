@@ -7,10 +7,13 @@
 //
 // To gate a feature, name its level below (kNewestLevel, or one more than that once kNewestLevel
 // has been released). Then ask for it where the feature begins, in one line each:
-//   a new kind of command     `static constexpr FeatureLevel kLevel` in its struct
-//   a new field of a command  EnqueueEncoder::Needs, or LevelOf in
-//   server/engine/codec/command_codec.cc a new field of a row      write and hash it only if it is
-//   not at its default another outcome           `if (level() >= kLevelOf...)` in the machine
+//
+//   - a new kind of command: its row in command_traits.h
+//   - a new queue option: its row in option_table.h
+//   - a new field of a command: EnqueueEncoder::Needs, or LevelOf in the command codec
+//   - a new field of a row: write and hash it only if it is not at its default
+//   - another outcome: `if (level() >= kLevelOf...)` in the machine
+//
 // server/engine/codec:golden_test fails for bytes that no level gates.
 //
 // Pure.

@@ -38,6 +38,11 @@ constexpr const RetryPolicy& PolicyOr(const RetryPolicy& own, const RetryPolicy&
 
 enum class ExpiryAction : uint8_t { kBury = 0, kDelete = 1 };
 
+// What the API accepts, for a queue and for a job.
+inline constexpr LogDuration kLeaseShortest = LogDuration::Millis(1);
+inline constexpr LogDuration kLeaseLongest = LogDuration::Seconds(30 * 24 * 60 * 60);
+inline constexpr LogDuration kTtlShortest = LogDuration::Millis(1);
+inline constexpr LogDuration kTtlLongest = LogDuration::Seconds(3650 * 24 * 60 * 60);
 inline constexpr LogDuration kDedupWindowMax = LogDuration::Seconds(30 * 24 * 60 * 60);
 
 inline constexpr uint32_t kRateJobsMax = 1'000'000;  // also bounds the burst
@@ -59,6 +64,7 @@ struct RateLimit {
   auto operator<=>(const RateLimit&) const = default;
 };
 
+// Each member has a row in option_table.h.
 struct QueueOptions {
   LogDuration default_lease = LogDuration::Seconds(60);  // for jobs enqueued without one
   RetryPolicy retry;
@@ -74,22 +80,6 @@ struct QueueOptions {
   LogDuration alert_age = {};
 
   auto operator<=>(const QueueOptions&) const = default;
-};
-
-// Which fields an update sets; bit numbers are logged, so they are for good.
-enum QueueOptionField : uint32_t {
-  kFieldDefaultLease = 1u << 0,
-  kFieldRetry = 1u << 1,
-  kFieldTtl = 1u << 2,
-  kFieldOnExpiry = 1u << 3,
-  kFieldMaxJobs = 1u << 4,
-  kFieldMaxBytes = 1u << 5,
-  kFieldMaxReserved = 1u << 6,
-  kFieldDedupWindow = 1u << 7,
-  kFieldMaxRate = 1u << 8,
-  kFieldAlertAge = 1u << 9,
-  kFirstLevelOptionFields = 0xff,  // the others need kLevelOfRates
-  kAllQueueOptionFields = 0x3ff,
 };
 
 }  // namespace holdfast

@@ -1,5 +1,6 @@
-// The machine's durable records other than jobs. Plain data; stored form:
-// server/engine/codec/row_codec.
+// The machine's durable records other than jobs, as plain data.
+//
+// server/engine/codec/row_codec.h has their stored form.
 
 #ifndef HOLDFAST_QUEUE_RECORDS_H_
 #define HOLDFAST_QUEUE_RECORDS_H_

@@ -1,6 +1,10 @@
 #include "queue/state_hash.h"
 
 #include <cstring>
+#include <string>
+#include <type_traits>
+
+#include "queue/option_table.h"
 
 namespace holdfast {
 namespace {
@@ -17,6 +21,7 @@ void AddRetry(const RetryPolicy& retry, RecordHash* hash) {
       .Add(Bits(retry.backoff_min), Bits(retry.backoff_max));
 }
 
+// The options of the first level. Their order is frozen, as is that of level 5.
 void AddOptions(const QueueOptions& options, RecordHash* hash) {
   const RetryPolicy& retry = options.retry;
   hash->Add(Bits(options.default_lease), Pair(retry.max_attempts, retry.multiplier_percent))
@@ -35,6 +40,29 @@ void AddLevel5Fields(const QueueRecord& queue, RecordHash* hash) {
       .Add(Bits(queue.bucket.wake), queue.schedule_bytes)
       .Add(Bits(queue.paused_since), 0)
       .Add(queue.pause_reason);
+}
+
+template <class Value>
+void AddOptionValue(uint32_t bit, const Value& value, RecordHash* hash) {
+  if constexpr (std::is_same_v<Value, LogDuration>) {
+    hash->Add(bit, Bits(value));
+  } else if constexpr (std::is_same_v<Value, std::string>) {
+    hash->Add(bit, 0).Add(value);
+  } else if constexpr (std::is_same_v<Value, RetryPolicy>) {
+    AddRetry(value, &hash->Add(bit, 0));
+  } else if constexpr (std::is_same_v<Value, RateLimit>) {
+    hash->Add(bit, 0).Add(Pair(value.jobs, value.burst), Bits(value.period));
+  } else {
+    hash->Add(bit, static_cast<uint64_t>(value));
+  }
+}
+
+// An option at its default adds nothing, so a new one leaves the hashes of existing queues alone.
+void AddLaterOptions(const QueueOptions& options, RecordHash* hash) {
+  ForEachOption(kLaterOptionFields, [&](const auto& option) {
+    const auto& value = option.Of(options);
+    if (value != option.Default()) AddOptionValue(option.bit, value, hash);
+  });
 }
 
 }  // namespace
@@ -90,6 +118,7 @@ uint64_t HashOf(const QueueRecord& record) {
       .Add(record.total_deleted, record.total_timeouts)
       .Add(record.total_pauses, 0);
   if (HasLevel5Fields(record)) AddLevel5Fields(record, &hash);
+  AddLaterOptions(record.options, &hash);
   return hash.Finish();
 }
 

@@ -14,6 +14,7 @@ holdfast_package(
         "//client",
         "//proto/holdfast/backup/v1:backup",
         "//queue",
+        "//server/api",
         "//server/engine/codec",
         "//server/services/backup",
         "@absl",

@@ -9,6 +9,7 @@
 #include "client/duration.h"
 #include "client/status.h"
 #include "queue/command.h"
+#include "server/api/message_options.h"
 #include "server/engine/codec/payload_codec.h"
 
 namespace holdfast {
@@ -31,41 +32,15 @@ absl::Duration LeftUntil(LogTime time, LogDuration wall_shift) {
 }
 
 bool HasDefaultOptions(const v1::Queue& queue) {
-  const QueueOptions defaults;
-  return FromProto(queue.default_lease()) == SpanOf(defaults.default_lease) &&
-         FromProto(queue.dedup_window()) == SpanOf(defaults.dedup_window) &&
-         FromProto(queue.ttl()) == absl::ZeroDuration() && queue.retry_policy_is_default() &&
-         queue.expiry_action() != v1::EXPIRY_ACTION_DELETE && queue.max_jobs() == 0 &&
-         queue.max_bytes() == 0 && queue.max_reserved() == 0 && queue.max_rate().jobs() == 0 &&
-         FromProto(queue.alert_age()) == absl::ZeroDuration();
+  QueueOptions options;
+  return ReadQueueOptions(queue, &options) == nullptr && options == QueueOptions();
 }
 
 v1::UpdateQueueRequest OptionsRequest(const QueueRecord& record) {
-  const QueueOptions& options = record.options;
   v1::UpdateQueueRequest request;
   request.mutable_update_mask()->add_paths("*");
-  v1::Queue& queue = *request.mutable_queue();
-  queue.set_name(record.name);
-  *queue.mutable_default_lease() = ToProto(SpanOf(options.default_lease));
-  *queue.mutable_ttl() = ToProto(SpanOf(options.ttl));
-  *queue.mutable_dedup_window() = ToProto(SpanOf(options.dedup_window));
-  if (options.on_expiry == ExpiryAction::kDelete) queue.set_expiry_action(v1::EXPIRY_ACTION_DELETE);
-  queue.set_max_jobs(options.max_jobs);
-  queue.set_max_bytes(options.max_bytes);
-  queue.set_max_reserved(options.max_reserved);
-  *queue.mutable_alert_age() = ToProto(SpanOf(options.alert_age));
-  if (!options.max_rate.none()) {
-    v1::RateLimit& rate = *queue.mutable_max_rate();
-    rate.set_jobs(options.max_rate.jobs);
-    rate.set_burst(options.max_rate.burst);
-    *rate.mutable_period() = ToProto(SpanOf(options.max_rate.period));
-  }
-  if (options.retry == RetryPolicy()) return request;
-  v1::RetryPolicy& retry = *queue.mutable_retry_policy();
-  retry.set_max_attempts(options.retry.max_attempts);
-  *retry.mutable_backoff_min() = ToProto(SpanOf(options.retry.backoff_min));
-  *retry.mutable_backoff_max() = ToProto(SpanOf(options.retry.backoff_max));
-  retry.set_multiplier_percent(options.retry.multiplier_percent);
+  request.mutable_queue()->set_name(record.name);
+  FillQueueOptions(record.options, request.mutable_queue());
   return request;
 }
 

@@ -1,9 +1,11 @@
 // Writing and reading the command language; the rest of text.h is in text.cc.
 
+#include <algorithm>
 #include <charconv>
 #include <cstdlib>
 #include <map>
 #include <sstream>
+#include <type_traits>
 
 #include "base/check.h"
 #include "queue/testing/text.h"
@@ -116,20 +118,7 @@ std::string Text(const PurgeQueueCommand& c) {
   return "purge " + std::string(c.queue) + If(c.states != 0xf, "states", states);
 }
 std::string Text(const PutQueueOptionsCommand& c) {
-  static const std::map<std::string, uint32_t> bits = {{"default_lease", kFieldDefaultLease},
-                                                       {"retry", kFieldRetry},
-                                                       {"ttl", kFieldTtl},
-                                                       {"on_expiry", kFieldOnExpiry},
-                                                       {"max_jobs", kFieldMaxJobs},
-                                                       {"max_bytes", kFieldMaxBytes},
-                                                       {"max_reserved", kFieldMaxReserved},
-                                                       {"dedup_window", kFieldDedupWindow}};
-  std::string text = "options " + std::string(c.queue);
-  for (const std::string& word : SplitWords(OptionsText(c.options))) {
-    if ((c.fields & bits.at(word.substr(0, word.find('=')))) != 0) text += " " + word;
-  }
-  return text + If((c.fields & kFieldMaxRate) != 0, "rate", RateText(c.options.max_rate)) +
-         If((c.fields & kFieldAlertAge) != 0, "alert_age", DurationText(c.options.alert_age));
+  return "options " + std::string(c.queue) + OptionsText(c.options, c.fields);
 }
 std::string Text(const DeleteQueueCommand& c) { return "delete-queue " + std::string(c.queue); }
 std::string Text(const CloseHolderCommand& c) {
@@ -366,43 +355,41 @@ RetryPolicy ReadRetry(const std::string& text, Words* words) {
           words->ToDuration(parts[2]), static_cast<uint32_t>(words->ToNumber(parts[3]))};
 }
 
+// JOBS:PERIOD:BURST
+RateLimit ReadRate(const std::string& text, Words* words) {
+  std::vector<std::string> parts = SplitWords(text, ':');
+  parts.resize(3, "1");
+  return {.jobs = static_cast<uint32_t>(words->ToNumber(parts[0])),
+          .burst = static_cast<uint32_t>(words->ToNumber(parts[2])),
+          .period = words->ToDuration(parts[1])};
+}
+
 QueueOptions ReadOptions(Words* words, uint32_t* fields) {
   QueueOptions options;
   *fields = 0;
-  const auto given = [&](const char* name, QueueOptionField field) {
-    std::optional<std::string> text = words->Named(name);
-    if (text.has_value()) *fields |= field;
-    return text;
-  };
-  if (const auto text = given("default_lease", kFieldDefaultLease)) {
-    options.default_lease = words->ToDuration(*text);
-  }
-  if (const auto text = given("retry", kFieldRetry)) options.retry = ReadRetry(*text, words);
-  if (const auto text = given("ttl", kFieldTtl)) options.ttl = words->ToDuration(*text);
-  if (const auto text = given("on_expiry", kFieldOnExpiry)) {
-    options.on_expiry = *text == "delete" ? ExpiryAction::kDelete : ExpiryAction::kBury;
-  }
-  if (const auto text = given("max_jobs", kFieldMaxJobs)) {
-    options.max_jobs = words->ToNumber(*text);
-  }
-  if (const auto text = given("max_bytes", kFieldMaxBytes)) {
-    options.max_bytes = words->ToNumber(*text);
-  }
-  if (const auto text = given("max_reserved", kFieldMaxReserved)) {
-    options.max_reserved = words->ToNumber(*text);
-  }
-  if (const auto text = given("dedup_window", kFieldDedupWindow)) {
-    options.dedup_window = words->ToDuration(*text);
-  }
-  if (const auto text = given("rate", kFieldMaxRate)) {
-    std::vector<std::string> parts = SplitWords(*text, ':');
-    parts.resize(3, "1");
-    options.max_rate = {.jobs = static_cast<uint32_t>(words->ToNumber(parts[0])),
-                        .burst = static_cast<uint32_t>(words->ToNumber(parts[2])),
-                        .period = words->ToDuration(parts[1])};
-  }
-  if (const auto text = given("alert_age", kFieldAlertAge))
-    options.alert_age = words->ToDuration(*text);
+  ForEachOption(kAllQueueOptionFields, [&]<class Row>(const Row& option) {
+    const std::optional<std::string> text = words->Named(ScriptNameOfOption(option.name));
+    if (!text.has_value()) return;
+    *fields |= option.field();
+    using Value = typename Row::Value;
+    Value& value = *option.In(&options);
+    if constexpr (std::is_same_v<Value, LogDuration>) {
+      value = words->ToDuration(*text);
+    } else if constexpr (std::is_enum_v<Value>) {
+      const auto& known = option.range.words;
+      const auto word = std::find(known.begin(), known.end(), *text);
+      if (word == known.end()) words->Fail("not a choice: " + *text);
+      value = static_cast<Value>(word - known.begin());
+    } else if constexpr (std::is_same_v<Value, std::string>) {
+      value = *text;
+    } else if constexpr (std::is_same_v<Value, RetryPolicy>) {
+      value = ReadRetry(*text, words);
+    } else if constexpr (std::is_same_v<Value, RateLimit>) {
+      value = ReadRate(*text, words);
+    } else {
+      value = words->ToNumber(*text);
+    }
+  });
   return options;
 }
 

@@ -6,6 +6,7 @@
 #include <map>
 
 #include "base/prng.h"
+#include "queue/testing/option_examples.h"
 #include "queue/testing/oracle.h"
 #include "queue/testing/text.h"
 
@@ -435,6 +436,9 @@ class Generator {
     options.dedup_window = Ticks(300);
     if (!upgraded_) put.fields &= kFirstLevelOptionFields;
     options.alert_age = MaybeTicks(100);
+    ForEachOption(kLaterOptionFields, [&](const auto& option) {
+      if (prng_.Chance(1, 2)) *option.In(&options) = ExampleIn(option.range, option.Default());
+    });
     if (Newer(2)) {
       options.max_rate = {.jobs = static_cast<uint32_t>(prng_.Between(1, 9)),
                           .burst = static_cast<uint32_t>(prng_.Between(1, 4)),

@@ -5,6 +5,7 @@
 #include <set>
 #include <sstream>
 #include <tuple>
+#include <type_traits>
 
 #include "base/check.h"
 
@@ -211,14 +212,30 @@ std::string RetryText(const RetryPolicy& retry) {
          DurationText(retry.backoff_max) + ":" + std::to_string(retry.multiplier_percent);
 }
 
-std::string OptionsText(const QueueOptions& options) {
+std::string ScriptNameOfOption(std::string_view name) {
+  if (name == "retry_policy") return "retry";
+  if (name == "expiry_action") return "on_expiry";
+  return name == "max_rate" ? "rate" : std::string(name);
+}
+
+std::string OptionsText(const QueueOptions& options, uint32_t fields) {
   std::ostringstream out;
-  out << "default_lease=" << DurationText(options.default_lease)
-      << " retry=" << RetryText(options.retry) << " ttl=" << DurationText(options.ttl)
-      << " on_expiry=" << (options.on_expiry == ExpiryAction::kBury ? "bury" : "delete")
-      << " max_jobs=" << options.max_jobs << " max_bytes=" << options.max_bytes
-      << " max_reserved=" << options.max_reserved
-      << " dedup_window=" << DurationText(options.dedup_window);
+  ForEachOption(fields, [&]<class Row>(const Row& option) {
+    using Value = typename Row::Value;
+    const Value& value = option.Of(options);
+    out << " " << ScriptNameOfOption(option.name) << "=";
+    if constexpr (std::is_same_v<Value, LogDuration>) {
+      out << DurationText(value);
+    } else if constexpr (std::is_enum_v<Value>) {
+      out << option.range.words[std::min(static_cast<size_t>(value), option.range.size() - 1)];
+    } else if constexpr (std::is_same_v<Value, RetryPolicy>) {
+      out << RetryText(value);
+    } else if constexpr (std::is_same_v<Value, RateLimit>) {
+      out << RateText(value);
+    } else {
+      out << value;
+    }
+  });
   return out.str();
 }
 
@@ -242,11 +259,12 @@ std::string QueueText(const QueueRecord& queue) {
   if (queue.total_failed != 0) out << " total_failed=" << queue.total_failed;
   if (queue.total_buried != 0) out << " total_buried=" << queue.total_buried;
   if (queue.held_until != LogTime()) out << " held_until=" << TimeText(queue.held_until);
-  if (queue.has_options) out << "\n  " << OptionsText(queue.options);
+  if (queue.has_options) out << "\n " << OptionsText(queue.options, kFirstLevelOptionFields);
   const QueueOptions& options = queue.options;
   if (!options.max_rate.none())
     out << " rate=" << RateText(options.max_rate) << " level=" << queue.bucket.level;
-  if (options.alert_age != LogDuration()) out << " alert_age=" << DurationText(options.alert_age);
+  out << OptionsText(options,
+                     NonDefaultOptions(options, ~(kFirstLevelOptionFields | kFieldMaxRate)));
   return out.str();
 }
 

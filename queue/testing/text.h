@@ -10,6 +10,7 @@
 #ifndef HOLDFAST_QUEUE_TESTING_TEXT_H_
 #define HOLDFAST_QUEUE_TESTING_TEXT_H_
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -54,7 +55,10 @@ std::string FailureWords(const FailureText& text);
 std::string QueueText(const QueueRecord& queue);
 // ATTEMPTS:MIN:MAX:PERCENT
 std::string RetryText(const RetryPolicy& retry);
-std::string OptionsText(const QueueOptions& options);
+// What scripts call the option that the API calls `name`.
+std::string ScriptNameOfOption(std::string_view name);
+// " NAME=VALUE" for each option in `fields`.
+std::string OptionsText(const QueueOptions& options, uint32_t fields);
 // One line for the whole, one for each item and each grant; `body` tells which fields count.
 std::string OutcomeText(const CommandBody& body, const Outcome& outcome, Detail detail);
 // Sorted by job and token, one line each.

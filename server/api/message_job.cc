@@ -7,6 +7,7 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
+#include "server/api/message_options.h"
 #include "server/engine/codec/payload_codec.h"
 
 namespace holdfast {
@@ -119,23 +120,10 @@ void FillQueue(const QueueRecord& record, const RetryPolicy& default_retry, LogT
                LogDuration shift, v1::Queue* out) {
   const QueueOptions& options = record.options;
   out->set_name(record.name);
-  FillSpan(options.default_lease, out->mutable_default_lease());
-  FillRetryPolicy(PolicyOr(options.retry, default_retry), out->mutable_retry_policy());
-  out->set_retry_policy_is_default(options.retry == RetryPolicy());
-  if (options.ttl > LogDuration()) FillSpan(options.ttl, out->mutable_ttl());
-  out->set_expiry_action(options.on_expiry == ExpiryAction::kDelete ? v1::EXPIRY_ACTION_DELETE
-                                                                    : v1::EXPIRY_ACTION_BURY);
-  out->set_max_jobs(options.max_jobs);
-  out->set_max_bytes(options.max_bytes);
-  out->set_max_reserved(options.max_reserved);
-  FillSpan(options.dedup_window, out->mutable_dedup_window());
-  if (!options.max_rate.none()) {
-    v1::RateLimit* const rate = out->mutable_max_rate();
-    rate->set_jobs(options.max_rate.jobs);
-    rate->set_burst(options.max_rate.burst);
-    FillSpan(options.max_rate.period, rate->mutable_period());
-  }
-  if (options.alert_age > LogDuration()) FillSpan(options.alert_age, out->mutable_alert_age());
+  FillQueueOptions(options, out);
+  const bool follows_default = options.retry == RetryPolicy();
+  if (follows_default) FillRetryPolicy(default_retry, out->mutable_retry_policy());
+  out->set_retry_policy_is_default(follows_default);
   FillTime(record.created, shift, out->mutable_create_time());
   out->set_paused(record.paused_until > now);
   if (out->paused() && record.paused_until != LogTime::Never()) {

@@ -9,6 +9,7 @@
 #include "absl/strings/cord.h"
 #include "absl/strings/str_cat.h"
 #include "base/monotonic_time.h"
+#include "queue/command_traits.h"
 #include "server/auth/queue_lister.h"
 #include "server/auth/secret.h"
 
@@ -37,23 +38,29 @@ void ConfinedEngine::Enqueue(std::string_view queue, EnqueueEncoder command, Exe
                              ClientKey client) {
   if (!caller().limits().limits_storage())
     return options_.engine->Enqueue(queue, std::move(command), std::move(done), client);
-  const StoredAmount amount = {.jobs = command.jobs(), .bytes = command.bytes()};
-  if (const auto excess = caller().usage().BeginEnqueue(caller().limits(), amount)) {
-    return std::move(done)(Refuse(*excess, queue));
+  if (AdmitJobs({.jobs = command.jobs(), .bytes = command.bytes()}, queue, &done)) {
+    options_.engine->Enqueue(queue, std::move(command), std::move(done), client);
   }
-  options_.engine->Enqueue(
-      queue, std::move(command),
-      [caller = options_.login->caller, amount,
-       done = std::move(done)](ExecuteResult result) mutable {
-        caller->usage().EndEnqueue(amount);
-        std::move(done)(std::move(result));
-      },
-      client);
+}
+
+bool ConfinedEngine::AdmitJobs(StoredAmount amount, std::string_view queue,
+                               ExecuteDone* done) const {
+  if (const auto excess = caller().usage().BeginEnqueue(caller().limits(), amount)) {
+    std::move (*done)(Refuse(*excess, queue));
+    return false;
+  }
+  *done = [caller = options_.login->caller, amount,
+           inner = std::move(*done)](ExecuteResult result) mutable {
+    caller->usage().EndEnqueue(amount);
+    std::move(inner)(std::move(result));
+  };
+  return true;
 }
 
 void ConfinedEngine::Execute(const Command& command, ExecuteDone done, ClientKey client) {
   Command confined = command;
-  if (std::holds_alternative<ReturnUndeliveredCommand>(command.body)) {
+  const CommandTraits& traits = TraitsOf(command.body);
+  if (traits.actor == CommandActor::kDelivery) {
     // Only the server sends this command. Its identity must stay the DeliveryOf its reserve's, and
     // DeliveryOf is its own inverse.
     confined.request = DeliveryOf(RequestOfCaller(DeliveryOf(command.request), caller()));
@@ -62,6 +69,11 @@ void ConfinedEngine::Execute(const Command& command, ExecuteDone done, ClientKey
       return std::move(done)(Refuse(*excess, ""));
     confined.request = RequestOfCaller(command.request, caller());
     confined.scope = options_.scope;
+  }
+  if (traits.adds == CommandAdds::kJobs && caller().limits().limits_storage()) {
+    const AddedJobs added = JobsAddedBy(command.body);
+    if (added.count > 0 && !AdmitJobs({.jobs = added.count, .bytes = added.bytes}, "", &done))
+      return;
   }
   options_.engine->Execute(confined, std::move(done), client);
 }

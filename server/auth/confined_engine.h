@@ -56,6 +56,8 @@ class ConfinedEngine final : public Engine {
 
  private:
   const Caller& caller() const { return *options_.login->caller; }
+  // Counts new jobs towards the storage quota until `done` runs. False: `done` got a refusal.
+  bool AdmitJobs(StoredAmount amount, std::string_view queue, ExecuteDone* done) const;
   std::optional<Excess> MeterStream(absl::Duration burst) const;
   ExecuteResult Refuse(const Excess& excess, std::string_view queue) const;
 

@@ -7,6 +7,8 @@
 
 #include "base/check.h"
 #include "base/coding.h"
+#include "queue/command_traits.h"
+#include "queue/option_table.h"
 #include "server/engine/codec/field_codec.h"
 #include "server/engine/codec/job_spec_codec.h"
 
@@ -424,9 +426,7 @@ FeatureLevel LevelOf(const EnqueueCommand& body) {
 FeatureLevel LevelOf(const PauseQueueCommand& body) {
   return body.reason.empty() ? kFirstLevel : kLevelOfPauseReasons;
 }
-FeatureLevel LevelOf(const PutQueueOptionsCommand& body) {
-  return body.fields <= kFirstLevelOptionFields ? kFirstLevel : kLevelOfRates;
-}
+FeatureLevel LevelOf(const PutQueueOptionsCommand& body) { return LevelOfOptions(body.fields); }
 FeatureLevel LevelOf(const RaiseLevelCommand& body) { return body.level; }
 FeatureLevel LevelOf(const CloseHolderCommand& body) {
   return body.end == HolderEnd::kOrderly ? kFirstLevel : kLevelOfLosses;
@@ -443,13 +443,13 @@ FeatureLevel LevelOf(const BuryCommand& body) {
 }
 template <class Body>
 FeatureLevel LevelOf(const Body&) {
-  if constexpr (requires { Body::kLevel; }) return Body::kLevel;
   return kFirstLevel;
 }
 
 FeatureLevel LevelNeededBy(const Command& command) {
-  const FeatureLevel level =
-      std::visit([](const auto& body) { return LevelOf(body); }, command.body);
+  const FeatureLevel level = std::visit(
+      []<class Body>(const Body& body) { return std::max(kTraitsOf<Body>.level, LevelOf(body)); },
+      command.body);
   return command.scope.empty() ? level : std::max(level, kLevelOfScopes);
 }
 
@@ -462,9 +462,8 @@ bool DropOptionalParts(FeatureLevel level, CommandBody* body) {
   } else if (auto* pause = std::get_if<PauseQueueCommand>(body)) {
     if (level < kLevelOfPauseReasons) pause->reason = {};
   } else if (auto* put = std::get_if<PutQueueOptionsCommand>(body)) {
-    const bool sets_none =
-        put->options.max_rate == RateLimit() && put->options.alert_age == LogDuration();
-    if (level < kLevelOfRates && sets_none) put->fields &= kFirstLevelOptionFields;
+    const uint32_t known = OptionFieldsUpTo(level);
+    if (NonDefaultOptions(put->options, ~known) == 0) put->fields &= known;
   } else {
     return false;
   }

@@ -1,8 +1,50 @@
 #include "server/engine/codec/field_codec.h"
 
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <type_traits>
+
 #include "base/check.h"
+#include "queue/option_table.h"
 
 namespace holdfast::field_codec {
+namespace {
+
+template <class Value>
+void PutOptionValue(std::string* out, const Value& value) {
+  if constexpr (std::is_enum_v<Value>) {
+    PutEnum(out, value);
+  } else if constexpr (std::is_same_v<Value, std::string>) {
+    PutBytes(out, value);
+  } else if constexpr (std::is_same_v<Value, RetryPolicy>) {
+    PutRetry(out, value);
+  } else if constexpr (std::is_same_v<Value, RateLimit>) {
+    PutEach(out, value.jobs, value.burst, value.period);
+  } else {
+    Put(out, value);
+  }
+}
+
+template <class Value>
+bool ReadOptionValue(ByteReader* in, const OptionRange<Value>& range, Value* value) {
+  if constexpr (std::is_enum_v<Value>) {
+    return ReadEnum(in, static_cast<Value>(range.size() - 1), value);
+  } else if constexpr (std::is_same_v<Value, std::string>) {
+    std::string_view text;
+    if (!in->Bytes(&text)) return false;
+    *value = text;
+    return true;
+  } else if constexpr (std::is_same_v<Value, RetryPolicy>) {
+    return ReadRetry(in, value);
+  } else if constexpr (std::is_same_v<Value, RateLimit>) {
+    return ReadEach(in, &value->jobs, &value->burst, &value->period);
+  } else {
+    return Read(in, value);
+  }
+}
+
+}  // namespace
 
 void PutRetry(std::string* out, const RetryPolicy& retry) {
   Put(out, uint64_t{retry.max_attempts});
@@ -17,34 +59,16 @@ bool ReadRetry(ByteReader* in, RetryPolicy* retry) {
 }
 
 void PutOptions(std::string* out, const QueueOptions& options, uint32_t fields) {
-  CHECK_EQ(fields & ~uint32_t{kAllQueueOptionFields}, 0u);
-  if ((fields & kFieldDefaultLease) != 0) Put(out, options.default_lease);
-  if ((fields & kFieldRetry) != 0) PutRetry(out, options.retry);
-  if ((fields & kFieldTtl) != 0) Put(out, options.ttl);
-  if ((fields & kFieldOnExpiry) != 0) PutEnum(out, options.on_expiry);
-  if ((fields & kFieldMaxJobs) != 0) Put(out, options.max_jobs);
-  if ((fields & kFieldMaxBytes) != 0) Put(out, options.max_bytes);
-  if ((fields & kFieldMaxReserved) != 0) Put(out, options.max_reserved);
-  if ((fields & kFieldDedupWindow) != 0) Put(out, options.dedup_window);
-  const RateLimit& rate = options.max_rate;
-  if ((fields & kFieldMaxRate) != 0) PutEach(out, rate.jobs, rate.burst, rate.period);
-  if ((fields & kFieldAlertAge) != 0) Put(out, options.alert_age);
+  CHECK_EQ(fields & ~kAllQueueOptionFields, 0u);
+  ForEachOption(fields, [&](const auto& option) { PutOptionValue(out, option.Of(options)); });
 }
 
 bool ReadOptions(ByteReader* in, uint32_t fields, QueueOptions* options) {
-  if ((fields & ~uint32_t{kAllQueueOptionFields}) != 0) return false;
-  const auto skips = [fields](uint32_t field) { return (fields & field) == 0; };
-  RateLimit& rate = options->max_rate;
-  return (skips(kFieldDefaultLease) || Read(in, &options->default_lease)) &&
-         (skips(kFieldRetry) || ReadRetry(in, &options->retry)) &&
-         (skips(kFieldTtl) || Read(in, &options->ttl)) &&
-         (skips(kFieldOnExpiry) || ReadEnum(in, ExpiryAction::kDelete, &options->on_expiry)) &&
-         (skips(kFieldMaxJobs) || Read(in, &options->max_jobs)) &&
-         (skips(kFieldMaxBytes) || Read(in, &options->max_bytes)) &&
-         (skips(kFieldMaxReserved) || Read(in, &options->max_reserved)) &&
-         (skips(kFieldDedupWindow) || Read(in, &options->dedup_window)) &&
-         (skips(kFieldMaxRate) || ReadEach(in, &rate.jobs, &rate.burst, &rate.period)) &&
-         (skips(kFieldAlertAge) || Read(in, &options->alert_age));
+  bool ok = (fields & ~kAllQueueOptionFields) == 0;
+  ForEachOption(fields, [&](const auto& option) {
+    ok = ok && ReadOptionValue(in, option.range, option.In(options));
+  });
+  return ok;
 }
 
 void PutFailureText(std::string* out, const FailureText& text) {

@@ -12,6 +12,8 @@
 #include <vector>
 
 #include "gtest/gtest.h"
+#include "queue/option_table.h"
+#include "queue/testing/option_examples.h"
 #include "server/engine/codec/entry_codec.h"
 #include "server/engine/codec/outcome_codec.h"
 #include "server/engine/codec/row_codec.h"
@@ -372,6 +374,15 @@ TEST(Golden, StoredBytesOfEachLevelHaveNotChanged) {
     for (const auto& [name, bytes] : part()) made[LevelOfLine(name, bytes)][name] = Hex(bytes);
   }
   for (const auto& [name, bytes] : Level5Rows()) made[FeatureLevel(5)][name] = Hex(bytes);
+  ForEachOption(kLaterOptionFields, [&](const auto& option) {
+    QueueRecord queue;
+    queue.options = ExampleOptions(option.field());
+    const std::string name(option.name);
+    const std::string put =
+        EncodeCommand({{}, PutQueueOptionsCommand{"mail", queue.options, option.field()}});
+    made[LevelOf(put)]["command.put_" + name] = Hex(put);
+    made[option.level]["row.queue_" + name] = Hex(EncodeQueueRow(queue));
+  });
   if (const char* directory = std::getenv("HOLDFAST_WRITE_GOLDEN"); directory != nullptr) {
     for (const auto& [level, lines] : made) {
       const std::string path = directory + ("/golden_v" + std::to_string(level.value())) + ".txt";

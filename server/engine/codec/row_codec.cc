@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "base/mutant.h"
+#include "queue/option_table.h"
 #include "server/engine/codec/field_codec.h"
 #include "server/engine/codec/outcome_codec.h"
 
@@ -139,7 +140,10 @@ bool ReadJob(ByteReader* in, Job* job) {
 // --- Queue rows.
 constexpr uint8_t kHasOptions = 1;
 constexpr uint8_t kHasLevel5Fields = 2;
-constexpr uint32_t kLevel5OptionFields = kFieldMaxRate | kFieldAlertAge;
+constexpr uint8_t kHasLaterOptions = 4;
+constexpr uint8_t kQueueRowFlags =
+    kHasOptions | kHasLevel5Fields | (kLaterOptionFields != 0 ? kHasLaterOptions : 0);
+constexpr uint32_t kLevel5OptionFields = OptionFieldsUpTo(kLevelOfRates) & ~kFirstLevelOptionFields;
 
 void PutLevel5Fields(std::string* out, const QueueRecord& queue) {
   field_codec::PutOptions(out, queue.options, kLevel5OptionFields);
@@ -160,11 +164,17 @@ bool ReadLevel5Fields(ByteReader* in, QueueRecord* queue) {
   return HasLevel5Fields(*queue) && queue->options.max_rate.valid();
 }
 
+// Only options that differ from their defaults are stored, so a row has one encoding.
+bool ReadLaterOptions(ByteReader* in, QueueOptions* options) {
+  uint32_t fields = 0;
+  return Read(in, &fields) && fields != 0 && field_codec::ReadOptions(in, fields, options) &&
+         NonDefaultOptions(*options, kLaterOptionFields) == fields;
+}
+
 bool ReadQueue(ByteReader* in, QueueRecord* record) {
   uint8_t flags = 0;
   std::string_view name;
-  if (!ReadVersion(in) || !ReadFlags(in, kHasOptions | kHasLevel5Fields, &flags) ||
-      !in->Bytes(&name) ||
+  if (!ReadVersion(in) || !ReadFlags(in, kQueueRowFlags, &flags) || !in->Bytes(&name) ||
       !field_codec::ReadOptions(in, kFirstLevelOptionFields, &record->options) ||
       !Read(in, &record->created) || !Read(in, &record->paused_until) ||
       !Read(in, &record->pause) || !Read(in, &record->idle_since) || !Read(in, &record->deadline)) {
@@ -183,7 +193,8 @@ bool ReadQueue(ByteReader* in, QueueRecord* record) {
   Read(in, &record->total_deleted);
   Read(in, &record->total_timeouts);
   Read(in, &record->total_pauses);
-  return ((flags & kHasLevel5Fields) == 0 || ReadLevel5Fields(in, record)) && in->Done();
+  return ((flags & kHasLevel5Fields) == 0 || ReadLevel5Fields(in, record)) &&
+         ((flags & kHasLaterOptions) == 0 || ReadLaterOptions(in, &record->options)) && in->Done();
 }
 
 // --- Small rows.
@@ -509,9 +520,12 @@ absl::StatusOr<AppliedRow> DecodeAppliedRow(std::string_view value) {
 std::string EncodeQueueRow(const QueueRecord& record) {
   std::string out;
   out.reserve(192 + record.name.size());
+  const uint32_t later =
+      kLaterOptionFields == 0 ? 0 : NonDefaultOptions(record.options, kLaterOptionFields);
   PutFixed8(&out, kRowVersion);
   PutFixed8(&out, static_cast<uint8_t>((record.has_options ? kHasOptions : 0) |
-                                       (HasLevel5Fields(record) ? kHasLevel5Fields : 0)));
+                                       (HasLevel5Fields(record) ? kHasLevel5Fields : 0) |
+                                       (later != 0 ? kHasLaterOptions : 0)));
   PutBytes(&out, record.name);
   field_codec::PutOptions(&out, record.options, kFirstLevelOptionFields);
   Put(&out, record.created);
@@ -531,6 +545,10 @@ std::string EncodeQueueRow(const QueueRecord& record) {
   Put(&out, record.total_timeouts);
   Put(&out, record.total_pauses);
   if (HasLevel5Fields(record)) PutLevel5Fields(&out, record);
+  if (later != 0) {
+    Put(&out, uint64_t{later});
+    field_codec::PutOptions(&out, record.options, later);
+  }
   return out;
 }
 

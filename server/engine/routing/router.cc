@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
+#include "queue/command_traits.h"
 #include "server/engine/codec/command_codec.h"
 #include "server/engine/failed_result.h"
 #include "server/engine/routing/router_gathering.h"
@@ -111,17 +112,17 @@ void Router::Enqueue(std::string_view queue, EnqueueEncoder command, ExecuteDone
   Send(ShardOfQueue(queue), std::move(submission), client);
 }
 
-// A tick with a job counts as an enqueue.
-void Router::SubmitTick(const Command& command, const TickCommand& tick, ExecuteDone done) {
+void Router::SubmitAdding(const Command& command, std::string_view queue, ExecuteDone done,
+                          ClientKey client) {
   Submission submission;
-  if (tick.job.has_value()) {
+  if (const uint32_t jobs = JobsAddedBy(command.body).count; jobs > 0) {
     if (absl::Status full = gate_->Check(); !full.ok()) return std::move(done)(FailedResult(full));
-    submission.jobs = 1;
+    submission.jobs = jobs;
   }
-  submission.queue = std::string(tick.queue);
+  submission.queue = std::string(queue);
   submission.command = EncodeCommand(command);
   submission.done = std::move(done);
-  Send(ShardOfQueue(tick.queue), std::move(submission));
+  Send(ShardOfQueue(queue), std::move(submission), client);
 }
 
 // Sends part(places) to each shard that has items; `part` gives the command for some items.
@@ -175,29 +176,30 @@ void Router::Execute(const Command& command, ExecuteDone done, ClientKey client)
   std::visit(
       [&](const auto& body) {
         using Body = std::decay_t<decltype(body)>;
-        if constexpr (requires { body.leases; }) {
+        constexpr CommandRoute kRoute = kTraitsOf<Body>.route;
+        if constexpr (kRoute == CommandRoute::kByLeases) {
           ToShardsOf(command, body, &Body::leases, std::move(done), client);
-        } else if constexpr (requires { body.jobs.front().value(); }) {
+        } else if constexpr (kRoute == CommandRoute::kByJobIds) {
           ToShardsOf(command, body, &Body::jobs, std::move(done), client);
-        } else if constexpr (std::is_same_v<Body, ReserveJobCommand>) {
+        } else if constexpr (kRoute == CommandRoute::kLeasingJob) {
           Body now = body;
           now.holder = holders_->CurrentHolder(body.holder);
           Submit(
               ShardOf(body.job),
               EncodeCommand({.request = request, .body = std::move(now), .scope = command.scope}),
               Leasing(body.holder, ShardOf(body.job), std::move(done)), client);
-        } else if constexpr (std::is_same_v<Body, TickCommand>) {
-          SubmitTick(command, body, std::move(done));
-        } else if constexpr (requires { body.queue; } && !std::is_same_v<Body, EnqueueCommand>) {
-          Submit(ShardOfQueue(body.queue), EncodeCommand(command), std::move(done), client);
-        } else if constexpr (std::is_same_v<Body, PutClusterRecordCommand> ||
-                             std::is_same_v<Body, PutCatalogCommand>) {
+        } else if constexpr (kRoute == CommandRoute::kByQueue) {
+          if constexpr (kTraitsOf<Body>.adds == CommandAdds::kJobs) {
+            SubmitAdding(command, body.queue, std::move(done), client);
+          } else {
+            Submit(ShardOfQueue(body.queue), EncodeCommand(command), std::move(done), client);
+          }
+        } else if constexpr (kRoute == CommandRoute::kFirstShard) {
           Submit(0, EncodeCommand(command), std::move(done));
-        } else if constexpr (std::is_same_v<Body, CloseHolderCommand> ||
-                             std::is_same_v<Body, PutSettingsCommand> ||
-                             std::is_same_v<Body, PutDefaultRetryCommand>) {
+        } else if constexpr (kRoute == CommandRoute::kAllShards) {
           ToAllShards(command, std::move(done), client);
         } else {
+          static_assert(kRoute == CommandRoute::kNotRouted);
           std::move(done)(FailedResult(absl::InvalidArgumentError(
               "this command does not come from a frontend through Execute")));
         }

@@ -2,6 +2,8 @@
 //
 //   queue name ── XXH3-64 mod S ──▶ shard          job id ── mod S ──▶ shard
 //
+// queue/command_traits.h has the route of each command.
+//
 // A reserve over queues of several shards asks each for its best jobs, reserves the best of them,
 // and starts again when it lost the race; one with a request id looks first for what it was
 // answered before (multi_reserve.h).
@@ -68,7 +70,9 @@ class Router final : public Engine {
   template <class Body, class Refs>
   void ToShardsOf(const Command& command, const Body& body, Refs Body::*refs, ExecuteDone done,
                   ClientKey client);
-  void SubmitTick(const Command& command, const TickCommand& tick, ExecuteDone done);
+  // Submits a command that can add jobs to `queue`. It counts as an enqueue.
+  void SubmitAdding(const Command& command, std::string_view queue, ExecuteDone done,
+                    ClientKey client);
   void ToAllShards(const Command& command, ExecuteDone done, ClientKey client);
   // Notes that `holder` asks `shard` for leases. Returns `done`, extended to end leases that are
   // granted after the holder has closed.

@@ -311,19 +311,27 @@ RetryPolicy RandomValues::Retry() { return {Number32(), Duration(), Duration(), 
 
 QueueOptions RandomValues::Options() {
   QueueOptions options;
-  options.default_lease = Duration();
-  options.retry = Retry();
-  options.ttl = Duration();
-  options.on_expiry = static_cast<ExpiryAction>(prng_.Below(2));
-  options.max_jobs = Number();
-  options.max_bytes = Number();
-  options.max_reserved = Number();
-  options.dedup_window = Duration();
-  if (prng_.Chance(1, 2)) return options;
-  options.max_rate = {.jobs = Number32() % kRateJobsMax + 1,
-                      .burst = Number32() % kRateJobsMax + 1,
-                      .period = prng_.Chance(1, 2) ? kRatePeriodMin : kRatePeriodMax};
-  options.alert_age = Duration();
+  const auto draw = [&]<class Row>(const Row& option) {
+    using Value = typename Row::Value;
+    Value& value = *option.In(&options);
+    if constexpr (std::is_same_v<Value, LogDuration>) {
+      value = Duration();
+    } else if constexpr (std::is_enum_v<Value>) {
+      value = static_cast<Value>(prng_.Below(option.range.size()));
+    } else if constexpr (std::is_same_v<Value, std::string>) {
+      value = Bytes(option.range.bytes_max);
+    } else if constexpr (std::is_same_v<Value, RetryPolicy>) {
+      value = Retry();
+    } else if constexpr (std::is_same_v<Value, RateLimit>) {
+      value = {.jobs = Number32() % kRateJobsMax + 1,
+               .burst = Number32() % kRateJobsMax + 1,
+               .period = prng_.Chance(1, 2) ? kRatePeriodMin : kRatePeriodMax};
+    } else {
+      value = Number();
+    }
+  };
+  ForEachOption(kFirstLevelOptionFields, draw);
+  if (!prng_.Chance(1, 2)) ForEachOption(~kFirstLevelOptionFields, draw);
   return options;
 }
 

@@ -12,27 +12,17 @@
 #include <vector>
 
 #include "base/monotonic_time.h"
+#include "queue/command_traits.h"
 
 namespace holdfast {
 namespace {
 
 constexpr size_t kQueuesPerStripeMax = 4096;
 
-template <class... Commands>
-bool IsOneOf(const CommandBody& body) {
-  return (std::holds_alternative<Commands>(body) || ...);
-}
-
 const char* MeteredMethod(const CommandBody& body) {
-  if (IsOneOf<DeleteCommand, DeleteJobCommand>(body)) return "delete";
-  if (const auto* const release = std::get_if<ReleaseCommand>(&body)) {
-    return release->mode == ReleaseMode::kReturn ? "release" : "fail";
-  }
-  if (IsOneOf<TouchCommand>(body)) return "touch";
-  if (IsOneOf<BuryCommand>(body)) return "bury";
-  if (IsOneOf<KickCommand, KickJobsCommand>(body)) return "kick";
-  if (IsOneOf<ReserveJobCommand>(body)) return "reserve";
-  return "other";
+  const auto* const release = std::get_if<ReleaseCommand>(&body);
+  return release != nullptr && release->mode != ReleaseMode::kReturn ? "fail"
+                                                                     : TraitsOf(body).metric;
 }
 
 // A batch counts as its first error.
@@ -93,7 +83,8 @@ ExecuteDone MeteredEngine::Counted(const char* method, std::optional<MonotonicTi
 
 void MeteredEngine::Enqueue(std::string_view queue, EnqueueEncoder command, ExecuteDone done,
                             ClientKey client) {
-  if (enabled()) done = Counted("enqueue", MonotonicTime::Now(), std::move(done));
+  if (enabled())
+    done = Counted(kTraitsOf<EnqueueCommand>.metric, MonotonicTime::Now(), std::move(done));
   engine_->Enqueue(queue, std::move(command), std::move(done), client);
 }
 
@@ -103,7 +94,7 @@ void MeteredEngine::Execute(const Command& command, ExecuteDone done, ClientKey 
 }
 
 ReserveId MeteredEngine::Reserve(ReserveRequest request, ExecuteDone done) {
-  if (enabled()) done = Counted("reserve", std::nullopt, std::move(done));
+  if (enabled()) done = Counted(kTraitsOf<ReserveCommand>.metric, std::nullopt, std::move(done));
   return engine_->Reserve(std::move(request), std::move(done));
 }
 

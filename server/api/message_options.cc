@@ -1,0 +1,213 @@
+#include "server/api/message_options.h"
+
+#include <google/protobuf/descriptor.h>
+#include <google/protobuf/duration.pb.h>
+#include <google/protobuf/message.h>
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <type_traits>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "base/check.h"
+#include "queue/option_table.h"
+#include "server/api/message_job.h"
+#include "server/api/validation.h"
+
+namespace holdfast {
+namespace {
+
+// Leaves `out` alone if the span is 0.
+Violation ReadOptionSpan(std::string_view field, const google::protobuf::Duration& span,
+                         const SpanRange& range, LogDuration* out) {
+  LogDuration value;
+  if (Violation violation = CheckSpan(field, span, range, &value)) return violation;
+  if (value != LogDuration()) *out = value;
+  return nullptr;
+}
+
+// An option's field in holdfast.v1.Queue. Reflection ends the process if the field has another type
+// than its kind needs.
+class OptionField {
+ public:
+  explicit OptionField(std::string_view name)
+      : field_(v1::Queue::descriptor()->FindFieldByName(std::string(name))),
+        path_(absl::StrCat("queue.", std::string(name))) {
+    CHECK(field_ != nullptr);
+  }
+
+  bool IsSetIn(const v1::Queue& queue) const { return reflection_->HasField(queue, field_); }
+
+  // REQUIRES: IsSetIn(queue).
+  Violation Read(const v1::Queue& queue, const OptionRange<LogDuration>& range,
+                 LogDuration* out) const {
+    return ReadOptionSpan(path_, Get<google::protobuf::Duration>(queue), {range.min, range.max},
+                          out);
+  }
+  Violation Read(const v1::Queue& queue, const OptionRange<uint64_t>& range, uint64_t* out) const {
+    *out = reflection_->GetUInt64(queue, field_);
+    return CheckAtMost(path_, *out, range.max);
+  }
+  template <class Enum>
+  requires std::is_enum_v<Enum> Violation Read(const v1::Queue& queue,
+                                               const OptionRange<Enum>& range, Enum* out)
+  const {
+    const int number = reflection_->GetEnumValue(queue, field_);
+    if (number >= 1 && static_cast<size_t>(number) <= range.size()) {
+      *out = static_cast<Enum>(number - 1);
+      return nullptr;
+    }
+    std::string words;
+    for (size_t i = 0; i < range.size(); ++i) {
+      absl::StrAppend(&words, i == 0 ? "" : ", ",
+                      absl::AsciiStrToUpper(std::string(range.words[i])));
+    }
+    const std::string& type = field_->enum_type()->name();
+    const char* const article = type.find_first_of("AEIOU") == 0 ? "an " : "a ";
+    return MakeViolation(path_, absl::StrCat(number, " is not ", article, type, " (", words, ")"));
+  }
+  Violation Read(const v1::Queue& queue, const OptionRange<std::string>& range,
+                 std::string* out) const {
+    *out = reflection_->GetString(queue, field_);
+    if (Violation violation = CheckLength(path_, *out, range.bytes_max)) return violation;
+    return range.syntax == OptionSyntax::kQueueName ? CheckQueueName(path_, *out) : nullptr;
+  }
+  Violation Read(const v1::Queue& queue, OptionRange<RetryPolicy> /*range*/,
+                 RetryPolicy* out) const {
+    if (queue.retry_policy_is_default()) return nullptr;
+    Violation violation = ReadRetryPolicy(path_, Get<v1::RetryPolicy>(queue), out);
+    *out = AsOwnPolicy(*out);
+    return violation;
+  }
+  Violation Read(const v1::Queue& queue, OptionRange<RateLimit> /*range*/, RateLimit* out) const {
+    const auto& rate = Get<v1::RateLimit>(queue);
+    if (rate.ByteSizeLong() == 0) return nullptr;
+    if (rate.jobs() == 0 || rate.jobs() > kRateJobsMax) {
+      return MakeViolation(path_ + ".jobs",
+                           absl::StrCat(rate.jobs(), " is outside of 1..", kRateJobsMax));
+    }
+    if (Violation violation = CheckAtMost(path_ + ".burst", rate.burst(), kRateJobsMax)) {
+      return violation;
+    }
+    *out = {.jobs = rate.jobs(), .burst = std::max(rate.burst(), 1u), .period = kRatePeriodMin};
+    return ReadOptionSpan(path_ + ".period", rate.period(), {kRatePeriodMin, kRatePeriodMax},
+                          &out->period);
+  }
+
+  void Fill(LogDuration value, v1::Queue* out) const {
+    if (value > LogDuration()) FillSpan(value, Mutable<google::protobuf::Duration>(out));
+  }
+  void Fill(uint64_t value, v1::Queue* out) const { reflection_->SetUInt64(out, field_, value); }
+  template <class Enum>
+  requires std::is_enum_v<Enum>
+  void Fill(Enum value, v1::Queue* out) const {
+    reflection_->SetEnumValue(out, field_, static_cast<int>(value) + 1);
+  }
+  void Fill(const std::string& value, v1::Queue* out) const {
+    reflection_->SetString(out, field_, value);
+  }
+  void Fill(const RetryPolicy& value, v1::Queue* out) const {
+    if (value != RetryPolicy()) FillRetryPolicy(value, Mutable<v1::RetryPolicy>(out));
+  }
+  void Fill(const RateLimit& value, v1::Queue* out) const {
+    if (value.none()) return;
+    auto* const rate = Mutable<v1::RateLimit>(out);
+    rate->set_jobs(value.jobs);
+    rate->set_burst(value.burst);
+    FillSpan(value.period, rate->mutable_period());
+  }
+
+ private:
+  template <class Message>
+  const Message& Get(const v1::Queue& queue) const {
+    CHECK(field_->message_type() == Message::descriptor());
+    return static_cast<const Message&>(reflection_->GetMessage(queue, field_));
+  }
+  template <class Message>
+  Message* Mutable(v1::Queue* queue) const {
+    CHECK(field_->message_type() == Message::descriptor());
+    return static_cast<Message*>(reflection_->MutableMessage(queue, field_));
+  }
+
+  const google::protobuf::Reflection* const reflection_ = v1::Queue::GetReflection();
+  const google::protobuf::FieldDescriptor* const field_;
+  const std::string path_;
+};
+
+// Each row has its own type, so each field is looked up once.
+template <class Row>
+const OptionField& FieldOfOption(const Row& option) {
+  static const auto* const kField = new OptionField(option.name);
+  return *kField;
+}
+
+}  // namespace
+
+uint32_t OptionFieldsOfPath(std::string_view path) {
+  uint32_t fields = 0;
+  ForEachOption(kAllQueueOptionFields, [&](const auto& option) {
+    if (path == "*" || path == option.name) fields |= option.field();
+  });
+  return fields;
+}
+
+uint32_t PopulatedOptionFields(const v1::Queue& queue) {
+  uint32_t fields = 0;
+  ForEachOption(kAllQueueOptionFields, [&](const auto& option) {
+    if (FieldOfOption(option).IsSetIn(queue)) fields |= option.field();
+  });
+  return fields;
+}
+
+Violation ReadQueueOptions(const v1::Queue& queue, QueueOptions* out) {
+  Violation violation;
+  const auto read = [&](const auto& option) {
+    if (violation == nullptr)
+      violation = FieldOfOption(option).Read(queue, option.range, option.In(out));
+  };
+  // The order decides which of several violations a client sees.
+  const uint32_t populated = PopulatedOptionFields(queue);
+  ForEachOption(populated & ~kFieldDedupWindow, read);
+  ForEachOption(populated & kFieldDedupWindow, read);
+  return violation;
+}
+
+Violation ReadRetryPolicy(const std::string& field, const v1::RetryPolicy& policy,
+                          RetryPolicy* out) {
+  out->max_attempts = policy.max_attempts();
+  if (Violation violation = ReadOptionSpan(field + ".backoff_min", policy.backoff_min(),
+                                           kBackoffRange, &out->backoff_min)) {
+    return violation;
+  }
+  if (Violation violation = ReadOptionSpan(field + ".backoff_max", policy.backoff_max(),
+                                           kBackoffRange, &out->backoff_max)) {
+    return violation;
+  }
+  if (out->backoff_max != LogDuration() && out->backoff_max < out->backoff_min) {
+    const auto text = [](LogDuration span) {
+      return absl::FormatDuration(absl::Microseconds(span.micros()));
+    };
+    return MakeViolation(
+        field + ".backoff_max",
+        absl::StrCat(text(out->backoff_max), " is below backoff_min, ", text(out->backoff_min)));
+  }
+  if (policy.multiplier_percent() == 0) return nullptr;
+  if (policy.multiplier_percent() < 100 || policy.multiplier_percent() > 1000) {
+    return MakeViolation(field + ".multiplier_percent",
+                         absl::StrCat(policy.multiplier_percent(), " is outside of 100..1000"));
+  }
+  out->multiplier_percent = policy.multiplier_percent();
+  return nullptr;
+}
+
+void FillQueueOptions(const QueueOptions& options, v1::Queue* out) {
+  ForEachOption(kAllQueueOptionFields,
+                [&](const auto& option) { FieldOfOption(option).Fill(option.Of(options), out); });
+}
+
+}  // namespace holdfast

@@ -1,0 +1,34 @@
+// Queue options to and from holdfast.v1.Queue, for each row of queue/option_table.h.
+//
+// Thread-safety: thread-safe.
+
+#ifndef HOLDFAST_SERVER_API_MESSAGE_OPTIONS_H_
+#define HOLDFAST_SERVER_API_MESSAGE_OPTIONS_H_
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "proto/holdfast/v1/queue.pb.h"
+#include "queue/queue_options.h"
+#include "server/api/failure.h"
+
+namespace holdfast {
+
+// The option bits that a mask path names; 0: none.
+uint32_t OptionFieldsOfPath(std::string_view path);
+// The bits of the options that are set in the message.
+uint32_t PopulatedOptionFields(const v1::Queue& queue);
+
+// Checks all options in the message, and copies those that are set.
+Violation ReadQueueOptions(const v1::Queue& queue, QueueOptions* out);
+// `field`: where the policy is, for violations.
+Violation ReadRetryPolicy(const std::string& field, const v1::RetryPolicy& policy,
+                          RetryPolicy* out);
+
+// The inverse of ReadQueueOptions. Leaves `retry_policy` unset if the queue has none.
+void FillQueueOptions(const QueueOptions& options, v1::Queue* out);
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_SERVER_API_MESSAGE_OPTIONS_H_
