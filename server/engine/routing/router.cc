@@ -8,8 +8,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
-#include "queue/command_traits.h"
 #include "server/engine/codec/command_codec.h"
+#include "server/engine/codec/field_codec.h"
 #include "server/engine/failed_result.h"
 #include "server/engine/routing/router_gathering.h"
 #include "server/engine/routing/schedule_pages.h"
