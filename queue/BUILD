@@ -68,3 +68,14 @@ cc_binary(
         "@benchmark",
     ],
 )
+
+# What tools/options/table.py reads.
+filegroup(
+    name = "option_sources",
+    srcs = [
+        "command.h",
+        "feature_level.h",
+        "option_table.h",
+        "queue_options.h",
+    ],
+)

@@ -24,3 +24,17 @@ load("//tools/build:python.bzl", "holdfast_python_test")
     ("files_test", "Files"),
     ("queues_test", "Queues"),
 ]]
+
+holdfast_python_test(
+    name = "options_test",
+    size = "large",
+    srcs = [
+        "lab.py",
+        "//tests/api/contract:helpers",
+        "//tools/options:table",
+    ],
+    args = ["$(rootpath //server:holdfast)"],
+    data = ["//server:holdfast"],
+    main = "options_test.py",
+    tags = ["no-tsan"],
+)

@@ -9,6 +9,8 @@ import type { PutScheduleRequest, Timing } from './generated/holdfast/schedule/v
 import { DedupScope, type JobSpec, type Lease, OnRepeat } from './generated/holdfast/v1/job';
 import type { Queue } from './generated/holdfast/v1/queue';
 import type { RequestOf, UnaryMethod } from './node';
+import type { OptionKind } from './option_kinds';
+import { OPTION_TABLE, type QueueOptions } from './option_table';
 
 type Range = readonly [minMs: number, maxMs: number];
 
@@ -85,12 +87,24 @@ function jobSpec(at: string, job: JobSpec, bodyBytesMax: number): void {
   }
 }
 
-function queueOptions({ retryPolicy = {}, maxRate = {}, ...queue }: Queue = {}): void {
+/** The structs have their rules in queueOptions. */
+function queueOption(option: OptionKind, value: unknown): void {
+  const field = `queue.${option.field}`;
+  if (option.kind === 'duration') span(field, value as Duration, [option.minMs, option.maxMs]);
+  if (option.kind === 'count') between(field, Number(value), 0, option.max);
+  if (option.kind === 'text') {
+    between(field, Buffer.byteLength(value as string), 0, option.bytesMax, ' bytes');
+    if (option.isQueueName && value) name(field, value as string);
+  }
+}
+
+function queueOptions(queue: Queue = {}): void {
   name('queue.name', queue.name);
-  span('queue.default_lease', queue.defaultLease, LEASE);
-  span('queue.ttl', queue.ttl, TTL);
-  span('queue.dedup_window', queue.dedupWindow, DEDUP_WINDOW);
-  span('queue.alert_age', queue.alertAge, TTL);
+  for (const [key, option] of Object.entries(OPTION_TABLE)) {
+    const value = queue[key as keyof QueueOptions];
+    if (value !== undefined) queueOption(option, value);
+  }
+  const { retryPolicy = {}, maxRate = {} } = queue;
   const { backoffMin, backoffMax, multiplierPercent } = retryPolicy;
   span('queue.retry_policy.backoff_min', backoffMin, UP_TO_A_DAY);
   span('queue.retry_policy.backoff_max', backoffMax, [fromDuration(backoffMin), DAY_MS]);

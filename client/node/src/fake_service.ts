@@ -13,6 +13,7 @@ import { ReleaseMode } from './generated/holdfast/v1/settle';
 import { sizeOf } from './job_spec';
 import type { RequestOf, ResponseOf, UnaryMethod } from './node';
 import type { Service } from './nodes';
+import { OPTION_TABLE } from './option_table';
 import { NEW_CLUSTER_POLICY } from './retry_policy';
 import type { FakeState, StoredJob, StoredQueue } from './fake_state';
 
@@ -23,6 +24,16 @@ interface Results {
 }
 
 const NO_JOB = (): Status => refusal('NOT_FOUND', 'JOB_NOT_FOUND', 'there is no such job');
+
+/** The options whose default is not 0. */
+function defaultOptions(): Queue {
+  const fields: Record<string, unknown> = {};
+  for (const [name, option] of Object.entries(OPTION_TABLE)) {
+    if (option.kind === 'duration' && option.defaultMs) fields[name] = toDuration(option.defaultMs);
+    if (option.kind === 'count' && option.default) fields[name] = BigInt(option.default);
+  }
+  return fields;
+}
 
 export class FakeService implements Service {
   /** False: every call fails, as without a connection. */
@@ -264,8 +275,7 @@ export class FakeService implements Service {
     const count = (wanted: JobState): bigint =>
       BigInt(jobs.filter((job) => job.state === wanted).length);
     return {
-      defaultLease: toDuration(60_000),
-      dedupWindow: toDuration(300_000),
+      ...defaultOptions(),
       ...queue.options,
       name: queue.name,
       createTime: toTimestamp(queue.createdAt),

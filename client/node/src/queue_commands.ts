@@ -1,47 +1,20 @@
 // The calls for queues: their options, counts and pauses.
 
-import { type Span, fromDuration, fromTimestamp, optionalDuration } from './duration';
-import { QUEUE_HINTS, RATE_HINTS } from './foreign_options';
-import {
-  ExpiryAction,
-  type Queue,
-  type QueueCounts as CountsMessage,
-  type RateLimit as RateMessage,
-} from './generated/holdfast/v1/queue';
+import { type Span, fromTimestamp, optionalDuration } from './duration';
+import { QUEUE_HINTS } from './foreign_options';
+import type { Queue, QueueCounts as CountsMessage } from './generated/holdfast/v1/queue';
 import { JobState as StateMessage } from './generated/holdfast/v1/job';
 import type { Service } from './nodes';
+import { fromField, toField } from './option_kinds';
+import { OPTION_TABLE, type QueueOptions } from './option_table';
 import { OptionNames } from './options';
-import { type RetryPolicy, completePolicy, fromPolicy, toPolicy } from './retry_policy';
-import { oneOf, optional, tagOf, toList, toText, toUint64, wholeNumber } from './values';
+import { completePolicy } from './retry_policy';
+import { oneOf, optional, tagOf, toList, toText } from './values';
+
+export type { RateLimit } from './option_kinds';
+export type { QueueOptions } from './option_table';
 
 export type JobState = 'ready' | 'delayed' | 'reserved' | 'buried';
-
-export interface RateLimit {
-  /** Hand-outs per period, including retries. 0: no limit. */
-  jobs: number;
-  /** From a second, which is the default, to a day. */
-  period?: Span;
-  /** How many jobs may be handed out at once after a quiet time. By default 1. */
-  burst?: number;
-}
-
-/** The options of a queue. 0 means the default. */
-export interface QueueOptions {
-  defaultLease?: Span;
-  retryPolicy?: RetryPolicy;
-  ttl?: Span;
-  /** What happens to a job whose ttl ends. */
-  expiryAction?: 'bury' | 'delete';
-  maxJobs?: number;
-  maxBytes?: number;
-  /** How many jobs of the queue may be leased at once, by all workers together. */
-  maxReserved?: number;
-  dedupWindow?: Span;
-  /** Applies to all workers together. */
-  maxRate?: RateLimit;
-  /** Nodes warn when a job has been ready for longer. */
-  alertAge?: Span;
-}
 
 export interface QueueCounts {
   ready: number;
@@ -74,24 +47,8 @@ const STATES: Readonly<Record<JobState, StateMessage>> = {
   buried: StateMessage.BURIED,
 };
 
-const EXPIRY_ACTIONS = { bury: ExpiryAction.BURY, delete: ExpiryAction.DELETE };
-const RATE_OPTIONS = new OptionNames<RateLimit>('maxRate', ['jobs', 'period', 'burst'], RATE_HINTS);
-const OPTIONS = new OptionNames<QueueOptions>(
-  'updateQueue',
-  [
-    'defaultLease',
-    'retryPolicy',
-    'ttl',
-    'expiryAction',
-    'maxJobs',
-    'maxBytes',
-    'maxReserved',
-    'dedupWindow',
-    'maxRate',
-    'alertAge',
-  ],
-  QUEUE_HINTS,
-);
+const NAMES = Object.keys(OPTION_TABLE) as (keyof QueueOptions)[];
+const OPTIONS = new OptionNames<QueueOptions>('updateQueue', NAMES, QUEUE_HINTS);
 
 /** @internal */
 export function toState(state: JobState, name = 'state'): StateMessage {
@@ -115,36 +72,12 @@ function fromCounts(counts: CountsMessage = {}): QueueCounts {
 function toInfo(queue: Queue): QueueInfo {
   return {
     name: queue.name ?? '',
-    defaultLease: fromDuration(queue.defaultLease),
-    retryPolicy: queue.retryPolicy && fromPolicy(queue.retryPolicy),
-    ttl: fromDuration(queue.ttl),
-    expiryAction: queue.expiryAction === ExpiryAction.DELETE ? 'delete' : 'bury',
-    maxJobs: Number(queue.maxJobs ?? 0),
-    maxBytes: Number(queue.maxBytes ?? 0),
-    maxReserved: Number(queue.maxReserved ?? 0),
-    dedupWindow: fromDuration(queue.dedupWindow),
-    maxRate: queue.maxRate?.jobs
-      ? {
-          jobs: queue.maxRate.jobs,
-          period: fromDuration(queue.maxRate.period) || 1_000,
-          burst: queue.maxRate.burst || 1,
-        }
-      : undefined,
-    alertAge: fromDuration(queue.alertAge),
+    ...Object.fromEntries(NAMES.map((name) => [name, fromField(OPTION_TABLE[name], queue[name])])),
     heldUntil: fromTimestamp(queue.holdEndTime),
     createdAt: fromTimestamp(queue.createTime),
     paused: queue.paused ?? false,
     resumeAt: fromTimestamp(queue.resumeTime),
     counts: fromCounts(queue.counts),
-  };
-}
-
-function toRate(rate: RateLimit): RateMessage {
-  const { jobs, burst = 0, period } = RATE_OPTIONS.read(rate);
-  return {
-    jobs: wholeNumber(jobs, 'maxRate.jobs', 0, 1e6),
-    burst: wholeNumber(burst, 'maxRate.burst', 0, 1e6),
-    period: optionalDuration(period, 'period'),
   };
 }
 
@@ -159,30 +92,14 @@ function readOptions(given: QueueOptions | null | undefined): QueueOptions {
 }
 
 function toMessage(name: string, options: QueueOptions): Queue {
-  return {
-    name,
-    defaultLease: optionalDuration(options.defaultLease, 'defaultLease'),
-    retryPolicy: optional(toPolicy, options.retryPolicy, 'retryPolicy'),
-    ttl: optionalDuration(options.ttl, 'ttl'),
-    expiryAction: optional(
-      oneOf<ExpiryAction>,
-      options.expiryAction,
-      'expiryAction',
-      EXPIRY_ACTIONS,
-    ),
-    maxJobs: optional(toUint64, options.maxJobs, 'maxJobs'),
-    maxBytes: optional(toUint64, options.maxBytes, 'maxBytes'),
-    maxReserved: optional(toUint64, options.maxReserved, 'maxReserved'),
-    dedupWindow: optionalDuration(options.dedupWindow, 'dedupWindow'),
-    maxRate: optional(toRate, options.maxRate, 'maxRate'),
-    alertAge: optionalDuration(options.alertAge, 'alertAge'),
-  };
+  const fields = NAMES.filter((key) => key in options).map(
+    (key) => [key, toField(OPTION_TABLE[key], options[key], key)] as const,
+  );
+  return { name, ...Object.fromEntries(fields) };
 }
 
 function maskOf(options: QueueOptions): string[] {
-  return Object.keys(options).map((name) =>
-    name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`),
-  );
+  return NAMES.filter((name) => name in options).map((name) => OPTION_TABLE[name].field);
 }
 
 export abstract class QueueCommands {

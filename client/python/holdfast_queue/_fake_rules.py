@@ -8,9 +8,11 @@ from __future__ import annotations
 import re
 from typing import Any, Callable
 
+from . import _option_kinds as kinds
 from ._durations import from_proto
 from ._errors import HoldfastError, TooLarge
 from ._fake_cron import cron_fault, zone_fault
+from ._option_table import OPTIONS
 from ._protocol import ON_REPEAT_REPLACE, RELEASE_FAIL, SCOPE_DONE, SCOPE_WAITING
 
 BODY_BYTES_DEFAULT = 1 << 20
@@ -71,8 +73,22 @@ def _attributes(pairs: Any, most: int = 32, bytes_max: int = 16 << 10) -> str:
     return f"has more than {most} pairs or {bytes_max} bytes" if too_much else ""
 
 
+def _option(kind: kinds.Kind) -> Rule:
+    if isinstance(kind, kinds.Span):
+        return _span(kind.least_s, kind.most_s)
+    if isinstance(kind, kinds.Count):
+        return _number(0, kind.most)
+    if isinstance(kind, kinds.Choice):
+        return _number(0, len(kind.words))
+    if isinstance(kind, kinds.Text):
+        length, syntax = _bytes(kind.bytes_max), _name if kind.is_queue_name else _any
+        return lambda text: text and (length(text) or syntax(text))
+    # A struct is a message, which has its rules below.
+    return _any
+
+
 _LEASE, _DELAY, _TTL = _span(0.001, 30 * _DAY), _span(0, 3650 * _DAY), _span(0.001, 3650 * _DAY)
-_WINDOW, _CAP, _ID = _span(0, 30 * _DAY), _number(0, 2**63 - 1), _number(1, 2**64 - 1)
+_WINDOW, _ID = _span(0, 30 * _DAY), _number(1, 2**64 - 1)
 _PAGE = {"page_size": _number(0, 1000), "page_token": _any}
 _REQUEST_ID = {"request_id": _bytes(128), "request_id_lifetime": _span(1, 300)}
 _LEASES = {"leases": _items(), **_REQUEST_ID}
@@ -99,19 +115,7 @@ _RULES: dict[str, dict[str, Rule]] = {
         "multiplier_percent": lambda percent: _number(100, 1000)(percent or 100),
     },
     "RateLimit": {"jobs": _number(0, 10**6), "period": _span(1, _DAY), "burst": _number(0, 10**6)},
-    "Queue": {
-        "name": _name,
-        "default_lease": _LEASE,
-        "retry_policy": _any,
-        "ttl": _TTL,
-        "expiry_action": _number(0, 2),
-        "max_jobs": _CAP,
-        "max_bytes": _CAP,
-        "max_reserved": _CAP,
-        "dedup_window": _WINDOW,
-        "max_rate": _any,
-        "alert_age": _TTL,
-    },
+    "Queue": {"name": _name, **{name: _option(kind) for name, kind in OPTIONS.items()}},
     "Timing": {
         "cron": lambda cron: cron and cron_fault(cron),
         "time_zone": lambda zone: zone and zone_fault(zone),

@@ -2,83 +2,109 @@
 
 import { call } from '../lib/api.js';
 import { box } from '../lib/dom.js';
-import { exactSpan, parseCount, parseDuration, parseRate, rate, words } from '../lib/format.js';
+import { capitalize, exactSpan, parseCount, parseDuration, parseRate, rate } from '../lib/format.js';
+import { OPTIONS } from '../lib/option_table.js';
 import { ask } from '../parts/dialog.js';
 import { facts, note } from '../parts/elements.js';
 import { choice, field } from '../parts/forms.js';
 import { notify } from '../parts/notices.js';
 
+/** @import { Option } from '../lib/option_table.js' */
 /** @import { Values } from '../parts/forms.js' */
-
-/** @type {Record<string, string>} */
-const LABELS = {
-  rate: 'Rate limit',
-  burst: 'Burst',
-  max_reserved: 'Max reserved jobs',
-  max_jobs: 'Max jobs',
-  max_bytes: 'Max bytes',
-  alert_age: 'Alert age',
-  default_lease: 'Lease',
-  dedup_window: 'Dedup window',
-  ttl: 'Time to live',
-  expiry_action: 'On expiry',
-  max_attempts: 'Max attempts',
-  backoff_min: 'First backoff',
-  backoff_max: 'Longest backoff',
-  multiplier: 'Backoff multiplier (%)',
-};
 
 /** @param {number | string} [count] */
 const unlessZero = (count) => (Number(count) ? String(count) : '');
 
 /**
- * @param {Api.Queue} queue
+ * For each kind of option: `show` makes the texts of its form fields from its value in the API, and
+ * `read` is the inverse. A struct has several fields, with `labels`.
+ * @type {Record<Option['kind'], {
+ *   labels?: Record<string, string>,
+ *   show: (value: any, option: Option) => Values,
+ *   read: (values: Values, option: Option) => unknown,
+ * }>}
+ */
+const KINDS = {
+  duration: {
+    show: (value, { name }) => ({ [name]: exactSpan(value) }),
+    read: (values, { name }) => parseDuration(values[name]),
+  },
+  count: {
+    show: (value, { name }) => ({ [name]: unlessZero(value) }),
+    read: (values, { name }) => parseCount(values[name]),
+  },
+  choice: {
+    show: (value, { name, prefix }) => ({ [name]: (value ?? '').replace(prefix, '').toLowerCase() }),
+    read: (values, { name, prefix }) => prefix + (values[name] || 'unspecified').toUpperCase(),
+  },
+  text: {
+    show: (value, { name }) => ({ [name]: value ?? '' }),
+    read: (values, { name }) => values[name].trim(),
+  },
+  rate: {
+    labels: { rate: 'Rate limit', burst: 'Burst' },
+    show: (limit) => ({ rate: rate(limit), burst: unlessZero(limit?.burst) }),
+    read(values) {
+      const limit = parseRate(values.rate);
+      return limit && { ...limit, burst: Number(parseCount(values.burst)) };
+    },
+  },
+  retry: {
+    labels: {
+      max_attempts: 'Max attempts',
+      backoff_min: 'First backoff',
+      backoff_max: 'Longest backoff',
+      multiplier: 'Backoff multiplier (%)',
+    },
+    show: (policy) => ({
+      max_attempts: unlessZero(policy?.max_attempts),
+      backoff_min: exactSpan(policy?.backoff_min),
+      backoff_max: exactSpan(policy?.backoff_max),
+      multiplier: unlessZero(policy?.multiplier_percent),
+    }),
+    read(values) {
+      const policy = {
+        max_attempts: Number(parseCount(values.max_attempts)),
+        backoff_min: parseDuration(values.backoff_min),
+        backoff_max: parseDuration(values.backoff_max),
+        multiplier_percent: Number(parseCount(values.multiplier)),
+      };
+      return Object.values(policy).some(Boolean) ? policy : undefined;
+    },
+  },
+};
+
+/** @type {Record<string, string>} By form field. */
+const LABELS = Object.assign(
+  {},
+  ...OPTIONS.map(({ name, kind, label }) => KINDS[kind].labels ?? { [name]: label }),
+);
+
+/**
+ * @param {Record<string, unknown>} queue
  * @returns {Values}
  */
-function toValues({ max_rate, retry_policy, ...queue }) {
-  return {
-    rate: rate(max_rate),
-    burst: unlessZero(max_rate?.burst),
-    max_reserved: unlessZero(queue.max_reserved),
-    max_jobs: unlessZero(queue.max_jobs),
-    max_bytes: unlessZero(queue.max_bytes),
-    alert_age: exactSpan(queue.alert_age),
-    default_lease: exactSpan(queue.default_lease),
-    dedup_window: exactSpan(queue.dedup_window),
-    ttl: exactSpan(queue.ttl),
-    expiry_action: words(queue.expiry_action),
-    max_attempts: unlessZero(retry_policy?.max_attempts),
-    backoff_min: exactSpan(retry_policy?.backoff_min),
-    backoff_max: exactSpan(retry_policy?.backoff_max),
-    multiplier: unlessZero(retry_policy?.multiplier_percent),
-  };
+function toValues(queue) {
+  const parts = OPTIONS.map((option) => KINDS[option.kind].show(queue[option.name], option));
+  return Object.assign({}, ...parts);
+}
+
+/** @param {Values} values */
+function toOptions(values) {
+  return Object.fromEntries(
+    OPTIONS.map((option) => [option.name, KINDS[option.kind].read(values, option)]),
+  );
 }
 
 /**
- * @param {Values} values
- * @returns {Api.Request<Api.Queue>}
+ * @param {string} name
+ * @param {string} value
  */
-function toOptions(values) {
-  const limit = parseRate(values.rate);
-  const retries = {
-    max_attempts: Number(parseCount(values.max_attempts)),
-    backoff_min: parseDuration(values.backoff_min),
-    backoff_max: parseDuration(values.backoff_max),
-    multiplier_percent: Number(parseCount(values.multiplier)),
-  };
-  return {
-    max_rate: limit && { ...limit, burst: Number(parseCount(values.burst)) },
-    max_reserved: parseCount(values.max_reserved),
-    max_jobs: parseCount(values.max_jobs),
-    max_bytes: parseCount(values.max_bytes),
-    alert_age: parseDuration(values.alert_age),
-    default_lease: parseDuration(values.default_lease),
-    dedup_window: parseDuration(values.dedup_window),
-    ttl: parseDuration(values.ttl),
-    expiry_action:
-      values.expiry_action === 'delete' ? 'EXPIRY_ACTION_DELETE' : 'EXPIRY_ACTION_BURY',
-    retry_policy: Object.values(retries).some(Boolean) ? retries : undefined,
-  };
+function formField(name, value) {
+  const words = OPTIONS.find((option) => option.name === name)?.words;
+  if (!words) return field(LABELS[name], name, { value });
+  const texts = words.map((word) => [word, capitalize(word.replaceAll('_', ' '))]);
+  return choice(LABELS[name], name, Object.fromEntries(texts), value);
 }
 
 /**
@@ -95,7 +121,7 @@ function changedPaths(before, after) {
 
 /** @param {Api.Queue} queue */
 export function optionFacts(queue) {
-  const entries = Object.entries(toValues(queue)).map(([name, value]) => [
+  const entries = Object.entries(toValues({ ...queue })).map(([name, value]) => [
     LABELS[name],
     value || 'not set',
   ]);
@@ -107,12 +133,8 @@ export function optionFacts(queue) {
 
 /** @param {string} name */
 export async function editOptions(name) {
-  const before = toValues(await call('Holdfast/GetQueue', { name }));
-  const fields = Object.entries(before).map(([option, value]) =>
-    option === 'expiry_action'
-      ? choice(LABELS[option], option, { bury: 'Bury', delete: 'Delete' }, value)
-      : field(LABELS[option], option, { value }),
-  );
+  const before = toValues({ ...(await call('Holdfast/GetQueue', { name })) });
+  const fields = Object.entries(before).map(([option, value]) => formField(option, value));
   ask({
     title: `Options of ${name}`,
     content: [

@@ -1,0 +1,88 @@
+// The kinds of queue options, and how their values go to and from the server.
+
+import { type Span, fromDuration, optionalDuration } from './duration';
+import { RATE_HINTS } from './foreign_options';
+import type { Duration } from './generated/google/protobuf/duration';
+import type {
+  RateLimit as RateMessage,
+  RetryPolicy as PolicyMessage,
+} from './generated/holdfast/v1/queue';
+import { OptionNames } from './options';
+import { type RetryPolicy, fromPolicy, toPolicy } from './retry_policy';
+import { oneOf, toText, toUint64, wholeNumber } from './values';
+
+export interface RateLimit {
+  /** Hand-outs per period, across all workers and including retries. 0: no limit. */
+  jobs: number;
+  /** From a second, which is the default, to a day. */
+  period?: Span;
+  /** How many jobs may be handed out at once after a quiet time. By default 1. */
+  burst?: number;
+}
+
+/**
+ * `field` is the name in the API. The default of a choice is its place in `words`.
+ * @internal
+ */
+export type OptionKind = { field: string } & (
+  | { kind: 'duration'; minMs: number; maxMs: number; defaultMs: number }
+  | { kind: 'count'; max: number; default: number }
+  | { kind: 'choice'; words: readonly string[]; default: number }
+  | { kind: 'text'; bytesMax: number; isQueueName: boolean }
+  | { kind: 'retry' }
+  | { kind: 'rate' }
+);
+
+const RATE_OPTIONS = new OptionNames<RateLimit>('maxRate', ['jobs', 'period', 'burst'], RATE_HINTS);
+
+function toRate(rate: RateLimit): RateMessage {
+  const { jobs, burst = 0, period } = RATE_OPTIONS.read(rate);
+  return {
+    jobs: wholeNumber(jobs, 'maxRate.jobs', 0, 1e6),
+    burst: wholeNumber(burst, 'maxRate.burst', 0, 1e6),
+    period: optionalDuration(period, 'period'),
+  };
+}
+
+function fromRate({ jobs, period, burst }: RateMessage = {}): RateLimit | undefined {
+  return jobs ? { jobs, period: fromDuration(period) || 1_000, burst: burst || 1 } : undefined;
+}
+
+/**
+ * Checks a value that a program gave, and returns it as a field of the message.
+ * @internal
+ */
+export function toField(option: OptionKind, value: unknown, name: string): NonNullable<unknown> {
+  switch (option.kind) {
+    case 'duration':
+      return optionalDuration(value as Span, name) ?? {};
+    case 'count':
+      return toUint64(value, name);
+    case 'choice':
+      return oneOf(value, name, Object.fromEntries(option.words.map((word, i) => [word, i + 1])));
+    case 'text':
+      return toText(value, name);
+    case 'retry':
+      return toPolicy(value as RetryPolicy, name);
+    case 'rate':
+      return toRate(value as RateLimit);
+  }
+}
+
+/** @internal */
+export function fromField(option: OptionKind, field: unknown): string | number | object | undefined {
+  switch (option.kind) {
+    case 'duration':
+      return fromDuration(field as Duration | undefined);
+    case 'count':
+      return Number(field ?? 0);
+    case 'choice':
+      return option.words[Number(field) - 1] ?? option.words[option.default];
+    case 'text':
+      return (field as string | undefined) ?? '';
+    case 'retry':
+      return field === undefined ? undefined : fromPolicy(field as PolicyMessage);
+    case 'rate':
+      return fromRate(field as RateMessage | undefined);
+  }
+}

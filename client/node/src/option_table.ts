@@ -1,0 +1,91 @@
+// Generated from queue/option_table.h by tools/options/generate.py. Do not edit.
+
+import type { Span } from './duration';
+import type { OptionKind, RateLimit } from './option_kinds';
+import type { RetryPolicy } from './retry_policy';
+
+/** The options of a queue. 0 means the default. */
+export interface QueueOptions {
+  /** Lease of jobs that are enqueued without one. */
+  defaultLease?: Span;
+  retryPolicy?: RetryPolicy;
+  /** Time to live of jobs that are enqueued without one; 0: no limit. */
+  ttl?: Span;
+  /** What happens to jobs whose time to live ends. */
+  expiryAction?: 'bury' | 'delete';
+  /** Maximum number of jobs; 0: no limit. */
+  maxJobs?: number;
+  /** Maximum size of all jobs; 0: no limit. */
+  maxBytes?: number;
+  /** Maximum number of jobs that are reserved at once; 0: no limit. */
+  maxReserved?: number;
+  /** How long the queue remembers dedup keys. */
+  dedupWindow?: Span;
+  maxRate?: RateLimit;
+  /** Warn when a job has been ready for longer; 0: use the nodes' setting. */
+  alertAge?: Span;
+}
+
+/** @internal */
+export const OPTION_TABLE: Readonly<Record<keyof QueueOptions, OptionKind>> = {
+  defaultLease: {
+    kind: 'duration',
+    field: 'default_lease',
+    minMs: 1,
+    maxMs: 2592000000,
+    defaultMs: 60000,
+  },
+  retryPolicy: {
+    kind: 'retry',
+    field: 'retry_policy',
+  },
+  ttl: {
+    kind: 'duration',
+    field: 'ttl',
+    minMs: 1,
+    maxMs: 315360000000,
+    defaultMs: 0,
+  },
+  expiryAction: {
+    kind: 'choice',
+    field: 'expiry_action',
+    words: ['bury', 'delete'],
+    default: 0,
+  },
+  maxJobs: {
+    kind: 'count',
+    field: 'max_jobs',
+    max: 9007199254740991,
+    default: 0,
+  },
+  maxBytes: {
+    kind: 'count',
+    field: 'max_bytes',
+    max: 9007199254740991,
+    default: 0,
+  },
+  maxReserved: {
+    kind: 'count',
+    field: 'max_reserved',
+    max: 9007199254740991,
+    default: 0,
+  },
+  dedupWindow: {
+    kind: 'duration',
+    field: 'dedup_window',
+    minMs: 0,
+    maxMs: 2592000000,
+    defaultMs: 300000,
+  },
+  maxRate: {
+    kind: 'rate',
+    field: 'max_rate',
+  },
+  alertAge: {
+    kind: 'duration',
+    field: 'alert_age',
+    minMs: 1,
+    maxMs: 315360000000,
+    defaultMs: 0,
+  },
+};

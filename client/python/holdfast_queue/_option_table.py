@@ -1,0 +1,64 @@
+"""Generated from queue/option_table.h by tools/options/generate.py. Do not edit."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from datetime import datetime
+from typing import TypedDict
+
+from . import _option_kinds as kinds
+from ._durations import Duration
+from ._option_kinds import RateLimit
+from ._queue_counts import QueueCounts
+from ._retry_policy import RetryPolicy
+
+OPTIONS: dict[str, kinds.Kind] = {
+    "default_lease": kinds.Span(0.001, 2592000),
+    "retry_policy": kinds.Retry(),
+    "ttl": kinds.Span(0.001, 315360000),
+    "expiry_action": kinds.Choice(("bury", "delete"), default=0),
+    "max_jobs": kinds.Count(9223372036854775807),
+    "max_bytes": kinds.Count(9223372036854775807),
+    "max_reserved": kinds.Count(9223372036854775807),
+    "dedup_window": kinds.Span(0, 2592000),
+    "max_rate": kinds.Rate(),
+    "alert_age": kinds.Span(0.001, 315360000),
+}
+
+
+class QueueOptions(TypedDict, total=False):
+    """The options of a queue, which docs/queue-options.md describes. 0 means the default.
+
+    expiry_action: "bury" or "delete".
+    """
+
+    default_lease: Duration
+    retry_policy: RetryPolicy
+    ttl: Duration
+    expiry_action: str
+    max_jobs: int
+    max_bytes: int
+    max_reserved: int
+    dedup_window: Duration
+    max_rate: RateLimit
+    alert_age: Duration
+
+
+@dataclass(frozen=True)
+class QueueInfo:
+    """A queue. Durations are in seconds; 0 means the default, or no limit."""
+
+    name: str
+    paused: bool
+    counts: QueueCounts
+    default_lease: float
+    retry_policy: RetryPolicy
+    ttl: float
+    expiry_action: str
+    max_jobs: int
+    max_bytes: int
+    max_reserved: int
+    dedup_window: float
+    max_rate: RateLimit | None = None
+    alert_age: float = 0
+    held_until: datetime | None = None

@@ -1,0 +1,25 @@
+"""The counts of a queue."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, fields
+from typing import Any
+
+
+@dataclass(frozen=True)
+class QueueCounts:
+    """Exact counts from the same moment. The totals count since the queue was created."""
+
+    ready: int
+    delayed: int
+    reserved: int
+    buried: int
+    urgent: int
+    bytes: int
+    total_enqueued: int
+    total_deleted: int
+    total_timeouts: int
+
+
+def counts_from_proto(counts: Any) -> QueueCounts:
+    return QueueCounts(**{one.name: getattr(counts, one.name) for one in fields(QueueCounts)})

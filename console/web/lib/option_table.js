@@ -1,0 +1,64 @@
+// Generated from queue/option_table.h by tools/options/generate.py. Do not edit.
+
+/**
+ * @typedef {object} Option
+ * @property {string} name
+ * @property {'duration' | 'count' | 'choice' | 'text' | 'retry' | 'rate'} kind
+ * @property {string} [label]
+ * @property {string[]} [words] Of a choice.
+ * @property {string} [prefix] Of a choice's values in the API.
+ */
+
+/** @type {Option[]} In the order of the form. */
+export const OPTIONS = [
+  {
+    name: 'max_rate',
+    kind: 'rate',
+  },
+  {
+    name: 'max_reserved',
+    kind: 'count',
+    label: 'Max reserved jobs',
+  },
+  {
+    name: 'max_jobs',
+    kind: 'count',
+    label: 'Max jobs',
+  },
+  {
+    name: 'max_bytes',
+    kind: 'count',
+    label: 'Max bytes',
+  },
+  {
+    name: 'alert_age',
+    kind: 'duration',
+    label: 'Alert age',
+  },
+  {
+    name: 'default_lease',
+    kind: 'duration',
+    label: 'Lease',
+  },
+  {
+    name: 'dedup_window',
+    kind: 'duration',
+    label: 'Dedup window',
+  },
+  {
+    name: 'ttl',
+    kind: 'duration',
+    label: 'Time to live',
+  },
+  {
+    name: 'expiry_action',
+    kind: 'choice',
+    label: 'On expiry',
+    words: ['bury', 'delete'],
+    prefix: 'EXPIRY_ACTION_',
+  },
+  {
+    name: 'retry_policy',
+    kind: 'retry',
+  },
+];
