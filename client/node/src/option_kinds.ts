@@ -33,6 +33,9 @@ export type OptionKind = { field: string } & (
   | { kind: 'rate' }
 );
 
+/** @internal */
+export type Field = Duration | bigint | number | string | PolicyMessage | RateMessage;
+
 const RATE_OPTIONS = new OptionNames<RateLimit>('maxRate', ['jobs', 'period', 'burst'], RATE_HINTS);
 
 function toRate(rate: RateLimit): RateMessage {
@@ -52,7 +55,7 @@ function fromRate({ jobs, period, burst }: RateMessage = {}): RateLimit | undefi
  * Checks a value that a program gave, and returns it as a field of the message.
  * @internal
  */
-export function toField(option: OptionKind, value: unknown, name: string): NonNullable<unknown> {
+export function toField(option: OptionKind, value: unknown, name: string): Field {
   switch (option.kind) {
     case 'duration':
       return optionalDuration(value as Span, name) ?? {};
@@ -63,14 +66,17 @@ export function toField(option: OptionKind, value: unknown, name: string): NonNu
     case 'text':
       return toText(value, name);
     case 'retry':
-      return toPolicy(value as RetryPolicy, name);
+      return toPolicy(value as RetryPolicy);
     case 'rate':
       return toRate(value as RateLimit);
   }
 }
 
 /** @internal */
-export function fromField(option: OptionKind, field: unknown): string | number | object | undefined {
+export function fromField(
+  option: OptionKind,
+  field: unknown,
+): string | number | object | undefined {
   switch (option.kind) {
     case 'duration':
       return fromDuration(field as Duration | undefined);

@@ -2,7 +2,14 @@
 
 import { call } from '../lib/api.js';
 import { box } from '../lib/dom.js';
-import { capitalize, exactSpan, parseCount, parseDuration, parseRate, rate } from '../lib/format.js';
+import {
+  capitalize,
+  exactSpan,
+  parseCount,
+  parseDuration,
+  parseRate,
+  rate,
+} from '../lib/format.js';
 import { OPTIONS } from '../lib/option_table.js';
 import { ask } from '../parts/dialog.js';
 import { facts, note } from '../parts/elements.js';
@@ -34,7 +41,9 @@ const KINDS = {
     read: (values, { name }) => parseCount(values[name]),
   },
   choice: {
-    show: (value, { name, prefix }) => ({ [name]: (value ?? '').replace(prefix, '').toLowerCase() }),
+    show: (value, { name, prefix }) => ({
+      [name]: (value ?? '').replace(prefix, '').toLowerCase(),
+    }),
     read: (values, { name, prefix }) => prefix + (values[name] || 'unspecified').toUpperCase(),
   },
   text: {
