@@ -4,6 +4,9 @@
 // stopped; it goes when another one begins for the shard, when it cannot be taken, or when nothing
 // has come for Options::idle_micros.
 //
+// A former leader may still be sending. The state of the later term wins, whichever began first,
+// and the other sender is told: a leader sends the replica no entries while it waits for an answer.
+//
 // Bounds: one state for each shard; chunks are not acknowledged to the transport before they are
 // added. Thread-safety: loop-bound, except for the constructor. Ownership: staged states are
 // released with this object; additions under way hold them too.
@@ -51,9 +54,12 @@ class SnapshotReceiver {
   void OnPart(NodeId from, SnapshotPart part, std::shared_ptr<void> credit);
 
  private:
+  // Counts the tries that began here. Different senders may give theirs the same TransferId.
+  using TryNumber = StrongInt<struct TryNumberTag, uint64_t>;
   struct Reception {
     NodeId from;
     TransferId transfer;
+    TryNumber number;
     std::string key;
     PeerMessage message;
     std::shared_ptr<StagedState> staged;
@@ -70,11 +76,14 @@ class SnapshotReceiver {
   };
 
   void Begin(NodeId from, ShardId shard, SnapshotPartHeader header);
+  // Decides between a state of `term` and one that another node is sending. False: that one stays.
+  bool MakeWay(NodeId from, ShardId shard, Term term);
   void Add(Reception* reception, ShardId shard, SnapshotPart part, std::shared_ptr<void> credit);
-  void OnAdded(ShardId shard, TransferId transfer, const Added& added);
+  void OnAdded(ShardId shard, TryNumber number, const Added& added);
   void Answer(const Reception& reception, ShardId shard, SnapshotAnswer::Kind kind,
               std::string text = {});
-  Reception* Find(ShardId shard, TransferId transfer);
+  void Refuse(NodeId to, ShardId shard, TransferId transfer, std::string why);
+  Reception* Find(ShardId shard, TryNumber number);
   // Whether it was handed over; true once, since what came of it may have been of no use.
   bool TakeDelivered(NodeId from, ShardId shard, const std::string& key);
   void DropWhenIdle(ShardId shard);
@@ -82,6 +91,7 @@ class SnapshotReceiver {
   const Options options_;
   const Parts parts_;
   std::map<ShardId, Reception> receptions_;
+  uint64_t tries_ = 0;
   std::map<ShardId, Delivered> delivered_;  // the last of each shard, until it is asked for
 };
 

@@ -26,7 +26,8 @@ void SnapshotSender::Start(NodeId to, ShardId shard, PeerMessage message,
   transfer.progress_micros = Now();
   Transfer* const placed = &transfers_.insert_or_assign(key, std::move(transfer)).first->second;
   Begin(key, placed);
-  Watch(key, placed->id);
+  placed->first = placed->id;
+  Watch(key, placed->first);
 }
 
 SnapshotSender::Transfer* SnapshotSender::Find(const Key& key, TransferId id) {
@@ -59,12 +60,11 @@ void SnapshotSender::BeginAgain(const Key& key, Transfer* transfer) {
 
 // Gives the state up when nothing has moved for too long, in whichever try.
 void SnapshotSender::Watch(const Key& key, TransferId first) {
-  parts_.executor->RunAt(Now() + options_.patience_micros, [this, key, first] {
-    const auto it = transfers_.find(key);
-    if (it == transfers_.end() || it->second.id < first) return;
-    if (Now() - it->second.progress_micros < options_.patience_micros) return Watch(key, first);
-    End(key, Core::SnapshotResult::kFailed);
-  });
+  const auto it = transfers_.find(key);
+  if (it == transfers_.end() || it->second.first != first) return;
+  const int64_t at = it->second.progress_micros + options_.patience_micros;
+  if (Now() >= at) return End(key, Core::SnapshotResult::kFailed);
+  parts_.executor->RunAt(at, [this, key, first] { Watch(key, first); });
 }
 
 void SnapshotSender::Queue(const Key& key, Transfer* transfer, SnapshotPart part) {

@@ -63,7 +63,8 @@ class SnapshotSender {
  private:
   using Key = std::pair<ShardId, NodeId>;
   struct Transfer {
-    TransferId id;  // of the present try
+    TransferId id;     // of the present try
+    TransferId first;  // of the first try
     ReplicaId replica;
     std::string key;
     std::string message;

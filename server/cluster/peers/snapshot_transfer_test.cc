@@ -22,6 +22,8 @@ namespace {
 constexpr ShardId kShard(3);
 constexpr NodeId kFrom(1);
 constexpr NodeId kTo(2);
+constexpr NodeId kRival(3);  // another node that sends a state of the shard
+constexpr Term kTerm(5);     // of kFrom
 constexpr ReplicaId kReceiver(22);
 constexpr int64_t kSecond = 1'000'000;
 constexpr int kChunks = 20;
@@ -67,6 +69,18 @@ class NumberedStaging final : public StagedState {
   int fails_at = -1;
 };
 
+PeerMessage SnapshotMessage(Term term, LogIndex index, const std::string& source) {
+  PeerMessage message;
+  message.message.type = raft::MessageType::kSnapshot;
+  message.message.from = ReplicaId(11);
+  message.message.to = kReceiver;
+  message.message.term = term;
+  message.message.snapshot =
+      std::make_shared<const raft::SnapshotDescriptor>(raft::SnapshotDescriptor{
+          .index = index, .term = Term(2), .configuration = {}, .source = source});
+  return message;
+}
+
 class SnapshotTransferTest : public ::testing::Test {
  protected:
   SnapshotTransferTest() : state_(std::make_shared<NumberedState>()) { MakeReceiver(); }
@@ -110,15 +124,27 @@ class SnapshotTransferTest : public ::testing::Test {
   }
   // `source`: of the snapshot, and so which state it is.
   void Begin(const std::string& source = "a") {
-    PeerMessage message;
-    message.message.type = raft::MessageType::kSnapshot;
-    message.message.from = ReplicaId(11);
-    message.message.to = kReceiver;
-    message.message.snapshot =
-        std::make_shared<const raft::SnapshotDescriptor>(raft::SnapshotDescriptor{
-            .index = LogIndex(7), .term = Term(2), .configuration = {}, .source = source});
+    PeerMessage message = SnapshotMessage(kTerm, LogIndex(7), source);
     leader_->Run(
         [&] { sender_->Start(kTo, kShard, std::move(message), state_, &*leader_reader_); });
+  }
+  // Its parts arrive at once, and its transfer has the same id as the first of sender_.
+  void BeginRival(Term term) {
+    rival_.emplace(
+        SnapshotSender::Options(),
+        SnapshotSender::Parts{
+            .executor = &follower_,
+            .send =
+                [this](NodeId, SnapshotPart part) {
+                  receiver_->OnPart(kRival, std::move(part), nullptr);
+                  return SnapshotSend::kQueued;
+                },
+            .report = [this](ShardId, ReplicaId,
+                             Core::SnapshotResult result) { rival_reports_.push_back(result); }});
+    follower_.Run([&] {
+      rival_->Start(kTo, kShard, SnapshotMessage(term, LogIndex(9), "rival"),
+                    std::make_shared<NumberedState>(), &follower_reader_);
+    });
   }
   // Both ends notice, and what was under way is lost.
   void BreakStream() {
@@ -146,6 +172,10 @@ class SnapshotTransferTest : public ::testing::Test {
     return SnapshotSend::kQueued;
   }
   void Answer(NodeId to, std::string answer) {
+    if (to == kRival) {
+      return follower_.Post(
+          [this, answer = std::move(answer)] { rival_->OnAnswer(kTo, kShard, answer); });
+    }
     EXPECT_EQ(to, kFrom);
     leader_->Post([this, stream = stream_, answer = std::move(answer)] {
       if (stream != stream_) return;
@@ -161,6 +191,7 @@ class SnapshotTransferTest : public ::testing::Test {
   SimulatedExecutor follower_reader_{&events_};
   std::shared_ptr<NumberedState> state_;
   std::optional<SnapshotSender> sender_;
+  std::optional<SnapshotSender> rival_;
   std::optional<SnapshotReceiver> receiver_;
   std::weak_ptr<NumberedStaging> staged_;  // the newest
   int adds_fail_at_ = -1;
@@ -174,6 +205,7 @@ class SnapshotTransferTest : public ::testing::Test {
   int stagings_ = 0;
   std::vector<LogIndex> received_;
   std::vector<Core::SnapshotResult> reports_;
+  std::vector<Core::SnapshotResult> rival_reports_;
 };
 
 const std::vector<Core::SnapshotResult> kInstalled = {Core::SnapshotResult::kInstalled};
@@ -271,6 +303,54 @@ TEST_F(SnapshotTransferTest, WithoutProgressItIsGivenUp) {
   EXPECT_EQ(state_.use_count(), 1);
   events_.RunFor(100 * kSecond);
   EXPECT_EQ(reports_, kFailed) << "once";
+}
+
+TEST_F(SnapshotTransferTest, PatienceCountsFromTheLastProgress) {
+  MakeSender({.chunk_bytes = 1000, .bytes_per_second = 10'000});
+  Begin();
+  events_.RunFor(kSecond);
+  deaf_ = true;
+  events_.RunFor(29 * kSecond);
+  EXPECT_TRUE(reports_.empty());
+  events_.RunFor(2 * kSecond);
+  EXPECT_EQ(reports_, kFailed);
+}
+
+// As after a restart of the receiver, when all that were sending to it begin again.
+TEST_F(SnapshotTransferTest, FormerLeaderDoesNotDisplaceThePresentOne) {
+  MakeSender({.chunk_bytes = 1000, .bytes_per_second = 10'000});
+  Begin();
+  events_.RunFor(kSecond);
+  BeginRival(Term(kTerm.value() - 1));
+  events_.RunFor(2 * kSecond);
+  EXPECT_EQ(rival_reports_, kFailed);
+  EXPECT_EQ(reports_, kInstalled);
+  EXPECT_EQ(received_, std::vector<LogIndex>{LogIndex(7)});
+  EXPECT_EQ(stagings_, 1);
+}
+
+TEST_F(SnapshotTransferTest, LaterLeaderDisplacesTheFormerOneWhichIsTold) {
+  MakeSender({.chunk_bytes = 1000, .bytes_per_second = 10'000});
+  Begin();
+  events_.RunFor(kSecond);
+  BeginRival(Term(kTerm.value() + 1));
+  events_.RunFor(kSecond);
+  EXPECT_EQ(reports_, kFailed);
+  EXPECT_EQ(state_.use_count(), 1) << "the pin is released";
+  EXPECT_EQ(rival_reports_, kInstalled);
+  EXPECT_EQ(received_, std::vector<LogIndex>{LogIndex(9)});
+}
+
+TEST_F(SnapshotTransferTest, LastChunkOfADisplacedStateDoesNotCompleteTheNext) {
+  MakeSender({.chunks_in_flight = 1});
+  Begin();
+  while (staged_.expired() || !staged_.lock()->complete()) ASSERT_TRUE(events_.RunOne());
+  ASSERT_TRUE(received_.empty());
+  BeginRival(Term(kTerm.value() + 1));
+  events_.RunFor(kSecond);
+  EXPECT_EQ(reports_, kFailed);
+  EXPECT_EQ(rival_reports_, kInstalled);
+  EXPECT_EQ(received_, std::vector<LogIndex>{LogIndex(9)});
 }
 
 TEST_F(SnapshotTransferTest, PinThatEndsEndsIt) {
