@@ -104,7 +104,8 @@ class Cluster {
                             const std::vector<std::string>& arguments, absl::Duration timeout);
   // Until the others know it as a member no more. REQUIRES: it is retired.
   absl::Status AwaitForgotten(int node, absl::Duration timeout);
-  // Makes it lead every shard once, which only who votes there can.
+  // Makes it lead every shard once, which only who votes there can. DEADLINE_EXCEEDED names the
+  // shards that it has not led, with each node's view of them and the end of each node's log.
   absl::Status AwaitVotes(int node, absl::Duration timeout);
   // Until a client of beanstalkd's protocol gets a job done there.
   absl::Status AwaitServes(int node, absl::Duration timeout);
@@ -167,6 +168,8 @@ class Cluster {
   std::string OthersOf(int node) const;
   std::vector<std::string> ArgumentsOf(int node) const;
   absl::StatusOr<v1::ClusterView> AskMembers(int node);
+  // For people: how each node sees the members and `shards`, and the last lines of its log.
+  std::string Explain(const std::set<uint32_t>& shards);
   // What the node's process is started with.
   std::map<std::string, std::string> EnvironmentOf(const Node& node) const;
   bool HasMajority() const;

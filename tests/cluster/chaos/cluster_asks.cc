@@ -11,6 +11,7 @@
 #include "base/status_macros.h"
 #include "tests/cluster/beanstalk_calls.h"
 #include "tests/cluster/chaos/cluster.h"
+#include "tests/cluster/chaos/node_view.h"
 #include "tests/cluster/connection.h"
 
 namespace holdfast::testing {
@@ -104,20 +105,37 @@ absl::Status Cluster::AwaitForgotten(int node, absl::Duration timeout) {
 
 absl::Status Cluster::AwaitVotes(int node, absl::Duration timeout) {
   RETURN_IF_ERROR(AwaitHealthy(timeout));
-  std::set<uint32_t> led;
+  std::set<uint32_t> not_led;
+  for (int shard = 0; shard < options_.shards; ++shard)
+    not_led.insert(static_cast<uint32_t>(shard));
   absl::Time transfer_at = absl::InfinitePast();
-  return Retry("a node that joined does not vote", timeout, [&]() -> absl::Status {
+  const std::string what = absl::StrCat("node ", node + 1, " joined and does not vote");
+  const absl::Status status = Retry(what, timeout, [&]() -> absl::Status {
     if (absl::Now() >= transfer_at) {
       RETURN_IF_ERROR(ChangeMember("transfer", node, {}, timeout));
       transfer_at = absl::Now() + absl::Seconds(3);  // they are spread again meanwhile
     }
     ASSIGN_OR_RETURN(const Replicas all, AskReplicas());
     for (const v1::Replica& replica : all.at(node).replicas()) {
-      if (replica.leading()) led.insert(replica.shard());
+      if (replica.leading()) not_led.erase(replica.shard());
     }
-    if (led.size() == static_cast<size_t>(options_.shards)) return absl::OkStatus();
-    return absl::UnavailableError(absl::StrCat("it has led ", led.size(), " shards"));
+    if (not_led.empty()) return absl::OkStatus();
+    return absl::UnavailableError(
+        absl::StrCat("it has not led shard ", absl::StrJoin(not_led, ", ")));
   });
+  if (status.ok()) return absl::OkStatus();
+  return absl::Status(status.code(), absl::StrCat(status.message(), "\n", Explain(not_led)));
+}
+
+std::string Cluster::Explain(const std::set<uint32_t>& shards) {
+  std::string text;
+  for (const int node : All()) {
+    const absl::StatusOr<v1::ClusterView> view = AskMembers(node);
+    absl::StrAppend(&text, "--- node ", node + 1, "\n",
+                    view.ok() ? DescribeView(*view, shards) : view.status().ToString() + "\n");
+    if (Running(node)) absl::StrAppend(&text, LastLogLines(process(node)->Log()));
+  }
+  return text;
 }
 
 // What once kept it from that: the log took the holders of a new disk for ones of the lost disk.
