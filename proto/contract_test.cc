@@ -102,7 +102,7 @@ TEST_P(ContractOf, NothingOfTheGoldenFileIsGoneAndNothingIsMissingInIt) {
   for (const std::string& line : lines) {
     if (golden.count(line) == 0) added << line << "\n";
   }
-  EXPECT_EQ(added.str(), "") << "new: append these lines to " << GetParam().golden;
+  EXPECT_EQ(added.str(), "") << GetParam().golden << " lacks these lines: run tools/generate";
 }
 
 TEST(Contract, UncommentedAndMisnamedThingsAreBreaches) {

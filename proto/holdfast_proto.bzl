@@ -5,6 +5,18 @@ protoc, its C++ plugins and google/protobuf/*.proto are Debian's.
 
 load("//tools/build:joined.bzl", "JoinedInfo")
 
+# The files whose methods have options: see method_options.py.
+API_SOURCES = [
+    "//proto/holdfast/auth/v1:sources",
+    "//proto/holdfast/backup/v1:sources",
+    "//proto/holdfast/manage/v1:sources",
+    "//proto/holdfast/schedule/v1:sources",
+    "//proto/holdfast/v1:sources",
+]
+
+# Only nodes may call these methods, so they need no permission.
+_PEER_SOURCES = ["//proto/holdfast/peer/v1:sources"]
+
 _ProtoSources = provider(
     doc = "The .proto files of a library and of what it imports.",
     fields = {"sources": "depset of File"},
@@ -123,6 +135,9 @@ def holdfast_proto_library(
       visibility: as everywhere.
       **kwargs: testonly, tags.
     """
+    sources = "//%s:sources" % native.package_name()
+    if sources.startswith("//proto/holdfast/") and sources not in API_SOURCES + _PEER_SOURCES:
+        fail("add %s to API_SOURCES, so that its methods get access rules" % sources)
     _generate(
         name = name + "_generated",
         srcs = srcs,

@@ -1,5 +1,10 @@
 package(default_visibility = ["//tests:__subpackages__"])
 
+exports_files(
+    ["holdfast_queue/_methods.py"],
+    visibility = ["//proto:__pkg__"],
+)
+
 # What `python -m build` takes, and the tests.
 filegroup(
     name = "sources",

@@ -128,9 +128,7 @@ TEST(OutcomeTable, DocsHaveTheCurrentTable) {
   text << in.rdbuf();
   const auto updated = WithCurrentOutcomeTable(text.str());
   ASSERT_TRUE(updated.ok()) << updated.status();
-  EXPECT_EQ(*updated, text.str())
-      << "bring it up to date: bazel run //server/api:outcome_table_print -- "
-         "$PWD/docs/errors-and-limits.md";
+  EXPECT_EQ(*updated, text.str()) << "the table is stale: run tools/generate";
 }
 
 TEST(OutcomeTable, MissingMarkersAreNamed) {

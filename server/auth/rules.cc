@@ -1,75 +1,19 @@
 #include "server/auth/rules.h"
 
+#include <optional>
+#include <string_view>
 #include <unordered_map>
+
+#include "proto/methods.h"
+#include "server/auth/permissions.h"
 
 namespace holdfast::auth {
 namespace {
 
 constexpr std::optional<Permission> kNoPermission;
 
+// The methods of the API have their rules in the .proto files.
 constexpr Rule kAccessRules[] = {
-    {"/holdfast.v1.Holdfast/Enqueue", Permission::kEnqueue, "queue"},
-    {"/holdfast.v1.Holdfast/EnqueueStream", Permission::kEnqueue, "queue"},
-    {"/holdfast.v1.Holdfast/Reserve", Permission::kWork, "queues", kMayWait},
-    {"/holdfast.v1.Holdfast/Work", Permission::kWork, "subscribe.queues", kWorkStream},
-    {"/holdfast.v1.Holdfast/Delete", Permission::kWork},
-    {"/holdfast.v1.Holdfast/Release", Permission::kWork},
-    {"/holdfast.v1.Holdfast/Touch", Permission::kWork},
-    {"/holdfast.v1.Holdfast/Bury", Permission::kWork},
-    {"/holdfast.v1.Holdfast/Peek", Permission::kInspect, "next.queue"},
-    {"/holdfast.v1.Holdfast/ListJobs", Permission::kInspect, "queue"},
-    {"/holdfast.v1.Holdfast/GetQueue", Permission::kInspect, "name"},
-    {"/holdfast.v1.Holdfast/ListQueues", kNoPermission},
-    {"/holdfast.v1.Holdfast/GetQueueDefaults", kNoPermission},
-    {"/holdfast.v1.Holdfast/Kick", Permission::kManage, "queue"},
-    {"/holdfast.v1.Holdfast/PurgeQueue", Permission::kManage, "queue"},
-    {"/holdfast.v1.Holdfast/PauseQueue", Permission::kManage, "queue"},
-    {"/holdfast.v1.Holdfast/ResumeQueue", Permission::kManage, "queue"},
-    {"/holdfast.v1.Holdfast/KickJobs", Permission::kManage},
-    {"/holdfast.v1.Holdfast/DeleteJobs", Permission::kManage},
-    {"/holdfast.v1.Holdfast/UpdateQueue", Permission::kManage, "queue.name"},
-    {"/holdfast.v1.Holdfast/DeleteQueue", Permission::kManage, "name"},
-    {"/holdfast.v1.Holdfast/UpdateQueueDefaults", Permission::kAdmin},
-
-    {"/holdfast.manage.v1.Manage/GetOverview", kNoPermission, "queue"},
-    {"/holdfast.manage.v1.Manage/ListWorkers", Permission::kInspect, "queue"},
-    {"/holdfast.manage.v1.Manage/GroupFailures", Permission::kInspect, "queue"},
-    {"/holdfast.manage.v1.Manage/CountJobs", Permission::kInspect, "queue"},
-    {"/holdfast.manage.v1.Manage/GetTask", kNoPermission},
-    {"/holdfast.manage.v1.Manage/ListTasks", kNoPermission},
-    {"/holdfast.manage.v1.Manage/StartTask", Permission::kManage, "spec.queue"},
-    {"/holdfast.manage.v1.Manage/CancelTask", Permission::kManage},
-
-    {"/holdfast.schedule.v1.Schedules/GetSchedule", Permission::kInspect, "queue"},
-    {"/holdfast.schedule.v1.Schedules/ListSchedules", Permission::kInspect, "queue"},
-    {"/holdfast.schedule.v1.Schedules/PutSchedule", Permission::kManage, "queue", kAlsoEnqueues},
-    {"/holdfast.schedule.v1.Schedules/RunSchedule", Permission::kManage, "queue", kAlsoEnqueues},
-    {"/holdfast.schedule.v1.Schedules/DeleteSchedule", Permission::kManage, "queue"},
-    {"/holdfast.schedule.v1.Schedules/PauseSchedule", Permission::kManage, "queue"},
-    {"/holdfast.schedule.v1.Schedules/ResumeSchedule", Permission::kManage, "queue"},
-    {"/holdfast.schedule.v1.Schedules/PreviewSchedule", kNoPermission},
-
-    {"/holdfast.v1.Admin/GetNodeInfo", kNoPermission},
-    {"/holdfast.v1.Admin/ListReplicas", Permission::kMonitor},
-
-    {"/holdfast.v1.Cluster/GetCluster", Permission::kMonitor},
-    {"/holdfast.v1.Cluster/AddMember", Permission::kAdmin},
-    {"/holdfast.v1.Cluster/RemoveMember", Permission::kAdmin},
-    {"/holdfast.v1.Cluster/ReplaceMember", Permission::kAdmin},
-    {"/holdfast.v1.Cluster/PromoteMember", Permission::kAdmin},
-    {"/holdfast.v1.Cluster/UpdateMemberAddress", Permission::kAdmin},
-    {"/holdfast.v1.Cluster/RaiseFeatureLevel", Permission::kAdmin},
-    {"/holdfast.v1.Cluster/TransferLeadership", Permission::kAdmin},
-
-    {"/holdfast.backup.v1.Backup/BeginBackup", Permission::kAdmin},
-    {"/holdfast.backup.v1.Backup/ReadBackup", Permission::kAdmin, "", kUnaudited},
-    {"/holdfast.backup.v1.Backup/EndBackup", Permission::kAdmin, "", kUnaudited},
-
-    {"/holdfast.auth.v1.Tokens/CreateToken", Permission::kAdmin, "", kTokens},
-    {"/holdfast.auth.v1.Tokens/ListTokens", Permission::kAdmin, "", kTokens},
-    {"/holdfast.auth.v1.Tokens/RevokeToken", Permission::kAdmin, "", kTokens},
-    {"/holdfast.auth.v1.Tokens/GetIdentity", kNoPermission},
-
     {"/grpc.health.v1.Health/Check", kNoPermission, "", kPublic},
     {"/grpc.health.v1.Health/Watch", kNoPermission, "", kPublic},
     {"/grpc.reflection.v1.ServerReflection/ServerReflectionInfo", kNoPermission},
@@ -104,16 +48,51 @@ constexpr Rule kAccessRules[] = {
     {"beanstalkd quit", kNoPermission, "", kPublic},
 };
 
+std::optional<Permission> PermissionFor(methods::Access access) {
+  switch (access) {
+    case methods::Access::kEnqueue:
+      return Permission::kEnqueue;
+    case methods::Access::kWork:
+      return Permission::kWork;
+    case methods::Access::kInspect:
+      return Permission::kInspect;
+    case methods::Access::kManage:
+      return Permission::kManage;
+    case methods::Access::kMonitor:
+      return Permission::kMonitor;
+    case methods::Access::kAny:
+      return kNoPermission;
+    case methods::Access::kAdmin:
+    case methods::Access::kNode:
+      break;
+  }
+  return Permission::kAdmin;
+}
+
+Rule RuleOfMethod(const methods::Options& method) {
+  Rule rule = {method.path, PermissionFor(method.access), method.queue_field};
+  if (method.may_wait) rule.traits |= kMayWait;
+  if (method.work_stream) rule.traits |= kWorkStream;
+  if (method.also_enqueues) rule.traits |= kAlsoEnqueues;
+  if (method.unaudited) rule.traits |= kUnaudited;
+  if (method.audit_anonymous) rule.traits |= kTokens;
+  return rule;
+}
+
 }  // namespace
 
 const Rule* FindRule(std::string_view action) {
   static const auto* const by_action = [] {
-    auto* const rules = new std::unordered_map<std::string_view, const Rule*>();
-    for (const Rule& rule : kAccessRules) rules->emplace(rule.action, &rule);
+    auto* const rules = new std::unordered_map<std::string_view, Rule>();
+    for (const Rule& rule : kAccessRules) rules->emplace(rule.action, rule);
+    for (const methods::Options& method : methods::kAll) {
+      if (method.access != methods::Access::kNode)
+        rules->emplace(method.path, RuleOfMethod(method));
+    }
     return rules;
   }();
   const auto found = by_action->find(action);
-  return found == by_action->end() ? nullptr : found->second;
+  return found == by_action->end() ? nullptr : &found->second;
 }
 
 }  // namespace holdfast::auth

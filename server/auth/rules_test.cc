@@ -3,6 +3,7 @@
 #include <google/protobuf/descriptor.h>
 
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/str_split.h"
@@ -45,6 +46,24 @@ TEST(RulesTest, EveryJobMethodNeedsCredentialsAndChecksTheQueuesThatItNames) {
     ASSERT_NE(field, nullptr);
     EXPECT_EQ(field->type(), FieldDescriptor::TYPE_STRING);
   }
+}
+
+TEST(RulesTest, OptionsOfMethodsBecomeTraits) {
+  for (const auto& [action, traits] : std::vector<std::pair<std::string, unsigned>>{
+           {"/holdfast.v1.Holdfast/Enqueue", 0},
+           {"/holdfast.v1.Holdfast/Reserve", kMayWait},
+           {"/holdfast.v1.Holdfast/Work", kWorkStream},
+           {"/holdfast.schedule.v1.Schedules/RunSchedule", kAlsoEnqueues},
+           {"/holdfast.backup.v1.Backup/ReadBackup", kUnaudited},
+           {"/holdfast.auth.v1.Tokens/CreateToken", kTokens}}) {
+    const Rule* const rule = FindRule(action);
+    ASSERT_NE(rule, nullptr) << action;
+    EXPECT_EQ(rule->traits, traits) << action;
+  }
+}
+
+TEST(RulesTest, NoPermissionCoversAMethodBetweenNodes) {
+  EXPECT_EQ(FindRule("/holdfast.manage.v1.NodeWorkers/ListNodeWorkers"), nullptr);
 }
 
 TEST(RulesTest, QueuesAreFoundInRepeatedAndNestedFields) {

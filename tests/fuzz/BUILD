@@ -47,6 +47,7 @@ holdfast_fuzz_test(
     corpus = "testdata/corpus",
     deps = [
         "//base:pure",
+        "//proto:methods",
         "//proto/holdfast/v1",
         "//server/api",
         "//server/auth",

@@ -5,10 +5,12 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <type_traits>
 #include <utility>
 
 #include "base/check.h"
 #include "proto/holdfast/v1/holdfast.pb.h"
+#include "proto/methods.h"
 #include "server/api/message_enqueue.h"
 #include "server/api/message_queue.h"
 #include "server/api/message_settle.h"
@@ -19,12 +21,16 @@ namespace holdfast {
 namespace {
 
 template <class Request>
-void FuzzCommand(const std::string& bytes) {
-  Request request;
+void FuzzCommand(Request request, const std::string& bytes) {
   if (!request.ParseFromString(bytes)) return;
   CHECK(auth::ArgumentsOf(request).find('\n') == std::string::npos);
-  Command command;
-  if (ToCommand(request, &command) == nullptr) CHECK(DecodeCommand(EncodeCommand(command)).ok());
+  if constexpr (std::is_same_v<Request, v1::UpdateQueueDefaultsRequest>) {
+    if (!request.has_retry_policy()) return;  // ToCommand requires one.
+  }
+  if constexpr (requires(Command * out) { ToCommand(request, out); }) {
+    Command command;
+    if (ToCommand(request, &command) == nullptr) CHECK(DecodeCommand(EncodeCommand(command)).ok());
+  }
 }
 
 void FuzzEnqueue(const std::string& bytes) {
@@ -38,17 +44,7 @@ void FuzzEnqueue(const std::string& bytes) {
 void FuzzMessages(const std::string& bytes) {
   const google::protobuf::LogSilencer silencer;
   FuzzEnqueue(bytes);
-  FuzzCommand<v1::DeleteRequest>(bytes);
-  FuzzCommand<v1::ReleaseRequest>(bytes);
-  FuzzCommand<v1::TouchRequest>(bytes);
-  FuzzCommand<v1::BuryRequest>(bytes);
-  FuzzCommand<v1::UpdateQueueRequest>(bytes);
-  FuzzCommand<v1::PauseQueueRequest>(bytes);
-  FuzzCommand<v1::PurgeQueueRequest>(bytes);
-  FuzzCommand<v1::DeleteQueueRequest>(bytes);
-  FuzzCommand<v1::KickRequest>(bytes);
-  FuzzCommand<v1::KickJobsRequest>(bytes);
-  FuzzCommand<v1::DeleteJobsRequest>(bytes);
+  methods::ForEachJobRequest([&bytes](auto request) { FuzzCommand(std::move(request), bytes); });
   std::string queue;
   ParseQueuePageToken(bytes, "", &queue);
   SetKey job;

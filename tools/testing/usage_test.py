@@ -22,6 +22,7 @@ SCRIPTS = {
     "format": ["--check"],
     "fuzz": ["--nodes", "3"],
     "fuzz-parsers": ["--minutes", "1"],
+    "generate": ["--check"],
     "install": ["prefix"],
     "mutants": ["--subset", "ci"],
     "package": ["--out", "packages"],

@@ -16,7 +16,7 @@ import type { Service } from './nodes';
 import { NEW_CLUSTER_POLICY } from './retry_policy';
 import type { FakeState, StoredJob, StoredQueue } from './fake_state';
 
-type Answers = { [M in UnaryMethod]: (request: RequestOf<M>) => ResponseOf<M> };
+type Answers = { [M in UnaryMethod]?: (request: RequestOf<M>) => ResponseOf<M> };
 
 interface Results {
   results: { error: Status | undefined }[];
@@ -46,8 +46,12 @@ export class FakeService implements Service {
         const options = { reason: 'NODE_UNAVAILABLE', code: 'UNAVAILABLE', retryable: true };
         throw new Unavailable(`${method}: the fake is disconnected`, options);
       }
+      const answer = this.answers[method];
+      if (answer === undefined) {
+        throw new Error(`the fake does not model the call ${method}; use startTemporaryNode`);
+      }
       checkRequest(method, request);
-      resolve(this.answers[method](request));
+      resolve(answer(request));
     });
   }
 
@@ -78,10 +82,7 @@ export class FakeService implements Service {
     };
   }
 
-  private jobAnswers(): Pick<
-    Answers,
-    'enqueue' | 'peek' | 'listJobs' | 'kick' | 'kickJobs' | 'deleteJobs'
-  > {
+  private jobAnswers(): Answers {
     const { state } = this;
     const each = (ids: bigint[] = [], act: (job: StoredJob) => Status | undefined): Results => ({
       results: ids.map((id) => {
@@ -132,7 +133,7 @@ export class FakeService implements Service {
     };
   }
 
-  private leaseAnswers(): Pick<Answers, 'reserve' | 'delete' | 'release' | 'touch' | 'bury'> {
+  private leaseAnswers(): Answers {
     const { state } = this;
     const each = (leases: Lease[] = [], act: (job: StoredJob) => void): Results => ({
       results: leases.map(({ jobId, token }) => {
@@ -175,18 +176,7 @@ export class FakeService implements Service {
     };
   }
 
-  private queueAnswers(): Pick<
-    Answers,
-    | 'getQueue'
-    | 'updateQueue'
-    | 'listQueues'
-    | 'deleteQueue'
-    | 'purgeQueue'
-    | 'pauseQueue'
-    | 'resumeQueue'
-    | 'getQueueDefaults'
-    | 'updateQueueDefaults'
-  > {
+  private queueAnswers(): Answers {
     const { state } = this;
     const purge = (queue: string, states: JobState[]): { deletedJobs: bigint } => {
       this.find(queue);

@@ -51,6 +51,17 @@ interface Codec<T> {
   decode(bytes: Uint8Array): T;
 }
 
+const WITH_REQUEST_ID: ReadonlySet<string> = new Set(
+  Object.entries(METHODS)
+    .filter(([, { requestType }]) => 'requestId' in requestType.decode(new Uint8Array()))
+    .map(([method]) => method),
+);
+
+/** Whether the cluster remembers the answer by request id. Other calls are safe to repeat. */
+export function takesRequestId(method: UnaryMethod): boolean {
+  return WITH_REQUEST_ID.has(method);
+}
+
 function pathOf(method: keyof Methods): string {
   const service = method in SchedulesDefinition.methods ? SchedulesDefinition : HoldfastDefinition;
   return `/${service.fullName}/${METHODS[method].name}`;

@@ -8,7 +8,7 @@ import { describe, toDuration } from './duration';
 import type { Endpoint } from './endpoints';
 import { HoldfastError, REPEATED, Unavailable, closedError } from './errors';
 import type { Report } from './events';
-import { Node, type RequestOf, type ResponseOf, type UnaryMethod } from './node';
+import { Node, type RequestOf, type ResponseOf, type UnaryMethod, takesRequestId } from './node';
 
 export interface CallOptions {
   /** All attempts together. By default the client's. */
@@ -26,21 +26,6 @@ export interface Service {
   ): Promise<ResponseOf<M>>;
   close(): void;
 }
-
-/** Whose answers the cluster remembers by request id. The others can be repeated as they are. */
-const WITH_REQUEST_ID: ReadonlySet<UnaryMethod> = new Set<UnaryMethod>([
-  'enqueue',
-  'reserve',
-  'delete',
-  'release',
-  'bury',
-  'kick',
-  'kickJobs',
-  'deleteJobs',
-  'purgeQueue',
-  'deleteQueue',
-  'runSchedule',
-]);
 
 /** After this, or a third of the timeout if that is more, another node is asked. */
 const ATTEMPT_MS_MIN = 5_000;
@@ -102,7 +87,7 @@ export class Nodes implements Service {
   ): Promise<ResponseOf<M>> {
     let deadline = performance.now() + timeoutMs + waitMs;
     const attemptMs = Math.max(ATTEMPT_MS_MIN, timeoutMs / 3) + waitMs;
-    const identified = WITH_REQUEST_ID.has(method)
+    const identified = takesRequestId(method)
       ? {
           ...request,
           requestId: randomUUID(),

@@ -21,8 +21,6 @@ from ._protocol import METHODS
 _PAUSE_MIN_S = 0.05
 _PAUSE_MAX_S = 0.4
 _ATTEMPT_S = 5.0
-# Changes of the cluster's members have no request ids: an operator looks before repeating one.
-_REPEATABLE_ANYWAY = {"GetCluster"}
 
 
 def request_id_lifetime(timeout: float) -> float:
@@ -68,7 +66,7 @@ class Calls:
             if hasattr(request, "request_id_lifetime"):
                 lifetime = to_proto(request_id_lifetime(timeout))
                 request.MergeFrom(method.request(request_id_lifetime=lifetime))
-        repeatable = method.service != "Cluster" or name in _REPEATABLE_ANYWAY
+        repeatable = method.repeatable
         deadline = time.monotonic() + timeout
         share = attempt_timeout or min(timeout / 3, _ATTEMPT_S)
         pause, tries, maybe_done = _PAUSE_MIN_S, 0, False

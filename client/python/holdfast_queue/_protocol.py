@@ -21,6 +21,8 @@ from google.protobuf import (
 )
 from google.rpc import status_pb2
 
+from ._methods import READ_ONLY
+
 _PACKAGE = "holdfast.v1."
 _SERVICES = ("v1.Holdfast", "v1.Admin", "v1.Cluster", "schedule.v1.Schedules")
 
@@ -87,6 +89,8 @@ class Method:
         self.response = _class_of(descriptor.output_type)
         fields = descriptor.input_type.fields_by_name
         self.takes_request_id = "request_id" in fields
+        # Changes of the cluster's members have no request ids: an operator looks before repeating.
+        self.repeatable = self.path in READ_ONLY or self.service != "Cluster"
 
 
 METHODS: dict[str, Method] = {

@@ -10,6 +10,7 @@ holdfast_package(
     unit = "daemon",
     deps = [
         "//base",
+        "//proto:methods",
         "//proto/google/rpc",
         "//rpc",
         "//server/api",
@@ -38,6 +39,7 @@ holdfast_fuzz_test(
 holdfast_python_test(
     name = "openapi_test",
     size = "small",
+    srcs = ["//proto:method_options.py"],
     args = ["--check"],
     data = [
         "//docs:openapi.json",

@@ -27,6 +27,7 @@
 #include "base/status_macros.h"
 #include "proto/google/rpc/error_details.pb.h"
 #include "proto/google/rpc/status.pb.h"
+#include "proto/methods.h"
 #include "server/api/outcome_table.h"
 
 namespace holdfast {
@@ -203,8 +204,10 @@ const pb::MethodDescriptor* FindApiMethod(std::string_view path) {
 }
 
 bool IsReadMethod(const pb::MethodDescriptor& method) {
-  const std::string& name = method.name();
-  return name.starts_with("Get") || name.starts_with("List") || name.starts_with("Peek");
+  return std::ranges::any_of(methods::kAll, [&method](const methods::Options& options) {
+    return options.allows_get && options.name == method.name() &&
+           options.service == method.service()->full_name();
+  });
 }
 
 absl::StatusOr<std::string> EncodeApiRequest(const pb::Descriptor& type,

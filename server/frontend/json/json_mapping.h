@@ -22,7 +22,7 @@ inline constexpr std::string_view kApiPathPrefix = "/v1/";
 // The unary method of a public service at "/v1/SERVICE/METHOD". nullptr: there is none.
 const google::protobuf::MethodDescriptor* FindApiMethod(std::string_view path);
 
-// Whether GET may call the method: its name begins with Get, List or Peek.
+// Whether GET may call the method: it has the option read_only, and not post_only.
 bool IsReadMethod(const google::protobuf::MethodDescriptor& method);
 
 // The encoded message, from the query of a GET or the body of a POST.

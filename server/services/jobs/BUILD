@@ -10,6 +10,7 @@ holdfast_package(
         "//base",
         "//base:monotonic_time",
         "//base:pure",
+        "//proto:methods",
         "//proto/holdfast/v1",
         "//queue",
         "//rpc",

@@ -1,5 +1,8 @@
 #include "server/services/jobs/service.h"
 
+#include <string_view>
+
+#include "proto/methods.h"
 #include "server/auth/caller.h"
 #include "server/services/jobs/enqueue_stream.h"
 #include "server/services/jobs/reserve_call.h"
@@ -9,26 +12,8 @@ namespace holdfast {
 
 HoldfastService::HoldfastService(const CallEnvironment& environment)
     : Service("holdfast.v1.Holdfast", rpc::Audience::kClients), environment_(environment) {
-  Serve("Enqueue", &HoldfastService::Enqueue);
-  Serve("Reserve", &HoldfastService::Reserve);
-  Serve("Delete", &HoldfastService::Delete);
-  Serve("Release", &HoldfastService::Release);
-  Serve("Touch", &HoldfastService::Touch);
-  Serve("Bury", &HoldfastService::Bury);
-  Serve("Kick", &HoldfastService::Kick);
-  Serve("KickJobs", &HoldfastService::KickJobs);
-  Serve("Peek", &HoldfastService::Peek);
-  Serve("ListJobs", &HoldfastService::ListJobs);
-  Serve("DeleteJobs", &HoldfastService::DeleteJobs);
-  Serve("PurgeQueue", &HoldfastService::PurgeQueue);
-  Serve("PauseQueue", &HoldfastService::PauseQueue);
-  Serve("ResumeQueue", &HoldfastService::ResumeQueue);
-  Serve("GetQueue", &HoldfastService::GetQueue);
-  Serve("UpdateQueue", &HoldfastService::UpdateQueue);
-  Serve("ListQueues", &HoldfastService::ListQueues);
-  Serve("DeleteQueue", &HoldfastService::DeleteQueue);
-  Serve("GetQueueDefaults", &HoldfastService::GetQueueDefaults);
-  Serve("UpdateQueueDefaults", &HoldfastService::UpdateQueueDefaults);
+  methods::ForEachJobHandler<HoldfastService>(
+      [this](std::string_view name, auto handler) { Serve(name, handler); });
   ServeStream("EnqueueStream",
               [this](rpc::Call* call) { EnqueueStreamCall::Start(EnvironmentOf(call), call); });
   ServeStream("Work",
