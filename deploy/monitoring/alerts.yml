@@ -157,6 +157,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot use its changed certificate files."
 
+      - alert: HoldfastJwtKeysReloadFailed
+        expr: holdfast_jwt_keys_reload_failed == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot use its --jwt-keys file, and refuses all JWTs."
+
       - alert: HoldfastAuditRecordsDropped
         expr: increase(holdfast_audit_dropped_total[15m]) > 0
         labels: {severity: warning}

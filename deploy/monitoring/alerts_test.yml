@@ -240,6 +240,15 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'holdfast_jwt_keys_reload_failed{instance="bad"}', values: '0x42 1x17'}
+      - {series: 'holdfast_jwt_keys_reload_failed{instance="good"}', values: '0x44 1'}
+    promql_expr_test:
+      - expr: sum by (instance) (ALERTS{alertname="HoldfastJwtKeysReloadFailed",alertstate="firing"})
+        eval_time: 45m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+
+  - interval: 1m
+    input_series:
       - {series: 'holdfast_audit_dropped_total{instance="bad"}', values: '0x40 7x20'}
       - {series: 'holdfast_audit_dropped_total{instance="good"}', values: '7x60'}
     promql_expr_test:

@@ -11,6 +11,7 @@
 #include "base/monotonic_time.h"
 #include "base/status_macros.h"
 #include "server/auth/call_guard.h"
+#include "server/auth/freshness.h"
 #include "server/auth/gatekeeper.h"
 #include "server/auth/storage_survey.h"
 #include "server/auth/token_service.h"
@@ -54,7 +55,6 @@ struct Auth::Parts {
   TokenService service;
   StorageSurvey survey;
   MonotonicTime next_key_reload;
-  absl::Status key_status;
 };
 
 absl::StatusOr<std::unique_ptr<Auth>> Auth::Create(Options options) {
@@ -67,7 +67,7 @@ absl::StatusOr<std::unique_ptr<Auth>> Auth::Create(Options options) {
   }
   std::unique_ptr<Auth> auth(new Auth(std::move(options)));
   RETURN_IF_ERROR(auth->parts_->audit.CheckFile());
-  RETURN_IF_ERROR(auth->parts_->jwts.Reload());
+  RETURN_IF_ERROR(auth->parts_->jwts.Reload(MonotonicTime::Now()));
   return auth;
 }
 
@@ -95,10 +95,12 @@ void Auth::Tick() {
   parts.store.Poll();
   if (const MonotonicTime now = MonotonicTime::Now(); now >= parts.next_key_reload) {
     parts.next_key_reload = now + absl::Seconds(1);
-    const absl::Status status = parts.jwts.Reload();
-    if (std::exchange(parts.key_status, status) != status && !status.ok()) {
-      LogEvent(Severity::kWarning, "jwt_keys_failed",
-               absl::StrCat(status.message(), ". The previous keys stay in use"));
+    const absl::Status before = parts.jwts.problem();
+    if (const absl::Status status = parts.jwts.Reload(now); !status.ok() && status != before) {
+      LogEvent(
+          Severity::kWarning, "jwt_keys_failed",
+          absl::StrCat(status.message(), ". Within ", absl::FormatDuration(Freshness::kTrustedFor),
+                       ", this node refuses all JWTs"));
     }
   }
   parts.gatekeeper.EndLapsedLogins();
@@ -115,7 +117,7 @@ void Auth::Tick() {
 }
 
 bool Auth::IsReady() const {
-  return parts_->index.WasConfirmed() ||
+  return parts_->index.freshness().WasConfirmed() ||
          (!parts_->gatekeeper.is_required() && parts_->index.tables()->by_name.empty());
 }
 
@@ -123,12 +125,24 @@ rpc::Guard* Auth::guard() { return &parts_->guard; }
 rpc::Service* Auth::service() { return &parts_->service; }
 Gatekeeper* Auth::gatekeeper() { return &parts_->gatekeeper; }
 
+std::vector<std::string> Auth::Warnings() const {
+  const absl::Status problem = parts_->jwts.problem();
+  if (problem.ok()) return {};
+  return {std::string(problem.message())};
+}
+
 void Auth::WriteMetrics(MetricsText* text) const {
   text->Gauge("holdfast_auth_required", "1 if clients must authenticate.")
       .Value(parts_->gatekeeper.is_required() ? 1 : 0);
   text->Counter("holdfast_auth_refusals_total",
                 "Requests refused for their credentials, permissions or identity's limits.")
       .Value(parts_->audit.refusals());
+  text->Gauge("holdfast_jwt_keys_reload_failed", "1 while the --jwt-keys file is unusable.")
+      .Value(parts_->jwts.problem().ok() ? 0 : 1);
+  const std::shared_ptr<const JwtVerifier> keys = parts_->jwts.verifier();
+  text->Gauge("holdfast_jwt_keys", "Signing keys in the last key set that was read.")
+      .Value(keys->usable_keys(), MetricLabel("state", "usable"));
+  text->Value(keys->unusable_keys(), MetricLabel("state", "unusable"));
   text->Counter("holdfast_audit_dropped_total",
                 "Records that did not fit into the audit log's buffer.")
       .Value(parts_->audit.dropped());

@@ -9,6 +9,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "rpc/guard.h"
@@ -47,6 +48,8 @@ class Auth {
   rpc::Guard* guard();
   rpc::Service* service();
   Gatekeeper* gatekeeper();
+  // One sentence for each fault that needs an operator.
+  std::vector<std::string> Warnings() const;
   void WriteMetrics(MetricsText* text) const;
 
  private:

@@ -1,5 +1,6 @@
 #include "server/auth/call_guard.h"
 
+#include <atomic>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -30,6 +31,7 @@ struct GuardedCall : CallAccess {
   Usage::Seat waiter;
   Gatekeeper::Watch watch;
   bool was_refused = false;
+  std::atomic<bool> was_ended = false;
 };
 
 AuditRecord RecordOfCall(const rpc::Call& call, const Caller& caller) {
@@ -37,6 +39,11 @@ AuditRecord RecordOfCall(const rpc::Call& call, const Caller& caller) {
 }
 
 }  // namespace
+
+bool WasEndedByGuard(const rpc::Call& call) {
+  const GuardedCall* const state = GuardedCall::Of(call);
+  return state != nullptr && state->was_ended;
+}
 
 grpc::Status CallGuard::OnCall(rpc::Call* call) {
   const std::optional<Failure> failure =
@@ -104,8 +111,11 @@ std::optional<Failure> CallGuard::Confine(rpc::Call* call, const Rule& rule,
     }
   }
   if (is_stream || rule.Has(kMayWait)) {
-    state->watch = gatekeeper_->WatchLogin(
-        login, rule.action, [call](const Failure& lapse) { call->Abort(lapse.ToGrpc()); });
+    state->watch = gatekeeper_->WatchLogin(login, rule.action,
+                                           [call, guarded = state.get()](const Failure& why) {
+                                             guarded->was_ended = true;
+                                             call->Abort(why.ToGrpc());
+                                           });
   }
   call->set_guard_state(std::shared_ptr<CallAccess>(std::move(state)));
   return std::nullopt;

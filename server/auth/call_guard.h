@@ -37,6 +37,10 @@ class CallGuard final : public rpc::Guard {
   Engine* const engine_;
 };
 
+// Whether the guard has aborted the call, because its credentials lapsed or can no longer be
+// checked. The client is not at fault then. It is true before the observer's OnCancel.
+bool WasEndedByGuard(const rpc::Call& call);
+
 }  // namespace holdfast::auth
 
 #endif  // HOLDFAST_SERVER_AUTH_CALL_GUARD_H_

@@ -38,7 +38,7 @@ void FuzzCredentials(const std::string& text) {
   }
   if (const auto verifier = JwtVerifier::Create({.jwt_issuer = "issuer"}, first); verifier.ok()) {
     const auto claims = verifier->Verify(rest, now);
-    CHECK(claims.ok() ? verifier->HasKey(claims->key_digest) : !claims.status().message().empty());
+    CHECK(claims.ok() ? verifier->Accepts(claims->signing) : !claims.status().message().empty());
   }
 }
 

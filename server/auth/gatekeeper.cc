@@ -18,6 +18,20 @@ Failure TokensUnconfirmed() {
                  "This node cannot check tokens until it reaches a leader; nothing was done.");
 }
 
+Failure JwtKeysUnconfirmed() {
+  return Refusal(Trouble::kUnavailable,
+                 "This node cannot check JWTs until its --jwt-keys file is repaired; nothing was "
+                 "done.");
+}
+
+// Operators must be able to examine, back up and repair a node that cannot confirm its tokens. The
+// node may still lead other shards, so even an admin must not add, take or change jobs there.
+bool IsServedUnconfirmed(const Caller& caller, const Rule& rule) {
+  const bool needs_queues = rule.permission.has_value() && IsForQueues(*rule.permission);
+  if (!needs_queues) return caller.May(Permission::kMonitor);
+  return rule.permission == Permission::kInspect && caller.May(Permission::kAdmin);
+}
+
 bool FindCatalogCaller(const TokenIndex::Callers& callers, const std::string& key, Login* login) {
   const auto found = callers.find(key);
   if (found == callers.end()) return false;
@@ -44,7 +58,7 @@ bool Gatekeeper::TakesAsSecret(std::string_view text) const {
 
 Failure Gatekeeper::Unknown(std::string message) const {
   // Clients give up on NOT_AUTHENTICATED, but the token may be newer than this node's copy.
-  if (!options_.tokens->IsCurrent()) return TokensUnconfirmed();
+  if (!options_.tokens->freshness().IsCurrent()) return TokensUnconfirmed();
   return Refusal(Trouble::kNotAuthenticated, std::move(message));
 }
 
@@ -63,11 +77,14 @@ std::optional<Failure> Gatekeeper::IdentifyBySecret(std::string_view secret, Log
       return Unknown("The token is unknown or was revoked.");
     }
   } else {
+    if (options_.jwts->is_enabled() && !options_.jwts->freshness().IsCurrent())
+      return JwtKeysUnconfirmed();
     absl::StatusOr<std::shared_ptr<Caller>> caller = options_.jwts->Find(secret);
     if (absl::IsResourceExhausted(caller.status())) return FailureOf(caller.status());
     if (!caller.ok())
       return Refusal(Trouble::kNotAuthenticated, std::string(caller.status().message()));
     login->caller = *std::move(caller);
+    login->is_from_jwt = true;
   }
   return std::nullopt;
 }
@@ -90,8 +107,8 @@ std::optional<Failure> Gatekeeper::IdentifyByName(const Credentials& credentials
     return Unknown("No token has the certificate name '" +
                    Printable(credentials.certificate_names.front()) + "'.");
   }
-  const bool has_none =
-      tables->by_name.empty() && options_.tokens->IsCurrent() && !options_.jwts->is_enabled();
+  const bool has_none = tables->by_name.empty() && options_.tokens->freshness().IsCurrent() &&
+                        !options_.jwts->is_enabled();
   return Refusal(Trouble::kNotAuthenticated,
                  std::string("This node requires a token (authorization: Bearer TOKEN).") +
                      (has_none ? kFirstTokenHint : ""));
@@ -134,11 +151,12 @@ std::optional<Failure> Gatekeeper::Admit(const Login& login, const Rule& rule,
   };
   if (const auto lapse = login.Lapse()) return refuse(*lapse);
   caller.NoteUse();
-  // Operators must be able to examine and back up a node that has lost its quorum.
-  if (login.is_from_catalog && !options_.tokens->IsCurrent() && !caller.May(Permission::kAdmin)) {
-    const bool needs_queues = rule.permission.has_value() && IsForQueues(*rule.permission);
-    if (needs_queues || !caller.May(Permission::kMonitor)) return refuse(TokensUnconfirmed());
+  if (login.is_from_catalog && !options_.tokens->freshness().IsCurrent() &&
+      !IsServedUnconfirmed(caller, rule)) {
+    return refuse(TokensUnconfirmed());
   }
+  if (login.is_from_jwt && !options_.jwts->freshness().IsCurrent())
+    return refuse(JwtKeysUnconfirmed());
   for (const std::string_view queue : queues) {
     std::optional<Failure> failure =
         caller.Check(rule.permission.value_or(Permission::kInspect), queue);
@@ -168,11 +186,27 @@ Gatekeeper::Watch Gatekeeper::WatchLogin(std::shared_ptr<const Login> login,
                                          std::string_view action,
                                          std::function<void(const Failure&)> end) {
   absl::MutexLock lock(&mutex_);
-  const auto place = watched_.insert(watched_.end(), {std::move(login), action, std::move(end)});
+  const auto place = watched_.insert(
+      watched_.end(), {std::move(login), action, std::move(end), MonotonicTime::Now()});
   return Watch(this, [place](Gatekeeper* self) {
     absl::MutexLock erasing(&self->mutex_);
     self->watched_.erase(place);
   });
+}
+
+// A watch that began while the copy was stale stays: Admit has let nothing start there. So a
+// monitor's beanstalkd connection is closed once, and not after every reconnect.
+std::optional<Failure> Gatekeeper::ReasonToEnd(const Watched& watched) const {
+  const Login& login = *watched.login;
+  if (auto lapse = login.Lapse()) return lapse;
+  if (login.is_from_jwt && options_.jwts->freshness().HasRunOutSince(watched.since))
+    return JwtKeysUnconfirmed();
+  if (!login.is_from_catalog || !options_.tokens->freshness().HasRunOutSince(watched.since))
+    return std::nullopt;
+  // A beanstalkd connection has no single rule, and may be waiting for a job.
+  const Rule* const rule = FindRule(watched.action);
+  if (rule != nullptr && IsServedUnconfirmed(*login.caller, *rule)) return std::nullopt;
+  return TokensUnconfirmed();
 }
 
 void Gatekeeper::EndLapsedLogins() {
@@ -180,7 +214,7 @@ void Gatekeeper::EndLapsedLogins() {
   for (Watched& watched : watched_) {
     if (watched.end == nullptr) continue;
     const Login& login = *watched.login;
-    const std::optional<Failure> lapse = login.Lapse();
+    const std::optional<Failure> lapse = ReasonToEnd(watched);
     if (!lapse) {
       login.caller->NoteUse();
       continue;

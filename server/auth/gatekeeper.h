@@ -20,6 +20,7 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
+#include "base/monotonic_time.h"
 #include "server/auth/audit_log.h"
 #include "server/auth/auth_options.h"
 #include "server/auth/jwt_callers.h"
@@ -73,7 +74,9 @@ class Gatekeeper {
   // Records a refusal, and returns it.
   Failure Refuse(AuditRecord record, Failure failure) const;
 
-  // Calls `end` once when the login lapses, from another thread. It must not destroy a watch.
+  // Calls `end` once, from another thread: with NOT_AUTHENTICATED when the login lapses, or with
+  // NODE_UNAVAILABLE when the node can no longer tell. `end` must not destroy a watch.
+  // REQUIRES: each request of the watched call or connection passes Admit after this.
   Watch WatchLogin(std::shared_ptr<const Login> login, std::string_view action,
                    std::function<void(const Failure&)> end);
   // Runs the callbacks that are due.
@@ -84,12 +87,15 @@ class Gatekeeper {
     std::shared_ptr<const Login> login;
     std::string_view action;  // a constant
     std::function<void(const Failure&)> end;
+    MonotonicTime since;
   };
 
   // These set login->caller, unless the client is anonymous.
   std::optional<Failure> IdentifyBySecret(std::string_view secret, Login* login) const;
   std::optional<Failure> IdentifyByName(const Credentials& credentials, Login* login) const;
   Failure Unknown(std::string message) const;
+  // nullopt: it may go on.
+  std::optional<Failure> ReasonToEnd(const Watched& watched) const;
 
   const Options options_;
   absl::Mutex mutex_;

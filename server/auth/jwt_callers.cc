@@ -1,10 +1,12 @@
 #include "server/auth/jwt_callers.h"
 
+#include <cstdint>
 #include <filesystem>
 #include <system_error>
 
 #include "absl/strings/str_cat.h"
 #include "base/input_file.h"
+#include "base/logging.h"
 #include "base/printable.h"
 #include "base/status_macros.h"
 #include "base/text_lines.h"
@@ -30,48 +32,84 @@ absl::StatusOr<std::string> ReadJwksFile(const std::string& path) {
   return absl::InvalidArgumentError("it is larger than 1 MiB");
 }
 
-}  // namespace
-
-absl::Status JwtCallers::ReadKeys() {
-  ASSIGN_OR_RETURN(std::string text, ReadJwksFile(options_.jwt_keys));
-  if (!text.empty() && text == keys_text_) return absl::OkStatus();
-  ASSIGN_OR_RETURN(JwtVerifier verifier, JwtVerifier::Create(options_, text));
-  keys_text_ = std::move(text);
-  absl::MutexLock lock(&mutex_);
-  verifier_ = std::make_shared<JwtVerifier>(std::move(verifier));
-  return absl::OkStatus();
+void LogKeySet(const JwtVerifier& keys) {
+  LogEvent(Severity::kInfo, "jwt_keys_loaded", "loaded --jwt-keys",
+           {{"keys", uint64_t{keys.usable_keys()}}});
+  if (keys.unusable_keys() == 0) return;
+  LogEvent(Severity::kWarning, "jwt_keys_skipped",
+           "skipped unusable keys in --jwt-keys: " + keys.first_flaw(),
+           {{"count", uint64_t{keys.unusable_keys()}}});
 }
 
-absl::Status JwtCallers::Reload() {
+}  // namespace
+
+absl::Status JwtCallers::ReadKeys(MonotonicTime now) {
+  ASSIGN_OR_RETURN(std::string text, ReadJwksFile(options_.jwt_keys));
+  if (text.empty())
+    return absl::InvalidArgumentError(R"(it is empty. A set without keys is {"keys": []})");
+  if (text != keys_text_) {
+    ASSIGN_OR_RETURN(JwtVerifier read, JwtVerifier::Create(options_, text));
+    keys_text_ = std::move(text);
+    LogKeySet(read);
+    absl::MutexLock lock(&mutex_);
+    verifier_ = std::make_shared<JwtVerifier>(std::move(read));
+    for (const auto& [digest, entry] : by_digest_) {
+      if (!verifier_->Accepts(entry.signing)) entry.caller->Revoke();
+    }
+    std::erase_if(by_digest_, [](const auto& item) { return item.second.caller->is_revoked(); });
+  }
+  freshness_.ConfirmAsOf(now);
+  const std::shared_ptr<const JwtVerifier> keys = verifier();
+  if (keys->usable_keys() > 0 || keys->is_empty_set()) return absl::OkStatus();
+  return absl::InvalidArgumentError(keys->unusable_keys() > 0 ? keys->first_flaw()
+                                                              : "it has no RSA or EC signing key");
+}
+
+absl::Status JwtCallers::Reload(MonotonicTime now) {
   if (!is_enabled()) return absl::OkStatus();
-  const absl::Status read = ReadKeys();
+  const absl::Status read = ReadKeys(now);
   absl::MutexLock lock(&mutex_);
-  std::erase_if(by_digest_, [verifier = verifier_, now = CalendarNow()](const auto& item) {
-    Caller& caller = *item.second.caller;
-    if (!verifier->HasKey(item.second.key_digest)) caller.Revoke();
-    return caller.is_revoked() || caller.expires() <= now;
+  // An expired JWT stays while it is in use: if the clock steps back, it must still be revocable.
+  std::erase_if(by_digest_, [today = CalendarNow()](const auto& item) {
+    return item.second.caller->expires() <= today && item.second.caller.use_count() == 1;
   });
   std::erase_if(by_subject_, [](const auto& item) { return item.second.expired(); });
-  if (read.ok()) return read;
-  return absl::InvalidArgumentError(absl::StrCat(
-      "could not use --jwt-keys ", Printable(options_.jwt_keys), ": ", read.message()));
+  problem_ = read;
+  if (!read.ok()) {
+    problem_ = absl::InvalidArgumentError(absl::StrCat(
+        "could not use --jwt-keys ", Printable(options_.jwt_keys), ": ", read.message()));
+  }
+  return problem_;
+}
+
+absl::Status JwtCallers::problem() const {
+  absl::MutexLock lock(&mutex_);
+  return problem_;
+}
+
+std::shared_ptr<const JwtVerifier> JwtCallers::verifier() const {
+  absl::MutexLock lock(&mutex_);
+  return verifier_;
 }
 
 absl::StatusOr<std::shared_ptr<Caller>> JwtCallers::Find(std::string_view jwt) {
   const std::string digest = DigestOf(jwt);
-  std::shared_ptr<const JwtVerifier> verifier;
+  std::shared_ptr<const JwtVerifier> keys;
   {
     absl::MutexLock lock(&mutex_);
     if (const auto known = by_digest_.find(digest); known != by_digest_.end())
       return known->second.caller;
-    verifier = verifier_;
+    keys = verifier_;
   }
-  if (verifier == nullptr) {
+  if (!is_enabled()) {
     return absl::UnauthenticatedError(
         "The token does not begin with hf_, and this node has no --jwt-keys.");
   }
-  ASSIGN_OR_RETURN(JwtClaims claims, verifier->Verify(jwt, CalendarNow()));
+  ASSIGN_OR_RETURN(JwtClaims claims, keys->Verify(jwt, CalendarNow()));
   absl::MutexLock lock(&mutex_);
+  // A reload may have removed the key meanwhile.
+  if (!verifier_->Accepts(claims.signing))
+    return absl::UnauthenticatedError("The JWT is not signed by a key in --jwt-keys.");
   if (by_digest_.size() >= kJwtsMax) {
     std::erase_if(by_digest_, [](const auto& item) { return item.second.caller.use_count() == 1; });
     if (by_digest_.size() >= kJwtsMax)
@@ -86,14 +124,15 @@ absl::StatusOr<std::shared_ptr<Caller>> JwtCallers::Find(std::string_view jwt) {
                                                .expires = claims.expires,
                                                .usage = usage});
   // Another thread may have verified the same JWT meanwhile.
-  return by_digest_.try_emplace(digest, Entry{caller, claims.key_digest}).first->second.caller;
+  return by_digest_.try_emplace(digest, Entry{caller, claims.signing}).first->second.caller;
 }
 
 std::vector<std::shared_ptr<Caller>> JwtCallers::WithStorageLimits() const {
   std::unordered_map<std::string, std::shared_ptr<Caller>> newest;
+  const absl::Time now = CalendarNow();
   absl::MutexLock lock(&mutex_);
   for (const auto& [digest, entry] : by_digest_) {
-    if (!entry.caller->limits().limits_storage()) continue;
+    if (!entry.caller->limits().limits_storage() || entry.caller->expires() <= now) continue;
     std::shared_ptr<Caller>& kept = newest[entry.caller->name()];
     if (kept == nullptr || kept->expires() < entry.caller->expires()) kept = entry.caller;
   }

@@ -15,10 +15,13 @@
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
+#include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
+#include "base/monotonic_time.h"
 #include "server/auth/auth_options.h"
 #include "server/auth/caller.h"
+#include "server/auth/freshness.h"
 #include "server/auth/jwt_verifier.h"
 
 namespace holdfast::auth {
@@ -30,9 +33,17 @@ class JwtCallers {
   explicit JwtCallers(AuthOptions options) : options_(std::move(options)) {}
 
   bool is_enabled() const { return !options_.jwt_keys.empty(); }
-  // Reads the key file, revokes the JWTs whose key is gone, and forgets expired ones. After an
-  // error, the last good keys stay in use.
-  absl::Status Reload();
+  // Reads the key file, revokes the JWTs whose key is gone, and forgets expired ones. Every key set
+  // replaces the previous one. Errors: INVALID_ARGUMENT if the set has only unusable keys; also if
+  // the file is unreadable or holds no set, and then the keys stay but freshness() runs out.
+  absl::Status Reload(MonotonicTime now);
+  // Confirmed whenever the file holds a key set.
+  const Freshness& freshness() const { return freshness_; }
+  // The result of the last Reload.
+  absl::Status problem() const;
+  // The keys in use.
+  std::shared_ptr<const JwtVerifier> verifier() const;
+
   // Errors: UNAUTHENTICATED; RESOURCE_EXHAUSTED if kJwtsMax are in use.
   absl::StatusOr<std::shared_ptr<Caller>> Find(std::string_view jwt);
   std::vector<std::shared_ptr<Caller>> WithStorageLimits() const;
@@ -40,15 +51,18 @@ class JwtCallers {
  private:
   struct Entry {
     std::shared_ptr<Caller> caller;
-    std::string key_digest;
+    JwtSigning signing;
   };
 
-  absl::Status ReadKeys();
+  absl::Status ReadKeys(MonotonicTime now);
 
   const AuthOptions options_;
   std::string keys_text_;
+  Freshness freshness_;
   mutable absl::Mutex mutex_;
-  std::shared_ptr<const JwtVerifier> verifier_ ABSL_GUARDED_BY(mutex_);
+  absl::Status problem_ ABSL_GUARDED_BY(mutex_);
+  std::shared_ptr<const JwtVerifier> verifier_ ABSL_GUARDED_BY(mutex_) =
+      std::make_shared<JwtVerifier>();
   std::unordered_map<std::string, Entry> by_digest_ ABSL_GUARDED_BY(mutex_);
   std::unordered_map<std::string, std::weak_ptr<Usage>> by_subject_ ABSL_GUARDED_BY(mutex_);
 };

@@ -147,6 +147,11 @@ absl::StatusOr<Limits> LimitsOfJwt(const nlohmann::json& claims, const std::stri
 }  // namespace
 
 struct JwtVerifier::Key {
+  bool Fits(const JwtSigning& signing) const {
+    return (signing.key_id.empty() || id.empty() || signing.key_id == id) &&
+           std::count(algorithms.begin(), algorithms.end(), signing.algorithm) > 0;
+  }
+
   std::string id;
   std::string digest;
   std::vector<std::string> algorithms;
@@ -160,6 +165,11 @@ absl::StatusOr<JwtVerifier> JwtVerifier::Create(const AuthOptions& options,
     return absl::InvalidArgumentError(
         "it is not a valid JSON object. Save the key set at the provider's jwks_uri");
   }
+  // Such as a provider's error message, which says nothing about its keys.
+  if (!file.empty() && !file.contains("keys") && !file.contains("kty")) {
+    return absl::InvalidArgumentError(
+        "it has no field \"keys\". Save the key set at the provider's jwks_uri");
+  }
   JwtVerifier verifier;
   verifier.options_ = options;
   size_t number = 0;
@@ -168,30 +178,35 @@ absl::StatusOr<JwtVerifier> JwtVerifier::Create(const AuthOptions& options,
     ++number;
     std::vector<std::string> algorithms = AlgorithmsOfJwk(jwk);
     if (algorithms.empty()) continue;
-    if (verifier.keys_.size() == kKeysMax)
-      return absl::InvalidArgumentError(absl::StrCat("it has more than ", kKeysMax, " keys"));
     const std::string text = PublicPartOfJwk(jwk);
     cjose_err error = {};
     cjose_jwk_t* const imported = cjose_jwk_import(text.c_str(), text.size(), &error);
     ERR_clear_error();
-    if (imported == nullptr)
-      return absl::InvalidArgumentError(absl::StrCat("key ", number, " is malformed"));
-    verifier.keys_.push_back(std::make_shared<Key>(Key{JoseText(jwk, "kid"),
-                                                       DigestOf(text),
-                                                       std::move(algorithms),
-                                                       {imported, cjose_jwk_release}}));
-    if (JoseText(jwk, "kty") == "RSA" && cjose_jwk_get_keysize(imported, &error) < kRsaBitsMin) {
-      return absl::InvalidArgumentError(
-          absl::StrCat("key ", number, " has fewer than ", kRsaBitsMin, " bits"));
+    Key key = {JoseText(jwk, "kid"), DigestOf(text), std::move(algorithms), nullptr};
+    if (imported != nullptr) key.jwk.reset(imported, cjose_jwk_release);
+    std::string flaw;
+    if (imported == nullptr) {
+      flaw = "is malformed";
+    } else if (JoseText(jwk, "kty") == "RSA" &&
+               cjose_jwk_get_keysize(imported, &error) < kRsaBitsMin) {
+      flaw = absl::StrCat("has fewer than ", kRsaBitsMin, " bits");
+    } else if (verifier.keys_.size() == kKeysMax) {
+      flaw = absl::StrCat("exceeds the limit of ", kKeysMax, " keys");
+    }
+    if (flaw.empty()) {
+      verifier.keys_.push_back(std::make_shared<Key>(std::move(key)));
+    } else if (++verifier.unusable_keys_ == 1) {
+      verifier.first_flaw_ = absl::StrCat("key ", number, " ", flaw);
     }
   }
-  if (verifier.keys_.empty()) return absl::InvalidArgumentError("it has no RSA or EC signing key");
+  verifier.is_empty_set_ = number == 0;
   return verifier;
 }
 
-bool JwtVerifier::HasKey(const std::string& digest) const {
-  return std::any_of(keys_.begin(), keys_.end(),
-                     [&digest](const auto& key) { return key->digest == digest; });
+bool JwtVerifier::Accepts(const JwtSigning& signing) const {
+  return std::any_of(keys_.begin(), keys_.end(), [&signing](const auto& key) {
+    return key->digest == signing.key_digest && key->Fits(signing);
+  });
 }
 
 absl::StatusOr<JwtClaims> JwtVerifier::Verify(std::string_view jwt, absl::Time now) const {
@@ -210,16 +225,15 @@ absl::StatusOr<JwtClaims> JwtVerifier::Verify(std::string_view jwt, absl::Time n
   if (parts.size() != 3) return JwtRefusal("is malformed or not signed");
   const nlohmann::json header = ParseJoseJson(parts[0]);
   if (header.contains("crit")) return JwtRefusal("needs an unsupported extension (crit)");
-  const std::string id = JoseText(header, "kid");
-  const std::string algorithm = JoseText(header, "alg");
+  JwtSigning signing = {.key_id = JoseText(header, "kid"), .algorithm = JoseText(header, "alg")};
   size_t tried = 0;
   for (const std::shared_ptr<const Key>& key : keys_) {
-    if (!id.empty() && !key->id.empty() && id != key->id) continue;
-    if (std::count(key->algorithms.begin(), key->algorithms.end(), algorithm) == 0) continue;
+    if (!key->Fits(signing)) continue;
     if (++tried > kJwtKeysTriedMax) return JwtRefusal("must name its key (kid)");
     if (!JwtIsSignedBy(jwt, key->jwk.get())) continue;
     ASSIGN_OR_RETURN(JwtClaims claims, ReadClaims(parts[1], now));
-    claims.key_digest = key->digest;
+    signing.key_digest = key->digest;
+    claims.signing = signing;
     return claims;
   }
   return JwtRefusal("is not signed by a key in --jwt-keys");
@@ -250,7 +264,7 @@ absl::StatusOr<JwtClaims> JwtVerifier::ReadClaims(const std::string& payload,
   }
   ASSIGN_OR_RETURN(Permissions permissions, PermissionsOfJwt(claims, options_.jwt_claim));
   ASSIGN_OR_RETURN(const Limits limits, LimitsOfJwt(claims, options_.jwt_claim + "_limits"));
-  return JwtClaims{std::move(subject), std::move(permissions), limits, time_of("exp"), ""};
+  return JwtClaims{std::move(subject), std::move(permissions), limits, time_of("exp"), {}};
 }
 
 }  // namespace holdfast::auth

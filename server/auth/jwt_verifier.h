@@ -21,12 +21,19 @@
 
 namespace holdfast::auth {
 
+// How a JWT was signed.
+struct JwtSigning {
+  std::string key_digest = {};
+  std::string key_id = {};  // in the JWT's header; may be ""
+  std::string algorithm = {};
+};
+
 struct JwtClaims {
   std::string subject;
   Permissions permissions;
   Limits limits;
   absl::Time expires;
-  std::string key_digest;  // of the key that signed it
+  JwtSigning signing;
 };
 
 class JwtVerifier {
@@ -34,21 +41,32 @@ class JwtVerifier {
   static constexpr size_t kKeysMax = 32;
   static constexpr size_t kJwtBytesMax = 8 << 10;
 
-  // `keys`: a JWK or a JWK set (RFC 7517). Keys that are not RSA or EC signing keys are skipped.
-  // INVALID_ARGUMENT names the cause.
+  // `keys`: a JWK or a JWK set (RFC 7517). Unusable keys are skipped (section 5), so the
+  // verifier may have none. INVALID_ARGUMENT: the text is neither a key nor a set.
   static absl::StatusOr<JwtVerifier> Create(const AuthOptions& options, const std::string& keys);
 
   // UNAUTHENTICATED names the cause, and never quotes the JWT.
   absl::StatusOr<JwtClaims> Verify(std::string_view jwt, absl::Time now) const;
   // The second step of Verify: checks the claims in a payload whose signature is good.
   absl::StatusOr<JwtClaims> ReadClaims(const std::string& payload, absl::Time now) const;
-  bool HasKey(const std::string& digest) const;
+  // Whether Verify would accept the signature of a JWT that another verifier has accepted.
+  bool Accepts(const JwtSigning& signing) const;
+
+  size_t usable_keys() const { return keys_.size(); }
+  // The number of RSA and EC signing keys that were skipped, and the cause for the first of them.
+  size_t unusable_keys() const { return unusable_keys_; }
+  const std::string& first_flaw() const { return first_flaw_; }
+  // Whether the set lists no key of any kind.
+  bool is_empty_set() const { return is_empty_set_; }
 
  private:
   struct Key;
 
   AuthOptions options_;
   std::vector<std::shared_ptr<const Key>> keys_;
+  size_t unusable_keys_ = 0;
+  std::string first_flaw_;
+  bool is_empty_set_ = false;
 };
 
 }  // namespace holdfast::auth

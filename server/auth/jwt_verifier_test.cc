@@ -4,15 +4,21 @@
 
 #include <cstdint>
 #include <cstdlib>
+#include <filesystem>
+#include <fstream>
 #include <memory>
 #include <nlohmann/json.hpp>
+#include <optional>
 #include <string>
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_join.h"
 #include "base/check.h"
+#include "base/monotonic_time.h"
 #include "gtest/gtest.h"
+#include "server/auth/gatekeeper.h"
+#include "server/auth/jwt_callers.h"
 
 namespace holdfast::auth {
 namespace {
@@ -130,25 +136,130 @@ TEST_F(JwtVerifierTest, OnlyTheProvidersSignatureCounts) {
   }
 }
 
-TEST_F(JwtVerifierTest, UnusableKeyFileIsRefused) {
-  Json for_encryption = Json::parse(signer_.PublicKey());
-  for_encryption["use"] = "enc";
-  const Json weak = {
-      {"kty", "RSA"}, {"e", "AQAB"}, {"n", absl::WebSafeBase64Escape(std::string(128, '\xff'))}};
+std::string KeySetOf(const std::string& keys) { return R"({"keys": [)" + keys + "]}"; }
+
+std::string WeakJwk() {
+  return Json{
+      {"kty", "RSA"}, {"e", "AQAB"}, {"n", absl::WebSafeBase64Escape(std::string(128, '\xff'))}}
+      .dump();
+}
+
+// A node that follows a key file.
+class JwtKeyFileTest : public ::testing::Test {
+ protected:
+  // The node then trusts the keys for longer than any test runs.
+  absl::Status Publish(const std::string& text) {
+    std::ofstream(path_) << text;
+    return jwts_.Reload(MonotonicTime::Now() + absl::Hours(1));
+  }
+  std::string KeyWith(const char* patch) const {
+    Json key = Json::parse(signer_.PublicKey());
+    key.merge_patch(Json::parse(patch));
+    return key.dump();
+  }
+  // OK, or the reason for the refusal.
+  std::string LogIn() {
+    const auto failure = gatekeeper_.LogIn({.peer = "peer", .secret = jwt_}, "test", &login_);
+    return failure ? std::string(failure->answer->reason) : "OK";
+  }
+  void OpenStream() {
+    ASSERT_TRUE(Publish(signer_.PublicKey()).ok());
+    ASSERT_EQ(LogIn(), "OK");
+    end_.clear();
+    watch_ = gatekeeper_.WatchLogin(login_, "/holdfast.v1.Holdfast/Work",
+                                    [this](const Failure& why) { end_ = why.answer->reason; });
+  }
+  // "": it is still open.
+  std::string EndOfStream() {
+    gatekeeper_.EndLapsedLogins();
+    return end_;
+  }
+
+  const std::string path_ = ::testing::TempDir() + "keys.json";
+  JwtSigner signer_;
+  const std::string jwt_ = signer_.Sign(ClaimsWith(R"({"exp": 1e10, "holdfast": "admin"})"));
+  TokenIndex tokens_;
+  JwtCallers jwts_{{.jwt_keys = path_, .jwt_issuer = "idp"}};
+  AuditLog audit_{""};
+  Gatekeeper gatekeeper_{
+      {.settings = {}, .data_dir = "", .tokens = &tokens_, .jwts = &jwts_, .audit = &audit_}};
+  std::shared_ptr<const Login> login_;
+  std::string end_;
+  Gatekeeper::Watch watch_;
+};
+
+TEST_F(JwtKeyFileTest, EverySetWithoutTheKeyRevokesItsJwts) {
+  const std::string other = JwtSigner().PublicKey();
+  std::string many = other;
+  for (size_t i = 0; i < JwtVerifier::kKeysMax; ++i) many += "," + other;
   const struct {
-    std::string keys;
-    const char* cause;
+    std::string text;
+    std::string problem;
   } cases[] = {
-      {"-----BEGIN PUBLIC KEY-----", "not a valid JSON object"},
+      {KeySetOf(""), ""},
+      {R"({"keys": null})", ""},
+      {"\xef\xbb\xbf{\r\n\"keys\": []\r\n}\r\n", ""},
+      {KeySetOf(other + "," + WeakJwk()), ""},
+      {KeySetOf(R"(7, {"kty": "EC", "crv": "P-256"},)" + other), ""},
+      {KeySetOf(many), ""},
+      {"{}", "no RSA or EC signing key"},
       {R"({"kty": "oct", "k": "c2VjcmV0"})", "no RSA or EC signing key"},
-      {for_encryption.dump(), "no RSA or EC signing key"},
-      {R"({"keys": [{"kty": "EC", "crv": "P-256"}]})", "key 1 is malformed"},
-      {weak.dump(), "fewer than 2048 bits"},
+      {KeyWith(R"({"use": "enc"})"), "no RSA or EC signing key"},
+      {KeyWith(R"({"y": null})"), "key 1 is malformed"},
+      {WeakJwk(), "key 1 has fewer than 2048 bits"},
   };
   for (const auto& each : cases) {
-    const absl::Status status = JwtVerifier::Create({}, each.keys).status();
-    EXPECT_TRUE(absl::StrContains(status.message(), each.cause)) << each.keys << ": " << status;
+    SCOPED_TRACE(each.text);
+    OpenStream();
+    const absl::Status status = Publish(each.text);
+    EXPECT_EQ(status.ok(), each.problem.empty()) << status;
+    EXPECT_TRUE(absl::StrContains(status.message(), each.problem)) << status;
+    EXPECT_EQ(EndOfStream(), "NOT_AUTHENTICATED");
+    EXPECT_EQ(LogIn(), "NOT_AUTHENTICATED");
   }
+}
+
+TEST_F(JwtKeyFileTest, KeyThatStaysKeepsItsStreamsBesideUnusableOnes) {
+  OpenStream();
+  EXPECT_TRUE(Publish(KeySetOf(WeakJwk() + "," + KeyWith(R"({"kid": "new"})"))).ok());
+  EXPECT_EQ(EndOfStream(), "");
+  EXPECT_EQ(jwts_.verifier()->unusable_keys(), 1u);
+}
+
+TEST_F(JwtKeyFileTest, BrokenFileIsToleratedOnlyForAWhile) {
+  const std::string set = KeySetOf(signer_.PublicKey());
+  const std::optional<std::string> texts[] = {std::nullopt, "",       set.substr(0, 40),
+                                              set + set,    "<html>", R"({"error": "busy"})"};
+  for (const std::optional<std::string>& text : texts) {
+    SCOPED_TRACE(text.value_or("deleted"));
+    const auto reload_broken = [&] {
+      std::ofstream(path_) << text.value_or("");
+      if (!text.has_value()) std::filesystem::remove(path_);
+      return jwts_.Reload(MonotonicTime::Now());
+    };
+    OpenStream();
+    EXPECT_FALSE(reload_broken().ok());
+    EXPECT_EQ(EndOfStream(), "");
+    EXPECT_EQ(LogIn(), "OK");
+
+    std::ofstream(path_) << set;
+    EXPECT_TRUE(jwts_.Reload(MonotonicTime::Now() - Freshness::kTrustedFor).ok());
+    EXPECT_FALSE(reload_broken().ok());
+    EXPECT_EQ(EndOfStream(), "NODE_UNAVAILABLE");
+    EXPECT_TRUE(gatekeeper_.Admit(*login_, *FindRule("/metrics"), {}, 0).has_value());
+    EXPECT_EQ(LogIn(), "NODE_UNAVAILABLE");
+  }
+}
+
+TEST_F(JwtVerifierTest, CachedVerdictEndsWhenItsKeyNoLongerFits) {
+  JwtSigning signing = verifier_.Verify(signer_.Sign(ClaimsWith("{}")), kJwtNow)->signing;
+  signing.key_id = "old";
+  EXPECT_TRUE(verifier_.Accepts(signing));
+  Json renamed = Json::parse(signer_.PublicKey());
+  renamed["kid"] = "new";
+  EXPECT_FALSE(JwtVerifier::Create({}, renamed.dump())->Accepts(signing));
+  signing.algorithm = "ES384";
+  EXPECT_FALSE(verifier_.Accepts(signing));
 }
 
 }  // namespace

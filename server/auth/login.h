@@ -23,6 +23,7 @@ struct Login {
   std::string secret;  // "": identified by a certificate or by the listener
   absl::Time expires = absl::InfiniteFuture();  // of the identity or the certificate
   bool is_from_catalog = false;
+  bool is_from_jwt = false;
   Usage::Seat seat;
 
   // NOT_AUTHENTICATED once the credentials have been revoked or have expired.

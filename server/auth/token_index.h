@@ -5,8 +5,6 @@
 #ifndef HOLDFAST_SERVER_AUTH_TOKEN_INDEX_H_
 #define HOLDFAST_SERVER_AUTH_TOKEN_INDEX_H_
 
-#include <atomic>
-#include <cstdint>
 #include <memory>
 #include <string>
 #include <unordered_map>
@@ -14,17 +12,13 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
-#include "absl/time/time.h"
-#include "base/monotonic_time.h"
 #include "server/auth/caller.h"
+#include "server/auth/freshness.h"
 
 namespace holdfast::auth {
 
 class TokenIndex {
  public:
-  // Outlasts a leader election. After that, the copy may have missed a revocation.
-  static constexpr absl::Duration kTrustedFor = absl::Seconds(5);
-
   using Callers = std::unordered_map<std::string, std::shared_ptr<Caller>>;
   struct Tables {
     Callers by_name;
@@ -42,17 +36,11 @@ class TokenIndex {
     tables_.swap(next);
   }
 
-  // The copy has every change that was committed before `time`.
-  void ConfirmAsOf(MonotonicTime time) { trusted_until_micros_ = MicrosOf(time + kTrustedFor); }
-  bool WasConfirmed() const { return trusted_until_micros_ != 0; }
-  bool IsCurrent() const { return MicrosOf(MonotonicTime::Now()) < trusted_until_micros_; }
+  Freshness& freshness() { return freshness_; }
+  const Freshness& freshness() const { return freshness_; }
 
  private:
-  static int64_t MicrosOf(MonotonicTime time) {
-    return absl::ToInt64Microseconds(time.since_zero());
-  }
-
-  std::atomic<int64_t> trusted_until_micros_{0};
+  Freshness freshness_;
   mutable absl::Mutex mutex_;
   std::shared_ptr<const Tables> tables_ ABSL_GUARDED_BY(mutex_) = std::make_shared<Tables>();
 };

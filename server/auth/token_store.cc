@@ -68,10 +68,11 @@ void TokenStore::Write(std::vector<CatalogWrite> writes, Written done) {
 void TokenStore::Poll() {
   if (loading_.empty()) Load([](const absl::Status&) {});
   // Without tokens, there is no revocation to miss, and an idle cluster stays idle.
-  if (entries_.empty() && index_->WasConfirmed()) return index_->ConfirmAsOf(MonotonicTime::Now());
+  if (entries_.empty() && index_->freshness().WasConfirmed())
+    return index_->freshness().ConfirmAsOf(MonotonicTime::Now());
   if (!std::exchange(is_confirming_, true))
     Sync([this](const absl::Status&) { is_confirming_ = false; });
-  if (!is_writing_uses_ && index_->IsCurrent()) WriteUses();
+  if (!is_writing_uses_ && index_->freshness().IsCurrent()) WriteUses();
 }
 
 void TokenStore::Sync(Done done) {
@@ -79,7 +80,7 @@ void TokenStore::Sync(Done done) {
       [this, done = std::move(done), asked = MonotonicTime::Now()](const QueryResult& result) {
         if (!result.status.ok()) return done(result.status);
         Load([this, done, asked](const absl::Status& status) {
-          if (status.ok()) index_->ConfirmAsOf(asked);
+          if (status.ok()) index_->freshness().ConfirmAsOf(asked);
           done(status);
         });
       });

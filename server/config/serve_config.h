@@ -38,6 +38,7 @@ struct ServeConfig {
   std::string listen_beanstalk = "127.0.0.1:11300";
   std::string listen_http = "127.0.0.1:7480";  // in the same forms
   bool listen_http_is_explicit = false;        // or is the default
+  std::vector<std::string> http_hosts;         // NAME, *.DOMAIN or *
   uint32_t shards = 0;                         // 0: 16, or what the data directory has
   absl::Duration sync_interval;                // zero: always
   uint32_t body_bytes_max = 1 << 20;           // [1 KiB, 64 MiB]

@@ -40,6 +40,16 @@ TEST(ServeOptions, TheBeanstalkdProtocolIsServedOnAPortOrASocket) {
   }
 }
 
+TEST(ServeOptions, HttpHostsAreNamesWithoutPorts) {
+  const ParsedServe parsed = Parse({"--http-hosts", "Q1.example.com:7480, *.example.org,*"});
+  ASSERT_TRUE(parsed.config.has_value());
+  EXPECT_EQ(parsed.config->http_hosts,
+            (std::vector<std::string>{"q1.example.com", "*.example.org", "*"}));
+  for (const char* bad : {"https://q1.example.com", "q*.example.com", ".example.com", "*.", ","}) {
+    EXPECT_EQ(Parse({"--http-hosts", bad}).exit_code, 2) << bad;
+  }
+}
+
 TEST(ServeOptions, FlagWinsOverEnvironmentAndEnvironmentOverFile) {
   const std::string file = std::string(std::getenv("TEST_TMPDIR")) + "/serve.conf";
   std::ofstream(file) << "listen = \"127.0.0.1:1\"\nshards = 3\nnode-id = 9\n";

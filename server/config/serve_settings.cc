@@ -176,6 +176,25 @@ absl::Status ReadJoin(const std::string& text, ServeConfig* config) {
   return absl::OkStatus();
 }
 
+absl::Status ReadHttpHosts(const std::string& text, ServeConfig* config) {
+  std::vector<std::string> names;
+  for (const absl::string_view part :
+       absl::StrSplit(text, absl::ByAnyChar(", \t"), absl::SkipEmpty())) {
+    std::string name = absl::AsciiStrToLower(part);
+    if (IsHostAndPort(name, 0)) name.resize(name.rfind(':'));
+    const std::string plain = name.starts_with("*.") ? name.substr(2) : name;
+    const bool is_name =
+        !plain.empty() && plain.front() != '.' &&
+        plain.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789.-_") == std::string::npos;
+    if (!is_name && name != "*")
+      return Wrong(std::string(part), "is not a name such as q1.example.com or *.example.com");
+    names.push_back(std::move(name));
+  }
+  if (names.empty()) return absl::InvalidArgumentError("the value is empty");
+  config->http_hosts = std::move(names);
+  return absl::OkStatus();
+}
+
 std::string SyncText(const ServeConfig& config) {
   if (config.sync_interval == absl::ZeroDuration()) return "always";
   return absl::StrCat("interval:", absl::ToInt64Milliseconds(config.sync_interval));
@@ -242,6 +261,15 @@ std::vector<ServeSetting> Addresses() {
     config->listen_http_is_explicit = true;
     return read(text, config);
   };
+  ServeSetting http_hosts = {
+      .name = "http-hosts",
+      .form = "NAME,...",
+      .help =
+          "Further names that HTTP clients may send as the Host, such as that of a proxy. "
+          "*.example.com covers a domain, and * every name",
+      .read = ReadHttpHosts,
+      .write = [](const ServeConfig& config) { return absl::StrJoin(config.http_hosts, ","); },
+      .was_in_first_version = false};
   return {std::move(listen),
           Text("advertise", "HOST:PORT", &ServeConfig::advertise, CheckAdvertise,
                "Address at which the other nodes reach this one. Default: the address on which it "
@@ -250,6 +278,7 @@ std::vector<ServeSetting> Addresses() {
           std::move(join),
           std::move(beanstalk),
           std::move(http),
+          std::move(http_hosts),
           OneWordOf("grpc-server", "builtin|library", &ServeConfig::grpc_server,
                     "The implementation of the gRPC port. library is the server of the gRPC "
                     "project, without TLS")};

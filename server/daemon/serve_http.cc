@@ -1,6 +1,7 @@
 #include "server/daemon/serve_http.h"
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -16,6 +17,8 @@
 #include "base/printable.h"
 #include "base/version.h"
 #include "queue/feature_level.h"
+#include "server/auth/gatekeeper.h"
+#include "server/auth/host_guard.h"
 #include "server/cluster/data_dir/disk_reserve.h"
 #include "server/config/address.h"
 #include "server/frontend/console/console.h"
@@ -74,13 +77,55 @@ void WriteDiskMetrics(const ServedNode& node, uint64_t free_bytes_min, MetricsTe
       .Value(DiskReserve::BytesFor(free_bytes_min, disk->total_bytes));
 }
 
-std::vector<HttpRoute> RoutesOf(ServedNode* node) {
+auth::HostGuard HostGuardOf(const ServeConfig& config, const std::string& address) {
+  if (config.http_hosts.empty() && !IsForLoopback(address)) return auth::HostGuard({"*"});
+  std::vector<std::string> names = auth::NamesOfThisMachine();
+  names.insert(names.end(), config.http_hosts.begin(), config.http_hosts.end());
+  for (const std::string& own : {config.listen_http, config.listen, config.advertise}) {
+    if (!own.starts_with('*')) names.push_back(own);
+  }
+  for (const InitialNode& member : config.initial_cluster) {
+    if (member.node == config.node_id) names.push_back(member.address);
+  }
+  return auth::HostGuard(names);
+}
+
+using HostCheck = std::function<bool(const HttpRequest&)>;
+
+HttpHandler HostGuarded(HostCheck is_served, HttpHandler handler) {
+  return [is_served = std::move(is_served), handler = std::move(handler)](HttpRequest request,
+                                                                          HttpRespond respond) {
+    if (is_served(request)) return handler(std::move(request), std::move(respond));
+    respond(HttpError(403, absl::StrCat("The Host header '", Printable(request.host.substr(0, 255)),
+                                        "' is not a name of this node. Use localhost or an IP "
+                                        "address, or add the name to --http-hosts.")));
+    return HttpCancel();
+  };
+}
+
+std::vector<HttpRoute> RoutesOf(ServedNode* node,
+                                const std::shared_ptr<const auth::HostGuard>& hosts) {
+  auth::Gatekeeper* const gatekeeper = node->auth->gatekeeper();
+  // With TLS, the certificate already keeps out a page that rebinds its name to this machine.
+  const HostCheck is_own = [hosts](const HttpRequest& request) {
+    return request.connection->tls || hosts->IsOwn(request.host);
+  };
+  const HostCheck is_private = [hosts](const HttpRequest& request) {
+    return request.connection->tls || hosts->IsOwnOrPrivate(request.host);
+  };
+  // Such a page has no valid token either, and the handler refuses every other one.
+  const HostCheck may_scrape = [is_private, gatekeeper](const HttpRequest& request) {
+    return is_private(request) || gatekeeper->TakesAsSecret(auth::BearerOf(request.authorization));
+  };
   const auto health = [](const HttpRequest&, const HttpRespond& respond) {
     respond({.body = "ok\n"});
     return HttpCancel();
   };
-  const auto readiness = [node](const HttpRequest&, const HttpRespond& respond) {
-    const std::string why = WhyNotReady(*node);
+  // Load balancers send any Host, so only the reason is guarded.
+  const auto readiness = [node, is_private](const HttpRequest& request,
+                                            const HttpRespond& respond) {
+    std::string why = WhyNotReady(*node);
+    if (!why.empty() && !is_private(request)) why = "not ready";
     respond(
         {.status = why.empty() ? 200 : 503, .body = why.empty() ? "ok\n" : Printable(why) + "\n"});
     return HttpCancel();
@@ -99,14 +144,14 @@ std::vector<HttpRoute> RoutesOf(ServedNode* node) {
     respond(ServeConsole(request));
     return HttpCancel();
   };
-  auth::Gatekeeper* const gatekeeper = node->auth->gatekeeper();
   using Kind = HttpRoute::Kind;
-  return {{Kind::kMonitoring, "/healthz", health},
-          {Kind::kMonitoring, "/readyz", readiness},
-          {Kind::kMonitoring, "/metrics", GuardedHandler(gatekeeper, metrics)},
-          {Kind::kPrefix, std::string(kApiPathPrefix), api},
-          {Kind::kPrefix, std::string(kLoginPathPrefix), LoginHandler(gatekeeper)},
-          {Kind::kPrefix, "/", console}};
+  return {
+      {Kind::kMonitoring, "/healthz", health},
+      {Kind::kMonitoring, "/readyz", readiness},
+      {Kind::kMonitoring, "/metrics", HostGuarded(may_scrape, GuardedHandler(gatekeeper, metrics))},
+      {Kind::kPrefix, std::string(kApiPathPrefix), HostGuarded(is_own, api)},
+      {Kind::kPrefix, std::string(kLoginPathPrefix), HostGuarded(is_own, LoginHandler(gatekeeper))},
+      {Kind::kPrefix, "/", console}};
 }
 
 // Several nodes may run on one machine without --listen-http.
@@ -142,14 +187,11 @@ absl::Status OpenHttpPort(const ServeConfig& config, ServedNode* node) {
   const absl::StatusOr<int> fd = ListenForHttp(config);
   // A port that nobody asked for must not stop the node, even on a machine without loopback.
   if (!fd.ok()) return config.listen_http_is_explicit ? fd.status() : absl::OkStatus();
-  // With TLS, the certificate already keeps out a page that rebinds its name to this machine.
-  const bool is_local =
-      IsForLoopback(AddressOf(*fd)) && node->tls->mode(kHttpTls) != TlsMode::kRequire;
-  node->json_api = std::make_unique<JsonApi>(
-      node->grpc->methods(), is_local ? JsonApi::Hosts::kLocal : JsonApi::Hosts::kAny);
+  const auto hosts = std::make_shared<const auth::HostGuard>(HostGuardOf(config, AddressOf(*fd)));
+  node->json_api = std::make_unique<JsonApi>(node->grpc->methods(), JsonApi::Hosts::kAny);
   node->http = std::make_unique<HttpServer>(
       HttpServer::Options{
-          .routes = RoutesOf(node),
+          .routes = RoutesOf(node, hosts),
           // Room for base64 and the names of fields.
           .body_bytes_max = node->grpc->Info().message_bytes_max() * 3 / 2,
           .connections = node->connections.get(),

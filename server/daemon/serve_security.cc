@@ -59,6 +59,8 @@ std::vector<std::string> PlaintextWarnings(const ServedNode& node) {
 std::vector<std::string> SecurityWarnings(const ServedNode& node) {
   std::vector<std::string> warnings = PlaintextWarnings(node);
   for (std::string& warning : node.tls->Warnings()) warnings.push_back(std::move(warning));
+  if (!node.has_open_ports) return warnings;
+  for (std::string& warning : node.auth->Warnings()) warnings.push_back(std::move(warning));
   return warnings;
 }
 

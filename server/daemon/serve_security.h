@@ -26,7 +26,7 @@ absl::Status StartAuth(const ServeConfig& config, ServedNode* node);
 
 // One sentence for each port that accepts plaintext from other machines. Any thread.
 std::vector<std::string> PlaintextWarnings(const ServedNode& node);
-// Those, and the warnings about certificates. Any thread.
+// Those, and the warnings about certificates and JWT keys. Any thread.
 std::vector<std::string> SecurityWarnings(const ServedNode& node);
 
 }  // namespace holdfast

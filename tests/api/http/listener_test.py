@@ -34,6 +34,22 @@ class ListenerTest(unittest.TestCase):
         self.assertEqual(re.findall(r"HTTP/1.1 (\d+)", text), ["200", "200", "404", "200"])
         self.assertNotIn("# HELP", text)
 
+    def test_foreign_host_learns_nothing_but_health(self) -> None:
+        node = Node(self, http_hosts="Proxy.example.com:443").wait_ready()
+        paths = ["/v1/Holdfast/ListQueues", "/auth/session", "/metrics", "/healthz", "/readyz"]
+
+        def answers(host: str, **headers: str) -> list[int]:
+            return [node.request("GET", path, None, {"Host": host, **headers})[0] for path in paths]
+
+        for own in ("localhost:7480", socket.gethostname(), "proxy.example.com"):
+            self.assertEqual(answers(own), [200] * 5, own)
+        self.assertEqual(answers("host.docker.internal:1"), [403, 403, 200, 200, 200])
+        for headers in ({}, {"Authorization": "Bearer for-a-proxy"}):
+            self.assertEqual(answers("page.test:7480", **headers), [403, 403, 403, 200, 200])
+        token = node.cli("token", "create", "admin").stdout.strip()
+        self.assertEqual(answers("page.test", Authorization="Bearer guess")[:3], [403, 403, 401])
+        self.assertEqual(answers("page.test", Authorization=f"Bearer {token}")[2], 200)
+
     def test_client_that_expects_continue_gets_it(self) -> None:
         connection = Node(self).wait_ready().send(
             POST + b"Expect: 100-continue\r\nContent-Length: 2\r\n\r\n")

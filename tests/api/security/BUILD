@@ -24,6 +24,7 @@ load("//tools/build:python.bzl", "holdfast_python_test")
 ) for name in [
     "identities_test",
     "matrix_test",
+    "revocation_test",
     "tenants_test",
 ]]
 
