@@ -234,7 +234,8 @@ void RunScheduleDelete(CliContext* context, const ScheduleArguments& arguments) 
 void AddTimingFlags(CLI::App* command, ScheduleArguments* arguments) {
   CLI::Option* const cron = command->add_option(
       "--cron", arguments->cron,
-      "In quotes: \"[SECOND] MINUTE HOUR DAY MONTH WEEKDAY\", or a shortcut such as @daily");
+      "In quotes: \"[SECOND] MINUTE HOUR DAY MONTH WEEKDAY\", or a shortcut such as @daily. "
+      "The day L is the last of the month");
   command
       ->add_option("--time-zone", arguments->time_zone,
                    "IANA time zone, such as Europe/Berlin; default UTC")

@@ -441,6 +441,11 @@ FeatureLevel LevelOf(const ReleaseCommand& body) {
 FeatureLevel LevelOf(const BuryCommand& body) {
   return body.failure.empty() ? kFirstLevel : kLevelOfFailureRecords;
 }
+FeatureLevel LevelOf(const PutScheduleCommand& body) {
+  // A definition starts with its version (server/services/schedule/FORMAT.md).
+  constexpr FeatureLevel kLevelOfExtendedCron(6);
+  return body.spec.starts_with('\x02') ? kLevelOfExtendedCron : PutScheduleCommand::kLevel;
+}
 template <class Body>
 FeatureLevel LevelOf(const Body&) {
   if constexpr (requires { Body::kLevel; }) return Body::kLevel;

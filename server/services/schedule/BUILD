@@ -7,14 +7,21 @@ holdfast_package(
     end_to_end = ["//tests/api/features:schedules_test"],
     exclude = [
         "cron.*",
+        "cron_dialects.*",
+        "cron_field.*",
+        "doubtful_schedules.*",
         "schedule_spec.*",
+        "system_zones.*",
         "tick_plan.*",
         "ticker.*",
         "time_zones.*",
         "timetable.*",
         "zone_data.h",
     ],
-    test_deps = [":zone_data"],
+    test_deps = [
+        ":zone_data",
+        "//server/engine/codec",
+    ],
     unit = "daemon",
     deps = [
         ":ticking",
@@ -37,7 +44,11 @@ holdfast_library(
     name = "ticking",
     srcs = [
         "cron.cc",
+        "cron_dialects.cc",
+        "cron_field.cc",
+        "doubtful_schedules.cc",
         "schedule_spec.cc",
+        "system_zones.cc",
         "tick_plan.cc",
         "ticker.cc",
         "time_zones.cc",
@@ -45,7 +56,11 @@ holdfast_library(
     ],
     hdrs = [
         "cron.h",
+        "cron_dialects.h",
+        "cron_field.h",
+        "doubtful_schedules.h",
         "schedule_spec.h",
+        "system_zones.h",
         "tick_plan.h",
         "ticker.h",
         "time_zones.h",
@@ -67,9 +82,13 @@ holdfast_library(
 
 genrule(
     name = "embed_zones",
-    srcs = ["embed_zones.py"],
+    srcs = [
+        "embed_zones.py",
+        "@tzdata//:tzdata.zi",
+        "@tzdata//:zones",
+    ],
     outs = ["zone_data.cc"],
-    cmd = "/usr/bin/python3 $< /usr/share/zoneinfo > $@",
+    cmd = "/usr/bin/python3 $(location embed_zones.py) $(location @tzdata//:tzdata.zi) > $@",
 )
 
 cc_library(

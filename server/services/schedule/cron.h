@@ -2,13 +2,15 @@
 //
 //   [second] minute hour day-of-month month weekday
 //
-// The syntax and the rule for the two day fields are those of crontab(5).
+// The syntax and the rule for the two day fields are those of crontab(5). L, W, # and ranges that
+// wrap around follow Quartz, but weekdays keep crontab's numbers.
 //
 // Thread-safety: an immutable value.
 
 #ifndef HOLDFAST_SERVER_SERVICES_SCHEDULE_CRON_H_
 #define HOLDFAST_SERVER_SERVICES_SCHEDULE_CRON_H_
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -16,6 +18,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/civil_time.h"
+#include "server/services/schedule/cron_field.h"
 
 namespace holdfast {
 
@@ -33,33 +36,29 @@ class Cron {
   // The number of matches in [begin, end). Takes one step per day. REQUIRES: begin <= end.
   int64_t Count(absl::CivilSecond begin, absl::CivilSecond end) const;
 
-  // False if the minute or the hour starts with '*'.
-  bool has_fixed_times() const { return !minutes_.starred && !hours_.starred; }
+  // False if the minute or the hour starts with '*', or with another spelling of it.
+  bool has_fixed_times() const {
+    return !field(CronUnit::kMinute).starred && !field(CronUnit::kHour).starred;
+  }
+  // True if the text has L, W, # or a range that wraps around. Nodes that support only feature
+  // level 5 cannot parse these.
+  bool is_extended() const { return is_extended_; }
 
-  bool operator==(const Cron&) const = default;
+  // Ignores the spelling.
+  bool operator==(const Cron& other) const { return fields_ == other.fields_; }
 
  private:
-  struct Field {
-    uint64_t values = 0;  // bit n: the value n matches
-    bool starred = false;
-
-    bool Has(int value) const { return (values >> value & 1) != 0; }
-    int64_t CountBelow(int value) const;
-    // The smallest match >= `value`, or `end` if there is none.
-    int From(int value, int end) const;
-    bool operator==(const Field&) const = default;
-  };
-
   Cron() = default;
+  const CronField& field(CronUnit unit) const { return fields_[static_cast<size_t>(unit)]; }
+  CronSet seconds() const { return field(CronUnit::kSecond).values; }
+  CronSet minutes() const { return field(CronUnit::kMinute).values; }
+  CronSet hours() const { return field(CronUnit::kHour).values; }
+  CronSet months() const { return field(CronUnit::kMonth).values; }
   bool MatchesDay(absl::CivilDay day) const;
   int64_t CountEarlierInDay(absl::CivilSecond time) const;
 
-  Field seconds_;
-  Field minutes_;
-  Field hours_;
-  Field days_;
-  Field months_;
-  Field weekdays_;  // Sunday is 0
+  std::array<CronField, 6> fields_;  // by CronUnit
+  bool is_extended_ = false;
 };
 
 }  // namespace holdfast

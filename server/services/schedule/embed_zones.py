@@ -1,4 +1,4 @@
-"""Prints the definitions of zone_data.h, from the zoneinfo folder that is the first argument."""
+"""Prints the definitions of zone_data.h, from the folder of the tzdata.zi that is the argument."""
 
 import pathlib
 import sys
@@ -12,7 +12,7 @@ def zone_names(source: list[str]) -> list[str]:
 
 
 def main() -> None:
-    folder = pathlib.Path(sys.argv[1])
+    folder = pathlib.Path(sys.argv[1]).parent
     source = (folder / "tzdata.zi").read_text().splitlines()
     print('#include "server/services/schedule/zone_data.h"\nnamespace holdfast {')
     constants: dict[bytes, str] = {}

@@ -6,6 +6,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "base/status_macros.h"
+#include "server/services/schedule/cron_dialects.h"
 #include "server/services/schedule/schedule_spec.h"
 #include "server/services/schedule/tick_plan.h"
 
@@ -19,33 +20,25 @@ absl::StatusOr<Timetable> StoredTimetable(const ScheduleRow& row) {
   return TimetableOf(spec);
 }
 
-// `old` has version 0 if the schedule is new.
-std::optional<Failure> ApplyScheduleEdit(const ScheduleEdit& edit, const ScheduleRow& old,
-                                         ShiftedTime now, ScheduleRow* row) {
-  const bool is_put = edit.kind == ScheduleEdit::Kind::kPut;
-  if (old.version == 0 && !is_put) return FailureOf(OutcomeCode::kScheduleNotFound);
-  if (edit.kind == ScheduleEdit::Kind::kPause) {
-    row->next = LogTime::Never();
+// A line from AWS is accepted only if the schedule already has it: a program that sets its
+// schedules at every start must keep working.
+std::optional<Failure> CheckNewAwsLine(const ScheduleRow& old, const ScheduleRow& row) {
+  const absl::StatusOr<ScheduleSpec> spec = DecodeScheduleSpec(row.spec);
+  const std::optional<std::string> fault = spec.ok() ? AwsLineFault(spec->cron) : std::nullopt;
+  if (!fault.has_value()) return std::nullopt;
+  const absl::StatusOr<ScheduleSpec> stored = DecodeScheduleSpec(old.spec);
+  if (stored.ok() && AwsLineFault(stored->cron).has_value() &&
+      TimetableOf(*stored) == TimetableOf(*spec)) {
     return std::nullopt;
   }
-  if (is_put) row->spec = edit.spec;
-  const absl::StatusOr<Timetable> timetable = StoredTimetable(*row);
-  if (!timetable.ok()) return FailureOf(timetable.status());
-  const bool is_paused = old.next == LogTime::Never();
-  const bool restarts = is_put ? !is_paused && StoredTimetable(old) != timetable : is_paused;
-  if (!restarts) return std::nullopt;
+  return FailureOf(FieldError{"timing.cron", *fault});
+}
 
-  ShiftedTime first = FirstTick(*timetable, now);
-  // This node's clock may be a little behind the one that ran the last tick.
-  if (first.time_of_day() <= old.last_tick &&
-      old.last_tick - first.time_of_day() < LogDuration::Seconds(5)) {
-    first = FirstTick(*timetable,
-                      {first.log_time + (old.last_tick - first.time_of_day()), first.shift});
-  }
-  if (first.log_time == LogTime::Never()) return NeverTicksFailure();
-  row->next = first.log_time;
-  row->shift = first.shift;
-  return std::nullopt;
+// The engine's refusal does not say which part of the definition needs the higher level.
+void ExplainLevelRefusal(const ScheduleRow& row, Failure* failure) {
+  const absl::StatusOr<ScheduleSpec> spec = DecodeScheduleSpec(row.spec);
+  if (!spec.ok() || !HasExtendedCron(*spec)) return;
+  failure->message.insert(0, "timing.cron has L, W, # or a range that wraps around: ");
 }
 
 class ScheduleEditor : public std::enable_shared_from_this<ScheduleEditor> {
@@ -83,6 +76,9 @@ class ScheduleEditor : public std::enable_shared_from_this<ScheduleEditor> {
   void Finish(const ExecuteResult& result) {
     if (!result.status.ok() || result.outcome.code != OutcomeCode::kRecordChanged) {
       edited_.failure = WholeFailure(result, 0);
+      if (edited_.failure.has_value() && absl::IsUnimplemented(result.status)) {
+        ExplainLevelRefusal(edited_.schedule.row, &*edited_.failure);
+      }
       return done_(edited_);
     }
     if (++conflicts_ < kScheduleConflictsMax) return Read();
@@ -101,6 +97,31 @@ class ScheduleEditor : public std::enable_shared_from_this<ScheduleEditor> {
 
 Failure NeverTicksFailure() {
   return FailureOf(FieldError{"timing.cron", "never ticks: clock changes skip all its times"});
+}
+
+std::optional<Failure> ApplyScheduleEdit(const ScheduleEdit& edit, const ScheduleRow& old,
+                                         ShiftedTime now, ScheduleRow* row) {
+  const bool is_put = edit.kind == ScheduleEdit::Kind::kPut;
+  if (old.version == 0 && !is_put) return FailureOf(OutcomeCode::kScheduleNotFound);
+  if (edit.kind == ScheduleEdit::Kind::kPause) {
+    row->next = LogTime::Never();
+    return std::nullopt;
+  }
+  if (is_put) {
+    row->spec = edit.spec;
+    if (std::optional<Failure> failure = CheckNewAwsLine(old, *row)) return failure;
+  }
+  const absl::StatusOr<Timetable> timetable = StoredTimetable(*row);
+  if (!timetable.ok()) return FailureOf(timetable.status());
+  const bool is_paused = old.next == LogTime::Never();
+  const bool restarts = is_put ? !is_paused && StoredTimetable(old) != timetable : is_paused;
+  if (!restarts) return std::nullopt;
+
+  const ShiftedTime first = FirstTickAfter(*timetable, old.last_tick, now);
+  if (first.log_time == LogTime::Never()) return NeverTicksFailure();
+  row->next = first.log_time;
+  row->shift = first.shift;
+  return std::nullopt;
 }
 
 void EditSchedule(Engine* engine, ScheduleEdit edit, ScheduleEditDone done) {

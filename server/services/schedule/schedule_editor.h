@@ -14,6 +14,7 @@
 #include "queue/records.h"
 #include "server/api/failure.h"
 #include "server/engine/engine.h"
+#include "server/services/schedule/tick_plan.h"
 
 namespace holdfast {
 
@@ -34,6 +35,11 @@ using ScheduleEditDone = std::function<void(const EditedSchedule&)>;
 
 // For a valid expression that has no tick in its time zone.
 Failure NeverTicksFailure();
+
+// Applies the edit to `row`, which starts as a copy of `old`. `old` has version 0 if the schedule
+// is new. A put fails for a cron line from AWS, unless the schedule already has that timing.
+std::optional<Failure> ApplyScheduleEdit(const ScheduleEdit& edit, const ScheduleRow& old,
+                                         ShiftedTime now, ScheduleRow* row);
 
 // An edit that changes nothing writes nothing. After 16 conflicts in a row it fails with
 // UNAVAILABLE. `engine` must live until `done` is called.

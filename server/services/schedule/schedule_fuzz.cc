@@ -1,5 +1,6 @@
-// Reads the input as a cron expression and as a stored definition. For every timetable that
-// results, counting ticks must agree with stepping through them.
+// Reads the input as a cron line, a stored definition and a zone file. For every timetable that
+// results, counting ticks must agree with stepping through them. An expression that a refusal
+// recommends must be accepted.
 
 #include <cstddef>
 #include <cstdint>
@@ -8,7 +9,9 @@
 
 #include "base/check.h"
 #include "server/services/schedule/cron.h"
+#include "server/services/schedule/cron_dialects.h"
 #include "server/services/schedule/schedule_spec.h"
+#include "server/services/schedule/system_zones.h"
 #include "server/services/schedule/time_zones.h"
 #include "server/services/schedule/timetable.h"
 
@@ -28,10 +31,25 @@ void CheckTimetable(const Timetable& timetable) {
   }
 }
 
+void CheckAdvice(const std::string& refusal) {
+  constexpr std::string_view kLead = ", so write '";
+  // Other refusals quote the input, which could contain the lead.
+  if (!refusal.starts_with("looks like") && !refusal.starts_with("has 7 fields")) return;
+  const size_t begin = refusal.find(kLead) + kLead.size();
+  const std::string advice = refusal.substr(begin, refusal.find('\'', begin) - begin);
+  CHECK(ReadCronLine(advice).ok());
+}
+
+void CheckCronLine(std::string_view input) {
+  const auto line = ReadCronLine(input);
+  if (!line.ok()) return CheckAdvice(std::string(line.status().message()));
+  CheckAdvice(AwsLineFault(line->expression).value_or(""));
+  CheckTimetable(Timetable(*Cron::Parse(line->expression), FindTimeZone("Europe/Berlin")->rules));
+}
+
 void CheckInput(std::string_view input) {
-  if (const auto cron = Cron::Parse(input); cron.ok()) {
-    CheckTimetable(Timetable(*cron, FindTimeZone("Europe/Berlin")->rules));
-  }
+  CheckCronLine(input);
+  if (IsWholeTzif(input)) CHECK(!IsWholeTzif(input.substr(0, input.size() - 1)));
   const auto spec = DecodeScheduleSpec(input);
   if (!spec.ok()) return;
   const std::string encoded = EncodeScheduleSpec(*spec);

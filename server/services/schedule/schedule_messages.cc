@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "absl/status/statusor.h"
 #include "absl/strings/ascii.h"
@@ -12,7 +13,7 @@
 #include "server/api/message_enqueue.h"
 #include "server/api/message_job.h"
 #include "server/api/validation.h"
-#include "server/services/schedule/cron.h"
+#include "server/services/schedule/cron_dialects.h"
 #include "server/services/schedule/time_zones.h"
 
 namespace holdfast {
@@ -41,6 +42,35 @@ Violation CheckInterval(const schedule::v1::Timing& timing, ScheduleSpec* spec) 
   }
   if (spec->every.micros() % 1000 == 0) return nullptr;
   return MakeViolation("timing.every", "must be a whole number of milliseconds");
+}
+
+std::string UnknownZoneText(std::string_view name) {
+  return absl::StrCat("'", absl::CHexEscape(std::string(name.substr(0, kZoneBytesShown))),
+                      "', which is not an IANA time zone such as Europe/Berlin or UTC");
+}
+
+Violation CheckCron(const schedule::v1::Timing& timing, ScheduleSpec* spec) {
+  const absl::StatusOr<CronLine> line = ReadCronLine(timing.cron());
+  if (!line.ok()) return MakeViolation("timing.cron", std::string(line.status().message()));
+  const std::optional<NamedTimeZone> zone = FindTimeZone(timing.time_zone());
+  if (!zone.has_value()) {
+    return MakeViolation("timing.time_zone", "is " + UnknownZoneText(timing.time_zone()));
+  }
+  spec->cron = line->expression;
+  spec->time_zone = zone->name;
+  if (line->zone.empty()) return nullptr;
+
+  const std::optional<NamedTimeZone> own = FindTimeZone(line->zone);
+  if (!own.has_value()) {
+    return MakeViolation("timing.cron", "has the zone " + UnknownZoneText(line->zone));
+  }
+  if (!absl::StripAsciiWhitespace(timing.time_zone()).empty() && own->name != zone->name) {
+    return MakeViolation("timing.time_zone",
+                         absl::StrCat("is ", std::string(zone->name), ", but the expression names ",
+                                      std::string(own->name), "; remove one of them"));
+  }
+  spec->time_zone = own->name;
+  return nullptr;
 }
 
 Violation CheckScheduledJob(const v1::JobSpec& job, size_t body_bytes_max, ScheduleSpec* spec) {
@@ -91,20 +121,7 @@ Violation CheckTiming(const schedule::v1::Timing& timing, ScheduleSpec* spec) {
   if (timing.cron().empty() != timing.has_every()) {
     return MakeViolation("timing", "needs either cron or every");
   }
-  if (timing.has_every()) return CheckInterval(timing, spec);
-  const absl::StatusOr<Cron> cron = Cron::Parse(timing.cron());
-  if (!cron.ok()) return MakeViolation("timing.cron", std::string(cron.status().message()));
-  const std::optional<NamedTimeZone> zone = FindTimeZone(timing.time_zone());
-  if (!zone.has_value()) {
-    return MakeViolation(
-        "timing.time_zone",
-        absl::StrCat("is '", absl::CHexEscape(timing.time_zone().substr(0, kZoneBytesShown)),
-                     "', which is not an IANA time zone such as Europe/Berlin or UTC"));
-  }
-  const absl::string_view text = absl::StripAsciiWhitespace(timing.cron());
-  spec->cron = {text.data(), text.size()};
-  spec->time_zone = zone->name;
-  return nullptr;
+  return timing.has_every() ? CheckInterval(timing, spec) : CheckCron(timing, spec);
 }
 
 Violation CheckScheduleSpec(const schedule::v1::PutScheduleRequest& request, size_t body_bytes_max,

@@ -21,7 +21,8 @@ namespace holdfast {
 inline constexpr uint32_t kTicksShownByDefault = 5;
 using TickMessages = google::protobuf::RepeatedPtrField<schedule::v1::Tick>;
 
-// After either of these has passed, TimetableOf(*spec) succeeds.
+// After either of these has passed, TimetableOf(*spec) succeeds. They let a line from AWS pass if
+// it is also a valid expression, because a stored schedule may have it (AwsLineFault).
 Violation CheckTiming(const schedule::v1::Timing& timing, ScheduleSpec* spec);
 Violation CheckScheduleSpec(const schedule::v1::PutScheduleRequest& request, size_t body_bytes_max,
                             ScheduleSpec* spec);

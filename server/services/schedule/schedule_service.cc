@@ -15,9 +15,12 @@
 #include "server/api/validation.h"
 #include "server/auth/caller.h"
 #include "server/engine/engine.h"
+#include "server/services/schedule/cron_dialects.h"
 #include "server/services/schedule/schedule_editor.h"
 #include "server/services/schedule/schedule_messages.h"
 #include "server/services/schedule/schedule_spec.h"
+#include "server/services/schedule/time_zones.h"
+#include "spdlog/spdlog.h"
 
 namespace holdfast {
 namespace {
@@ -173,7 +176,9 @@ class ScheduleService final : public rpc::Service {
            const auto& [key, row] = found.schedules[0];
            const absl::StatusOr<ScheduleSpec> spec = DecodeScheduleSpec(row.spec);
            if (!spec.ok()) return FinishScheduleCall(call, spec.status());
-           const ScheduledJob job(*spec, key.name, found.now + Shift());
+           // On the same clock as the schedule's ticks.
+           const ScheduledJob job(*spec, key.name,
+                                  spec->cron.empty() ? found.now : found.now + Shift());
            EnqueueEncoder command(identity, key.queue, job.payload().size());
            command.AddEncoded(job.spec(), job.payload());
            auth::EngineOf(call, engine_)
@@ -205,11 +210,15 @@ class ScheduleService final : public rpc::Service {
                sv1::PreviewScheduleResponse* response) {
     ScheduleSpec spec;
     if (RefusesScheduleCall(call, CheckTiming(request->timing(), &spec))) return;
+    if (const std::optional<std::string> fault = AwsLineFault(spec.cron)) {
+      return call->Finish(FailureOf(FieldError{"timing.cron", *fault}).ToGrpc());
+    }
     if (RefusesScheduleCall(call, CheckAtMost("count", request->count(), kPreviewTicksMax))) return;
     int64_t after_micros = call->loop()->WallMicros();
     if (request->has_after_time()) {
       const google::protobuf::Timestamp& time = request->after_time();
-      if (time.seconds() < 0 || time.seconds() >= kPreviewEndUnixSeconds || time.nanos() < 0) {
+      if (time.seconds() < 0 || time.seconds() >= kPreviewEndUnixSeconds || time.nanos() < 0 ||
+          time.nanos() >= 1'000'000'000) {
         return call->Finish(
             FailureOf(FieldError{"after_time", "must be in the years 1970 to 2199"}).ToGrpc());
       }
@@ -258,6 +267,8 @@ class ScheduleService final : public rpc::Service {
 }  // namespace
 
 std::unique_ptr<rpc::Service> MakeScheduleService(Engine* engine, size_t body_bytes_max) {
+  // The first use may read files, so it must not happen on an event loop.
+  if (const std::string note = SystemZonesNote(); !note.empty()) spdlog::info("{}", note);
   return std::make_unique<ScheduleService>(engine, body_bytes_max);
 }
 

@@ -12,7 +12,9 @@
 namespace holdfast {
 namespace {
 
-constexpr uint8_t kScheduleSpecVersion = 1;
+constexpr uint8_t kPlainSpecVersion = 1;
+// The command codec recognizes this version, and makes the command need its feature level.
+constexpr uint8_t kExtendedSpecVersion = 2;
 // About 35 years, which is beyond every limit of the API.
 constexpr uint64_t kScheduleSpanMicrosMax = uint64_t{1} << 50;
 
@@ -41,10 +43,16 @@ bool HasRoomForTickAttributes(const PayloadView& payload) {
   return payload.attributes.size() <= kScheduleAttributesMax && bytes <= kScheduleAttributeBytesMax;
 }
 
+bool HasExtendedCron(const ScheduleSpec& spec) {
+  if (spec.cron.empty()) return false;
+  const absl::StatusOr<Cron> cron = Cron::Parse(spec.cron);
+  return cron.ok() && cron->is_extended();
+}
+
 std::string EncodeScheduleSpec(const ScheduleSpec& spec) {
   const JobSpec& job = spec.job;
   std::string out;
-  PutFixed8(&out, kScheduleSpecVersion);
+  PutFixed8(&out, HasExtendedCron(spec) ? kExtendedSpecVersion : kPlainSpecVersion);
   PutBytes(&out, spec.cron);
   PutBytes(&out, spec.time_zone);
   for (const LogDuration span :
@@ -66,7 +74,8 @@ absl::StatusOr<ScheduleSpec> DecodeScheduleSpec(std::string_view bytes) {
   ScheduleSpec spec;
   JobSpec& job = spec.job;
   uint8_t version = 0;
-  bool ok = reader.Fixed8(&version) && version == kScheduleSpecVersion &&
+  bool ok = reader.Fixed8(&version) &&
+            (version == kPlainSpecVersion || version == kExtendedSpecVersion) &&
             reader.Bytes(&spec.cron) && reader.Bytes(&spec.time_zone);
   for (LogDuration* const span :
        {&spec.every, &spec.outage.grace, &job.delay, &job.lease, &job.ttl, &job.dedup_window}) {

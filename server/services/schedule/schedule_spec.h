@@ -38,6 +38,8 @@ struct ScheduleSpec {
 };
 
 bool HasRoomForTickAttributes(const PayloadView& payload);
+// True if storing the definition needs feature level 6. See Cron::is_extended.
+bool HasExtendedCron(const ScheduleSpec& spec);
 
 // REQUIRES: CheckPayload(spec.payload).ok().
 std::string EncodeScheduleSpec(const ScheduleSpec& spec);

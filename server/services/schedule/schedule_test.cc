@@ -5,6 +5,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
+#include "server/engine/codec/command_codec.h"
 #include "server/services/schedule/cron.h"
 #include "server/services/schedule/schedule_spec.h"
 #include "server/services/schedule/tick_plan.h"
@@ -33,17 +34,40 @@ TEST(Cron, SpellingsAreEquivalent) {
       {"0\t9  * JAN-mar Monday", "00 09 * 1,2,3 1"},
       {"0 0 ? * fri-sun", "0 0 * * 0,5,6"},
       {"0 0 * * 7", "@weekly"},
+      {"0 22-2 * nov-feb fri-mon", "0 0-2,22,23 * 1,2,11,12 0,1,5,6"},
+      {"58-2/2 0 28-3 11-2/3 7-1", "58,0,2 0 1-3,28-31 2,11 0,1"},
+      {"0 0 25-L * L5,7#1", "0 0 25-31 * FRIDAYL,sun#1"},
+      {"0/5 0-23 * * *", "*/5 * * * *"},
+      {"0-59 0/1 * 1-12 *", "* * * * *"},
+      {"30 0-11,12-23 * * *", "30 * * * *"},
+      {"30 5-4 * * *", "30 * * * *"},
+      {"30 0-23/2 * * *", "30 */2 * * *"},
       {"10/20 1-6/2 * * *", "10,30,50 1,3,5 * * *"}};
   for (const auto& [a, b] : same)
     EXPECT_TRUE(Cron::Parse(a).value() == Cron::Parse(b).value()) << a;
 }
 
 TEST(Cron, ErrorsNameTheFault) {
-  const std::pair<const char*, const char*> faults[] = {
-      {"", "has 0"},           {"* * * * * * *", "has 7"},    {"60 * * * *", "'60' as the minute"},
-      {"*/0 * * * *", "step"}, {"*/90 * * * *", "step"},      {"0 22-2 * * *", "backwards"},
-      {"0 0 30 2 *", "never"}, {"0 0 L * *", "day of month"}, {"1, * * * *", "minute"},
-      {"@reboot", "shortcut"}, {"0 0 * * \xff", "\\xff"},     {"0 4294967296 * * *", "hour"}};
+  const std::pair<const char*, const char*> faults[] = {{"", "has 0"},
+                                                        {"* * * * * * *", "has 7"},
+                                                        {"60 * * * *", "'60' as the minute"},
+                                                        {"*/0 * * * *", "step"},
+                                                        {"*/90 * * * *", "step"},
+                                                        {"0 0 * * L", "one weekday"},
+                                                        {"0 0 30 2 *", "never"},
+                                                        {"0 0 L-31 * *", "day of month"},
+                                                        {"0 0 W * *", "day of month"},
+                                                        {"0 0 1-5W * *", "day of month"},
+                                                        {"0 0 31W 4 *", "never"},
+                                                        {"0 0 * * fri#6", "1 to 5"},
+                                                        {"0 0 * * 1-5#2", "one weekday"},
+                                                        {"0 0 0 ? * 6L", "use a name"},
+                                                        {"0 0 0 ? * 6#3", "use a name"},
+                                                        {"0 L * * *", "hour"},
+                                                        {"1, * * * *", "minute"},
+                                                        {"@reboot", "shortcut"},
+                                                        {"0 0 * * \xff", "\\xff"},
+                                                        {"0 4294967296 * * *", "hour"}};
   for (const auto& [text, fault] : faults) {
     const absl::Status status = Cron::Parse(text).status();
     EXPECT_NE(status.message().find(fault), std::string::npos) << text << ": " << status;
@@ -61,6 +85,12 @@ TEST(TimeZones, OnlyListedNamesLoad) {
   }
 }
 
+// British Columbia stopped changing its clocks in 2026. If this fails, run tools/setup.
+TEST(TimeZones, EmbeddedRulesAreRecent) {
+  EXPECT_GE(EmbeddedZonesVersion(), "2026f");
+  EXPECT_EQ(In("America/Vancouver", "0 9 * * *").After(Utc("2027-01-11")), Utc("2027-01-11T16"));
+}
+
 struct Example {
   const char* zone;
   const char* cron;
@@ -74,6 +104,15 @@ constexpr Example kExamples[] = {
     {"UTC", "0 0 */2 * fri", "2024-02-01", "Fri 2024-02-09 00:00:00 UTC",
      "Fri 2024-02-23 00:00:00 UTC"},
     {"UTC", "0 0 29 2 *", "2095", "Wed 2096-02-29 00:00:00 UTC", "Fri 2104-02-29 00:00:00 UTC"},
+    {"UTC", "0 0 L * *", "2024-02", "Thu 2024-02-29 00:00:00 UTC", "Sun 2024-03-31 00:00:00 UTC"},
+    {"UTC", "0 0 1W * *", "2024-05-02", "Mon 2024-06-03 00:00:00 UTC",
+     "Mon 2024-07-01 00:00:00 UTC"},
+    {"UTC", "0 0 31W * *", "2025-08", "Fri 2025-08-29 00:00:00 UTC", "Fri 2025-10-31 00:00:00 UTC"},
+    {"UTC", "0 0 * * fri#5", "2024", "Fri 2024-03-29 00:00:00 UTC", "Fri 2024-05-31 00:00:00 UTC"},
+    {"Europe/Berlin", "0 */12 * 2 mon#5", "2016-02-29T01", "Mon 2016-02-29 12:00:00 CET",
+     "Mon 2044-02-29 00:00:00 CET"},
+    {"Europe/Berlin", "30 0-23 * * *", "2024-10-27", "Sun 2024-10-27 02:30:00 CEST",
+     "Sun 2024-10-27 02:30:00 CET"},
     {"Europe/Berlin", "15,30 2 * * *", "2024-03-31T00:59:59", "Sun 2024-03-31 03:00:00 CEST",
      "Mon 2024-04-01 02:15:00 CEST"},
     {"Europe/Berlin", "30 2 * * *", "2024-10-27", "Sun 2024-10-27 02:30:00 CEST",
@@ -159,6 +198,31 @@ TEST(TickPlan, CronFollowsACorrectedClockAndIntervalsIgnoreIt) {
     EXPECT_EQ(cron.next.log_time, due + Minutes(1));
     EXPECT_EQ(cron.next.shift, step);
     EXPECT_EQ(PlanTick(Timetable(Minutes(1)), {}, {due}, {due, step}).run, due);
+  }
+}
+
+TEST(TickPlan, RestartWaitsForTheLastTickUnlessTheClockWasCorrected) {
+  const Timetable minutely = In("UTC", "* * * * *");
+  const LogTime last = Utc("2024");
+  const ShiftedTime waiting = FirstTickAfter(minutely, last, {last, Minutes(-179)});
+  EXPECT_EQ(waiting.time_of_day(), last + Minutes(1));
+  EXPECT_EQ(waiting.log_time, last + Minutes(180));
+  EXPECT_EQ(FirstTickAfter(minutely, last, {last, Minutes(-180)}).log_time, last + Minutes(1));
+  EXPECT_EQ(FirstTickAfter(minutely, last, {last + Minutes(9)}).log_time, last + Minutes(10));
+}
+
+TEST(ScheduleSpec, OnlyExtendedSyntaxNeedsLevelSix) {
+  const std::pair<const char*, uint32_t> levels[] = {
+      {"0 0 * jul wed", 5}, {"0 0-23 * * fri-sun", 5}, {"0 10 * * ? *", 5}, {"0 0 L * *", 6},
+      {"0 0 15W * *", 6},   {"0 0 * * 5L", 6},         {"0 0 * * 1#2", 6},  {"0 22-2 * * *", 6},
+      {"0 0 * * 7-1", 6},   {"0 0 1-L * *", 6}};
+  for (const auto& [cron, level] : levels) {
+    ScheduleSpec spec;
+    spec.cron = cron;
+    const std::string bytes = EncodeScheduleSpec(spec);
+    EXPECT_EQ(bytes[0], level == 5 ? 1 : 2) << cron;
+    EXPECT_EQ(DecodeScheduleSpec(bytes).value().cron, cron);
+    EXPECT_EQ(LevelOf(EncodeCommand({{}, PutScheduleCommand{"q", "s", bytes}})).value(), level);
   }
 }
 

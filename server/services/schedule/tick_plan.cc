@@ -31,6 +31,13 @@ ShiftedTime FirstTick(const Timetable& timetable, ShiftedTime now) {
   return PlaceTick(timetable.After(now.time_of_day()), now, now.log_time);
 }
 
+ShiftedTime FirstTickAfter(const Timetable& timetable, LogTime last_tick, ShiftedTime now) {
+  now = OnClockOf(timetable, now);
+  const LogTime present = now.time_of_day();
+  const bool was_set_back = present < last_tick && last_tick - present < kClockCorrectionMin;
+  return PlaceTick(timetable.After(was_set_back ? last_tick : present), now, now.log_time);
+}
+
 TickPlan PlanTick(const Timetable& timetable, const OutagePolicy& policy, ShiftedTime due,
                   ShiftedTime now) {
   now = OnClockOf(timetable, now);

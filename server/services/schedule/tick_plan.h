@@ -46,8 +46,11 @@ struct TickPlan {
   ShiftedTime next;  // its log time is after that of `due`
 };
 
-// The first tick of a new or resumed schedule. Its log time is Never() if there is none.
+// The first tick of a new schedule. Its log time is Never() if there is none.
 ShiftedTime FirstTick(const Timetable& timetable, ShiftedTime now);
+// The same for a resumed or changed schedule whose latest job was for `last_tick`. The result is
+// after that tick, unless the clock is behind it by kClockCorrectionMin or more.
+ShiftedTime FirstTickAfter(const Timetable& timetable, LogTime last_tick, ShiftedTime now);
 
 // REQUIRES: due.log_time <= now.log_time.
 TickPlan PlanTick(const Timetable& timetable, const OutagePolicy& policy, ShiftedTime due,

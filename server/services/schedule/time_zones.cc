@@ -2,13 +2,16 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdlib>
 #include <functional>
 #include <memory>
 #include <string>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/internal/cctz/include/cctz/zone_info_source.h"
+#include "server/services/schedule/system_zones.h"
 #include "server/services/schedule/zone_data.h"
 
 namespace holdfast {
@@ -18,6 +21,16 @@ using absl::time_internal::cctz::ZoneInfoSource;
 
 // Marks our names. Abseil loads all others, such as the machine's local zone, as usual.
 constexpr std::string_view kEmbeddedZonePrefix = "embedded:";
+constexpr std::string_view kSystemZonePrefix = "system:";
+
+const SystemZones& NewerSystemZones() {
+  static const SystemZones* const zones = [] {
+    const char* const folder = std::getenv("TZDIR");
+    return new SystemZones(
+        ReadNewerZones(folder == nullptr || *folder == '\0' ? "/usr/share/zoneinfo" : folder));
+  }();
+  return *zones;
+}
 
 const EmbeddedZone* FindEmbeddedZone(std::string_view key) {
   const auto zones = EmbeddedZones();
@@ -26,9 +39,9 @@ const EmbeddedZone* FindEmbeddedZone(std::string_view key) {
   return found != zones.end() && found->key == key ? &*found : nullptr;
 }
 
-class EmbeddedZoneSource final : public ZoneInfoSource {
+class MemoryZoneSource final : public ZoneInfoSource {
  public:
-  explicit EmbeddedZoneSource(std::string_view tzif) : rest_(tzif) {}
+  explicit MemoryZoneSource(std::string_view tzif) : rest_(tzif) {}
 
   size_t Read(void* to, size_t size) override {
     const size_t copied = rest_.copy(static_cast<char*>(to), size);
@@ -48,9 +61,14 @@ class EmbeddedZoneSource final : public ZoneInfoSource {
 std::unique_ptr<ZoneInfoSource> OpenZoneSource(
     const std::string& name,
     const std::function<std::unique_ptr<ZoneInfoSource>(const std::string&)>& fallback) {
+  if (name.starts_with(kSystemZonePrefix)) {
+    const auto& files = NewerSystemZones().tzif_by_key;
+    const auto file = files.find(name.substr(kSystemZonePrefix.size()));
+    return file == files.end() ? nullptr : std::make_unique<MemoryZoneSource>(file->second);
+  }
   if (!name.starts_with(kEmbeddedZonePrefix)) return fallback(name);
   const EmbeddedZone* const zone = FindEmbeddedZone(name.substr(kEmbeddedZonePrefix.size()));
-  return zone == nullptr ? nullptr : std::make_unique<EmbeddedZoneSource>(zone->tzif);
+  return zone == nullptr ? nullptr : std::make_unique<MemoryZoneSource>(zone->tzif);
 }
 
 }  // namespace
@@ -61,14 +79,30 @@ std::optional<NamedTimeZone> FindTimeZone(std::string_view name) {
   if (key.empty() || key == "utc") return NamedTimeZone{"UTC", absl::UTCTimeZone()};
   // Abseil caches every name that it is asked for, so it must only see listed ones.
   const EmbeddedZone* const zone = FindEmbeddedZone(key);
+  if (zone == nullptr) return std::nullopt;
   absl::TimeZone rules;
-  if (zone == nullptr || !absl::LoadTimeZone(std::string(kEmbeddedZonePrefix) + key, &rules)) {
-    return std::nullopt;
-  }
+  const bool is_loaded = (NewerSystemZones().tzif_by_key.contains(key) &&
+                          absl::LoadTimeZone(std::string(kSystemZonePrefix) + key, &rules)) ||
+                         absl::LoadTimeZone(std::string(kEmbeddedZonePrefix) + key, &rules);
+  if (!is_loaded) return std::nullopt;
   return NamedTimeZone{zone->name, rules};
 }
 
-std::string_view TimeZoneDataVersion() { return EmbeddedZonesVersion(); }
+std::string_view TimeZoneDataVersion() {
+  const SystemZones& system = NewerSystemZones();
+  return system.tzif_by_key.empty() ? EmbeddedZonesVersion() : std::string_view(system.release);
+}
+
+std::string SystemZonesNote() {
+  const SystemZones& system = NewerSystemZones();
+  if (system.tzif_by_key.empty()) return "";
+  std::string note = "using the system's time zones, release " + system.release;
+  if (const size_t lacking = EmbeddedZones().size() - system.tzif_by_key.size(); lacking > 0) {
+    absl::StrAppend(&note, "; ", lacking, " are missing or damaged, and keep the rules of ",
+                    std::string(EmbeddedZonesVersion()));
+  }
+  return note;
+}
 
 }  // namespace holdfast
 

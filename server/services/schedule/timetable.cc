@@ -32,9 +32,15 @@ absl::Time Timetable::FixedTimeFrom(absl::Time from) const {
 
 absl::Time Timetable::MatchingTimeFrom(absl::Time from) const {
   const absl::Time end = from + absl::Hours(24 * 366 * Cron::kSearchYears);
+  absl::CivilSecond searched_from;
+  std::optional<absl::CivilSecond> match;
   while (from < end) {
     const absl::CivilSecond local = zone_.At(from).cs;
-    const std::optional<absl::CivilSecond> match = cron_->FirstFrom(local);
+    // A rare date is many clock changes away, and one search serves for all of them.
+    if (!match.has_value() || local < searched_from || local > *match) {
+      searched_from = local;
+      match = cron_->FirstFrom(local);
+    }
     if (!match.has_value()) break;
     const absl::Time tick = from + absl::Seconds(*match - local);
     from = ClockChangeAfter(from);

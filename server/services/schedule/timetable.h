@@ -2,7 +2,7 @@
 //
 // Clock changes follow Debian's cron. A fixed time that the change skips ticks at the moment of the
 // change, and one that it repeats ticks only the first time. An expression whose minute or hour
-// starts with '*' ticks whenever the clock shows a matching time.
+// starts with '*', or with another spelling of it, ticks whenever the clock shows a matching time.
 //
 // Thread-safety: an immutable value. It reads no clock.
 

@@ -3,6 +3,9 @@
 import base64
 import glob
 import os
+import pathlib
+import shutil
+import tempfile
 import time
 import unittest
 from typing import Any
@@ -105,6 +108,29 @@ class SchedulesTest(unittest.TestCase):
         self.assertIn("--cron", self.node.text("schedule set n --queue q", 2))
         self.assertEqual(self.node.answer("schedule list"), [])
 
+    def test_pasted_lines_are_understood_or_explained(self) -> None:
+        node = self.node
+        for command in ("preview", "set n --queue q"):
+            for line in ("0 10 * * ? *", "cron(0 10 * * ? *)", "0 10 * * * /usr/bin/backup"):
+                self.assertIn("write '0 10 * * *'",
+                              node.text(f"schedule {command} --cron '{line}'", 1))
+        self.assertEqual(node.answer("schedule list"), [])
+        put = "schedule set n --queue q --cron 'CRON_TZ=asia/tokyo 0 3 * * *'"
+        for flags in ("", "--time-zone Asia/Tokyo"):
+            self.assertEqual(node.answer(f"{put} {flags}")["timing"],
+                             {"cron": "0 3 * * *", "time_zone": "Asia/Tokyo"})
+        self.assertIn("names Asia/Tokyo", node.text(f"{put} --time-zone Europe/Rome", 1))
+        self.assertIn("'Mars'", node.text("schedule preview --cron 'TZ=Mars @daily'", 1))
+
+    def test_last_day_of_the_month_needs_level_6(self) -> None:
+        node = self.node
+        self.assertEqual(node.text("schedule preview --cron '0 9 L * *' --after 2028-02-01 "
+                                   "--count 1"), "Tue 2028-02-29 09:00:00 UTC\n")
+        refusal = node.text("schedule set n --queue q --cron '0 9 L * *'", 1)
+        for part in ("has L, W, #", "level 6", "cluster upgrade", "FEATURE_LEVEL_TOO_LOW"):
+            self.assertIn(part, refusal)
+        self.assertEqual(node.answer("schedule list"), [])
+
     def test_ticks_continue_after_an_overlap_and_a_full_queue(self) -> None:
         node = self.node
         node.answer("queue set full --max-jobs 1")
@@ -124,6 +150,23 @@ class SchedulesTest(unittest.TestCase):
         for queue, job in jobs.items():
             (following,) = node.reserve(queue, PATIENCE_S)
             self.assertGreaterEqual(tick_time(following), tick_time(job) + 2)
+
+
+class SystemZonesTest(unittest.TestCase):
+    def test_newer_zones_apply_and_bad_files_fall_back(self) -> None:
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (folder / "tzdata.zi").write_text("# version 2999a\n")
+        (folder / "Europe").mkdir()
+        tokyo = shutil.copy("/usr/share/zoneinfo/Asia/Tokyo", folder / "Europe/Berlin")
+        tzif = pathlib.Path(tokyo).read_bytes()
+        (folder / "Europe/Paris").write_bytes(tzif[:-20])
+        (folder / "Europe/Oslo").write_bytes(tzif.replace(b"\nJST-9", b"\n!!!!!"))
+        node = FeatureNode(self, ["env", f"TZDIR={folder}"]).wait_ready()
+        for city, zone in {"Berlin": "JST", "Paris": "CET", "Oslo": "CET", "Rome": "CET"}.items():
+            self.assertEqual(node.text(f"schedule preview --cron @daily --time-zone Europe/{city} "
+                                       "--after 2024-01-01 --count 1"),
+                             f"Tue 2024-01-02 00:00:00 {zone}\n")
+        self.assertIn("time zones, release 2999a", node.log.read_text())
 
 
 class ClockTest(unittest.TestCase):
@@ -155,6 +198,19 @@ class ClockTest(unittest.TestCase):
             node.await_count(missed, "run_count", runs)
             node.await_count(missed, "missed_count", 1000 - runs)
             self.assertEqual(node.take_ticks(missed), ticks[1000 - runs:])
+
+    def test_resume_and_set_repeat_no_tick_after_the_clock_was_set_back(self) -> None:
+        node = self.start_with_clock(3600)
+        for queue in ("resumed", "changed"):
+            node.answer(f"schedule set {queue} --queue {queue} --cron '* * * * * *'")
+            node.await_count(queue, "run_count", 1)
+        node.stop()
+        node.start()
+        node.wait_ready()
+        node.answer("schedule pause resumed")
+        for command in ("resume resumed", "set changed --queue changed --cron '*/2 * * * * *'"):
+            saved = node.answer(f"schedule {command}")
+            self.assertGreater(seconds(saved["next_time"]), seconds(saved["last_time"]))
 
     def test_cron_follows_the_wall_clock_when_the_clusters_time_differs(self) -> None:
         node = self.start_with_clock(DAY_S)
