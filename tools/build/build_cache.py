@@ -20,6 +20,8 @@ import time
 _ROOT = pathlib.Path(__file__).resolve().parents[2]
 _BYTES_MAX = 5 << 30
 _PRUNE_INTERVAL_SECONDS = 3600
+# Bazel tracks the files of these packages itself (third_party/repositories.bzl).
+_DECLARED_INPUTS = frozenset({"tzdata"})
 
 # The version of each installed package, and the packages that it depends on.
 Installed = dict[str, tuple[str, list[str]]]
@@ -38,7 +40,7 @@ def versions_digest(wanted: list[str], installed: Installed) -> str:
     pending = list(wanted)
     while pending:
         name = pending.pop()
-        if name in installed and name not in versions:
+        if name in installed and name not in versions and name not in _DECLARED_INPUTS:
             versions[name], depends = installed[name]
             pending += depends
     return hashlib.sha256(repr(sorted(versions.items())).encode()).hexdigest()[:16]

@@ -12,7 +12,8 @@ g++\t4:12.2\tg++-12 (>= 12.2), cpp:any | other,
 g++-12\t12.2-14\tlibstdc++-12-dev (= 12.2-14),libc6
 libstdc++-12-dev\t12.2-14\tg++-12,
 libc6\t2.36-9\t,
-cpp\t4:12.3\t,
+cpp\t4:12.3\ttzdata,
+tzdata\t2026b\t,
 vim\t9.0\tlibc6,
 """
 
@@ -29,6 +30,9 @@ class BuildCache(unittest.TestCase):
 
     def test_key_ignores_other_packages(self):
         self.assertEqual(self.digest(LISTING.replace("vim\t9.0", "vim\t9.1")), self.digest(LISTING))
+
+    def test_key_ignores_the_time_zones(self):
+        self.assertEqual(self.digest(LISTING.replace("2026b", "2026f")), self.digest(LISTING))
 
     def test_pruning_keeps_the_files_that_were_used_last(self):
         folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
