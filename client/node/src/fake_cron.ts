@@ -21,7 +21,21 @@ const FIELDS: readonly Field[] = [
 ];
 const SHORTCUT = /^@(yearly|annually|monthly|weekly|daily|midnight|hourly)$/;
 const DAYS_OF_MONTH = [0, 31, 29, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31];
+const ZONE_PREFIX = /^\s*(?:cron_)?tz\s*=\s*(["']?)([a-z]\S*?)\1\s+/i;
 const BYTES_MAX = 512;
+
+/** The zone of a `CRON_TZ=` prefix. */
+export function cronZone(cron: string): string | undefined {
+  return ZONE_PREFIX.exec(cron)?.[2];
+}
+
+/** Replaces an item that has L, W or # by its weekday, or by the shortest month that has it. */
+function plainItem(item: string, { name }: Field): string {
+  if (name === 'weekday') return item.replace(/^(\w+)(?:l|#0*[1-5])$|^l(\w+)$/, '$1$2');
+  if (name !== 'day of month') return item;
+  const fromEnd = /^l(?:-(0*[1-9]\d*))?w?$/.exec(item);
+  return fromEnd ? String(Number(fromEnd[1] ?? 0) + 1) : item.replace(/^(\d+)(?:w|-l)$/, '$1');
+}
 
 /** NaN if the text is no value of the field. */
 function valueOf(text: string, { min, max, words = [] }: Field): number {
@@ -36,30 +50,40 @@ function valuesOf(item: string, field: Field): number[] {
   if (match === null) return [];
   const [, from, to, stepText] = match;
   const step = Number(stepText ?? 1);
-  if (step < 1 || step > field.max - field.min + 1) return [];
+  const count = field.max - field.min + 1;
+  if (step < 1 || step > count) return [];
   const first = from === undefined ? field.min : valueOf(from, field);
   let last = from === undefined || stepText !== undefined ? field.max : first;
   if (to !== undefined) last = valueOf(to, field);
-  if (field.name === 'weekday' && last === 0 && first > 0) last = 7; // fri-sun
+  if (last < first) last += count;
   const values: number[] = [];
-  for (let value = first; value <= last; value += step) values.push(value);
+  for (let value = first; value <= last; value += step) {
+    values.push(field.min + ((value - field.min) % count));
+  }
   return values;
 }
 
 /** Why the server refuses the expression; undefined: it is valid. */
 export function cronProblem(cron: string): string | undefined {
   if (Buffer.byteLength(cron) > BYTES_MAX) return `has more than ${BYTES_MAX} bytes`;
-  const text = cron.trim().toLowerCase();
+  const text = cron.replace(ZONE_PREFIX, '').trim().toLowerCase();
   if (SHORTCUT.test(text)) return undefined;
   const texts = text.split(/[ \t]+/);
+  const isLikeAws = texts.length === FIELDS.length && [texts[2], texts[4]].includes('?');
+  if (isLikeAws && cronProblem(texts.slice(0, 5).join(' ').replace(/\?/g, '*')) === undefined) {
+    return 'looks like a line from AWS, but six fields start with the second';
+  }
   if (texts.length === FIELDS.length - 1) texts.unshift('0');
   if (texts.length !== FIELDS.length) return 'needs 5 or 6 fields, or a shortcut such as @daily';
   const values: number[][] = [];
   for (const [i, field] of FIELDS.entries()) {
-    const items = (texts[i] ?? '').split(',').map((item) => valuesOf(item, field));
+    const items = (texts[i] ?? '').split(',').map((item) => valuesOf(plainItem(item, field), field));
     if (items.some((item) => item.length === 0))
       return `has '${texts[i] ?? ''}' as the ${field.name}`;
     values.push(items.flat());
+  }
+  if (texts[3] === '?' && /[1-7][l#]|l0*[1-7]/.test(texts[5] ?? '')) {
+    return `has '${texts[5] ?? ''}' as the weekday: dialects count differently, so use a name`;
   }
   const [, , , days = [], months = []] = values;
   const needsDay = [texts[3], texts[5]].some((field) => /^[*?]/.test(field ?? ''));

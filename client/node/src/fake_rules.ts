@@ -2,7 +2,7 @@
 // same field. docs/errors-and-limits.md and the .proto files have the rules.
 
 import { describe, fromDuration } from './duration';
-import { cronProblem } from './fake_cron';
+import { cronProblem, cronZone } from './fake_cron';
 import { invalid } from './fake_errors';
 import type { Duration } from './generated/google/protobuf/duration';
 import type { PutScheduleRequest, Timing } from './generated/holdfast/schedule/v1/schedule';
@@ -121,6 +121,12 @@ function timing({ cron, every, timeZone }: Timing = {}): void {
   if (problem !== undefined) throw invalid('timing.cron', problem);
   if (timeZone && !isTimeZone(timeZone)) {
     throw invalid('timing.time_zone', `'${timeZone}' is not an IANA time zone`);
+  }
+  const own = cronZone(cron);
+  if (own === undefined) return;
+  if (!isTimeZone(own)) throw invalid('timing.cron', `'${own}' is not an IANA time zone`);
+  if (timeZone && timeZone.toLowerCase() !== own.toLowerCase()) {
+    throw invalid('timing.time_zone', `is ${timeZone}, but the expression names ${own}`);
   }
 }
 

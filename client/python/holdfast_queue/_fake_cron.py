@@ -19,10 +19,22 @@ _FIELDS = (
 _SHORTCUTS = ("@yearly", "@annually", "@monthly", "@weekly", "@daily", "@midnight", "@hourly")
 _DAYS_IN_MONTH = (31, 29, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31)
 _ITEM = re.compile(r"(?:[*?]|(\w+)(?:-(\w+))?)(?:/([0-9]+))?", re.ASCII)
+_RELATIVE_DAY = re.compile(r"l(?:-([0-9]+))?w?|([0-9]+)(?:w|-l)")
+_RELATIVE_WEEKDAY = re.compile(r"(\w+)(?:l|#0*[1-5])|l(\w+)", re.ASCII)
+_ZONE_PREFIX = re.compile(r"""\s*(?:cron_)?tz\s*=\s*(["']?)([a-z]\S*?)\1\s+""")
 _BYTES_MAX = 512
 
 
-def _values(item: str, least: int, most: int, names: str) -> range:
+def _plain_item(item: str, field: str) -> str:
+    """Replaces an item that has L, W or # by its weekday, or by the shortest month that has it."""
+    if field == "day of month" and (day := _RELATIVE_DAY.fullmatch(item)):
+        return day[2] or ("" if day[1] and not int(day[1]) else str(int(day[1] or 0) + 1))
+    if field == "weekday" and (weekday := _RELATIVE_WEEKDAY.fullmatch(item)):
+        return weekday[1] or weekday[2]
+    return item
+
+
+def _values(item: str, least: int, most: int, names: str) -> list[int]:
     """Empty if the item is wrong."""
     numbers = {key: n for n, name in enumerate(names.split(), least) for key in (name, name[:3])}
 
@@ -31,32 +43,43 @@ def _values(item: str, least: int, most: int, names: str) -> range:
 
     match = _ITEM.fullmatch(item)
     if match is None:
-        return range(0)
+        return []
     first = number(match[1]) if match[1] else least
     last = number(match[2]) if match[2] else most if match[3] or not match[1] else first
     step = int(match[3] or 1)
-    if names == _WEEKDAYS and last == 0 < first:
-        last = most  # fri-sun
-    valid = least <= first <= last <= most and 1 <= step <= most - least + 1
-    return range(first, last + 1, step) if valid else range(0)
+    count = most - least + 1
+    if not (least <= first <= most and least <= last <= most and 1 <= step <= count):
+        return []
+    return [least + (first - least + n) % count for n in range(0, (last - first) % count + 1, step)]
 
 
 def cron_fault(cron: str) -> str:
     """What is wrong with the expression, or ""."""
     if len(cron.encode()) > _BYTES_MAX:
         return f"has more than {_BYTES_MAX} bytes"
-    if cron.lower().strip() in _SHORTCUTS:
+    cron = cron.lower()
+    if prefix := _ZONE_PREFIX.match(cron):
+        if fault := zone_fault(prefix[2]):
+            return fault
+        cron = cron[prefix.end():]
+    if cron.strip() in _SHORTCUTS:
         return ""
-    texts = cron.lower().split()
+    texts = cron.split()
+    is_like_aws = len(texts) == 6 and "?" in (texts[2], texts[4])
+    if is_like_aws and not cron_fault(" ".join(texts[:5]).replace("?", "*")):
+        return "looks like a line from AWS, but six fields start with the second"
     texts = ["0", *texts] if len(texts) == 5 else texts
     if len(texts) != len(_FIELDS):
         return "needs 5 fields, 6 with the second in front, or a shortcut such as @daily"
     chosen = []
     for text, (name, *rule) in zip(texts, _FIELDS):
-        ranges = [_values(item, *rule) for item in text.split(",")]  # type: ignore[arg-type]
+        items = [_plain_item(item, name) for item in text.split(",")]
+        ranges = [_values(item, *rule) for item in items]  # type: ignore[arg-type]
         if not all(ranges):
             return f"has {text!r} as the {name}"
         chosen.append(sorted(value for values in ranges for value in values))
+    if texts[3] == "?" and re.search("[1-7][l#]|l0*[1-7]", texts[5]):
+        return f"has {texts[5]!r} as the weekday: dialects count differently, so use a name"
     needs_date = texts[3][0] in "*?" or texts[5][0] in "*?"
     if needs_date and all(_DAYS_IN_MONTH[month - 1] < chosen[3][0] for month in chosen[4]):
         return "never ticks: its months have no such day"
@@ -72,3 +95,9 @@ def zone_fault(zone: str) -> str:
     """What is wrong with the zone, or "". A machine without a list of zones accepts any."""
     known = not _zones() or zone.lower().strip() in _zones()
     return "" if known else f"{zone!r} is not an IANA time zone"
+
+
+def zones_conflict(cron: str, zone: str) -> bool:
+    """Whether the expression's CRON_TZ names another zone."""
+    prefix = _ZONE_PREFIX.match(cron.lower())
+    return prefix is not None and zone.lower().strip() not in ("", prefix[2])

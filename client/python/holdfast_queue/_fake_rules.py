@@ -10,7 +10,7 @@ from typing import Any, Callable
 
 from ._durations import from_proto
 from ._errors import HoldfastError, TooLarge
-from ._fake_cron import cron_fault, zone_fault
+from ._fake_cron import cron_fault, zone_fault, zones_conflict
 from ._protocol import ON_REPEAT_REPLACE, RELEASE_FAIL, SCOPE_DONE, SCOPE_WAITING
 
 BODY_BYTES_DEFAULT = 1 << 20
@@ -208,6 +208,7 @@ def _combinations(message: Any, body_bytes_max: int) -> list[tuple[Any, str, str
         return [
             (every == bool(message.cron), "", "set either cron or every"),
             (every and message.time_zone, "time_zone", "applies only to a cron expression"),
+            (zones_conflict(message.cron, message.time_zone), "time_zone", "differs from CRON_TZ"),
             (every and not from_proto(message.every), "every", "must be at least 1 s"),
             (message.every.nanos % 10**6, "every", "must be a whole number of milliseconds"),
         ]
