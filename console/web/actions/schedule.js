@@ -30,10 +30,11 @@ export function timingText(timing) {
 /** @param {Values} values */
 function toTiming({ when, zone }) {
   const [, interval] =
-    /^(?:every\s*)?((?:\d+(?:\.\d+)?\s*(?:ms|[smhd])\s*)+)$/i.exec(when.trim()) ?? [];
-  return interval
-    ? { every: parseDuration(interval) }
-    : { cron: when.trim(), time_zone: zone.trim() };
+    /^(?:@?every\s*)?((?:\d+(?:\.\d+)?\s*(?:ms|[smhd])\s*)+)$/i.exec(when.trim()) ?? [];
+  if (interval) return { every: parseDuration(interval) };
+  // The server fills in UTC for a schedule without a zone, so it must not contradict CRON_TZ.
+  const isOverridden = /^\s*(CRON_)?TZ\s*=/i.test(when) && zone.trim() === 'UTC';
+  return { cron: when.trim(), time_zone: isOverridden ? '' : zone.trim() };
 }
 
 /** @param {Api.Tick[]} ticks */
@@ -128,6 +129,7 @@ export function editSchedule(schedule) {
         ...id,
         job,
         timing: toTiming(values),
+        grace: schedule.grace,
         missed: /** @type {Api.MissedTicks} */ (values.missed),
         no_overlap: values.overlap === 'skip',
       });
