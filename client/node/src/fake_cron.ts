@@ -77,7 +77,9 @@ export function cronProblem(cron: string): string | undefined {
   if (texts.length !== FIELDS.length) return 'needs 5 or 6 fields, or a shortcut such as @daily';
   const values: number[][] = [];
   for (const [i, field] of FIELDS.entries()) {
-    const items = (texts[i] ?? '').split(',').map((item) => valuesOf(plainItem(item, field), field));
+    const items = (texts[i] ?? '')
+      .split(',')
+      .map((item) => valuesOf(plainItem(item, field), field));
     if (items.some((item) => item.length === 0))
       return `has '${texts[i] ?? ''}' as the ${field.name}`;
     values.push(items.flat());
