@@ -1,4 +1,4 @@
-"""How many methods a class may have. `tools/structure` lists the largest classes."""
+"""How many public methods a class may have. `tools/structure` lists the largest classes."""
 
 import collections
 import json
@@ -7,7 +7,10 @@ import re
 import subprocess
 import tempfile
 
-METHODS_MAX = 35
+# Private methods do not count: a limit on them would reward long functions.
+METHODS_MAX = 30
+# The two state machines, whose methods are their inputs and queries. They must not grow.
+_LARGER = {"Machine": 35, "raft::Core": 35}
 
 _KINDS = {"prototype": "methods", "function": "methods", "member": "fields"}
 _NOT_SHIPPED = re.compile(r"^tests/|/testing/|_(test|fuzz|bench|fixture)\.")
@@ -19,8 +22,8 @@ def is_shipped(path: str) -> bool:
 
 
 def count(root: pathlib.Path, paths: list[str]) -> list[tuple[int, int, str]]:
-    """The methods and fields of every class, most methods first. Overloads count as one."""
-    tags = subprocess.run(["ctags", "--output-format=json", "--fields=+KZ", "--kinds-C++=+pfm",
+    """The public methods and all fields of every class, most methods first. Overloads are one."""
+    tags = subprocess.run(["ctags", "--output-format=json", "--fields=+KZa", "--kinds-C++=+pfm",
                            "-o", "-", *paths], cwd=root, check=True, capture_output=True, text=True)
     members: dict[str, dict[str, set[str]]] = collections.defaultdict(
         lambda: collections.defaultdict(set))
@@ -30,6 +33,8 @@ def count(root: pathlib.Path, paths: list[str]) -> list[tuple[int, int, str]]:
         is_macro = tag["name"].isupper()  # an annotation of Abseil's, which ctags takes for a call
         if "= delete;" in str(tag.get("pattern")):
             continue  # says that the class lacks this method
+        if kind == "methods" and tag.get("access") != "public":
+            continue  # also a definition outside the class, which has no access
         if kind and not is_macro and tag.get("scopeKind") in ("class", "struct"):
             members[re.sub(r"^holdfast::|__anon\w+::", "", tag["scope"])][kind].add(tag["name"])
     return sorted(((len(found["methods"]), len(found["fields"]), name)
@@ -45,5 +50,5 @@ def check(tree):
             copy.parent.mkdir(parents=True, exist_ok=True)
             copy.write_text(tree.text(path), encoding="utf-8")
         classes = count(pathlib.Path(folder), paths)
-    return [f"{name}: {methods} methods; at most {METHODS_MAX}: split it by duty"
-            for methods, _, name in classes if methods > METHODS_MAX]
+    return [f"{name}: {methods} public methods; at most {limit}: split it by duty"
+            for methods, _, name in classes if methods > (limit := _LARGER.get(name, METHODS_MAX))]

@@ -50,12 +50,30 @@ class Format(RuleTest):
 
 
 class Classes(RuleTest):
-    def test_a_class_with_too_many_methods_is_caught(self):
-        def header(methods):
-            body = "".join(f"  void Do{i}();\n  void Do{i}(int);\n" for i in range(methods))
-            return f"namespace holdfast {{\nclass All {{\n public:\n{body}  int size_;\n}};\n}}\n"
-        self.assert_caught(classes, {"base/all.h": header(36)}, "All: 36 methods; at most 35")
-        self.assert_clean(classes, {"base/all.h": header(35), "tests/all.h": header(36)})
+    @staticmethod
+    def header(public, hidden=0, head="class All"):
+        def methods(name, count):
+            return "".join(f"  void {name}{i}();\n  void {name}{i}(int);\n" for i in range(count))
+        return (f"namespace holdfast {{\n{head} {{\n"
+                + (" public:\n" if head.startswith("class") else "") + methods("Do", public)
+                + " protected:\n" + methods("Hook", hidden) + " private:\n"
+                + methods("Step", hidden) + "  int size_;\n};\n}\n")
+
+    def test_too_many_public_methods_are_caught(self):
+        for head in ("class All", "struct All"):
+            self.assert_caught(classes, {"base/all.h": self.header(31, head=head)},
+                               "All: 31 public methods; at most 30")
+        self.assert_clean(classes, {"base/all.h": self.header(30), "tests/all.h": self.header(31)})
+
+    def test_other_methods_do_not_count(self):
+        steps = "".join(f"void All::Step{i}() {{}}\n" for i in range(40))
+        self.assert_clean(classes, {"base/all.h": self.header(30, hidden=40),
+                                    "base/all.cc": f"namespace holdfast {{\n{steps}}}\n"})
+
+    def test_a_class_with_a_higher_limit_cannot_grow(self):
+        self.assert_clean(classes, {"queue/machine.h": self.header(35, head="class Machine")})
+        self.assert_caught(classes, {"queue/machine.h": self.header(36, head="class Machine")},
+                           "Machine: 36 public methods; at most 35")
 
 
 class Exempt(RuleTest):
