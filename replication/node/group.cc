@@ -1,6 +1,5 @@
 #include "replication/node/group.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -61,6 +60,15 @@ Group::Group(const Options& options, Executor* executor, ClusterClock* clock, co
       peers_(options.self, options.pin_micros,
              {.executor = executor, .io = io, .machine = machine, .log = &log_, .clock = &clock_}),
       configuration_(options.self),
+      retention_({.shard = options.shard,
+                  .tail_bytes_max = options.tail_bytes_max,
+                  .keep_bytes = options.keep_bytes,
+                  .catch_up_bytes = options.catch_up_bytes},
+                 {.store = store,
+                  .io = io,
+                  .log = &log_,
+                  .peers = &peers_,
+                  .configuration = &configuration_}),
       clock_({.shard = options.shard,
               .self = options.self,
               .fresh_micros = kFreshHeartbeats * options.heartbeat_ticks * options.tick_micros},
@@ -119,23 +127,8 @@ void Group::Flushed(LogIndex index) {
   CHECK(executor_->IsCurrent());
   CHECK_LE(index.value(), applied_.value());
   if (phase_ != Phase::kRunning) return;
-  const LogIndex flushed = MutantIs(Mutant::kLogCutBeyondFlushed) ? delivered_.index : index;
-  // Or an idle shard would keep its last entries in memory. Followers rarely lag that far.
-  log_.TrimTail(index, options_.tail_bytes_max);
-  LogPosition through;
-  through.index = flushed;
-  if (!configuration_.IsAlone()) {
-    through.index = std::min(flushed, store_->LastBehind(options_.shard, options_.keep_bytes));
-    const LogIndex least = store_->LastBehind(options_.shard, options_.catch_up_bytes);
-    through.index = peers_.LimitCut(through.index, least, core_->GetStatus());
-  }
-  if (through.index < log_.First()) return;
-  CHECK(log_.TermAt(through.index, &through.term) == raft::LogRead::kOk);
-  log_.Compact(through.index);
-  LogWrite write;
-  write.compact = through;
-  // If this write fails, the store has failed, and the next write reports it.
-  io_->Write(std::move(write), [](const absl::Status&) {});
+  retention_.Flushed(index);
+  retention_.Cut(MutantIs(Mutant::kLogCutBeyondFlushed) ? delivered_.index : index, *core_);
 }
 
 // --- What is.
@@ -215,8 +208,7 @@ void Group::Deliver(std::vector<Entry> committed) {
     leadership_.OnDelivered(entry, *core_);
   }
   machine_->OnCommitted(committed);
-  const LogIndex needless = configuration_.IsAlone() ? delivered_.index : LogIndex();
-  log_.TrimTail(needless, options_.tail_bytes_max);
+  retention_.Delivered(delivered_.index);
 }
 
 void Group::Install(raft::Ready ready) {

@@ -14,6 +14,7 @@
 //   ReadBarriers    reads that wait for the leader
 //   PendingWrites   writes in flight, and what waits for them
 //   ReplicaLog      the durable log, as the core reads it
+//   LogRetention    how much of the log is kept
 //   DeliveredConfiguration, Leadership, EarlyElections, GroupClock
 //
 // Start: an empty log of a group to be made gets entry 1 of term 1, the configuration of its
@@ -53,6 +54,7 @@
 #include "replication/node/group_clock.h"
 #include "replication/node/group_io.h"
 #include "replication/node/leadership.h"
+#include "replication/node/log_retention.h"
 #include "replication/node/peer_sender.h"
 #include "replication/node/pending_writes.h"
 #include "replication/node/read_barriers.h"
@@ -206,6 +208,7 @@ class Group final : public ReplicatedLog {
   PendingWrites writes_;
   PeerSender peers_;
   DeliveredConfiguration configuration_;  // as of delivered_
+  LogRetention retention_;
   GroupClock clock_;
   ReadBarriers reads_;
   EarlyElections elections_;

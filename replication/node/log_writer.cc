@@ -43,14 +43,15 @@ bool LogWriter::BeginHere(Item* item) {
     return true;
   }
   items_.push_back(std::move(*item));
-  if (waiting_ && !writing_) wake_.Signal();
+  if (sleep_ != Sleep::kAwake && !writing_) wake_.Signal();
   return false;
 }
 
 void LogWriter::EndHere() {
   absl::MutexLock lock(&mutex_);
   writing_ = false;
-  if (resting_ || (waiting_ && (!items_.empty() || stopping_))) wake_.Signal();
+  const bool has_work = !items_.empty() || stopping_;
+  if (sleep_ == Sleep::kRests || (sleep_ == Sleep::kWatches && has_work)) wake_.Signal();
 }
 
 void LogWriter::Write(ShardId shard, LogWrite write, Done done) {
@@ -93,27 +94,26 @@ void LogWriter::Stop() {
 
 bool LogWriter::Take(std::vector<Item>* items) {
   absl::MutexLock lock(&mutex_);
-  waiting_ = true;
   writing_ = false;
   for (;;) {
     if (writing_) {
-      resting_ = true;  // This wait has no timeout, so the caller must wake it for the next sync.
+      // This wait has no timeout, so the caller must wake it for the next sync.
+      sleep_ = Sleep::kRests;
       wake_.Wait(&mutex_);
-      resting_ = false;
       continue;
     }
     if (!items_.empty() || stopping_) break;
     const MonotonicTime duty = DutyAt();
-    resting_ = sealed_;
+    sleep_ = end_ == LogEnd::kOpen ? Sleep::kWatches : Sleep::kRests;
     const MonotonicTime now = MonotonicTime::Now();
     if (now >= duty) break;
     // A caller's write, which does not wake it, may bring the duty forward to this moment.
-    const bool may_come = options_.sync_interval > absl::ZeroDuration() && !resting_;
+    const bool may_come =
+        options_.sync_interval > absl::ZeroDuration() && sleep_ == Sleep::kWatches;
     const absl::Duration left = duty - now;
     wake_.WaitWithTimeout(&mutex_, may_come ? std::min(left, options_.sync_interval) : left);
-    resting_ = false;
   }
-  waiting_ = false;
+  sleep_ = Sleep::kAwake;
   writing_ = true;
   items->swap(items_);
   return !items->empty() || !stopping_;
@@ -122,8 +122,9 @@ bool LogWriter::Take(std::vector<Item>* items) {
 MonotonicTime LogWriter::DutyAt() const {
   if (unsynced_since_ != MonotonicTime::InfiniteFuture())
     return unsynced_since_ + options_.sync_interval;
-  if (!sealed_) return written_ + options_.seal_after;
-  return shrunk_ ? MonotonicTime::InfiniteFuture() : written_ + options_.shrink_after;
+  if (end_ == LogEnd::kOpen) return written_ + options_.seal_after;
+  return end_ == LogEnd::kShrunk ? MonotonicTime::InfiniteFuture()
+                                 : written_ + options_.shrink_after;
 }
 
 void LogWriter::Run() {
@@ -148,7 +149,7 @@ void LogWriter::SyncOrSeal() {
     unsynced_since_ = MonotonicTime::InfiniteFuture();
   } else {
     status = store_->Seal();
-    shrunk_ = std::exchange(sealed_, true);
+    end_ = end_ == LogEnd::kOpen ? LogEnd::kSealed : LogEnd::kShrunk;
   }
   if (!status.ok()) Fail(status);
 }
@@ -206,7 +207,7 @@ absl::Status LogWriter::WriteBatch(SyncMode sync, bool lags) {
   RETURN_IF_ERROR(fatal_);
   if (batch_.empty()) return sync == SyncMode::kNow ? store_->Sync() : absl::OkStatus();
   RETURN_IF_ERROR(store_->Write(batch_, sync));
-  sealed_ = false;
+  end_ = LogEnd::kOpen;
   written_ = MonotonicTime::Now();
   if (sync == SyncMode::kNow) {
     unsynced_since_ = MonotonicTime::InfiniteFuture();

@@ -96,6 +96,15 @@ class LogWriter {
     SyncMode sync = SyncMode::kLater;  // before it is reported
     bool lags = false;                 // it is to be synced, but later
   };
+  // When a caller that ends its own write must wake the thread.
+  enum class Sleep : uint8_t {
+    kAwake,    // never
+    kWatches,  // if there are items: the thread's timeout covers the duty that the write brings
+    kRests,    // always
+  };
+  // What has been done to the log's end since the last write.
+  enum class LogEnd : uint8_t { kOpen, kSealed, kShrunk };
+
   void Push(Item item);
   // Begins a write by the caller; false: it is for the thread.
   bool BeginHere(Item* item) ABSL_LOCKS_EXCLUDED(mutex_);
@@ -122,9 +131,7 @@ class LogWriter {
   absl::Mutex mutex_;
   absl::CondVar wake_ ABSL_GUARDED_BY(mutex_);
   std::vector<Item> items_ ABSL_GUARDED_BY(mutex_);
-  // The thread waits: for items, its turn or a duty. It rests: a caller's write brings a duty.
-  bool waiting_ ABSL_GUARDED_BY(mutex_) = false;
-  bool resting_ ABSL_GUARDED_BY(mutex_) = false;
+  Sleep sleep_ ABSL_GUARDED_BY(mutex_) = Sleep::kAwake;
   bool stopping_ ABSL_GUARDED_BY(mutex_) = false;
   bool writing_ ABSL_GUARDED_BY(mutex_) = true;  // somebody; at first the thread
 
@@ -136,8 +143,7 @@ class LogWriter {
   absl::flat_hash_map<ShardId, absl::Status> failed_shards_;
   MonotonicTime unsynced_since_ = MonotonicTime::InfiniteFuture();
   MonotonicTime written_ = MonotonicTime::InfinitePast();
-  bool sealed_ = true;
-  bool shrunk_ = true;  // counts only while sealed_
+  LogEnd end_ = LogEnd::kShrunk;
 
   std::thread thread_;  // of kOwn; last: starts when the rest is made
 };
