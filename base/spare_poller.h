@@ -15,15 +15,18 @@
 #ifndef HOLDFAST_BASE_SPARE_POLLER_H_
 #define HOLDFAST_BASE_SPARE_POLLER_H_
 
-#include <grpcpp/client_context.h>
-#include <grpcpp/generic/generic_stub.h>
-#include <grpcpp/support/byte_buffer.h>
-
-#include <optional>
+#include <memory>
 
 #include "absl/synchronization/notification.h"
 
 namespace holdfast {
+
+// gRPC 1.51 frees its callback threads' queue with the last channel that has used it. A callback
+// may release that channel on one of those threads, which would then poll freed memory. This keeps
+// one such channel for the life of the process. Thread-safe; only the first call does anything.
+void KeepGrpcCallbackThreads();
+
+class DeadEndCall;
 
 class SparePoller {
  public:
@@ -33,12 +36,9 @@ class SparePoller {
   SparePoller& operator=(const SparePoller&) = delete;
 
  private:
-  grpc::ClientContext context_;
-  const grpc::ByteBuffer request_{nullptr, 0};
-  grpc::ByteBuffer response_;
-  std::optional<grpc::GenericStub> stub_;  // nullopt: no thread is spare
   absl::Notification wake_;
   absl::Notification woken_;
+  std::unique_ptr<DeadEndCall> call_;  // nullptr: no thread is spare
 };
 
 }  // namespace holdfast

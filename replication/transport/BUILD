@@ -19,6 +19,7 @@ holdfast_package(
     unit = "cluster",
     deps = [
         "//base",
+        "//base:grpc",
         "//base:monotonic_time",
         "//base:pure",
         "//proto/google/rpc",

@@ -1,34 +1,12 @@
 #include "replication/transport/client_stream.h"
 
-#include <grpcpp/create_channel.h>
 #include <grpcpp/generic/generic_stub.h>
 
 #include <utility>
 
+#include "base/spare_poller.h"
+
 namespace holdfast {
-namespace {
-
-// gRPC 1.51 frees its callback threads' queue with the last channel that has used it. OnDone may
-// release that channel on one of those threads, which would then poll freed memory. So one channel
-// that has made a call stays for the life of the process.
-void KeepGrpcCallbackThreads() {
-  struct Keeper {
-    Keeper() {
-      stub.UnaryCall(&context, "/", grpc::StubOptions(), &request, &response,
-                     [](const grpc::Status&) {});
-    }
-
-    // Without credentials, the channel never connects, and the call fails at once.
-    grpc::GenericStub stub{grpc::CreateChannel("", nullptr)};
-    grpc::ClientContext context;
-    const grpc::ByteBuffer request{nullptr, 0};
-    grpc::ByteBuffer response;
-  };
-  // volatile keeps the pointer where a leak checker finds it.
-  [[maybe_unused]] static Keeper* volatile keeper = new Keeper;
-}
-
-}  // namespace
 
 ClientStream::ClientStream(std::shared_ptr<grpc::Channel> channel,
                            std::shared_ptr<Listener> listener, std::shared_ptr<StreamCount> count)
@@ -38,7 +16,7 @@ std::shared_ptr<ClientStream> ClientStream::Dial(std::shared_ptr<grpc::Channel> 
                                                  const std::string& method, grpc::ByteBuffer first,
                                                  std::shared_ptr<Listener> listener,
                                                  std::shared_ptr<StreamCount> count) {
-  KeepGrpcCallbackThreads();
+  KeepGrpcCallbackThreads();  // OnDone may release the last channel
   std::shared_ptr<ClientStream> stream(
       new ClientStream(std::move(channel), std::move(listener), std::move(count)));
   stream->count_->Add();
