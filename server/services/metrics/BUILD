@@ -13,6 +13,8 @@ holdfast_package(
         "//proto/holdfast/v1",
         "//queue",
         "//server/api",
+        "//server/cluster/data_dir",
+        "//server/cluster/status",
         "//server/engine",
         "//server/engine/node",
         "//server/net",

@@ -12,14 +12,13 @@
 #include "absl/time/time.h"
 #include "base/logging.h"
 #include "base/monotonic_time.h"
+#include "server/cluster/data_dir/disk_reserve.h"
+#include "server/cluster/status/clock_offset.h"
 
 namespace holdfast {
 namespace {
 
 constexpr absl::Duration kRoundsApart = absl::Seconds(3);
-// The same thresholds as the log warnings of server/cluster.
-constexpr uint64_t kDiskFillingReserves = 3;
-constexpr int64_t kMemberClockOffMicros = 500'000;
 
 // A shard that the member does not report counts in full.
 uint64_t EntriesBehind(std::map<uint32_t, uint64_t> committed, const v1::NodeStatus& status) {
@@ -88,7 +87,7 @@ std::vector<NodeProblem> MemberMetrics::Problems() const {
                      member.disk_reserve_bytes >> 20, " MiB");
     if (member.disk_free_bytes < member.disk_reserve_bytes) {
       add(ProblemKind::kDiskFull, "refuses new jobs: " + disk);
-    } else if (member.disk_free_bytes / kDiskFillingReserves < member.disk_reserve_bytes) {
+    } else if (member.disk_free_bytes / DiskReserve::kWarnAt < member.disk_reserve_bytes) {
       add(ProblemKind::kDiskFilling, "will soon refuse new jobs: " + disk);
     }
     if (member.slow_sync_ms > 0) {
@@ -98,8 +97,7 @@ std::vector<NodeProblem> MemberMetrics::Problems() const {
     if (member.lag_entries > 0) {
       add(ProblemKind::kMemberLagging, "is several seconds behind: check its disk and network");
     }
-    if (const int64_t offset = member.clock_offset_micros;
-        std::abs(offset) > kMemberClockOffMicros) {
+    if (const int64_t offset = member.clock_offset_micros; std::abs(offset) > kClocksApartMicros) {
       add(ProblemKind::kClockOffset, absl::StrCat("has a clock that is ", std::abs(offset) / 1000,
                                                   offset < 0 ? " ms behind" : " ms ahead"));
     }
