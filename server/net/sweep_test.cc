@@ -27,14 +27,21 @@ class SweepTest : public ::testing::Test {
   void Add(const std::function<void()>& on_visit) {
     items_.push_back(std::make_shared<SweptItem>(SweptItem{on_visit}));
   }
-  void SweepAll() {
+  // Starts the sweeper twice, and waits until it finds no items after `rounds` rounds.
+  void SweepAll(int rounds = 1) {
     absl::Notification done;
-    const auto sweep = [&] {
-      Sweep<SweptItem>(&loop_, {items_.begin(), items_.end()}, &SweptItem::Visit,
-                       [&] { done.Notify(); });
-    };
-    loop_.Post([&] { loop_.RunAt(0, sweep); });  // from a timer, as the servers do
+    rounds_left_ = rounds;
+    done_ = &done;
+    loop_.Post([this] {
+      sweeper_->Start();
+      sweeper_->Start();
+    });
     done.WaitForNotification();
+  }
+  Sweeper<SweptItem>::Items List() {
+    if (rounds_left_-- > 0) return {items_.begin(), items_.end()};
+    done_->Notify();
+    return {};
   }
   void UseUpSlice() {
     const int64_t end_micros = loop_.MonotonicMicros() + kSweepSliceMicros;
@@ -43,13 +50,25 @@ class SweepTest : public ::testing::Test {
 
   std::vector<std::shared_ptr<SweptItem>> items_;
   std::vector<std::string> seen_;
+  int rounds_left_ = 0;
+  absl::Notification* done_ = nullptr;
   EventLoop loop_{"sweep"};
+  const std::shared_ptr<Sweeper<SweptItem>> sweeper_ = std::make_shared<Sweeper<SweptItem>>(
+      &loop_, 100, &SweptItem::Visit, [this] { return List(); });
 };
 
 TEST_F(SweepTest, VisitsEachItemOnce) {
   for (const char* name : {"a", "b", "c"}) Add([this, name] { seen_.emplace_back(name); });
   SweepAll();
   EXPECT_THAT(seen_, ElementsAre("c", "b", "a"));
+}
+
+TEST_F(SweepTest, RoundsRepeatUntilThereAreNoItemsAndCanStartAgain) {
+  Add([this] { seen_.emplace_back("a"); });
+  SweepAll(2);
+  EXPECT_THAT(seen_, ElementsAre("a", "a"));
+  SweepAll(1);
+  EXPECT_THAT(seen_, ElementsAre("a", "a", "a"));
 }
 
 TEST_F(SweepTest, OtherWorkRunsBetweenSlicesAndMayDestroyItems) {

@@ -11,7 +11,6 @@
 #include "absl/synchronization/notification.h"
 #include "base/check.h"
 #include "server/frontend/beanstalk/reply.h"
-#include "server/net/sweep.h"
 
 namespace holdfast {
 namespace {
@@ -57,6 +56,14 @@ void BeanstalkServer::AddLane(EventLoop* loop, std::unique_ptr<EventLoop> own) {
   auto lane = std::make_shared<Lane>();
   lane->loop = loop;
   lane->own = std::move(own);
+  lane->sweeper = std::make_shared<Sweeper<Session>>(
+      loop, VanishedPeer::kLookEveryMicros, &Session::LookForPeer, [weak = std::weak_ptr(lane)] {
+        Sweeper<Session>::Items sessions;
+        if (const std::shared_ptr<Lane> alive = weak.lock()) {
+          for (const auto& entry : alive->sessions) sessions.push_back(entry.second);
+        }
+        return sessions;
+      });
   lanes_.push_back(std::move(lane));
 }
 
@@ -92,27 +99,8 @@ void BeanstalkServer::Begin(const std::shared_ptr<Lane>& lane, int fd) {
   auto session = std::make_shared<Session>(&node_, lane->loop, fd, ended);
   Session* const started = session.get();
   lane->sessions.emplace(started, std::move(session));
-  if (!std::exchange(lane->looks_for_peers, true)) LookForPeers(lane);
+  lane->sweeper->Start();
   started->Start();
-}
-
-void BeanstalkServer::LookForPeers(const std::shared_ptr<Lane>& lane) {
-  EventLoop* const loop = lane->loop;
-  const std::weak_ptr<Lane> weak = lane;
-  auto again = [weak] {
-    const std::shared_ptr<Lane> lane = weak.lock();
-    if (lane == nullptr) return;
-    lane->looks_for_peers = !lane->sessions.empty();
-    if (lane->looks_for_peers) LookForPeers(lane);
-  };
-  loop->RunAt(loop->MonotonicMicros() + VanishedPeer::kLookEveryMicros, [weak, again] {
-    const std::shared_ptr<Lane> lane = weak.lock();
-    if (lane == nullptr) return;
-    std::vector<std::weak_ptr<Session>> sessions;
-    sessions.reserve(lane->sessions.size());
-    for (const auto& [session, held] : lane->sessions) sessions.push_back(held);
-    Sweep(lane->loop, std::move(sessions), &Session::LookForPeer, again);
-  });
 }
 
 void BeanstalkServer::Stop() {

@@ -18,6 +18,7 @@
 #include "server/frontend/beanstalk/session.h"
 #include "server/net/connection_limit.h"
 #include "server/net/listener.h"
+#include "server/net/sweep.h"
 
 namespace holdfast {
 
@@ -63,15 +64,13 @@ class BeanstalkServer {
     std::unique_ptr<EventLoop> own;  // nullptr: another's
     EventLoop* loop = nullptr;
     absl::flat_hash_map<beanstalk::Session*, std::shared_ptr<beanstalk::Session>> sessions;
-    bool looks_for_peers = false;  // a timer is set
+    std::shared_ptr<Sweeper<beanstalk::Session>> sweeper;  // looks for peers that have vanished
   };
 
   void AddLane(EventLoop* loop, std::unique_ptr<EventLoop> own);
   void Accept(int fd);
   void Begin(const std::shared_ptr<Lane>& lane, int fd);
   void Refuse(int fd);
-  // Once in a while, as long as there are connections.
-  static void LookForPeers(const std::shared_ptr<Lane>& lane);
 
   const std::string address_;
   ConnectionLimit* const connections_;

@@ -29,6 +29,12 @@ HttpServer::HttpServer(Options options, int listening_fd)
   environment_.on_closed = [this](HttpConnection* connection) {
     loop_.Post([this, connection] { Release(connection); });
   };
+  sweeper_ = std::make_shared<Sweeper<HttpConnection>>(
+      &loop_, kCheckDeadlinesMicros, &HttpConnection::CheckDeadline, [this] {
+        Sweeper<HttpConnection>::Items connections;
+        for (const auto& entry : open_) connections.push_back(entry.second.connection);
+        return connections;
+      });
   listener_ = std::make_unique<Listener>(&loop_, listening_fd, [this](int fd) { Accept(fd); });
   loop_.Post([this] { listener_->Start(); });
 }
@@ -66,7 +72,7 @@ void HttpServer::Accept(int fd) {
   open_[connection.get()] = {.connection = connection, .place = place};
   using Requests = HttpConnection::Requests;
   connection->Start(place == Place::kSpare ? Requests::kOne : Requests::kMany);
-  CheckDeadlinesSoon();
+  sweeper_->Start();
 }
 
 void HttpServer::Release(HttpConnection* connection) {
@@ -77,15 +83,6 @@ void HttpServer::Release(HttpConnection* connection) {
   }
   open_.erase(connection);
   if (listener_ == nullptr && open_.empty()) drained_.Notify();
-}
-
-void HttpServer::CheckDeadlinesSoon() {
-  if (open_.empty() || std::exchange(timer_set_, true)) return;
-  loop_.RunAt(loop_.MonotonicMicros() + kCheckDeadlinesMicros, [this] {
-    timer_set_ = false;
-    for (const auto& entry : open_) entry.first->CheckDeadline();
-    CheckDeadlinesSoon();
-  });
 }
 
 HttpCancel HttpServer::Route(Place place, HttpRequest request, HttpRespond respond) const {

@@ -24,6 +24,7 @@
 #include "server/net/http/http_connection.h"
 #include "server/net/http/http_message.h"
 #include "server/net/listener.h"
+#include "server/net/sweep.h"
 
 namespace holdfast {
 
@@ -68,7 +69,6 @@ class HttpServer {
 
   void Accept(int fd);
   void Release(HttpConnection* connection);
-  void CheckDeadlinesSoon();
   HttpCancel Route(Place place, HttpRequest request, HttpRespond respond) const;
 
   const Options options_;
@@ -80,7 +80,7 @@ class HttpServer {
   std::unique_ptr<Listener> listener_;  // nullptr: stopping
   absl::flat_hash_map<HttpConnection*, Open> open_;
   size_t spares_used_ = 0;
-  bool timer_set_ = false;
+  std::shared_ptr<Sweeper<HttpConnection>> sweeper_;  // checks the deadlines
 
   EventLoop loop_{"http"};
 };

@@ -22,12 +22,10 @@ constexpr int kHttp2TicksPerLook = VanishedPeer::kLookEveryMicros / Http2Session
 }  // namespace
 
 // Bound to its loop.
-struct Http2Server::LoopConnections : std::enable_shared_from_this<LoopConnections> {
-  void KeepTicking(int64_t last_tick_micros);
-
+struct Http2Server::LoopConnections {
   EventLoop* loop = nullptr;
   std::unordered_set<std::shared_ptr<Connection>> connections;
-  bool ticking = false;
+  std::shared_ptr<Sweeper<Connection>> sweeper;
 };
 
 // Joins a socket to a session, and closes it if the client falls silent.
@@ -46,7 +44,7 @@ class Http2Server::Connection final : public std::enable_shared_from_this<Connec
 
   void Start() {
     home_->connections.insert(shared_from_this());
-    home_->KeepTicking(home_->loop->MonotonicMicros());
+    home_->sweeper->Start();
     stream_.Start();
     if (room_ == Room::kWithinLimit) return;
     home_->loop->RunAt(home_->loop->MonotonicMicros() + kBeyondLimitAgeMs * 1000,
@@ -121,23 +119,22 @@ class Http2Server::Connection final : public std::enable_shared_from_this<Connec
   std::shared_ptr<Http2Session> session_;
 };
 
-void Http2Server::LoopConnections::KeepTicking(int64_t last_tick_micros) {
-  if (connections.empty() || std::exchange(ticking, true)) return;
-  loop->RunAt(last_tick_micros + Http2Session::kTickMicros, [self = shared_from_this()] {
-    Sweep<Connection>(self->loop, {self->connections.begin(), self->connections.end()},
-                      &Connection::Tick, [self, begin = self->loop->MonotonicMicros()] {
-                        self->ticking = false;
-                        self->KeepTicking(begin);
-                      });
-  });
-}
-
 Http2Server::Http2Server(Options options)
     : options_(std::move(options)),
       // One connection needs room for the largest message, compressed and decompressed.
       pools_(std::max(options_.pool_bytes, 5 * options_.table->options().message_bytes_max)) {
   for (EventLoop* const loop : options_.loops) {
-    loops_.emplace_back(std::make_shared<LoopConnections>())->loop = loop;
+    const auto home = std::make_shared<LoopConnections>();
+    home->loop = loop;
+    home->sweeper = std::make_shared<Sweeper<Connection>>(
+        loop, Http2Session::kTickMicros, &Connection::Tick, [weak = std::weak_ptr(home)] {
+          Sweeper<Connection>::Items connections;
+          if (const std::shared_ptr<LoopConnections> alive = weak.lock()) {
+            connections.assign(alive->connections.begin(), alive->connections.end());
+          }
+          return connections;
+        });
+    loops_.push_back(home);
     loop->Post(BatchWakeUpsOfThisLoop);
   }
 }
