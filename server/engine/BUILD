@@ -1,14 +1,33 @@
-load("//tools/build:package.bzl", "holdfast_package")
+load("//tools/build:package.bzl", "holdfast_library", "holdfast_package")
 
 package(default_visibility = ["//visibility:public"])
 
 holdfast_package(
     end_to_end = ["//tests/api/contract:one_node_test"],
+    exclude = [
+        "hand_out.cc",
+        "hand_out.h",
+    ],
+    test_deps = [":hand_out"],
     unit = "machine",
     deps = [
         "//base:pure",
         "//queue",
         "//server/engine/codec",
+        "@absl",
+    ],
+)
+
+# Separate, so that only the packages that hand out jobs depend on it.
+holdfast_library(
+    name = "hand_out",
+    srcs = ["hand_out.cc"],
+    hdrs = ["hand_out.h"],
+    unit = "shard",
+    deps = [
+        ":engine",
+        "//base:pure",
+        "//queue",
         "@absl",
     ],
 )

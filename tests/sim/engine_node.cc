@@ -199,7 +199,7 @@ struct EngineNode::Run {
                       {.executor = &loop, .shard = &shard, .holders = &holders, .forwarder = node}),
         forward_server(ForwardServer::Options(), &loop, &shard),
         router({{&loop, &leader_client}}, &holders, Admission::Limits(), Info(node), &enqueue_gate),
-        ticker(&loop, &shard, &enqueue_gate, WallShift(),
+        ticker(shard.works(), &enqueue_gate, WallShift(),
                [node](const ScheduleKey&, const absl::Status& why) { node->OnFatal(why); }) {
     shard.Attach(&log, &leader_client);
     router.SetServing(true);

@@ -11,6 +11,7 @@ RULES = [
     "mentions",
     "names",
     "readmes",
+    "returns",
     "sizes",
     "words",
 ]

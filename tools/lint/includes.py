@@ -17,9 +17,9 @@ _CALLS = ["base/", "proto/", "rpc/", "server/"]
 _REPLICAS = ["base/", "queue/", "replication/", "server/", "storage/"]
 # Code that turns bytes into calls, or calls into commands, sees the engine only by its interface.
 _ABOVE_ENGINE = ["base/", "proto/", "rpc/", "server/api/", "server/auth/", "server/engine/engine.h",
-                 "server/engine/client_totals.h", "server/engine/testing/", "server/net/",
-                 "server/services/jobs/", "server/services/manage/inspector.h",
-                 "server/services/manage/worker_registry.h"]
+                 "server/engine/client_totals.h", "server/engine/hand_out.h",
+                 "server/engine/testing/", "server/net/", "server/services/jobs/",
+                 "server/services/manage/inspector.h", "server/services/manage/worker_registry.h"]
 _FRONTENDS = ("server/frontend", "server/services/jobs")
 
 # Folder -> the prefixes of our own headers that its files may include besides its own. The

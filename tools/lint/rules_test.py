@@ -12,6 +12,7 @@ from tools.lint import macros
 from tools.lint import mentions
 from tools.lint import names
 from tools.lint import readmes
+from tools.lint import returns
 from tools.lint import sizes
 from tools.lint import tree as trees
 from tools.lint import words
@@ -74,6 +75,23 @@ class Classes(RuleTest):
         self.assert_clean(classes, {"queue/machine.h": self.header(35, head="class Machine")})
         self.assert_caught(classes, {"queue/machine.h": self.header(36, head="class Machine")},
                            "Machine: 36 public methods; at most 35")
+
+
+class Returns(RuleTest):
+    def test_a_frontend_that_gives_jobs_back_by_itself_is_caught(self):
+        for code in ("Execute(ReturnUndeliveredCommand{.leases = leases});",
+                     "ReturnUndeliveredCommand command;",
+                     "body.emplace<ReturnUndeliveredCommand>();",
+                     "engine->Execute(ReturnCommand(grants), done, kNoClient);"):
+            self.assert_caught(returns, {"server/frontend/a.cc": code}, "a.cc:1: gives jobs back")
+            self.assert_clean(returns, {"server/frontend/a_test.cc": code,
+                                        "server/engine/hand_out.cc": code})
+
+    def test_code_may_look_at_the_command(self):
+        self.assert_clean(returns, {"server/auth/a.cc": (
+            "// A ReturnUndeliveredCommand follows.\n"
+            "if (std::holds_alternative<ReturnUndeliveredCommand>(body)) return;\n"
+            "void Count(const ReturnUndeliveredCommand& command);\n")})
 
 
 class Exempt(RuleTest):

@@ -20,6 +20,7 @@ holdfast_package(
         "//base:monotonic_time",
         "//base:pure",
         "//server/engine",
+        "//server/engine:hand_out",
         "//server/engine/codec",
         "//server/engine/routing/forward",
         "//server/engine/shard",

@@ -1,7 +1,6 @@
 #include "server/engine/routing/leader_client.h"
 
 #include <algorithm>
-#include <optional>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -24,7 +23,9 @@ constexpr uint64_t kWindow = 4000;
 }  // namespace
 
 LeaderClient::LeaderClient(const Options& options, const Parts& parts)
-    : options_(options), parts_(parts) {}
+    : options_(options),
+      parts_(parts),
+      return_path_([this](const Command& command) { SubmitReturn(command); }) {}
 
 // --- Commands.
 
@@ -360,6 +361,13 @@ void LeaderClient::OnLoop(ReserveId id, ExecuteResult result) {
       [this, id, result = std::move(result)]() mutable { Reserved(id, std::move(result)); });
 }
 
+void LeaderClient::SubmitReturn(const Command& command) {
+  Submission submission;
+  submission.command = EncodeCommand(command);
+  submission.done = [](ExecuteResult) {};  // without one, it would not follow the leader
+  Submit(std::move(submission));
+}
+
 void LeaderClient::Reserved(ReserveId id, ExecuteResult result) {
   const Waiter& waiter = *reserves_.find(id)->second;
   // A repeated request may have asked for fewer the second time.
@@ -371,12 +379,7 @@ void LeaderClient::Reserved(ReserveId id, ExecuteResult result) {
                 result.outcome.grants.size(), " jobs, but was asked for ", waiter.request.max))));
   }
   if (waiter.cancelled) {
-    if (std::optional<Command> command = ReturnOf(result.outcome, waiter.request.request)) {
-      Submission submission;
-      submission.command = EncodeCommand(*command);
-      submission.done = [](ExecuteResult) {};
-      Submit(std::move(submission));
-    }
+    HandOut::OfReserve(return_path_, result.outcome, waiter.request.request).GiveBack();
     return FinishReserve(id, NothingReady());
   }
   const bool waits = !draining_ && waiter.request.wait > absl::ZeroDuration() &&

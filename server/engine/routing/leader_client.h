@@ -33,6 +33,7 @@
 #include "absl/status/status.h"
 #include "base/executor.h"
 #include "base/types.h"
+#include "server/engine/hand_out.h"
 #include "server/engine/shard/command_source.h"
 #include "server/engine/shard/holder_registry.h"
 #include "server/engine/shard/shard.h"
@@ -140,6 +141,7 @@ class LeaderClient final : public CommandSource {
   void WaitForOffer(ReserveId id);
   void OfferCame(ReserveId id, ExecuteResult result);
   void FinishReserve(ReserveId id, ExecuteResult result);
+  void SubmitReturn(const Command& command);
 
   const Options options_;
   const Parts parts_;
@@ -166,6 +168,7 @@ class LeaderClient final : public CommandSource {
 
   absl::flat_hash_map<ReserveId, WaiterPtr> reserves_;
   std::vector<ReserveId> returned_;  // of reserves_; to be tried with the next Pump()
+  ReturnPath return_path_;           // for the jobs of cancelled reserves
 };
 
 // A leader client and the executor that it is bound to.

@@ -6,6 +6,7 @@
 #include "absl/time/time.h"
 #include "server/engine/codec/command_codec.h"
 #include "server/engine/failed_result.h"
+#include "server/engine/hand_out.h"
 #include "server/engine/routing/multi_reserve_answers.h"
 #include "server/engine/shard/answers.h"
 
@@ -31,6 +32,12 @@ bool HasFailed(const ExecuteResult& answer) {
 }
 
 bool HasGrants(const ExecuteResult& answer) { return !answer.outcome.grants.empty(); }
+
+Command ConfirmingTouch(const std::vector<Grant>& grants, const RequestIdentity& reserve) {
+  TouchCommand touch;
+  for (const Grant& grant : grants) touch.leases.push_back({grant.job.id, grant.job.token});
+  return {.request = DeliveryOf(reserve), .body = std::move(touch)};
+}
 
 }  // namespace
 
@@ -255,17 +262,9 @@ void MultiReserve::Confirm() {
   left_ = static_cast<size_t>(std::count_if(answers_.begin(), answers_.end(), HasGrants));
   for (size_t i = 0; i < parts_.size(); ++i) {
     if (!HasGrants(answers_[i])) continue;
-    LeaseRefs leases;
-    for (const Grant& grant : answers_[i].outcome.grants) {
-      leases.push_back({grant.job.id, grant.job.token});
-    }
-    Command command;
-    if (request_.give_back) {
-      command.body = ReturnUndeliveredCommand{.leases = std::move(leases)};
-    } else {
-      command.request = DeliveryOf(request_.request);
-      command.body = TouchCommand{.leases = std::move(leases), .lease = {}};
-    }
+    const std::vector<Grant>& grants = answers_[i].outcome.grants;
+    const Command command =
+        request_.give_back ? ReturnCommand(grants) : ConfirmingTouch(grants, request_.request);
     Submission submission;
     submission.command = EncodeCommand(command);
     submission.done = [self = shared_from_this(), i](ExecuteResult result) {

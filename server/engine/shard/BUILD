@@ -18,6 +18,7 @@ holdfast_package(
         "//replication/node",
         "//replication/raft",
         "//server/engine",
+        "//server/engine:hand_out",
         "//server/engine/codec",
         "//server/engine/shard/overlay",
         "//server/engine/shard/pacing",

@@ -52,15 +52,6 @@ ExecuteResult NothingReady(LogIndex as_of) {
   return result;
 }
 
-std::optional<Command> ReturnOf(const Outcome& outcome, const RequestIdentity& reserve) {
-  if (outcome.grants.empty() || (outcome.replayed && reserve.has_digest())) return std::nullopt;
-  ReturnUndeliveredCommand command;
-  for (const Grant& grant : outcome.grants) {
-    command.leases.push_back({grant.job.id, grant.job.token});
-  }
-  return Command{.request = DeliveryOf(reserve), .body = std::move(command)};
-}
-
 void Answers::Deliver(ExecuteResult result, ExecuteDone done) {
   if (result.outcome.replayed && !result.outcome.grants.empty()) {
     DropEndedLeases(*machine_, &result);

@@ -11,12 +11,10 @@
 #ifndef HOLDFAST_SERVER_ENGINE_SHARD_ANSWERS_H_
 #define HOLDFAST_SERVER_ENGINE_SHARD_ANSWERS_H_
 
-#include <optional>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "base/types.h"
-#include "queue/command.h"
 #include "queue/machine.h"
 #include "queue/outcome.h"
 #include "server/engine/engine.h"
@@ -26,9 +24,6 @@ namespace holdfast {
 
 // `as_of`: the last entry that the shard had applied.
 ExecuteResult NothingReady(LogIndex as_of = LogIndex());
-// The command that gives back the jobs of a reserve whose caller has gone; nullopt: there are none,
-// or they belong to the caller of the first request with this identity.
-std::optional<Command> ReturnOf(const Outcome& outcome, const RequestIdentity& reserve);
 
 class Answers {
  public:

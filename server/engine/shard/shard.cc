@@ -36,25 +36,6 @@ void AnswerDeleteAtOnce(Submission* submission) {
   submission->done = nullptr;
 }
 
-// What the paces allow bulk work at the moment.
-Proposer::BulkTerms PacedTerms(const BulkPace& mass, const LargePace& large, int64_t now_micros) {
-  Proposer::BulkTerms terms = {.entry_bytes = large.EntryBytes(now_micros)};
-  if (mass.rests_until_micros() > now_micros) terms.work = BulkWork::kRests;
-  if (large.rests_until_micros() > now_micros) {
-    terms.large_rests_after_micros = now_micros - LargePace::kPatienceMicros;
-  }
-  return terms;
-}
-
-// Answers the commands of an entry that the log did not take, or has them tried elsewhere.
-void ReturnRefused(CommandSource* source, Proposer::Entry entry, const absl::Status& why) {
-  if (!absl::IsUnavailable(why)) return Refuse(std::move(entry.slots), why);
-  GiveBack(
-      source,
-      Proposer::InFlight{.position = {}, .bytes = entry.bytes, .slots = std::move(entry.slots)},
-      why);
-}
-
 }  // namespace
 
 Shard::Shard(const Options& options, Parts parts)
@@ -78,8 +59,17 @@ Shard::Shard(const Options& options, Parts parts)
       proposer_(options.proposer, waiting_.table(),
                 [this](const std::string& queue) { return LeaseRoom(*machine_, queue); }),
       leader_commands_(parts_.executor, &*machine_, &proposer_, options.new_default_retry),
-      pace_(&parts_.paces->clients_seen_micros),
-      large_pace_(&parts_.paces->large),
+      throttle_({.node = parts_.paces,
+                 .machine = &*machine_,
+                 .overlay = &overlay_,
+                 .applier = &applier_,
+                 .overlay_bytes_max = options.overlay_bytes_max,
+                 .bulk_bytes = options.proposer.bulk_bytes}),
+      works_({.loop = parts_.executor,
+              .machine = &*machine_,
+              .leadership = &leadership_,
+              .submit = [this](Submission submission) { Submit(std::move(submission)); }}),
+      returns_([this](const Command& command) { proposer_.SubmitInternal(command); }),
       payloads_(options.shard, {.small = parts_.reader, .large = parts_.large_reader}, &applier_,
                 parts_.on_fatal),
       answers_(&*machine_, &payloads_),
@@ -218,46 +208,39 @@ void Shard::Pump() {
   if (!leading()) return;
   const int64_t now_micros = parts_.executor->MonotonicMicros();
   for (;;) {
-    Proposer::BulkTerms terms = PacedTerms(pace_, large_pace_, now_micros);
-    terms.may_split = machine_->level() >= kLevelOfParts;
-    // Bulk work leaves room for small commands until the flush ends. Flushed() pumps again. It also
-    // waits for its rows outside the log, where it does not block later entries.
-    const uint64_t unflushed = overlay_.bytes();
-    const uint64_t unflushed_max = options_.overlay_bytes_max;
-    const bool waits = unflushed > unflushed_max - unflushed_max / 4 || applier_.refills_backlog();
-    if (waits && terms.work == BulkWork::kGoesOn) terms.work = BulkWork::kWaits;
-    proposer_.SetBulkTerms(terms);
+    proposer_.SetBulkTerms(throttle_.TermsAt(now_micros));
     const LogTime now = leadership_.Stamp(proposer_.HasInFlight());
     leader_commands_.AddDue(now);
     if (!proposer_.HasWork() || !proposer_.HasRoom()) break;
     // Applying may wait for rows; what is agreed on and not applied stays bounded too.
     if (applier_.backlog() >= options_.proposer.entries_in_flight_max) break;
-    // The last bulk entry alone may be larger than that room.
-    const bool is_full =
-        unflushed > unflushed_max && unflushed - unflushed_max > proposer_.last_bulk_bytes();
+    // Flushed() pumps again.
+    const bool is_full = throttle_.IsOverlayFull(proposer_.last_bulk_bytes());
     if (is_full && !proposer_.HasNextPart()) break;
     Proposer::Entry entry = is_full ? proposer_.BuildPart(now) : proposer_.BuildEntry(now);
     const absl::StatusOr<LogPosition> position = log_->Propose(entry.bytes);
-    if (!position.ok()) {
-      proposer_.Refused();
-      // While leadership is handed over, the log takes nothing, and no event tells if that fails.
-      if (!std::exchange(retry_scheduled_, true)) {
-        parts_.executor->RunAt(now_micros + kRefusedRetryMicros, [this] {
-          retry_scheduled_ = false;
-          Pump();
-        });
-      }
-      return ReturnRefused(source_, std::move(entry), position.status());
-    }
+    if (!position.ok()) return OnRefused(std::move(entry), position.status());
     if (entry.bulk != Proposer::Bulk::kPart) leader_commands_.Proposed(*position);
-    if (entry.bulk == Proposer::Bulk::kPart ||
-        (entry.bulk == Proposer::Bulk::kCommands &&
-         entry.bytes->size() >= options_.proposer.bulk_bytes)) {
-      large_pace_.Proposed(*position, now_micros);
-    }
+    throttle_.Proposed(entry, *position, now_micros);
     proposer_.Proposed(*position, std::move(entry));
   }
   SetTimer();
+}
+
+void Shard::OnRefused(Proposer::Entry entry, const absl::Status& why) {
+  proposer_.Refused();
+  // While leadership is handed over, the log takes nothing, and no event tells if that fails.
+  if (!std::exchange(retry_scheduled_, true)) {
+    parts_.executor->RunAt(parts_.executor->MonotonicMicros() + kRefusedRetryMicros, [this] {
+      retry_scheduled_ = false;
+      Pump();
+    });
+  }
+  if (!absl::IsUnavailable(why)) return Refuse(std::move(entry.slots), why);
+  GiveBack(
+      source_,
+      Proposer::InFlight{.position = {}, .bytes = entry.bytes, .slots = std::move(entry.slots)},
+      why);
 }
 
 void Shard::SetTimer() {
@@ -267,11 +250,7 @@ void Shard::SetTimer() {
     if (deadline != LogTime::Never()) {
       next = std::min(next, leadership_.EarliestMonotonic(deadline));
     }
-    const Proposer::BulkTerms& terms = proposer_.bulk_terms();
-    if (terms.work == BulkWork::kRests) next = std::min(next, pace_.rests_until_micros());
-    if (terms.large_rests_after_micros.has_value()) {
-      next = std::min(next, large_pace_.rests_until_micros());
-    }
+    next = std::min(next, throttle_.RestEndMicros(proposer_.bulk_terms()));
   }
   if (next >= timer_micros_) return;
   timer_micros_ = next;
@@ -334,11 +313,9 @@ void Shard::OnApplied(Applier::Applied applied) {
     answers_.DeliverCold();
   }
   const int64_t now_micros = parts_.executor->MonotonicMicros();
-  pace_.Applied(applied.work, now_micros);
-  if (applied.work.has_small_job) large_pace_.SawSmallJob(now_micros);
-  large_pace_.Applied(position, now_micros);
+  throttle_.Applied(applied.work, position, now_micros);
   waiting_.Wake(&*machine_, &proposer_, now_micros, leading() ? now : LogTime());
-  if (leading()) notices_.SendChangedSchedules(*machine_);
+  works_.Applied();
   barriers_.Release();
   flush_.ResumeFreeze();
   applier_.Refill();
@@ -351,9 +328,7 @@ void Shard::AnswerReserve(WaiterPtr waiter, ExecuteResult result) {
   const Outcome& outcome = result.outcome;
   waiting_.Tried(*waiter, outcome);
   if (!outcome.grants.empty() && waiter->cancelled) {
-    if (std::optional<Command> command = ReturnOf(outcome, waiter->request.request)) {
-      proposer_.SubmitInternal(*command);
-    }
+    HandOut::OfReserve(returns_, outcome, waiter->request.request).GiveBack();
     return std::move(waiter->done)(NothingReady());
   }
   const bool waits = waiting_.MayWait(*waiter) && !waiter->cancelled &&
@@ -388,12 +363,13 @@ void Shard::OnLeaderStart(Term) {
   }
   SchedulePump();
   if (source_ != nullptr) source_->OnLeading();
-  notices_.SendSchedules(*machine_);
+  works_.BeginTerm();
 }
 
 void Shard::OnLeaderStop(const absl::Status& why) {
   leadership_.End(absl::IsUnknown(why) ? absl::UnavailableError(why.message()) : why);
   leader_commands_.EndTerm();
+  works_.EndTerm();
   if (absl::IsResourceExhausted(why)) {
     // The disk is full, so nothing was written. Waiting reserves stay until it has room.
     Refuse(proposer_.TakeInFlight(committed_), why);

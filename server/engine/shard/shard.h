@@ -10,7 +10,8 @@
 //
 // The shard decides what happens when. Each of its parts has one duty and does not know the shard:
 //
-//   leading        ShardLeadership, Proposer, LeaderCommands, BulkPace, LargePace, WaitingReserves
+//   leading        ShardLeadership, Proposer, LeaderCommands, BulkThrottle, WaitingReserves,
+//                  LeaderWorkHost
 //   applying       Applier, Answers, PayloadReader, StateNotices
 //   reading        ApplyBarriers, ShardQueries
 //   storing        ShardFlush, StateTransfer
@@ -43,15 +44,16 @@
 #include "replication/node/state_machine.h"
 #include "replication/replicated_log.h"
 #include "server/engine/engine.h"
+#include "server/engine/hand_out.h"
 #include "server/engine/shard/answers.h"
 #include "server/engine/shard/applier.h"
 #include "server/engine/shard/apply_barriers.h"
+#include "server/engine/shard/bulk_throttle.h"
 #include "server/engine/shard/command_source.h"
 #include "server/engine/shard/holder_registry.h"
 #include "server/engine/shard/leader_commands.h"
+#include "server/engine/shard/leader_work.h"
 #include "server/engine/shard/overlay/dirty_overlay.h"
-#include "server/engine/shard/pacing/bulk_pace.h"
-#include "server/engine/shard/pacing/large_pace.h"
 #include "server/engine/shard/payload_reader.h"
 #include "server/engine/shard/proposer.h"
 #include "server/engine/shard/shard_flush.h"
@@ -90,10 +92,7 @@ class Shard final : public StateMachine {
     int64_t parts_wait_micros = 2'000'000;
   };
   // What the shards of a node share, to pace their bulk work.
-  struct Paces {
-    std::atomic<int64_t> clients_seen_micros{0};
-    LargePace::Node large;
-  };
+  using Paces = BulkThrottle::Node;
   struct Parts {
     Executor* executor = nullptr;
     Executor* reader = nullptr;  // where blocking reads run
@@ -138,11 +137,8 @@ class Shard final : public StateMachine {
   // higher level than it has are refused UNIMPLEMENTED.
   void RaiseTo(FeatureLevel level);
 
-  // Calls `changed` when this replica begins to lead, and then after each entry that changed a
-  // schedule. It may submit commands. nullptr ends the calls.
-  void WatchSchedules(std::function<void()> changed) {
-    notices_.WatchSchedules(std::move(changed));
-  }
+  // Runs work while this replica leads. The pointer may be read from any thread.
+  LeaderWorkHost* works() { return &works_; }
 
   // --- On every replica.
   // Calls the waiter's `done` with kOk and no grants when this replica knows of a job for it.
@@ -189,6 +185,8 @@ class Shard final : public StateMachine {
   void SchedulePump();
   // Proposes entries while there is work and room for them.
   void Pump();
+  // The log has not taken the entry.
+  void OnRefused(Proposer::Entry entry, const absl::Status& why);
   // Arranges for Pump() to run when the next deadline comes, of a job or of a waiting reserve.
   void SetTimer();
   void OnApplied(Applier::Applied applied);
@@ -210,8 +208,9 @@ class Shard final : public StateMachine {
   WaitingReserves waiting_;
   Proposer proposer_;
   LeaderCommands leader_commands_;
-  BulkPace pace_;
-  LargePace large_pace_;
+  BulkThrottle throttle_;
+  LeaderWorkHost works_;
+  ReturnPath returns_;  // for the jobs of cancelled reserves
 
   PayloadReader payloads_;
   Answers answers_;

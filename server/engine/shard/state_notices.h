@@ -1,5 +1,5 @@
 // Tells the node what a shard's state says about the node itself: the cluster's record, and that
-// the node was declared dead. Also reports changes of schedules.
+// the node was declared dead.
 //
 // Thread-safety: loop-bound with its shard. Ownership: the registry outlives it.
 
@@ -13,7 +13,6 @@
 #include "base/types.h"
 #include "queue/machine.h"
 #include "queue/records.h"
-#include "queue/schedule_table.h"
 #include "server/engine/shard/holder_registry.h"
 
 namespace holdfast {
@@ -40,25 +39,12 @@ class StateNotices {
     if (holders_->Lose(machine.LostIncarnation(node_)) && on_expired_) on_expired_();
   }
 
-  void WatchSchedules(std::function<void()> changed) { on_schedules_ = std::move(changed); }
-  // When a term begins.
-  void SendSchedules(const Machine& machine) {
-    schedules_hash_ = machine.schedules().hash();
-    if (on_schedules_) on_schedules_();
-  }
-  // After each entry, on the leader.
-  void SendChangedSchedules(const Machine& machine) {
-    if (machine.schedules().hash() != schedules_hash_) SendSchedules(machine);
-  }
-
  private:
   const NodeId node_;
   HolderRegistry* const holders_;
   const std::function<void(const ClusterRecordRow&)> on_record_;
   const std::function<void()> on_expired_;
   uint64_t sent_version_ = 0;  // of the record
-  std::function<void()> on_schedules_;
-  uint64_t schedules_hash_ = 0;  // when it was last called
 };
 
 }  // namespace holdfast

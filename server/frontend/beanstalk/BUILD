@@ -21,6 +21,7 @@ holdfast_package(
         "//server/api",
         "//server/auth",
         "//server/engine",
+        "//server/engine:hand_out",
         "//server/engine/codec",
         "//server/net",
         "//server/services/manage",

@@ -120,6 +120,7 @@ void BeanstalkServer::Stop() {
     });
     if (lane->own != nullptr) lane->own->Stop();
   }
+  node_.returns.Close();
 }
 
 }  // namespace holdfast

@@ -13,6 +13,7 @@
 #include "base/monotonic_time.h"
 #include "server/engine/client_totals.h"
 #include "server/engine/engine.h"
+#include "server/engine/hand_out.h"
 #include "server/frontend/beanstalk/buffer_watch.h"
 #include "server/frontend/beanstalk/refusal_log.h"
 #include "server/frontend/beanstalk/request.h"
@@ -74,7 +75,8 @@ struct NodeView {
         workers(options.workers),
         facts(ProcessFacts::Read()),
         refusals(options.address, options.grpc_address),
-        buffers(options.buffers) {}
+        buffers(options.buffers),
+        returns(options.engine) {}
 
   Engine* const engine;
   const uint32_t shards;
@@ -90,6 +92,7 @@ struct NodeView {
   TubeTable tubes;
   RefusalLog refusals;
   BufferBudgets buffers;
+  ReturnPath returns;  // closed when the server has stopped
 
   // What clients of this node do, with `tubes_max` of their tubes.
   ClientTotals Clients(size_t tubes_max) const;

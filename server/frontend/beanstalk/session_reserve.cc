@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "server/api/outcome_table.h"
 #include "server/engine/codec/payload_codec.h"
+#include "server/engine/hand_out.h"
 #include "server/frontend/beanstalk/reply.h"
 #include "server/frontend/beanstalk/session.h"
 
@@ -90,7 +91,7 @@ void Session::OnReserved(const ExecuteResult& result) {
   if (!grants.empty()) {
     return AnswerReserves(static_cast<uint32_t>(grants.size()), [&](Place first) {
       for (size_t i = 0; i < grants.size(); ++i) {
-        HandOut(grants[i].job, result.payloads[i], first + i);
+        AnswerJob(grants[i], result.payloads[i], first + i);
       }
     });
   }
@@ -128,17 +129,20 @@ void Session::ReserveJob(JobId job, Place place) {
               return self->AnswerWord(place, AnswerFor(result.outcome.code).beanstalkd);
             }
             self->counts_.BecomeWorker();
-            self->HandOut(result.outcome.grants.front().job, result.payloads.front(), place);
+            self->AnswerJob(result.outcome.grants.front(), result.payloads.front(), place);
           });
 }
 
-void Session::HandOut(const Job& job, const PayloadRef& ref, Place place) {
+void Session::AnswerJob(const Grant& grant, const PayloadRef& ref, Place place) {
+  HandOut hand_out(node_->returns, {&grant, 1});
   const absl::StatusOr<PayloadView> payload = DecodePayload(ref.bytes);
   if (!payload.ok()) {
-    Execute(ReturnUndeliveredCommand{.leases = {{job.id, job.token}}},
-            [](Session*, ExecuteResult) {});
+    hand_out.GiveBack();  // first, because the answer may close the holder
     return AnswerFailure(place, payload.status());
   }
+  // From here on, the holder releases the job if the connection ends.
+  hand_out.MarkDelivered();
+  const Job& job = grant.job;
   const int64_t length = job.current_lease.micros();
   jobs_.Add(job.id, {.token = job.token,
                      .length_micros = length,

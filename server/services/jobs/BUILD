@@ -16,6 +16,7 @@ holdfast_package(
         "//server/api",
         "//server/auth",
         "//server/engine",
+        "//server/engine:hand_out",
         "//server/engine/codec",
         "//server/services/manage",
         "@absl",

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "absl/strings/str_join.h"
+#include "absl/types/span.h"
 #include "base/check.h"
 #include "server/api/failure.h"
 #include "server/api/message_job.h"
@@ -48,15 +49,6 @@ Violation ToRequest(const v1::ReserveRequest& message, ReserveRequest* out) {
 }
 
 }  // namespace
-
-void ReturnUndelivered(Engine* engine, LeaseRefs leases, const RequestIdentity& reserve) {
-  if (leases.empty()) return;
-  Command command;
-  command.request = DeliveryOf(reserve);
-  command.body = ReturnUndeliveredCommand{.leases = std::move(leases)};
-  engine->Execute(
-      command, [](ExecuteResult) {}, kNoClient);
-}
 
 void ReserveCall::Start(const CallEnvironment& environment, rpc::Call* call,
                         const v1::ReserveRequest& message, v1::ReserveResponse* response) {
@@ -119,9 +111,7 @@ void ReserveCall::Answered(ExecuteResult result) {
   }
   replayed_ = identity_.has_digest() && result.outcome.replayed;
   if (cancelled) {
-    for (const Grant& grant : result.outcome.grants) {
-      told_.push_back({grant.job.id, grant.job.token});
-    }
+    told_ = HandOut::OfReserve(returns_, result.outcome, identity_);
     call_->Finish(FailureOf(absl::CancelledError("")).ToGrpc());  // OnDone gives them back
     return;
   }
@@ -138,28 +128,23 @@ void ReserveCall::Answered(ExecuteResult result) {
 }
 
 absl::Status ReserveCall::TellGrants(const ExecuteResult& result) {
-  const auto& grants = result.outcome.grants;
+  const absl::Span<const Grant> grants = result.outcome.grants;
   CHECK_EQ(grants.size(), result.payloads.size());
   const LogDuration shift = environment_.wall_shift.Now();
-  LeaseRefs left_over;
+  size_t count = 0;
   size_t bytes = 0;
   absl::Status status;
-  for (size_t i = 0; i < grants.size(); ++i) {
-    const LeaseRef lease = {grants[i].job.id, grants[i].job.token};
-    bytes += result.payloads[i].bytes.size();
-    if (!status.ok() || (i > 0 && bytes > kPayloadBytesMax)) {
-      left_over.push_back(lease);
-      continue;
-    }
-    told_.push_back(lease);
-    status = FillJob(grants[i].job, grants[i].queue, result.payloads[i], JobParts::kHandOut,
-                     result.TimeOf(i), shift, response_->add_jobs());
+  for (; count < grants.size() && status.ok(); ++count) {
+    bytes += result.payloads[count].bytes.size();
+    if (count > 0 && bytes > kPayloadBytesMax) break;
+    status = FillJob(grants[count].job, grants[count].queue, result.payloads[count],
+                     JobParts::kHandOut, result.TimeOf(count), shift, response_->add_jobs());
   }
-  if (!status.ok()) {
-    left_over.insert(left_over.end(), told_.begin(), told_.end());
-    told_.clear();
-  }
-  ReturnUndelivered(environment_.engine, std::move(left_over));
+  if (!status.ok()) count = 0;
+  // Jobs of a repeated answer may have been delivered by the first one.
+  if (!replayed_) told_ = HandOut(returns_, grants.first(count), identity_);
+  // Without the identity, which a later return of the other jobs needs.
+  if (count < grants.size()) HandOut(returns_, grants.subspan(count)).GiveBack();
   return status;
 }
 
@@ -192,11 +177,8 @@ void ReserveCall::OnDone() {
     absl::MutexLock lock(&mutex_);
     cancelled = cancelled_;
   }
-  // Jobs of a repeated answer may have been delivered by the first one.
-  if (cancelled && !replayed_) {
-    ReturnUndelivered(environment_.engine, std::move(told_), identity_);
-  }
-  delete this;
+  if (!cancelled) told_.MarkDelivered();
+  delete this;  // gives back what told_ still owns
 }
 
 }  // namespace holdfast

@@ -16,15 +16,12 @@
 #include "queue/command.h"
 #include "rpc/call.h"
 #include "server/engine/engine.h"
+#include "server/engine/hand_out.h"
 #include "server/services/jobs/call_registry.h"
 #include "server/services/jobs/service.h"
 #include "server/services/manage/worker_registry.h"
 
 namespace holdfast {
-
-// Tells the engine that these grants never reached anybody. Fire and forget: if it fails, the
-// leases expire. `reserve`: the identity of the request that was granted them.
-void ReturnUndelivered(Engine* engine, LeaseRefs leases, const RequestIdentity& reserve = {});
 
 class ReserveCall final : private rpc::Observer, private LastingCall {
  public:
@@ -36,7 +33,7 @@ class ReserveCall final : private rpc::Observer, private LastingCall {
 
  private:
   ReserveCall(const CallEnvironment& environment, rpc::Call* call, v1::ReserveResponse* response)
-      : environment_(environment), call_(call), response_(response) {}
+      : environment_(environment), call_(call), response_(response), returns_(environment.engine) {}
 
   void Begin(ReserveRequest request);
   void Answered(ExecuteResult result);
@@ -50,6 +47,7 @@ class ReserveCall final : private rpc::Observer, private LastingCall {
   const CallEnvironment environment_;
   rpc::Call* const call_;
   v1::ReserveResponse* const response_;
+  ReturnPath returns_;
   // Set before the engine is asked.
   bool entered_ = false;  // in the registry
   RequestIdentity identity_;
@@ -58,7 +56,7 @@ class ReserveCall final : private rpc::Observer, private LastingCall {
 
   // Written before Finish, read in OnDone.
   bool replayed_ = false;
-  LeaseRefs told_;  // leases in the response
+  HandOut told_;  // the jobs in the response, unless an earlier answer owns them
 
   absl::Mutex mutex_;
   ReserveId id_ ABSL_GUARDED_BY(mutex_);

@@ -61,6 +61,8 @@ void WorkOutbox::MoveMessageTo(WorkOutbox* message) {
     bytes += job.payload.bytes.size();
     return jobs_taken++ == 0 || (bytes <= kPayloadBytesMax && jobs_taken <= kJobsPerMessageMax);
   });
+  message->hand_out = std::move(hand_out);
+  hand_out = message->hand_out.SplitOff(message->jobs.size());
   size_t results = 0;
   MoveWhile(&settled, &message->settled, [&](const Settled& one) {
     const bool room = results < kResultsPerMessageMax;
@@ -72,7 +74,7 @@ void WorkOutbox::MoveMessageTo(WorkOutbox* message) {
             [&](const CancelledLease&) { return notices++ < kResultsPerMessageMax; });
 }
 
-absl::Status WorkOutbox::Fill(LogDuration shift, v1::WorkResponse* out, LeaseRefs* left_out) const {
+absl::Status WorkOutbox::Fill(LogDuration shift, v1::WorkResponse* out, HandOut* left_out) {
   if (settlements_max.has_value()) {
     out->mutable_window()->set_settlements_max(*settlements_max);
     out->mutable_window()->set_credits_max(kCreditsMax);
@@ -84,18 +86,18 @@ absl::Status WorkOutbox::Fill(LogDuration shift, v1::WorkResponse* out, LeaseRef
   }
   for (const CancelledLease& lease : cancelled) FillCancelled(lease, out->add_cancelled());
   for (const Settled& one : settled) FillResult(one, shift, out->add_results());
-  absl::Status status;
   out->mutable_jobs()->Reserve(static_cast<int>(jobs.size()));
-  for (const GrantedJob& job : jobs) {
-    if (status.ok()) {
-      status = FillJob(job.grant.job, job.grant.queue, job.payload, JobParts::kHandOut, job.now,
-                       shift, out->add_jobs());
-      if (status.ok()) continue;
-      out->mutable_jobs()->RemoveLast();
-    }
-    left_out->push_back({job.grant.job.id, job.grant.job.token});
+  for (size_t i = 0; i < jobs.size(); ++i) {
+    const GrantedJob& job = jobs[i];
+    absl::Status status = FillJob(job.grant.job, job.grant.queue, job.payload, JobParts::kHandOut,
+                                  job.now, shift, out->add_jobs());
+    if (status.ok()) continue;
+    out->mutable_jobs()->RemoveLast();
+    jobs.resize(i);
+    *left_out = hand_out.SplitOff(i);
+    return status;
   }
-  return status;
+  return absl::OkStatus();
 }
 
 }  // namespace holdfast

@@ -2,6 +2,7 @@
 //
 // Bounds: the call's, which also limits what is granted while something waits here. A message
 // carries at most the k...Max below, so that it fits into a client's default message limit.
+// Invariant: `hand_out` owns the leases of `jobs`, in their order, until the call takes it.
 // Thread-safety: thread-compatible.
 
 #ifndef HOLDFAST_SERVER_SERVICES_JOBS_WORK_OUTBOX_H_
@@ -21,6 +22,7 @@
 #include "server/api/message_settle.h"
 #include "server/engine/codec/payload_ref.h"
 #include "server/engine/engine.h"
+#include "server/engine/hand_out.h"
 
 namespace holdfast {
 
@@ -59,14 +61,15 @@ struct WorkOutbox {
   // dropped.
   void MoveMessageTo(WorkOutbox* message);
 
-  // Writes everything to `out`. Jobs that cannot be written are left out, and why is returned.
-  // `shift`: WallShift::Now().
-  absl::Status Fill(LogDuration shift, v1::WorkResponse* out, LeaseRefs* left_out) const;
+  // Writes everything to `out`. Jobs that cannot be written move to `left_out`, and why is
+  // returned. `shift`: WallShift::Now().
+  absl::Status Fill(LogDuration shift, v1::WorkResponse* out, HandOut* left_out);
 
   std::optional<uint32_t> settlements_max;  // of the window
   bool pushing_stopped = false;
   std::optional<absl::Duration> drain;
   std::vector<GrantedJob> jobs;
+  HandOut hand_out;
   std::vector<Settled> settled;
   std::vector<CancelledLease> cancelled;
 };

@@ -3,6 +3,8 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <variant>
+#include <vector>
 
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
@@ -12,19 +14,45 @@
 namespace holdfast {
 namespace {
 
-WorkOutbox::GrantedJob JobOf(uint64_t id, std::string payload) {
+// Records the ids of the jobs that are given back.
+struct ReturnedJobs {
+  std::vector<uint64_t> ids;
+  ReturnPath path{[this](const Command& command) {
+    for (const LeaseRef& lease : std::get<ReturnUndeliveredCommand>(command.body).leases) {
+      ids.push_back(lease.job.value());
+    }
+  }};
+};
+
+void AddJobTo(WorkOutbox* outbox, const ReturnPath& path, uint64_t id, std::string payload) {
   WorkOutbox::GrantedJob job;
   job.grant.job.id = JobId(id);
   job.payload.owner = std::make_shared<const std::string>(std::move(payload));
   job.payload.bytes = *job.payload.owner;
-  return job;
+  outbox->hand_out.Append(HandOut(path, {&job.grant, 1}));
+  outbox->jobs.push_back(std::move(job));
+}
+
+TEST(WorkOutbox, DroppedOutboxGivesBackOnlyTheJobsThatWereNotDelivered) {
+  ReturnedJobs returned;
+  {
+    WorkOutbox outbox;
+    AddJobTo(&outbox, returned.path, 1, std::string(WorkOutbox::kPayloadBytesMax, 'x'));
+    AddJobTo(&outbox, returned.path, 2, "x");
+    AddJobTo(&outbox, returned.path, 3, "x");
+    WorkOutbox message;
+    outbox.MoveMessageTo(&message);
+    message.hand_out.MarkDelivered();
+  }
+  EXPECT_EQ(returned.ids, (std::vector<uint64_t>{2, 3}));
 }
 
 TEST(WorkOutbox, AMessageTakesJobsUpToItsPayloadLimitAndAlwaysOne) {
+  ReturnedJobs returned;
   WorkOutbox outbox;
-  outbox.jobs.push_back(JobOf(1, std::string(WorkOutbox::kPayloadBytesMax + 1, 'x')));
-  outbox.jobs.push_back(JobOf(2, std::string(WorkOutbox::kPayloadBytesMax, 'x')));
-  outbox.jobs.push_back(JobOf(3, "x"));
+  AddJobTo(&outbox, returned.path, 1, std::string(WorkOutbox::kPayloadBytesMax + 1, 'x'));
+  AddJobTo(&outbox, returned.path, 2, std::string(WorkOutbox::kPayloadBytesMax, 'x'));
+  AddJobTo(&outbox, returned.path, 3, "x");
   WorkOutbox message;
   for (const uint64_t id : {1, 2, 3}) {
     outbox.MoveMessageTo(&message);
@@ -54,7 +82,7 @@ TEST(WorkOutbox, NoticesAreToldOnce) {
   outbox.MoveMessageTo(&message);
   EXPECT_TRUE(outbox.empty());
   v1::WorkResponse response;
-  LeaseRefs left_out;
+  HandOut left_out;
   EXPECT_TRUE(message.Fill(LogDuration(), &response, &left_out).ok());
   EXPECT_EQ(response.window().settlements_max(), 7u);
   EXPECT_TRUE(response.pushing_stopped());
@@ -64,20 +92,21 @@ TEST(WorkOutbox, NoticesAreToldOnce) {
 }
 
 TEST(WorkOutbox, JobsFromTheFirstThatCannotBeWrittenAreLeftOut) {
+  ReturnedJobs returned;
   std::string payload;
   AppendPayload(&payload, {.attributes = {}, .dedup_key = {}, .body = "hello"});
   WorkOutbox outbox;
-  outbox.jobs.push_back(JobOf(1, payload));
-  outbox.jobs.push_back(JobOf(2, "damaged"));
-  outbox.jobs.push_back(JobOf(3, payload));
+  AddJobTo(&outbox, returned.path, 1, payload);
+  AddJobTo(&outbox, returned.path, 2, "damaged");
+  AddJobTo(&outbox, returned.path, 3, payload);
   v1::WorkResponse response;
-  LeaseRefs left_out;
+  HandOut left_out;
   EXPECT_FALSE(outbox.Fill(LogDuration(), &response, &left_out).ok());
   ASSERT_EQ(response.jobs_size(), 1);
   EXPECT_EQ(response.jobs(0).body(), "hello");
-  ASSERT_EQ(left_out.size(), 2u);
-  EXPECT_EQ(left_out[0].job, JobId(2));
-  EXPECT_EQ(left_out[1].job, JobId(3));
+  left_out.GiveBack();
+  EXPECT_EQ(returned.ids, (std::vector<uint64_t>{2, 3}));
+  EXPECT_EQ(outbox.hand_out.leases().size(), 1u);
 }
 
 }  // namespace

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/executor.h"
-#include "server/services/jobs/reserve_call.h"
 
 namespace holdfast {
 void WorkStreamCall::Start(const CallEnvironment& environment, rpc::Call* call) {
@@ -60,7 +59,7 @@ bool WorkStreamCall::DecideClose() {
 
 void WorkStreamCall::Act(Next next) {
   for (const ReserveId id : next.cancel) environment_.engine->CancelReserve(id);
-  ReturnUndelivered(environment_.engine, std::move(next.give_back));
+  next.give_back.GiveBack();
   if (next.write) Write();
   if (next.read) {
     read_arena_.Reset();

@@ -37,6 +37,7 @@
 #include "rpc/call.h"
 #include "server/api/failure.h"
 #include "server/engine/engine.h"
+#include "server/engine/hand_out.h"
 #include "server/services/jobs/call_registry.h"
 #include "server/services/jobs/push_budget.h"
 #include "server/services/jobs/result_order.h"
@@ -81,12 +82,12 @@ class WorkStreamCall final : private rpc::Observer, private LastingCall {
     uint64_t reserve_number = 0;  // 0: none
     uint32_t reserve_max = 0;
     std::vector<ReserveId> cancel;
-    LeaseRefs give_back;
+    HandOut give_back;
     LeaseRefs look_at;
   };
 
   WorkStreamCall(const CallEnvironment& environment, rpc::Call* call)
-      : environment_(environment), call_(call) {}
+      : environment_(environment), call_(call), returns_(environment.engine) {}
 
   // --- Reading. A violation ends the stream.
   grpc::Status TakeRead(const rpc::Received& received);
@@ -137,6 +138,7 @@ class WorkStreamCall final : private rpc::Observer, private LastingCall {
 
   const CallEnvironment environment_;
   rpc::Call* const call_;
+  ReturnPath returns_;
   // Timers hold it weakly. They run on the call's loop, like OnDone.
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>();
 

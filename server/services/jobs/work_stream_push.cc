@@ -94,10 +94,8 @@ void WorkStreamCall::Reserved(uint64_t number, ExecuteResult result) {
 void WorkStreamCall::TakeGrants(ExecuteResult result, Next* next) {
   std::vector<Grant>& grants = result.outcome.grants;
   CHECK_EQ(grants.size(), result.payloads.size());
-  if (!pushing_) {
-    for (const Grant& grant : grants) next->give_back.push_back({grant.job.id, grant.job.token});
-    return;
-  }
+  HandOut granted(returns_, grants);
+  if (!pushing_) return next->give_back.Append(std::move(granted));
   if (absl::IsResourceExhausted(result.status)) {
     Set(&pause_, std::max(result.retry_after, kReservePause));
   } else if (!result.status.ok()) {
@@ -107,6 +105,7 @@ void WorkStreamCall::TakeGrants(ExecuteResult result, Next* next) {
   } else if (grants.empty()) {
     Set(&pause_, kReservePause);
   }
+  outbox_.hand_out.Append(std::move(granted));
   const MonotonicTime now = MonotonicTime::Now();
   for (size_t i = 0; i < grants.size(); ++i) {
     budget_.Hold(grants[i].job, now);
@@ -118,11 +117,8 @@ void WorkStreamCall::StopPushing(Next* next) {
   if (!pushing_) return;
   pushing_ = false;
   budget_.Stop();
-  for (const GrantedJob& job : outbox_.jobs) {
-    const LeaseRef lease = {job.grant.job.id, job.grant.job.token};
-    budget_.LetGo(lease);
-    next->give_back.push_back(lease);
-  }
+  for (const LeaseRef& lease : outbox_.hand_out.leases()) budget_.LetGo(lease);
+  next->give_back.Append(std::move(outbox_.hand_out));
   outbox_.jobs.clear();
   for (Waiting& waiting : waiting_) {
     waiting.cancel = true;

@@ -13,7 +13,7 @@ void WorkStreamCall::Write() {
     outbox_.MoveMessageTo(&writing_outbox_);
   }
   auto* response = google::protobuf::Arena::CreateMessage<v1::WorkResponse>(&write_arena_);
-  LeaseRefs left_out;
+  HandOut left_out;
   const absl::Status status =
       writing_outbox_.Fill(environment_.wall_shift.Now(), response, &left_out);
   std::string encoded = response->SerializeAsString();
@@ -24,7 +24,7 @@ void WorkStreamCall::Write() {
       absl::MutexLock lock(&mutex_);
       ++acting_;
       End(FailureOf(status).ToGrpc(), &next);
-      next.give_back.insert(next.give_back.end(), left_out.begin(), left_out.end());
+      next.give_back.Append(std::move(left_out));
     }
     Act(std::move(next));
   }
@@ -38,13 +38,12 @@ void WorkStreamCall::OnWriteDone(bool ok) {
     ++acting_;
     writing_ = false;
     if (ok) {
+      writing_outbox_.hand_out.MarkDelivered();
       writing_outbox_ = WorkOutbox();  // lets go of the payloads
       Decide(&next);
     } else {
       // The stream is broken: these jobs never left.
-      for (const GrantedJob& job : writing_outbox_.jobs) {
-        next.give_back.push_back({job.grant.job.id, job.grant.job.token});
-      }
+      next.give_back = std::move(writing_outbox_.hand_out);
       Break(&next);
     }
   }

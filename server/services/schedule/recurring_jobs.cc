@@ -29,7 +29,7 @@ void RecurringJobs::Start() {
   for (uint32_t number = 0; number < node_->options().shards; ++number) {
     const ShardId shard(number);
     Executor* const loop = node_->loop(node_->LoopIndexOf(shard));
-    tickers_.push_back(std::make_unique<Ticker>(loop, node_->shard(shard), node_->enqueue_gate(),
+    tickers_.push_back(std::make_unique<Ticker>(node_->shard(shard)->works(), node_->enqueue_gate(),
                                                 node_->router()->Info().wall_shift,
                                                 LogUnreadableSchedule));
     loop->Post([ticker = tickers_.back().get()] { ticker->Start(); });
@@ -37,7 +37,10 @@ void RecurringJobs::Start() {
 }
 
 void RecurringJobs::Stop() {
-  for (const std::unique_ptr<Ticker>& ticker : tickers_) ticker->Stop();
+  for (uint32_t number = 0; number < tickers_.size(); ++number) {
+    Executor* const loop = node_->loop(node_->LoopIndexOf(ShardId(number)));
+    loop->Post([ticker = tickers_[number].get()] { ticker->Stop(); });
+  }
 }
 
 }  // namespace holdfast

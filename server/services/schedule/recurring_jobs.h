@@ -28,12 +28,13 @@ class RecurringJobs {
   // REQUIRES: NodeEngine::Start has succeeded.
   void Start();
   // Ends the ticks on this node. The next leader continues them.
+  // REQUIRES: called at most once, before NodeEngine::Stop.
   void Stop();
 
  private:
   NodeEngine* const node_;
   const std::unique_ptr<rpc::Service> service_;
-  std::vector<std::unique_ptr<Ticker>> tickers_;
+  std::vector<std::unique_ptr<Ticker>> tickers_;  // by shard
 };
 
 }  // namespace holdfast

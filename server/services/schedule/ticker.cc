@@ -9,7 +9,6 @@
 #include "server/engine/codec/command_codec.h"
 #include "server/engine/failed_result.h"
 #include "server/engine/shard/pacing/enqueue_gate.h"
-#include "server/engine/shard/shard.h"
 #include "server/services/schedule/schedule_spec.h"
 
 namespace holdfast {
@@ -24,21 +23,32 @@ constexpr int64_t kTickRetryMicros = 50'000;
 
 }  // namespace
 
-Ticker::Ticker(Executor* loop, Shard* shard, const EnqueueGate* gate, WallShift wall_shift,
+Ticker::Ticker(LeaderWorkHost* host, const EnqueueGate* gate, WallShift wall_shift,
                OnUnreadable on_unreadable)
-    : loop_(loop),
-      shard_(shard),
+    : host_(host),
+      loop_(host->loop()),
       gate_(gate),
       wall_shift_(std::move(wall_shift)),
       on_unreadable_(std::move(on_unreadable)) {}
 
 void Ticker::Start() {
-  shard_->WatchSchedules([this] { ScanIn(0); });
+  host_->Add(this);
   ScanIn(0);
 }
 
+void Ticker::OnLeaderStart() {
+  leading_ = true;
+  schedules_hash_ = host_->machine().schedules().hash();
+  ScanIn(0);
+}
+
+void Ticker::OnApplied() {
+  const uint64_t hash = host_->machine().schedules().hash();
+  if (std::exchange(schedules_hash_, hash) != hash) ScanIn(0);
+}
+
 void Ticker::ScanIn(int64_t micros) {
-  if (shard_->machine().schedules().Earliest() == LogTime::Never()) return;
+  if (host_->machine().schedules().Earliest() == LogTime::Never()) return;
   const int64_t at = std::max(loop_->MonotonicMicros() + micros, rest_until_micros_);
   if (at >= timer_micros_) return;
   timer_micros_ = at;
@@ -50,8 +60,8 @@ void Ticker::ScanIn(int64_t micros) {
 }
 
 void Ticker::Scan() {
-  if (!shard_->leading() || stopped_.load(std::memory_order_relaxed)) return;
-  const ShiftedTime now = {shard_->TimeNow(), wall_shift_.Now()};
+  if (!leading_) return;
+  const ShiftedTime now = {host_->Now(), wall_shift_.Now()};
   const int64_t monotonic = loop_->MonotonicMicros();
   absl::erase_if(backoffs_, [monotonic](const auto& entry) {
     return entry.second.until_micros + kTickNoRoomRetryMicros < monotonic;
@@ -60,7 +70,7 @@ void Ticker::Scan() {
   int64_t blocked = 0;
   size_t room = kTicksInFlightMax - in_flight_.size();
   // Proposing only queues a command, so the table does not change during the loop.
-  for (const auto& [place, item] : shard_->machine().schedules().by_time()) {
+  for (const auto& [place, item] : host_->machine().schedules().by_time()) {
     const auto [due, version] = place;
     // At a limit, the next answer starts another scan.
     if (due == LogTime::Never() || room == 0 || in_flight_bytes_ >= kTickBytesInFlightMax) break;
@@ -99,8 +109,7 @@ void Ticker::Propose(const ScheduleKey& key, const ScheduleRow& row, ShiftedTime
   const absl::StatusOr<ScheduleSpec> spec = DecodeScheduleSpec(row.spec);
   if (const absl::Status status = spec.ok() ? LoadTimetable(*spec) : spec.status(); !status.ok()) {
     // Versions of replaced schedules must not pile up.
-    if (unreadable_.size() > 2 * shard_->machine().schedules().by_time().size())
-      unreadable_.clear();
+    if (unreadable_.size() > 2 * host_->machine().schedules().by_time().size()) unreadable_.clear();
     unreadable_.insert(row.version);
     return on_unreadable_(key, status);
   }
@@ -127,10 +136,8 @@ void Ticker::Submit(const TickCommand& tick) {
   submission.done = [this, sent = std::move(sent)](const ExecuteResult& result) {
     OnAnswer(sent, result);
   };
-  // The plan is valid only by this leader's log time. The next leader's may be lower, so the
-  // command must not be forwarded there.
-  submission.from_peer = true;
-  shard_->Submit(std::move(submission));
+  // The plan is valid only by this leader's log time, and the host never forwards it.
+  host_->Submit(std::move(submission));
 }
 
 void Ticker::OnAnswer(const Sent& sent, const ExecuteResult& result) {

@@ -5,13 +5,12 @@
 //
 // Bounds: 1024 ticks and 1 MiB in flight, and one tick per schedule. Without schedules it never
 // sets a timer.
-// Thread-safety: loop-bound with its shard, except for the constructor and Stop.
+// Thread-safety: loop-bound with its shard, except for the constructor.
 // Ownership: the loop must have run or dropped all its tasks before the ticker is destroyed.
 
 #ifndef HOLDFAST_SERVER_SERVICES_SCHEDULE_TICKER_H_
 #define HOLDFAST_SERVER_SERVICES_SCHEDULE_TICKER_H_
 
-#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -24,26 +23,26 @@
 #include "base/executor.h"
 #include "queue/records.h"
 #include "server/engine/engine.h"
+#include "server/engine/shard/leader_work.h"
 #include "server/services/schedule/tick_plan.h"
 #include "server/services/schedule/timetable.h"
 
 namespace holdfast {
 
 class EnqueueGate;
-class Shard;
 struct ScheduleSpec;
 
-class Ticker {
+class Ticker final : private LeaderWork {
  public:
   // Reports a schedule that this build cannot run, once. It stays due for another leader.
   using OnUnreadable = std::function<void(const ScheduleKey&, const absl::Status&)>;
 
-  Ticker(Executor* loop, Shard* shard, const EnqueueGate* gate, WallShift wall_shift,
+  Ticker(LeaderWorkHost* host, const EnqueueGate* gate, WallShift wall_shift,
          OnUnreadable on_unreadable);
 
   void Start();
-  // No further scan begins. Ticks in flight may still commit.
-  void Stop() { stopped_.store(true, std::memory_order_relaxed); }
+  // No further scan begins. Ticks in flight may still commit. REQUIRES: Start was called.
+  void Stop() { host_->Remove(this); }
 
  private:
   // A queue that refused a tick. All its schedules wait together, so that they cannot fill the log
@@ -58,6 +57,10 @@ class Ticker {
     size_t bytes = 0;
   };
 
+  void OnLeaderStart() override;
+  void OnApplied() override;
+  void OnLeaderStop() override { leading_ = false; }
+
   void ScanIn(int64_t micros);
   void Scan();
   void Propose(const ScheduleKey& key, const ScheduleRow& row, ShiftedTime now);
@@ -65,13 +68,14 @@ class Ticker {
   void Submit(const TickCommand& tick);
   void OnAnswer(const Sent& sent, const ExecuteResult& result);
 
+  LeaderWorkHost* const host_;
   Executor* const loop_;
-  Shard* const shard_;
   const EnqueueGate* const gate_;
   const WallShift wall_shift_;
   const OnUnreadable on_unreadable_;
-  std::atomic<bool> stopped_{false};
 
+  bool leading_ = false;
+  uint64_t schedules_hash_ = 0;       // after the last entry
   int64_t timer_micros_ = INT64_MAX;  // the earliest timer that is set
   int64_t rest_until_micros_ = 0;
   absl::flat_hash_set<uint64_t> in_flight_;  // versions of schedules

@@ -13,6 +13,7 @@ holdfast_package(
         "//base:pure",
         "//queue",
         "//server/engine",
+        "//server/engine:hand_out",
         "//server/engine/codec",
         "//server/engine/shard",
         "//server/engine/shard/pacing",

@@ -2,8 +2,10 @@
 
 #include <utility>
 #include <variant>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/types/span.h"
 #include "base/check.h"
 #include "server/engine/codec/command_codec.h"
 #include "server/engine/codec/payload_codec.h"
@@ -85,7 +87,7 @@ void ForwardServer::Answer(ExecuteResult result, Reply reply) {
   for (size_t i = 0; i < grants.size(); ++i) {
     bytes += result.payloads[i].bytes.size();
     if (i == 0 || bytes <= options_.reply_bytes_max) continue;
-    GiveBack({grants.begin() + static_cast<ptrdiff_t>(i), grants.end()});
+    HandOut(returns_, absl::MakeConstSpan(grants).subspan(i)).GiveBack();
     grants.resize(i);
     result.payloads.resize(i);
   }
@@ -93,11 +95,8 @@ void ForwardServer::Answer(ExecuteResult result, Reply reply) {
   std::move(reply)(std::make_shared<const std::string>(EncodeForwardReply(result)));
 }
 
-void ForwardServer::GiveBack(const std::vector<Grant>& grants) {
-  if (grants.empty()) return;
-  ReturnUndeliveredCommand command;
-  for (const Grant& grant : grants) command.leases.push_back({grant.job.id, grant.job.token});
-  loop_->Post([shard = shard_, bytes = EncodeCommand({.request = {}, .body = command})]() mutable {
+void ForwardServer::SubmitReturn(const Command& command) {
+  loop_->Post([shard = shard_, bytes = EncodeCommand(command)]() mutable {
     Submission submission;
     submission.command = std::move(bytes);
     submission.from_peer = true;

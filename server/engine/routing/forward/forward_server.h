@@ -11,10 +11,10 @@
 #include <cstddef>
 #include <memory>
 #include <string>
-#include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "base/executor.h"
+#include "server/engine/hand_out.h"
 #include "server/engine/routing/forward/forward_codec.h"
 #include "server/engine/shard/pacing/enqueue_gate.h"
 #include "server/engine/shard/shard.h"
@@ -32,18 +32,23 @@ class ForwardServer {
   using Reply = absl::AnyInvocable<void(std::shared_ptr<const std::string>) &&>;
 
   ForwardServer(const Options& options, Executor* loop, Shard* shard)
-      : options_(options), loop_(loop), shard_(shard) {}
+      : options_(options),
+        loop_(loop),
+        shard_(shard),
+        returns_([this](const Command& command) { SubmitReturn(command); }) {}
 
   void Handle(std::shared_ptr<const std::string> request, Reply reply);
 
  private:
   void Execute(const ForwardRequest& request, ExecuteDone done);
   void Answer(ExecuteResult result, Reply reply);
-  void GiveBack(const std::vector<Grant>& grants);
+  // From any thread.
+  void SubmitReturn(const Command& command);
 
   const Options options_;
   Executor* const loop_;
   Shard* const shard_;
+  ReturnPath returns_;  // for the jobs that do not fit into a reply
 };
 
 }  // namespace holdfast

@@ -1,0 +1,42 @@
+#include "server/engine/shard/leader_work.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "base/check.h"
+
+namespace holdfast {
+
+void LeaderWorkHost::Add(LeaderWork* work) {
+  CHECK(parts_.loop->IsCurrent());
+  CHECK(std::find(works_.begin(), works_.end(), work) == works_.end());
+  works_.push_back(work);
+  if (in_term_) work->OnLeaderStart();
+}
+
+void LeaderWorkHost::Remove(LeaderWork* work) {
+  CHECK(parts_.loop->IsCurrent());
+  const auto place = std::find(works_.begin(), works_.end(), work);
+  CHECK(place != works_.end());
+  works_.erase(place);
+  if (in_term_) work->OnLeaderStop();
+}
+
+void LeaderWorkHost::Submit(Submission submission) const {
+  submission.from_peer = true;  // so that the shard never forwards it
+  parts_.submit(std::move(submission));
+}
+
+void LeaderWorkHost::BeginTerm() {
+  EndTerm();
+  in_term_ = true;
+  for (LeaderWork* const work : works_) work->OnLeaderStart();
+}
+
+void LeaderWorkHost::EndTerm() {
+  if (!std::exchange(in_term_, false)) return;
+  for (LeaderWork* const work : works_) work->OnLeaderStop();
+}
+
+}  // namespace holdfast
