@@ -102,7 +102,7 @@ rocksdb::DBOptions DatabaseOptions(int open_files_max) {
   // Nothing is ever in a memtable or in RocksDB's log.
   o.avoid_flush_during_shutdown = true;
   o.wal_recovery_mode = rocksdb::WALRecoveryMode::kAbsoluteConsistency;
-  o.max_bgerror_resume_count = 0;  // An error stays (storage/rocksdb/README.md).
+  o.max_bgerror_resume_count = 0;  // An error stays (storage/README.md).
   return o;
 }
 

@@ -1,4 +1,4 @@
-// The simulator's command line; see README.md and --help.
+// The simulator's command line; see docs/internals/testing.md and --help.
 //
 // Exit status: 0: no violation; 1: a violation; 2: it could not run.
 

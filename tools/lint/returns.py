@@ -6,8 +6,7 @@ from tools.lint import tree as trees
 
 _BUILDS = re.compile(r"\bReturnUndeliveredCommand\b\s*(?:[{(]|\w+\s*[;={(])"
                      r"|\bemplace<\s*ReturnUndeliveredCommand\b")
-_MAY_BUILD = ("server/engine/hand_out.cc", "server/engine/codec/",
-              "server/engine/routing/router.cc")
+_MAY_BUILD = ("server/engine/hand_out.cc", "server/engine/codec/")
 _ASKS = re.compile(r"\bReturnCommand\b")
 
 

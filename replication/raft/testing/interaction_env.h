@@ -6,7 +6,7 @@
 // each core checks its invariants, and what has been applied or led is checked over all replicas;
 // what is violated is printed as a line VIOLATION.
 //
-// The commands are listed in the README of this folder. Replicas have the ids 1, 2, 3, ...
+// docs/internals/raft_scripts.md lists the commands. Replicas have the ids 1, 2, 3, ...
 //
 // Thread-safety: thread-compatible.
 

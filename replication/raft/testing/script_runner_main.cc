@@ -1,5 +1,6 @@
 // Runs scripts of etcd-raft's interaction test language on the core, and prints them with what the
-// core does, compares that with what they expect, or writes it into them. See README.md.
+// core does, compares that with what they expect, or writes it into them.
+// See docs/internals/raft_scripts.md.
 
 #include <fstream>
 #include <iostream>

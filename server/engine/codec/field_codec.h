@@ -14,7 +14,6 @@
 #include "base/coding.h"
 #include "base/types.h"
 #include "queue/command.h"
-#include "queue/command_traits.h"
 #include "queue/failure_record.h"
 #include "queue/job.h"
 #include "queue/queue_options.h"

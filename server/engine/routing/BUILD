@@ -9,7 +9,6 @@ holdfast_package(
     ],
     private = ["schedule_pages.h"],
     test_deps = [
-        "//queue",
         "//queue/testing",
         "//server/engine/routing/testing",
         "//server/engine/testing:random_values",
@@ -19,6 +18,7 @@ holdfast_package(
         "//base",
         "//base:monotonic_time",
         "//base:pure",
+        "//queue",
         "//server/engine",
         "//server/engine:hand_out",
         "//server/engine/codec",

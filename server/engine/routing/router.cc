@@ -8,9 +8,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
+#include "queue/command_traits.h"
 #include "server/engine/codec/command_codec.h"
-#include "server/engine/codec/field_codec.h"
 #include "server/engine/failed_result.h"
+#include "server/engine/hand_out.h"
 #include "server/engine/routing/router_gathering.h"
 #include "server/engine/routing/schedule_pages.h"
 #include "xxhash.h"
@@ -257,16 +258,12 @@ void Router::ReserveInSteps(ReserveId id, ReserveRequest request, ExecuteDone do
   }
   // A session counts the requests of one shard only.
   if (!request.request.has_digest()) request.request = RequestIdentity();
-  const RequestIdentity delivery = DeliveryOf(request.request);
+  const RequestIdentity reserve = request.request;
   auto multi = std::make_shared<MultiReserve>(
       id, std::move(request), std::move(list),
-      [this, delivery](const Outcome& outcome) {
-        ReturnUndeliveredCommand command;
-        for (const Grant& grant : outcome.grants) {
-          command.leases.push_back({grant.job.id, grant.job.token});
-        }
+      [this, reserve](const Outcome& outcome) {
         Execute(
-            {.request = delivery, .body = std::move(command)}, [](ExecuteResult) {}, kNoClient);
+            ReturnCommand(outcome.grants, reserve), [](ExecuteResult) {}, kNoClient);
       },
       [this, id, done = std::move(done)](ExecuteResult result) mutable {
         {

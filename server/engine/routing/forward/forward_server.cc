@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/types/span.h"
 #include "base/check.h"
+#include "queue/command_traits.h"
 #include "server/engine/codec/command_codec.h"
 #include "server/engine/codec/payload_codec.h"
 #include "server/engine/failed_result.h"
@@ -59,7 +60,7 @@ void ForwardServer::Execute(const ForwardRequest& request, ExecuteDone done) {
     return std::move(done)(FailedResult(absl::InvalidArgumentError(
         "a forwarded command: a job's payload was damaged in transit; nothing was done")));
   }
-  if ((enqueue != nullptr || ticks_job) && options_.gate != nullptr) {
+  if (options_.gate != nullptr && JobsAddedBy(command.body).count > 0) {
     if (absl::Status full = options_.gate->Check(); !full.ok()) {
       return std::move(done)(FailedResult(std::move(full)));
     }
