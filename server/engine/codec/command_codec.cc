@@ -442,9 +442,9 @@ FeatureLevel LevelOf(const BuryCommand& body) {
   return body.failure.empty() ? kFirstLevel : kLevelOfFailureRecords;
 }
 FeatureLevel LevelOf(const PutScheduleCommand& body) {
-  // A definition starts with its version (server/services/schedule/FORMAT.md).
+  // A definition with L, W or # starts with these bytes (server/services/schedule/FORMAT.md).
   constexpr FeatureLevel kLevelOfExtendedCron(6);
-  return body.spec.starts_with('\x02') ? kLevelOfExtendedCron : PutScheduleCommand::kLevel;
+  return body.spec.starts_with("\x02\x06") ? kLevelOfExtendedCron : PutScheduleCommand::kLevel;
 }
 template <class Body>
 FeatureLevel LevelOf(const Body&) {

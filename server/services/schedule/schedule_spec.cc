@@ -13,10 +13,19 @@ namespace holdfast {
 namespace {
 
 constexpr uint8_t kPlainSpecVersion = 1;
-// The command codec recognizes this version, and makes the command need its feature level.
+// The command codec recognizes these two bytes, and makes the command need that feature level.
 constexpr uint8_t kExtendedSpecVersion = 2;
+constexpr uint8_t kExtendedSpecLevel = 6;
 // About 35 years, which is beyond every limit of the API.
 constexpr uint64_t kScheduleSpanMicrosMax = uint64_t{1} << 50;
+
+bool ReadScheduleVersion(ByteReader* reader) {
+  uint8_t version = 0;
+  uint8_t level = 0;
+  if (!reader->Fixed8(&version)) return false;
+  if (version == kPlainSpecVersion) return true;
+  return version == kExtendedSpecVersion && reader->Fixed8(&level) && level == kExtendedSpecLevel;
+}
 
 bool ReadScheduleSpan(ByteReader* reader, LogDuration* out) {
   uint64_t micros = 0;
@@ -52,7 +61,9 @@ bool HasExtendedCron(const ScheduleSpec& spec) {
 std::string EncodeScheduleSpec(const ScheduleSpec& spec) {
   const JobSpec& job = spec.job;
   std::string out;
-  PutFixed8(&out, HasExtendedCron(spec) ? kExtendedSpecVersion : kPlainSpecVersion);
+  const bool is_extended = HasExtendedCron(spec);
+  PutFixed8(&out, is_extended ? kExtendedSpecVersion : kPlainSpecVersion);
+  if (is_extended) PutFixed8(&out, kExtendedSpecLevel);
   PutBytes(&out, spec.cron);
   PutBytes(&out, spec.time_zone);
   for (const LogDuration span :
@@ -73,10 +84,8 @@ absl::StatusOr<ScheduleSpec> DecodeScheduleSpec(std::string_view bytes) {
   ByteReader reader(bytes);
   ScheduleSpec spec;
   JobSpec& job = spec.job;
-  uint8_t version = 0;
-  bool ok = reader.Fixed8(&version) &&
-            (version == kPlainSpecVersion || version == kExtendedSpecVersion) &&
-            reader.Bytes(&spec.cron) && reader.Bytes(&spec.time_zone);
+  bool ok =
+      ReadScheduleVersion(&reader) && reader.Bytes(&spec.cron) && reader.Bytes(&spec.time_zone);
   for (LogDuration* const span :
        {&spec.every, &spec.outage.grace, &job.delay, &job.lease, &job.ttl, &job.dedup_window}) {
     ok = ok && ReadScheduleSpan(&reader, span);
