@@ -77,6 +77,10 @@ constexpr std::array kNames = std::to_array<std::string_view>({
     "MissedOneRunsNone",
     "PartsNotFlushed",
     "PartsSurviveTheirTerm",
+    "StreamOvertakes",
+    "StopStrandsHandOuts",
+    "RevocationCountsLoss",
+    "RevokedStreamStaysOpen",
 });
 static_assert(kNames.size() == static_cast<size_t>(Mutant::kCount));
 

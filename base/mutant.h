@@ -87,6 +87,11 @@ enum class Mutant : uint8_t {
   // --- commands that are logged in parts
   kPartsNotFlushed,        // a flush between two parts leaves out the earlier ones
   kPartsSurviveTheirTerm,  // an incomplete command outlives its leader
+  // --- streams, stops and revocations
+  kStreamOvertakes,         // an enqueue passes an earlier one of its stream that is retried
+  kStopStrandsHandOuts,     // a stopping node keeps undelivered jobs leased
+  kRevocationCountsLoss,    // the jobs of a revoked stream count a loss
+  kRevokedStreamStaysOpen,  // a revocation refuses only new calls
   kCount,
 };
 
