@@ -444,7 +444,7 @@ FeatureLevel LevelOf(const BuryCommand& body) {
 FeatureLevel LevelOf(const PutScheduleCommand& body) {
   // A definition with L, W or # starts with these bytes (server/services/schedule/FORMAT.md).
   constexpr FeatureLevel kLevelOfExtendedCron(6);
-  return body.spec.starts_with("\x02\x06") ? kLevelOfExtendedCron : PutScheduleCommand::kLevel;
+  return body.spec.starts_with("\x02\x06") ? kLevelOfExtendedCron : kLevelOfSchedules;
 }
 template <class Body>
 FeatureLevel LevelOf(const Body&) {
