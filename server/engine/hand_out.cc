@@ -120,7 +120,9 @@ void HandOut::Append(HandOut other) {
 void HandOut::SubmitReturn() {
   // The engine's callbacks may destroy this object before Pass returns.
   const std::shared_ptr<ReturnPath::Gate> gate = std::move(gate_);
-  gate->Pass(CommandToReturn(std::exchange(leases_, {}), reserve_));
+  const Command command = CommandToReturn(std::move(leases_), reserve_);
+  leases_.clear();
+  gate->Pass(command);
 }
 
 Command ReturnCommand(absl::Span<const Grant> grants, const RequestIdentity& reserve) {
