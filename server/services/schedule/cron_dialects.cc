@@ -94,6 +94,9 @@ std::optional<std::string> ExplainYearField(absl::string_view text) {
 // False for anything that is more likely a mistyped weekday or a year.
 bool LooksLikeCommand(absl::string_view word) {
   if (absl::ascii_isdigit(word[0]) || word[0] == '*' || word[0] == '?') return false;
+  // The rest of a weekday with a stray space, as in "mon - fri", "mon ,fri" or "fri #2".
+  if (word[0] == '-' || word[0] == ',') return false;
+  if (word.size() == 2 && word[0] == '#' && absl::ascii_isdigit(word[1])) return false;
   if (word.find_first_of("._") != absl::string_view::npos) return true;
   if (absl::EqualsIgnoreCase(word, "l")) return false;
   return std::none_of(std::begin(kQuartzWeekdays), std::end(kQuartzWeekdays),
