@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <map>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -63,6 +65,7 @@ nlohmann::json StatusJson(const v1::NodeStatus& status) {
   return {
       {"version", status.version()},
       {"feature_level_max", std::max(status.feature_level_max(), 1u)},
+      {"time_zone_release", status.time_zone_release()},
       {"uptime", absl::FormatDuration(FromProto(status.uptime()))},
       {"disk_bytes", status.disk_bytes()},
       {"disk_free_bytes", status.disk_free_bytes()},
@@ -184,6 +187,28 @@ std::string LevelText(const v1::ClusterView& view) {
                       absl::StrJoin(blocking, ", "), "\n");
 }
 
+// Members that do not answer, or whose version does not report a release, are left out.
+std::string ZoneReleasesText(const v1::ClusterView& view) {
+  std::map<std::string, std::vector<uint64_t>> nodes_by_release;
+  for (const v1::Member& member : view.members()) {
+    const std::string& release = member.status().time_zone_release();
+    if (!release.empty()) nodes_by_release[Printable(release)].push_back(member.node_id());
+  }
+  if (nodes_by_release.empty()) return "";
+  if (nodes_by_release.size() == 1) {
+    return absl::StrCat("time zones: ", nodes_by_release.begin()->first, "\n");
+  }
+  std::vector<std::string> releases;
+  releases.reserve(nodes_by_release.size());
+  for (const auto& [release, nodes] : nodes_by_release) {
+    releases.push_back(absl::StrCat(release, nodes.size() == 1 ? " on node " : " on nodes ",
+                                    absl::StrJoin(nodes, ", ")));
+  }
+  return absl::StrCat("time zones: ", absl::StrJoin(releases, "; "),
+                      "\nwarning: the time zone rules differ, so ticks may move when a leader "
+                      "changes: install the same tzdata on all nodes and restart them\n");
+}
+
 bool IsOnLoopback(const v1::Member& member) {
   const std::string& address = member.address();
   return absl::StartsWith(address, "127.") || absl::StartsWith(address, "localhost:") ||
@@ -234,7 +259,8 @@ std::string ClusterText(const v1::ClusterView& view) {
                                      view.cluster_id(), view.leaders_size(), view.node_id());
   absl::StrAppend(&text, TableText(rows));
   for (const v1::Member& member : view.members()) absl::StrAppend(&text, ProblemText(member));
-  absl::StrAppend(&text, AllShardsText(view), LevelText(view), LoopbackText(view));
+  absl::StrAppend(&text, AllShardsText(view), LevelText(view), ZoneReleasesText(view),
+                  LoopbackText(view));
   for (const std::string& warning : view.warnings()) {
     absl::StrAppend(&text, "warning: ", Printable(warning), "\n");
   }

@@ -165,5 +165,16 @@ TEST(ClusterJson, HasEverything) {
   EXPECT_FALSE(away.contains("clock_offset"));
 }
 
+TEST(ClusterZoneReleases, EachReleaseIsShownWithItsNodesIfTheyDiffer) {
+  v1::ClusterView view = View();
+  EXPECT_EQ(ClusterText(view).find("time zone"), std::string::npos) << "older versions";
+  view.mutable_members(0)->mutable_status()->set_time_zone_release("2026f");
+  EXPECT_NE(ClusterText(view).find("\ntime zones: 2026f\nwarning: clocks"), std::string::npos);
+  EXPECT_EQ(ClusterJson(view)["members"][0]["status"]["time_zone_release"], "2026f");
+  view.mutable_members(1)->mutable_status()->set_time_zone_release("2025b");
+  EXPECT_NE(ClusterText(view).find("\ntime zones: 2025b on node 2; 2026f on node 1\nwarning: the"),
+            std::string::npos);
+}
+
 }  // namespace
 }  // namespace holdfast

@@ -167,6 +167,7 @@ class SystemZonesTest(unittest.TestCase):
                                        "--after 2024-01-01 --count 1"),
                              f"Tue 2024-01-02 00:00:00 {zone}\n")
         self.assertIn("time zones, release 2999a", node.log.read_text())
+        self.assertIn("\ntime zones: 2999a\n", node.text("cluster status"))
 
 
 class ClockTest(unittest.TestCase):
