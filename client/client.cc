@@ -110,7 +110,8 @@ absl::Status Client::Retry(MonotonicTime deadline, Repeat repeat, const Attempt&
     const bool passing = IsPassing(status);
     if (!passing && !absl::IsDeadlineExceeded(status)) return status;
     // A node that has too much to do is not helped by asking the others, who ask it.
-    const bool stay = absl::IsResourceExhausted(status);
+    // A full disk may be this node's problem alone.
+    const bool stay = absl::IsResourceExhausted(status) && DetailsOf(status).reason != "DISK_FULL";
     const Node& next = stay ? node : *nodes_.MoveFrom(&node);
     const bool may_repeat = repeat == Repeat::kAlways || !sent || NothingWasDone(status);
     if (!passing || !may_repeat) return status;

@@ -133,7 +133,8 @@ export class Nodes implements Service {
     deadline: number,
   ): Promise<boolean> {
     // Asking the others does not help a node that has too much to do: they would ask it.
-    const stay = error.code === 'RESOURCE_EXHAUSTED';
+    // A full disk may be this node's problem alone.
+    const stay = error.code === 'RESOURCE_EXHAUSTED' && error.reason !== 'DISK_FULL';
     const next = stay ? node : this.moveFrom(node);
     if (tries === 1) {
       const message = `${node.name} does not answer (${error.message}); trying ${next.name}`;

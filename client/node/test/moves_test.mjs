@@ -71,3 +71,12 @@ test('a node that falls silent is left, and every job runs once', () =>
     (node) => node.signal('SIGSTOP'),
     (node) => node.signal('SIGCONT'),
   ));
+
+test('a node that refuses jobs because of its disk is left', async (t) => {
+  const full = await startCluster(1, ['--min-free-bytes=500TiB']);
+  t.after(() => full.stop());
+  const both = new Client([...full.endpoints, ...cluster.endpoints], { onEvent: () => {} });
+  t.after(() => both.close());
+  await both.enqueue('disk', 1);
+  assert.equal((await client.getQueue('disk')).name, 'disk');
+});

@@ -82,7 +82,8 @@ class Calls:
             if not error.retryable or error.reason.startswith("QUEUE_FULL") or not repeatable:
                 raise error
             # A node that has too much to do is not helped by asking the others, who ask it.
-            stay = error.code == "RESOURCE_EXHAUSTED"
+            # A full disk may be this node's problem alone.
+            stay = error.code == "RESOURCE_EXHAUSTED" and error.reason != "DISK_FULL"
             if not stay:
                 self.nodes.move_from(node, silent=error.code == "DEADLINE_EXCEEDED")
             wait = 0.0

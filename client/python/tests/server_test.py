@@ -21,6 +21,7 @@ from holdfast_queue import (
     QueueFull,
     Retry,
     Return,
+    TemporaryNode,
     TooLarge,
     Unavailable,
     Worker,
@@ -315,6 +316,14 @@ class WorkerTest(ServerTest):
         with self.assertRaises(HoldfastError) as caught:
             worker.run()
         self.assertEqual(caught.exception.reason, "INVALID_FIELD")
+
+
+class FullDiskTest(unittest.TestCase):
+    def test_a_node_that_refuses_jobs_is_left(self) -> None:
+        full = TemporaryNode(HOLDFAST, flags=["--min-free-bytes=500TiB"])
+        with full, TemporaryNode(HOLDFAST) as other, Client([full.endpoint, other.endpoint]) as hf:
+            hf.enqueue("mail", 1)
+            self.assertEqual(other.client().get_queue("mail").name, "mail")
 
 
 class NoServerTest(unittest.TestCase):
