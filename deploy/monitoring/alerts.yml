@@ -66,7 +66,7 @@ groups:
         expr: holdfast_disk_free_bytes < holdfast_disk_reserve_bytes
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} refuses new jobs, because its disk is nearly full."
+          summary: "The disk of {{ $labels.instance }} is nearly full. Jobs are refused unless a quorum has room."
 
       - alert: HoldfastClockSkew
         expr: max by (job) (abs(holdfast_member_clock_offset_seconds)) > 0.5

@@ -77,6 +77,7 @@ LeaderDuties::Parts ClusterNode::DutiesParts(size_t index) {
   parts.executor = engine_->loop(index);
   parts.peers = peers_[index].get();
   parts.leaders = engine_->leaders();
+  parts.disks = &full_disks_;
   parts.in_use = &in_use_;
   parts.next_balance_micros = &next_balance_micros_;
   parts.on_left = options_.hooks.on_left;

@@ -31,6 +31,7 @@
 #include "base/types.h"
 #include "replication/transport/peer_transport.h"
 #include "server/cluster/leader_duties.h"
+#include "server/cluster/members/full_disks.h"
 #include "server/cluster/members/member_reconciler.h"
 #include "server/cluster/members/membership.h"
 #include "server/cluster/members/replicas_in_use.h"
@@ -97,6 +98,9 @@ class ClusterNode final : public NodePeers {
   // This node's clocks; the executor of shard 0. Thread-safe.
   Executor* executor() const { return engine_->loop(engine_->LoopIndexOf(ShardId(0))); }
 
+  // The caller keeps it up to date, and leaders avoid the nodes that are full. Thread-safe.
+  FullDisks* full_disks() { return &full_disks_; }
+
   // The nodes that are connected, and this one. Thread-safe.
   std::set<NodeId> NodesUp() const;
   // All other members. Thread-safe.
@@ -126,6 +130,7 @@ class ClusterNode final : public NodePeers {
   std::shared_ptr<Audience> audience_ = std::make_shared<Audience>();
   std::atomic<int64_t> next_balance_micros_{0};
   ReplicasInUse in_use_;
+  FullDisks full_disks_;
   // One for each of the engine's loops.
   std::vector<std::unique_ptr<PeerLiveness>> peers_;
   std::vector<std::unique_ptr<PeerLoop>> loops_;

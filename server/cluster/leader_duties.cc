@@ -15,7 +15,8 @@ LeaderDuties::LeaderDuties(const Options& options, Parts parts)
       members_(std::make_shared<const MembersView>()),
       quorums_(parts_.executor, parts_.peers, parts_.on_quorum),
       reconciler_(options.loop, parts_.in_use, parts_.on_left),
-      placement_(options.balance_after_micros, parts_.peers, parts_.next_balance_micros) {
+      placement_(options.balance_after_micros, parts_.peers, parts_.disks,
+                 parts_.next_balance_micros) {
   for (const auto& [shard, of_shard] : parts_.shards) groups_[shard] = of_shard.group;
 }
 

@@ -23,6 +23,7 @@
 #include "replication/node/group.h"
 #include "replication/raft/core.h"
 #include "server/cluster/leader_placement.h"
+#include "server/cluster/members/full_disks.h"
 #include "server/cluster/members/member_reconciler.h"
 #include "server/cluster/members/membership.h"
 #include "server/cluster/members/replicas_in_use.h"
@@ -57,6 +58,7 @@ class LeaderDuties {
     PeerLiveness* peers = nullptr;         // of this loop
     // Of the node.
     const LeaderTable* leaders = nullptr;
+    const FullDisks* disks = nullptr;
     ReplicasInUse* in_use = nullptr;
     std::atomic<int64_t>* next_balance_micros = nullptr;  // see LeaderPlacement
     MemberReconciler::OnLeft on_left;

@@ -9,6 +9,9 @@ namespace {
 constexpr int64_t kBalanceApartMicros = 300'000;
 // A node that has been connected for so long has started all of its shards.
 constexpr int64_t kSettledAfterMicros = 1'000'000;
+// Between two attempts to move one shard away from a full disk. The shard accepts nothing during a
+// transfer, and one that fails takes a second.
+constexpr int64_t kMoveToRoomApartMicros = 3'000'000;
 
 }  // namespace
 
@@ -16,7 +19,7 @@ std::vector<Candidate> LeaderPlacement::Candidates(const raft::Status& status,
                                                    const MembersView& members,
                                                    int64_t up_for_micros,
                                                    int64_t now_micros) const {
-  return CandidatesOf(
+  std::vector<Candidate> candidates = CandidatesOf(
       status,
       [&members](ReplicaId replica) {
         const ClusterMember* const member = members.Find(members.NodeOf(replica));
@@ -24,14 +27,31 @@ std::vector<Candidate> LeaderPlacement::Candidates(const raft::Status& status,
         return stays ? member->node : NodeId();
       },
       [&](NodeId node) { return peers_->IsConnectedFor(node, up_for_micros, now_micros); });
+  for (Candidate& candidate : candidates) candidate.full = disks_->IsFull(candidate.node);
+  return candidates;
+}
+
+bool LeaderPlacement::MoveToRoom(ShardId shard, Group* group, const raft::Status& status,
+                                 const MembersView& members, int64_t now_micros) {
+  const ReplicaId to =
+      LeaderWithRoom(shard, Candidates(status, members, kSettledAfterMicros, now_micros));
+  if (to == ReplicaId() || to == status.id) return false;
+  int64_t& next_micros = next_move_to_room_micros_[shard];
+  if (now_micros >= next_micros) {
+    next_micros = now_micros + kMoveToRoomApartMicros;
+    group->TransferLeadership(to);
+  }
+  return true;
 }
 
 void LeaderPlacement::Balance(ShardId shard, Group* group, const raft::Status& status,
                               const MembersView& members, int64_t now_micros) {
   const int64_t since = leads_since_.try_emplace(shard, now_micros).first->second;
+  if (status.transferee != ReplicaId()) return;
+  const bool is_full = disks_->IsFull(members.NodeOf(status.id));
+  if (is_full && MoveToRoom(shard, group, status, members, now_micros)) return;
   int64_t free_from = next_balance_micros_->load(std::memory_order_relaxed);
   if (now_micros - since < balance_after_micros_ || now_micros < free_from) return;
-  if (status.transferee != ReplicaId()) return;
   const ReplicaId preferred =
       PreferredLeader(shard, Candidates(status, members, balance_after_micros_, now_micros));
   if (preferred == ReplicaId() || preferred == status.id) return;

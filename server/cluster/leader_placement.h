@@ -1,5 +1,5 @@
 // Decides which node leads each shard that this node leads now: spreads the leaders over the
-// cluster, and hands all of them over when this node leaves.
+// cluster, and hands all of them over when this node leaves or its disk is nearly full.
 //
 // leader_balancer.h has the rules. This class adds when and how often leadership may move.
 //
@@ -16,6 +16,7 @@
 #include "base/types.h"
 #include "replication/node/group.h"
 #include "replication/raft/core.h"
+#include "server/cluster/members/full_disks.h"
 #include "server/cluster/members/leader_balancer.h"
 #include "server/cluster/members/membership.h"
 #include "server/cluster/peers/peer_liveness.h"
@@ -26,14 +27,15 @@ class LeaderPlacement {
  public:
   // `balance_after_micros`: this node must have led for so long, and the other been up for so long.
   // `next_balance_micros`: of the node; before that moment no leader is moved for balance.
-  LeaderPlacement(int64_t balance_after_micros, const PeerLiveness* peers,
+  LeaderPlacement(int64_t balance_after_micros, const PeerLiveness* peers, const FullDisks* disks,
                   std::atomic<int64_t>* next_balance_micros)
       : balance_after_micros_(balance_after_micros),
         peers_(peers),
+        disks_(disks),
         next_balance_micros_(next_balance_micros) {}
 
-  // Hands the shard to the node whose turn it is, if it is another's. `status`: of `group`, which
-  // leads. Times are monotonic.
+  // Hands the shard to the node whose turn it is, if it is another's, and without delay if this
+  // node's disk is nearly full. `status`: of `group`, which leads. Times are monotonic.
   void Balance(ShardId shard, Group* group, const raft::Status& status, const MembersView& members,
                int64_t now_micros);
   // This node does not lead the shard.
@@ -44,14 +46,19 @@ class LeaderPlacement {
   void HandOver(ShardId shard, Group* group, const MembersView& members, int64_t now_micros);
 
  private:
+  // False if no other node with room can take the shard now.
+  bool MoveToRoom(ShardId shard, Group* group, const raft::Status& status,
+                  const MembersView& members, int64_t now_micros);
   std::vector<Candidate> Candidates(const raft::Status& status, const MembersView& members,
                                     int64_t up_for_micros, int64_t now_micros) const;
 
   const int64_t balance_after_micros_;
   const PeerLiveness* const peers_;
+  const FullDisks* const disks_;
   std::atomic<int64_t>* const next_balance_micros_;
   // When this node was first seen to lead the shard, or last tried to hand it over.
   std::map<ShardId, int64_t> leads_since_;
+  std::map<ShardId, int64_t> next_move_to_room_micros_;
   std::map<ShardId, ReplicaId> successors_;  // that HandOver asked last; 0: none was left
 };
 

@@ -49,13 +49,14 @@ void NodeReporter::Collect(Done done) {
   report.set_disk_id(options_.disk.value());
   v1::NodeStatus* const status = report.mutable_status();
   status->set_version(options_.version);
+  status->set_time_zone_release(options_.time_zone_release);
   status->set_feature_level_max(kNewestLevel.value());
   *status->mutable_uptime() =
       TimeUtil::MicrosecondsToDuration(cluster_->executor()->MonotonicMicros() - started_micros_);
   if (const std::optional<DiskSpace> disk = DiskSpaceOf(options_.data_path); disk.has_value()) {
     status->set_disk_bytes(disk->total_bytes);
     status->set_disk_free_bytes(disk->free_bytes);
-    status->set_disk_reserve_bytes(options_.disk_reserve_bytes);
+    status->set_disk_reserve_bytes(options_.disk_reserve_bytes());
   }
   if (options_.slow_sync_ms) status->set_slow_sync_ms(options_.slow_sync_ms());
   if (options_.warnings) {

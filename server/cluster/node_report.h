@@ -34,8 +34,10 @@ class NodeReporter final : public rpc::Service {
     NodeId node;
     DiskId disk;
     std::string version;
-    std::string data_path;            // whose filesystem is told
-    uint64_t disk_reserve_bytes = 0;  // what the node keeps free there
+    std::string time_zone_release;
+    std::string data_path;  // whose filesystem is told
+    // With less free space there, the node counts as full.
+    std::function<uint64_t()> disk_reserve_bytes;
     // Makes the data directory refuse builds that do not support the level. Blocks.
     std::function<absl::Status(FeatureLevel)> prepare;
     // Sentences for the operator, such as one about an expiring certificate. May be empty.

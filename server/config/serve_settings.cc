@@ -322,9 +322,10 @@ std::vector<ServeSetting> Limits() {
           "files allows"),
       Size("unflushed-bytes", &ServeConfig::unflushed_bytes, {kMiB, 4 * kGiB},
            "Size of the changes that are kept in memory before a flush to the state store"),
-      Size("min-free-bytes", &ServeConfig::disk_free_bytes_min, {0, 1024 * 1024 * kGiB},
-           "Room on the disk that the node reserves. With less, it refuses new jobs, and workers "
-           "continue. 0: 5 % of the disk, but 128 MiB to 1 GiB"),
+      Size(
+          "min-free-bytes", &ServeConfig::disk_free_bytes_min, {0, 1024 * 1024 * kGiB},
+          "Room on the disk that the node reserves. New jobs need a quorum of nodes that have this "
+          "much free. 0: 5 % of the disk, but 128 MiB to 1 GiB"),
       NumberSetting(
           "max-hot-jobs", &ServeConfig::hot_jobs_max, {1000, 1'000'000'000},
           "Number of jobs whose records stay in memory. The others are read when they are needed"),

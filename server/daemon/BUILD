@@ -38,6 +38,7 @@ holdfast_package(
         "//server/services/manage",
         "//server/services/metrics",
         "//server/services/schedule",
+        "//server/services/schedule:ticking",
         "//storage",
         "//storage/log",
         "//storage/memory_log",

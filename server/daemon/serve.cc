@@ -8,17 +8,13 @@
 #include <functional>
 #include <memory>
 #include <nlohmann/json.hpp>
-#include <optional>
 #include <string>
 #include <thread>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
 #include "absl/time/time.h"
-#include "base/disk_full.h"
-#include "base/disk_space.h"
 #include "base/logging.h"
 #include "base/spare_poller.h"
 #include "base/status_macros.h"
@@ -28,7 +24,6 @@
 #include "server/cluster/cluster_node.h"
 #include "server/cluster/cluster_service.h"
 #include "server/cluster/data_dir/data_dir.h"
-#include "server/cluster/data_dir/disk_reserve.h"
 #include "server/cluster/members/member_change.h"
 #include "server/cluster/members/members_codec.h"
 #include "server/cluster/members/membership.h"
@@ -39,6 +34,7 @@
 #include "server/cluster/status/cluster_status.h"
 #include "server/cluster/status/quorum_watch.h"
 #include "server/cluster/status/state_watch.h"
+#include "server/daemon/disk_watch.h"
 #include "server/daemon/memory_trimmer.h"
 #include "server/daemon/serve_data.h"
 #include "server/daemon/serve_http.h"
@@ -50,10 +46,10 @@
 #include "server/daemon/serve_stop.h"
 #include "server/engine/codec/payload_codec.h"
 #include "server/engine/node/node_engine.h"
-#include "server/engine/shard/pacing/enqueue_gate.h"
 #include "server/frontend/beanstalk/beanstalk_server.h"
 #include "server/frontend/grpc/grpc_server.h"
 #include "server/net/listener.h"
+#include "server/services/schedule/time_zones.h"
 #include "storage/log/segment_log_store.h"
 #include "storage/posix_file_system.h"
 #include "storage/rocksdb/rocksdb_state_store.h"
@@ -105,11 +101,6 @@ NodeEngine::Options EngineOptions(const ServeConfig& config, const Identity& ide
   options.unflushed_bytes_max = 2 * config.unflushed_bytes;
   options.admission.bytes_max = static_cast<int64_t>(config.in_flight_bytes_max);
   options.admission.commands_max = static_cast<int64_t>(config.in_flight_commands_max);
-  options.on_disk_full = [](const absl::Status& status) {
-    if (status.ok()) return LogEvent(Severity::kInfo, "disk_recovered", "the disk has room again");
-    LogEvent(Severity::kError, "disk_full",
-             "the disk is full, so jobs are refused: " + status.ToString());
-  };
   return options;
 }
 
@@ -212,57 +203,33 @@ void CompareStates(const ClusterMonitor::Reports& reports, StopReasons* reasons,
   });
 }
 
-// A shard commits nothing once half of the disks are full, not even deletes. So jobs are refused
-// before that, also by nodes with room.
-void HeedOtherDisks(const ClusterMonitor::Reports& reports, ServedNode* node) {
-  std::vector<std::string> full;
-  for (const auto& [other, heard] : reports) {
-    if (heard.status.ok() && IsDiskFull(heard.report.status())) {
-      full.push_back(absl::StrCat(other.value()));
-    }
-  }
-  const bool is_too_many =
-      !full.empty() && 2 * full.size() >= node->membership->Get()->members.size();
-  node->engine->enqueue_gate()->Set(
-      EnqueueGate::Keeper::kOtherNodes,
-      is_too_many ? DiskFullError(absl::StrCat("the disks of nodes ", absl::StrJoin(full, ", "),
-                                               " are nearly full"))
-                  : absl::OkStatus());
+// Looks at the disk and the clocks now and then, on a thread that may wait for the disk.
+void WatchDisk(ServedNode* node) {
+  node->clock->Keep();
+  node->disk_watch->Look();
+  Executor* const loop = node->engine->first_loop();
+  loop->Post([loop, node] {
+    loop->RunAt(loop->MonotonicMicros() + kLookAtDiskMicros,
+                [node] { node->engine->ReaderOf(ShardId(0))->Post([node] { WatchDisk(node); }); });
+  });
 }
 
-// Looks at the disk and the clocks now and then, on a thread that may wait for the disk.
-void WatchDisk(std::shared_ptr<DiskReserve> reserve, ServedNode* node) {
-  node->clock->Keep();
-  using Verdict = DiskReserve::Verdict;
-  if (const std::optional<DiskSpace> space = DiskSpaceOf(node->data->path()); space.has_value()) {
-    const Verdict before = reserve->verdict();
-    const Verdict verdict = reserve->Judge(*space);
-    const bool refuses = verdict == Verdict::kRefuseJobs;
-    if (refuses != (before == Verdict::kRefuseJobs)) {
-      node->engine->enqueue_gate()->Set(
-          EnqueueGate::Keeper::kReserve,
-          refuses
-              ? DiskFullError(absl::StrCat("this node's disk is nearly full: ", reserve->text()))
-              : absl::OkStatus());
-    }
-    if (refuses && before != verdict) {
-      LogEvent(Severity::kError, "disk_full",
-               "new jobs are refused, because the disk is nearly full: " + reserve->text() +
-                   ". Workers can continue");
-    } else if (verdict == Verdict::kScarce && before == Verdict::kEnough) {
-      LogEvent(Severity::kWarning, "disk_filling", "the disk is filling up: " + reserve->text(),
-               {{"free_bytes", space->free_bytes}});
-    } else if (!refuses && before == Verdict::kRefuseJobs) {
-      LogEvent(Severity::kInfo, "disk_recovered",
-               "the disk has room for new jobs again: " + reserve->text());
-    }
-  }
-  Executor* const loop = node->engine->first_loop();
-  loop->Post([loop, reserve = std::move(reserve), node] {
-    loop->RunAt(loop->MonotonicMicros() + kLookAtDiskMicros, [reserve, node] {
-      node->engine->ReaderOf(ShardId(0))->Post([reserve, node] { WatchDisk(reserve, node); });
-    });
-  });
+std::unique_ptr<NodeReporter> MakeReporter(ServedNode* node) {
+  const Identity& identity = node->data->identity();
+  return std::make_unique<NodeReporter>(
+      NodeReporter::Options{
+          .cluster_id = identity.cluster.cluster_id,
+          .node = identity.node,
+          .disk = identity.disk,
+          .version = kVersion,
+          .time_zone_release = std::string(TimeZoneDataVersion()),
+          .data_path = node->data->path(),
+          .disk_reserve_bytes = [node] { return node->disk_watch->FullBelowBytes(); },
+          .prepare = [data =
+                          node->data.get()](FeatureLevel level) { return data->RaiseLevel(level); },
+          .warnings = [node] { return SecurityWarnings(*node); },
+          .slow_sync_ms = [node] { return node->log->RecentSlowSyncMillis(); }},
+      node->cluster.get(), node->membership.get());
 }
 
 void ConnectToOthers(const ServeConfig& config, StopReasons* reasons, ServedNode* node) {
@@ -292,22 +259,7 @@ void ConnectToOthers(const ServeConfig& config, StopReasons* reasons, ServedNode
   node->cluster =
       std::make_unique<ClusterNode>(std::move(options), node->engine.get(), node->membership.get());
   const Identity& identity = node->data->identity();
-  const std::optional<DiskSpace> disk = DiskSpaceOf(node->data->path());
-  node->reporter = std::make_unique<NodeReporter>(
-      NodeReporter::Options{
-          .cluster_id = identity.cluster.cluster_id,
-          .node = identity.node,
-          .disk = identity.disk,
-          .version = kVersion,
-          .data_path = node->data->path(),
-          .disk_reserve_bytes = disk.has_value() ? DiskReserve::BytesFor(config.disk_free_bytes_min,
-                                                                         disk->total_bytes)
-                                                 : 0,
-          .prepare = [data =
-                          node->data.get()](FeatureLevel level) { return data->RaiseLevel(level); },
-          .warnings = [node] { return SecurityWarnings(*node); },
-          .slow_sync_ms = [node] { return node->log->RecentSlowSyncMillis(); }},
-      node->cluster.get(), node->membership.get());
+  node->reporter = MakeReporter(node);
   node->monitor = std::make_unique<ClusterMonitor>(
       ClusterMonitor::Options{.cluster_id = identity.cluster.cluster_id,
                               .self = identity.node,
@@ -316,10 +268,17 @@ void ConnectToOthers(const ServeConfig& config, StopReasons* reasons, ServedNode
                               .on_round =
                                   [reasons, node](const ClusterMonitor::Reports& reports) {
                                     CompareStates(reports, reasons, node);
-                                    HeedOtherDisks(reports, node);
+                                    node->disk_watch->OnRound(reports);
                                     MeasureMembers(reports, node);
                                   }},
       node->cluster->executor(), node->membership.get());
+  node->disk_watch =
+      std::make_unique<DiskWatch>(DiskWatch::Parts{.data_path = node->data->path(),
+                                                   .free_bytes_min = config.disk_free_bytes_min,
+                                                   .engine = node->engine.get(),
+                                                   .membership = node->membership.get(),
+                                                   .disks = node->cluster->full_disks(),
+                                                   .monitor = node->monitor.get()});
   node->clients = std::make_unique<ClientCounts>(
       ClientCounts::Options{
           .cluster_id = identity.cluster.cluster_id,
@@ -391,11 +350,13 @@ absl::Status StartServing(const ServeConfig& config, StopReasons* reasons, Serve
   node->clock = std::make_unique<ClockKeeper>(node->data.get());
   NodeEngine::Options engine = EngineOptions(config, identity);
   engine.clock = node->clock->clock();
+  engine.on_disk_full = [node](const absl::Status& status) { node->disk_watch->OnFlush(status); };
   node->engine = std::make_unique<NodeEngine>(
       engine, node->log.get(), node->state.get(),
       [reasons](const absl::Status& status) { reasons->Fail(status); });
   ConnectToOthers(config, reasons, node);
   RETURN_IF_ERROR(node->engine->Start(node->cluster.get()));
+  node->disk_watch->Look();  // before the first job or report
   ServeCluster(config, node);
   RETURN_IF_ERROR(StartServices(config, node));
   // Before gRPC's port, so that a client that has waited for that one finds both open.
@@ -525,11 +486,7 @@ int Serve(const ServeConfig& config) {
   // Even without a quorum: the other nodes may be started only after this one.
   NotifyServiceManager("READY=1\nSTATUS=listening on " + node->grpc->address());
   node->engine->first_loop()->Post([node = node.get()] { WatchReadiness(node); });
-  node->engine->ReaderOf(ShardId(0))
-      ->Post([node = node.get(),
-              reserve = std::make_shared<DiskReserve>(config.disk_free_bytes_min)]() mutable {
-        WatchDisk(std::move(reserve), node);
-      });
+  node->engine->ReaderOf(ShardId(0))->Post([node = node.get()] { WatchDisk(node); });
   const absl::Status reason = reasons.Wait([&node] { DrainBeanstalk(node.get()); });
   NotifyServiceManager("STOPPING=1\nSTATUS=stopping");
   if (!reason.ok()) EndFailed(node.get(), reason, ExitCodeAfter(reason, config));

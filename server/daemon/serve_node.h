@@ -18,6 +18,7 @@
 #include "server/cluster/status/client_counts.h"
 #include "server/cluster/status/cluster_monitor.h"
 #include "server/daemon/clock_keeper.h"
+#include "server/daemon/disk_watch.h"
 #include "server/engine/node/node_engine.h"
 #include "server/frontend/beanstalk/beanstalk_server.h"
 #include "server/frontend/grpc/grpc_server.h"
@@ -57,6 +58,7 @@ struct ServedNode {
   std::unique_ptr<ClusterAdmin> admin;
   std::unique_ptr<NodeReporter> reporter;
   std::unique_ptr<ClusterMonitor> monitor;
+  std::unique_ptr<DiskWatch> disk_watch;
   std::unique_ptr<ClientCounts> clients;  // of the other nodes
   std::unique_ptr<FeatureUpgrade> upgrade;
   std::unique_ptr<ClusterService> service;

@@ -122,6 +122,16 @@ holdfast_python_test(
 )
 
 holdfast_python_test(
+    name = "full_disk_test",
+    size = "large",
+    srcs = ["//tests/harness:python"],
+    args = ["$(rootpath //server:holdfast)"],
+    data = ["//server:holdfast"],
+    main = "full_disk_test.py",
+    tags = ["no-tsan"],
+)
+
+holdfast_python_test(
     name = "client_buffers_test",
     size = "large",
     srcs = ["//tests/harness:python"],

@@ -8,10 +8,23 @@ namespace holdfast {
 namespace {
 
 constexpr uint64_t kMiB = 1 << 20;
+// The log allocates a whole segment at once.
+constexpr uint64_t kRoomForSegmentBytes = 64 * kMiB;
 
 std::string Text(uint64_t free_bytes, uint64_t reserve) {
   return absl::StrCat(free_bytes / kMiB, " MiB of its disk are free, and it reserves ",
                       reserve / kMiB, " MiB (--min-free-bytes)");
+}
+
+bool QuorumHasRoom(const v1::ClusterView& view) {
+  int voters = 0;
+  int with_room = 0;
+  for (const v1::Member& member : view.members()) {
+    if (member.state() != v1::MEMBER_STATE_VOTER || member.disk_id() == 0) continue;
+    ++voters;
+    if (member.has_status() && !IsDiskFull(member.status())) ++with_room;
+  }
+  return 2 * with_room > voters;
 }
 
 }  // namespace
@@ -21,16 +34,19 @@ uint64_t DiskReserve::BytesFor(uint64_t wanted, uint64_t disk_bytes) {
 }
 
 DiskReserve::Verdict DiskReserve::Judge(const DiskSpace& space) {
-  const uint64_t reserve = BytesFor(wanted_, space.total_bytes);
-  // What a flush frees is soon used again: without a margin, producers would be let in and refused
-  // in turns.
-  const uint64_t refuse_below = verdict_ == Verdict::kRefuseJobs ? reserve + reserve / 10 : reserve;
-  if (space.free_bytes < refuse_below) {
-    verdict_ = Verdict::kRefuseJobs;
+  reserve_ = BytesFor(wanted_, space.total_bytes);
+  // What a flush frees is soon used again: without margins, producers would be let in and refused
+  // in turns, and leaders would move back and forth.
+  uint64_t exhausted_below = std::min(reserve_ / 2, kRoomForSegmentBytes);
+  if (verdict_ == Verdict::kExhausted) exhausted_below += exhausted_below / 2;
+  if (space.free_bytes < exhausted_below) {
+    verdict_ = Verdict::kExhausted;
+  } else if (space.free_bytes < full_below_bytes()) {
+    verdict_ = Verdict::kNearlyFull;
   } else {
-    verdict_ = space.free_bytes < kWarnAt * reserve ? Verdict::kScarce : Verdict::kEnough;
+    verdict_ = space.free_bytes < kWarnAt * reserve_ ? Verdict::kScarce : Verdict::kEnough;
   }
-  text_ = Text(space.free_bytes, reserve);
+  text_ = Text(space.free_bytes, reserve_);
   return verdict_;
 }
 
@@ -38,11 +54,21 @@ bool IsDiskFull(const v1::NodeStatus& status) {
   return status.disk_free_bytes() < status.disk_reserve_bytes();
 }
 
-std::string DiskWarning(const v1::Member& member) {
+bool IsDiskScarce(const v1::NodeStatus& status) {
+  return status.disk_free_bytes() / DiskReserve::kWarnAt < status.disk_reserve_bytes();
+}
+
+std::string DiskWarning(const v1::Member& member, const v1::ClusterView& view) {
   const v1::NodeStatus& status = member.status();
-  if (status.disk_free_bytes() >= DiskReserve::kWarnAt * status.disk_reserve_bytes()) return "";
-  return absl::StrCat("node ", member.node_id(),
-                      IsDiskFull(status) ? " refuses new jobs: " : " will soon refuse new jobs: ",
+  if (!IsDiskScarce(status)) return "";
+  const char* what = " will soon refuse new jobs: ";
+  if (IsDiskFull(status)) {
+    what = QuorumHasRoom(view) ? " has a nearly full disk, and leaves its shards to the others: "
+                               : " refuses new jobs: ";
+  } else if (view.members_size() > 2) {
+    what = " is running out of disk space: ";
+  }
+  return absl::StrCat("node ", member.node_id(), what,
                       Text(status.disk_free_bytes(), status.disk_reserve_bytes()));
 }
 

@@ -22,10 +22,10 @@ TEST(DiskReserveTest, JobsAreRefusedBelowTheReserveAndSomewhatAboveItAfterwards)
   EXPECT_EQ(reserve.Judge({.total_bytes = kDisk, .free_bytes = 300 * kMiB}), Verdict::kEnough);
   EXPECT_EQ(reserve.Judge({.total_bytes = kDisk, .free_bytes = 299 * kMiB}), Verdict::kScarce);
   EXPECT_EQ(reserve.Judge({.total_bytes = kDisk, .free_bytes = 100 * kMiB}), Verdict::kScarce);
-  EXPECT_EQ(reserve.Judge({.total_bytes = kDisk, .free_bytes = 99 * kMiB}), Verdict::kRefuseJobs);
+  EXPECT_EQ(reserve.Judge({.total_bytes = kDisk, .free_bytes = 99 * kMiB}), Verdict::kNearlyFull);
   EXPECT_EQ(reserve.text(),
             "99 MiB of its disk are free, and it reserves 100 MiB (--min-free-bytes)");
-  EXPECT_EQ(reserve.Judge({.total_bytes = kDisk, .free_bytes = 109 * kMiB}), Verdict::kRefuseJobs);
+  EXPECT_EQ(reserve.Judge({.total_bytes = kDisk, .free_bytes = 109 * kMiB}), Verdict::kNearlyFull);
   EXPECT_EQ(reserve.Judge({.total_bytes = kDisk, .free_bytes = 110 * kMiB}), Verdict::kScarce);
   EXPECT_EQ(reserve.Judge({.total_bytes = kDisk, .free_bytes = 109 * kMiB}), Verdict::kScarce);
 }
@@ -34,13 +34,34 @@ TEST(DiskReserveTest, AMemberIsNamedBeforeAndAfterItRefuses) {
   v1::Member member;
   member.set_node_id(3);
   member.mutable_status()->set_disk_free_bytes(300 * kMiB);
-  EXPECT_EQ(DiskWarning(member), "") << "an older version keeps nothing";
+  EXPECT_EQ(DiskWarning(member, {}), "") << "an older version keeps nothing";
   member.mutable_status()->set_disk_reserve_bytes(100 * kMiB);
-  EXPECT_EQ(DiskWarning(member), "");
+  EXPECT_EQ(DiskWarning(member, {}), "");
   member.mutable_status()->set_disk_free_bytes(200 * kMiB);
-  EXPECT_TRUE(DiskWarning(member).starts_with("node 3 will soon refuse new jobs: 200 MiB"));
+  EXPECT_TRUE(DiskWarning(member, {}).starts_with("node 3 will soon refuse new jobs: 200 MiB"));
   member.mutable_status()->set_disk_free_bytes(50 * kMiB);
-  EXPECT_TRUE(DiskWarning(member).starts_with("node 3 refuses new jobs: 50 MiB"));
+  EXPECT_TRUE(DiskWarning(member, {}).starts_with("node 3 refuses new jobs: 50 MiB"));
+}
+
+TEST(DiskReserveTest, TheReportedReserveIncludesTheMargin) {
+  DiskReserve reserve(100 * kMiB);
+  for (const uint64_t free : {200, 105, 99, 105, 10, 109, 110, 100}) {
+    reserve.Judge({.total_bytes = kDisk, .free_bytes = free * kMiB});
+    v1::NodeStatus status;
+    status.set_disk_free_bytes(free * kMiB);
+    status.set_disk_reserve_bytes(reserve.full_below_bytes());
+    EXPECT_EQ(IsDiskFull(status), reserve.is_full()) << free;
+  }
+}
+
+TEST(DiskReserveTest, ADiskWithoutRoomForASegmentIsExhausted) {
+  DiskReserve reserve(1024 * kMiB);
+  EXPECT_EQ(reserve.Judge({.total_bytes = kDisk, .free_bytes = 64 * kMiB}), Verdict::kNearlyFull);
+  EXPECT_EQ(reserve.Judge({.total_bytes = kDisk, .free_bytes = 63 * kMiB}), Verdict::kExhausted);
+  EXPECT_EQ(reserve.Judge({.total_bytes = kDisk, .free_bytes = 95 * kMiB}), Verdict::kExhausted);
+  EXPECT_EQ(reserve.Judge({.total_bytes = kDisk, .free_bytes = 96 * kMiB}), Verdict::kNearlyFull);
+  EXPECT_EQ(DiskReserve(kMiB).Judge({.total_bytes = kDisk, .free_bytes = 9 * kMiB}),
+            Verdict::kEnough);
 }
 
 }  // namespace

@@ -22,6 +22,7 @@ struct Candidate {
   bool up = false;         // connected, for long enough to be trusted; the leader itself always is
   bool caught_up = false;  // stores nearly everything that the leader does
   LogIndex match;
+  bool full = false;  // its disk is nearly full
   bool operator==(const Candidate&) const = default;
 };
 
@@ -54,13 +55,18 @@ std::vector<Candidate> CandidatesOf(const raft::Status& status, const NodeOf& no
   return candidates;
 }
 
-// Of those that are up, by node id, the one in the shard's turn. ReplicaId(): it is not caught up
-// yet, so that leadership should stay where it is, or nobody is up.
+// Of those that are up, by node id, the one in the shard's turn. The turns of a full node go to
+// the nodes with room, if any is up. ReplicaId(): it is not caught up yet, so that leadership
+// should stay where it is, or nobody is up.
 ReplicaId PreferredLeader(ShardId shard, std::vector<Candidate> candidates);
 
-// Who takes over best when `self` wants to leave: up, caught up if anybody is, and has the most.
-// ReplicaId(): nobody.
+// The best replica to take over from `self`. It is up, and then in this order: has room, is caught
+// up, has the most entries. ReplicaId(): there is none.
 ReplicaId Successor(ReplicaId self, const std::vector<Candidate>& candidates);
+
+// The replica that takes the shard from a leader whose disk is full. It has room and is caught up,
+// and is the preferred leader if possible. ReplicaId(): there is none, and leadership stays.
+ReplicaId LeaderWithRoom(ShardId shard, std::vector<Candidate> candidates);
 
 }  // namespace holdfast
 

@@ -58,6 +58,45 @@ TEST(LeaderBalancer, SuccessorIsUpAndHasTheMost) {
   EXPECT_EQ(Successor(ReplicaId(20), candidates), ReplicaId()) << "never itself";
 }
 
+TEST(LeaderBalancer, OnlyTheShardsOfAFullNodeMove) {
+  std::vector<Candidate> candidates = Three();
+  candidates[1].full = true;
+  std::vector<uint64_t> leaders;
+  for (uint32_t shard = 0; shard < 6; ++shard) {
+    leaders.push_back(PreferredLeader(ShardId(shard), candidates).value());
+    EXPECT_EQ(LeaderWithRoom(ShardId(shard), candidates).value(), leaders.back());
+  }
+  EXPECT_EQ(leaders, (std::vector<uint64_t>{30, 30, 10, 10, 30, 10}));
+}
+
+TEST(LeaderBalancer, FullNodesDoNotPassShardsAround) {
+  std::vector<Candidate> candidates = Three();
+  for (Candidate& candidate : candidates) candidate.full = true;
+  for (uint32_t shard = 0; shard < 3; ++shard) {
+    EXPECT_EQ(LeaderWithRoom(ShardId(shard), candidates), ReplicaId());
+    EXPECT_EQ(PreferredLeader(ShardId(shard), candidates),
+              PreferredLeader(ShardId(shard), Three()));
+  }
+}
+
+TEST(LeaderBalancer, AFullLeaderNeedsASuccessorThatIsUpAndCaughtUp) {
+  std::vector<Candidate> candidates = Three();
+  candidates[1].full = true;
+  candidates[2].caught_up = false;
+  EXPECT_EQ(LeaderWithRoom(ShardId(0), candidates), ReplicaId(10));
+  candidates[0].up = false;
+  EXPECT_EQ(LeaderWithRoom(ShardId(0), candidates), ReplicaId());
+}
+
+TEST(LeaderBalancer, AFullNodeIsTheLastChoiceOfAStoppingOne) {
+  std::vector<Candidate> candidates = Three();
+  candidates[0].match = LogIndex(101);
+  candidates[0].full = true;
+  EXPECT_EQ(Successor(ReplicaId(20), candidates), ReplicaId(30));
+  candidates[2].up = false;
+  EXPECT_EQ(Successor(ReplicaId(20), candidates), ReplicaId(10));
+}
+
 TEST(LeaderBalancer, CandidatesAreVotersOfKnownNodes) {
   raft::Status status;
   status.id = ReplicaId(10);

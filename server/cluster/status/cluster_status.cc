@@ -119,7 +119,7 @@ void FillStatus(const peer::v1::NodeReport& own, const ClusterMonitor::Reports& 
         absl::StrCat("node ", view->node_id(), ": ", WallClockText(time_ahead_micros)));
   }
   for (const v1::Member& member : view->members()) {
-    std::string warning = DiskWarning(member);
+    std::string warning = DiskWarning(member, *view);
     if (!warning.empty()) view->add_warnings(std::move(warning));
   }
 }

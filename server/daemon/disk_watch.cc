@@ -1,0 +1,121 @@
+#include "server/daemon/disk_watch.h"
+
+#include <optional>
+
+#include "base/disk_full.h"
+#include "base/disk_space.h"
+#include "base/logging.h"
+#include "base/types.h"
+#include "server/engine/shard/pacing/enqueue_gate.h"
+
+namespace holdfast {
+namespace {
+
+// While a disk is scarce. Producers can use up a whole reserve between two ordinary rounds.
+constexpr int64_t kAskForDisksMicros = 900'000;
+
+}  // namespace
+
+void DiskWatch::Look() {
+  const std::optional<DiskSpace> space = DiskSpaceOf(parts_.data_path);
+  const absl::MutexLock lock(&mutex_);
+  const DiskReserve::Verdict before = reserve_.verdict();
+  if (space.has_value()) reserve_.Judge(*space);
+  if (space.has_value() && reserve_.verdict() != before) LogVerdict(before, space->free_bytes);
+  Decide();
+  if (NeedsReports() || reserve_.verdict() != before) {
+    next_ask_micros_ = NowMicros() + kAskForDisksMicros;
+    parts_.monitor->Ask([](const ClusterMonitor::Reports&) {});
+  }
+}
+
+bool DiskWatch::NeedsReports() {
+  const LeaderTable& leaders = *parts_.engine->leaders();
+  uint32_t led = 0;
+  for (uint32_t shard = 0; shard < leaders.shards(); ++shard) {
+    if (leaders.NodeOf(ShardId(shard)) == parts_.engine->options().node) ++led;
+  }
+  // A shard may have come from a full node. The balancer must know that before it gives it back.
+  if (std::exchange(shards_led_, led) < led) return true;
+  const bool is_scarce = others_are_scarce_ || reserve_.verdict() != DiskReserve::Verdict::kEnough;
+  return is_scarce && NowMicros() >= next_ask_micros_;
+}
+
+void DiskWatch::OnRound(const ClusterMonitor::Reports& reports) {
+  const absl::MutexLock lock(&mutex_);
+  others_are_scarce_ = false;
+  for (const auto& [node, heard] : reports) {
+    if (heard.status.ok()) {
+      const bool is_full = IsDiskFull(heard.report.status());
+      parts_.disks->Observe(node, is_full ? FullDisks::Room::kNone : FullDisks::Room::kEnough,
+                            NowMicros());
+    }
+    others_are_scarce_ |= IsDiskScarce(heard.report.status()) || parts_.disks->IsFull(node);
+  }
+  parts_.disks->Retain(*parts_.membership->Get());
+  Decide();
+}
+
+void DiskWatch::OnFlush(const absl::Status& status) {
+  if (status.ok()) {
+    LogEvent(Severity::kInfo, "disk_recovered", "the disk has room again");
+  } else {
+    LogEvent(Severity::kError, "disk_full",
+             "the disk is full, so jobs are refused: " + status.ToString());
+  }
+  // The engine has closed the gate itself, and the next look does the rest.
+  const absl::MutexLock lock(&mutex_);
+  flush_is_blocked_ = !status.ok();
+}
+
+void DiskWatch::Decide() {
+  const bool is_exhausted = reserve_.verdict() == DiskReserve::Verdict::kExhausted;
+  const bool is_full = reserve_.is_full() || flush_is_blocked_;
+  parts_.disks->Observe(parts_.engine->options().node,
+                        is_full ? FullDisks::Room::kNone : FullDisks::Room::kEnough, NowMicros());
+  std::string shortage = parts_.disks->Shortage(*parts_.membership->Get(), NowMicros());
+  if (shortage.empty() && !shortage_.empty()) {
+    LogEvent(Severity::kInfo, "disk_recovered", "enough disks have room for new jobs again");
+  } else if (!shortage.empty() && shortage_.empty()) {
+    LogEvent(Severity::kError, "disk_full",
+             "new jobs are refused, because " + shortage + ". Workers can continue");
+  }
+  shortage_ = std::move(shortage);
+  refuses_alone_ = shortage_.empty() && (is_exhausted || flush_is_blocked_);
+
+  EnqueueGate* const gate = parts_.engine->enqueue_gate();
+  gate->Set(EnqueueGate::Keeper::kReserve,
+            is_exhausted || (reserve_.is_full() && !shortage_.empty())
+                ? DiskFullError("this node's disk is nearly full: " + reserve_.text())
+                : absl::OkStatus());
+  gate->Set(EnqueueGate::Keeper::kOtherNodes,
+            shortage_.empty() ? absl::OkStatus() : DiskFullError(shortage_));
+}
+
+void DiskWatch::LogVerdict(DiskReserve::Verdict before, uint64_t free_bytes) const {
+  using Verdict = DiskReserve::Verdict;
+  const bool was_full = before >= Verdict::kNearlyFull;
+  if (reserve_.verdict() == Verdict::kExhausted) {
+    LogEvent(Severity::kError, "disk_full",
+             "the reserve is almost used up, so this node refuses new jobs: " + reserve_.text());
+  } else if (reserve_.is_full() && !was_full) {
+    LogEvent(Severity::kError, "disk_full", "the disk is nearly full: " + reserve_.text());
+  } else if (!reserve_.is_full() && was_full) {
+    LogEvent(Severity::kInfo, "disk_recovered", "the disk has room again: " + reserve_.text());
+  } else if (reserve_.verdict() == Verdict::kScarce) {
+    LogEvent(Severity::kWarning, "disk_filling", "the disk is filling up: " + reserve_.text(),
+             {{"free_bytes", free_bytes}});
+  }
+}
+
+uint64_t DiskWatch::FullBelowBytes() const {
+  const absl::MutexLock lock(&mutex_);
+  return reserve_.full_below_bytes();
+}
+
+bool DiskWatch::RefusesAlone() const {
+  const absl::MutexLock lock(&mutex_);
+  return refuses_alone_;
+}
+
+}  // namespace holdfast
