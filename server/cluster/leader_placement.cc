@@ -10,8 +10,8 @@ constexpr int64_t kBalanceApartMicros = 300'000;
 // A node that has been connected for so long has started all of its shards.
 constexpr int64_t kSettledAfterMicros = 1'000'000;
 // Between two attempts to move one shard away from a full disk. The shard accepts nothing during a
-// transfer, and one that fails takes a second.
-constexpr int64_t kMoveToRoomApartMicros = 3'000'000;
+// transfer.
+constexpr int64_t kMoveToRoomApartMicros = 1'000'000;
 
 }  // namespace
 

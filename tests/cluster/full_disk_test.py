@@ -51,6 +51,12 @@ def leaders(node):
     return set(node.ask("cluster", "status", codes=range(256))["leaders"])
 
 
+def term(node):
+    """Of the first shard, in the copy of node 1."""
+    members = node.ask("cluster", "status", codes=range(256))["members"]
+    return members[0]["status"]["replicas"][0]["term"]
+
+
 def restart(node, min_free_bytes):
     node.settings["min_free_bytes"] = min_free_bytes
     node.restart().wait_ready()
@@ -65,7 +71,8 @@ class FullDisk(unittest.TestCase):
         restart(full, FULL)
         wait_until(lambda: enqueue(full)[0] == 200)
         # The node gives away even the shards that an operator hands to it.
-        full.cli("cluster", "transfer", 1)
+        before = term(full)
+        wait_until(lambda: full.cli("cluster", "transfer", 1) and term(full) > before)
         wait_until(lambda: leaders(full) == {2, 3})
         for queue in QUEUES:
             self.assertEqual(enqueue(full, queue)[0], 200, queue)
