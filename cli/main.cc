@@ -2,11 +2,15 @@
 // beanstalkd, and so does the binary under the name beanstalkd; `holdfast cluster recover` repairs
 // one that does not run; everything else is a client command.
 
+#include <cstdlib>
 #include <cstring>
+#include <iostream>
+#include <optional>
 #include <string_view>
 #include <vector>
 
 #include "absl/synchronization/mutex.h"
+#include "base/mutant.h"
 #include "cli/auth/token_commands.h"
 #include "cli/backup/backup_commands.h"
 #include "cli/cli.h"
@@ -21,6 +25,22 @@
 #include "server/net/tls/library.h"
 
 namespace {
+
+// Switches on the defect that HOLDFAST_MUTANT names. False: there is no such mutant. A build
+// without mutants, such as the release, does not read the variable.
+bool TakeMutantFromEnvironment() {
+#ifdef HOLDFAST_MUTANTS
+  const char* const name = std::getenv("HOLDFAST_MUTANT");
+  if (name == nullptr || *name == '\0') return true;
+  const std::optional<holdfast::Mutant> mutant = holdfast::MutantNamed(name);
+  if (!mutant.has_value()) {
+    std::cerr << "HOLDFAST_MUTANT: base/mutant.h has no mutant named " << name << "\n";
+    return false;
+  }
+  holdfast::SetMutant(*mutant);
+#endif
+  return true;
+}
 
 int RunDropIn(int argc, const char* const* argv) {
   const holdfast::ParsedDropIn parsed = holdfast::ParseDropIn(argc, argv);
@@ -67,6 +87,7 @@ int Run(int argc, const char* const* argv) {
 }  // namespace
 
 int main(int argc, char** argv) {
+  if (!TakeMutantFromEnvironment()) return 2;
   holdfast::InitTlsLibrary();
   // Debian builds Abseil with it on; it costs a twentieth of the server's time. Tests keep it on.
   absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);

@@ -3,6 +3,7 @@ load("//tools/build:release.bzl", "release_units")
 package(default_visibility = ["//visibility:public"])
 
 _LIBRARIES = [
+    "//base:pure",
     "//cli",
     "//cli/auth",
     "//cli/backup",

@@ -3,6 +3,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "base/monotonic_time.h"
+#include "base/mutant.h"
 #include "base/printable.h"
 #include "server/auth/disk_proof.h"
 #include "server/auth/secret.h"
@@ -198,6 +199,7 @@ Gatekeeper::Watch Gatekeeper::WatchLogin(std::shared_ptr<const Login> login,
 // monitor's beanstalkd connection is closed once, and not after every reconnect.
 std::optional<Failure> Gatekeeper::ReasonToEnd(const Watched& watched) const {
   const Login& login = *watched.login;
+  if (MutantIs(Mutant::kRevokedStreamStaysOpen) && login.caller->is_revoked()) return std::nullopt;
   if (auto lapse = login.Lapse()) return lapse;
   if (login.is_from_jwt && options_.jwts->freshness().HasRunOutSince(watched.since))
     return JwtKeysUnconfirmed();

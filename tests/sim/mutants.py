@@ -11,6 +11,7 @@ import pathlib
 import re
 import subprocess
 import sys
+import tempfile
 import time
 
 # Not resolved: a test sees the files through links.
@@ -76,11 +77,31 @@ def _run_script(row, binaries):
     return differs, f"script {row.what}" + ("" if differs else ": the output is the same")
 
 
+def _run_chaos(row: Row, binaries: pathlib.Path) -> tuple[bool, str]:
+    """(caught, how) of a row whose mutant real servers must show, with one attempt per job."""
+    for seed in range(1, row.seeds + 1):
+        with tempfile.TemporaryDirectory() as directory:
+            run = subprocess.run(
+                [binaries / "tests/cluster/chaos/chaos", "--binary",
+                 binaries.absolute() / "server/holdfast", "--one-attempt", "--profile", row.what,
+                 "--minutes", "0.3", "--seed", str(seed), "--directory", directory],
+                env={**os.environ, "HOLDFAST_MUTANT": row.mutant},
+                capture_output=True, text=True, check=False)
+        rules = re.findall(r'^VIOLATION rule="([^"]*)"', run.stdout, re.MULTILINE)
+        if rules:
+            return True, f"chaos {row.what} seed {seed}: {'; '.join(rules)}"
+        if run.returncode != 0:
+            return False, f"could not run: {(run.stderr or run.stdout).strip()[-100:]}"
+    return False, f"chaos {row.what}: not within {row.seeds} seeds"
+
+
+RUNNERS = {"sim": _run_sim, "script": _run_script, "chaos": _run_chaos}
+
+
 def run_row(row, binaries):
     """Runs one row."""
     begin = time.monotonic()
-    run = {"sim": _run_sim, "script": _run_script}[row.kind]
-    caught, how = run(row, binaries)
+    caught, how = RUNNERS[row.kind](row, binaries)
     return Result(row, caught, how, time.monotonic() - begin)
 
 

@@ -14,8 +14,12 @@ class MutantsTableTest(unittest.TestCase):
 
     def test_every_row_says_what_catches_it(self):
         for row in mutants.read_table():
-            self.assertIn(row.kind, ("sim", "script"), row.mutant)
+            self.assertIn(row.kind, mutants.RUNNERS, row.mutant)
             self.assertLessEqual(row.seeds, 2000, row.mutant)
+
+    def test_the_quick_subset_starts_no_servers(self):
+        for row in mutants.read_table():
+            self.assertFalse(row.kind == "chaos" and row.in_ci, row.mutant)
 
 
 if __name__ == "__main__":

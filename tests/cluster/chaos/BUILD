@@ -19,11 +19,14 @@ holdfast_package(
         "//base:pure",
         "//base/testing",
         "//client",
+        "//proto/holdfast/auth/v1:auth",
+        "//proto/holdfast/schedule/v1:schedule",
         "//proto/holdfast/v1",
         "//tests/cluster",
         "//tests/harness",
         "//tests/support",
         "@absl",
+        "@grpc//:grpc++",
     ],
 )
 

@@ -4,19 +4,69 @@
 // fault and, at the end, a table. Exit code 0 when the promises were kept (with --control: when
 // losses were found), 1 when not, 2 when the run could not be done.
 
+#include <algorithm>
 #include <cstdint>
 #include <iostream>
 #include <string>
 #include <vector>
 
 #include "CLI/CLI.hpp"
+#include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
 #include "tests/cluster/chaos/chaos_run.h"
+#include "tests/cluster/chaos/faults.h"
 #include "tests/cluster/chaos/sandbox.h"
 #include "tests/support/process.h"
 
+namespace {
+
+using holdfast::testing::ChaosOptions;
+
+void AddFlags(CLI::App* app, ChaosOptions* options) {
+  app->add_option("--seed", options->seed, "of the random choices");
+  CLI::Option* const profile =
+      app->add_option("--profile", options->kinds, "kinds of faults; default all")
+          ->delimiter(',')
+          ->check(CLI::IsMember(holdfast::testing::FaultKinds()));
+  CLI::Option* const control = app->add_flag(
+      "--control", options->control, "ignore syncs and cut the power of all: losses must be found");
+  app->add_flag("--one-attempt", options->one_attempt,
+                "one attempt per job and only gentle faults: no job may be stranded or charged")
+      ->excludes(control);
+  app->add_option("--rolling-restarts", options->rolling_restarts,
+                  "like --one-attempt, with this many restarts of every node and no other fault")
+      ->check(CLI::PositiveNumber)
+      ->excludes(control, profile);
+  app->add_option("--nodes", options->nodes, "of a cluster")->check(CLI::Range(3, 9));
+  app->add_option("--shards", options->shards, "of a cluster")->check(CLI::Range(1, 64));
+  holdfast::testing::ClientCounts& clients = options->clients;
+  app->add_option("--producers", clients.producers, "clients that enqueue");
+  app->add_option("--workers", clients.workers, "clients that reserve and delete");
+  app->add_option("--stream-workers", clients.stream_workers, "clients on Work streams");
+  app->add_option("--beanstalk-producers", clients.beanstalk_producers, "clients that put");
+  app->add_option("--beanstalk-workers", clients.beanstalk_workers,
+                  "clients that reserve and delete over beanstalkd's protocol");
+  app->add_option("--binary", options->binary, "the holdfast binary")->required();
+  app->add_option("--preload", options->preload, "libpowercut.so, for power cuts");
+}
+
+// Empty: the flags fit together.
+std::string ConflictIn(const ChaosOptions& options) {
+  if (!options.one_attempt && options.rolling_restarts == 0) {
+    return options.preload.empty() ? "--preload is required" : "";
+  }
+  const std::vector<std::string> gentle = holdfast::testing::GentleFaultKinds();
+  for (const std::string& kind : options.kinds) {
+    if (std::find(gentle.begin(), gentle.end(), kind) != gentle.end()) continue;
+    return "--one-attempt allows only the profiles " + absl::StrJoin(gentle, ", ");
+  }
+  return "";
+}
+
+}  // namespace
+
 int main(int argc, char** argv) {
-  holdfast::testing::ChaosOptions options;
+  ChaosOptions options;
   options.seed = static_cast<uint64_t>(absl::ToUnixMicros(absl::Now()));
   options.small_disk_bytes = 768 << 20;
   options.clock_library = holdfast::testing::kClockLibrary;
@@ -26,26 +76,13 @@ int main(int argc, char** argv) {
   CLI::App app("Does everything to clusters of Holdfast nodes that a cluster must survive.");
   app.add_option("--minutes", minutes, "how long; 0: until each fault has come once");
   app.add_option("--cluster-minutes", cluster_minutes, "how long each cluster lives at most");
-  app.add_option("--seed", options.seed, "of the random choices");
-  app.add_option("--profile", options.kinds,
-                 "kinds of faults: kill, power, pause, silence, partition, restart, members, "
-                 "clock, disk, bitflip; default all")
-      ->delimiter(',')
-      ->check(CLI::IsMember({"kill", "power", "pause", "silence", "partition", "restart", "members",
-                             "clock", "disk", "bitflip"}));
-  app.add_flag("--control", options.control,
-               "ignore syncs and cut the power of all: losses must be found");
-  app.add_option("--nodes", options.nodes, "of a cluster")->check(CLI::Range(3, 9));
-  app.add_option("--producers", options.clients.producers, "clients that enqueue");
-  app.add_option("--workers", options.clients.workers, "clients that reserve and delete");
-  app.add_option("--stream-workers", options.clients.stream_workers, "clients on Work streams");
-  app.add_option("--beanstalk-producers", options.clients.beanstalk_producers, "clients that put");
-  app.add_option("--beanstalk-workers", options.clients.beanstalk_workers,
-                 "clients that reserve and delete over beanstalkd's protocol");
-  app.add_option("--binary", options.binary, "the holdfast binary")->required();
-  app.add_option("--preload", options.preload, "libpowercut.so")->required();
+  AddFlags(&app, &options);
   app.add_option("--directory", directory, "an empty one, kept; default: a temporary one");
   CLI11_PARSE(app, argc, argv);
+  if (const std::string conflict = ConflictIn(options); !conflict.empty()) {
+    std::cerr << conflict << "\n";
+    return 2;
+  }
   options.length = absl::Minutes(minutes);
   options.cluster_length = absl::Minutes(cluster_minutes);
   if (const absl::Status entered = holdfast::testing::EnterSandbox(); !entered.ok()) {
@@ -65,9 +102,7 @@ int main(int argc, char** argv) {
   }
   const bool lost = verdict->CountOf("nothing acknowledged is lost") > 0;
   const bool good = options.control ? lost : verdict->violations.empty();
-  if (!options.control && !good) {
-    std::cout << holdfast::testing::Describe(verdict->violations, 20) << "\n";
-  }
+  if (!options.control) std::cout << verdict->BrokenRules();
   std::cout << verdict->Table() << (good ? "as it must be" : "NOT as it must be") << std::endl;
   if (!good) temporary.Keep();
   return good ? 0 : 1;

@@ -4,6 +4,7 @@
 #include <filesystem>
 #include <iostream>
 #include <memory>
+#include <optional>
 #include <thread>
 #include <utility>
 
@@ -17,6 +18,7 @@
 #include "tests/cluster/chaos/cluster.h"
 #include "tests/cluster/chaos/duration_probes.h"
 #include "tests/cluster/chaos/faults.h"
+#include "tests/cluster/chaos/feature_load.h"
 #include "tests/cluster/chaos/library_workers.h"
 #include "tests/cluster/connection.h"
 #include "tests/cluster/workload.h"
@@ -49,17 +51,22 @@ class Life {
     begin_ = absl::Now();
     ASSIGN_OR_RETURN(cluster_, Cluster::Start(cluster_options_));
     RETURN_IF_ERROR(BecomeHealthy());
+    // A cluster whose syncs are ignored loses tokens and schedules, too.
+    if (!options_.control) RETURN_IF_ERROR(StartFeatures());
     {
       traffic_begin_ = absl::Now();
       Clients clients(options_.clients, cluster_.get(), &random_, &shared_);
       LibraryWorkers library_workers(cluster_->Addresses());
-      DurationProbes probes(cluster_->Addresses());
-      RETURN_IF_ERROR(InjectFaults());
+      std::optional<DurationProbes> probes;  // They let leases expire.
+      if (!options_.one_attempt) probes.emplace(cluster_->Addresses());
+      RETURN_IF_ERROR(options_.rolling_restarts > 0 ? RestartRepeatedly() : InjectFaults());
       clients.Stop();
       RETURN_IF_ERROR(BecomeHealthy());
-      verdict_.durations = probes.Stop();
+      if (probes.has_value()) verdict_.durations = probes->Stop();
       library_workers.Stop();
       JudgeIdleness(library_workers);
+      traffic_end_ = absl::Now();
+      if (features_ != nullptr) RETURN_IF_ERROR(FinishFeatures());
       RETURN_IF_ERROR(Finish(&clients));
     }
     return Judge();
@@ -75,6 +82,23 @@ class Life {
       RETURN_IF_ERROR(MakeQueues(shared_, connection->stub()));
       queues_made_ = true;
     }
+    return absl::OkStatus();
+  }
+
+  absl::Status StartFeatures() {
+    const auto steps_clock = [](const Fault& fault) { return fault.kind == "clock"; };
+    features_ = std::make_unique<FeatureLoad>(FeatureLoad::Options{
+        .addresses = cluster_->Addresses(),
+        .one_attempt = options_.one_attempt,
+        .clocks_step = std::any_of(faults_.begin(), faults_.end(), steps_clock)});
+    return features_->Start();
+  }
+
+  absl::Status FinishFeatures() {
+    ASSIGN_OR_RETURN(const FeatureLoad::Result result, features_->Finish());
+    verdict_.checked = result.checked;
+    verdict_.violations.insert(verdict_.violations.end(), result.violations.begin(),
+                               result.violations.end());
     return absl::OkStatus();
   }
 
@@ -99,9 +123,20 @@ class Life {
     return Connection::Open(cluster_->AddressOf(cluster_->Some(1, &random_)[0]));
   }
 
+  absl::Status RestartRepeatedly() {
+    // The clients connect meanwhile.
+    RETURN_IF_ERROR(cluster_->Rest(absl::Seconds(1)));
+    for (int i = 0; i < options_.rolling_restarts; ++i) {
+      Begin("rolling restart");
+      RETURN_IF_ERROR(cluster_->RestartInTurn(cluster_->All(), kHealWithin));
+    }
+    return absl::OkStatus();
+  }
+
   absl::Status InjectFaults() {
     std::vector<Fault> deck;
     do {
+      if (faults_.empty()) break;
       if (deck.empty()) {
         deck = faults_;
         random_.Shuffle(&deck);
@@ -133,6 +168,7 @@ class Life {
         cluster_->Rest(absl::Milliseconds(static_cast<int64_t>(random_.Between(500, 2000)))));
     Begin(fault.name);
     absl::Status status = fault.run(cluster_.get(), &random_);
+    if (status.ok() && fault.token == Fault::Token::kRevoked) status = features_->RevokeToken();
     if (status.ok()) status = BecomeHealthy();
     if (status.ok()) return status;
     return absl::Status(status.code(), absl::StrCat(fault.name, ": ", status.message()));
@@ -141,7 +177,6 @@ class Life {
   absl::Status Finish(Clients* clients) {
     RETURN_IF_ERROR(BecomeHealthy());
     ASSIGN_OR_RETURN(const auto connection, ConnectToOne());
-    traffic_end_ = absl::Now();
     clients->Settle(connection->stub());
     RETURN_IF_ERROR(SampleCounts(&shared_, connection->stub()));
     RETURN_IF_ERROR(Drain(&shared_, connection->stub(), kDrainWithin));
@@ -181,6 +216,7 @@ class Life {
   std::vector<Fault> faults_;
   SharedState shared_;
   std::unique_ptr<Cluster> cluster_;
+  std::unique_ptr<FeatureLoad> features_;  // nullptr in a control run
   bool queues_made_ = false;
   absl::Time begin_;
   absl::Time traffic_begin_;
@@ -188,13 +224,30 @@ class Life {
   Verdict verdict_;
 };
 
+// Fills in what the kind of run implies.
+ChaosOptions Completed(ChaosOptions options) {
+  if (options.rolling_restarts > 0) {
+    options.one_attempt = true;
+    options.length = absl::ZeroDuration();
+  }
+  if (!options.one_attempt) return options;
+  if (options.kinds.empty()) options.kinds = GentleFaultKinds();
+  options.clients = {0, 0, 0, 0, 0};
+  options.preload.clear();
+  options.clock_library.clear();
+  options.small_disk_bytes = 0;
+  return options;
+}
+
 }  // namespace
 
-absl::StatusOr<Verdict> RunChaos(const ChaosOptions& options) {
+absl::StatusOr<Verdict> RunChaos(const ChaosOptions& given) {
+  const ChaosOptions options = Completed(given);
   Prng random(options.seed);
   Verdict all;
   all.seed = options.seed;
   all.nodes = options.nodes;
+  all.one_attempt = options.one_attempt;
   const absl::Time end = absl::Now() + options.length;
   do {
     ClusterOptions cluster;
@@ -203,6 +256,7 @@ absl::StatusOr<Verdict> RunChaos(const ChaosOptions& options) {
     cluster.directory = absl::StrCat(options.directory, "/cluster", all.clusters);
     cluster.network = options.network;
     cluster.nodes = options.nodes;
+    cluster.shards = options.shards;
     cluster.clock_library = options.clock_library;
     cluster.fault_length_max = options.fault_length_max;
     cluster.syncs = options.control ? Syncs::kIgnored : Syncs::kKept;

@@ -23,6 +23,7 @@ struct ChaosOptions {
   NetworkKind network = NetworkKind::kNamespaces;
   uint64_t seed = 1;
   int nodes = 3;
+  int shards = 8;
   ClientCounts clients;
   std::vector<std::string> kinds;  // of faults (faults.h); empty: all
   // The end of the run: this long, and the fault under way; zero: when each fault has come once.
@@ -37,6 +38,11 @@ struct ChaosOptions {
   std::string clock_library;  // libfaketime.so.1; empty: no clock is stepped. Needs kNamespaces.
   // Syncs are ignored and the power of all nodes is cut: must be found to lose jobs.
   bool control = false;
+  // Every job has one attempt, and none may be stranded or charged. Only well-behaved clients run.
+  // REQUIRES: `kinds` has only gentle ones (faults.h). If it is empty, all gentle ones come.
+  bool one_attempt = false;
+  // More than 0: the run is this many rolling restarts of one cluster, without pauses between them.
+  int rolling_restarts = 0;
 };
 
 // Faults come in a random order, each once before any comes again. Prints what happens.

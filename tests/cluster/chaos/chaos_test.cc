@@ -10,7 +10,6 @@
 #include "gtest/gtest.h"
 #include "tests/cluster/chaos/chaos_run.h"
 #include "tests/cluster/chaos/sandbox.h"
-#include "tests/support/checkers.h"
 #include "tests/support/process.h"
 
 namespace holdfast::testing {
@@ -42,11 +41,15 @@ class ChaosTest : public ::testing::Test {
     return *std::move(verdict);
   }
   void ExpectPromisesKept(const Verdict& verdict) {
-    EXPECT_TRUE(verdict.violations.empty()) << Describe(verdict.violations, 20);
+    EXPECT_TRUE(verdict.violations.empty()) << verdict.BrokenRules();
     EXPECT_GT(verdict.enqueued, 0u);
     EXPECT_GT(verdict.deleted, 0u);
     EXPECT_GT(verdict.states_compared, 0u);
     for (const auto& [name, count] : verdict.faults) EXPECT_EQ(count, 1) << name;
+  }
+  void ExpectEveryFeatureChecked(const Verdict& verdict) {
+    EXPECT_FALSE(verdict.checked.empty());
+    for (const auto& [name, count] : verdict.checked) EXPECT_GT(count, 0u) << name;
   }
 
   TemporaryDirectory directory_;
@@ -56,6 +59,7 @@ class ChaosTest : public ::testing::Test {
 TEST_F(ChaosTest, EachFaultOnceLosesNothingAcknowledged) {
   const Verdict verdict = Run();
   ExpectPromisesKept(verdict);
+  ExpectEveryFeatureChecked(verdict);
   EXPECT_GT(verdict.by_beanstalkd, 0u);
   EXPECT_GT(verdict.durations.measured, 0);
   EXPECT_LT(verdict.by_beanstalkd, verdict.acknowledged);
@@ -67,6 +71,13 @@ TEST_F(ChaosTest, AFullDiskLosesNothingAcknowledged) {
   options_.kinds = {"disk", "kill"};
   options_.small_disk_bytes = network == NetworkKind::kNamespaces ? 768 << 20 : 0;
   ExpectPromisesKept(Run());
+}
+
+TEST_F(ChaosTest, StopsTransfersAndRevocationsStrandAndChargeNoJob) {
+  options_.one_attempt = true;
+  const Verdict verdict = Run();
+  EXPECT_TRUE(verdict.violations.empty()) << verdict.BrokenRules();
+  ExpectEveryFeatureChecked(verdict);
 }
 
 // The control: were syncs not needed for the tests above to pass, they would prove nothing.

@@ -183,6 +183,10 @@ absl::Status Cluster::Await(const std::string& what, absl::Duration timeout,
 }
 
 absl::Status Cluster::AwaitReady(int node, absl::Duration timeout) {
+  // After a refused connection, a channel waits a second before it tries again. New ones do not.
+  const absl::Time listens_by = absl::Now() + kAskTimeout;
+  while (!Connection::Open(AddressOf(node), kAskAgainAfter).ok() && absl::Now() < listens_by) {
+  }
   return Retry(absl::StrCat("node ", node + 1, " is not ready"), timeout, [&]() -> absl::Status {
     ASSIGN_OR_RETURN(
         const auto info,

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <filesystem>
 #include <iterator>
+#include <set>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -144,6 +145,30 @@ absl::Status OneWayRing(Cluster* cluster, Prng* random) {
 absl::Status RollingRestart(Cluster* cluster, Prng* random) {
   return cluster->RestartInTurn(cluster->Some(cluster->size(), random), absl::Seconds(60));
 }
+
+absl::Status StopOne(Cluster* cluster, Prng* random) {
+  RETURN_IF_ERROR(cluster->Stop(cluster->Some(1, random)[0]));
+  return cluster->Rest(SomeTime(*cluster, random));
+}
+
+// Each node in turn is asked to lead all shards.
+absl::Status TransferInTurn(Cluster* cluster, Prng* random) {
+  for (const int node : cluster->Some(cluster->size(), random)) {
+    RETURN_IF_ERROR(cluster->ChangeMember("transfer", node, {}, kChangeWithin));
+    RETURN_IF_ERROR(cluster->Rest(absl::Milliseconds(300)));
+  }
+  return absl::OkStatus();
+}
+
+// The node stops while it takes over all shards, or soon after.
+absl::Status TransferAndStop(Cluster* cluster, Prng* random) {
+  const int node = cluster->Some(1, random)[0];
+  RETURN_IF_ERROR(cluster->ChangeMember("transfer", node, {}, kChangeWithin));
+  RETURN_IF_ERROR(cluster->Rest(absl::Milliseconds(static_cast<int64_t>(random->Below(300)))));
+  return cluster->Stop(node);
+}
+
+absl::Status LeaveNodesAlone(Cluster*, Prng*) { return absl::OkStatus(); }
 
 // A minority is behind when another node loses power; then these are the majority, alone.
 absl::Status CutPowerWithOthersBehind(Cluster* cluster, Prng* random, bool paused) {
@@ -303,6 +328,11 @@ const std::vector<Fault>& AllFaults() {
       {"partition", "ring", Needs::kNamespaces, Ring},
       {"partition", "one-way ring", Needs::kNamespaces, OneWayRing},
       {"restart", "rolling restart", Needs::kNothing, RollingRestart},
+      {"stop", "stop one", Needs::kNothing, StopOne},
+      {"stop", "transfer, then stop", Needs::kNothing, TransferAndStop},
+      {"transfer", "transfers", Needs::kNothing, TransferInTurn},
+      {"revoke", "revocation", Needs::kNothing, LeaveNodesAlone, Fault::Token::kRevoked},
+      {"partition", "ring, then revocation", Needs::kNamespaces, Ring, Fault::Token::kRevoked},
       {"clock", "clock step", Needs::kClocks, StepClock},
       {"clock", "clock step, then kill one", Needs::kClocks, StepClockAndKill},
       {"clock", "all clocks off by a day", Needs::kClocks, StepAllClocksByDay},
@@ -315,6 +345,14 @@ const std::vector<Fault>& AllFaults() {
   };
   return *kFaults;
 }
+
+std::vector<std::string> FaultKinds() {
+  std::set<std::string> kinds = {"bitflip"};
+  for (const Fault& fault : AllFaults()) kinds.insert(fault.kind);
+  return {kinds.begin(), kinds.end()};
+}
+
+std::vector<std::string> GentleFaultKinds() { return {"restart", "stop", "transfer", "revoke"}; }
 
 std::vector<Fault> FaultsFor(const std::vector<std::string>& kinds, const ClusterOptions& options) {
   const bool loopback = options.network == NetworkKind::kLoopback;

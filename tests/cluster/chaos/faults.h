@@ -18,16 +18,24 @@ namespace holdfast::testing {
 
 struct Fault {
   enum class Needs { kNothing, kPreload, kNamespaces, kSmallDisk, kClocks };
+  enum class Token { kKept, kRevoked };
 
-  std::string kind;  // kill, power, pause, silence, partition, restart, disk, clock, members
+  std::string kind;  // one of FaultKinds()
   std::string name;
   Needs needs = Needs::kNothing;
   // Errors: a node ended by itself, or could not be harmed.
   absl::Status (*run)(Cluster* cluster, Prng* random) = nullptr;
+  // kRevoked: after `run` and before the cluster is healed, the workers' token is revoked.
+  Token token = Token::kKept;
 };
 
 // All of them, in a fixed order.
 const std::vector<Fault>& AllFaults();
+
+// The kinds of all faults, and "bitflip" for FlipBits.
+std::vector<std::string> FaultKinds();
+// The kinds that break no connection and lose no state.
+std::vector<std::string> GentleFaultKinds();
 
 // Those of these kinds (all, if none is named) that can be done to a cluster with these options.
 std::vector<Fault> FaultsFor(const std::vector<std::string>& kinds, const ClusterOptions& options);

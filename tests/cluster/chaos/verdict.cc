@@ -1,16 +1,74 @@
 #include "tests/cluster/chaos/verdict.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
+#include "tests/cluster/chaos/feature_checkers.h"
 
 namespace holdfast::testing {
 namespace {
 
 std::string Told(const Gap& gap) {
   return absl::StrFormat("%.2f s (%s)", absl::ToDoubleSeconds(gap.length), gap.fault);
+}
+
+template <class... Values>
+void AppendRow(std::string* table, const std::string& name, const Values&... values) {
+  absl::StrAppend(table, absl::StrFormat("  %-38s ", name), values..., "\n");
+}
+
+// What the clients of clients.h and the duration probes did.
+void AppendHistoryRows(const Verdict& verdict, std::string* table) {
+  if (!verdict.skipped.empty()) {
+    AppendRow(table, "SKIPPED, not permitted here", verdict.skipped.size(), ": ",
+              absl::StrJoin(verdict.skipped, ", "));
+  }
+  AppendRow(table, "unsynced writes taken by power cuts", verdict.writes_cut);
+  AppendRow(table, "operations acknowledged", verdict.acknowledged);
+  AppendRow(table, "  over beanstalkd's protocol", verdict.by_beanstalkd);
+  AppendRow(table, "  refused", verdict.refused);
+  AppendRow(table, "  answer lost", verdict.unknown);
+  AppendRow(table, "  sent again elsewhere", verdict.repeated);
+  AppendRow(table, "longest time without acknowledgement");
+  AppendRow(table, "  with a majority", Told(verdict.gaps.with_majority));
+  AppendRow(table, "  without", Told(verdict.gaps.without_majority));
+  AppendRow(table, "jobs enqueued", verdict.enqueued);
+  AppendRow(table, "  deleted", verdict.deleted);
+  AppendRow(table, "delays and leases measured", verdict.durations.Text());
+}
+
+// The title of each row, and its rule.
+std::vector<std::pair<std::string, std::string>> RulesCheckedIn(const Verdict& verdict) {
+  std::vector<std::pair<std::string, std::string>> rules;
+  if (verdict.one_attempt) {
+    rules = {{"stranded jobs", kStrandedRule}, {"jobs charged or buried", kChargedRule}};
+  } else {
+    rules = {{"lost", "nothing acknowledged is lost"},
+             {"duplicated", "an enqueue is done once"},
+             {"ids used twice", "an id is never reused"},
+             {"invented or changed", "nothing is invented"},
+             {"overlapping leases", "leases do not overlap"},
+             {"stale tokens accepted", "a stale token never succeeds"},
+             {"handed out after acknowledged delete", "a delete is final"},
+             {"handed out before the delay", "nothing is handed out before its delay"},
+             {"clusters with wrong durations", DurationErrors::kRule},
+             {"counts that do not add up", "counts conserve"}};
+  }
+  if (!verdict.checked.empty()) {
+    rules.insert(rules.end(), {{"stream messages out of order", kStreamOrderRule},
+                               {"revoked streams that got new jobs", kRevokedStreamRule},
+                               {"losses counted for a revocation", kRevocationChargeRule},
+                               {"ticks with two jobs", kTickRule},
+                               {"bursts above the rate", kRateRule},
+                               {"twins of a unique job", kUniqueKeyRule},
+                               {"give-backs that left a trace", kGiveBackRule}});
+  }
+  rules.emplace_back("replicas that differ", "replicas are equal");
+  rules.emplace_back("workers idle for too long", "workers do not idle beside ready jobs");
+  return rules;
 }
 
 }  // namespace
@@ -39,6 +97,7 @@ void Verdict::Add(const Verdict& other) {
   gaps.TakeLonger(other.gaps);
   idle.TakeLonger(other.idle);
   durations.Add(other.durations);
+  for (const auto& [name, count] : other.checked) checked[name] += count;
   violations.insert(violations.end(), other.violations.begin(), other.violations.end());
 }
 
@@ -46,38 +105,17 @@ std::string Verdict::Table() const {
   std::string table = absl::StrFormat("seed %d: %d cluster(s) of %d nodes, %.1f minutes\n", seed,
                                       clusters, nodes, absl::ToDoubleMinutes(length));
   const auto row = [&](const std::string& name, const auto&... values) {
-    absl::StrAppend(&table, absl::StrFormat("  %-34s ", name), values..., "\n");
+    AppendRow(&table, name, values...);
   };
   int injected = 0;
   for (const auto& [name, count] : faults) injected += count;
   row("faults injected", injected);
   for (const auto& [name, count] : faults) row("  " + name, count);
   for (const std::string& story : damaged) row("  bit flips", story);
-  if (!skipped.empty()) {
-    row("SKIPPED, not permitted here", skipped.size(), ": ", absl::StrJoin(skipped, ", "));
-  }
-  row("unsynced writes taken by power cuts", writes_cut);
-  row("operations acknowledged", acknowledged);
-  row("  over beanstalkd's protocol", by_beanstalkd);
-  row("  refused", refused);
-  row("  answer lost", unknown);
-  row("  sent again elsewhere", repeated);
-  row("jobs enqueued", enqueued);
-  row("  deleted", deleted);
+  if (!one_attempt) AppendHistoryRows(*this, &table);
+  for (const auto& [name, count] : checked) row(name, count);
   int told = 0;
-  for (const auto& [name, rule] : std::vector<std::pair<std::string, std::string>>{
-           {"lost", "nothing acknowledged is lost"},
-           {"duplicated", "an enqueue is done once"},
-           {"ids used twice", "an id is never reused"},
-           {"invented or changed", "nothing is invented"},
-           {"overlapping leases", "leases do not overlap"},
-           {"stale tokens accepted", "a stale token never succeeds"},
-           {"handed out after acknowledged delete", "a delete is final"},
-           {"handed out before the delay", "nothing is handed out before its delay"},
-           {"clusters with wrong durations", DurationErrors::kRule},
-           {"counts that do not add up", "counts conserve"},
-           {"replicas that differ", "replicas are equal"},
-           {"workers idle for too long", "workers do not idle beside ready jobs"}}) {
+  for (const auto& [name, rule] : RulesCheckedIn(*this)) {
     const int count = CountOf(rule);
     told += count;
     row(name, count);
@@ -85,15 +123,26 @@ std::string Verdict::Table() const {
   if (const int others = static_cast<int>(violations.size()) - told; others > 0) {
     row("other violations", others);
   }
-  row("delays and leases measured", durations.Text());
   row("states compared between replicas", states_compared);
-  row("longest time without acknowledgement");
-  row("  with a majority", Told(gaps.with_majority));
-  row("  without", Told(gaps.without_majority));
   row("longest pause of a worker beside jobs");
   row("  with a majority", Told(idle.with_majority));
   row("  without", Told(idle.without_majority));
+  if (!one_attempt) return table;
+  const auto restarts = faults.find("rolling restart");
+  absl::StrAppend(&table, restarts == faults.end() ? 0 : restarts->second, " rolling restarts, ",
+                  CountOf(kStrandedRule), " stranded jobs, ", CountOf(kChargedRule),
+                  " counted failures\n");
   return table;
+}
+
+std::string Verdict::BrokenRules() const {
+  std::map<std::string, std::vector<Violation>> by_rule;
+  for (const Violation& violation : violations) by_rule[violation.rule].push_back(violation);
+  std::string text;
+  for (const auto& [rule, found] : by_rule) {
+    absl::StrAppend(&text, "VIOLATION rule=\"", rule, "\": ", Describe(found, 8), "\n");
+  }
+  return text;
 }
 
 }  // namespace holdfast::testing

@@ -19,7 +19,8 @@ namespace holdfast::testing {
 struct Verdict {
   uint64_t seed = 0;
   int nodes = 0;
-  int clusters = 0;  // one after the other
+  bool one_attempt = false;  // see ChaosOptions
+  int clusters = 0;          // one after the other
   absl::Duration length;
   std::map<std::string, int> faults;  // injected, by name
   std::vector<std::string> skipped;   // faults that this machine does not allow
@@ -36,6 +37,7 @@ struct Verdict {
   Timeline::Gaps gaps;
   Timeline::Gaps idle;  // longest pauses of a worker beside ready jobs
   DurationErrors durations;
+  std::map<std::string, uint64_t> checked;  // cases that feature_checkers.h saw, by kind
   std::vector<Violation> violations;
 
   // How many violations of the rule there are.
@@ -44,6 +46,8 @@ struct Verdict {
   void Add(const Verdict& other);
   // A table for people, of many lines.
   std::string Table() const;
+  // One line for each broken rule, with its count and its first violations. Empty: none.
+  std::string BrokenRules() const;
 };
 
 }  // namespace holdfast::testing
