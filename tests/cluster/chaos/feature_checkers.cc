@@ -165,7 +165,9 @@ std::vector<Violation> CheckFeatures(const Observations& seen, const CheckedRate
 std::vector<Violation> CheckNoJobPays(const Observations& seen) {
   std::vector<Violation> violations;
   std::map<uint64_t, std::string> charged;  // by job
+  std::set<uint64_t> received;
   for (const ReceivedJob& job : seen.received) {
+    received.insert(job.job_id);
     if (job.charges == 0) continue;
     charged[job.job_id] = absl::StrCat(" came with ", job.charges, " failures and losses");
   }
@@ -176,8 +178,10 @@ std::vector<Violation> CheckNoJobPays(const Observations& seen) {
                        job.charges, " failures and losses");
     }
     if (job.is_buried) continue;
-    violations.push_back({kStrandedRule, absl::StrCat("job ", job.job_id, " of ", job.queue,
-                                                      " is reserved, but no worker has it")});
+    violations.push_back(
+        {kStrandedRule,
+         absl::StrCat("job ", job.job_id, " of ", job.queue, " is still reserved: ", job.hand_out,
+                      received.contains(job.job_id) ? "" : ", and no stream received it")});
   }
   for (const auto& [queue, count] : seen.expired_leases) {
     violations.insert(violations.end(), count,

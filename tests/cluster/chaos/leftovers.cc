@@ -5,10 +5,12 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "base/status_macros.h"
 #include "proto/holdfast/v1/holdfast.grpc.pb.h"
+#include "tests/cluster/lease_calls.h"
 #include "tests/cluster/workload.h"
 
 namespace holdfast::testing {
@@ -28,6 +30,12 @@ absl::StatusOr<std::vector<v1::Queue>> ListEveryQueue(PatientClient* client) {
   return queues;
 }
 
+std::string DescribeHandOut(const v1::Job& job) {
+  const absl::Time granted = absl::FromUnixMicros(GrantOf(job).granted_micros);
+  return absl::StrCat("node ", job.holder().node_id(), " leased it at ",
+                      absl::FormatTime("%H:%M:%E3S", granted, absl::UTCTimeZone()));
+}
+
 absl::Status RecordJobsInState(const std::string& queue, v1::JobState state, PatientClient* client,
                                ObservationLog* log) {
   v1::ListJobsRequest request;
@@ -40,7 +48,8 @@ absl::Status RecordJobsInState(const std::string& queue, v1::JobState state, Pat
         seen.leftovers.push_back({.queue = queue,
                                   .job_id = job.id(),
                                   .is_buried = state == v1::JOB_STATE_BURIED,
-                                  .charges = job.failures() + job.losses()});
+                                  .charges = job.failures() + job.losses(),
+                                  .hand_out = DescribeHandOut(job)});
       }
     });
     request.set_page_token(page.next_page_token());

@@ -71,6 +71,7 @@ struct LeftoverJob {
   uint64_t job_id = 0;
   bool is_buried = false;
   uint32_t charges = 0;
+  std::string hand_out = {};  // of a reserved job, for people: by which node, and when
 };
 
 struct Observations {

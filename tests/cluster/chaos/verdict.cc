@@ -138,9 +138,13 @@ std::string Verdict::Table() const {
 std::string Verdict::BrokenRules() const {
   std::map<std::string, std::vector<Violation>> by_rule;
   for (const Violation& violation : violations) by_rule[violation.rule].push_back(violation);
+  constexpr size_t kShownMax = 20;
   std::string text;
   for (const auto& [rule, found] : by_rule) {
-    absl::StrAppend(&text, "VIOLATION rule=\"", rule, "\": ", Describe(found, 8), "\n");
+    absl::StrAppend(&text, "VIOLATION rule=\"", rule, "\" count=", found.size(), "\n");
+    for (size_t i = 0; i < std::min(found.size(), kShownMax); ++i) {
+      absl::StrAppend(&text, "  ", found[i].what, "\n");
+    }
   }
   return text;
 }

@@ -46,7 +46,7 @@ struct Verdict {
   void Add(const Verdict& other);
   // A table for people, of many lines.
   std::string Table() const;
-  // One line for each broken rule, with its count and its first violations. Empty: none.
+  // Each broken rule, with its count and its first violations. Empty: none.
   std::string BrokenRules() const;
 };
 
