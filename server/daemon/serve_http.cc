@@ -34,6 +34,7 @@ std::string WhyNotReady(const ServedNode& node) {
   const v1::NodeInfo info = node.grpc->Info();
   if (info.draining()) return "the node is stopping";
   if (std::string loss = node.cluster->QuorumLoss(); !loss.empty()) return loss;
+  if (node.disk_watch->RefusesAlone()) return "the disk is full, but other nodes accept jobs";
   return info.ready() ? "" : "the node is looking for leaders or catching up";
 }
 
@@ -73,7 +74,7 @@ void WriteDiskMetrics(const ServedNode& node, uint64_t free_bytes_min, MetricsTe
       .Value(disk->total_bytes);
   text->Gauge("holdfast_disk_free_bytes", "Free space on that file system.")
       .Value(disk->free_bytes);
-  text->Gauge("holdfast_disk_reserve_bytes", "With less free space, the node refuses new jobs.")
+  text->Gauge("holdfast_disk_reserve_bytes", "With less free space, the disk is nearly full.")
       .Value(DiskReserve::BytesFor(free_bytes_min, disk->total_bytes));
 }
 

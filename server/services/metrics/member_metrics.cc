@@ -86,9 +86,9 @@ std::vector<NodeProblem> MemberMetrics::Problems() const {
         absl::StrCat(member.disk_free_bytes >> 20, " MiB of its disk are free, and it reserves ",
                      member.disk_reserve_bytes >> 20, " MiB");
     if (member.disk_free_bytes < member.disk_reserve_bytes) {
-      add(ProblemKind::kDiskFull, "refuses new jobs: " + disk);
+      add(ProblemKind::kDiskFull, "has a nearly full disk: " + disk);
     } else if (member.disk_free_bytes / DiskReserve::kWarnAt < member.disk_reserve_bytes) {
-      add(ProblemKind::kDiskFilling, "will soon refuse new jobs: " + disk);
+      add(ProblemKind::kDiskFilling, "is running out of disk space: " + disk);
     }
     if (member.slow_sync_ms > 0) {
       add(ProblemKind::kSlowSync,
