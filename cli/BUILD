@@ -8,17 +8,22 @@ holdfast_package(
         "//tests/cluster:text_test",
     ],
     exclude = [
+        "batch_enqueuer.*",
+        "child_process.*",
         "credential_flags.*",
+        "job_line.*",
+        "line_jobs.*",
         "main.cc",
+        "missing_lines.*",
     ],
     private = [
-        "batch_enqueuer.h",
         "health_command.h",
         "task_commands.h",
     ],
     unit = "cold",
     deps = [
         ":credential_flags",
+        ":per_job",
         "//base",
         "//base:monotonic_time",
         "//base:pure",
@@ -35,6 +40,36 @@ holdfast_package(
         "@nlohmann_json//:json",
         "@protobuf",
         "@xxhash",
+    ],
+)
+
+# Separate, because it runs for each job, and the release optimizes the cold unit less.
+holdfast_library(
+    name = "per_job",
+    srcs = [
+        "batch_enqueuer.cc",
+        "child_process.cc",
+        "job_line.cc",
+        "line_jobs.cc",
+        "missing_lines.cc",
+    ],
+    hdrs = [
+        "batch_enqueuer.h",
+        "child_process.h",
+        "job_line.h",
+        "line_jobs.h",
+        "missing_lines.h",
+    ],
+    unit = "daemon",
+    visibility = ["//visibility:private"],
+    deps = [
+        "//base",
+        "//base:monotonic_time",
+        "//base:pure",
+        "//client",
+        "//proto/holdfast/v1",
+        "@absl",
+        "@nlohmann_json//:json",
     ],
 )
 

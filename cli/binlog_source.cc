@@ -19,9 +19,9 @@ namespace {
 constexpr absl::Duration kLeaseMax = absl::Hours(24 * 30);
 constexpr absl::Duration kDelayMax = absl::Hours(24 * 3650);
 
-// A good size of a message.
+// A good size of a message, well below the 1 MiB that proxies commonly allow.
 constexpr int kJobsPerMessage = 200;
-constexpr size_t kBytesPerMessage = 1 << 20;
+constexpr size_t kBytesPerMessage = 256 << 10;
 
 // Where the last message of a tube stands in a window, and how large it is.
 struct Place {
@@ -71,7 +71,7 @@ absl::Status BinlogSource::FillWindow() {
     RETURN_IF_ERROR(binlog_->ReadBody(job, &body));
     const auto [place, first] = places.try_emplace(job.tube.data());
     Place& last = place->second;
-    if (first || last.bytes >= kBytesPerMessage ||
+    if (first || last.bytes + body.size() > kBytesPerMessage ||
         window_[last.message].jobs_size() >= kJobsPerMessage) {
       last = {window_.size(), 0};
       window_.emplace_back().set_queue(std::string(job.tube));

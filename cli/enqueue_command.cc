@@ -164,8 +164,9 @@ void EnqueueLines(CliContext* context, const EnqueueArguments& arguments, const 
   missing.Finish(status);
   for (const std::string& note : jobs.notes()) say(note);
   PrintEnqueueCounts(context, enqueuer, jobs.empty_lines());
-  if (enqueuer.refused() > 0) context->FailItem("a line was refused", enqueuer.first_refusal());
+  // First, so that an unknown outcome decides the exit code.
   if (!status.ok()) context->Fail(status);
+  if (enqueuer.refused() > 0) context->FailItem("a line was refused", enqueuer.first_refusal());
   if (!jobs.status().ok()) {
     say(absl::StrCat(jobs.status().message(), "; the rest of the file was not enqueued"));
     context->SetExit(enqueuer.answered() == 0 ? kExitUsage : kExitRefused);

@@ -156,8 +156,9 @@ class Import {
                    "was cut to the limit\n",
                    static_cast<unsigned long long>(source.shortened()));
     }
-    if (enqueuer.refused() > 0) context_->FailItem("a job was refused", enqueuer.first_refusal());
+    // First, so that an unknown outcome decides the exit code.
     if (!status.ok()) context_->Fail(status);
+    if (enqueuer.refused() > 0) context_->FailItem("a job was refused", enqueuer.first_refusal());
   }
 
   CliContext* const context_;

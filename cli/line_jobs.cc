@@ -11,9 +11,9 @@
 namespace holdfast {
 namespace {
 
-// Of a message.
-constexpr int kJobsMax = 200;
-constexpr size_t kBytesMax = 1 << 20;
+// Well below the 1 MiB that proxies commonly allow for a stream. A longer line goes alone.
+constexpr int kLinesPerMessageMax = 200;
+constexpr size_t kLineBytesPerMessageMax = 256 << 10;
 
 }  // namespace
 
@@ -29,23 +29,29 @@ bool LineJobs::Next(v1::EnqueueStreamRequest* message) {
   message->set_queue(queue_);
   numbers_.clear();
   size_t bytes = 0;
-  std::string line;
-  while (status_.ok() && message->jobs_size() < kJobsMax && bytes < kBytesMax) {
-    const absl::StatusOr<bool> more = lines_.Next(&line);
-    status_ = more.status();
-    if (!more.ok() || !*more) break;
-    if (form_ == TextLines::Form::kText) {
-      LookAt(line);
-      if (content_ == Content::kBody ? line.empty() : absl::StripAsciiWhitespace(line).empty()) {
-        ++empty_lines_;
-        continue;
-      }
-    }
+  const size_t spec_bytes = spec_.ByteSizeLong();
+  while (status_.ok() && message->jobs_size() < kLinesPerMessageMax &&
+         bytes < kLineBytesPerMessageMax) {
+    if (!std::exchange(line_waits_, false) && !ReadLine()) break;
     // With a shared key, a second job must be found before the first one is sent.
-    if (!DropsAllButFirst(spec_)) bytes += line.size();
-    status_ = Add(std::exchange(line, {}), message);
+    if (!DropsAllButFirst(spec_)) bytes += spec_bytes + line_.size();
+    line_waits_ = bytes > kLineBytesPerMessageMax && message->jobs_size() > 0;
+    if (!line_waits_) status_ = Add(std::exchange(line_, {}), message);
   }
   return message->jobs_size() > 0;
+}
+
+bool LineJobs::ReadLine() {
+  for (;; ++empty_lines_) {
+    const absl::StatusOr<bool> more = lines_.Next(&line_);
+    status_ = more.status();
+    if (!more.ok() || !*more) return false;
+    if (form_ != TextLines::Form::kText) return true;
+    LookAt(line_);
+    if (content_ == Content::kBody ? !line_.empty() : !absl::StripAsciiWhitespace(line_).empty()) {
+      return true;
+    }
+  }
 }
 
 absl::Status LineJobs::Add(std::string line, v1::EnqueueStreamRequest* message) {

@@ -43,6 +43,8 @@ class LineJobs {
   const std::vector<std::string>& notes() const { return notes_; }
 
  private:
+  // Reads the next line that gives a job into line_. False: there is none.
+  bool ReadLine();
   absl::Status Add(std::string line, v1::EnqueueStreamRequest* message);
   void LookAt(const std::string& line);
 
@@ -51,6 +53,8 @@ class LineJobs {
   const v1::JobSpec spec_;
   const Content content_;
   TextLines lines_;
+  std::string line_;
+  bool line_waits_ = false;  // line_ did not fit into the last message
   std::vector<uint64_t> numbers_;
   absl::Status status_;
   uint64_t empty_lines_ = 0;

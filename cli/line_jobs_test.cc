@@ -91,6 +91,13 @@ TEST(LineJobs, WhatComesBeforeAnErrorIsGiven) {
   EXPECT_EQ(result.bodies, Bodies({"a", "b"}));
 }
 
+TEST(LineJobs, LongLineGoesAlone) {
+  const Bodies lines = {"a", std::string(900 << 10, 'b'), "c"};
+  const Result result = Read(lines[0] + "\n" + lines[1] + "\n" + lines[2]);
+  EXPECT_TRUE(result.bodies == lines);
+  EXPECT_EQ(result.messages, 3u);
+}
+
 TEST(LineJobs, ManyLinesTakeSeveralMessages) {
   std::string content;
   for (int i = 0; i < 1000; ++i) content += "x\n";

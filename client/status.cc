@@ -1,6 +1,7 @@
 #include "client/status.h"
 
 #include "absl/strings/cord.h"
+#include "absl/strings/match.h"
 #include "client/duration.h"
 #include "google/protobuf/any.pb.h"
 #include "google/rpc/error_details.pb.h"
@@ -20,7 +21,14 @@ absl::Status Make(int code, const std::string& message, const std::string& detai
 }  // namespace
 
 absl::Status FromGrpc(const grpc::Status& status) {
-  return Make(status.error_code(), status.error_message(), status.error_details());
+  // gRPC turns some HTTP/2 error codes into statuses that read like a refusal by the server.
+  const grpc::StatusCode code = status.error_code();
+  if ((code == grpc::INTERNAL || code == grpc::RESOURCE_EXHAUSTED ||
+       code == grpc::PERMISSION_DENIED) &&
+      status.error_details().empty() && absl::StrContains(status.error_message(), "RST_STREAM")) {
+    return absl::UnknownError(status.error_message());
+  }
+  return Make(code, status.error_message(), status.error_details());
 }
 
 absl::Status FromRpcStatus(const google::rpc::Status& status) {

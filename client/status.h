@@ -18,7 +18,8 @@ struct ErrorDetails {
   absl::Duration retry_after;  // google.rpc.RetryInfo; zero: not given
 };
 
-// Code and message as they are; the details go with it as a payload.
+// Code and message as they are; the details go with it as a payload. A stream that a proxy has
+// reset gives an error that IsPassing, whatever the HTTP/2 error code.
 absl::Status FromGrpc(const grpc::Status& status);
 absl::Status FromRpcStatus(const google::rpc::Status& status);
 

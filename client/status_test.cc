@@ -65,6 +65,13 @@ TEST(Status, OnlyTheServersReasonSaysThatNothingWasDone) {
   EXPECT_FALSE(NothingWasDone(absl::OkStatus()));
 }
 
+TEST(Status, ResetStreamHasAnUnknownOutcome) {
+  for (const auto code : {grpc::INTERNAL, grpc::RESOURCE_EXHAUSTED, grpc::PERMISSION_DENIED}) {
+    EXPECT_TRUE(absl::IsUnknown(FromGrpc({code, "Received RST_STREAM with error code 11"})));
+    EXPECT_FALSE(IsPassing(FromGrpc({code, "another cause"})));
+  }
+}
+
 TEST(Status, PassesWhereTheSameRequestMayWorkLater) {
   EXPECT_TRUE(IsPassing(FromRpcStatus(Overloaded())));
   EXPECT_TRUE(IsPassing(absl::UnavailableError("no leader")));

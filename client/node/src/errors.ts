@@ -105,6 +105,9 @@ const FINAL_CODES = new Set([
   'RESOURCE_EXHAUSTED',
 ]);
 
+/** How grpc-js words the resets by a proxy to which it gives the codes of a refusal. */
+const RESET_BY_PROXY = /^(Bandwidth exhausted|Protocol not secure enough)/;
+
 const BY_REASON: Readonly<Record<string, typeof HoldfastError>> = {
   QUEUE_FULL_JOBS: QueueFull,
   QUEUE_FULL_BYTES: QueueFull,
@@ -147,6 +150,7 @@ export function fromStatus(status: Status, cause?: unknown): HoldfastError {
 function withoutReason(message: string, options: HoldfastErrorOptions): HoldfastError {
   options.reason = 'OUTCOME_UNKNOWN';
   options.outcomeKnown = false;
+  if (RESET_BY_PROXY.test(message)) options.code = 'UNKNOWN';
   options.retryable = !FINAL_CODES.has(options.code);
   if (options.code === 'RESOURCE_EXHAUSTED') return new TooLarge(message, options);
   return options.retryable

@@ -40,7 +40,8 @@ interface Pending {
 }
 
 const JOBS_PER_MESSAGE = 1_000;
-const BYTES_PER_MESSAGE = 4 << 20;
+/** Proxies commonly allow 1 MiB. */
+const BYTES_PER_MESSAGE = 900 << 10;
 
 /** @internal */
 export class Producer {

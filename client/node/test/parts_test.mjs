@@ -61,6 +61,21 @@ test('only an error with a reason of Holdfast says that nothing was done', () =>
   );
 });
 
+test('a reset by a proxy is retried, whatever its code', () => {
+  const metadata = { get: () => [] };
+  for (const [code, details] of [
+    [7, 'Protocol not secure enough'],
+    [8, 'Bandwidth exhausted or memory limit exceeded'],
+    [13, 'Received RST_STREAM with code 2'],
+  ]) {
+    const error = fromServiceError({ code, details, metadata });
+    assert.deepEqual(
+      [error.name, error.outcomeKnown, error.retryable],
+      ['Unavailable', false, true],
+    );
+  }
+});
+
 /** A service that records its enqueues and answers them when told. */
 function recorder() {
   const calls = [];

@@ -99,6 +99,9 @@ def from_status(status: Any, has_details: bool = True) -> HoldfastError:
             violations = error_details_pb2.BadRequest.FromString(detail.value).field_violations
             field = violations[0].field if violations else field
     if not reason:
+        # gRPC gives some resets by a proxy the codes of a refusal.
+        reset = "RST_STREAM" in status.message
+        code = "UNKNOWN" if reset and code in ("RESOURCE_EXHAUSTED", "PERMISSION_DENIED") else code
         too_large = code == "RESOURCE_EXHAUSTED"  # by gRPC: the message was never sent or taken
         retryable = code not in LASTING_CODES and not too_large
         kind_of = TooLarge if too_large else Unavailable if retryable else HoldfastError

@@ -21,7 +21,7 @@ from ._specs import EnqueueResult
 JOBS_MAX = 10_000
 BYTES_MAX = 64 << 20
 _MESSAGE_JOBS_MAX = 1000
-_MESSAGE_BYTES_MAX = 4 << 20
+_MESSAGE_BYTES_MAX = 900 << 10  # proxies commonly allow 1 MiB
 _SENDERS_MAX = 4
 _IDLE_S = 10.0
 
