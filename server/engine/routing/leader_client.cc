@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
+#include "base/mutant.h"
 #include "server/engine/codec/command_codec.h"
 #include "server/engine/failed_result.h"
 #include "server/engine/routing/forward/forward_codec.h"
@@ -16,6 +17,9 @@ namespace {
 constexpr int64_t kWatchMicros = 250'000;
 // Ends a session that is not used; opening another costs one command.
 constexpr LogDuration kSessionIdle = LogDuration::Seconds(60);
+// A session that has been idle this long is replaced before it can end. An ended one refuses its
+// commands in the log, where later commands with request ids would pass them.
+constexpr int64_t kSessionTrustedMicros = 30'000'000;
 // From the oldest sequence without an answer to the newest. Below the default of
 // Settings::session_outcomes_max; where that is smaller the shard refuses, and it is tried again.
 constexpr uint64_t kWindow = 4000;
@@ -32,14 +36,14 @@ LeaderClient::LeaderClient(const Options& options, const Parts& parts)
 void LeaderClient::Submit(Submission submission) {
   CHECK(parts_.executor->IsCurrent());
   FitToLevel(parts_.shard->machine().level(), &submission.command);
-  if (parts_.shard->leading()) return parts_.shard->Submit(std::move(submission));
+  if (parts_.shard->leading() && calls_.empty()) return parts_.shard->Submit(std::move(submission));
   Begin(std::move(submission));
 }
 
 // Not at once: while leadership is handed over it would only come back again.
 void LeaderClient::Return(Submission submission) {
+  Interrupt();
   Keep(std::move(submission));
-  PumpLater();
 }
 
 void LeaderClient::Begin(Submission submission) {
@@ -54,18 +58,23 @@ void LeaderClient::Keep(Submission submission) {
   if (!obstacle_.empty() && leader_ == ReplicaId()) {
     return std::move(submission.done)(FailedResult(Undecided(Call())));
   }
-  Call& call = calls_[++calls_made_];
+  const uint64_t number = ++calls_made_;
+  Call& call = calls_[number];
   call.command = std::move(submission.command);
   call.done = std::move(submission.done);
   call.permit = std::move(submission.permit);
   call.deadline_micros = parts_.executor->MonotonicMicros() + options_.wait_micros;
-  unsent_.insert(calls_made_);
+  unsent_.insert(number);
   WatchDeadlines();
 }
 
 void LeaderClient::OnLeader(ReplicaId leader) {
   CHECK(parts_.executor->IsCurrent());
-  leader_ = leader;
+  if (std::exchange(leader_, leader) != leader) {
+    chains_ = Chains::kUsed;
+    interrupted_ = true;
+    paused_ = false;
+  }
   if (leader == ReplicaId()) return;
   opening_ = false;
   // What another one was asked may have been executed, or may yet be.
@@ -100,7 +109,7 @@ void LeaderClient::Pump() {
   // From the shard's callbacks it may be called while it runs.
   if (std::exchange(pumping_, true)) return;
   for (const ReserveId id : std::exchange(returned_, {})) TryReserve(id);
-  while (!unsent_.empty() && in_flight_ < options_.in_flight_max && leader_ != ReplicaId()) {
+  while (!unsent_.empty() && MaySend()) {
     if (!Send(calls_.find(*unsent_.begin()))) break;
   }
   pumping_ = false;
@@ -110,8 +119,35 @@ void LeaderClient::PumpLater() {
   if (std::exchange(pump_later_, true)) return;
   parts_.executor->RunAt(parts_.executor->MonotonicMicros() + options_.retry_micros, [this] {
     pump_later_ = false;
+    paused_ = false;
     Pump();
   });
+}
+
+// Begins the next chain once the last one has no command in flight.
+bool LeaderClient::MaySend() {
+  if (leader_ == ReplicaId() || paused_) return false;
+  if (interrupted_) {
+    if (in_flight_ > 0) return false;
+    interrupted_ = false;
+    ++link_.chain;
+    link_.position = 0;
+    if (chains_ == Chains::kMissingReady) chains_ = Chains::kMissing;
+  }
+  return in_flight_ < (chains_ == Chains::kMissing ? 1 : options_.in_flight_max);
+}
+
+ChainLink LeaderClient::NextLink() {
+  if (leader_ == options_.self || chains_ != Chains::kUsed || MutantIs(Mutant::kStreamOvertakes)) {
+    return {};
+  }
+  if (link_.sender == 0) {
+    link_.sender = options_.self.value() * 0x9e3779b97f4a7c15 +
+                   static_cast<uint64_t>(parts_.executor->WallMicros());
+  }
+  const ChainLink link = link_;
+  ++link_.position;
+  return link;
 }
 
 // False: not now. It will be pumped again when that may have changed.
@@ -146,7 +182,7 @@ bool LeaderClient::Send(Calls::iterator it) {
   ++in_flight_;
   call->is_sent = true;
   call->sent_to = leader_;
-  SendTo(EncodeForwardRequest(call->maybe_executed, call->command, identity),
+  SendTo(EncodeForwardRequest(call->maybe_executed, call->command, identity, NextLink()),
          [this, number, attempt = ++call->attempt](ExecuteResult result) {
            Answered(number, attempt, std::move(result));
          });
@@ -161,6 +197,10 @@ bool LeaderClient::IsInSession(const Call& call) const {
 // Gives it a number in the session; false if there is no session yet, or no room in it.
 bool LeaderClient::Identify(Call* call) {
   if (IsInSession(*call)) return true;
+  if (undecided_.empty() &&
+      parts_.executor->MonotonicMicros() - session_used_micros_ > kSessionTrustedMicros) {
+    session_ = SessionId();
+  }
   if (session_ == SessionId()) {
     OpenSession();
     return false;
@@ -182,6 +222,7 @@ void LeaderClient::OpenSession() {
            opening_ = false;
            if (!result.status.ok() || result.outcome.code != OutcomeCode::kOk) return PumpLater();
            session_ = result.outcome.session;
+           session_used_micros_ = parts_.executor->MonotonicMicros();
            ++sessions_made_;
            sequences_made_ = 0;
            undecided_.clear();
@@ -196,6 +237,8 @@ void LeaderClient::SendTo(std::string request, ExecuteDone done) {
     submission.command = std::string(DecodeForwardRequest(request)->command);
     submission.done = [loop = parts_.executor,
                        done = std::move(done)](ExecuteResult result) mutable {
+      // At once, or a later command could be submitted before a refusal is seen.
+      if (loop->IsCurrent()) return std::move(done)(std::move(result));
       // Payloads that were read from the store come on a reader's thread.
       loop->Post([done = std::move(done), result = std::move(result)]() mutable {
         std::move(done)(std::move(result));
@@ -232,9 +275,17 @@ void LeaderClient::Answered(uint64_t number, uint64_t attempt, ExecuteResult res
   const OutcomeCode code = result.outcome.code;
   const bool session_ended = call.session != 0 && code == OutcomeCode::kSessionExpired;
   const bool no_room = call.session != 0 && code == OutcomeCode::kRequestTableFull;
-  if (result.status.ok() && !session_ended && !no_room) return Finish(it, std::move(result));
+  if (result.status.ok() && !session_ended && !no_room) {
+    if (call.session != 0) session_used_micros_ = parts_.executor->MonotonicMicros();
+    if (is_latest && chains_ == Chains::kMissing) chains_ = Chains::kMissingReady;
+    return Finish(it, std::move(result));
+  }
   // What does not answer it counts only from the latest attempt.
   if (!is_latest) return;
+  if (IsRefusalOfChains(result.status)) {
+    chains_ = Chains::kMissing;
+    return Retry(number);
+  }
   if (session_ended) {
     if (call.session == sessions_made_) session_ = SessionId();
     if (call.maybe_executed) return Finish(it, FailedResult(Undecided(call)));
@@ -252,6 +303,12 @@ void LeaderClient::Answered(uint64_t number, uint64_t attempt, ExecuteResult res
 
 void LeaderClient::Retry(uint64_t number) {
   unsent_.insert(number);
+  Interrupt();
+}
+
+void LeaderClient::Interrupt() {
+  interrupted_ = true;
+  paused_ = true;
   PumpLater();
 }
 
@@ -297,8 +354,15 @@ void LeaderClient::WatchDeadlines() {
     if (const int64_t held_up = now - planned; held_up > kWatchMicros) {
       for (auto& [number, call] : calls_) call.deadline_micros += held_up;
     }
-    while (!calls_.empty() && calls_.begin()->second.deadline_micros <= now) {
-      Finish(calls_.begin(), FailedResult(Undecided(calls_.begin()->second)));
+    // A call that was given back has a later deadline than those behind it.
+    std::vector<uint64_t> late;
+    for (const auto& [number, call] : calls_) {
+      if (call.deadline_micros <= now) late.push_back(number);
+    }
+    for (const uint64_t number : late) {
+      // Answering one may have ended others.
+      const auto it = calls_.find(number);
+      if (it != calls_.end()) Finish(it, FailedResult(Undecided(it->second)));
     }
     WatchDeadlines();
   });

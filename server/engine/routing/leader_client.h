@@ -12,6 +12,11 @@
 // Options::wait_micros is answered: UNAVAILABLE if it was certainly not executed, else UNKNOWN.
 // While this node leads, commands go to the shard as they are, without a session.
 //
+// In order. Commands are executed in the order of Submit, apart from what the shard's bulk lane
+// lets pass. When one must be tried again, nothing more is sent until all that are in flight have
+// an answer; then the client goes on from the oldest. Those in flight cannot overtake it: the local
+// shard gives them back too, and another leader finds them out of turn (forward/forward_chains.h).
+//
 // Only commands travel. A reserve that finds nothing waits at the local replica, which learns of
 // every job, for an offer; then it asks the leader again.
 //
@@ -34,6 +39,7 @@
 #include "base/executor.h"
 #include "base/types.h"
 #include "server/engine/hand_out.h"
+#include "server/engine/routing/forward/forward_codec.h"
 #include "server/engine/shard/command_source.h"
 #include "server/engine/shard/holder_registry.h"
 #include "server/engine/shard/shard.h"
@@ -102,7 +108,7 @@ class LeaderClient final : public CommandSource {
   void Return(WaiterPtr waiter) override;
 
  private:
-  // Numbered as they come.
+  // Numbered as they come. A call keeps its number when the shard gives it back.
   struct Call {
     std::string command;
     ExecuteDone done;
@@ -121,6 +127,8 @@ class LeaderClient final : public CommandSource {
   void Keep(Submission submission);
   void Pump();
   void PumpLater();
+  bool MaySend();
+  ChainLink NextLink();
   bool Send(Calls::iterator it);
   void SendTo(std::string request, ExecuteDone done);
   bool IsInSession(const Call& call) const;
@@ -128,6 +136,7 @@ class LeaderClient final : public CommandSource {
   void OpenSession();
   void Answered(uint64_t number, uint64_t attempt, ExecuteResult result);
   void Retry(uint64_t number);
+  void Interrupt();
   void LeaveSession(Call* call);
   void Finish(Calls::iterator it, ExecuteResult result);
   absl::Status Undecided(const Call& call) const;
@@ -158,8 +167,20 @@ class LeaderClient final : public CommandSource {
   bool pump_later_ = false;
   bool watching_ = false;
 
+  // What is known about the leader's support for chains.
+  enum class Chains : uint8_t {
+    kUsed,
+    kMissing,       // it is of an older version, and gets one command at a time until it takes one
+    kMissingReady,  // it has taken one since the last interruption
+  };
+  Chains chains_ = Chains::kUsed;
+  ChainLink link_ = {.chain = 1};  // of the next command that is forwarded
+  bool interrupted_ = false;       // the chain has ended, and the next has not begun
+  bool paused_ = false;            // until the timer of PumpLater, or the next leader
+
   SessionId session_;  // open; SessionId(): none
   uint64_t sessions_made_ = 0;
+  int64_t session_used_micros_ = 0;  // when the leader last answered in it
   uint64_t openings_ = 0;
   bool opening_ = false;
   // Of the present session.

@@ -241,11 +241,11 @@ TEST_F(LeaderClientTest, ASessionThatEndedIsReplacedByAnother) {
 // Under a number of another session it might be done twice. It ended the node once.
 TEST_F(LeaderClientTest, WhatMayHaveBeenExecutedInASessionThatEndedIsUnknown) {
   const auto first = here_.Enqueue("mail", "x");
-  std::vector<Wire::Request> late;
-  late.push_back(OneRequest());
+  std::vector<Wire::Request> executed;
+  executed.push_back(OneRequest());
   const auto second = here_.Enqueue("mail", "y");
-  std::vector<Wire::Request> executed = TakeRequests();
-  ASSERT_EQ(executed.size(), 1u);
+  std::vector<Wire::Request> late = TakeRequests();
+  ASSERT_EQ(late.size(), 1u);
   Execute(executed);
   there_.events().RunFor(120 * kSecond);
   const auto replies = Execute(late);
@@ -255,8 +255,8 @@ TEST_F(LeaderClientTest, WhatMayHaveBeenExecutedInASessionThatEndedIsUnknown) {
   Carry();
   here_.events().RunFor(kSecond / 10);
   Carry();
-  EXPECT_NE(here_.Enqueued(first), JobId());
-  ASSERT_TRUE(second->status.code() == absl::StatusCode::kUnknown) << second->status;
+  EXPECT_NE(here_.Enqueued(second), JobId());
+  ASSERT_TRUE(first->status.code() == absl::StatusCode::kUnknown) << first->status;
   EXPECT_EQ(Ready(there_), 2u);
 }
 
@@ -351,6 +351,158 @@ TEST_F(LeaderClientTest, StoppingAnswersEverything) {
   here_.events().RunUntilIdle();
   EXPECT_EQ(enqueue->status.code(), absl::StatusCode::kUnknown);
   EXPECT_FALSE(reserve->status.ok());
+}
+
+// --- Order.
+
+class LeaderOrderTest : public LeaderClientTest {
+ protected:
+  void Send(size_t bytes = 1) { sent_.push_back(here_.Enqueue("mail", std::string(bytes, 'x'))); }
+  void OpenSession() {
+    Send();
+    Carry();
+  }
+  void LeadHere() {
+    there_.OnLoop([&] { there_.log().StopLeading(absl::UnavailableError("another leads")); });
+    here_.OnLoop([&] { here_.log().Lead(); });
+    here_.events().RunUntilIdle();
+  }
+  void CarryOne(Wire::Request request) {
+    std::vector<Wire::Request> one;
+    one.push_back(std::move(request));
+    const auto replies = Execute(one);
+    Deliver(std::move(one[0]), Forwarder::Result::kReplied, replies.at(0));
+  }
+  void ExpectInOrder() {
+    for (int round = 0; round < 5; ++round) {
+      here_.events().RunFor(kSecond / 10);
+      Carry();
+    }
+    for (size_t i = 1; i < sent_.size(); ++i) {
+      EXPECT_LT(here_.Enqueued(sent_[i - 1]), here_.Enqueued(sent_[i])) << "enqueue " << i;
+    }
+  }
+
+  std::vector<Answer<ExecuteResult>> sent_;
+};
+
+TEST_F(LeaderOrderTest, CommandsArePipelined) {
+  OpenSession();
+  for (int i = 0; i < 10; ++i) Send();
+  EXPECT_EQ(TakeRequests().size(), 10u);
+}
+
+TEST_F(LeaderOrderTest, LostCommandIsNotOvertaken) {
+  OpenSession();
+  for (const auto loss : {Forwarder::Result::kNotSent, Forwarder::Result::kUnknown}) {
+    for (int i = 0; i < 3; ++i) Send();
+    std::vector<Wire::Request> requests = TakeRequests();
+    ASSERT_EQ(requests.size(), 3u);
+    CarryOne(std::move(requests[0]));
+    CarryOne(std::move(requests[2]));
+    Deliver(std::move(requests[1]), loss);
+    Send();
+    ExpectInOrder();
+  }
+  EXPECT_EQ(Ready(there_), sent_.size());
+}
+
+TEST_F(LeaderOrderTest, RefusalBeforeTheLeaderIsReadyIsNotOvertaken) {
+  OpenSession();
+  there_.OnLoop([&] { there_.log().StopLeading(absl::UnavailableError("an election")); });
+  Send();
+  Send();
+  std::vector<Wire::Request> requests = TakeRequests();
+  ASSERT_EQ(requests.size(), 2u);
+  CarryOne(std::move(requests[0]));
+  there_.OnLoop([&] { there_.log().Lead(); });
+  CarryOne(std::move(requests[1]));
+  ExpectInOrder();
+}
+
+TEST_F(LeaderOrderTest, RefusalWhoseReplyWasLostIsNotOvertaken) {
+  server_ = std::make_unique<ForwardServer>(ForwardServer::Options{.gate = &there_.enqueue_gate()},
+                                            &there_.loop(), &there_.shard());
+  OpenSession();
+  Send();
+  std::vector<Wire::Request> refused = TakeRequests();
+  there_.enqueue_gate().Set(EnqueueGate::Keeper::kReserve, absl::ResourceExhaustedError("full"));
+  Execute(refused);
+  there_.enqueue_gate().Set(EnqueueGate::Keeper::kReserve, absl::OkStatus());
+  Send();
+  Carry();
+  Deliver(std::move(refused.at(0)), Forwarder::Result::kUnknown);
+  ExpectInOrder();
+}
+
+TEST_F(LeaderOrderTest, FailedTransferKeepsTheOrderOfSmallAndLargeCommands) {
+  LeadHere();
+  here_.log().RefuseProposals(absl::UnavailableError("leadership is changing"));
+  Send();
+  Send(200 << 10);  // waits in the bulk lane
+  Send();
+  here_.events().RunUntilIdle();
+  here_.log().RefuseProposals(absl::OkStatus());
+  Send();
+  ExpectInOrder();
+}
+
+TEST_F(LeaderOrderTest, CommandsWaitForWhatTheOldLeaderProposed) {
+  LeadHere();
+  here_.log().SetCommits(ScriptedLog::Commits::kByHand);
+  Send();
+  here_.events().RunUntilIdle();
+  here_.log().RefuseProposals(absl::UnavailableError("leadership is changing"));
+  Send();
+  here_.events().RunUntilIdle();
+  there_.OnLoop([&] { there_.log().Lead(); });
+  here_.OnLoop([&] {
+    here_.log().StopLeading(absl::UnavailableError("another leads"));
+    here_.leader_client().OnLeader(OtherReplica());
+  });
+  Send();
+  here_.events().RunFor(kSecond);
+  EXPECT_TRUE(TakeRequests().empty()) << "the first enqueue is undecided";
+  here_.log().Replace(raft::EntryType::kNoOp, "");
+  here_.Commit();
+  ExpectInOrder();
+  EXPECT_EQ(Ready(there_), 3u);
+}
+
+TEST_F(LeaderOrderTest, OlderLeaderGetsRequestsThatItCanRead) {
+  OpenSession();
+  for (int i = 0; i < 3; ++i) Send();
+  ExecuteResult refusal;
+  refusal.status =
+      absl::InvalidArgumentError("a forwarded request of 40 bytes is not of version 1");
+  for (Wire::Request& request : TakeRequests()) {
+    Deliver(std::move(request), Forwarder::Result::kReplied,
+            std::make_shared<const std::string>(EncodeForwardReply(refusal)));
+  }
+  here_.events().RunFor(kSecond / 10);
+  // One command shows that it leads, and the others follow together.
+  for (const size_t expected : {1u, 2u}) {
+    std::vector<Wire::Request> requests = TakeRequests();
+    ASSERT_EQ(requests.size(), expected);
+    for (Wire::Request& request : requests) {
+      EXPECT_EQ(request.bytes->at(0), 1) << "the version";
+      CarryOne(std::move(request));
+    }
+  }
+  ExpectInOrder();
+}
+
+TEST_F(LeaderOrderTest, IdleSessionIsReplacedBeforeCommandsUseIt) {
+  OpenSession();
+  here_.events().RunFor(120 * kSecond);
+  there_.events().RunFor(120 * kSecond);
+  Send();
+  RequestIdentity request;
+  request.digest_low = 1;
+  EnqueueEncoder with_id(request, "mail", 0);
+  with_id.Add(JobSpec(), PayloadView());
+  here_.router().Enqueue("mail", std::move(with_id), sent_.emplace_back().Done(), kNoClient);
+  ExpectInOrder();
 }
 
 // --- The other side.

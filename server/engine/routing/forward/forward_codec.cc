@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
 #include "base/coding.h"
@@ -18,9 +19,11 @@ using field_codec::ReadCount;
 using field_codec::ReadFlags;
 
 constexpr uint8_t kVersion = 1;
+constexpr uint8_t kChainedVersion = 2;  // of requests only
 enum RequestFlag : uint8_t { kRepeated = 1 };
 // Of the longest identity that may be added to a command.
 constexpr size_t kIdentityBytesMax = 3 * field_codec::kVarintBytesMax;
+constexpr size_t kLinkBytesMax = 3 * field_codec::kVarintBytesMax;
 
 // The statuses that an Engine answers (engine.h), by their numbers in google.rpc.Code.
 bool IsEngineStatus(uint8_t code) {
@@ -36,6 +39,11 @@ bool IsEngineStatus(uint8_t code) {
     default:
       return false;
   }
+}
+
+bool ReadChainLink(ByteReader* in, ChainLink* link) {
+  return Read(in, &link->sender) && Read(in, &link->chain) && link->chain != 0 &&
+         Read(in, &link->position);
 }
 
 bool ReadReply(ByteReader* in, const std::shared_ptr<const std::string>& owner,
@@ -70,11 +78,16 @@ bool ReadReply(ByteReader* in, const std::shared_ptr<const std::string>& owner,
 }  // namespace
 
 std::string EncodeForwardRequest(bool repeated, std::string_view command,
-                                 const RequestIdentity& session) {
+                                 const RequestIdentity& session, const ChainLink& link) {
   std::string bytes;
-  bytes.reserve(2 + kIdentityBytesMax + command.size());
-  PutFixed8(&bytes, kVersion);
+  bytes.reserve(2 + kLinkBytesMax + kIdentityBytesMax + command.size());
+  PutFixed8(&bytes, link.chain == 0 ? kVersion : kChainedVersion);
   PutFixed8(&bytes, repeated ? kRepeated : 0);
+  if (link.chain != 0) {
+    Put(&bytes, link.sender);
+    Put(&bytes, link.chain);
+    Put(&bytes, link.position);
+  }
   if (session.has_session() && !HasRequestIdentity(command)) {
     AppendWithSession(&bytes, command, session);
   } else {
@@ -87,12 +100,20 @@ absl::StatusOr<ForwardRequest> DecodeForwardRequest(std::string_view bytes) {
   ByteReader in(bytes);
   uint8_t version = 0;
   uint8_t flags = 0;
-  if (!in.Fixed8(&version) || version != kVersion || !ReadFlags(&in, kRepeated, &flags)) {
-    return absl::DataLossError(absl::StrCat("a forwarded request of ", bytes.size(),
-                                            " bytes is not of version ", int{kVersion}));
+  ChainLink link;
+  if (!in.Fixed8(&version) || !ReadFlags(&in, kRepeated, &flags) ||
+      (version == kChainedVersion ? !ReadChainLink(&in, &link) : version != kVersion)) {
+    return absl::DataLossError(
+        absl::StrCat("a forwarded request of ", bytes.size(), " bytes is not of version 1 or 2"));
   }
   return ForwardRequest{.repeated = (flags & kRepeated) != 0,
-                        .command = bytes.substr(bytes.size() - in.remaining())};
+                        .command = bytes.substr(bytes.size() - in.remaining()),
+                        .link = link};
+}
+
+// Those nodes are released, so their words never change.
+bool IsRefusalOfChains(const absl::Status& status) {
+  return absl::IsInvalidArgument(status) && absl::EndsWith(status.message(), "is not of version 1");
 }
 
 std::string EncodeForwardReply(const ExecuteResult& result) {

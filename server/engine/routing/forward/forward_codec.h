@@ -12,23 +12,34 @@
 #include <string>
 #include <string_view>
 
+#include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "queue/command.h"
 #include "server/engine/engine.h"
 
 namespace holdfast {
 
+// A request's place among those of its sender (forward_chains.h).
+struct ChainLink {
+  uint64_t sender = 0;    // differs between nodes, and between the runs of one node
+  uint64_t chain = 0;     // rises, from 1 on; 0: the request is in no chain
+  uint64_t position = 0;  // in the chain, from 0 on
+};
+
 struct ForwardRequest {
   // It may have been executed before, under the same identity.
   bool repeated = false;
   std::string_view command;  // server/engine/codec/command_codec, in the bytes that were decoded
+  ChainLink link = {};
 };
 
 // `session`: that of the sender; used if it has one and the command no identity of its own.
 std::string EncodeForwardRequest(bool repeated, std::string_view command,
-                                 const RequestIdentity& session);
-// DataLoss if the bytes are not a request of this version. The command is not looked at.
+                                 const RequestIdentity& session, const ChainLink& link = {});
+// DataLoss if the bytes are not a request of a known version. The command is not looked at.
 absl::StatusOr<ForwardRequest> DecodeForwardRequest(std::string_view bytes);
+// Whether this is how a node that knows no chains refuses a request with a link.
+bool IsRefusalOfChains(const absl::Status& status);
 
 // A status that no Engine answers (engine.h) is told as UNKNOWN. REQUIRES: as many payloads as
 // grants.

@@ -16,7 +16,13 @@ namespace {
 void TryRequest(std::string_view bytes) {
   const absl::StatusOr<ForwardRequest> request = DecodeForwardRequest(bytes);
   if (!request.ok() || !DecodeCommand(request->command).ok()) return;
-  CHECK(EncodeForwardRequest(request->repeated, request->command, {}) == bytes);
+  const std::string once =
+      EncodeForwardRequest(request->repeated, request->command, {}, request->link);
+  // A link's numbers may have been written with more bytes than they need.
+  if (request->link.chain == 0) CHECK(once == bytes);
+  const absl::StatusOr<ForwardRequest> second = DecodeForwardRequest(once);
+  CHECK(second.ok());
+  CHECK(EncodeForwardRequest(second->repeated, second->command, {}, second->link) == once);
 }
 
 void TryReply(std::string_view bytes) {

@@ -45,6 +45,12 @@ TEST(ForwardCodec, BytesAreThoseOfTheFormat) {
             "0101"
             "0401ac020705"
             "011502");
+  EXPECT_EQ(
+      Hex(EncodeForwardRequest(true, command, {}, {.sender = 300, .chain = 2, .position = 9})),
+      "0201"
+      "ac020209"
+      "0400"
+      "011502");
   ExecuteResult refused;
   refused.status = absl::ResourceExhaustedError("full");
   refused.retry_after = absl::Milliseconds(1);

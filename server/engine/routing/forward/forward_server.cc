@@ -35,12 +35,18 @@ void ForwardServer::Handle(std::shared_ptr<const std::string> request, Reply rep
     return Answer(FailedResult(absl::InvalidArgumentError(decoded.status().message())),
                   std::move(reply));
   }
-  Execute(*decoded, [this, reply = std::move(reply)](ExecuteResult result) mutable {
-    Answer(std::move(result), std::move(reply));
-  });
+  Execute(*decoded,
+          [this, link = decoded->link, reply = std::move(reply)](ExecuteResult result) mutable {
+            // Only a failed read of payloads comes from another thread, and its command was
+            // executed.
+            if (!result.status.ok() && loop_->IsCurrent()) chains_.Failed(link, result.status);
+            Answer(std::move(result), std::move(reply));
+          });
 }
 
 void ForwardServer::Execute(const ForwardRequest& request, ExecuteDone done) {
+  using Turn = ForwardChains::Turn;
+  const Turn turn = request.link.chain == 0 ? Turn::kInTurn : chains_.Arrive(request.link);
   if (!shard_->leading()) {
     return std::move(done)(
         FailedResult(absl::UnavailableError("this node does not lead the shard")));
@@ -64,6 +70,11 @@ void ForwardServer::Execute(const ForwardRequest& request, ExecuteDone done) {
     if (absl::Status full = options_.gate->Check(); !full.ok()) {
       return std::move(done)(FailedResult(std::move(full)));
     }
+  }
+  // After the refusals above, which need no turn: a full node answers a whole pipeline at once.
+  if (turn == Turn::kOutOfTurn || (turn == Turn::kInTurnUnlessEnqueue && enqueue != nullptr)) {
+    return std::move(done)(
+        FailedResult(absl::UnavailableError("an earlier command of the sender was not executed")));
   }
   const auto* const reserve = std::get_if<ReserveCommand>(&command.body);
   // Most often nothing is ready, which takes no entry. Repeated it must be looked for in the log.

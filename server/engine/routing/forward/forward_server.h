@@ -1,7 +1,7 @@
 // Executes the commands that other nodes pass on to the shard that leads here, and answers them.
 //
 // It executes only while the shard leads, and never passes on further: who asked looks for the
-// leader.
+// leader. A command that is out of turn in its chain is answered UNAVAILABLE.
 //
 // Thread-safety: loop-bound with its shard, which outlives it; a reply is sent from any thread.
 
@@ -15,6 +15,7 @@
 #include "absl/functional/any_invocable.h"
 #include "base/executor.h"
 #include "server/engine/hand_out.h"
+#include "server/engine/routing/forward/forward_chains.h"
 #include "server/engine/routing/forward/forward_codec.h"
 #include "server/engine/shard/pacing/enqueue_gate.h"
 #include "server/engine/shard/shard.h"
@@ -48,6 +49,7 @@ class ForwardServer {
   const Options options_;
   Executor* const loop_;
   Shard* const shard_;
+  ForwardChains chains_;
   ReturnPath returns_;  // for the jobs that do not fit into a reply
 };
 
