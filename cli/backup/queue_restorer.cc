@@ -21,7 +21,8 @@ using JobStub = v1::Holdfast::Stub;
 constexpr absl::Duration kShortestSpan = absl::Milliseconds(1);
 constexpr absl::Duration kLongestLease = absl::Hours(24 * 30);
 constexpr absl::Duration kLongestSpan = absl::Hours(24 * 3650);
-constexpr size_t kRestoreBatchBytes = 1 << 20;
+// With the keys and options of its jobs, a batch stays below the 1 MiB that proxies commonly allow.
+constexpr size_t kRestoreBatchBytes = 768 << 10;
 
 absl::Duration SpanOf(LogDuration span) { return absl::Microseconds(span.micros()); }
 

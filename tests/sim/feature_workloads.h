@@ -1,5 +1,5 @@
-// The workloads for rate limits, unique keys and recurring jobs. They start at construction, use
-// separate queues, and report violations to the checker.
+// The workloads for rate limits, unique keys, recurring jobs and stream order. They start at
+// construction, use separate queues, and report violations to the checker.
 //
 // Thread-safety: thread-compatible.
 
@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <utility>
 
+#include "tests/sim/order_workload.h"
 #include "tests/sim/patient_client.h"
 #include "tests/sim/rate_workload.h"
 #include "tests/sim/tick_workload.h"
@@ -19,10 +20,11 @@ namespace holdfast::sim {
 class FeatureWorkloads {
  public:
   FeatureWorkloads(uint64_t seed, PatientClient::Surroundings around)
-      : client_(~seed, std::move(around)) {}
+      : order_(seed + 1, around), client_(~seed, std::move(around)) {}
 
   // Begins the final checks. REQUIRES: the cluster has healed.
   void Finish() {
+    order_.Finish();
     rates_.Finish();
     unique_.Finish();
     ticks_.Finish();
@@ -34,6 +36,7 @@ class FeatureWorkloads {
   }
 
  private:
+  OrderWorkload order_;
   PatientClient client_;
   RateWorkload rates_{&client_};
   UniqueWorkload unique_{&client_};

@@ -36,6 +36,7 @@ LeaderClient::LeaderClient(const Options& options, const Parts& parts)
 void LeaderClient::Submit(Submission submission) {
   CHECK(parts_.executor->IsCurrent());
   FitToLevel(parts_.shard->machine().level(), &submission.command);
+  submission.ticket = ++calls_made_;
   if (parts_.shard->leading() && calls_.empty()) return parts_.shard->Submit(std::move(submission));
   Begin(std::move(submission));
 }
@@ -58,7 +59,8 @@ void LeaderClient::Keep(Submission submission) {
   if (!obstacle_.empty() && leader_ == ReplicaId()) {
     return std::move(submission.done)(FailedResult(Undecided(Call())));
   }
-  const uint64_t number = ++calls_made_;
+  uint64_t number = MutantIs(Mutant::kStreamOvertakes) ? 0 : submission.ticket;
+  if (number == 0) number = ++calls_made_;
   Call& call = calls_[number];
   call.command = std::move(submission.command);
   call.done = std::move(submission.done);
@@ -127,6 +129,11 @@ void LeaderClient::PumpLater() {
 // Begins the next chain once the last one has no command in flight.
 bool LeaderClient::MaySend() {
   if (leader_ == ReplicaId() || paused_) return false;
+  // What this node proposed as the leader is older, and may yet come back.
+  if (!parts_.shard->leading() && parts_.shard->HasTicketInFlight()) {
+    PumpLater();
+    return false;
+  }
   if (interrupted_) {
     if (in_flight_ > 0) return false;
     interrupted_ = false;
@@ -161,6 +168,7 @@ bool LeaderClient::Send(Calls::iterator it) {
     submission.command = std::move(call->command);
     submission.done = std::move(call->done);
     submission.permit = std::move(call->permit);
+    submission.ticket = number;
     LeaveSession(call);
     unsent_.erase(number);
     calls_.erase(number);

@@ -45,7 +45,8 @@ void GiveBack(CommandSource* source, Proposer::InFlight entry, const absl::Statu
                           .jobs = 0,
                           .done = std::move(slot.done),
                           .permit = std::move(slot.permit),
-                          .from_peer = slot.from_peer},
+                          .from_peer = slot.from_peer,
+                          .ticket = slot.ticket},
                why);
     }
   }

@@ -23,7 +23,8 @@ Proposer::Slot SlotOf(Submission* submission) {
   return {.done = std::move(submission->done),
           .permit = std::move(submission->permit),
           .waiter = nullptr,
-          .from_peer = submission->from_peer};
+          .from_peer = submission->from_peer,
+          .ticket = submission->ticket};
 }
 
 }  // namespace
@@ -41,6 +42,15 @@ void Proposer::Submit(Submission submission) {
 void Proposer::Try(WaiterPtr waiter) {
   reserves_[waiter->id] = waiter.get();
   trying_.push_back(std::move(waiter));
+}
+
+bool Proposer::HasTicketInFlight() const {
+  for (const InFlight& entry : in_flight_) {
+    for (const Slot& slot : entry.slots) {
+      if (slot.ticket != 0) return true;
+    }
+  }
+  return false;
 }
 
 bool Proposer::HasRoom() const {
@@ -247,9 +257,19 @@ Proposer::Pending Proposer::TakePending() {
   internal_.clear();
   split_bytes_ = 0;
   for (const WaiterPtr& waiter : trying_) reserves_.erase(waiter->id);
+  return {.submissions = TakeUnproposed(), .waiters = std::exchange(trying_, {})};
+}
+
+std::deque<Submission> Proposer::TakeUnproposed() {
+  std::optional<Submission> begun;
+  if (split_bytes_ > 0) begun = bulk_.Pop();
   // A queue's commands in the lane are later than its others.
   while (!bulk_.empty()) pending_.push_back(bulk_.Pop());
-  return {.submissions = std::exchange(pending_, {}), .waiters = std::exchange(trying_, {})};
+  if (begun.has_value()) {
+    const bool is_back = bulk_.Offer(&*begun, 0);
+    CHECK(is_back);
+  }
+  return std::exchange(pending_, {});
 }
 
 }  // namespace holdfast

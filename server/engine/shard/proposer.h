@@ -62,6 +62,7 @@ class Proposer {
     Admission::Permit permit;
     WaiterPtr waiter;
     bool from_peer = false;
+    uint64_t ticket = 0;
   };
   // What an entry takes from the lane.
   enum class Bulk : uint8_t { kNothing, kCommands, kPart };
@@ -108,6 +109,7 @@ class Proposer {
   // The next part of a command that has begun can be built now.
   bool HasNextPart() const { return split_bytes_ > 0 && IsBulkReady(); }
   bool HasInFlight() const { return !in_flight_.empty(); }
+  bool HasTicketInFlight() const;  // see Submission::ticket
   bool HasRoom() const;
   // A reserve that is in an entry or about to be; nullptr if there is none.
   Waiter* FindTrying(ReserveId id);
@@ -136,6 +138,8 @@ class Proposer {
     std::deque<WaiterPtr> waiters;
   };
   Pending TakePending();
+  // The submissions of which nothing has been proposed.
+  std::deque<Submission> TakeUnproposed();
 
  private:
   bool HasSmallWork() const { return !pending_.empty() || !trying_.empty() || !internal_.empty(); }

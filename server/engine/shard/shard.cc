@@ -237,10 +237,13 @@ void Shard::OnRefused(Proposer::Entry entry, const absl::Status& why) {
     });
   }
   if (!absl::IsUnavailable(why)) return Refuse(std::move(entry.slots), why);
+  if (entry.slots.empty()) return;
   GiveBack(
       source_,
       Proposer::InFlight{.position = {}, .bytes = entry.bytes, .slots = std::move(entry.slots)},
       why);
+  // If the handover fails, later commands must not pass those that were refused.
+  for (Submission& later : proposer_.TakeUnproposed()) GiveBack(source_, std::move(later), why);
 }
 
 void Shard::SetTimer() {
