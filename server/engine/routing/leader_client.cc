@@ -281,6 +281,8 @@ void LeaderClient::Answered(uint64_t number, uint64_t attempt, ExecuteResult res
     --in_flight_;
   }
   const OutcomeCode code = result.outcome.code;
+  // A former leader can say this without logging it, while a later attempt leases jobs.
+  if (!is_latest && code == OutcomeCode::kNothingReady) return;
   const bool session_ended = call.session != 0 && code == OutcomeCode::kSessionExpired;
   const bool no_room = call.session != 0 && code == OutcomeCode::kRequestTableFull;
   if (result.status.ok() && !session_ended && !no_room) {

@@ -469,6 +469,26 @@ TEST_F(LeaderOrderTest, CommandsWaitForWhatTheOldLeaderProposed) {
   EXPECT_EQ(Ready(there_), 3u);
 }
 
+// The late answer once ended the call, so the new leader's grant was dropped and its job stranded.
+TEST_F(LeaderOrderTest, FormerLeadersEmptyAnswerDoesNotEndAReserve) {
+  OpenSession();
+  const auto reserve = here_.Reserve("mail", absl::ZeroDuration());
+  Wire::Request first = OneRequest();
+  const auto rival = there_.Reserve("mail", absl::ZeroDuration());
+  there_.events().RunUntilIdle();
+  ASSERT_EQ(rival->payloads.size(), 1u);
+  here_.OnLoop([&] { here_.leader_client().OnLeader(ReplicaId(3)); });
+  std::vector<Wire::Request> again = TakeRequests();
+  ASSERT_EQ(again.size(), 1u);
+
+  CarryOne(std::move(first));
+  there_.Enqueue("mail", "y");
+  there_.events().RunUntilIdle();
+  CarryOne(std::move(again[0]));
+  ASSERT_TRUE(reserve.has_value());
+  EXPECT_EQ(reserve->payloads.size(), 1u);
+}
+
 TEST_F(LeaderOrderTest, OlderLeaderGetsRequestsThatItCanRead) {
   OpenSession();
   for (int i = 0; i < 3; ++i) Send();
