@@ -24,6 +24,7 @@
 #include "base/check.h"
 #include "base/errno_status.h"
 #include "base/log_format.h"
+#include "base/monotonic_time.h"
 #include "base/status_macros.h"
 #include "base/version.h"
 #include "replication/node/group.h"
@@ -72,6 +73,8 @@ bool LeasesOnly(const LogWrite& write) {
 
 // From the signal to the end, if something hangs.
 constexpr absl::Duration kDropInStopAtMost = absl::Seconds(10);
+// For the replies in flight to reach their clients.
+constexpr absl::Duration kDropInAnswersWithin = absl::Seconds(2);
 
 // A node and what it stands on, in order of construction.
 struct Node {
@@ -221,7 +224,9 @@ absl::Status Start(const DropInConfig& config, Node* node) {
 void Stop(std::unique_ptr<Node> node) {
   StopLimit limit(kDropInStopAtMost);
   limit.WaitFor("its connections to end");
-  node->server->Stop();
+  const MonotonicTime answered_by = MonotonicTime::Now() + kDropInAnswersWithin;
+  node->server->Stop(answered_by);
+  node->engine->AwaitAnswers(answered_by);
   limit.WaitFor("its threads and the last flush");
   node->engine->Stop(Flusher::LastFlush::kDo);
   limit.WaitFor("its files to close");

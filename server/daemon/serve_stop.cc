@@ -22,11 +22,13 @@ constexpr absl::Duration kStopAtMost = absl::Seconds(10);
 constexpr absl::Duration kLastAnswersWithin = absl::Seconds(2);
 // Of kLastAnswersWithin, for others to take over what this node leads.
 constexpr absl::Duration kHandOverWithin = absl::Milliseconds(1500);
+// Of kStopWithin, until the return of undelivered jobs is committed.
+constexpr absl::Duration kReturnsWithin = absl::Milliseconds(3500);
 // For telling clients that a failed node does not know their outcomes.
 constexpr absl::Duration kFailWithin = absl::Milliseconds(500);
 constexpr absl::Duration kFailAtMost = absl::Seconds(3);
-// For answers that the engine has given to reach clients of HTTP.
-constexpr absl::Duration kLastHttpAnswers = absl::Milliseconds(200);
+// For answers that the engine has given to reach clients of HTTP and of the beanstalkd protocol.
+constexpr absl::Duration kLastRepliesWithin = absl::Milliseconds(200);
 // What clients are told that they have when their node leaves the cluster: about as long as the
 // others take to forget it.
 constexpr absl::Duration kRemovedWithin = absl::Seconds(3);
@@ -39,33 +41,43 @@ void HandOver(ServedNode* node, StopLimit* limit) {
   }
 }
 
+// Ends every call and connection that can hold jobs, and waits until the log has what they gave
+// back. That needs the other nodes, so it comes before their streams end.
+void FinishHandOuts(ServedNode* node, MonotonicTime answered_by, MonotonicTime returned_by,
+                    StopLimit* limit) {
+  limit->WaitFor("its last answers");
+  if (node->beanstalk != nullptr) node->beanstalk->Dismiss();
+  node->grpc->Close(answered_by);
+  node->grpc->AwaitStreams(answered_by);
+  limit->WaitFor("connections of the beanstalkd protocol");
+  if (node->beanstalk != nullptr) {
+    node->beanstalk->Stop(std::max(answered_by, MonotonicTime::Now() + kLastRepliesWithin));
+  }
+  limit->WaitFor("undelivered jobs to go back");
+  node->grpc->AbortStreams(returned_by);
+  node->engine->AwaitAnswers(returned_by);
+}
+
 }  // namespace
 
 void SendClientsAway(ServedNode* node) {
   spdlog::info("this node is being removed from the cluster, and sends its clients to the others");
   node->grpc->Drain(MonotonicTime::Now() + kRemovedWithin);
-  if (node->beanstalk != nullptr) node->beanstalk->Stop();
+  if (node->beanstalk != nullptr) node->beanstalk->Dismiss();
 }
 
 void StopInOrder(std::unique_ptr<ServedNode> node) {
   StopLimit limit(kStopAtMost);
   const MonotonicTime deadline = MonotonicTime::Now() + kStopWithin;
   const MonotonicTime answered_by = MonotonicTime::Now() + kLastAnswersWithin;
+  const MonotonicTime returned_by = MonotonicTime::Now() + kReturnsWithin;
   const bool has_others = node->has_others();
   // First, so that workers are at other nodes before anything here changes for them.
   node->grpc->Drain(answered_by);
   node->schedules->Stop();
   if (has_others) HandOver(node.get(), &limit);
   node->engine->Drain();
-  // Before the last answers: it gives back what its connections hold.
-  limit.WaitFor("connections of the beanstalkd protocol");
-  if (node->beanstalk != nullptr) node->beanstalk->Stop();
-  // What is taken from here on would be left without an answer: those of commands come from other
-  // nodes, whose streams are the next to end.
-  limit.WaitFor("its last answers");
-  node->grpc->Close(answered_by);
-  node->grpc->AwaitStreams(answered_by);
-  node->engine->AwaitAnswers(answered_by);
+  FinishHandOuts(node.get(), answered_by, returned_by, &limit);
   limit.WaitFor("requests to other nodes");
   node->manager->Stop();
   node->monitor->Stop();
@@ -74,7 +86,7 @@ void StopInOrder(std::unique_ptr<ServedNode> node) {
   node->cluster->Stop();
   if (has_others) node->engine->Abandon();
   limit.WaitFor("calls and streams of clients");
-  StopHttp(node.get(), std::max(answered_by, MonotonicTime::Now() + kLastHttpAnswers));
+  StopHttp(node.get(), std::max(answered_by, MonotonicTime::Now() + kLastRepliesWithin));
   node->collector->Stop();
   node->grpc->Stop(std::max(answered_by, MonotonicTime::Now()));
   node->reporter->Stop();
@@ -90,7 +102,7 @@ void EndFailed(ServedNode* node, const absl::Status& failure, int exit_code) {
   const std::string why = failure.ToString(absl::StatusToStringMode::kWithNoExtraData);
   StopLimit limit(kFailAtMost, why);
   limit.WaitFor("connections of the beanstalkd protocol");
-  if (node->beanstalk != nullptr) node->beanstalk->Stop();
+  if (node->beanstalk != nullptr) node->beanstalk->Stop(MonotonicTime::Now() + kLastRepliesWithin);
   node->grpc->Drain(MonotonicTime::Now() + kFailWithin);
   limit.WaitFor("streams to and from other nodes");
   // Others take over at once from a node that hangs up.
@@ -98,7 +110,7 @@ void EndFailed(ServedNode* node, const absl::Status& failure, int exit_code) {
   // Without this, calls would wait for a disk or for nodes that never answer.
   node->engine->Abandon();
   limit.WaitFor("calls and streams of clients");
-  StopHttp(node, MonotonicTime::Now() + kLastHttpAnswers);
+  StopHttp(node, MonotonicTime::Now() + kLastRepliesWithin);
   node->grpc->Stop(MonotonicTime::Now() + kFailWithin);
   spdlog::critical("holdfast exits: {}", why);
   // Nothing of a failed disk's state is worth an orderly end.

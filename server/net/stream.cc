@@ -103,15 +103,32 @@ void Stream::Finish() {
 }
 
 void Stream::Close() {
+  if (linger_ != nullptr) return linger_->Close();
   if (closed()) return;
   loop_->Unwatch(fd_, this);
   close(std::exchange(fd_, -1));
+  DropBuffers();
+  handler_->OnClosed();
+}
+
+void Stream::HalfClose() {
+  Linger::Options options = {.sent_bytes = sent_ever_};
+  if (tls_ != nullptr) options.last_bytes.swap(tls_->wire);
+  // No input can provoke a reset, or a reset has nothing to destroy.
+  if (options.last_bytes.empty() && (input_ended_ || sent_ever_ == 0)) return Close();
+  options.on_closed = [this] { handler_->OnClosed(); };
+  loop_->Unwatch(fd_, this);
+  linger_ = std::make_unique<Linger>(loop_, std::exchange(fd_, -1), std::move(options));
+  DropBuffers();
+  handler_->OnHalfClosed();
+}
+
+void Stream::DropBuffers() {
   FreeBuffer(&input_);
   FreeBuffer(&output_);
   if (tls_ != nullptr) FreeBuffer(&tls_->wire);
   pieces_.clear();
   pieces_bytes_ = sent_ = 0;
-  handler_->OnClosed();
 }
 
 void Stream::AcknowledgeNow() {
@@ -164,9 +181,8 @@ void Stream::OnTurnEnd() {
   TakeInput();
   if (closed()) return;
   if (finishing_ && unsent() == 0) {
-    if (tls_peer() == nullptr) return Close();
-    tls_->session->Shutdown(&tls_->wire);
-    return CloseTls();
+    if (tls_peer() != nullptr) tls_->session->Shutdown(&tls_->wire);
+    return HalfClose();
   }
   if (HasSendable() && writable_) loop_->AtTurnEnd(this);
 }
@@ -345,12 +361,7 @@ void Stream::SendEncrypted() {
 
 void Stream::Refuse(std::string_view why) {
   acceptor_->OnRefused(peer(), why);
-  CloseTls();
-}
-
-void Stream::CloseTls() {
-  SendSome(tls_->wire);
-  Close();
+  HalfClose();
 }
 
 }  // namespace holdfast

@@ -23,6 +23,7 @@
 #include <vector>
 
 #include "server/net/event_loop.h"
+#include "server/net/linger.h"
 #include "server/net/tls.h"
 #include "server/net/vanished_peer.h"
 
@@ -41,6 +42,9 @@ class Stream final : private EventLoop::Watcher {
     virtual void OnInputEnd() = 0;
     // All output has been sent.
     virtual void OnSent() {}
+    // After Finish(), all is sent and closed() is true, but the socket lingers (linger.h).
+    // OnClosed may also come without it.
+    virtual void OnHalfClosed() {}
     // The socket is closed: by Close(), after Finish(), or since the peer is gone. The last call.
     virtual void OnClosed() = 0;
 
@@ -72,9 +76,12 @@ class Stream final : private EventLoop::Watcher {
   uint64_t sent_ever() const { return sent_ever_; }
   // Offers what was not taken, and more, at the end of the turn.
   void Resume();
-  // No more input is offered; closes when everything is sent, or at once before the handshake ends.
+  // Offers no more input, sends everything, and then closes as linger.h describes. Before the
+  // handshake ends, it closes at once.
   void Finish();
+  // Closes now, even if the socket lingers. Bytes in transit may be lost.
   void Close();
+  // Nothing is read or written any more.
   bool closed() const { return fd_ < 0; }
 
   // Acknowledges at once what was received: a peer that sends the two halves of a request by
@@ -116,6 +123,9 @@ class Stream final : private EventLoop::Watcher {
   // Sends as much as the socket takes, and returns the count. May close.
   size_t SendSome(std::string_view bytes);
   void CountSent(size_t count);
+  // Sends the rest of the TLS wire, if any, and lets the socket linger.
+  void HalfClose();
+  void DropBuffers();
 
   // These require tls_.
   void LimitHandshake();
@@ -123,8 +133,6 @@ class Stream final : private EventLoop::Watcher {
   std::string_view Decrypt(std::string_view received);
   void SendEncrypted();
   void Refuse(std::string_view why);
-  // Tries once to send the rest of the wire, and closes.
-  void CloseTls();
 
   EventLoop* const loop_;
   int fd_;
@@ -144,6 +152,7 @@ class Stream final : private EventLoop::Watcher {
   size_t sent_ = 0;
   uint64_t sent_ever_ = 0;
   VanishedPeer vanished_;
+  std::unique_ptr<Linger> linger_;  // owns the socket after HalfClose
 };
 
 }  // namespace holdfast

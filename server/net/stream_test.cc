@@ -40,6 +40,7 @@ class Recorder final : public Stream::Handler {
   }
   void OnPeerDone() override { Set(&peer_done_); }
   void OnInputEnd() override { Set(&input_end_); }
+  void OnHalfClosed() override { Set(&half_closed_); }
   void OnClosed() override { Set(&closed_); }
 
   bool Await(const bool Recorder::*flag) {
@@ -65,6 +66,7 @@ class Recorder final : public Stream::Handler {
 
   bool peer_done_ = false;
   bool input_end_ = false;
+  bool half_closed_ = false;
   bool closed_ = false;
 
  private:
@@ -279,6 +281,58 @@ TEST_F(StreamTest, NothingIsTakenAfterFinish) {
   EXPECT_EQ(Receive(1), "");
   EXPECT_TRUE(recorder_.Await(&Recorder::closed_));
   EXPECT_EQ(recorder_.input(), "quit");
+}
+
+TEST_F(StreamTest, InputAfterFinishIsDiscardedUntilThePeerCloses) {
+  Start();
+  On([&] {
+    stream_->Write("answer");
+    stream_->Finish();
+  });
+  ASSERT_TRUE(recorder_.Await(&Recorder::half_closed_));
+  Send(std::string(1 << 20, 'x'));  // more than the socket holds
+  EXPECT_EQ(Receive(100), "answer");
+  ClosePeer();
+  EXPECT_TRUE(recorder_.Await(&Recorder::closed_));
+  EXPECT_EQ(recorder_.input(), "");
+}
+
+TEST_F(StreamTest, FinishDoesNotWaitForAPeerThatStaysOpen) {
+  Start();
+  On([&] {
+    stream_->Write("answer");
+    stream_->Finish();
+  });
+  EXPECT_EQ(Receive(100), "answer");
+  EXPECT_TRUE(recorder_.Await(&Recorder::closed_));
+}
+
+TEST_F(StreamTest, InputAfterFinishIsBounded) {
+  Start();
+  On([&] {
+    stream_->Write("answer");
+    stream_->Finish();
+  });
+  const std::string much(1 << 20, 'x');
+  for (size_t sent = 0; send(peer_, much.data(), much.size(), MSG_NOSIGNAL) > 0;) {
+    sent += much.size();
+    ASSERT_LT(sent, 2 * Linger::kBytesMax);
+  }
+  EXPECT_TRUE(recorder_.Await(&Recorder::closed_));
+}
+
+TEST_F(StreamTest, CloseEndsALingeringSocket) {
+  Start();
+  On([&] {
+    stream_->Write("answer");
+    stream_->Finish();
+  });
+  ASSERT_TRUE(recorder_.Await(&Recorder::half_closed_));
+  On([&] {
+    stream_->Close();
+    EXPECT_TRUE(recorder_.closed_);
+    stream_->Close();
+  });
 }
 
 TEST_F(StreamTest, RequestOvertakesManyHangUps) {

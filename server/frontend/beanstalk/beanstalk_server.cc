@@ -1,6 +1,5 @@
 #include "server/frontend/beanstalk/beanstalk_server.h"
 
-#include <sys/socket.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -19,6 +18,16 @@ beanstalk::BufferLimits BufferLimitsOf(const BeanstalkServerOptions& options) {
   beanstalk::BufferLimits limits = options.buffers;
   limits.bytes_max = std::max(limits.bytes_max, 2 * uint64_t{options.job_bytes_max});
   return limits;
+}
+
+template <class Step>
+void RunOnLane(EventLoop* loop, Step step) {
+  absl::Notification done;
+  loop->Post([&] {
+    step();
+    done.Notify();
+  });
+  done.WaitForNotification();
 }
 
 }  // namespace
@@ -79,23 +88,29 @@ void BeanstalkServer::Accept(int fd) {
 // The client reads it as the answer to its first command.
 void BeanstalkServer::Refuse(int fd) {
   node_.refusals.TooMany(connections_->Text(), PeerOf(fd));
-  std::string answer;
-  beanstalk::AppendWord(&answer, "OUT_OF_MEMORY");
-  send(fd, answer.data(), answer.size(), MSG_NOSIGNAL);
-  close(fd);
+  Linger::Options options;
+  beanstalk::AppendWord(&options.last_bytes, "OUT_OF_MEMORY");
+  refused_[next_refused_++ % refused_.size()] =
+      std::make_unique<Linger>(lanes_.front()->loop, fd, std::move(options));
 }
 
 void BeanstalkServer::Begin(const std::shared_ptr<Lane>& lane, int fd) {
-  if (stopped_) {
+  if (dismissed_) {
     close(fd);
     if (connections_ != nullptr) connections_->Return();
     return;
   }
-  const auto ended = [lane = lane.get(), connections = connections_](Session* session) {
-    if (connections != nullptr) connections->Return();
+  const auto ended = [this, lane = lane.get()](Session* session) {
+    if (connections_ != nullptr) connections_->Return();
     // Later: it is calling.
     lane->loop->Post([lane, session] { lane->sessions.erase(session); });
+    const absl::MutexLock lock(&mutex_);
+    --open_sessions_;
   };
+  {
+    const absl::MutexLock lock(&mutex_);
+    ++open_sessions_;
+  }
   auto session = std::make_shared<Session>(&node_, lane->loop, fd, ended);
   Session* const started = session.get();
   lane->sessions.emplace(started, std::move(session));
@@ -103,19 +118,28 @@ void BeanstalkServer::Begin(const std::shared_ptr<Lane>& lane, int fd) {
   started->Start();
 }
 
-void BeanstalkServer::Stop() {
-  if (stopped_.exchange(true)) return;
-  const auto run = [](EventLoop* loop, auto task) {
-    absl::Notification done;
-    loop->Post([&] {
-      task();
-      done.Notify();
-    });
-    done.WaitForNotification();
-  };
-  run(lanes_.front()->loop, [this] { listener_.reset(); });
+void BeanstalkServer::Dismiss() {
+  if (dismissed_.exchange(true)) return;
+  RunOnLane(lanes_.front()->loop, [this] { listener_.reset(); });
   for (const auto& lane : lanes_) {
-    run(lane->loop, [&lane] {
+    RunOnLane(lane->loop, [&lane] {
+      for (const auto& [session, held] : lane->sessions) session->Dismiss();
+    });
+  }
+}
+
+void BeanstalkServer::Stop(MonotonicTime deadline) {
+  if (std::exchange(stopped_, true)) return;
+  Dismiss();
+  {
+    const auto none = [this]()
+                          ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return open_sessions_ == 0; };
+    const absl::MutexLock lock(&mutex_);
+    mutex_.AwaitWithTimeout(absl::Condition(&none), deadline - MonotonicTime::Now());
+  }
+  RunOnLane(lanes_.front()->loop, [this] { refused_ = {}; });
+  for (const auto& lane : lanes_) {
+    RunOnLane(lane->loop, [&lane] {
       for (const auto& [session, held] : lane->sessions) session->End();
     });
     if (lane->own != nullptr) lane->own->Stop();

@@ -1,10 +1,11 @@
 // Serves the beanstalkd protocol: listens, and spreads connections over event loops.
 //
-// Thread-safety: Start and Stop from one thread; the rest is thread-safe.
+// Thread-safety: Dismiss and Stop from one thread; the rest is thread-safe.
 
 #ifndef HOLDFAST_SERVER_FRONTEND_BEANSTALK_BEANSTALK_SERVER_H_
 #define HOLDFAST_SERVER_FRONTEND_BEANSTALK_BEANSTALK_SERVER_H_
 
+#include <array>
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
@@ -12,11 +13,15 @@
 #include <string>
 #include <vector>
 
+#include "absl/base/thread_annotations.h"
 #include "absl/container/flat_hash_map.h"
+#include "absl/synchronization/mutex.h"
+#include "base/monotonic_time.h"
 #include "server/engine/engine.h"
 #include "server/frontend/beanstalk/node_view.h"
 #include "server/frontend/beanstalk/session.h"
 #include "server/net/connection_limit.h"
+#include "server/net/linger.h"
 #include "server/net/listener.h"
 #include "server/net/sweep.h"
 
@@ -55,8 +60,12 @@ class BeanstalkServer {
   void Drain() { node_.draining = true; }
   // What clients of this node do, with at most `tubes_max` of their tubes.
   beanstalk::ClientTotals Clients(size_t tubes_max) const { return node_.Clients(tubes_max); }
-  // Accepts no more, closes all connections, which gives their jobs back, and ends its threads.
-  void Stop();
+  // Accepts no more connections or requests. Each connection closes after its replies in flight,
+  // which gives its jobs back. Does not wait for that.
+  void Dismiss();
+  // Dismisses the connections, waits for them until the deadline, closes the rest, and ends its
+  // threads.
+  void Stop(MonotonicTime deadline = MonotonicTime::Now());
 
  private:
   // A loop and the connections on it.
@@ -78,7 +87,13 @@ class BeanstalkServer {
   std::vector<std::shared_ptr<Lane>> lanes_;
   std::unique_ptr<Listener> listener_;  // on the first lane
   size_t next_lane_ = 0;                // that lane's own
-  std::atomic<bool> stopped_{false};
+  // The latest connections beyond the limit, on that lane too.
+  std::array<std::unique_ptr<Linger>, 8> refused_;
+  size_t next_refused_ = 0;
+  std::atomic<bool> dismissed_{false};
+  bool stopped_ = false;
+  absl::Mutex mutex_;
+  size_t open_sessions_ ABSL_GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace holdfast

@@ -68,8 +68,12 @@ TEST_F(BeanstalkServerTest, AConnectionTooManyIsRefusedUntilAnotherEnds) {
   Client third(server_->address());
   EXPECT_EQ(third.Rest(), "OUT_OF_MEMORY\r\n");
   EXPECT_EQ(first.Ask("quit"), "(end)");
-  Client fourth(server_->address());
-  EXPECT_EQ(fourth.Ask("list-tube-used"), "USING default");
+  first.Close();
+  std::string answer;
+  for (int i = 0; i < 10'000 && answer != "USING default"; ++i) {
+    answer = Client(server_->address()).Ask("list-tube-used");
+  }
+  EXPECT_EQ(answer, "USING default");
   server_->Stop();
 }
 

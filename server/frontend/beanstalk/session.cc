@@ -1,8 +1,10 @@
 #include "server/frontend/beanstalk/session.h"
 
 #include <functional>
+#include <utility>
 
 #include "base/check.h"
+#include "base/mutant.h"
 #include "server/api/outcome_table.h"
 #include "server/frontend/beanstalk/refusal.h"
 #include "server/frontend/beanstalk/reply.h"
@@ -12,6 +14,8 @@ namespace {
 
 // A client without credentials must not keep one of the node's connections.
 constexpr int64_t kLoginTimeoutMicros = 30'000'000;
+// For a dismissed connection to get its last replies.
+constexpr int64_t kLastRepliesMicros = 2'000'000;
 
 enum class Manner : uint8_t {
   kLocal,    // answered from what the session knows
@@ -92,7 +96,10 @@ Session::~Session() { CHECK(phase_ == Phase::kClosed); }
 void Session::Start() {
   access_.set_on_lapse([weak = weak_from_this(), loop = loop_] {
     loop->Post([weak] {
-      if (const std::shared_ptr<Session> self = weak.lock()) self->End();
+      const std::shared_ptr<Session> self = weak.lock();
+      if (self == nullptr) return;
+      if (MutantIs(Mutant::kRevocationCountsLoss)) return self->stream_->Close();
+      self->Dismiss();
     });
   });
   if (access_.AwaitsLogin()) {
@@ -100,15 +107,30 @@ void Session::Start() {
       const std::shared_ptr<Session> self = weak.lock();
       if (self == nullptr || phase_ == Phase::kClosed || !access_.AwaitsLogin()) return;
       node_->refusals.Stalled("it did not log in", stream_->peer());
-      End();
+      Dismiss();
     });
   }
   stream_->Start();
 }
 
+void Session::Dismiss() {
+  if (phase_ == Phase::kClosed) return;
+  quitting_ = true;
+  held_.reset();
+  CancelReserve();
+  AskGathered();  // finishes the stream instead
+  FinishIfDone();
+  loop_->RunAt(loop_->MonotonicMicros() + kLastRepliesMicros, [weak = weak_from_this()] {
+    const std::shared_ptr<Session> self = weak.lock();
+    if (self != nullptr) self->stream_->Close();
+  });
+}
+
 void Session::End() {
   quitting_ = true;
   stream_->Close();
+  leasing_ = false;  // the engine itself ends what it leases to a closed holder
+  WindUp();
 }
 
 // --- Requests in.
@@ -322,11 +344,15 @@ void Session::AnswerFailure(Place place, const absl::Status& status) {
 
 // --- The end.
 
-void Session::OnPeerDone() {
-  phase_ = Phase::kPeerDone;
+void Session::CancelReserve() {
   if (reserves_.has_value() && pace_ != Pace::kGathering) {
     node_->engine->CancelReserve(reserves_->id);
   }
+}
+
+void Session::OnPeerDone() {
+  phase_ = Phase::kPeerDone;
+  CancelReserve();
 }
 
 void Session::OnInputEnd() {
@@ -340,17 +366,19 @@ void Session::FinishIfDone() {
 }
 
 void Session::OnClosed() {
-  phase_ = Phase::kClosed;
-  if (reserves_.has_value() && pace_ != Pace::kGathering) {
-    node_->engine->CancelReserve(reserves_->id);
+  Leave();
+  socket_closed_ = true;
+  WindUp();
+}
+
+void Session::Leave() {
+  if (std::exchange(phase_, Phase::kClosed) == Phase::kClosed) return;
+  // Without leases, and none on its way, there is nothing to release and nothing to log.
+  if (!jobs_.empty() || replies_.awaited() > 0) {
+    at_close_ = quitting_ ? LeasesAtClose::kRelease : LeasesAtClose::kLose;
   }
+  CancelReserve();
   tubes_.SetWaiting(false);
-  if (!holder_.none()) {
-    // Without leases, and none on its way, there is nothing to release and nothing to log.
-    const bool may_hold = !jobs_.empty() || replies_.awaited() > 0;
-    const LeasesAtClose held = quitting_ ? LeasesAtClose::kRelease : LeasesAtClose::kLose;
-    node_->engine->CloseHolder(holder_, may_hold ? held : LeasesAtClose::kExpire);
-  }
   // Few clients send `quit`, so only one that leaves jobs behind counts as lost.
   if (presence_ != nullptr && !quitting_ && !jobs_.empty()) presence_->Lost();
   presence_.reset();
@@ -358,7 +386,13 @@ void Session::OnClosed() {
   tubes_.Leave();
   counts_.Leave();
   buffers_.Leave();
-  ended_(this);
+  WindUp();
+}
+
+void Session::WindUp() {
+  if (leasing_) return;
+  if (!holder_.none()) node_->engine->CloseHolder(std::exchange(holder_, Holder()), at_close_);
+  if (socket_closed_ && ended_ != nullptr) std::exchange(ended_, nullptr)(this);
 }
 
 }  // namespace holdfast::beanstalk

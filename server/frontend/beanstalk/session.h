@@ -12,7 +12,8 @@
 // and so share a log entry.
 //
 // A reservation is a lease of the connection's holder, which is closed with the connection. If the
-// outcome of a command cannot be known, the connection is closed without a reply.
+// outcome of a command cannot be known, the connection is closed without a reply. Jobs that are
+// granted too late for a reply go back before the holder closes, so they count no attempt or loss.
 //
 // The session decides, and its parts own their data: ReplyQueue (replies in order), ReserveBatch (a
 // reserve that waits), HeldJobs, ConnectionTubes, ConnectionCounts, ConnectionAccess, and an
@@ -61,12 +62,15 @@ class Session final : public std::enable_shared_from_this<Session>, private Stre
   static constexpr size_t kUnsentMax = 256 << 10;
   static constexpr size_t kTubesMax = kQueuesPerReserveMax;
 
-  // Takes over `fd`. `ended` is called once, when the connection has been closed.
+  // Takes over `fd`. `ended` is called once, when the socket and the holder have been closed.
   Session(NodeView* node, EventLoop* loop, int fd, std::function<void(Session*)> ended);
   ~Session();
 
   void Start();
-  // Closes the connection, for the server's own reasons.
+  // These two end the connection for the server's own reasons, so its jobs count no loss.
+  // Answers the commands in flight first, for a limited time. A reserve gets no reply.
+  void Dismiss();
+  // Closes now, and waits for nothing.
   void End();
   // See Stream.
   void LookForPeer() { stream_->LookForPeer(); }
@@ -80,7 +84,7 @@ class Session final : public std::enable_shared_from_this<Session>, private Stre
     kOpen,
     kPeerDone,    // the client sends no more, or is gone; some input may not have been taken yet
     kInputEnded,  // all input has been taken
-    kClosed,
+    kClosed,      // nothing is read or written any more; the socket may linger
   };
   // What may begin before the last request is answered.
   enum class Pace : uint8_t {
@@ -95,6 +99,7 @@ class Session final : public std::enable_shared_from_this<Session>, private Stre
   size_t OnInput(std::string_view bytes) override;
   void OnPeerDone() override;
   void OnInputEnd() override;
+  void OnHalfClosed() override { Leave(); }
   void OnClosed() override;
 
   // --- Requests in, replies out (session.cc).
@@ -115,6 +120,13 @@ class Session final : public std::enable_shared_from_this<Session>, private Stre
   void AnswerOutcome(Place place, std::string_view word, const ExecuteResult& result);
   // Tells why a command was not done, or closes the connection if that cannot be known.
   void AnswerFailure(Place place, const absl::Status& status);
+
+  // --- The end (session.cc).
+  void CancelReserve();
+  // Enters Phase::kClosed. May be repeated.
+  void Leave();
+  // Closes the holder and then reports the end, as far as each is due. May be repeated.
+  void WindUp();
 
   // A callback for the engine. It returns to the loop, calls then(this, result) unless the
   // connection is closed, and continues.
@@ -152,6 +164,11 @@ class Session final : public std::enable_shared_from_this<Session>, private Stre
   void Inquire(std::unique_ptr<Inquiry> inquiry, Place place);
 
   // --- Reservations (session_reserve.cc).
+  // As Back, for a request that may lease jobs. If the session is ending, they go back instead.
+  template <class Then>
+  ExecuteDone BackWithJobs(Then then);
+  // True: the session is ending, so the request gets no reply and its jobs have gone back.
+  bool DeclineJobs(const ExecuteResult& result);
   // Asks for the jobs of reserves_ if more requests could join it until now.
   void AskGathered();
   void AskReserve();
@@ -167,7 +184,7 @@ class Session final : public std::enable_shared_from_this<Session>, private Stre
 
   NodeView* const node_;
   EventLoop* const loop_;
-  const std::function<void(Session*)> ended_;
+  std::function<void(Session*)> ended_;  // nullptr: it has been called
   const std::unique_ptr<Stream> stream_;
   Parser parser_;
   BufferWatch buffers_;
@@ -175,6 +192,9 @@ class Session final : public std::enable_shared_from_this<Session>, private Stre
   Phase phase_ = Phase::kOpen;
   bool quitting_ = false;  // by `quit` or by the server: no more requests are taken
   bool taking_ = false;    // requests are being taken: Continue() is for later
+  bool leasing_ = false;   // the engine owes an answer that may bring jobs
+  bool socket_closed_ = false;
+  LeasesAtClose at_close_ = LeasesAtClose::kExpire;  // set by Leave
   Pace pace_ = Pace::kPipelined;
   uint64_t lane_ = 0;  // of the last command
   std::unique_ptr<HeldRequest> held_;
@@ -185,7 +205,7 @@ class Session final : public std::enable_shared_from_this<Session>, private Stre
   HeldJobs jobs_;
   ConnectionAccess access_;
   std::unique_ptr<WorkerPresence> presence_;  // from the first reserve on
-  Holder holder_;                             // none() until the first reserve
+  Holder holder_;                             // none() before the first reserve, and once closed
   std::optional<ReserveBatch> reserves_;
 };
 

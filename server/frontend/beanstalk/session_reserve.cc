@@ -34,6 +34,34 @@ bool IsWorthSharing(const PayloadRef& ref, std::string_view body) {
 
 }  // namespace
 
+template <class Then>
+ExecuteDone Session::BackWithJobs(Then then) {
+  static constexpr auto kRun = [](Session* self, Then* step, const ExecuteResult& result) {
+    self->leasing_ = false;
+    if (self->DeclineJobs(result)) return;
+    (*step)(self, result);
+    self->Continue();
+  };
+  leasing_ = true;
+  return [self = shared_from_this(), then = std::move(then)](ExecuteResult result) mutable {
+    EventLoop* const loop = self->loop_;
+    if (loop->IsCurrent()) return kRun(self.get(), &then, result);
+    loop->Post([self = std::move(self), then = std::move(then),
+                result = std::move(result)]() mutable { kRun(self.get(), &then, result); });
+  };
+}
+
+bool Session::DeclineJobs(const ExecuteResult& result) {
+  if (!quitting_ && phase_ != Phase::kClosed) return false;
+  HandOut(node_->returns, result.outcome.grants).GiveBack();
+  if (phase_ == Phase::kClosed) {
+    WindUp();
+  } else {
+    stream_->Finish();
+  }
+  return true;
+}
+
 // --- Waiting.
 //
 //   AskReserve ──job──▶ RESERVED
@@ -50,7 +78,7 @@ void Session::AskGathered() {
 }
 
 void Session::AskReserve() {
-  if (quitting_) return;
+  if (quitting_) return stream_->Finish();
   const int64_t now = loop_->MonotonicMicros();
   int64_t until = std::min(reserves_->deadline_micros(), DeadlineSoonMicros(&jobs_, now));
   if (phase_ != Phase::kOpen || until < now) until = now;
@@ -62,12 +90,11 @@ void Session::AskReserve() {
   request.max = reserves_->count();
   request.holder = MyHolder();
   tubes_.SetWaiting(until > now);
-  const ReserveId id =
-      access_.EngineFor(Verb::kReserve)
-          ->Reserve(std::move(request),
-                    Back<ExecuteResult>([](Session* self, const ExecuteResult& result) {
-                      self->OnReserved(result);
-                    }));
+  const ReserveId id = access_.EngineFor(Verb::kReserve)
+                           ->Reserve(std::move(request),
+                                     BackWithJobs([](Session* self, const ExecuteResult& result) {
+                                       self->OnReserved(result);
+                                     }));
   // It may have been answered, and another one asked for.
   if (reserves_.has_value() && reserves_->id == ReserveId()) reserves_->id = id;
 }
@@ -122,15 +149,17 @@ void Session::AnswerReserves(uint32_t count, absl::FunctionRef<void(Place)> answ
 // --- Jobs that are handed out.
 
 void Session::ReserveJob(JobId job, Place place) {
-  Execute(ReserveJobCommand{.job = job, .holder = MyHolder(), .lease = {}},
-          [place](Session* self, ExecuteResult result) {
-            if (!result.status.ok()) return self->AnswerFailure(place, result.status);
-            if (result.outcome.grants.empty()) {
-              return self->AnswerWord(place, AnswerFor(result.outcome.code).beanstalkd);
-            }
-            self->counts_.BecomeWorker();
-            self->AnswerJob(result.outcome.grants.front(), result.payloads.front(), place);
-          });
+  const Command command = {
+      .request = {}, .body = ReserveJobCommand{.job = job, .holder = MyHolder(), .lease = {}}};
+  const auto answer = [place](Session* self, const ExecuteResult& result) {
+    if (!result.status.ok()) return self->AnswerFailure(place, result.status);
+    if (result.outcome.grants.empty()) {
+      return self->AnswerWord(place, AnswerFor(result.outcome.code).beanstalkd);
+    }
+    self->counts_.BecomeWorker();
+    self->AnswerJob(result.outcome.grants.front(), result.payloads.front(), place);
+  };
+  access_.EngineFor(command.body)->Execute(command, BackWithJobs(answer), kNoClient);
 }
 
 void Session::AnswerJob(const Grant& grant, const PayloadRef& ref, Place place) {

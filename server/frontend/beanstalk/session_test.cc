@@ -10,7 +10,9 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
 #include "base/check.h"
+#include "base/monotonic_time.h"
 #include "gtest/gtest.h"
 #include "server/engine/testing/fake_engine.h"
 #include "server/frontend/beanstalk/beanstalk_server.h"
@@ -198,6 +200,57 @@ TEST_F(SessionTest, QuitReleasesLeasesWithoutALoss) {
   EndClient();
   ASSERT_EQ(engine_.closed().size(), 1u);
   EXPECT_EQ(engine_.closed().front().second, LeasesAtClose::kRelease);
+}
+
+TEST_F(SessionTest, DismissedConnectionGetsItsRepliesAndCountsNoLoss) {
+  Reserve();
+  engine_.Hold();
+  client_->Send("put 0 0 60 1\r\na\r\nreserve\r\n");
+  engine_.WaitForCommands(1);
+  server_->Dismiss();
+  engine_.Release();
+  EXPECT_EQ(client_->Rest(), "INSERTED 1\r\n");
+  EXPECT_EQ(engine_.WaitForClose(), LeasesAtClose::kRelease);
+  EXPECT_EQ(engine_.reserves().size(), 1u);
+}
+
+TEST_F(SessionTest, DismissEndsAWaitingReserveWithoutAReply) {
+  client_->Send("reserve\r\n");
+  engine_.WaitForReserves(1);
+  server_->Dismiss();
+  EXPECT_EQ(client_->Rest(), "");
+  EXPECT_EQ(engine_.reserves_waiting(), 0u);
+}
+
+TEST_F(SessionTest, JobGrantedDuringAStopGoesBackBeforeTheHolderCloses) {
+  client_->Send("reserve\r\n");
+  engine_.Hold();
+  engine_.Grant("default", {{7, "body"}});
+  server_->Dismiss();
+  EXPECT_TRUE(engine_.closed().empty());
+  engine_.Release();
+  EXPECT_EQ(client_->Rest(), "");
+  server_->Stop(MonotonicTime::Now() + absl::Seconds(30));
+  ASSERT_EQ(engine_.undelivered().size(), 1u);
+  EXPECT_EQ(engine_.undelivered().front().job, JobId(7));
+  EXPECT_EQ(engine_.closed().size(), 1u);
+}
+
+TEST_F(SessionTest, JobGrantedToAResetConnectionGoesBackBeforeTheHolderCloses) {
+  // The client leaves a reply unread, so closing its socket resets the connection.
+  client_->Send("list-tube-used\r\nlist-tube-used\r\nreserve\r\n");
+  EXPECT_EQ(client_->Line(), "USING default");
+  engine_.Hold();
+  engine_.Grant("default", {{7, "body"}});
+  client_->Close();
+  for (int i = 0; i < 10'000 && server_->Clients(0).connections > 0; ++i) {
+    Client(server_->address()).Ask("quit");
+  }
+  EXPECT_EQ(server_->Clients(0).connections, 0u);
+  EXPECT_TRUE(engine_.closed().empty());
+  engine_.Release();
+  engine_.WaitForClose();
+  EXPECT_EQ(engine_.undelivered().size(), 1u);
 }
 
 TEST_F(SessionTest, AConnectionThatHoldsNothingLeavesNothingToLog) {

@@ -138,7 +138,15 @@ void GrpcServer::Drain(MonotonicTime deadline) {
   calls_.Drain(deadline);
 }
 
-void GrpcServer::AwaitStreams(MonotonicTime deadline) { calls_.AwaitNone(deadline); }
+void GrpcServer::AwaitStreams(MonotonicTime deadline) {
+  if (!calls_.AwaitNone(deadline)) calls_.EndAll();
+}
+
+void GrpcServer::AbortStreams(MonotonicTime deadline) {
+  if (calls_.AwaitNone(MonotonicTime::Now() + kLastWords)) return;
+  calls_.AbortAll();
+  calls_.AwaitNone(deadline);
+}
 
 void GrpcServer::Close(MonotonicTime deadline) {
   Drain(deadline);

@@ -86,9 +86,11 @@ class GrpcServer {
   // Workers are told that their streams end at `deadline`. Only the first call counts. REQUIRES:
   // the engine lets reserves wait, so that they end with the reason.
   void Drain(MonotonicTime deadline);
-  // Blocks until no reserve waits and no stream is open. At the deadline the rest is ended with
-  // UNAVAILABLE.
+  // Blocks until no reserve or stream is open. At the deadline the rest is ended with UNAVAILABLE.
   void AwaitStreams(MonotonicTime deadline);
+  // After AwaitStreams: aborts the reserves and streams whose clients do not read their last
+  // answers. Blocks until all have given their undelivered jobs to the engine, or until `deadline`.
+  void AbortStreams(MonotonicTime deadline);
   void Close(MonotonicTime deadline);
   // Blocks until the last call has ended. At the deadline the rest is cancelled.
   void Stop(MonotonicTime deadline);

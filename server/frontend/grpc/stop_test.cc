@@ -162,5 +162,24 @@ TEST_F(StopTest, AWorkStreamThatIsOpenAtTheDeadlineEndsWithTheReason) {
   EXPECT_EQ(ReasonOf(status), "NODE_UNAVAILABLE");
 }
 
+TEST_F(StopTest, JobsGrantedDuringAStopAreBackWhenTheStreamsHaveEnded) {
+  const auto stream = stub_->Work(&context_);
+  v1::WorkRequest request;
+  request.mutable_subscribe()->add_queues("a");
+  request.mutable_subscribe()->set_credits(1);
+  ASSERT_TRUE(stream->Write(request));
+  engine_.Hold();
+  engine_.Grant("a", {{8, "x"}});
+  server_->Close(In(absl::ZeroDuration()));
+  server_->AwaitStreams(In(absl::ZeroDuration()));
+  std::thread releaser([this] { engine_.Release(); });
+  server_->AbortStreams(In(absl::Seconds(60)));
+  EXPECT_EQ(engine_.undelivered().size(), 1u);
+  EXPECT_EQ(engine_.closed().size(), 1u);
+  releaser.join();
+  for (v1::WorkResponse response; stream->Read(&response);) EXPECT_EQ(response.jobs_size(), 0);
+  EXPECT_EQ(stream->Finish().error_code(), grpc::StatusCode::UNAVAILABLE);
+}
+
 }  // namespace
 }  // namespace holdfast

@@ -62,7 +62,7 @@ class Http2Server::Connection final : public std::enable_shared_from_this<Connec
   }
 
   void GoAway() {
-    if (session_ == nullptr) return Close();
+    if (session_ == nullptr) return stream_.Finish();
     session_->GoAway();
   }
 
@@ -89,6 +89,10 @@ class Http2Server::Connection final : public std::enable_shared_from_this<Connec
                                                                   .usage = usage_});
   }
 
+  void CloseSession() {
+    if (session_ != nullptr) std::exchange(session_, nullptr)->OnClosed();
+  }
+
   size_t OnInput(std::string_view bytes) override {
     if (session_ == nullptr) OpenSession();
     silent_ticks_ = 0;
@@ -99,8 +103,9 @@ class Http2Server::Connection final : public std::enable_shared_from_this<Connec
   }
   void OnPeerDone() override {}
   void OnInputEnd() override { Close(); }
+  void OnHalfClosed() override { CloseSession(); }
   void OnClosed() override {
-    if (session_ != nullptr) std::exchange(session_, nullptr)->OnClosed();
+    CloseSession();
     if (limit_ != nullptr) limit_->Return();
     home_->loop->Post([self = shared_from_this()] { self->home_->connections.erase(self); });
   }

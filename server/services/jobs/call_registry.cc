@@ -11,7 +11,14 @@ namespace holdfast {
 bool CallRegistry::Enter(LastingCall* call) {
   absl::MutexLock lock(&mutex_);
   if (draining_) return false;
-  calls_.insert(call);
+  calls_.emplace(call, Span::kLasting);
+  return true;
+}
+
+bool CallRegistry::EnterBriefly(LastingCall* call) {
+  absl::MutexLock lock(&mutex_);
+  if (awaited_) return false;
+  calls_.emplace(call, Span::kBrief);
   return true;
 }
 
@@ -25,15 +32,27 @@ void CallRegistry::Drain(MonotonicTime deadline) {
   absl::MutexLock lock(&mutex_);
   if (draining_) return;
   draining_ = true;
-  for (LastingCall* call : calls_) call->Drain(deadline);
+  for (const auto& [call, span] : calls_) {
+    if (span == Span::kLasting) call->Drain(deadline);
+  }
 }
 
-void CallRegistry::AwaitNone(MonotonicTime deadline) {
+bool CallRegistry::AwaitNone(MonotonicTime deadline) {
   const auto none = [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return calls_.empty(); };
   absl::MutexLock lock(&mutex_);
   const absl::Duration left = std::max(deadline - MonotonicTime::Now(), absl::ZeroDuration());
-  if (mutex_.AwaitWithTimeout(absl::Condition(&none), left)) return;
-  for (LastingCall* call : calls_) call->EndNow();
+  awaited_ = true;
+  return mutex_.AwaitWithTimeout(absl::Condition(&none), left);
+}
+
+void CallRegistry::EndAll() {
+  absl::MutexLock lock(&mutex_);
+  for (const auto& entry : calls_) entry.first->EndNow();
+}
+
+void CallRegistry::AbortAll() {
+  absl::MutexLock lock(&mutex_);
+  for (const auto& entry : calls_) entry.first->Abort();
 }
 
 bool CallRegistry::draining() const {

@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "base/executor.h"
+#include "base/mutant.h"
+#include "server/auth/call_guard.h"
 
 namespace holdfast {
 void WorkStreamCall::Start(const CallEnvironment& environment, rpc::Call* call) {
@@ -124,11 +126,12 @@ void WorkStreamCall::Close() {
 }
 
 void WorkStreamCall::OnCancel() {
+  const bool by_server = auth::WasEndedByGuard(*call_);
   Next next;
   {
     absl::MutexLock lock(&mutex_);
     ++acting_;
-    cancelled_ = true;
+    vanished_ = !by_server || MutantIs(Mutant::kRevocationCountsLoss);
     Break(&next);
   }
   Act(std::move(next));
@@ -161,13 +164,15 @@ void WorkStreamCall::EndNow() {
   Act(std::move(next));
 }
 
+void WorkStreamCall::Abort() { call_->Abort(DrainingFailure().ToGrpc()); }
+
 void WorkStreamCall::OnDone() {
   LeasesAtClose at_close = at_close_;
   {
     // A connection that broke and a half-close look alike until it is known whether the status
-    // arrived.
+    // arrived. If the server ended the stream first, the client's reaction does not count.
     absl::MutexLock lock(&mutex_);
-    const bool lost = cancelled_ && !draining_ && why_.ok();
+    const bool lost = vanished_ && !draining_ && why_.ok();
     if (lost && presence_ != nullptr) presence_->Lost();
     if (lost && at_close == LeasesAtClose::kRelease) at_close = LeasesAtClose::kLose;
   }

@@ -135,6 +135,7 @@ class WorkStreamCall final : private rpc::Observer, private LastingCall {
   void OnDone() override;
   void Drain(MonotonicTime deadline) override;
   void EndNow() override;
+  void Abort() override;
 
   const CallEnvironment environment_;
   rpc::Call* const call_;
@@ -161,9 +162,9 @@ class WorkStreamCall final : private rpc::Observer, private LastingCall {
   int acting_ ABSL_GUARDED_BY(mutex_) = 0;  // threads that are not done with this call
   bool reading_ ABSL_GUARDED_BY(mutex_) = false;
   bool writing_ ABSL_GUARDED_BY(mutex_) = false;
-  bool read_all_ ABSL_GUARDED_BY(mutex_) = false;   // half-closed, or broken
-  bool broken_ ABSL_GUARDED_BY(mutex_) = false;     // nothing can be written any more
-  bool cancelled_ ABSL_GUARDED_BY(mutex_) = false;  // before its status reached the client
+  bool read_all_ ABSL_GUARDED_BY(mutex_) = false;  // half-closed, or broken
+  bool broken_ ABSL_GUARDED_BY(mutex_) = false;    // nothing can be written any more
+  bool vanished_ ABSL_GUARDED_BY(mutex_) = false;  // the client left before it got the status
   bool draining_ ABSL_GUARDED_BY(mutex_) = false;
   grpc::Status why_ ABSL_GUARDED_BY(mutex_);  // the stream's status
 

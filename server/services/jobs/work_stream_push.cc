@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "base/mutant.h"
 #include "server/services/jobs/unary.h"
 #include "server/services/jobs/work_stream.h"
 
@@ -95,6 +96,7 @@ void WorkStreamCall::TakeGrants(ExecuteResult result, Next* next) {
   std::vector<Grant>& grants = result.outcome.grants;
   CHECK_EQ(grants.size(), result.payloads.size());
   HandOut granted(returns_, grants);
+  if (MutantIs(Mutant::kStopStrandsHandOuts) && draining_) granted.MarkDelivered();
   if (!pushing_) return next->give_back.Append(std::move(granted));
   if (absl::IsResourceExhausted(result.status)) {
     Set(&pause_, std::max(result.retry_after, kReservePause));
@@ -118,8 +120,9 @@ void WorkStreamCall::StopPushing(Next* next) {
   pushing_ = false;
   budget_.Stop();
   for (const LeaseRef& lease : outbox_.hand_out.leases()) budget_.LetGo(lease);
-  next->give_back.Append(std::move(outbox_.hand_out));
   outbox_.jobs.clear();
+  if (MutantIs(Mutant::kStopStrandsHandOuts) && draining_) return outbox_.hand_out.MarkDelivered();
+  next->give_back.Append(std::move(outbox_.hand_out));
   for (Waiting& waiting : waiting_) {
     waiting.cancel = true;
     if (waiting.id != ReserveId()) next->cancel.push_back(waiting.id);
