@@ -79,6 +79,9 @@ class Call {
   // Ends the call for the client now, with this error. The observer gets OnCancel. Only the first
   // Abort counts. REQUIRES: Observer::OnDone or Guard::OnEnd has not returned.
   virtual void Abort(grpc::Status status) = 0;
+  // Whether the server cut the call or its connection off, for example at a limit. False if the
+  // client cancelled, vanished or let its deadline pass. REQUIRES: called from OnCancel.
+  bool was_ended_by_server() const { return aborted_by_server_ || connection_->closed_by_server; }
 
   // --- Streams. At most one read and one write may be in flight, and none starts after Finish.
   virtual void StartRead() = 0;
@@ -94,6 +97,7 @@ class Call {
   std::shared_ptr<Connection> connection_;
   Executor* loop_ = nullptr;
   Observer* observer_ = nullptr;
+  bool aborted_by_server_ = false;
 
  private:
   std::shared_ptr<void> guard_state_;

@@ -170,6 +170,8 @@ void CallDriver::SendStatus() {
 }
 
 void CallDriver::BreakWire() {
+  const grpc::StatusCode code = abort_status_->error_code();
+  aborted_by_server_ = code != grpc::CANCELLED && code != grpc::DEADLINE_EXCEEDED;
   // If the handler's status is on its way already, the wire reports whether it went out.
   if (!std::exchange(ended_, true)) cancelled_ = true;
   if (!closed_) wire_->Break(*abort_status_);

@@ -1,6 +1,6 @@
 // The other end of a connection, as its calls and the guard see it.
 //
-// Thread-safety: constant from the first call on, except for `guard_state`.
+// Thread-safety: constant from the first call on, except for the last two members.
 
 #ifndef HOLDFAST_RPC_CONNECTION_H_
 #define HOLDFAST_RPC_CONNECTION_H_
@@ -27,6 +27,8 @@ struct Connection {
   bool beyond_limit = false;
   // For the guard. All its callbacks for one connection run on one thread.
   std::shared_ptr<void> guard_state = nullptr;
+  // The server closes it because of an error or a limit. Written on the loop of its calls.
+  bool closed_by_server = false;
 };
 
 }  // namespace holdfast::rpc

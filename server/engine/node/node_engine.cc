@@ -308,7 +308,9 @@ void NodeEngine::AwaitAnswers(MonotonicTime deadline) {
   constexpr absl::Duration kLookEvery = absl::Milliseconds(5);
   // Seen twice: a call may be on its way from the frontend to the router.
   for (int idle = 0; idle < 2 && MonotonicTime::Now() < deadline;) {
-    idle = router_->in_flight() > 0 ? 0 : idle + 1;
+    const bool returns = std::any_of(leader_clients_.begin(), leader_clients_.end(),
+                                     [](const auto& client) { return client->is_returning(); });
+    idle = returns || router_->in_flight() > 0 ? 0 : idle + 1;
     absl::Notification().WaitForNotificationWithTimeout(kLookEvery);
   }
 }

@@ -115,7 +115,7 @@ class NodeEngine final : private Forwarder {
   // Each shard is to have at least this feature level: its leader logs it. Any thread.
   void RaiseTo(FeatureLevel level);
 
-  // Blocks until nothing that the router took is without an answer, or until `deadline`.
+  // Blocks until all commands and returns of undelivered jobs are answered, or until `deadline`.
   void AwaitAnswers(MonotonicTime deadline);
 
   // Other nodes are not reached any more: answers all that waits for what only they could tell, now

@@ -364,7 +364,8 @@ void LeaderClient::OnLoop(ReserveId id, ExecuteResult result) {
 void LeaderClient::SubmitReturn(const Command& command) {
   Submission submission;
   submission.command = EncodeCommand(command);
-  submission.done = [](ExecuteResult) {};  // without one, it would not follow the leader
+  ++returns_in_flight_;
+  submission.done = [this](const ExecuteResult&) { --returns_in_flight_; };
   Submit(std::move(submission));
 }
 

@@ -21,6 +21,7 @@
 #ifndef HOLDFAST_SERVER_ENGINE_ROUTING_LEADER_CLIENT_H_
 #define HOLDFAST_SERVER_ENGINE_ROUTING_LEADER_CLIENT_H_
 
+#include <atomic>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -96,7 +97,11 @@ class LeaderClient final : public CommandSource {
   // do not wait for a leader.
   void SetObstacle(const std::string& why);
 
+  // Whether a command of SubmitReturn has no outcome yet. From any thread.
+  bool is_returning() const { return returns_in_flight_ > 0; }
+
   // --- CommandSource.
+  void SubmitReturn(const Command& command) override;
   void OnLeading() override;
   void Return(Submission submission) override;
   void Return(WaiterPtr waiter) override;
@@ -141,7 +146,6 @@ class LeaderClient final : public CommandSource {
   void WaitForOffer(ReserveId id);
   void OfferCame(ReserveId id, ExecuteResult result);
   void FinishReserve(ReserveId id, ExecuteResult result);
-  void SubmitReturn(const Command& command);
 
   const Options options_;
   const Parts parts_;
@@ -169,6 +173,7 @@ class LeaderClient final : public CommandSource {
   absl::flat_hash_map<ReserveId, WaiterPtr> reserves_;
   std::vector<ReserveId> returned_;  // of reserves_; to be tried with the next Pump()
   ReturnPath return_path_;           // for the jobs of cancelled reserves
+  std::atomic<int> returns_in_flight_{0};
 };
 
 // A leader client and the executor that it is bound to.

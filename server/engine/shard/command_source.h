@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "queue/command.h"
 #include "server/engine/shard/proposer.h"
 #include "server/engine/shard/waiter_table.h"
 
@@ -23,6 +24,8 @@ class CommandSource {
   // The shard did not execute these and never will: this replica does not lead (any more).
   virtual void Return(Submission submission) = 0;
   virtual void Return(WaiterPtr waiter) = 0;
+  // Submits the command that gives undelivered jobs back. Like any other, it follows the leader.
+  virtual void SubmitReturn(const Command& command) = 0;
 };
 
 // These are certainly not executed: they go back to their source. Without a source, or if they come

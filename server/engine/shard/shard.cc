@@ -69,7 +69,10 @@ Shard::Shard(const Options& options, Parts parts)
               .machine = &*machine_,
               .leadership = &leadership_,
               .submit = [this](Submission submission) { Submit(std::move(submission)); }}),
-      returns_([this](const Command& command) { proposer_.SubmitInternal(command); }),
+      returns_([this](const Command& command) {
+        if (source_ == nullptr) return proposer_.SubmitInternal(command);
+        source_->SubmitReturn(command);
+      }),
       payloads_(options.shard, {.small = parts_.reader, .large = parts_.large_reader}, &applier_,
                 parts_.on_fatal),
       answers_(&*machine_, &payloads_),

@@ -210,6 +210,7 @@ void Http2Session::Flush() {
     socket->Send(Http2Text(bytes, static_cast<size_t>(size)));
   }
   awaits_socket_ = socket->Unsent() >= kHttp2UnsentBytesMax;
+  if (failed_) parts_.connection->closed_by_server = true;
   if (failed_ ||
       (nghttp2_session_want_read(frames_) == 0 && nghttp2_session_want_write(frames_) == 0)) {
     socket->Finish();

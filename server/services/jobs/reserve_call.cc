@@ -58,13 +58,11 @@ void ReserveCall::Start(const CallEnvironment& environment, rpc::Call* call,
   auto* const reserve = new ReserveCall(environment, call, response);
   call->Observe(reserve);
   if (request.give_back) request.wait = absl::ZeroDuration();
-  if (request.wait > absl::ZeroDuration()) {
-    reserve->entered_ = environment.calls->Enter(reserve);
-    if (!reserve->entered_) {
-      absl::MutexLock lock(&reserve->mutex_);
-      reserve->answered_ = true;
-      return call->Finish(DrainingFailure().ToGrpc());
-    }
+  const bool waits = request.wait > absl::ZeroDuration();
+  if (!(waits ? environment.calls->Enter(reserve) : environment.calls->EnterBriefly(reserve))) {
+    absl::MutexLock lock(&reserve->mutex_);
+    reserve->answered_ = true;
+    return call->Finish(DrainingFailure().ToGrpc());
   }
   if (const auto& worker = message.worker();
       environment.workers != nullptr && !worker.name().empty()) {
@@ -170,15 +168,18 @@ void ReserveCall::Drain(MonotonicTime) {
   environment_.engine->CancelReserve(id);
 }
 
+void ReserveCall::Abort() { call_->Abort(DrainingFailure().ToGrpc()); }
+
 void ReserveCall::OnDone() {
-  if (entered_) environment_.calls->Leave(this);
   bool cancelled = false;
   {
     absl::MutexLock lock(&mutex_);
     cancelled = cancelled_;
   }
   if (!cancelled) told_.MarkDelivered();
-  delete this;  // gives back what told_ still owns
+  told_.GiveBack();
+  environment_.calls->Leave(this);
+  delete this;
 }
 
 }  // namespace holdfast

@@ -43,13 +43,13 @@ class ReserveCall final : private rpc::Observer, private LastingCall {
   void OnCancel() override;
   void OnDone() override;
   void Drain(MonotonicTime deadline) override;
+  void Abort() override;
 
   const CallEnvironment environment_;
   rpc::Call* const call_;
   v1::ReserveResponse* const response_;
   ReturnPath returns_;
   // Set before the engine is asked.
-  bool entered_ = false;  // in the registry
   RequestIdentity identity_;
   MonotonicTime waits_until_;
   std::unique_ptr<WorkerPresence> presence_;  // nullptr: the worker is anonymous

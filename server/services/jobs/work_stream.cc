@@ -126,7 +126,7 @@ void WorkStreamCall::Close() {
 }
 
 void WorkStreamCall::OnCancel() {
-  const bool by_server = auth::WasEndedByGuard(*call_);
+  const bool by_server = auth::WasEndedByGuard(*call_) || call_->was_ended_by_server();
   Next next;
   {
     absl::MutexLock lock(&mutex_);

@@ -100,7 +100,7 @@ void ForwardServer::SubmitReturn(const Command& command) {
   loop_->Post([shard = shard_, bytes = EncodeCommand(command)]() mutable {
     Submission submission;
     submission.command = std::move(bytes);
-    submission.from_peer = true;
+    submission.done = [](const ExecuteResult&) {};  // without one, it would not follow the leader
     shard->Submit(std::move(submission));
   });
 }
