@@ -3,7 +3,11 @@ load("//tools/build:package.bzl", "holdfast_package")
 package(default_visibility = ["//visibility:public"])
 
 holdfast_package(
-    end_to_end = ["//tests/api/contract:one_node_test"],
+    end_to_end = [
+        "//tests/api/contract:one_node_test",
+        "//tests/api/memory:worst_requests_test",
+    ],
+    optimize = True,
     test_deps = ["//base/testing"],
     unit = "api",
     deps = [
@@ -13,5 +17,6 @@ holdfast_package(
         "@absl",
         "@grpc//:grpc++",
         "@protobuf",
+        "@zlib",
     ],
 )

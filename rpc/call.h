@@ -39,6 +39,8 @@ struct Received {
   // If the message exceeds the size limit, this holds only its first bytes.
   std::string_view bytes;
   size_t size = 0;
+  // False: the message is compressed and far over the limit, and `size` is only a lower bound.
+  bool is_size_exact = true;
 };
 
 // Receives the events of a call, on the call's loop.

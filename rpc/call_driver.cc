@@ -130,8 +130,9 @@ void CallDriver::ReadRequest() {
   }
   Message* const request = method_->request->New(&arena_);
   const bool too_late = method_->audience == Audience::kClients && table_->is_closed();
+  const auto hold = [this](size_t extra_bytes) { return wire_->Hold(extra_bytes); };
   grpc::Status status =
-      too_late ? table_->options().closed : table_->Parse(*method_, message, request);
+      too_late ? table_->options().closed : table_->Parse(*method_, message, request, hold);
   wire_->Release();
   if (status.ok()) {
     request_ = request;

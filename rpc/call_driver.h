@@ -26,7 +26,7 @@
 
 namespace holdfast::rpc {
 
-// The transport's side of a call. After CallDriver::OnClosed, only the first three methods are
+// The transport's side of a call. After CallDriver::OnClosed, only the first four methods are
 // used.
 class Wire {
  public:
@@ -36,6 +36,9 @@ class Wire {
   // After kMessage, the driver calls Release. After kPending, the wire calls OnReadable.
   virtual Input Read(Received* message) = 0;
   virtual void Release() = 0;
+  // Between Read and Release of a unary call: its parsed request will take this much more memory
+  // than its message, until the call is done. False: there is no room for it.
+  virtual bool Hold(size_t extra_bytes) = 0;
   // The wire calls OnWritten when it can take the next message.
   virtual void Write(std::string encoded) = 0;
   // Sends the status after the pending message. `response`: of a unary call, or nullptr.

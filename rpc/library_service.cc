@@ -1,11 +1,14 @@
 #include "rpc/library_service.h"
 
+#include <grpc/byte_buffer.h>
 #include <grpcpp/support/byte_buffer.h>
 #include <grpcpp/support/slice.h>
 
+#include <cstddef>
 #include <memory>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -14,9 +17,18 @@
 #include "absl/synchronization/mutex.h"
 #include "base/executor.h"
 #include "rpc/call_driver.h"
+#include "rpc/inflate.h"
+#include "rpc/request_budget.h"
 
 namespace holdfast::rpc {
 namespace {
+
+// Only the C API has this flag. gRPC asserts that a ByteBuffer is just a pointer to the C buffer.
+bool IsCompressedBuffer(const grpc::ByteBuffer& buffer) {
+  static_assert(std::is_standard_layout_v<grpc::ByteBuffer> && sizeof(buffer) == sizeof(void*));
+  const grpc_byte_buffer* const raw = *reinterpret_cast<grpc_byte_buffer* const*>(&buffer);
+  return raw != nullptr && raw->data.raw.compression != GRPC_COMPRESS_NONE;
+}
 
 // gRPC's callbacks only post to the loop. OnDone posts last, and the driver keeps this object alive
 // until that task has run.
@@ -25,7 +37,9 @@ class LibraryWire final : public grpc::ServerGenericBidiReactor, public Wire {
   LibraryWire(const MethodTable* table, Executor* loop, std::shared_ptr<Connection> connection,
               grpc::GenericCallbackServerContext* context, std::shared_ptr<void> usage)
       : usage_(std::move(usage)),
+        table_(table),
         context_(context),
+        share_(table->budget()),
         driver_(table, loop, std::move(connection), this) {
     for (const auto& [name, value] : context->client_metadata()) {
       metadata_.emplace_back(std::string(name.data(), name.size()),
@@ -45,15 +59,47 @@ class LibraryWire final : public grpc::ServerGenericBidiReactor, public Wire {
 
   Input Read(Received* message) override {
     if (input_ == Input::kPending && !std::exchange(reading_, true)) StartRead(&read_);
-    if (input_ == Input::kMessage) {
-      *message = {{reinterpret_cast<const char*>(flat_.begin()), flat_.size()}, flat_.size()};
+    if (input_ != Input::kMessage) return input_;
+    *message = {{reinterpret_cast<const char*>(flat_.begin()), flat_.size()}, flat_.size()};
+    if (is_compressed_ && !Inflate(message)) {
+      // `reading_` stays set, so nothing more is read before the abort.
+      DropMessage();
+      return Input::kPending;
     }
-    return input_;
+    message_bytes_ = message->bytes.size();
+    return Input::kMessage;
+  }
+
+  // False: the call is aborted. The driver releases a message in the task that read it, so the
+  // budget only has to have room now.
+  bool Inflate(Received* message) {
+    const auto has_room = [this](size_t bytes) {
+      return RequestBudget::Share(table_->budget()).Add(bytes);
+    };
+    const Inflation result = InflateMessage(
+        message->bytes, table_->MessageBytesMax(driver_.method()), has_room, &inflated_, message);
+    if (result == Inflation::kDamaged) {
+      driver_.Abort({grpc::StatusCode::INTERNAL, "A message cannot be decompressed."});
+    } else if (result == Inflation::kNoRoom) {
+      // Earlier messages of a stream may have been executed, so its status has no reason.
+      driver_.Abort(driver_.method().is_stream()
+                        ? grpc::Status(grpc::StatusCode::UNAVAILABLE,
+                                       "The node ended the call because its buffers are full.")
+                        : table_->options().overloaded);
+    }
+    return result == Inflation::kDone;
+  }
+
+  bool Hold(size_t extra_bytes) override { return share_.Add(message_bytes_ + extra_bytes); }
+
+  void DropMessage() {
+    flat_ = grpc::Slice();
+    std::string().swap(inflated_);
+    input_ = Input::kPending;
   }
 
   void Release() override {
-    flat_ = grpc::Slice();
-    input_ = Input::kPending;
+    DropMessage();
     reading_ = false;
   }
 
@@ -81,6 +127,7 @@ class LibraryWire final : public grpc::ServerGenericBidiReactor, public Wire {
   }
 
   void OnReadDone(bool ok) override {
+    is_compressed_ = ok && IsCompressedBuffer(read_);
     ok = ok && (read_.TrySingleSlice(&flat_).ok() || read_.DumpToSingleSlice(&flat_).ok());
     read_.Clear();
     driver_.loop()->Post([this, ok] {
@@ -114,12 +161,17 @@ class LibraryWire final : public grpc::ServerGenericBidiReactor, public Wire {
   }
 
   const std::shared_ptr<void> usage_;
+  const MethodTable* const table_;
   std::vector<std::pair<std::string, std::string>> metadata_;
   absl::Mutex mutex_;
   grpc::GenericCallbackServerContext* context_ ABSL_GUARDED_BY(mutex_);
 
   grpc::ByteBuffer read_;
   grpc::Slice flat_;
+  bool is_compressed_ = false;
+  std::string inflated_;
+  size_t message_bytes_ = 0;
+  RequestBudget::Share share_;
   grpc::ByteBuffer write_;
   Input input_ = Input::kPending;
   bool reading_ = false;

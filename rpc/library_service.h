@@ -1,5 +1,7 @@
 // Serves a method table through gRPC's own server. Register it with
-// ServerBuilder::RegisterCallbackGenericService. Plaintext only.
+// ServerBuilder::RegisterCallbackGenericService. Plaintext only. Turn off
+// GRPC_ARG_ENABLE_PER_MESSAGE_DECOMPRESSION: gRPC decompresses without a limit, and this class has
+// one.
 //
 // Thread-safety: thread-safe. Ownership: the table and the loops outlive it.
 

@@ -1,18 +1,22 @@
 #include "rpc/local_call.h"
 
+#include <cstddef>
 #include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
 
 #include "rpc/call_driver.h"
+#include "rpc/request_budget.h"
 
 namespace holdfast::rpc {
 namespace {
 
 struct LocalWire final : Wire {
   LocalWire(const MethodTable* table, Executor* loop, LocalRequest local)
-      : request(std::move(local)), driver(table, loop, request.connection, this) {}
+      : request(std::move(local)),
+        share(table->budget()),
+        driver(table, loop, request.connection, this) {}
 
   std::string_view Metadata(std::string_view name) const override {
     return name == "authorization" ? request.authorization : std::string_view();
@@ -28,6 +32,7 @@ struct LocalWire final : Wire {
     return Input::kMessage;
   }
   void Release() override { std::string().swap(encoded); }
+  bool Hold(size_t extra_bytes) override { return share.Add(extra_bytes); }
   void Write(std::string) override {}
   void End(const grpc::Status& status, std::string* response) override {
     request.done(status, response == nullptr ? std::string() : std::move(*response));
@@ -37,6 +42,7 @@ struct LocalWire final : Wire {
 
   LocalRequest request;
   std::string encoded;
+  RequestBudget::Share share;
   CallDriver driver;
 };
 

@@ -2,12 +2,28 @@
 
 #include <google/protobuf/message.h>
 
+#include <algorithm>
+#include <cstddef>
+#include <functional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "base/check.h"
+#include "rpc/message_scan.h"
 
 namespace holdfast::rpc {
+namespace {
+
+// Parsed, a message of this size takes about as much memory as its call.
+constexpr size_t kUnscannedBytesMax = 128;
+constexpr size_t kRequestBudgetBytes = 128 << 20;
+
+}  // namespace
+
+MethodTable::MethodTable(Options options)
+    : options_(std::move(options)),
+      budget_(std::max(kRequestBudgetBytes, 3 * options_.message_bytes_max)) {}
 
 void MethodTable::Add(const Service* service) {
   services_.push_back(service);
@@ -38,9 +54,15 @@ size_t MethodTable::MessageBytesMax(const Method& method) const {
   return method.audience == Audience::kProbes ? 1024 : options_.message_bytes_max;
 }
 
-grpc::Status MethodTable::Parse(const Method& method, const Received& message, Message* out) const {
-  if (message.size <= MessageBytesMax(method) &&
-      out->ParseFromArray(message.bytes.data(), static_cast<int>(message.bytes.size()))) {
+grpc::Status MethodTable::Parse(const Method& method, const Received& message, Message* out,
+                                const std::function<bool(size_t)>& hold) const {
+  bool fits = message.size <= MessageBytesMax(method);
+  if (fits && message.size > kUnscannedBytesMax) {
+    const MessageScan scan = ScanMessage(*out->GetDescriptor(), message.bytes);
+    fits = scan.verdict == MessageScan::Verdict::kFits;
+    if (fits && hold != nullptr && !hold(scan.item_bytes)) return options_.overloaded;
+  }
+  if (fits && out->ParseFromArray(message.bytes.data(), static_cast<int>(message.bytes.size()))) {
     return {};
   }
   if (options_.explain_unreadable && method.audience != Audience::kProbes) {

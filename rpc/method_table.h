@@ -16,6 +16,7 @@
 
 #include "rpc/call.h"
 #include "rpc/guard.h"
+#include "rpc/request_budget.h"
 #include "rpc/service.h"
 
 namespace holdfast::rpc {
@@ -26,7 +27,7 @@ class MethodTable {
   struct Options {
     Guard* guard = nullptr;
     size_t message_bytes_max = 16 << 20;
-    // The error for a request that is too large or cannot be parsed. May be empty.
+    // The error for a request that is too large, has too many items or is malformed. May be empty.
     std::function<grpc::Status(const Message& type, const Received&)> explain_unreadable = nullptr;
     grpc::Status unknown_method = {grpc::StatusCode::UNIMPLEMENTED,
                                    "This node has no such method."};
@@ -35,7 +36,7 @@ class MethodTable {
     grpc::Status overloaded = {grpc::StatusCode::RESOURCE_EXHAUSTED, "The node is overloaded."};
   };
 
-  explicit MethodTable(Options options) : options_(std::move(options)) {}
+  explicit MethodTable(Options options);
 
   // REQUIRES: its paths are new.
   void Add(const Service* service);
@@ -45,17 +46,22 @@ class MethodTable {
   // Whether this connection may call the method. Does not ask the guard.
   grpc::Status Check(const Method* method, const Connection& connection) const;
   size_t MessageBytesMax(const Method& method) const;
-  grpc::Status Parse(const Method& method, const Received& message, Message* out) const;
+  // Counts the message's items before it spends memory on them. If `hold` is set, it gets their
+  // estimated size first, and false means Options::overloaded. A tiny message skips both steps.
+  grpc::Status Parse(const Method& method, const Received& message, Message* out,
+                     const std::function<bool(size_t)>& hold = nullptr) const;
 
   // From now on, unary calls of Audience::kClients are refused.
   void Close() { closed_.store(true, std::memory_order_relaxed); }
   bool is_closed() const { return closed_.load(std::memory_order_relaxed); }
 
+  RequestBudget* budget() const { return &budget_; }
   const Options& options() const { return options_; }
   const std::vector<const Service*>& services() const { return services_; }
 
  private:
   const Options options_;
+  mutable RequestBudget budget_;
   std::vector<const Service*> services_;
   std::unordered_map<std::string_view, const Method*> methods_;
   std::atomic<bool> closed_{false};

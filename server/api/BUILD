@@ -1,3 +1,4 @@
+load("//tools/build:fuzz.bzl", "holdfast_fuzz_test")
 load("//tools/build:package.bzl", "holdfast_package")
 
 package(default_visibility = ["//visibility:public"])
@@ -35,4 +36,16 @@ cc_binary(
     name = "outcome_table_print",
     srcs = ["outcome_table_print.cc"],
     deps = [":api"],
+)
+
+holdfast_fuzz_test(
+    name = "message_scan_fuzz",
+    srcs = ["message_scan_fuzz.cc"],
+    corpus = "testdata/corpus",
+    deps = [
+        "//base:pure",
+        "//proto/holdfast/v1",
+        "//rpc",
+        "@protobuf",
+    ],
 )

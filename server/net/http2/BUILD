@@ -11,6 +11,7 @@ holdfast_package(
     test_deps = [
         "//base/testing",
         "@protobuf",
+        "@zlib",
     ],
     unit = "api",
     deps = [
@@ -23,7 +24,6 @@ holdfast_package(
         "@absl",
         "@nghttp2",
         "@spdlog",
-        "@zlib",
     ],
 )
 

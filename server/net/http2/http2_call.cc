@@ -9,8 +9,6 @@
 #include <string_view>
 #include <utility>
 
-#include "absl/strings/str_cat.h"
-
 namespace holdfast {
 namespace {
 
@@ -29,11 +27,7 @@ grpc::Status OutOfBuffers(grpc::StatusCode code = grpc::StatusCode::UNAVAILABLE)
           "keep fewer large messages in flight."};
 }
 
-grpc::Status UnreadableMessage(MessageReader::Result result, size_t bytes_max) {
-  if (result == MessageReader::Result::kInflatesTooFar) {
-    return {grpc::StatusCode::INVALID_ARGUMENT,
-            absl::StrCat("request: has more than ", bytes_max, " bytes after decompression.")};
-  }
+grpc::Status UnreadableMessage(MessageReader::Result result) {
   return {grpc::StatusCode::INTERNAL,
           result == MessageReader::Result::kBadFlag
               ? "A message's compression flag does not match the grpc-encoding."
@@ -92,13 +86,17 @@ void Http2Call::OnInputEnd() {
 Http2Call::Input Http2Call::Read(rpc::Received* message) {
   if (failed_) return Input::kPending;
   const size_t bytes_max = session_->parts().table->MessageBytesMax(*headers_.method());
-  const MessageReader::Result result = reader_.Peek(bytes_max, message);
+  const auto has_room = [this](size_t bytes) { return CountInputWith(bytes); };
+  const MessageReader::Result result = reader_.Peek(bytes_max, has_room, message);
   awaits_input_ = result == MessageReader::Result::kIncomplete;
-  if (!awaits_input_ && result != MessageReader::Result::kMessage)
-    Fail(UnreadableMessage(result, bytes_max));
+  if (result == MessageReader::Result::kNoRoom) {
+    FailForRoom();
+  } else if (!awaits_input_ && result != MessageReader::Result::kMessage) {
+    Fail(UnreadableMessage(result));
+  }
   if (!CountInput()) return Input::kPending;
   if (awaits_input_) return AwaitInput();
-  if (!headers_.method()->is_stream()) request_bytes_ = message->bytes.size();
+  message_bytes_ = message->bytes.size();
   return Input::kMessage;
 }
 
@@ -122,19 +120,31 @@ void Http2Call::Release() {
     reader_.Pop();
   } else {
     reader_.Discard();
+    request_bytes_ += message_bytes_;
   }
   CountInput();
 }
 
+bool Http2Call::Hold(size_t extra_bytes) {
+  const bool fits = CountInputWith(reader_.held_bytes() + extra_bytes);
+  if (fits) request_bytes_ = extra_bytes;
+  return fits;
+}
+
+bool Http2Call::CountInputWith(size_t reader_bytes) {
+  return input_account_->Set(&input_counted_,
+                             sizeof(*this) + headers_.held_bytes() + reader_bytes + request_bytes_);
+}
+
 bool Http2Call::CountInput() {
-  const size_t bytes =
-      sizeof(*this) + headers_.held_bytes() + reader_.held_bytes() + request_bytes_;
-  if (!input_account_->Set(&input_counted_, bytes)) {
-    // A unary call grows only before its handler runs, so the client can safely retry.
-    const bool is_stream = headers_.method() != nullptr && headers_.method()->is_stream();
-    Fail(is_stream ? OutOfBuffers() : session_->parts().table->options().overloaded);
-  }
+  if (!CountInputWith(reader_.held_bytes())) FailForRoom();
   return !failed_;
+}
+
+void Http2Call::FailForRoom() {
+  // A unary call grows only before its handler runs, so the client can safely retry.
+  const bool is_stream = headers_.method() != nullptr && headers_.method()->is_stream();
+  Fail(is_stream ? OutOfBuffers() : session_->parts().table->options().overloaded);
 }
 
 // --- Output.

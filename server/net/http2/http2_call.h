@@ -52,13 +52,17 @@ class Http2Call final : private rpc::Wire {
   }
   Input Read(rpc::Received* message) override;
   void Release() override;
+  bool Hold(size_t extra_bytes) override;
   void Write(std::string encoded) override;
   void End(const grpc::Status& status, std::string* response) override;
   void Break(const grpc::Status& status) override;
 
   Input AwaitInput();
+  // Counts the call as if its reader held this much. False: there is no room.
+  bool CountInputWith(size_t reader_bytes);
   // False: there is no room, and the call is aborted.
   bool CountInput();
+  void FailForRoom();
   void Fail(grpc::Status status);
   void WatchDeadline(int64_t now_micros);
   void SubmitStatus(const grpc::Status& status);
@@ -76,6 +80,7 @@ class Http2Call final : private rpc::Wire {
   MessageReader reader_;
   BufferPool::Account* input_account_;
   size_t input_counted_ = 0;
+  size_t message_bytes_ = 0;  // of the last message that was read
   size_t request_bytes_ = 0;  // of a unary call, which holds its parsed request
   size_t window_owed_ = 0;
   int silent_ticks_ = 0;  // inside a message

@@ -1,20 +1,18 @@
 #include "server/net/http2/message_reader.h"
 
-#include <zlib.h>
-
 #include <algorithm>
 #include <cstdint>
 #include <string>
 #include <string_view>
 #include <utility>
 
+#include "rpc/inflate.h"
+
 namespace holdfast {
 namespace {
 
-// Enough for the sequence number that the refusal of a stream's message needs.
-constexpr size_t kOversizedHeadBytes = 16;
-// Added to zlib's window bits: accept both gzip and zlib headers.
-constexpr int kDetectZlibHeader = 32;
+// Enough for zlib's headers, its first code table and the head of the message.
+constexpr size_t kCompressedHeadBytes = 1024;
 
 }  // namespace
 
@@ -24,7 +22,9 @@ void MessageReader::Append(std::string_view bytes) {
   buffer_.append(bytes.substr(skipped));
 }
 
-MessageReader::Result MessageReader::Peek(size_t bytes_max, rpc::Received* message) {
+MessageReader::Result MessageReader::Peek(size_t bytes_max,
+                                          absl::FunctionRef<bool(size_t)> has_room,
+                                          rpc::Received* message) {
   std::string_view rest = std::string_view(buffer_).substr(begin_);
   if (rest.size() < kGrpcPrefixBytes) return AwaitMore();
   const bool compressed = rest[0] != 0;
@@ -32,16 +32,19 @@ MessageReader::Result MessageReader::Peek(size_t bytes_max, rpc::Received* messa
   size_t size = 0;
   for (size_t i = 1; i < kGrpcPrefixBytes; ++i) size = size << 8 | static_cast<uint8_t>(rest[i]);
   rest.remove_prefix(kGrpcPrefixBytes);
-  const bool oversized = size > bytes_max;
-  if (oversized && compressed) return Result::kInflatesTooFar;
-  const size_t needed = oversized ? std::min(size, kOversizedHeadBytes) : size;
+  // Compression can enlarge a legal message. The margin also gives a message that is a little too
+  // large the same error as without compression.
+  const bool oversized = size > (compressed ? bytes_max + bytes_max / 4 : bytes_max);
+  const size_t head_bytes = compressed ? kCompressedHeadBytes : rpc::kOversizedHeadBytes;
+  const size_t needed = oversized ? std::min(size, head_bytes) : size;
   if (rest.size() < needed) return AwaitMore();
   peeked_ = kGrpcPrefixBytes + size;
   *message = {rest.substr(0, needed), size};
   if (!compressed) return Result::kMessage;
-  const Result result = Inflate(message->bytes, bytes_max);
-  *message = {inflated_, inflated_.size()};
-  return result;
+  if (!oversized) return Inflate(bytes_max, has_room, message);
+  inflated_ = rpc::InflateHead(message->bytes);
+  *message = {.bytes = inflated_, .size = size, .is_size_exact = false};
+  return Result::kMessage;
 }
 
 void MessageReader::Pop() {
@@ -64,23 +67,14 @@ MessageReader::Result MessageReader::AwaitMore() {
   return Result::kIncomplete;
 }
 
-MessageReader::Result MessageReader::Inflate(std::string_view compressed, size_t bytes_max) {
-  z_stream zlib = {};
-  if (inflateInit2(&zlib, MAX_WBITS + kDetectZlibHeader) != Z_OK) return Result::kBadCompression;
-  zlib.next_in = reinterpret_cast<Bytef*>(const_cast<char*>(compressed.data()));
-  zlib.avail_in = static_cast<uInt>(compressed.size());
-  int code = Z_OK;
-  while (code == Z_OK && zlib.total_out <= bytes_max) {
-    inflated_.resize(std::min(2 * (zlib.total_out + compressed.size()), bytes_max) + 1);
-    zlib.next_out = reinterpret_cast<Bytef*>(inflated_.data() + zlib.total_out);
-    zlib.avail_out = static_cast<uInt>(inflated_.size() - zlib.total_out);
-    code = inflate(&zlib, Z_NO_FLUSH);
-  }
-  inflated_.resize(zlib.total_out);
-  const bool whole = code == Z_STREAM_END && zlib.avail_in == 0;
-  inflateEnd(&zlib);
-  if (inflated_.size() > bytes_max) return Result::kInflatesTooFar;
-  return whole ? Result::kMessage : Result::kBadCompression;
+MessageReader::Result MessageReader::Inflate(size_t bytes_max,
+                                             absl::FunctionRef<bool(size_t)> has_room,
+                                             rpc::Received* message) {
+  const auto may_grow = [this, has_room](size_t bytes) { return has_room(buffer_.size() + bytes); };
+  const rpc::Inflation result =
+      rpc::InflateMessage(message->bytes, bytes_max, may_grow, &inflated_, message);
+  if (result == rpc::Inflation::kDone) return Result::kMessage;
+  return result == rpc::Inflation::kNoRoom ? Result::kNoRoom : Result::kBadCompression;
 }
 
 }  // namespace holdfast

@@ -3,7 +3,7 @@
 //   | compressed: 0 or 1 | length: 4 bytes, big endian | message |
 //
 // Bounds: the caller limits what it appends. A message over the size limit is not kept: the reader
-// returns its first bytes and skips the rest.
+// returns its first bytes and skips the rest. That holds for a compressed message too.
 // Thread-safety: thread-compatible.
 
 #ifndef HOLDFAST_SERVER_NET_HTTP2_MESSAGE_READER_H_
@@ -14,6 +14,7 @@
 #include <string>
 #include <string_view>
 
+#include "absl/functional/function_ref.h"
 #include "rpc/call.h"
 
 namespace holdfast {
@@ -22,13 +23,14 @@ inline constexpr size_t kGrpcPrefixBytes = 5;
 
 class MessageReader {
  public:
-  enum class Result : uint8_t { kMessage, kIncomplete, kBadFlag, kBadCompression, kInflatesTooFar };
+  enum class Result : uint8_t { kMessage, kIncomplete, kBadFlag, kBadCompression, kNoRoom };
 
   // The call has declared gzip or deflate.
   void AllowCompression() { may_be_compressed_ = true; }
   void Append(std::string_view bytes);
-  // After kMessage, call Pop before anything else. The message is valid until then.
-  Result Peek(size_t bytes_max, rpc::Received* message);
+  // After kMessage, call Pop before anything else. The message is valid until then. Before
+  // decompression takes more memory, `has_room` gets what held_bytes() will be, and may refuse it.
+  Result Peek(size_t bytes_max, absl::FunctionRef<bool(size_t)> has_room, rpc::Received* message);
   void Pop();
   // Drops everything, including later bytes.
   void Discard();
@@ -37,7 +39,8 @@ class MessageReader {
 
  private:
   Result AwaitMore();
-  Result Inflate(std::string_view compressed, size_t bytes_max);
+  Result Inflate(size_t bytes_max, absl::FunctionRef<bool(size_t)> has_room,
+                 rpc::Received* message);
 
   bool may_be_compressed_ = false;
   std::string buffer_;

@@ -4,10 +4,13 @@
 #include <google/protobuf/io/zero_copy_stream_impl_lite.h>
 #include <google/protobuf/wire_format_lite.h>
 
+#include <cstddef>
 #include <string>
 #include <utility>
 
+#include "rpc/message_scan.h"
 #include "server/api/message_fault.h"
+#include "server/api/message_items.h"
 
 namespace holdfast {
 namespace {
@@ -21,19 +24,26 @@ using google::protobuf::io::StringOutputStream;
 constexpr uint32_t kSettlementTag = WireFormatLite::MakeTag(
     v1::WorkRequest::kSettlementsFieldNumber, WireFormatLite::WIRETYPE_LENGTH_DELIMITED);
 
+bool FitsItemLimit(const google::protobuf::Descriptor& type, const std::string& bytes,
+                   size_t items_max) {
+  return rpc::ScanMessage(type, bytes, items_max).verdict == rpc::MessageScan::Verdict::kFits;
+}
+
 // As for the unary call: the path in the action's request.
-FieldError FaultOf(const std::string& settlement) {
-  ArrayInputStream bytes(settlement.data(), static_cast<int>(settlement.size()));
-  FieldError fault = FindFault(*v1::Settlement::descriptor(), &bytes);
+FieldError InAction(FieldError fault) {
   fault.field = fault.field.substr(fault.field.find('.') + 1);
   return fault;
 }
 
-void ParseSettlement(const std::string& bytes, v1::WorkRequest* out, SettlementFaults* faults) {
+void ParseSettlement(const std::string& bytes, size_t items_max, v1::WorkRequest* out,
+                     SettlementFaults* faults) {
   const int index = out->settlements_size();
   v1::Settlement* const settlement = out->add_settlements();
-  if (settlement->ParseFromString(bytes)) return;
-  faults->emplace(index, FaultOf(bytes));
+  const google::protobuf::Descriptor& type = *v1::Settlement::descriptor();
+  if (FitsItemLimit(type, bytes, items_max) && settlement->ParseFromString(bytes)) return;
+  const Violation excess = CheckMessageItems(type, bytes, items_max);
+  ArrayInputStream malformed(bytes.data(), static_cast<int>(bytes.size()));
+  faults->emplace(index, InAction(excess != nullptr ? *excess : FindFault(type, &malformed)));
   settlement->Clear();
   ArrayInputStream stream(bytes.data(), static_cast<int>(bytes.size()));
   settlement->set_sequence(FindNumber(v1::Settlement::kSequenceFieldNumber, &stream));
@@ -44,6 +54,7 @@ void ParseSettlement(const std::string& bytes, v1::WorkRequest* out, SettlementF
 bool ParseWithoutFaults(google::protobuf::io::ZeroCopyInputStream* bytes, int settlements_max,
                         v1::WorkRequest* out, SettlementFaults* faults) {
   out->Clear();
+  const size_t items_each = rpc::kMessageItemsMax / static_cast<size_t>(settlements_max);
   CodedInputStream input(bytes);
   std::string rest;
   {
@@ -59,11 +70,13 @@ bool ParseWithoutFaults(google::protobuf::io::ZeroCopyInputStream* bytes, int se
       if (!input.ReadVarintSizeAsInt(&length) || !input.ReadString(&settlement, length)) {
         return false;
       }
-      ParseSettlement(settlement, out, faults);
-      if (out->settlements_size() > settlements_max) return true;
+      ParseSettlement(settlement, items_each, out, faults);
+      if (out->settlements_size() > settlements_max) return !faults->empty();
     }
   }
-  return input.ConsumedEntireMessage() && out->MergeFromString(rest);
+  return input.ConsumedEntireMessage() &&
+         FitsItemLimit(*v1::WorkRequest::descriptor(), rest, rpc::kMessageItemsMax) &&
+         out->MergeFromString(rest);
 }
 
 }  // namespace holdfast

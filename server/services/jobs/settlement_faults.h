@@ -18,9 +18,9 @@ namespace holdfast {
 // Why settlements cannot be parsed, by their index in the message.
 using SettlementFaults = std::map<int, FieldError>;
 
-// `bytes`: a WorkRequest that cannot be parsed. True: only settlements are at fault. Then `out` is
-// the message; of each settlement in `faults` it has the sequence at most. Reads no further than
-// one settlement more than `settlements_max`. Otherwise `out` is unspecified.
+// `bytes`: a WorkRequest that is malformed or has too many items. True: only settlements are at
+// fault. Then `out` is the message; of each settlement in `faults` it has the sequence at most.
+// Reads no further than one settlement more than `settlements_max`. Otherwise `out` is unspecified.
 bool ParseWithoutFaults(google::protobuf::io::ZeroCopyInputStream* bytes, int settlements_max,
                         v1::WorkRequest* out, SettlementFaults* faults);
 

@@ -1,6 +1,7 @@
 """The frames of single calls."""
 
 import gzip
+import os
 import zlib
 
 from hyperframe import frame as frames
@@ -11,6 +12,7 @@ from tests.api.http2.wire import API, CHECK, MIB, WATCH, WireTest, framed, prefi
 
 ENQUEUE = API + "Enqueue"
 GZIP = {"grpc-encoding": "gzip"}
+DEFLATE = {"grpc-encoding": "deflate"}
 
 
 def text_field(number: int, text: bytes) -> bytes:
@@ -92,6 +94,24 @@ class CallsTest(WireTest):
                                ("identity", framed(job))]:
             reply = self.wire.call(ENQUEUE, data, {"grpc-encoding": encoding})
             self.assertEqual((reply.status, self.take().body), (h2.OK, body))
+
+    def test_compression_does_not_change_the_refusal_of_an_oversized_message(self) -> None:
+        for body in (bytes(17 * MIB), os.urandom(17 * MIB)):
+            job = self.job(body).SerializeToString()
+            plain = self.wire.call(ENQUEUE, framed(job))
+            zipped = self.wire.call(ENQUEUE, framed(zlib.compress(job, 1), 1), DEFLATE)
+            self.assertEqual((zipped.fields, zipped.reason), (plain.fields, "INVALID_FIELD"))
+
+    def test_an_oversized_compressed_message_is_refused_alone(self) -> None:
+        bodies = [b"x", bytes(17 * MIB), bytes(80 * MIB), os.urandom(21 * MIB), b"x"]
+        requests = [v1.EnqueueStreamRequest(sequence=i + 1, queue=self.queue, jobs=[{"body": body}])
+                    for i, body in enumerate(bodies)]
+        data = b"".join(framed(zlib.compress(each.SerializeToString(), 1), 1) for each in requests)
+        reply = self.wire.call(API + "EnqueueStream", data, DEFLATE)
+        answers = [(each.sequence, each.error.code) for message in reply.messages
+                   for each in v1.EnqueueStreamResponse.FromString(message).acknowledgements]
+        refused = [(sequence, h2.INVALID_ARGUMENT) for sequence in (2, 3, 4)]
+        self.assertEqual((answers, reply.status), ([(1, h2.OK), *refused, (5, h2.OK)], h2.OK))
 
     def test_the_server_enforces_deadlines(self) -> None:
         *short, long = [

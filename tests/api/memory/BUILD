@@ -1,0 +1,20 @@
+load("//tools/build:python.bzl", "holdfast_python_test")
+
+holdfast_python_test(
+    name = "worst_requests_test",
+    size = "medium",
+    srcs = [
+        "worst_requests.py",
+        "//tests/api/contract:helpers",
+        "//tests/api/http2:wire.py",
+    ],
+    args = ["$(rootpath //server:holdfast)"],
+    data = [
+        "//proto:descriptor_sets",
+        "//proto/grpc:standard_descriptor_set.pb",
+        "//server:holdfast",
+    ],
+    main = "worst_requests_test.py",
+    tags = ["no-tsan"],
+    visibility = ["//visibility:public"],
+)
