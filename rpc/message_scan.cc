@@ -282,14 +282,12 @@ struct ItemScanner {
       result.item_bytes += items * rule.item_bytes;
       if (result.items > items_max) {
         result.verdict = MessageScan::Verdict::kTooManyItems;
-      } else if (rule.nested == nullptr) {
-        continue;
-      } else if (SkipFreeFields(*rule.nested, field.contents, at) == at) {
+      } else if (rule.nested != nullptr && SkipFreeFields(*rule.nested, field.contents, at) == at) {
         // The next elements of its list are probably as flat.
         if (at != end && *at == field.tag && field.tag < 0x80)
           at = CountFlatMessages(rule, at, end);
         continue;
-      } else if (Scan(*rule.nested, field.contents, at, depth + 1)) {
+      } else if (rule.nested == nullptr || Scan(*rule.nested, field.contents, at, depth + 1)) {
         continue;
       }
       if (steps != nullptr && rule.field != nullptr) {

@@ -17,6 +17,9 @@ namespace {
 
 // Parsed, a message of this size takes about as much memory as its call.
 constexpr size_t kUnscannedBytesMax = 128;
+// The estimate errs on the high side. Without this cap, even an idle node could answer a request
+// with "overloaded", and its client would retry forever.
+constexpr size_t kHeldItemBytesMax = 72 << 20;
 constexpr size_t kRequestBudgetBytes = 128 << 20;
 
 }  // namespace
@@ -60,7 +63,8 @@ grpc::Status MethodTable::Parse(const Method& method, const Received& message, M
   if (fits && message.size > kUnscannedBytesMax) {
     const MessageScan scan = ScanMessage(*out->GetDescriptor(), message.bytes);
     fits = scan.verdict == MessageScan::Verdict::kFits;
-    if (fits && hold != nullptr && !hold(scan.item_bytes)) return options_.overloaded;
+    const size_t bytes = std::min(scan.item_bytes, kHeldItemBytesMax);
+    if (fits && hold != nullptr && !hold(bytes)) return options_.overloaded;
   }
   if (fits && out->ParseFromArray(message.bytes.data(), static_cast<int>(message.bytes.size()))) {
     return {};

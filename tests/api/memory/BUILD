@@ -1,14 +1,17 @@
 load("//tools/build:python.bzl", "holdfast_python_test")
 
-holdfast_python_test(
-    name = "worst_requests_test",
+[holdfast_python_test(
+    name = name,
     size = "medium",
     srcs = [
         "worst_requests.py",
         "//tests/api/contract:helpers",
         "//tests/api/http2:wire.py",
     ],
-    args = ["$(rootpath //server:holdfast)"],
+    args = [
+        "$(rootpath //server:holdfast)",
+        tests,
+    ],
     data = [
         "//proto:descriptor_sets",
         "//proto/grpc:standard_descriptor_set.pb",
@@ -17,4 +20,8 @@ holdfast_python_test(
     main = "worst_requests_test.py",
     tags = ["no-tsan"],
     visibility = ["//visibility:public"],
-)
+) for name, tests in {
+    "builtin_server_test": "BuiltinServerTest",
+    "json_test": "JsonTest",
+    "library_server_test": "LibraryServerTest",
+}.items()]

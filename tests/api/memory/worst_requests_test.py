@@ -18,6 +18,7 @@ from tests.api.memory import worst_requests as worst
 from tests.api.memory.worst_requests import Flood
 from tests.harness.node import Node
 from tests.harness.ports import ANY_PORT, split_address
+from tests.harness.process import temporary_folder
 
 # The limits of docs/errors-and-limits.md.
 BUFFERS_MIB = 256
@@ -36,8 +37,10 @@ class LimitedNodeTest(unittest.TestCase):
     server = "builtin"
 
     def setUp(self) -> None:
-        self.node = self.enterContext(Node(sys.argv[1], prefix=ULIMIT, shards=2, loops=LOOPS,
-                                           grpc_server=self.server, listen_http=ANY_PORT))
+        audit_log = pathlib.Path(self.enterContext(temporary_folder())) / "audit.log"
+        self.node = self.enterContext(
+            Node(sys.argv[1], prefix=ULIMIT, shards=2, loops=LOOPS, grpc_server=self.server,
+                 listen_http=ANY_PORT, audit_log=audit_log))
         self.idle_mib = self.status_mib("VmRSS")
         self.peak = (0, "nothing")
 
@@ -57,6 +60,8 @@ class LimitedNodeTest(unittest.TestCase):
 
 
 class BuiltinServerTest(LimitedNodeTest):
+    kinds = ""  # the start of the names of the requests that every method gets
+
     def connect(self, window: int = 64 * MIB) -> Wire:
         wire = Wire(split_address(self.node.address)[1], window)
         self.addCleanup(wire.socket.close)
@@ -68,6 +73,8 @@ class BuiltinServerTest(LimitedNodeTest):
         for method in worst.methods():
             size = PROBE_BYTES if method.service.startswith("grpc.") else MESSAGE_BYTES
             for name, flood in worst.encoded_requests(method.request, size):
+                if not name.startswith(self.kinds):
+                    continue
                 stream = wire.open(method.path, framed(worst.gzipped(flood), 1), GZIP)
                 wire.send(frames.DataFrame(stream, flags=["END_STREAM"]))
                 reply = wire.replies[stream]
@@ -143,6 +150,7 @@ class BuiltinServerTest(LimitedNodeTest):
 
 class LibraryServerTest(BuiltinServerTest):
     server = "library"
+    kinds = "a flood of"  # the others reach the parser and the handlers, which the servers share
 
     def test_decompression_is_bounded(self) -> None:
         deflate = zlib.compressobj(1, wbits=31)
