@@ -149,6 +149,10 @@ def json_requests(message: Any, size: int) -> Iterator[tuple[str, bytes]]:
         field = path[-1]
         if _is_map(field):
             yield f"a flood of {_name(path)}", _json_at(path, _json_pairs(size))
+            if len(path) > 1 and _is_list(path[-2]):
+                # No single list or map is long, and the encoded message has a legal size.
+                one = _json_at(path[-1:], _json_pairs(size // 2000))
+                yield f"many full {_name(path)}", _json_at(path[:-1], b",".join([one] * 1000))
         elif field.full_name == "google.protobuf.FieldMask.paths":
             yield f"a flood of {_name(path)}", _json_at(path[:-1], b'"%sa"' % (b"a," * (size // 2)))
         elif _is_list(field):
