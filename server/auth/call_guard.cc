@@ -14,6 +14,9 @@
 namespace holdfast::auth {
 namespace {
 
+// More than any valid name has.
+constexpr size_t kAuditedQueueBytesMax = 260;
+
 struct GuardedCall : CallAccess {
   GuardedCall(const Rule* its_rule, ConfinedEngine::Options options)
       : rule(its_rule), login(options.login.get()), confined(std::move(options)) {
@@ -150,7 +153,7 @@ void CallGuard::OnEnd(rpc::Call* call, const rpc::Message* request, const grpc::
   if (!handler_refused && !rule->IsAudited()) return;
   AuditRecord record = RecordOfCall(*call, CallerOf(call));
   if (const QueueNames queues = QueuesIn(*request, rule->queue_field); !queues.empty())
-    record.queue = queues.front();
+    record.queue = queues.front().substr(0, kAuditedQueueBytesMax);
   record.detail = ArgumentsOf(*request);
   record.result = absl::StatusCodeToString(code);
   if (handler_refused) return audit.RecordRefusal(std::move(record));

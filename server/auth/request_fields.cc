@@ -21,6 +21,9 @@ void CollectArguments(const rpc::Message& message, const std::string& prefix,
                       std::vector<std::string>* arguments) {
   constexpr int kItemsShownMax = 32;
   constexpr size_t kValueBytesMax = 260;
+  // Escaping a whole string could take four times the size of the request.
+  google::protobuf::TextFormat::Printer printer;
+  printer.SetTruncateStringFieldLongerThan(kValueBytesMax);
   const google::protobuf::Reflection& reflection = *message.GetReflection();
   std::vector<const FieldDescriptor*> fields;
   reflection.ListFields(message, &fields);
@@ -37,8 +40,7 @@ void CollectArguments(const rpc::Message& message, const std::string& prefix,
     std::vector<std::string> values;
     for (int i = 0; i < std::min(count, kItemsShownMax); ++i) {
       std::string value;
-      google::protobuf::TextFormat::PrintFieldValueToString(message, field,
-                                                            field->is_repeated() ? i : -1, &value);
+      printer.PrintFieldValueToString(message, field, field->is_repeated() ? i : -1, &value);
       values.push_back(value.substr(0, kValueBytesMax));
     }
     if (count > kItemsShownMax) values.push_back(absl::StrCat("(", count, " in all)"));

@@ -9,6 +9,7 @@
 #include "base/monotonic_time.h"
 #include "base/status_macros.h"
 #include "proto/holdfast/peer/v1/peer.pb.h"
+#include "replication/transport/byte_buffer.h"
 #include "replication/transport/greeting.h"
 #include "rpc/service.h"
 #include "server/cluster/peers/early_server.h"
@@ -43,8 +44,7 @@ class GreetingCatcher final : public rpc::Service {
     Reader(GreetingCatcher* catcher, rpc::Call* call) : catcher_(catcher), call_(call) {}
     void OnRead(const rpc::Received* message) override {
       PeerFrame frame;
-      if (message != nullptr && frame.ParseFromString(std::string(message->bytes)) &&
-          frame.has_hello()) {
+      if (message != nullptr && ParseGreeting(message->bytes, &frame).ok() && frame.has_hello()) {
         catcher_->Catch(frame.hello());
       }
       call_->Finish(ToStatus({peer::v1::REFUSAL_REASON_STOPPING,

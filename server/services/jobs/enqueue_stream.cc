@@ -71,10 +71,7 @@ bool EnqueueStreamCall::DecideFinish() {
 }
 
 void EnqueueStreamCall::Act(Next next) {
-  if (next.read) {
-    read_arena_.Reset();
-    call_->StartRead();
-  }
+  if (next.read) call_->StartRead();
   if (next.write) WriteAcknowledgements();
   bool finish = false;
   bool all_read = false;
@@ -102,6 +99,7 @@ void EnqueueStreamCall::OnRead(const rpc::Received* received) {
     }
   }
   if (ok) Submit(std::move(message), number);
+  read_arena_.Reset();  // no budget counts it, and the next read may be far off
   Next next;
   {
     absl::MutexLock lock(&mutex_);

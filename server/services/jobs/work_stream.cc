@@ -61,10 +61,7 @@ void WorkStreamCall::Act(Next next) {
   for (const ReserveId id : next.cancel) environment_.engine->CancelReserve(id);
   next.give_back.GiveBack();
   if (next.write) Write();
-  if (next.read) {
-    read_arena_.Reset();
-    call_->StartRead();
-  }
+  if (next.read) call_->StartRead();
   for (const LeaseRef& lease : next.look_at) LookAt(lease);
   if (next.reserve_number != 0) Reserve(next.reserve_number, next.reserve_max);
   bool close = false;

@@ -47,6 +47,7 @@ void WorkStreamCall::OnRead(const rpc::Received* received) {
   }
   Next next;
   const grpc::Status status = received == nullptr ? grpc::Status() : TakeRead(*received);
+  read_arena_.Reset();  // no budget counts it, and the next read may be far off
   {
     absl::MutexLock lock(&mutex_);
     reading_ = false;
@@ -189,7 +190,7 @@ void WorkStreamCall::Settle(const v1::Settlement& settlement, const FieldError* 
   Lanes lanes = 0;
   for (const v1::Lease& lease : LeasesOf(settlement)) {
     lanes |= LaneOf(lease.job_id() % shards_);
-    if (held_jobs_max_ > 0) {
+    if (held_jobs_max_ > 0 && violation == nullptr) {
       settling.known.push_back({JobId(lease.job_id()), LeaseToken(lease.token())});
     }
   }
