@@ -223,7 +223,7 @@ std::string JobText(const v1::Job& job) {
   AppendLine(&out, "losses", Number(job.losses()));
   AppendLine(&out, "dedup key", job.dedup_key());
   for (const auto& [name, value] : job.attributes()) {
-    AppendLine(&out, "attribute " + name, value);
+    absl::StrAppend(&out, "attribute ", Printable(name), ": ", Printable(value), "\n");
   }
   for (const v1::FailureRecord& record : job.failure_records()) AppendFailureRecord(&out, record);
   return out;

@@ -77,6 +77,12 @@ TEST(JobText, ShowsUsersTextOnItsOwnLine) {
       << text;
 }
 
+TEST(JobText, ShowsAnAttributeWithAnEmptyValue) {
+  v1::Job job = ReservedJob();
+  (*job.mutable_attributes())["tenant"] = "";
+  EXPECT_NE(JobText(job).find("\nattribute tenant: \n"), std::string::npos) << JobText(job);
+}
+
 // What arrives where a body is printed to.
 std::string Printed(int write_to, int read_from, const std::string& body) {
   std::FILE* const out = fdopen(write_to, "w");
