@@ -23,6 +23,7 @@ _WALL_CLOCK = {
     "server/services/manage/wall_time.h": "people read times of day",
     "server/net/event_loop.cc": "a node tells since when something is so",
     "server/engine/node/system_clocks.cc": "the cluster's clock begins with the time of day",
+    "server/net/http/http_message.cc": "a response has the header Date",
     "server/net/tls/node_tls.cc": "certificates expire at a time of day",
 }
 

@@ -67,12 +67,14 @@ size_t HttpConnection::OnInput(std::string_view bytes) {
   if (phase_ == Phase::kHandling || phase_ == Phase::kSending) return 0;
   if (phase_ == Phase::kIdle) {
     parser_ = std::make_unique<HttpParser>(environment_->body_bytes_max);
-    is_head_ = false;
     Enter(Phase::kReading, kTransferMicros);
   }
   const size_t taken = parser_->Feed(bytes);
+  is_head_ = parser_->is_head();
   if (parser_->state() == HttpParser::State::kRefused) {
     Refuse(parser_->refusal());
+  } else if (parser_->is_for_https() && stream_.tls_peer() == nullptr) {
+    Refuse(HttpError(421, "The URL begins with https, but the connection has no TLS."));
   } else if (!Hold(held_bytes_ + taken)) {
     Refuse(HttpError(503, "The node has too many large requests in flight; nothing was done."));
   } else if (parser_->state() == HttpParser::State::kDone) {
@@ -88,7 +90,6 @@ size_t HttpConnection::OnInput(std::string_view bytes) {
 void HttpConnection::Handle(HttpRequest request) {
   parser_.reset();
   phase_ = Phase::kHandling;
-  is_head_ = request.method == "HEAD";
   if (!request.keep_alive) is_last_ = true;
   if (peer_ == nullptr) peer_ = PeerOfHttpStream(stream_);
   request.connection = peer_;
@@ -125,7 +126,7 @@ void HttpConnection::Write(const HttpResponse& response) {
   environment_->on_response(response.status);
   std::string* const out = stream_.Output();
   absl::StrAppend(out, "HTTP/1.1 ", response.status, " ", HttpStatusText(response.status),
-                  "\r\nContent-Type: ", response.content_type,
+                  "\r\nDate: ", HttpDateNow(), "\r\nContent-Type: ", response.content_type,
                   "\r\nContent-Length: ", response.body.size(),
                   "\r\nCache-Control: no-store\r\nX-Content-Type-Options: nosniff\r\n");
   for (const std::string& header : response.headers) absl::StrAppend(out, header, "\r\n");

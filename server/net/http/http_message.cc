@@ -1,10 +1,13 @@
 #include "server/net/http/http_message.h"
 
+#include <cstdint>
 #include <nlohmann/json.hpp>
 #include <string>
 #include <string_view>
 
 #include "absl/status/status.h"
+#include "absl/time/clock.h"
+#include "absl/time/time.h"
 #include "base/printable.h"
 
 namespace holdfast {
@@ -14,6 +17,7 @@ HttpResponse HttpError(int status, std::string_view message) {
   if (status == 403) code = absl::StatusCode::kPermissionDenied;
   if (status == 404 || status == 405) code = absl::StatusCode::kUnimplemented;
   if (status == 408) code = absl::StatusCode::kDeadlineExceeded;
+  if (status == 412) code = absl::StatusCode::kFailedPrecondition;
   if (status == 500) code = absl::StatusCode::kInternal;
   if (status == 503) code = absl::StatusCode::kUnavailable;
   const nlohmann::json error = {{"code", static_cast<int>(code)},
@@ -26,6 +30,18 @@ HttpResponse WrongHttpMethod(const std::string& allowed) {
   HttpResponse response = HttpError(405, "This path takes only " + allowed + ".");
   response.headers.push_back("Allow: " + allowed);
   return response;
+}
+
+std::string HttpDateNow() {
+  // Formatting takes longer than the rest of a response's header.
+  thread_local int64_t formatted_seconds = -1;
+  thread_local std::string text;
+  const absl::Time now = absl::Now();
+  if (const int64_t seconds = absl::ToUnixSeconds(now); seconds != formatted_seconds) {
+    formatted_seconds = seconds;
+    text = absl::FormatTime("%a, %d %b %Y %H:%M:%S GMT", now, absl::UTCTimeZone());
+  }
+  return text;
 }
 
 std::string LoginCookieName(const std::string& host) {

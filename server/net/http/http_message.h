@@ -57,6 +57,9 @@ HttpResponse HttpError(int status, std::string_view message);
 // 405. `allowed`: the methods, separated by commas.
 HttpResponse WrongHttpMethod(const std::string& allowed);
 
+// The value of the header Date, such as "Sun, 06 Nov 1994 08:49:37 GMT".
+std::string HttpDateNow();
+
 // Browsers share cookies between the ports of a host, so the name includes the port.
 std::string LoginCookieName(const std::string& host);
 

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
@@ -22,6 +23,30 @@ namespace http = boost::beast::http;
 std::string LowerFieldValue(boost::beast::string_view value) {
   return absl::AsciiStrToLower(
       absl::StripAsciiWhitespace(absl::string_view(value.data(), value.size())));
+}
+
+// Whether `host` has the form HOST[:PORT] of RFC 3986, 3.2. The host may be empty.
+bool IsHttpAuthority(std::string_view host) {
+  constexpr std::string_view kSigns = "-._~%!$&'()*+,;=";
+  const bool is_bracketed = host.starts_with('[');
+  const size_t end = host.find(is_bracketed ? ']' : ':');
+  if (is_bracketed && end == std::string_view::npos) return false;
+  const std::string_view name = is_bracketed ? host.substr(1, end - 1) : host.substr(0, end);
+  const std::string_view port = host.substr(name.size() + (is_bracketed ? 2 : 0));
+  const auto fits_name = [kSigns](char c) {
+    return absl::ascii_isalnum(static_cast<unsigned char>(c)) || c == ':' ||
+           kSigns.find(c) != std::string_view::npos;
+  };
+  return std::ranges::all_of(name, fits_name) &&
+         (port.empty() ||
+          (port[0] == ':' && port.find_first_not_of("0123456789", 1) == std::string_view::npos));
+}
+
+// RFC 9110, 13.1. No response has an entity tag, so none can match. A client that sets a condition
+// on a change must not have the change made without it.
+bool HttpPreconditionFails(const http::fields& header, const HttpRequest& request) {
+  return (header.count(http::field::if_match) > 0 && header[http::field::if_match] != "*") ||
+         (!request.is_read() && header[http::field::if_none_match] == "*");
 }
 
 void ReadHttpCredentials(const http::fields& header, HttpRequest* request) {
@@ -79,6 +104,13 @@ void HttpParser::ParsePending() {
     header_bytes_ += blank;
     pending_.erase(0, blank);
   }
+  if (!has_request_line_) {
+    is_head_ = pending_.starts_with("HEAD ");
+    has_request_line_ = pending_.find('\n') < kHeaderBytesMax;
+    if (!has_request_line_ && pending_.size() >= kHeaderBytesMax)
+      return Refuse(414, absl::StrCat("The URL is too long for a header of ", kHeaderBytesMax,
+                                      " bytes. Send the fields with POST."));
+  }
   boost::beast::error_code error;
   size_t used = 0;
   while (wants_more() && !error && used < pending_.size()) {
@@ -126,18 +158,39 @@ void HttpParser::ReadHeader() {
   if (!encoding.empty() && encoding != "identity") {
     return Refuse(415, "Content-Encoding is not supported. Send the body uncompressed.");
   }
-  const std::string target(header.target());
-  const size_t mark = target.find('?');
   request_.method = std::string(header.method_string());
-  request_.path = target.substr(0, mark);
-  if (mark != std::string::npos) request_.query = target.substr(mark + 1);
   request_.host = LowerFieldValue(header[http::field::host]);
+  if (!IsHttpAuthority(request_.host)) return Refuse(400, "The Host header must be HOST[:PORT].");
+  if (!ReadTarget(std::string(header.target()))) return;
+  if (HttpPreconditionFails(header, request_)) {
+    return Refuse(412, "If-Match and If-None-Match are not supported; nothing was done.");
+  }
   ReadHttpCredentials(header, &request_);
   const auto type = header[http::field::content_type];
   request_.content_type = LowerFieldValue(type.substr(0, type.find(';')));
   request_.keep_alive = is_1_1 && header.keep_alive();
   expects_continue_ = is_1_1 && LowerFieldValue(header[http::field::expect]) == "100-continue";
   state_ = State::kBody;
+}
+
+// RFC 9112, 3.2.2: the authority of a target in absolute form replaces the Host header.
+bool HttpParser::ReadTarget(std::string target) {
+  is_for_https_ = absl::StartsWithIgnoreCase(target, "https://");
+  if (is_for_https_ || absl::StartsWithIgnoreCase(target, "http://")) {
+    const size_t begin = target.find('/') + 2;
+    const size_t end = std::min(target.find_first_of("/?", begin), target.size());
+    request_.host = absl::AsciiStrToLower(target.substr(begin, end - begin));
+    if (request_.host.empty() || request_.host[0] == ':' || !IsHttpAuthority(request_.host)) {
+      Refuse(400, "The URL must have HOST[:PORT] after its scheme, without a user name.");
+      return false;
+    }
+    target.erase(0, end);
+    if (!target.starts_with('/')) target.insert(0, 1, '/');
+  }
+  const size_t mark = target.find('?');
+  request_.path = target.substr(0, mark);
+  if (mark != std::string::npos) request_.query = target.substr(mark + 1);
+  return true;
 }
 
 void HttpParser::Refuse(int status, const std::string& message) {

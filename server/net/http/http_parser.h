@@ -34,6 +34,10 @@ class HttpParser {
   State state() const { return state_; }
   // True once, if the client waits for "100 Continue" before it sends the body.
   bool TakeContinue() { return state_ == State::kBody && std::exchange(expects_continue_, false); }
+  // Also known for most refused requests.
+  bool is_head() const { return is_head_; }
+  // Whether the target is in absolute form, with the scheme https.
+  bool is_for_https() const { return is_for_https_; }
   // REQUIRES: kDone.
   HttpRequest TakeRequest() { return std::move(request_); }
   // REQUIRES: kRefused.
@@ -44,6 +48,8 @@ class HttpParser {
 
   void ParsePending();
   void ReadHeader();
+  // False: it refused the request.
+  bool ReadTarget(std::string target);
   void Refuse(int status, const std::string& message);
   bool wants_more() const { return state_ == State::kHeader || state_ == State::kBody; }
 
@@ -52,6 +58,9 @@ class HttpParser {
   State state_ = State::kHeader;
   std::string pending_;  // Beast takes only whole lines
   size_t header_bytes_ = 0;
+  bool has_request_line_ = false;
+  bool is_head_ = false;
+  bool is_for_https_ = false;
   bool expects_continue_ = false;
   HttpRequest request_;
   HttpResponse refusal_;

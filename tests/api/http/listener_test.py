@@ -1,9 +1,11 @@
 """HTTP itself, as clients send it: well, badly and slowly."""
 
+import email.utils
 import json
 import re
 import socket
 import sys
+import time
 import unittest
 
 from tests.api.http.http_node import Node, read_response
@@ -49,6 +51,26 @@ class ListenerTest(unittest.TestCase):
         token = node.cli("token", "create", "admin").stdout.strip()
         self.assertEqual(answers("page.test", Authorization="Bearer guess")[:3], [403, 403, 401])
         self.assertEqual(answers("page.test", Authorization=f"Bearer {token}")[2], 200)
+
+    def test_absolute_target_replaces_the_host_header(self) -> None:
+        node = Node(self).wait_ready()
+        for status, origin, host in [(200, "http://localhost:1", "page.test"),
+                                     (403, "http://page.test", "localhost"),
+                                     (421, "https://localhost", "localhost")]:
+            answer = node.request("GET", f"{origin}/v1/Holdfast/ListQueues", None, {"Host": host})
+            self.assertEqual(answer[0], status, origin)
+
+    def test_refusal_of_head_has_a_date_and_no_body(self) -> None:
+        node = Node(self)
+        before = int(time.time())
+        connection = node.send(b"HEAD /healthz HTTP/1.1\r\n\r\n")
+        connection.shutdown(socket.SHUT_WR)
+        with connection.makefile("rb") as stream:
+            text = stream.read().decode()
+        self.assertRegex(text, r"(?s)^HTTP/1.1 400 .*\r\n\r\n\Z")
+        date, = re.findall(r"\r\nDate: (\w{3}, \d\d \w{3} \d{4} \d\d:\d\d:\d\d GMT)\r\n", text)
+        sent = email.utils.parsedate_to_datetime(date).timestamp()
+        self.assertTrue(before <= sent <= time.time(), date)
 
     def test_client_that_expects_continue_gets_it(self) -> None:
         connection = Node(self).wait_ready().send(
