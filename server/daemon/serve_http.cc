@@ -144,11 +144,19 @@ std::vector<HttpRoute> RoutesOf(ServedNode* node,
     respond(ServeConsole(request));
     return HttpCancel();
   };
+  // It is the same on every node of a version, so it needs no token.
+  const HttpHandler openapi =
+      HostGuarded(is_own, [](const HttpRequest& request, const HttpRespond& respond) {
+        respond(ServeOpenApi(request));
+        return HttpCancel();
+      });
   using Kind = HttpRoute::Kind;
   return {
       {Kind::kMonitoring, "/healthz", health},
       {Kind::kMonitoring, "/readyz", readiness},
       {Kind::kMonitoring, "/metrics", HostGuarded(may_scrape, GuardedHandler(gatekeeper, metrics))},
+      {Kind::kPrefix, std::string(kOpenApiPath), openapi},
+      {Kind::kPrefix, "/v1" + std::string(kOpenApiPath), openapi},
       {Kind::kPrefix, std::string(kApiPathPrefix), HostGuarded(is_own, api)},
       {Kind::kPrefix, std::string(kLoginPathPrefix), HostGuarded(is_own, LoginHandler(gatekeeper))},
       {Kind::kPrefix, "/", console}};
@@ -188,7 +196,7 @@ absl::Status OpenHttpPort(const ServeConfig& config, ServedNode* node) {
   // A port that nobody asked for must not stop the node, even on a machine without loopback.
   if (!fd.ok()) return config.listen_http_is_explicit ? fd.status() : absl::OkStatus();
   const auto hosts = std::make_shared<const auth::HostGuard>(HostGuardOf(config, AddressOf(*fd)));
-  node->json_api = std::make_unique<JsonApi>(node->grpc->methods(), JsonApi::Hosts::kAny);
+  node->json_api = std::make_unique<JsonApi>(node->grpc->methods());
   node->http = std::make_unique<HttpServer>(
       HttpServer::Options{
           .routes = RoutesOf(node, hosts),

@@ -38,9 +38,10 @@ function typeOf(schema) {
   if (schema.enum) return schema.enum.map((value) => `'${value}'`).join(' | ');
   if (schema.items) return `${typeOf(schema.items)}[]`;
   if (schema.properties) {
-    const fields = Object.entries(schema.properties).map(
-      ([name, field]) => `'${name}'${isMessage(field) ? '?' : ''}: ${typeOf(field)}`,
-    );
+    // The console sends and gets bodies only as base64.
+    const fields = Object.entries(schema.properties)
+      .filter(([, field]) => !('x-body-form' in field))
+      .map(([name, field]) => `'${name}'${isMessage(field) ? '?' : ''}: ${typeOf(field)}`);
     return `{ ${fields.join('; ')} }`;
   }
   if (schema.additionalProperties) return `Record<string, ${typeOf(schema.additionalProperties)}>`;

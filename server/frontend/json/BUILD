@@ -6,9 +6,17 @@ package(default_visibility = ["//visibility:public"])
 
 holdfast_package(
     end_to_end = ["//tests/api/http:api_test"],
-    test_deps = ["//proto/holdfast/v1"],
+    exclude = ["openapi_file.h"],
+    test_deps = [
+        "//base:pure",
+        "//proto/holdfast/auth/v1:auth",
+        "//proto/holdfast/manage/v1:manage",
+        "//proto/holdfast/schedule/v1:schedule",
+        "//proto/holdfast/v1",
+    ],
     unit = "daemon",
     deps = [
+        ":openapi_file",
         "//base",
         "//proto:methods",
         "//proto/google/rpc",
@@ -24,6 +32,25 @@ holdfast_package(
     ],
 )
 
+genrule(
+    name = "embed_openapi",
+    srcs = ["//docs:openapi.json"],
+    outs = ["openapi_file.cc"],
+    cmd = """{
+  echo '#include "server/frontend/json/openapi_file.h"'
+  printf 'static constexpr char kText[] = R"openapi('
+  cat $<
+  echo ')openapi";'
+  echo 'std::string_view holdfast::OpenApiFile() { return {kText, sizeof(kText) - 1}; }'
+} >$@""",
+)
+
+cc_library(
+    name = "openapi_file",
+    srcs = ["openapi_file.cc"],
+    hdrs = ["openapi_file.h"],
+)
+
 holdfast_fuzz_test(
     name = "request_fuzz",
     srcs = ["request_fuzz.cc"],
@@ -33,6 +60,9 @@ holdfast_fuzz_test(
         "//base:pure",
         "//proto/holdfast/v1",
         "//server/net/http",
+        "@grpc//:grpc++",
+        "@nlohmann_json//:json",
+        "@protobuf",
     ],
 )
 

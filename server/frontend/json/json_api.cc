@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "rpc/local_call.h"
 #include "server/api/failure.h"
+#include "server/frontend/json/body_format.h"
 #include "server/frontend/json/json_mapping.h"
 
 namespace holdfast {
@@ -18,19 +19,15 @@ namespace {
 constexpr size_t kApiCallsMax = 10'000;
 constexpr size_t kApiBytesMax = 128 << 20;
 
-bool IsLocalhostOrAddress(const std::string& host) {
-  const std::string name = host.substr(0, host.find(':'));
-  return name == "localhost" || name.starts_with('[') ||
-         name.find_first_not_of("0123456789.") == std::string::npos;
-}
-
 }  // namespace
 
 struct JsonApi::Call {
   const google::protobuf::MethodDescriptor* method = nullptr;
   size_t bytes = 0;
   HttpRespond respond;
-  std::weak_ptr<rpc::Call> running;  // on the loop
+  // On the loop:
+  BodyFormat body_format = BodyFormat::kBase64;
+  std::weak_ptr<rpc::Call> running;
 };
 
 JsonApi::~JsonApi() {
@@ -58,11 +55,6 @@ HttpCancel JsonApi::Handle(HttpRequest request, HttpRespond respond) {
 }
 
 std::optional<HttpResponse> JsonApi::Admit(const Call& call, const HttpRequest& request) {
-  if (hosts_ == Hosts::kLocal && !IsLocalhostOrAddress(request.host)) {
-    return HttpError(
-        403,
-        "This node listens on loopback, so the Host header must be localhost or an IP address.");
-  }
   if (call.method == nullptr) {
     return HttpError(
         404,
@@ -94,15 +86,17 @@ void JsonApi::Begin(const std::shared_ptr<Call>& call, HttpRequest request) {
       absl::StrCat("/", call->method->service()->full_name(), "/", call->method->name()));
   local.connection = request.connection;
   local.authorization = request.authorization;
-  local.encode = [call, request = std::move(request)](std::string* out) {
-    absl::StatusOr<std::string> encoded = EncodeApiRequest(*call->method->input_type(), request);
-    if (!encoded.ok()) return FailureOf(encoded.status()).ToGrpc();
-    *out = *std::move(encoded);
-    return grpc::Status();
+  local.encode = [call, request = std::move(request)](std::string* out) mutable {
+    const absl::StatusOr<BodyFormat> format = TakeBodyFormat(&request.query);
+    if (!format.ok()) return FailureOf(format.status()).ToGrpc();
+    call->body_format = *format;
+    return EncodeApiRequest(*call->method->input_type(), request, out);
   };
-  local.done = [call, in_flight](const grpc::Status& status, const std::string& response) {
-    call->respond(status.ok() ? ApiResponse(*call->method->output_type(), response)
-                              : ApiError(status));
+  local.done = [call, in_flight](const grpc::Status& status, const std::string& encoded) {
+    if (!status.ok()) return call->respond(ApiError(status));
+    HttpResponse response = ApiResponse(*call->method->output_type(), encoded);
+    ApplyBodyFormat(call->body_format, &response.body);
+    call->respond(std::move(response));
   };
   call->running = rpc::StartLocalCall(methods_, &loop_, std::move(local));
 }

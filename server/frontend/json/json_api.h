@@ -10,7 +10,6 @@
 #define HOLDFAST_SERVER_FRONTEND_JSON_JSON_API_H_
 
 #include <cstddef>
-#include <cstdint>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -25,11 +24,7 @@ namespace holdfast {
 
 class JsonApi {
  public:
-  // Which values of the Host header are served. kLocal: only localhost and IP addresses. That keeps
-  // out a web page whose own name was made to resolve to this machine (DNS rebinding).
-  enum class Hosts : uint8_t { kAny, kLocal };
-
-  JsonApi(const rpc::MethodTable* methods, Hosts hosts) : methods_(methods), hosts_(hosts) {}
+  explicit JsonApi(const rpc::MethodTable* methods) : methods_(methods) {}
   // Waits for the calls in flight. REQUIRES: they were cancelled, and the gRPC server still runs.
   ~JsonApi();
 
@@ -45,7 +40,6 @@ class JsonApi {
   void End(size_t bytes);
 
   const rpc::MethodTable* const methods_;
-  const Hosts hosts_;
   absl::Mutex mutex_;
   size_t calls_ ABSL_GUARDED_BY(mutex_) = 0;
   size_t bytes_ ABSL_GUARDED_BY(mutex_) = 0;

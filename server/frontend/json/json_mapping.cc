@@ -20,6 +20,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/synchronization/mutex.h"
@@ -28,7 +29,10 @@
 #include "proto/google/rpc/error_details.pb.h"
 #include "proto/google/rpc/status.pb.h"
 #include "proto/methods.h"
+#include "server/api/failure.h"
 #include "server/api/outcome_table.h"
+#include "server/frontend/json/json_request.h"
+#include "server/frontend/json/openapi_file.h"
 
 namespace holdfast {
 namespace {
@@ -39,9 +43,8 @@ constexpr std::string_view kApiServices[] = {
     "holdfast.v1.Holdfast",    "holdfast.v1.Admin",         "holdfast.v1.Cluster",
     "holdfast.auth.v1.Tokens", "holdfast.manage.v1.Manage", "holdfast.schedule.v1.Schedules"};
 constexpr char kTypeUrlHost[] = "type.googleapis.com";
-// Protobuf's errors quote the value, which may have megabytes.
+// Errors quote the query, which may have kilobytes.
 constexpr size_t kJsonErrorBytesMax = 300;
-constexpr size_t kJsonDepthMax = 32;
 
 // Protobuf would describe every type of a message again for each conversion, which takes longer
 // than the conversion. Only types that exist are kept, so clients cannot make it grow. Thread-safe.
@@ -106,13 +109,12 @@ absl::StatusOr<std::string> PercentDecoded(const std::string& text) {
   return decoded;
 }
 
-// The place in `json` for the parameter `name`, such as "next.queue".
-absl::StatusOr<nlohmann::json*> PlaceOfParameter(const pb::Descriptor* type,
-                                                 const std::string& name, nlohmann::json* json) {
+// Adds the parameter `name`, such as "next.queue", to `json`. Numbers may stay strings.
+absl::Status SetQueryParameter(const pb::Descriptor* type, const std::string& name,
+                               const std::string& value, nlohmann::json* json) {
+  const pb::FieldDescriptor* field = nullptr;
   for (const std::string& part : std::vector<std::string>(absl::StrSplit(name, '.'))) {
-    const pb::FieldDescriptor* field = nullptr;
-    if (type != nullptr) field = type->FindFieldByName(part);
-    if (type != nullptr && field == nullptr) field = type->FindFieldByCamelcaseName(part);
+    field = type == nullptr ? nullptr : FindJsonField(*type, part);
     if (field == nullptr) return BadApiRequest("The request has no field '" + name + "'.");
     if (json->is_string()) break;
     json = &(*json)[field->name()];
@@ -120,10 +122,14 @@ absl::StatusOr<nlohmann::json*> PlaceOfParameter(const pb::Descriptor* type,
     type = field->is_repeated() ? nullptr : field->message_type();
   }
   if (!json->is_null()) return BadApiRequest("The query sets '" + name + "' twice.");
-  return json;
+  *json = value;
+  if (bool flag = false; field != nullptr && field->type() == pb::FieldDescriptor::TYPE_BOOL &&
+                         absl::SimpleAtob(value, &flag)) {
+    *json = flag;
+  }
+  return absl::OkStatus();
 }
 
-// All values become strings, which protobuf also takes for numbers and booleans.
 absl::StatusOr<std::string> QueryAsJson(const pb::Descriptor& type, const std::string& query) {
   nlohmann::json json = nlohmann::json::object();
   for (const absl::string_view parameter : absl::StrSplit(query, '&', absl::SkipEmpty())) {
@@ -131,8 +137,7 @@ absl::StatusOr<std::string> QueryAsJson(const pb::Descriptor& type, const std::s
         absl::StrSplit(parameter, absl::MaxSplits('=', 1));
     ASSIGN_OR_RETURN(const std::string name, PercentDecoded(sides.first));
     ASSIGN_OR_RETURN(const std::string value, PercentDecoded(sides.second));
-    ASSIGN_OR_RETURN(nlohmann::json* const place, PlaceOfParameter(&type, name, &json));
-    *place = value;
+    RETURN_IF_ERROR(SetQueryParameter(&type, name, value, &json));
   }
   try {
     return json.dump();
@@ -141,39 +146,24 @@ absl::StatusOr<std::string> QueryAsJson(const pb::Descriptor& type, const std::s
   }
 }
 
-// Two rules that protobuf lacks. It does not limit the depth of arrays. And it skips null in an
-// array, so a purge of the states [null] would purge all states.
-absl::Status CheckJsonArrays(std::string_view json) {
-  std::string open;  // the brackets that are not closed yet
-  char quote = 0;    // protobuf also takes strings in single quotes
-  for (size_t i = 0; i < json.size(); ++i) {
-    const char c = json[i];
-    if (quote != 0) {
-      if (c == '\\') ++i;
-      if (c == quote) quote = 0;
-    } else if (c == '"' || c == '\'') {
-      quote = c;
-    } else if (c == '[' || c == '{') {
-      open += c;
-      if (open.size() > kJsonDepthMax) return BadApiRequest("The JSON is nested too deeply.");
-    } else if (c == ']' || c == '}') {
-      if (!open.empty()) open.pop_back();
-    } else if (open.ends_with('[') && json.substr(i).starts_with("null")) {
-      return BadApiRequest("An array must not contain null.");
-    }
+// The request as JSON. `query`: holds the result for a GET.
+absl::StatusOr<std::string_view> JsonOfApiRequest(const pb::Descriptor& type,
+                                                  const HttpRequest& request, std::string* query) {
+  if (request.is_read()) {
+    if (!request.body.empty())
+      return BadApiRequest("GET takes its fields in the query. To send a body, use POST.");
+    ASSIGN_OR_RETURN(*query, QueryAsJson(type, request.query));
+    return std::string_view(*query);
   }
-  return absl::OkStatus();
-}
-
-absl::StatusOr<std::string> EncodeJson(const pb::Descriptor& type, std::string_view json) {
-  RETURN_IF_ERROR(CheckJsonArrays(json));
-  std::string encoded;
-  const auto status = pb::util::JsonToBinaryString(ApiTypes(), TypeUrlOf(type),
-                                                   {json.data(), json.size()}, &encoded);
-  if (status.ok()) return encoded;
-  const std::string why(status.message());
-  const char* const hint = why.ends_with("TYPE_BYTES") ? " (bytes must be base64)" : "";
-  return BadApiRequest(absl::StrCat("This is not a valid ", type.name(), hint, ": ", why));
+  if (!request.query.empty())
+    return BadApiRequest("POST takes its fields in the body, not in the query.");
+  std::string_view json = request.body;
+  // Editors on Windows begin files with a byte order mark.
+  if (json.starts_with("\xEF\xBB\xBF")) json.remove_prefix(3);
+  const size_t first = json.find_first_not_of(" \t\r\n");
+  if (first == std::string_view::npos) return std::string_view("{}");
+  if (json[first] != '{') return BadApiRequest("The body must be a JSON object in UTF-8.");
+  return json;
 }
 
 int HttpStatusOfReason(const std::string& reason) {
@@ -210,23 +200,14 @@ bool IsReadMethod(const pb::MethodDescriptor& method) {
   });
 }
 
-absl::StatusOr<std::string> EncodeApiRequest(const pb::Descriptor& type,
-                                             const HttpRequest& request) {
-  if (request.is_read()) {
-    if (!request.body.empty())
-      return BadApiRequest("GET takes its fields in the query. To send a body, use POST.");
-    ASSIGN_OR_RETURN(const std::string json, QueryAsJson(type, request.query));
-    return EncodeJson(type, json);
-  }
-  if (!request.query.empty())
-    return BadApiRequest("POST takes its fields in the body, not in the query.");
-  std::string_view json = request.body;
-  // Editors on Windows begin files with a byte order mark.
-  if (json.starts_with("\xEF\xBB\xBF")) json.remove_prefix(3);
-  const size_t first = json.find_first_not_of(" \t\r\n");
-  if (first == std::string_view::npos) return std::string();
-  if (json[first] != '{') return BadApiRequest("The body must be a JSON object in UTF-8.");
-  return EncodeJson(type, json);
+grpc::Status EncodeApiRequest(const pb::Descriptor& type, const HttpRequest& request,
+                              std::string* out) {
+  std::string query;
+  const absl::StatusOr<std::string_view> json = JsonOfApiRequest(type, request, &query);
+  if (!json.ok()) return FailureOf(json.status()).ToGrpc();
+  out->clear();
+  const Violation violation = EncodeJsonRequest(type, *json, out);
+  return violation == nullptr ? grpc::Status() : FailureOf(*violation).ToGrpc();
 }
 
 HttpResponse ApiResponse(const pb::Descriptor& type, const std::string& encoded) {
@@ -261,6 +242,12 @@ HttpResponse ApiError(const grpc::Status& status) {
   }
   if (response.status == 401) response.headers.emplace_back("WWW-Authenticate: Bearer");
   return response;
+}
+
+HttpResponse ServeOpenApi(const HttpRequest& request) {
+  if (!request.path.ends_with(kOpenApiPath)) return HttpError(404, "There is no such path.");
+  if (!request.is_read()) return WrongHttpMethod("GET, HEAD");
+  return {.content_type = "application/json", .body = std::string(OpenApiFile())};
 }
 
 }  // namespace holdfast

@@ -12,12 +12,12 @@
 #include <string>
 #include <string_view>
 
-#include "absl/status/statusor.h"
 #include "server/net/http/http_message.h"
 
 namespace holdfast {
 
 inline constexpr std::string_view kApiPathPrefix = "/v1/";
+inline constexpr std::string_view kOpenApiPath = "/openapi.json";
 
 // The unary method of a public service at "/v1/SERVICE/METHOD". nullptr: there is none.
 const google::protobuf::MethodDescriptor* FindApiMethod(std::string_view path);
@@ -25,10 +25,10 @@ const google::protobuf::MethodDescriptor* FindApiMethod(std::string_view path);
 // Whether GET may call the method: it has the option read_only, and not post_only.
 bool IsReadMethod(const google::protobuf::MethodDescriptor& method);
 
-// The encoded message, from the query of a GET or the body of a POST.
+// Writes the encoded message, from the query of a GET or the body of a POST.
 // Errors: INVALID_ARGUMENT, with a short message of valid UTF-8.
-absl::StatusOr<std::string> EncodeApiRequest(const google::protobuf::Descriptor& type,
-                                             const HttpRequest& request);
+grpc::Status EncodeApiRequest(const google::protobuf::Descriptor& type, const HttpRequest& request,
+                              std::string* out);
 
 // 200 with the encoded message as JSON.
 HttpResponse ApiResponse(const google::protobuf::Descriptor& type, const std::string& encoded);
@@ -36,6 +36,9 @@ HttpResponse ApiResponse(const google::protobuf::Descriptor& type, const std::st
 // The google.rpc.Status as JSON, with the HTTP status that the outcome table gives its reason.
 // REQUIRES: !status.ok().
 HttpResponse ApiError(const grpc::Status& status);
+
+// The API's description, for a path that begins with kOpenApiPath, with or without /v1 before it.
+HttpResponse ServeOpenApi(const HttpRequest& request);
 
 }  // namespace holdfast
 

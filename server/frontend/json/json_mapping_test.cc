@@ -15,11 +15,12 @@ namespace {
 // The request in protobuf's text format, or the error.
 std::string Mapped(const char* method, const std::string& query, const std::string& body) {
   const HttpRequest request = {method, "", query, "", "", body};
-  const absl::StatusOr<std::string> encoded =
-      EncodeApiRequest(*v1::ReserveRequest::descriptor(), request);
-  if (!encoded.ok()) return std::string(encoded.status().message());
+  std::string encoded;
+  const grpc::Status status =
+      EncodeApiRequest(*v1::ReserveRequest::descriptor(), request, &encoded);
+  if (!status.ok()) return status.error_message();
   v1::ReserveRequest message;
-  EXPECT_TRUE(message.ParseFromString(*encoded));
+  EXPECT_TRUE(message.ParseFromString(encoded));
   return message.ShortDebugString();
 }
 
@@ -46,6 +47,7 @@ TEST(JsonMappingTest, QueryAndBodyGiveTheSameMessage) {
   EXPECT_EQ(Mapped("POST", "", "\xEF\xBB\xBF\r\n{\"queues\":[\"a+b\",\"null\"],\"maxJobs\":\"2\"}"),
             expected);
   EXPECT_EQ(Mapped("POST", "", " \n"), "");
+  EXPECT_EQ(Mapped("GET", "give_back=1&wait=1m", ""), "wait { seconds: 60 } give_back: true");
 }
 
 TEST(JsonMappingTest, ErrorsNameTheirCauseAndStayShort) {
@@ -59,13 +61,14 @@ TEST(JsonMappingTest, ErrorsNameTheirCauseAndStayShort) {
       {"GET", "max_jobs=1&maxJobs=2", "", "sets 'maxJobs' twice"},
       {"GET", "queues=%4", "", "two hexadecimal digits"},
       {"GET", "queues=%ff", "", "not UTF-8"},
+      {"GET", "give_back=1&give_back=0", "", "twice"},
       {"GET", "", "{}", "use POST"},
       {"POST", "max_jobs=1", "{}", "not in the query"},
       {"POST", "", "[]", "must be a JSON object"},
       {"POST", "", R"({"queues": [null]})", "must not contain null"},
-      {"POST", "", R"({"queues": )" + std::string(100'000, '['), "nested too deeply"},
+      {"POST", "", R"({"queues": )" + std::string(100'000, '['), "nested"},
       {"POST", "", R"({"max_job": 1})", "max_job"},
-      {"POST", "", R"({"max_jobs": ")" + std::string(100'000, 'x') + "\"}", "ReserveRequest"},
+      {"POST", "", R"({"max_jobs": ")" + std::string(100'000, 'x') + "\"}", "max_jobs: must be"},
   };
   for (const auto& each : cases) {
     const std::string error = Mapped(each.method, each.query, each.body);

@@ -3,6 +3,7 @@
 import base64
 import json
 import pathlib
+import re
 import socket
 import subprocess
 import unittest
@@ -65,6 +66,58 @@ class ApiTest(unittest.TestCase):
         self.assertEqual(answer["jobs"][0]["id"], json.loads(text)["job"]["id"])
         self.assertEqual({key: answer["jobs"][0][key] for key in job}, job)
 
+    def test_text_and_json_are_stored_as_sent_and_come_back_on_request(self) -> None:
+        value = '{"id": 18446744073709551615, "price": 9.90}'
+        jobs = '[{"text": "änna"}, {"json": ' + value + '}, {"body": "/w=="}]'
+        self.node.request("POST", "/v1/Holdfast/Enqueue",
+                          f'{{"queue": "q", "jobs": {jobs}}}'.encode(), JSON)
+        listed = self.node.call("ListJobs", queue="q", state="ready", view="full")["jobs"]
+        self.assertEqual([base64.b64decode(job["body"]) for job in listed],
+                         ["änna".encode(), value.encode(), b"\xff"])
+        self.assertEqual({"text", "json"} & listed[0].keys(), set())
+        _, text = self.node.request(
+            "GET", f"/v1/Holdfast/Peek?body_format=text&job_id={listed[1]['id']}&view=full")
+        self.assertEqual(json.loads(text)["job"]["text"], value)
+        _, text = self.node.request("POST", "/v1/Holdfast/Reserve?body_format=json",
+                                    b'{"queues": ["q"], "max_jobs": 3, "lease": "5m"}', JSON)
+        validate("/v1/Holdfast/Reserve", 200, json.loads(text))
+        self.assertIn(value, text)
+        self.assertEqual([{key: job[key] for key in job.keys() & {"body", "text", "json"}}
+                          for job in json.loads(text)["jobs"]], json.loads(jobs))
+
+    def test_schedule_takes_and_gives_json(self) -> None:
+        schedule = {"queue": "q", "name": "s", "timing": {"every": "1d"}, "job": {"json": [1]}}
+        _, text = self.node.request("POST", "/v1/Schedules/PutSchedule?body_format=json",
+                                    json.dumps(schedule).encode(), JSON)
+        validate("/v1/Schedules/PutSchedule", 200, json.loads(text))
+        stored = json.loads(text)["schedule"]
+        self.assertEqual((stored["job"]["json"], stored["timing"]["every"]), ([1], "86400s"))
+
+    def test_values_that_an_error_names_are_accepted(self) -> None:
+        self.node.call("Enqueue", queue="q", jobs=[{}])
+        for path, request in [
+                ("ListJobs", '{"queue": "q", "state": %s}'),
+                ("ListJobs", '{"queue": "q", "state": 1, "view": %s}'),
+                ("Kick", '{"queue": "q", "max_jobs": 1, "from": %s}'),
+                ("Release", '{"leases": [{"job_id": 1, "token": 1}], "mode": %s}'),
+                ("Enqueue", '{"queue": "q", "jobs": [{"dedup_key": "k", "dedup_scope": %s}]}'),
+                ("UpdateQueue", '{"queue": {"name": "q", "ttl": "1h", "expiry_action": %s}}')]:
+            for wrong in ("99", '"wrong"'):
+                _, text = self.node.request("POST", f"/v1/Holdfast/{path}",
+                                            (request % wrong).encode(), JSON)
+                names = re.findall(r"\b[A-Z_]{4,}\b", json.loads(text)["message"])
+                self.assertTrue(names, text)
+                for name in names:
+                    self.node.call(path, **json.loads(request % f'"{name}"'))
+
+    def test_openapi_is_served_without_a_token_but_not_to_a_foreign_host(self) -> None:
+        self.node.cli("token", "create", "admin")
+        self.assertEqual(self.node.request("GET", "/v1/Holdfast/ListQueues")[0], 401)
+        for path in ("/openapi.json", "/v1/openapi.json"):
+            self.assertEqual(self.node.request("GET", path),
+                             (200, pathlib.Path("docs/openapi.json").read_text(encoding="utf-8")))
+            self.assertEqual(self.node.request("GET", path, None, {"Host": "page.test"})[0], 403)
+
     def test_errors_have_their_reason(self) -> None:
         status, text = self.node.request("GET", "/v1/Holdfast/GetQueue?name=nothing")
         self.assertEqual((status, json.loads(text)["details"][0]["reason"]),
@@ -80,9 +133,14 @@ class ApiTest(unittest.TestCase):
                 ("Enqueue", b'{"queue": "a b", "jobs": [{}]}', "queue"),
                 ("Enqueue", b'{"jobs": [{"body": "hello, world"}]}', "base64"),
                 ("Enqueue", b'{"jobs": [{"body": "%s"}]}' % (b"!" * 9000), "base64"),
-                ("Enqueue", b'{"jobs": [{"delay": "5m"}]}', "delay"),
+                ("Enqueue", b'{"jobs": [{"delay": "5 min"}]}', "jobs[0].delay"),
+                ("Enqueue", b'{"jobs": [{"text": "a", "json": 1}]}', "together with text"),
+                ("Enqueue", rb'{"jobs": [{"text": "C:\data"}]}', "backslash"),
+                ("Enqueue", b'{"jobs": [%s{}]}' % (b"{}," * 1_400_000), "too many items"),
+                ("Reserve?body_format=xml", b'{"queues": ["a"]}', "body_format"),
+                ("PurgeQueue", b'{"queue": "a", "states": [[]]}', "states"),
                 ("Enqueue", b'{"queue": "\xe9"}', "UTF-8"),
-                ("Enqueue", b'{"queue": ', "end of string"),
+                ("Enqueue", b'{"queue": ', "end of input"),
                 ("Enqueue", b'{"jobs":' + b"[" * 100_000, "nested"),
                 ("Enqueue", "{}".encode("utf-16"), "UTF-8"),
                 ("PurgeQueue", b'{"queue": "a", "states": ["burried"]}', "burried"),

@@ -1,0 +1,145 @@
+// On valid JSON, our reader and protobuf's give the same message, for every method of the API.
+
+#include <google/protobuf/descriptor.h>
+#include <google/protobuf/message.h>
+#include <google/protobuf/util/json_util.h>
+#include <google/protobuf/util/message_differencer.h>
+
+#include <cstdint>
+#include <iterator>
+#include <memory>
+#include <string>
+
+#include "absl/strings/str_cat.h"
+#include "base/prng.h"
+#include "gtest/gtest.h"
+#include "proto/holdfast/auth/v1/auth.pb.h"
+#include "proto/holdfast/manage/v1/manage.pb.h"
+#include "proto/holdfast/schedule/v1/schedule.pb.h"
+#include "proto/holdfast/v1/admin.pb.h"
+#include "proto/holdfast/v1/holdfast.pb.h"
+#include "server/frontend/json/json_request.h"
+
+namespace holdfast {
+namespace {
+
+namespace pb = google::protobuf;
+
+std::string RandomJsonText(Prng* prng) {
+  const std::string pieces[] = {"a", "null", " ", "\"", "\\", "/",    "\n", std::string(1, '\0'),
+                                "é", "😀",    "<", "]",  "{",  "\x7f", ",",  std::string(200, 'x')};
+  std::string text;
+  for (uint64_t i = prng->Below(6); i > 0; --i) text += pieces[prng->Below(std::size(pieces))];
+  return text;
+}
+
+// Of any length, with the extremes more often than chance would give them.
+uint64_t RandomJsonBits(Prng* prng) {
+  return (prng->Chance(1, 8) ? ~uint64_t{0} : prng->Next()) >> (prng->Below(9) * 8 % 64);
+}
+
+void FillRandomly(Prng* prng, pb::Message* message);
+
+void AddRandomValue(Prng* prng, const pb::FieldDescriptor* field, pb::Message* message) {
+  using Reflection = pb::Reflection;
+  const Reflection& reflection = *message->GetReflection();
+  const auto put = [&](auto set, auto add, auto value) {
+    (reflection.*(field->is_repeated() ? add : set))(message, field, value);
+  };
+  const uint64_t bits = RandomJsonBits(prng);
+  switch (field->cpp_type()) {
+    case pb::FieldDescriptor::CPPTYPE_UINT32:
+      return put(&Reflection::SetUInt32, &Reflection::AddUInt32, static_cast<uint32_t>(bits));
+    case pb::FieldDescriptor::CPPTYPE_UINT64:
+      return put(&Reflection::SetUInt64, &Reflection::AddUInt64, bits);
+    case pb::FieldDescriptor::CPPTYPE_DOUBLE:
+      return put(&Reflection::SetDouble, &Reflection::AddDouble, static_cast<double>(bits) / -7);
+    case pb::FieldDescriptor::CPPTYPE_BOOL:
+      return put(&Reflection::SetBool, &Reflection::AddBool, prng->Chance(1, 2));
+    case pb::FieldDescriptor::CPPTYPE_ENUM:
+      return put(&Reflection::SetEnumValue, &Reflection::AddEnumValue,
+                 static_cast<int>(prng->Below(9)) - 1);
+    case pb::FieldDescriptor::CPPTYPE_STRING: {
+      std::string text = RandomJsonText(prng);
+      if (field->type() == pb::FieldDescriptor::TYPE_BYTES) text += "\xff\xfb\xfe";
+      // The keys of a map must differ.
+      if (field == field->containing_type()->map_key()) absl::StrAppend(&text, prng->Next());
+      return put(&Reflection::SetString, &Reflection::AddString, text);
+    }
+    case pb::FieldDescriptor::CPPTYPE_MESSAGE:
+      return FillRandomly(prng, field->is_repeated() ? reflection.AddMessage(message, field)
+                                                     : reflection.MutableMessage(message, field));
+    default:
+      FAIL() << "this test has no values for " << field->full_name();
+  }
+}
+
+void FillRandomly(Prng* prng, pb::Message* message) {
+  const pb::Descriptor& type = *message->GetDescriptor();
+  const pb::Reflection& reflection = *message->GetReflection();
+  if (type.name() == "FieldMask") {
+    for (const char* const path : {"ttl", "retry_policy.max_attempts", "*"}) {
+      if (prng->Chance(1, 2)) reflection.AddString(message, type.field(0), path);
+    }
+  } else if (type.name() == "Duration" || type.name() == "Timestamp") {
+    const int sign = prng->Chance(1, 4) ? -1 : 1;
+    const auto seconds = static_cast<int64_t>(RandomJsonBits(prng) % 60'000'000'000);
+    const auto nanos = static_cast<int32_t>(RandomJsonBits(prng) % 1'000'000'000);
+    reflection.SetInt64(message, type.field(0), sign * seconds);
+    reflection.SetInt32(message, type.field(1), type.name() == "Duration" ? sign * nanos : nanos);
+  } else {
+    for (int i = 0; i < type.field_count(); ++i) {
+      const uint64_t values = type.map_key() != nullptr ? 1 : prng->Below(4);
+      for (uint64_t n = 0; n < values; ++n) AddRandomValue(prng, type.field(i), message);
+    }
+  }
+}
+
+void ExpectReadersAgree(const pb::Descriptor& type, uint64_t seed) {
+  Prng prng(seed);
+  const pb::Message& prototype = *pb::MessageFactory::generated_factory()->GetPrototype(&type);
+  const std::unique_ptr<pb::Message> sent(prototype.New());
+  FillRandomly(&prng, sent.get());
+  pb::util::JsonPrintOptions options;
+  options.add_whitespace = prng.Chance(1, 2);
+  options.always_print_enums_as_ints = prng.Chance(1, 2);
+  options.always_print_primitive_fields = prng.Chance(1, 2);
+  options.preserve_proto_field_names = prng.Chance(1, 2);
+  std::string json;
+  ASSERT_TRUE(pb::util::MessageToJsonString(*sent, &json, options).ok()) << seed;
+  SCOPED_TRACE(absl::StrCat("seed ", seed, ", ", type.name(), ": ", json));
+
+  const std::unique_ptr<pb::Message> theirs(prototype.New());
+  ASSERT_TRUE(pb::util::JsonStringToMessage(json, theirs.get()).ok());
+  std::string encoded;
+  const Violation violation = EncodeJsonRequest(type, json, &encoded);
+  ASSERT_EQ(violation, nullptr) << violation->field << ": " << violation->description;
+  const std::unique_ptr<pb::Message> ours(prototype.New());
+  ASSERT_TRUE(ours->ParseFromString(encoded));
+  ASSERT_TRUE(pb::util::MessageDifferencer::Equals(*ours, *theirs))
+      << ours->DebugString() << "differs from\n"
+      << theirs->DebugString();
+}
+
+TEST(JsonRequestProperty, AgreesWithProtobufOnValidJson) {
+  constexpr int kRequestsPerMethod = 40;
+  uint64_t seed = 0;
+  for (const pb::Descriptor* const member :
+       {v1::ReserveRequest::descriptor(), v1::GetClusterRequest::descriptor(),
+        auth::v1::Token::descriptor(), manage::v1::Task::descriptor(),
+        schedule::v1::Timing::descriptor()}) {
+    const pb::FileDescriptor& file = *member->file();
+    ASSERT_GT(file.service_count(), 0) << file.name();
+    for (int s = 0; s < file.service_count(); ++s) {
+      for (int m = 0; m < file.service(s)->method_count(); ++m) {
+        for (int i = 0; i < kRequestsPerMethod; ++i) {
+          ASSERT_NO_FATAL_FAILURE(
+              ExpectReadersAgree(*file.service(s)->method(m)->input_type(), ++seed));
+        }
+      }
+    }
+  }
+}
+
+}  // namespace
+}  // namespace holdfast
