@@ -111,12 +111,12 @@ class ApiTest(unittest.TestCase):
                     self.node.call(path, **json.loads(request % f'"{name}"'))
 
     def test_openapi_is_served_without_a_token_but_not_to_a_foreign_host(self) -> None:
-        self.node.cli("token", "create", "admin")
-        self.assertEqual(self.node.request("GET", "/v1/Holdfast/ListQueues")[0], 401)
+        node = Node(self, auth="required").wait_ready()
+        self.assertEqual(node.request("GET", "/v1/Holdfast/ListQueues")[0], 401)
         for path in ("/openapi.json", "/v1/openapi.json"):
-            self.assertEqual(self.node.request("GET", path),
+            self.assertEqual(node.request("GET", path),
                              (200, pathlib.Path("docs/openapi.json").read_text(encoding="utf-8")))
-            self.assertEqual(self.node.request("GET", path, None, {"Host": "page.test"})[0], 403)
+            self.assertEqual(node.request("GET", path, None, {"Host": "page.test"})[0], 403)
 
     def test_errors_have_their_reason(self) -> None:
         status, text = self.node.request("GET", "/v1/Holdfast/GetQueue?name=nothing")
