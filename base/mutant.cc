@@ -81,6 +81,12 @@ constexpr std::array kNames = std::to_array<std::string_view>({
     "StopStrandsHandOuts",
     "RevocationCountsLoss",
     "RevokedStreamStaysOpen",
+    "UndeliveredLosesKey",
+    "DeliveredKeepsKey",
+    "UndeliveredCountsAttempt",
+    "RenewalMovesCharge",
+    "ExpiredCompanyBuried",
+    "TimeoutsSpared",
 });
 static_assert(kNames.size() == static_cast<size_t>(Mutant::kCount));
 

@@ -92,6 +92,13 @@ enum class Mutant : uint8_t {
   kStopStrandsHandOuts,     // a stopping node keeps undelivered jobs leased
   kRevocationCountsLoss,    // the jobs of a revoked stream count a loss
   kRevokedStreamStaysOpen,  // a revocation refuses only new calls
+  // --- a job pays only for its own failures
+  kUndeliveredLosesKey,       // a hand-out frees a waiting key for good
+  kDeliveredKeepsKey,         // a released job gets its waiting key back
+  kUndeliveredCountsAttempt,  // a returned grant keeps its attempt
+  kRenewalMovesCharge,        // a renewed lease returns a token that was spent
+  kExpiredCompanyBuried,      // leases that expire after a crash bury the harmless jobs
+  kTimeoutsSpared,            // jobs that time out at a connected worker are not buried
   kCount,
 };
 

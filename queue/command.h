@@ -107,12 +107,30 @@ struct EnqueueCommand {
 };
 
 // Leases up to `max` jobs, smallest (priority, id) first over all `queues` that are not paused
-// and have room (hand_out_limits.h). None there: kNothingReady.
+// and have room (hand_out_limits.h). None there: kNothingReady. From kLevelOfReserveBytes on, it
+// stops before the first job that exceeds the ReserveBudget.
 struct ReserveCommand {
   absl::InlinedVector<std::string_view, 1> queues;
   uint32_t max = 1;
   Holder holder;
   LogDuration lease;  // 0: each job's own
+};
+
+// The payloads of one reserve. They fit into a gRPC client's default message limit of 4 MiB.
+inline constexpr uint64_t kReserveBytesMax = 3 << 20;
+
+// Counts the payloads of one reserve, in the order of its jobs. The first job always fits.
+class ReserveBudget {
+ public:
+  // False if this job does not fit. The reserve then ends: no later job may pass it.
+  bool Take(uint64_t payload_bytes) {
+    bytes_ += payload_bytes;
+    return jobs_++ == 0 || bytes_ <= kReserveBytesMax;
+  }
+
+ private:
+  uint64_t bytes_ = 0;
+  size_t jobs_ = 0;
 };
 
 // Leases one job by id: ready, delayed or buried, in any queue, paused or not.
@@ -163,7 +181,8 @@ struct BuryCommand {
   FailureText failure = {};  // empty: no record
 };
 
-// A grant that could not be delivered: as if it had never been, but for the token.
+// Undoes a grant that could not be delivered: its attempt, its rate token and the end of its
+// waiting key. Only the lease token stays raised.
 struct ReturnUndeliveredCommand {
   LeaseRefs leases;
 };
@@ -221,6 +240,9 @@ struct DeleteQueueCommand {
 enum class HolderEnd : uint8_t {
   kOrderly = 0,  // or caused by the server
   kLost = 1,     // its client vanished: each of its jobs counts a loss (lost_jobs.h)
+  // Its connection has ended, but its leases continue. This closes nothing: the holder only notes
+  // how many of its jobs are on their last try (lost_jobs.h).
+  kLeft = 2,
 };
 
 // The holder is gone: its leases end at once, without a failure, timeout or release counted; its

@@ -20,6 +20,8 @@ struct KeyOwner {
   JobId id;  // 0: the key is free
   // Set if the job lives and its state matters: for a unique key, or for a replace.
   JobNode* node = nullptr;
+  // The key is free, but this job holds it in reserve.
+  JobNode* in_reserve = nullptr;
 };
 
 // Also frees a key that has ended but is not collected yet.
@@ -40,6 +42,7 @@ KeyOwner FindKeyOwner(QueueState* queue, const JobSpec& spec, MachineParts* mach
   node = machine->lifecycle.BringUpToDate(node);
   // Both steps may have ended the job's unique key.
   if (queue->dedup->Find(spec.dedup_key) == nullptr) return {};
+  if (node != nullptr && HoldsKeyInReserve(node->job)) return {.id = JobId(), .in_reserve = node};
   return {.id = entry.job, .node = node};
 }
 
@@ -147,6 +150,7 @@ ItemOutcome EnqueueOne(QueueState* queue, const JobSpec& spec, MachineParts* mac
   }
   item.replaced = owner.node != nullptr;
   if (item.replaced) machine->lifecycle.Delete(queue, owner.node);
+  if (owner.in_reserve != nullptr) machine->lifecycle.YieldKey(queue, owner.in_reserve);
   const LogTime now = machine->now();
   JobNode* node = machine->lifecycle.Create(queue, NewJob(queue->record, spec, id, now));
   if (spec.buried) {

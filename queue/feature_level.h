@@ -31,7 +31,7 @@ using FeatureLevel = StrongInt<struct FeatureLevelTag, uint32_t>;
 
 inline constexpr FeatureLevel kFirstLevel(1);
 // What this build understands. At most 255: a command has one byte for it.
-inline constexpr FeatureLevel kNewestLevel(5);
+inline constexpr FeatureLevel kNewestLevel(6);
 
 // Replicas compare their states at marked entries (MarkStateCommand).
 inline constexpr FeatureLevel kLevelOfStateMarks(2);
@@ -65,6 +65,15 @@ inline constexpr FeatureLevel kLevelOfPauseReasons(5);
 inline constexpr FeatureLevel kLevelOfDueOrder(5);
 // A large command is logged in parts, with other entries between them (CommandPart).
 inline constexpr FeatureLevel kLevelOfParts(5);
+// Cron expressions can have L, W, # and ranges that wrap around.
+inline constexpr FeatureLevel kLevelOfExtendedCron(6);
+// An undelivered job keeps its waiting key (DedupScope) and returns exactly the rate token that it
+// took (Job::charged).
+inline constexpr FeatureLevel kLevelOfExactReturns(6);
+// A reserve leases only as many jobs as fit into an answer (ReserveBudget).
+inline constexpr FeatureLevel kLevelOfReserveBytes(6);
+// Jobs whose leases expire after their worker has left are not buried together (lost_jobs.h).
+inline constexpr FeatureLevel kLevelOfLeftHolders(6);
 
 }  // namespace holdfast
 

@@ -46,6 +46,8 @@ class Globals {
   bool TakeJobId(JobId id);
   // True if this shard has ever given a job this id.
   bool HasDrawn(JobId id) const;
+  // Consecutive jobs of this shard have consecutive numbers.
+  uint64_t SequenceOf(JobId id) const { return id.value() / shards_; }
   QueueId DrawQueueId();
   SessionId DrawSessionId();
   // For a catalog row or a schedule; never 0.

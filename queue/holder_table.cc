@@ -82,7 +82,7 @@ void HolderTable::Add(const Holder& holder, const Job& job) {
     Before(holder, it->second);
   }
   it->second.held.Add(SetKey{0, job.id.value()});
-  if (job.last_try) ++it->second.last_tries;
+  if (job.last_try && !it->second.lost) ++it->second.last_tries;
   After(it);
 }
 
@@ -91,12 +91,19 @@ void HolderTable::Remove(const Holder& holder, const Job& job) {
   CHECK(it != rows_.end());
   Before(holder, it->second);
   it->second.held.Remove(SetKey{0, job.id.value()});
-  if (job.last_try && it->second.closed == 0) --it->second.last_tries;
+  if (job.last_try && it->second.closed == 0 && !it->second.lost) --it->second.last_tries;
   After(it);
 }
 
 void HolderTable::Close(const Holder& holder, HolderEnd end) {
   if (IsClosed(holder)) return;
+  if (end == HolderEnd::kLeft) {
+    const auto left = rows_.find(holder);
+    if (left == rows_.end() || left->second.last_tries < 2) return;
+    Before(holder, left->second);
+    left->second.lost = true;
+    return After(left);
+  }
   const auto [it, inserted] = rows_.try_emplace(holder);
   if (inserted) {
     changed_holders_.Mark(holder);
@@ -203,9 +210,9 @@ void HolderTable::CheckInvariants() const {
     const bool is_closed = state.closed != 0;
     const bool holds = state.held.total() > 0;
     CHECK(is_closed || holds);
-    CHECK(is_closed || !state.lost);
+    CHECK(is_closed || !state.lost || state.last_tries >= 2);
     CHECK(holds || (!state.lost && state.last_tries == 0));
-    if (!is_closed) CHECK_LE(state.last_tries, state.held.total());
+    if (!is_closed && !state.lost) CHECK_LE(state.last_tries, state.held.total());
     CHECK_EQ(closed_.contains(turn), is_closed);
     CHECK_EQ(closed_holding_.contains(holder), is_closed && holds);
     CHECK_EQ(tombstones_.contains(turn), is_closed && !holds);

@@ -5,7 +5,7 @@
 // runs count as closed, by the node's floor alone.
 //
 // A row also counts its jobs on their last try (lost_jobs.h), and keeps their number from the
-// moment at which its client was lost until all its jobs are collected.
+// moment at which its client was lost or left until all its jobs are collected.
 //
 // Invariants: row(h).held == the members of its set; a row that is neither closed nor lost holds
 // at least one job. Bounds: as many rows as holders with jobs, kClosedHoldersMax, and those of lost

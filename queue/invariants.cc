@@ -28,7 +28,7 @@ void CheckJob(const JobNode& node, const MachineParts& machine) {
   }
   CHECK_EQ(job.state == JobState::kReserved, job.current_lease > LogDuration());
   CHECK_EQ(job.state == JobState::kBuried, job.buried_reason != BuriedReason::kNone);
-  if (job.state != JobState::kReserved) CHECK(job.holder == Holder());
+  if (job.state != JobState::kReserved) CHECK(job.holder == Holder() && job.charged == LogTime());
   if (job.holder.none()) CHECK(!job.last_try);
   machine.lifecycle.changes().CheckNode(node);
 }
@@ -97,14 +97,14 @@ void CheckPurged(const Tables& tables) {
 }
 
 // (8) A job's unique key is in memory with it, and within its scope.
-void CheckKeyOf(const Job& job, const Tables& tables) {
+void CheckKeyOf(const Job& job, const Tables& tables, FeatureLevel level) {
   const QueueState* queue = tables.queues.Find(job.queue);
   if (queue == nullptr) return;
   const bool has_entry =
       queue->dedup != nullptr && queue->dedup->order().tree().contains(KeyPlaceOf(job.id));
   CHECK_EQ(HoldsKey(job), has_entry);
   if (job.state == JobState::kBuried) CHECK(!HoldsKey(job));
-  if (job.state == JobState::kReserved) CHECK(job.key_scope != DedupScope::kWaiting);
+  if (level < kLevelOfExactReturns) CHECK(!HoldsKeyInReserve(job));
 }
 
 // (9) A queue that a hold or its rate blocks has a wake-up coming.
@@ -133,7 +133,7 @@ void Machine::CheckInvariants() const {
   const Tables& tables = parts_->tables;
   tables.jobs.ForEach([&](const JobNode& node) {
     CheckJob(node, *parts_);
-    CheckKeyOf(node.job, tables);
+    CheckKeyOf(node.job, tables, level());
   });
   tables.queues.table().ForEach([&](const QueueState& queue) {
     CheckJobsOf(queue, tables.jobs);

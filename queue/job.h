@@ -29,6 +29,10 @@ enum class BuriedReason : uint8_t {
 };
 
 // How long a dedup key counts. A job that has lost its key never gets it back.
+//
+// From kLevelOfExactReturns on, a reserved job keeps a kWaiting key *in reserve*, in case the
+// hand-out is undone. Such a key stops no enqueue: the next job with that key takes it. It ends
+// with the lease, unless the job returns undelivered.
 enum class DedupScope : uint8_t {
   kWindow = 0,   // for the dedup window, whatever happens to the job
   kWaiting = 1,  // until the job is first handed out, buried or gone
@@ -94,9 +98,15 @@ struct Job {
   Holder holder;              // of the current lease
   LogDuration current_lease;  // length of the current lease; what a touch renews
   FailureTally failure_records = {};
+  // When the current lease took a rate token. 0: it took none, or began below kLevelOfExactReturns.
+  LogTime charged = {};
 };
 
 inline bool HoldsKey(const Job& job) { return job.key_scope != DedupScope::kWindow; }
+
+inline bool HoldsKeyInReserve(const Job& job) {
+  return job.key_scope == DedupScope::kWaiting && job.state == JobState::kReserved;
+}
 
 // What the job adds to its queue's bytes.
 inline uint64_t CountedBytesOf(const Job& job) {

@@ -16,6 +16,7 @@ void SetUnreserved(JobState state, BuriedReason reason, LogTime due, Job* job) {
   job->holder = Holder();
   job->last_try = false;
   job->current_lease = LogDuration();
+  job->charged = LogTime();
 }
 
 }  // namespace
@@ -120,16 +121,37 @@ void Lifecycle::Retry(QueueState* queue, JobNode* node) {
   MakeReadyAt(queue, node, globals_->now() + delay);
 }
 
+// The job keeps its places, and its holder's row stays as it is.
+void Lifecycle::YieldKey(QueueState* queue, JobNode* node) {
+  tables_->queues.MarkChanged(queue);
+  changes_.Changing(node);
+  tables_->queues.Uncount(queue, node->job);
+  FreeKey(queue, &node->job);
+  tables_->queues.Count(queue, node->job);
+  windows_->KeepUntilFlushed(node);
+}
+
 void Lifecycle::ExpireLease(QueueState* queue, JobNode* node) {
   NoteEnded(node->job, EndedLease::Why::kExpired);
-  Unlink(queue, node);
   Job& job = node->job;
+  HolderRow holder;
+  if (job.last_try) CHECK(tables_->holders.FindRow(job.holder, &holder));
+  Unlink(queue, node);
+  FreeKeyInReserve(queue, &job);
   ++job.timeouts;
   ++job.failures;
   ++queue->record.total_timeouts;
   ++timeouts_;
   RecordFailure(queue, &job, FailureCause::kLeaseExpired);
-  Retry(queue, node);
+  const bool in_company = MutantIs(Mutant::kTimeoutsSpared)
+                              ? holder.last_tries > 1
+                              : holder.lost && !MutantIs(Mutant::kExpiredCompanyBuried);
+  const RetryPolicy& policy = globals_->RetryPolicyOf(queue->record.options);
+  if (!in_company || !IsExhausted(policy, job) || !MayBeSpared(policy, job)) {
+    return Retry(queue, node);
+  }
+  const Company company = {.together = holder.last_tries, .sequence = globals_->SequenceOf(job.id)};
+  MakeReadyAt(queue, node, globals_->now() + DelayOfSpared(policy, job, company));
 }
 
 void Lifecycle::ReturnFromClosedHolder(QueueState* queue, JobNode* node) {
@@ -138,7 +160,10 @@ void Lifecycle::ReturnFromClosedHolder(QueueState* queue, JobNode* node) {
   CHECK(tables_->holders.FindRow(node->job.holder, &holder));
   Unlink(queue, node);
   Job& job = node->job;
-  if (!holder.lost || MutantIs(Mutant::kLossNotCounted)) return MakeReady(queue, node);
+  FreeKeyInReserve(queue, &job);
+  // A holder that had only left can be closed with its node, which is no loss.
+  const bool lost = holder.lost && holder.closed != 0;
+  if (!lost || MutantIs(Mutant::kLossNotCounted)) return MakeReady(queue, node);
   ++job.losses;
   RecordFailure(queue, &job, FailureCause::kWorkerLost);
   const RetryPolicy& policy = globals_->RetryPolicyOf(queue->record.options);

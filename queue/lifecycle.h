@@ -57,6 +57,11 @@ class Lifecycle {
     job->key_scope = DedupScope::kWindow;
   }
 
+  // A delivered hand-out has ended. REQUIRES: the job is unlinked and still reserved.
+  void FreeKeyInReserve(QueueState* queue, Job* job) {
+    if (HoldsKeyInReserve(*job)) FreeKey(queue, job);
+  }
+
   // --- These take an unlinked job, give it its new state and link it.
   void MakeReady(QueueState* queue, JobNode* node);
   // Delayed until `due`; ready if that is not later than now.
@@ -67,6 +72,8 @@ class Lifecycle {
   void Retry(QueueState* queue, JobNode* node);
 
   // --- These take a linked job.
+  // Another job takes the key that it holds in reserve.
+  void YieldKey(QueueState* queue, JobNode* node);
   // Its lease has expired, which counts as a failure.
   void ExpireLease(QueueState* queue, JobNode* node);
   // Its holder is closed: it is ready again, unless its client was lost once too often.

@@ -132,10 +132,11 @@ struct GlobalsRow {
 struct HolderRow {
   uint64_t closed = 0;  // 0: open; else its turn among the closed ones, later ones being larger
   uint64_t held = 0;    // members of its kHeld set
-  // Of these, the ones on their last try; once it is closed, how many there were at that moment.
-  // 0 if it was closed in an orderly way.
+  // Of these, the ones on their last try. Once it is closed or has left, how many there were at
+  // that moment. 0 if it was closed in an orderly way.
   uint64_t last_tries = 0;
-  bool lost = false;  // closed as HolderEnd::kLost, and it still holds jobs
+  // It still holds jobs after HolderEnd::kLost, or, if it is open, after HolderEnd::kLeft.
+  bool lost = false;
 };
 struct NodeFloorRow {
   uint64_t lost_incarnation = 0;  // holders of this and earlier incarnations are closed

@@ -16,7 +16,10 @@ Grant Lease(QueueState* queue, JobNode* node, const Holder& holder, LogDuration 
             MachineParts* machine) {
   machine->lifecycle.Unlink(queue, node);
   Job& job = node->job;
-  if (job.key_scope == DedupScope::kWaiting) machine->lifecycle.FreeKey(queue, &job);
+  if (job.key_scope == DedupScope::kWaiting &&
+      (machine->globals.level() < kLevelOfExactReturns || MutantIs(Mutant::kUndeliveredLosesKey))) {
+    machine->lifecycle.FreeKey(queue, &job);
+  }
   job.state = JobState::kReserved;
   job.buried_reason = BuriedReason::kNone;
   job.token = LeaseToken(job.token.value() + 1);
@@ -27,8 +30,10 @@ Grant Lease(QueueState* queue, JobNode* node, const Holder& holder, LogDuration 
                  IsLastTry(machine->globals.RetryPolicyOf(queue->record.options), job);
   job.current_lease = lease == LogDuration() ? job.lease : lease;
   job.due = machine->now() + job.current_lease;
+  const bool has_rate = !queue->record.options.max_rate.none();
+  if (has_rate && machine->globals.level() >= kLevelOfExactReturns) job.charged = machine->now();
   machine->lifecycle.Link(queue, node);
-  if (!queue->record.options.max_rate.none()) {
+  if (has_rate) {
     TakeToken(machine->now(), &queue->record);
     machine->tables.queues.LowerDeadline(queue, NextLimitChange(queue->record));
   }
@@ -112,10 +117,17 @@ Outcome Execute(const ReserveCommand& command, MachineParts* machine) {
   }
   Outcome outcome;
   outcome.grants.reserve(sources.empty() ? 0 : std::min<size_t>(command.max, 64));
+  ReserveBudget budget;
   while (!sources.empty() && outcome.grants.size() < command.max) {
     std::pop_heap(sources.begin(), sources.end(), later);
     QueueState* queue = sources.back().queue;
     JobNode* node = machine->tables.jobs.Find(JobId(sources.back().first.id));
+    if (!budget.Take(node->job.payload_size_bytes) &&
+        machine->globals.level() >= kLevelOfReserveBytes) {
+      // Other reserves may be waiting for jobs that this one was expected to take.
+      for (const Source& left : sources) machine->tables.queues.Wake(left.queue);
+      break;
+    }
     sources.pop_back();
     outcome.grants.push_back(Lease(queue, node, command.holder, command.lease, machine));
     if (outcome.grants.size() == command.max || !IsUnderReservedCap(*queue)) continue;

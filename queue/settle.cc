@@ -65,6 +65,7 @@ Outcome Execute(const ReleaseCommand& command, MachineParts* machine) {
     lifecycle.Unlink(queue, node);
     Job& job = node->job;
     ++job.releases;
+    if (!MutantIs(Mutant::kDeliveredKeepsKey)) lifecycle.FreeKeyInReserve(queue, &job);
     if (MutantIs(Mutant::kKeyFreedByRelease)) lifecycle.FreeKey(queue, &job);
     if (command.hold > LogDuration()) {
       queue->record.held_until = std::max(queue->record.held_until, machine->now() + command.hold);
@@ -126,9 +127,14 @@ Outcome Execute(const ReturnUndeliveredCommand& command, MachineParts* machine) 
     lifecycle.Unlink(queue, node);
     Job& job = node->job;
     // A kick may have reset the attempts since the reserve, but never the reserves.
-    if (job.attempts > 0) --job.attempts;
+    if (job.attempts > 0 && !MutantIs(Mutant::kUndeliveredCountsAttempt)) --job.attempts;
     --job.reserves;
-    ReturnToken(job.due + (LogDuration() - job.current_lease), &queue->record);
+    if (machine->globals.level() < kLevelOfExactReturns || MutantIs(Mutant::kRenewalMovesCharge)) {
+      // This takes a renewal of the lease for the time of the grant.
+      ReturnToken(job.due + (LogDuration() - job.current_lease), &queue->record);
+    } else if (job.charged != LogTime()) {
+      ReturnToken(job.charged, &queue->record);
+    }
     lifecycle.MakeReady(queue, node);
     item->state = job.state;
   };

@@ -95,6 +95,7 @@ uint64_t HashOf(const Job& job) {
       .Add(job.holder.n, Bits(job.current_lease));
   // Jobs of level 1 have neither.
   if (job.losses != 0 || job.last_try) hash.Add(job.losses, job.last_try);
+  if (job.charged != LogTime()) hash.Add(Bits(job.charged), 0);
   const FailureTally& tally = job.failure_records;
   for (uint32_t slot = 0; slot < tally.kept(); ++slot)
     hash.Add(tally.count, tally.text_bytes[slot]);

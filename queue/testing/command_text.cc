@@ -122,7 +122,8 @@ std::string Text(const PutQueueOptionsCommand& c) {
 }
 std::string Text(const DeleteQueueCommand& c) { return "delete-queue " + std::string(c.queue); }
 std::string Text(const CloseHolderCommand& c) {
-  return "close-holder " + HolderText(c.holder) + (c.end == HolderEnd::kLost ? " lost" : "");
+  constexpr const char* kEnds[] = {"", " lost", " left"};
+  return "close-holder " + HolderText(c.holder) + kEnds[static_cast<int>(c.end)];
 }
 std::string Text(const NodeLostCommand& c) {
   return "node-lost " + std::to_string(c.node.value()) +
@@ -560,6 +561,7 @@ std::optional<CommandBody> ReadScheduleCommand(const std::string& verb, Words* w
 std::optional<CommandBody> ReadShardCommand(const std::string& verb, Words* words) {
   if (verb == "close-holder") {
     const Holder holder = words->ToHolder(words->Next());
+    if (words->Flag("left")) return CloseHolderCommand{holder, HolderEnd::kLeft};
     return CloseHolderCommand{holder, words->Flag("lost") ? HolderEnd::kLost : HolderEnd::kOrderly};
   }
   if (verb == "node-lost") {

@@ -239,6 +239,7 @@ void Oracle::Record(const Job& job, FailureCause cause, const FailureText& text)
 }
 
 void Oracle::Return(Job* job) {
+  SpendKey(job);
   const auto lost = lost_holders_.find(job->holder);
   LogDuration delay;
   if (lost != lost_holders_.end()) {
@@ -280,6 +281,7 @@ void Oracle::Settled(const Job& job) {
 }
 
 Grant Oracle::Lease(Job* job, const Holder& holder, LogDuration lease) {
+  if (left_holders_.contains(holder) && HeldBy(holder).empty()) left_holders_.erase(holder);
   job->state = JobState::kReserved;
   job->buried_reason = BuriedReason::kNone;
   job->token = LeaseToken(job->token.value() + 1);
@@ -291,7 +293,9 @@ Grant Oracle::Lease(Job* job, const Holder& holder, LogDuration lease) {
                   job->failures + job->losses + 1 >= most;
   job->current_lease = lease > LogDuration() ? lease : job->lease;
   job->due = now_ + job->current_lease;
-  if (job->key_scope == DedupScope::kWaiting) FreeKey(job);
+  if (level_ < FeatureLevel(6)) SpendKey(job);
+  const bool charged = level_ >= FeatureLevel(6) && !QueueOf(*job)->options.max_rate.none();
+  job->charged = charged ? now_ : LogTime();
   Refill(QueueOf(*job));
   QueueOf(*job)->bucket.level -= QueueOf(*job)->options.max_rate.period.micros();
   return Grant{*job, QueueOf(*job)->name};
@@ -385,6 +389,9 @@ const Job& Oracle::AddJob(JobId id, const JobSpec& spec, QueueRecord* queue) {
   ++queue->total_enqueued;
   if (spec.dedup_key.empty()) return job;
   const auto dedup_key = std::pair(queue->id, std::string(spec.dedup_key));
+  if (dedups_.contains(dedup_key) && dedups_[dedup_key].expires == LogTime::Never()) {
+    SpendKey(Find(dedups_[dedup_key].job));
+  }
   dedups_.erase(dedup_key);
   if (spec.dedup_scope == DedupScope::kWindow) {
     dedups_[dedup_key] = {
@@ -421,6 +428,9 @@ Outcome Oracle::Do(const ReserveCommand& command) {
   while (outcome.grants.size() < command.max) {
     Job* job = BestReady(names);
     if (job == nullptr) break;
+    uint64_t bytes = job->payload_size_bytes;
+    for (const Grant& grant : outcome.grants) bytes += grant.job.payload_size_bytes;
+    if (level_ >= FeatureLevel(6) && !outcome.grants.empty() && bytes > 3'145'728) break;
     outcome.grants.push_back(Lease(job, command.holder, command.lease));
   }
   if (outcome.grants.empty()) outcome.code = OutcomeCode::kNothingReady;
@@ -478,6 +488,7 @@ ItemOutcome Oracle::ReleaseOne(const ReleaseCommand& command, const LeaseRef& le
   Job* job = Leased(lease, &why);
   if (job == nullptr) return Refused(lease.job, why);
   Settled(*job);
+  SpendKey(job);
   job->priority = command.priority.value_or(job->priority);
   job->delay = command.delay.value_or(job->delay);
   ++job->releases;
@@ -510,6 +521,8 @@ Outcome Oracle::Do(const TouchCommand& command) {
       outcome.items.push_back(Refused(lease.job, why));
       continue;
     }
+    // A worker that renews its only job has outlived the company.
+    if (HeldBy(job->holder).size() == 1) left_holders_.erase(job->holder);
     job->due = now_ + (command.lease > LogDuration() ? command.lease : job->current_lease);
     outcome.items.push_back(Done(*job));
   }
@@ -669,20 +682,17 @@ Outcome Oracle::Do(const DeleteQueueCommand& command) {
 
 Outcome Oracle::Do(const CloseHolderCommand& command) {
   if (HolderGone(command.holder)) return Outcome();
+  uint64_t last_tries = 0;
+  for (const Job* job : HeldBy(command.holder)) last_tries += job->last_try;
+  if (left_holders_.contains(command.holder)) last_tries = left_holders_[command.holder];
+  if (command.end == HolderEnd::kLeft) {
+    if (last_tries > 1) left_holders_[command.holder] = last_tries;
+    return Outcome();
+  }
   closed_holders_.push_back(command.holder);
   lost_holders_.erase(command.holder);
-  if (command.end == HolderEnd::kLost) {
-    lost_holders_[command.holder] = static_cast<uint64_t>(
-        std::count_if(jobs_.begin(), jobs_.end(), [&command](const auto& entry) {
-          const Job& job = entry.second;
-          return job.state == JobState::kReserved && job.last_try && job.holder == command.holder;
-        }));
-  }
-  const auto holds = [this](const Holder& holder) {
-    return std::any_of(jobs_.begin(), jobs_.end(), [&holder](const auto& entry) {
-      return entry.second.state == JobState::kReserved && entry.second.holder == holder;
-    });
-  };
+  if (command.end == HolderEnd::kLost) lost_holders_[command.holder] = last_tries;
+  const auto holds = [this](const Holder& holder) { return !HeldBy(holder).empty(); };
   std::vector<Holder> idle;
   for (const Holder& holder : closed_holders_) {
     if (closed_holders_.size() > kClosedHoldersMax && !holds(holder)) idle.push_back(holder);

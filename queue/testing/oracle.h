@@ -117,6 +117,11 @@ class Oracle {
   void PutRate(const RateLimit& rate, QueueRecord* queue) const;
   void Credit(const Job& job);
   void FreeKey(Job* job);
+  // A hand-out that was delivered has ended.
+  void SpendKey(Job* job);
+  std::vector<const Job*> HeldBy(const Holder& holder) const;
+  // Counts the failure of an expired lease.
+  void TimeOut(Job* job);
   // The answer to an enqueue whose key is taken. Else nullopt, and the job to replace, if any.
   std::optional<ItemOutcome> Repeat(const JobSpec& spec, QueueId queue, const Job** replaced);
   // The job if it is in the command's scope, else no job's id.
@@ -191,6 +196,8 @@ class Oracle {
   std::vector<Holder> closed_holders_;  // the longest closed first
   // Those whose clients were lost, and how many jobs on their last try they held then.
   std::map<Holder, uint64_t> lost_holders_;
+  // The same for those that left with several such jobs. It counts while they hold any job.
+  std::map<Holder, uint64_t> left_holders_;
   std::map<NodeId, uint64_t> lost_incarnations_;
   std::map<std::pair<uint64_t, uint64_t>, Request> requests_;
   std::map<SessionId, Session> sessions_;

@@ -55,7 +55,11 @@ void Oracle::PutRate(const RateLimit& rate, QueueRecord* queue) const {
 void Oracle::Credit(const Job& job) {
   QueueRecord* const queue = QueueOf(job);
   const RateLimit& rate = queue->options.max_rate;
-  const Wide granted = Wide{job.due.micros()} - job.current_lease.micros();
+  Wide granted = Wide{job.due.micros()} - job.current_lease.micros();
+  if (level_ >= FeatureLevel(6)) {
+    if (job.charged == LogTime()) return;
+    granted = job.charged.micros();
+  }
   const Wide since = std::max<Wide>(queue->bucket.time.micros() - granted, 0);
   SetLevel(queue->bucket.level + std::max<Wide>(rate.period.micros() - since * rate.jobs, 0),
            queue);
@@ -64,6 +68,10 @@ void Oracle::Credit(const Job& job) {
 void Oracle::FreeKey(Job* job) {
   if (std::exchange(job->key_scope, DedupScope::kWindow) == DedupScope::kWindow) return;
   std::erase_if(dedups_, [job](const auto& entry) { return entry.second.job == job->id; });
+}
+
+void Oracle::SpendKey(Job* job) {
+  if (job->key_scope == DedupScope::kWaiting) FreeKey(job);
 }
 
 std::optional<ItemOutcome> Oracle::Repeat(const JobSpec& spec, QueueId queue,
@@ -78,6 +86,9 @@ std::optional<ItemOutcome> Oracle::Repeat(const JobSpec& spec, QueueId queue,
   const Job* const earlier = Refreshed(item.job);
   if (!dedups_.contains(key)) return std::nullopt;
   if (earlier == nullptr) return item;
+  if (earlier->state == JobState::kReserved && earlier->key_scope == DedupScope::kWaiting) {
+    return std::nullopt;
+  }
   item.state = earlier->state;
   item.state_known = true;
   if (!replaces || (item.state != JobState::kReady && item.state != JobState::kDelayed))

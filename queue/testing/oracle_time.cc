@@ -4,9 +4,31 @@
 #include <utility>
 
 #include "base/check.h"
+#include "queue/lost_jobs.h"
 #include "queue/testing/oracle.h"
 
 namespace holdfast {
+
+std::vector<const Job*> Oracle::HeldBy(const Holder& holder) const {
+  std::vector<const Job*> held;
+  for (const auto& [id, job] : jobs_) {
+    if (job.state == JobState::kReserved && job.holder == holder) held.push_back(&job);
+  }
+  return held;
+}
+
+void Oracle::TimeOut(Job* job) {
+  SpendKey(job);
+  const RetryPolicy retry = RetryOf(*job);
+  const uint32_t ends = job->failures + job->losses + 1;
+  const bool spared = job->last_try && left_holders_.contains(job->holder) &&
+                      retry.max_attempts != 0 && ends >= retry.max_attempts &&
+                      ends < uint64_t{retry.max_attempts} + 10;
+  if (!spared) return Fail(job, std::nullopt);
+  ++job->failures;
+  const Company company = {left_holders_[job->holder], job->id.value() / shards_};
+  MakeReadyOrDelayed(job, DelayOfSpared(retry, *job, company));
+}
 
 bool Oracle::ExpireTimed(Job* job) {
   if (job->state == JobState::kReserved && HolderGone(job->holder)) {
@@ -17,7 +39,7 @@ bool Oracle::ExpireTimed(Job* job) {
     ++job->timeouts;
     ++QueueOf(*job)->total_timeouts;
     Record(*job, FailureCause::kLeaseExpired);
-    Fail(job, std::nullopt);
+    TimeOut(job);
   } else if (job->state == JobState::kDelayed && job->due <= now_) {
     MakeReadyOrDelayed(job, LogDuration());
   } else {

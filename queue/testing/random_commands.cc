@@ -68,9 +68,13 @@ class Generator {
       if (i % 250 == 0) NextPhase();
       StepTime();
       if (i == length / 2) {
-        Emit({{}, RaiseLevelCommand{kNewestLevel, Retry()}});
+        Emit({{}, RaiseLevelCommand{FeatureLevel(kNewestLevel.value() - 1), Retry()}});
         Emit({{}, MarkStateCommand{}});
         upgraded_ = true;
+      }
+      if (i == length * 2 / 3) {
+        Emit({{}, RaiseLevelCommand{kNewestLevel}});
+        newest_ = true;
       }
       Emit(Wrap(Body()));
       if (expiring_ == Expiring::kPromptly) Emit({{}, ExpireCommand{}});
@@ -150,7 +154,7 @@ class Generator {
     return command;
   }
 
-  // Whether to use a feature of the newest level, once in `n` times.
+  // Whether to use a feature of a later level, once in `n` times.
   bool Newer(uint64_t n) { return upgraded_ && prng_.Chance(1, n); }
 
   std::string_view QueueName() {
@@ -303,6 +307,7 @@ class Generator {
       if (prng_.Chance(1, 6)) spec.dedup_key = kKeys[prng_.Below(6)];
       if (Newer(3)) MakeUnique(&spec);
       spec.payload_size_bytes = static_cast<uint32_t>(prng_.Below(100));
+      if (Newer(8)) spec.payload_size_bytes = static_cast<uint32_t>(prng_.Between(1, 4) << 20);
       spec.payload_digest = prng_.Next();
       if (prng_.Chance(1, 20)) spec.dedup_window = Ticks(300);
       spec.buried = prng_.Chance(1, 20);
@@ -449,6 +454,11 @@ class Generator {
   CommandBody CloseHolder() {
     Holder holder = DrawHolder();
     if (holder.none()) holder = {NodeId(1), incarnation_, NumberOfHolder(holder_base_)};
+    if (newest_ && expiring_ == Expiring::kPromptly && prng_.Chance(1, 2)) {
+      const Job* job = oracle_.FindJob(DrawLease().job);
+      if (job != nullptr && job->last_try) holder = job->holder;
+      return CloseHolderCommand{holder, HolderEnd::kLeft};
+    }
     // Holders are never reused, so that there are living ones later.
     if (prng_.Chance(2, 3)) holder_base_ += holders_;
     // What a purge has ended counts as held until it is collected.
@@ -485,7 +495,8 @@ class Generator {
   uint64_t queues_ = 1;
   uint64_t holders_ = 1;
   bool calm_ = false;
-  bool upgraded_ = false;  // to the newest feature level
+  bool upgraded_ = false;  // to the feature level before the newest
+  bool newest_ = false;
   LogDuration linger_;
   uint64_t sessions_max_ = 1;
   uint64_t requests_max_ = 1;

@@ -222,7 +222,7 @@ using LeaseEndedFn = std::function<void(const EndedLease&)>;
 
 // What becomes of a holder's leases when it closes.
 enum class LeasesAtClose : uint8_t {
-  kExpire = 0,   // they run on until they are settled or expire
+  kExpire = 0,   // they run on until they are settled or expire (HolderEnd::kLeft)
   kRelease = 1,  // they end at once and their jobs are ready again; no failure is counted
   // As kRelease, and each counts as a loss: the client has vanished (queue/lost_jobs.h). Never for
   // an end that the server caused. Only CloseHolder takes it.
@@ -261,7 +261,8 @@ class Engine {
   virtual void Execute(const Command& command, ExecuteDone done, ClientKey client) = 0;
 
   // The jobs granted are leased when `done` runs: smallest priority first, then the one that was
-  // enqueued first. A caller that can no longer deliver them says so with a
+  // enqueued first. Each shard grants only what fits the ReserveBudget, and so do all together
+  // unless their jobs change meanwhile. A caller that can no longer deliver them says so with a
   // ReturnUndeliveredCommand of the identity DeliveryOf(request.request).
   virtual ReserveId Reserve(ReserveRequest request, ExecuteDone done) = 0;
   // Ends a waiting reserve: `done` is (or was) called with kNothingReady or with jobs granted in

@@ -6,9 +6,11 @@ The node's clock is set to the time of the recording, so that even leases and ho
 """
 
 import json
+import os
 import pathlib
 import sys
 import unittest
+from unittest import mock
 
 from tests.data.json_node import JsonNode, Refused, clock_at
 from tests.data.record_features import job
@@ -124,6 +126,29 @@ class Features(unittest.TestCase):
             self.assertNotIn(0, self.settle(node, known["parts"]["stored"]))
 
         self.for_each_level("backup", check)
+
+    def test_extended_cron_needs_level_6_and_survives_a_restore(self):
+        level = pathlib.Path("tests/data/level5")
+        known = json.loads((level / "features.json").read_text(encoding="utf-8"))
+        folder = pathlib.Path(self.enterContext(temporary_folder()))
+        unpack(level / "features.tar.xz", folder)
+        node = self.start(folder / "node", known)
+        key, timing = {"queue": "q", "name": "last"}, {"cron": "0 9 L * *"}
+        with self.assertRaises(Refused) as refusal:
+            node.call("Schedules/PutSchedule", timing=timing, **key)
+        for part in ("has L, W, #", "level 6", "cluster upgrade", "FEATURE_LEVEL_TOO_LOW"):
+            self.assertIn(part, str(refusal.exception))
+
+        with mock.patch.dict(os.environ, HOLDFAST_TOKEN=known["admin_token"]):
+            node.cli("cluster", "upgrade")
+            stored = node.call("Schedules/PutSchedule", timing=timing, **key)["schedule"]
+            node.cli("backup", "create", folder / "backup")
+        run(BINARY, "backup", "restore", folder / "backup", "--data-dir", folder / "restored",
+            env=clock_at(known["time"] + 60))
+        node = self.start(folder / "restored", known, later_s=70)
+        restored = node.call("Schedules/GetSchedule", **key)["schedule"]
+        for field in ("timing", "next_time"):
+            self.assertEqual(restored[field], stored[field])
 
     def test_deadlines_pass_and_schedules_tick_a_year_later(self):
         def check(folder, known):

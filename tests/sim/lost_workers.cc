@@ -72,7 +72,26 @@ void LostWorkers::Lose(uint32_t jobs) {
     Do(CloseHolderCommand{one->holder, HolderEnd::kLost}, [this, one](const ExecuteResult&) {
       LookLater(one);
       FailTogether();
+      LetExpire(one->jobs, tries_ % 3 == 0 ? Ending::kTimedOut : Ending::kLeft);
     });
+  });
+}
+
+void LostWorkers::LetExpire(uint32_t jobs, Ending ending) {
+  auto one = std::make_shared<Try>();
+  one->jobs = jobs;
+  one->ending = ending;
+  RetryPolicy retry;
+  retry.max_attempts = 1;
+  Begin(retry, one, [this, one] {
+    const auto shorten = [this, one](const ExecuteResult&) {
+      TouchCommand touch;
+      touch.leases.assign(one->leases.begin(), one->leases.end());
+      touch.lease = LogDuration::Millis(1);
+      Do(std::move(touch), [this, one](const ExecuteResult&) { LookLater(one); });
+    };
+    if (one->ending == Ending::kTimedOut) return shorten({});
+    Do(CloseHolderCommand{one->holder, HolderEnd::kLeft}, shorten);
   });
 }
 
@@ -90,15 +109,18 @@ void LostWorkers::LookLater(const TryPtr& one) {
 }
 
 void LostWorkers::Judge(const Job& job, const TryPtr& one) {
-  if (job.losses != 1) {
+  if (job.losses != (one->ending == Ending::kLost ? 1 : 0)) {
     checker_->Fail("losses count", absl::StrCat("job ", job.id.value(), " has ", job.losses,
                                                 " losses after its worker vanished once"));
   }
   const bool buried = job.state == JobState::kBuried;
-  if (buried == (one->jobs == 1)) return;
-  checker_->Fail("only the guilty are buried",
-                 absl::StrCat("job ", job.id.value(), buried ? " is" : " is not",
-                              " buried after a worker vanished with ", one->jobs, " jobs"));
+  if (buried == (one->jobs == 1 || one->ending == Ending::kTimedOut)) return;
+  checker_->Fail(
+      "only the guilty are buried",
+      absl::StrCat("job ", job.id.value(), buried ? " is" : " is not",
+                   one->ending == Ending::kTimedOut ? " buried after a worker timed out with "
+                                                    : " buried after a worker vanished with ",
+                   one->jobs, " jobs"));
 }
 
 void LostWorkers::FailTogether() {

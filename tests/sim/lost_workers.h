@@ -29,11 +29,14 @@ class LostWorkers {
       : timeline_(timeline), checker_(checker), engine_(std::move(engine)) {}
 
   // A worker takes `jobs` jobs of a queue that allows one attempt, and vanishes. A job that was
-  // alone must be buried, and others must not.
+  // alone must be buried, and others must not. The same must hold for a worker whose leases expire
+  // after it has left. If they expire while it is connected, all its jobs must be buried.
   void Lose(uint32_t jobs);
 
  private:
+  enum class Ending : uint8_t { kLost, kLeft, kTimedOut };
   struct Try {
+    Ending ending = Ending::kLost;
     std::string queue;
     uint32_t jobs = 0;
     Holder holder;
@@ -48,6 +51,7 @@ class LostWorkers {
   // Makes the queue, fills it and reserves all its jobs.
   void Begin(const RetryPolicy& retry, const TryPtr& one, std::function<void()> then);
   void Reserve(const TryPtr& one, std::function<void()> then);
+  void LetExpire(uint32_t jobs, Ending ending);
   void LookLater(const TryPtr& one);
   void Judge(const Job& job, const TryPtr& one);
   // Jobs that fail together must not come back together.

@@ -62,7 +62,12 @@ void RateWorkload::Settle(const std::vector<Grant>& grants) {
   for (const Grant& grant : grants) release.leases.push_back({grant.job.id, grant.job.token});
   if (client_->random().Chance(1, 6)) {
     return client_->Think(kWorkerWait, [this, leases = release.leases] {
-      client_->Execute(ReturnUndeliveredCommand{leases}, [](const Outcome&) {});
+      const auto give_back = [this, leases](const Outcome&) {
+        client_->Execute(ReturnUndeliveredCommand{leases}, [](const Outcome&) {});
+      };
+      if (client_->random().Chance(1, 2)) return give_back({});
+      // A repeated reserve renews the leases first.
+      client_->Execute(TouchCommand{leases, {}}, give_back);
     });
   }
   for (const Grant& grant : grants) {

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <iterator>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
@@ -40,7 +41,7 @@ void UniqueWorkload::Enqueue() {
   std::vector<JobSpec> specs(random.Between(1, 3));
   for (JobSpec& spec : specs) {
     spec.dedup_key = kKeys[random.Below(std::size(kKeys))];
-    spec.dedup_scope = random.Chance(3, 4) ? DedupScope::kDone : DedupScope::kWaiting;
+    spec.dedup_scope = random.Chance(1, 2) ? DedupScope::kDone : DedupScope::kWaiting;
     if (random.Chance(1, 4)) spec.on_repeat = OnRepeat::kReplace;
     if (random.Chance(1, 4)) spec.delay = PatientClient::kLongLease;
   }
@@ -72,6 +73,9 @@ void UniqueWorkload::CheckEnqueued(const JobSpec& spec, const ItemOutcome& item)
     return;
   }
   const JobState state = spec.delay == LogDuration() ? JobState::kReady : JobState::kDelayed;
+  for (auto& [id, job] : jobs_) {
+    if (job.key_in_reserve == spec.dedup_key) job.key_in_reserve = {};
+  }
   jobs_[item.job] = {spec.dedup_key, spec.dedup_scope, state};
 }
 
@@ -84,11 +88,18 @@ void UniqueWorkload::Advance(JobId id) {
     Require(DeleteJobCommand{{id}, ReservedJobs::kCancel});
   } else if (job.state == JobState::kBuried) {
     job.state = JobState::kReady;
+    job.attempts = 0;
     Require(KickJobsCommand{{id}});
   } else if (job.state != JobState::kReserved) {
     job.state = JobState::kReserved;
-    if (job.scope == DedupScope::kWaiting) job.key = {};
+    ++job.attempts;
+    if (job.scope == DedupScope::kWaiting) job.key_in_reserve = std::exchange(job.key, {});
     Require(ReserveJobCommand{id, Holder(), PatientClient::kLongLease});
+  } else if (random.Chance(1, 3)) {
+    job.state = JobState::kReady;
+    --job.attempts;
+    if (job.scope == DedupScope::kWaiting) job.key = std::exchange(job.key_in_reserve, {});
+    Require(ReturnUndeliveredCommand{lease});
   } else if (random.Chance(2, 5)) {
     jobs_.erase(id);
     Require(DeleteCommand{lease});
@@ -108,7 +119,13 @@ void UniqueWorkload::Require(const CommandBody& command) {
   client_->Execute(command, [this, kind = command.index()](const Outcome& outcome) {
     client_->Expect(outcome.code == OutcomeCode::kOk, "unique jobs are kept",
                     absl::StrCat("command ", kind, " answered ", static_cast<int>(outcome.code)));
-    for (const Grant& grant : outcome.grants) jobs_.at(grant.job.id).token = grant.job.token;
+    for (const Grant& grant : outcome.grants) {
+      ModelJob& job = jobs_.at(grant.job.id);
+      job.token = grant.job.token;
+      client_->Expect(grant.job.attempts == job.attempts, "only delivered attempts count",
+                      absl::StrCat("job ", grant.job.id.value(), " has ", grant.job.attempts,
+                                   " attempts instead of ", job.attempts));
+    }
     Continue();
   });
 }

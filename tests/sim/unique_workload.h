@@ -1,11 +1,13 @@
 // One client that enqueues, works and purges jobs with unique keys, one command at a time. It
-// models which job holds each key, and checks every answer to an enqueue against the model.
+// models which job holds each key, and checks every answer to an enqueue against the model. An
+// undelivered hand-out must leave the key and the attempts as they were.
 //
 // Thread-safety: thread-compatible. Ownership: the client outlives it.
 
 #ifndef HOLDFAST_TESTS_SIM_UNIQUE_WORKLOAD_H_
 #define HOLDFAST_TESTS_SIM_UNIQUE_WORKLOAD_H_
 
+#include <cstdint>
 #include <map>
 #include <string_view>
 
@@ -25,6 +27,8 @@ class UniqueWorkload {
     DedupScope scope;
     JobState state;
     LeaseToken token = {};
+    std::string_view key_in_reserve = {};  // returns if the hand-out is undone
+    uint32_t attempts = 0;
   };
 
   void Continue();

@@ -48,6 +48,8 @@ ACCEPTED = [
     fill(308),
     schedule(bytes(64 << 10), every="366d", attributes=attributes(30, 510)),
     *(schedule(cron=cron) for cron in ("@Yearly", "0 0 29 feb *", "5 0 0 30 2 mon")),
+    *(schedule(cron=cron) for cron in ("0 5-1 * * *", "0 0 L * *", "0 0 15W * *")),
+    *(schedule(cron=cron) for cron in ("0 0 * * 1#2", "0 0 * * friL")),
     schedule(cron="CRON_TZ=Asia/Tokyo 0 3 * * *"),
     schedule(cron=" 0,30 9-17/2 ? jan-MARCH fri-sun", time_zone="europe/berlin"),
     reserved("release", hold_queue="1h", delay="3650d"),

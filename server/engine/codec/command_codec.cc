@@ -292,7 +292,7 @@ void PutBody(std::string* out, const CloseHolderCommand& body) {
 bool ReadBody(ByteReader* in, CloseHolderCommand* body) {
   return Read(in, &body->holder) &&
          (in->remaining() == 0 ||
-          (ReadEnum(in, HolderEnd::kLost, &body->end) && body->end != HolderEnd::kOrderly));
+          (ReadEnum(in, HolderEnd::kLeft, &body->end) && body->end != HolderEnd::kOrderly));
 }
 
 void PutBody(std::string* out, const NodeLostCommand& body) {
@@ -429,6 +429,7 @@ FeatureLevel LevelOf(const PauseQueueCommand& body) {
 FeatureLevel LevelOf(const PutQueueOptionsCommand& body) { return LevelOfOptions(body.fields); }
 FeatureLevel LevelOf(const RaiseLevelCommand& body) { return body.level; }
 FeatureLevel LevelOf(const CloseHolderCommand& body) {
+  if (body.end == HolderEnd::kLeft) return kLevelOfLeftHolders;
   return body.end == HolderEnd::kOrderly ? kFirstLevel : kLevelOfLosses;
 }
 FeatureLevel LevelOf(const ExpireCommand& body) {
@@ -443,7 +444,6 @@ FeatureLevel LevelOf(const BuryCommand& body) {
 }
 FeatureLevel LevelOf(const PutScheduleCommand& body) {
   // A definition with L, W or # starts with these bytes (server/services/schedule/FORMAT.md).
-  constexpr FeatureLevel kLevelOfExtendedCron(6);
   return body.spec.starts_with("\x02\x06") ? kLevelOfExtendedCron : kLevelOfSchedules;
 }
 template <class Body>

@@ -88,8 +88,9 @@ TEST(CommandCodec, ACommandOfALaterBuildNamesBothLevels) {
   raise.back() = static_cast<char>(kNewestLevel.value() + 1);
   const absl::Status status = DecodeCommand(raise).status();
   EXPECT_EQ(status.code(), absl::StatusCode::kFailedPrecondition);
-  EXPECT_NE(status.message().find("needs feature level 6"), std::string::npos) << status;
-  EXPECT_NE(status.message().find("supports 5"), std::string::npos) << status;
+  const std::string levels = "needs feature level " + std::to_string(kNewestLevel.value() + 1) +
+                             ", and this version supports " + std::to_string(kNewestLevel.value());
+  EXPECT_NE(status.message().find(levels), std::string::npos) << status;
 }
 
 TEST(CommandCodec, FailureTextNeedsItsLevelAndIsDroppedBelowIt) {

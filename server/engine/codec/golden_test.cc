@@ -330,6 +330,20 @@ Lines Level5Rows() {
   };
 }
 
+Lines Level6() {
+  const LogDuration minute = LogDuration::Seconds(60);
+  const PutScheduleCommand put = {"mail", "s", "\x02\x06spec", kNow + minute, minute, 3, kNow};
+  const CloseHolderCommand left = {{NodeId(1), 17, 400}, HolderEnd::kLeft};
+  Job charged = GoldenJob();
+  charged.charged = kNow;
+  return {
+      {"command.put_extended_schedule", EncodeCommand({{}, put})},
+      {"command.close_left_holder", EncodeCommand({{}, left})},
+      {"row.job_charged", EncodeJobRow(charged)},
+      {"row.holder_left", EncodeSmallRow(HolderRow{0, 12, 3, true})},
+  };
+}
+
 // Rows that only a shard of a higher level writes, by their names. All others must be readable by
 // the first release.
 const std::map<std::string, FeatureLevel>& RowLevels() {
@@ -340,7 +354,9 @@ const std::map<std::string, FeatureLevel>& RowLevels() {
                                               {"key.failure", kLevelOfFailureRecords},
                                               {"row.failure", kLevelOfFailureRecords},
                                               {"row.job_failed", kLevelOfFailureRecords},
-                                              {"row.request_share", kLevelOfRequestShares}};
+                                              {"row.request_share", kLevelOfRequestShares},
+                                              {"row.job_charged", kLevelOfExactReturns},
+                                              {"row.holder_left", kLevelOfLeftHolders}};
   return *kLevels;
 }
 
@@ -370,7 +386,7 @@ std::map<std::string, std::string> ReadLines(const std::string& path) {
 TEST(Golden, StoredBytesOfEachLevelHaveNotChanged) {
   std::map<FeatureLevel, std::map<std::string, std::string>> made;
   for (Lines (*part)() :
-       {&Payloads, &Commands, &Rows, &Keys, &FailuresAndShares, &Level5Commands}) {
+       {&Payloads, &Commands, &Rows, &Keys, &FailuresAndShares, &Level5Commands, &Level6}) {
     for (const auto& [name, bytes] : part()) made[LevelOfLine(name, bytes)][name] = Hex(bytes);
   }
   for (const auto& [name, bytes] : Level5Rows()) made[FeatureLevel(5)][name] = Hex(bytes);

@@ -32,6 +32,8 @@ constexpr uint8_t kJobRowVersion2 = 2;
 constexpr uint8_t kJobRowVersion3 = 3;
 // A job with a unique key.
 constexpr uint8_t kJobRowVersion4 = 4;
+// A job whose lease took a rate token.
+constexpr uint8_t kJobRowVersion5 = 5;
 // A request with its share.
 constexpr uint8_t kRequestRowVersion2 = 2;
 constexpr uint8_t kAppliedRowVersion2 = 2;
@@ -101,6 +103,7 @@ bool ReadTally(ByteReader* in, FailureTally* tally) {
 
 // The oldest version that can hold the job.
 uint8_t RowVersionOf(const Job& job) {
+  if (job.charged != LogTime()) return kJobRowVersion5;
   if (HoldsKey(job)) return kJobRowVersion4;
   if (job.failure_records.count != 0) return kJobRowVersion3;
   return LossesOf(job) != 0 ? kJobRowVersion2 : kRowVersion;
@@ -111,7 +114,7 @@ bool ReadJob(ByteReader* in, Job* job) {
   uint8_t state = 0;
   uint8_t low = 0;
   uint8_t high = 0;
-  if (!in->Fixed8(&version) || version == 0 || version > kJobRowVersion4 || !in->Fixed8(&state) ||
+  if (!in->Fixed8(&version) || version == 0 || version > kJobRowVersion5 || !in->Fixed8(&state) ||
       (state & 0xf) >= kJobStates || (state >> 4) > static_cast<uint8_t>(BuriedReason::kExpired)) {
     return false;
   }
@@ -134,7 +137,8 @@ bool ReadJob(ByteReader* in, Job* job) {
          (version < kJobRowVersion3 || ReadTally(in, &job->failure_records)) &&
          (version < kJobRowVersion4 ||
           field_codec::ReadEnum(in, DedupScope::kDone, &job->key_scope)) &&
-         version == RowVersionOf(*job) && in->Done();
+         (version < kJobRowVersion5 || Read(in, &job->charged)) && version == RowVersionOf(*job) &&
+         in->Done();
 }
 
 // --- Queue rows.
@@ -417,6 +421,7 @@ size_t WriteJobRow(const Job& job, char* out) {
     for (uint32_t slot = 0; slot < tally.kept(); ++slot) p = WriteVarint(p, tally.text_bytes[slot]);
   }
   if (version >= kJobRowVersion4) *p++ = static_cast<char>(job.key_scope);
+  if (version >= kJobRowVersion5) p = WriteVarint(p, job.charged.micros());
   out[0] = static_cast<char>(version);
   out[1] = static_cast<char>(static_cast<uint8_t>(job.state) |
                              static_cast<uint8_t>(job.buried_reason) << 4);
@@ -434,7 +439,7 @@ absl::StatusOr<Job> DecodeJobRow(JobId id, std::string_view value) {
   ByteReader in(value);
   Job job;
   job.id = id;
-  if (!ReadJob(&in, &job)) return Malformed("job", value, in, kJobRowVersion4);
+  if (!ReadJob(&in, &job)) return Malformed("job", value, in, kJobRowVersion5);
   if (MutantIs(Mutant::kDelayIgnoredAfterRestart) && job.state == JobState::kDelayed) {
     job.due = job.created;
   }

@@ -42,7 +42,7 @@ TEST(JobRow, LongestRowIsWithinTheBound) {
   job.buried_reason = BuriedReason::kExpired;
   job.priority = job.epoch = job.attempts = job.failures = job.reserves = UINT32_MAX;
   job.timeouts = job.releases = job.buries = job.kicks = job.payload_size_bytes = UINT32_MAX;
-  job.due = job.created = LogTime::Never();
+  job.due = job.created = job.charged = LogTime::Never();
   job.expires = LogTime::FromMicros(UINT64_MAX - 1);
   job.lease = job.delay = job.current_lease = LogDuration::Micros(-1);
   job.token = LeaseToken(UINT64_MAX);

@@ -21,6 +21,8 @@ namespace {
 constexpr uint32_t kShards = 3;
 constexpr LogTime kLongAgo = LogTime::FromMicros(1);
 
+std::string Mebibyte() { return std::string(1 << 20, 'x'); }
+
 class Features : public ::testing::Test {
  protected:
   Features() {
@@ -94,6 +96,81 @@ TEST_F(Features, WaitingReservesGetJobsAtTheRate) {
   const auto granted = std::count_if(reserves.begin(), reserves.end(), answered);
   EXPECT_GE(granted, 265);
   EXPECT_LE(granted, 267);  // 1 + 130 * 2.05
+}
+
+TEST_F(Features, ReserveLeasesOnlyWhatFitsIntoItsAnswer) {
+  RaiseTo(kLevelOfReserveBytes);
+  ReserveRequest request;
+  request.max = 100;
+  std::vector<JobId> jobs;
+  for (uint32_t shard = 0; shard < kShards; ++shard) {
+    request.queues.push_back(node().QueueIn(shard));
+    for (int i = 0; i < 3; ++i) {
+      node().events().RunFor(1000);
+      jobs.push_back(node().Enqueued(node().Enqueue(request.queues.back(), Mebibyte())));
+    }
+  }
+  EXPECT_EQ(node().Await(node().Reserve(request)).outcome.grants.size(), 2U);
+  request.queues = {request.queues.back()};
+  EXPECT_EQ(node().Await(node().Reserve(request)).outcome.grants.size(), 2U);
+  for (const size_t i : {2, 3, 8}) {
+    EXPECT_EQ(Ask(JobQuery{jobs[i]}).jobs.at(0).job.token, LeaseToken()) << i;
+  }
+}
+
+TEST_F(Features, OlderLevelAsksForFewerLargeJobsAndReturnsTheSurplus) {
+  std::vector<JobId> jobs(6);
+  for (JobId& job : jobs) job = node().Enqueued(node().Enqueue("q", Mebibyte()));
+  ReserveRequest request;
+  request.queues = {"q"};
+  request.max = 100;
+  EXPECT_EQ(node().Await(node().Reserve(request)).outcome.grants.size(), 2U);
+  EXPECT_EQ(Ask(JobQuery{jobs[2]}).jobs.at(0).job.token, LeaseToken());
+  // Small jobs make the estimate wrong.
+  for (int i = 0; i < 50; ++i) Put("q");
+  EXPECT_EQ(node().Await(node().Reserve(request)).payloads.size(), 2U);
+  const Job returned = Ask(JobQuery{jobs[4]}).jobs.at(0).job;
+  EXPECT_EQ(returned.state, JobState::kReady);
+  EXPECT_EQ(returned.attempts, 0U);
+}
+
+TEST_F(Features, JobsThatDoNotFitGoToOtherWaitingReserves) {
+  RaiseTo(kLevelOfReserveBytes);
+  Do(PauseQueueCommand{"q", LogDuration::Max(), Existence::kCreate});
+  for (int i = 0; i < 4; ++i) node().Enqueued(node().Enqueue("q", Mebibyte()));
+  ReserveRequest request;
+  request.queues = {"q"};
+  request.max = 100;
+  request.wait = absl::Seconds(50);
+  const std::vector<Answer<ExecuteResult>> reserves = {node().Reserve(request),
+                                                       node().Reserve(request)};
+  node().events().RunUntilIdle();
+  Do(PauseQueueCommand{"q", LogDuration()});
+  for (const auto& reserve : reserves) EXPECT_EQ(node().Await(reserve).outcome.grants.size(), 2U);
+}
+
+TEST_F(Features, JobsWhoseLeasesOutliveTheirWorkerAreNotBuriedTogether) {
+  for (const FeatureLevel level : {FeatureLevel(5), kLevelOfLeftHolders}) {
+    RaiseTo(level);
+    QueueOptions options;
+    options.retry.max_attempts = 1;
+    Do(PutQueueOptionsCommand{"q", options, kFieldRetry});
+    const std::vector<JobId> jobs = {Put("q"), Put("q")};
+    ReserveRequest request;
+    request.queues = {"q"};
+    request.max = 2;
+    request.holder = node().router().OpenHolder(LeasesAtClose::kExpire, [](const EndedLease&) {});
+    ASSERT_EQ(node().Await(node().Reserve(request)).outcome.grants.size(), 2U);
+    node().router().CloseHolder(request.holder, LeasesAtClose::kExpire);
+    node().events().RunFor(59'000'000);
+    EXPECT_EQ(Ask(JobQuery{jobs[0]}).jobs.at(0).job.state, JobState::kReserved);
+    node().events().RunFor(2'000'000);
+    for (const JobId id : jobs) {
+      const Job job = Ask(JobQuery{id}).jobs.at(0).job;
+      EXPECT_EQ(job.failures, 1U);
+      EXPECT_EQ(job.state == JobState::kBuried, level < kLevelOfLeftHolders);
+    }
+  }
 }
 
 TEST_F(Features, ColdJobsKeepAndFreeTheirKeys) {

@@ -128,7 +128,11 @@ std::vector<uint32_t> MultiReserve::Shares() const {
   }
   std::sort(heads.begin(), heads.end());
   if (heads.size() > request_.max) heads.resize(request_.max);
-  for (const Head& head : heads) ++shares[head.part];
+  ReserveBudget budget;
+  for (const Head& head : heads) {
+    if (!budget.Take(head.head.payload_size_bytes)) break;
+    ++shares[head.part];
+  }
   return shares;
 }
 
@@ -263,20 +267,27 @@ void MultiReserve::Confirm() {
   for (size_t i = 0; i < parts_.size(); ++i) {
     if (!HasGrants(answers_[i])) continue;
     const std::vector<Grant>& grants = answers_[i].outcome.grants;
-    const Command command =
-        request_.give_back ? ReturnCommand(grants) : ConfirmingTouch(grants, request_.request);
-    Submission submission;
-    submission.command = EncodeCommand(command);
-    submission.done = [self = shared_from_this(), i](ExecuteResult result) {
-      self->OnHome([i, result = std::move(result)](MultiReserve* on_home) mutable {
-        on_home->Confirmed(i, std::move(result));
-      });
-    };
-    parts_[i].at.loop->Post(
-        [leader_client = parts_[i].at.leader_client, submission = std::move(submission)]() mutable {
-          leader_client->Submit(std::move(submission));
-        });
+    SendConfirmation(
+        i, request_.give_back ? ReturnCommand(grants) : ConfirmingTouch(grants, request_.request));
   }
+}
+
+void MultiReserve::SendConfirmation(size_t part, const Command& command) {
+  Submission submission;
+  submission.command = EncodeCommand(command);
+  submission.done = [self = shared_from_this(), part,
+                     is_once = command.request.has_digest()](ExecuteResult result) {
+    self->OnHome([part, is_once, result = std::move(result)](MultiReserve* on_home) mutable {
+      if (!is_once || !result.outcome.replayed) return on_home->Confirmed(part, std::move(result));
+      // An earlier repeat or the return came first, so this touch renewed nothing. That race is
+      // decided now, and a touch without an identity finds exactly the leases that stayed.
+      on_home->SendConfirmation(part, ConfirmingTouch(on_home->answers_[part].outcome.grants, {}));
+    });
+  };
+  parts_[part].at.loop->Post([leader_client = parts_[part].at.leader_client,
+                              submission = std::move(submission)]() mutable {
+    leader_client->Submit(std::move(submission));
+  });
 }
 
 void MultiReserve::Confirmed(size_t part, ExecuteResult confirmation) {

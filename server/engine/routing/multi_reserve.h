@@ -72,6 +72,7 @@ class MultiReserve : public std::enable_shared_from_this<MultiReserve> {
   // Whether these are the jobs that an earlier call with this request id was given.
   bool IsReplay(const ExecuteResult& answer) const;
   void Confirm();
+  void SendConfirmation(size_t part, const Command& command);
   void Confirmed(size_t part, ExecuteResult confirmation);
   void FinishReplayed();
   void Finish(ExecuteResult result);

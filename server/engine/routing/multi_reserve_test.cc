@@ -208,6 +208,18 @@ TEST_P(RepeatedReserve, StartsTheLeasesAgain) {
   EXPECT_EQ(Count(Last(), JobState::kReserved), 1u);
 }
 
+TEST_P(RepeatedReserve, StartsTheLeasesAgainEachTime) {
+  Put(First());
+  Put(Last());
+  Reserve(Request());
+  for (int repeat = 0; repeat < 4; ++repeat) {
+    node_.events().RunFor(40 * kSecond);
+    const ExecuteResult again = Reserve(Request());
+    ASSERT_EQ(again.outcome.grants.size(), 2u);
+    EXPECT_EQ(again.outcome.grants[1].job.due - again.TimeOf(1), LogDuration::Seconds(60));
+  }
+}
+
 TEST_P(RepeatedReserve, ThatFoundNothingIsNotRememberedAndMayWait) {
   EXPECT_EQ(Reserve(Request()).outcome.code, OutcomeCode::kNothingReady);
   const auto ended = node_.Reserve(Request(absl::Seconds(5)));

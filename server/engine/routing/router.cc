@@ -384,7 +384,8 @@ Holder Router::OpenHolder(LeasesAtClose leases, LeaseEndedFn ended, EndsHeard he
 void Router::CloseHolder(Holder holder, LeasesAtClose leases) {
   holders_->Close(holder);
   const std::vector<uint32_t> shards = holder_shards_.Close(holder, leases);
-  if (leases == LeasesAtClose::kExpire) return;
+  // A holder that was opened with kRelease closes with kExpire only if it holds nothing.
+  if (leases == LeasesAtClose::kExpire && holder.incarnation < kNeverLost) return;
   for (const uint32_t shard : shards) ReleaseLeases(shard, holder, leases, kReleaseTries);
 }
 
@@ -418,12 +419,16 @@ void Router::ReleaseLeases(uint32_t shard, Holder holder, LeasesAtClose leases, 
     const CloseHolderCommand command{holders_->CurrentHolder(holder), end};
     Submit(shard, EncodeCommand({.request = {}, .body = command}), again);
   };
-  if (leases != LeasesAtClose::kLose) return close(HolderEnd::kOrderly);
-  loop->Post([close, to = shards_[shard].leader_client] {
+  if (leases == LeasesAtClose::kRelease) return close(HolderEnd::kOrderly);
+  loop->Post([close, leases, to = shards_[shard].leader_client] {
     // Every later leader has the level that this replica has. One that has yet to apply it
     // refuses the command, which is then tried again.
-    const bool counts_losses = to->shard()->machine().level() >= kLevelOfLosses;
-    close(counts_losses ? HolderEnd::kLost : HolderEnd::kOrderly);
+    const FeatureLevel level = to->shard()->machine().level();
+    if (leases == LeasesAtClose::kLose) {
+      close(level >= kLevelOfLosses ? HolderEnd::kLost : HolderEnd::kOrderly);
+    } else if (level >= kLevelOfLeftHolders) {
+      close(HolderEnd::kLeft);
+    }
   });
 }
 

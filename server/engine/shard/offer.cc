@@ -28,7 +28,7 @@ Offer OfferNow(const Machine& machine, const std::vector<std::string>& queues, u
     const uint64_t jobs = std::min<uint64_t>(AvailableJobs(machine, name, now), max);
     const SetRef set = machine.StateSet(machine.FindQueue(name)->id, JobState::kReady);
     for (const Job& job : machine.HotRange(set, SetKey::Min(), jobs)) {
-      offer.heads.push_back({job.priority, job.created, job.id});
+      offer.heads.push_back({job.priority, job.created, job.id, job.payload_size_bytes});
     }
     bool cold = false;
     if (machine.Front(set, &cold) == nullptr && cold) {

@@ -24,6 +24,7 @@ struct Offer {
     uint32_t priority = 0;
     LogTime created;
     JobId job;
+    uint32_t payload_size_bytes = 0;
     auto operator<=>(const Head&) const = default;
   };
   std::vector<Head> heads;  // in the order in which they would be handed out; may be empty

@@ -10,9 +10,12 @@
 #include "base/check.h"
 #include "base/mutant.h"
 #include "base/status_macros.h"
+#include "queue/feature_level.h"
 #include "server/engine/codec/command_codec.h"
 #include "server/engine/codec/row_keys.h"
 #include "server/engine/failed_result.h"
+#include "server/engine/hand_out.h"
+#include "server/engine/shard/answer_size.h"
 #include "server/engine/shard/offer.h"
 #include "server/engine/shard/overlay/restore_machine.h"
 
@@ -34,6 +37,15 @@ void AnswerDeleteAtOnce(Submission* submission) {
   }
   std::move(submission->done)(std::move(result));
   submission->done = nullptr;
+}
+
+// A command whose outcome nobody needs. Only a submission with a callback is sent on to the next
+// leader.
+Submission FollowingTheLeader(const Command& command) {
+  Submission submission;
+  submission.command = EncodeCommand(command);
+  submission.done = [](const ExecuteResult&) {};
+  return submission;
 }
 
 }  // namespace
@@ -69,7 +81,10 @@ Shard::Shard(const Options& options, Parts parts)
               .machine = &*machine_,
               .leadership = &leadership_,
               .submit = [this](Submission submission) { Submit(std::move(submission)); }}),
-      returns_([this](const Command& command) { proposer_.SubmitInternal(command); }),
+      returns_([this](const Command& command) {
+        if (leading()) return proposer_.SubmitInternal(command);
+        Submit(FollowingTheLeader(command));
+      }),
       payloads_(options.shard, {.small = parts_.reader, .large = parts_.large_reader}, &applier_,
                 parts_.on_fatal),
       answers_(&*machine_, &payloads_),
@@ -132,7 +147,9 @@ absl::StatusOr<AppliedState> Shard::Restore() {
 void Shard::Submit(Submission submission) {
   CHECK(parts_.executor->IsCurrent());
   if (!leading()) return GiveBack(source_, std::move(submission), leadership_.obstacle());
-  FitToLevel(machine().level(), &submission.command);
+  const FeatureLevel shard_level = machine().level();
+  FitToLevel(shard_level, &submission.command);
+  if (shard_level < kLevelOfReserveBytes) LimitReserve(*machine_, &submission.command);
   if (const absl::Status level = leader_commands_.CheckLevel(submission.command); !level.ok()) {
     if (submission.done) std::move(submission.done)(FailedResult(level));
     return;
@@ -152,6 +169,7 @@ void Shard::Reserve(WaiterPtr waiter) {
   // A repeated request must find in the log what the first one was given.
   if (request.request.has_session() || machine_->Remembers(request.request) ||
       MayFindJobIn(*machine_, request.queues)) {
+    if (machine_->level() < kLevelOfReserveBytes) LimitReserve(*machine_, &waiter->request);
     proposer_.Try(std::move(waiter));
     return SchedulePump();
   }
@@ -304,6 +322,10 @@ void Shard::OnApplied(Applier::Applied applied) {
       result.as_of = position.index;
       result.now = now;
       payload = end;
+      if (result.outcome.grants.size() > 1) {
+        const std::vector<Grant> surplus = TakeSurplusGrants(&result);
+        if (!surplus.empty()) Submit(FollowingTheLeader(ReturnCommand(surplus)));
+      }
       if (slots[i].waiter != nullptr) {
         AnswerReserve(std::move(slots[i].waiter), std::move(result));
       } else if (slots[i].done) {

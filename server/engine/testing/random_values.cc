@@ -25,7 +25,8 @@ auto Fields(const Job& v) {
   return std::tie(v.id, v.queue, v.state, v.buried_reason, v.priority, v.epoch, v.due, v.created,
                   v.expires, v.lease, v.delay, v.token, v.attempts, v.failures, v.reserves,
                   v.timeouts, v.releases, v.buries, v.kicks, v.payload_size_bytes, v.payload_digest,
-                  v.holder, v.current_lease, v.losses, v.last_try, v.failure_records, v.key_scope);
+                  v.holder, v.current_lease, v.losses, v.last_try, v.failure_records, v.key_scope,
+                  v.charged);
 }
 auto Fields(const ItemOutcome& v) {
   return std::tie(v.code, v.state, v.deduplicated, v.job, v.due, v.replaced, v.state_known);
@@ -299,6 +300,7 @@ Job RandomValues::AnyJob(JobId id) {
   if (prng_.Chance(1, 2)) job.losses = Number32();
   job.last_try = prng_.Chance(1, 4);
   job.key_scope = static_cast<DedupScope>(prng_.Below(3));
+  if (prng_.Chance(1, 4)) job.charged = LogTime::FromMicros(Number());
   FailureTally& tally = job.failure_records;
   if (prng_.Chance(1, 2)) tally.count = Number32();
   for (uint32_t slot = 0; slot < tally.kept(); ++slot) {
@@ -590,7 +592,7 @@ CommandBody RandomValues::Body(size_t kind) {
     case 14:
       return DeleteQueueCommand{name()};
     case 15:
-      return CloseHolderCommand{AnyHolder(), static_cast<HolderEnd>(prng_.Below(2))};
+      return CloseHolderCommand{AnyHolder(), static_cast<HolderEnd>(prng_.Below(3))};
     case 16:
       return NodeLostCommand{NodeId(Number()), Number()};
     case 17:

@@ -45,6 +45,8 @@ uint64_t LastingDigest(const QueueRecord& queue) {
 }  // namespace
 
 Job WithoutLease(Job job, const QueueRecord& queue) {
+  if (HoldsKeyInReserve(job)) job.key_scope = DedupScope::kWindow;
+  job.charged = LogTime();
   job.state = JobState::kReady;
   job.epoch = queue.epochs[static_cast<int>(JobState::kReady)];
   job.due = LogTime();

@@ -63,6 +63,10 @@ absl::Status StateRestorer::OnJob(const Job& job, const QueueRecord* queue) {
     restored.last_try = false;
     if (queue != nullptr) restored = WithoutLease(job, *queue);
     MoveInIndex(job, restored);
+    if (HoldsKey(job) && !HoldsKey(restored)) {
+      const SetRef keys = {SetKind::kDedup, job.queue, 0, Holder()};
+      ended_keys_[IndexKey(shard_, keys, KeyPlaceOf(job.id))] = job.queue;
+    }
   }
   restored.token = LeaseToken(job.token.value() + options_.advance);
   if (queue != nullptr) Recount(job, restored, &queues_[job.queue]);
@@ -83,6 +87,13 @@ absl::Status StateRestorer::OnPayload(JobId job, std::string_view payload) {
 }
 
 absl::Status StateRestorer::OnOtherRow(Table table, std::string_view key, std::string_view value) {
+  if (const auto ended = ended_keys_.find(key);
+      table == Table::kIndex && ended != ended_keys_.end()) {
+    ASSIGN_OR_RETURN(const DedupRecord record, DecodeDedupIndexRow(ended->second, {}, value));
+    changes_.Delete(Table::kMeta, DedupRowKey(shard_, record.queue, record.key));
+    --queues_[record.queue].dedup_count;
+    return absl::OkStatus();
+  }
   if (table != Table::kMeta) return staging_->Add(table, key, value);
   switch (static_cast<MetaKind>(key[sizeof(ShardId)])) {
     case MetaKind::kApplied:
@@ -135,6 +146,7 @@ absl::Status StateRestorer::EndShard() {
   staging_.reset();
   changes_.Clear();
   queues_.clear();
+  ended_keys_.clear();
   // The hash comes from the stored rows, read as a starting node reads them.
   Machine machine({.shard = shard_, .shards = options_.shards});
   RETURN_IF_ERROR(ReadRecords(

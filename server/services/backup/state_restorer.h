@@ -13,6 +13,7 @@
 #define HOLDFAST_SERVER_SERVICES_BACKUP_STATE_RESTORER_H_
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -68,6 +69,8 @@ class StateRestorer final : public BackupVisitor {
   StateBatch changes_;
   GlobalsRow globals_;
   std::map<QueueId, QueueRecord> queues_;
+  // The index rows of keys that end with their jobs' leases. The index comes after the jobs.
+  std::map<std::string, QueueId, std::less<>> ended_keys_;
 };
 
 }  // namespace holdfast

@@ -99,6 +99,31 @@ TEST_F(Restore, EndsLeasesAndAdvancesIdsAndTokens) {
   restored.machine().CheckInvariants();
 }
 
+TEST_F(Restore, EndsTheWaitingKeysOfReservedJobs) {
+  old_.Apply(RaiseLevelCommand{kLevelOfExactReturns});
+  QueueOptions options;
+  options.max_rate = {.jobs = 1, .burst = 5, .period = kRatePeriodMax};
+  old_.Apply(PutQueueOptionsCommand{"q", options, kFieldMaxRate});
+  const auto put = [](SampleShard* shard, std::string_view key) {
+    JobSpec spec;
+    spec.dedup_key = key;
+    spec.dedup_scope = DedupScope::kWaiting;
+    return shard->Enqueue("q", {"job"}, spec).items[0];
+  };
+  put(&old_, "running");
+  Reserve(&old_, "q");
+  put(&old_, "waiting");
+  ASSERT_EQ(Copy(), absl::OkStatus());
+  EXPECT_EQ(Audit(new_store_).value().digest(), Audit(old_store_).value().digest());
+
+  SampleShard restored(&new_store_, kShard, kShards);
+  EXPECT_EQ(restored.machine().FindQueue("q")->dedup_count, 1u);
+  EXPECT_FALSE(put(&restored, "running").deduplicated);
+  EXPECT_TRUE(put(&restored, "waiting").deduplicated);
+  EXPECT_EQ(Reserve(&restored, "q").grants.size(), 3u);
+  restored.machine().CheckInvariants();
+}
+
 TEST_F(Restore, CopiesUnknownRowsUnchanged) {
   old_.Enqueue("q", {"job"});
   const std::string key = ShardRange(kShard).begin + "\x7f of a later feature";

@@ -26,7 +26,7 @@ namespace holdfast {
 class ReserveCall final : private rpc::Observer, private LastingCall {
  public:
   // What one answer carries at most, so that it fits into a client's default message limit.
-  static constexpr size_t kPayloadBytesMax = 3 << 20;
+  static constexpr size_t kPayloadBytesMax = kReserveBytesMax;
 
   static void Start(const CallEnvironment& environment, rpc::Call* call,
                     const v1::ReserveRequest& request, v1::ReserveResponse* response);
