@@ -44,6 +44,9 @@ void WorkStreamCall::DecideReserve(Next* next) {
   if (waiting_.size() >= (plenty_ ? kReservesMax : 1) || outbox_.jobs.size() >= kReserveJobsMax) {
     return;
   }
+  size_t unsent_bytes = 0;
+  for (const WorkOutbox::GrantedJob& job : outbox_.jobs) unsent_bytes += job.payload.bytes.size();
+  if (unsent_bytes >= WorkOutbox::kPayloadBytesMax) return;
   next->reserve_number = next_number_++;
   next->reserve_max = std::min(free, kReserveJobsMax);
   budget_.Reserve(next->reserve_max);

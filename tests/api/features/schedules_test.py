@@ -122,14 +122,16 @@ class SchedulesTest(unittest.TestCase):
         self.assertIn("names Asia/Tokyo", node.text(f"{put} --time-zone Europe/Rome", 1))
         self.assertIn("'Mars'", node.text("schedule preview --cron 'TZ=Mars @daily'", 1))
 
-    def test_last_day_of_the_month_needs_level_6(self) -> None:
+    def test_last_day_of_the_month_and_wrapping_ranges(self) -> None:
         node = self.node
         self.assertEqual(node.text("schedule preview --cron '0 9 L * *' --after 2028-02-01 "
                                    "--count 1"), "Tue 2028-02-29 09:00:00 UTC\n")
-        refusal = node.text("schedule set n --queue q --cron '0 9 L * *'", 1)
-        for part in ("has L, W, #", "level 6", "cluster upgrade", "FEATURE_LEVEL_TOO_LOW"):
-            self.assertIn(part, refusal)
-        self.assertEqual(node.answer("schedule list"), [])
+        node.answer("schedule set q --queue q --cron '* * * 2-1,L * *'")
+        node.await_count("q", "run_count", 1)
+        runs = node.answer("schedule pause q")["run_count"]
+        node.restart().wait_ready()
+        node.answer("schedule resume q")
+        node.await_count("q", "run_count", runs + 1)
 
     def test_ticks_continue_after_an_overlap_and_a_full_queue(self) -> None:
         node = self.node
