@@ -120,9 +120,12 @@ class JsonRequestEncoder {
       AppendWireBytes(field.number(), token.text, out_);
       return Next();
     }
-    if (!field.is_repeated()) return OnValue(field, token);
-    if (token.kind != (field.is_map() ? Kind::kObject : Kind::kList))
-      return WrongJsonValue(field.is_map() ? "an object" : "a list", token);
+    if (field.is_map()) {
+      if (token.kind != Kind::kObject) return WrongJsonValue("an object", token);
+    } else if (!field.is_repeated() || token.kind != Kind::kList) {
+      // Released clients may send one item without brackets.
+      return OnValue(field, token);
+    }
     open_.emplace_back().field = &field;
     return absl::OkStatus();
   }
@@ -186,13 +189,14 @@ class JsonRequestEncoder {
   }
 
   absl::Status OnValue(const Field& field, const JsonToken& token) {
-    if (!IsJsonScalar(field)) {
-      if (token.kind != Kind::kObject) return WrongJsonValue("an object", token);
+    // Released clients may also send a duration, time or mask as its message: {"seconds": 5}.
+    if (field.message_type() != nullptr && token.kind == Kind::kObject) {
       Open& message = open_.emplace_back();
       message.type = field.message_type();
       message.begin = BeginWireMessage(field.number(), out_);
       return absl::OkStatus();
     }
+    if (!IsJsonScalar(field)) return WrongJsonValue("an object", token);
     const absl::Status status = AppendJsonScalar(field, token, out_);
     if (status.ok()) return Next();
     if (&field != JobBodyFieldOf(*field.containing_type())) return status;
