@@ -16,6 +16,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "base/coding.h"
+#include "server/api/error_codes.h"
 #include "server/api/message_failure.h"
 #include "server/api/validation.h"
 #include "server/engine/codec/payload_codec.h"
@@ -24,6 +25,8 @@ namespace holdfast {
 namespace {
 
 constexpr uint8_t kBoundVersion = 1;
+constexpr uint8_t kFencedBoundVersion = 2;  // the same fields; see FenceOlderVersions
+constexpr char kErrorGroupPrefix[] = "g";
 constexpr size_t kFilterTextBytesMax = 1024;
 constexpr size_t kFilterAttributeBytesMax = 4096;
 constexpr size_t kErrorPatternBytes = 200;
@@ -44,7 +47,8 @@ Violation ParseBound(const std::string& text, std::string_view queue, JobBound* 
   reader.Fixed32(&tag);
   reader.Varint(&last_job);
   reader.Varint(&micros);
-  if (!decoded || !reader.Done() || version != kBoundVersion || tag != BoundQueueTag(queue)) {
+  const bool is_known = version == kBoundVersion || version == kFencedBoundVersion;
+  if (!decoded || !reader.Done() || !is_known || tag != BoundQueueTag(queue)) {
     return MakeViolation("filter.bound", "was not returned by a list of this queue");
   }
   *out = {JobId(last_job), LogTime::FromMicros(micros)};
@@ -82,6 +86,61 @@ size_t PatternWordLength(std::string_view text) {
                              text.begin());
 }
 
+enum class StatusCodes : uint8_t { kKept, kIgnored };
+
+std::string PatternOfError(std::string_view whole, StatusCodes codes) {
+  whole.remove_prefix(std::min(whole.find_first_not_of(" \t\r\n"), whole.size()));
+  const std::string_view line = whole.substr(0, whole.find_first_of("\r\n"));
+  std::string_view message = line;
+  std::string pattern;
+  bool has_code = false;
+  while (!message.empty()) {
+    const bool continues_character = (static_cast<unsigned char>(message[0]) & 0xc0) == 0x80;
+    if (pattern.size() >= kErrorPatternBytes && !continues_character) break;
+    const std::string_view word =
+        message.substr(0, std::max<size_t>(PatternWordLength(message), 1));
+    const bool has_digit = std::any_of(word.begin(), word.end(), absl::ascii_isdigit);
+    if (has_digit && codes == StatusCodes::kKept && word.find('-') == std::string_view::npos) {
+      if (const size_t code = StatusCodeLength(line, line.size() - message.size()); code > 0) {
+        pattern.append(message.substr(0, code));
+        message.remove_prefix(code);
+        has_code = true;
+        continue;
+      }
+    }
+    message.remove_prefix(word.size());
+    const bool is_id = has_digit || (word.size() >= 8 &&
+                                     std::all_of(word.begin(), word.end(), absl::ascii_isxdigit));
+    if (!is_id) {
+      pattern.append(word);
+    } else if (pattern.ends_with("#.") || pattern.ends_with("#,")) {
+      pattern.pop_back();  // "1.5" and "2" give the same pattern.
+    } else {
+      pattern.push_back('#');
+    }
+  }
+  if (has_code || codes == StatusCodes::kIgnored) return pattern;
+  // A long command or URL can push the code out of the pattern, and gRPC puts it on a later line.
+  const std::string code = FirstStatusCode(whole, line.size() - message.size());
+  return code.empty() ? pattern : absl::StrCat(pattern, " ... ", code);
+}
+
+std::string HashOfErrorGroup(const ErrorGroup& group) {
+  const std::string text = absl::StrCat(group.type, "\n", group.pattern);
+  return absl::StrCat(absl::Hex(XXH3_64bits(text.data(), text.size()), absl::kZeroPad16));
+}
+
+ErrorGroup GroupOfError(const JobView& view, StatusCodes codes) {
+  if (view.job.buried_reason == BuriedReason::kExpired) return {"", "its time to live ended"};
+  if (view.failures.empty()) return {};
+  return {view.failures.back().type, PatternOfError(FailureMessageOf(view.failures.back()), codes)};
+}
+
+bool IsInErrorGroup(const JobView& view, const std::string& id) {
+  if (id.starts_with(kErrorGroupPrefix)) return ErrorGroupOf(view).Id() == id;
+  return HashOfErrorGroup(GroupOfError(view, StatusCodes::kIgnored)) == id;
+}
+
 }  // namespace
 
 std::string BoundText(std::string_view queue, const JobBound& bound) {
@@ -93,40 +152,23 @@ std::string BoundText(std::string_view queue, const JobBound& bound) {
   return absl::WebSafeBase64Escape(bytes);
 }
 
-std::string ErrorPattern(std::string_view message) {
-  message.remove_prefix(std::min(message.find_first_not_of(" \t\r\n"), message.size()));
-  message = message.substr(0, message.find_first_of("\r\n"));
-  std::string pattern;
-  while (!message.empty()) {
-    const bool continues_character = (static_cast<unsigned char>(message[0]) & 0xc0) == 0x80;
-    if (pattern.size() >= kErrorPatternBytes && !continues_character) break;
-    const std::string_view word =
-        message.substr(0, std::max<size_t>(PatternWordLength(message), 1));
-    message.remove_prefix(word.size());
-    const bool is_id =
-        std::any_of(word.begin(), word.end(), absl::ascii_isdigit) ||
-        (word.size() >= 8 && std::all_of(word.begin(), word.end(), absl::ascii_isxdigit));
-    if (!is_id) {
-      pattern.append(word);
-    } else if (pattern.ends_with("#.") || pattern.ends_with("#,")) {
-      pattern.pop_back();  // "1.5" and "2" give the same pattern.
-    } else {
-      pattern.push_back('#');
-    }
+void FenceOlderVersions(v1::JobFilter* filter) {
+  std::string bytes;
+  if (!filter->error_group().starts_with(kErrorGroupPrefix) ||
+      !absl::WebSafeBase64Unescape(filter->bound(), &bytes) || bytes.empty()) {
+    return;
   }
-  return pattern;
+  bytes[0] = static_cast<char>(kFencedBoundVersion);
+  filter->set_bound(absl::WebSafeBase64Escape(bytes));
 }
 
-std::string ErrorGroup::Id() const {
-  const std::string text = absl::StrCat(type, "\n", pattern);
-  return absl::StrCat(absl::Hex(XXH3_64bits(text.data(), text.size()), absl::kZeroPad16));
+std::string ErrorPattern(std::string_view message) {
+  return PatternOfError(message, StatusCodes::kKept);
 }
 
-ErrorGroup ErrorGroupOf(const JobView& view) {
-  if (view.job.buried_reason == BuriedReason::kExpired) return {"", "its time to live ended"};
-  if (view.failures.empty()) return {};
-  return {view.failures.back().type, ErrorPattern(FailureMessageOf(view.failures.back()))};
-}
+std::string ErrorGroup::Id() const { return kErrorGroupPrefix + HashOfErrorGroup(*this); }
+
+ErrorGroup ErrorGroupOf(const JobView& view) { return GroupOfError(view, StatusCodes::kKept); }
 
 Violation JobMatcher::Parse(const v1::JobFilter& filter, std::string_view queue, JobMatcher* out) {
   const std::pair<const char*, std::string_view> texts[] = {
@@ -167,8 +209,7 @@ bool JobMatcher::Matches(const JobView& view) const {
 }
 
 bool JobMatcher::MatchesError(const JobView& view) const {
-  if (!filter_.error_group().empty() && ErrorGroupOf(view).Id() != filter_.error_group())
-    return false;
+  if (!filter_.error_group().empty() && !IsInErrorGroup(view, filter_.error_group())) return false;
   const std::string& part = filter_.error_contains();
   if (part.empty()) return true;
   if (view.failures.empty()) return false;

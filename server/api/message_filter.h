@@ -27,14 +27,21 @@ inline JobBound BoundOf(const QueryResult& list) { return {list.last_job, list.a
 // The opaque form for JobFilter.bound, valid only for this queue.
 std::string BoundText(std::string_view queue, const JobBound& bound);
 
-// The first line, up to about 200 bytes, with "#" for each number and id. Keeps UTF-8 valid.
+// Makes older versions refuse a filter whose error group they do not know. They would find no jobs
+// for it, and report that a task is done. REQUIRES: JobMatcher::Parse accepts the filter.
+void FenceOlderVersions(v1::JobFilter* filter);
+
+// The first line, up to about 200 bytes, with "#" for each number and id that is not a status code.
+// If that part has no code, the first code of the rest follows it. Keeps UTF-8 valid.
 std::string ErrorPattern(std::string_view message);
 
 struct ErrorGroup {
   std::string type;
   std::string pattern;
 
-  // For JobFilter.error_group. Tasks store it, so its computation must not change.
+  // For JobFilter.error_group: "g" and 16 hexadecimal digits. Tasks store it, so its computation
+  // must not change. An id without the "g" is from an older version, whose groups ignore status
+  // codes. It still selects the same jobs.
   std::string Id() const;
 };
 // REQUIRES: the view has the job's newest failure record, if there is one.

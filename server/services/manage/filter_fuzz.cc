@@ -14,8 +14,14 @@
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const std::string bytes(reinterpret_cast<const char*>(data), size);
   const std::string pattern = holdfast::ErrorPattern(bytes);
-  CHECK_LE(pattern.size(), size);
-  CHECK(pattern.find_first_of("0123456789\n") == std::string::npos);
+  CHECK_LE(pattern.size(), size + 16);  // " ... " and a label may precede a late code
+  CHECK(pattern.find_first_of("\r\n") == std::string::npos);
+  // Only short numbers can be status codes.
+  size_t digits = 0;
+  for (const char c : pattern) {
+    digits = c >= '0' && c <= '9' ? digits + 1 : 0;
+    CHECK_LE(digits, size_t{10});
+  }
   CHECK(!holdfast::IsUtf8(bytes) || holdfast::IsUtf8(pattern));
 
   const std::string token = absl::WebSafeBase64Escape(bytes);

@@ -201,6 +201,7 @@ std::optional<Failure> PlanTask(BlockingEngine* engine, manage::v1::Task* task) 
   }
   if (spec.filter().bound().empty())
     spec.mutable_filter()->set_bound(BoundText(spec.queue(), BoundOf(results[0])));
+  FenceOlderVersions(spec.mutable_filter());
   if (spec.jobs_per_second() == 0) spec.set_jobs_per_second(kTaskRateDefault);
   task->set_cursor(TaskCursor{.after = {}, .end = results[0].last}.Text());
   task->set_total_jobs(spec.job_ids().empty()

@@ -38,6 +38,24 @@ class CommandTest(unittest.TestCase):
         self.assertEqual(ids_of(node.jobs("q")), kept)
         self.assertEqual(node.run(f"jobs delete {kept[0]}"), f"{kept[0]} deleted\n")
 
+    def test_deleting_the_group_of_one_status_code_keeps_the_others(self) -> None:
+        node = start_node(self)
+        jobs = {code: [job for order in (17, 404) for job in
+                       node.add_failed("q", 1, f"HTTP {code} for order {order}")]
+                for code in (401, 429, 500, 48213)}
+        groups = {group["pattern"]: group for group in node.run_json("failures --queue q")}
+        self.assertEqual({pattern: group["jobs"] for pattern, group in groups.items()},
+                         {f"HTTP {code} for order #": 2 for code in (401, 429, 500, "#")})
+        for code in 401, "#":
+            group = groups[f"HTTP {code} for order #"]
+            task = node.start_task("DELETE", "q", filter=group["filter"])
+            self.assertEqual(node.await_task(task), 2)
+        self.assertEqual(ids_of(node.jobs("q")), jobs[429] + jobs[500])
+        # An older version gave this id to the group of all four codes.
+        older = groups["HTTP # for order #"]["filter"]["error_group"].removeprefix("g")
+        self.assertEqual(node.await_task(node.start_task("DELETE", "q",
+                                                         filter={"error_group": older})), 4)
+
     def test_rate_and_burst_change_separately(self) -> None:
         node = start_node(self)
         for flags, shown in {"--max-rate 500/h --burst 20": "500/1h, burst 20",
