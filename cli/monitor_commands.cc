@@ -66,8 +66,8 @@ void ShowWorkers(CliContext* context, const MonitorArguments& arguments) {
       CallManage<manage::v1::ListWorkersResponse>(context, "ListWorkers", request);
   if (!response.has_value()) return;
   nlohmann::json list = nlohmann::json::array();
-  std::vector<TableRow> rows = {
-      {"WORKER", "VERSION", "ADDRESS", "NODE", "STATE", "JOBS", "LAST HEARD", "QUEUES"}};
+  std::vector<TableRow> rows = {{"WORKER", "VERSION", "ADDRESS", "NODE", "STATE", "JOBS",
+                                 "ABANDONED", "LAST HEARD", "QUEUES"}};
   for (const manage::v1::Worker& worker : response->workers()) {
     const std::string state =
         EnumWord(manage::v1::WorkerState_Name(worker.state()), "WORKER_STATE_");
@@ -78,14 +78,18 @@ void ShowWorkers(CliContext* context, const MonitorArguments& arguments) {
                     {"protocol", worker.protocol()},
                     {"queues", queues},
                     {"state", state},
+                    {"abandoned_handlers", worker.abandoned_handlers()},
                     {"connect_time", TimeText(worker.connect_time())},
                     {"last_heard_time", TimeText(worker.last_heard_time())}});
     if (worker.has_held_jobs()) list.back()["held_jobs"] = worker.held_jobs();
     if (worker.has_busy_time()) list.back()["busy_time"] = TimeText(worker.busy_time());
+    if (worker.has_stuck_time()) list.back()["stuck_time"] = TimeText(worker.stuck_time());
     rows.push_back({CellOrDash(worker.identity().name()), CellOrDash(worker.identity().version()),
-                    CellOrDash(worker.address()), absl::StrCat(worker.node_id()), state,
+                    CellOrDash(worker.address()), absl::StrCat(worker.node_id()),
+                    worker.has_stuck_time() ? "stuck" : state,
                     worker.has_held_jobs() ? absl::StrCat(worker.held_jobs()) : "-",
-                    TimeText(worker.last_heard_time()), Printable(absl::StrJoin(queues, " "))});
+                    absl::StrCat(worker.abandoned_handlers()), TimeText(worker.last_heard_time()),
+                    Printable(absl::StrJoin(queues, " "))});
   }
   PrintMonitorList(context, list, rows, "no workers\n");
   if (response->truncated()) NoteOmission("there are more workers: use --queue or --search");

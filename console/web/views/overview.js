@@ -16,7 +16,7 @@ import { queueTable } from './queues.js';
 /** @import { Column } from '../parts/table.js' */
 
 // Enough for each kind of a queue's problem.
-const PROBLEMS_SHOWN = 7;
+const PROBLEMS_SHOWN = 9;
 // The graphs are most of an answer, and they gain a point only every 10 s.
 const HISTORY_EVERY_MS = 15_000;
 const QUEUES_SHOWN = 8;
@@ -28,8 +28,19 @@ function problemLink({ kind, queue }) {
   if (!queue) return link(href('cluster'), 'See cluster');
   if (kind === 'queue_failing' || kind === 'queue_buried')
     return link(href('failures', { queue }), 'See failures');
-  if (kind === 'queue_no_workers') return link(href('workers', { queue }), 'See workers');
+  if (kind === 'queue_no_workers' || kind === 'worker_stuck')
+    return link(href('workers', { queue }), 'See workers');
+  if (kind === 'schedule_doubtful') return link(href('schedules', { queue }), 'See schedules');
   return link(href('queue', { queue }), 'See queue');
+}
+
+/**
+ * A queue can have several stuck workers and doubtful schedules. Their messages begin with a name.
+ * @param {Api.Problem} problem
+ */
+function problemKey({ kind, queue, node_id, message }) {
+  const isNamed = kind === 'worker_stuck' || kind === 'schedule_doubtful';
+  return `${kind} ${queue} ${node_id} ${isNamed ? message.split(': ')[0] : ''}`;
 }
 
 /** @type {Column<Api.Problem>[]} */
@@ -92,7 +103,7 @@ async function drawStatus(params, graphs) {
         link(href('overview', { problems: 'all' }), 'Show more'),
     ),
     table(COLUMNS, problems, {
-      key: ({ kind, queue, node_id }) => `${kind} ${queue} ${node_id}`,
+      key: problemKey,
       empty: h('span', { class: 'good' }, '✓ Nothing needs your attention.'),
     }),
     totals(overview),

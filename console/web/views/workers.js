@@ -25,7 +25,13 @@ const COLUMNS = [
       note(`${address} · ${protocol} · node ${node_id}`),
     ],
   },
-  { title: 'State', cell: ({ state }) => badge(words(state), TONES[state] ?? 'bad') },
+  {
+    title: 'State',
+    cell: ({ state, stuck_time, abandoned_handlers }) => [
+      stuck_time ? badge('stuck', 'bad') : badge(words(state), TONES[state] ?? 'bad'),
+      abandoned_handlers > 0 && note(plural(abandoned_handlers, 'abandoned handler')),
+    ],
+  },
   { title: 'Version', kind: 'text', cell: ({ identity }) => identity?.version },
   {
     title: 'Queues',

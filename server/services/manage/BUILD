@@ -32,6 +32,7 @@ holdfast_package(
         "//server/engine/node",
         "//server/net",
         "//server/services/metrics",
+        "//server/services/schedule:ticking",
         "@absl",
         "@grpc//:grpc++",
         "@protobuf",

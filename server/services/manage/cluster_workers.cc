@@ -18,6 +18,7 @@
 
 #include "absl/status/status.h"
 #include "absl/synchronization/mutex.h"
+#include "absl/synchronization/notification.h"
 #include "absl/time/time.h"
 #include "base/grpc_deadline.h"
 #include "server/api/validation.h"
@@ -50,6 +51,8 @@ void FillWorker(const WorkerRow& row, NodeId node, manage::v1::Worker* out) {
   if (row.protocol != WorkerProtocol::kReserve)
     out->set_held_jobs(static_cast<uint32_t>(row.held_jobs));
   if (row.held_jobs > 0) FillWallTime(row.busy_since, out->mutable_busy_time());
+  out->set_abandoned_handlers(row.abandoned_handlers);
+  if (row.stuck_since.has_value()) FillWallTime(*row.stuck_since, out->mutable_stuck_time());
 }
 
 bool IsWantedWorker(const manage::v1::ListWorkersRequest& request, const WorkerRow& row) {
@@ -85,10 +88,9 @@ bool MayKnowAnswer(const manage::v1::ListNodeWorkersRequest& request, NodeId nod
 }  // namespace
 
 struct ClusterWorkers::Round {
-  rpc::Call* call = nullptr;
   Request request;
-  std::function<void(Answers&)> merge;
-  // Only the lane adds elements. Each peer's callback changes only the element of that peer.
+  std::function<void(Answers&)> done;
+  // Only StartRound adds elements. Each peer's callback changes only the element of that peer.
   Answers answers;
   std::deque<grpc::ClientContext> contexts;
   std::atomic<size_t> unanswered{1};  // includes this node
@@ -123,12 +125,15 @@ ClusterWorkers::Response ClusterWorkers::AnswerLocally(const Request& request) c
   Response response;
   if (request.has_list()) {
     manage::v1::ListWorkersResponse& list = *response.mutable_list();
-    const size_t limit = std::min(request.list().limit(), kPageSizeMax);
+    const bool only_stuck = request.list().limit() == 0;
+    const size_t limit = only_stuck ? kPageSizeMax : std::min(request.list().limit(), kPageSizeMax);
     const auto wanted = [&request](const WorkerRow& row) {
       return IsWantedWorker(request.list(), row);
     };
     size_t bytes = 0;
-    for (const WorkerRow& row : parts_.workers->List(wanted, limit + 1)) {
+    const std::vector<WorkerRow> rows =
+        only_stuck ? parts_.workers->Stuck(limit + 1) : parts_.workers->List(wanted, limit + 1);
+    for (const WorkerRow& row : rows) {
       list.set_truncated(static_cast<size_t>(list.workers_size()) == limit ||
                          bytes > kWorkerListBytesMax);
       if (list.truncated()) break;
@@ -156,23 +161,32 @@ void ClusterWorkers::AskNodes(rpc::Call* call, Request request,
                               std::function<void(Answers&)> merge) {
   {
     absl::MutexLock lock(&mutex_);
-    if (rounds_ == kWorkerRoundsMax) {
+    if (rounds_ >= kWorkerRoundsMax) {
       return call->Finish(
           FailureOf(absl::ResourceExhaustedError("Too many requests for workers are in flight."))
               .ToGrpc());
     }
     ++rounds_;
   }
+  StartRound(std::move(request), [call, merge = std::move(merge)](Answers& answers) {
+    merge(answers);
+    call->Finish(grpc::Status::OK);
+  });
+}
+
+void ClusterWorkers::StartRound(Request request, std::function<void(Answers&)> done) {
   const auto round = std::make_shared<Round>();
-  round->call = call;
   round->request = std::move(request);
   round->request.set_cluster_id(parts_.cluster_id);
-  round->merge = std::move(merge);
+  round->done = std::move(done);
   const auto places = parts_.membership->Get()->Places();
-  std::erase_if(lines_, [&](const auto& line) { return !places.contains(line.first); });
-  for (const auto& [node, place] : places) {
-    if (node != parts_.self && MayKnowAnswer(round->request, node))
-      AskPeer(node, place.address, round);
+  {
+    absl::MutexLock lock(&lines_mutex_);
+    std::erase_if(lines_, [&](const auto& line) { return !places.contains(line.first); });
+    for (const auto& [node, place] : places) {
+      if (node != parts_.self && MayKnowAnswer(round->request, node))
+        AskPeer(node, place.address, round);
+    }
   }
   round->answers[parts_.self] = AnswerLocally(round->request);
   Answered(round.get());
@@ -198,8 +212,7 @@ void ClusterWorkers::AskPeer(NodeId node, const std::string& address,
 
 void ClusterWorkers::Answered(Round* round) {
   if (--round->unanswered > 0) return;
-  round->merge(round->answers);
-  round->call->Finish(grpc::Status::OK);
+  round->done(round->answers);
   absl::MutexLock lock(&mutex_);
   --rounds_;
 }
@@ -236,6 +249,26 @@ void ClusterWorkers::List(rpc::Call* call, const manage::v1::ListWorkersRequest*
     }
   };
   lane_.Run(call, [this, call, question, merge] { AskNodes(call, question, merge); });
+}
+
+std::vector<manage::v1::Worker> ClusterWorkers::Stuck() {
+  {
+    absl::MutexLock lock(&mutex_);
+    ++rounds_;
+  }
+  Request question;
+  question.mutable_list()->set_limit(0);
+  std::vector<manage::v1::Worker> stuck;
+  absl::Notification answered;
+  StartRound(std::move(question), [&stuck, &answered](Answers& answers) {
+    for (const auto& [node, answer] : answers) {
+      if (!answer.has_value()) continue;
+      stuck.insert(stuck.end(), answer->list().workers().begin(), answer->list().workers().end());
+    }
+    answered.Notify();
+  });
+  answered.WaitForNotification();
+  return stuck;
 }
 
 void ClusterWorkers::NameHolders(rpc::Call* call, std::vector<Inspector::HeldJob> jobs) {

@@ -1,5 +1,7 @@
 // Combines the worker registries of all nodes, and serves this node's registry to the others.
 //
+// Between nodes, a list with the limit 0 asks for the stuck workers. Older versions return none.
+//
 // Bounds: 64 rounds in flight. A node has a second to answer, with 1,000 workers and 3 MiB.
 // Thread-safety: thread-safe. Ownership: the parts outlive Stop.
 
@@ -41,6 +43,9 @@ class ClusterWorkers final : public rpc::Service {
   void List(rpc::Call* call, const manage::v1::ListWorkersRequest* request,
             manage::v1::ListWorkersResponse* response);
   void NameHolders(rpc::Call* call, std::vector<Inspector::HeldJob> jobs);
+  // The stuck workers of the nodes that answer. Blocks until all have answered or timed out.
+  // REQUIRES: Stop has not been called.
+  std::vector<manage::v1::Worker> Stuck();
   // Waits for the rounds in flight, and refuses later calls.
   void Stop();
 
@@ -55,11 +60,15 @@ class ClusterWorkers final : public rpc::Service {
   Response AnswerLocally(const Request& request) const;
   // On the lane. Calls `merge` on any thread, and then finishes the call.
   void AskNodes(rpc::Call* call, Request request, std::function<void(Answers&)> merge);
-  void AskPeer(NodeId node, const std::string& address, const std::shared_ptr<Round>& round);
+  // Calls `done` on any thread. REQUIRES: the round is counted in rounds_.
+  void StartRound(Request request, std::function<void(Answers&)> done);
+  void AskPeer(NodeId node, const std::string& address, const std::shared_ptr<Round>& round)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(lines_mutex_);
   void Answered(Round* round);
 
   const Parts parts_;
-  std::map<NodeId, NodeLine> lines_;  // on the lane
+  absl::Mutex lines_mutex_;  // taken before mutex_
+  std::map<NodeId, NodeLine> lines_ ABSL_GUARDED_BY(lines_mutex_);
   absl::Mutex mutex_;
   size_t rounds_ ABSL_GUARDED_BY(mutex_) = 0;
   CallLane lane_{"workers"};

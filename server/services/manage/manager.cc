@@ -10,6 +10,7 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
 #include "base/monotonic_time.h"
 #include "rpc/service.h"
 #include "server/api/request_identity.h"
@@ -22,6 +23,7 @@
 #include "server/services/manage/inspector.h"
 #include "server/services/manage/job_scan.h"
 #include "server/services/manage/overview.h"
+#include "server/services/manage/problem_finder.h"
 #include "server/services/manage/task_batch.h"
 #include "server/services/manage/task_runner.h"
 #include "server/services/manage/task_store.h"
@@ -33,6 +35,9 @@ namespace {
 
 // For an identity that manages only some queues.
 constexpr size_t kRunningTasksPerTenantMax = 4;
+// The overview outwaits a silent node, which has a second to answer. A scrape does not.
+constexpr absl::Duration kOverviewWaitsForFinder = absl::Seconds(2);
+constexpr absl::Duration kScrapeWaitsForFinder = absl::Milliseconds(250);
 
 std::optional<Failure> CheckMayInspect(rpc::Call* call, const std::string& queue) {
   if (const Violation violation = CheckQueueName("queue", queue)) return FailureOf(*violation);
@@ -104,12 +109,24 @@ class ManageService final : public rpc::Service, public Inspector {
   }
 
   rpc::Service* node_service() { return &workers_; }
-  void Start() { runner_.Start(); }
+
+  void Start() {
+    runner_.Start();
+    collector_->CountAlso([this] {
+      const ProblemFinder::Problems found = finder_.Find(kScrapeWaitsForFinder);
+      std::vector<ProblemKind> kinds;
+      kinds.reserve(found->size());
+      for (const FoundProblem& problem : *found) kinds.push_back(problem.kind);
+      return kinds;
+    });
+  }
 
   void Stop() {
     if (std::exchange(stopped_, true)) return;
     engine_.Cancel();
     for (CallLane* const lane : {&view_lane_, &scan_lane_, &task_lane_}) lane->Stop();
+    collector_->CountAlso(nullptr);
+    finder_.Stop();
     runner_.Stop();
     workers_.Stop();
   }
@@ -161,7 +178,8 @@ class ManageService final : public rpc::Service, public Inspector {
         return FailureOf(*violation);
       MonitorSnapshot snapshot;
       if (auto failure = Look(&snapshot)) return failure;
-      overviews_.Fill(auth::CallerOf(call), snapshot, *request, response);
+      const ProblemFinder::Problems found = finder_.Find(kOverviewWaitsForFinder);
+      overviews_.Fill(auth::CallerOf(call), snapshot, *found, *request, response);
       return std::nullopt;
     });
   }
@@ -261,6 +279,7 @@ class ManageService final : public rpc::Service, public Inspector {
   FailureGroups failures_{&engine_};  // on scan_lane_
   TaskStore tasks_{&engine_};
   ClusterWorkers workers_;
+  ProblemFinder finder_{&engine_, [this] { return workers_.Stuck(); }};
   TaskRunner runner_;
   CallLane view_lane_{"overview"};
   CallLane scan_lane_{"scans"};

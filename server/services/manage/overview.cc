@@ -101,6 +101,38 @@ manage::v1::Overview SummarizeQueues(const auth::Caller& caller, const QueueTren
   return out;
 }
 
+void AddFoundProblems(const auth::Caller& caller, std::span<const FoundProblem> found,
+                      const std::string& only_queue, manage::v1::Overview* out) {
+  const auto is_wanted = [&](const std::string& queue) {
+    return (only_queue.empty() || queue == only_queue) &&
+           caller.May(auth::Permission::kInspect, queue);
+  };
+  std::map<ProblemKind, size_t> listed;
+  for (const FoundProblem& each : found) {
+    const auto queue = std::find_if(each.queues.begin(), each.queues.end(), is_wanted);
+    if (queue == each.queues.end()) continue;
+    out->set_total_problems(out->total_problems() + 1);
+    if (++listed[each.kind] > kOverviewProblemsMax) continue;
+    manage::v1::Problem* const problem =
+        AddProblem(each.kind, MonotonicTime::Now(), each.message, out);
+    *problem->mutable_since() = each.since;
+    problem->set_queue(*queue);
+    problem->set_node_id(each.node);
+  }
+}
+
+// Puts the first problem of each kind first, then the second of each, and so on. The problems of
+// nodes stay ahead of them all.
+void LetProblemKindsTakeTurns(manage::v1::Overview* out) {
+  std::map<std::string, size_t> seen;
+  std::map<const manage::v1::Problem*, size_t> turns;
+  for (const manage::v1::Problem& problem : out->problems())
+    turns[&problem] = problem.queue().empty() ? 0 : ++seen[problem.kind()];
+  auto& problems = *out->mutable_problems();
+  std::stable_sort(problems.pointer_begin(), problems.pointer_end(),
+                   [&turns](const auto* a, const auto* b) { return turns.at(a) < turns.at(b); });
+}
+
 void FillHistory(std::span<const HistoryPoint> points, manage::v1::History* out) {
   for (const HistoryPoint& point : points) {
     out->add_unix_seconds(static_cast<double>(absl::ToUnixSeconds(WallTimeOf(point.time))));
@@ -187,6 +219,7 @@ void Overviews::Use(const MonitorSnapshot& snapshot) {
 }
 
 void Overviews::Fill(const auth::Caller& caller, const MonitorSnapshot& snapshot,
+                     std::span<const FoundProblem> found,
                      const manage::v1::GetOverviewRequest& request, manage::v1::Overview* out) {
   Use(snapshot);
   const QueueTrends& trends = *snapshot.trends;
@@ -208,6 +241,8 @@ void Overviews::Fill(const auth::Caller& caller, const MonitorSnapshot& snapshot
     out->MergeFrom(SummarizeQueues(caller, trends, trends.queues));
   }
   out->set_total_problems(out->total_problems() + node_problems);
+  AddFoundProblems(caller, found, request.queue(), out);
+  LetProblemKindsTakeTurns(out);
   auto& problems = *out->mutable_problems();
   const size_t wanted = request.max_problems() == 0 ? kOverviewProblemsMax : request.max_problems();
   while (static_cast<size_t>(problems.size()) > wanted) problems.RemoveLast();

@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -17,6 +18,7 @@
 #include "server/api/failure.h"
 #include "server/auth/caller.h"
 #include "server/services/manage/blocking_engine.h"
+#include "server/services/manage/problem_finder.h"
 #include "server/services/metrics/monitor_snapshot.h"
 
 namespace holdfast {
@@ -28,7 +30,8 @@ class Overviews {
   explicit Overviews(BlockingEngine* engine) : engine_(engine) {}
 
   void Fill(const auth::Caller& caller, const MonitorSnapshot& snapshot,
-            const manage::v1::GetOverviewRequest& request, manage::v1::Overview* out);
+            std::span<const FoundProblem> found, const manage::v1::GetOverviewRequest& request,
+            manage::v1::Overview* out);
   // The snapshot selects the queues. Their counts and options come from this node's replicas.
   std::optional<Failure> Rank(const auth::Caller& caller, const MonitorSnapshot& snapshot,
                               const v1::ListQueuesRequest& request, v1::ListQueuesResponse* out);

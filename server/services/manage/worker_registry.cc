@@ -9,6 +9,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -40,6 +41,14 @@ std::string WorkerText(std::string_view text) {
   text = text.substr(0, kWorkerTextBytesMax);
   while (!IsUtf8(text)) text.remove_suffix(1);
   return std::string(text);
+}
+
+std::vector<WorkerRow> FirstWorkerRows(std::vector<WorkerRow> rows, size_t limit) {
+  std::sort(rows.begin(), rows.end(), [](const WorkerRow& a, const WorkerRow& b) {
+    return std::tie(a.state, a.name, a.arrived) < std::tie(b.state, b.name, b.arrived);
+  });
+  rows.resize(std::min(rows.size(), limit));
+  return rows;
 }
 
 }  // namespace
@@ -74,6 +83,18 @@ struct WorkerRegistry::Tables {
   absl::flat_hash_map<std::string, std::shared_ptr<Entry>> pollers ABSL_GUARDED_BY(mutex);
   std::map<Holder, Entry*> holders ABSL_GUARDED_BY(mutex);
   std::deque<UnaryLease> leases ABSL_GUARDED_BY(mutex);
+  std::set<Entry*> stuck ABSL_GUARDED_BY(mutex);  // all are present
+
+  void Record(Entry* entry, const WorkerReport& report) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex) {
+    absl::MutexLock lock(&entry->mutex);
+    entry->row.abandoned_handlers = report.abandoned_handlers;
+    if (!report.stuck) {
+      stuck.erase(entry);
+      entry->row.stuck_since.reset();
+    } else if (stuck.insert(entry).second) {
+      entry->row.stuck_since = MonotonicTime::Now();
+    }
+  }
 
   void ForgetOldest(MonotonicTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex) {
     while (!gone.empty() &&
@@ -150,11 +171,19 @@ std::vector<WorkerRow> WorkerRegistry::List(const std::function<bool(const Worke
     if (!is_active && row.state == WorkerState::kActive) row.state = WorkerState::kStopped;
     if (wanted(row)) rows.push_back(std::move(row));
   }
-  std::sort(rows.begin(), rows.end(), [](const WorkerRow& a, const WorkerRow& b) {
-    return std::tie(a.state, a.name, a.arrived) < std::tie(b.state, b.name, b.arrived);
-  });
-  rows.resize(std::min(rows.size(), limit));
-  return rows;
+  return FirstWorkerRows(std::move(rows), limit);
+}
+
+std::vector<WorkerRow> WorkerRegistry::Stuck(size_t limit) const {
+  std::vector<WorkerRow> rows;
+  {
+    absl::MutexLock lock(&tables_->mutex);
+    for (Entry* const entry : tables_->stuck) {
+      if (rows.size() == limit) break;
+      rows.push_back(entry->Copy());
+    }
+  }
+  return FirstWorkerRows(std::move(rows), limit);
 }
 
 std::vector<std::optional<WorkerRow>> WorkerRegistry::HoldersOf(
@@ -186,6 +215,7 @@ WorkerPresence::WorkerPresence(WorkerRegistry::Tables* tables,
 WorkerPresence::~WorkerPresence() {
   absl::MutexLock lock(&tables_->mutex);
   if (--entry_->presences > 0) return;
+  if (entry_->poller_key.empty()) tables_->Record(entry_.get(), {});  // Pollers never report.
   entry_->left = MonotonicTime::Now();
   tables_->gone.splice(tables_->gone.end(), tables_->present, entry_->place);
   tables_->ForgetOldest(entry_->left);
@@ -200,6 +230,11 @@ void WorkerPresence::Holds(size_t jobs) {
   absl::MutexLock lock(&entry_->mutex);
   if (entry_->row.held_jobs == 0 && jobs > 0) entry_->row.busy_since = MonotonicTime::Now();
   entry_->row.held_jobs = jobs;
+}
+
+void WorkerPresence::Reports(const WorkerReport& report) {
+  absl::MutexLock lock(&tables_->mutex);
+  if (entry_->poller_key.empty()) tables_->Record(entry_.get(), report);
 }
 
 void WorkerPresence::Watches(std::span<const std::string> queues) {
@@ -217,6 +252,7 @@ void WorkerPresence::Granted(std::span<const Grant> grants) {
 }
 
 void WorkerPresence::Lost() {
+  Reports({});
   absl::MutexLock lock(&entry_->mutex);
   entry_->row.state = WorkerState::kLost;
 }

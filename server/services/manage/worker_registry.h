@@ -50,6 +50,14 @@ struct WorkerRow {
   MonotonicTime heard;
   MonotonicTime busy_since;  // only while held_jobs > 0
   size_t held_jobs = 0;
+  // As the worker last reported. Both are cleared when it leaves.
+  uint32_t abandoned_handlers = 0;
+  std::optional<MonotonicTime> stuck_since;
+};
+
+struct WorkerReport {
+  uint32_t abandoned_handlers = 0;
+  bool stuck = false;
 };
 
 class WorkerPresence;
@@ -72,6 +80,8 @@ class WorkerRegistry {
   // The first `limit` wanted workers, by state and name.
   std::vector<WorkerRow> List(const std::function<bool(const WorkerRow&)>& wanted,
                               size_t limit) const;
+  // Up to `limit` workers that report that they are stuck, by name. Does not look at the others.
+  std::vector<WorkerRow> Stuck(size_t limit) const;
   // One result for each lease. nullopt: this node does not know its worker.
   std::vector<std::optional<WorkerRow>> HoldersOf(std::span<const Lease> leases) const;
 
@@ -95,6 +105,7 @@ class WorkerPresence {
 
   void Heard();
   void Holds(size_t jobs);
+  void Reports(const WorkerReport& report);
   void Watches(std::span<const std::string> queues);
   // For unary reserves, whose leases have no holder.
   void Granted(std::span<const Grant> grants);

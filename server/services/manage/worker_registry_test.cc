@@ -47,6 +47,25 @@ TEST(WorkerRegistryTest, UnaryReservesOfOneProcessAreOneWorker) {
   EXPECT_EQ(StatesIn(registry).size(), 2u);
 }
 
+TEST(WorkerRegistryTest, WorkerIsStuckUntilItRecoversOrLeaves) {
+  WorkerRegistry registry;
+  auto worker = registry.Arrive({.name = "a"});
+  worker->Reports({.abandoned_handlers = 1});
+  EXPECT_TRUE(registry.Stuck(10).empty());
+  worker->Reports({.abandoned_handlers = 2, .stuck = true});
+  const auto since = registry.Stuck(10).at(0).stuck_since;
+  worker->Reports({.abandoned_handlers = 3, .stuck = true});
+  EXPECT_TRUE(registry.Stuck(10).at(0).stuck_since == since);
+  EXPECT_EQ(registry.Stuck(10).at(0).abandoned_handlers, 3u);
+  worker->Reports({});
+  EXPECT_TRUE(registry.Stuck(10).empty());
+
+  worker->Reports({.stuck = true});
+  worker.reset();
+  EXPECT_TRUE(registry.Stuck(10).empty());
+  EXPECT_FALSE(registry.List([](const WorkerRow&) { return true; }, 1).at(0).stuck_since);
+}
+
 TEST(WorkerRegistryTest, DeparturesAreBoundedAndNeverEvictAnActiveWorker) {
   WorkerRegistry registry;
   const auto stays = registry.Arrive({.name = "stays"});

@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <iterator>
 #include <memory>
 #include <optional>
@@ -28,8 +29,10 @@ constexpr absl::Duration kIdleRestPerQueue = absl::Milliseconds(1);
 constexpr size_t kIdleSurveyQueuesMax = 100'000;
 constexpr absl::Duration kSnapshotIsFreshFor = absl::Milliseconds(250);
 
-void WriteProblemMetrics(const MonitorSnapshot& snapshot, MetricsText* text) {
+void WriteProblemMetrics(const MonitorSnapshot& snapshot, const std::vector<ProblemKind>& others,
+                         MetricsText* text) {
   uint64_t counts[std::size(kProblemTypes)] = {};
+  for (const ProblemKind kind : others) ++counts[static_cast<size_t>(kind)];
   for (const NodeProblem& problem : snapshot.node_problems)
     ++counts[static_cast<size_t>(problem.kind)];
   for (const QueueTrend& queue : snapshot.trends->queues) {
@@ -61,6 +64,16 @@ bool MetricsCollector::Scrape(Done done) {
   return true;
 }
 
+void MetricsCollector::CountAlso(std::function<std::vector<ProblemKind>()> source) {
+  absl::MutexLock lock(&source_mutex_);
+  source_ = std::move(source);
+}
+
+std::vector<ProblemKind> MetricsCollector::OtherProblems() {
+  absl::MutexLock lock(&source_mutex_);
+  return source_ ? source_() : std::vector<ProblemKind>();
+}
+
 void MetricsCollector::CountHttpResponse(int status) {
   absl::MutexLock lock(&mutex_);
   ++http_responses_[status];
@@ -87,7 +100,7 @@ void MetricsCollector::AnswerScrapes() {
       .Micros(absl::ToInt64Microseconds(MonotonicTime::Now() - surveyed_at_));
   queues_->WriteMetrics(&text);
   WatchNodes(scraped_at_);
-  WriteProblemMetrics(Latest(), &text);
+  WriteProblemMetrics(Latest(), OtherProblems(), &text);
   options_.requests->WriteMetrics(&text);
   options_.log->WriteMetrics(&text);
   WriteEngineMetrics(&text);

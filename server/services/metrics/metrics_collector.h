@@ -58,11 +58,15 @@ class MetricsCollector {
   bool Scrape(Done done);
   // Blocks for up to 5 s if a survey is due, so it must not run on a loop of the engine.
   MonitorSnapshot Look();
+  // Each scrape adds the problems that `source` returns to holdfast_problems. Waits until the
+  // previous source is no longer in use. nullptr: none.
+  void CountAlso(std::function<std::vector<ProblemKind>()> source);
   void CountHttpResponse(int status);
   void Stop();
 
  private:
   void AnswerScrapes();
+  std::vector<ProblemKind> OtherProblems();
   void SurveyIfDue(size_t queues_max = SIZE_MAX);
   MonitorSnapshot Latest();
   void WatchNodes(MonotonicTime now);
@@ -74,6 +78,8 @@ class MetricsCollector {
   std::vector<Done> waiting_ ABSL_GUARDED_BY(mutex_);
   std::map<int, uint64_t> http_responses_ ABSL_GUARDED_BY(mutex_);
   MonitorSnapshot snapshot_ ABSL_GUARDED_BY(mutex_);  // only the loop writes it
+  absl::Mutex source_mutex_;
+  std::function<std::vector<ProblemKind>()> source_ ABSL_GUARDED_BY(source_mutex_);
 
   // On the loop.
   QueueSurvey survey_;

@@ -29,6 +29,8 @@ enum class ProblemKind : uint8_t {
   kQueueGrowing,
   kQueuePaused,
   kQueueHeld,
+  kWorkerStuck,
+  kScheduleDoubtful,
 };
 
 enum class Urgency : uint8_t { kNotice = 1, kWarning = 2, kCritical = 3 };
@@ -46,6 +48,7 @@ inline constexpr ProblemType kProblemTypes[] = {
     {"queue_late", Urgency::kWarning},   {"queue_failing", Urgency::kWarning},
     {"queue_buried", Urgency::kWarning}, {"queue_growing", Urgency::kWarning},
     {"queue_paused", Urgency::kNotice},  {"queue_held", Urgency::kNotice},
+    {"worker_stuck", Urgency::kWarning}, {"schedule_doubtful", Urgency::kWarning},
 };
 
 constexpr const ProblemType& TypeOfProblem(ProblemKind kind) {

@@ -4,7 +4,10 @@ import collections
 import subprocess
 import unittest
 import uuid
+from queue import SimpleQueue
 from typing import Any
+
+import grpc
 
 from tests.api.manage.managed_node import BURIED, encode, ids_of, start_cluster, start_node
 from tests.harness.wait import wait_until
@@ -120,6 +123,33 @@ class InspectTest(unittest.TestCase):
         self.assertEqual(workers("address"), [f"127.0.0.1:{connection.getsockname()[1]}"])
         connection.sendall(b"quit\r\n")
         wait_until(lambda: workers("state") == ["WORKER_STATE_STOPPED"])
+
+    def test_every_node_shows_a_stuck_worker_until_it_recovers_or_leaves(self) -> None:
+        nodes = start_cluster(self)
+        # WorkRequests: subscribe {queues: "q"}, health {abandoned_handlers: 2, stuck: true}, and
+        # health {}.
+        subscribe, stuck, well = b"\x0a\x03\x0a\x01q", b"\x2a\x04\x08\x02\x10\x01", b"\x2a\x00"
+        requests: SimpleQueue[bytes | None] = SimpleQueue()
+        self.addCleanup(requests.put, None)
+        channel = self.enterContext(grpc.insecure_channel(nodes[2].ports()["grpc"]))
+        stream = channel.stream_stream("/holdfast.v1.Holdfast/Work")(iter(requests.get, None))
+
+        def await_stuck(count: int) -> None:
+            for node in nodes:
+                node.await_metric('holdfast_problems{kind="worker_stuck"}', count)
+                problems = node.run_json("problems --queue q")
+                self.assertEqual([(each["kind"], each["node_id"]) for each in problems],
+                                 [("worker_stuck", 3)] * count)
+            self.assertEqual(nodes[0].run("workers").count(" stuck "), count)
+        requests.put(subscribe + stuck)
+        await_stuck(1)
+        self.assertEqual(nodes[0].run_json("workers")[0]["abandoned_handlers"], 2)
+        requests.put(well)
+        await_stuck(0)
+        requests.put(stuck)
+        await_stuck(1)
+        stream.cancel()
+        await_stuck(0)
 
     def test_any_node_knows_the_workers_of_the_others(self) -> None:
         first, second, third = start_cluster(self)

@@ -1,0 +1,91 @@
+#include "server/services/manage/problem_finder.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "server/services/manage/wall_time.h"
+#include "server/services/schedule/doubtful_schedules.h"
+
+namespace holdfast {
+namespace {
+
+constexpr absl::Duration kFoundProblemsAreFreshFor = absl::Seconds(1);
+constexpr absl::Duration kScheduleReadRestMax = absl::Minutes(1);
+constexpr int64_t kScheduleReadRestFactor = 100;
+
+FoundProblem ProblemOfStuckWorker(const manage::v1::Worker& worker) {
+  const std::string& name = worker.identity().name();
+  const uint32_t handlers = worker.abandoned_handlers();
+  std::string message = absl::StrCat(name.empty() ? "the worker" : "worker ", name, " at ",
+                                     worker.address(), " is stuck and should be restarted");
+  if (handlers > 0) absl::StrAppend(&message, ": ", handlers, " of its handlers did not stop");
+  return {.kind = ProblemKind::kWorkerStuck,
+          .queues = std::vector<std::string>(worker.queues().begin(), worker.queues().end()),
+          .message = std::move(message),
+          .since = worker.stuck_time(),
+          .node = worker.node_id()};
+}
+
+}  // namespace
+
+ProblemFinder::Problems ProblemFinder::Find(absl::Duration patience) {
+  absl::MutexLock lock(&mutex_);
+  const MonotonicTime now = MonotonicTime::Now();
+  if (is_idle_ && !stopped_ && now >= next_search_) {
+    is_idle_ = false;
+    started_ = now;
+    if (loop_ == nullptr) loop_ = std::make_unique<EventLoop>("problems");
+    loop_->Post([this] { Search(); });
+  }
+  if (!is_idle_ && !stopped_)
+    mutex_.AwaitWithTimeout(absl::Condition(&is_idle_), patience - (now - started_));
+  return found_;
+}
+
+void ProblemFinder::Stop() {
+  std::unique_ptr<EventLoop> loop;
+  {
+    absl::MutexLock lock(&mutex_);
+    stopped_ = true;
+    loop = std::move(loop_);
+  }
+  if (loop != nullptr) loop->Stop();
+}
+
+void ProblemFinder::Search() {
+  std::vector<FoundProblem> found;
+  for (const manage::v1::Worker& worker : stuck_workers_())
+    found.push_back(ProblemOfStuckWorker(worker));
+  ReadSchedulesIfDue();
+  found.insert(found.end(), schedules_.begin(), schedules_.end());
+  absl::MutexLock lock(&mutex_);
+  found_ = std::make_shared<std::vector<FoundProblem>>(std::move(found));
+  next_search_ = MonotonicTime::Now() + kFoundProblemsAreFreshFor;
+  is_idle_ = true;
+}
+
+void ProblemFinder::ReadSchedulesIfDue() {
+  const MonotonicTime begin = MonotonicTime::Now();
+  if (begin < next_read_) return;
+  // No new schedule can be doubtful, so they all share the time at which this node noticed one.
+  google::protobuf::Timestamp since;
+  FillWallTime(begin, &since);
+  if (!schedules_.empty()) since = schedules_.front().since;
+  schedules_.clear();
+  for (DoubtfulSchedule& schedule :
+       FindDoubtfulSchedules([this](Query query) { return engine_->Ask(std::move(query)); })) {
+    schedules_.push_back({.kind = ProblemKind::kScheduleDoubtful,
+                          .queues = {schedule.key.queue},
+                          .message = std::move(schedule.message),
+                          .since = since});
+  }
+  const MonotonicTime end = MonotonicTime::Now();
+  next_read_ = end + std::min((end - begin) * kScheduleReadRestFactor, kScheduleReadRestMax);
+}
+
+}  // namespace holdfast

@@ -1,0 +1,76 @@
+// Finds the problems that a survey of the queues does not show: the stuck workers of all nodes, and
+// doubtful schedules. It searches only when asked, on a thread that starts with the first search.
+//
+// Bounds: a result is reused for a second. The schedules are read for at most 1 % of the time, or
+// once a minute if that is more. The searches have their own limits of 1,000 results each.
+// Thread-safety: thread-safe. Ownership: what the arguments refer to outlives Stop.
+
+#ifndef HOLDFAST_SERVER_SERVICES_MANAGE_PROBLEM_FINDER_H_
+#define HOLDFAST_SERVER_SERVICES_MANAGE_PROBLEM_FINDER_H_
+
+#include <google/protobuf/timestamp.pb.h>
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/synchronization/mutex.h"
+#include "absl/time/time.h"
+#include "base/monotonic_time.h"
+#include "proto/holdfast/manage/v1/manage.pb.h"
+#include "server/net/event_loop.h"
+#include "server/services/manage/blocking_engine.h"
+#include "server/services/metrics/problem.h"
+
+namespace holdfast {
+
+struct FoundProblem {
+  ProblemKind kind = ProblemKind::kWorkerStuck;
+  std::vector<std::string> queues = {};  // a caller that may inspect one of them sees the problem
+  std::string message = {};
+  google::protobuf::Timestamp since = {};
+  uint64_t node = 0;  // 0: none
+};
+
+class ProblemFinder {
+ public:
+  using Problems = std::shared_ptr<const std::vector<FoundProblem>>;
+  using StuckWorkers = std::function<std::vector<manage::v1::Worker>()>;  // may block
+
+  ProblemFinder(BlockingEngine* engine, StuckWorkers stuck_workers)
+      : engine_(engine), stuck_workers_(std::move(stuck_workers)) {}
+  ~ProblemFinder() { Stop(); }
+
+  // Starts a search if one is due. Returns the previous result if the search takes longer than
+  // `patience`, counted from its start.
+  Problems Find(absl::Duration patience);
+  // Waits for the running search, and starts no more.
+  void Stop();
+
+ private:
+  void Search();
+  void ReadSchedulesIfDue();
+
+  BlockingEngine* const engine_;
+  const StuckWorkers stuck_workers_;
+
+  // On the loop.
+  std::vector<FoundProblem> schedules_;
+  MonotonicTime next_read_;
+
+  absl::Mutex mutex_;
+  Problems found_ ABSL_GUARDED_BY(mutex_) = std::make_shared<std::vector<FoundProblem>>();
+  bool is_idle_ ABSL_GUARDED_BY(mutex_) = true;
+  bool stopped_ ABSL_GUARDED_BY(mutex_) = false;
+  MonotonicTime started_ ABSL_GUARDED_BY(mutex_);
+  MonotonicTime next_search_ ABSL_GUARDED_BY(mutex_);
+  std::unique_ptr<EventLoop> loop_ ABSL_GUARDED_BY(mutex_);
+};
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_SERVER_SERVICES_MANAGE_PROBLEM_FINDER_H_
