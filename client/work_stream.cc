@@ -46,6 +46,12 @@ void WorkStream::StopPushing() {
   Flush();
 }
 
+void WorkStream::Report(const v1::WorkerHealth& health) {
+  absl::MutexLock lock(&mutex_);
+  *next_.mutable_health() = health;
+  Flush();
+}
+
 void WorkStream::Close() {
   absl::MutexLock lock(&mutex_);
   closing_ = true;
@@ -60,7 +66,7 @@ void WorkStream::Cancel() {
 void WorkStream::Flush() {
   if (writing_ || closed_) return;
   const bool something = next_.has_subscribe() || next_.add_credits() > 0 || next_.stop_pushing() ||
-                         next_.settlements_size() > 0;
+                         next_.settlements_size() > 0 || next_.has_health();
   if (!something) {
     if (!closing_) return;
     closed_ = true;

@@ -30,6 +30,7 @@ class WorkStream final : public grpc::ClientBidiReactor<v1::WorkRequest, v1::Wor
   // Asks for no more jobs on this stream. A server that does not know this goes on until the
   // credits are used.
   void StopPushing();
+  void Report(const v1::WorkerHealth& health);
   // Sends what waits, then half-closes: the server answers what is open and ends the stream.
   void Close();
   void Cancel();

@@ -128,6 +128,7 @@ class Worker {
     Node* node = nullptr;
     std::shared_ptr<WorkStream> stream;
     MonotonicTime opened;
+    size_t reported_stuck = 0;  // handlers
     bool answered = false;
     bool stopped_pushing = false;  // was asked to
     bool given_up = false;         // did not answer the subscription
@@ -137,6 +138,7 @@ class Worker {
   bool MayConnect(MonotonicTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Connect(MonotonicTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Ends the stream in use if it should have answered by now; lets no more jobs come if stopping.
+  // Reports the stuck handlers if their number has changed.
   void LookAfterLink(MonotonicTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // The stream in use; nullptr: none.
   WorkStream* stream() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);

@@ -78,6 +78,13 @@ void Worker::LookAfterLink(MonotonicTime now) {
   const auto found = links_.find(in_use_);
   if (found == links_.end()) return;
   Link& link = found->second;
+  if (link.reported_stuck != stuck_.size()) {
+    link.reported_stuck = stuck_.size();
+    v1::WorkerHealth health;
+    health.set_abandoned_handlers(static_cast<uint32_t>(stuck_.size()));
+    health.set_stuck(stuck_.size() >= options_.parallel);
+    link.stream->Report(health);
+  }
   if (stop_.load() && !link.stopped_pushing) {
     link.stopped_pushing = true;
     link.stream->StopPushing();

@@ -1,11 +1,13 @@
 // The C++ library on a node that requires TLS and a token. cpp_test.py starts the node and sets the
 // variables. docs/cpp.md quotes this file.
 
+#include <cstdio>
 #include <cstdlib>
 #include <functional>
 #include <optional>
 #include <stdexcept>
 #include <string>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -197,6 +199,35 @@ TEST(Worker, StuckHandlerThatReturnsLateCannotDeleteItsJob) {
     release.Notify();
   }
   EXPECT_EQ(client.GetJob(id).value().failure_records(0).type(), "Timeout");
+}
+
+// Waits until `holdfast workers` shows a worker of the queue in this state.
+bool AwaitWorkerState(const std::string& queue, const std::string& state) {
+  const std::string command = R"("$HOLDFAST_BIN" --endpoint "$NODES" workers --queue )" + queue +
+                              " | grep -q ' " + state + " '";
+  const MonotonicTime deadline = MonotonicTime::Now() + absl::Seconds(40);
+  while (MonotonicTime::Now() < deadline) {
+    if (pclose(popen(command.c_str(), "w")) == 0) return true;
+  }
+  return false;
+}
+
+TEST(Worker, ReportsThatItIsStuckUntilItsHandlerReturns) {
+  Client client(Secure());
+  ASSERT_TRUE(client.Enqueue("hangs", "").ok());
+  absl::Notification release;
+  const Worker::Options options = {
+      .queues = {"hangs"}, .job_timeout = absl::Milliseconds(500), .timeout_grace = {}};
+  Worker worker(&client, options, [&](const WorkItem& item) {
+    if (item.job().attempts() == 1) release.WaitForNotification();
+    return Verdict::Done();
+  });
+  std::thread running([&] { worker.Run().IgnoreError(); });
+  EXPECT_TRUE(AwaitWorkerState("hangs", "stuck"));
+  release.Notify();
+  EXPECT_TRUE(AwaitWorkerState("hangs", "active"));
+  worker.Stop();
+  running.join();
 }
 
 TEST(Worker, ThreadLocalsOfHandlersMayUseTheWorkerWhenTheyEnd) {

@@ -17,6 +17,8 @@ def main(holdfast: str, library_test: str, program: str) -> None:
     pages.check_quotes(pages.fenced(pages.section("cpp"), "cpp"), *map(pathlib.Path, quoted))
     with Cluster(holdfast, nodes=1, tls=True, auth=True) as cluster:
         environment = {
+            **cluster.environment,
+            "HOLDFAST_BIN": holdfast,
             "NODES": cluster.endpoints,
             "CA_PEM": pathlib.Path(cluster.environment["HOLDFAST_CA"]).read_text(),
             "TOKEN": cluster.environment["HOLDFAST_TOKEN"],

@@ -1,6 +1,6 @@
 // The renewal thread: renews the leases of the table, whatever the handlers do to the event loop
 // of the main thread. If that loop stays blocked beyond a worker's timeout, the thread ends the
-// worker's leases, because the main thread cannot.
+// worker's leases and reports that it is stuck, because the main thread cannot.
 //
 // The build embeds this file as text, so that bundlers need not know it. Renewals have a connection
 // of their own, and any node takes them.
@@ -8,6 +8,7 @@
 import { writeSync } from 'node:fs';
 import {
   type ClientHttp2Session,
+  type ClientHttp2Stream,
   type IncomingHttpHeaders,
   type SecureClientSessionOptions,
   connect,
@@ -24,6 +25,7 @@ import {
   nowMicros as now,
 } from './lease_table';
 import { codesOf, releaseRequest, touchRequest } from './renewal_wire';
+import { StuckReport } from './stuck_report';
 
 /** A worker that has a timeout. */
 export interface Owner {
@@ -34,6 +36,8 @@ export interface Owner {
   timedOut: string;
   /** How much longer the event loop may stay blocked before the process is killed. */
   killAfterMs: number;
+  /** An encoded WorkRequest that subscribes without credits. */
+  subscription: Uint8Array;
 }
 
 /** From the main thread. */
@@ -83,14 +87,16 @@ const data = workerData as ThreadData;
 const words = new BigUint64Array(data.memory);
 const known = new Map<number, Known>();
 const sessions = new Map<string, ClientHttp2Session>();
+/** By owner. They last until the main thread gives a newer heartbeat. */
+const reports = new Map<number, { report: StuckReport; heartbeat: bigint }>();
 let authorization = data.authorization;
 let at = Math.floor(Math.random() * data.origins.length);
 /** When to kill the process, unless the main thread gives a newer heartbeat. */
 let doom: { at: bigint; heartbeat: bigint } | undefined;
 
 function sessionOf(origin: string): ClientHttp2Session {
-  const open = sessions.get(origin);
-  if (open !== undefined && !open.closed && !open.destroyed) return open;
+  const old = sessions.get(origin);
+  if (old !== undefined && !old.closed && !old.destroyed) return old;
   const { ca, cert, key } = data.tls ?? {};
   const session = connect(origin, {
     // All addresses of a name are tried, not only the first.
@@ -106,6 +112,17 @@ function sessionOf(origin: string): ClientHttp2Session {
   return session;
 }
 
+function open(node: number, method: string, headers = {}): ClientHttp2Stream {
+  return sessionOf(data.origins[node % data.origins.length] ?? '').request({
+    ':method': 'POST',
+    ':path': `/holdfast.v1.Holdfast/${method}`,
+    'content-type': 'application/grpc',
+    te: 'trailers',
+    ...headers,
+    ...(authorization === undefined ? {} : { authorization }),
+  });
+}
+
 /** Calls a method. `done` gets the response, or undefined after any error. */
 function call(
   node: number,
@@ -113,14 +130,7 @@ function call(
   request: Buffer,
   done: (response?: Buffer) => void,
 ): void {
-  const stream = sessionOf(data.origins[node % data.origins.length] ?? '').request({
-    ':method': 'POST',
-    ':path': `/holdfast.v1.Holdfast/${method}`,
-    'content-type': 'application/grpc',
-    'grpc-timeout': '10S',
-    te: 'trailers',
-    ...(authorization === undefined ? {} : { authorization }),
-  });
+  const stream = open(node, method, { 'grpc-timeout': '10S' });
   const chunks: Buffer[] = [];
   let answered = false;
   stream.on('data', (chunk: Buffer) => chunks.push(chunk));
@@ -215,6 +225,12 @@ function takeOver(lease: Known, time: bigint, heartbeat: bigint): boolean {
   const message = `${owner.timedOut}, and the event loop is blocked`;
   release(releaseRequest([lease], { message, worker: owner.name }));
   log(`the worker is stuck: job ${lease.jobId} ${message}; the job has failed`);
+  const first = at;
+  const report =
+    reports.get(lease.owner)?.report ??
+    new StuckReport(owner.subscription, (tries) => open(first + tries, 'Work'));
+  report.addHandler();
+  reports.set(lease.owner, { report, heartbeat });
   if (owner.killAfterMs < Infinity && doom?.heartbeat !== heartbeat) {
     doom = { at: time + BigInt(Math.round(owner.killAfterMs)) * 1_000n, heartbeat };
   }
@@ -250,6 +266,14 @@ function tick(): void {
     doom = undefined;
     log('the worker is still stuck: killing the process, so that its supervisor restarts it');
     process.kill(process.pid, 'SIGKILL');
+  }
+  for (const [owner, entry] of reports) {
+    if (entry.heartbeat === heartbeat && data.owners.has(owner)) {
+      entry.report.tick();
+    } else {
+      entry.report.end();
+      reports.delete(owner);
+    }
   }
   const soon: Known[] = [];
   let due = false;

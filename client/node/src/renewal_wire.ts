@@ -53,6 +53,22 @@ export function releaseRequest(
   return grpcMessage([...leaseFields(leases), 16, RELEASE_MODE_FAIL, ...nested(7, report)]);
 }
 
+/** A WorkRequest that says that the worker is stuck, after the encoded fields in `start`. */
+export function stuckRequest(handlers: number, start: Uint8Array = new Uint8Array()): Buffer {
+  return grpcMessage([...start, ...nested(5, [8, ...varint(BigInt(handlers)), 16, 1])]);
+}
+
+/** Whether the WorkResponses, each with its gRPC header, say that the node is about to stop. */
+export function hasDrain(messages: Buffer): boolean {
+  for (let begin = 0; begin + 5 <= messages.length;) {
+    const end = begin + 5 + messages.readUInt32BE(begin + 1);
+    if (end > messages.length) break;
+    for (const [number] of fields(messages.subarray(begin + 5, end))) if (number === 5) return true;
+    begin = end;
+  }
+  return false;
+}
+
 /** The fields of a protobuf message: varints as numbers, others as bytes. */
 function* fields(bytes: Buffer): Generator<[number, bigint | Buffer]> {
   let position = 0;

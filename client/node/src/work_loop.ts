@@ -8,17 +8,16 @@ import { Connection, type Conversation } from './connection';
 import { describeError } from './error_text';
 import { HoldfastError, LeaseLost } from './errors';
 import type { Report } from './events';
-import { OnDisconnect, type WorkRequest, type WorkResponse } from './generated/holdfast/v1/work';
-import { toDuration } from './duration';
+import type { WorkRequest, WorkResponse } from './generated/holdfast/v1/work';
 import type { Job as JobMessage } from './generated/holdfast/v1/job';
 import { type Handler, runHandler } from './handler';
 import { HeldJob, type Holder } from './held_job';
-import { identity } from './identity';
 import type { Leases } from './leases';
 import type { Nodes } from './nodes';
 import type { RetryRules } from './backoff';
 import { ABANDONED_MAX, type Limits, RunningJobs } from './running_jobs';
 import { Settlements, settleAlone } from './settlements';
+import { healthNews, idleSubscription, subscribeMessage } from './subscription';
 import type { Verdict } from './verdicts';
 import type { WorkStream } from './work_stream';
 
@@ -90,7 +89,8 @@ export class WorkLoop implements Conversation {
     const killAfterMs = process === 'kill' && isMainThread ? graceMs : Infinity;
     const timedOut = this.running.timeoutError().message;
     const limitMs = timeoutMs + graceMs;
-    this.leases.setOwner(this.holder.owner, { name, limitMs, timedOut, killAfterMs });
+    const subscription = idleSubscription(this.options);
+    this.leases.setOwner(this.holder.owner, { name, limitMs, timedOut, killAfterMs, subscription });
   }
 
   /** Takes no more jobs, and ends when the running ones are settled or out of time. */
@@ -104,25 +104,22 @@ export class WorkLoop implements Conversation {
 
   compose(stream: WorkStream): WorkRequest | undefined {
     const stopping = this.stoppingSince !== undefined;
-    const { concurrency, prefetch, leaseMs } = this.options;
+    const { concurrency, prefetch } = this.options;
     const { checking } = this.arrivals;
     const held = this.running.active.size + this.waiting.length + checking + stream.credits;
     const room = Math.min(concurrency + prefetch, UNSETTLED_MAX - this.settlements.size + 1);
     const credits = stopping ? 0 : Math.max(0, room - held);
     stream.credits += credits;
+    const health = healthNews(stream, this.running);
     if (!stream.subscribed) {
       stream.subscribed = true;
-      const release = this.options.onDisconnect === 'release';
-      const onDisconnect = release ? OnDisconnect.RELEASE : OnDisconnect.EXPIRE;
-      const lease = leaseMs > 0 ? toDuration(leaseMs) : undefined;
-      const worker = identity(this.options.name);
-      return { subscribe: { queues: this.options.queues, credits, lease, onDisconnect, worker } };
+      return { subscribe: subscribeMessage(this.options, credits), health };
     }
     const settlements = this.settlements.take(stream);
     const stopPushing = stopping && !stream.askedToStop;
     stream.askedToStop ||= stopPushing;
-    if (settlements.length === 0 && credits === 0 && !stopPushing) return undefined;
-    return { settlements, addCredits: credits, stopPushing };
+    if (settlements.length === 0 && credits === 0 && !stopPushing && !health) return undefined;
+    return { settlements, addCredits: credits, stopPushing, health };
   }
 
   received(_stream: WorkStream, response: WorkResponse): void {

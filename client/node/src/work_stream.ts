@@ -17,6 +17,8 @@ export interface StreamOwner {
 export class WorkStream {
   /** Jobs that the node may still push. */
   credits = 0;
+  /** The abandoned handlers that the node knows of. */
+  abandoned = 0;
   subscribed = false;
   answered = false;
   askedToStop = false;

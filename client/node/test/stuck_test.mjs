@@ -1,10 +1,12 @@
 // Handlers that hang, block the event loop or end the process. None does so silently.
 
 import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
+import { promisify } from 'node:util';
 import { Client, Worker } from '../dist/index.mjs';
 import { startCluster, until } from './cluster.mjs';
 import { startProgram } from './program.mjs';
@@ -24,6 +26,18 @@ after(async () => {
   await cluster.stop();
 });
 
+/** Waits until `holdfast workers` shows exactly these reports of trouble. */
+function untilListed(queue, ...expected) {
+  const flags = ['--endpoint', cluster.endpoints[0], '--format', 'json', '--queue', queue];
+  return until(async () => {
+    const { stdout } = await promisify(execFile)(process.env.HOLDFAST_BIN, ['workers', ...flags]);
+    const listed = JSON.parse(stdout)
+      .filter((row) => row.stuck_time || row.abandoned_handlers)
+      .map((row) => `${row.stuck_time ? 'stuck' : 'working'} ${row.abandoned_handlers}`);
+    return listed.join() === expected.join();
+  }, 10_000);
+}
+
 test('hung handlers give their slots back, and the worker says that it is stuck', async () => {
   const ids = await client.enqueueMany('hung', ['hang', 'hang', 'good']);
   const [events, wakers] = [[], []];
@@ -35,9 +49,11 @@ test('hung handlers give their slots back, and the worker says that it is stuck'
   assert.deepEqual([worker.status().state, worker.status().abandoned], ['stuck', 2]);
   const stuck = events.filter(({ kind }) => kind === 'stuck').map(({ job }) => job.id);
   assert.deepEqual(stuck, ids.slice(0, 2));
+  await untilListed('hung', 'stuck 2');
 
   for (const wake of wakers) wake();
   await until(() => worker.status().state === 'working');
+  await untilListed('hung');
   await worker.close();
   assert.equal((await client.getJob(ids[0])).failureRecords[0].message, 'timed out after 200ms');
 });
@@ -88,10 +104,12 @@ test('a blocked event loop fails its job and gives back the waiting ones', async
   await until(async () => (await client.getJob(next)).state === 'ready');
   assert.equal((await client.getJob(next)).failures, 0);
   await until(() => /the worker is stuck: job \d+ timed out/.test(program.output));
+  await untilListed('blocked', 'stuck 1');
 
   // The worker recovers, and does not run the copy that was given back.
   writeFileSync(gate, '');
   await until(() => program.output.includes('ran attempt 2'));
+  await untilListed('blocked');
   assert.doesNotMatch(program.output, /ran attempt 1/);
   assert.equal((await client.getJob(blocker)).state, 'buried');
 });

@@ -98,7 +98,7 @@ class Engine:
                 state = "failed"
             elif self._closed is not None:
                 state = "closed" if self._closed.is_set() else "closing"
-            elif len(self._abandoned) >= self._options.concurrency or self.slots == 0:
+            elif self.health()[1]:
                 state = "stuck"
             counts = {name: self._counts[name] for name in OUTCOMES}
             abandoned = len(self._abandoned)
@@ -132,6 +132,13 @@ class Engine:
             held = len(self._running) + len(self._waiting)
             unsettled = max(self._settler.open - self._slack, 0)
             return slots + self._options.prefetch - held - unsettled
+
+    def health(self) -> tuple[int, bool]:
+        if not self._abandoned:
+            return 0, False
+        with self._changed:
+            count = len(self._abandoned)
+            return count, count >= self._options.concurrency or self.slots == 0
 
     def take(self, jobs: list[Any]) -> None:
         for message in jobs:

@@ -37,6 +37,9 @@ class Receiver(Protocol):
     def wanted(self) -> int:
         """How many more jobs fit, with none on their way."""
 
+    def health(self) -> tuple[int, bool]:
+        """The number of abandoned handlers, and whether the worker is stuck."""
+
     def take(self, jobs: list[Any]) -> None: ...
 
     def lease_ended(self, job_id: int, token: int) -> None: ...
@@ -80,9 +83,12 @@ class Feed:
         threading.Thread(target=self._run, name="holdfast-work", daemon=True).start()
 
     def top_up(self) -> None:
-        """Asks for more jobs if more fit by now."""
+        """Asks for more jobs if more fit by now, and reports a change of the worker's health."""
         with self._lock:
-            if self._link is None or self._stopping.is_set():
+            if self._link is None:
+                return
+            self._link.report(self._receiver.health())
+            if self._stopping.is_set():
                 return
             more = self._receiver.wanted() - self._link.credits
             if more > 0:
@@ -124,6 +130,7 @@ class Feed:
                 self._link = link
                 self._links.add(link)
                 link.credits = max(self._receiver.wanted(), 0)
+                link.report(self._receiver.health())
             error = link.read(
                 {**self._subscribe, "credits": link.credits},
                 functools.partial(self._on_response, link),

@@ -18,7 +18,7 @@ _ANSWER_S = 5.0
 
 
 class Link:
-    """Thread-safe, but for `read`, which one thread calls once.
+    """Thread-safe, but for `read`, which one thread calls once, and `report`, which needs a lock.
 
     Leases outlive the stream, so a broken connection hands no running job to another worker.
     """
@@ -26,6 +26,7 @@ class Link:
     def __init__(self, node: Node) -> None:
         self.node = node
         self.credits = 0  # unused ones; its owner keeps count
+        self.health = (0, False)  # as last reported; a new stream counts as healthy
         self.answered = False  # the server has taken the subscription
         self.ended = threading.Event()
         self.heard_at = self._opened = time.monotonic()
@@ -88,10 +89,19 @@ class Link:
                 self._request = messages.WorkRequest()
             self._request.add_credits += fields.get("credits", 0)
             self._request.stop_pushing |= fields.get("stop_pushing", False)
+            if "health" in fields:
+                self._request.health.CopyFrom(fields["health"])
+                self._request.health.SetInParent()  # A recovery has only default values.
             self._changed.notify_all()
 
     def add_credits(self, credits: int) -> None:
         self._add(credits=credits)
+
+    def report(self, health: tuple[int, bool]) -> None:
+        """Sends the number of abandoned handlers and whether the worker is stuck, if it is news."""
+        if health != self.health:
+            self.health = health
+            self._add(health=messages.WorkerHealth(abandoned_handlers=health[0], stuck=health[1]))
 
     def stop_pushing(self) -> None:
         """The server confirms it with pushing_stopped: no more jobs follow."""

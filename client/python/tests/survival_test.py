@@ -1,7 +1,10 @@
 """Nothing that a handler does stops its worker silently."""
 
 import asyncio
+import json
+import os
 import signal
+import subprocess
 import sys
 import threading
 
@@ -97,6 +100,31 @@ class StuckTest(NodeTest):
         if job.data == "hang":
             self.release.wait(PATIENCE_S)
 
+    def reports(self):
+        """What `holdfast workers` says about the active workers of the queue."""
+        command = [os.environ["HOLDFAST_BIN"], "--endpoint", self.node.endpoint, "--format", "json"]
+        rows = json.loads(subprocess.check_output([*command, "workers", "--queue", self.queue]))
+        active = [row for row in rows if row["state"] == "active"]
+        return [(row["abandoned_handlers"], "stuck_time" in row) for row in active]
+
+    def test_a_worker_without_a_slot_reports_on_each_new_stream(self):
+        async def blocks_the_loop(job):
+            self.hang(job)
+
+        self.hf.enqueue(self.queue, "hang")
+        worker = self.worker(concurrency=4, timeout=1, grace=0.1, backoff="1h")
+        worker.job(self.queue)(blocks_the_loop)
+        thread = threading.Thread(target=asyncio.run, args=(worker.run_async(),), daemon=True)
+        thread.start()
+        wait_until(lambda: self.reports() == [(1, True)])
+        worker._engine._feed._link.cancel()
+        wait_until(lambda: [event.kind for event in self.events].count("connected") == 2)
+        wait_until(lambda: self.reports() == [(1, True)])
+        self.release.set()
+        wait_until(lambda: self.reports() == [(0, False)])
+        worker.close()
+        thread.join(PATIENCE_S)
+
     def test_a_worker_reports_hung_handlers_and_goes_on(self):
         async def blocks_the_loop(job):
             self.hang(job)
@@ -111,8 +139,10 @@ class StuckTest(NodeTest):
                 wait_until(lambda: sorted(self.kinds()) == ["done", "failed", "stuck"])
             self.assertIn("stuck", "".join(logs.output))
             self.assertEqual((worker.status().state, worker.status().abandoned), ("stuck", 1))
+            wait_until(lambda: self.reports() == [(1, True)])
             self.release.set()
             wait_until(lambda worker=worker: worker.status().state == "working")
+            wait_until(lambda: self.reports() == [(0, False)])
             self.assertEqual(self.failure(hung).type, "JobTimeout")
 
     def test_a_handler_that_ignores_a_lost_lease_gives_its_slot_back(self):
