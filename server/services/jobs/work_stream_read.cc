@@ -99,6 +99,13 @@ Violation WorkStreamCall::Take(const v1::WorkRequest& message, const SettlementF
   if (opening) {
     if (Violation violation = Subscribe(message.subscribe())) return violation;
   }
+  if (message.has_health()) {
+    absl::MutexLock lock(&mutex_);
+    if (presence_ != nullptr) {
+      presence_->Reports({.abandoned_handlers = message.health().abandoned_handlers(),
+                          .stuck = message.health().stuck()});
+    }
+  }
   if (Violation violation = AddCredits(message.add_credits())) return violation;
   for (int i = 0; i < message.settlements_size(); ++i) {
     const auto fault = faults.find(i);
