@@ -1,6 +1,6 @@
 // The table of queue options. The masks, the codec, the API, the command line and backups are
 // derived from it at compile time. tools/options/generate.py derives the console's form, the
-// libraries and the docs. docs/internals/adding-an-option.md is the walk-through.
+// libraries and the docs. docs/internals/adding.md is the walk-through.
 //
 // The type of an option's member is its kind. Code that handles options has one overload for each
 // kind, so a new kind does not compile until all of that code handles it.
