@@ -39,15 +39,6 @@ void AnswerDeleteAtOnce(Submission* submission) {
   submission->done = nullptr;
 }
 
-// A command whose outcome nobody needs. Only a submission with a callback is sent on to the next
-// leader.
-Submission FollowingTheLeader(const Command& command) {
-  Submission submission;
-  submission.command = EncodeCommand(command);
-  submission.done = [](const ExecuteResult&) {};
-  return submission;
-}
-
 }  // namespace
 
 Shard::Shard(const Options& options, Parts parts)
@@ -326,8 +317,7 @@ void Shard::OnApplied(Applier::Applied applied) {
       result.now = now;
       payload = end;
       if (result.outcome.grants.size() > 1) {
-        const std::vector<Grant> surplus = TakeSurplusGrants(&result);
-        if (!surplus.empty()) Submit(FollowingTheLeader(ReturnCommand(surplus)));
+        HandOut(returns_, TakeSurplusGrants(&result)).GiveBack();
       }
       if (slots[i].waiter != nullptr) {
         AnswerReserve(std::move(slots[i].waiter), std::move(result));
