@@ -20,7 +20,10 @@ void DiskWatch::Look() {
   const std::optional<DiskSpace> space = DiskSpaceOf(parts_.data_path);
   const absl::MutexLock lock(&mutex_);
   const DiskReserve::Verdict before = reserve_.verdict();
-  if (space.has_value()) reserve_.Judge(*space);
+  if (space.has_value()) {
+    reserve_.Judge(*space);
+    free_bytes_ = space->free_bytes;
+  }
   if (space.has_value() && reserve_.verdict() != before) LogVerdict(before, space->free_bytes);
   Decide();
   if (NeedsReports() || reserve_.verdict() != before) {
@@ -110,7 +113,9 @@ void DiskWatch::LogVerdict(DiskReserve::Verdict before, uint64_t free_bytes) con
 
 uint64_t DiskWatch::FullBelowBytes() const {
   const absl::MutexLock lock(&mutex_);
-  return reserve_.full_below_bytes();
+  // A quota or a lack of inodes fills a disk that still shows free space.
+  const bool looks_free = flush_is_blocked_ && !reserve_.is_full();
+  return reserve_.full_below_bytes() + (looks_free ? free_bytes_ : 0);
 }
 
 bool DiskWatch::RefusesAlone() const {

@@ -65,6 +65,7 @@ class DiskWatch {
   const Parts parts_;
   mutable absl::Mutex mutex_;
   DiskReserve reserve_ ABSL_GUARDED_BY(mutex_);
+  uint64_t free_bytes_ ABSL_GUARDED_BY(mutex_) = 0;  // at the last look
   bool flush_is_blocked_ ABSL_GUARDED_BY(mutex_) = false;
   bool others_are_scarce_ ABSL_GUARDED_BY(mutex_) = false;
   bool refuses_alone_ ABSL_GUARDED_BY(mutex_) = false;
