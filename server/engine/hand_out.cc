@@ -17,10 +17,8 @@ void AppendGrantedLeases(absl::Span<const Grant> grants, LeaseRefs* leases) {
 }
 
 Command CommandToReturn(LeaseRefs leases, const RequestIdentity& reserve) {
-  Command command;
-  command.request = DeliveryOf(reserve);
-  command.body = ReturnUndeliveredCommand{.leases = std::move(leases)};
-  return command;
+  return {.request = DeliveryOf(reserve),
+          .body = ReturnUndeliveredCommand{.leases = std::move(leases)}};
 }
 
 }  // namespace
