@@ -12,7 +12,7 @@ import socket
 import threading
 import time
 from multiprocessing.connection import Connection, Pipe, wait
-from typing import Any
+from typing import Any, Literal
 
 from ._children import CANCEL, Nursery, fork, serve_jobs
 from ._codecs import Codec
@@ -75,13 +75,14 @@ class _Child:
     def alive(self) -> bool:
         return not self._life.closed and not wait([self._life, self._jobs], 0)
 
-    def greets(self) -> bool:
-        """Waits until a new child is ready. One that has ended counts too: run() reports that."""
+    def await_start(self) -> Literal["ready", "ended", "hangs"]:
+        """Waits for the greeting of a new child."""
         ready = wait([self._jobs, self._life], _START_S)
         if self._jobs in ready:
             with contextlib.suppress(EOFError, OSError):
                 self._jobs.recv()
-        return bool(ready)
+                return "ready"
+        return "ended" if ready else "hangs"
 
     def run(self, job: Job) -> BaseException | None:
         """Returns what the handler raised. Kills a handler that ignores job.cancelled."""
@@ -165,12 +166,14 @@ class Processes:
                 if child.alive:
                     return child
                 child.kill()
-            for _ in range(_STARTS_MAX):
+            for starts in range(1, _STARTS_MAX + 1):
                 child = self._request_child()
-                if child.greets():
+                state = child.await_start()
+                # If the last one has ended too, run() reports how.
+                if state == "ready" or (state == "ended" and starts == _STARTS_MAX):
                     return child
-                log.warning("a new child process hangs; the worker forks another one")
-                # A nursery that was forked while a thread of gRPC held a lock never recovers.
+                log.warning("a new child process %s; the worker forks another one", state)
+                # A nursery that was forked while a thread of gRPC held a lock hangs or aborts.
                 if child.kill() is None or not self._busy:
                     with contextlib.suppress(OSError):
                         os.kill(self._nursery_pid, signal.SIGKILL)

@@ -137,6 +137,25 @@ class ProcessesTest(NodeTest):
                 worker.close()
         self.assertIn("forks of this program hang", self.failure(job_id).message)
 
+    # gRPC can abort a fresh fork. That failed a job whose handler had not run.
+    def test_a_fork_that_crashes_is_replaced(self):
+        def crash(crashing):
+            with (self.folder / self.queue).open("a") as forks:
+                forks.write("x")
+                number = forks.tell()
+            if number in crashing:
+                os.kill(os.getpid(), signal.SIGKILL)
+
+        for crashing, kind in (([1], "done"), ([2], "done"), (range(99), "failed")):
+            self.queue += "x"
+            self.events.clear()
+            job_id = self.hf.enqueue(self.queue, 0)
+            with mock.patch("gc.freeze", functools.partial(crash, crashing)):
+                worker = self.work(lambda job: None, processes=True, backoff="1h")
+                self.assertEqual(wait_until(self.kinds), [kind])
+                worker.close()
+        self.assertIn("could not start", self.failure(job_id).message)
+
     PROGRAM = """
         worker = Worker(hf, processes=True)
         @worker.job(QUEUE)
