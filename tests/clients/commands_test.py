@@ -201,9 +201,9 @@ class Enqueue(CommandTest):
         done = self.enqueue("--lines", "-", lines=lines)
         added = self.counts()["ready"]
         self.assertEqual((done.returncode, done.stdout), (1, f"{added} jobs enqueued\n"))
-        self.assertIn("not enqueued: lines 201 to 300\n", done.stderr)
+        self.assertIn("not enqueued: line 300\n", done.stderr)
         self.assertIn("because of line 300\n", done.stderr)
-        self.assertIn(f"nothing after line {added + 100} was enqueued", done.stderr)
+        self.assertIn(f"nothing after line {added + 1} was enqueued", done.stderr)
 
     def test_request_id_covers_all_batches_of_a_count(self):
         for _ in range(2):
