@@ -104,6 +104,8 @@ void ClusterMonitor::Send(NodeId node, const PeerPlace& place, uint64_t members_
 void ClusterMonitor::OnAnswer(Call* call) {
   if (const auto line = lines_.find(call->node); line != lines_.end()) {
     line->second.Ended(call->status);
+    // Its channel would fail every call during the backoff, even if the node is back by then.
+    if (call->status.error_code() == grpc::StatusCode::UNAVAILABLE) lines_.erase(line);
   }
   if (--unanswered_ == 0) EndRound();
   Remove();

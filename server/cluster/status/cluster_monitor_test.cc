@@ -238,6 +238,23 @@ TEST_F(ClusterMonitorTest, ConcludesNothingFromSilence) {
   EXPECT_NE(membership_->Get()->Find(kSelf), nullptr);
 }
 
+// `cluster upgrade` was refused right after a rolling restart, because of gRPC's reconnect backoff.
+TEST_F(ClusterMonitorTest, RestartedNodeIsHeardInTheNextRound) {
+  server_->Shutdown();
+  server_ = nullptr;
+  EXPECT_FALSE(Ask().at(kOther).status.ok());
+  EXPECT_FALSE(Ask().at(kOther).status.ok());
+  Other restarted;
+  grpc::ServerBuilder builder;
+  builder.AddListeningPort(membership_->Get()->members.at(kOther).address,
+                           grpc::InsecureServerCredentials());
+  builder.RegisterService(&restarted);
+  const std::unique_ptr<grpc::Server> server = builder.BuildAndStart();
+  ASSERT_NE(server, nullptr);
+  EXPECT_EQ(Ask().at(kOther).status, absl::OkStatus());
+  server->Shutdown();
+}
+
 TEST_F(ClusterMonitorTest, WhoeverAsksDuringARoundIsAnsweredWithItsEndAndStopEndsIt) {
   other_.BeSilent();
   std::optional<ClusterMonitor::Reports> first;
