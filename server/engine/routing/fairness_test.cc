@@ -82,8 +82,11 @@ TEST(BulkWork, KeepsItsOrderWhenLeadershipReturns) {
   node.events().RunUntilIdle();
   node.OnLoop([&] { node.log().StopLeading(absl::UnavailableError("cut off")); });
   node.OnLoop([&] { node.log().Lead(); });
-  node.events().RunFor(100'000);  // given-back commands wait for the retry timer
-  CommitAll(&node);
+  // Given-back commands wait for the retry timer, and large entries rest after a slow commit.
+  for (int round = 0; round < 3; ++round) {
+    node.events().RunFor(100'000);
+    CommitAll(&node);
+  }
   for (size_t i = 1; i < own.size(); ++i)
     EXPECT_LT(node.Enqueued(own[i - 1]), node.Enqueued(own[i]));
 }
