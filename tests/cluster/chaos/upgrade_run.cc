@@ -123,7 +123,10 @@ class UpgradeRun {
     RETURN_IF_ERROR(cluster_->Start(node));
     ASSIGN_OR_RETURN(const Exit exit, cluster_->process(node)->Wait(kEndsWithin));
     verdict_.refusal = cluster_->process(node)->Log();
-    if (exit.signalled || exit.code == 0 || !absl::StrContains(verdict_.refusal, "format")) {
+    // The first release knows no feature levels, and speaks of a format.
+    const bool names_cause = absl::StrContains(verdict_.refusal, "format") ||
+                             absl::StrContains(verdict_.refusal, "has feature level");
+    if (exit.signalled || exit.code == 0 || !names_cause) {
       verdict_.violations.push_back(
           {"the old build refuses a directory of the new level",
            absl::StrCat("it ended with ", exit.ToString(), ": ", verdict_.refusal)});
