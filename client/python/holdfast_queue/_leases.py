@@ -127,7 +127,7 @@ class Leases:
                 if not called and not any(held.renew_at <= now for held in due):
                     times = [timer[0] for timer in self._timers]
                     times += [held.renew_at for held in self._held.values()]
-                    self._awake_at = min(times, default=now + _IDLE_S)
+                    self._awake_at = min([*times, now + _IDLE_S])
                     self._changed.wait(max(self._awake_at - now, 0.001))
                     self._awake_at = 0.0
                     continue

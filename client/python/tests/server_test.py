@@ -108,12 +108,13 @@ class ClientTest(ServerTest):
         for timeout in (0.0005, 0.001, 0.002, 0.003, 0.005):
             with Client(self.cluster.endpoints, timeout=timeout) as hasty:
                 try:
-                    for job in hasty.reserve(self.queue):
+                    for job in hasty.reserve(self.queue, lease=3600):
                         self.hf.release(job)
                 except HoldfastError:
                     failed += 1
         self.assertGreater(failed, 0)
-        self.assertEqual((self.counts().ready, self.counts().reserved), (1, 0))
+        # The server gives a job back after the call has ended. The lease would last an hour.
+        wait_until(lambda: self.counts().ready == 1)
 
     def test_errors_have_the_reasons_of_the_documentation(self) -> None:
         with self.assertRaises(HoldfastError) as caught:
