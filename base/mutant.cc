@@ -87,6 +87,17 @@ constexpr std::array kNames = std::to_array<std::string_view>({
     "RenewalMovesCharge",
     "ExpiredCompanyBuried",
     "TimeoutsSpared",
+    "TurnNotRenewed",
+    "ExpiredLeaseKeepsGroup",
+    "ColdGroupForgetsLeases",
+    "ColdGroupLooksEmpty",
+    "UrgentJobKeepsTurn",
+    "RetryPassed",
+    "BuriedJobPassed",
+    "RunsOverlap",
+    "NoWakeForGroup",
+    "EmptyGroupForgetsLimits",
+    "GroupsNotReviewed",
 });
 static_assert(kNames.size() == static_cast<size_t>(Mutant::kCount));
 

@@ -99,6 +99,18 @@ enum class Mutant : uint8_t {
   kRenewalMovesCharge,        // a renewed lease returns a token that was spent
   kExpiredCompanyBuried,      // leases that expire after a crash bury the harmless jobs
   kTimeoutsSpared,            // jobs that time out at a connected worker are not buried
+  // --- groups
+  kTurnNotRenewed,           // a group keeps its number after a hand-out
+  kExpiredLeaseKeepsGroup,   // a lease that expires still counts against its group
+  kColdGroupForgetsLeases,   // a group that is loaded has no reserved jobs
+  kColdGroupLooksEmpty,      // a group whose next job is cold is passed over
+  kUrgentJobKeepsTurn,       // an urgent job does not move its group's turn
+  kRetryPassed,              // a group does not wait for a retry
+  kBuriedJobPassed,          // a group does not stop at a buried job
+  kRunsOverlap,              // a group gets a turn while its run is reserved
+  kNoWakeForGroup,           // a group sleeps through its next token or the end of its hold
+  kEmptyGroupForgetsLimits,  // the hold and the bucket end with the last job
+  kGroupsNotReviewed,        // a raised limit does not reach the groups that wait
   kCount,
 };
 

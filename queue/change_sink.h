@@ -8,6 +8,7 @@
 
 #include "base/types.h"
 #include "queue/failure_record.h"
+#include "queue/group_record.h"
 #include "queue/job.h"
 #include "queue/records.h"
 
@@ -27,6 +28,9 @@ class ChangeSink {
   virtual void QueueChanged(QueueId id, const QueueRecord* after) = 0;
   virtual void DedupChanged(QueueId queue, std::string_view key, const DedupRecord* before,
                             const DedupRecord* after) = 0;
+  // `before`: as in JobChanged. Of a group that no longer exists, only the id, the queue and the
+  // name count. A group that ends is reported before the next one of its name.
+  virtual void GroupChanged(const GroupRecord& group, const GroupPlaces* before, bool exists) = 0;
   // Any other row: globals, holders, node floors, requests, sessions, graves, cluster record.
   virtual void RowChanged(const SmallRowKey& key, const SmallRow* after) = 0;
 };

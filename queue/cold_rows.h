@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/types.h"
+#include "queue/group_record.h"
 #include "queue/job.h"
 #include "queue/records.h"
 
@@ -28,20 +29,27 @@ struct Needs {
     QueueId queue;
     std::string key;
   };
+  struct GroupName {
+    QueueId queue;
+    std::string name;
+
+    auto operator<=>(const GroupName&) const = default;
+  };
   std::vector<JobId> jobs;
   std::vector<Dedup> dedups;
   std::vector<Scan> scans;
+  std::vector<GroupName> groups = {};
 
-  bool empty() const { return jobs.empty() && dedups.empty() && scans.empty(); }
+  bool empty() const { return jobs.empty() && dedups.empty() && scans.empty() && groups.empty(); }
 };
 
-// What was fetched. The shell leaves out every row whose job (or dedup entry) has a change that
-// is not flushed: the machine has that one in memory, or has deleted it.
+// What was fetched. The shell leaves out every row whose job, group or dedup entry has a change
+// that is not flushed: the machine has that one in memory, or has deleted it.
 struct Loaded {
   struct Scan {
     SetRef set;
     SetKey from;
-    std::vector<Job> jobs;            // every kind but kDedup; in set order
+    std::vector<Job> jobs;            // of a set of jobs; in set order
     std::vector<DedupRecord> dedups;  // kDedup; in set order
     bool exhausted = false;           // the set has no durable member beyond those
     SetKey last;  // the last durable member visited, left out or not; if !exhausted
@@ -58,6 +66,14 @@ struct Loaded {
   std::vector<Scan> scans;
   // The unique keys of all jobs above that hold one. A job is never in memory without its key.
   std::vector<DedupRecord> job_keys = {};
+  // The groups of all jobs above, the members that scans of groups visited, and those named below.
+  std::vector<GroupRecord> groups = {};
+  struct GroupName {
+    QueueId queue;
+    std::string name;
+    GroupId group;  // 0: no group has the name
+  };
+  std::vector<GroupName> group_names = {};
 };
 
 // A large flush is reported in parts, with commands in between.

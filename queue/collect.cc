@@ -11,10 +11,6 @@
 namespace holdfast {
 namespace {
 
-// The sets of a queue whose members are due at some time.
-constexpr SetKind kTimedSets[] = {SetKind::kReserved, SetKind::kDelayed, SetKind::kTtl,
-                                  SetKind::kDedup};
-
 // A job of a timed set is due.
 void EndDueJob(QueueState* queue, SetKind kind, JobNode* node, MachineParts* machine) {
   Lifecycle& lifecycle = machine->lifecycle;
@@ -62,6 +58,27 @@ size_t CollectDedups(QueueState* queue, size_t room, MachineParts* machine) {
   return done;
 }
 
+// The next group that needs a visit; 0 if there is none.
+GroupId FirstDueGroup(const QueueState& queue, LogTime now) {
+  if (queue.groups == nullptr) return GroupId();
+  CHECK(!queue.groups->wakes.HeadUnknown());
+  const SetKey* first = queue.groups->wakes.First();
+  if (first != nullptr && first->key <= now.micros()) return GroupId(first->id);
+  if (queue.record.groups->unreviewed == 0) return GroupId();
+  CHECK(!queue.groups->all.HeadUnknown());
+  return GroupId(queue.groups->all.First()->id);
+}
+
+size_t CollectGroups(QueueState* queue, size_t room, MachineParts* machine) {
+  size_t done = 0;
+  for (; done < room; ++done) {
+    const GroupId group = FirstDueGroup(*queue, machine->now());
+    if (group == GroupId()) break;
+    machine->groups.Place(queue, group);
+  }
+  return done;
+}
+
 // When an unused queue goes.
 LogTime EndOfLinger(const QueueState& queue, const MachineParts& machine) {
   return queue.record.idle_since + machine.globals.settings().idle_queue_linger;
@@ -77,6 +94,7 @@ LogTime ExactDeadline(const QueueState& queue, const MachineParts& machine) {
       deadline = std::min(deadline, LogTime::FromMicros(first->key));
     }
   }
+  if (queue.record.groups->unreviewed > 0) deadline = std::min(deadline, machine.now());
   if (queue.unused()) {
     // Dedup keys keep a queue beyond its linger time: then the deadline is theirs.
     const LogTime end = EndOfLinger(queue, machine);
@@ -139,6 +157,8 @@ void CollectPurged(MachineParts* machine) {
   CHECK(first != nullptr);
   if (ref.kind == SetKind::kDedup) {
     machine->dedups.RemovePurged(ref, *first);
+  } else if (ref.kind == SetKind::kGroups) {
+    machine->groups.RemovePurged(ref, *first);
   } else {
     machine->lifecycle.DeletePurged(machine->tables.jobs.Find(JobId(first->id)));
   }
@@ -167,6 +187,7 @@ size_t CollectQueue(QueueState* queue, size_t room, MachineParts* machine) {
   done += CollectDedups(queue, room - done, machine);
   Queues& queues = machine->tables.queues;
   queues.MarkChanged(queue);
+  done += CollectGroups(queue, room - done, machine);
   if (NextLimitChange(queue->record) <= machine->now()) {
     EndDueLimits(machine->now(), &queue->record);
     queues.Wake(queue);

@@ -16,9 +16,14 @@ namespace holdfast {
 inline constexpr uint32_t kExpireMax = 10'000;
 constexpr size_t ExpireRoom(uint32_t max) { return std::min(max, kExpireMax); }
 
-// Ends the queue's leases, delays, ttls, dedup keys and limits that are due, at most `room` jobs
-// and entries; returns how many. Afterwards either the room is used up, or nothing of the queue is
-// due and its deadline is exact.
+// The sets of a queue whose members are due at some time.
+inline constexpr SetKind kTimedSets[] = {SetKind::kReserved, SetKind::kDelayed, SetKind::kTtl,
+                                         SetKind::kDedup, SetKind::kGroupWakes};
+
+// Ends the queue's leases, delays, ttls, dedup keys and limits that are due, and visits the groups
+// whose wake has come or that lack a review: at most `room` jobs, entries and groups. Returns how
+// many. Afterwards either the room is used up, or nothing of the queue is due and its deadline is
+// exact.
 size_t CollectQueue(QueueState* queue, size_t room, MachineParts* machine);
 
 }  // namespace holdfast

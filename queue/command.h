@@ -19,6 +19,7 @@
 #include "base/types.h"
 #include "queue/failure_record.h"
 #include "queue/feature_level.h"
+#include "queue/group_record.h"
 #include "queue/job.h"
 #include "queue/option_table.h"
 #include "queue/queue_options.h"
@@ -91,6 +92,7 @@ struct JobSpec {
   std::optional<JobPast> past = std::nullopt;
   DedupScope dedup_scope = DedupScope::kWindow;  // both are ignored without a dedup key
   OnRepeat on_repeat = OnRepeat::kKeep;
+  std::string_view group = {};  // at most kGroupNameBytesMax; empty: none
 };
 
 struct LeaseRef {
@@ -108,7 +110,8 @@ struct EnqueueCommand {
 
 // Leases up to `max` jobs, smallest (priority, id) first over all `queues` that are not paused
 // and have room (hand_out_limits.h). None there: kNothingReady. From kLevelOfReserveBytes on, it
-// stops before the first job that exceeds the ReserveBudget.
+// stops before the first job that exceeds the ReserveBudget. Within a queue that has groups, they
+// take turns (group_rules.h).
 struct ReserveCommand {
   absl::InlinedVector<std::string_view, 1> queues;
   uint32_t max = 1;
@@ -166,6 +169,8 @@ struct ReleaseCommand {
   // The queues of the valid leases hand out nothing for this long; [0, kHoldMax]. Never shortens a
   // hold, and leaves a pause alone.
   LogDuration hold = {};
+  // The same for the groups of the valid leases. A job without a group waits that long itself.
+  LogDuration hold_group = {};
 };
 inline constexpr LogDuration kHoldMax = LogDuration::Seconds(60 * 60);
 
@@ -209,7 +214,7 @@ struct KickJobsCommand {
 enum class Existence : uint8_t { kRequire = 0, kCreate = 1 };
 
 // Nothing is handed out of the queue until `duration` has passed (Max(): until resumed).
-// Duration 0 resumes, and ends a hold.
+// Duration 0 resumes, and ends the holds of the queue and its groups.
 struct PauseQueueCommand {
   std::string_view queue;
   LogDuration duration;

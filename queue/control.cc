@@ -38,6 +38,7 @@ Outcome Execute(const PauseQueueCommand& command, MachineParts* machine) {
   if (command.duration == LogDuration()) {
     EndPause(&queue->record);
     queue->record.held_until = LogTime();
+    if (queue->groups != nullptr) machine->groups.EndHolds(queue);
     queues.Wake(queue);
   } else {
     if (machine->globals.level() >= kLevelOfPauseReasons) {
@@ -86,6 +87,9 @@ Outcome Execute(const PutQueueOptionsCommand& command, MachineParts* machine) {
   queues.LowerDeadline(queue, NextLimitChange(queue->record));
   queue->record.options = merged;
   queue->record.has_options = true;
+  if (queue->groups != nullptr && MergeOptions(base, merged, kGroupOptionFields) != base) {
+    machine->groups.OptionsChanged(queue);
+  }
   queues.Wake(queue);  // a limit may have risen
   machine->lifecycle.NoteIdle(queue);
   return Outcome();
@@ -103,6 +107,7 @@ Outcome Execute(const DeleteQueueCommand& command, MachineParts* machine) {
     machine->tables.purged.AddDedups(queue->ref(SetKind::kDedup), std::move(*queue->dedup));
     queue->record.dedup_count = 0;
   }
+  if (queue->groups != nullptr) machine->groups.EndAll(queue);
   if (queue->record.schedule_bytes > 0) machine->schedules.RemoveAllOf(command.queue);
   machine->tables.queues.Remove(queue);
   return outcome;

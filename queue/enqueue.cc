@@ -11,7 +11,7 @@ namespace {
 bool IsValid(const JobSpec& spec) {
   return spec.delay >= LogDuration() && spec.lease >= LogDuration() && spec.ttl >= LogDuration() &&
          spec.dedup_key.size() <= kDedupKeyBytesMax && spec.dedup_window >= LogDuration() &&
-         spec.dedup_window <= kDedupWindowMax &&
+         spec.dedup_window <= kDedupWindowMax && spec.group.size() <= kGroupNameBytesMax &&
          (!spec.past.has_value() || spec.past->delay >= LogDuration());
 }
 
@@ -153,6 +153,7 @@ ItemOutcome EnqueueOne(QueueState* queue, const JobSpec& spec, MachineParts* mac
   if (owner.in_reserve != nullptr) machine->lifecycle.YieldKey(queue, owner.in_reserve);
   const LogTime now = machine->now();
   JobNode* node = machine->lifecycle.Create(queue, NewJob(queue->record, spec, id, now));
+  if (!spec.group.empty()) node->job.group = machine->groups.FindOrCreate(queue, spec.group, id);
   if (spec.buried) {
     machine->lifecycle.Link(queue, node);
   } else {

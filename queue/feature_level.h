@@ -74,6 +74,8 @@ inline constexpr FeatureLevel kLevelOfExactReturns(6);
 inline constexpr FeatureLevel kLevelOfReserveBytes(6);
 // Jobs whose leases expire after their worker has left are not buried together (lost_jobs.h).
 inline constexpr FeatureLevel kLevelOfLeftHolders(6);
+// Jobs can name a group, and queues have options for groups (group_rules.h).
+inline constexpr FeatureLevel kLevelOfGroups(6);
 
 }  // namespace holdfast
 

@@ -12,14 +12,11 @@ namespace {
 
 using WideLevel = unsigned __int128;
 
-constexpr uint64_t kBucketSlackMicros = 50'000;
 // Bounds the log entries that one limited queue causes.
 constexpr uint64_t kWakeGapMicros = 10'000;
 
-uint64_t TokenCost(const RateLimit& rate) { return static_cast<uint64_t>(rate.period.micros()); }
-
 uint64_t CappedLevel(const RateLimit& rate, WideLevel level) {
-  const uint64_t capacity = rate.burst * TokenCost(rate) + rate.jobs * kBucketSlackMicros;
+  const uint64_t capacity = BucketCapacity(rate);
   return level < capacity ? static_cast<uint64_t>(level) : capacity;
 }
 

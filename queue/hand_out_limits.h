@@ -21,6 +21,15 @@
 
 namespace holdfast {
 
+// What a hand-out costs, and what a full bucket holds. REQUIRES: !rate.none().
+inline uint64_t TokenCost(const RateLimit& rate) {
+  return static_cast<uint64_t>(rate.period.micros());
+}
+inline uint64_t BucketCapacity(const RateLimit& rate) {
+  constexpr uint64_t kSlackMicros = 50'000;
+  return rate.burst * TokenCost(rate) + rate.jobs * kSlackMicros;
+}
+
 // How many hand-outs the hold and the rate allow; UINT64_MAX without either.
 uint64_t RateRoom(const QueueRecord& queue, LogTime now);
 // How many hand-outs all limits allow, whether or not jobs are ready.

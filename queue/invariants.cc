@@ -1,5 +1,7 @@
 #include "base/check.h"
 #include "base/mutant.h"
+#include "queue/collect.h"
+#include "queue/group_invariants.h"
 #include "queue/hand_out_limits.h"
 #include "queue/machine.h"
 #include "queue/machine_parts.h"
@@ -59,6 +61,7 @@ void CheckJobsOf(const QueueState& queue, const JobTable& jobs) {
     CHECK_EQ(hash, record.hash_by_state[state]);
     if (state == static_cast<int>(JobState::kReady)) CHECK_EQ(urgent, record.urgent);
   }
+  if (queue.groups != nullptr) hot += queue.groups->all.hot();
   CHECK_EQ(hot, size_t{queue.hot_jobs});
 }
 
@@ -67,8 +70,7 @@ void CheckQueue(const QueueState& queue) {
   const QueueRecord& record = queue.record;
   CHECK_EQ(queue.ttl == nullptr ? 0 : queue.ttl->total(), record.ttl_count);
   CHECK_EQ(queue.dedup == nullptr ? 0 : queue.dedup->order().total(), record.dedup_count);
-  for (const SetKind kind :
-       {SetKind::kReserved, SetKind::kDelayed, SetKind::kTtl, SetKind::kDedup}) {
+  for (const SetKind kind : kTimedSets) {
     const PagedSet* set = queue.FindSet(kind);
     if (set == nullptr) continue;
     set->CheckInvariants();
@@ -84,7 +86,7 @@ void CheckPurged(const Tables& tables) {
   tables.purged.Visit([&](const SetRef& ref, const PagedSet& set) {
     CHECK_GT(set.total(), 0u);
     set.CheckInvariants();
-    if (ref.kind == SetKind::kDedup) return true;
+    if (ref.kind == SetKind::kDedup || ref.kind == SetKind::kGroups) return true;
     jobs += set.total();
     for (const SetKey& key : set.tree()) {
       const JobNode* node = tables.jobs.Find(JobId(key.id));
@@ -141,6 +143,7 @@ void Machine::CheckInvariants() const {
     CheckBucketOf(queue.record, now());
   });
   CheckPurged(tables);
+  CheckGroupInvariants(*parts_);
   CheckSchedulesOf(*parts_);
   tables.queues.CheckInvariants();
   tables.holders.CheckInvariants();

@@ -4,14 +4,26 @@
 
 namespace holdfast {
 
+SetKey ReadyKeyOf(const Job& job) {
+  const uint64_t priority = MutantIs(Mutant::kOrderByWrongKey) ? 0 : job.priority;
+  return {priority + (HasGroup(job) ? kGroupedReadyKeys : 0), job.id.value()};
+}
+
+SetKey ListKeyOf(const Job& job) {
+  SetKey key = PlacesOf(job).state_key;
+  if (job.state == JobState::kReady) key.key %= kGroupedReadyKeys;
+  return key;
+}
+
 JobPlaces PlacesOf(const Job& job) {
   JobPlaces places;
   places.queue = job.queue;
   places.state = job.state;
   places.epoch = job.epoch;
-  const uint64_t priority = MutantIs(Mutant::kOrderByWrongKey) ? 0 : job.priority;
-  const uint64_t key = job.state == JobState::kReady ? priority : job.due.micros();
-  places.state_key = SetKey{key, job.id.value()};
+  places.state_key =
+      job.state == JobState::kReady ? ReadyKeyOf(job) : SetKey{job.due.micros(), job.id.value()};
+  places.group = job.group;
+  places.is_retry = HasGroup(job) && WaitsForRetry(job);
   const bool may_expire = job.state == JobState::kReady || job.state == JobState::kDelayed;
   places.expires = may_expire ? job.expires : LogTime::Never();
   if (job.state == JobState::kReserved) places.holder = job.holder;

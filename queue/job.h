@@ -63,6 +63,9 @@ struct NodeRun {
   auto operator<=>(const NodeRun&) const = default;
 };
 
+// Names a group (group_record.h) within its shard. Never reused. 0: none.
+using GroupId = StrongInt<struct GroupIdTag, uint64_t>;
+
 // Plain data, trivially copyable; its stored form is server/engine/codec/row_codec.h.
 struct Job {
   JobId id;
@@ -98,9 +101,18 @@ struct Job {
   Holder holder;              // of the current lease
   LogDuration current_lease;  // length of the current lease; what a touch renews
   FailureTally failure_records = {};
-  // When the current lease took a rate token. 0: it took none, or began below kLevelOfExactReturns.
+  // When the current lease took a rate token, of its queue or its group. 0: it took none, or began
+  // below kLevelOfExactReturns.
   LogTime charged = {};
+  GroupId group = {};
 };
+
+inline bool HasGroup(const Job& job) { return job.group != GroupId(); }
+
+// True of a job that was given back with a delay, and not of one that its sender delayed.
+inline bool WaitsForRetry(const Job& job) {
+  return job.state == JobState::kDelayed && job.reserves > 0;
+}
 
 inline bool HoldsKey(const Job& job) { return job.key_scope != DedupScope::kWindow; }
 
@@ -123,6 +135,14 @@ struct SetKey {
   static constexpr SetKey Max() { return {UINT64_MAX, UINT64_MAX}; }
 };
 
+// In a queue's ready set, the keys of jobs that have a group are their priorities plus this. So the
+// others come first, and a queue with a backlog needs no conversion when it gets its first group.
+inline constexpr uint64_t kGroupedReadyKeys = uint64_t{1} << 32;
+// The place that the job has while it is ready.
+SetKey ReadyKeyOf(const Job& job);
+// Its place in a list of its state, where ready jobs stand by (priority, id).
+SetKey ListKeyOf(const Job& job);
+
 // The place of a job's unique key in its queue's kDedup set.
 constexpr SetKey KeyPlaceOf(JobId job) { return {LogTime::Never().micros(), job.value()}; }
 
@@ -136,14 +156,44 @@ enum class SetKind : uint8_t {
   kTtl = 4,    // jobs that are ready or delayed and have a ttl, by (expires, id)
   kHeld = 5,   // jobs reserved by one holder, by (0, id)
   kDedup = 6,  // dedup entries of one queue, by (expires, id of the job that made it)
+  // The jobs of one group, under the keys that they have in their state's set.
+  kGroupReady = 7,
+  kGroupDelayed = 8,
+  kGroupReserved = 9,
+  kGroupBuried = 10,
+  kGroupRetries = 11,  // those of kGroupDelayed that wait for a retry
+  // The members of these are the groups of one queue.
+  kGroups = 12,      // all, by (review, group)
+  kTurns = 13,       // those that have a turn, by (priority, number)
+  kGroupWakes = 14,  // those that wait for a time, by (time, group)
 };
+inline constexpr int kSetKinds = 15;
+
+constexpr SetKind GroupSetKindOf(JobState state) {
+  return static_cast<SetKind>(static_cast<int>(SetKind::kGroupReady) + static_cast<int>(state));
+}
+constexpr bool HasJobsOfGroup(SetKind kind) {
+  return kind >= SetKind::kGroupReady && kind <= SetKind::kGroupRetries;
+}
+constexpr bool HasGroups(SetKind kind) { return kind >= SetKind::kGroups; }
+// The state whose purge ends the members of a set. REQUIRES: a state's set, a group's, or kTurns.
+constexpr JobState StateOfSet(SetKind kind) {
+  if (kind == SetKind::kGroupRetries) return JobState::kDelayed;
+  if (kind == SetKind::kTurns) return JobState::kReady;
+  const int first = HasJobsOfGroup(kind) ? static_cast<int>(SetKind::kGroupReady) : 0;
+  return static_cast<JobState>(static_cast<int>(kind) - first);
+}
+constexpr bool HasEpoch(SetKind kind) {
+  return kind <= SetKind::kBuried || HasJobsOfGroup(kind) || kind == SetKind::kTurns;
+}
 
 // Names one ordered set. Which fields count depends on the kind; the others are zero.
 struct SetRef {
   SetKind kind = SetKind::kReady;
-  QueueId queue;       // every kind but kHeld
-  uint32_t epoch = 0;  // the four states and kTtl (one epoch number per queue and kind)
-  Holder holder;       // kHeld
+  QueueId queue = {};  // every kind but kHeld
+  uint32_t epoch = 0;  // HasEpoch(kind): that of StateOfSet(kind)
+  Holder holder = {};  // kHeld
+  GroupId group = {};  // HasJobsOfGroup(kind)
 
   auto operator<=>(const SetRef&) const = default;
 };
@@ -152,10 +202,12 @@ struct SetRef {
 struct JobPlaces {
   QueueId queue;
   JobState state = JobState::kReady;
+  bool is_retry = false;  // it has a group, and a kGroupRetries place
   uint32_t epoch = 0;
   SetKey state_key;
   LogTime expires;  // of the kTtl place; Never(): not in that set
   Holder holder;    // of the kHeld place; none(): not in such a set
+  GroupId group = {};
 
   auto operator<=>(const JobPlaces&) const = default;
 };

@@ -47,6 +47,7 @@ void Lifecycle::Unlink(QueueState* queue, JobNode* node) {
     if (!job.holder.none()) tables_->holders.Remove(job.holder, job);
     if (queue->record.options.max_reserved > 0) tables_->queues.Wake(queue);
   }
+  if (queue->groups != nullptr) groups_->Leave(queue, job);
 }
 
 void Lifecycle::Link(QueueState* queue, JobNode* node) {
@@ -68,6 +69,7 @@ void Lifecycle::Link(QueueState* queue, JobNode* node) {
     tables_->queues.LowerDeadline(queue, job.due);
   }
   if (job.state == JobState::kReady) tables_->queues.Wake(queue);
+  if (queue->groups != nullptr) groups_->Enter(queue, job);
   windows_->KeepUntilFlushed(node);
 }
 
@@ -186,6 +188,7 @@ void Lifecycle::Delete(QueueState* queue, JobNode* node) {
   if (!MutantIs(Mutant::kKeyKeptAfterDelete)) FreeKey(queue, &node->job);
   queue->record.bytes -= CountedBytesOf(node->job);
   if (!MutantIs(Mutant::kCountersNotConserved)) ++queue->record.total_deleted;
+  if (HasGroup(node->job)) groups_->Place(queue, node->job.group);
   windows_->Release(queue, 1);
   Forget(node);
   NoteIdle(queue);
@@ -226,6 +229,7 @@ void Lifecycle::EndAll(QueueState* queue, JobState state) {
   // From here on the jobs are of an older epoch than their queue's, which is how FindOwner knows
   // that they have ended.
   ++queue->record.epochs[static_cast<int>(state)];
+  if (queue->groups != nullptr) groups_->Purged(queue, state);
 }
 
 void Lifecycle::DeletePurged(JobNode* node) {

@@ -31,6 +31,7 @@
 #include "queue/globals.h"
 #include "queue/job.h"
 #include "queue/job_changes.h"
+#include "queue/job_groups.h"
 #include "queue/job_table.h"
 #include "queue/queue_state.h"
 #include "queue/tables.h"
@@ -40,8 +41,9 @@ namespace holdfast {
 
 class Lifecycle {
  public:
-  Lifecycle(const Globals* globals, Tables* tables, DedupKeys* dedups, Windows* windows)
-      : globals_(globals), tables_(tables), dedups_(dedups), windows_(windows) {}
+  Lifecycle(const Globals* globals, Tables* tables, DedupKeys* dedups, Windows* windows,
+            JobGroups* groups)
+      : globals_(globals), tables_(tables), dedups_(dedups), windows_(windows), groups_(groups) {}
 
   // A new job, in no set yet.
   JobNode* Create(QueueState* queue, const Job& job);
@@ -118,6 +120,7 @@ class Lifecycle {
   Tables* const tables_;
   DedupKeys* const dedups_;
   Windows* const windows_;
+  JobGroups* const groups_;
   JobChanges changes_;
   std::vector<EndedLease> ended_leases_;
   uint64_t timeouts_ = 0;

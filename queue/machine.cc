@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "queue/commands.h"
+#include "queue/group_rules.h"
 #include "queue/machine_parts.h"
 #include "queue/needs.h"
 #include "queue/request_share.h"
@@ -23,6 +24,16 @@ Outcome ExecuteNew(const Command& command, RequestShare share, MachineParts* mac
   return outcome;
 }
 
+// nullptr if there is no such set of jobs in memory.
+const PagedSet::Tree* HotJobsOf(const SetRef& ref, const Tables& tables) {
+  if (HasJobsOfGroup(ref.kind)) {
+    const GroupNode* group = tables.FindGroupOf(ref);
+    return group == nullptr ? nullptr : &group->hot(ref.kind);
+  }
+  const PagedSet* set = ref.kind == SetKind::kDedup ? nullptr : tables.FindSet(ref);
+  return set == nullptr ? nullptr : &set->tree();
+}
+
 }  // namespace
 
 MachineParts::MachineParts(const Machine::Options& options)
@@ -32,7 +43,8 @@ MachineParts::MachineParts(const Machine::Options& options)
                .window_jobs_low = options.window_jobs_low,
                .hot_jobs_max = options.hot_jobs_max},
               &tables, &dedups),
-      lifecycle(&globals, &tables, &dedups, &windows) {}
+      groups(&globals, &tables, &windows),
+      lifecycle(&globals, &tables, &dedups, &windows, &groups) {}
 
 bool MachineParts::IsJobKnown(JobId id) const {
   return !globals.HasDrawn(id) || tables.jobs.Find(id) != nullptr || windows.IsAbsent(id);
@@ -75,8 +87,8 @@ std::vector<Needs::Scan> Machine::WantsRefill(size_t max) {
 }
 void Machine::CancelRefills() { parts_->windows.CancelRefills(); }
 void Machine::Flushed(const std::vector<JobId>& jobs, const std::vector<DedupRef>& dedups,
-                      FlushedPart part) {
-  parts_->windows.Flushed(jobs, dedups, part);
+                      FlushedPart part, const std::vector<GroupId>& groups) {
+  parts_->windows.Flushed(jobs, dedups, groups, part);
 }
 
 // --- What follows from commands, beside their outcomes.
@@ -108,13 +120,13 @@ SetRef Machine::StateSet(QueueId id, JobState state) const {
 std::vector<Job> Machine::HotRange(const SetRef& ref, SetKey from, size_t limit,
                                    SetOrder order) const {
   std::vector<Job> jobs;
-  const PagedSet* set = parts_->tables.FindSet(ref);
-  if (set == nullptr || ref.kind == SetKind::kDedup) return jobs;
+  const PagedSet::Tree* const members = HotJobsOf(ref, parts_->tables);
+  if (members == nullptr) return jobs;
   const auto copy = [&](auto place, auto end) {
     for (; place != end && jobs.size() < limit; ++place)
       jobs.push_back(*FindHotJob(JobId(place->id)));
   };
-  const PagedSet::Tree& tree = set->tree();
+  const PagedSet::Tree& tree = *members;
   if (order == SetOrder::kAscending) {
     copy(tree.lower_bound(from), tree.end());
   } else {
@@ -124,6 +136,14 @@ std::vector<Job> Machine::HotRange(const SetRef& ref, SetKey from, size_t limit,
 }
 
 bool Machine::IsFullyHot(const SetRef& ref) const {
+  if (HasJobsOfGroup(ref.kind)) {
+    const GroupNode* group = parts_->tables.FindGroupOf(ref);
+    if (group == nullptr) return false;
+    const GroupState state = CurrentStateOf(group->record, *FindQueue(ref.queue)->groups);
+    const bool retries = ref.kind == SetKind::kGroupRetries;
+    return group->hot(ref.kind).size() ==
+           (retries ? state.retries : state.jobs_in(StateOfSet(ref.kind)));
+  }
   const PagedSet* set = parts_->tables.FindSet(ref);
   return set == nullptr || set->complete();
 }

@@ -87,9 +87,9 @@ class Machine {
   using EndedLease = holdfast::EndedLease;
   std::vector<EndedLease> TakeEndedLeases();
   // These jobs' latest changes are durable (the shell leaves out those changed since): they may
-  // leave memory. Same for dedup entries. Cheap; shrinks windows that are over their size.
+  // leave memory. Same for dedup entries and groups. Cheap; shrinks windows that are too large.
   void Flushed(const std::vector<JobId>& jobs, const std::vector<DedupRef>& dedups,
-               FlushedPart part = FlushedPart::kLast);
+               FlushedPart part = FlushedPart::kLast, const std::vector<GroupId>& groups = {});
 
   // --- Queries. Hot state only; the caller loads what is cold.
   // The earliest log time at which an Expire would do something; Never() if none. May be early.
@@ -105,7 +105,8 @@ class Machine {
   const QueueRecord* FindQueue(QueueId id) const;
   // Names in byte order, from the first one > `after`, at most `limit`.
   std::vector<std::string> ListQueues(std::string_view after, size_t limit) const;
-  // The set of a queue's state, and its hot members from `from` on, at most `limit`.
+  // The set of a queue's state, and the hot members of a set of jobs from `from` on, at most
+  // `limit`.
   SetRef StateSet(QueueId queue, JobState state) const;
   std::vector<Job> HotRange(const SetRef& set, SetKey from, size_t limit,
                             SetOrder order = SetOrder::kAscending) const;
@@ -137,6 +138,8 @@ class Machine {
   void CheckInvariants() const;
 
  private:
+  friend class GroupQueries;
+
   const std::unique_ptr<MachineParts> parts_;
 };
 

@@ -29,6 +29,7 @@ class Flushes final : public ChangeSink {
   void FailureChanged(JobId, uint32_t, const FailureRecord*) override {}
   void QueueChanged(QueueId, const QueueRecord*) override {}
   void DedupChanged(QueueId, std::string_view, const DedupRecord*, const DedupRecord*) override {}
+  void GroupChanged(const GroupRecord&, const GroupPlaces*, bool) override {}
   void RowChanged(const SmallRowKey&, const SmallRow*) override {}
   std::vector<JobId> jobs;
 };

@@ -2,9 +2,10 @@
 //
 //     commands            enqueue, reserve, settle, kick, control, collect, schedule_commands
 //     Lifecycle           a job's moves between its states
-//     Windows             which jobs are in memory
+//     JobGroups           what follows for a job's group
+//     Windows             which jobs and groups are in memory
 //     DedupKeys           dedup keys as they come and go
-//     Tables              jobs, queues, holders and purged sets in memory
+//     Tables              jobs, groups, queues, holders and purged sets in memory
 //     Globals, ClusterRecord, Catalog, ScheduleTable, AnsweredRequests
 //
 // A part uses only parts below it.
@@ -22,6 +23,7 @@
 #include "queue/cluster_record.h"
 #include "queue/dedup_keys.h"
 #include "queue/globals.h"
+#include "queue/job_groups.h"
 #include "queue/lifecycle.h"
 #include "queue/machine.h"
 #include "queue/schedule_table.h"
@@ -57,6 +59,7 @@ struct MachineParts {
   Tables tables;
   DedupKeys dedups;
   Windows windows;
+  JobGroups groups;
   Lifecycle lifecycle;
   std::string_view scope;  // of the current command; valid only within Machine::Apply
 };

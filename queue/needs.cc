@@ -13,6 +13,7 @@
 #include "queue/collect.h"
 #include "queue/commands.h"
 #include "queue/reserve.h"
+#include "queue/turn_plan.h"
 
 namespace holdfast {
 namespace {
@@ -29,28 +30,31 @@ void NeedLeases(const LeaseRefs& leases, const MachineParts& machine, Needs* nee
 // For CollectQueue(queue, room); returns at most as many jobs and entries as it will take.
 size_t NeedDue(const QueueState& queue, LogTime now, size_t room, const Windows& windows,
                Needs* needs) {
-  constexpr SetKind kKinds[] = {SetKind::kReserved, SetKind::kDelayed, SetKind::kTtl,
-                                SetKind::kDedup};
   const size_t scans_before = needs->scans.size();
-  size_t due = 0;
+  uint64_t due = 0;
   size_t leases = 0;
-  for (const SetKind kind : kKinds) {
+  // These are not certain to be taken: a group has had its visit when one of its jobs has.
+  uint64_t groups = queue.record.groups->unreviewed;
+  for (const SetKind kind : kTimedSets) {
     const PagedSet* set = queue.FindSet(kind);
     if (set == nullptr) continue;
     if (!set->WindowReachesBeyond(now.micros())) {
       windows.NeedFirst(queue.ref(kind), *set, room + 1, needs);
     }
     const size_t count = set->CountUpTo(now.micros(), room);
-    due += count;
+    (kind == SetKind::kGroupWakes ? groups : due) += count;
     if (kind == SetKind::kReserved) leases = count;
   }
-  due = std::min(due, room);
+  due = std::min<uint64_t>(due, room);
   if (needs->scans.size() > scans_before) return 0;
   // A job whose lease ends may end by its ttl in the same visit.
-  const size_t taken = std::min(room, due + leases);
-  for (const SetKind kind : kKinds) {
+  const size_t taken = std::min<uint64_t>(room, due + leases + groups);
+  for (const SetKind kind : kTimedSets) {
     const PagedSet* set = queue.FindSet(kind);
     if (set != nullptr) windows.NeedFirst(queue.ref(kind), *set, taken + 1, needs);
+  }
+  if (queue.record.groups->unreviewed > 0) {
+    windows.NeedFirst(queue.ref(SetKind::kGroups), queue.groups->all, taken + 1, needs);
   }
   return due;
 }
@@ -58,7 +62,7 @@ size_t NeedDue(const QueueState& queue, LogTime now, size_t room, const Windows&
 // May take two rounds: the key's entry names the job.
 void NeedKey(const QueueState& queue, const JobSpec& spec, const MachineParts& machine,
              Needs* needs) {
-  if (spec.dedup_key.empty()) return;
+  if (spec.dedup_key.empty() || queue.dedup == nullptr) return;
   if (const DedupTable::Item* item = queue.dedup->Find(spec.dedup_key)) {
     if (RepeatReadsJob(spec, item->second)) NeedJob(item->second.job, machine, needs);
     return;
@@ -69,16 +73,30 @@ void NeedKey(const QueueState& queue, const JobSpec& spec, const MachineParts& m
   needs->dedups.push_back(Needs::Dedup{id, std::string(spec.dedup_key)});
 }
 
+void NeedGroup(const QueueState& queue, const JobSpec& spec, const MachineParts& machine,
+               Needs* needs) {
+  if (spec.group.empty() || queue.groups == nullptr || queue.groups->all.complete()) return;
+  const QueueId id = queue.record.id;
+  if (queue.groups->Find(spec.group) != nullptr || machine.tables.groups.IsAbsent(id, spec.group)) {
+    return;
+  }
+  needs->groups.push_back({id, std::string(spec.group)});
+}
+
 void NeedFor(const EnqueueCommand& command, LogTime, const MachineParts& machine, Needs* needs) {
   const QueueState* queue = machine.tables.queues.Find(command.queue);
-  if (queue == nullptr || queue->dedup == nullptr) return;
-  for (const JobSpec& spec : command.jobs) NeedKey(*queue, spec, machine, needs);
+  if (queue == nullptr || (queue->dedup == nullptr && queue->groups == nullptr)) return;
+  for (const JobSpec& spec : command.jobs) {
+    NeedKey(*queue, spec, machine, needs);
+    NeedGroup(*queue, spec, machine, needs);
+  }
 }
 
 void NeedFor(const TickCommand& command, LogTime, const MachineParts& machine, Needs* needs) {
   const QueueState* queue = machine.tables.queues.Find(command.queue);
-  if (queue == nullptr || queue->dedup == nullptr || !command.job.has_value()) return;
+  if (queue == nullptr || !command.job.has_value()) return;
   NeedKey(*queue, *command.job, machine, needs);
+  NeedGroup(*queue, *command.job, machine, needs);
 }
 
 void NeedFor(const ReserveCommand& command, LogTime now, const MachineParts& machine,
@@ -87,6 +105,10 @@ void NeedFor(const ReserveCommand& command, LogTime now, const MachineParts& mac
   if (CheckHolder(command.holder, machine) != OutcomeCode::kOk) return;
   size_t room = ReserveRoom(command.max);
   for (const QueueState* queue : QueuesOf(command, machine)) {
+    if (queue->groups != nullptr) {
+      PlanTurns(*queue, HandOutsOf(command, *queue, now), now, machine, needs);
+      continue;
+    }
     const bool due = queue->record.deadline <= now;
     if (due && room > 0 && queue->live_jobs() > 0) {
       room -= std::min(room, NeedDue(*queue, now, room, machine.windows, needs));

@@ -50,6 +50,10 @@ template <class Row>
 bool MachineAccepts(const Row& /*option*/, uint64_t /*value*/) {
   return true;
 }
+template <class Row>
+bool MachineAccepts(const Row& /*option*/, bool /*value*/) {
+  return true;
+}
 template <class Row, class Enum>
 requires std::is_enum_v<Enum>
 bool MachineAccepts(const Row& option, Enum value) {

@@ -69,6 +69,10 @@ struct OptionRange<std::string> {
   OptionSyntax syntax = OptionSyntax::kAnyText;
 };
 
+// A switch, which is off by default.
+template <>
+struct OptionRange<bool> {};
+
 // A struct is set as a whole. queue_options.h has the ranges of its parts.
 template <>
 struct OptionRange<RetryPolicy> {};
@@ -195,6 +199,41 @@ inline constexpr std::tuple kOptionTable = {
         .unset = "the node's setting",
         .applies_to = "[warnings](monitoring.md) about old ready jobs",
     },
+    QueueOption<&QueueOptions::group_max_reserved>{
+        .name = "group_max_reserved",
+        .bit = 10,
+        .level = kLevelOfGroups,
+        .flag = "--group-max-reserved",
+        .help = "Maximum number of jobs of one group that are reserved at once; 0: no limit",
+        .label = "Max reserved jobs per group",
+        .unset = "no limit",
+        .applies_to = "the next hand-out of each [group](groups.md)",
+    },
+    QueueOption<&QueueOptions::group_failure>{
+        .name = "group_failure",
+        .bit = 11,
+        .level = kLevelOfGroups,
+        .range = {.words = {"next", "wait", "stop"}},
+        .flag = "--group-failure",
+        .help =
+            "After a failure, the group goes on, waits for the retry, or also stops at a burial",
+        .label = "When a job of a group fails",
+        .applies_to = "the next hand-out of each [group](groups.md)",
+    },
+    QueueOption<&QueueOptions::group_max_rate>{
+        .name = "group_max_rate",
+        .bit = 12,
+        .level = kLevelOfGroups,
+    },
+    QueueOption<&QueueOptions::group_runs>{
+        .name = "group_runs",
+        .bit = 13,
+        .level = kLevelOfGroups,
+        .flag = "--group-runs",
+        .help = "Hand out consecutive jobs of one group together, one run at a time",
+        .label = "Runs of one group",
+        .applies_to = "the next hand-out of each [group](groups.md)",
+    },
 };
 
 // Calls `visit` with each row whose bit is in `fields`, in the order of the bits. Each row has its
@@ -240,6 +279,11 @@ inline constexpr uint32_t kFieldMaxReserved = kFieldOf<&QueueOptions::max_reserv
 inline constexpr uint32_t kFieldDedupWindow = kFieldOf<&QueueOptions::dedup_window>;
 inline constexpr uint32_t kFieldMaxRate = kFieldOf<&QueueOptions::max_rate>;
 inline constexpr uint32_t kFieldAlertAge = kFieldOf<&QueueOptions::alert_age>;
+
+// The options that decide which groups have a turn.
+inline constexpr uint32_t kGroupOptionFields =
+    kFieldOf<&QueueOptions::group_max_reserved> | kFieldOf<&QueueOptions::group_failure> |
+    kFieldOf<&QueueOptions::group_max_rate> | kFieldOf<&QueueOptions::group_runs>;
 
 // The options among `fields` that differ from their defaults.
 inline uint32_t NonDefaultOptions(const QueueOptions& options, uint32_t fields) {

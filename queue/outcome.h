@@ -25,7 +25,7 @@ enum class OutcomeCode : uint8_t {
   kNotKickable = 6,        // the job is neither buried nor delayed
   kQueueFullJobs = 7,      // the queue's max_jobs
   kQueueFullBytes = 8,     // the queue's max_bytes
-  kReservedCap = 9,        // reserve-by-id: the queue's max_reserved
+  kReservedCap = 9,        // reserve-by-id: max_reserved or group_max_reserved
   kHolderGone = 10,        // a reserve for a closed holder or an old incarnation
   kSessionExpired = 11,    // unknown session: not executed
   kOutcomeForgotten = 12,  // session request at or below its floor: not executed again
@@ -35,7 +35,7 @@ enum class OutcomeCode : uint8_t {
   kInvalidArgument = 16,  // out of a bound that the frontends check first
   kPartial = 17,          // items carry codes of their own and differ
   kRecordChanged = 18,    // a record, catalog row or schedule has changed: nothing was done
-  kRateLimited = 19,      // reserve-by-id: the queue's max_rate, or a hold
+  kRateLimited = 19,      // reserve-by-id: a rate or a hold, of the queue or the group
   kScheduleNotFound = 20,
   kTooManySchedules = 21,
   kCatalogFull = 22,

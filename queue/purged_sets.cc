@@ -17,13 +17,18 @@ void PurgedSets::AddDedups(const SetRef& ref, DedupTable dedups) {
   changed_.Mark(ref);
 }
 
+void PurgedSets::AddGroups(const SetRef& ref, PagedSet groups) {
+  sets_[ref].jobs = std::move(groups);
+  changed_.Mark(ref);
+}
+
 void PurgedSets::Restore(const SetRef& ref, const GraveRow& row) {
   Members& members = sets_[ref];
   if (ref.kind == SetKind::kDedup) {
     members.dedups = DedupTable::Cold(row.members);
   } else {
     members.jobs = PagedSet::Cold(row.members);
-    jobs_ += row.members;
+    if (ref.kind != SetKind::kGroups) jobs_ += row.members;
   }
 }
 
@@ -53,6 +58,13 @@ void PurgedSets::RemoveDedup(const SetRef& ref, std::string_view key) {
   const auto set = sets_.find(ref);
   CHECK(set != sets_.end());
   set->second.dedups.Remove(key);
+  EndIfEmpty(set);
+}
+
+void PurgedSets::RemoveGroup(const SetRef& ref, SetKey place) {
+  const auto set = sets_.find(ref);
+  CHECK(set != sets_.end());
+  set->second.jobs.Remove(place);
   EndIfEmpty(set);
 }
 

@@ -29,6 +29,8 @@ class PurgedSets {
   void AddJobs(const SetRef& ref, PagedSet jobs);
   // REQUIRES: the table has members.
   void AddDedups(const SetRef& ref, DedupTable dedups);
+  // The same for all groups of a deleted queue.
+  void AddGroups(const SetRef& ref, PagedSet groups);
   // From a durable row. The members are all cold.
   void Restore(const SetRef& ref, const GraveRow& row);
 
@@ -53,12 +55,13 @@ class PurgedSets {
   // A hot member has been collected; an empty set ends. REQUIRES: the set has that member.
   void RemoveJob(const SetRef& ref, SetKey place);
   void RemoveDedup(const SetRef& ref, std::string_view key);
+  void RemoveGroup(const SetRef& ref, SetKey place);
 
   std::vector<SetRef> TakeChanged() { return changed_.Take(); }
 
  private:
   struct Members {
-    PagedSet jobs;      // every kind but kDedup
+    PagedSet jobs;      // every kind but kDedup; of kGroups, they are groups
     DedupTable dedups;  // kDedup
 
     PagedSet& order(SetKind kind) { return kind == SetKind::kDedup ? dedups.order() : jobs; }

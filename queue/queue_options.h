@@ -38,6 +38,13 @@ constexpr const RetryPolicy& PolicyOr(const RetryPolicy& own, const RetryPolicy&
 
 enum class ExpiryAction : uint8_t { kBury = 0, kDelete = 1 };
 
+// What a job that was given back does to the other jobs of its group.
+enum class GroupFailure : uint8_t {
+  kNext = 0,  // they go on
+  kWait = 1,  // they wait while it is delayed
+  kStop = 2,  // they also wait while any job of the group is buried
+};
+
 // What the API accepts, for a queue and for a job.
 inline constexpr LogDuration kLeaseShortest = LogDuration::Millis(1);
 inline constexpr LogDuration kLeaseLongest = LogDuration::Seconds(30 * 24 * 60 * 60);
@@ -78,6 +85,12 @@ struct QueueOptions {
   RateLimit max_rate = {};
   // Monitoring warns when a ready job is older. 0: the node's default. Changes no outcome.
   LogDuration alert_age = {};
+  // These apply to each group, and not to jobs without one.
+  uint64_t group_max_reserved = 0;  // 0: no limit
+  GroupFailure group_failure = GroupFailure::kNext;
+  RateLimit group_max_rate = {};
+  // A turn takes consecutive jobs, and a group has no turn while an earlier job is reserved.
+  bool group_runs = false;
 
   auto operator<=>(const QueueOptions&) const = default;
 };

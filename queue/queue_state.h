@@ -10,6 +10,7 @@
 #include <memory>
 
 #include "queue/dedup_table.h"
+#include "queue/group_table.h"
 #include "queue/paged_set.h"
 #include "queue/records.h"
 
@@ -25,12 +26,13 @@ struct QueueState {
   std::unique_ptr<PagedSet> buried;
   std::unique_ptr<PagedSet> ttl;
   std::unique_ptr<DedupTable> dedup;
-  uint64_t record_hash = 0;          // of the record as last drained; 0: not yet
-  uint32_t hot_jobs = 0;             // live jobs in memory
-  uint32_t ring_place = kNotInRing;  // in HotQueues
-  bool changed = false;              // is in the list of undrained queue changes
-  bool wakeup = false;               // is in the list of wake-ups
-  bool referenced = false;           // used since the eviction cursor last passed
+  std::unique_ptr<QueueGroups> groups;  // nullptr if and only if it has none
+  uint64_t record_hash = 0;             // of the record as last drained; 0: not yet
+  uint32_t hot_jobs = 0;                // live jobs and groups in memory
+  uint32_t ring_place = kNotInRing;     // in HotQueues
+  bool changed = false;                 // is in the list of undrained queue changes
+  bool wakeup = false;                  // is in the list of wake-ups
+  bool referenced = false;              // used since the eviction cursor last passed
 
   // The set of a kind; made if need be. REQUIRES: kReady..kTtl.
   PagedSet& Set(SetKind kind) {
@@ -56,7 +58,9 @@ struct QueueState {
     if (kind == SetKind::kBuried) return buried.get();
     if (kind == SetKind::kTtl) return ttl.get();
     if (kind == SetKind::kDedup && dedup != nullptr) return &dedup->order();
-    return nullptr;
+    if (!HasGroups(kind) || groups == nullptr) return nullptr;
+    if (kind == SetKind::kGroups) return &groups->all;
+    return kind == SetKind::kTurns ? &groups->turns : &groups->wakes;
   }
   const PagedSet* FindSet(SetKind kind) const {
     return const_cast<QueueState*>(this)->FindSet(kind);
@@ -67,9 +71,12 @@ struct QueueState {
     SetRef ref;
     ref.kind = kind;
     ref.queue = record.id;
-    const bool has_epoch = kind <= SetKind::kBuried;
-    if (has_epoch) ref.epoch = record.epochs[static_cast<int>(kind)];
+    if (HasEpoch(kind)) ref.epoch = record.epochs[static_cast<int>(StateOfSet(kind))];
     return ref;
+  }
+  // False also for a turn that a purge has ended.
+  bool IsAmongTurns(const GroupPlaces& places) const {
+    return places.has_turn() && places.epoch == record.epochs[static_cast<int>(JobState::kReady)];
   }
 
   uint64_t jobs_in(JobState state) const { return record.counts[static_cast<int>(state)]; }
@@ -80,7 +87,7 @@ struct QueueState {
   // True if nothing but the linger time keeps the queue.
   bool unused() const {
     return live_jobs() == 0 && !record.has_options && record.paused_until == LogTime() &&
-           record.held_until == LogTime() && record.schedule_bytes == 0;
+           record.held_until == LogTime() && record.schedule_bytes == 0 && groups == nullptr;
   }
 
  private:

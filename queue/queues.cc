@@ -30,6 +30,9 @@ QueueState* Queues::Restore(const QueueRecord& record) {
   if (record.dedup_count > 0) {
     queue->dedup = std::make_unique<DedupTable>(DedupTable::Cold(record.dedup_count));
   }
+  if (!record.groups.empty()) {
+    queue->groups = std::make_unique<QueueGroups>(QueueGroups::Cold(*record.groups));
+  }
   deadlines_.Move(record.id, LogTime::Never(), record.deadline);
   queue->record_hash = HashOf(record);
   drained_hash_ += queue->record_hash;

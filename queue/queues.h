@@ -41,7 +41,7 @@ class Queues {
   QueueState* Create(QueueId id, std::string_view name, LogTime now);
   // From a durable record. The queue's sets are all cold.
   QueueState* Restore(const QueueRecord& record);
-  // REQUIRES: the queue holds no live job and no dedup key.
+  // REQUIRES: the queue holds no live job, no group and no dedup key.
   void Remove(QueueState* queue);
 
   void MarkChanged(QueueState* queue) {

@@ -11,9 +11,11 @@
 
 #include "base/types.h"
 #include "queue/command.h"
+#include "queue/group_record.h"
 #include "queue/job.h"
 #include "queue/outcome.h"
 #include "queue/queue_options.h"
+#include "queue/sparse.h"
 
 namespace holdfast {
 
@@ -57,6 +59,7 @@ struct QueueRecord {
   uint64_t schedule_bytes = 0;  // as ScheduleTable::BytesOf counts; 0: it has no schedules
   LogTime paused_since = {};    // 0: not paused, or not known
   std::string pause_reason = {};
+  Sparse<GroupTotals> groups = {};  // empty if and only if it has none
 };
 
 // False if all fields of feature level 5 have their defaults. They are then not stored or hashed.

@@ -1,13 +1,17 @@
 #include "queue/reserve.h"
 
 #include <algorithm>
+#include <forward_list>
 
+#include "absl/container/inlined_vector.h"
 #include "base/check.h"
 #include "base/mutant.h"
 #include "queue/collect.h"
 #include "queue/commands.h"
+#include "queue/group_rules.h"
 #include "queue/hand_out_limits.h"
 #include "queue/lost_jobs.h"
+#include "queue/turn_plan.h"
 
 namespace holdfast {
 namespace {
@@ -32,6 +36,10 @@ Grant Lease(QueueState* queue, JobNode* node, const Holder& holder, LogDuration 
   job.due = machine->now() + job.current_lease;
   const bool has_rate = !queue->record.options.max_rate.none();
   if (has_rate && machine->globals.level() >= kLevelOfExactReturns) job.charged = machine->now();
+  if (queue->groups != nullptr) {
+    machine->groups.HandOut(queue, job);
+    if (HasGroup(job) && !queue->record.options.group_max_rate.none()) job.charged = machine->now();
+  }
   machine->lifecycle.Link(queue, node);
   if (has_rate) {
     TakeToken(machine->now(), &queue->record);
@@ -40,11 +48,69 @@ Grant Lease(QueueState* queue, JobNode* node, const Holder& holder, LogDuration 
   return Grant{job, queue->record.name};
 }
 
-// A queue that has a job to lease, and the place of its first one.
+// What is left of the plan for a queue that has groups.
+struct OpenPlan {
+  TurnSteps steps;
+  size_t next = 0;
+};
+
+// A queue that has a job to lease, and the (priority, id) of its first one.
 struct Source {
   SetKey first;
   QueueState* queue;
+  OpenPlan* plan = nullptr;
 };
+
+// Takes the plan's next step, up to the change of its job.
+JobNode* BeginStep(QueueState* queue, OpenPlan* plan, MachineParts* machine) {
+  const TurnStep& step = plan->steps[plan->next++];
+  machine->tables.queues.MarkChanged(queue);
+  if (step.group != GroupId()) machine->groups.Change(queue, step.group).first = step.first;
+  if (step.kind != TurnStep::Kind::kReview) return machine->tables.jobs.Find(step.job);
+  machine->groups.Place(queue, step.group);
+  return nullptr;
+}
+
+// Carries out the plan's steps before its next hand-out. False if it has none.
+bool FindTurn(QueueState* queue, OpenPlan* plan, MachineParts* machine, Source* source) {
+  while (plan->next < plan->steps.size()) {
+    const TurnStep& step = plan->steps[plan->next];
+    if (step.kind == TurnStep::Kind::kHandOut) {
+      *source = {ListKeyOf(machine->tables.jobs.Find(step.job)->job), queue, plan};
+      return true;
+    }
+    if (JobNode* node = BeginStep(queue, plan, machine)) machine->lifecycle.ExpireJob(queue, node);
+    // The plan may end here for lack of room, before the jobs that waiting reserves could get.
+    machine->tables.queues.Wake(queue);
+  }
+  return false;
+}
+
+// A queue that has groups leaves what is due to the expire commands, so its plan stays valid.
+bool OpenTurns(const ReserveCommand& command, QueueState* queue, OpenPlan* plan,
+               MachineParts* machine, Source* source) {
+  const LogTime now = machine->now();
+  Needs missing;
+  plan->steps = PlanTurns(*queue, HandOutsOf(command, *queue, now), now, *machine, &missing);
+  CHECK(missing.empty());
+  // OfferedJobs counts too few of such jobs, so too few waiting reserves may have been woken.
+  const QueueOptions& options = queue->record.options;
+  if (!plan->steps.empty() && (options.group_runs || !options.group_max_rate.none())) {
+    machine->tables.queues.Wake(queue);
+  }
+  return FindTurn(queue, plan, machine, source);
+}
+
+// kOk if the limits of the job's group allow a hand-out by id. The order of its jobs is ignored.
+OutcomeCode CheckGroupRoom(const QueueState& queue, const Job& job, const MachineParts& machine) {
+  if (!HasGroup(job)) return OutcomeCode::kOk;
+  const QueueOptions& options = queue.record.options;
+  const GroupState group =
+      CurrentStateOf(machine.tables.groups.Find(job.group)->record, *queue.record.groups);
+  if (GroupLimitRoom(group, options) == 0) return OutcomeCode::kReservedCap;
+  const bool may_go = GroupRateRoom(group, options, machine.now()) > 0;
+  return may_go ? OutcomeCode::kOk : OutcomeCode::kRateLimited;
+}
 
 // Finds the queue's first ready job that has not expired, and expires others on the way, which
 // takes room. False if there is none within the room.
@@ -63,7 +129,22 @@ bool FindSource(QueueState* queue, size_t* room, MachineParts* machine, Source* 
   return false;
 }
 
+// After a hand-out from `source`: finds the queue's next job, if its limits allow one.
+bool FindNextSource(size_t* room, MachineParts* machine, Source* source) {
+  QueueState* const queue = source->queue;
+  if (source->plan != nullptr) return FindTurn(queue, source->plan, machine, source);
+  if (!IsUnderReservedCap(*queue)) return false;
+  if (RateRoom(queue->record, machine->now()) == 0 && !MutantIs(Mutant::kReserveBeyondBucket)) {
+    return false;
+  }
+  return FindSource(queue, room, machine, source);
+}
+
 }  // namespace
+
+uint64_t HandOutsOf(const ReserveCommand& command, const QueueState& queue, LogTime now) {
+  return std::min<uint64_t>(command.max, HandOutRoom(queue.record, now));
+}
 
 OutcomeCode CheckHolder(const Holder& holder, const MachineParts& machine) {
   const bool closed =
@@ -101,17 +182,22 @@ Outcome Execute(const ReserveCommand& command, MachineParts* machine) {
   size_t room = ReserveRoom(command.max);
   const std::vector<QueueState*> named = QueuesOf(command, *machine);
   const size_t prefetched = command.max / std::max<size_t>(named.size(), 1);
-  std::vector<Source> sources;  // a heap with the smallest place on top
+  std::forward_list<OpenPlan> plans;
+  absl::InlinedVector<Source, 1> sources;  // a heap with the smallest place on top
   const auto later = [](const Source& a, const Source& b) { return b.first < a.first; };
   Source source;
   for (QueueState* queue : named) {
-    // A lease, delay or pause that has ended must not hide a job.
-    if (queue->record.deadline <= now && room > 0 && queue->live_jobs() > 0) {
-      room -= std::min(room, CollectQueue(queue, room, machine));
+    if (queue->groups != nullptr) {
+      if (!OpenTurns(command, queue, &plans.emplace_front(), machine, &source)) continue;
+    } else {
+      // A lease, delay or pause that has ended must not hide a job.
+      if (queue->record.deadline <= now && room > 0 && queue->live_jobs() > 0) {
+        room -= std::min(room, CollectQueue(queue, room, machine));
+      }
+      if (HandOutRoom(queue->record, now) == 0) continue;
+      if (prefetched > 1) machine->tables.PrefetchFirst(queue->ready, prefetched);
+      if (!FindSource(queue, &room, machine, &source)) continue;
     }
-    if (HandOutRoom(queue->record, now) == 0) continue;
-    if (prefetched > 1) machine->tables.PrefetchFirst(queue->ready, prefetched);
-    if (!FindSource(queue, &room, machine, &source)) continue;
     sources.push_back(source);
     std::push_heap(sources.begin(), sources.end(), later);
   }
@@ -120,8 +206,8 @@ Outcome Execute(const ReserveCommand& command, MachineParts* machine) {
   ReserveBudget budget;
   while (!sources.empty() && outcome.grants.size() < command.max) {
     std::pop_heap(sources.begin(), sources.end(), later);
-    QueueState* queue = sources.back().queue;
-    JobNode* node = machine->tables.jobs.Find(JobId(sources.back().first.id));
+    source = sources.back();
+    JobNode* node = machine->tables.jobs.Find(JobId(source.first.id));
     if (!budget.Take(node->job.payload_size_bytes) &&
         machine->globals.level() >= kLevelOfReserveBytes) {
       // Other reserves may be waiting for jobs that this one was expected to take.
@@ -129,10 +215,9 @@ Outcome Execute(const ReserveCommand& command, MachineParts* machine) {
       break;
     }
     sources.pop_back();
-    outcome.grants.push_back(Lease(queue, node, command.holder, command.lease, machine));
-    if (outcome.grants.size() == command.max || !IsUnderReservedCap(*queue)) continue;
-    if (RateRoom(queue->record, now) == 0 && !MutantIs(Mutant::kReserveBeyondBucket)) continue;
-    if (!FindSource(queue, &room, machine, &source)) continue;
+    if (source.plan != nullptr) BeginStep(source.queue, source.plan, machine);
+    outcome.grants.push_back(Lease(source.queue, node, command.holder, command.lease, machine));
+    if (outcome.grants.size() == command.max || !FindNextSource(&room, machine, &source)) continue;
     sources.push_back(source);
     std::push_heap(sources.begin(), sources.end(), later);
   }
@@ -150,6 +235,8 @@ Outcome Execute(const ReserveJobCommand& command, MachineParts* machine) {
   if (node->job.state == JobState::kReserved) return Refused(OutcomeCode::kReserved);
   if (!IsUnderReservedCap(*queue)) return Refused(OutcomeCode::kReservedCap);
   if (RateRoom(queue->record, machine->now()) == 0) return Refused(OutcomeCode::kRateLimited);
+  const OutcomeCode group = CheckGroupRoom(*queue, node->job, *machine);
+  if (group != OutcomeCode::kOk) return Refused(group);
   Outcome outcome;
   outcome.grants.push_back(Lease(queue, node, command.holder, command.lease, machine));
   return outcome;

@@ -23,6 +23,8 @@ constexpr size_t ReserveRoom(uint32_t max) { return size_t{max} + 16; }
 OutcomeCode CheckHolder(const Holder& holder, const MachineParts& machine);
 // The queues that exist among those named, each once, by id.
 std::vector<QueueState*> QueuesOf(const ReserveCommand& command, const MachineParts& machine);
+// How many jobs the command may take from the queue, whether or not they are ready.
+uint64_t HandOutsOf(const ReserveCommand& command, const QueueState& queue, LogTime now);
 // True if the queue's max_reserved allows one more lease.
 bool IsUnderReservedCap(const QueueState& queue);
 

@@ -58,6 +58,9 @@ void Machine::Restore(const QueueRecord& record) {
     PagedSet* set = queue->FindSet(kind);
     if (set->total() > 0) parts_->windows.WantRefill(queue->ref(kind), set);
   }
+  if (record.groups->turns > 0) {
+    parts_->windows.WantRefill(queue->ref(SetKind::kTurns), &queue->groups->turns);
+  }
 }
 
 void Machine::Restore(const SmallRowKey& key, const SmallRow& row) {
@@ -91,6 +94,7 @@ void Machine::DrainChanges(ChangeSink* sink) {
   parts.lifecycle.DrainChanges(sink);
   parts.tables.queues.DrainChanges(sink);
   parts.dedups.DrainChanges(sink);
+  parts.tables.groups.DrainChanges(sink);
   if (parts.globals.TakeChanged()) ReportRow(GlobalsKey(), &parts.globals.row(), sink);
   ReportHolders(&parts.tables.holders, sink);
   ReportAnswers(&parts.answered, sink);

@@ -5,6 +5,7 @@
 
 #include "base/mutant.h"
 #include "queue/commands.h"
+#include "queue/group_rules.h"
 #include "queue/hand_out_limits.h"
 #include "queue/lost_jobs.h"
 
@@ -56,7 +57,8 @@ Outcome Execute(const DeleteCommand& command, MachineParts* machine) {
 
 Outcome Execute(const ReleaseCommand& command, MachineParts* machine) {
   if (command.delay.value_or(LogDuration()) < LogDuration() || !command.failure.fits() ||
-      command.hold < LogDuration() || command.hold > kHoldMax) {
+      command.hold < LogDuration() || command.hold > kHoldMax ||
+      command.hold_group < LogDuration() || command.hold_group > kHoldMax) {
     return Refused(OutcomeCode::kInvalidArgument);
   }
   Lifecycle& lifecycle = machine->lifecycle;
@@ -71,6 +73,10 @@ Outcome Execute(const ReleaseCommand& command, MachineParts* machine) {
       queue->record.held_until = std::max(queue->record.held_until, machine->now() + command.hold);
       machine->tables.queues.LowerDeadline(queue, queue->record.held_until);
     }
+    const LogTime hold_end = machine->now() + command.hold_group;
+    if (command.hold_group > LogDuration() && HasGroup(job)) {
+      machine->groups.Hold(queue, job.group, hold_end);
+    }
     if (command.priority.has_value()) job.priority = *command.priority;
     if (command.delay.has_value()) job.delay = *command.delay;
     if (command.mode == ReleaseMode::kFail) {
@@ -83,6 +89,11 @@ Outcome Execute(const ReleaseCommand& command, MachineParts* machine) {
       lifecycle.Retry(queue, node);
     } else {
       lifecycle.MakeReadyAt(queue, node, machine->now() + command.delay.value_or(LogDuration()));
+    }
+    if (command.hold_group > LogDuration() && !HasGroup(job) && job.state != JobState::kBuried &&
+        job.due < hold_end) {
+      lifecycle.Unlink(queue, node);
+      lifecycle.MakeReadyAt(queue, node, hold_end);
     }
     item->state = job.state;
     if (job.state == JobState::kDelayed) item->due = job.due;
@@ -134,6 +145,10 @@ Outcome Execute(const ReturnUndeliveredCommand& command, MachineParts* machine) 
       ReturnToken(job.due + (LogDuration() - job.current_lease), &queue->record);
     } else if (job.charged != LogTime()) {
       ReturnToken(job.charged, &queue->record);
+    }
+    if (HasGroup(job) && job.charged != LogTime()) {
+      ReturnGroupToken(queue->record.options.group_max_rate, job.charged,
+                       &machine->groups.Change(queue, job.group).bucket);
     }
     lifecycle.MakeReady(queue, node);
     item->state = job.state;

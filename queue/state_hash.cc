@@ -65,6 +65,17 @@ void AddLaterOptions(const QueueOptions& options, RecordHash* hash) {
   });
 }
 
+void AddGroupTotals(const GroupTotals& totals, RecordHash* hash) {
+  hash->Add(totals.groups, totals.hash)
+      .Add(totals.turns, totals.wakes)
+      .Add(totals.ready, totals.offered)
+      .Add(totals.last_turn, totals.plain_turn)
+      .Add(totals.review, totals.unreviewed)
+      .Add(totals.resumed, Bits(totals.held_until));
+  for (const uint64_t groups : totals.waiting) hash->Add(groups, 0);
+  for (const uint64_t review : totals.purged) hash->Add(review, 0);
+}
+
 }  // namespace
 
 RecordHash& RecordHash::Add(std::string_view bytes) {
@@ -96,6 +107,7 @@ uint64_t HashOf(const Job& job) {
   // Jobs of level 1 have neither.
   if (job.losses != 0 || job.last_try) hash.Add(job.losses, job.last_try);
   if (job.charged != LogTime()) hash.Add(Bits(job.charged), 0);
+  if (HasGroup(job)) hash.Add(0, job.group.value());
   const FailureTally& tally = job.failure_records;
   for (uint32_t slot = 0; slot < tally.kept(); ++slot)
     hash.Add(tally.count, tally.text_bytes[slot]);
@@ -120,6 +132,26 @@ uint64_t HashOf(const QueueRecord& record) {
       .Add(record.total_pauses, 0);
   if (HasLevel5Fields(record)) AddLevel5Fields(record, &hash);
   AddLaterOptions(record.options, &hash);
+  if (!record.groups.empty()) AddGroupTotals(*record.groups, &hash);
+  return hash.Finish();
+}
+
+uint64_t HashOf(const GroupRecord& record) {
+  const GroupState& state = record.state;
+  const GroupPlaces& places = record.places;
+  RecordHash hash(16);
+  hash.Add(record.name)
+      .Add(record.id.value(), record.queue.value())
+      .Add(places.review, Bits(places.wake))
+      .Add(places.turn.key, places.turn.id)
+      .Add(static_cast<uint64_t>(record.wait), record.offered)
+      .Add(state.counts[0], state.counts[1])
+      .Add(state.counts[2], state.counts[3])
+      .Add(state.retries, state.last_key)
+      .Add(state.first.key, state.first.id)
+      .Add(Bits(state.held_until), state.bucket.spent)
+      .Add(Bits(state.bucket.time), Bits(state.bucket.period));
+  for (const SetKey& key : state.run) hash.Add(key.key, key.id);
   return hash.Finish();
 }
 

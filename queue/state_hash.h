@@ -47,6 +47,7 @@ class RecordHash {
 
 uint64_t HashOf(const Job& job);
 uint64_t HashOf(const QueueRecord& record);
+uint64_t HashOf(const GroupRecord& record);
 uint64_t HashOf(const DedupRecord& record);
 uint64_t HashOf(const Outcome& outcome);
 uint64_t HashOf(const GlobalsRow& row);

@@ -4,13 +4,22 @@ namespace holdfast {
 
 PagedSet* Tables::FindSet(const SetRef& ref) {
   if (ref.kind == SetKind::kHeld) return holders.FindSet(ref.holder);
+  if (HasJobsOfGroup(ref.kind)) {
+    GroupNode* group = ref.kind == SetKind::kGroupReady ? FindGroupOf(ref) : nullptr;
+    return group == nullptr ? nullptr : &group->ready;
+  }
   if (QueueState* queue = queues.Find(ref.queue)) {
-    if (ref.kind == SetKind::kTtl || ref.kind == SetKind::kDedup) return queue->FindSet(ref.kind);
-    if (queue->record.epochs[static_cast<int>(ref.kind)] == ref.epoch) {
+    if (!HasEpoch(ref.kind) || queue->ref(ref.kind).epoch == ref.epoch) {
       return queue->FindSet(ref.kind);
     }
   }
   return purged.Find(ref);
+}
+
+GroupNode* Tables::FindGroupOf(const SetRef& ref) const {
+  const QueueState* queue = queues.Find(ref.queue);
+  const bool is_live = queue != nullptr && queue->ref(ref.kind).epoch == ref.epoch;
+  return is_live ? groups.Find(ref.group) : nullptr;
 }
 
 DedupTable* Tables::FindDedups(QueueId id) {

@@ -1,5 +1,5 @@
-// What the machine has in memory: jobs, queues, holders and purged sets, and the ordered set that a
-// name stands for.
+// What the machine has in memory: jobs, groups, queues, holders and purged sets, and the ordered
+// set that a name stands for.
 //
 // Thread-safety: thread-compatible.
 
@@ -8,6 +8,7 @@
 
 #include "base/types.h"
 #include "queue/dedup_table.h"
+#include "queue/group_table.h"
 #include "queue/holder_table.h"
 #include "queue/job.h"
 #include "queue/job_table.h"
@@ -19,15 +20,19 @@ namespace holdfast {
 
 struct Tables {
   JobTable jobs;
+  GroupTable groups;
   Queues queues;
   HolderTable holders;
   PurgedSets purged;
 
-  // The set of that name, live or purged; nullptr if it has no members, cold ones included.
+  // The set of that name, live or purged; nullptr if it has no members, cold ones included. Of a
+  // group's jobs, only the ready ones are such a set, and only while the group is in memory.
   PagedSet* FindSet(const SetRef& ref);
   const PagedSet* FindSet(const SetRef& ref) const {
     return const_cast<Tables*>(this)->FindSet(ref);
   }
+  // The group of a set of its jobs; nullptr if it is cold, or a purge has ended the set.
+  GroupNode* FindGroupOf(const SetRef& ref) const;
   // The dedup keys of a queue, live or deleted; nullptr if it has none.
   DedupTable* FindDedups(QueueId queue);
   // Starts the cache misses for looking up a set's first jobs, so that they overlap.

@@ -16,14 +16,17 @@ constexpr size_t kOutsideWindowMax = 4096;
 constexpr size_t kBackgroundRefillMax = 1024;
 constexpr size_t kEvictionLookAhead = 16;
 constexpr size_t kAbsentJobsMax = 65536;
+// Jobs that are fetched for one group leave memory at the next flush, so more would be wasted.
+constexpr size_t kGroupReadAheadMax = 256;
 
 constexpr SetKind kJobSets[] = {SetKind::kReady, SetKind::kDelayed, SetKind::kReserved,
                                 SetKind::kBuried, SetKind::kTtl};
+constexpr SetKind kSetsOfGroups[] = {SetKind::kGroups, SetKind::kTurns, SetKind::kGroupWakes};
 
 }  // namespace
 
 Windows::Windows(const Limits& limits, Tables* tables, DedupKeys* dedups)
-    : limits_(limits), tables_(tables), dedups_(dedups) {
+    : limits_(limits), tables_(tables), dedups_(dedups), groups_(tables, &hot_queues_) {
   CHECK_GT(limits_.window_jobs_max, 0u);
 }
 
@@ -34,6 +37,15 @@ size_t Windows::WindowMax() const {
 }
 
 size_t Windows::RefillLow() const { return std::min(limits_.window_jobs_low, WindowMax() / 2 + 1); }
+
+size_t Windows::ReadAheadOfGroup(uint64_t groups) const {
+  return std::min<uint64_t>(WindowMax() / (4 * groups), kGroupReadAheadMax);
+}
+
+size_t Windows::DurableRows() const {
+  const GroupTable& groups = tables_->groups;
+  return tables_->jobs.size() - unflushed_jobs_ + groups.size() - groups.unflushed();
+}
 
 void Windows::SetUnflushed(JobNode* node, bool unflushed) {
   if (node->unflushed == unflushed) return;
@@ -76,7 +88,9 @@ void Windows::LoadJob(const Job& job) {
     CHECK(held != nullptr);
     held->Load(SetKey{0, job.id.value()});
   }
-  if (tables_->queues.FindOwner(job) != nullptr) hot_queues_.AddJob(queue);
+  if (tables_->queues.FindOwner(job) == nullptr) return;
+  hot_queues_.AddJob(queue);
+  if (HasGroup(job)) groups_.JobLoaded(job);
 }
 
 void Windows::LoadScan(const Loaded::Scan& scan) {
@@ -90,6 +104,10 @@ void Windows::LoadScan(const Loaded::Scan& scan) {
     set->set_refill(PagedSet::Refill::kNone);
   }
   if (set == nullptr) return;
+  if (scan.set.kind == SetKind::kGroupReady) {
+    // What is before the end of the queue's window is in memory for each group.
+    set->RaiseWindow(tables_->queues.Find(scan.set.queue)->ready.window_end());
+  }
   if (scan.from > set->window_end()) {
     // The window has shrunk since the scan was asked for, so the rows do not join it.
     for (const Job& job : scan.jobs) jobs_outside_window_.push_back(job.id);
@@ -103,6 +121,7 @@ void Windows::LoadScan(const Loaded::Scan& scan) {
 }
 
 void Windows::Load(Loaded loaded) {
+  groups_.Load(&loaded);
   for (const DedupRecord& key : loaded.job_keys) dedups_->Load(key);
   for (const Job& job : loaded.jobs) {
     LoadJob(job);
@@ -160,9 +179,7 @@ std::vector<Needs::Scan> Windows::StartRefills(size_t max) {
     PagedSet* set = tables_->FindSet(ref);
     if (set == nullptr) continue;
     set->set_refill(PagedSet::Refill::kNone);
-    if (set->Has(RefillLow()) || tables_->jobs.size() >= limits_.hot_jobs_max + unflushed_jobs_) {
-      continue;
-    }
+    if (set->Has(RefillLow()) || DurableRows() >= limits_.hot_jobs_max) continue;
     set->set_refill(PagedSet::Refill::kUnderWay);
     size_t limit = std::max<size_t>(WindowMax() - std::min(WindowMax(), set->prefix()), 1);
     if (ref.kind != SetKind::kReady || tables_->purged.Find(ref) != nullptr) {
@@ -209,7 +226,10 @@ bool Windows::TryEvict(JobNode* node) {
   if (!places.holder.none()) {
     tables_->holders.FindSet(places.holder)->Evict(SetKey{0, job.id.value()});
   }
-  if (tables_->queues.FindOwner(job) != nullptr) hot_queues_.RemoveJobs(queue, 1);
+  if (tables_->queues.FindOwner(job) != nullptr) {
+    hot_queues_.RemoveJobs(queue, 1);
+    if (HasGroup(job)) groups_.JobEvicted(job);
+  }
   std::string key;
   if (HoldsKey(job) && queue != nullptr) key = queue->dedup->At(KeyPlaceOf(job.id)).first;
   tables_->jobs.Remove(node);
@@ -225,6 +245,7 @@ void Windows::EvictJobsOutside() {
 
 void Windows::EvictOutsideIfMany() {
   if (jobs_outside_window_.size() > kOutsideWindowMax) EvictJobsOutside();
+  groups_.EvictLoadedBeyond(kOutsideWindowMax);
   if (dedups_outside_window_.size() > kOutsideWindowMax) {
     for (const DedupRef& ref : std::exchange(dedups_outside_window_, {})) {
       dedups_->TryEvict(ref.queue, ref.key);
@@ -253,6 +274,7 @@ void Windows::ShrinkWindowsOf(QueueState* queue, size_t members_max) {
   };
   for (const SetKind kind : kJobSets) shrink(queue->FindSet(kind));
   shrink(queue->FindSet(SetKind::kDedup));
+  for (const SetKind kind : kSetsOfGroups) shrink(queue->FindSet(kind));
 }
 
 // Shrinks all windows before it evicts: a job leaves memory only if no window includes it.
@@ -267,6 +289,10 @@ void Windows::ShrinkQueue(QueueState* queue, size_t members_max) {
     over[count++] = set;
   }
   for (size_t i = 0; i < count; ++i) EvictBeyondWindow(*over[i]);
+  if (queue->groups != nullptr && queue->groups->all.hot() > members_max + slack) {
+    for (const SetKind kind : kSetsOfGroups) queue->FindSet(kind)->ShrinkWindow(members_max);
+    groups_.EvictBeyondWindows(*queue->groups);
+  }
   if (queue->dedup != nullptr) ShrinkDedups(queue, members_max);
 }
 
@@ -285,7 +311,7 @@ void Windows::ShrinkDedups(QueueState* queue, size_t members_max) {
 // nothing.
 void Windows::Sweep(size_t steps) {
   for (; steps > 0 && hot_queues_.size() > 0; --steps) {
-    if (tables_->jobs.size() <= limits_.hot_jobs_max + unflushed_jobs_) return;
+    if (DurableRows() <= limits_.hot_jobs_max) return;
     QueueState* queue = hot_queues_.Next();
     ShrinkQueue(queue, queue->referenced ? WindowMax() : 0);
     queue->referenced = false;
@@ -293,7 +319,7 @@ void Windows::Sweep(size_t steps) {
 }
 
 void Windows::Flushed(const std::vector<JobId>& jobs, const std::vector<DedupRef>& dedups,
-                      FlushedPart part) {
+                      const std::vector<GroupId>& groups, FlushedPart part) {
   std::vector<QueueId> queues;
   const auto kept = [&](QueueId queue) {
     if (queues.empty() || queues.back() != queue) queues.push_back(queue);
@@ -310,6 +336,7 @@ void Windows::Flushed(const std::vector<JobId>& jobs, const std::vector<DedupRef
     if (!dedups_->SetFlushed(dedup)) continue;
     if (!dedups_->TryEvict(dedup.queue, dedup.key)) kept(dedup.queue);
   }
+  groups_.Flushed(groups, &queues);
   if (part == FlushedPart::kMoreFollow) {
     for (const QueueId id : queues) {
       if (QueueState* queue = tables_->queues.Find(id)) ShrinkWindowsOf(queue, WindowMax());
@@ -326,6 +353,7 @@ void Windows::Flushed(const std::vector<JobId>& jobs, const std::vector<DedupRef
     if (QueueState* queue = tables_->queues.Find(id)) ShrinkQueue(queue, members_max);
   }
   EvictJobsOutside();
+  groups_.EvictLoadedBeyond(0);
   Sweep(std::exchange(sweeps_owed_, 0) + jobs.size() / 16 + 16);
 }
 

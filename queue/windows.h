@@ -10,6 +10,7 @@
 #ifndef HOLDFAST_QUEUE_WINDOWS_H_
 #define HOLDFAST_QUEUE_WINDOWS_H_
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <utility>
@@ -19,6 +20,7 @@
 #include "base/types.h"
 #include "queue/cold_rows.h"
 #include "queue/dedup_keys.h"
+#include "queue/group_windows.h"
 #include "queue/hot_queues.h"
 #include "queue/job.h"
 #include "queue/job_table.h"
@@ -45,7 +47,9 @@ class Windows {
   JobNode* Create(QueueState* queue, const Job& job);
   // The job's latest change is not durable, so it stays in memory.
   void KeepUntilFlushed(JobNode* node) { SetUnflushed(node, true); }
-  // `jobs` hot jobs of the queue are no longer live.
+  // A new group of the queue is in memory.
+  void Keep(QueueState* queue) { hot_queues_.AddJob(queue); }
+  // So many hot jobs or groups of the queue are no longer live.
   void Release(QueueState* queue, size_t jobs) { hot_queues_.RemoveJobs(queue, jobs); }
   // Removes an ended job from memory, and remembers that it does not exist.
   void Remove(JobNode* node);
@@ -57,6 +61,10 @@ class Windows {
   // --- From cold to hot.
   // Adds the scan that brings the first `wanted` members of a set into its window, unless they are.
   void NeedFirst(const SetRef& ref, const PagedSet& set, uint64_t wanted, Needs* needs) const;
+  // How many rows are worth fetching ahead of need: of `wanted`, and of one group's ready jobs if
+  // `groups` take turns.
+  size_t ReadAhead(size_t wanted) const { return std::min(wanted, WindowMax()); }
+  size_t ReadAheadOfGroup(uint64_t groups) const;
   void Load(Loaded loaded);
   // Wishes for a refill of the set if its window runs short.
   void RefillIfShort(const QueueState& queue, SetKind kind, PagedSet* set) {
@@ -73,7 +81,7 @@ class Windows {
   // --- From hot to cold.
   // These rows' latest changes are durable.
   void Flushed(const std::vector<JobId>& jobs, const std::vector<DedupRef>& dedups,
-               FlushedPart part);
+               const std::vector<GroupId>& groups, FlushedPart part);
   // Evicts what was loaded by id, once there is much of it.
   void EvictOutsideIfMany();
 
@@ -86,6 +94,8 @@ class Windows {
   bool IsShort(const PagedSet& set) const {
     return !set.complete() && set.refill() == PagedSet::Refill::kNone && !set.Has(RefillLow());
   }
+  // Flushed jobs and groups in memory.
+  size_t DurableRows() const;
   void SetUnflushed(JobNode* node, bool unflushed);
 
   void LoadJob(const Job& job);
@@ -104,6 +114,7 @@ class Windows {
   Tables* const tables_;
   DedupKeys* const dedups_;
   HotQueues hot_queues_;
+  GroupWindows groups_;
   size_t unflushed_jobs_ = 0;
   // Found absent, or deleted. Holds at least all jobs deleted since the last drain.
   absl::flat_hash_set<JobId> absent_jobs_;

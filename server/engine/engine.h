@@ -19,6 +19,7 @@
 #ifndef HOLDFAST_SERVER_ENGINE_ENGINE_H_
 #define HOLDFAST_SERVER_ENGINE_ENGINE_H_
 
+#include <array>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -35,6 +36,7 @@
 #include "queue/ended_lease.h"
 #include "queue/failure_record.h"
 #include "queue/feature_level.h"
+#include "queue/group_record.h"
 #include "queue/job.h"
 #include "queue/outcome.h"
 #include "queue/records.h"
@@ -121,6 +123,21 @@ struct JobListQuery {
   bool stale = false;
   uint32_t failures_max = 0;  // how many failure records of a job to read, from the newest
   SetOrder order = SetOrder::kAscending;  // kDescending: from the last job, or before `after`
+  std::string group = {};                 // only the jobs of this group; empty: all
+  // Of ready jobs, with a limit of 1: the job whose group has its turn, if any has.
+  bool in_turn = false;
+};
+// The groups of one queue in byte order of their names, after `after` (exclusive).
+struct GroupListQuery {
+  static constexpr size_t kExaminedMax = 10'000;
+
+  std::string queue = {};
+  std::string name = {};  // only this one; empty: any
+  std::string prefix = {};
+  std::string after = {};
+  bool only_waiting = false;  // then a page may be empty, and still have `more`
+  uint32_t limit = 100;       // [1, 1000]
+  bool stale = false;
 };
 struct QueueQuery {
   std::string queue;
@@ -167,15 +184,26 @@ struct ScheduleListQuery {
   uint32_t limit = 100;    // [1, 1000]
   bool stale = false;
 };
-using Query =
-    std::variant<JobQuery, JobListQuery, QueueQuery, QueueListQuery, TotalsQuery, ReplicasQuery,
-                 ClusterRecordQuery, CatalogQuery, ScheduleQuery, ScheduleListQuery>;
+using Query = std::variant<JobQuery, JobListQuery, QueueQuery, QueueListQuery, TotalsQuery,
+                           ReplicasQuery, ClusterRecordQuery, CatalogQuery, ScheduleQuery,
+                           ScheduleListQuery, GroupListQuery>;
 
 struct JobView {
   Job job;
   std::string queue;
   PayloadRef payload;                        // empty if not asked for
   std::vector<FailureRecord> failures = {};  // oldest first
+  std::string group = {};                    // empty: none
+};
+struct JobGroupView {
+  std::string name = {};
+  std::array<uint64_t, kJobStates> counts = {};
+  // A limit, a run or a rate counts as a wait only if the group has ready jobs.
+  GroupWait wait = GroupWait::kNone;
+  LogTime wait_end = LogTime::Never();
+  JobId holding_job = {};  // with kBuried, kRetry, kLimit and kRun
+  JobId next_job = {};     // its first ready job; 0: none
+  LogTime next_created = {};
 };
 struct ReplicaView {
   ShardId shard;
@@ -215,6 +243,8 @@ struct QueryResult {
   std::vector<CatalogEntry> catalog = {};
   // Differs whenever the rows of the prefix's section differ (queue/catalog.h). 0: it has none.
   uint64_t catalog_stamp = 0;
+  std::vector<JobGroupView> groups = {};
+  std::string last_group = {};  // group lists: pass as `after` for the next page
 };
 using QueryDone = absl::AnyInvocable<void(QueryResult) &&>;
 

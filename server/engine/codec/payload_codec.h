@@ -1,5 +1,5 @@
-// The payload of a job: everything that the queue core never looks at (body, attributes and the
-// dedup key as the user gave it), as one string of bytes under the job's id.
+// The payload of a job: everything that the queue core never looks at (body, attributes, and
+// copies of the dedup key and the group), as one string of bytes under the job's id.
 //
 // A payload is encoded once, by the frontend that took the job; the same bytes are then the tail
 // of the enqueue command, a slice of the log entry, the stored payload row and what a reserve
@@ -37,10 +37,11 @@ struct PayloadView {
   absl::InlinedVector<Attribute, 2> attributes;  // in the order given; names may repeat
   std::string_view dedup_key;                    // empty: none
   std::string_view body;
+  std::string_view group = {};  // empty: none
 };
 
 // InvalidArgument, naming the bound and the value, if a payload is over one of the bounds above
-// or over kDedupKeyBytesMax. Frontends call this before they encode.
+// or over kDedupKeyBytesMax or kGroupNameBytesMax. Frontends call this before they encode.
 absl::Status CheckPayload(const PayloadView& payload);
 
 // The number of bytes that AppendPayload would append.

@@ -1,0 +1,252 @@
+#include "queue/turn_plan.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <iterator>
+#include <utility>
+
+#include "base/check.h"
+#include "base/mutant.h"
+#include "queue/group_record.h"
+#include "queue/group_rules.h"
+#include "queue/group_table.h"
+#include "queue/paged_set.h"
+
+namespace holdfast {
+namespace {
+
+// A plan that lacks rows looks this many turns beyond its end, so that one fetch serves the next
+// reserves too.
+constexpr uint64_t kTurnsAhead = 64;
+
+// A group as the steps so far would leave it.
+struct TurnCursor {
+  const GroupNode* node = nullptr;  // nullptr: the jobs without a group
+  GroupState state;                 // of those, only the ready count is used
+  const PagedSet* set = nullptr;
+  SetKey window_end;  // all members before it are in memory
+  PagedSet::Tree::const_iterator next;
+  uint64_t passed = 0;  // members before `next`
+
+  bool has_ready() const { return state.jobs_in(JobState::kReady) > 0; }
+  bool knows_next() const { return next != set->tree().end() && *next < window_end; }
+};
+
+class TurnPlanner {
+ public:
+  TurnPlanner(const QueueState& queue, uint64_t max, LogTime now, const MachineParts& machine,
+              Needs* needs)
+      : queue_(queue),
+        options_(queue.record.options),
+        machine_(machine),
+        now_(now),
+        needs_(needs),
+        next_turn_(queue.groups->turns.tree().begin()),
+        last_turn_(queue.record.groups->last_turn),
+        jobs_left_(max),
+        detours_left_(max + kTurnDetoursMax) {}
+
+  TurnSteps Plan() && {
+    if (jobs_left_ > 0) AddPlainJobs();
+    while (jobs_left_ > 0 && detours_left_ > 0 && FindNextTurn()) {
+      std::pop_heap(turns_.begin(), turns_.end(), IsLater);
+      const Entry entry = turns_.back();
+      turns_.pop_back();
+      cursors_[entry.cursor].node == nullptr ? TakePlainTurn(entry) : TakeGroupTurn(entry);
+    }
+    return std::move(steps_);
+  }
+
+ private:
+  struct Entry {
+    SetKey turn;
+    size_t cursor = 0;
+  };
+
+  static bool IsLater(const Entry& a, const Entry& b) { return b.turn < a.turn; }
+  static SetKey EndOfWindow(const PagedSet& set) {
+    return set.complete() ? SetKey::Max() : set.window_end();
+  }
+
+  void Push(SetKey turn, size_t cursor) {
+    turns_.push_back({turn, cursor});
+    std::push_heap(turns_.begin(), turns_.end(), IsLater);
+  }
+
+  TurnCursor& AddCursor(const PagedSet& set) {
+    TurnCursor& cursor = cursors_.emplace_back();
+    cursor.set = &set;
+    // A group's ready jobs are members of the queue's ready set too, under the same keys.
+    cursor.window_end = std::max(EndOfWindow(set), EndOfWindow(queue_.ready));
+    cursor.next = set.tree().begin();
+    return cursor;
+  }
+
+  void AddPlainJobs() {
+    const uint64_t jobs = queue_.jobs_in(JobState::kReady) - queue_.record.groups->ready;
+    if (jobs == 0) return;
+    AddCursor(queue_.ready).state.counts[static_cast<size_t>(JobState::kReady)] = jobs;
+    PushPlainTurn(queue_.record.groups->plain_turn, 0);
+  }
+
+  void PushPlainTurn(uint64_t number, size_t index) {
+    const TurnCursor& cursor = cursors_[index];
+    if (!cursor.has_ready()) return;
+    if (cursor.knows_next()) return Push({cursor.next->key, number}, index);
+    machine_.windows.NeedFirst(queue_.ref(SetKind::kReady), queue_.ready,
+                               cursor.passed + jobs_left_ + 1, needs_);
+  }
+
+  // Brings the next turn to the top of the heap. False if there is none, or it may be cold.
+  bool FindNextTurn() {
+    const PagedSet& stored = queue_.groups->turns;
+    const SetKey end = EndOfWindow(stored);
+    const bool is_known = next_turn_ != stored.tree().end() && *next_turn_ < end;
+    if (!turns_.empty() && turns_.front().turn < (is_known ? *next_turn_ : end)) return true;
+    if (!is_known) {
+      if (stored.complete()) return false;
+      machine_.windows.NeedFirst(queue_.ref(SetKind::kTurns), stored, stored.prefix() + jobs_left_,
+                                 needs_);
+      return false;
+    }
+    const GroupNode* node = queue_.groups->by_turn.at(next_turn_->id);
+    TurnCursor& cursor = AddCursor(node->ready);
+    cursor.node = node;
+    cursor.state = CurrentStateOf(node->record, *queue_.record.groups);
+    Push(*next_turn_++, cursors_.size() - 1);
+    return true;
+  }
+
+  const Job& NextJobOf(const TurnCursor& cursor) const {
+    return machine_.tables.jobs.Find(JobId(cursor.next->id))->job;
+  }
+
+  void AddStep(const TurnStep& step) {
+    steps_.push_back(step);
+    uint64_t& left = step.kind == TurnStep::Kind::kHandOut ? jobs_left_ : detours_left_;
+    --left;
+  }
+
+  void TakePlainTurn(const Entry& entry) {
+    TurnCursor& cursor = cursors_[entry.cursor];
+    const Job& job = NextJobOf(cursor);
+    const bool expired = job.expires <= now_;
+    AddStep({.kind = expired ? TurnStep::Kind::kExpire : TurnStep::Kind::kHandOut, .job = job.id});
+    --cursor.state.counts[static_cast<size_t>(JobState::kReady)];
+    ++cursor.next;
+    ++cursor.passed;
+    if (jobs_left_ > 0) PushPlainTurn(expired ? entry.turn.id : ++last_turn_, entry.cursor);
+  }
+
+  void TakeGroupTurn(const Entry& entry) {
+    TurnCursor& cursor = cursors_[entry.cursor];
+    GroupState& state = cursor.state;
+    if (MayGo(state)) {
+      if (!cursor.knows_next()) return NeedJobsOf(cursor);
+      state.first = *cursor.next;
+    }
+    uint64_t number = entry.turn.id;
+    if (!MayGo(state) || state.first.key != entry.turn.key + kGroupedReadyKeys) {
+      AddStep(
+          {.kind = TurnStep::Kind::kReview, .group = cursor.node->record.id, .first = state.first});
+    } else if (NextJobOf(cursor).expires <= now_) {
+      if (!TakeJob(TurnStep::Kind::kExpire, &cursor)) return;
+    } else {
+      if (!TakeRun(&cursor)) return;
+      if (!MutantIs(Mutant::kTurnNotRenewed)) number = ++last_turn_;
+    }
+    if (MayGo(state)) Push({state.first.key - kGroupedReadyKeys, number}, entry.cursor);
+  }
+
+  bool MayGo(const GroupState& state) const {
+    return state.jobs_in(JobState::kReady) > 0 && WaitOf(state, options_, now_) == GroupWait::kNone;
+  }
+
+  // Hands out the group's next job, and with runs those that follow it. False: rows are missing.
+  bool TakeRun(TurnCursor* cursor) {
+    const GroupState& state = cursor->state;
+    // A run ends at another priority, and at a job that is reserved already.
+    const SetKey next_priority = {state.first.key + 1, 0};
+    const SetKey end = state.run.empty() ? next_priority : std::min(next_priority, state.run[0]);
+    while (TakeJob(TurnStep::Kind::kHandOut, cursor)) {
+      if (!options_.group_runs || jobs_left_ == 0 || !cursor->has_ready() ||
+          state.run.size() >= kRunJobsMax || GroupLimitRoom(state, options_) == 0 ||
+          GroupRateRoom(state, options_, now_) == 0) {
+        return true;
+      }
+      if (!cursor->knows_next()) {
+        NeedJobsOf(*cursor);
+        break;
+      }
+      if (*cursor->next >= end || NextJobOf(*cursor).expires <= now_) return true;
+    }
+    return false;
+  }
+
+  // The group's next job leaves the ready ones. False: rows are missing.
+  bool TakeJob(TurnStep::Kind kind, TurnCursor* cursor) {
+    GroupState& state = cursor->state;
+    Job job = NextJobOf(*cursor);
+    state.first = *cursor->next;
+    RemoveFromGroup(job, &state);
+    ++cursor->next;
+    ++cursor->passed;
+    // The next job is read only if it may have another priority.
+    if (state.first.key != state.last_key) {
+      if (!cursor->knows_next()) {
+        NeedJobsOf(*cursor);
+        return false;
+      }
+      state.first = *cursor->next;
+    }
+    AddStep({.kind = kind, .group = job.group, .job = job.id, .first = state.first});
+    if (kind == TurnStep::Kind::kHandOut) {
+      TakeGroupToken(options_.group_max_rate, now_, &state.bucket);
+      job.state = JobState::kReserved;
+    } else if (options_.on_expiry == ExpiryAction::kBury) {
+      job.state = JobState::kBuried;
+    }
+    if (job.state != JobState::kReady) AddToGroup(job, options_, &state);
+    return true;
+  }
+
+  // The plan goes on without the group, only to find more rows that it lacks.
+  void NeedJobsOf(const TurnCursor& cursor) {
+    if (MutantIs(Mutant::kColdGroupLooksEmpty)) return;
+    const uint64_t groups = queue_.groups->turns.total();
+    const uint64_t ready = cursor.state.jobs_in(JobState::kReady);
+    const uint64_t share = options_.group_runs ? kRunJobsMax : jobs_left_ / groups + 1;
+    const uint64_t expected = std::min({share, ready, jobs_left_});
+    SetRef ref = queue_.ref(SetKind::kGroupReady);
+    ref.group = cursor.node->record.id;
+    const size_t limit = std::max<size_t>(expected + 1, machine_.windows.ReadAheadOfGroup(groups));
+    needs_->scans.push_back({.set = ref, .from = cursor.window_end, .limit = limit});
+    if (!std::exchange(looks_ahead_, true)) jobs_left_ += machine_.windows.ReadAhead(kTurnsAhead);
+    jobs_left_ -= expected;
+  }
+
+  const QueueState& queue_;
+  const QueueOptions& options_;
+  const MachineParts& machine_;
+  const LogTime now_;
+  Needs* const needs_;
+  absl::InlinedVector<TurnCursor, 2> cursors_;
+  absl::InlinedVector<Entry, 2> turns_;       // a heap with the first turn on top
+  PagedSet::Tree::const_iterator next_turn_;  // the first stored turn that has no cursor yet
+  uint64_t last_turn_;
+  uint64_t jobs_left_;
+  uint64_t detours_left_;
+  bool looks_ahead_ = false;
+  TurnSteps steps_;
+};
+
+}  // namespace
+
+TurnSteps PlanTurns(const QueueState& queue, uint64_t max, LogTime now, const MachineParts& machine,
+                    Needs* needs) {
+  CHECK(queue.groups != nullptr);
+  return TurnPlanner(queue, max, now, machine, needs).Plan();
+}
+
+}  // namespace holdfast
