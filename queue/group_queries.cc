@@ -32,15 +32,14 @@ std::vector<GroupRecord> GroupQueries::HotGroups(QueueId queue, std::string_view
 }
 
 GroupQueries::NextJobs GroupQueries::NextInTurn(QueueId queue, uint64_t max, LogTime now) const {
-  Needs needs;
-  const TurnSteps steps = PlanTurns(*parts_->tables.queues.Find(queue), max,
-                                    std::max(now, parts_->now()), *parts_, &needs);
   NextJobs next;
+  const TurnSteps steps = PlanTurns(*parts_->tables.queues.Find(queue), max,
+                                    std::max(now, parts_->now()), *parts_, &next.missing);
   for (const TurnStep& step : steps) {
     if (step.kind != TurnStep::Kind::kHandOut || next.jobs.size() == max) continue;
     next.jobs.push_back(parts_->tables.jobs.Find(step.job)->job);
   }
-  next.may_be_others = !needs.empty() || (next.jobs.empty() && !steps.empty());
+  next.may_be_others = !next.missing.empty() || (next.jobs.empty() && !steps.empty());
   return next;
 }
 

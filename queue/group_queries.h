@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/types.h"
+#include "queue/cold_rows.h"
 #include "queue/group_record.h"
 #include "queue/job.h"
 #include "queue/machine.h"
@@ -32,6 +33,7 @@ class GroupQueries {
   struct NextJobs {
     std::vector<Job> jobs;
     bool may_be_others = false;  // rows are missing, or a reserve has other work to do first
+    Needs missing = {};
   };
   // The jobs that a reserve of `max` would get, in order, if the queue's own limits allowed them.
   // REQUIRES: the queue has groups.

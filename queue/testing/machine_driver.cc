@@ -116,8 +116,9 @@ void MachineDriver::CompleteFlush() {
   const MemoryColdStore::FlushedIds flushed = store_.CompleteFlush();
   log_.erase(log_.begin(), log_.begin() + static_cast<std::ptrdiff_t>(flush_begun_at_));
   flush_begun_at_ = 0;
-  if (OneIn(2)) return machine_->Flushed(flushed.jobs, flushed.dedups);
-  machine_->Flushed(flushed.jobs, flushed.dedups, FlushedPart::kMoreFollow);
+  if (OneIn(2))
+    return machine_->Flushed(flushed.jobs, flushed.dedups, FlushedPart::kLast, flushed.groups);
+  machine_->Flushed(flushed.jobs, flushed.dedups, FlushedPart::kMoreFollow, flushed.groups);
   if (OneIn(2)) machine_->Flushed({}, {});
 }
 

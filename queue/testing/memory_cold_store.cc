@@ -71,7 +71,25 @@ std::vector<std::pair<SetRef, SetKey>> IndexEntries(const Job& job) {
     held.holder = places.holder;
     entries.emplace_back(held, SetKey{0, job.id.value()});
   }
+  if (!HasGroup(job)) return entries;
+  SetRef of_group = state;
+  of_group.kind = GroupSetKindOf(job.state);
+  of_group.group = job.group;
+  entries.emplace_back(of_group, places.state_key);
+  of_group.kind = SetKind::kGroupRetries;
+  if (places.is_retry) entries.emplace_back(of_group, places.state_key);
   return entries;
+}
+
+// nullopt: the group is no member of the set.
+std::optional<SetKey> PlaceIn(const SetRef& set, const GroupRecord& group) {
+  const GroupPlaces& places = group.places;
+  if (group.queue != set.queue) return std::nullopt;
+  if (set.kind == SetKind::kGroups) return SetKey{places.review, group.id.value()};
+  if (set.kind == SetKind::kTurns && places.has_turn() && places.epoch == set.epoch)
+    return places.turn;
+  if (set.kind != SetKind::kGroupWakes || places.wake == LogTime::Never()) return std::nullopt;
+  return SetKey{places.wake.micros(), group.id.value()};
 }
 
 template <class Map, class Key>
@@ -114,6 +132,14 @@ void MemoryColdStore::DedupChanged(QueueId queue, std::string_view key, const De
     CHECK_EQ(known->expires, before->expires);
   }
   active_.dedups[dedup_key] = after == nullptr ? std::nullopt : std::optional<DedupRecord>(*after);
+}
+
+void MemoryColdStore::GroupChanged(const GroupRecord& group, const GroupPlaces* before,
+                                   bool exists) {
+  const GroupRecord* known = FindGroup(group.id);
+  CHECK_EQ(known != nullptr, before != nullptr);
+  CHECK(before == nullptr ? exists : known->places == *before);
+  active_.groups[group.id] = exists ? std::optional(group) : std::nullopt;
 }
 
 void MemoryColdStore::RowChanged(const SmallRowKey& key, const SmallRow* after) {
@@ -167,6 +193,47 @@ const DedupRecord* MemoryColdStore::FindDedup(const DedupKey& key) const {
     }
   }
   return FindIn(dedups_, key);
+}
+
+const GroupRecord* MemoryColdStore::FindGroup(GroupId id) const {
+  for (const Layer* layer : {&active_, &frozen_}) {
+    if (const auto* change = FindIn(layer->groups, id))
+      return change->has_value() ? &**change : nullptr;
+  }
+  return FindIn(groups_, id);
+}
+
+std::map<GroupId, GroupRecord> MemoryColdStore::Groups() const {
+  std::map<GroupId, GroupRecord> latest = groups_;
+  for (const Layer* layer : {&frozen_, &active_}) {
+    for (const auto& [id, group] : layer->groups) {
+      latest.erase(id);
+      if (group.has_value()) latest[id] = *group;
+    }
+  }
+  return latest;
+}
+
+void MemoryColdStore::AddGroup(GroupId id, Loaded* loaded) const {
+  if (active_.groups.contains(id) || frozen_.groups.contains(id)) return;
+  if (const GroupRecord* group = FindIn(groups_, id)) loaded->groups.push_back(*group);
+}
+
+void MemoryColdStore::ScanGroups(const Needs::Scan& scan, size_t visits_max, Loaded* loaded) const {
+  std::map<SetKey, GroupId> members;
+  for (const auto& [id, group] : groups_) {
+    const std::optional<SetKey> place = PlaceIn(scan.set, group);
+    if (place.has_value() && *place >= scan.from) CHECK(members.emplace(*place, id).second);
+  }
+  Loaded::Scan& found = loaded->scans.emplace_back();
+  found.set = scan.set;
+  found.from = scan.from;
+  size_t visits = std::min(scan.limit, visits_max);
+  found.exhausted = members.size() <= visits;
+  for (auto it = members.begin(); it != members.end() && visits > 0; ++it, --visits) {
+    found.last = it->first;
+    AddGroup(it->second, loaded);
+  }
 }
 
 Loaded::Scan MemoryColdStore::ScanJobs(const Needs::Scan& scan, size_t visits_max) const {
@@ -232,11 +299,27 @@ Loaded MemoryColdStore::Fetch(const Needs& needs, size_t visits_max) const {
   }
   for (const Needs::Scan& scan : needs.scans) {
     CHECK_GT(scan.limit, 0u);
+    if (HasGroups(scan.set.kind)) {
+      ScanGroups(scan, visits_max, &loaded);
+      continue;
+    }
     loaded.scans.push_back(scan.set.kind == SetKind::kDedup ? ScanDedups(scan, visits_max)
                                                             : ScanJobs(scan, visits_max));
   }
   AddKeysOf(loaded.jobs, &loaded.job_keys);
   for (const Loaded::Scan& scan : loaded.scans) AddKeysOf(scan.jobs, &loaded.job_keys);
+  for (const Job& job : loaded.jobs) AddGroup(job.group, &loaded);
+  for (const Loaded::Scan& scan : loaded.scans) {
+    for (const Job& job : scan.jobs) AddGroup(job.group, &loaded);
+  }
+  for (const auto& [queue, name] : needs.groups) {
+    GroupId found;
+    for (const auto& [id, group] : Groups()) {
+      if (group.queue == queue && group.name == name) found = id;
+    }
+    loaded.group_names.push_back({queue, name, found});
+    AddGroup(found, &loaded);
+  }
   return loaded;
 }
 
@@ -298,6 +381,11 @@ MemoryColdStore::FlushedIds MemoryColdStore::CompleteFlush() {
   for (const auto& [key, dedup] : done.dedups) {
     StoreDedup(key, dedup);
     if (active_.dedups.count(key) == 0) flushed.dedups.push_back({key.first, key.second});
+  }
+  for (const auto& [id, group] : done.groups) {
+    groups_.erase(id);
+    if (group.has_value()) groups_[id] = *group;
+    if (!active_.groups.contains(id)) flushed.groups.push_back(id);
   }
   for (const auto& [id, queue] : done.queues) {
     queues_.erase(id);

@@ -30,6 +30,7 @@ class MemoryColdStore final : public ChangeSink {
   void QueueChanged(QueueId id, const QueueRecord* after) override;
   void DedupChanged(QueueId queue, std::string_view key, const DedupRecord* before,
                     const DedupRecord* after) override;
+  void GroupChanged(const GroupRecord& group, const GroupPlaces* before, bool exists) override;
   void RowChanged(const SmallRowKey& key, const SmallRow* after) override;
 
   // What `needs` names, without the rows that have a change that is not durable; one that is asked
@@ -43,6 +44,7 @@ class MemoryColdStore final : public ChangeSink {
   struct FlushedIds {
     std::vector<JobId> jobs;
     std::vector<DedupRef> dedups;
+    std::vector<GroupId> groups;
   };
   // Makes the frozen changes durable. Returns what was not changed again meanwhile.
   FlushedIds CompleteFlush();
@@ -54,6 +56,8 @@ class MemoryColdStore final : public ChangeSink {
   const Job* FindJob(JobId id) const;
   // All latest rows, by id.
   std::vector<Job> Jobs() const;
+  // The latest rows of all groups, by id.
+  std::map<GroupId, GroupRecord> Groups() const;
   // The latest failure records of a job that may be gone, by number.
   std::vector<FailureRecord> Failures(JobId id) const;
   size_t durable_jobs() const { return jobs_.size(); }
@@ -67,6 +71,7 @@ class MemoryColdStore final : public ChangeSink {
   struct Layer {
     std::map<JobId, std::optional<Job>> jobs;
     Slots failures;
+    std::map<GroupId, std::optional<GroupRecord>> groups;
     std::map<QueueId, std::optional<QueueRecord>> queues;
     std::map<DedupKey, std::optional<DedupRecord>> dedups;
     std::map<std::string, std::pair<SmallRowKey, std::optional<SmallRow>>> rows;
@@ -79,12 +84,16 @@ class MemoryColdStore final : public ChangeSink {
   }
   Loaded::Scan ScanJobs(const Needs::Scan& scan, size_t visits_max) const;
   Loaded::Scan ScanDedups(const Needs::Scan& scan, size_t visits_max) const;
+  const GroupRecord* FindGroup(GroupId id) const;
+  void AddGroup(GroupId id, Loaded* loaded) const;
+  void ScanGroups(const Needs::Scan& scan, size_t visits_max, Loaded* loaded) const;
   void AddKeysOf(const std::vector<Job>& jobs, std::vector<DedupRecord>* keys) const;
   void StoreJob(JobId id, const std::optional<Job>& job);
   void StoreDedup(const DedupKey& key, const std::optional<DedupRecord>& dedup);
 
   std::map<JobId, Job> jobs_;
   Slots failures_;
+  std::map<GroupId, GroupRecord> groups_;
   std::map<SetRef, std::map<SetKey, JobId>> sets_;
   std::map<QueueId, QueueRecord> queues_;
   std::map<DedupKey, DedupRecord> dedups_;

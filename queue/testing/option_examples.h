@@ -24,6 +24,7 @@ inline LogDuration ExampleIn(const OptionRange<LogDuration>& range, LogDuration 
 inline uint64_t ExampleIn(const OptionRange<uint64_t>& range, uint64_t unlike) {
   return unlike < range.max ? unlike + 1 : unlike - 1;
 }
+inline bool ExampleIn(OptionRange<bool> /*range*/, bool unlike) { return !unlike; }
 template <class Enum>
 requires std::is_enum_v<Enum> Enum ExampleIn(const OptionRange<Enum>& range, Enum unlike) {
   return static_cast<Enum>((static_cast<size_t>(unlike) + 1) % range.size());

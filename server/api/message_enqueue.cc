@@ -5,6 +5,7 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "server/api/message_group.h"
 #include "server/api/message_job.h"
 #include "server/api/request_identity.h"
 #include "server/api/validation.h"
@@ -78,7 +79,8 @@ Violation Encode(const Request& request, size_t body_bytes_max,
     return violation;
   }
   size_t bytes_hint = queue.size() + kJobBytesHint;
-  for (const v1::JobSpec& job : jobs) bytes_hint += job.body().size() + kJobBytesHint;
+  for (const v1::JobSpec& job : jobs)
+    bytes_hint += job.body().size() + 2 * job.group().size() + kJobBytesHint;
   out->emplace(identity, queue, bytes_hint);
   for (int i = 0; i < jobs.size(); ++i) {
     JobSpec spec;
@@ -110,6 +112,10 @@ Violation CheckJob(const v1::JobSpec& job, size_t body_bytes_max, JobSpec* spec,
   }
   payload->dedup_key = job.dedup_key();
   spec->dedup_key = job.dedup_key();
+  if (!job.group().empty()) {
+    if (Violation violation = CheckGroupName("group", job.group())) return violation;
+    spec->group = payload->group = job.group();
+  }
   spec->priority = job.has_priority() ? job.priority() : kPriorityDefault;
   if (job.has_delay()) {
     if (auto violation = CheckSpan("delay", job.delay(), kDelayRange, &spec->delay)) {

@@ -180,6 +180,8 @@ Violation JobMatcher::Parse(const v1::JobFilter& filter, std::string_view queue,
   for (const auto& [field, text] : texts) {
     if (Violation violation = CheckLength(field, text, kFilterTextBytesMax)) return violation;
   }
+  if (auto violation = CheckLength("filter.group", filter.group(), kGroupNameBytesMax))
+    return violation;
   size_t bytes = 0;
   for (const auto& [name, value] : filter.attributes()) bytes += name.size() + value.size();
   if (filter.attributes().size() > kAttributesMax || bytes > kFilterAttributeBytesMax) {
@@ -205,6 +207,7 @@ bool JobMatcher::needs_payload() const {
 bool JobMatcher::Matches(const JobView& view) const {
   if (bound_.has_value() && !IsWithinBound(view, *bound_)) return false;
   if (uint64_t{view.job.failures} + view.job.losses < filter_.min_failures()) return false;
+  if (!filter_.group().empty() && filter_.group() != view.group) return false;
   return MatchesError(view) && (!needs_payload() || MatchesPayload(view));
 }
 

@@ -55,6 +55,8 @@ class JobMatcher {
   // REQUIRES: as ErrorGroupOf, and the view has its payload if needs_payload().
   bool Matches(const JobView& view) const;
   bool needs_payload() const;
+  // For JobListQuery::group.
+  const std::string& group() const { return filter_.group(); }
 
   const std::optional<JobBound>& bound() const { return bound_; }
   void set_bound(const JobBound& bound) { bound_ = bound; }

@@ -7,6 +7,7 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
+#include "queue/group_rules.h"
 #include "server/api/message_options.h"
 #include "server/engine/codec/payload_codec.h"
 
@@ -57,6 +58,7 @@ absl::Status FillPayload(const Job& job, const PayloadRef& payload, v1::Job* out
   if (!view->dedup_key.empty()) {
     out->set_dedup_key(view->dedup_key.data(), view->dedup_key.size());
   }
+  if (!view->group.empty()) out->set_group(view->group.data(), view->group.size());
   return absl::OkStatus();
 }
 
@@ -146,6 +148,9 @@ void FillQueue(const QueueRecord& record, const RetryPolicy& default_retry, LogT
   counts->set_total_timeouts(record.total_timeouts);
   counts->set_total_failed(record.total_failed);
   counts->set_total_buried(record.total_buried);
+  counts->set_groups(record.groups->groups);
+  counts->set_waiting_groups(WaitingGroups(*record.groups));
+  counts->set_stopped_groups(record.groups->waiting[static_cast<size_t>(GroupWait::kBuried)]);
 }
 
 }  // namespace holdfast

@@ -53,6 +53,10 @@ class OptionField {
     *out = reflection_->GetUInt64(queue, field_);
     return CheckAtMost(path_, *out, range.max);
   }
+  Violation Read(const v1::Queue& queue, OptionRange<bool> /*range*/, bool* out) const {
+    *out = reflection_->GetBool(queue, field_);
+    return nullptr;
+  }
   template <class Enum>
   requires std::is_enum_v<Enum> Violation Read(const v1::Queue& queue,
                                                const OptionRange<Enum>& range, Enum* out)
@@ -102,6 +106,7 @@ class OptionField {
   void Fill(LogDuration value, v1::Queue* out) const {
     if (value > LogDuration()) FillSpan(value, Mutable<google::protobuf::Duration>(out));
   }
+  void Fill(bool value, v1::Queue* out) const { reflection_->SetBool(out, field_, value); }
   void Fill(uint64_t value, v1::Queue* out) const { reflection_->SetUInt64(out, field_, value); }
   template <class Enum>
   requires std::is_enum_v<Enum>

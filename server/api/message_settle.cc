@@ -47,6 +47,12 @@ Violation ToCommand(const v1::ReleaseRequest& request, Command* out) {
       return violation;
     }
   }
+  if (request.has_hold_group()) {
+    if (Violation violation = CheckSpan("hold_group", request.hold_group(),
+                                        {LogDuration(), kHoldMax}, &command.hold_group)) {
+      return violation;
+    }
+  }
   if (request.has_delay()) {
     LogDuration delay;
     if (Violation violation = CheckSpan("delay", request.delay(), kDelayRange, &delay)) {

@@ -37,7 +37,13 @@ enum RequestFlag : uint8_t {
   kNeedsLevel = 8,  // the command's last byte is the feature level that it needs
   kHasScope = 16,   // Command::scope follows the identity
 };
-enum ChangeFlag : uint8_t { kSetsPriority = 1, kSetsDelay = 2, kHasFailure = 4, kSetsHold = 8 };
+enum ChangeFlag : uint8_t {
+  kSetsPriority = 1,
+  kSetsDelay = 2,
+  kHasFailure = 4,
+  kSetsHold = 8,
+  kSetsGroupHold = 16,
+};
 enum PauseFlag : uint8_t { kCreatesQueue = 1, kHasPauseReason = 2 };
 constexpr uint8_t kAllStates = 0xf;
 // Kind, flags.
@@ -185,21 +191,26 @@ void PutBody(std::string* out, const ReleaseCommand& body) {
   PutFixed8(out, static_cast<uint8_t>((body.priority ? kSetsPriority : 0) |
                                       (body.delay ? kSetsDelay : 0) |
                                       (body.hold == LogDuration() ? 0 : kSetsHold) |
+                                      (body.hold_group == LogDuration() ? 0 : kSetsGroupHold) |
                                       (body.failure.empty() ? 0 : kHasFailure)));
   if (body.priority) Put(out, uint64_t{*body.priority});
   if (body.delay) Put(out, *body.delay);
   if (!body.failure.empty()) field_codec::PutFailureText(out, body.failure);
   if (body.hold != LogDuration()) Put(out, body.hold);
+  if (body.hold_group != LogDuration()) Put(out, body.hold_group);
   PutLeases(out, body.leases);
 }
 bool ReadBody(ByteReader* in, ReleaseCommand* body) {
   uint8_t flags = 0;
   return ReadEnum(in, ReleaseMode::kFail, &body->mode) &&
-         ReadFlags(in, kSetsPriority | kSetsDelay | kHasFailure | kSetsHold, &flags) &&
+         ReadFlags(in, kSetsPriority | kSetsDelay | kHasFailure | kSetsHold | kSetsGroupHold,
+                   &flags) &&
          ((flags & kSetsPriority) == 0 || Read(in, &body->priority.emplace())) &&
          ((flags & kSetsDelay) == 0 || Read(in, &body->delay.emplace())) &&
          ((flags & kHasFailure) == 0 || ReadFailure(in, &body->failure)) &&
          ((flags & kSetsHold) == 0 || (Read(in, &body->hold) && body->hold != LogDuration())) &&
+         ((flags & kSetsGroupHold) == 0 ||
+          (Read(in, &body->hold_group) && body->hold_group != LogDuration())) &&
          ReadLeases(in, &body->leases);
 }
 
@@ -423,6 +434,9 @@ FeatureLevel LevelOf(const EnqueueCommand& body) {
   for (const JobSpec& job : body.jobs) level = std::max(level, LevelOfJobSpec(job));
   return level;
 }
+FeatureLevel LevelOf(const TickCommand& body) {
+  return body.job.has_value() ? LevelOfJobSpec(*body.job) : kFirstLevel;
+}
 FeatureLevel LevelOf(const PauseQueueCommand& body) {
   return body.reason.empty() ? kFirstLevel : kLevelOfPauseReasons;
 }
@@ -436,6 +450,7 @@ FeatureLevel LevelOf(const ExpireCommand& body) {
   return body.order == DueOrder::kOldestFirst ? kFirstLevel : kLevelOfDueOrder;
 }
 FeatureLevel LevelOf(const ReleaseCommand& body) {
+  if (body.hold_group != LogDuration()) return kLevelOfGroups;
   if (body.hold != LogDuration()) return kLevelOfRates;
   return body.failure.empty() ? kFirstLevel : kLevelOfFailureRecords;
 }
@@ -443,7 +458,7 @@ FeatureLevel LevelOf(const BuryCommand& body) {
   return body.failure.empty() ? kFirstLevel : kLevelOfFailureRecords;
 }
 FeatureLevel LevelOf(const PutScheduleCommand& body) {
-  // A definition with L, W or # starts with these bytes (server/services/schedule/FORMAT.md).
+  // A definition that needs level 6 starts with these bytes (server/services/schedule/FORMAT.md).
   return body.spec.starts_with("\x02\x06") ? kLevelOfExtendedCron : kLevelOfSchedules;
 }
 template <class Body>

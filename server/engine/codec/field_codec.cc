@@ -15,6 +15,8 @@ template <class Value>
 void PutOptionValue(std::string* out, const Value& value) {
   if constexpr (std::is_enum_v<Value>) {
     PutEnum(out, value);
+  } else if constexpr (std::is_same_v<Value, bool>) {
+    PutFixed8(out, value ? 1 : 0);
   } else if constexpr (std::is_same_v<Value, std::string>) {
     PutBytes(out, value);
   } else if constexpr (std::is_same_v<Value, RetryPolicy>) {
@@ -30,6 +32,11 @@ template <class Value>
 bool ReadOptionValue(ByteReader* in, const OptionRange<Value>& range, Value* value) {
   if constexpr (std::is_enum_v<Value>) {
     return ReadEnum(in, static_cast<Value>(range.size() - 1), value);
+  } else if constexpr (std::is_same_v<Value, bool>) {
+    uint8_t byte = 0;
+    if (!ReadFlags(in, 1, &byte)) return false;
+    *value = byte != 0;
+    return true;
   } else if constexpr (std::is_same_v<Value, std::string>) {
     std::string_view text;
     if (!in->Bytes(&text)) return false;

@@ -22,7 +22,8 @@ enum JobFlag : uint8_t {
   kHasTtl = 8,
   kHasDedupKey = 16,
   kHasMore = 32,
-  kAllJobFlags = 63,
+  kNamesGroup = 64,
+  kAllJobFlags = 127,
 };
 // In a second byte, where the first says so.
 enum MoreJobFlag : uint8_t {
@@ -84,8 +85,10 @@ bool ReadJobSpec(ByteReader* in, JobSpec* job, std::string_view* payload) {
          ((flags & kHasLease) == 0 || Read(in, &job->lease)) &&
          ((flags & kHasTtl) == 0 || Read(in, &job->ttl)) &&
          ((flags & kHasDedupKey) == 0 || in->Bytes(&job->dedup_key)) &&
-         ((flags & kHasMore) == 0 || ReadMore(in, job)) && Read(in, &job->payload_size_bytes) &&
-         in->Fixed64(&job->payload_digest) && in->Skip(job->payload_size_bytes, payload);
+         ((flags & kHasMore) == 0 || ReadMore(in, job)) &&
+         ((flags & kNamesGroup) == 0 || (in->Bytes(&job->group) && !job->group.empty())) &&
+         Read(in, &job->payload_size_bytes) && in->Fixed64(&job->payload_digest) &&
+         in->Skip(job->payload_size_bytes, payload);
 }
 
 void PutJobSpec(std::string* out, const JobSpec& spec, size_t payload_size) {
@@ -106,14 +109,16 @@ void PutJobSpec(std::string* out, const JobSpec& spec, size_t payload_size) {
   const uint8_t more = MoreFlagsOf(spec);
   if (!spec.dedup_key.empty()) flags |= kHasDedupKey;
   if (more != 0) flags |= kHasMore;
+  if (!spec.group.empty()) flags |= kNamesGroup;
   head[0] = static_cast<char>(flags);
-  if ((flags & (kHasDedupKey | kHasMore)) == 0) {
+  if ((flags & (kHasDedupKey | kHasMore | kNamesGroup)) == 0) {
     p = WriteVarint(p, payload_size);
     out->append(head, static_cast<size_t>(p - head));
   } else {
     out->append(head, static_cast<size_t>(p - head));
     if (!spec.dedup_key.empty()) PutBytes(out, spec.dedup_key);
     if (more != 0) PutMore(out, more, spec);
+    if (!spec.group.empty()) PutBytes(out, spec.group);
     PutVarint(out, payload_size);
   }
 }

@@ -20,6 +20,7 @@ void PutJobSpec(std::string* out, const JobSpec& spec, size_t payload_size);
 bool ReadJobSpec(ByteReader* in, JobSpec* job, std::string_view* payload);
 
 inline FeatureLevel LevelOfJobSpec(const JobSpec& spec) {
+  if (!spec.group.empty()) return kLevelOfGroups;
   const bool is_plain =
       spec.dedup_scope == DedupScope::kWindow && spec.on_repeat == OnRepeat::kKeep;
   return is_plain ? kFirstLevel : kLevelOfUniqueJobs;

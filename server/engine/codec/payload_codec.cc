@@ -12,6 +12,9 @@ namespace holdfast {
 namespace {
 
 constexpr uint8_t kPayloadVersion = 1;
+// It has flags for the parts that follow the dedup key.
+constexpr uint8_t kPayloadVersion2 = 2;
+constexpr uint8_t kPayloadHasGroup = 1;
 
 size_t VarintSize(uint64_t v) {
   const int bits = 64 - std::countl_zero(v | 1);
@@ -44,6 +47,9 @@ absl::Status CheckPayload(const PayloadView& payload) {
   if (payload.dedup_key.size() > kDedupKeyBytesMax) {
     return TooBig("number of bytes of the dedup key", payload.dedup_key.size(), kDedupKeyBytesMax);
   }
+  if (payload.group.size() > kGroupNameBytesMax) {
+    return TooBig("number of bytes of the group", payload.group.size(), kGroupNameBytesMax);
+  }
   if (payload.body.size() > kBodyBytesMax) {
     return TooBig("number of bytes of the body", payload.body.size(), kBodyBytesMax);
   }
@@ -56,18 +62,22 @@ size_t PayloadSize(const PayloadView& payload) {
   for (const Attribute& attribute : payload.attributes) {
     size += BytesSize(attribute.name) + BytesSize(attribute.value);
   }
-  return size;
+  return payload.group.empty() ? size : size + 1 + BytesSize(payload.group);
 }
 
 void AppendPayload(std::string* out, const PayloadView& payload) {
   CHECK(CheckPayload(payload).ok());
-  PutFixed8(out, kPayloadVersion);
+  PutFixed8(out, payload.group.empty() ? kPayloadVersion : kPayloadVersion2);
   PutVarint(out, payload.attributes.size());
   for (const Attribute& attribute : payload.attributes) {
     PutBytes(out, attribute.name);
     PutBytes(out, attribute.value);
   }
   PutBytes(out, payload.dedup_key);
+  if (!payload.group.empty()) {
+    PutFixed8(out, kPayloadHasGroup);
+    PutBytes(out, payload.group);
+  }
   out->append(payload.body);
 }
 
@@ -75,7 +85,7 @@ absl::StatusOr<PayloadView> DecodePayload(std::string_view bytes) {
   ByteReader in(bytes);
   uint8_t version = 0;
   if (!in.Fixed8(&version)) return Malformed(bytes, "empty");
-  if (version != kPayloadVersion) {
+  if (version != kPayloadVersion && version != kPayloadVersion2) {
     return Malformed(bytes, "version " + std::to_string(version) + " is not known");
   }
   uint64_t attributes = 0;
@@ -91,6 +101,13 @@ absl::StatusOr<PayloadView> DecodePayload(std::string_view bytes) {
     payload.attributes.push_back(attribute);
   }
   if (!in.Bytes(&payload.dedup_key)) return Malformed(bytes, "dedup key is cut");
+  if (version == kPayloadVersion2) {
+    uint8_t flags = 0;
+    if (!in.Fixed8(&flags) || flags != kPayloadHasGroup || !in.Bytes(&payload.group) ||
+        payload.group.empty()) {
+      return Malformed(bytes, "bad group");
+    }
+  }
   CHECK(in.Skip(in.remaining(), &payload.body));
   if (absl::Status status = CheckPayload(payload); !status.ok()) {
     return Malformed(bytes, std::string(status.message()));

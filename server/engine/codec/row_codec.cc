@@ -7,6 +7,7 @@
 #include "base/mutant.h"
 #include "queue/option_table.h"
 #include "server/engine/codec/field_codec.h"
+#include "server/engine/codec/group_codec.h"
 #include "server/engine/codec/outcome_codec.h"
 
 namespace holdfast {
@@ -34,6 +35,8 @@ constexpr uint8_t kJobRowVersion3 = 3;
 constexpr uint8_t kJobRowVersion4 = 4;
 // A job whose lease took a rate token.
 constexpr uint8_t kJobRowVersion5 = 5;
+// A job with a group.
+constexpr uint8_t kJobRowVersion6 = 6;
 // A request with its share.
 constexpr uint8_t kRequestRowVersion2 = 2;
 constexpr uint8_t kAppliedRowVersion2 = 2;
@@ -103,6 +106,7 @@ bool ReadTally(ByteReader* in, FailureTally* tally) {
 
 // The oldest version that can hold the job.
 uint8_t RowVersionOf(const Job& job) {
+  if (HasGroup(job)) return kJobRowVersion6;
   if (job.charged != LogTime()) return kJobRowVersion5;
   if (HoldsKey(job)) return kJobRowVersion4;
   if (job.failure_records.count != 0) return kJobRowVersion3;
@@ -114,7 +118,7 @@ bool ReadJob(ByteReader* in, Job* job) {
   uint8_t state = 0;
   uint8_t low = 0;
   uint8_t high = 0;
-  if (!in->Fixed8(&version) || version == 0 || version > kJobRowVersion5 || !in->Fixed8(&state) ||
+  if (!in->Fixed8(&version) || version == 0 || version > kJobRowVersion6 || !in->Fixed8(&state) ||
       (state & 0xf) >= kJobStates || (state >> 4) > static_cast<uint8_t>(BuriedReason::kExpired)) {
     return false;
   }
@@ -137,7 +141,8 @@ bool ReadJob(ByteReader* in, Job* job) {
          (version < kJobRowVersion3 || ReadTally(in, &job->failure_records)) &&
          (version < kJobRowVersion4 ||
           field_codec::ReadEnum(in, DedupScope::kDone, &job->key_scope)) &&
-         (version < kJobRowVersion5 || Read(in, &job->charged)) && version == RowVersionOf(*job) &&
+         (version < kJobRowVersion5 || Read(in, &job->charged)) &&
+         (version < kJobRowVersion6 || Read(in, &job->group)) && version == RowVersionOf(*job) &&
          in->Done();
 }
 
@@ -145,8 +150,9 @@ bool ReadJob(ByteReader* in, Job* job) {
 constexpr uint8_t kHasOptions = 1;
 constexpr uint8_t kHasLevel5Fields = 2;
 constexpr uint8_t kHasLaterOptions = 4;
+constexpr uint8_t kHasGroupTotals = 8;
 constexpr uint8_t kQueueRowFlags =
-    kHasOptions | kHasLevel5Fields | (kLaterOptionFields != 0 ? kHasLaterOptions : 0);
+    kHasOptions | kHasLevel5Fields | kHasLaterOptions | kHasGroupTotals;
 constexpr uint32_t kLevel5OptionFields = OptionFieldsUpTo(kLevelOfRates) & ~kFirstLevelOptionFields;
 
 void PutLevel5Fields(std::string* out, const QueueRecord& queue) {
@@ -172,7 +178,8 @@ bool ReadLevel5Fields(ByteReader* in, QueueRecord* queue) {
 bool ReadLaterOptions(ByteReader* in, QueueOptions* options) {
   uint32_t fields = 0;
   return Read(in, &fields) && fields != 0 && field_codec::ReadOptions(in, fields, options) &&
-         NonDefaultOptions(*options, kLaterOptionFields) == fields;
+         NonDefaultOptions(*options, kLaterOptionFields) == fields &&
+         options->group_max_rate.valid();
 }
 
 bool ReadQueue(ByteReader* in, QueueRecord* record) {
@@ -198,7 +205,9 @@ bool ReadQueue(ByteReader* in, QueueRecord* record) {
   Read(in, &record->total_timeouts);
   Read(in, &record->total_pauses);
   return ((flags & kHasLevel5Fields) == 0 || ReadLevel5Fields(in, record)) &&
-         ((flags & kHasLaterOptions) == 0 || ReadLaterOptions(in, &record->options)) && in->Done();
+         ((flags & kHasLaterOptions) == 0 || ReadLaterOptions(in, &record->options)) &&
+         ((flags & kHasGroupTotals) == 0 || ReadGroupTotals(in, &record->groups.Mutable())) &&
+         in->Done();
 }
 
 // --- Small rows.
@@ -422,6 +431,7 @@ size_t WriteJobRow(const Job& job, char* out) {
   }
   if (version >= kJobRowVersion4) *p++ = static_cast<char>(job.key_scope);
   if (version >= kJobRowVersion5) p = WriteVarint(p, job.charged.micros());
+  if (version >= kJobRowVersion6) p = WriteVarint(p, job.group.value());
   out[0] = static_cast<char>(version);
   out[1] = static_cast<char>(static_cast<uint8_t>(job.state) |
                              static_cast<uint8_t>(job.buried_reason) << 4);
@@ -439,7 +449,7 @@ absl::StatusOr<Job> DecodeJobRow(JobId id, std::string_view value) {
   ByteReader in(value);
   Job job;
   job.id = id;
-  if (!ReadJob(&in, &job)) return Malformed("job", value, in, kJobRowVersion5);
+  if (!ReadJob(&in, &job)) return Malformed("job", value, in, kJobRowVersion6);
   if (MutantIs(Mutant::kDelayIgnoredAfterRestart) && job.state == JobState::kDelayed) {
     job.due = job.created;
   }
@@ -525,12 +535,12 @@ absl::StatusOr<AppliedRow> DecodeAppliedRow(std::string_view value) {
 std::string EncodeQueueRow(const QueueRecord& record) {
   std::string out;
   out.reserve(192 + record.name.size());
-  const uint32_t later =
-      kLaterOptionFields == 0 ? 0 : NonDefaultOptions(record.options, kLaterOptionFields);
+  const uint32_t later = NonDefaultOptions(record.options, kLaterOptionFields);
   PutFixed8(&out, kRowVersion);
   PutFixed8(&out, static_cast<uint8_t>((record.has_options ? kHasOptions : 0) |
                                        (HasLevel5Fields(record) ? kHasLevel5Fields : 0) |
-                                       (later != 0 ? kHasLaterOptions : 0)));
+                                       (later != 0 ? kHasLaterOptions : 0) |
+                                       (record.groups.empty() ? 0 : kHasGroupTotals)));
   PutBytes(&out, record.name);
   field_codec::PutOptions(&out, record.options, kFirstLevelOptionFields);
   Put(&out, record.created);
@@ -554,6 +564,7 @@ std::string EncodeQueueRow(const QueueRecord& record) {
     Put(&out, uint64_t{later});
     field_codec::PutOptions(&out, record.options, later);
   }
+  if (!record.groups.empty()) PutGroupTotals(&out, *record.groups);
   return out;
 }
 

@@ -19,20 +19,6 @@ std::string Begin(ShardId shard, size_t size) {
   return key;
 }
 
-std::string BeginMeta(ShardId shard, MetaKind kind, size_t size = 0) {
-  std::string key = Begin(shard, 1 + size);
-  PutFixed8(&key, static_cast<uint8_t>(kind));
-  return key;
-}
-
-// The first key after all that begin with `prefix`. REQUIRES: not all bytes are 0xff.
-std::string AfterPrefix(std::string prefix) {
-  while (!prefix.empty() && prefix.back() == '\xff') prefix.pop_back();
-  CHECK(!prefix.empty());
-  prefix.back() = static_cast<char>(prefix.back() + 1);
-  return prefix;
-}
-
 void PutHolder(std::string* key, const Holder& holder) {
   PutBigEndian64(key, holder.node.value());
   PutBigEndian64(key, holder.incarnation);
@@ -41,23 +27,10 @@ void PutHolder(std::string* key, const Holder& holder) {
 
 void PutSet(std::string* key, const SetRef& set) {
   PutFixed8(key, static_cast<uint8_t>(set.kind));
-  switch (set.kind) {
-    case SetKind::kReady:
-    case SetKind::kDelayed:
-    case SetKind::kReserved:
-    case SetKind::kBuried:
-      PutBigEndian64(key, set.queue.value());
-      PutBigEndian32(key, set.epoch);
-      return;
-    case SetKind::kTtl:
-    case SetKind::kDedup:
-      PutBigEndian64(key, set.queue.value());
-      return;
-    case SetKind::kHeld:
-      PutHolder(key, set.holder);
-      return;
-  }
-  CHECK(false);
+  if (set.kind == SetKind::kHeld) return PutHolder(key, set.holder);
+  PutBigEndian64(key, set.queue.value());
+  if (HasEpoch(set.kind)) PutBigEndian32(key, set.epoch);
+  if (HasJobsOfGroup(set.kind)) PutBigEndian64(key, set.group.value());
 }
 
 // All fields, so that any two sets differ.
@@ -90,8 +63,9 @@ bool ReadHolder(ByteReader* in, Holder* holder) {
 }
 bool ReadGraveSet(ByteReader* in, SetRef* set) {
   uint8_t kind = 0;
-  if (!in->Fixed8(&kind) || kind > static_cast<uint8_t>(SetKind::kDedup)) return false;
+  if (!in->Fixed8(&kind)) return false;
   set->kind = static_cast<SetKind>(kind);
+  if (set->kind > SetKind::kDedup && set->kind != SetKind::kGroups) return false;
   return ReadId(in, &set->queue) && in->BigEndian32(&set->epoch) && ReadHolder(in, &set->holder);
 }
 
@@ -141,6 +115,8 @@ bool ReadSmallRowKey(ByteReader* in, MetaKind kind, SmallRowKey* out) {
     case MetaKind::kQueue:
     case MetaKind::kDedupByKey:
     case MetaKind::kFailure:
+    case MetaKind::kGroup:
+    case MetaKind::kGroupByName:
       return false;
   }
   return false;
@@ -148,19 +124,32 @@ bool ReadSmallRowKey(ByteReader* in, MetaKind kind, SmallRowKey* out) {
 
 }  // namespace
 
+std::string MetaKeyPrefix(ShardId shard, MetaKind kind, size_t size) {
+  std::string key = Begin(shard, 1 + size);
+  PutFixed8(&key, static_cast<uint8_t>(kind));
+  return key;
+}
+
+std::string KeyAfterPrefix(std::string prefix) {
+  while (!prefix.empty() && prefix.back() == '\xff') prefix.pop_back();
+  CHECK(!prefix.empty());
+  prefix.back() = static_cast<char>(prefix.back() + 1);
+  return prefix;
+}
+
 KeyRange ShardRange(ShardId shard) {
   CHECK_LT(shard.value(), UINT32_MAX);
   std::string begin = Begin(shard, 0);
-  return {begin, AfterPrefix(begin)};
+  return {begin, KeyAfterPrefix(begin)};
 }
 
 KeyRange MetaRange(ShardId shard, MetaKind kind) {
-  std::string begin = BeginMeta(shard, kind);
-  return {begin, AfterPrefix(begin)};
+  std::string begin = MetaKeyPrefix(shard, kind);
+  return {begin, KeyAfterPrefix(begin)};
 }
 
 KeyRange SetRange(ShardId shard, const SetRef& set, SetKey from) {
-  return {IndexKey(shard, set, from), AfterPrefix(IndexPrefix(shard, set))};
+  return {IndexKey(shard, set, from), KeyAfterPrefix(IndexPrefix(shard, set))};
 }
 
 std::string JobRowKey(ShardId shard, JobId job) {
@@ -169,18 +158,18 @@ std::string JobRowKey(ShardId shard, JobId job) {
   return key;
 }
 
-std::string LayoutKey(ShardId shard) { return BeginMeta(shard, MetaKind::kLayout); }
-std::string AppliedKey(ShardId shard) { return BeginMeta(shard, MetaKind::kApplied); }
-std::string FirstPartsKey(ShardId shard) { return BeginMeta(shard, MetaKind::kFirstParts); }
+std::string LayoutKey(ShardId shard) { return MetaKeyPrefix(shard, MetaKind::kLayout); }
+std::string AppliedKey(ShardId shard) { return MetaKeyPrefix(shard, MetaKind::kApplied); }
+std::string FirstPartsKey(ShardId shard) { return MetaKeyPrefix(shard, MetaKind::kFirstParts); }
 
 std::string QueueRowKey(ShardId shard, QueueId queue) {
-  std::string key = BeginMeta(shard, MetaKind::kQueue, 8);
+  std::string key = MetaKeyPrefix(shard, MetaKind::kQueue, 8);
   PutBigEndian64(&key, queue.value());
   return key;
 }
 
 std::string DedupRowKey(ShardId shard, QueueId queue, std::string_view dedup_key) {
-  std::string key = BeginMeta(shard, MetaKind::kDedupByKey, 8 + dedup_key.size());
+  std::string key = MetaKeyPrefix(shard, MetaKind::kDedupByKey, 8 + dedup_key.size());
   PutBigEndian64(&key, queue.value());
   key.append(dedup_key);
   return key;
@@ -188,7 +177,7 @@ std::string DedupRowKey(ShardId shard, QueueId queue, std::string_view dedup_key
 
 std::string FailureRowKey(ShardId shard, JobId job, uint32_t slot) {
   CHECK_LT(slot, kFailureSlots);
-  std::string key = BeginMeta(shard, MetaKind::kFailure, 8 + 1);
+  std::string key = MetaKeyPrefix(shard, MetaKind::kFailure, 8 + 1);
   PutBigEndian64(&key, job.value());
   PutFixed8(&key, static_cast<uint8_t>(slot));
   return key;
@@ -263,6 +252,11 @@ IndexPlaces IndexPlacesOf(JobId job, const JobPlaces& places) {
   if (!places.holder.none()) {
     out.places[out.size++] = {{SetKind::kHeld, QueueId(), 0, places.holder}, {0, job.value()}};
   }
+  if (places.group == GroupId()) return out;
+  SetRef of_group = {GroupSetKindOf(places.state), places.queue, places.epoch, {}, places.group};
+  out.Add(of_group, places.state_key);
+  of_group.kind = SetKind::kGroupRetries;
+  if (places.is_retry) out.Add(of_group, places.state_key);
   return out;
 }
 

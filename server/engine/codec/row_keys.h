@@ -5,7 +5,7 @@
 //   kMeta     kind u8, then by kind (MetaKind below)                  by kind
 //   kJob      job id u64                                              job row
 //   kPayload  job id u64                                              payload (payload_codec.h)
-//   kIndex    set kind u8, set, key u64, job id u64                   empty; kDedup: dedup row
+//   kIndex    set kind u8, set, key u64, job id u64                   by kind; mostly empty
 //
 // All numbers in keys are big-endian, so bytes sort as numbers do. Every byte: FORMAT.md, "Keys".
 //
@@ -14,6 +14,7 @@
 #ifndef HOLDFAST_SERVER_ENGINE_CODEC_ROW_KEYS_H_
 #define HOLDFAST_SERVER_ENGINE_CODEC_ROW_KEYS_H_
 
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -38,12 +39,14 @@ enum class MetaKind : uint8_t {
   kSessionOutcome = 9,  // session u64, sequence u64
   kGrave = 10,          // set kind u8, queue id u64, epoch u32, holder's three u64
   kClusterRecord = 11,
-  kRequest = 12,     // expires u64, digest high u64, low u64; 7 was the same without the first
-  kCatalog = 13,     // key, with its length
-  kSchedule = 14,    // queue name and schedule name, each with its length
-  kFirstParts = 15,  // of a command whose last part is not applied yet
-  kDedupByKey = 64,  // queue id u64, then the dedup key's bytes
-  kFailure = 65,     // job id u64, slot u8
+  kRequest = 12,      // expires u64, digest high u64, low u64; 7 was the same without the first
+  kCatalog = 13,      // key, with its length
+  kSchedule = 14,     // queue name and schedule name, each with its length
+  kFirstParts = 15,   // of a command whose last part is not applied yet
+  kDedupByKey = 64,   // queue id u64, then the dedup key's bytes
+  kFailure = 65,      // job id u64, slot u8
+  kGroup = 66,        // group id u64
+  kGroupByName = 67,  // queue id u64, then the name's bytes
 };
 
 // --- Ranges: [begin, end).
@@ -58,7 +61,12 @@ KeyRange MetaRange(ShardId shard, MetaKind kind);
 // The members of a set from `from` (inclusive) on, in kIndex.
 KeyRange SetRange(ShardId shard, const SetRef& set, SetKey from);
 
+// The first key after all that begin with `prefix`. REQUIRES: not all bytes are 0xff.
+std::string KeyAfterPrefix(std::string prefix);
+
 // --- Keys.
+// What the kMeta keys of a kind begin with, with room for `size` more bytes.
+std::string MetaKeyPrefix(ShardId shard, MetaKind kind, size_t size = 0);
 // kJob and kPayload.
 std::string JobRowKey(ShardId shard, JobId job);
 std::string LayoutKey(ShardId shard);
@@ -85,9 +93,10 @@ struct IndexPlace {
   bool operator==(const IndexPlace&) const = default;
 };
 struct IndexPlaces {
-  IndexPlace places[3];
+  IndexPlace places[4];
   int size = 0;
 
+  void Add(const SetRef& set, SetKey key) { places[size++] = {set, key}; }
   const IndexPlace* begin() const { return places; }
   const IndexPlace* end() const { return places + size; }
 };

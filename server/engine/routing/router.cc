@@ -301,6 +301,8 @@ void Router::Ask(Query query, QueryDone done) {
     shard = ShardOf(job->job);
   } else if (const auto* list = std::get_if<JobListQuery>(&query)) {
     shard = ShardOfQueue(list->queue);
+  } else if (const auto* groups = std::get_if<GroupListQuery>(&query)) {
+    shard = ShardOfQueue(groups->queue);
   } else if (const auto* queue = std::get_if<QueueQuery>(&query)) {
     shard = ShardOfQueue(queue->queue);
   } else if (const auto* schedule = std::get_if<ScheduleQuery>(&query)) {

@@ -28,18 +28,20 @@ bool HasColdJobs(const Machine& machine) {
   return jobs > totals.hot_jobs;
 }
 
-bool IsLiveReadySet(const Machine& machine, const SetRef& set) {
+bool FeedsHandOuts(const Machine& machine, const SetRef& set) {
+  if (set.kind == SetKind::kTurns) return true;
   return machine.FindQueue(set.queue) != nullptr &&
          set == machine.StateSet(set.queue, JobState::kReady);
 }
 
 size_t SizeOf(const Needs& needs) {
-  return needs.jobs.size() + needs.dedups.size() + needs.scans.size();
+  return needs.jobs.size() + needs.dedups.size() + needs.groups.size() + needs.scans.size();
 }
 
 void Append(Needs from, Needs* to) {
   std::move(from.jobs.begin(), from.jobs.end(), std::back_inserter(to->jobs));
   std::move(from.dedups.begin(), from.dedups.end(), std::back_inserter(to->dedups));
+  std::move(from.groups.begin(), from.groups.end(), std::back_inserter(to->groups));
   // Reserves of the same queue ask for the same part of it.
   for (Needs::Scan& scan : from.scans) {
     const bool known = std::any_of(to->scans.begin(), to->scans.end(), [&](const Needs::Scan& has) {
@@ -291,7 +293,7 @@ void Applier::Refill() {
   if (scans.empty()) return;
   refilling_ = true;
   refills_backlog_ = std::any_of(scans.begin(), scans.end(), [this](const Needs::Scan& scan) {
-    return !IsLiveReadySet(*parts_.machine, scan.set);
+    return !FeedsHandOuts(*parts_.machine, scan.set);
   });
   Needs needs;
   needs.scans = std::move(scans);

@@ -1,18 +1,36 @@
 #include "server/engine/shard/offer.h"
 
+#include "queue/group_queries.h"
+#include "queue/group_rules.h"
 #include "queue/hand_out_limits.h"
 
 namespace holdfast {
+namespace {
+
+GroupQueries::NextJobs NextJobsOf(const Machine& machine, const QueueRecord& queue, uint32_t max,
+                                  LogTime now) {
+  const uint64_t jobs = std::min<uint64_t>(HandOutRoom(queue, std::max(now, machine.now())), max);
+  if (!queue.groups.empty()) return GroupQueries(machine).NextInTurn(queue.id, jobs, now);
+  const SetRef set = machine.StateSet(queue.id, JobState::kReady);
+  GroupQueries::NextJobs next = {.jobs = machine.HotRange(set, SetKey::Min(), jobs)};
+  machine.Front(set, &next.may_be_others);
+  return next;
+}
+
+}  // namespace
 
 uint64_t LeaseRoom(const Machine& machine, std::string_view queue) {
   const QueueRecord* const record = machine.FindQueue(queue);
-  return record == nullptr ? UINT64_MAX : HandOutRoom(*record, machine.now());
+  if (record == nullptr) return UINT64_MAX;
+  // A new job may belong to a group that waits.
+  if (!record->groups.empty() && WaitingGroups(*record->groups) > 0) return 0;
+  return HandOutRoom(*record, machine.now());
 }
 
 uint64_t AvailableJobs(const Machine& machine, std::string_view queue, LogTime at) {
   const QueueRecord* const record = machine.FindQueue(queue);
   if (record == nullptr) return 0;
-  return std::min<uint64_t>(record->counts[static_cast<int>(JobState::kReady)],
+  return std::min<uint64_t>(OfferedJobs(*record),
                             HandOutRoom(*record, std::max(at, machine.now())));
 }
 
@@ -25,15 +43,11 @@ Offer OfferNow(const Machine& machine, const std::vector<std::string>& queues, u
   Offer offer;
   for (const std::string& name : queues) {
     if (!MayFindJob(machine, name)) continue;
-    const uint64_t jobs = std::min<uint64_t>(AvailableJobs(machine, name, now), max);
-    const SetRef set = machine.StateSet(machine.FindQueue(name)->id, JobState::kReady);
-    for (const Job& job : machine.HotRange(set, SetKey::Min(), jobs)) {
+    const GroupQueries::NextJobs next = NextJobsOf(machine, *machine.FindQueue(name), max, now);
+    for (const Job& job : next.jobs) {
       offer.heads.push_back({job.priority, job.created, job.id, job.payload_size_bytes});
     }
-    bool cold = false;
-    if (machine.Front(set, &cold) == nullptr && cold) {
-      offer.heads.push_back({0, LogTime(), JobId()});
-    }
+    if (next.may_be_others) offer.heads.push_back({0, LogTime(), JobId()});
   }
   std::sort(offer.heads.begin(), offer.heads.end());
   if (offer.heads.size() > max) offer.heads.resize(max);

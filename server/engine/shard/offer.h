@@ -36,8 +36,8 @@ using OfferDone = absl::AnyInvocable<void(absl::StatusOr<Offer>) &&>;
 Offer OfferNow(const Machine& machine, const std::vector<std::string>& queues, uint32_t max,
                LogTime now);
 
-// How many more leases the queue's limits allow now, whether or not jobs are ready. Every limit on
-// hand-outs belongs here, or waiting reserves are woken for nothing.
+// How many new jobs the queue's limits would probably let go at once. Every limit on hand-outs
+// belongs here, or waiting reserves are woken for nothing.
 uint64_t LeaseRoom(const Machine& machine, std::string_view queue);
 // How many jobs of the queue could be handed out now, or `at` a later time.
 uint64_t AvailableJobs(const Machine& machine, std::string_view queue, LogTime at = LogTime());

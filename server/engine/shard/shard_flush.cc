@@ -33,6 +33,7 @@ void ShardFlush::Restored(const AppliedRow& applied) {
   restored_ = true;
   unreported_jobs_.clear();
   unreported_keys_.clear();
+  unreported_groups_.clear();
   flushed_ = frozen_ = applied.index;
   has_stored_parts_ = applied.first_parts.has_value();
 }
@@ -77,6 +78,7 @@ std::shared_ptr<const Generation> ShardFlush::Flushed() {
   StoreChanged();
   unreported_jobs_ = std::move(released.jobs);
   unreported_keys_ = std::move(released.dedups);
+  unreported_groups_ = std::move(released.groups);
   if (ReportSome(kFlushedSliceRows)) ReportRestLater();
   flushed_ = frozen_;
   log_->Flushed(flushed_);
@@ -91,8 +93,11 @@ bool ShardFlush::ReportSome(size_t rows) {
   const std::vector<DedupRef> keys =
       TakeDurableRows(&unreported_keys_, rows,
                       [&](const DedupRef& ref) { return overlay.IsDirty(ref.queue, ref.key); });
-  const bool more = !unreported_jobs_.empty() || !unreported_keys_.empty();
-  parts_.machine->Flushed(jobs, keys, more ? FlushedPart::kMoreFollow : FlushedPart::kLast);
+  const std::vector<GroupId> groups =
+      TakeDurableRows(&unreported_groups_, rows, [&](GroupId id) { return overlay.IsDirty(id); });
+  const bool more =
+      !unreported_jobs_.empty() || !unreported_keys_.empty() || !unreported_groups_.empty();
+  parts_.machine->Flushed(jobs, keys, more ? FlushedPart::kMoreFollow : FlushedPart::kLast, groups);
   return more;
 }
 

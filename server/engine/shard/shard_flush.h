@@ -93,6 +93,7 @@ class ShardFlush {
   uint64_t counted_bytes_ = 0;
   std::vector<JobId> unreported_jobs_;
   std::vector<DedupRef> unreported_keys_;
+  std::vector<GroupId> unreported_groups_;
   bool report_planned_ = false;
 };
 

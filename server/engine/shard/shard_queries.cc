@@ -9,6 +9,7 @@
 #include "absl/status/status.h"
 #include "base/check.h"
 #include "queue/catalog.h"
+#include "queue/group_queries.h"
 #include "queue/schedule_table.h"
 #include "server/engine/failed_result.h"
 #include "server/engine/shard/answers.h"
@@ -31,25 +32,8 @@ QueryResult NotFound(OutcomeCode code, LogTime now) {
   return result;
 }
 
-SetKey KeyOf(const Job& job) { return PlacesOf(job).state_key; }
-
-// The next possible key after `key`.
-SetKey After(SetKey key) {
-  if (key.id != UINT64_MAX) return {key.key, key.id + 1};
-  return key.key == UINT64_MAX ? SetKey::Max() : SetKey{key.key + 1, 0};
-}
-
-// The first place that the list may include.
-SetKey ListStart(const JobListQuery& query) {
-  const SetKey after = query.after;
-  if (query.order == SetOrder::kAscending) return after == SetKey() ? SetKey::Min() : After(after);
-  if (after == SetKey()) return SetKey::Max();
-  return after.id > 0 ? SetKey{after.key, after.id - 1} : SetKey{after.key - 1, UINT64_MAX};
-}
-
-bool ComesBefore(SetKey a, SetKey b, SetOrder order) {
-  return order == SetOrder::kAscending ? a < b : b < a;
-}
+// The turn, the group's job, and perhaps the job after it.
+constexpr int kLoadsForTurnMax = 3;
 
 }  // namespace
 
@@ -110,7 +94,7 @@ void ShardQueries::LoadOffer(std::vector<std::string> queues, uint32_t max, Offe
 
 void ShardQueries::Answer(const JobQuery& query, QueryDone done) {
   if (const Job* job = machine_->FindHotJob(query.job); job != nullptr) {
-    return AnswerJob(query, *job, std::move(done));
+    return AnswerJob(query, lists_.ViewOf(*job), std::move(done));
   }
   if (machine_->IsJobKnown(query.job) || parts_.overlay->IsDirty(query.job)) {
     return std::move(done)(NotFound(OutcomeCode::kJobNotFound, machine_->now()));
@@ -134,98 +118,69 @@ void ShardQueries::Answer(const JobQuery& query, QueryDone done) {
           if (current->jobs.empty()) {
             return std::move(done)(NotFound(OutcomeCode::kJobNotFound, machine_->now()));
           }
-          AnswerJob(query, current->jobs.front(), std::move(done));
+          AnswerJob(query, lists_.ViewOf(current->jobs.front(), current->groups), std::move(done));
         });
   });
 }
 
-void ShardQueries::AnswerJob(const JobQuery& query, const Job& job, QueryDone done) {
-  if (!machine_->IsAlive(job)) {
+void ShardQueries::AnswerJob(const JobQuery& query, JobView job, QueryDone done) {
+  if (!machine_->IsAlive(job.job)) {
     return std::move(done)(NotFound(OutcomeCode::kJobNotFound, machine_->now()));
   }
   QueryResult result = ResultNow();
-  const QueueRecord* queue = machine_->FindQueue(job.queue);
-  result.jobs.push_back({job, queue == nullptr ? "" : queue->name, {}});
+  result.jobs.push_back(std::move(job));
   QueryDone finish = AddFailures(&result, query.failures_max, std::move(done));
   AddPayloads(std::move(result), UINT64_MAX, std::move(finish));
 }
 
 void ShardQueries::Answer(const JobListQuery& query, QueryDone done) {
-  const QueueRecord* queue = machine_->FindQueue(query.queue);
-  if (queue == nullptr) {
-    return std::move(done)(NotFound(OutcomeCode::kQueueNotFound, machine_->now()));
-  }
-  const SetRef set = machine_->StateSet(queue->id, query.state);
-  if (!machine_->IsFullyHot(set)) return ListDurable(query, set, std::move(done));
-  const SetKey from = ListStart(query);
-  std::vector<Job> jobs = machine_->HotRange(set, from, size_t{query.limit} + 1, query.order);
-  const bool more = jobs.size() > query.limit;
-  if (more) jobs.pop_back();
-  FinishList(query, std::move(jobs), more, std::move(done));
-}
-
-// Merges the set's members in the store with those in memory, which are newer.
-void ShardQueries::ListDurable(JobListQuery query, SetRef set, QueryDone done) {
-  const SetKey from = ListStart(query);
-  parts_.reader->Post([this, query = std::move(query), set, from,
-                       snapshot = parts_.applier->snapshot(), releases = parts_.overlay->releases(),
-                       done = std::move(done)]() mutable {
-    Needs needs;
-    needs.scans.push_back(
-        {.set = set, .from = from, .limit = size_t{query.limit} + 1, .order = query.order});
-    absl::StatusOr<Loaded> loaded = FetchNeeds(*snapshot, parts_.shard, needs);
-    snapshot.reset();
-    parts_.executor->Post([this, query = std::move(query), set, from, releases,
-                           loaded = std::move(loaded), done = std::move(done)]() mutable {
-      if (!loaded.ok()) return std::move(done)(Failure(loaded.status()));
-      parts_.applier->Drain();
-      std::optional<Loaded> current = FilterLoaded(*std::move(loaded), releases, *parts_.overlay);
-      const QueueRecord* queue = machine_->FindQueue(query.queue);
-      if (!current.has_value() || queue == nullptr ||
-          machine_->StateSet(queue->id, query.state) != set) {
-        return Answer(query, std::move(done));
-      }
-      const Loaded::Scan& scan = current->scans.front();
-      std::vector<Job> jobs = machine_->HotRange(set, from, size_t{query.limit} + 1, query.order);
-      jobs.insert(jobs.end(), scan.jobs.begin(), scan.jobs.end());
-      // Beyond the last row that was read, the store may have members that memory lacks.
-      std::erase_if(jobs, [&](const Job& job) {
-        return !scan.exhausted && ComesBefore(scan.last, KeyOf(job), query.order);
-      });
-      const auto before = [&](const Job& a, const Job& b) {
-        return ComesBefore(KeyOf(a), KeyOf(b), query.order);
-      };
-      std::sort(jobs.begin(), jobs.end(), before);
-      const auto same = [](const Job& a, const Job& b) { return a.id == b.id; };
-      jobs.erase(std::unique(jobs.begin(), jobs.end(), same), jobs.end());
-      bool more = !scan.exhausted;
-      if (jobs.size() > query.limit) {
-        jobs.resize(query.limit);
-        more = true;
-      }
-      if (jobs.empty() && more) {  // every member that was read has gone since
-        query.after = scan.last;
-        return ListDurable(std::move(query), set, std::move(done));
-      }
-      FinishList(query, std::move(jobs), more, std::move(done));
-    });
+  if (query.in_turn) return AnswerInTurn(query, kLoadsForTurnMax, std::move(done));
+  lists_.ListJobs(query, [this, query, done = std::move(done)](QueryResult result) mutable {
+    FinishList(query, std::move(result), std::move(done));
   });
 }
 
-void ShardQueries::FinishList(const JobListQuery& query, std::vector<Job> jobs, bool more,
-                              QueryDone done) {
-  QueryResult result = ResultNow();
-  uint64_t bytes = 0;
-  for (const Job& job : jobs) {
-    bytes += CountedBytesOf(job);
-    if (query.payload_bytes_max != 0 && !result.jobs.empty() && bytes > query.payload_bytes_max) {
-      more = true;
-      break;
-    }
-    result.jobs.push_back({job, query.queue, {}});
-    result.last = KeyOf(job);
+void ShardQueries::AnswerInTurn(JobListQuery query, int loads_left, QueryDone done) {
+  query.in_turn = false;
+  const QueueRecord* queue = machine_->FindQueue(query.queue);
+  if (queue == nullptr || queue->groups.empty() || query.state != JobState::kReady) {
+    return Answer(query, std::move(done));
   }
-  result.more = more;
+  GroupQueries::NextJobs next = GroupQueries(*machine_).NextInTurn(queue->id, 1, machine_->now());
+  if (!next.missing.empty() && loads_left > 0) {
+    return parts_.applier->Load(
+        std::move(next.missing),
+        [this, query = std::move(query), loads_left, done = std::move(done)]() mutable {
+          AnswerInTurn(std::move(query), loads_left - 1, std::move(done));
+        });
+  }
+  if (next.jobs.empty() || !next.missing.empty()) return Answer(query, std::move(done));
+  QueryResult result;
+  result.jobs.push_back(lists_.ViewOf(next.jobs.front()));
+  FinishList(query, std::move(result), std::move(done));
+}
+
+void ShardQueries::Answer(const GroupListQuery& query, QueryDone done) {
+  const LogTime now = parts_.leadership->Now();
+  lists_.ListGroups(query, now, [now, done = std::move(done)](QueryResult result) mutable {
+    result.now = now;
+    std::move(done)(std::move(result));
+  });
+}
+
+void ShardQueries::FinishList(const JobListQuery& query, QueryResult result, QueryDone done) {
+  result.now = parts_.leadership->Now();
+  if (!result.status.ok() || result.code != OutcomeCode::kOk)
+    return std::move(done)(std::move(result));
+  uint64_t bytes = 0;
+  for (size_t i = 0; i < result.jobs.size(); ++i) {
+    bytes += CountedBytesOf(result.jobs[i].job);
+    if (query.payload_bytes_max != 0 && i > 0 && bytes > query.payload_bytes_max) {
+      result.more = true;
+      result.jobs.resize(i);
+    }
+  }
+  if (!result.jobs.empty()) result.last = ListKeyOf(result.jobs.back().job);
   result.last_job = JobId(machine_->totals().enqueued * parts_.shards + parts_.shard.value());
   result.applied_time = machine_->now();
   QueryDone finish = AddFailures(&result, query.failures_max, std::move(done));

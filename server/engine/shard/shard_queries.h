@@ -1,7 +1,6 @@
 // Answers queries about one shard from this node's replica of it.
 //
-// What is in memory is answered on the loop. What is not is read from the state store off the loop
-// and then merged with what is in memory.
+// What is in memory is answered on the loop. What is not is read from the state store off the loop.
 //
 // Thread-safety: loop-bound with its shard; `done` may also be called on a reader's thread.
 // Ownership: what Parts points to outlives it, and it outlives the tasks that it has posted.
@@ -23,6 +22,7 @@
 #include "server/engine/shard/overlay/dirty_overlay.h"
 #include "server/engine/shard/payload_reader.h"
 #include "server/engine/shard/shard_leadership.h"
+#include "server/engine/shard/shard_lists.h"
 
 namespace holdfast {
 
@@ -41,7 +41,15 @@ class ShardQueries {
     PayloadReader* payloads = nullptr;
   };
 
-  explicit ShardQueries(const Parts& parts) : parts_(parts), machine_(parts.machine) {}
+  explicit ShardQueries(const Parts& parts)
+      : parts_(parts),
+        machine_(parts.machine),
+        lists_({.shard = parts.shard,
+                .executor = parts.executor,
+                .reader = parts.reader,
+                .machine = parts.machine,
+                .overlay = parts.overlay,
+                .applier = parts.applier}) {}
 
   // Linearizable, unless the query may be stale. Errors: of ApplyBarriers::AfterBarrier.
   void Ask(Query query, QueryDone done);
@@ -61,9 +69,11 @@ class ShardQueries {
   void Answer(const CatalogQuery& query, QueryDone done);
   void Answer(const ScheduleQuery& query, QueryDone done);
   void Answer(const ScheduleListQuery& query, QueryDone done);
-  void AnswerJob(const JobQuery& query, const Job& job, QueryDone done);
-  void ListDurable(JobListQuery query, SetRef set, QueryDone done);
-  void FinishList(const JobListQuery& query, std::vector<Job> jobs, bool more, QueryDone done);
+  void Answer(const GroupListQuery& query, QueryDone done);
+  void AnswerJob(const JobQuery& query, JobView job, QueryDone done);
+  // `loads_left`: how often it may still fetch rows before it answers as a list.
+  void AnswerInTurn(JobListQuery query, int loads_left, QueryDone done);
+  void FinishList(const JobListQuery& query, QueryResult result, QueryDone done);
   // Adds the records that are in memory. Returns what adds the others and then calls `done`.
   QueryDone AddFailures(QueryResult* result, uint32_t failures_max, QueryDone done);
   void AddPayloads(QueryResult result, uint64_t payload_bytes_max, QueryDone done);
@@ -72,6 +82,7 @@ class ShardQueries {
 
   const Parts parts_;
   const Machine* const machine_;
+  ShardLists lists_;
 };
 
 }  // namespace holdfast

@@ -49,6 +49,7 @@ class HoldfastService final : public rpc::Service {
   void KickJobs(rpc::Call*, const v1::KickJobsRequest*, v1::KickJobsResponse*);
   void Peek(rpc::Call*, const v1::PeekRequest*, v1::PeekResponse*);
   void ListJobs(rpc::Call*, const v1::ListJobsRequest*, v1::ListJobsResponse*);
+  void ListGroups(rpc::Call*, const v1::ListGroupsRequest*, v1::ListGroupsResponse*);
   void DeleteJobs(rpc::Call*, const v1::DeleteJobsRequest*, v1::DeleteJobsResponse*);
   void PurgeQueue(rpc::Call*, const v1::PurgeQueueRequest*, v1::PurgeQueueResponse*);
   void PauseQueue(rpc::Call*, const v1::PauseQueueRequest*, v1::PauseQueueResponse*);

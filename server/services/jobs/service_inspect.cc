@@ -5,6 +5,7 @@
 
 #include "server/api/message_failure.h"
 #include "server/api/message_filter.h"
+#include "server/api/message_group.h"
 #include "server/api/message_job.h"
 #include "server/api/message_queue.h"
 #include "server/api/validation.h"
@@ -35,6 +36,7 @@ absl::Status FillJobView(const JobView& view, JobParts parts, LogTime now, LogDu
     FillFailureRecord(record, shift, told);
     if (parts == JobParts::kRecord) told->clear_stack();
   }
+  out->set_group(view.group);
   return FillJob(view.job, view.queue, view.payload, parts, now, shift, out);
 }
 
@@ -89,6 +91,7 @@ Violation ToQuery(const v1::PeekRequest& request, Query* out) {
     query.queue = request.next().queue();
     query.stale = request.stale();
     query.failures_max = failures_max;
+    query.in_turn = true;
     query.payload_bytes_max = request.view() == v1::JOB_VIEW_BASIC ? 0 : 1;
     if (auto violation = CheckQueueName("next.queue", query.queue)) return violation;
     return CheckState("next.state", request.next().state(), &query.state);
@@ -146,6 +149,20 @@ void HoldfastService::ListJobs(rpc::Call* call, const v1::ListJobsRequest* reque
   }
   if (environment_.inspector == nullptr) return RefuseWithoutInspector(call, "filter");
   environment_.inspector->FindJobs(call, request, std::move(query), answer);
+}
+
+void HoldfastService::ListGroups(rpc::Call* call, const v1::ListGroupsRequest* request,
+                                 v1::ListGroupsResponse* response) {
+  GroupListQuery query;
+  if (const Violation violation = ToGroupQuery(*request, &query)) return Refuse(call, *violation);
+  const LogDuration shift = environment_.wall_shift.Now();
+  EngineOf(call)->Ask(std::move(query),
+                      [call, request, shift, response](const QueryResult& result) {
+                        if (const auto failure = QueryFailure(result))
+                          return call->Finish(failure->ToGrpc());
+                        FillGroups(*request, result, shift, response);
+                        call->Finish(grpc::Status::OK);
+                      });
 }
 
 void HoldfastService::GetQueue(rpc::Call* call, const v1::GetQueueRequest* request,

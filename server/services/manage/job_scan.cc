@@ -24,6 +24,7 @@ JobScan ScanJobs(BlockingEngine* engine, JobListQuery query, JobMatcher matcher,
   if (matcher.needs_payload() || query.payload_bytes_max > 0)
     query.payload_bytes_max = kScanPageBytes;
   query.failures_max = std::max(query.failures_max, 1u);
+  query.group = matcher.group();
   JobScan scan;
   uint64_t bytes = 0;
   do {
@@ -36,7 +37,7 @@ JobScan ScanJobs(BlockingEngine* engine, JobListQuery query, JobMatcher matcher,
     scan.page.applied_time = bound.time;
     scan.page.last = query.after;
     for (JobView& view : std::exchange(scan.page.jobs, {})) {
-      const SetKey key = PlacesOf(view.job).state_key;
+      const SetKey key = ListKeyOf(view.job);
       bytes += view.payload.bytes.size();
       if (matcher.Matches(view) && !take(view)) {
         scan.page.more = true;

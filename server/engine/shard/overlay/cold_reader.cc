@@ -10,6 +10,7 @@
 #include "base/status_macros.h"
 #include "server/engine/codec/payload_codec.h"
 #include "server/engine/codec/row_keys.h"
+#include "server/engine/shard/overlay/group_reader.h"
 
 namespace holdfast {
 namespace {
@@ -130,9 +131,11 @@ absl::Status FetchDedup(const StateSnapshot& snapshot, ShardId shard, const Need
   return absl::OkStatus();
 }
 
-// The places of at most `limit` members of the set, and for kDedup the members themselves.
+// The places of at most `limit` members of the set, and for kDedup the members themselves. Adds
+// the members of a set of groups to `groups`.
 absl::StatusOr<std::vector<SetKey>> ScanPlaces(const StateSnapshot& snapshot, ShardId shard,
-                                               const Needs::Scan& need, Loaded::Scan* out) {
+                                               const Needs::Scan& need, Loaded::Scan* out,
+                                               std::vector<GroupId>* groups) {
   const bool backward = need.order == SetOrder::kDescending;
   KeyRange range = SetRange(shard, need.set, need.from);
   if (backward) range = {IndexPrefix(shard, need.set), range.begin + '\0'};
@@ -155,6 +158,10 @@ absl::StatusOr<std::vector<SetKey>> ScanPlaces(const StateSnapshot& snapshot, Sh
         } else {
           error = RowError(record.status(), "kIndex", key);
         }
+      } else if (place.ok() && HasGroups(need.set.kind)) {
+        const absl::StatusOr<GroupId> group = DecodeGroupIdRow(value);
+        groups->push_back(group.value_or(GroupId()));
+        if (!group.ok()) error = RowError(group.status(), "kIndex", key);
       } else if (place.ok() && !value.empty()) {
         error = RowError(absl::DataLossError("value is not empty"), "kIndex", key);
       }
@@ -172,28 +179,31 @@ absl::StatusOr<std::vector<SetKey>> ScanPlaces(const StateSnapshot& snapshot, Sh
 }
 
 absl::Status FetchScan(const StateSnapshot& snapshot, ShardId shard, const Needs::Scan& need,
-                       Loaded* loaded) {
+                       Loaded* loaded, std::vector<GroupId>* groups) {
   Loaded::Scan scan = {
       .set = need.set, .from = need.from, .jobs = {}, .dedups = {}, .exhausted = false, .last = {}};
-  ASSIGN_OR_RETURN(const std::vector<SetKey> places, ScanPlaces(snapshot, shard, need, &scan));
+  ASSIGN_OR_RETURN(const std::vector<SetKey> places,
+                   ScanPlaces(snapshot, shard, need, &scan, groups));
   if (!places.empty()) scan.last = places.back();
-  if (need.set.kind != SetKind::kDedup) {
+  if (need.set.kind != SetKind::kDedup && !HasGroups(need.set.kind)) {
     std::vector<JobId> ids;
     ids.reserve(places.size());
     for (const SetKey& place : places) ids.push_back(JobId(place.id));
     ASSIGN_OR_RETURN(const std::vector<std::optional<Job>> jobs, ReadJobs(snapshot, shard, ids));
     scan.jobs.reserve(jobs.size());
     for (size_t i = 0; i < jobs.size(); ++i) {
-      const std::string key = IndexKey(shard, need.set, places[i]);
-      if (!jobs[i].has_value()) {
-        return RowError(absl::DataLossError("there is no row for this job"), "kIndex", key);
-      }
-      bool is_there = false;
-      for (const IndexPlace& place : IndexPlacesOf(jobs[i]->id, PlacesOf(*jobs[i]))) {
-        is_there |= IndexKey(shard, place.set, place.key) == key;
-      }
-      if (!is_there) {
-        return RowError(absl::DataLossError("this job's row puts it elsewhere"), "kIndex", key);
+      const auto damage = [&](const char* what) {
+        return RowError(absl::DataLossError(what), "kIndex", IndexKey(shard, need.set, places[i]));
+      };
+      if (!jobs[i].has_value()) return damage("there is no row for this job");
+      const IndexPlaces own = IndexPlacesOf(jobs[i]->id, PlacesOf(*jobs[i]));
+      const auto is_here = [&](const IndexPlace& place) {
+        return place.key == places[i] &&
+               (place.set == need.set ||
+                IndexPrefix(shard, place.set) == IndexPrefix(shard, need.set));
+      };
+      if (std::none_of(own.begin(), own.end(), is_here)) {
+        return damage("this job's row puts it elsewhere");
       }
       scan.jobs.push_back(*jobs[i]);
     }
@@ -264,10 +274,12 @@ absl::StatusOr<Loaded> FetchNeeds(const StateSnapshot& snapshot, ShardId shard,
   for (const Needs::Dedup& need : needs.dedups) {
     RETURN_IF_ERROR(FetchDedup(snapshot, shard, need, &loaded));
   }
+  std::vector<GroupId> groups;
   for (const Needs::Scan& need : needs.scans) {
-    RETURN_IF_ERROR(FetchScan(snapshot, shard, need, &loaded));
+    RETURN_IF_ERROR(FetchScan(snapshot, shard, need, &loaded, &groups));
     RETURN_IF_ERROR(FetchJobKeys(snapshot, shard, loaded.scans.back().jobs, &loaded.job_keys));
   }
+  RETURN_IF_ERROR(FetchGroups(snapshot, shard, needs.groups, std::move(groups), &loaded));
   return loaded;
 }
 
@@ -295,6 +307,11 @@ std::optional<Loaded> FilterLoaded(Loaded loaded, uint64_t releases, const Dirty
   for (Loaded::Scan& scan : loaded.scans) {
     std::erase_if(scan.jobs, is_dirty_job);
     std::erase_if(scan.dedups, is_dirty_key);
+  }
+  std::erase_if(loaded.groups, [&](const GroupRecord& group) { return overlay.IsDirty(group.id); });
+  for (Loaded::GroupName& answer : loaded.group_names) {
+    const DirtyGroupName* newer = overlay.FindGroupName(answer.queue, answer.name);
+    if (newer != nullptr) answer.group = newer->group;
   }
   return loaded;
 }

@@ -45,11 +45,10 @@ namespace holdfast {
 // All of `needs`, as the snapshot has it. A scan visits at most its `limit` durable members.
 absl::StatusOr<Loaded> FetchNeeds(const StateSnapshot& snapshot, ShardId shard, const Needs& needs);
 
-// `loaded` without the jobs and dedup entries that are dirty in `overlay`; those that are asked
-// for by name and deleted in `overlay` become absent ones. nullopt if a generation was released
-// since `releases` was read, so that it must be fetched again.
-// REQUIRES: the machine's changes are drained into `overlay`.
-// Runs on the overlay's loop.
+// `loaded` without the jobs, groups and dedup entries that are dirty in `overlay`; those that are
+// asked for by name and deleted in `overlay` become absent ones. nullopt if a generation was
+// released since `releases` was read, so that it must be fetched again. REQUIRES: the machine's
+// changes are drained into `overlay`. Runs on the overlay's loop.
 std::optional<Loaded> FilterLoaded(Loaded loaded, uint64_t releases, const DirtyOverlay& overlay);
 
 // Names a stored payload and what it must be.
@@ -68,8 +67,8 @@ absl::StatusOr<std::vector<PayloadRef>> ReadPayloads(const StateSnapshot& snapsh
 // How far the shard's rows have come; nullopt if the shard has none. FailedPrecondition if their
 // layout is not one that this build reads.
 absl::StatusOr<std::optional<AppliedRow>> ReadApplied(const StateSnapshot& snapshot, ShardId shard);
-// All rows but jobs and dedup entries, for Machine::Restore: queues first, in order of ids, then
-// the small rows.
+// All rows but jobs, groups and dedup entries, for Machine::Restore: queues first, in order of ids,
+// then the small rows.
 absl::Status ReadRecords(const StateSnapshot& snapshot, ShardId shard,
                          absl::FunctionRef<void(const QueueRecord&)> queue,
                          absl::FunctionRef<void(const SmallRowKey&, const SmallRow&)> row);

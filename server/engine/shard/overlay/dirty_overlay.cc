@@ -34,6 +34,10 @@ void DirtyOverlay::DedupChanged(QueueId queue, std::string_view key, const Dedup
   active_->DedupChanged(queue, key, before, after);
 }
 
+void DirtyOverlay::GroupChanged(const GroupRecord& group, const GroupPlaces* before, bool exists) {
+  active_->GroupChanged(group, before, exists);
+}
+
 void DirtyOverlay::RowChanged(const SmallRowKey& key, const SmallRow* after) {
   active_->RowChanged(key, after);
 }
@@ -66,6 +70,16 @@ bool DirtyOverlay::IsDirty(JobId id) const {
 bool DirtyOverlay::IsDirty(QueueId queue, std::string_view key) const {
   return active_->FindDedup(queue, key) != nullptr ||
          (frozen_ != nullptr && frozen_->FindDedup(queue, key) != nullptr);
+}
+
+bool DirtyOverlay::IsDirty(GroupId id) const {
+  return active_->groups().by_id().contains(id) ||
+         (frozen_ != nullptr && frozen_->groups().by_id().contains(id));
+}
+
+const DirtyGroupName* DirtyOverlay::FindGroupName(QueueId queue, std::string_view name) const {
+  const DirtyGroupName* found = active_->groups().FindName(queue, name);
+  return found == nullptr && frozen_ != nullptr ? frozen_->groups().FindName(queue, name) : found;
 }
 
 bool DirtyOverlay::IsGone(JobId id) const {
@@ -111,6 +125,10 @@ DirtyOverlay::Released DirtyOverlay::Release() {
     CHECK(in.BigEndian64(&queue) && in.Skip(in.remaining(), &key));
     if (active_->FindDedup(QueueId(queue), key) != nullptr) continue;
     released.dedups.push_back({QueueId(queue), std::string(key)});
+  }
+  for (const auto& [id, group] : frozen_->groups().by_id()) {
+    if (!group.row.empty() && !active_->groups().by_id().contains(id))
+      released.groups.push_back(id);
   }
   released.retired = std::exchange(frozen_, nullptr);
   ++releases_;

@@ -9,13 +9,13 @@
 //            changes                Freeze()                Release()
 //   machine ---------> active -------------------> frozen -----------> durable rows only
 //
-// Invariants: (1) a job, dedup entry or row that differs from its durable row is in the active or
-// the frozen generation; (2) a frozen generation never changes; (3) the payload of a job that is
-// not durable yet is found here.
-// Bounds: none of its own: the shard freezes and admits by bytes(). A log entry's buffer is kept
-// only while the payloads that need it are a fair part of it (payload_table.h).
-// Thread-safety: loop-bound to its shard, except for frozen generations, which any thread may read.
-// Ownership: the flusher and the overlay share a frozen generation; entry buffers are shared.
+// Invariants: (1) a job, group, dedup entry or row that differs from its durable row is in the
+// active or the frozen generation; (2) a frozen generation never changes; (3) the payload of a job
+// that is not durable yet is found here. Bounds: none of its own: the shard freezes and admits by
+// bytes(). A log entry's buffer is kept only while the payloads that need it are a fair part of it
+// (payload_table.h). Thread-safety: loop-bound to its shard, except for frozen generations, which
+// any thread may read. Ownership: the flusher and the overlay share a frozen generation; entry
+// buffers are shared.
 
 #ifndef HOLDFAST_SERVER_ENGINE_SHARD_OVERLAY_DIRTY_OVERLAY_H_
 #define HOLDFAST_SERVER_ENGINE_SHARD_OVERLAY_DIRTY_OVERLAY_H_
@@ -51,6 +51,7 @@ class DirtyOverlay final : public ChangeSink {
   void QueueChanged(QueueId id, const QueueRecord* after) override;
   void DedupChanged(QueueId queue, std::string_view key, const DedupRecord* before,
                     const DedupRecord* after) override;
+  void GroupChanged(const GroupRecord& group, const GroupPlaces* before, bool exists) override;
   void RowChanged(const SmallRowKey& key, const SmallRow* after) override;
 
   // The payload of a job that the drain before has reported as new: `payload` points into
@@ -67,6 +68,9 @@ class DirtyOverlay final : public ChangeSink {
   // deleted here.
   bool IsDirty(JobId id) const;
   bool IsDirty(QueueId queue, std::string_view key) const;
+  bool IsDirty(GroupId id) const;
+  // nullptr unless a group of that name has begun or ended since the durable rows.
+  const DirtyGroupName* FindGroupName(QueueId queue, std::string_view name) const;
   // True if it is dirty because it is deleted: there may still be a durable row.
   bool IsGone(JobId id) const;
   bool IsGone(QueueId queue, std::string_view key) const;
@@ -87,6 +91,7 @@ class DirtyOverlay final : public ChangeSink {
     // For Machine::Flushed: durable now, and not changed since.
     std::vector<JobId> jobs;
     std::vector<DedupRef> dedups;
+    std::vector<GroupId> groups;
     // Freeing it takes a while: drop it on another thread.
     std::shared_ptr<const Generation> retired;
   };

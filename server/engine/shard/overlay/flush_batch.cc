@@ -10,6 +10,7 @@
 #include "base/coding.h"
 #include "base/mutant.h"
 #include "queue/job.h"
+#include "server/engine/codec/group_codec.h"
 #include "server/engine/codec/row_keys.h"
 
 namespace holdfast {
@@ -22,14 +23,20 @@ class IndexChanges {
   explicit IndexChanges(ShardId shard) : shard_(shard) {}
 
   void Put(const SetRef& set, SetKey place, std::string_view dedup_key = {}) {
-    ChangesOf(set).push_back({place, dedup_key, false});
+    ChangesOf(set).push_back({place, dedup_key, {}, false});
   }
-  void Delete(const SetRef& set, SetKey place) { ChangesOf(set).push_back({place, {}, true}); }
+  void Put(const SetRef& set, SetKey place, GroupId group) {
+    ChangesOf(set).push_back({place, {}, group, false});
+  }
+  void Delete(const SetRef& set, SetKey place) { ChangesOf(set).push_back({place, {}, {}, true}); }
 
   void AddTo(StateBatch* batch) {
     std::string key;
     for (auto& [prefix, changes] : sets_) {
-      const auto before = [](const Change& a, const Change& b) { return a.place < b.place; };
+      // The turn that one group has left may be another's now, so the delete comes first.
+      const auto before = [](const Change& a, const Change& b) {
+        return a.place != b.place ? a.place < b.place : a.is_delete && !b.is_delete;
+      };
       if (!std::is_sorted(changes.begin(), changes.end(), before)) {
         std::sort(changes.begin(), changes.end(), before);
       }
@@ -39,6 +46,8 @@ class IndexChanges {
         PutBigEndian64(&key, change.place.id);
         if (change.is_delete) {
           batch->Delete(Table::kIndex, key);
+        } else if (change.group != GroupId()) {
+          batch->Put(Table::kIndex, key, EncodeGroupIdRow(change.group));
         } else if (change.dedup_key.empty()) {
           batch->Put(Table::kIndex, key, std::string_view());
         } else {
@@ -52,6 +61,7 @@ class IndexChanges {
   struct Change {
     SetKey place;
     std::string_view dedup_key;
+    GroupId group;
     bool is_delete;
   };
   struct Recent {
@@ -70,7 +80,7 @@ class IndexChanges {
 
   const ShardId shard_;
   std::map<std::string, std::vector<Change>> sets_;  // by the set's prefix of keys
-  Recent recent_[static_cast<size_t>(SetKind::kDedup) + 1];
+  Recent recent_[kSetKinds];
 };
 
 bool Has(const IndexPlaces& places, const IndexPlace& place) {
@@ -126,6 +136,32 @@ void AddDedup(const Generation& generation, std::string_view whole_key, const Di
   batch->Put(Table::kMeta, key, EncodeDedupRow(record));
 }
 
+void AddGroups(const Generation& generation, IndexChanges* index, StateBatch* batch) {
+  const ShardId shard = generation.shard();
+  for (const auto& [id, dirty] : generation.groups().by_id()) {
+    const bool is_gone = dirty.row.empty();
+    const IndexPlaces start =
+        dirty.start ? IndexPlacesOf(id, dirty.queue, *dirty.start) : IndexPlaces();
+    const IndexPlaces now = is_gone ? IndexPlaces() : IndexPlacesOf(id, dirty.queue, dirty.places);
+    for (const IndexPlace& place : start) {
+      if (!Has(now, place)) index->Delete(place.set, place.key);
+    }
+    for (const IndexPlace& place : now) {
+      if (!Has(start, place)) index->Put(place.set, place.key, id);
+    }
+    const std::string key = GroupRowKey(shard, id);
+    is_gone ? batch->Delete(Table::kMeta, key) : batch->PutReference(Table::kMeta, key, dirty.row);
+  }
+  for (const auto& [name, dirty] : generation.groups().by_name()) {
+    const std::string key = GroupNameKey(shard, name.first, name.second);
+    if (dirty.group == GroupId()) {
+      batch->Delete(Table::kMeta, key);
+    } else {
+      batch->Put(Table::kMeta, key, EncodeGroupIdRow(dirty.group));
+    }
+  }
+}
+
 void AddMeta(const Generation& generation, const AppliedRow& applied, StateBatch* batch) {
   const ShardId shard = generation.shard();
   batch->Put(Table::kMeta, LayoutKey(shard), EncodeLayoutRow(kLayoutVersion));
@@ -164,6 +200,7 @@ void AddToBatch(const Generation& generation, const AppliedRow& applied, StateBa
   for (const auto& [key, dirty] : generation.dedups()) {
     AddDedup(generation, key, dirty, &index, batch);
   }
+  AddGroups(generation, &index, batch);
   generation.ForEachJob(
       [&](JobId id, const DirtyJob& dirty) { AddJob(generation, id, dirty, &index, batch); });
   index.AddTo(batch);

@@ -180,6 +180,10 @@ const DirtyDedup* Generation::FindDedup(QueueId queue, std::string_view key) con
   return slot == dedups_.end() ? nullptr : &slot->second;
 }
 
+void Generation::GroupChanged(const GroupRecord& group, const GroupPlaces* before, bool exists) {
+  if (backing_ == Backing::kStore) groups_.GroupChanged(group, before, exists);
+}
+
 void Generation::RowChanged(const SmallRowKey& key, const SmallRow* after) {
   if (backing_ == Backing::kNothing) return;
   SmallRowKeyBytes(shard_, key, &scratch_);
@@ -208,11 +212,12 @@ void Generation::SetRow(const std::string& key, std::optional<std::string> value
 }
 
 bool Generation::empty() const {
-  return jobs_.size() == 0 && dedups_.empty() && queues_.empty() && rows_.empty();
+  return jobs_.size() == 0 && dedups_.empty() && queues_.empty() && rows_.empty() &&
+         groups_.by_id().empty();
 }
 
 size_t Generation::bytes() const {
-  return jobs_.bytes() + arena_.bytes() + payloads_.bytes() + small_bytes_;
+  return jobs_.bytes() + arena_.bytes() + payloads_.bytes() + groups_.bytes() + small_bytes_;
 }
 
 }  // namespace holdfast

@@ -1,7 +1,7 @@
 // One generation of a shard's unflushed changes: everything that changed between two freezes,
 // each thing once, with its latest state and with what its durable row was at the start.
 //
-// Per job: about 60 bytes of bookkeeping, its encoded row (30 to 60 bytes), 64 bytes more if it
+// Per job: about 60 bytes of bookkeeping, its encoded row (30 to 60 bytes), 72 bytes more if it
 // already had a durable row, and its payload if that is not durable yet.
 //
 // Invariants: (1) a job without a durable row at the start is not here once it is deleted;
@@ -28,6 +28,7 @@
 #include "queue/records.h"
 #include "server/engine/codec/entry_codec.h"
 #include "server/engine/codec/payload_ref.h"
+#include "server/engine/shard/overlay/dirty_groups.h"
 #include "server/engine/shard/overlay/paged_map.h"
 #include "server/engine/shard/overlay/payload_table.h"
 #include "server/engine/shard/overlay/row_arena.h"
@@ -72,6 +73,7 @@ class Generation {
   void QueueChanged(QueueId id, const QueueRecord* after);
   void DedupChanged(QueueId queue, std::string_view key, const DedupRecord* before,
                     const DedupRecord* after);
+  void GroupChanged(const GroupRecord& group, const GroupPlaces* before, bool exists);
   void RowChanged(const SmallRowKey& key, const SmallRow* after);
   // No more changes.
   void Finish();
@@ -94,6 +96,7 @@ class Generation {
   // By queue id (8 bytes, big-endian) and dedup key.
   using Dedups = absl::flat_hash_map<std::string, DirtyDedup, StringHash, StringEqual>;
   const Dedups& dedups() const { return dedups_; }
+  const DirtyGroups& groups() const { return groups_; }
   // nullptr: gone.
   using Queues = absl::flat_hash_map<QueueId, std::unique_ptr<QueueRecord>>;
   const Queues& queues() const { return queues_; }
@@ -117,6 +120,7 @@ class Generation {
   PagedMap<DirtyJob> jobs_;
   PayloadTable payloads_;
   Dedups dedups_;
+  DirtyGroups groups_;
   Queues queues_;
   Rows rows_;
   size_t small_bytes_ = 0;  // of dedups_, queues_ and rows_

@@ -1,0 +1,121 @@
+#include "server/engine/shard/overlay/group_reader.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "base/status_macros.h"
+#include "server/engine/codec/group_codec.h"
+#include "server/engine/codec/row_codec.h"
+
+namespace holdfast {
+namespace {
+
+template <class Value>
+void SortWithoutRepeats(std::vector<Value>* values) {
+  std::sort(values->begin(), values->end());
+  values->erase(std::unique(values->begin(), values->end()), values->end());
+}
+
+// Calls `found` with the place and the value of each of these kMeta rows; nullopt if there is none.
+absl::Status ReadMetaRows(
+    const StateSnapshot& snapshot, const std::vector<std::string>& keys,
+    absl::FunctionRef<absl::Status(size_t, std::optional<std::string_view>)> found) {
+  if (keys.empty()) return absl::OkStatus();
+  const std::vector<std::string_view> views(keys.begin(), keys.end());
+  absl::Status error;
+  RETURN_IF_ERROR(snapshot.MultiGet(Table::kMeta, views, Reach::kDevice,
+                                    [&](size_t i, std::optional<std::string_view> value) {
+                                      const absl::Status status = found(i, value);
+                                      if (!status.ok()) error = RowError(status, "kMeta", keys[i]);
+                                    }));
+  return error;
+}
+
+// Appends the records of the groups `certain`, and of those among `possible` that exist.
+absl::Status ReadGroupRows(const StateSnapshot& snapshot, ShardId shard,
+                           std::vector<GroupId> certain, std::vector<GroupId> possible,
+                           std::vector<GroupRecord>* out) {
+  SortWithoutRepeats(&certain);
+  std::vector<GroupId> ids = std::move(possible);
+  ids.insert(ids.end(), certain.begin(), certain.end());
+  SortWithoutRepeats(&ids);
+  std::vector<std::string> keys;
+  keys.reserve(ids.size());
+  for (const GroupId id : ids) keys.push_back(GroupRowKey(shard, id));
+  out->reserve(out->size() + ids.size());
+  const auto found = [&](size_t i, std::optional<std::string_view> value) -> absl::Status {
+    if (!value.has_value()) {
+      const bool must_exist = std::binary_search(certain.begin(), certain.end(), ids[i]);
+      return must_exist ? absl::DataLossError("there is no row for this group") : absl::OkStatus();
+    }
+    ASSIGN_OR_RETURN(GroupRecord group, DecodeGroupRow(ids[i], *value));
+    out->push_back(std::move(group));
+    return absl::OkStatus();
+  };
+  return ReadMetaRows(snapshot, keys, found);
+}
+
+}  // namespace
+
+absl::Status FetchGroups(const StateSnapshot& snapshot, ShardId shard,
+                         std::vector<Needs::GroupName> names, std::vector<GroupId> members,
+                         Loaded* loaded) {
+  SortWithoutRepeats(&names);
+  std::vector<std::string> keys;
+  keys.reserve(names.size());
+  for (const auto& [queue, name] : names) keys.push_back(GroupNameKey(shard, queue, name));
+  const auto found = [&](size_t i, std::optional<std::string_view> value) -> absl::Status {
+    GroupId id;
+    if (value.has_value()) {
+      ASSIGN_OR_RETURN(id, DecodeGroupIdRow(*value));
+      members.push_back(id);
+    }
+    loaded->group_names.push_back({names[i].queue, std::move(names[i].name), id});
+    return absl::OkStatus();
+  };
+  RETURN_IF_ERROR(ReadMetaRows(snapshot, keys, found));
+  std::vector<GroupId> of_jobs;
+  const auto add = [&of_jobs](const std::vector<Job>& jobs) {
+    for (const Job& job : jobs) {
+      if (HasGroup(job)) of_jobs.push_back(job.group);
+    }
+  };
+  add(loaded->jobs);
+  for (const Loaded::Scan& scan : loaded->scans) add(scan.jobs);
+  return ReadGroupRows(snapshot, shard, std::move(members), std::move(of_jobs), &loaded->groups);
+}
+
+absl::StatusOr<StoredGroups> ScanGroupsByName(const StateSnapshot& snapshot, ShardId shard,
+                                              const GroupNameScan& scan) {
+  const KeyRange range = GroupNameRange(shard, scan.queue, scan.prefix, scan.from);
+  if (range.begin >= range.end) return StoredGroups{.groups = {}, .exhausted = true};
+  std::vector<GroupId> ids;
+  absl::Status error;
+  const auto visit = [&](std::string_view key, std::string_view value) {
+    const absl::StatusOr<GroupId> id = DecodeGroupIdRow(value);
+    if (id.ok()) {
+      ids.push_back(*id);
+    } else {
+      error = RowError(id.status(), "kMeta", key);
+    }
+    return id.ok();
+  };
+  const ScanRange rows = {
+      .begin = range.begin, .end = range.end, .rows_max = scan.limit, .bytes_max = UINT64_MAX};
+  ASSIGN_OR_RETURN(const ScanEnd end, snapshot.Scan(Table::kMeta, rows, visit));
+  RETURN_IF_ERROR(error);
+  StoredGroups stored = {.groups = {}, .exhausted = end.reached_end || ids.empty()};
+  RETURN_IF_ERROR(ReadGroupRows(snapshot, shard, std::move(ids), {}, &stored.groups));
+  std::sort(stored.groups.begin(), stored.groups.end(),
+            [](const GroupRecord& a, const GroupRecord& b) { return a.name < b.name; });
+  return stored;
+}
+
+}  // namespace holdfast
