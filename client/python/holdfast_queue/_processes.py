@@ -186,7 +186,8 @@ class Processes:
             self._end_nursery()
             self._start_nursery()
         (jobs, its_jobs), (life, its_life) = Pipe(), Pipe()
-        with its_jobs, its_life:
+        # If the nursery has just crashed, the child looks like one that ended at its start.
+        with its_jobs, its_life, contextlib.suppress(ConnectionError):
             socket.send_fds(self._requests, [b"+"], [its_jobs.fileno(), its_life.fileno()])
         return _Child(jobs, life)
 
