@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "base/status_macros.h"
+#include "server/engine/codec/group_codec.h"
 #include "server/engine/codec/payload_codec.h"
 #include "server/engine/codec/row_keys.h"
 #include "server/engine/shard/overlay/group_reader.h"
