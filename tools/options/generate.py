@@ -18,9 +18,9 @@ NOTICE = "Generated from queue/option_table.h by tools/options/generate.py. Do n
 DOCS = pathlib.Path("docs/queue-options.md")
 DAY_US = 86_400 * SECOND_US
 
-# The rows of the structs, which have several flags each.
+# The rows of the options that are structs, which have several flags each.
 STRUCT_ROWS: dict[str, list[tuple[str, ...]]] = {
-    "retry": [
+    "retry_policy": [
         ("`--max-attempts`", "number", "[the cluster's](#the-default-of-the-cluster)",
          "0 to 4294967295", "the next failure"),
         ("`--backoff-min`", "duration", "the cluster's", "up to 1 day", "the next failure"),
@@ -28,23 +28,30 @@ STRUCT_ROWS: dict[str, list[tuple[str, ...]]] = {
          "the next failure"),
         ("`--backoff-multiplier`", "percent", "the cluster's", "100 to 1000", "the next failure"),
     ],
-    "rate": [
+    "max_rate": [
         ("`--max-rate`", "jobs/period", "`none`", "1 to 1,000,000 jobs in 1 s to 1 day",
          "the next hand-out"),
         ("`--burst`", "number", "1", "1 to 1,000,000", "the next hand-out"),
+    ],
+    "group_max_rate": [
+        ("`--group-max-rate`", "jobs/period", "`none`", "1 to 1,000,000 jobs in 1 s to 1 day",
+         "the next hand-out of each [group](groups.md)"),
+        ("`--group-burst`", "number", "1", "1 to 1,000,000",
+         "the next hand-out of each [group](groups.md)"),
     ],
 }
 # By kind: the type that a program gives, the type that it gets, and the value if it is unset.
 PYTHON_TYPES = {
     "duration": ("Duration", "float", "0"),
     "count": ("int", "int", "0"),
+    "bool": ("bool", "bool", "False"),
     "choice": ("str", "str", '""'),
     "text": ("str", "str", '""'),
     "retry": ("RetryPolicy", "RetryPolicy", ""),
     "rate": ("RateLimit", "RateLimit | None", "None"),
 }
-NODE_TYPES = {"duration": "Span", "count": "number", "text": "string", "retry": "RetryPolicy",
-              "rate": "RateLimit"}
+NODE_TYPES = {"duration": "Span", "count": "number", "bool": "boolean", "text": "string",
+              "retry": "RetryPolicy", "rate": "RateLimit"}
 
 PYTHON_MODULE = '''\
 """{notice}"""
@@ -109,7 +116,7 @@ CONSOLE_MODULE = """\
 /**
  * @typedef {{object}} Option
  * @property {{string}} name
- * @property {{'duration' | 'count' | 'choice' | 'text' | 'retry' | 'rate'}} kind
+ * @property {{'duration' | 'count' | 'bool' | 'choice' | 'text' | 'retry' | 'rate'}} kind
  * @property {{string}} [label]
  * @property {{string[]}} [words] Of a choice.
  * @property {{string}} [prefix] Of a choice's values in the API.
@@ -138,6 +145,11 @@ def duration_flag(micros: int) -> str:
     return next(fitting, f"{micros}us")
 
 
+def alternatives(option: Option, quote: str) -> str:
+    *others, last = (quote + word + quote for word in option.words)
+    return f"{', '.join(others)} or {last}"
+
+
 def docs_row(option: Option) -> tuple[str, ...]:
     meaning = f": {option.unset}" if option.unset else ""
     if option.kind == "duration":
@@ -148,12 +160,15 @@ def docs_row(option: Option) -> tuple[str, ...]:
         most = "2^63 - 1" if option.most == 2**63 - 1 else f"{option.most:,}"
         cells = ("size" if option.is_size else "number", f"{option.default}{meaning}",
                  f"0 to {most}")
+    elif option.kind == "bool":
+        cells = ("switch", "off", "")
     elif option.kind == "choice":
-        cells = (" or ".join(f"`{word}`" for word in option.words), option.words[option.default],
-                 "")
-    else:
+        cells = (alternatives(option, "`"), option.words[option.default], "")
+    elif option.kind == "text":
         cells = ("queue name" if option.is_queue_name else "text", "empty" + meaning,
                  f"up to {option.most} bytes")
+    else:
+        raise TableError(f"{option.name} needs its flags in STRUCT_ROWS")
     return (f"`{option.flag}`", *cells, option.applies_to)
 
 
@@ -162,7 +177,7 @@ def docs_page(options: list[Option]) -> str:
     rows = [row
             for option in ordered(options, "default_lease retry_policy ttl expiry_action "
                                            "dedup_window")
-            for row in STRUCT_ROWS.get(option.kind) or [docs_row(option)]]
+            for row in STRUCT_ROWS.get(option.name) or [docs_row(option)]]
     text = "".join("|" + "".join(f" {cell} |" if cell else " |" for cell in row) + "\n"
                    for row in rows)
     page, count = re.subn(r"(\| option \|.*\n\| --- .*\n)(?:\|.*\n)*", lambda head: head[1] + text,
@@ -189,7 +204,7 @@ def python_kind(option: Option) -> str:
         "choice": f"({words}), default={option.default}",
         "text": f"{option.most}, is_queue_name={option.is_queue_name}",
     }.get(option.kind, "")
-    name = "Span" if option.kind == "duration" else option.kind.capitalize()
+    name = {"duration": "Span", "bool": "Switch"}.get(option.kind, option.kind.capitalize())
     return f'    "{option.name}": kinds.{name}({arguments}),'
 
 
@@ -197,11 +212,13 @@ def python_module(options: list[Option]) -> str:
     shown = []
     for option in options:
         _, kind, unset = PYTHON_TYPES[option.kind]
+        if option.words:
+            unset = f'"{option.words[option.default]}"'
         shown.append(f"    {option.name}: {kind}" + (f" = {unset}" if option.level > 1 else ""))
         # Programs can pass the fields by position, so newer ones follow this one.
         if option.name == "alert_age":
             shown.append("    held_until: datetime | None = None")
-    choices = [f"    {option.name}: " + " or ".join(f'"{word}"' for word in option.words) + "."
+    choices = [f"    {option.name}: " + alternatives(option, '"') + "."
                for option in options if option.words]
     given = [f"    {option.name}: {PYTHON_TYPES[option.kind][0]}" for option in options]
     return PYTHON_MODULE.format(notice=NOTICE, kinds="\n".join(map(python_kind, options)),

@@ -16,6 +16,7 @@ _PROTO = "proto/holdfast/v1/queue.proto"
 _KINDS = {
     "LogDuration": ("duration", "google.protobuf.Duration"),
     "uint64_t": ("count", "uint64"),
+    "bool": ("bool", "bool"),
     "std::string": ("text", "string"),
     "RetryPolicy": ("retry", "RetryPolicy"),
     "RateLimit": ("rate", "RateLimit"),
@@ -35,7 +36,7 @@ class Option:
     """A row. QueueOption in queue/option_table.h describes the columns."""
 
     name: str
-    kind: str  # duration, count, choice, text, retry or rate
+    kind: str  # duration, count, bool, choice, text, retry or rate
     level: int
     flag: str
     help: str
@@ -137,7 +138,7 @@ def _option(member: str, row: str, source: str, proto: str) -> Option:
         column: _text(columns.get(column, ""))
         for column in ("flag", "help", "label", "unset", "applies_to")}
     for column, text in texts.items():
-        if details and not text and column != "unset":
+        if kind not in ("retry", "rate") and not text and column != "unset":
             raise TableError(f"the row of {name} needs .{column}")
     return Option(name=name, kind=kind, level=_number(columns["level"], source), **texts, **details)
 

@@ -9,7 +9,7 @@ import type {
 } from './generated/holdfast/v1/queue';
 import { OptionNames } from './options';
 import { type RetryPolicy, fromPolicy, toPolicy } from './retry_policy';
-import { oneOf, toText, toUint64, wholeNumber } from './values';
+import { oneOf, toFlag, toText, toUint64, wholeNumber } from './values';
 
 export interface RateLimit {
   /** Hand-outs per period, across all workers and including retries. 0: no limit. */
@@ -27,6 +27,7 @@ export interface RateLimit {
 export type OptionKind = { field: string } & (
   | { kind: 'duration'; minMs: number; maxMs: number; defaultMs: number }
   | { kind: 'count'; max: number; default: number }
+  | { kind: 'bool' }
   | { kind: 'choice'; words: readonly string[]; default: number }
   | { kind: 'text'; bytesMax: number; isQueueName: boolean }
   | { kind: 'retry' }
@@ -34,15 +35,14 @@ export type OptionKind = { field: string } & (
 );
 
 /** @internal */
-export type Field = Duration | bigint | number | string | PolicyMessage | RateMessage;
+export type Field = Duration | bigint | boolean | number | string | PolicyMessage | RateMessage;
 
-const RATE_OPTIONS = new OptionNames<RateLimit>('maxRate', ['jobs', 'period', 'burst'], RATE_HINTS);
-
-function toRate(rate: RateLimit): RateMessage {
-  const { jobs, burst = 0, period } = RATE_OPTIONS.read(rate);
+function toRate(rate: RateLimit, name: string): RateMessage {
+  const names = new OptionNames<RateLimit>(name, ['jobs', 'period', 'burst'], RATE_HINTS);
+  const { jobs, burst = 0, period } = names.read(rate);
   return {
-    jobs: wholeNumber(jobs, 'maxRate.jobs', 0, 1e6),
-    burst: wholeNumber(burst, 'maxRate.burst', 0, 1e6),
+    jobs: wholeNumber(jobs, `${name}.jobs`, 0, 1e6),
+    burst: wholeNumber(burst, `${name}.burst`, 0, 1e6),
     period: optionalDuration(period, 'period'),
   };
 }
@@ -61,6 +61,8 @@ export function toField(option: OptionKind, value: unknown, name: string): Field
       return optionalDuration(value as Span, name) ?? {};
     case 'count':
       return toUint64(value, name);
+    case 'bool':
+      return toFlag(value, name);
     case 'choice':
       return oneOf(value, name, Object.fromEntries(option.words.map((word, i) => [word, i + 1])));
     case 'text':
@@ -68,7 +70,7 @@ export function toField(option: OptionKind, value: unknown, name: string): Field
     case 'retry':
       return toPolicy(value as RetryPolicy);
     case 'rate':
-      return toRate(value as RateLimit);
+      return toRate(value as RateLimit, name);
   }
 }
 
@@ -76,12 +78,14 @@ export function toField(option: OptionKind, value: unknown, name: string): Field
 export function fromField(
   option: OptionKind,
   field: unknown,
-): string | number | object | undefined {
+): string | number | boolean | object | undefined {
   switch (option.kind) {
     case 'duration':
       return fromDuration(field as Duration | undefined);
     case 'count':
       return Number(field ?? 0);
+    case 'bool':
+      return field === true;
     case 'choice':
       return option.words[Number(field) - 1] ?? option.words[option.default];
     case 'text':

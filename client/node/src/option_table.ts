@@ -24,6 +24,13 @@ export interface QueueOptions {
   maxRate?: RateLimit;
   /** Warn when a job has been ready for longer; 0: use the nodes' setting. */
   alertAge?: Span;
+  /** Maximum number of jobs of one group that are reserved at once; 0: no limit. */
+  groupMaxReserved?: number;
+  /** After a failure, the group goes on, waits for the retry, or also stops at a burial. */
+  groupFailure?: 'next' | 'wait' | 'stop';
+  groupMaxRate?: RateLimit;
+  /** Hand out consecutive jobs of one group together, one run at a time. */
+  groupRuns?: boolean;
 }
 
 /** @internal */
@@ -87,5 +94,25 @@ export const OPTION_TABLE: Readonly<Record<keyof QueueOptions, OptionKind>> = {
     minMs: 1,
     maxMs: 315360000000,
     defaultMs: 0,
+  },
+  groupMaxReserved: {
+    kind: 'count',
+    field: 'group_max_reserved',
+    max: 9007199254740991,
+    default: 0,
+  },
+  groupFailure: {
+    kind: 'choice',
+    field: 'group_failure',
+    words: ['next', 'wait', 'stop'],
+    default: 0,
+  },
+  groupMaxRate: {
+    kind: 'rate',
+    field: 'group_max_rate',
+  },
+  groupRuns: {
+    kind: 'bool',
+    field: 'group_runs',
   },
 };

@@ -9,6 +9,7 @@ READ_ONLY = (
     "/holdfast.v1.Cluster/GetCluster",
     "/holdfast.v1.Holdfast/GetQueue",
     "/holdfast.v1.Holdfast/GetQueueDefaults",
+    "/holdfast.v1.Holdfast/ListGroups",
     "/holdfast.v1.Holdfast/ListJobs",
     "/holdfast.v1.Holdfast/ListQueues",
     "/holdfast.v1.Holdfast/Peek",

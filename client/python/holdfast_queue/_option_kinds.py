@@ -58,6 +58,16 @@ class Count(Kind):
         return int(field)
 
 
+class Switch(Kind):
+    def to_field(self, value: Any, name: str) -> bool:
+        if value is not None and not isinstance(value, bool):
+            raise wrong_type(name, value, "True or False")
+        return bool(value)
+
+    def from_field(self, field: Any) -> bool:
+        return bool(field)
+
+
 @dataclass(frozen=True)
 class Choice(Kind):
     words: tuple[str, ...]

@@ -23,6 +23,10 @@ OPTIONS: dict[str, kinds.Kind] = {
     "dedup_window": kinds.Span(0, 2592000),
     "max_rate": kinds.Rate(),
     "alert_age": kinds.Span(0.001, 315360000),
+    "group_max_reserved": kinds.Count(9223372036854775807),
+    "group_failure": kinds.Choice(("next", "wait", "stop"), default=0),
+    "group_max_rate": kinds.Rate(),
+    "group_runs": kinds.Switch(),
 }
 
 
@@ -30,6 +34,7 @@ class QueueOptions(TypedDict, total=False):
     """The options of a queue, which docs/queue-options.md describes. 0 means the default.
 
     expiry_action: "bury" or "delete".
+    group_failure: "next", "wait" or "stop".
     """
 
     default_lease: Duration
@@ -42,6 +47,10 @@ class QueueOptions(TypedDict, total=False):
     dedup_window: Duration
     max_rate: RateLimit
     alert_age: Duration
+    group_max_reserved: int
+    group_failure: str
+    group_max_rate: RateLimit
+    group_runs: bool
 
 
 @dataclass(frozen=True)
@@ -62,3 +71,7 @@ class QueueInfo:
     max_rate: RateLimit | None = None
     alert_age: float = 0
     held_until: datetime | None = None
+    group_max_reserved: int = 0
+    group_failure: str = "next"
+    group_max_rate: RateLimit | None = None
+    group_runs: bool = False
