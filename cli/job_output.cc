@@ -84,9 +84,14 @@ std::string HolderText(const v1::JobHolder& holder) {
   return absl::StrCat(name.empty() ? "a worker" : name, " at node ", holder.node_id());
 }
 
+// The server always sends an enum, so its first value counts as absent.
 template <class Row>
 bool HasOption(const v1::Queue& queue, const Row& option) {
-  return v1::Queue::GetReflection()->HasField(queue, QueueField(option.name));
+  if constexpr (std::is_enum_v<typename Row::Value>) {
+    return v1::Queue::GetReflection()->GetEnumValue(queue, QueueField(option.name)) > 1;
+  } else {
+    return v1::Queue::GetReflection()->HasField(queue, QueueField(option.name));
+  }
 }
 
 template <class Row>
@@ -100,6 +105,8 @@ json OptionJson(const v1::Queue& queue, const Row& option) {
     return DurationText(span);
   } else if constexpr (std::is_same_v<Value, uint64_t>) {
     return reflection.GetUInt64(queue, field);
+  } else if constexpr (std::is_same_v<Value, bool>) {
+    return reflection.GetBool(queue, field);
   } else if constexpr (std::is_enum_v<Value>) {
     auto place = static_cast<size_t>(reflection.GetEnumValue(queue, field)) - 1;
     if (place >= option.range.size()) place = static_cast<size_t>(option.Default());
@@ -110,7 +117,7 @@ json OptionJson(const v1::Queue& queue, const Row& option) {
     return RetryJson(queue.retry_policy());
   } else {
     static_assert(std::is_same_v<Value, RateLimit>);
-    const v1::RateLimit& rate = queue.max_rate();
+    const v1::RateLimit rate = QueueRate(queue, option.name);
     return {
         {"jobs", rate.jobs()}, {"period", DurationText(rate.period())}, {"burst", rate.burst()}};
   }
@@ -124,8 +131,8 @@ void AppendOption(std::string* out, const v1::Queue& queue, const Row& option) {
     AppendRetry(out, queue.retry_policy());
     if (queue.retry_policy_is_default()) AppendLine(out, name, "the cluster's default");
   } else if constexpr (std::is_same_v<Value, RateLimit>) {
-    if (!queue.has_max_rate()) return;
-    const v1::RateLimit& rate = queue.max_rate();
+    if (!HasOption(queue, option)) return;
+    const v1::RateLimit rate = QueueRate(queue, option.name);
     AppendLine(
         out, name,
         absl::StrCat(rate.jobs(), "/", DurationText(rate.period()), ", burst ", rate.burst()));
@@ -135,6 +142,8 @@ void AppendOption(std::string* out, const v1::Queue& queue, const Row& option) {
     const bool deletes = queue.expiry_action() == v1::EXPIRY_ACTION_DELETE;
     AppendLine(out, "ttl",
                DurationText(queue.ttl()) + (deletes ? ", then deleted" : ", then buried"));
+  } else if constexpr (std::is_same_v<Value, bool>) {
+    if (HasOption(queue, option)) AppendLine(out, name, "on");
   } else if (HasOption(queue, option) || option.Default() != Value()) {
     const json value = OptionJson(queue, option);
     AppendLine(out, name, value.is_string() ? value.get<std::string>() : value.dump());
@@ -167,6 +176,7 @@ json JobJson(const v1::Job& job) {
               {"payload_bytes", job.payload_bytes()},
               {"attributes", json::object()}};
   for (const auto& [name, value] : job.attributes()) out["attributes"][name] = value;
+  if (!job.group().empty()) out["group"] = job.group();
   if (!job.dedup_key().empty()) out["dedup_key"] = job.dedup_key();
   if (job.has_lease()) {
     out["lease"] = LeaseText(job.lease());
@@ -201,6 +211,7 @@ std::string JobText(const v1::Job& job) {
   std::string out;
   AppendLine(&out, "id", absl::StrCat(job.id()));
   AppendLine(&out, "queue", job.queue());
+  AppendLine(&out, "group", job.group());
   AppendLine(&out, "state", StateText(job.state()));
   if (job.state() == v1::JOB_STATE_BURIED) {
     AppendLine(&out, "reason", ReasonText(job.buried_reason()));
@@ -253,6 +264,11 @@ json QueueJson(const v1::Queue& queue) {
                 {"total_failed", counts.total_failed()},
                 {"total_buried", counts.total_buried()},
                 {"total_timeouts", counts.total_timeouts()}}}};
+  if (counts.groups() > 0) {
+    out["counts"]["groups"] = counts.groups();
+    out["counts"]["waiting_groups"] = counts.waiting_groups();
+    out["counts"]["stopped_groups"] = counts.stopped_groups();
+  }
   ForEachOption(kAllQueueOptionFields, [&](const auto& option) {
     if (option.level == kFirstLevel || HasOption(queue, option)) {
       out[std::string(option.name)] = OptionJson(queue, option);
@@ -280,6 +296,9 @@ std::string QueueText(const v1::Queue& queue) {
   AppendLine(&out, "delayed", absl::StrCat(counts.delayed()));
   AppendLine(&out, "reserved", absl::StrCat(counts.reserved()));
   AppendLine(&out, "buried", absl::StrCat(counts.buried()));
+  AppendLine(&out, "groups", Number(counts.groups()));
+  AppendLine(&out, "waiting groups", Number(counts.waiting_groups()));
+  AppendLine(&out, "stopped groups", Number(counts.stopped_groups()));
   AppendLine(&out, "bytes", absl::StrCat(counts.bytes()));
   AppendLine(&out, "total enqueued", absl::StrCat(counts.total_enqueued()));
   AppendLine(&out, "total deleted", absl::StrCat(counts.total_deleted()));

@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <cstdio>
 #include <functional>
+#include <list>
 #include <memory>
 #include <optional>
 #include <string>
@@ -8,7 +9,9 @@
 #include <vector>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "absl/strings/str_replace.h"
 #include "base/printable.h"
 #include "cli/context.h"
 #include "cli/job_output.h"
@@ -48,6 +51,15 @@ struct RetryChanges {
   }
 };
 
+// What is to change of a rate limit; the rest stays.
+struct RateChanges {
+  std::string_view name = {};  // of the option
+  std::string rate_flag = {};
+  std::string burst_flag = {};
+  std::optional<std::string> rate = {};
+  std::optional<uint32_t> burst = {};
+};
+
 // The options of `queue set`; unset ones stay as they are.
 struct QueueChanges {
   std::string queue;
@@ -56,8 +68,8 @@ struct QueueChanges {
   std::vector<std::function<void(v1::UpdateQueueRequest*)>> setters;
   RetryChanges retry;
   bool default_retry = false;
-  std::optional<std::string> max_rate;
-  std::optional<uint32_t> burst;
+  std::list<RateChanges> rates;  // a list, because the flags point into it
+  bool group_ordered = false;
 };
 
 void PrintNumber(CliContext* context, const char* name, uint64_t number, const char* text) {
@@ -113,6 +125,9 @@ void Resume(CliContext* context, const QueueArguments& arguments) {
 std::string QueueRemarks(const v1::Queue& queue) {
   std::string text = queue.paused() ? "  paused" : "";
   if (queue.has_hold_end_time()) text += "  on hold";
+  if (const uint64_t stopped = queue.counts().stopped_groups(); stopped > 0) {
+    absl::StrAppend(&text, "  ", stopped, stopped == 1 ? " group" : " groups", " stopped");
+  }
   if (const int64_t age = queue.counts().oldest_ready_age().seconds(); age > 0) {
     text += "  oldest " + absl::FormatDuration(absl::Seconds(age));
   }
@@ -230,33 +245,61 @@ bool AddRetryPolicy(CliContext* context, const QueueChanges& changes,
 
 // A rate limit is set as a whole, too, so a part that is not named comes from the queue. False
 // after a complaint.
-bool AddRateLimit(CliContext* context, const QueueChanges& changes,
+bool AddRateLimit(CliContext* context, const RateChanges& changes,
                   v1::UpdateQueueRequest* request) {
-  absl::StatusOr<v1::RateLimit> rate = ParseRateLimit(changes.max_rate.value_or("none"));
+  absl::StatusOr<v1::RateLimit> rate = ParseRateLimit(changes.rate.value_or("none"));
   if (!rate.ok()) {
     context->Misuse(rate.status());
     return false;
   }
   v1::GetQueueRequest get;
-  get.set_name(changes.queue);
+  get.set_name(request->queue().name());
   absl::StatusOr<v1::Queue> queue = v1::Queue();
-  if (!changes.max_rate.has_value() || (rate->jobs() > 0 && !changes.burst.has_value())) {
+  if (!changes.rate.has_value() || (rate->jobs() > 0 && !changes.burst.has_value())) {
     queue = context->client().Call(&v1::Holdfast::Stub::GetQueue, get);
   }
   if (!queue.ok() && !absl::IsNotFound(queue.status())) {
     context->Fail(queue.status());
     return false;
   }
-  const v1::RateLimit current = queue.value_or(v1::Queue()).max_rate();
-  if (!changes.max_rate.has_value()) rate = current;
+  const v1::RateLimit current = QueueRate(queue.value_or(v1::Queue()), changes.name);
+  if (!changes.rate.has_value()) rate = current;
   if (rate->jobs() == 0 && changes.burst.has_value()) {
-    context->Misuse(absl::InvalidArgumentError("--burst needs a rate, such as --max-rate 100/s"));
+    context->Misuse(absl::InvalidArgumentError(
+        absl::StrCat(changes.burst_flag, " needs a rate, such as ", changes.rate_flag, " 100/s")));
     return false;
   }
   rate->set_burst(changes.burst.value_or(current.burst()));
-  *request->mutable_queue()->mutable_max_rate() = *rate;
-  request->mutable_update_mask()->add_paths("max_rate");
+  v1::Queue::GetReflection()
+      ->MutableMessage(request->mutable_queue(), QueueField(changes.name))
+      ->CopyFrom(*rate);
+  request->mutable_update_mask()->add_paths(std::string(changes.name));
   return true;
+}
+
+// Adds what --group-ordered stands for. --group-failure stop keeps the order too, so it stays.
+absl::Status AddGroupOrder(v1::UpdateQueueRequest* request) {
+  v1::Queue* const queue = request->mutable_queue();
+  const auto& paths = request->update_mask().paths();
+  if (std::find(paths.begin(), paths.end(), "group_max_reserved") == paths.end()) {
+    queue->set_group_max_reserved(1);
+    request->mutable_update_mask()->add_paths("group_max_reserved");
+  }
+  if (queue->group_failure() == v1::GROUP_FAILURE_UNSPECIFIED) {
+    queue->set_group_failure(v1::GROUP_FAILURE_WAIT);
+    request->mutable_update_mask()->add_paths("group_failure");
+  }
+  if (queue->group_max_reserved() != 1) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("--group-ordered runs one job of a group at a time, which contradicts "
+                     "--group-max-reserved ",
+                     queue->group_max_reserved()));
+  }
+  if (queue->group_failure() == v1::GROUP_FAILURE_NEXT) {
+    return absl::InvalidArgumentError(
+        "--group-ordered makes a group wait for a retry, which contradicts --group-failure next");
+  }
+  return absl::OkStatus();
 }
 
 void PrintDefaults(CliContext* context, const v1::QueueDefaults& defaults) {
@@ -278,10 +321,16 @@ void Defaults(CliContext* context, const RetryChanges& changes) {
 
 void SetQueue(CliContext* context, const QueueChanges& changes) {
   v1::UpdateQueueRequest request = ToRequest(changes);
+  if (changes.group_ordered) {
+    if (const absl::Status added = AddGroupOrder(&request); !added.ok())
+      return context->Misuse(added);
+  }
   if (changes.default_retry) request.mutable_update_mask()->add_paths("retry_policy");
   if (changes.retry.any() && !AddRetryPolicy(context, changes, &request)) return;
-  const bool changes_rate = changes.max_rate.has_value() || changes.burst.has_value();
-  if (changes_rate && !AddRateLimit(context, changes, &request)) return;
+  for (const RateChanges& limit : changes.rates) {
+    const bool is_given = limit.rate.has_value() || limit.burst.has_value();
+    if (is_given && !AddRateLimit(context, limit, &request)) return;
+  }
   if (request.update_mask().paths_size() == 0) {
     return context->Misuse(absl::InvalidArgumentError(
         "queue set needs at least one option; see holdfast queue set --help"));
@@ -386,15 +435,40 @@ void AddOptionFlags(CLI::App* command, const Row& /*option*/, OptionRange<RetryP
 }
 
 template <class Row>
-void AddOptionFlags(CLI::App* command, const Row& /*option*/, OptionRange<RateLimit> /*range*/,
+void AddOptionFlags(CLI::App* command, const Row& option, OptionRange<bool> /*range*/,
                     QueueChanges* changes) {
+  const auto store = [](const auto& reflection, auto* queue, auto* field, bool on) {
+    reflection.SetBool(queue, field, on);
+  };
+  std::optional<bool>* const value = FlagVariable<bool>(option.name, changes, store);
+  const std::string flag(option.flag);
+  CLI::Option* const on = command->add_flag_function(
+      flag, [value](int64_t count) { *value = count > 0; }, std::string(option.help));
   command
-      ->add_option("--max-rate", changes->max_rate,
-                   "Maximum rate of hand-outs to all workers, e.g. 100/s or 500/h; none: no limit")
+      ->add_flag_function(
+          "--no" + flag.substr(1), [value](int64_t count) { *value = count <= 0; },
+          "Turn off " + flag)
+      ->excludes(on);
+}
+
+// The option max_rate has the flags --max-rate and --burst. A prefix of its name goes before both.
+template <class Row>
+void AddOptionFlags(CLI::App* command, const Row& option, OptionRange<RateLimit> /*range*/,
+                    QueueChanges* changes) {
+  RateChanges& limit = changes->rates.emplace_back();
+  limit.name = option.name;
+  limit.rate_flag = "--" + absl::StrReplaceAll(std::string(option.name), {{"_", "-"}});
+  limit.burst_flag = absl::StrReplaceAll(limit.rate_flag, {{"max-rate", "burst"}});
+  const bool is_per_group = (option.field() & kGroupOptionFields) != 0;
+  command
+      ->add_option(limit.rate_flag, limit.rate,
+                   absl::StrCat("Maximum rate of hand-outs ",
+                                is_per_group ? "of each group" : "to all workers",
+                                ", e.g. 100/s or 500/h; none: no limit"))
       ->type_name("RATE");
   command
-      ->add_option("--burst", changes->burst,
-                   "Jobs that --max-rate allows at once after a quiet time; default 1")
+      ->add_option(limit.burst_flag, limit.burst,
+                   "Jobs that " + limit.rate_flag + " allows at once after a quiet time; default 1")
       ->check(CLI::Range(1u, kRateJobsMax));
 }
 
@@ -410,6 +484,9 @@ void AddQueueSet(CLI::App* queue, CliContext* context) {
       kFieldDefaultLease | kFieldTtl | kFieldOnExpiry | kFieldDedupWindow;
   ForEachOption(kListedFirst, add);
   ForEachOption(~kListedFirst, add);
+  command->add_flag(
+      "--group-ordered", changes->group_ordered,
+      "Keep each group in order; short for --group-max-reserved 1 --group-failure wait");
   command->callback([context, changes] {
     if (changes->default_retry && changes->retry.any()) {
       return context->Misuse(absl::InvalidArgumentError(

@@ -150,6 +150,12 @@ const google::protobuf::FieldDescriptor* QueueField(std::string_view name) {
   return v1::Queue::descriptor()->FindFieldByName(std::string(name));
 }
 
+v1::RateLimit QueueRate(const v1::Queue& queue, std::string_view name) {
+  v1::RateLimit rate;
+  rate.CopyFrom(v1::Queue::GetReflection()->GetMessage(queue, QueueField(name)));
+  return rate;
+}
+
 std::string TableText(const std::vector<TableRow>& rows) {
   std::vector<size_t> widths(rows.front().size());
   for (const TableRow& row : rows) {

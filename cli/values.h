@@ -47,6 +47,8 @@ std::string EnumWord(const std::string& name, const std::string& prefix);
 
 // The field of holdfast.v1.Queue for a row of queue/option_table.h.
 const google::protobuf::FieldDescriptor* QueueField(std::string_view name);
+// The value of such a field. REQUIRES: it is a RateLimit.
+v1::RateLimit QueueRate(const v1::Queue& queue, std::string_view name);
 
 using TableRow = std::vector<std::string>;
 // Aligned columns. REQUIRES: at least one row, and none is longer than the first.
