@@ -33,7 +33,7 @@ std::vector<GroupRecord> GroupQueries::HotGroups(QueueId queue, std::string_view
 
 GroupQueries::NextJobs GroupQueries::NextInTurn(QueueId queue, uint64_t max, LogTime now) const {
   NextJobs next;
-  const TurnSteps steps = PlanTurns(*parts_->tables.queues.Find(queue), max,
+  const TurnSteps steps = PlanTurns(*parts_->tables.queues.Find(queue), {max, kTurnDetoursMax},
                                     std::max(now, parts_->now()), *parts_, &next.missing);
   for (const TurnStep& step : steps) {
     if (step.kind != TurnStep::Kind::kHandOut || next.jobs.size() == max) continue;

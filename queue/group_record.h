@@ -38,9 +38,11 @@ inline constexpr size_t kGroupWaits = 7;
 // A token bucket that counts what is missing, so that a full one needs no row. The units are those
 // of hand_out_limits.h.
 struct GroupBucket {
-  uint64_t spent = 0;       // as of `time`
-  LogTime time = {};        // of the last hand-out
-  LogDuration period = {};  // of the limit at that time, and so the cost of one token
+  uint64_t spent = 0;  // as of `time`
+  LogTime time = {};   // of the last hand-out, or of the review after a change of the limit
+  // The limit at that time. A review may come much later than the change.
+  LogDuration period = {};
+  uint32_t jobs = 0;
 
   bool operator==(const GroupBucket&) const = default;
 };

@@ -23,27 +23,33 @@ LogTime RoundUpToGrid(LogTime time, uint64_t grid) {
   return LogTime::FromMicros((time.micros() + grid - 1) / grid * grid);
 }
 
-// What is missing at the bucket's own time, in the units of `rate`. A changed limit keeps the
-// number of tokens that are missing.
-uint64_t DebtUnder(const RateLimit& rate, const GroupBucket& bucket) {
-  if (rate.none() || bucket.spent == 0) return 0;
+// What is missing at `now`, in the bucket's own units.
+uint64_t RefilledDebt(const GroupBucket& bucket, LogTime now) {
+  if (now <= bucket.time) return bucket.spent;
+  const WideDebt refill = WideDebt{now.micros() - bucket.time.micros()} * bucket.jobs;
+  return refill < bucket.spent ? bucket.spent - static_cast<uint64_t>(refill) : 0;
+}
+
+// The bucket in the units of `rate`; GroupBucket() if it is full. A changed limit begins at `now`,
+// and keeps the number of tokens that are missing.
+GroupBucket BucketUnder(const RateLimit& rate, const GroupBucket& bucket, LogTime now) {
+  const uint64_t debt = rate.none() ? 0 : RefilledDebt(bucket, now);
+  if (debt == 0) return {};
+  const uint64_t capacity = BucketCapacity(rate);
+  if (bucket.period == rate.period && bucket.jobs == rate.jobs && debt <= capacity) return bucket;
   const auto cost_then = static_cast<uint64_t>(bucket.period.micros());
-  const WideDebt debt = WideDebt{bucket.spent} * TokenCost(rate) / cost_then;
-  return static_cast<uint64_t>(std::min<WideDebt>(debt, BucketCapacity(rate)));
+  const WideDebt spent = std::min<WideDebt>(WideDebt{debt} * TokenCost(rate) / cost_then, capacity);
+  return {static_cast<uint64_t>(spent), now, rate.period, rate.jobs};
 }
 
 uint64_t DebtAt(const RateLimit& rate, const GroupBucket& bucket, LogTime now) {
-  const uint64_t debt = DebtUnder(rate, bucket);
-  if (debt == 0 || now <= bucket.time) return debt;
-  const WideDebt refill = WideDebt{now.micros() - bucket.time.micros()} * rate.jobs;
-  return refill < debt ? debt - static_cast<uint64_t>(refill) : 0;
+  return RefilledDebt(BucketUnder(rate, bucket, now), now);
 }
 
 // When the debt will have fallen to `debt`.
-LogTime TimeOfDebt(const RateLimit& rate, const GroupBucket& bucket, uint64_t debt) {
-  const uint64_t before = DebtUnder(rate, bucket);
-  if (before <= debt) return bucket.time;
-  const uint64_t micros = (before - debt + rate.jobs - 1) / rate.jobs;
+LogTime TimeOfDebt(const GroupBucket& bucket, uint64_t debt) {
+  if (bucket.spent <= debt) return bucket.time;
+  const uint64_t micros = (bucket.spent - debt + bucket.jobs - 1) / bucket.jobs;
   return bucket.time + LogDuration::Micros(static_cast<int64_t>(micros));
 }
 
@@ -68,8 +74,8 @@ bool WaitsForRun(const GroupState& group) {
 }
 
 // When a group without jobs can go: its hold has ended and its bucket is full.
-LogTime EndOfEmptyGroup(const GroupState& group, const QueueOptions& options) {
-  const LogTime full = TimeOfDebt(options.group_max_rate, group.bucket, 0);
+LogTime EndOfEmptyGroup(const GroupState& group) {
+  const LogTime full = TimeOfDebt(group.bucket, 0);
   return MutantIs(Mutant::kEmptyGroupForgetsLimits) ? LogTime() : std::max(group.held_until, full);
 }
 
@@ -170,7 +176,7 @@ LogTime EndOfWait(const GroupState& group, const QueueOptions& options, LogTime 
   if (wait == GroupWait::kHold) return group.held_until;
   if (wait != GroupWait::kRate) return LogTime::Never();
   const RateLimit& rate = options.group_max_rate;
-  return TimeOfDebt(rate, group.bucket, BucketCapacity(rate) - TokenCost(rate));
+  return TimeOfDebt(BucketUnder(rate, group.bucket, now), BucketCapacity(rate) - TokenCost(rate));
 }
 
 uint64_t GroupLimitRoom(const GroupState& group, const QueueOptions& options) {
@@ -188,16 +194,15 @@ uint64_t GroupRateRoom(const GroupState& group, const QueueOptions& options, Log
 void TakeGroupToken(const RateLimit& rate, LogTime now, GroupBucket* bucket) {
   if (rate.none()) return;
   const uint64_t spent = DebtAt(rate, *bucket, now) + TokenCost(rate);
-  *bucket = {.spent = spent, .time = now, .period = rate.period};
+  *bucket = {.spent = spent, .time = now, .period = rate.period, .jobs = rate.jobs};
 }
 
 void ReturnGroupToken(const RateLimit& rate, LogTime granted, GroupBucket* bucket) {
-  const uint64_t debt = DebtUnder(rate, *bucket);
-  if (debt == 0) return;
+  *bucket = BucketUnder(rate, *bucket, bucket->time);
+  if (bucket->spent == 0) return;
   // As in ReturnToken: later hand-outs could spend what has been refilled since the grant.
-  const GroupBucket token = {.spent = TokenCost(rate), .time = granted, .period = rate.period};
-  bucket->spent = debt - std::min(debt, DebtAt(rate, token, bucket->time));
-  bucket->period = rate.period;
+  const GroupBucket token = {TokenCost(rate), granted, rate.period, rate.jobs};
+  bucket->spent -= std::min(bucket->spent, RefilledDebt(token, bucket->time));
 }
 
 void BeginReview(GroupTotals* totals) {
@@ -222,7 +227,7 @@ bool PlaceGroup(LogTime now, QueueRecord* queue, GroupRecord* group) {
   const QueueOptions& options = queue->options;
   UncountPlaces(*group, &queue->groups.Mutable());
   if (state.held_until <= now) state.held_until = LogTime();
-  if (DebtAt(options.group_max_rate, state.bucket, now) == 0) state.bucket = GroupBucket();
+  state.bucket = BucketUnder(options.group_max_rate, state.bucket, now);
   const bool has_ready = state.jobs_in(JobState::kReady) > 0;
   const bool has_jobs = state.counts != GroupState().counts;
   group->wait = has_ready ? WaitOf(state, options, now) : GroupWait::kNone;
@@ -235,7 +240,7 @@ bool PlaceGroup(LogTime now, QueueRecord* queue, GroupRecord* group) {
   if (group->wait != GroupWait::kNone && !MutantIs(Mutant::kNoWakeForGroup)) {
     group->places.wake = RoundUpToGrid(EndOfWait(state, options, now), kTurnWakeGridMicros);
   } else if (!has_jobs) {
-    const LogTime end = EndOfEmptyGroup(state, options);
+    const LogTime end = EndOfEmptyGroup(state);
     if (end <= now) return false;
     group->places.wake = RoundUpToGrid(end, kGroupEndGridMicros);
   }

@@ -40,6 +40,9 @@ struct GroupNode {
   std::array<PagedSet::Tree, 4> others;
   uint32_t change = 0;     // 1 + its place in the list of undrained changes; 0: unchanged
   bool unflushed = false;  // its latest change is not known to be durable
+  // How many more ready jobs than needed the next scan fetches. It grows with each scan, and starts
+  // again when a job leaves memory unused.
+  uint16_t read_ahead = 0;
 
   // REQUIRES: kGroupDelayed..kGroupRetries.
   static size_t IndexOf(SetKind kind) {

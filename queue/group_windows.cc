@@ -80,6 +80,7 @@ void GroupWindows::JobLoaded(const Job& job) {
 void GroupWindows::JobEvicted(const Job& job) {
   GroupNode* node = tables_->groups.Find(job.group);
   job.state == JobState::kReady ? node->ready.Evict(ReadyKeyOf(job)) : node->RemoveOther(job);
+  if (job.state == JobState::kReady) node->read_ahead = 0;
   TryEvict(node);
 }
 

@@ -33,8 +33,8 @@ size_t NeedDue(const QueueState& queue, LogTime now, size_t room, const Windows&
   const size_t scans_before = needs->scans.size();
   uint64_t due = 0;
   size_t leases = 0;
-  // These are not certain to be taken: a group has had its visit when one of its jobs has.
-  uint64_t groups = queue.record.groups->unreviewed;
+  uint64_t wakes = 0;
+  const uint64_t unreviewed = queue.record.groups->unreviewed;
   for (const SetKind kind : kTimedSets) {
     const PagedSet* set = queue.FindSet(kind);
     if (set == nullptr) continue;
@@ -42,21 +42,22 @@ size_t NeedDue(const QueueState& queue, LogTime now, size_t room, const Windows&
       windows.NeedFirst(queue.ref(kind), *set, room + 1, needs);
     }
     const size_t count = set->CountUpTo(now.micros(), room);
-    (kind == SetKind::kGroupWakes ? groups : due) += count;
+    (kind == SetKind::kGroupWakes ? wakes : due) += count;
     if (kind == SetKind::kReserved) leases = count;
   }
   due = std::min<uint64_t>(due, room);
   if (needs->scans.size() > scans_before) return 0;
   // A job whose lease ends may end by its ttl in the same visit.
-  const size_t taken = std::min<uint64_t>(room, due + leases + groups);
+  const size_t taken = std::min<uint64_t>(room, due + leases + wakes + unreviewed);
   for (const SetKind kind : kTimedSets) {
     const PagedSet* set = queue.FindSet(kind);
     if (set != nullptr) windows.NeedFirst(queue.ref(kind), *set, taken + 1, needs);
   }
-  if (queue.record.groups->unreviewed > 0) {
+  if (unreviewed > 0) {
     windows.NeedFirst(queue.ref(SetKind::kGroups), queue.groups->all, taken + 1, needs);
   }
-  return due;
+  // One step may serve a job, its group's wake and its review.
+  return std::min<uint64_t>(room, std::max({due, wakes, unreviewed}));
 }
 
 // May take two rounds: the key's entry names the job.
@@ -106,7 +107,7 @@ void NeedFor(const ReserveCommand& command, LogTime now, const MachineParts& mac
   size_t room = ReserveRoom(command.max);
   for (const QueueState* queue : QueuesOf(command, machine)) {
     if (queue->groups != nullptr) {
-      PlanTurns(*queue, HandOutsOf(command, *queue, now), now, machine, needs);
+      PlanTurns(*queue, TurnRoomOf(command, *queue, now), now, machine, needs);
       continue;
     }
     const bool due = queue->record.deadline <= now;

@@ -91,7 +91,7 @@ bool OpenTurns(const ReserveCommand& command, QueueState* queue, OpenPlan* plan,
                MachineParts* machine, Source* source) {
   const LogTime now = machine->now();
   Needs missing;
-  plan->steps = PlanTurns(*queue, HandOutsOf(command, *queue, now), now, *machine, &missing);
+  plan->steps = PlanTurns(*queue, TurnRoomOf(command, *queue, now), now, *machine, &missing);
   CHECK(missing.empty());
   // OfferedJobs counts too few of such jobs, so too few waiting reserves may have been woken.
   const QueueOptions& options = queue->record.options;
@@ -142,8 +142,9 @@ bool FindNextSource(size_t* room, MachineParts* machine, Source* source) {
 
 }  // namespace
 
-uint64_t HandOutsOf(const ReserveCommand& command, const QueueState& queue, LogTime now) {
-  return std::min<uint64_t>(command.max, HandOutRoom(queue.record, now));
+TurnRoom TurnRoomOf(const ReserveCommand& command, const QueueState& queue, LogTime now) {
+  return {.hand_outs = std::min<uint64_t>(command.max, HandOutRoom(queue.record, now)),
+          .detours = (command.max + kTurnDetoursMax) / command.queues.size() + 1};
 }
 
 OutcomeCode CheckHolder(const Holder& holder, const MachineParts& machine) {

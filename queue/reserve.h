@@ -13,6 +13,7 @@
 #include "queue/machine_parts.h"
 #include "queue/outcome.h"
 #include "queue/queue_state.h"
+#include "queue/turn_plan.h"
 
 namespace holdfast {
 
@@ -23,8 +24,8 @@ constexpr size_t ReserveRoom(uint32_t max) { return size_t{max} + 16; }
 OutcomeCode CheckHolder(const Holder& holder, const MachineParts& machine);
 // The queues that exist among those named, each once, by id.
 std::vector<QueueState*> QueuesOf(const ReserveCommand& command, const MachineParts& machine);
-// How many jobs the command may take from the queue, whether or not they are ready.
-uint64_t HandOutsOf(const ReserveCommand& command, const QueueState& queue, LogTime now);
+// What the command may do in one of its queues that has groups.
+TurnRoom TurnRoomOf(const ReserveCommand& command, const QueueState& queue, LogTime now);
 // True if the queue's max_reserved allows one more lease.
 bool IsUnderReservedCap(const QueueState& queue);
 

@@ -150,7 +150,8 @@ uint64_t HashOf(const GroupRecord& record) {
       .Add(state.retries, state.last_key)
       .Add(state.first.key, state.first.id)
       .Add(Bits(state.held_until), state.bucket.spent)
-      .Add(Bits(state.bucket.time), Bits(state.bucket.period));
+      .Add(Bits(state.bucket.time), Bits(state.bucket.period))
+      .Add(state.bucket.jobs, 0);
   for (const SetKey& key : state.run) hash.Add(key.key, key.id);
   return hash.Finish();
 }

@@ -35,7 +35,7 @@ struct TurnCursor {
 
 class TurnPlanner {
  public:
-  TurnPlanner(const QueueState& queue, uint64_t max, LogTime now, const MachineParts& machine,
+  TurnPlanner(const QueueState& queue, TurnRoom room, LogTime now, const MachineParts& machine,
               Needs* needs)
       : queue_(queue),
         options_(queue.record.options),
@@ -44,8 +44,8 @@ class TurnPlanner {
         needs_(needs),
         next_turn_(queue.groups->turns.tree().begin()),
         last_turn_(queue.record.groups->last_turn),
-        jobs_left_(max),
-        detours_left_(max + kTurnDetoursMax) {}
+        jobs_left_(room.hand_outs),
+        detours_left_(room.detours) {}
 
   TurnSteps Plan() && {
     if (jobs_left_ > 0) AddPlainJobs();
@@ -220,7 +220,7 @@ class TurnPlanner {
     const uint64_t expected = std::min({share, ready, jobs_left_});
     SetRef ref = queue_.ref(SetKind::kGroupReady);
     ref.group = cursor.node->record.id;
-    const size_t limit = std::max<size_t>(expected + 1, machine_.windows.ReadAheadOfGroup(groups));
+    const size_t limit = expected + 1 + machine_.windows.ReadAhead(cursor.node->read_ahead);
     needs_->scans.push_back({.set = ref, .from = cursor.window_end, .limit = limit});
     if (!std::exchange(looks_ahead_, true)) jobs_left_ += machine_.windows.ReadAhead(kTurnsAhead);
     jobs_left_ -= expected;
@@ -243,10 +243,10 @@ class TurnPlanner {
 
 }  // namespace
 
-TurnSteps PlanTurns(const QueueState& queue, uint64_t max, LogTime now, const MachineParts& machine,
-                    Needs* needs) {
+TurnSteps PlanTurns(const QueueState& queue, TurnRoom room, LogTime now,
+                    const MachineParts& machine, Needs* needs) {
   CHECK(queue.groups != nullptr);
-  return TurnPlanner(queue, max, now, machine, needs).Plan();
+  return TurnPlanner(queue, room, now, machine, needs).Plan();
 }
 
 }  // namespace holdfast

@@ -4,7 +4,7 @@
 // its next job. So one function both finds the cold rows and decides, and the reserve only carries
 // out its steps. The steps follow from the state alone, whatever is in memory.
 //
-// Bounds: `max` hand-outs, and as many other steps plus kTurnDetoursMax.
+// Bounds: TurnRoom.
 // Thread-safety: a function without state.
 
 #ifndef HOLDFAST_QUEUE_TURN_PLAN_H_
@@ -22,6 +22,12 @@
 
 namespace holdfast {
 
+// How many steps a plan may have.
+struct TurnRoom {
+  uint64_t hand_outs = 0;
+  uint64_t detours = 0;  // all other steps
+};
+// The queues of one reserve share this many detours, and one more for each job that it asks for.
 inline constexpr size_t kTurnDetoursMax = 1000;
 
 struct TurnStep {
@@ -37,10 +43,10 @@ struct TurnStep {
 };
 using TurnSteps = absl::InlinedVector<TurnStep, 1>;
 
-// The steps up to `max` hand-outs. Any beginning of them can be carried out alone. They are valid
+// The steps that fit the room. Any beginning of them can be carried out alone. They are valid
 // only if nothing was added to `needs`. REQUIRES: the queue has groups.
-TurnSteps PlanTurns(const QueueState& queue, uint64_t max, LogTime now, const MachineParts& machine,
-                    Needs* needs);
+TurnSteps PlanTurns(const QueueState& queue, TurnRoom room, LogTime now,
+                    const MachineParts& machine, Needs* needs);
 
 }  // namespace holdfast
 

@@ -16,8 +16,7 @@ constexpr size_t kOutsideWindowMax = 4096;
 constexpr size_t kBackgroundRefillMax = 1024;
 constexpr size_t kEvictionLookAhead = 16;
 constexpr size_t kAbsentJobsMax = 65536;
-// Jobs that are fetched for one group leave memory at the next flush, so more would be wasted.
-constexpr size_t kGroupReadAheadMax = 256;
+constexpr uint16_t kGroupReadAheadMax = 1024;
 
 constexpr SetKind kJobSets[] = {SetKind::kReady, SetKind::kDelayed, SetKind::kReserved,
                                 SetKind::kBuried, SetKind::kTtl};
@@ -37,10 +36,6 @@ size_t Windows::WindowMax() const {
 }
 
 size_t Windows::RefillLow() const { return std::min(limits_.window_jobs_low, WindowMax() / 2 + 1); }
-
-size_t Windows::ReadAheadOfGroup(uint64_t groups) const {
-  return std::min<uint64_t>(WindowMax() / (4 * groups), kGroupReadAheadMax);
-}
 
 size_t Windows::DurableRows() const {
   const GroupTable& groups = tables_->groups;
@@ -107,6 +102,8 @@ void Windows::LoadScan(const Loaded::Scan& scan) {
   if (scan.set.kind == SetKind::kGroupReady) {
     // What is before the end of the queue's window is in memory for each group.
     set->RaiseWindow(tables_->queues.Find(scan.set.queue)->ready.window_end());
+    uint16_t& ahead = tables_->FindGroupOf(scan.set)->read_ahead;
+    ahead = static_cast<uint16_t>(std::min<int>(4 * ahead + 2, kGroupReadAheadMax));
   }
   if (scan.from > set->window_end()) {
     // The window has shrunk since the scan was asked for, so the rows do not join it.

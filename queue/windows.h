@@ -61,10 +61,8 @@ class Windows {
   // --- From cold to hot.
   // Adds the scan that brings the first `wanted` members of a set into its window, unless they are.
   void NeedFirst(const SetRef& ref, const PagedSet& set, uint64_t wanted, Needs* needs) const;
-  // How many rows are worth fetching ahead of need: of `wanted`, and of one group's ready jobs if
-  // `groups` take turns.
+  // How many of `wanted` rows may be fetched ahead of need.
   size_t ReadAhead(size_t wanted) const { return std::min(wanted, WindowMax()); }
-  size_t ReadAheadOfGroup(uint64_t groups) const;
   void Load(Loaded loaded);
   // Wishes for a refill of the set if its window runs short.
   void RefillIfShort(const QueueState& queue, SetKind kind, PagedSet* set) {

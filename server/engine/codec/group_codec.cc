@@ -50,7 +50,7 @@ bool ReadGroupState(ByteReader* in, GroupState* state) {
 }
 
 bool ReadGroupBucket(ByteReader* in, GroupBucket* bucket) {
-  return field_codec::ReadEach(in, &bucket->spent, &bucket->time, &bucket->period) &&
+  return field_codec::ReadEach(in, &bucket->spent, &bucket->time, &bucket->period, &bucket->jobs) &&
          bucket->period > LogDuration();
 }
 
@@ -134,7 +134,8 @@ void AppendGroupRow(std::string* out, const GroupRecord& group) {
   for (const SetKey& key : state.run) field_codec::PutEach(out, key.key, key.id);
   if (has_wake) field_codec::Put(out, places.wake);
   if (has_bucket) {
-    field_codec::PutEach(out, state.bucket.spent, state.bucket.time, state.bucket.period);
+    field_codec::PutEach(out, state.bucket.spent, state.bucket.time, state.bucket.period,
+                         uint64_t{state.bucket.jobs});
   }
 }
 

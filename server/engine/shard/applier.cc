@@ -19,6 +19,7 @@ constexpr size_t kRefillsMax = 8;
 // Entries whose rows are fetched before they are pushed, and rows of one of them.
 constexpr size_t kPrefetchesMax = 8;
 constexpr size_t kPrefetchRowsMax = 4096;
+constexpr size_t kPrefetchScansMax = 1024;
 constexpr size_t kCommandsAheadMax = 256;
 
 bool HasColdJobs(const Machine& machine) {
@@ -44,6 +45,7 @@ void Append(Needs from, Needs* to) {
   std::move(from.groups.begin(), from.groups.end(), std::back_inserter(to->groups));
   // Reserves of the same queue ask for the same part of it.
   for (Needs::Scan& scan : from.scans) {
+    if (to->scans.size() >= kPrefetchScansMax) break;
     const bool known = std::any_of(to->scans.begin(), to->scans.end(), [&](const Needs::Scan& has) {
       return has.set == scan.set && has.from == scan.from && has.limit >= scan.limit;
     });

@@ -60,12 +60,13 @@ void ShardQueries::Ask(Query query, QueryDone done) {
 
 void ShardQueries::AskOffer(std::vector<std::string> queues, uint32_t max, OfferDone done) {
   CHECK(parts_.executor->IsCurrent());
-  if (parts_.leadership->leading()) return LoadOffer(std::move(queues), max, std::move(done));
+  if (parts_.leadership->leading())
+    return LoadOffer(std::move(queues), max, kLoadsForTurnMax, std::move(done));
   // This replica may be behind: it may see jobs that are gone, and miss new ones.
   parts_.barriers->AfterBarrier([this, queues = std::move(queues), max,
                                  done = std::move(done)](const absl::Status& status) mutable {
     if (!status.ok()) return std::move(done)(status);
-    LoadOffer(std::move(queues), max, std::move(done));
+    LoadOffer(std::move(queues), max, kLoadsForTurnMax, std::move(done));
   });
 }
 
@@ -78,7 +79,8 @@ void ShardQueries::AnswerNothingReady(ExecuteDone done) {
 
 // The caller compares the best jobs of several shards, so those must be in memory, as they must be
 // for a reserve.
-void ShardQueries::LoadOffer(std::vector<std::string> queues, uint32_t max, OfferDone done) {
+void ShardQueries::LoadOffer(std::vector<std::string> queues, uint32_t max, int loads_left,
+                             OfferDone done) {
   Command command;
   auto& reserve = command.body.emplace<ReserveCommand>();
   reserve.queues.assign(queues.begin(), queues.end());
@@ -86,8 +88,14 @@ void ShardQueries::LoadOffer(std::vector<std::string> queues, uint32_t max, Offe
   const LogTime now = parts_.leadership->Now();
   Needs needs = machine_->NeedsOf(command, now);
   if (needs.empty()) return std::move(done)(OfferNow(*machine_, queues, max, now));
-  parts_.applier->Load(std::move(needs), [this, queues = std::move(queues), max, now,
-                                          done = std::move(done)]() mutable {
+  const auto is_of_groups = [](const Needs::Scan& scan) {
+    return scan.set.kind >= SetKind::kGroupReady;
+  };
+  const bool more =
+      loads_left > 1 && std::any_of(needs.scans.begin(), needs.scans.end(), is_of_groups);
+  parts_.applier->Load(std::move(needs), [this, queues = std::move(queues), max, now, more,
+                                          loads_left, done = std::move(done)]() mutable {
+    if (more) return LoadOffer(std::move(queues), max, loads_left - 1, std::move(done));
     std::move(done)(OfferNow(*machine_, queues, max, now));
   });
 }

@@ -77,7 +77,7 @@ class ShardQueries {
   // Adds the records that are in memory. Returns what adds the others and then calls `done`.
   QueryDone AddFailures(QueryResult* result, uint32_t failures_max, QueryDone done);
   void AddPayloads(QueryResult result, uint64_t payload_bytes_max, QueryDone done);
-  void LoadOffer(std::vector<std::string> queues, uint32_t max, OfferDone done);
+  void LoadOffer(std::vector<std::string> queues, uint32_t max, int loads_left, OfferDone done);
   QueryResult ResultNow();
 
   const Parts parts_;
