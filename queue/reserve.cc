@@ -158,8 +158,8 @@ bool IsUnderReservedCap(const QueueState& queue) {
   return cap == 0 || queue.jobs_in(JobState::kReserved) < cap;
 }
 
-std::vector<QueueState*> QueuesOf(const ReserveCommand& command, const MachineParts& machine) {
-  std::vector<QueueState*> queues;
+NamedQueues QueuesOf(const ReserveCommand& command, const MachineParts& machine) {
+  NamedQueues queues;
   queues.reserve(command.queues.size());
   for (const std::string_view name : command.queues) {
     if (QueueState* queue = machine.tables.queues.Find(name)) queues.push_back(queue);
@@ -181,7 +181,7 @@ Outcome Execute(const ReserveCommand& command, MachineParts* machine) {
   if (holder != OutcomeCode::kOk) return Refused(holder);
   const LogTime now = machine->now();
   size_t room = ReserveRoom(command.max);
-  const std::vector<QueueState*> named = QueuesOf(command, *machine);
+  const NamedQueues named = QueuesOf(command, *machine);
   const size_t prefetched = command.max / std::max<size_t>(named.size(), 1);
   std::forward_list<OpenPlan> plans;
   absl::InlinedVector<Source, 1> sources;  // a heap with the smallest place on top

@@ -6,8 +6,8 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <vector>
 
+#include "absl/container/inlined_vector.h"
 #include "queue/command.h"
 #include "queue/job.h"
 #include "queue/machine_parts.h"
@@ -22,8 +22,9 @@ constexpr size_t ReserveRoom(uint32_t max) { return size_t{max} + 16; }
 
 // kHolderGone if the holder is closed, else kOk.
 OutcomeCode CheckHolder(const Holder& holder, const MachineParts& machine);
+using NamedQueues = absl::InlinedVector<QueueState*, 4>;
 // The queues that exist among those named, each once, by id.
-std::vector<QueueState*> QueuesOf(const ReserveCommand& command, const MachineParts& machine);
+NamedQueues QueuesOf(const ReserveCommand& command, const MachineParts& machine);
 // What the command may do in one of its queues that has groups.
 TurnRoom TurnRoomOf(const ReserveCommand& command, const QueueState& queue, LogTime now);
 // True if the queue's max_reserved allows one more lease.

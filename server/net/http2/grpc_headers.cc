@@ -79,7 +79,8 @@ void GrpcRequestHeaders::Add(const rpc::MethodTable& table, std::string_view nam
   } else if (name == ":method") {
     is_post_ = value == "POST";
   } else if (name == "content-type") {
-    is_grpc_ = value.substr(0, value.find_first_of("+;")) == kGrpcContentType;
+    is_grpc_ = value == kGrpcContentType ||  // the usual one; the search is slow
+               value.substr(0, value.find_first_of("+;")) == kGrpcContentType;
   } else if (name == "grpc-timeout") {
     timeout_micros_ = ParseGrpcTimeout(value);
     has_bad_timeout_ = !timeout_micros_.has_value();

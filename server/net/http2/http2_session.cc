@@ -265,6 +265,7 @@ void Http2Session::SubmitGoAway(uint32_t code, std::string_view why) {
 
 void Http2Session::OnClosed() {
   nghttp2_session_del(std::exchange(frames_, nullptr));
+  found_ = {};
   for (const auto& [stream, call] : std::exchange(calls_, {}))
     call->Close(rpc::CallDriver::Delivery::kLost);
 }
@@ -277,8 +278,11 @@ void Http2Session::ExpireAt(int32_t stream, int64_t at_micros) {
 }
 
 Http2Call* Http2Session::Find(int32_t stream) const {
+  if (found_.first == stream) return found_.second;
   const auto it = calls_.find(stream);
-  return it == calls_.end() ? nullptr : it->second.get();
+  if (it == calls_.end()) return nullptr;
+  found_ = {stream, it->second.get()};
+  return found_.second;
 }
 
 }  // namespace holdfast

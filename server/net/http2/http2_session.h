@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <memory>
 #include <string_view>
+#include <utility>
 
 #include "absl/container/flat_hash_map.h"
 #include "base/executor.h"
@@ -83,7 +84,10 @@ class Http2Session : public std::enable_shared_from_this<Http2Session> {
   // Moves queued frames to the socket. REQUIRES: not inside a callback of nghttp2.
   void Flush();
   // The call gets no more events of its stream.
-  void Forget(int32_t stream) { calls_.erase(stream); }
+  void Forget(int32_t stream) {
+    found_ = {};
+    calls_.erase(stream);
+  }
   // Ends the call at this time if it is still open. The timer cannot be cancelled.
   void ExpireAt(int32_t stream, int64_t at_micros);
 
@@ -101,6 +105,8 @@ class Http2Session : public std::enable_shared_from_this<Http2Session> {
   Accounts accounts_;
   nghttp2_session* frames_ = nullptr;  // nullptr: closed
   absl::flat_hash_map<int32_t, std::shared_ptr<Http2Call>> calls_;
+  // The last result of Find, which is asked for each header of a call.
+  mutable std::pair<int32_t, Http2Call*> found_ = {};
   Phase phase_ = Phase::kOpen;
   int idle_pings_ = 0;  // since the last tick or data
   bool flush_posted_ = false;
