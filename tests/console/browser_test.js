@@ -194,6 +194,7 @@ async function scheduleLifeCycle() {
     When: '0 3 1 1 *',
     'Time zone': 'Europe/Berlin',
     Body: 'größe',
+    Group: ' acme ',
   });
   await user.sees('01-01 03:00:00 CET');
   await user.confirm('Save schedule');
@@ -207,17 +208,154 @@ async function scheduleLifeCycle() {
   await user.confirm('Save schedule');
   const { schedule } = await server.call('Schedules/GetSchedule', id);
   assert.deepEqual(
-    [schedule?.timing?.every, schedule?.job?.body],
-    ['90s', Buffer.from('größe').toString('base64')],
+    [schedule?.timing?.every, schedule?.job?.group, schedule?.job?.body],
+    ['90s', 'acme', Buffer.from('größe').toString('base64')],
   );
   await user.click('Delete');
   await user.confirm('Delete schedule yearly');
   await user.sees('No schedules found');
 }
 
+/**
+ * Gives a group two jobs, and reserves the first. No other group may have a turn.
+ * @param {string} queue
+ * @param {string} group
+ */
+async function startGroup(queue, group) {
+  const [id, next] = await server.enqueue(queue, ['first', 'second'], { group });
+  const { jobs } = await server.call('Holdfast/Reserve', { queues: [queue], lease: '3600s', wait: '60s' });
+  assert.equal(jobs[0].id, id);
+  return { id, next, leases: [jobs[0].lease] };
+}
+
+async function groupsSayWhyTheyWait() {
+  const queue = 'ledger';
+  await server.call('Holdfast/UpdateQueue', { queue: { name: queue, max_jobs: '99' } });
+  await user.open('queue', { queue });
+  assert.doesNotMatch((await page.locator('main').textContent()) ?? '', /group/i);
+  await user.click('Edit options');
+  await user.fill({ 'Max reserved jobs per group': '1', 'Rate limit per group': '1/h', 'Burst per group': '2' });
+  await user.field('When a job of a group fails').selectOption('Stop');
+  await user.confirm('Save options');
+  await user.sees('1/h');
+  const saved = await server.call('Holdfast/GetQueue', { name: queue });
+  assert.deepEqual(
+    [saved.group_max_reserved, saved.group_failure, saved.group_max_rate, saved.max_rate?.jobs ?? 0],
+    ['1', 'GROUP_FAILURE_STOP', { jobs: 1, period: '3600s', burst: 2 }, 0],
+  );
+
+  const stopped = await startGroup(queue, 'acme');
+  await server.call('Holdfast/Bury', { leases: stopped.leases });
+  const delayed = await startGroup(queue, 'globex');
+  await server.call('Holdfast/Release', { leases: delayed.leases, delay: '3000s' });
+  const held = await startGroup(queue, 'hooli');
+  await server.call('Holdfast/Release', { leases: held.leases, delay: '0s', hold_group: '3000s' });
+  const busy = await startGroup(queue, 'initech');
+  const fast = await startGroup(queue, 'stark');
+  await server.call('Holdfast/DeleteJobs', { job_ids: [fast.id, fast.next], cancel_reserved: true });
+  await server.call('Holdfast/DeleteJobs', { job_ids: [(await startGroup(queue, 'stark')).id], cancel_reserved: true });
+  await server.enqueue(queue, ['free'], { group: 'umbrella' });
+
+  await user.open('job', { id: stopped.next });
+  await user.sees(`Group acme: Stopped until you retry or delete buried job ${stopped.id}.`);
+  await user.open('queue', { queue });
+  await user.sees('1 group has stopped at a buried job');
+  await user.click('Groups 6');
+  await user.sees('umbrella');
+  await user.sees(stopped.next, user.row('acme'));
+  await user.sees(new RegExp(`retry of job ${delayed.id}.Next attempt in (49|50)m`));
+  await user.sees(/on hold by a worker.The hold ends in (49|50)m/, user.row('hooli'));
+  await user.sees(`At its limit while workers run job ${busy.id}`, user.row('initech'));
+  await user.sees(/At its rate limit.Next job in/, user.row('stark'));
+  await user.click('See waiting groups');
+  await user.sees(/^5 groups$/);
+
+  await user.click(`Retry job ${stopped.id}`);
+  await page.getByText('has stopped').waitFor({ state: 'detached' });
+  await user.click('Delete job', user.row('globex'));
+  await user.confirm(`Delete job ${delayed.id} of ${queue}`);
+  await server.call('Holdfast/PauseQueue', { queue });
+  await user.click('End holds', user.row('hooli'));
+  await user.sees('It also ends the pause');
+  await user.confirm(`Resume ${queue}`);
+  await waitUntil(async () => {
+    const { groups } = await server.call('Holdfast/ListGroups', { queue, only_waiting: true });
+    return groups.map(({ name }) => name).join() === 'initech,stark';
+  });
+
+  await user.click('Edit options', user.row('initech'));
+  await user.fill({ 'Max reserved jobs per group': '' });
+  await user.field('Runs of one group').selectOption('On');
+  await user.confirm('Save options');
+  await user.sees(`Waiting for its current run of job ${busy.id}`);
+  await user.click(busy.id);
+  await user.sees(`Job ${busy.id}`, page.locator('h1'));
+}
+
+async function groupsArePagedAndSearched() {
+  const queue = 'tenants';
+  await server.enqueue(queue, ['plain']);
+  await user.open('queue', { queue, state: 'ready' });
+  assert.doesNotMatch(await page.locator('main').innerText(), /group/i);
+  const jobs = Array.from({ length: 60 }, (_, i) => ({ group: `t${100 + i}` }));
+  await server.call('Holdfast/Enqueue', { queue, jobs });
+  await user.returnToTab();
+  await user.fill({ 'In group': ' t107 ' });
+  await user.click('Filter');
+  await user.sees('1 job of 1 examined');
+  await user.click('Groups 60');
+  await user.click('Next page →');
+  await user.sees(/^10 groups$/);
+  await user.fill({ 'Name starts with': 't12' });
+  await user.sees('t129');
+  await user.field('Only groups that wait').click();
+  await user.sees('No waiting groups found');
+  assert.equal(await user.field('Name starts with').inputValue(), 't12');
+}
+
+async function actionsKeepToTheirGroup() {
+  const queue = 'shops';
+  const group = ` a/b#c?d=%2F&e+'f\u202e `;
+  const shown = `[U+0020]a/b#c?d=%2F&e+'f[U+202E][U+0020]`;
+  await server.fail(queue, ['mine', 'mine too'], { message: 'declined' }, { group });
+  await server.fail(queue, ['my other error'], { message: 'timeout' }, { group });
+  await server.fail(queue, ['theirs'], { message: 'declined' }, { group: group.trim() });
+  await server.fail(queue, ['spared'], { message: 'timeout' }, { group: 'other' });
+  await user.open('failures', { queue });
+  await user.click('3', user.row('declined'));
+  await user.sees('theirs');
+  await user.fill({ 'In group': group.trim() });
+  await user.click('Filter');
+  await user.click('Retry all matching');
+  await user.sees('failure group', page.locator('dialog'));
+  await user.confirm('Retry 1 job of shops');
+  await user.notified('Task done. Retried 1 job');
+
+  await user.click('Groups 3');
+  await user.click('3', user.row(shown));
+  await user.click('Filter');
+  await page.reload();
+  await user.click('Delete all matching');
+  await user.sees(shown, page.locator('dialog'));
+  assert((await user.copy('Copy command')).endsWith(`'--match=job-group=${group.replace("'", "'\\''")}'`));
+  await user.confirm('Delete 3 jobs of shops');
+  await user.notified('Task done. Deleted 3 jobs');
+
+  await user.click('Enqueue');
+  await user.confirm('Enqueue job');
+  await user.click(shown, page.locator('dd'));
+  await user.sees('1 job of 1 examined');
+  const { groups } = await server.call('Holdfast/ListGroups', { queue });
+  assert.deepEqual(
+    groups.map(({ name, ready, buried }) => [name, ready, buried]),
+    [[group, '1', '0'], [group.trim(), '1', '0'], ['other', '0', '1']],
+  );
+}
+
 async function markupStaysTextOnAPhone() {
   const queue = 'w'.repeat(200);
   const mark = (/** @type {string} */ field) => `${field}${MARKUP}`;
+  const group = mark('group').padEnd(128, 'W');
   const failure = {
     type: mark('type'),
     message: mark('message'),
@@ -227,6 +365,7 @@ async function markupStaysTextOnAPhone() {
   const [id] = await server.fail(queue, [mark('body')], failure, {
     attributes: { [mark('name')]: mark('value') },
     dedup_key: mark('key'),
+    group,
   });
   await server.enqueue(queue, ['held']);
   await server.call('Holdfast/Reserve', {
@@ -234,19 +373,20 @@ async function markupStaysTextOnAPhone() {
     lease: '3600s',
     worker: { name: mark('holder'), version: mark('version') },
   });
+  await server.call('Holdfast/UpdateQueue', { queue: { name: queue, group_failure: 'GROUP_FAILURE_STOP' } });
   await server.call('Holdfast/PauseQueue', { queue, reason: mark('reason') });
   await server.call('Schedules/PutSchedule', {
     queue,
     name: queue,
     timing: { cron: '@yearly' },
-    job: { body: btoa(mark('body')) },
+    job: { body: btoa(mark('body')), group },
   });
   await server.call('Manage/StartTask', {
     spec: {
       queue,
       action: 'TASK_ACTION_RETRY',
       state: 'JOB_STATE_BURIED',
-      filter: { error_contains: mark('filter') },
+      filter: { error_contains: mark('filter'), group },
     },
   });
   await waitUntil(async () =>
@@ -259,15 +399,17 @@ async function markupStaysTextOnAPhone() {
     ['overview', { problems: 'all' }, ['reason']],
     ['queues', {}, ['reason']],
     ['queue', { queue }, ['reason']],
-    ['queue', { queue, state: 'buried' }, ['body', 'type', 'message']],
+    ['queue', { queue, state: 'buried' }, ['body', 'type', 'message', 'group']],
+    ['queue', { queue, state: 'ready', job_group: group }, ['group']],
+    ['queue', { queue, tab: 'groups' }, ['group']],
     ['queue', { queue, state: 'reserved' }, ['holder']],
-    ['job', { id }, ['body', 'name', 'value', 'key', ...Object.keys(failure)]],
+    ['job', { id }, ['body', 'name', 'value', 'key', 'group', ...Object.keys(failure)]],
     ['failures', { queue }, ['type', 'message']],
-    ['find', { queue, text: MARKUP }, ['Find "', 'body']],
+    ['find', { queue, text: MARKUP }, ['Find "', 'body', 'group']],
     ['workers', {}, ['holder', 'version']],
     ['schedules', {}, []],
-    ['schedule', { queue, name: queue }, ['body']],
-    ['tasks', {}, ['filter']],
+    ['schedule', { queue, name: queue }, ['body', 'group']],
+    ['tasks', {}, ['filter', 'group']],
     ['cluster', {}, []],
   ];
   await page.setViewportSize(PHONE);
@@ -340,7 +482,7 @@ describe('the console', () => {
   after(() => Promise.all([browser.close(), server.kill()]));
 
   it('links from a problem to its queue', overviewLinksToProblems);
-  it('retries a group in two clicks, without jobs that failed later', retryOfAGroupSparesLaterJobs);
+  it('retries a failure group in two clicks, without jobs that failed later', retryOfAGroupSparesLaterJobs);
   it('acts on one job, on selected jobs and on matching jobs', actionsTouchOnlyTheirJobs);
   it('recovers from a crash of the node, and cancels its task', taskSurvivesACrash);
   it('does not move rows under the pointer', rowsHoldStill);
@@ -349,6 +491,9 @@ describe('the console', () => {
   it('saves only changed options, and purges only by name', optionsHoldsAndPurge);
   it('names the existing job after a repeated enqueue', repeatNamesTheExistingJob);
   it('previews, saves, runs, edits and deletes a schedule', scheduleLifeCycle);
+  it('says why each group waits, and frees it', groupsSayWhyTheyWait);
+  it('pages and searches groups, and hides them in a queue without any', groupsArePagedAndSearched);
+  it('keeps lists and actions to one group, whatever its name', actionsKeepToTheirGroup);
   it('shows markup as text, and fits a phone, in every view', markupStaysTextOnAPhone);
   it('remembers the theme and the form of times', settingsSurviveAReload);
   it('logs in with a token, and shows refusals', loginAndPermissions);

@@ -11,6 +11,8 @@ import {
   parseRate,
   rate,
   span,
+  typedName,
+  visibleName,
 } from '../../console/web/lib/format.js';
 
 test('indenting JSON changes only white space outside strings', () => {
@@ -37,6 +39,12 @@ test('durations and rates survive a form', () => {
     assert.deepEqual(parseRate(rate({ jobs: 5, period, burst: 1 })), { jobs: 5, period });
   }
   assert.deepEqual([0, 0.25, 59.9, 3605, 90_000].map(span), ['0s', '250ms', '59s', '1h', '1d 1h']);
+});
+
+test('a name shows its hidden characters, and is trimmed only if it was typed', () => {
+  assert.equal(visibleName(' a\u202e b\u0085 '), '[U+0020]a[U+202E] b[U+0085][U+0020]');
+  assert.equal(visibleName('größe שלום 👩‍👧'), 'größe שלום 👩‍👧');
+  assert.deepEqual([typedName(' a '), typedName(' a ', 'a'), typedName(' a ', ' a ')], ['a', 'a', ' a ']);
 });
 
 test('sloppy input works, and ambiguous input is refused', () => {

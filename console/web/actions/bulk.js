@@ -5,7 +5,7 @@ import { box, h, show } from '../lib/dom.js';
 import { apiState, jobFilter, matches } from '../lib/filter.js';
 import { capitalize, number, parseCount, plural } from '../lib/format.js';
 import { ask } from '../parts/dialog.js';
-import { facts, note } from '../parts/elements.js';
+import { facts, groupName, note } from '../parts/elements.js';
 import { field } from '../parts/forms.js';
 import { followTask } from '../parts/task_progress.js';
 
@@ -101,11 +101,18 @@ function command(verb, { queue, state, filter, ids = [] }, { target, rate = '' }
 export function bulk(verb, selection, onStart) {
   const { queue, state, filter, ids, description } = selection;
   const status = h('span', {}, 'Counting…');
-  const scope = ids ? 'Only the selected jobs' : (description ?? matches(filter).join(', '));
+  const { job_group: group, ...others } = filter;
+  const conditions = matches(others).map((match) => match.replace(/^group=/, 'failure group '));
+  const scope = ids ? 'Only the selected jobs' : (description ?? conditions.join(', '));
   const dialog = ask({
     title: `${capitalize(verb)} ${state} jobs`,
     content: [
-      facts({ Queue: queue, Filter: scope || `All ${state} jobs`, Jobs: status }),
+      facts({
+        Queue: queue,
+        Group: group ? groupName(group) : undefined,
+        Filter: scope || `All ${state} jobs${group ? ' of this group' : ''}`,
+        Jobs: status,
+      }),
       h('p', {}, EFFECTS[verb]),
       box(
         'fields',
@@ -118,7 +125,7 @@ export function bulk(verb, selection, onStart) {
     ],
     confirm: capitalize(verb),
     danger: verb === 'delete',
-    queueToType: verb === 'delete' && !scope ? queue : undefined,
+    queueToType: verb === 'delete' && !scope && !group ? queue : undefined,
     command: (values) => command(verb, selection, values),
     async action({ target, rate }, request_id) {
       const spec = {

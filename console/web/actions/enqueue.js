@@ -2,7 +2,7 @@ import { call } from '../lib/api.js';
 import { encodeBody } from '../lib/body.js';
 import { box } from '../lib/dom.js';
 import { parseAttributes } from '../lib/filter.js';
-import { parseCount, parseDuration } from '../lib/format.js';
+import { parseCount, parseDuration, typedName } from '../lib/format.js';
 import { go, href } from '../lib/route.js';
 import { ask } from '../parts/dialog.js';
 import { choice, field, textArea } from '../parts/forms.js';
@@ -35,8 +35,11 @@ function toJob({ body, attributes, priority, delay, key, scope, repeat }) {
   };
 }
 
-/** @param {string} [queue] */
-export function enqueue(queue) {
+/**
+ * @param {string} [queue]
+ * @param {string} [group]
+ */
+export function enqueue(queue, group) {
   ask({
     title: 'Enqueue a job',
     content: [
@@ -47,6 +50,7 @@ export function enqueue(queue) {
         'fields',
         field('Priority', 'priority', { value: 1024, hint: '0 is the most urgent.' }),
         field('Delay', 'delay', { hint: 'Such as 10m.' }),
+        field('Group', 'group', { value: group, hint: 'Such as a tenant.' }),
       ),
       box(
         'fields',
@@ -59,7 +63,7 @@ export function enqueue(queue) {
     async action(values, request_id) {
       const { results } = await call('Holdfast/Enqueue', {
         queue: values.queue.trim(),
-        jobs: [toJob(values)],
+        jobs: [{ ...toJob(values), group: typedName(values.group, group) }],
         request_id,
       });
       const { job_id: id, error, deduplicated, replaced } = results[0];

@@ -25,8 +25,11 @@ export async function retryJob(id) {
   refresh();
 }
 
-/** @param {Api.Job} job */
-export function deleteJob({ id, queue, state }) {
+/**
+ * @param {Pick<Api.Job, 'id' | 'queue' | 'state'>} job
+ * @param {'leave' | 'stay'} afterward Whether to leave the page for the job's list.
+ */
+export function deleteJob({ id, queue, state }, afterward = 'leave') {
   const reserved = state === 'JOB_STATE_RESERVED';
   const warning = reserved
     ? 'A worker holds this job, and will lose its lease.'
@@ -42,7 +45,7 @@ export function deleteJob({ id, queue, state }) {
         await call('Holdfast/DeleteJobs', { job_ids: [id], cancel_reserved: reserved, request_id }),
       );
       notify(`Deleted job ${id}.`);
-      go(href('queue', { queue, state: words(state) }));
+      if (afterward === 'leave') go(href('queue', { queue, state: words(state) }));
     },
   });
 }

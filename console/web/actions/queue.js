@@ -8,6 +8,7 @@ import { refresh } from '../lib/live.js';
 import { go, href, reload } from '../lib/route.js';
 import { button } from '../parts/buttons.js';
 import { ask } from '../parts/dialog.js';
+import { banner } from '../parts/elements.js';
 import { field } from '../parts/forms.js';
 import { notify } from '../parts/notices.js';
 
@@ -46,6 +47,25 @@ async function resume(queue) {
   await call('Holdfast/ResumeQueue', { queue });
   notify(`Resumed ${queue}.`);
   refresh();
+}
+
+/**
+ * Asks first, because the only call that ends a group's hold resumes the whole queue.
+ * @param {string} queue
+ */
+export async function endGroupHolds(queue) {
+  const { paused, hold_end_time } = await call('Holdfast/GetQueue', { name: queue });
+  ask({
+    title: `End the holds in ${queue}`,
+    content: [
+      h('p', {}, 'This ends the holds of all groups in the queue.'),
+      (paused || hold_end_time) &&
+        banner('warning', `It also ends the ${paused ? 'pause' : 'hold'} of the queue itself.`),
+    ],
+    confirm: `Resume ${queue}`,
+    command: () => ['resume', queue],
+    action: () => resume(queue),
+  });
 }
 
 /** @param {Api.Queue} queue */

@@ -22,11 +22,14 @@ import { notify } from '../parts/notices.js';
 /** @param {number | string} [count] */
 const unlessZero = (count) => (Number(count) ? String(count) : '');
 
+/** @param {string} name Of an option or a form field. */
+const isGroupOption = (name) => name.startsWith('group_');
+
 /**
  * For each kind of option: `show` makes the texts of its form fields from its value in the API, and
  * `read` is the inverse. A struct has several fields, with `labels`.
  * @type {Record<Option['kind'], {
- *   labels?: Record<string, string>,
+ *   labels?: (option: Option) => Record<string, string>,
  *   show: (value: any, option: Option) => Values,
  *   read: (values: Values, option: Option) => unknown,
  * }>}
@@ -40,31 +43,42 @@ const KINDS = {
     show: (value, { name }) => ({ [name]: unlessZero(value) }),
     read: (values, { name }) => parseCount(values[name]),
   },
+  bool: {
+    show: (value, { name }) => ({ [name]: value ? 'on' : 'off' }),
+    read: (values, { name }) => values[name] === 'on',
+  },
   choice: {
-    show: (value, { name, prefix }) => ({
-      [name]: (value ?? '').replace(prefix, '').toLowerCase(),
+    // An older node leaves a newer option unspecified. The first word is the default.
+    show: (value, { name, prefix, words = [] }) => ({
+      [name]: words.find((word) => prefix + word.toUpperCase() === value) ?? words[0],
     }),
-    read: (values, { name, prefix }) => prefix + (values[name] || 'unspecified').toUpperCase(),
+    read: (values, { name, prefix }) => prefix + values[name].toUpperCase(),
   },
   text: {
     show: (value, { name }) => ({ [name]: value ?? '' }),
     read: (values, { name }) => values[name].trim(),
   },
   rate: {
-    labels: { rate: 'Rate limit', burst: 'Burst' },
-    show: (limit) => ({ rate: rate(limit), burst: unlessZero(limit?.burst) }),
-    read(values) {
-      const limit = parseRate(values.rate);
-      return limit && { ...limit, burst: Number(parseCount(values.burst)) };
+    labels({ name }) {
+      const scope = isGroupOption(name) ? ' per group' : '';
+      return { [name]: `Rate limit${scope}`, [`${name}_burst`]: `Burst${scope}` };
+    },
+    show: (limit, { name }) => ({
+      [name]: rate(limit),
+      [`${name}_burst`]: unlessZero(limit?.burst),
+    }),
+    read(values, { name }) {
+      const limit = parseRate(values[name]);
+      return limit && { ...limit, burst: Number(parseCount(values[`${name}_burst`])) };
     },
   },
   retry: {
-    labels: {
+    labels: () => ({
       max_attempts: 'Max attempts',
       backoff_min: 'First backoff',
       backoff_max: 'Longest backoff',
       multiplier: 'Backoff multiplier (%)',
-    },
+    }),
     show: (policy) => ({
       max_attempts: unlessZero(policy?.max_attempts),
       backoff_min: exactSpan(policy?.backoff_min),
@@ -86,7 +100,7 @@ const KINDS = {
 /** @type {Record<string, string>} By form field. */
 const LABELS = Object.assign(
   {},
-  ...OPTIONS.map(({ name, kind, label }) => KINDS[kind].labels ?? { [name]: label }),
+  ...OPTIONS.map((option) => KINDS[option.kind].labels?.(option) ?? { [option.name]: option.label }),
 );
 
 /**
@@ -110,7 +124,8 @@ function toOptions(values) {
  * @param {string} value
  */
 function formField(name, value) {
-  const words = OPTIONS.find((option) => option.name === name)?.words;
+  const option = OPTIONS.find((each) => each.name === name);
+  const words = option?.kind === 'bool' ? ['off', 'on'] : option?.words;
   if (!words) return field(LABELS[name], name, { value });
   const texts = words.map((word) => [word, capitalize(word.replaceAll('_', ' '))]);
   return choice(LABELS[name], name, Object.fromEntries(texts), value);
@@ -128,12 +143,16 @@ function changedPaths(before, after) {
     .join(',');
 }
 
-/** @param {Api.Queue} queue */
+/**
+ * A queue without groups shows only the group options that are set.
+ * @param {Api.Queue} queue
+ */
 export function optionFacts(queue) {
-  const entries = Object.entries(toValues({ ...queue })).map(([name, value]) => [
-    LABELS[name],
-    value || 'not set',
-  ]);
+  const defaults = toValues({});
+  const hasGroups = Number(queue.counts?.groups) > 0;
+  const entries = Object.entries(toValues({ ...queue }))
+    .filter(([name, value]) => hasGroups || !isGroupOption(name) || value !== defaults[name])
+    .map(([name, value]) => [LABELS[name], value || 'not set']);
   return [
     facts(Object.fromEntries(entries)),
     queue.retry_policy_is_default && note("Attempts and backoff follow the cluster's default."),

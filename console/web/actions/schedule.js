@@ -3,7 +3,7 @@
 import { call, ignoring, messageOf, newRequestId, outcomeUnknown } from '../lib/api.js';
 import { bodyText, decodeBody, encodeBody } from '../lib/body.js';
 import { box, h, show } from '../lib/dom.js';
-import { exactSpan, parseDuration } from '../lib/format.js';
+import { exactSpan, parseDuration, typedName } from '../lib/format.js';
 import { refresh } from '../lib/live.js';
 import { go, href } from '../lib/route.js';
 import { time } from '../lib/time.js';
@@ -99,6 +99,7 @@ function fields({ queue, name, timing, job, missed, no_overlap }) {
         no_overlap ? 'skip' : 'run',
       ),
     ),
+    field('Group', 'group', { value: job?.group, hint: 'Such as a tenant. Empty: none.' }),
     body === undefined
       ? note('The body is binary, and stays as it is.')
       : textArea('Body', 'body', body),
@@ -127,7 +128,7 @@ export function editSchedule(schedule) {
           : { ...schedule.job, body: encodeBody(values.body) };
       await call('Schedules/PutSchedule', {
         ...id,
-        job,
+        job: { ...job, group: typedName(values.group, schedule.job?.group) },
         timing: toTiming(values),
         grace: schedule.grace,
         missed: /** @type {Api.MissedTicks} */ (values.missed),

@@ -1,4 +1,5 @@
 // One job filter in its three forms: the URL's parameters, the API's message and command-line flags.
+// The parameter `group` is a failure group, and `job_group` is the group that a job names.
 
 import { encodeBody } from './body.js';
 import { parseCount } from './format.js';
@@ -39,6 +40,7 @@ export function jobFilter({
   failures = '',
   error,
   group,
+  job_group,
   bound,
 }) {
   return {
@@ -48,6 +50,7 @@ export function jobFilter({
     min_failures: Number(parseCount(failures)),
     error_contains: error,
     error_group: group,
+    group: job_group,
     bound,
   };
 }
@@ -61,6 +64,7 @@ export function matches(params) {
   const attributes = Object.entries(parseAttributes(params.attribute ?? ''));
   return [
     ...names.map((name) => `${name}=${params[name]}`),
+    ...(params.job_group ? [`job-group=${params.job_group}`] : []),
     ...attributes.map(([name, value]) => `attribute.${name}=${value}`),
   ];
 }

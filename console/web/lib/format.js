@@ -105,6 +105,25 @@ export function shorten(text, length) {
 }
 
 /**
+ * Spells out the characters that would reorder a name or hide a difference: "a[U+202E]b".
+ * @param {string} name
+ */
+export function visibleName(name) {
+  return name.replace(/[\p{Bidi_Control}\p{Cc}\p{Zl}\p{Zp}\u200b\u2060\ufeff]|^\s|\s$/gu, (char) => {
+    return `[U+${char.charCodeAt(0).toString(16).toUpperCase().padStart(4, '0')}]`;
+  });
+}
+
+/**
+ * Trims a typed name. An untouched field keeps its value, because a real name may have such spaces.
+ * @param {string} text
+ * @param {string} [shown] The field's initial value.
+ */
+export function typedName(text, shown) {
+  return text === shown ? text : text.trim();
+}
+
+/**
  * A `holdfast` command that is safe to paste into a POSIX shell.
  * @param {string[]} args
  */

@@ -3,7 +3,7 @@
 /**
  * @typedef {object} Option
  * @property {string} name
- * @property {'duration' | 'count' | 'choice' | 'text' | 'retry' | 'rate'} kind
+ * @property {'duration' | 'count' | 'bool' | 'choice' | 'text' | 'retry' | 'rate'} kind
  * @property {string} [label]
  * @property {string[]} [words] Of a choice.
  * @property {string} [prefix] Of a choice's values in the API.
@@ -56,6 +56,27 @@ export const OPTIONS = [
     label: 'On expiry',
     words: ['bury', 'delete'],
     prefix: 'EXPIRY_ACTION_',
+  },
+  {
+    name: 'group_max_reserved',
+    kind: 'count',
+    label: 'Max reserved jobs per group',
+  },
+  {
+    name: 'group_failure',
+    kind: 'choice',
+    label: 'When a job of a group fails',
+    words: ['next', 'wait', 'stop'],
+    prefix: 'GROUP_FAILURE_',
+  },
+  {
+    name: 'group_max_rate',
+    kind: 'rate',
+  },
+  {
+    name: 'group_runs',
+    kind: 'bool',
+    label: 'Runs of one group',
   },
   {
     name: 'retry_policy',

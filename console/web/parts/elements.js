@@ -1,6 +1,7 @@
 // Small elements that most views use.
 
 import { box, h } from '../lib/dom.js';
+import { visibleName } from '../lib/format.js';
 import { href, hrefWith } from '../lib/route.js';
 
 /** @import { Child, Children } from '../lib/dom.js' */
@@ -22,6 +23,24 @@ export function queueLink(queue) {
 /** @param {string} id */
 export function jobLink(id) {
   return link(href('job', { id }), id);
+}
+
+/**
+ * Isolated, so that a right-to-left name cannot reorder the text around it.
+ * @param {string} name
+ */
+export function groupName(name) {
+  return h('bdi', {}, visibleName(name));
+}
+
+/**
+ * Links to a group's jobs in one state. Undefined without a group.
+ * @param {string} queue
+ * @param {string} state
+ * @param {string} [name]
+ */
+export function groupLink(queue, state, name) {
+  return name ? link(href('queue', { queue, state, job_group: name }), groupName(name)) : undefined;
 }
 
 /**

@@ -8,7 +8,7 @@ import { live, once } from '../lib/live.js';
 import { href } from '../lib/route.js';
 import { time } from '../lib/time.js';
 import { button } from '../parts/buttons.js';
-import { jobLink, link, note, queueLink, scopedHeading, subheading } from '../parts/elements.js';
+import { groupLink, jobLink, link, note, queueLink, scopedHeading, subheading } from '../parts/elements.js';
 import { bodyPreview } from '../parts/job_body.js';
 import { table } from '../parts/table.js';
 import { PREVIEWS } from './job_list.js';
@@ -30,6 +30,12 @@ const COLUMNS = [
   { title: 'State', cell: ({ state }) => words(state) },
   { title: 'Enqueued', cell: ({ create_time }) => time(create_time) },
 ];
+/** @type {Column<Api.Job>} */
+const GROUP_COLUMN = {
+  title: 'Group',
+  kind: 'text',
+  cell: ({ queue, state, group }) => groupLink(queue, words(state), group),
+};
 
 /** Walks the queues by name. A step that fails changes nothing, so it can be repeated. */
 class JobSearch {
@@ -121,7 +127,7 @@ async function drawResults(search) {
         note(`Examined ${plural(search.scanned, 'job')}${progress}`),
         !search.done && button('Search further', advance),
       ),
-      table(COLUMNS, search.jobs, {
+      table(search.jobs.some(({ group }) => group) ? [...COLUMNS, GROUP_COLUMN] : COLUMNS, search.jobs, {
         key: ({ id }) => id,
         empty: search.done ? 'No job matches.' : 'No match so far.',
       }),

@@ -15,6 +15,7 @@ import {
   banner,
   card,
   facts,
+  groupLink,
   heading,
   link,
   note,
@@ -22,6 +23,7 @@ import {
   subheading,
 } from '../parts/elements.js';
 import { bodyBlock } from '../parts/job_body.js';
+import { groupWaitBanner } from './groups.js';
 
 /** @import { Children } from '../lib/dom.js' */
 /** @import { Params } from '../lib/route.js' */
@@ -147,6 +149,7 @@ function details(job) {
     subheading('Details'),
     facts({
       Queue: queueLink(queue),
+      Group: groupLink(queue, words(job.state), job.group),
       Schedule: schedule && link(href('schedule', { queue, name: schedule }), schedule),
       Priority: String(job.priority),
       Attempts: number(job.attempts),
@@ -171,8 +174,8 @@ function details(job) {
  * @param {Api.Job} job
  * @param {Params} params
  */
-function drawJob(job, params) {
-  const { id, queue } = job;
+async function drawJob(job, params) {
+  const { id, queue, group } = job;
   const state = words(job.state);
   const error = errorText(job.failure_records.at(-1));
   // The order of a map differs from one answer to the next.
@@ -186,6 +189,7 @@ function drawJob(job, params) {
       button('Delete', () => deleteJob(job), 'danger'),
     ),
     error && banner('bad', error),
+    group && (await groupWaitBanner(queue, group)),
     box(
       'split',
       box('stack', bodyCard(job, params), card(subheading('Timeline'), timeline(job))),

@@ -6,15 +6,16 @@ import { canRetry, retryJob } from '../actions/job.js';
 import { call } from '../lib/api.js';
 import { box, h, show } from '../lib/dom.js';
 import { apiState, jobFilter, matches } from '../lib/filter.js';
-import { capitalize, number, plural, shorten } from '../lib/format.js';
-import { once } from '../lib/live.js';
+import { capitalize, number, plural, shorten, typedName } from '../lib/format.js';
+import { live, once } from '../lib/live.js';
 import { go, href, hrefWith } from '../lib/route.js';
 import { now, time } from '../lib/time.js';
 import { button } from '../parts/buttons.js';
-import { badge, banner, jobLink, link } from '../parts/elements.js';
+import { badge, banner, groupLink, groupName, jobLink, link } from '../parts/elements.js';
 import { field, form } from '../parts/forms.js';
 import { bodyPreview } from '../parts/job_body.js';
 import { pager, table } from '../parts/table.js';
+import { groupWaitBanner } from './groups.js';
 import { errorText, holderLink } from './job.js';
 
 /** @import { Selection, Verb } from '../actions/bulk.js' */
@@ -48,9 +49,12 @@ const TIME_COLUMNS = {
 
 /**
  * @param {string} state
+ * @param {Api.Job[]} jobs
  * @returns {Column<Row>[]}
  */
-function columns(state) {
+function columns(state, jobs) {
+  /** @type {Column<Row>} */
+  const group = { title: 'Group', kind: 'text', cell: ({ job }) => groupLink(job.queue, state, job.group) };
   /** @type {Column<Row>[]} */
   const shared = [
     {
@@ -58,6 +62,7 @@ function columns(state) {
       kind: 'tight',
       cell: ({ job, checkbox }) => box('row', state !== 'reserved' && checkbox, jobLink(job.id)),
     },
+    ...(jobs.some((job) => job.group) ? [group] : []),
     { title: 'Body', kind: 'text', cell: ({ job }) => bodyPreview(job) },
     {
       title: 'Latest error',
@@ -167,7 +172,7 @@ async function drawJobs(queue, state, params) {
     state !== 'reserved' &&
       rows.length > 0 &&
       bulkBar({ queue, state, filter: { ...params, bound } }, rows),
-    table(columns(state), rows, { key: ({ job }) => job.id, empty }),
+    table(columns(state, jobs), rows, { key: ({ job }) => job.id, empty }),
     pager(
       [`${plural(jobs.length, 'job')} of ${number(scanned_jobs)} examined. Listed `, listed],
       next_page_token,
@@ -177,11 +182,23 @@ async function drawJobs(queue, state, params) {
 }
 
 /**
+ * The filter's field for a group. It is hidden until it has a value or the caller shows it.
+ * @param {Params} params
+ */
+export function groupFilter({ job_group }) {
+  const element = field('In group', 'job_group', { value: job_group });
+  element.hidden = !job_group;
+  return element;
+}
+
+/**
  * @param {string} queue
  * @param {string} state
  * @param {Params} params
+ * @param {Element} groupField From `groupFilter`.
  */
-export function jobList(queue, state, params) {
+export function jobList(queue, state, params, groupField) {
+  const { job_group } = params;
   const fields = Object.entries(FILTERS).map(([name, label]) =>
     field(label, name, { value: params[name] }),
   );
@@ -190,6 +207,7 @@ export function jobList(queue, state, params) {
     form(
       box(
         'fields',
+        groupField,
         fields,
         box(
           'row',
@@ -197,8 +215,19 @@ export function jobList(queue, state, params) {
           button('Refresh', () => apply({})),
         ),
       ),
-      apply,
+      (values) => apply({ ...values, job_group: typedName(values.job_group, job_group) }),
     ),
+    job_group &&
+      live(async () => [
+        banner(
+          'accent',
+          'These are the jobs of group ',
+          groupName(job_group),
+          '. ',
+          link(hrefWith({ job_group: undefined, bound: undefined }), 'Show all groups'),
+        ),
+        await groupWaitBanner(queue, job_group),
+      ]),
     params.group &&
       banner(
         'accent',

@@ -1,4 +1,4 @@
-// One queue: its summary, or its jobs in the state that the URL names.
+// One queue: its summary, its groups, or its jobs in the state that the URL names.
 
 import { enqueue } from '../actions/enqueue.js';
 import { deleteQueue, pauseButtons, purgeQueue } from '../actions/queue.js';
@@ -13,27 +13,36 @@ import { time } from '../lib/time.js';
 import { button } from '../parts/buttons.js';
 import { badge, banner, card, facts, heading, note, subheading, tab } from '../parts/elements.js';
 import { historyCharts } from '../parts/history.js';
-import { jobList } from './job_list.js';
+import { groupList, stoppedGroupsBanner } from './groups.js';
+import { groupFilter, jobList } from './job_list.js';
 import { queueStatus } from './queues.js';
 
 /** @import { Params } from '../lib/route.js' */
 
 /**
  * @param {Api.Queue} queue
- * @param {string} [current]
+ * @param {Params} params
  */
-function tabs({ name: queue, counts }, current) {
+function tabs({ name: queue, counts }, params) {
+  const onGroups = params.tab === 'groups';
+  const current = onGroups ? 'groups' : params.state;
   return h(
     'nav',
     { 'aria-label': 'Parts of the queue' },
     tab(href('queue', { queue }), 'Summary', !current),
     STATES.map((state) =>
       tab(
-        hrefWith({ state, group: undefined, bound: undefined }),
+        onGroups ? href('queue', { queue, state }) : hrefWith({ state, group: undefined, bound: undefined }),
         [`${capitalize(state)} `, badge(number(counts?.[state]), 'muted')],
         state === current,
       ),
     ),
+    (onGroups || Number(counts?.groups) > 0) &&
+      tab(
+        href('queue', { queue, tab: 'groups' }),
+        ['Groups ', badge(number(counts?.groups), 'muted')],
+        onGroups,
+      ),
     ['failures', 'workers', 'schedules'].map((view) =>
       tab(href(view, { queue }), capitalize(view), false),
     ),
@@ -99,18 +108,22 @@ async function summary(queue) {
 
 /** @param {Params} params */
 export function queueView(params) {
-  const { queue: name = '', state } = params;
+  const { queue: name = '', state, job_group } = params;
+  const onGroups = params.tab === 'groups';
+  const groupField = groupFilter(params);
   const top = live(async () => {
     const queue = await call('Holdfast/GetQueue', { name });
+    if (Number(queue.counts?.groups) > 0) groupField.hidden = false;
     return [
       heading(
         h('span', { class: 'row' }, name, queueStatus(queue)),
-        button('Enqueue', () => enqueue(name)),
+        button('Enqueue', () => enqueue(name, job_group)),
         pauseButtons(queue),
       ),
-      tabs(queue, state),
-      !state && (await summary(queue)),
+      tabs(queue, params),
+      stoppedGroupsBanner(queue),
+      !state && !onGroups && (await summary(queue)),
     ];
   });
-  return [top, state && jobList(name, state, params)];
+  return [top, onGroups ? groupList(name, params) : state && jobList(name, state, params, groupField)];
 }

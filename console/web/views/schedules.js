@@ -19,6 +19,7 @@ import {
   badge,
   card,
   facts,
+  groupLink,
   heading,
   link,
   note,
@@ -99,6 +100,7 @@ export function scheduleView({ queue, name }) {
     if (!schedule) return undefined;
     const details = facts({
       ...Object.fromEntries(FACTS.map(({ title, cell }) => [title, cell(schedule)])),
+      Group: groupLink(schedule.queue, 'ready', schedule.job?.group),
       'Missed ticks': MISSED[schedule.missed],
       Overlap: schedule.no_overlap ? 'Skips a tick until the last job is done' : 'Allowed',
     });

@@ -4,7 +4,7 @@ import { number, plural, words } from '../lib/format.js';
 import { live } from '../lib/live.js';
 import { href } from '../lib/route.js';
 import { time } from '../lib/time.js';
-import { badge, heading, link, note } from '../parts/elements.js';
+import { badge, groupName, heading, link, note } from '../parts/elements.js';
 import { table } from '../parts/table.js';
 import { cancelButton, taskProgress, taskTitle } from '../parts/task_progress.js';
 
@@ -20,7 +20,8 @@ function conditions({ filter, job_ids, jobs_per_second }) {
   const text = (/** @type {string} */ base64) => bodyText(decodeBody(base64)) ?? 'binary data';
   return [
     job_ids.length > 0 && plural(job_ids.length, 'selected job'),
-    filter?.error_group && 'one error group',
+    filter?.group && ['group ', groupName(filter.group)],
+    filter?.error_group && 'one failure group',
     filter?.error_contains && `error contains ${filter.error_contains}`,
     filter?.body_contains && `body contains ${text(filter.body_contains)}`,
     filter?.body_prefix && `body starts with ${text(filter.body_prefix)}`,
@@ -37,8 +38,8 @@ function description(task) {
   const { id, spec } = task;
   return (
     spec && [
-      link(href('queue', { queue: spec.queue, state: words(spec.state) }), taskTitle(task)),
-      note([id, ...conditions(spec)].join(' · ')),
+      link(href('queue', { queue: spec.queue, state: words(spec.state), job_group: spec.filter?.group }), taskTitle(task)),
+      note(id, conditions(spec).map((condition) => [' · ', condition])),
     ]
   );
 }

@@ -1,0 +1,213 @@
+// The groups of one queue (docs/groups.md), and why they wait. failures.js has the failure groups.
+
+import { deleteJob, retryJob } from '../actions/job.js';
+import { endGroupHolds } from '../actions/queue.js';
+import { editOptions } from '../actions/queue_options.js';
+import { call } from '../lib/api.js';
+import { box, h } from '../lib/dom.js';
+import { apiState, STATES } from '../lib/filter.js';
+import { capitalize, number, plural } from '../lib/format.js';
+import { live } from '../lib/live.js';
+import { go, href, hrefWith, route } from '../lib/route.js';
+import { time } from '../lib/time.js';
+import { button } from '../parts/buttons.js';
+import { banner, groupLink, groupName, jobLink, link, note } from '../parts/elements.js';
+import { searchBox } from '../parts/forms.js';
+import { pager, table } from '../parts/table.js';
+
+/** @import { Child } from '../lib/dom.js' */
+/** @import { Params } from '../lib/route.js' */
+/** @import { Tone } from '../parts/elements.js' */
+/** @import { Column } from '../parts/table.js' */
+/**
+ * @typedef {object} Wait
+ * @property {Tone} tone
+ * @property {Child} reason
+ * @property {string} [end] The words before the time at which it ends.
+ * @property {Child} [actions] They end it sooner.
+ */
+
+const PAGE_SIZE = 50;
+
+/**
+ * The buttons name their job, so a refresh cannot point them at another one.
+ * @param {string} queue
+ * @param {Api.JobGroup} group
+ * @returns {Wait | undefined}
+ */
+function waitOf(queue, { name, wait, holding_job_id: id, buried, reserved }) {
+  const job = ['job ', jobLink(id)];
+  const retry = button(`Retry job ${id}`, () => retryJob(id));
+  const remove = (/** @type {string} */ state) =>
+    button('Delete job', () => deleteJob({ id, queue, state: apiState(state) }, 'stay'), 'danger');
+  const options = button('Edit options', () => editOptions(queue));
+  const running = Number(reserved) > 1 ? [`${number(reserved)} jobs, including `, job] : job;
+  switch (wait) {
+    case 'GROUP_WAIT_UNSPECIFIED':
+      return undefined;
+    case 'GROUP_WAIT_BURIED':
+      if (Number(buried) > 1) {
+        return {
+          tone: 'bad',
+          reason: [`Stopped until you retry or delete ${number(buried)} buried jobs, such as `, job],
+          actions: link(
+            href('queue', { queue, state: 'buried', job_group: name }),
+            'See buried jobs',
+          ),
+        };
+      }
+      return {
+        tone: 'bad',
+        reason: ['Stopped until you retry or delete buried ', job],
+        actions: [retry, remove('buried')],
+      };
+    case 'GROUP_WAIT_RETRY':
+      return {
+        tone: 'warning',
+        reason: ['Waiting for the retry of ', job],
+        end: 'Next attempt',
+        actions: [retry, remove('delayed')],
+      };
+    case 'GROUP_WAIT_HOLD':
+      return {
+        tone: 'warning',
+        reason: 'Put on hold by a worker',
+        end: 'The hold ends',
+        actions: button('End holds', () => endGroupHolds(queue)),
+      };
+    case 'GROUP_WAIT_LIMIT':
+      return {
+        tone: 'muted',
+        reason: ['At its limit while workers run ', running],
+        end: 'The lease ends',
+        actions: [options, remove('reserved')],
+      };
+    case 'GROUP_WAIT_RUN':
+      return {
+        tone: 'muted',
+        reason: ['Waiting for its current run of ', running],
+        end: 'The lease ends',
+        actions: remove('reserved'),
+      };
+    case 'GROUP_WAIT_RATE':
+      return { tone: 'muted', reason: 'At its rate limit', end: 'Next job', actions: options };
+    default:
+      return { tone: 'muted', reason: 'Waiting for a reason that this version does not know' };
+  }
+}
+
+/**
+ * @param {Wait} wait
+ * @param {Api.JobGroup} group
+ */
+function waitText({ reason, end = 'Ends' }, { wait_end_time }) {
+  return [reason, '.', wait_end_time && note(`${end} `, time(wait_end_time))];
+}
+
+/**
+ * Says why one group waits. Undefined if it does not.
+ * @param {string} queue
+ * @param {string} name
+ */
+export async function groupWaitBanner(queue, name) {
+  const [group] = (await call('Holdfast/ListGroups', { queue, name })).groups;
+  const wait = group && waitOf(queue, group);
+  return wait && banner(wait.tone, 'Group ', groupName(name), ': ', waitText(wait, group));
+}
+
+/** @param {Api.Queue} queue */
+export function stoppedGroupsBanner({ name: queue, counts }) {
+  const stopped = Number(counts?.stopped_groups);
+  return (
+    stopped > 0 &&
+    banner(
+      'bad',
+      `${plural(stopped, 'group')} ${stopped === 1 ? 'has' : 'have'} stopped at a buried job. `,
+      link(href('queue', { queue, tab: 'groups', waiting: '1' }), 'See waiting groups'),
+      ' · ',
+      link(href('queue', { queue, state: 'buried' }), 'See all buried jobs'),
+    )
+  );
+}
+
+/**
+ * @param {string} queue
+ * @returns {Column<{group: Api.JobGroup, wait?: Wait}>[]}
+ */
+function columns(queue) {
+  return [
+    {
+      title: 'Group',
+      kind: 'text',
+      cell: ({ group }) =>
+        groupLink(queue, STATES.find((state) => Number(group[state])) ?? 'ready', group.name),
+    },
+    ...STATES.map((state) => ({
+      title: capitalize(state),
+      kind: /** @type {const} */ ('number'),
+      cell: (/** @type {{group: Api.JobGroup}} */ { group }) => {
+        const tone = state === 'buried' ? 'bad' : 'accent';
+        const target = href('queue', { queue, state, job_group: group.name });
+        const count = Number(group[state]);
+        return h('a', { href: target, class: count ? tone : 'muted' }, number(count));
+      },
+    })),
+    {
+      title: 'Oldest ready job',
+      cell: ({ group: { oldest_job_id: id, oldest_job_create_time: created } }) =>
+        created && [jobLink(id), note(time(created))],
+    },
+    {
+      title: 'Why it waits',
+      kind: 'text',
+      cell: ({ group, wait }) => wait && h('span', { class: wait.tone }, waitText(wait, group)),
+    },
+    {
+      title: 'Actions',
+      kind: 'tight',
+      cell: ({ wait }) => wait?.actions && box('row', wait.actions),
+    },
+  ];
+}
+
+/** @param {string} queue */
+async function drawGroups(queue) {
+  const { search, waiting, page } = route().params;
+  const { groups, next_page_token } = await call('Holdfast/ListGroups', {
+    queue,
+    prefix: search,
+    only_waiting: Boolean(waiting),
+    page_size: PAGE_SIZE,
+    page_token: page,
+  });
+  const rows = groups.map((group) => ({ group, wait: waitOf(queue, group) }));
+  const empty = next_page_token
+    ? 'No match among the groups examined so far.'
+    : `No ${waiting ? 'waiting ' : ''}groups found.`;
+  return [
+    table(columns(queue), rows, { key: ({ group }) => group.name, empty }),
+    pager(plural(groups.length, 'group'), next_page_token, {
+      label: groups.length < PAGE_SIZE ? 'Search further' : undefined,
+    }),
+  ];
+}
+
+/**
+ * @param {string} queue
+ * @param {Params} params
+ */
+export function groupList(queue, { waiting }) {
+  const onlyWaiting = h('input', {
+    type: 'checkbox',
+    checked: Boolean(waiting),
+    onchange: () => go(hrefWith({ waiting: waiting ? undefined : '1' })),
+  });
+  return [
+    box(
+      'row',
+      searchBox('Name starts with'),
+      h('label', { class: 'row' }, onlyWaiting, 'Only groups that wait'),
+    ),
+    live(() => drawGroups(queue)),
+  ];
+}
