@@ -223,7 +223,11 @@ async function scheduleLifeCycle() {
  */
 async function startGroup(queue, group) {
   const [id, next] = await server.enqueue(queue, ['first', 'second'], { group });
-  const { jobs } = await server.call('Holdfast/Reserve', { queues: [queue], lease: '3600s', wait: '60s' });
+  const { jobs } = await server.call('Holdfast/Reserve', {
+    queues: [queue],
+    lease: '3600s',
+    wait: '60s',
+  });
   assert.equal(jobs[0].id, id);
   return { id, next, leases: [jobs[0].lease] };
 }
@@ -234,13 +238,22 @@ async function groupsSayWhyTheyWait() {
   await user.open('queue', { queue });
   assert.doesNotMatch((await page.locator('main').textContent()) ?? '', /group/i);
   await user.click('Edit options');
-  await user.fill({ 'Max reserved jobs per group': '1', 'Rate limit per group': '1/h', 'Burst per group': '2' });
+  await user.fill({
+    'Max reserved jobs per group': '1',
+    'Rate limit per group': '1/h',
+    'Burst per group': '2',
+  });
   await user.field('When a job of a group fails').selectOption('Stop');
   await user.confirm('Save options');
   await user.sees('1/h');
   const saved = await server.call('Holdfast/GetQueue', { name: queue });
   assert.deepEqual(
-    [saved.group_max_reserved, saved.group_failure, saved.group_max_rate, saved.max_rate?.jobs ?? 0],
+    [
+      saved.group_max_reserved,
+      saved.group_failure,
+      saved.group_max_rate,
+      saved.max_rate?.jobs ?? 0,
+    ],
     ['1', 'GROUP_FAILURE_STOP', { jobs: 1, period: '3600s', burst: 2 }, 0],
   );
 
@@ -252,10 +265,21 @@ async function groupsSayWhyTheyWait() {
   await server.call('Holdfast/Release', { leases: held.leases, delay: '0s', hold_group: '3000s' });
   const busy = await startGroup(queue, 'initech');
   const fast = await startGroup(queue, 'stark');
-  await server.call('Holdfast/DeleteJobs', { job_ids: [fast.id, fast.next], cancel_reserved: true });
-  await server.call('Holdfast/DeleteJobs', { job_ids: [(await startGroup(queue, 'stark')).id], cancel_reserved: true });
+  await server.call('Holdfast/DeleteJobs', {
+    job_ids: [fast.id, fast.next],
+    cancel_reserved: true,
+  });
+  await server.call('Holdfast/DeleteJobs', {
+    job_ids: [(await startGroup(queue, 'stark')).id],
+    cancel_reserved: true,
+  });
   await server.enqueue(queue, ['free'], { group: 'umbrella' });
 
+  const [extra] = await server.enqueue(queue, ['extra'], { group: 'acme', buried: true });
+  await user.open('queue', { queue, tab: 'groups' });
+  await user.click('See buried jobs', user.row('delete 2 buried jobs'));
+  await user.sees('2 jobs of 2 examined');
+  await server.call('Holdfast/DeleteJobs', { job_ids: [extra] });
   await user.open('job', { id: stopped.next });
   await user.sees(`Group acme: Stopped until you retry or delete buried job ${stopped.id}.`);
   await user.open('queue', { queue });
@@ -337,7 +361,11 @@ async function actionsKeepToTheirGroup() {
   await page.reload();
   await user.click('Delete all matching');
   await user.sees(shown, page.locator('dialog'));
-  assert((await user.copy('Copy command')).endsWith(`'--match=job-group=${group.replace("'", "'\\''")}'`));
+  assert(
+    (await user.copy('Copy command')).endsWith(
+      `'--match=job-group=${group.replace("'", "'\\''")}'`,
+    ),
+  );
   await user.confirm('Delete 3 jobs of shops');
   await user.notified('Task done. Deleted 3 jobs');
 
@@ -348,7 +376,11 @@ async function actionsKeepToTheirGroup() {
   const { groups } = await server.call('Holdfast/ListGroups', { queue });
   assert.deepEqual(
     groups.map(({ name, ready, buried }) => [name, ready, buried]),
-    [[group, '1', '0'], [group.trim(), '1', '0'], ['other', '0', '1']],
+    [
+      [group, '1', '0'],
+      [group.trim(), '1', '0'],
+      ['other', '0', '1'],
+    ],
   );
 }
 
@@ -373,7 +405,9 @@ async function markupStaysTextOnAPhone() {
     lease: '3600s',
     worker: { name: mark('holder'), version: mark('version') },
   });
-  await server.call('Holdfast/UpdateQueue', { queue: { name: queue, group_failure: 'GROUP_FAILURE_STOP' } });
+  await server.call('Holdfast/UpdateQueue', {
+    queue: { name: queue, group_failure: 'GROUP_FAILURE_STOP' },
+  });
   await server.call('Holdfast/PauseQueue', { queue, reason: mark('reason') });
   await server.call('Schedules/PutSchedule', {
     queue,
@@ -482,7 +516,10 @@ describe('the console', () => {
   after(() => Promise.all([browser.close(), server.kill()]));
 
   it('links from a problem to its queue', overviewLinksToProblems);
-  it('retries a failure group in two clicks, without jobs that failed later', retryOfAGroupSparesLaterJobs);
+  it(
+    'retries a failure group in two clicks, without jobs that failed later',
+    retryOfAGroupSparesLaterJobs,
+  );
   it('acts on one job, on selected jobs and on matching jobs', actionsTouchOnlyTheirJobs);
   it('recovers from a crash of the node, and cancels its task', taskSurvivesACrash);
   it('does not move rows under the pointer', rowsHoldStill);

@@ -44,7 +44,10 @@ test('durations and rates survive a form', () => {
 test('a name shows its hidden characters, and is trimmed only if it was typed', () => {
   assert.equal(visibleName(' a\u202e b\u0085 '), '[U+0020]a[U+202E] b[U+0085][U+0020]');
   assert.equal(visibleName('größe שלום 👩‍👧'), 'größe שלום 👩‍👧');
-  assert.deepEqual([typedName(' a '), typedName(' a ', 'a'), typedName(' a ', ' a ')], ['a', 'a', ' a ']);
+  assert.deepEqual(
+    [typedName(' a '), typedName(' a ', 'a'), typedName(' a ', ' a ')],
+    ['a', 'a', ' a '],
+  );
 });
 
 test('sloppy input works, and ambiguous input is refused', () => {

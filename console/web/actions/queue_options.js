@@ -100,7 +100,9 @@ const KINDS = {
 /** @type {Record<string, string>} By form field. */
 const LABELS = Object.assign(
   {},
-  ...OPTIONS.map((option) => KINDS[option.kind].labels?.(option) ?? { [option.name]: option.label }),
+  ...OPTIONS.map(
+    (option) => KINDS[option.kind].labels?.(option) ?? { [option.name]: option.label },
+  ),
 );
 
 /**

@@ -109,9 +109,12 @@ export function shorten(text, length) {
  * @param {string} name
  */
 export function visibleName(name) {
-  return name.replace(/[\p{Bidi_Control}\p{Cc}\p{Zl}\p{Zp}\u200b\u2060\ufeff]|^\s|\s$/gu, (char) => {
-    return `[U+${char.charCodeAt(0).toString(16).toUpperCase().padStart(4, '0')}]`;
-  });
+  return name.replace(
+    /[\p{Bidi_Control}\p{Cc}\p{Zl}\p{Zp}\u200b\u2060\ufeff]|^\s|\s$/gu,
+    (char) => {
+      return `[U+${char.charCodeAt(0).toString(16).toUpperCase().padStart(4, '0')}]`;
+    },
+  );
 }
 
 /**

@@ -8,7 +8,15 @@ import { live, once } from '../lib/live.js';
 import { href } from '../lib/route.js';
 import { time } from '../lib/time.js';
 import { button } from '../parts/buttons.js';
-import { groupLink, jobLink, link, note, queueLink, scopedHeading, subheading } from '../parts/elements.js';
+import {
+  groupLink,
+  jobLink,
+  link,
+  note,
+  queueLink,
+  scopedHeading,
+  subheading,
+} from '../parts/elements.js';
 import { bodyPreview } from '../parts/job_body.js';
 import { table } from '../parts/table.js';
 import { PREVIEWS } from './job_list.js';
@@ -127,10 +135,14 @@ async function drawResults(search) {
         note(`Examined ${plural(search.scanned, 'job')}${progress}`),
         !search.done && button('Search further', advance),
       ),
-      table(search.jobs.some(({ group }) => group) ? [...COLUMNS, GROUP_COLUMN] : COLUMNS, search.jobs, {
-        key: ({ id }) => id,
-        empty: search.done ? 'No job matches.' : 'No match so far.',
-      }),
+      table(
+        search.jobs.some(({ group }) => group) ? [...COLUMNS, GROUP_COLUMN] : COLUMNS,
+        search.jobs,
+        {
+          key: ({ id }) => id,
+          empty: search.done ? 'No job matches.' : 'No match so far.',
+        },
+      ),
     );
   }
   await advance();

@@ -49,7 +49,10 @@ function waitOf(queue, { name, wait, holding_job_id: id, buried, reserved }) {
       if (Number(buried) > 1) {
         return {
           tone: 'bad',
-          reason: [`Stopped until you retry or delete ${number(buried)} buried jobs, such as `, job],
+          reason: [
+            `Stopped until you retry or delete ${number(buried)} buried jobs, such as `,
+            job,
+          ],
           actions: link(
             href('queue', { queue, state: 'buried', job_group: name }),
             'See buried jobs',

@@ -54,7 +54,11 @@ const TIME_COLUMNS = {
  */
 function columns(state, jobs) {
   /** @type {Column<Row>} */
-  const group = { title: 'Group', kind: 'text', cell: ({ job }) => groupLink(job.queue, state, job.group) };
+  const group = {
+    title: 'Group',
+    kind: 'text',
+    cell: ({ job }) => groupLink(job.queue, state, job.group),
+  };
   /** @type {Column<Row>[]} */
   const shared = [
     {

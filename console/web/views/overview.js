@@ -16,7 +16,7 @@ import { queueTable } from './queues.js';
 /** @import { Column } from '../parts/table.js' */
 
 // Enough for each kind of a queue's problem.
-const PROBLEMS_SHOWN = 9;
+const PROBLEMS_SHOWN = 10;
 // The graphs are most of an answer, and they gain a point only every 10 s.
 const HISTORY_EVERY_MS = 15_000;
 const QUEUES_SHOWN = 8;
@@ -30,6 +30,8 @@ function problemLink({ kind, queue }) {
     return link(href('failures', { queue }), 'See failures');
   if (kind === 'queue_no_workers' || kind === 'worker_stuck')
     return link(href('workers', { queue }), 'See workers');
+  if (kind === 'queue_groups_stopped')
+    return link(href('queue', { queue, tab: 'groups', waiting: '1' }), 'See groups');
   if (kind === 'schedule_doubtful') return link(href('schedules', { queue }), 'See schedules');
   return link(href('queue', { queue }), 'See queue');
 }

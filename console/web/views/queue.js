@@ -32,7 +32,9 @@ function tabs({ name: queue, counts }, params) {
     tab(href('queue', { queue }), 'Summary', !current),
     STATES.map((state) =>
       tab(
-        onGroups ? href('queue', { queue, state }) : hrefWith({ state, group: undefined, bound: undefined }),
+        onGroups
+          ? href('queue', { queue, state })
+          : hrefWith({ state, group: undefined, bound: undefined }),
         [`${capitalize(state)} `, badge(number(counts?.[state]), 'muted')],
         state === current,
       ),
@@ -72,7 +74,10 @@ async function summary(queue) {
   return [
     box(
       'stack',
-      problems.map(({ message, since }) => banner('warning', message, note('Began ', time(since)))),
+      // Stopped groups have their own banner on every tab.
+      problems
+        .filter(({ kind }) => kind !== 'queue_groups_stopped')
+        .map(({ message, since }) => banner('warning', message, note('Began ', time(since)))),
       history?.unix_seconds.length
         ? historyCharts(history)
         : note('No graphs yet. Nodes keep a history of the 100 busiest queues.'),
@@ -125,5 +130,8 @@ export function queueView(params) {
       !state && !onGroups && (await summary(queue)),
     ];
   });
-  return [top, onGroups ? groupList(name, params) : state && jobList(name, state, params, groupField)];
+  return [
+    top,
+    onGroups ? groupList(name, params) : state && jobList(name, state, params, groupField),
+  ];
 }

@@ -25,7 +25,7 @@ function conditions({ filter, job_ids, jobs_per_second }) {
     filter?.error_contains && `error contains ${filter.error_contains}`,
     filter?.body_contains && `body contains ${text(filter.body_contains)}`,
     filter?.body_prefix && `body starts with ${text(filter.body_prefix)}`,
-    filter?.min_failures && `at least ${plural(filter.min_failures, 'failure')}`,
+    filter && filter.min_failures > 0 && `at least ${plural(filter.min_failures, 'failure')}`,
     ...Object.entries(filter?.attributes ?? {})
       .sort()
       .map((pair) => pair.join('=')),
@@ -38,8 +38,18 @@ function description(task) {
   const { id, spec } = task;
   return (
     spec && [
-      link(href('queue', { queue: spec.queue, state: words(spec.state), job_group: spec.filter?.group }), taskTitle(task)),
-      note(id, conditions(spec).map((condition) => [' · ', condition])),
+      link(
+        href('queue', {
+          queue: spec.queue,
+          state: words(spec.state),
+          job_group: spec.filter?.group,
+        }),
+        taskTitle(task),
+      ),
+      note(
+        id,
+        conditions(spec).map((condition) => [' · ', condition]),
+      ),
     ]
   );
 }
