@@ -7,10 +7,12 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/input_file.h"
+#include "base/status_macros.h"
 #include "base/text_lines.h"
 #include "base/utf8.h"
 #include "cli/batch_enqueuer.h"
 #include "cli/context.h"
+#include "cli/group_command.h"
 #include "cli/line_jobs.h"
 #include "cli/missing_lines.h"
 #include "cli/progress.h"
@@ -29,6 +31,7 @@ struct EnqueueArguments {
   std::optional<absl::Duration> delay;
   std::optional<absl::Duration> lease;
   std::optional<absl::Duration> ttl;
+  std::string group;
   std::string dedup_key;
   std::string dedup_scope = "window";
   std::string on_repeat = "keep";
@@ -46,6 +49,7 @@ absl::StatusOr<v1::JobSpec> EnqueueSpecOf(const EnqueueArguments& arguments) {
   if (arguments.delay.has_value()) *spec.mutable_delay() = ToProto(*arguments.delay);
   if (arguments.lease.has_value()) *spec.mutable_lease() = ToProto(*arguments.lease);
   if (arguments.ttl.has_value()) *spec.mutable_ttl() = ToProto(*arguments.ttl);
+  spec.set_group(arguments.group);
   spec.set_dedup_key(arguments.dedup_key);
   if (arguments.dedup_scope == "waiting") spec.set_dedup_scope(v1::DEDUP_SCOPE_WAITING);
   if (arguments.dedup_scope == "done") spec.set_dedup_scope(v1::DEDUP_SCOPE_DONE);
@@ -96,6 +100,10 @@ void EnqueueCopies(CliContext* context, const EnqueueArguments& arguments, v1::J
   if (arguments.count > batch && arguments.request_id.size() > kBatchRequestIdBytesMax) {
     return context->Misuse(absl::InvalidArgumentError(absl::StrCat(
         "with this --count, --request-id may have at most ", kBatchRequestIdBytesMax, " bytes")));
+  }
+  if (!spec.group().empty()) {
+    const absl::Status known = CheckNodeKnowsGroups(&context->client());
+    if (!known.ok()) return context->Fail(known);
   }
   nlohmann::json results = nlohmann::json::array();
   for (uint64_t left = arguments.count; left > 0;) {
@@ -151,8 +159,14 @@ void EnqueueLines(CliContext* context, const EnqueueArguments& arguments, const 
     progress.End();
     say(text);
   });
-  const auto next = [&](v1::EnqueueStreamRequest* message) {
+  bool knows_groups = false;
+  const auto next = [&](v1::EnqueueStreamRequest* message) -> absl::StatusOr<bool> {
     const bool more = jobs.Next(message);
+    const auto has_group = [](const v1::JobSpec& job) { return !job.group().empty(); };
+    if (!knows_groups && std::any_of(message->jobs().begin(), message->jobs().end(), has_group)) {
+      RETURN_IF_ERROR(CheckNodeKnowsGroups(&context->client()));
+      knows_groups = true;
+    }
     if (more) missing.Sent(jobs.numbers());
     return more;
   };
@@ -211,6 +225,8 @@ void AddEnqueueCommand(CLI::App* app, CliContext* context) {
       "How long a worker may hold the job before it must renew the lease; default: the queue's");
   AddDuration(command, "--ttl", &arguments->ttl,
               "Time to live: if no worker takes the job in time, it is buried or deleted");
+  command->add_option("--group", arguments->group,
+                      "The job's group, such as a tenant; groups take turns");
   CLI::Option* const key = command->add_option(
       "--dedup-key", arguments->dedup_key,
       "A name for the work: while the queue remembers it, no second job with it is added");

@@ -3,8 +3,10 @@
 #include "absl/strings/str_cat.h"
 #include "base/printable.h"
 #include "cli/context.h"
+#include "cli/group_command.h"
 #include "cli/job_output.h"
 #include "cli/task_commands.h"
+#include "cli/values.h"
 
 namespace holdfast {
 namespace {
@@ -69,6 +71,7 @@ void ListJobs(CliContext* context, const InspectArguments& arguments) {
   if (!state.ok()) return context->Misuse(state.status());
   const absl::StatusOr<v1::JobFilter> filter = ParseMatches(arguments.matches);
   if (!filter.ok()) return context->Misuse(filter.status());
+  if (!CheckGroupFilter(context, arguments.queue, *filter)) return;
   v1::ListJobsRequest request;
   if (!arguments.matches.empty()) *request.mutable_filter() = *filter;
   request.set_newest_first(arguments.newest_first);
@@ -93,9 +96,11 @@ void ListJobs(CliContext* context, const InspectArguments& arguments) {
         if (!arguments.bodies) jobs.back().erase("body");
       } else {
         const bool buried = job.state() == v1::JOB_STATE_BURIED;
-        std::printf("%-12llu priority %-10u %8u bytes  attempts %u  created %s%s%s%s\n",
+        const std::string group = job.group().empty() ? "" : "  group " + ShellWord(job.group());
+        std::printf("%-12llu priority %-10u %8u bytes  attempts %u  created %s%s%s%s%s\n",
                     static_cast<unsigned long long>(job.id()), job.priority(), job.payload_bytes(),
-                    job.attempts(), TimeText(job.create_time()).c_str(), buried ? "  buried: " : "",
+                    job.attempts(), TimeText(job.create_time()).c_str(), group.c_str(),
+                    buried ? "  buried: " : "",
                     buried ? ReasonText(job.buried_reason()).c_str() : "",
                     LastFailureText(job).c_str());
         if (arguments.bodies) PrintBody(job.body(), stdout);

@@ -47,7 +47,10 @@ absl::Status ReadLineField(const std::string& key, const nlohmann::json& value, 
   if (key == "lease") return ReadLineDuration(key, value, job->mutable_lease());
   if (key == "ttl") return ReadLineDuration(key, value, job->mutable_ttl());
   if (key == "attributes") return ReadLineAttributes(value, job);
-  if (key == "body" || key == "dedup_key") {
+  if (key == "group") {
+    if (!value.is_string()) return KeyMustBe(key, "a string");
+    job->set_group(value.get<std::string>());
+  } else if (key == "body" || key == "dedup_key") {
     if (!value.is_string()) return KeyMustBe(key, "a string");
     *(key == "body" ? job->mutable_body() : job->mutable_dedup_key()) = value.get<std::string>();
   } else if (key == "priority") {
@@ -69,10 +72,10 @@ absl::Status ReadLineField(const std::string& key, const nlohmann::json& value, 
     if (value != "keep" && value != "replace") return KeyMustBe(key, "keep or replace");
     job->set_on_repeat(value == "replace" ? v1::ON_REPEAT_REPLACE : v1::ON_REPEAT_UNSPECIFIED);
   } else {
-    return absl::InvalidArgumentError(absl::StrCat(
-        "unknown key \"", Printable(key),
-        "\"; use body, priority, delay, lease, ttl, dedup_key, dedup_scope, on_repeat or "
-        "attributes"));
+    return absl::InvalidArgumentError(
+        absl::StrCat("unknown key \"", Printable(key),
+                     "\"; use body, priority, delay, lease, ttl, group, dedup_key, dedup_scope, "
+                     "on_repeat or attributes"));
   }
   return absl::OkStatus();
 }

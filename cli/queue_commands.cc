@@ -14,6 +14,7 @@
 #include "absl/strings/str_replace.h"
 #include "base/printable.h"
 #include "cli/context.h"
+#include "cli/group_command.h"
 #include "cli/job_output.h"
 #include "cli/values.h"
 #include "queue/option_table.h"
@@ -524,8 +525,8 @@ void AddQueueCommands(CLI::App* app, CliContext* context) {
   AddDuration(command, "--for", &pause->duration, "How long; default: until you resume the queue");
   command->add_option("--reason", pause->reason, "Why; shown wherever the queue appears");
 
-  AddOnQueue(app, context, "resume", "Ends a pause or a hold", Resume,
-             std::make_shared<QueueArguments>());
+  AddOnQueue(app, context, "resume", "Ends a pause, and the holds of the queue and its groups",
+             Resume, std::make_shared<QueueArguments>());
 
   auto purge = std::make_shared<QueueArguments>();
   command = AddOnQueue(app, context, "purge", "Deletes all jobs of a queue", Purge, purge);
@@ -548,6 +549,7 @@ void AddQueueCommands(CLI::App* app, CliContext* context) {
   auto get = std::make_shared<QueueArguments>();
   command = AddOnQueue(queue, context, "get", "Shows a queue's counts and options", GetQueue, get);
   AddStale(command, &get->stale);
+  AddGroupsCommand(queue, context);
   AddQueueSet(queue, context);
   auto defaults = std::make_shared<RetryChanges>();
   command = queue->add_subcommand(

@@ -1,5 +1,6 @@
 #include <cstdio>
 
+#include "base/printable.h"
 #include "cli/context.h"
 #include "cli/job_output.h"
 
@@ -30,6 +31,11 @@ void RunReserve(CliContext* context, const ReserveArguments& arguments) {
   } else {
     for (const v1::Job& job : response->jobs()) {
       std::printf("%s\n", LeaseText(job.lease()).c_str());
+      if (!job.group().empty()) {
+        // Scripts read the lease and the body from standard output.
+        std::fflush(stdout);
+        std::fprintf(stderr, "group: %s\n", Printable(job.group()).c_str());
+      }
       PrintBody(job.body(), stdout);
     }
   }

@@ -2,6 +2,7 @@
 #include <vector>
 
 #include "cli/context.h"
+#include "cli/group_command.h"
 #include "client/failure_reason.h"
 
 namespace holdfast {
@@ -13,6 +14,7 @@ struct SettleArguments {
   std::optional<absl::Duration> delay;
   std::optional<absl::Duration> lease;
   std::optional<absl::Duration> hold;
+  std::optional<absl::Duration> hold_group;
   bool fail = false;
   FailureReason reason;
 };
@@ -84,6 +86,11 @@ void Release(CliContext* context, const SettleArguments& arguments) {
   if (arguments.priority.has_value()) request.set_priority(*arguments.priority);
   if (arguments.delay.has_value()) *request.mutable_delay() = ToProto(*arguments.delay);
   if (arguments.hold.has_value()) *request.mutable_hold_queue() = ToProto(*arguments.hold);
+  if (arguments.hold_group.has_value()) {
+    const absl::Status known = CheckNodeKnowsGroups(&context->client());
+    if (!known.ok()) return context->Fail(known);
+    *request.mutable_hold_group() = ToProto(*arguments.hold_group);
+  }
   request.set_mode(arguments.fail ? v1::RELEASE_MODE_FAIL : v1::RELEASE_MODE_RETURN);
   AddFailureReport(arguments.reason, &request);
   const auto response = context->Call(&v1::Holdfast::Stub::Release, request);
@@ -132,6 +139,8 @@ void AddSettleCommands(CLI::App* app, CliContext* context) {
               "How long the jobs wait before they are ready again");
   AddDuration(command, "--hold-queue", &release->hold,
               "Hand out no jobs of their queue for this long, at most 1h");
+  AddDuration(command, "--hold-group", &release->hold_group,
+              "Hand out no jobs of their groups for this long, at most 1h");
   CLI::Option* const fail =
       command->add_flag("--fail", release->fail,
                         "Count a failure: the queue's retry policy decides what happens next");

@@ -21,6 +21,7 @@
 #include "absl/time/time.h"
 #include "base/printable.h"
 #include "base/status_macros.h"
+#include "cli/group_command.h"
 #include "cli/progress.h"
 #include "proto/holdfast/manage/v1/manage.pb.h"
 
@@ -51,28 +52,32 @@ std::string TaskStateWord(const manage::v1::Task& task) {
 
 // "buried jobs of mail to mail.old".
 std::string TaskObjectText(const manage::v1::TaskSpec& spec) {
+  const std::string& group = spec.filter().group();
   return Printable(absl::StrCat(StateText(spec.state()), " jobs of ", spec.queue(),
+                                group.empty() ? "" : " in group " + ShellWord(group),
                                 spec.target_queue().empty() ? "" : " to ", spec.target_queue()));
 }
 
 nlohmann::json TaskJson(const manage::v1::Task& task) {
   const manage::v1::TaskSpec& spec = task.spec();
-  return {{"id", task.id()},
-          {"spec",
-           {{"action", TaskActionWord(spec)},
-            {"queue", spec.queue()},
-            {"state", StateText(spec.state())},
-            {"target_queue", spec.target_queue()},
-            {"jobs_per_second", spec.jobs_per_second()}}},
-          {"state", TaskStateWord(task)},
-          {"creator", task.creator()},
-          {"create_time", TimeText(task.create_time())},
-          {"end_time", TimeText(task.end_time())},
-          {"total_jobs", task.total_jobs()},
-          {"scanned_jobs", task.scanned_jobs()},
-          {"changed_jobs", task.changed_jobs()},
-          {"skipped_jobs", task.skipped_jobs()},
-          {"error", task.error()}};
+  nlohmann::json out = {{"id", task.id()},
+                        {"spec",
+                         {{"action", TaskActionWord(spec)},
+                          {"queue", spec.queue()},
+                          {"state", StateText(spec.state())},
+                          {"target_queue", spec.target_queue()},
+                          {"jobs_per_second", spec.jobs_per_second()}}},
+                        {"state", TaskStateWord(task)},
+                        {"creator", task.creator()},
+                        {"create_time", TimeText(task.create_time())},
+                        {"end_time", TimeText(task.end_time())},
+                        {"total_jobs", task.total_jobs()},
+                        {"scanned_jobs", task.scanned_jobs()},
+                        {"changed_jobs", task.changed_jobs()},
+                        {"skipped_jobs", task.skipped_jobs()},
+                        {"error", task.error()}};
+  if (!spec.filter().group().empty()) out["spec"]["filter"]["group"] = spec.filter().group();
+  return out;
 }
 
 void PrintTask(CliContext* context, const manage::v1::Task& task) {
@@ -204,6 +209,7 @@ bool ConfirmTask(CliContext* context, const BulkArguments& arguments, manage::v1
 void RunBulkAction(CliContext* context, const BulkArguments& arguments) {
   absl::StatusOr<manage::v1::TaskSpec> spec = TaskSpecOf(arguments);
   if (!spec.ok()) return context->Misuse(spec.status());
+  if (!CheckGroupFilter(context, spec->queue(), spec->filter())) return;
   if (!ConfirmTask(context, arguments, &*spec)) return;
   manage::v1::StartTaskRequest request;
   *request.mutable_spec() = *std::move(spec);
@@ -222,8 +228,17 @@ void AddMatchOption(CLI::App* command, std::vector<std::string>* matches) {
   command
       ->add_option("--match", *matches,
                    "Only jobs with error=TEXT, body=TEXT, prefix=TEXT, attribute.NAME=VALUE, "
-                   "failures=N or group=ID; may be repeated")
+                   "failures=N, job-group=NAME, or group=ID for a failure group; may be repeated")
       ->allow_extra_args(false);
+  // CLI11 stores options in the order of their definition, so --match cannot overwrite this.
+  command
+      ->add_option_function<std::string>(
+          "--group",
+          [matches](const std::string& name) { matches->push_back("job-group=" + name); },
+          "Only jobs that were enqueued with this --group")
+      ->check([](const std::string& text) {
+        return std::string(text.empty() ? "must not be empty" : "");
+      });
 }
 
 std::function<void()> AddBulkOptions(CLI::App* command, CliContext* context, BulkAction action) {
@@ -248,7 +263,8 @@ std::function<void()> AddBulkOptions(CLI::App* command, CliContext* context, Bul
   command->add_flag("--yes", arguments->yes, "Do not ask for confirmation on a terminal");
   command->add_flag("--no-wait", arguments->no_wait, "Return as soon as the task has started");
   // `jobs delete ID --dry-run` must not delete the job, and an unset variable must not select all.
-  for (const char* const flag : {"--state", "--match", "--id", "--bound", "--rate", "--dry-run"}) {
+  for (const char* const flag :
+       {"--state", "--match", "--group", "--id", "--bound", "--rate", "--dry-run"}) {
     command->get_option(flag)->needs(queue)->check([](const std::string& text) {
       return std::string(text.empty() ? "must not be empty" : "");
     });

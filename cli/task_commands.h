@@ -17,6 +17,7 @@ enum class BulkAction : uint8_t { kRetry, kMove, kDelete };
 
 // Adds the flags that select jobs. The result starts the task, once they are parsed.
 std::function<void()> AddBulkOptions(CLI::App* command, CliContext* context, BulkAction action);
+// Adds --match, and --group NAME, which is short for --match job-group=NAME.
 void AddMatchOption(CLI::App* command, std::vector<std::string>* matches);
 void AddTaskCommands(CLI::App* app, CliContext* context);
 

@@ -6,6 +6,9 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "base/printable.h"
+#include "base/utf8.h"
 
 namespace holdfast {
 namespace {
@@ -21,6 +24,8 @@ bool SetMatch(const std::string& key, const std::string& value, v1::JobFilter* f
     filter->set_error_contains(value);
   } else if (key == "group") {
     filter->set_error_group(value);
+  } else if (key == "job-group") {
+    filter->set_group(value);
   } else if (key == "body") {
     filter->set_body_contains(value);
   } else if (key == "prefix") {
@@ -31,6 +36,12 @@ bool SetMatch(const std::string& key, const std::string& value, v1::JobFilter* f
     return false;
   }
   return !value.empty();
+}
+
+// In characters, so that a name such as "müller" does not shift its row.
+size_t CellWidth(const std::string& text) {
+  return static_cast<size_t>(
+      std::count_if(text.begin(), text.end(), [](char c) { return (c & 0xc0) != 0x80; }));
 }
 
 // Accepts a bare unit, as in "100/s" or "100/minute".
@@ -105,16 +116,33 @@ absl::StatusOr<v1::JobFilter> ParseMatches(const std::vector<std::string>& match
   for (const std::string& text : matches) {
     const auto match = ParseAttribute(text);
     if (!match.ok() || !SetMatch(match->first, match->second, &filter)) {
-      return absl::InvalidArgumentError(
-          absl::StrCat("'", text,
-                       "' is not a match; write error=TEXT, body=TEXT, prefix=TEXT, "
-                       "attribute.NAME=VALUE, failures=N or group=ID"));
+      return absl::InvalidArgumentError(absl::StrCat(
+          "'", text,
+          "' is not a match; write error=TEXT, body=TEXT, prefix=TEXT, "
+          "attribute.NAME=VALUE, failures=N, job-group=NAME, or group=ID for a failure group"));
     }
     if (!keys.insert(match->first).second) {
       return absl::InvalidArgumentError(absl::StrCat("--match ", match->first, " is given twice"));
     }
   }
+  if (!IsUtf8(filter.group())) return absl::InvalidArgumentError("a group's name must be UTF-8");
   return filter;
+}
+
+std::string ShellWord(const std::string& text) {
+  const auto is_plain = [](char c) {
+    return absl::ascii_isalnum(static_cast<unsigned char>(c)) ||
+           std::string_view("-_./:@+,").find(c) != std::string_view::npos;
+  };
+  if (!text.empty() && std::all_of(text.begin(), text.end(), is_plain)) return text;
+  if (Printable(text) == text) return "'" + absl::StrReplaceAll(text, {{"'", "'\\''"}}) + "'";
+  std::string word = "$'";
+  for (const char c : text) {
+    word += is_plain(c)
+                ? std::string(1, c)
+                : absl::StrCat("\\x", absl::Hex(static_cast<unsigned char>(c), absl::kZeroPad2));
+  }
+  return word + "'";
 }
 
 std::string LeaseText(const v1::Lease& lease) {
@@ -159,13 +187,13 @@ v1::RateLimit QueueRate(const v1::Queue& queue, std::string_view name) {
 std::string TableText(const std::vector<TableRow>& rows) {
   std::vector<size_t> widths(rows.front().size());
   for (const TableRow& row : rows) {
-    for (size_t i = 0; i < row.size(); ++i) widths[i] = std::max(widths[i], row[i].size());
+    for (size_t i = 0; i < row.size(); ++i) widths[i] = std::max(widths[i], CellWidth(row[i]));
   }
   std::string text;
   for (const TableRow& row : rows) {
     std::string line;
     for (size_t i = 0; i < row.size(); ++i) {
-      absl::StrAppend(&line, row[i], std::string(widths[i] + 2 - row[i].size(), ' '));
+      absl::StrAppend(&line, row[i], std::string(widths[i] + 2 - CellWidth(row[i]), ' '));
     }
     absl::StrAppend(&text, absl::StripTrailingAsciiWhitespace(line), "\n");
   }

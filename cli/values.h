@@ -3,7 +3,8 @@
 //   lease      JOB_ID:TOKEN, as `holdfast reserve` prints it
 //   attribute  NAME=VALUE
 //   rate       JOBS/PERIOD, such as 100/s, 500/h or 10/30s
-//   match      error=TEXT, body=TEXT, prefix=TEXT, attribute.NAME=VALUE, failures=N or group=ID
+//   match      error=TEXT, body=TEXT, prefix=TEXT, attribute.NAME=VALUE, failures=N,
+//              job-group=NAME, or group=ID for a failure group
 //
 // base/quantity.h has those of durations and sizes.
 //
@@ -37,6 +38,8 @@ absl::StatusOr<v1::RateLimit> ParseRateLimit(const std::string& text);
 // Refuses an empty text, so that an unset shell variable cannot select every job.
 absl::StatusOr<v1::JobFilter> ParseMatches(const std::vector<std::string>& matches);
 
+// `text` as one word of a shell command, quoted if necessary. Safe for a terminal.
+std::string ShellWord(const std::string& text);
 std::string LeaseText(const v1::Lease& lease);
 std::string StateText(v1::JobState state);
 std::string ReasonText(v1::BuriedReason reason);

@@ -65,6 +65,7 @@ std::vector<std::pair<std::string, std::string>> EnvironmentOf(const v1::Job& jo
   std::vector<std::pair<std::string, std::string>> environment = {
       {"HOLDFAST_JOB_ID", absl::StrCat(job.id())},
       {"HOLDFAST_JOB_QUEUE", job.queue()},
+      {"HOLDFAST_JOB_GROUP", job.group()},
       {"HOLDFAST_JOB_TOKEN", absl::StrCat(job.lease().token())},
       {"HOLDFAST_JOB_ATTEMPTS", absl::StrCat(job.attempts())},
   };

@@ -24,6 +24,7 @@ v1::JobSpec SpecWithoutBody(const EnqueueOptions& options) {
   if (options.dedup_window != kUnset) *spec.mutable_dedup_window() = ToProto(options.dedup_window);
   spec.set_dedup_scope(options.dedup_scope);
   spec.set_on_repeat(options.on_repeat);
+  if (!options.group.empty()) spec.set_group(options.group);
   return spec;
 }
 
@@ -40,6 +41,7 @@ absl::Status NotSentBecause(const absl::Status& error) {
 
 absl::Status CheckJobText(const v1::JobSpec& spec) {
   if (!IsUtf8(spec.dedup_key())) return NotUtf8("the dedup_key", spec.dedup_key());
+  if (!IsUtf8(spec.group())) return NotUtf8("the group", spec.group());
   for (const auto& [name, value] : spec.attributes()) {
     if (!IsUtf8(name) || !IsUtf8(value)) return NotUtf8("the attribute", name);
   }

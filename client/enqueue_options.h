@@ -28,6 +28,9 @@ struct EnqueueOptions {
   absl::Duration dedup_window = {};  // zero: the queue's
   v1::DedupScope dedup_scope = v1::DEDUP_SCOPE_UNSPECIFIED;
   v1::OnRepeat on_repeat = v1::ON_REPEAT_UNSPECIFIED;
+
+  // Such as a tenant. The groups of a queue take turns. Empty: none.
+  std::string group = {};
 };
 
 // One job of Client::EnqueueItems.
@@ -42,8 +45,8 @@ struct EnqueuedJob {
   bool replaced = false;   // the job replaced a waiting job with the same dedup_key
 };
 
-// INVALID_ARGUMENT names a dedup key or an attribute that is not UTF-8. A server cannot parse a
-// request with such text, so it could not say what is wrong.
+// INVALID_ARGUMENT names a dedup key, a group or an attribute that is not UTF-8. A server cannot
+// parse a request with such text, so it could not say what is wrong.
 absl::Status CheckJobText(const v1::JobSpec& spec);
 
 // Whether several jobs with these options would be dropped as duplicates of the first one. With

@@ -5,6 +5,14 @@
 #include "client/duration.h"
 
 namespace holdfast {
+namespace {
+
+// The server would refuse the whole verdict for a hold outside this range.
+google::protobuf::Duration ClampedHold(absl::Duration length) {
+  return ToProto(std::clamp(length, absl::ZeroDuration(), absl::Hours(1)));
+}
+
+}  // namespace
 
 v1::Settlement ToSettlement(const Verdict& verdict, const v1::Lease& lease) {
   v1::Settlement settlement;
@@ -25,10 +33,9 @@ v1::Settlement ToSettlement(const Verdict& verdict, const v1::Lease& lease) {
       release->set_mode(verdict.kind == Verdict::Kind::kFail ? v1::RELEASE_MODE_FAIL
                                                              : v1::RELEASE_MODE_RETURN);
       if (verdict.delay.has_value()) *release->mutable_delay() = ToProto(*verdict.delay);
-      if (verdict.hold.has_value()) {
-        // The server would refuse the whole verdict for a hold outside this range.
-        *release->mutable_hold_queue() =
-            ToProto(std::clamp(*verdict.hold, absl::ZeroDuration(), absl::Hours(1)));
+      if (verdict.hold.has_value()) *release->mutable_hold_queue() = ClampedHold(*verdict.hold);
+      if (verdict.hold_group.has_value()) {
+        *release->mutable_hold_group() = ClampedHold(*verdict.hold_group);
       }
       if (verdict.kind == Verdict::Kind::kFail) {
         *release->mutable_failure() = ToReport(verdict.reason.value_or(FailureReason()));

@@ -16,9 +16,11 @@
 #include "base/input_file.h"
 #include "base/status_macros.h"
 #include "cli/context.h"
+#include "cli/group_command.h"
 #include "cli/schedule/schedule_output.h"
 #include "cli/values.h"
 #include "client/duration.h"
+#include "client/enqueue_options.h"
 #include "proto/holdfast/schedule/v1/schedule.pb.h"
 
 namespace holdfast {
@@ -39,6 +41,7 @@ struct ScheduleArguments {
   std::optional<absl::Duration> grace;
   bool no_overlap = false;
   std::string body;
+  std::string group;
   std::optional<uint32_t> priority;
   std::optional<absl::Duration> delay;
   std::optional<absl::Duration> lease;
@@ -141,6 +144,8 @@ absl::Status ReadScheduledJobFlags(const ScheduleArguments& arguments, v1::JobSp
     ASSIGN_OR_RETURN(const auto attribute, ParseAttribute(text));
     (*job->mutable_attributes())[attribute.first] = attribute.second;
   }
+  job->set_group(arguments.group);
+  RETURN_IF_ERROR(CheckJobText(*job));
   job->set_body(arguments.body);
   if (arguments.body == "-") {
     ASSIGN_OR_RETURN(*job->mutable_body(),
@@ -154,6 +159,8 @@ void RunScheduleSet(CliContext* context, const ScheduleArguments& arguments) {
   absl::Status status = ReadTimingFlags(arguments, request.mutable_timing());
   if (status.ok()) status = ReadScheduledJobFlags(arguments, request.mutable_job());
   if (!status.ok()) return context->Misuse(status);
+  if (!arguments.group.empty()) status = CheckNodeKnowsGroups(&context->client());
+  if (!status.ok()) return context->Fail(status);
   request.set_queue(arguments.queue);
   request.set_name(arguments.name);
   sv1::MissedTicks missed = sv1::MISSED_TICKS_UNSPECIFIED;
@@ -264,6 +271,7 @@ void AddScheduleSetFlags(CLI::App* command, ScheduleArguments* arguments) {
   AddDuration(command, "--delay", &arguments->delay, "How long each job waits before it is ready");
   AddDuration(command, "--lease", &arguments->lease, "The jobs' lease; default: the queue's");
   AddDuration(command, "--ttl", &arguments->ttl, "The jobs' time to live; default: the queue's");
+  command->add_option("--group", arguments->group, "The jobs' group, such as a tenant");
   command->add_option("--attribute", arguments->attributes, "NAME=VALUE; may be repeated")
       ->allow_extra_args(false);
 }

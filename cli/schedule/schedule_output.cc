@@ -37,6 +37,7 @@ nlohmann::json ScheduledJobJson(const v1::JobSpec& job) {
   if (job.has_delay()) out["delay"] = ScheduleSpanText(job.delay());
   if (job.has_lease()) out["lease"] = ScheduleSpanText(job.lease());
   if (job.has_ttl()) out["ttl"] = ScheduleSpanText(job.ttl());
+  if (!job.group().empty()) out["group"] = job.group();
   if (job.buried()) out["buried"] = true;
   if (job.dedup_key().empty()) return out;
   out["dedup_key"] = job.dedup_key();

@@ -73,6 +73,20 @@ TEST(JobHandle, AssignmentGivesBackOnlyTheOldJob) {
   EXPECT_FALSE(client.Reserve("moves")->has_value());
 }
 
+TEST(JobHandle, HoldOfOneGroupLetsTheOthersGoOn) {
+  Client client(Secure());
+  const auto ids = client.EnqueueMany("webhooks", {"a", "b"}, {.group = "tenant-42"});
+  JobHandle job = Take(client, "webhooks");
+  EXPECT_EQ(job.job().group(), "tenant-42");
+  const Verdict hold = Verdict::Failed().HoldingGroup(absl::Hours(2));
+  EXPECT_TRUE(job.Settle(hold.Because({.type = "429"}).After(absl::ZeroDuration())).ok());
+  EXPECT_FALSE(client.Reserve("webhooks")->has_value());
+  const uint64_t other = client.Enqueue("webhooks", "c", {.group = "tenant-7"}).value();
+  EXPECT_EQ(Take(client, "webhooks").id(), other);
+  const absl::Status refused = client.Enqueue("webhooks", "d", {.group = "\xff"}).status();
+  EXPECT_TRUE(absl::StrContains(refused.message(), "the group")) << refused;
+}
+
 TEST(Enqueue, SendsOptions) {
   Client client(Secure());
   const EnqueueOptions debounce = {.delay = absl::Minutes(5),

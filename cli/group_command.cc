@@ -1,0 +1,141 @@
+#include "cli/group_command.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <cstdio>
+#include <memory>
+#include <nlohmann/json.hpp>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
+#include "base/printable.h"
+#include "base/utf8.h"
+#include "cli/group_output.h"
+#include "cli/values.h"
+
+namespace holdfast {
+namespace {
+
+struct GroupListArguments {
+  std::string queue = {};
+  std::string name = {};
+  std::string prefix = {};
+  uint32_t limit = 100;
+  bool waiting = false;
+  bool stale = false;
+};
+
+absl::Status NodeLacksGroups() {
+  return absl::UnimplementedError(
+      "the node's version does not support groups; upgrade all nodes first");
+}
+
+// 16 hexadecimal digits, after a "g" unless an earlier version made the id.
+bool LooksLikeFailureGroupId(std::string_view text) {
+  if (text.starts_with('g')) text.remove_prefix(1);
+  return text.size() == 16 && text.find_first_not_of("0123456789abcdef") == std::string_view::npos;
+}
+
+// Up to one more than the limit, to show whether there are more. nullopt after a complaint.
+std::optional<std::vector<v1::JobGroup>> FetchJobGroups(CliContext* context,
+                                                        const GroupListArguments& arguments) {
+  v1::ListGroupsRequest request;
+  request.set_queue(arguments.queue);
+  request.set_name(arguments.name);
+  request.set_prefix(arguments.prefix);
+  request.set_only_waiting(arguments.waiting);
+  request.set_stale(arguments.stale);
+  std::vector<v1::JobGroup> groups;
+  do {
+    request.set_page_size(
+        std::min(arguments.limit + 1 - static_cast<uint32_t>(groups.size()), 1000U));
+    const auto page = context->Call(&v1::Holdfast::Stub::ListGroups, request);
+    if (!page.has_value()) return std::nullopt;
+    groups.insert(groups.end(), page->groups().begin(), page->groups().end());
+    request.set_page_token(page->next_page_token());
+  } while (groups.size() <= arguments.limit && !request.page_token().empty());
+  return groups;
+}
+
+void RunGroupsCommand(CliContext* context, const GroupListArguments& arguments) {
+  if (!IsUtf8(arguments.queue) || !IsUtf8(arguments.name) || !IsUtf8(arguments.prefix)) {
+    return context->Misuse(
+        absl::InvalidArgumentError("the names of the queue and the group must be UTF-8"));
+  }
+  std::optional<std::vector<v1::JobGroup>> groups = FetchJobGroups(context, arguments);
+  if (!groups.has_value()) return;
+  const bool has_more = groups->size() > arguments.limit;
+  if (has_more) groups->resize(arguments.limit);
+  if (context->json()) {
+    nlohmann::json list = nlohmann::json::array();
+    for (const v1::JobGroup& group : *groups) list.push_back(JobGroupJson(group));
+    context->PrintJson(list);
+  } else if (groups->empty()) {
+    const bool is_narrowed = !arguments.name.empty() || !arguments.prefix.empty();
+    std::printf("no %s%sgroups\n", is_narrowed ? "matching " : "",
+                arguments.waiting ? "waiting " : "");
+  } else {
+    std::fputs(JobGroupsText(arguments.queue, *groups, absl::Now()).c_str(), stdout);
+  }
+  if (!has_more) return;
+  std::fflush(stdout);
+  std::fputs("holdfast: there are more groups: use --limit, --prefix or --waiting\n", stderr);
+}
+
+}  // namespace
+
+void AddGroupsCommand(CLI::App* queue, CliContext* context) {
+  CLI::App* const command =
+      queue->add_subcommand("groups", "Lists a queue's groups, and says why any of them waits");
+  const auto arguments = std::make_shared<GroupListArguments>();
+  command->add_option("queue", arguments->queue, "Queue")->required();
+  command->add_option("name", arguments->name, "Only this group");
+  command->add_option("--prefix", arguments->prefix, "Only groups whose names begin with this");
+  command->add_flag("--waiting", arguments->waiting, "Only groups that can hand out no job now");
+  command->add_option("--limit", arguments->limit, "Maximum number of groups")
+      ->capture_default_str()
+      ->check(CLI::Range(1U, 10'000'000U));
+  AddStale(command, &arguments->stale);
+  command->callback([context, arguments] { RunGroupsCommand(context, *arguments); });
+}
+
+absl::Status CheckNodeKnowsGroups(Client* client) {
+  // A call of ListGroups would leave a refusal in the audit log if the caller may only enqueue.
+  const absl::StatusOr<v1::NodeInfo> node = client->GetNodeInfo();
+  if (!node.ok()) return node.status();
+  return node->version().starts_with("0.1.") ? NodeLacksGroups() : absl::OkStatus();
+}
+
+bool CheckGroupFilter(CliContext* context, const std::string& queue, const v1::JobFilter& filter) {
+  if (!filter.error_group().empty() && !LooksLikeFailureGroupId(filter.error_group())) {
+    std::fputs(absl::StrCat("holdfast: group=ID selects a failure group, and '",
+                            Printable(filter.error_group()),
+                            "' is not an id from holdfast failures. For the jobs of a group, use "
+                            "--group ",
+                            ShellWord(filter.error_group()), "\n")
+                   .c_str(),
+               stderr);
+  }
+  if (filter.group().empty()) return true;
+  v1::ListGroupsRequest request;
+  request.set_queue(queue);
+  request.set_name(filter.group());
+  request.set_stale(true);
+  const absl::Status status =
+      context->client().Call(&v1::Holdfast::Stub::ListGroups, request).status();
+  // Only a node that knows the call gives these answers. The command reports them if they matter.
+  if (status.ok() || absl::IsNotFound(status) || absl::IsPermissionDenied(status) ||
+      absl::IsInvalidArgument(status)) {
+    return true;
+  }
+  context->Fail(absl::IsUnimplemented(status) ? NodeLacksGroups() : status);
+  return false;
+}
+
+}  // namespace holdfast

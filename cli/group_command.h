@@ -1,0 +1,28 @@
+// `holdfast queue groups`, and the checks that keep a group from reaching a node that ignores it.
+
+#ifndef HOLDFAST_CLI_GROUP_COMMAND_H_
+#define HOLDFAST_CLI_GROUP_COMMAND_H_
+
+#include <CLI/CLI.hpp>
+#include <string>
+
+#include "absl/status/status.h"
+#include "cli/context.h"
+#include "client/client.h"
+#include "proto/holdfast/v1/job.pb.h"
+
+namespace holdfast {
+
+void AddGroupsCommand(CLI::App* queue, CliContext* context);
+
+// UNIMPLEMENTED: the node's release would drop a job's group or a hold of a group. Needs no
+// permission. Other errors: as Client::GetNodeInfo.
+absl::Status CheckNodeKnowsGroups(Client* client);
+
+// Call this before a filter is used. False after a complaint: the node would ignore the filter's
+// group, and so select every job. It also gives a hint if group=ID seems to name a job's group.
+bool CheckGroupFilter(CliContext* context, const std::string& queue, const v1::JobFilter& filter);
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_CLI_GROUP_COMMAND_H_

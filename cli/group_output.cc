@@ -1,0 +1,107 @@
+#include "cli/group_output.h"
+
+#include <nlohmann/json.hpp>
+#include <string>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "base/printable.h"
+#include "cli/values.h"
+#include "google/protobuf/timestamp.pb.h"
+
+namespace holdfast {
+namespace {
+
+absl::Time GroupInstant(const google::protobuf::Timestamp& time) {
+  return absl::FromUnixSeconds(time.seconds()) + absl::Nanoseconds(time.nanos());
+}
+
+// The node's clock may differ from ours, so a span can be negative.
+std::string GroupSpanText(absl::Duration span) {
+  return span < absl::Seconds(1) ? "<1s"
+                                 : absl::FormatDuration(absl::Trunc(span, absl::Seconds(1)));
+}
+
+std::string GroupWaitWord(v1::GroupWait wait) {
+  return EnumWord(v1::GroupWait_Name(wait), "GROUP_WAIT_");
+}
+
+// What follows the name of a group that waits.
+std::string GroupWaitText(const std::string& queue, const v1::JobGroup& group, absl::Time now) {
+  const std::string job = absl::StrCat(group.holding_job_id());
+  const std::string name = ShellWord(queue);
+  const std::string when =
+      group.has_wait_end_time()
+          ? absl::StrCat(TimeText(group.wait_end_time()), " (in ",
+                         GroupSpanText(GroupInstant(group.wait_end_time()) - now), ")")
+          : "an unknown time";
+  const std::string remove = "\n  to delete the job: holdfast jobs delete " + job;
+  const std::string kick = "\n  to retry the job now: holdfast jobs kick " + job + remove;
+  const std::string reserved = absl::StrCat("job ", job, " is reserved, and its lease ends at ",
+                                            when, remove, " --cancel-reserved");
+  switch (group.wait()) {
+    case v1::GROUP_WAIT_BURIED:
+      if (group.buried() <= 1) return absl::StrCat("has stopped: job ", job, " is buried", kick);
+      return absl::StrCat("has stopped: job ", job, " and ", group.buried() - 1, " more are buried",
+                          kick, "\n  to retry them all: holdfast jobs retry --queue ", name,
+                          " --group ", ShellWord(group.name()));
+    case v1::GROUP_WAIT_RETRY:
+      return absl::StrCat("waits for the retry of job ", job, " at ", when, kick);
+    case v1::GROUP_WAIT_HOLD:
+      return absl::StrCat("is on hold until ", when,
+                          "\n  to end all holds and any pause of the queue: holdfast resume ",
+                          name);
+    case v1::GROUP_WAIT_LIMIT:
+      return absl::StrCat("is at its limit: ", reserved);
+    case v1::GROUP_WAIT_RUN:
+      return absl::StrCat("waits for the end of its run: ", reserved);
+    case v1::GROUP_WAIT_RATE:
+      return absl::StrCat("waits for its rate limit until ", when,
+                          "\n  to change the rate of all groups: holdfast queue set ", name,
+                          " --group-max-rate RATE");
+    default:
+      return "waits for a reason that this version does not know";
+  }
+}
+
+}  // namespace
+
+nlohmann::json JobGroupJson(const v1::JobGroup& group) {
+  nlohmann::json out = {{"name", group.name()},
+                        {"ready", group.ready()},
+                        {"delayed", group.delayed()},
+                        {"reserved", group.reserved()},
+                        {"buried", group.buried()}};
+  if (group.oldest_job_id() != 0) {
+    out["oldest_job_id"] = group.oldest_job_id();
+    out["oldest_job_create_time"] = TimeText(group.oldest_job_create_time());
+  }
+  if (group.wait() != v1::GROUP_WAIT_UNSPECIFIED) out["wait"] = GroupWaitWord(group.wait());
+  if (group.holding_job_id() != 0) out["holding_job_id"] = group.holding_job_id();
+  if (group.has_wait_end_time()) out["wait_end_time"] = TimeText(group.wait_end_time());
+  return out;
+}
+
+std::string JobGroupsText(const std::string& queue, const std::vector<v1::JobGroup>& groups,
+                          absl::Time now) {
+  std::vector<TableRow> rows = {
+      {"GROUP", "READY", "DELAYED", "RESERVED", "BURIED", "OLDEST JOB", "AGE", "WAITS FOR"}};
+  std::string reasons;
+  for (const v1::JobGroup& group : groups) {
+    const bool has_job = group.oldest_job_id() != 0;
+    const bool waits = group.wait() != v1::GROUP_WAIT_UNSPECIFIED;
+    rows.push_back(
+        {Printable(group.name()), absl::StrCat(group.ready()), absl::StrCat(group.delayed()),
+         absl::StrCat(group.reserved()), absl::StrCat(group.buried()),
+         has_job ? absl::StrCat(group.oldest_job_id()) : "-",
+         has_job ? GroupSpanText(now - GroupInstant(group.oldest_job_create_time())) : "-",
+         waits ? GroupWaitWord(group.wait()) : "-"});
+    if (!waits) continue;
+    absl::StrAppend(&reasons, "\ngroup ", ShellWord(group.name()), " ",
+                    GroupWaitText(queue, group, now), "\n");
+  }
+  return TableText(rows) + reasons;
+}
+
+}  // namespace holdfast

@@ -1,0 +1,11 @@
+load("//tools/build:python.bzl", "holdfast_python_test")
+
+holdfast_python_test(
+    name = "groups_test",
+    size = "medium",
+    srcs = ["//tests/api/http:node"],
+    args = ["$(rootpath //server:holdfast)"],
+    data = ["//server:holdfast"],
+    main = "groups_test.py",
+    tags = ["no-tsan"],
+)
