@@ -13,6 +13,7 @@ from tools.lint import tree as trees
 _WALL_CLOCK = {
     "base/monotonic_waits.cc": "turns Abseil's timeouts into monotonic ones",
     "cli/binlog_source.cc": "beanstalkd's binlog stores times of day",
+    "cli/group_command.cc": "the age of a job is the time since a time of day",
     "cli/import_command.cc": "beanstalkd's binlog stores times of day",
     "server/auth/calendar.h": "tokens expire at a time of day, and the audit log has one",
     "cli/backup/queue_restorer.cc": "a backup stores times of day",
