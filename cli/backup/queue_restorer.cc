@@ -128,7 +128,6 @@ absl::StatusOr<v1::JobSpec> QueueRestorer::ToSpec(const SavedJob& job,
   for (const Attribute& attribute : view.attributes) {
     (*spec.mutable_attributes())[std::string(attribute.name)] = std::string(attribute.value);
   }
-  spec.set_group(std::string(view.group));
   spec.set_priority(job.priority);
   *spec.mutable_lease() = ToProto(std::clamp(SpanOf(job.lease), kShortestSpan, kLongestLease));
   if (job.state == JobState::kDelayed) {
