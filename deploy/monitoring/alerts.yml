@@ -98,6 +98,7 @@ groups:
           unless on (job, queue)
             holdfast_queue_oldest_ready_age_seconds < holdfast_queue_alert_age_seconds
           unless on (job, queue) holdfast_queue_held == 1
+          unless on (job, queue) holdfast_queue_waits_for_groups == 1
           unless on (job, queue) holdfast_queue_paused == 1
         for: 1m
         labels: {severity: critical}
@@ -143,6 +144,13 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Queue {{ $labels.queue }} has newly buried jobs."
+
+      - alert: HoldfastGroupsStopped
+        expr: max by (job, queue) (holdfast_queue_stopped_groups) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Buried jobs have stopped {{ $value }} of the groups in queue {{ $labels.queue }}."
 
       - alert: HoldfastCertificateExpiring
         expr: holdfast_tls_certificate_expiry_timestamp_seconds - time() < 30 * 86400

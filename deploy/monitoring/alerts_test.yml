@@ -206,6 +206,23 @@ tests:
         eval_time: 45m
         exp_samples: [{labels: '{queue="bad"}', value: 1}]
 
+  # Jobs that wait for their groups do not mean that workers are missing.
+  - interval: 1m
+    input_series:
+      - {series: 'holdfast_queue_oldest_ready_age_seconds{queue="stopped"}', values: '600x60'}
+      - {series: 'holdfast_queue_oldest_ready_age_seconds{queue="unattended"}', values: '600x60'}
+      - {series: 'holdfast_queue_waits_for_groups{queue="stopped"}', values: '1x60'}
+      - {series: 'holdfast_queue_waits_for_groups{queue="unattended"}', values: '0x60'}
+      - {series: 'holdfast_queue_stopped_groups{queue="stopped"}', values: '2x60'}
+      - {series: 'holdfast_queue_stopped_groups{queue="unattended"}', values: '0x60'}
+    promql_expr_test:
+      - expr: sum by (queue) (ALERTS{alertname="HoldfastNoWorkers",alertstate="firing"})
+        eval_time: 45m
+        exp_samples: [{labels: '{queue="unattended"}', value: 1}]
+      - expr: sum by (queue) (ALERTS{alertname="HoldfastGroupsStopped",alertstate="firing"})
+        eval_time: 45m
+        exp_samples: [{labels: '{queue="stopped"}', value: 1}]
+
   # A queue's alert age replaces the 15 minutes.
   - interval: 1m
     input_series:

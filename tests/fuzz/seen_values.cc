@@ -37,7 +37,10 @@ std::string SeenValues::Topic(const pb::FieldDescriptor* field) {
   if (topic == "id") {
     return absl::StrCat(absl::AsciiStrToLower(field->containing_type()->name()), "_id");
   }
-  if (topic == "name" || topic == "prefix") return "queue";  // only queues have names
+  if (topic == "name" || topic == "prefix") {
+    const std::string& message = field->containing_type()->name();
+    return message == "JobGroup" || message == "ListGroupsRequest" ? "group" : "queue";
+  }
   if (absl::StartsWith(topic, "next_")) topic.erase(0, 5);
   if (field->is_repeated() && absl::EndsWith(topic, "s")) topic.pop_back();
   return topic;

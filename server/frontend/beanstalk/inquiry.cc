@@ -100,7 +100,8 @@ Query Inquiry::NextQuery() const {
                           .state = StateOf(verb_),
                           .after = {},
                           .limit = 1,
-                          .payload_bytes_max = UINT64_MAX};
+                          .payload_bytes_max = UINT64_MAX,
+                          .in_turn = true};
   }
 }
 

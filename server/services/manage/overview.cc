@@ -95,6 +95,9 @@ manage::v1::Overview SummarizeQueues(const auth::Caller& caller, const QueueTren
   counts->set_reserved(sum.count(JobState::kReserved));
   counts->set_buried(sum.count(JobState::kBuried));
   counts->set_bytes(sum.bytes);
+  counts->set_groups(sum.groups);
+  counts->set_waiting_groups(sum.waiting_groups);
+  counts->set_stopped_groups(sum.stopped_groups);
   if (counts->ready() > 0) FillSpan(sum.oldest_ready, counts->mutable_oldest_ready_age());
   FillRates(trends, recent, out.mutable_activity());
   AddQueueProblems(trends, std::move(by_kind), &out);

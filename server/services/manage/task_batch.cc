@@ -3,8 +3,11 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
+#include <span>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -127,31 +130,72 @@ JobSpec MovedJobSpec(const Job& job, LogTime now) {
   return spec;
 }
 
-// Adds the jobs that the target accepted to `copied`, even if it refused others.
-std::optional<Failure> CopyToTarget(BlockingEngine* engine, const manage::v1::Task& task,
-                                    const QueryResult& page,
-                                    absl::InlinedVector<JobId, 1>* copied) {
-  const std::string& target = task.spec().target_queue();
-  EnqueueEncoder command({}, target, 0);
-  for (const JobView& view : page.jobs) {
-    absl::StatusOr<PayloadView> payload = DecodePayload(view.payload.bytes);
+struct MoveTarget {
+  std::string queue;
+  LogTime now;
+  bool limits_bytes = false;
+};
+
+// Copies the first of `jobs` in one command, and removes them from the span. Adds those that the
+// target accepted to `copied`, even if it refused others.
+//
+// A target that limits bytes could refuse a job and accept a smaller one behind it. So with
+// `limits_bytes`, the command ends before a job that is smaller than the previous one of its group.
+std::optional<Failure> CopySomeToTarget(BlockingEngine* engine, const manage::v1::Task& task,
+                                        const MoveTarget& target, std::span<const JobView*>* jobs,
+                                        absl::InlinedVector<JobId, 1>* copied) {
+  EnqueueEncoder command({}, target.queue, 0);
+  std::map<std::string_view, size_t> previous_sizes;
+  size_t count = 0;
+  for (const JobView* const view : *jobs) {
+    absl::StatusOr<PayloadView> payload = DecodePayload(view->payload.bytes);
     if (!payload.ok()) return FailureOf(payload.status());
-    const std::string key = absl::StrCat("move-", task.id(), "-", view.job.id.value());
-    JobSpec spec = MovedJobSpec(view.job, page.now);
+    const std::string key = absl::StrCat("move-", task.id(), "-", view->job.id.value());
+    JobSpec spec = MovedJobSpec(view->job, target.now);
     spec.dedup_key = payload->dedup_key = key;
+    spec.group = payload->group;
+    if (target.limits_bytes && !spec.group.empty()) {
+      const size_t size = PayloadSize(*payload);
+      if (std::exchange(previous_sizes[spec.group], size) > size) break;
+    }
     command.Add(spec, *payload);
+    ++count;
   }
-  const ExecuteResult result = engine->Enqueue(target, std::move(command));
-  if (auto failure = WholeFailure(result, page.jobs.size())) return failure;
+  const std::span<const JobView*> sent = jobs->first(count);
+  *jobs = jobs->subspan(count);
+  const ExecuteResult result = engine->Enqueue(target.queue, std::move(command));
+  if (auto failure = WholeFailure(result, count)) return failure;
   std::optional<Failure> refusal;
-  for (size_t i = 0; i < page.jobs.size(); ++i) {
+  for (size_t i = 0; i < count; ++i) {
     if (result.outcome.items[i].code == OutcomeCode::kOk) {
-      copied->push_back(page.jobs[i].job.id);
+      copied->push_back(sent[i]->job.id);
     } else {
       refusal = FailureOf(result.outcome.items[i].code);
     }
   }
   return refusal;
+}
+
+std::optional<Failure> CopyToTarget(BlockingEngine* engine, const manage::v1::Task& task,
+                                    const QueryResult& page,
+                                    absl::InlinedVector<JobId, 1>* copied) {
+  MoveTarget target = {.queue = task.spec().target_queue(), .now = page.now};
+  std::vector<const JobView*> jobs;
+  jobs.reserve(page.jobs.size());
+  for (const JobView& view : page.jobs) jobs.push_back(&view);
+  if (std::any_of(jobs.begin(), jobs.end(),
+                  [](const JobView* view) { return HasGroup(view->job); })) {
+    // The order within a group is that of the ids, which the copies get in turn.
+    std::sort(jobs.begin(), jobs.end(),
+              [](const JobView* a, const JobView* b) { return a->job.id < b->job.id; });
+    const QueryResult found = engine->Ask(QueueQuery{target.queue});
+    if (!found.status.ok()) return FailureOf(found.status);
+    target.limits_bytes = !found.queues.empty() && found.queues.front().options.max_bytes > 0;
+  }
+  for (std::span<const JobView*> left(jobs); !left.empty();) {
+    if (auto failure = CopySomeToTarget(engine, task, target, &left, copied)) return failure;
+  }
+  return std::nullopt;
 }
 
 void ChangeTaskJobs(BlockingEngine* engine, const manage::v1::Task& task, const QueryResult& page,
@@ -176,6 +220,12 @@ void ChangeTaskJobs(BlockingEngine* engine, const manage::v1::Task& task, const 
   }
 }
 
+uint64_t JobsOfQueueOrGroup(const QueryResult& found, JobState state) {
+  const auto index = static_cast<size_t>(state);
+  if (!found.groups.empty()) return found.groups.front().counts[index];
+  return found.queues.empty() ? 0 : found.queues.front().counts[index];
+}
+
 }  // namespace
 
 Violation CheckTaskSpec(const manage::v1::TaskSpec& spec) {
@@ -195,7 +245,11 @@ std::optional<Failure> PlanTask(BlockingEngine* engine, manage::v1::Task* task) 
   JobListQuery last_job = {.queue = spec.queue(), .after = {}, .order = SetOrder::kDescending};
   if (auto violation = CheckState("spec.state", spec.state(), &last_job.state))
     return FailureOf(*violation);
-  const std::vector<QueryResult> results = engine->AskAll({last_job, QueueQuery{spec.queue()}});
+  const std::string group = spec.filter().group();
+  last_job.group = group;
+  const std::vector<QueryResult> results = engine->AskAll(
+      {last_job, group.empty() ? Query(QueueQuery{spec.queue()})
+                               : Query(GroupListQuery{.queue = spec.queue(), .name = group})});
   for (const QueryResult& result : results) {
     if (auto failure = QueryFailure(result)) return failure;
   }
@@ -204,9 +258,8 @@ std::optional<Failure> PlanTask(BlockingEngine* engine, manage::v1::Task* task) 
   FenceOlderVersions(spec.mutable_filter());
   if (spec.jobs_per_second() == 0) spec.set_jobs_per_second(kTaskRateDefault);
   task->set_cursor(TaskCursor{.after = {}, .end = results[0].last}.Text());
-  task->set_total_jobs(spec.job_ids().empty()
-                           ? results[1].queues.front().counts[static_cast<size_t>(last_job.state)]
-                           : static_cast<uint64_t>(spec.job_ids_size()));
+  task->set_total_jobs(spec.job_ids().empty() ? JobsOfQueueOrGroup(results[1], last_job.state)
+                                              : static_cast<uint64_t>(spec.job_ids_size()));
   return std::nullopt;
 }
 

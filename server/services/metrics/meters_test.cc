@@ -134,6 +134,20 @@ TEST_F(Trends, WaitingJobMeansNoWorkersUnlessSomethingElseExplainsIt) {
   EXPECT_EQ(After(40), "queue_held");
 }
 
+TEST_F(Trends, JobsThatWaitForTheirGroupsDoNotBlameTheWorkers) {
+  Jobs(JobState::kReady) = queue_.groups = queue_.waiting_groups = queue_.stopped_groups = 1;
+  queue_.waits_for_groups = true;
+  queue_.oldest_ready = LogDuration::Seconds(500);
+  queue_.alert_age = LogDuration::Seconds(100);
+  EXPECT_EQ(After(9000), "queue_groups_stopped queue_late");
+  EXPECT_THAT(trends_.Describe(trends_.queues[0], ProblemKind::kQueueLate),
+              HasSubstr("all ready jobs wait for their groups"));
+  queue_.waiting_groups = queue_.stopped_groups = 0;
+  queue_.waits_for_groups = false;
+  EXPECT_EQ(After(50), "queue_late");
+  EXPECT_EQ(After(60), "queue_no_workers queue_late");
+}
+
 TEST_F(Trends, LateQueueRecoversAtHalfOfItsLimit) {
   Jobs(JobState::kReserved) = 1;
   queue_.alert_age = LogDuration::Seconds(100);

@@ -23,6 +23,7 @@ enum class ProblemKind : uint8_t {
   kDiskFilling,
   kClockOffset,
   kQueueNoWorkers,
+  kQueueGroupsStopped,
   kQueueLate,
   kQueueFailing,
   kQueueBuried,
@@ -41,14 +42,23 @@ struct ProblemType {
 };
 // In the order of ProblemKind.
 inline constexpr ProblemType kProblemTypes[] = {
-    {"no_leader", Urgency::kCritical},   {"disk_full", Urgency::kCritical},
-    {"member_lost", Urgency::kCritical}, {"member_lagging", Urgency::kWarning},
-    {"slow_sync", Urgency::kWarning},    {"disk_filling", Urgency::kWarning},
-    {"clock_offset", Urgency::kWarning}, {"queue_no_workers", Urgency::kCritical},
-    {"queue_late", Urgency::kWarning},   {"queue_failing", Urgency::kWarning},
-    {"queue_buried", Urgency::kWarning}, {"queue_growing", Urgency::kWarning},
-    {"queue_paused", Urgency::kNotice},  {"queue_held", Urgency::kNotice},
-    {"worker_stuck", Urgency::kWarning}, {"schedule_doubtful", Urgency::kWarning},
+    {"no_leader", Urgency::kCritical},
+    {"disk_full", Urgency::kCritical},
+    {"member_lost", Urgency::kCritical},
+    {"member_lagging", Urgency::kWarning},
+    {"slow_sync", Urgency::kWarning},
+    {"disk_filling", Urgency::kWarning},
+    {"clock_offset", Urgency::kWarning},
+    {"queue_no_workers", Urgency::kCritical},
+    {"queue_groups_stopped", Urgency::kWarning},
+    {"queue_late", Urgency::kWarning},
+    {"queue_failing", Urgency::kWarning},
+    {"queue_buried", Urgency::kWarning},
+    {"queue_growing", Urgency::kWarning},
+    {"queue_paused", Urgency::kNotice},
+    {"queue_held", Urgency::kNotice},
+    {"worker_stuck", Urgency::kWarning},
+    {"schedule_doubtful", Urgency::kWarning},
 };
 
 constexpr const ProblemType& TypeOfProblem(ProblemKind kind) {

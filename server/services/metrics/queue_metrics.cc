@@ -99,6 +99,20 @@ void QueueMetrics::WriteMetrics(MetricsText* text) const {
   text->Counter("holdfast_queue_buried_total", "Jobs buried, for any reason.");
   for (const auto& [label, queue] : all) text->Value(queue->sample.totals.buried, label);
 
+  const auto of_groups = [&](auto field) {
+    for (const auto& [label, queue] : all) {
+      if (queue->sample.groups > 0) text->Value(static_cast<uint64_t>(queue->sample.*field), label);
+    }
+  };
+  text->Gauge("holdfast_queue_groups", "Groups, if the queue has any.");
+  of_groups(&QueueSample::groups);
+  text->Gauge("holdfast_queue_waiting_groups", "Groups that have ready jobs and must wait.");
+  of_groups(&QueueSample::waiting_groups);
+  text->Gauge("holdfast_queue_stopped_groups", "Groups whose ready jobs wait for a buried one.");
+  of_groups(&QueueSample::stopped_groups);
+  text->Gauge("holdfast_queue_waits_for_groups", "1 if all ready jobs wait for their groups.");
+  of_groups(&QueueSample::waits_for_groups);
+
   text->Gauge("holdfast_queue_waiting_workers", "Reserves that wait at this node.");
   for (const auto& [label, queue] : all) text->Value(queue->sample.waiting_workers, label);
   text->Counter("holdfast_queue_handed_out_total", "Jobs handed out to this node's workers.");

@@ -40,6 +40,10 @@ struct QueueSample {
   std::array<uint64_t, kJobStates> jobs = {};
   uint64_t bytes = 0;
   uint64_t waiting_workers = 0;
+  uint64_t groups = 0;
+  uint64_t waiting_groups = 0;
+  uint64_t stopped_groups = 0;
+  bool waits_for_groups = false;  // it has ready jobs, and their groups let none of them go
   bool paused = false;
   bool held = false;
   std::string pause_reason;
@@ -56,6 +60,9 @@ struct QueueSample {
     for (size_t state = 0; state < jobs.size(); ++state) jobs[state] += other.jobs[state];
     bytes += other.bytes;
     waiting_workers += other.waiting_workers;
+    groups += other.groups;
+    waiting_groups += other.waiting_groups;
+    stopped_groups += other.stopped_groups;
     if (!other.paused) oldest_ready = std::max(oldest_ready, other.oldest_ready);
   }
 };

@@ -12,6 +12,7 @@
 
 #include "absl/synchronization/notification.h"
 #include "absl/time/time.h"
+#include "queue/group_rules.h"
 #include "server/services/metrics/hand_outs.h"
 
 namespace holdfast {
@@ -46,14 +47,20 @@ void QueueSurvey::ReadAge(const Machine& machine, const QueueRecord& queue, LogT
   const SetRef ready = machine.StateSet(queue.id, JobState::kReady);
   bool cold = false;
   machine.Front(ready, &cold);
-  if (cold) row->cold_hash = queue.hash_by_state[kReady];
-  SetKey from = SetKey::Min();
-  for (int i = 0; i < kPrioritiesSurveyed; ++i) {
-    const std::vector<Job> jobs = machine.HotRange(ready, from, kJobsPerPriority);
-    for (const Job& job : jobs) Note({{job.id, job.token}, ReadySince(job)}, now, row);
-    if (jobs.size() < kJobsPerPriority) return;
-    from = {.key = uint64_t{jobs.front().priority} + 1, .id = 0};
-  }
+  // Jobs with a group lie behind all others in the set, so its front says nothing about them.
+  const bool has_groups = !queue.groups.empty();
+  if (cold || (has_groups && !machine.IsFullyHot(ready)))
+    row->cold_hash = queue.hash_by_state[kReady];
+  const auto survey = [&](SetKey from) {
+    for (int i = 0; i < kPrioritiesSurveyed; ++i) {
+      const std::vector<Job> jobs = machine.HotRange(ready, from, kJobsPerPriority);
+      for (const Job& job : jobs) Note({{job.id, job.token}, ReadySince(job)}, now, row);
+      if (jobs.size() < kJobsPerPriority) return;
+      from = {.key = ReadyKeyOf(jobs.front()).key + 1, .id = 0};
+    }
+  };
+  survey(SetKey::Min());
+  if (has_groups) survey({.key = kGroupedReadyKeys, .id = 0});
 }
 
 QueueSurvey::Slice QueueSurvey::ReadSlice(Shard* shard, const std::string& after) {
@@ -68,6 +75,10 @@ QueueSurvey::Slice QueueSurvey::ReadSlice(Shard* shard, const std::string& after
     sample.jobs = std::to_array(queue.counts);
     sample.bytes = queue.bytes;
     sample.waiting_workers = shard->WaitersFor(queue.name);
+    sample.groups = queue.groups->groups;
+    sample.waiting_groups = WaitingGroups(*queue.groups);
+    sample.stopped_groups = queue.groups->waiting[static_cast<size_t>(GroupWait::kBuried)];
+    sample.waits_for_groups = sample.waiting_groups > 0 && OfferedJobs(queue) == 0;
     sample.paused = queue.paused_until > slice.now;
     sample.pause_reason = queue.pause_reason;
     sample.held = queue.held_until > slice.now;

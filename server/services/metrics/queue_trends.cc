@@ -55,6 +55,7 @@ std::vector<QueueProblem> JudgeQueue(const QueueTrend& queue, MonotonicTime now)
   const absl::Duration patience = sample.alert_age > LogDuration() ? limit : kUnattendedAfter;
   rule(ProblemKind::kQueueNoWorkers, idle > patience + TrendSpan(sample.token_interval),
        now - idle);
+  rule(ProblemKind::kQueueGroupsStopped, sample.stopped_groups > 0, now);
   // A late queue recovers at half of its limit, so that the warning does not flap.
   const bool was_late = queue.Find(ProblemKind::kQueueLate) != nullptr;
   rule(ProblemKind::kQueueLate, !sample.paused && age > (was_late ? limit / 2 : limit),
@@ -93,6 +94,23 @@ std::string JobCountText(uint64_t jobs, const char* state) {
   return absl::StrCat(jobs, " ", state, jobs == 1 ? " job" : " jobs");
 }
 
+std::string WaitingGroupsCommand(const QueueSample& sample) {
+  return absl::StrCat("'holdfast queue groups ", sample.name, " --waiting'");
+}
+
+std::string WhyQueueIsLate(const QueueTrend& queue) {
+  const QueueSample& sample = queue.sample;
+  if (sample.held) return "the queue is on hold";
+  if (queue.Find(ProblemKind::kQueueNoWorkers) != nullptr) return "no worker is taking its jobs";
+  if (sample.waits_for_groups) {
+    return "all ready jobs wait for their groups, and " + WaitingGroupsCommand(sample) +
+           " shows why";
+  }
+  if (sample.waiting_groups > 0) return "check its workers and " + WaitingGroupsCommand(sample);
+  return sample.token_interval > LogDuration() ? "check its rate limit and its workers"
+                                               : "its workers are not keeping up";
+}
+
 }  // namespace
 
 const QueueProblem* QueueTrend::Find(ProblemKind kind) const {
@@ -128,7 +146,8 @@ QueueTrends QueueTrends::Next(std::vector<QueueSample> samples, MonotonicTime no
     const QueueTotals growth = sample->totals - queue.sample.totals;
     if (growth.buried > 0) queue.last_burial = now;
     if (growth.deleted + growth.failed + growth.buried > 0 || sample->paused || sample->held ||
-        sample->count(JobState::kReserved) > 0 || sample->waiting_workers > 0) {
+        sample->waits_for_groups || sample->count(JobState::kReserved) > 0 ||
+        sample->waiting_workers > 0) {
       queue.attended = now;
     }
     if (marks) queue.older = std::exchange(queue.newer, sample->totals);
@@ -164,13 +183,13 @@ std::string QueueTrends::Describe(const QueueTrend& queue, ProblemKind kind) con
     case ProblemKind::kQueueNoWorkers:
       return absl::StrCat(name, " has ", ready, ", but no worker is taking any");
     case ProblemKind::kQueueLate:
-      return absl::StrCat(
-          "a job of ", name, " has been ready for ", sample.oldest_ready.micros() / 1'000'000,
-          " s: ",
-          sample.held                                           ? "the queue is on hold"
-          : queue.Find(ProblemKind::kQueueNoWorkers) != nullptr ? "no worker is taking its jobs"
-          : sample.token_interval > LogDuration() ? "check its rate limit and its workers"
-                                                  : "its workers are not keeping up");
+      return absl::StrCat("a job of ", name, " has been ready for ",
+                          sample.oldest_ready.micros() / 1'000'000, " s: ", WhyQueueIsLate(queue));
+    case ProblemKind::kQueueGroupsStopped:
+      return absl::StrCat(name, " has ", sample.stopped_groups,
+                          sample.stopped_groups == 1 ? " group" : " groups",
+                          " stopped by a buried job: kick or delete the jobs that ",
+                          WaitingGroupsCommand(sample), " names");
     case ProblemKind::kQueueFailing:
       return absl::StrCat(recent.failures(), " of the last ", recent.failures() + recent.deleted,
                           " attempts in ", name, " failed");

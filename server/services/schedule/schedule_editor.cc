@@ -37,8 +37,12 @@ std::optional<Failure> CheckNewAwsLine(const ScheduleRow& old, const ScheduleRow
 // The engine's refusal does not say which part of the definition needs the higher level.
 void ExplainLevelRefusal(const ScheduleRow& row, Failure* failure) {
   const absl::StatusOr<ScheduleSpec> spec = DecodeScheduleSpec(row.spec);
-  if (!spec.ok() || !HasExtendedCron(*spec)) return;
-  failure->message.insert(0, "timing.cron has L, W, # or a range that wraps around: ");
+  if (!spec.ok()) return;
+  if (HasExtendedCron(*spec)) {
+    failure->message.insert(0, "timing.cron has L, W, # or a range that wraps around: ");
+  } else if (!spec->job.group.empty()) {
+    failure->message.insert(0, "job.group is set: ");
+  }
 }
 
 class ScheduleEditor : public std::enable_shared_from_this<ScheduleEditor> {

@@ -108,6 +108,7 @@ void FillScheduledJob(const ScheduleSpec& spec, v1::JobSpec* out) {
   if (job.lease != LogDuration()) FillSpan(job.lease, out->mutable_lease());
   if (job.ttl != LogDuration()) FillSpan(job.ttl, out->mutable_ttl());
   out->set_buried(job.buried);
+  out->set_group(std::string(job.group));
   if (job.dedup_key.empty()) return;
   out->set_dedup_key(std::string(job.dedup_key));
   if (job.dedup_window != LogDuration()) FillSpan(job.dedup_window, out->mutable_dedup_window());

@@ -61,7 +61,7 @@ bool HasExtendedCron(const ScheduleSpec& spec) {
 std::string EncodeScheduleSpec(const ScheduleSpec& spec) {
   const JobSpec& job = spec.job;
   std::string out;
-  const bool is_extended = HasExtendedCron(spec);
+  const bool is_extended = HasExtendedCron(spec) || !spec.payload.group.empty();
   PutFixed8(&out, is_extended ? kExtendedSpecVersion : kPlainSpecVersion);
   if (is_extended) PutFixed8(&out, kExtendedSpecLevel);
   PutBytes(&out, spec.cron);
@@ -104,6 +104,7 @@ absl::StatusOr<ScheduleSpec> DecodeScheduleSpec(std::string_view bytes) {
     return absl::DataLossError("the schedule's stored job has too many attributes");
   }
   job.dedup_key = spec.payload.dedup_key;
+  job.group = spec.payload.group;
   return spec;
 }
 

@@ -226,6 +226,18 @@ TEST(ScheduleSpec, OnlyExtendedSyntaxNeedsLevelSix) {
   }
 }
 
+TEST(ScheduleSpec, GroupNeedsLevelSixAndReachesTheJob) {
+  ScheduleSpec spec;
+  spec.every = Minutes(1);
+  spec.no_overlap = true;
+  spec.payload.group = "tenant";
+  const std::string bytes = EncodeScheduleSpec(spec);
+  EXPECT_EQ(LevelOf(EncodeCommand({{}, PutScheduleCommand{"q", "s", bytes}})).value(), 6u);
+  const ScheduledJob job(DecodeScheduleSpec(bytes).value(), "s", LogTime());
+  EXPECT_EQ(job.spec().group, "tenant");
+  EXPECT_EQ(DecodePayload(job.payload()).value().group, "tenant");
+}
+
 TEST(TickPlan, RefusedTickWaitsUntilTheNextIsDue) {
   const Timetable hourly(Minutes(60));
   const LogTime due = Utc("2024");
