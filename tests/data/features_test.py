@@ -127,6 +127,33 @@ class Features(unittest.TestCase):
 
         self.for_each_level("backup", check)
 
+    def test_groups_need_level_6(self):
+        level = pathlib.Path("tests/data/level5")
+        known = json.loads((level / "features.json").read_text(encoding="utf-8"))
+        folder = pathlib.Path(self.enterContext(temporary_folder()))
+        unpack(level / "features.tar.xz", folder)
+        node = self.start(folder / "node", known)
+        node.call("Enqueue", queue="q", jobs=[{}])
+        lease = node.call("Reserve", queues=["q"], lease="900s")["jobs"][0]["lease"]
+        options = {"group_max_reserved": 1, "group_failure": "wait", "group_runs": True,
+                   "group_max_rate": {"jobs": 1, "period": "1s"}}
+        calls = [("Enqueue", {"queue": "q", "jobs": [{"group": "a"}]}),
+                 ("Release", {"leases": [lease], "hold_group": "1s"}),
+                 ("Schedules/PutSchedule", {"queue": "q", "name": "s", "job": {"group": "a"},
+                                            "timing": {"every": "1h"}}),
+                 *(("UpdateQueue", {"queue": {"name": "q", name: value}})
+                   for name, value in options.items())]
+        for method, request in calls:
+            with self.subTest(request), self.assertRaisesRegex(Refused, "level 6.*cluster upgrade"):
+                node.call(method, **request)
+        self.assertEqual(node.call("ListGroups", queue="q")["groups"], [])
+
+        with mock.patch.dict(os.environ, HOLDFAST_TOKEN=known["admin_token"]):
+            node.cli("cluster", "upgrade")
+        for method, request in calls:
+            node.call(method, **request)
+        self.assertEqual(node.call("ListGroups", queue="q")["groups"][0]["name"], "a")
+
     def test_extended_cron_needs_level_6_and_survives_a_restore(self):
         level = pathlib.Path("tests/data/level5")
         known = json.loads((level / "features.json").read_text(encoding="utf-8"))

@@ -24,6 +24,8 @@ MODULES = (
     "job_promises",
     "settle_promises",
     "failure_promises",
+    "group_promises",
+    "group_crossing_promises",
     "enqueue_promises",
     "work_promises",
     "admin_promises",

@@ -14,6 +14,7 @@ load("//tools/build:python.bzl", "holdfast_python_test")
     tags = ["no-tsan"],
 ) for name in [
     "failover_test",
+    "groups_test",
     "limits_test",
     "schedules_test",
 ]]

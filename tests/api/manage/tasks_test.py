@@ -68,6 +68,42 @@ class TasksTest(unittest.TestCase):
         repeat = node.run_json(f"enqueue target x --dedup-key move-{task}-{ids[0]}")
         self.assertTrue(repeat[0]["deduplicated"])
 
+    def test_filter_selects_one_group_and_frees_it(self) -> None:
+        node = start_node(self)
+        node.call("UpdateQueue", queue={"name": "q", "group_failure": "stop"})
+        node.call("Enqueue", queue="q", jobs=[{"group": group, "buried": buried}
+                                              for buried in (True, False)
+                                              for group in ("a", "b", "", "c", "a")])
+        only = {name: {"filter": {"group": name}} for name in ("a", "b", "c", "none")}
+        count = node.manage("CountJobs", queue="q", state=BURIED, **only["a"])
+        self.assertEqual((count["matching_jobs"], count["scanned_jobs"]), ("2", "2"))
+        self.assertEqual(node.await_task(node.start_task("DELETE", "q", **only["none"])), 0)
+        moved = node.start_task("MOVE", "q", target_queue="target", **only["a"])
+        self.assertEqual((node.await_task(moved), node.task(moved)["total_jobs"]), (2, "2"))
+        self.assertEqual([job["group"] for job in node.jobs("target", READY)], ["a", "a"])
+        by_id = node.start_task("RETRY", "q", job_ids=ids_of(node.jobs("q")), **only["b"])
+        self.assertEqual(node.await_task(by_id), 1)
+        deleted = node.start_task("DELETE", "q", state=READY, **only["c"])
+        self.assertEqual(node.await_task(deleted), 1)
+        self.assertEqual([job["group"] for job in node.jobs("q")], ["", "c"])
+        self.assertCountEqual(
+            [job["group"] for job in node.call("Reserve", queues=["q"], max_jobs=99)["jobs"]],
+            ["a", "a", "b", "b", ""])
+
+    def test_move_keeps_the_order_of_a_group_when_only_its_later_jobs_fit(self) -> None:
+        node = start_node(self)
+        bodies = [encode("x" * size) for size in (1, 5000, 2, 3)]
+        node.call("Enqueue", queue="q", jobs=[{"group": "a", "body": body} for body in bodies])
+        node.run("queue set target --max-bytes 1000")
+        task = node.start_task("MOVE", "q", state=READY, target_queue="target",
+                               job_ids=ids_of(node.jobs("q", READY))[::-1])
+        wait_until(lambda: "max_bytes" in node.task(task)["error"])
+        node.run("queue set target --max-bytes 0")
+        self.assertEqual(node.await_task(task), 4)
+        copies = node.jobs("target", READY, view="full")
+        self.assertEqual([(job["group"], job["body"]) for job in copies],
+                         [("a", body) for body in bodies])
+
     def test_rate_is_limited_and_cancelling_stops_the_task(self) -> None:
         node = start_node(self)
         node.add_failed("q", 1000)
