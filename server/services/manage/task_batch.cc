@@ -245,8 +245,8 @@ std::optional<Failure> PlanTask(BlockingEngine* engine, manage::v1::Task* task) 
   JobListQuery last_job = {.queue = spec.queue(), .after = {}, .order = SetOrder::kDescending};
   if (auto violation = CheckState("spec.state", spec.state(), &last_job.state))
     return FailureOf(*violation);
-  const std::string group = spec.filter().group();
-  last_job.group = group;
+  last_job.group = spec.filter().group();
+  const std::string& group = last_job.group;
   const std::vector<QueryResult> results = engine->AskAll(
       {last_job, group.empty() ? Query(QueueQuery{spec.queue()})
                                : Query(GroupListQuery{.queue = spec.queue(), .name = group})});
