@@ -7,6 +7,7 @@ from ._errors import HoldfastError, LeaseLost, QueueFull, TooLarge, Unavailable
 from ._events import Event
 from ._failures import FailureRecord
 from ._fake import FakeHoldfast
+from ._group_commands import GroupInfo
 from ._job import Job
 from ._job_commands import JobInfo
 from ._options import WorkerStatus
@@ -28,6 +29,7 @@ __all__ = [
     "Event",
     "FailureRecord",
     "FakeHoldfast",
+    "GroupInfo",
     "HoldfastError",
     "Item",
     "Job",

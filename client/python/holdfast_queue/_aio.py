@@ -10,8 +10,10 @@ from collections.abc import AsyncIterator, Iterable, Iterator
 from types import TracebackType
 from typing import TYPE_CHECKING, Any, Callable, TypeVar
 
+from ._checks import Group
 from ._client import Client
 from ._durations import Duration
+from ._group_commands import GroupInfo
 from ._job_commands import JobInfo
 from ._queue_commands import QueueInfo
 from ._schedule_commands import ScheduleInfo
@@ -183,8 +185,16 @@ class AsyncClient:
     def list_queues(self, prefix: str = "") -> AsyncIterator[QueueInfo]:
         return _iterate(self.sync.list_queues(prefix))
 
-    def list_jobs(self, queue: str, state: str) -> AsyncIterator[JobInfo]:
-        return _iterate(self.sync.list_jobs(queue, state))
+    def list_jobs(
+        self, queue: str, state: str, *, group: Group | None = None
+    ) -> AsyncIterator[JobInfo]:
+        return _iterate(self.sync.list_jobs(queue, state, group=group))
+
+    def list_groups(
+        self, queue: str, *, name: Group | None = None, prefix: str = "", only_waiting: bool = False
+    ) -> AsyncIterator[GroupInfo]:
+        groups = self.sync.list_groups(queue, name=name, prefix=prefix, only_waiting=only_waiting)
+        return _iterate(groups)
 
     async def __aenter__(self) -> AsyncClient:
         return self

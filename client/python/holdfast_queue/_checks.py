@@ -6,11 +6,14 @@ import difflib
 import inspect
 import operator
 import reprlib
+import uuid
 from collections.abc import Collection, Iterable
-from typing import Any
+from typing import Any, Union
 
 UINT32_MAX = 2**32 - 1
 UINT64_MAX = 2**64 - 1
+
+Group = Union[str, int, uuid.UUID]
 
 
 def wrong_type(name: str, value: object, expected: str) -> TypeError:
@@ -29,6 +32,19 @@ def text(value: object, name: str) -> str:
 
 def optional_text(value: object, name: str) -> str:
     return "" if value is None else text(value, name)
+
+
+def group_name(value: Any, name: str) -> str:
+    """A tenant's id is often a number or a UUID. An empty one would silently lose its order."""
+    if isinstance(value, uuid.UUID):
+        return str(value)
+    if hasattr(value, "__index__") and not isinstance(value, bool):
+        return str(operator.index(value))
+    if not isinstance(value, (str, bytes)):
+        raise wrong_type(name, value, "a string, a whole number or a UUID")
+    if not value:
+        raise ValueError(f"{name} is empty; pass the name of a group, or None")
+    return text(value, name)
 
 
 def whole(value: Any, name: str, least: int = 0, most: int = UINT32_MAX) -> int:

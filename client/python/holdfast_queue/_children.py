@@ -216,5 +216,6 @@ def _pack(error: BaseException) -> dict[str, Any]:
     except Exception:
         pickled = b""
     kind = next((one for one in (Retry, Return, Bury) if isinstance(error, one)), None)
-    facts = {name: getattr(error, name) for name in ("delay", "hold_queue") if hasattr(kind, name)}
+    names = ("delay", "hold_queue", "hold_group")
+    facts = {name: getattr(error, name) for name in names if hasattr(kind, name)}
     return {"pickled": pickled, "report": describe_error(error), "outcome": kind, "facts": facts}

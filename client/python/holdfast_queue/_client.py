@@ -119,6 +119,7 @@ class Client(ScheduleCommands):
         dedup_key, dedup_window: within the window, further jobs with this key add nothing and
         return the id of the first. dedup_scope: the key counts for the "window", while the job is
         "waiting", or until it is "done". on_repeat: "replace" replaces a waiting job with this key.
+        group: such as a tenant's id. The groups of a queue take turns; see docs/groups.md.
         timeout: overrides the client's.
 
         Durations are seconds, texts such as "5s" or "1h30m", or a timedelta.

@@ -3,6 +3,8 @@ the server the outcome, and the leases are renewed from the one to the other.
 
     Feed ──take──▶ waiting ──▶ Runner ──▶ Settler ──▶ done
                        └───── Leases renews ────┘
+
+A job that must follow another one of its group waits in Runs first.
 """
 
 from __future__ import annotations
@@ -29,6 +31,7 @@ from ._outcomes import Bury, JobTimeout, Outcome, Verdict, verdict_of
 from ._processes import Processes
 from ._protocol import DISCONNECT_RELEASE
 from ._runner import Runner
+from ._runs import Runs
 from ._settler import Settler
 
 log = logging.getLogger("holdfast_queue")
@@ -64,6 +67,7 @@ class Engine:
         self._options = options
         self._changed = threading.Condition()
         self._waiting: deque[Job] = deque()
+        self._runs = Runs(client._calls, self._changed, self._waiting.extend, self._start_waiting)
         self._running: dict[tuple[int, int], _Run] = {}
         self._abandoned: dict[tuple[int, int], _Run] = {}  # their jobs are no longer ours
         self._closed: threading.Event | None = None  # set when close() has returned
@@ -129,7 +133,7 @@ class Engine:
             slots = self.slots
             if self._closed is not None or slots == 0:
                 return 0
-            held = len(self._running) + len(self._waiting)
+            held = len(self._running) + len(self._waiting) + self._runs.waiting
             unsettled = max(self._settler.open - self._slack, 0)
             return slots + self._options.prefetch - held - unsettled
 
@@ -146,9 +150,10 @@ class Engine:
             self._leases.add(job, message)
             with self._changed:
                 late = self._closed is not None or self.slots == 0
-                if not late:
+                step = "return" if late else self._runs.add(job, message)
+                if step == "start":
                     self._waiting.append(job)
-            if late:
+            if step == "return":
                 self._settle(job, Verdict("returned", 0.0))
         self._start_waiting()
 
@@ -228,7 +233,7 @@ class Engine:
 
     def _give_back_waiting(self) -> None:
         with self._changed:
-            unstarted = list(self._waiting)
+            unstarted = [*self._waiting, *self._runs.clear()]
             self._waiting.clear()
         for job in unstarted:
             self._settle(job, Verdict("returned", 0.0))
@@ -241,6 +246,7 @@ class Engine:
         if run is not None:
             self._interrupt(run, "lost")
         self._count("lease_lost", job, None)
+        self._continue_run(job, deleted=False)
         self._start_waiting()
         self._feed.top_up()
 
@@ -277,6 +283,18 @@ class Engine:
     def _on_settled(self, job: Job, verdict: Verdict, error: HoldfastError | None) -> None:
         self._leases.remove(job)
         self._count(verdict.kind if error is None else "lease_lost", job, error or verdict.error)
+        self._continue_run(job, deleted=verdict.kind == "done" and error is None)
+
+    def _continue_run(self, job: Job, deleted: bool) -> None:
+        if job.group is None:
+            return
+        with self._changed:
+            following, rest = self._runs.end(job, deleted)
+            if following is not None:
+                self._waiting.appendleft(following)
+            for one in rest:
+                self._settle(one, Verdict("returned", 0.0))
+        self._start_waiting()
 
     def _on_progress(self) -> None:
         self._feed.top_up()

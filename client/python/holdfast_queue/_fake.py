@@ -92,6 +92,8 @@ class FakeHoldfast(Client):
 
     def make_job(self, data: Any, queue: str = "test", **facts: Any) -> Job:
         """Creates a job to call a handler with. facts: arguments of Job, such as attempt=3."""
+        if facts.get("group") is not None:
+            facts["group"] = _checks.group_name(facts["group"], "group")
         return Job(0, queue, encode(self.codec, data), codec=self.codec, **facts)
 
     def advance(self, duration: Duration) -> None:

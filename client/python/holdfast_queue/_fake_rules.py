@@ -19,6 +19,7 @@ BODY_BYTES_DEFAULT = 1 << 20
 _SCHEDULE_BODY_BYTES_MAX = 64 << 10
 _DAY = 86400
 _NAME = re.compile(r"(?!-)[A-Za-z0-9\-+/;.$_()]{1,200}")
+_CONTROL = re.compile(r"[\x00-\x1f\x7f]")
 
 # Returns what is wrong with a value, or "". It gets the default if the field is unset.
 Rule = Callable[[Any], str]
@@ -56,6 +57,10 @@ def _bytes(most: int) -> Rule:
     return lambda text: f"has more than {most} bytes" if len(text.encode()) > most else ""
 
 
+def _group(name: str) -> str:
+    return _bytes(128)(name) or ("has a control character" if _CONTROL.search(name) else "")
+
+
 def _items(each: Rule = _any) -> Rule:
     def rule(items: Any) -> str:
         if not 1 <= len(items) <= 1000:
@@ -83,7 +88,7 @@ def _option(kind: kinds.Kind) -> Rule:
     if isinstance(kind, kinds.Text):
         length, syntax = _bytes(kind.bytes_max), _name if kind.is_queue_name else _any
         return lambda text: text and (length(text) or syntax(text))
-    # A struct is a message, which has its rules below.
+    # A switch has no range. A struct is a message, which has its rules below.
     return _any
 
 
@@ -106,7 +111,9 @@ _RULES: dict[str, dict[str, Rule]] = {
         "dedup_window": _WINDOW,
         "dedup_scope": _number(0, 3),
         "on_repeat": _number(0, 2),
+        "group": _group,
     },
+    "JobFilter": {"group": _bytes(128)},
     "Lease": {"job_id": _ID, "token": _ID},
     "RetryPolicy": {
         "max_attempts": _any,
@@ -141,6 +148,7 @@ _RULES: dict[str, dict[str, Rule]] = {
         "priority": _any,
         "failure": _any,
         "hold_queue": _span(0, 3600),
+        "hold_group": _span(0, 3600),
     },
     "KickRequest": {"queue": _name, "max_jobs": _number(1, 10**6), **_REQUEST_ID},
     "KickJobsRequest": {"job_ids": _items(_ID), **_REQUEST_ID},
@@ -150,6 +158,15 @@ _RULES: dict[str, dict[str, Rule]] = {
         "queue": _name,
         "state": _number(1, 4),
         "view": _any,
+        "filter": _any,
+        "stale": _any,
+        **_PAGE,
+    },
+    "ListGroupsRequest": {
+        "queue": _name,
+        "name": _bytes(128),
+        "prefix": _bytes(128),
+        "only_waiting": _any,
         "stale": _any,
         **_PAGE,
     },

@@ -14,6 +14,8 @@ from ._errors import Unavailable, from_status
 from ._failures import CAUSE_BURIED, CAUSE_FAILED
 from ._fake_rules import BODY_BYTES_DEFAULT, check_request, not_modelled
 from ._fake_state import BURIED, DELAYED, ENDLESS, READY, RESERVED, FakeState, Stored
+from ._group_commands import WAITS
+from ._methods import READ_ONLY
 from ._protocol import METHODS, RELEASE_FAIL, messages
 from ._queue_commands import STATES
 
@@ -51,8 +53,8 @@ def _place(job: Stored) -> tuple[float, int]:
 def _payload_bytes(spec: Any) -> int:
     """What a job counts against max_bytes: its texts, each with its length, and its body."""
     texts = [spec.dedup_key, *spec.attributes, *spec.attributes.values()]
-    sizes = [len(text.encode()) for text in texts]
-    return 2 + len(spec.body) + sum(size + 1 + (size >= 128) for size in sizes)
+    sizes = [len(text.encode()) for text in ([*texts, spec.group] if spec.group else texts)]
+    return 2 + bool(spec.group) + len(spec.body) + sum(size + 1 + (size >= 128) for size in sizes)
 
 
 class FakeServer:
@@ -82,7 +84,10 @@ class FakeServer:
             if (name, request.request_id) in self._request_ids:
                 raise not_modelled("a repeated request_id")
             self._request_ids.add((name, request.request_id))
-        return METHODS[name].response(**answer(request))
+        response = METHODS[name].response(**answer(request))
+        if name != "Enqueue" and METHODS[name].path not in READ_ONLY:
+            self._state.update_turns()
+        return response
 
     # --- Jobs. One method for each call; it returns the fields of the response.
 
@@ -120,6 +125,7 @@ class FakeServer:
             "body": job.spec.body,
             "attributes": dict(job.spec.attributes),
             "dedup_key": job.spec.dedup_key,
+            "group": job.spec.group,
             "lease_duration": to_proto(job.lease),
             "create_time": to_proto(job.created_at),
             "attempts": job.attempts,
@@ -179,6 +185,8 @@ class FakeServer:
                 self._state.fail(job, delay)
             else:
                 self._state.wait(job, delay or 0.0)
+            if hold := from_proto(request.hold_group):
+                self._state.hold_group(job, hold)
 
         return self._settle(request.leases, release)
 
@@ -222,7 +230,18 @@ class FakeServer:
         self._info(request.queue)
         jobs = self._state.of(request.queue, _NAMES[request.state])
         jobs.sort(key=_place)
-        return {"jobs": [self._message(job) for job in jobs]}
+        group = request.filter.group
+        return {"jobs": [self._message(job) for job in jobs if group in ("", job.spec.group)]}
+
+    def _ListGroups(self, request: Any) -> dict[str, Any]:
+        self._info(request.queue)
+        found = [one for one in self._groups(request.queue) if request.name in ("", one["name"])]
+        found = [one for one in found if one["name"].startswith(request.prefix)]
+        states = () if request.only_waiting else STATES
+        return {"groups": [one for one in found if any(map(one.get, ["wait", *states]))]}
+
+    def _groups(self, queue: str) -> list[dict[str, Any]]:
+        return self._state.queues[queue].groups.describe(self._state.of(queue), self._state.now)
 
     # --- Queues.
 
@@ -235,6 +254,11 @@ class FakeServer:
         counts["total_enqueued"] = queue.enqueued
         counts["total_deleted"] = queue.deleted
         counts["total_timeouts"] = queue.timeouts
+        groups = self._groups(name)
+        waits = [WAITS[one["wait"]] for one in groups if one["ready"] and "wait" in one]
+        counts.update(
+            groups=len(groups), waiting_groups=len(waits), stopped_groups=waits.count("buried")
+        )
         options = {field.name: value for field, value in queue.options.ListFields()}
         if queue.held_until > self._state.now:
             options["hold_end_time"] = to_proto(queue.held_until)
@@ -285,4 +309,5 @@ class FakeServer:
         self._info(request.queue)
         queue = self._state.queue(request.queue)
         queue.paused_until = queue.held_until = 0.0
+        queue.groups.holds.clear()
         return {}

@@ -10,6 +10,7 @@ from typing import Any
 
 from ._durations import from_proto, to_proto
 from ._failures import CAUSE_LEASE_EXPIRED
+from ._fake_groups import Bucket, FakeGroups
 from ._protocol import ON_REPEAT_REPLACE, SCOPE_DONE, SCOPE_WAITING, messages
 
 READY, DELAYED, RESERVED, BURIED = "ready", "delayed", "reserved", "buried"
@@ -45,11 +46,11 @@ class Queue:
     """paused_until: 0 if it is not paused. dedup: a key that ends with its job is ENDLESS."""
 
     options: Any
+    groups: FakeGroups
     dedup: dict[str, tuple[int, float]] = field(default_factory=dict)
     paused_until: float = 0.0
     held_until: float = 0.0
-    tokens: float = ENDLESS  # in the bucket of the rate limit, at tokens_at
-    tokens_at: float = 0.0
+    bucket: Bucket = field(default_factory=Bucket)
     schedules: dict[str, Any] = field(default_factory=dict)
     enqueued: int = 0
     deleted: int = 0
@@ -67,7 +68,15 @@ class FakeState:
         self._ids = 0
 
     def queue(self, name: str) -> Queue:
-        return self.queues.setdefault(name, Queue(messages.Queue(name=name)))
+        if name not in self.queues:
+            options = messages.Queue(name=name)
+            self.queues[name] = Queue(options, FakeGroups(options))
+        return self.queues[name]
+
+    def update_turns(self) -> None:
+        """After a change that may let a group go, or make it wait."""
+        for name, queue in self.queues.items():
+            queue.groups.update_turns(self.of(name), self.now)
 
     def of(self, queue: str, *states: str) -> list[Stored]:
         """The queue's jobs by id: all, or those in the states."""
@@ -97,6 +106,8 @@ class FakeState:
         self.wait(job, from_proto(spec.delay))
         self.jobs[job.id] = job
         queue.enqueued += 1
+        if job.state == READY and spec.group not in queue.groups.turns:
+            queue.groups.update_turns(self.of(name), self.now)
         if spec.dedup_key:
             window = from_proto(spec.dedup_window) or from_proto(queue.options.dedup_window)
             if spec.dedup_scope in (SCOPE_WAITING, SCOPE_DONE):
@@ -108,15 +119,19 @@ class FakeState:
         """lease: 0 leaves each job its own."""
         known = [name for name in queues if name in self.queues]
         names = [name for name in known if self.queues[name].paused_until <= self.now]
-        ready = [job for job in self.jobs.values() if job.state == READY and job.queue in names]
-        ready.sort(key=lambda job: (job.priority, job.id))
         taken: list[Stored] = []
-        for job in ready:
-            if len(taken) == max_jobs:
+        run: list[Stored] = []
+        while len(taken) < max_jobs:
+            job = self._next_of_run(run) if run else None
+            if job is None:
+                job, run = self._next_job(names), []
+            if job is None:
                 break
-            if not self._admit(job.queue):
-                continue
+            queue = self.queues[job.queue]
+            queue.bucket.take(queue.options.max_rate, self.now)
+            queue.groups.hand_out(job.spec.group, self.now)
             taken.append(job)
+            run.append(job)
             if job.spec.dedup_scope == SCOPE_WAITING:
                 self._free_key(job)
             job.state = RESERVED
@@ -126,18 +141,33 @@ class FakeState:
             job.attempts += 1
         return taken
 
-    def _admit(self, name: str) -> bool:
-        """Counts a hand-out, unless a hold, max_reserved or max_rate forbids it."""
+    def _next_job(self, names: list[str]) -> Stored | None:
+        open_ = filter(self._admits, names)
+        first = [self.queues[name].groups.next_job(self.of(name), self.now) for name in open_]
+        return min(filter(None, first), key=lambda job: (job.priority, job.id), default=None)
+
+    def _next_of_run(self, run: list[Stored]) -> Stored | None:
+        name = run[0].queue
+        if not self._admits(name):
+            return None
+        return self.queues[name].groups.next_of_run(self.of(name), self.now, run)
+
+    def _admits(self, name: str) -> bool:
+        """Whether the queue's hold, max_reserved and max_rate allow a hand-out."""
         queue = self.queue(name)
         rate, most = queue.options.max_rate, queue.options.max_reserved
         if queue.held_until > self.now or (most and len(self.of(name, RESERVED)) >= most):
             return False
-        gained = (self.now - queue.tokens_at) * rate.jobs / (from_proto(rate.period) or 1)
-        tokens = min(rate.burst or 1, queue.tokens + gained) if rate.jobs else ENDLESS
-        if round(tokens, 6) < 1:
-            return False
-        queue.tokens, queue.tokens_at = tokens - 1, self.now
-        return True
+        return queue.bucket.allows(rate, self.now)
+
+    def hold_group(self, job: Stored, duration: float) -> None:
+        """After its release. A job without a group waits itself."""
+        end = self.now + duration
+        if job.spec.group:
+            holds = self.queue(job.queue).groups.holds
+            holds[job.spec.group] = max(holds.get(job.spec.group, 0.0), end)
+        elif job.state != BURIED and job.ready_at < end:
+            self.wait(job, duration)
 
     def _free_key(self, job: Stored) -> None:
         dedup = self.queue(job.queue).dedup
@@ -198,6 +228,7 @@ class FakeState:
             times = [self._next_change(job) for job in self.jobs.values()]
             self.now = min([time for time in times if time <= end], default=end)
             due = [job for job in self.jobs.values() if self._next_change(job) <= self.now]
+            self.update_turns()
             if not due:
                 return
             for job in due:

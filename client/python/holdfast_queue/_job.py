@@ -15,7 +15,7 @@ class Job:
     id: its number, the same for every attempt. queue: where it came from.
     body: the bytes as enqueued. data: the body as the client's codec reads it; default: JSON.
     attempt: 1 for the first. failures: how many attempts failed before.
-    attributes: as enqueued.
+    attributes, group: as enqueued. The group is None if the job has none.
     token: rises with every attempt. If your store refuses tokens smaller than the largest one it
     has seen for this id, a worker that wakes up late cannot overwrite newer results.
     cancelled: a threading.Event. It is set when the work should stop: the lease has ended, so that
@@ -33,6 +33,7 @@ class Job:
         token: int = 1,
         attributes: Mapping[str, str] | None = None,
         codec: Codec = PLAIN_JSON,
+        group: str | None = None,
     ) -> None:
         self.id = id
         self.queue = queue
@@ -41,6 +42,7 @@ class Job:
         self.failures = failures
         self.token = token
         self.attributes = dict(attributes or {})
+        self.group = group
         self.cancelled = threading.Event()
         self._codec = codec
         self._key = (id, token)
@@ -71,4 +73,5 @@ def from_message(message: Any, codec: Codec) -> Job:
         token=message.lease.token,
         attributes=message.attributes,
         codec=codec,
+        group=message.group or None,
     )

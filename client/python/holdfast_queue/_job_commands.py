@@ -9,15 +9,16 @@ from dataclasses import InitVar, dataclass, field
 from datetime import datetime
 from typing import Any
 
-from ._checks import UINT64_MAX, flag, several, text, whole
+from ._checks import UINT64_MAX, Group, flag, group_name, several, text, whole
 from ._codecs import PLAIN_JSON, Codec
 from ._durations import Duration, span, time_of
 from ._errors import HoldfastError, from_status
 from ._failures import FailureRecord, to_record, to_report
+from ._group_commands import GroupCommands
 from ._identity import identity
 from ._job import Job, from_message
 from ._protocol import RELEASE_FAIL, RELEASE_RETURN, VIEW_FULL
-from ._queue_commands import STATES, QueueCommands, state_number
+from ._queue_commands import STATES, state_number
 
 _STATE_NAMES = {number: name for name, number in STATES.items()}
 _BURIED_REASONS = {1: "worker", 2: "attempts", 3: "expired"}
@@ -49,6 +50,7 @@ class JobInfo:
     body: bytes = field(repr=False)
     failure_records: tuple[FailureRecord, ...] = ()
     _codec: InitVar[Codec] = PLAIN_JSON
+    group: str | None = None
 
     def __post_init__(self, _codec: Codec) -> None:
         vars(self)["_codec"] = _codec  # not a field, so that asdict() and == leave it out
@@ -76,6 +78,7 @@ def to_info(job: Any, codec: Codec) -> JobInfo:
         body=job.body,
         failure_records=tuple(map(to_record, job.failure_records)),
         _codec=codec,
+        group=job.group or None,
     )
 
 
@@ -91,7 +94,7 @@ def _lease(job: Job) -> list[dict[str, int]]:
     return [{"job_id": job.id, "token": job.token}]
 
 
-class JobCommands(QueueCommands):
+class JobCommands(GroupCommands):
     """A part of Client."""
 
     codec: Codec
@@ -100,9 +103,11 @@ class JobCommands(QueueCommands):
         answer = self.call("Peek", job_id=whole(id, "id", 0, UINT64_MAX), view=VIEW_FULL)
         return to_info(answer.job, self.codec)
 
-    def list_jobs(self, queue: str, state: str) -> Iterator[JobInfo]:
-        """The jobs of one state, the next one first."""
+    def list_jobs(self, queue: str, state: str, *, group: Group | None = None) -> Iterator[JobInfo]:
+        """The jobs of one state, the next one first. group: only those enqueued with this group."""
         fields: dict[str, Any] = {"queue": text(queue, "queue"), "state": state_number(state)}
+        if group is not None:
+            fields["filter"] = {"group": group_name(group, "group")}
         token = ""
         while True:
             page = self.call("ListJobs", view=VIEW_FULL, page_token=token, **fields)
@@ -181,11 +186,13 @@ class JobCommands(QueueCommands):
         failed: bool = False,
         error: BaseException | str | None = None,
         hold_queue: Duration | None = None,
+        hold_group: Duration | None = None,
     ) -> None:
         """Gives the job back. failed: counts a failure; the queue's retry policy applies.
 
         error: why it failed, which is kept with the job. Implies `failed`.
         hold_queue: the queue hands out no jobs for this long, at most an hour.
+        hold_group: the same for the job's group. A job without a group waits that long itself.
         """
         failed = flag(failed, "failed") or error is not None
         fields: dict[str, Any] = {"mode": RELEASE_FAIL if failed else RELEASE_RETURN}
@@ -193,6 +200,8 @@ class JobCommands(QueueCommands):
             fields["delay"] = span(delay, "delay")
         if hold_queue is not None:
             fields["hold_queue"] = span(hold_queue, "hold_queue")
+        if hold_group is not None:
+            fields["hold_group"] = span(hold_group, "hold_group")
         if priority is not None:
             fields["priority"] = whole(priority, "priority")
         self._settle("Release", job, failure=to_report(error), **fields)

@@ -6,7 +6,7 @@ import abc
 from dataclasses import dataclass
 from typing import Any
 
-from ._checks import UINT64_MAX, one_of, optional_text, whole, wrong_type
+from ._checks import UINT64_MAX, flag, one_of, optional_text, whole, wrong_type
 from ._durations import Duration, from_proto, span
 from ._retry_policy import RetryPolicy, policy_from_proto, policy_to_proto
 
@@ -60,9 +60,7 @@ class Count(Kind):
 
 class Switch(Kind):
     def to_field(self, value: Any, name: str) -> bool:
-        if value is not None and not isinstance(value, bool):
-            raise wrong_type(name, value, "True or False")
-        return bool(value)
+        return flag(value, name)
 
     def from_field(self, field: Any) -> bool:
         return bool(field)

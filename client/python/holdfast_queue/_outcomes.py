@@ -27,7 +27,8 @@ _DELAY_MAX_S = 3650 * 86400.0
 class Outcome(Exception):
     """A handler or middleware raises or returns this to say what happens to its job.
 
-    With hold_queue, Retry and Return also stop the queue for that long, at most an hour.
+    With hold_queue, Retry and Return also stop the queue for that long, at most an hour. With
+    hold_group, they stop only the job's group.
     """
 
 
@@ -36,13 +37,20 @@ class Retry(Outcome):
 
     delay: float | None = None  # also for subclasses that do not call this __init__
     hold_queue = 0.0
+    hold_group = 0.0
 
     def __init__(
-        self, message: str = "", *, delay: Duration | None = None, hold_queue: Duration = 0
+        self,
+        message: str = "",
+        *,
+        delay: Duration | None = None,
+        hold_queue: Duration = 0,
+        hold_group: Duration = 0,
     ) -> None:
         super().__init__(message)
         self.delay = None if delay is None else min(seconds(delay, "delay"), _DELAY_MAX_S)
         self.hold_queue = min(seconds(hold_queue, "hold_queue"), _HOLD_MAX_S)
+        self.hold_group = min(seconds(hold_group, "hold_group"), _HOLD_MAX_S)
 
 
 class Return(Outcome):
@@ -50,11 +58,20 @@ class Return(Outcome):
 
     delay = 0.0
     hold_queue = 0.0
+    hold_group = 0.0
 
-    def __init__(self, message: str = "", *, delay: Duration = 0, hold_queue: Duration = 0) -> None:
+    def __init__(
+        self,
+        message: str = "",
+        *,
+        delay: Duration = 0,
+        hold_queue: Duration = 0,
+        hold_group: Duration = 0,
+    ) -> None:
         super().__init__(message)
         self.delay = min(seconds(delay, "delay"), _DELAY_MAX_S)
         self.hold_queue = min(seconds(hold_queue, "hold_queue"), _HOLD_MAX_S)
+        self.hold_group = min(seconds(hold_group, "hold_group"), _HOLD_MAX_S)
 
 
 class Bury(Outcome):
@@ -83,6 +100,10 @@ class Verdict:
     @property
     def hold(self) -> float:
         return self.error.hold_queue if isinstance(self.error, (Retry, Return)) else 0.0
+
+    @property
+    def hold_group(self) -> float:
+        return self.error.hold_group if isinstance(self.error, (Retry, Return)) else 0.0
 
 
 @dataclass(frozen=True)

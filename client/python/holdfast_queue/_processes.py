@@ -29,7 +29,7 @@ _CANCEL_CHECK_S = 0.1
 _EXIT_S = 5.0
 _START_S = 10.0
 _STARTS_MAX = 3
-_JOB_FIELDS = ("id", "queue", "body", "attempt", "failures", "token", "attributes")
+_JOB_FIELDS = ("id", "queue", "body", "attempt", "failures", "token", "attributes", "group")
 
 
 class ProcessEnded(Exception):

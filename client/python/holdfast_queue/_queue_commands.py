@@ -6,7 +6,7 @@ import abc
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any
 
-from ._checks import known, one_of, optional_text, text
+from ._checks import flag, known, one_of, optional_text, text
 from ._durations import Duration, span, time_of
 from ._errors import HoldfastError
 from ._option_kinds import RateLimit
@@ -44,6 +44,19 @@ def _to_info(queue: Any) -> QueueInfo:
     )
 
 
+def _with_order(options: QueueOptions, ordered: bool) -> QueueOptions:
+    """Adds the two options that group_ordered stands for."""
+    if not ordered:
+        return {"group_max_reserved": 0, "group_failure": "next", **options}
+    full: QueueOptions = {"group_max_reserved": 1, "group_failure": "wait", **options}
+    if full["group_max_reserved"] != 1 or full["group_failure"] == "next":
+        raise ValueError(
+            'group_ordered needs group_max_reserved=1 and group_failure="wait" or "stop"; '
+            "leave these options out"
+        )
+    return full
+
+
 class QueueCommands(abc.ABC):
     """A part of Client."""
 
@@ -54,10 +67,17 @@ class QueueCommands(abc.ABC):
     def get_queue(self, name: str) -> QueueInfo:
         return _to_info(self.call("GetQueue", name=text(name, "name")))
 
-    def update_queue(self, name: str, **options: Unpack[QueueOptions]) -> QueueInfo:
-        """Sets the given options and leaves the others. Creates the queue if necessary."""
+    def update_queue(
+        self, name: str, *, group_ordered: bool | None = None, **options: Unpack[QueueOptions]
+    ) -> QueueInfo:
+        """Sets the given options and leaves the others. Creates the queue if necessary.
+
+        group_ordered: True sets group_max_reserved=1 and group_failure="wait". False resets both.
+        """
         name = text(name, "name")
-        known(options, OPTIONS, "queue option")
+        known(options, [*OPTIONS, "group_ordered"], "queue option")
+        if group_ordered is not None:
+            options = _with_order(options, flag(group_ordered, "group_ordered"))
         queue = {key: OPTIONS[key].to_field(value, key) for key, value in options.items()}
         policy = options.get("retry_policy")
         if policy is not None and 0 < len(given_parts(policy)) < len(vars(policy)):

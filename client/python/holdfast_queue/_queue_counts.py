@@ -19,6 +19,9 @@ class QueueCounts:
     total_enqueued: int
     total_deleted: int
     total_timeouts: int
+    groups: int = 0
+    waiting_groups: int = 0  # they have ready jobs, and may not hand them out
+    stopped_groups: int = 0  # those among them that wait for a buried job
 
 
 def counts_from_proto(counts: Any) -> QueueCounts:

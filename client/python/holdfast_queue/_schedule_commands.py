@@ -20,7 +20,7 @@ _MISSED = ("one", "all", "none")
 
 @dataclass(frozen=True)
 class ScheduleInfo:
-    """A schedule. every: in seconds; 0 with `cron`. body: empty in lists."""
+    """A schedule. every: in seconds; 0 with `cron`. body, group: empty in lists."""
 
     queue: str
     name: str
@@ -36,6 +36,7 @@ class ScheduleInfo:
     missed_count: int
     skipped_count: int
     body: bytes = field(repr=False)
+    group: str | None = None
 
 
 def _timing(cron: str, time_zone: str, every: Duration | None) -> dict[str, Any]:
@@ -67,6 +68,7 @@ def _to_info(schedule: Any) -> ScheduleInfo:
         missed_count=schedule.missed_count,
         skipped_count=schedule.skipped_count,
         body=schedule.job.body,
+        group=schedule.job.group or None,
     )
 
 

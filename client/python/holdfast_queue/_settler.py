@@ -185,15 +185,16 @@ class Settler:
 
 
 def _by_request(batch: list[_Finished]) -> list[list[_Finished]]:
-    """Splits a batch, because a request carries one delay, one hold and one failure report."""
+    """Splits a batch, because a request carries one delay, one of each hold and one report."""
     if batch[0].verdict.kind == "done":
         return [batch]
-    groups: dict[object, list[_Finished]] = {}
+    requests: dict[object, list[_Finished]] = {}
     for one in batch:
         verdict = one.verdict
         report = "" if verdict.kind == "returned" else repr(to_report(verdict.error))
-        groups.setdefault((verdict.kind, verdict.delay, verdict.hold, report), []).append(one)
-    return list(groups.values())
+        key = (verdict.kind, verdict.delay, verdict.hold, verdict.hold_group, report)
+        requests.setdefault(key, []).append(one)
+    return list(requests.values())
 
 
 def settlement(verdict: Verdict, jobs: list[Job], worker: str) -> tuple[str, Any]:
@@ -208,5 +209,7 @@ def settlement(verdict: Verdict, jobs: list[Job], worker: str) -> tuple[str, Any
     fields = {} if delay is None else {"delay": to_proto(delay)}
     if verdict.hold:
         fields["hold_queue"] = to_proto(verdict.hold)
+    if verdict.hold_group:
+        fields["hold_group"] = to_proto(verdict.hold_group)
     failure = to_report(verdict.error, worker) if kind == "failed" else None
     return "Release", messages.ReleaseRequest(leases=leases, mode=mode, failure=failure, **fields)

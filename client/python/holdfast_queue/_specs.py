@@ -28,6 +28,7 @@ class JobOptions(TypedDict, total=False):
     dedup_window: Duration | None
     dedup_scope: Literal["window", "waiting", "done"] | None
     on_repeat: Literal["keep", "replace"] | None
+    group: _checks.Group | None
 
 
 class Item:
@@ -68,6 +69,7 @@ _OPTIONS: dict[str, Any] = {
     "dedup_window": span,
     "dedup_scope": lambda value, name: _checks.one_of(value, name, ("window", "waiting", "done")),
     "on_repeat": lambda value, name: _checks.one_of(value, name, ("keep", "replace")),
+    "group": _checks.group_name,
 }
 
 

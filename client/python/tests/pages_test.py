@@ -66,6 +66,9 @@ class ExamplesTest(unittest.TestCase):
             code = (EXAMPLES / "features.py").read_text(encoding="utf-8")
             exec(code.replace("127.0.0.1:7400", cluster.endpoints), {})
             self.assertEqual(hf.get_schedule("backups", "nightly").time_zone, "Europe/Berlin")
+            printed = self.run_example("groups.py", cluster.endpoints, "tenant-42 204")
+            self.assertEqual(printed, "tenant-42 200\ntenant-42 204\n")
+            self.assertEqual([group.name for group in hf.list_groups("webhooks")], ["tenant-7"])
 
     def test_the_users_test_passes(self) -> None:
         example = runpy.run_path(str(EXAMPLES / "sign_up_test.py"))

@@ -26,10 +26,10 @@ def reserved(method, **options):
     return call
 
 
-def fill(max_bytes):
+def fill(max_bytes, **options):
     def call(hf, q):
         hf.update_queue(q, max_bytes=max_bytes)
-        hf.enqueue(q, bytes(100), attributes={"a": "b" * 200}, dedup_key="k")
+        hf.enqueue(q, bytes(100), attributes={"a": "b" * 200}, dedup_key="k", **options)
 
     return call
 
@@ -46,6 +46,10 @@ ACCEPTED = [
     enqueue(dedup_scope="window", on_repeat="keep", lease=0, ttl="1ms"),
     update(max_rate=RateLimit(10**6, "1d", 10**6), retry_policy=RetryPolicy(1, "1d", "1d", 10)),
     fill(308),
+    fill(311, group="g"),
+    enqueue(group="é" * 64),
+    update(group_max_rate=RateLimit(10**6, "1d", 10**6), group_runs=True),
+    reserved("release", hold_group="1h"),
     schedule(bytes(64 << 10), every="366d", attributes=attributes(30, 510)),
     *(schedule(cron=cron) for cron in ("@Yearly", "0 0 29 feb *", "5 0 0 30 2 mon")),
     *(schedule(cron=cron) for cron in ("0 5-1 * * *", "0 0 L * *", "0 0 15W * *")),
@@ -76,6 +80,15 @@ REFUSED = [
         for one in (["2d"], [5, 2], [1, 2, 0.5], [1, 2, 11])
     ),
     fill(307),
+    fill(310, group="g"),
+    *(enqueue(group=group) for group in ("é" * 65, "a\n", "\x7f")),
+    schedule(group="a\tb"),
+    update(group_max_reserved=2**63),
+    update(group_max_rate=RateLimit(1, "2d")),
+    reserved("release", hold_group="2h"),
+    lambda hf, q: list(hf.list_groups(q)),
+    lambda hf, q: list(hf.list_groups(q, name="x" * 129)),
+    lambda hf, q: list(hf.list_jobs(q, "ready", group="x" * 129)),
     schedule(name="a b"),
     schedule(bytes((64 << 10) + 1)),
     *(schedule(every=every) for every in (None, 0, 0.5, 1.0005, "367d")),
@@ -134,7 +147,7 @@ class RefusalsTest(NodeTest):
         for name, call in {
             "GetNodeInfo": lambda hf: hf.call("GetNodeInfo"),
             "buried": lambda hf: hf.call("Enqueue", queue="q", jobs=[{"buried": True}]),
-            "filter": lambda hf: hf.call("ListJobs", queue="q", filter={"min_failures": 1}),
+            "bound": lambda hf: hf.call("ListJobs", queue="q", state=1, filter={"bound": "1"}),
             "request_id": lambda hf: [hf.call("Reserve", queues="q", request_id="a") for _ in "12"],
             "cron": lambda hf: hf.preview_schedule(cron="@daily"),
         }.items():
