@@ -1,14 +1,21 @@
 // Jobs that arrive after the event loop was blocked. They may have waited in the connection for as
 // long as the block, unseen, while their leases ran out: each is renewed before it may start.
+// The later jobs of its group stay behind it, and go back if it is lost.
 
 import { fromDuration } from './duration';
 import type { Job } from './generated/holdfast/v1/job';
+import { ReleaseMode } from './generated/holdfast/v1/settle';
 import type { Nodes } from './nodes';
+import { groupKey } from './runs';
 
 export const TICK_MS = 250;
 /** How long after a block what is read may still be old. */
 const AFTERMATH_MS = 1_000;
 const CHECKS_MAX = 100;
+
+function hasGroupOf(jobs: Job[], job: Job): boolean {
+  return Boolean(job.group) && jobs.some((other) => groupKey(other) === groupKey(job));
+}
 
 export class Arrivals {
   /** Jobs whose leases are being checked. */
@@ -38,7 +45,7 @@ export class Arrivals {
     const old: Job[] = [];
     for (const job of jobs) {
       const remainingMs = fromDuration(job.leaseRemaining);
-      if (lagMs > remainingMs / 4) old.push(job);
+      if (lagMs > remainingMs / 4 || hasGroupOf(old, job)) old.push(job);
       else this.accept(job, remainingMs - lagMs);
     }
     if (old.length > 0) void this.check(old);
@@ -48,6 +55,7 @@ export class Arrivals {
   private async check(jobs: Job[]): Promise<void> {
     this.checking += jobs.length;
     let open = jobs;
+    const lost: Job[] = [];
     for (let tries = 0; open.length > 0 && tries < CHECKS_MAX; ++tries) {
       const sent = performance.now();
       const request = { leases: open.map((job) => job.lease ?? {}) };
@@ -61,9 +69,17 @@ export class Arrivals {
       checked.forEach((job, i) => {
         const result = results[i];
         const remainingMs = fromDuration(result?.leaseRemaining);
-        if (result === undefined || result.error !== undefined) this.checking -= 1;
-        else if (lagMs > remainingMs / 4) open.push(job);
-        else {
+        if (result === undefined || result.error !== undefined) {
+          this.checking -= 1;
+          lost.push(job);
+        } else if (hasGroupOf(lost, job)) {
+          this.checking -= 1;
+          const release = { leases: [job.lease ?? {}], mode: ReleaseMode.RETURN };
+          // If this fails, the lease ends by itself.
+          this.nodes.call('release', release).catch(() => undefined);
+        } else if (lagMs > remainingMs / 4 || hasGroupOf(open, job)) {
+          open.push(job);
+        } else {
           this.checking -= 1;
           this.accept(job, remainingMs - lagMs);
         }

@@ -59,7 +59,7 @@ export class RetryRules {
       return { ...verdict, delayMs: waitMs(backoff, failures, this.random) };
     } catch (error) {
       // A function of the program's own threw, or returned no length of time.
-      return { kind: 'fail', error, delayMs: waitMs(DEFAULT_BACKOFF, failures, this.random) };
+      return { ...verdict, error, delayMs: waitMs(DEFAULT_BACKOFF, failures, this.random) };
     }
   }
 

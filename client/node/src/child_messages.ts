@@ -15,7 +15,8 @@ export interface PackedError {
   /** Name, message, stack, and simple properties such as `code`. */
   fields: Record<string, unknown>;
   unfinished: boolean;
-  verdict: { kind: Verdict['kind']; delayMs?: number; holdMs?: number } | undefined;
+  verdict:
+    { kind: Verdict['kind']; delayMs?: number; holdMs?: number; groupHoldMs?: number } | undefined;
 }
 
 export type ToChild =
@@ -49,7 +50,11 @@ export function packError(error: unknown): PackedError {
 }
 
 function emptyError({ fields, unfinished, verdict }: PackedError): Error {
-  const options = { delay: verdict?.delayMs, holdQueue: verdict?.holdMs };
+  const options = {
+    delay: verdict?.delayMs,
+    holdQueue: verdict?.holdMs,
+    holdGroup: verdict?.groupHoldMs,
+  };
   if (verdict?.kind === 'fail') return new Retry(options);
   if (verdict?.kind === 'return') return new Return(options);
   if (verdict?.kind === 'bury') return new Bury('');

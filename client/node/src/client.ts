@@ -18,12 +18,13 @@ import {
   toJobSpec,
 } from './job_spec';
 import { Leases } from './leases';
+import type { LoopSetup } from './loop_setup';
 import { Nodes, type Service } from './nodes';
 import { OptionNames } from './options';
 import { type EnqueueResult, Producer, type ProducerLimits } from './producer';
 import { ScheduleCommands } from './schedule_commands';
 import { optional, toFunction, toText, wholeNumber } from './values';
-import { type LoopSetup, WorkLoop } from './work_loop';
+import { WorkLoop } from './work_loop';
 import type { Worker } from './worker';
 
 export interface ClientOptions {

@@ -3,6 +3,7 @@
 import { Client, type ClientOptions } from './client';
 import { type Span, toDuration, toMs } from './duration';
 import { LeaseLost } from './errors';
+import { toJobMessage } from './fake_messages';
 import { checkRequest } from './fake_rules';
 import { JobState } from './generated/holdfast/v1/job';
 import { runHandler } from './handler';
@@ -66,11 +67,11 @@ export class FakeHoldfast extends Client {
     const { queues, handler, rules, name, leaseMs } = worker.setup;
     checkRequest('reserve', { queues, lease: toDuration(leaseMs) });
     for (let ran = 0; ; ++ran) {
-      const stored = this.state.reserve(queues);
+      const [stored] = this.state.reserve(queues);
       if (stored === undefined) return ran;
       if (ran === maxJobs) throw new Error(`more than ${maxJobs} jobs: do handlers add more?`);
       const cancellation = new Cancellation();
-      const job = new Job(this.fake.toMessage(stored), cancellation, this.codec);
+      const job = new Job(toJobMessage(this.state, stored), cancellation, this.codec);
       this.running.set(job.id, cancellation);
       const verdict = await runHandler(handler, job);
       this.running.delete(job.id);
@@ -100,7 +101,7 @@ export class FakeHoldfast extends Client {
     return [...this.state.jobs.values()]
       .filter((job) => job.queue === name && (wanted === undefined || job.state === wanted))
       .map((stored) => {
-        const info = toJobInfo(this.fake.toMessage(stored));
+        const info = toJobInfo(toJobMessage(this.state, stored));
         return Object.defineProperty(info as JobInfo & { data: unknown }, 'data', {
           enumerable: true,
           get: () => this.codec.decode(info.body),
@@ -112,7 +113,7 @@ export class FakeHoldfast extends Client {
   makeJob<T>(data: T, options: MadeJobOptions = {}): Job<T> {
     const { queue = 'fake', attempt = 1, ...rest } = MADE_JOB_OPTIONS.read(options);
     wholeNumber(attempt, 'attempt', 1, 2 ** 32 - 1);
-    const { body, attributes, priority } = toJobSpec(data, rest, this.codec);
+    const { body, attributes, priority, group } = toJobSpec(data, rest, this.codec);
     const lease = { jobId: 1n, token: BigInt(attempt) };
     const attempts = { attempts: attempt, failures: attempt - 1 };
     const message = {
@@ -121,6 +122,7 @@ export class FakeHoldfast extends Client {
       body,
       attributes,
       priority,
+      group,
       lease,
       ...attempts,
     };

@@ -7,7 +7,7 @@ import { invalid } from './fake_errors';
 import type { Duration } from './generated/google/protobuf/duration';
 import type { PutScheduleRequest, Timing } from './generated/holdfast/schedule/v1/schedule';
 import { DedupScope, type JobSpec, type Lease, OnRepeat } from './generated/holdfast/v1/job';
-import type { Queue } from './generated/holdfast/v1/queue';
+import type { Queue, RateLimit } from './generated/holdfast/v1/queue';
 import type { RequestOf, UnaryMethod } from './node';
 import type { OptionKind } from './option_kinds';
 import { OPTION_TABLE, type QueueOptions } from './option_table';
@@ -70,10 +70,23 @@ function attributes(field: string, job: JobSpec, pairsMax: number, bytesMax: num
   between(field, Buffer.byteLength(pairs.flat().join('')), 0, bytesMax, ' bytes');
 }
 
+function groupLength(field: string, text = ''): void {
+  between(field, Buffer.byteLength(text), 0, 128, ' bytes');
+}
+
+function rate(field: string, { jobs = 0, period, burst }: RateLimit = {}): void {
+  if (burst || period) between(`${field}.jobs`, jobs, 1, 1e6);
+  span(`${field}.period`, period, [1_000, DAY_MS]);
+}
+
 function jobSpec(at: string, job: JobSpec, bodyBytesMax: number): void {
   between(`${at}.body`, job.body?.length ?? 0, 0, bodyBytesMax, ' bytes');
   attributes(`${at}.attributes`, job, 32, 16 << 10);
   between(`${at}.dedup_key`, Buffer.byteLength(job.dedupKey ?? ''), 0, 255, ' bytes');
+  groupLength(`${at}.group`, job.group);
+  if (Buffer.from(job.group ?? '').some((byte) => byte < 0x20 || byte === 0x7f)) {
+    throw invalid(`${at}.group`, 'has a control character');
+  }
   span(`${at}.delay`, job.delay, DELAY);
   span(`${at}.lease`, job.lease, LEASE);
   span(`${at}.ttl`, job.ttl, TTL);
@@ -104,13 +117,13 @@ function queueOptions(queue: Queue = {}): void {
     const value = queue[key as keyof QueueOptions];
     if (value !== undefined) queueOption(option, value);
   }
-  const { retryPolicy = {}, maxRate = {} } = queue;
+  const { retryPolicy = {} } = queue;
   const { backoffMin, backoffMax, multiplierPercent } = retryPolicy;
   span('queue.retry_policy.backoff_min', backoffMin, UP_TO_A_DAY);
   span('queue.retry_policy.backoff_max', backoffMax, [fromDuration(backoffMin), DAY_MS]);
   between('queue.retry_policy.multiplier_percent', multiplierPercent || 200, 100, 1_000);
-  if (maxRate.burst || maxRate.period) between('queue.max_rate.jobs', maxRate.jobs ?? 0, 1, 1e6);
-  span('queue.max_rate.period', maxRate.period, [1_000, DAY_MS]);
+  rate('queue.max_rate', queue.maxRate);
+  rate('queue.group_max_rate', queue.groupMaxRate);
 }
 
 function isTimeZone(timeZone: string): boolean {
@@ -177,6 +190,7 @@ const RULES: { [M in UnaryMethod]?: (request: RequestOf<M>) => void } = {
   bury: (request) => leases(request.leases),
   release(request) {
     span('hold_queue', request.holdQueue, [0, 3_600_000]);
+    span('hold_group', request.holdGroup, [0, 3_600_000]);
     span('delay', request.delay, DELAY);
     leases(request.leases);
   },
@@ -187,7 +201,15 @@ const RULES: { [M in UnaryMethod]?: (request: RequestOf<M>) => void } = {
   peek({ jobId }) {
     if (jobId === 0n) throw invalid('job_id', 'is 0');
   },
-  listJobs: ({ queue }) => name('queue', queue),
+  listJobs({ queue, filter }) {
+    name('queue', queue);
+    groupLength('filter.group', filter?.group);
+  },
+  listGroups(request) {
+    name('queue', request.queue);
+    groupLength('name', request.name);
+    groupLength('prefix', request.prefix);
+  },
   kick: ({ queue }) => name('queue', queue),
   kickJobs: ({ jobIds }) => ids('job_ids', jobIds),
   deleteJobs: ({ jobIds }) => ids('job_ids', jobIds),

@@ -1,21 +1,22 @@
 // Answers the calls of a client from the state of the fake, with the errors of the server.
 
-import { fromDuration, toDuration, toTimestamp } from './duration';
+import { fromDuration } from './duration';
 import { Unavailable, fromStatus } from './errors';
 import { refusal } from './fake_errors';
+import { toJobMessage, toQueueMessage } from './fake_messages';
+import type { StoredJob, StoredQueue } from './fake_records';
 import { checkRequest } from './fake_rules';
 import { FakeSchedules } from './fake_schedules';
 import type { Status } from './generated/google/rpc/status';
-import { type Job, type JobSpec, JobState, type Lease } from './generated/holdfast/v1/job';
+import { type JobSpec, JobState, type Lease } from './generated/holdfast/v1/job';
 import type { EnqueueResult } from './generated/holdfast/v1/enqueue';
-import type { Queue } from './generated/holdfast/v1/queue';
+import type { JobGroup } from './generated/holdfast/v1/queue';
 import { ReleaseMode } from './generated/holdfast/v1/settle';
 import { sizeOf } from './job_spec';
 import type { RequestOf, ResponseOf, UnaryMethod } from './node';
 import type { Service } from './nodes';
-import { OPTION_TABLE } from './option_table';
 import { NEW_CLUSTER_POLICY } from './retry_policy';
-import type { FakeState, StoredJob, StoredQueue } from './fake_state';
+import type { FakeState } from './fake_state';
 
 type Answers = { [M in UnaryMethod]?: (request: RequestOf<M>) => ResponseOf<M> };
 
@@ -23,17 +24,8 @@ interface Results {
   results: { error: Status | undefined }[];
 }
 
+const READS = /^(get|list|peek)/;
 const NO_JOB = (): Status => refusal('NOT_FOUND', 'JOB_NOT_FOUND', 'there is no such job');
-
-/** The options whose default is not 0. */
-function defaultOptions(): Queue {
-  const fields: Record<string, unknown> = {};
-  for (const [name, option] of Object.entries(OPTION_TABLE)) {
-    if (option.kind === 'duration' && option.defaultMs) fields[name] = toDuration(option.defaultMs);
-    if (option.kind === 'count' && option.default) fields[name] = BigInt(option.default);
-  }
-  return fields;
-}
 
 export class FakeService implements Service {
   /** False: every call fails, as without a connection. */
@@ -63,34 +55,12 @@ export class FakeService implements Service {
       }
       checkRequest(method, request);
       resolve(answer(request));
+      if (method !== 'enqueue' && !READS.test(method)) this.state.updateTurns();
     });
   }
 
   close(): void {
     this.connected = false;
-  }
-
-  toMessage(job: StoredJob): Job {
-    const reserved = job.state === JobState.RESERVED;
-    return {
-      id: BigInt(job.id),
-      queue: job.queue,
-      state: job.state,
-      priority: job.priority,
-      body: Buffer.from(job.spec.body ?? []),
-      attributes: { ...job.spec.attributes },
-      dedupKey: job.spec.dedupKey ?? '',
-      lease: reserved ? { jobId: BigInt(job.id), token: job.token } : undefined,
-      leaseExpireTime: reserved ? toTimestamp(job.until) : undefined,
-      leaseDuration: toDuration(job.leaseMs),
-      createTime: toTimestamp(job.createdAt),
-      readyTime: job.state === JobState.DELAYED ? toTimestamp(job.until) : undefined,
-      buriedReason: job.buriedReason,
-      attempts: job.attempts,
-      failures: job.failures,
-      failureRecords: [...job.failureRecords],
-      leaseRemaining: reserved ? toDuration(job.until - this.state.now) : undefined,
-    };
   }
 
   private jobAnswers(): Answers {
@@ -111,11 +81,24 @@ export class FakeService implements Service {
             ? state.jobs.get(Number(jobId))
             : state.list(next.queue ?? '', next.state ?? JobState.READY)[0];
         if (found === undefined) throw fromStatus(NO_JOB());
-        return { job: this.toMessage(found) };
+        return { job: toJobMessage(state, found) };
       },
-      listJobs: ({ queue = '', state: wanted = JobState.READY }) => {
+      listJobs: ({ queue = '', state: wanted = JobState.READY, filter }) => {
         this.find(queue);
-        return { jobs: state.list(queue, wanted).map((job) => this.toMessage(job)) };
+        const jobs = state
+          .list(queue, wanted)
+          .filter((job) => !filter?.group || job.group === filter.group);
+        return { jobs: jobs.map((job) => toJobMessage(state, job)) };
+      },
+      listGroups: ({ queue = '', name, prefix = '', onlyWaiting }) => {
+        const stored = this.find(queue);
+        const all = stored.groups.describe(state.view(stored));
+        const named = all.filter(
+          (one) => (!name || one.name === name) && one.name?.startsWith(prefix),
+        );
+        const hasJobs = (one: JobGroup): unknown =>
+          one.ready || one.delayed || one.reserved || one.buried;
+        return { groups: named.filter((one) => one.wait || (!onlyWaiting && hasJobs(one))) };
       },
       kick: ({ queue = '', maxJobs = 0 }) => {
         this.find(queue);
@@ -159,16 +142,11 @@ export class FakeService implements Service {
     });
     return {
       reserve: ({ queues = [], maxJobs, lease }) => {
-        const jobs: Job[] = [];
-        while (jobs.length < (maxJobs || 1)) {
-          const job = state.reserve(queues, fromDuration(lease));
-          if (job === undefined) break;
-          jobs.push(this.toMessage(job));
-        }
-        return { jobs };
+        const jobs = state.reserve(queues, maxJobs || 1, fromDuration(lease));
+        return { jobs: jobs.map((job) => toJobMessage(state, job)) };
       },
       delete: ({ leases }) => each(leases, (job) => state.jobs.delete(job.id)),
-      release: ({ leases, mode, delay, priority, failure, holdQueue }) =>
+      release: ({ leases, mode, delay, priority, failure, holdQueue, holdGroup }) =>
         each(leases, (job) => {
           const queue = state.queue(job.queue);
           queue.heldUntil = Math.max(queue.heldUntil, state.now + fromDuration(holdQueue));
@@ -176,6 +154,7 @@ export class FakeService implements Service {
           const delayMs = delay && fromDuration(delay);
           if (mode === ReleaseMode.FAIL) state.failByWorker(job, failure, delayMs);
           else state.comeBack(job, delayMs ?? 0);
+          if (fromDuration(holdGroup) > 0) state.holdGroup(job, fromDuration(holdGroup));
         }),
       touch: ({ leases, lease }) =>
         each(leases, (job) => (job.until = state.now + (fromDuration(lease) || job.leaseMs))),
@@ -198,7 +177,7 @@ export class FakeService implements Service {
       return { deletedJobs: BigInt(jobs.length) };
     };
     return {
-      getQueue: ({ name = '' }) => this.describe(this.find(name)),
+      getQueue: ({ name = '' }) => toQueueMessage(state, this.find(name)),
       updateQueue: ({ queue = {}, updateMask = [] }) => {
         const stored = state.queue(queue.name ?? '');
         const paths = updateMask.map((path) =>
@@ -206,7 +185,7 @@ export class FakeService implements Service {
         );
         const changed = Object.entries(queue).filter(([name]) => paths.includes(name));
         stored.options = { ...stored.options, ...Object.fromEntries(changed) };
-        return this.describe(stored);
+        return toQueueMessage(state, stored);
       },
       // Only to complete a queue's own policy. In a queue without one, the worker's backoff applies.
       getQueueDefaults: () => ({ retryPolicy: NEW_CLUSTER_POLICY }),
@@ -217,7 +196,7 @@ export class FakeService implements Service {
         queues: [...state.queues.values()]
           .filter(({ name }) => name.startsWith(prefix))
           .sort((a, b) => (a.name < b.name ? -1 : 1))
-          .map((queue) => this.describe(queue)),
+          .map((queue) => toQueueMessage(state, queue)),
       }),
       deleteQueue: ({ name = '' }) => {
         const answer = purge(name, []);
@@ -230,7 +209,7 @@ export class FakeService implements Service {
         return {};
       },
       resumeQueue: ({ queue = '' }) => {
-        Object.assign(this.find(queue), { pausedUntil: 0, heldUntil: 0 });
+        Object.assign(this.find(queue), { pausedUntil: 0, heldUntil: 0 }).groups.holds.clear();
         return {};
       },
     };
@@ -257,30 +236,5 @@ export class FakeService implements Service {
       throw fromStatus(refusal('NOT_FOUND', 'QUEUE_NOT_FOUND', `there is no queue ${name}`));
     }
     return queue;
-  }
-
-  private describe(queue: StoredQueue): Queue {
-    const { state } = this;
-    const jobs = [...state.jobs.values()].filter((job) => job.queue === queue.name);
-    const count = (wanted: JobState): bigint =>
-      BigInt(jobs.filter((job) => job.state === wanted).length);
-    return {
-      ...defaultOptions(),
-      ...queue.options,
-      name: queue.name,
-      createTime: toTimestamp(queue.createdAt),
-      paused: queue.pausedUntil > state.now,
-      holdEndTime: queue.heldUntil > state.now ? toTimestamp(queue.heldUntil) : undefined,
-      counts: {
-        ready: count(JobState.READY),
-        delayed: count(JobState.DELAYED),
-        reserved: count(JobState.RESERVED),
-        buried: count(JobState.BURIED),
-        bytes: BigInt(jobs.reduce((sum, job) => sum + job.bytes, 0)),
-        totalEnqueued: BigInt(queue.enqueued),
-        totalDeleted: BigInt(queue.enqueued - jobs.length),
-        totalTimeouts: BigInt(queue.timeouts),
-      },
-    };
   }
 }

@@ -2,53 +2,19 @@
 // failures, retry policies, ttl, rates and deduplication.
 
 import { fromDuration, toTimestamp } from './duration';
-import type { Schedule } from './generated/holdfast/schedule/v1/schedule';
+import { FakeBucket } from './fake_bucket';
+import { FakeGroups, type QueueView, jobsIn } from './fake_groups';
+import type { StoredJob, StoredQueue } from './fake_records';
 import {
   BuriedReason,
   DedupScope,
   FailureCause,
-  type FailureRecord,
   type FailureReport,
   type JobSpec,
   JobState,
   OnRepeat,
 } from './generated/holdfast/v1/job';
-import { ExpiryAction, type Queue } from './generated/holdfast/v1/queue';
-
-export interface StoredJob {
-  readonly id: number;
-  readonly queue: string;
-  readonly spec: JobSpec;
-  readonly createdAt: number;
-  readonly bytes: number;
-  /** When its ttl ends; Infinity: never. */
-  expiresAt: number;
-  state: JobState;
-  priority: number;
-  /** When its state ends by itself: of a delayed or reserved job. */
-  until: number;
-  leaseMs: number;
-  token: bigint;
-  attempts: number;
-  failures: number;
-  readonly failureRecords: FailureRecord[];
-  buriedReason: BuriedReason;
-}
-
-export interface StoredQueue {
-  readonly name: string;
-  readonly createdAt: number;
-  options: Queue;
-  pausedUntil: number;
-  heldUntil: number;
-  /** The rate limit's token bucket, as it was after the last hand-out. */
-  bucket: { tokens: number; at: number };
-  readonly schedules: Map<string, Schedule>;
-  enqueued: number;
-  timeouts: number;
-  /** `until` is Infinity for a key that ends with its job. */
-  readonly dedup: Map<string, { id: number; until: number }>;
-}
+import { ExpiryAction } from './generated/holdfast/v1/queue';
 
 const DEFAULT_PRIORITY = 1024;
 const DEFAULT_LEASE_MS = 60_000;
@@ -70,7 +36,8 @@ export class FakeState {
       options: {},
       pausedUntil: 0,
       heldUntil: 0,
-      bucket: { tokens: Infinity, at: 0 },
+      bucket: new FakeBucket(),
+      groups: new FakeGroups(),
       schedules: new Map(),
       enqueued: 0,
       timeouts: 0,
@@ -103,6 +70,7 @@ export class FakeState {
       id,
       queue: queueName,
       spec,
+      group: spec.group ?? '',
       bytes,
       createdAt: this.now,
       expiresAt: ttl > 0 ? this.now + ttl : Infinity,
@@ -117,6 +85,7 @@ export class FakeState {
       buriedReason: BuriedReason.UNSPECIFIED,
     });
     queue.enqueued += 1;
+    if (!queue.groups.turns.has(spec.group ?? '')) queue.groups.updateTurns(this.view(queue));
     if (spec.dedupKey) {
       const window = fromDuration(spec.dedupWindow) || fromDuration(queue.options.dedupWindow);
       const timed = (spec.dedupScope ?? DedupScope.WINDOW) === DedupScope.WINDOW;
@@ -126,46 +95,72 @@ export class FakeState {
     return id;
   }
 
+  view({ name, options }: StoredQueue): QueueView {
+    const jobs = [...this.jobs.values()].filter((job) => job.queue === name);
+    return { options, jobs, now: this.now };
+  }
+
   /** Jobs of one state, in its order. */
   list(queue: string, state: JobState): StoredJob[] {
-    const jobs = [...this.jobs.values()].filter(
-      (job) => job.queue === queue && job.state === state,
-    );
-    const byPriority = state === JobState.READY;
-    return jobs.sort(
-      (a, b) => (byPriority ? a.priority - b.priority : a.until - b.until) || a.id - b.id,
+    const jobs = [...this.jobs.values()].filter((job) => job.queue === queue);
+    return jobsIn(state, jobs);
+  }
+
+  /** After a change that may let a group go, or make it wait. */
+  updateTurns(): void {
+    for (const queue of this.queues.values()) queue.groups.updateTurns(this.view(queue));
+  }
+
+  /** Leases the next ready jobs of the queues. */
+  reserve(names: readonly string[], maxJobs = 1, leaseMs = 0): StoredJob[] {
+    const taken: StoredJob[] = [];
+    let run: StoredJob[] = [];
+    while (taken.length < maxJobs) {
+      const queues = names.flatMap((name) => this.queues.get(name) ?? []);
+      const open = queues.filter((queue) => this.admits(queue));
+      const last = open.find(({ name }) => name === run[0]?.queue);
+      let job = last?.groups.nextOfRun(this.view(last), run);
+      if (job === undefined) {
+        const next = open.flatMap((queue) => queue.groups.updateTurns(this.view(queue)) ?? []);
+        job = next.sort((a, b) => a.priority - b.priority || a.id - b.id)[0];
+        run = [];
+      }
+      if (job === undefined) break;
+      this.handOut(job, leaseMs);
+      taken.push(job);
+      run.push(job);
+    }
+    return taken;
+  }
+
+  private admits({ name, options, bucket, pausedUntil, heldUntil }: StoredQueue): boolean {
+    const most = Number(options.maxReserved ?? 0n);
+    if (most > 0 && this.list(name, JobState.RESERVED).length >= most) return false;
+    return (
+      Math.max(pausedUntil, heldUntil) <= this.now && !bucket.waitMs(options.maxRate, this.now)
     );
   }
 
-  /** Leases the next ready job of the queues; undefined: there is none. */
-  reserve(queues: readonly string[], leaseMs = 0): StoredJob | undefined {
-    const open = queues.filter((name) => {
-      const queue = this.queues.get(name);
-      const most = Number(queue?.options.maxReserved ?? 0n);
-      const reserved = most > 0 ? this.list(name, JobState.RESERVED).length : -1;
-      if (queue === undefined || this.tokens(queue) < 1) return false;
-      return Math.max(queue.pausedUntil, queue.heldUntil) <= this.now && reserved < (most || 1);
-    });
-    const ready = open.flatMap((name) => this.list(name, JobState.READY).slice(0, 1));
-    const job = ready.sort((a, b) => a.priority - b.priority || a.id - b.id)[0];
-    if (job === undefined) return undefined;
+  private handOut(job: StoredJob, leaseMs: number): void {
     if (leaseMs > 0) job.leaseMs = leaseMs;
     job.state = JobState.RESERVED;
     job.until = this.now + job.leaseMs;
     job.token += 1n;
     job.attempts += 1;
     const queue = this.queue(job.queue);
-    queue.bucket = { tokens: this.tokens(queue) - 1, at: this.now };
+    queue.bucket.take(queue.options.maxRate, this.now);
+    queue.groups.handOut(job.group, queue.options, this.now);
     if (job.spec.dedupScope === DedupScope.WAITING) this.freeKey(job);
-    return job;
   }
 
-  /** How many jobs the rate limit allows now. */
-  private tokens({ options: { maxRate }, bucket }: StoredQueue): number {
-    if (!maxRate?.jobs) return Infinity;
-    const gained =
-      ((this.now - bucket.at) * maxRate.jobs) / (fromDuration(maxRate.period) || 1_000);
-    return Math.min(maxRate.burst || 1, bucket.tokens + gained);
+  /** After its release. A job without a group waits itself. */
+  holdGroup(job: StoredJob, ms: number): void {
+    const { holds } = this.queue(job.queue).groups;
+    const end = this.now + ms;
+    const isSooner =
+      job.state === JobState.DELAYED ? job.until < end : job.state === JobState.READY;
+    if (job.group) holds.set(job.group, Math.max(holds.get(job.group) ?? 0, end));
+    else if (isSooner) this.comeBack(job, ms);
   }
 
   private freeKey({ id, queue, spec: { dedupKey = '' } }: StoredJob): void {
@@ -249,8 +244,11 @@ export class FakeState {
       } else {
         this.expire(next.job);
       }
+      const queue = this.queue(next.job.queue);
+      queue.groups.updateTurns(this.view(queue));
     }
     this.now = target;
+    this.updateTurns();
   }
 
   private nextDue(target: number): { job: StoredJob; at: number } | undefined {

@@ -26,7 +26,7 @@ export const JOB_HINTS: Hints = {
   telemetry: "use the client's 'inject'",
   'parent failParentOnFailure continueParentOnFailure ignoreDependencyOnFailure': NONE,
   'removeDependencyOnFailure keepLogs stackTraceLimit sizeLimit timestamp prevMillis': NONE,
-  'db group': NONE,
+  db: NONE,
 };
 
 export const TIMING_HINTS: Hints = {
@@ -55,7 +55,8 @@ export const WORKER_HINTS: Hints = {
     NONE,
   'minPriority maxPriority ignoreStartAfter heartbeatRefreshSeconds maximumRateLimitDelay': NONE,
   'blockingConnection sharedConnection skipWaitingForReady': NONE,
-  'priority orderByCreatedOn groupConcurrency localGroupConcurrency': NONE,
+  'groupConcurrency localGroupConcurrency': 'call updateQueue with groupMaxReserved',
+  'priority orderByCreatedOn': NONE,
 };
 
 export const CLIENT_HINTS: Hints = {
@@ -85,4 +86,8 @@ export const POLICY_HINTS: Hints = {
   jitter: 'each wait is always up to a quarter longer',
 };
 
-export const RATE_HINTS: Hints = { max: "use 'jobs'", duration: "use 'period'", groupKey: NONE };
+export const RATE_HINTS: Hints = {
+  max: "use 'jobs'",
+  duration: "use 'period'",
+  groupKey: "use 'groupMaxRate', and the job option 'group'",
+};

@@ -15,14 +15,28 @@ export {
 export type { HoldfastEvent } from './events';
 export type { FailureRecord } from './failures';
 export { FakeHoldfast, type DrainOptions } from './fake_holdfast';
+export type { GroupInfo, ListGroupsOptions } from './group_commands';
 export type { Handler } from './handler';
 export { Item } from './item';
 export type { Job } from './job';
-export type { JobInfo, Lease, ReleaseOptions, ReserveOptions } from './job_commands';
+export type {
+  JobInfo,
+  Lease,
+  ListJobsOptions,
+  ReleaseOptions,
+  ReserveOptions,
+} from './job_commands';
 export type { EnqueueOptions } from './job_spec';
 export type { Middleware } from './middleware';
 export type { EnqueueResult } from './producer';
-export type { JobState, QueueCounts, QueueInfo, QueueOptions, RateLimit } from './queue_commands';
+export type {
+  JobState,
+  QueueCounts,
+  QueueInfo,
+  QueueOptions,
+  RateLimit,
+  UpdateQueueOptions,
+} from './queue_commands';
 export type { RetryPolicy } from './retry_policy';
 export type { ScheduleInfo, ScheduleOptions, Timing } from './schedule_commands';
 export {

@@ -30,6 +30,8 @@ export class Job<T = unknown> {
   readonly failures: number;
   readonly priority: number;
   readonly attributes: Readonly<Record<string, string>>;
+  /** As enqueued. Undefined: it has none. */
+  readonly group: string | undefined;
   /** Exactly what was enqueued. */
   readonly body: Buffer;
   /**
@@ -52,6 +54,7 @@ export class Job<T = unknown> {
     this.failures = message.failures ?? 0;
     this.priority = message.priority ?? 0;
     this.attributes = message.attributes ?? {};
+    this.group = message.group || undefined;
     this.body = message.body ?? Buffer.alloc(0);
     this.token = message.lease?.token ?? 0n;
     this.createdAt = fromTimestamp(message.createTime) ?? new Date(0);
@@ -98,6 +101,7 @@ export class Job<T = unknown> {
       failures,
       priority,
       attributes,
+      group: this.group,
       body,
       lease: { token },
       ...times,

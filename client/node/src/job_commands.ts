@@ -12,11 +12,22 @@ import {
   JobView,
 } from './generated/holdfast/v1/job';
 import { ReleaseMode } from './generated/holdfast/v1/settle';
+import { GroupCommands } from './group_commands';
 import { identity } from './identity';
 import { Cancellation, Job } from './job';
 import { OptionNames } from './options';
-import { type JobState, QueueCommands, toState } from './queue_commands';
-import { numeric, optional, show, toFlag, toList, toText, toUint32, toUint64 } from './values';
+import { type JobState, toState } from './queue_commands';
+import {
+  numeric,
+  optional,
+  show,
+  toFlag,
+  toGroup,
+  toList,
+  toText,
+  toUint32,
+  toUint64,
+} from './values';
 
 /** The right to work on a job: a Job is one. */
 export interface Lease {
@@ -33,6 +44,7 @@ export interface JobInfo {
   body: Buffer;
   attributes: Record<string, string>;
   dedupKey: string;
+  group?: string | undefined;
   attempts: number;
   failures: number;
   /** Why it failed: the first record and the last four, oldest first. */
@@ -63,6 +75,13 @@ export interface ReleaseOptions {
   error?: unknown;
   /** The queue hands out no jobs for this long, at most an hour. For an HTTP 429, for example. */
   holdQueue?: Span;
+  /** The same for the job's group. A job without a group waits that long itself. */
+  holdGroup?: Span;
+}
+
+export interface ListJobsOptions {
+  /** Only the jobs that were enqueued with this group. */
+  group?: string | number | bigint;
 }
 
 const STATE_NAMES: Readonly<Record<StateMessage, JobInfo['state']>> = {
@@ -90,6 +109,7 @@ export function toJobInfo(job: JobMessage): JobInfo {
     body: job.body ?? Buffer.alloc(0),
     attributes: job.attributes ?? {},
     dedupKey: job.dedupKey ?? '',
+    group: job.group || undefined,
     attempts: job.attempts ?? 0,
     failures: job.failures ?? 0,
     failureRecords: (job.failureRecords ?? []).map(toFailureRecord),
@@ -109,7 +129,9 @@ const RELEASE_OPTIONS = new OptionNames<ReleaseOptions>('release', [
   'failed',
   'error',
   'holdQueue',
+  'holdGroup',
 ]);
+const LIST_OPTIONS = new OptionNames<ListJobsOptions>('listJobs', ['group']);
 const BURY_OPTIONS = new OptionNames<{ error?: unknown }>('bury', ['error']);
 const DELETE_OPTIONS = new OptionNames<{ cancelReserved?: boolean }>('deleteJobs', [
   'cancelReserved',
@@ -152,7 +174,7 @@ function errorsOf(results: { error?: Status | undefined }[] = []): (HoldfastErro
 
 const KICKED_PER_CALL = 1_000;
 
-export abstract class JobCommands extends QueueCommands {
+export abstract class JobCommands extends GroupCommands {
   /** @internal */
   abstract readonly codec: Codec;
 
@@ -162,12 +184,18 @@ export abstract class JobCommands extends QueueCommands {
   }
 
   /** The jobs of one state, in its order: the next one first. */
-  async *listJobs(queue: string, state: JobState): AsyncGenerator<JobInfo, void, undefined> {
+  async *listJobs(
+    queue: string,
+    state: JobState,
+    options: ListJobsOptions = {},
+  ): AsyncGenerator<JobInfo, void, undefined> {
+    const group = optional(toGroup, LIST_OPTIONS.read(options).group, 'group');
     let pageToken = '';
     do {
       const request = {
         queue: toText(queue, 'queue'),
         state: toState(state),
+        filter: group === undefined ? undefined : { group },
         pageToken,
         view: JobView.FULL,
       };
@@ -239,7 +267,7 @@ export abstract class JobCommands extends QueueCommands {
 
   /** Gives the job back. */
   async release(lease: Lease, options: ReleaseOptions = {}): Promise<void> {
-    const { error, failed = false, delay, priority, holdQueue } = RELEASE_OPTIONS.read(options);
+    const { error, failed = false, delay, priority, ...holds } = RELEASE_OPTIONS.read(options);
     const failure = error === undefined ? undefined : toReport(error);
     const request = {
       ...leasesOf(lease),
@@ -247,7 +275,8 @@ export abstract class JobCommands extends QueueCommands {
       delay: optionalDuration(delay, 'delay'),
       priority: optional(toUint32, priority, 'priority'),
       failure,
-      holdQueue: optionalDuration(holdQueue, 'holdQueue'),
+      holdQueue: optionalDuration(holds.holdQueue, 'holdQueue'),
+      holdGroup: optionalDuration(holds.holdGroup, 'holdGroup'),
     };
     throwFirst((await this.service.call('release', request)).results);
   }

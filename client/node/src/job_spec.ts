@@ -5,7 +5,7 @@ import { type Span, optionalDuration } from './duration';
 import { JOB_HINTS } from './foreign_options';
 import { DedupScope, type JobSpec, OnRepeat } from './generated/holdfast/v1/job';
 import { OptionNames } from './options';
-import { oneOf, optional, show, tagOf, toObject, toText, wholeNumber } from './values';
+import { oneOf, optional, show, tagOf, toGroup, toObject, toText, wholeNumber } from './values';
 
 export interface EnqueueOptions {
   /** How long the job waits before it is ready. By default, it is ready at once. */
@@ -26,6 +26,8 @@ export interface EnqueueOptions {
   dedupScope?: 'window' | 'waiting' | 'done';
   /** `replace`: this job replaces a waiting job with the same key, and gets a new id. */
   onRepeat?: 'keep' | 'replace';
+  /** Such as a tenant's id. The groups of a queue take turns. Null: no group. */
+  group?: string | number | bigint | null | undefined;
   /** How long the call may take, including retries. By default the client's. */
   timeout?: Span;
 }
@@ -47,6 +49,7 @@ export const JOB_OPTION_NAMES = [
   'dedupWindow',
   'dedupScope',
   'onRepeat',
+  'group',
 ] as const;
 
 /** @internal */
@@ -106,6 +109,7 @@ export function toJobSpec(data: unknown, options: EnqueueOptions, codec: Codec):
     dedupWindow: optionalDuration(options.dedupWindow, 'dedupWindow'),
     dedupScope: optional(oneOf<DedupScope>, options.dedupScope, 'dedupScope', SCOPES),
     onRepeat: optional(oneOf<OnRepeat>, options.onRepeat, 'onRepeat', ON_REPEAT),
+    group: optional(toGroup, options.group, 'group'),
   };
 }
 
@@ -115,6 +119,7 @@ export function toJobSpec(data: unknown, options: EnqueueOptions, codec: Codec):
  */
 export function sizeOf(spec: JobSpec): number {
   let bytes = 64 + (spec.body?.length ?? 0) + (spec.dedupKey?.length ?? 0) * 3;
+  bytes += (spec.group?.length ?? 0) * 3;
   for (const [name, value] of Object.entries(spec.attributes ?? {})) {
     bytes += 16 + (name.length + value.length) * 3;
   }

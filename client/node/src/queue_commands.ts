@@ -9,7 +9,7 @@ import { fromField, toField } from './option_kinds';
 import { OPTION_TABLE, type QueueOptions } from './option_table';
 import { OptionNames } from './options';
 import { completePolicy } from './retry_policy';
-import { oneOf, optional, tagOf, toList, toText } from './values';
+import { oneOf, optional, tagOf, toFlag, toList, toText } from './values';
 
 export type { RateLimit } from './option_kinds';
 export type { QueueOptions } from './option_table';
@@ -26,6 +26,16 @@ export interface QueueCounts {
   totalEnqueued: number;
   totalDeleted: number;
   totalTimeouts: number;
+  groups: number;
+  /** Groups that have ready jobs, and may not hand them out. */
+  waitingGroups: number;
+  /** Those among them that wait for a buried job. */
+  stoppedGroups: number;
+}
+
+export interface UpdateQueueOptions extends QueueOptions {
+  /** True sets `groupMaxReserved: 1` and `groupFailure: 'wait'`. False resets both. */
+  groupOrdered?: boolean;
 }
 
 /** A queue. Spans are in milliseconds. */
@@ -48,7 +58,11 @@ const STATES: Readonly<Record<JobState, StateMessage>> = {
 };
 
 const NAMES = Object.keys(OPTION_TABLE) as (keyof QueueOptions)[];
-const OPTIONS = new OptionNames<QueueOptions>('updateQueue', NAMES, QUEUE_HINTS);
+const OPTIONS = new OptionNames<UpdateQueueOptions>(
+  'updateQueue',
+  [...NAMES, 'groupOrdered'],
+  QUEUE_HINTS,
+);
 
 /** @internal */
 export function toState(state: JobState, name = 'state'): StateMessage {
@@ -66,6 +80,9 @@ function fromCounts(counts: CountsMessage = {}): QueueCounts {
     totalEnqueued: Number(counts.totalEnqueued ?? 0),
     totalDeleted: Number(counts.totalDeleted ?? 0),
     totalTimeouts: Number(counts.totalTimeouts ?? 0),
+    groups: Number(counts.groups ?? 0),
+    waitingGroups: Number(counts.waitingGroups ?? 0),
+    stoppedGroups: Number(counts.stoppedGroups ?? 0),
   };
 }
 
@@ -82,13 +99,26 @@ function toInfo(queue: Queue): QueueInfo {
 }
 
 /** Stricter than other calls: an ignored name or a null would look like a change that was made. */
-function readOptions(given: QueueOptions | null | undefined): QueueOptions {
+function readOptions(given: UpdateQueueOptions | null | undefined): UpdateQueueOptions {
   const [unknown] = tagOf(given) === 'Object' ? OPTIONS.unknown(given ?? {}) : [];
   const options = OPTIONS.read(given);
   if (unknown !== undefined) throw new TypeError(`updateQueue has no option '${unknown}'`);
   const empty = OPTIONS.known.find((name) => (given?.[name] as unknown) === null);
   if (empty === undefined) return options;
   throw new TypeError(`${empty}: null is not a value; leave the option out to keep it`);
+}
+
+/** Replaces `groupOrdered` by the two options that it stands for. */
+function withOrder({ groupOrdered, ...options }: UpdateQueueOptions): QueueOptions {
+  if (groupOrdered === undefined) return options;
+  if (!toFlag(groupOrdered, 'groupOrdered')) {
+    return { groupMaxReserved: 0, groupFailure: 'next', ...options };
+  }
+  const full: QueueOptions = { groupMaxReserved: 1, groupFailure: 'wait', ...options };
+  if (full.groupMaxReserved === 1 && full.groupFailure !== 'next') return full;
+  throw new TypeError(
+    "groupOrdered needs groupMaxReserved 1 and groupFailure 'wait' or 'stop'; leave these out",
+  );
 }
 
 function toMessage(name: string, options: QueueOptions): Queue {
@@ -111,8 +141,8 @@ export abstract class QueueCommands {
   }
 
   /** Sets the given options and leaves the others. Creates the queue if necessary. */
-  async updateQueue(name: string, options: QueueOptions): Promise<QueueInfo> {
-    const set = readOptions(options);
+  async updateQueue(name: string, options: UpdateQueueOptions): Promise<QueueInfo> {
+    const set = withOrder(readOptions(options));
     const queue = toMessage(toText(name, 'queue'), set);
     queue.retryPolicy &&= await completePolicy(this.service, queue.name ?? '', queue.retryPolicy);
     const request = { queue, updateMask: maskOf(set) };

@@ -41,6 +41,8 @@ export interface ScheduleInfo {
   paused: boolean;
   /** Empty in lists. */
   body: Buffer;
+  /** Undefined in lists. */
+  group?: string | undefined;
   nextAt: Date | undefined;
   lastAt: Date | undefined;
   runCount: number;
@@ -84,6 +86,7 @@ function toInfo(schedule: Schedule = {}): ScheduleInfo {
     noOverlap: schedule.noOverlap ?? false,
     paused: schedule.paused ?? false,
     body: schedule.job?.body ?? Buffer.alloc(0),
+    group: schedule.job?.group || undefined,
     nextAt: fromTimestamp(schedule.nextTime),
     lastAt: fromTimestamp(schedule.lastTime),
     runCount: Number(schedule.runCount ?? 0),

@@ -55,6 +55,10 @@ export class Settlements {
     return size;
   }
 
+  get hasUnsent(): boolean {
+    return this.unsent.length > 0;
+  }
+
   add(unsettled: Unsettled): void {
     const { lease, verdict, worker } = unsettled;
     const settled = unsettled.settled.bind(unsettled);
@@ -167,7 +171,8 @@ function actionOf({ lease, verdict, worker }: Unsettled): Omit<Settlement, 'sequ
       const delay = verdict.delayMs === undefined ? undefined : toDuration(verdict.delayMs);
       const failure = verdict.kind === 'fail' ? toReport(verdict.error, worker) : undefined;
       const holdQueue = verdict.holdMs ? toDuration(verdict.holdMs) : undefined;
-      return { releaseJobs: { leases, mode, delay, failure, holdQueue } };
+      const holdGroup = verdict.groupHoldMs ? toDuration(verdict.groupHoldMs) : undefined;
+      return { releaseJobs: { leases, mode, delay, failure, holdQueue, holdGroup } };
     }
   }
 }

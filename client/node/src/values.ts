@@ -69,6 +69,15 @@ export function toText(value: unknown, name: string): string {
   throw new TypeError(`${name}: ${show(value)} is not a string`);
 }
 
+/**
+ * The name of a group. An empty one would silently cost a job its order.
+ * @internal
+ */
+export function toGroup(value: unknown, name: string): string {
+  if (value !== '') return toText(value, name);
+  throw new TypeError(`${name}: the name is empty; pass the name of a group, or leave it out`);
+}
+
 /** @internal */
 export function toFlag(value: unknown, name: string): boolean {
   if (value === true || value === 1 || value === 'true' || value === '1') return true;

@@ -13,10 +13,16 @@ import { OptionNames } from './options';
 import { optional } from './values';
 
 /** @internal */
+export interface Holds {
+  holdMs?: number | undefined;
+  groupHoldMs?: number | undefined;
+}
+
+/** @internal */
 export type Verdict =
   | { kind: 'done' }
-  | { kind: 'fail'; error: unknown; delayMs?: number | undefined; holdMs?: number | undefined }
-  | { kind: 'return'; delayMs?: number | undefined; holdMs?: number | undefined }
+  | ({ kind: 'fail'; error: unknown; delayMs?: number | undefined } & Holds)
+  | ({ kind: 'return'; delayMs?: number | undefined } & Holds)
   | { kind: 'bury'; error: unknown };
 
 /** Found on the objects of every copy of this package. */
@@ -34,16 +40,27 @@ export interface RetryOptions {
   cause?: unknown;
   /** The queue hands out no jobs for this long, at most an hour. For an HTTP 429, for example. */
   holdQueue?: Span;
+  /** The same for the job's group, while the other groups go on. */
+  holdGroup?: Span;
 }
 
 const HOLD_MS_MAX = 3_600_000;
-const RETRY_OPTIONS = new OptionNames<RetryOptions>('Retry', ['delay', 'cause', 'holdQueue']);
-const RETURN_OPTIONS = new OptionNames<RetryOptions>('Return', ['delay', 'holdQueue']);
+const RETRY_OPTIONS = new OptionNames<RetryOptions>('Retry', [
+  'delay',
+  'cause',
+  'holdQueue',
+  'holdGroup',
+]);
+const RETURN_OPTIONS = new OptionNames<RetryOptions>('Return', ['delay', 'holdQueue', 'holdGroup']);
 const BURY_OPTIONS = new OptionNames<RetryOptions>('Bury', ['cause']);
 
 /** A longer hold is cut, because the server would refuse the whole verdict. */
-function toHoldMs(span: Span | undefined): number | undefined {
-  return span === undefined ? undefined : Math.min(toMs(span, 'holdQueue'), HOLD_MS_MAX);
+function toHolds({ holdQueue, holdGroup }: RetryOptions): Holds {
+  const cut = (span: Span, name: string): number => Math.min(toMs(span, name), HOLD_MS_MAX);
+  return {
+    holdMs: optional(cut, holdQueue, 'holdQueue'),
+    groupHoldMs: optional(cut, holdGroup, 'holdGroup'),
+  };
 }
 
 /** An error in place of the options is the cause, as in `new Bury('no such user', error)`. */
@@ -66,10 +83,10 @@ export class Retry extends Fate {
   /** `new Retry('the printer is busy', { delay: '30s' })`; both arguments are optional. */
   constructor(reason: string | Error | RetryOptions = {}, options?: RetryOptions) {
     const isReason = typeof reason === 'string' || isError(reason) || options !== undefined;
-    const { delay, cause, holdQueue } = RETRY_OPTIONS.read(isReason ? orCause(options) : reason);
+    const { delay, cause, ...holds } = RETRY_OPTIONS.read(isReason ? orCause(options) : reason);
     super(...(isReason ? explained(reason, cause) : explained('the job should be retried', cause)));
     const delayMs = optional(toWaitMs, delay, 'delay');
-    this[VERDICT] = { kind: 'fail', error: this, delayMs, holdMs: toHoldMs(holdQueue) };
+    this[VERDICT] = { kind: 'fail', error: this, delayMs, ...toHolds(holds) };
   }
 }
 
@@ -81,12 +98,8 @@ export class Return extends Fate {
 
   constructor(options: Omit<RetryOptions, 'cause'> = {}) {
     super('the job is given back');
-    const { delay = 0, holdQueue } = RETURN_OPTIONS.read(options);
-    this[VERDICT] = {
-      kind: 'return',
-      delayMs: toWaitMs(delay, 'delay'),
-      holdMs: toHoldMs(holdQueue),
-    };
+    const { delay = 0, ...holds } = RETURN_OPTIONS.read(options);
+    this[VERDICT] = { kind: 'return', delayMs: toWaitMs(delay, 'delay'), ...toHolds(holds) };
   }
 }
 

@@ -2,40 +2,24 @@
 
 import { isMainThread } from 'node:worker_threads';
 import { Arrivals, TICK_MS } from './arrivals';
-import { type ChildPool, isNoChild } from './child_pool';
-import type { Codec } from './codec';
+import { isNoChild } from './child_pool';
 import { Connection, type Conversation } from './connection';
 import { describeError } from './error_text';
 import { HoldfastError, LeaseLost } from './errors';
 import type { Report } from './events';
 import type { WorkRequest, WorkResponse } from './generated/holdfast/v1/work';
 import type { Job as JobMessage } from './generated/holdfast/v1/job';
-import { type Handler, runHandler } from './handler';
+import { runHandler } from './handler';
 import { HeldJob, type Holder } from './held_job';
 import type { Leases } from './leases';
+import type { LoopSetup } from './loop_setup';
 import type { Nodes } from './nodes';
-import type { RetryRules } from './backoff';
-import { ABANDONED_MAX, type Limits, RunningJobs } from './running_jobs';
+import { ABANDONED_MAX, RunningJobs } from './running_jobs';
+import { Runs } from './runs';
 import { Settlements, settleAlone } from './settlements';
 import { healthNews, idleSubscription, subscribeMessage } from './subscription';
 import type { Verdict } from './verdicts';
 import type { WorkStream } from './work_stream';
-
-export interface LoopSetup extends Limits {
-  handler: Handler;
-  /** Runs the handler, with the option `processes`. */
-  pool: ChildPool | undefined;
-  codec: Codec;
-  rules: RetryRules;
-  report: Report;
-  onOver: () => void;
-  name: string;
-  queues: string[];
-  prefetch: number;
-  leaseMs: number;
-  stopTimeoutMs: number;
-  onDisconnect: 'expire' | 'release';
-}
 
 /** A handler has so long to react to its signal. */
 const AFTER_STOP_MS = 3_000;
@@ -52,6 +36,7 @@ export class WorkLoop implements Conversation {
   failure: HoldfastError | undefined;
   readonly connection: Connection;
   private waiting: HeldJob[] = [];
+  private readonly runs: Runs;
   private readonly settlements = new Settlements();
   private readonly ticker: NodeJS.Timeout;
   private readonly arrivals: Arrivals;
@@ -69,6 +54,8 @@ export class WorkLoop implements Conversation {
     this.report = options.report;
     this.giveRoom = leases.reserve(options.concurrency + options.prefetch + UNSETTLED_MAX);
     this.running = new RunningJobs(options, options.report);
+    const giveBack = (held: HeldJob): void => this.settle(held, { kind: 'return' });
+    this.runs = new Runs(nodes, (held) => this.admit(held), giveBack);
     const onLost = (held: HeldJob, why: string): void => this.lost(held, why);
     this.holder = { leases, owner: leases.newOwner(), codec: options.codec, onLost };
     this.watchForBlocks('keep');
@@ -97,6 +84,7 @@ export class WorkLoop implements Conversation {
   stop(): void {
     if (this.stoppingSince !== undefined) return;
     this.stoppingSince = performance.now();
+    this.runs.stop();
     for (const held of this.waiting.splice(0)) this.settle(held, { kind: 'return' });
     this.connection.flush();
     this.endIfReady();
@@ -105,8 +93,8 @@ export class WorkLoop implements Conversation {
   compose(stream: WorkStream): WorkRequest | undefined {
     const stopping = this.stoppingSince !== undefined;
     const { concurrency, prefetch } = this.options;
-    const { checking } = this.arrivals;
-    const held = this.running.active.size + this.waiting.length + checking + stream.credits;
+    const unstarted = this.waiting.length + this.runs.waiting.size + this.arrivals.checking;
+    const held = this.running.active.size + unstarted + stream.credits;
     const room = Math.min(concurrency + prefetch, UNSETTLED_MAX - this.settlements.size + 1);
     const credits = stopping ? 0 : Math.max(0, room - held);
     stream.credits += credits;
@@ -126,11 +114,13 @@ export class WorkLoop implements Conversation {
     this.arrivals.receive(response.jobs ?? []);
     for (const result of response.results ?? []) this.settlements.answered(result);
     for (const { lease, reason } of response.cancelled ?? []) {
-      const held = [...this.running.active, ...this.waiting].find(
+      const held = [...this.running.active, ...this.waiting, ...this.runs.waiting].find(
         (one) => one.lease.jobId === lease?.jobId && one.lease.token === lease?.token,
       );
       held?.cancelledByNode(reason);
     }
+    // The end of a run may have left jobs to give back.
+    if (this.settlements.hasUnsent) this.connection.flush();
     this.endIfReady();
   }
 
@@ -152,6 +142,10 @@ export class WorkLoop implements Conversation {
   private accept(message: JobMessage, remainingMs: number): void {
     const held = new HeldJob(message, remainingMs, this.holder);
     if (this.stoppingSince !== undefined) return this.settle(held, { kind: 'return' });
+    this.runs.add(held, message);
+  }
+
+  private admit(held: HeldJob): void {
     this.waiting.push(held);
     // All jobs of a message are known before a handler can block the event loop.
     queueMicrotask(() => this.pump());
@@ -226,6 +220,7 @@ export class WorkLoop implements Conversation {
       const kind = COUNTS[verdict.kind];
       this.report({ kind, message: `${job.describe()} is ${kind}`, job });
     }
+    this.runs.end(held, verdict.kind === 'done' && outcome === 'done');
   }
 
   private lost(held: HeldJob, why: string): void {
@@ -235,6 +230,7 @@ export class WorkLoop implements Conversation {
     });
     held.cancel('lease', error);
     if (this.running.active.has(held)) this.reportLost(held, why);
+    this.runs.end(held, false);
   }
 
   private reportLost(held: HeldJob, why: string): void {

@@ -10,10 +10,11 @@ import { WORKER_HINTS } from './foreign_options';
 import { type Handler, toHandler } from './handler';
 import { defaultName } from './identity';
 import { toQueues } from './job_commands';
+import type { LoopSetup } from './loop_setup';
 import { type Middleware, withMiddleware } from './middleware';
 import { OptionNames } from './options';
 import { oneOf, optional, show, toFlag, toFunction, toList, toText, wholeNumber } from './values';
-import type { LoopSetup, WorkLoop } from './work_loop';
+import type { WorkLoop } from './work_loop';
 
 export interface WorkerOptions {
   /** Identifies the worker in `holdfast workers`, the console and failure records. By default HOST:PID. */

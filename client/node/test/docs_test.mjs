@@ -8,7 +8,7 @@ import { createInterface } from 'node:readline';
 import { after, before, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { Client } from '../dist/index.mjs';
-import { startCluster, until } from './cluster.mjs';
+import { all, startCluster, until } from './cluster.mjs';
 
 const PACKAGE = join(dirname(fileURLToPath(import.meta.url)), '..');
 const EXAMPLES = join(PACKAGE, 'examples');
@@ -78,6 +78,14 @@ test('features.mjs saves its schedule and its rate', async () => {
   await run('features.mjs', () => false);
   assert.equal((await client.getSchedule('backups', 'nightly')).timeZone, 'Europe/Berlin');
   assert.equal((await client.getQueue('sync')).maxRate.burst, 20);
+});
+
+test('groups.mjs holds one tenant, and keeps the order of the other', async () => {
+  const held = async () =>
+    (await all(client.listGroups('webhooks'))).some(({ delayed }) => delayed);
+  const lines = await run('groups.mjs', (printed) => printed.length === 2 && held());
+  assert.deepEqual(lines.slice(0, 2), ['tenant-42 200', 'tenant-42 204']);
+  assert.match(lines[2], /^tenant-7 waits: (retry|hold)/);
 });
 
 test('invoices.mjs adds each invoice once, and renders it in a child process', async () => {

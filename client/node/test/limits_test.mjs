@@ -45,6 +45,22 @@ const TABLE = [
     [pairs(32), { [text(255)]: '' }, { a: text(16383) }],
     [pairs(33), { '': 'a' }, { [text(256)]: '' }, { a: text(16384) }],
   ],
+  [job('group'), [text(128), 'ä b', 0], [text(129), 'ä'.repeat(65), 'a\n', '\x7f']],
+  [(hf, name) => all(hf.listGroups(name)), ...NAMES],
+  ...['name', 'prefix'].map((option) => [
+    (hf, size) => all(hf.listGroups('q', { [option]: text(size) })),
+    [128],
+    [129],
+  ]),
+  [(hf, size) => all(hf.listJobs('q', 'ready', { group: text(size) })), [128], [129]],
+  [
+    queue('groupMaxRate'),
+    [{ jobs: 1, period: '1d' }],
+    [
+      { jobs: 0, burst: 1 },
+      { jobs: 1, period: 999 },
+    ],
+  ],
   [job('delay'), [0, '3650d'], ['3650d1ms', 1e300]],
   [job('lease'), [0, 1, '30d'], [0.5, '30d1ms']],
   [job('ttl'), [0, '3650d'], [0.5, '3651d']],
@@ -68,8 +84,8 @@ const TABLE = [
   ],
   [
     (hf, options) => hf.release(LEASE, options),
-    [{ holdQueue: '1h' }],
-    [{ holdQueue: '61m' }, { delay: '3651d' }],
+    [{ holdQueue: '1h', holdGroup: '1h' }],
+    [{ holdQueue: '61m' }, { holdGroup: '61m' }, { delay: '3651d' }],
   ],
   [(hf, length) => hf.touch(LEASE, length), ['30d'], ['31d']],
   [

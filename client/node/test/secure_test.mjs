@@ -76,6 +76,25 @@ test('a worker outlives its token if it can get another', async (t) => {
   await until(async () => (await hf.getQueue('rotate')).heldUntil);
 });
 
+test('a worker that may not read groupRuns keeps the order of a group', async (t) => {
+  const root = new Client(cluster.endpoints, { tls, token: process.env.HOLDFAST_TOKEN });
+  const token = holdfast('token', 'create', 'blind', '--allow=work:runs').trim();
+  const hf = new Client(cluster.endpoints, { tls, token });
+  t.after(() => Promise.all([root.close(), hf.close()]));
+  const warn = t.mock.method(console, 'warn', () => {});
+  await root.updateQueue('runs', { groupRuns: true });
+  await root.enqueueMany('runs', [1, 2, 3], { group: 'a' });
+  const steps = [];
+  const worker = new Worker(hf, 'runs', async ({ data }) => {
+    steps.push(data);
+    await until(() => warn.mock.callCount() > 0);
+    steps.push(data);
+  });
+  await until(() => worker.status().counts.done === 3);
+  assert.deepEqual(steps, [1, 1, 2, 2, 3, 3]);
+  assert.match(warn.mock.calls[0].arguments[0], /permission inspect/);
+});
+
 test('a certificate for another address is refused', async (t) => {
   const [cert, key] = ['pem', 'key'].map((kind) => readFileSync(join(folder, `node-1.${kind}`)));
   const server = createSecureServer({ cert, key });

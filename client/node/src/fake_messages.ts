@@ -1,0 +1,72 @@
+// The fake's jobs and queues as the server's messages.
+
+import { toDuration, toTimestamp } from './duration';
+import type { StoredJob, StoredQueue } from './fake_records';
+import type { FakeState } from './fake_state';
+import { type Job, JobState } from './generated/holdfast/v1/job';
+import { GroupWait, type Queue } from './generated/holdfast/v1/queue';
+import { OPTION_TABLE } from './option_table';
+
+/** The options whose default is not 0. */
+function defaultOptions(): Queue {
+  const fields: Record<string, unknown> = {};
+  for (const [name, option] of Object.entries(OPTION_TABLE)) {
+    if (option.kind === 'duration' && option.defaultMs) fields[name] = toDuration(option.defaultMs);
+    if (option.kind === 'count' && option.default) fields[name] = BigInt(option.default);
+  }
+  return fields;
+}
+
+export function toJobMessage(state: FakeState, job: StoredJob): Job {
+  const reserved = job.state === JobState.RESERVED;
+  return {
+    id: BigInt(job.id),
+    queue: job.queue,
+    state: job.state,
+    priority: job.priority,
+    body: Buffer.from(job.spec.body ?? []),
+    attributes: { ...job.spec.attributes },
+    dedupKey: job.spec.dedupKey ?? '',
+    group: job.group,
+    lease: reserved ? { jobId: BigInt(job.id), token: job.token } : undefined,
+    leaseExpireTime: reserved ? toTimestamp(job.until) : undefined,
+    leaseDuration: toDuration(job.leaseMs),
+    createTime: toTimestamp(job.createdAt),
+    readyTime: job.state === JobState.DELAYED ? toTimestamp(job.until) : undefined,
+    buriedReason: job.buriedReason,
+    attempts: job.attempts,
+    failures: job.failures,
+    failureRecords: [...job.failureRecords],
+    leaseRemaining: reserved ? toDuration(job.until - state.now) : undefined,
+  };
+}
+
+export function toQueueMessage(state: FakeState, queue: StoredQueue): Queue {
+  const view = state.view(queue);
+  const { jobs } = view;
+  const groups = queue.groups.describe(view);
+  const waiting = groups.filter(({ ready, wait }) => ready && wait);
+  const count = (wanted: JobState): bigint =>
+    BigInt(jobs.filter((job) => job.state === wanted).length);
+  return {
+    ...defaultOptions(),
+    ...queue.options,
+    name: queue.name,
+    createTime: toTimestamp(queue.createdAt),
+    paused: queue.pausedUntil > state.now,
+    holdEndTime: queue.heldUntil > state.now ? toTimestamp(queue.heldUntil) : undefined,
+    counts: {
+      ready: count(JobState.READY),
+      delayed: count(JobState.DELAYED),
+      reserved: count(JobState.RESERVED),
+      buried: count(JobState.BURIED),
+      bytes: BigInt(jobs.reduce((sum, job) => sum + job.bytes, 0)),
+      totalEnqueued: BigInt(queue.enqueued),
+      totalDeleted: BigInt(queue.enqueued - jobs.length),
+      totalTimeouts: BigInt(queue.timeouts),
+      groups: BigInt(groups.length),
+      waitingGroups: BigInt(waiting.length),
+      stoppedGroups: BigInt(waiting.filter(({ wait }) => wait === GroupWait.BURIED).length),
+    },
+  };
+}

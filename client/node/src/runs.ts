@@ -1,0 +1,119 @@
+// Keeps the order of a run: the jobs of one group that a queue with `groupRuns` hands out together.
+//
+// The jobs of a group stand in a line. The first one may start, and the next one follows when the
+// server has deleted it. If a job ends in any other way, the rest of its run goes back unrun.
+//
+// Queues without `groupRuns` need no lines. The worker reads that option only when a second job
+// joins a line, and keeps the order until it knows.
+
+import { fromDuration } from './duration';
+import type { HoldfastError } from './errors';
+import type { Job as JobMessage } from './generated/holdfast/v1/job';
+import type { HeldJob } from './held_job';
+import type { Service } from './nodes';
+import { warnOnce } from './options';
+
+/** So that a worker follows a change of the option within a second. */
+const KNOWN_MS = 1_000;
+const REFUSED_MS = 60_000;
+/** The jobs of a run have one hand-out time. The node converts it again for each message. */
+const TOGETHER_MS = 1;
+const BROKEN_MAX = 1_000;
+
+interface Member {
+  held: HeldJob;
+  /** When it was handed out, by the node's clock. */
+  granted: number;
+}
+
+/** Names a group among those of all queues. A queue's name has no spaces. */
+export function groupKey(job: { queue?: string | undefined; group?: string | undefined }): string {
+  return job.group ? `${job.queue ?? ''} ${job.group}` : '';
+}
+
+export class Runs {
+  /** Jobs that stand behind another one. */
+  readonly waiting = new Set<HeldJob>();
+  private readonly lines = new Map<string, Member[]>();
+  /** The hand-out time of a group's last broken run. A large run arrives in several messages. */
+  private readonly broken = new Map<string, number>();
+  private readonly queues = new Map<string, { hasRuns: boolean; knownUntil: number }>();
+
+  constructor(
+    private readonly service: Service,
+    private readonly start: (held: HeldJob) => void,
+    private readonly giveBack: (held: HeldJob) => void,
+  ) {}
+
+  /** Starts a job that has arrived, puts it in a line, or gives it back. */
+  add(held: HeldJob, message: JobMessage): void {
+    const key = groupKey(held.job);
+    if (key === '') return this.start(held);
+    const { hasRuns = true, knownUntil = 0 } = this.queues.get(held.job.queue) ?? {};
+    const known = performance.now() < knownUntil;
+    if (known && !hasRuns) return this.start(held);
+    const granted = fromDuration(message.leaseExpireTime) - fromDuration(message.leaseRemaining);
+    const broken = this.broken.get(key) ?? Infinity;
+    if (Math.abs(granted - broken) <= TOGETHER_MS) return this.giveBack(held);
+    const line = this.lines.get(key) ?? [];
+    this.lines.set(key, line);
+    if (line.push({ held, granted }) === 1) return this.start(held);
+    this.waiting.add(held);
+    if (!known) void this.ask(held.job.queue);
+  }
+
+  /** The job is settled, or its lease has ended. */
+  end(held: HeldJob, deleted: boolean): void {
+    const key = groupKey(held.job);
+    const [first, ...others] = this.lines.get(key) ?? [];
+    if (first?.held !== held) return;
+    const broke = !deleted && this.queues.get(held.job.queue)?.hasRuns !== false;
+    const isRest = ({ granted }: Member): boolean =>
+      broke && Math.abs(granted - first.granted) <= TOGETHER_MS;
+    if (broke) this.rememberBroken(key, first.granted);
+    const line = others.filter((one) => !isRest(one));
+    if (line.length > 0) this.lines.set(key, line);
+    else this.lines.delete(key);
+    for (const one of others.filter(isRest)) this.leave(one.held, this.giveBack);
+    if (line[0] !== undefined) this.leave(line[0].held, this.start);
+  }
+
+  /** Ends all lines, and gives back the jobs that waited in them. */
+  stop(): void {
+    this.lines.clear();
+    for (const held of this.waiting) this.leave(held, this.giveBack);
+  }
+
+  private leave(held: HeldJob, then: (held: HeldJob) => void): void {
+    this.waiting.delete(held);
+    then(held);
+  }
+
+  private rememberBroken(key: string, granted: number): void {
+    this.broken.delete(key);
+    this.broken.set(key, granted);
+    const [oldest = ''] = this.broken.keys();
+    if (this.broken.size > BROKEN_MAX) this.broken.delete(oldest);
+  }
+
+  private async ask(queue: string): Promise<void> {
+    // One question at a time.
+    this.queues.set(queue, { hasRuns: true, knownUntil: Infinity });
+    let [hasRuns, knownMs] = [true, KNOWN_MS];
+    try {
+      hasRuns = (await this.service.call('getQueue', { name: queue })).groupRuns ?? false;
+    } catch (error) {
+      if ((error as HoldfastError).reason === 'NOT_PERMITTED') {
+        knownMs = REFUSED_MS;
+        warnOnce(
+          `this worker runs one job of each group of ${queue} at a time, because its token ` +
+            'cannot see whether the queue has groupRuns; give it the permission inspect',
+        );
+      }
+    }
+    this.queues.set(queue, { hasRuns, knownUntil: performance.now() + knownMs });
+    if (hasRuns) return;
+    for (const key of this.lines.keys()) if (key.startsWith(`${queue} `)) this.lines.delete(key);
+    for (const held of this.waiting) if (held.job.queue === queue) this.leave(held, this.start);
+  }
+}
