@@ -185,6 +185,7 @@ TEST(EnqueueEncoder, GivesTheSameBytesAsEncodeCommand) {
       spec.priority = static_cast<uint32_t>(i);
       spec.lease = LogDuration::Seconds(i);
       spec.dedup_key = payloads.back().dedup_key;
+      spec.group = payloads.back().group;
       by_view.Add(spec, payloads.back());
       by_bytes.AddEncoded(spec, encoded.back());
       spec.payload_size_bytes = static_cast<uint32_t>(encoded.back().size());

@@ -15,6 +15,7 @@
 #include "queue/option_table.h"
 #include "queue/testing/option_examples.h"
 #include "server/engine/codec/entry_codec.h"
+#include "server/engine/codec/group_codec.h"
 #include "server/engine/codec/outcome_codec.h"
 #include "server/engine/codec/row_codec.h"
 #include "server/engine/codec/row_keys.h"
@@ -344,6 +345,66 @@ Lines Level6() {
   };
 }
 
+Lines GroupCommands() {
+  const LogDuration minute = LogDuration::Seconds(60);
+  std::string payload;
+  AppendPayload(&payload,
+                {.attributes = {}, .dedup_key = "order-7", .body = "hello", .group = "acme"});
+  EnqueueCommand enqueue = GoldenEnqueue(payload);
+  for (JobSpec& job : enqueue.jobs) job.group = "acme";
+  enqueue.jobs[0].buried = true;
+  const ReleaseCommand release = {{{JobId(35), LeaseToken(9)}}, {}, {}, {}, {}, {}, minute};
+  const TickCommand tick = {"mail",          "s",    3, kNow, kNow + minute, minute, 2, kNow,
+                            enqueue.jobs[1], payload};
+  return {
+      {"payload.group", payload},
+      {"command.enqueue_group", EncodeCommand({{}, enqueue}, {payload, payload})},
+      {"command.release_hold_group", EncodeCommand({{}, release})},
+      {"command.tick_group", EncodeCommand({{}, tick})},
+  };
+}
+
+Lines GroupRows() {
+  const auto at = [](uint64_t micros) { return LogTime::FromMicros(micros); };
+  const GroupId id(19);
+  Job job = GoldenJob();
+  job.group = id;
+  QueueRecord queue;
+  queue.name = "mail";
+  queue.groups.Mutable() = {
+      1, 2, 3, 4, 5, 6, {0, 7, 8, 9, 10, 11, 12}, 13, 14, at(15), 16, 17, {18, 19, 20, 21}, 22};
+  GroupRecord group = {.id = id, .queue = QueueId(2), .name = "acme"};
+  std::string fresh;
+  AppendGroupRow(&fresh, group);
+  group.places = {3, {4, 5}, 6, at(7)};
+  group.wait = GroupWait::kRetry;
+  group.offered = 8;
+  group.state = {
+      {9, 10, 11, 12}, 13, {14, 15}, 16, {{17, 18}}, at(19), {20, at(21), LogDuration::Micros(22)}};
+  std::string row;
+  AppendGroupRow(&row, group);
+  const SetRef grave = {.kind = SetKind::kGroups, .queue = QueueId(2)};
+  Lines lines = {
+      {"key.group", GroupRowKey(kShard, id)},
+      {"key.group_name", GroupNameKey(kShard, QueueId(2), "acme")},
+      {"key.grave_of_groups", SmallRowKeyBytes(kShard, GraveKey{grave})},
+      {"row.group", row},
+      {"row.group_fresh", fresh},
+      {"row.group_id", EncodeGroupIdRow(id)},
+      {"row.job_group", EncodeJobRow(job)},
+      {"row.queue_groups", EncodeQueueRow(queue)},
+  };
+  for (int kind = static_cast<int>(SetKind::kGroupReady);
+       kind <= static_cast<int>(SetKind::kGroupWakes); ++kind) {
+    const SetRef set = {static_cast<SetKind>(kind), QueueId(2), 1, Holder(), id};
+    lines.emplace_back("key.index." + std::to_string(kind), IndexKey(kShard, set, {1000, 35}));
+  }
+  job.state = JobState::kReady;
+  const IndexPlace ready = IndexPlacesOf(job.id, PlacesOf(job)).places[0];
+  lines.emplace_back("key.index.ready_group", IndexKey(kShard, ready.set, ready.key));
+  return lines;
+}
+
 // Rows that only a shard of a higher level writes, by their names. All others must be readable by
 // the first release.
 const std::map<std::string, FeatureLevel>& RowLevels() {
@@ -356,7 +417,8 @@ const std::map<std::string, FeatureLevel>& RowLevels() {
                                               {"row.job_failed", kLevelOfFailureRecords},
                                               {"row.request_share", kLevelOfRequestShares},
                                               {"row.job_charged", kLevelOfExactReturns},
-                                              {"row.holder_left", kLevelOfLeftHolders}};
+                                              {"row.holder_left", kLevelOfLeftHolders},
+                                              {"payload.group", kLevelOfGroups}};
   return *kLevels;
 }
 
@@ -385,11 +447,12 @@ std::map<std::string, std::string> ReadLines(const std::string& path) {
 // gated (queue/feature_level.h).
 TEST(Golden, StoredBytesOfEachLevelHaveNotChanged) {
   std::map<FeatureLevel, std::map<std::string, std::string>> made;
-  for (Lines (*part)() :
-       {&Payloads, &Commands, &Rows, &Keys, &FailuresAndShares, &Level5Commands, &Level6}) {
+  for (Lines (*part)() : {&Payloads, &Commands, &Rows, &Keys, &FailuresAndShares, &Level5Commands,
+                          &Level6, &GroupCommands}) {
     for (const auto& [name, bytes] : part()) made[LevelOfLine(name, bytes)][name] = Hex(bytes);
   }
   for (const auto& [name, bytes] : Level5Rows()) made[FeatureLevel(5)][name] = Hex(bytes);
+  for (const auto& [name, bytes] : GroupRows()) made[kLevelOfGroups][name] = Hex(bytes);
   ForEachOption(kLaterOptionFields, [&](const auto& option) {
     QueueRecord queue;
     queue.options = ExampleOptions(option.field());

@@ -19,5 +19,6 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   CHECK(second.ok());
   CHECK(second->attributes == payload->attributes);
   CHECK(second->dedup_key == payload->dedup_key && second->body == payload->body);
+  CHECK(second->group == payload->group);
   return 0;
 }

@@ -25,6 +25,7 @@ TEST(Payload, RoundTripsAndHasTheSizeThatWasPredicted) {
     ASSERT_TRUE(decoded.ok()) << decoded.status();
     EXPECT_EQ(decoded->attributes, payload.attributes);
     EXPECT_EQ(decoded->dedup_key, payload.dedup_key);
+    EXPECT_EQ(decoded->group, payload.group);
     EXPECT_EQ(decoded->body, payload.body);
   }
 }
@@ -37,19 +38,22 @@ TEST(Payload, EmptyBodyIsAPayload) {
 
 TEST(Payload, UnknownVersionIsRefusedByNumber) {
   std::string bytes = Encode(PayloadView());
-  bytes[0] = 2;
+  bytes[0] = 3;
   const auto decoded = DecodePayload(bytes);
   EXPECT_EQ(decoded.status().code(), absl::StatusCode::kDataLoss);
-  EXPECT_NE(decoded.status().ToString().find("version 2"), std::string::npos);
+  EXPECT_NE(decoded.status().ToString().find("version 3"), std::string::npos);
 }
 
 TEST(Payload, CutHeadIsRefused) {
   PayloadView payload;
   payload.attributes = {{"name", "value"}};
   payload.dedup_key = "key";
-  const std::string bytes = Encode(payload);
-  for (size_t size = 0; size < bytes.size(); ++size) {
-    EXPECT_FALSE(DecodePayload(std::string_view(bytes).substr(0, size)).ok()) << size;
+  for (const char* group : {"", "tenant"}) {
+    payload.group = group;
+    const std::string bytes = Encode(payload);
+    for (size_t size = 0; size < bytes.size(); ++size) {
+      EXPECT_FALSE(DecodePayload(std::string_view(bytes).substr(0, size)).ok()) << size;
+    }
   }
 }
 
@@ -61,6 +65,9 @@ TEST(Payload, BoundsAreNamedWithTheValue) {
   EXPECT_EQ(CheckPayload(payload).code(), absl::StatusCode::kInvalidArgument);
   EXPECT_NE(CheckPayload(payload).ToString().find("256"), std::string::npos);
   payload.dedup_key = {};
+  payload.group = std::string_view(long_key).substr(0, kGroupNameBytesMax + 1);
+  EXPECT_NE(CheckPayload(payload).ToString().find("129"), std::string::npos);
+  payload.group = {};
   payload.attributes = {{"n", long_value}};
   EXPECT_NE(CheckPayload(payload).ToString().find("16385"), std::string::npos);
   payload.attributes.assign(kAttributesMax + 1, {"a", "b"});

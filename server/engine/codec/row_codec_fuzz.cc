@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "base/check.h"
+#include "server/engine/codec/group_codec.h"
 #include "server/engine/codec/outcome_codec.h"
 #include "server/engine/codec/row_codec.h"
 #include "server/engine/codec/row_keys.h"
@@ -62,10 +63,24 @@ void DecodeKeys(std::string_view bytes) {
   Check(
       bytes, [](std::string_view key) { return ParseSmallRowKey(kShard, key); },
       [](const SmallRowKey& key) { return SmallRowKeyBytes(kShard, key); });
+  Check(
+      bytes, [](std::string_view key) { return ParseGroupRowKey(kShard, key); },
+      [](GroupId group) { return GroupRowKey(kShard, group); });
   const SetRef set = {SetKind::kReady, QueueId(1), 0, Holder()};
   Check(
       bytes, [&](std::string_view key) { return ParseIndexKey(kShard, set, key); },
       [&](SetKey place) { return IndexKey(kShard, set, place); });
+}
+
+void DecodeGroupRows(std::string_view bytes) {
+  Check(bytes, DecodeGroupIdRow, EncodeGroupIdRow);
+  Check(
+      bytes, [](std::string_view row) { return DecodeGroupRow(GroupId(1), row); },
+      [](const GroupRecord& group) {
+        std::string out;
+        AppendGroupRow(&out, group);
+        return out;
+      });
 }
 
 void DecodeRow(int kind, std::string_view bytes) {
@@ -79,6 +94,7 @@ void DecodeRow(int kind, std::string_view bytes) {
           bytes, [](std::string_view row) { return DecodeQueueRow(QueueId(1), row); },
           EncodeQueueRow);
     case 2:
+      DecodeGroupRows(bytes);
       return Check(
           bytes, [](std::string_view row) { return DecodeDedupRow(QueueId(1), "k", row); },
           EncodeDedupRow);

@@ -3,6 +3,7 @@
 #include <string>
 
 #include "gtest/gtest.h"
+#include "server/engine/codec/group_codec.h"
 #include "server/engine/codec/outcome_codec.h"
 #include "server/engine/testing/random_values.h"
 
@@ -48,6 +49,7 @@ TEST(JobRow, LongestRowIsWithinTheBound) {
   job.token = LeaseToken(UINT64_MAX);
   job.payload_digest = UINT64_MAX;
   job.holder = {NodeId(UINT64_MAX), UINT64_MAX, UINT64_MAX};
+  job.group = GroupId(UINT64_MAX);
   job.losses = UINT32_MAX;
   job.last_try = true;
   job.key_scope = DedupScope::kDone;
@@ -110,6 +112,24 @@ TEST(QueueRow, RoundTripsAndIsStrict) {
       ExpectStrict(
           row, [](const std::string& bytes) { return DecodeQueueRow(QueueId(1), bytes).status(); });
     }
+  }
+}
+
+TEST(GroupRows, RoundTripAndAreStrict) {
+  RandomValues random(7);
+  for (int i = 0; i < 1000; ++i) {
+    const GroupRecord group = random.Group();
+    std::string row;
+    AppendGroupRow(&row, group);
+    const auto decoded = DecodeGroupRow(group.id, row);
+    ASSERT_TRUE(decoded.ok()) << decoded.status();
+    EXPECT_TRUE(*decoded == group) << i;
+    EXPECT_EQ(*DecodeGroupIdRow(EncodeGroupIdRow(group.id)), group.id);
+    if (i % 50 != 0) continue;
+    ExpectStrict(row,
+                 [](const std::string& cut) { return DecodeGroupRow(GroupId(1), cut).status(); });
+    ExpectStrict(EncodeGroupIdRow(group.id),
+                 [](const std::string& cut) { return DecodeGroupIdRow(cut).status(); });
   }
 }
 

@@ -3,6 +3,7 @@
 #include <string>
 
 #include "gtest/gtest.h"
+#include "server/engine/codec/group_codec.h"
 #include "server/engine/testing/random_values.h"
 
 namespace holdfast {
@@ -67,6 +68,7 @@ TEST(RowKeys, ParseGivesBackWhatWasMade) {
     const uint64_t id = random.Number();
     EXPECT_EQ(*ParseJobRowKey(kShard, JobRowKey(kShard, JobId(id))), JobId(id));
     EXPECT_EQ(*ParseQueueRowKey(kShard, QueueRowKey(kShard, QueueId(id))), QueueId(id));
+    EXPECT_EQ(*ParseGroupRowKey(kShard, GroupRowKey(kShard, GroupId(id))), GroupId(id));
     const SetRef set = random.Set();
     const SetKey place = {random.Number(), id};
     EXPECT_EQ(*ParseIndexKey(kShard, set, IndexKey(kShard, set, place)), place);
@@ -98,6 +100,22 @@ TEST(RowKeys, SmallRowsOfAKindAreWithinItsRange) {
     for (int other = 0; other < RandomValues::kSmallRowKinds; ++other) {
       const KeyRange range = MetaRange(kShard, kinds[other]);
       EXPECT_EQ(range.begin <= key && key < range.end, kind == other);
+    }
+  }
+}
+
+TEST(RowKeys, RangeOfGroupNamesHasThoseWithThePrefixFromTheStartOn) {
+  const std::string names[] = {"", "a", "a\xff", "a\xff\xff", "ab", "b", "\xff"};
+  for (const std::string& prefix : names) {
+    for (const std::string& from : names) {
+      const KeyRange range = GroupNameRange(kShard, QueueId(255), prefix, from);
+      for (const std::string& name : names) {
+        for (const uint64_t queue : {254, 255, 256}) {
+          const std::string key = GroupNameKey(kShard, QueueId(queue), name + "x");
+          EXPECT_EQ(range.begin <= key && key < range.end,
+                    queue == 255 && name.starts_with(prefix) && name + "x" >= from);
+        }
+      }
     }
   }
 }

@@ -19,14 +19,15 @@ auto Fields(const RequestIdentity& v) {
 }
 auto Fields(const JobSpec& v) {
   return std::tie(v.priority, v.delay, v.lease, v.ttl, v.dedup_key, v.payload_size_bytes,
-                  v.payload_digest, v.dedup_window, v.buried, v.past, v.dedup_scope, v.on_repeat);
+                  v.payload_digest, v.dedup_window, v.buried, v.past, v.dedup_scope, v.on_repeat,
+                  v.group);
 }
 auto Fields(const Job& v) {
   return std::tie(v.id, v.queue, v.state, v.buried_reason, v.priority, v.epoch, v.due, v.created,
                   v.expires, v.lease, v.delay, v.token, v.attempts, v.failures, v.reserves,
                   v.timeouts, v.releases, v.buries, v.kicks, v.payload_size_bytes, v.payload_digest,
                   v.holder, v.current_lease, v.losses, v.last_try, v.failure_records, v.key_scope,
-                  v.charged);
+                  v.charged, v.group);
 }
 auto Fields(const ItemOutcome& v) {
   return std::tie(v.code, v.state, v.deduplicated, v.job, v.due, v.replaced, v.state_known);
@@ -71,7 +72,8 @@ bool SameBody(const DeleteJobCommand& a, const DeleteJobCommand& b) {
 }
 bool SameBody(const ReleaseCommand& a, const ReleaseCommand& b) {
   return SameLists(a.leases, b.leases) && a.mode == b.mode && a.priority == b.priority &&
-         a.delay == b.delay && a.hold == b.hold && a.failure == b.failure;
+         a.delay == b.delay && a.hold == b.hold && a.hold_group == b.hold_group &&
+         a.failure == b.failure;
 }
 bool SameBody(const TouchCommand& a, const TouchCommand& b) {
   return SameLists(a.leases, b.leases) && a.lease == b.lease;
@@ -195,7 +197,8 @@ bool Same(const QueueRecord& a, const QueueRecord& b) {
                     v.total_failed, v.total_buried, v.held_until, v.bucket, v.schedule_bytes,
                     v.paused_since, v.pause_reason);
   };
-  return fields(a) == fields(b) && std::equal(a.epochs, a.epochs + 5, b.epochs) &&
+  return fields(a) == fields(b) && *a.groups == *b.groups &&
+         std::equal(a.epochs, a.epochs + 5, b.epochs) &&
          std::equal(a.counts, a.counts + kJobStates, b.counts) &&
          std::equal(a.hash_by_state, a.hash_by_state + kJobStates, b.hash_by_state);
 }
@@ -272,6 +275,7 @@ PayloadView RandomValues::Payload(size_t body_bytes_max) {
     payload.attributes.push_back({Bytes(100), Bytes(300)});
   }
   if (prng_.Chance(1, 3)) payload.dedup_key = Bytes(kDedupKeyBytesMax);
+  if (prng_.Chance(1, 3)) payload.group = GroupName();
   payload.body = Bytes(body_bytes_max);
   return payload;
 }
@@ -301,6 +305,7 @@ Job RandomValues::AnyJob(JobId id) {
   job.last_try = prng_.Chance(1, 4);
   job.key_scope = static_cast<DedupScope>(prng_.Below(3));
   if (prng_.Chance(1, 4)) job.charged = LogTime::FromMicros(Number());
+  if (prng_.Chance(1, 4)) job.group = GroupId(Number());
   FailureTally& tally = job.failure_records;
   if (prng_.Chance(1, 2)) tally.count = Number32();
   for (uint32_t slot = 0; slot < tally.kept(); ++slot) {
@@ -318,6 +323,8 @@ QueueOptions RandomValues::Options() {
     Value& value = *option.In(&options);
     if constexpr (std::is_same_v<Value, LogDuration>) {
       value = Duration();
+    } else if constexpr (std::is_same_v<Value, bool>) {
+      value = prng_.Chance(1, 2);
     } else if constexpr (std::is_enum_v<Value>) {
       value = static_cast<Value>(prng_.Below(option.range.size()));
     } else if constexpr (std::is_same_v<Value, std::string>) {
@@ -356,6 +363,7 @@ QueueRecord RandomValues::Queue() {
                            &record.total_pauses}) {
     *number = Number();
   }
+  if (prng_.Chance(1, 3)) record.groups.Mutable() = Totals();
   if (record.options.max_rate.none()) return record;
   record.total_failed = Number();
   record.total_buried = Number();
@@ -367,8 +375,49 @@ QueueRecord RandomValues::Queue() {
   return record;
 }
 
+std::string_view RandomValues::GroupName() {
+  return kept_.emplace_back(std::string(Bytes(kGroupNameBytesMax - 1)) + 'g');
+}
+
+GroupTotals RandomValues::Totals() {
+  GroupTotals totals;
+  totals.groups = Number() | 1;
+  for (uint64_t* number : {&totals.turns, &totals.wakes, &totals.hash, &totals.ready,
+                           &totals.offered, &totals.last_turn, &totals.plain_turn, &totals.review,
+                           &totals.unreviewed, &totals.resumed}) {
+    *number = Number();
+  }
+  totals.held_until = Time();
+  for (uint64_t& groups : totals.waiting) groups = Number();
+  for (uint64_t& review : totals.purged) review = Number();
+  return totals;
+}
+
+GroupRecord RandomValues::Group() {
+  GroupRecord group;
+  group.id = GroupId(Number() | 1);
+  group.queue = QueueId(Number());
+  group.name = GroupName();
+  group.places = {Number(), {Number(), Number()}, Number32(), Time()};
+  group.wait = static_cast<GroupWait>(prng_.Below(kGroupWaits));
+  group.offered = Number();
+  GroupState& state = group.state;
+  for (uint64_t& count : state.counts) count = Number();
+  state.retries = Number();
+  state.first = {Number(), Number()};
+  state.last_key = Number();
+  state.run.resize(prng_.Chance(1, 20) ? kRunJobsMax : prng_.Below(3));
+  for (SetKey& key : state.run) key = {Number(), Number()};
+  state.held_until = Time();
+  if (prng_.Chance(1, 2)) {
+    state.bucket = {Number(), Time(), prng_.Chance(1, 2) ? kRatePeriodMin : kRatePeriodMax};
+  }
+  return group;
+}
+
 SetRef RandomValues::Set() {
-  return {static_cast<SetKind>(prng_.Below(7)), QueueId(Number()), Number32(), AnyHolder()};
+  return {static_cast<SetKind>(prng_.Below(kSetKinds)), QueueId(Number()), Number32(), AnyHolder(),
+          GroupId(Number())};
 }
 
 Outcome RandomValues::AnyOutcome() {
@@ -409,8 +458,13 @@ SmallRowKey RandomValues::Key(int kind) {
       return CatalogKey{std::string(Bytes(200))};
     case 9:
       return ScheduleKey{std::string(Bytes(200)), std::string(Bytes(200))};
-    default:
-      return GraveKey{Set()};
+    default: {
+      // No set of a single group gets a grave.
+      SetRef set = Set();
+      if (set.kind > SetKind::kDedup) set.kind = SetKind::kGroups;
+      set.group = GroupId();
+      return GraveKey{set};
+    }
   }
 }
 
@@ -498,6 +552,7 @@ RandomValues::EncodableCommand RandomValues::Enqueue() {
                    static_cast<uint32_t>(out.payloads.back().size()),
                    PayloadDigest(out.payloads.back())};
     if (prng_.Chance(1, 4)) job.dedup_window = Duration();
+    if (prng_.Chance(1, 8)) job.group = GroupName();
     job.buried = prng_.Chance(1, 4);
     if (prng_.Chance(1, 8)) job.dedup_scope = static_cast<DedupScope>(prng_.Below(3));
     if (prng_.Chance(1, 8)) job.on_repeat = OnRepeat::kReplace;
@@ -547,6 +602,7 @@ ReleaseCommand RandomValues::Release(std::optional<uint32_t> priority, const Fai
                             std::nullopt, failure};
   if (prng_.Chance(1, 2)) release.delay = Duration();
   if (prng_.Chance(1, 4)) release.hold = Duration();
+  if (prng_.Chance(1, 4)) release.hold_group = Duration();
   return release;
 }
 

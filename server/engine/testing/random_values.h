@@ -14,6 +14,7 @@
 
 #include "base/prng.h"
 #include "queue/command.h"
+#include "queue/group_record.h"
 #include "queue/job.h"
 #include "queue/outcome.h"
 #include "queue/records.h"
@@ -39,6 +40,7 @@ class RandomValues {
   RetryPolicy Retry();
   QueueOptions Options();
   QueueRecord Queue();
+  GroupRecord Group();
   SetRef Set();
   Outcome AnyOutcome();
   // A key and a row that belongs to it; `kind` is the index in SmallRowKey.
@@ -54,6 +56,8 @@ class RandomValues {
   EncodableCommand AnyCommand(size_t kind);
 
  private:
+  std::string_view GroupName();
+  GroupTotals Totals();
   RequestIdentity Request();
   LeaseRefs Leases();
   absl::InlinedVector<JobId, 1> Jobs();

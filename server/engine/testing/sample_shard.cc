@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "base/check.h"
+#include "queue/feature_level.h"
+#include "queue/option_table.h"
 #include "server/engine/codec/entry_codec.h"
 #include "server/engine/codec/payload_codec.h"
 #include "server/engine/codec/row_keys.h"
@@ -80,6 +82,7 @@ Outcome SampleShard::Enqueue(std::string_view queue, const std::vector<std::stri
   for (const std::string& body : bodies) {
     PayloadView payload;
     payload.dedup_key = spec.dedup_key;
+    payload.group = spec.group;
     payload.body = body;
     encoder.Add(spec, payload);
   }
@@ -130,6 +133,64 @@ void SampleShard::DoAllKindsOfThings(int rounds) {
   Apply(NodeLostCommand{.node = NodeId(9), .incarnation = applied_.index.value()});
 }
 
+LeaseRefs SampleShard::AddGroup(std::string_view queue, std::string_view group, size_t reserved) {
+  JobSpec spec;
+  spec.group = group;
+  const Outcome added = Enqueue(queue, {"first", "second", "third"}, spec);
+  LeaseRefs leases;
+  for (size_t i = 0; i < reserved; ++i) {
+    const Outcome granted =
+        Apply(ReserveJobCommand{.job = added.items[i].job, .holder = {}, .lease = {}});
+    CHECK_EQ(granted.grants.size(), 1u);
+    leases.push_back({granted.grants[0].job.id, granted.grants[0].job.token});
+  }
+  return leases;
+}
+
+void SampleShard::DoThingsWithGroups(int rounds) {
+  const LogDuration hour = LogDuration::Seconds(3600);
+  Apply(RaiseLevelCommand{kLevelOfGroups});
+  QueueOptions options;
+  options.group_max_reserved = 2;
+  options.group_failure = GroupFailure::kStop;
+  options.group_max_rate = {.jobs = 1, .burst = 3, .period = hour};
+  options.group_runs = true;
+  Apply(PutQueueOptionsCommand{"tenants", options,
+                               kGroupOptionFields & ~kFieldOf<&QueueOptions::group_runs>});
+  Apply(PutQueueOptionsCommand{"runs", options, kFieldOf<&QueueOptions::group_runs>});
+  for (int round = 0; round < rounds; ++round) {
+    const std::string tag = std::to_string(applied_.index.value());
+    AddGroup("tenants", "", 3);
+    AddGroup("tenants", "free" + tag, 0);
+    AddGroup("tenants", "busy" + tag, 2);
+    Apply(BuryCommand{.leases = AddGroup("tenants", "stopped" + tag, 1), .priority = {}});
+    ReleaseCommand retry;
+    retry.leases = AddGroup("tenants", "retry" + tag, 1);
+    retry.delay = hour;
+    Apply(retry);
+    ReleaseCommand hold;
+    hold.leases = {AddGroup("tenants", "held" + tag, 2)[0]};
+    hold.hold_group = hour;
+    Apply(hold);
+    Apply(DeleteCommand{.leases = AddGroup("tenants", "spent" + tag, 2)});
+    const std::string empty = "empty" + tag;
+    JobSpec spec;
+    spec.group = empty;
+    const Outcome last = Enqueue("tenants", {"only"}, spec);
+    Apply(ReserveJobCommand{.job = last.items[0].job, .holder = {}, .lease = {}});
+    Apply(DeleteJobCommand{.jobs = {last.items[0].job}, .reserved = ReservedJobs::kCancel});
+    AddGroup("runs", tag, 1);
+    for (const char* queue : {"purged", "cancelled", "changed", "deleted"}) {
+      AddGroup(queue + tag, "idle", 0);
+      AddGroup(queue + tag, "leased", 1);
+    }
+    Apply(PurgeQueueCommand{"purged" + tag, 1 << static_cast<int>(JobState::kReady)});
+    Apply(PurgeQueueCommand{"cancelled" + tag, 1 << static_cast<int>(JobState::kReserved)});
+    Apply(PutQueueOptionsCommand{"changed" + tag, options, kGroupOptionFields});
+    Apply(DeleteQueueCommand{"deleted" + tag});
+  }
+}
+
 absl::Status SampleShard::Flush() {
   const std::shared_ptr<const Generation> frozen = overlay_.Freeze();
   StateBatch batch;
@@ -137,7 +198,7 @@ absl::Status SampleShard::Flush() {
   absl::Status status = store_->Flush(batch);
   CHECK(status.ok());
   const DirtyOverlay::Released released = overlay_.Release();
-  machine_.Flushed(released.jobs, released.dedups);
+  machine_.Flushed(released.jobs, released.dedups, FlushedPart::kLast, released.groups);
   return status;
 }
 

@@ -33,6 +33,10 @@ class SampleShard {
   // requests, a lost node, a purge that is not collected yet. Every call adds more. `rounds`: about
   // 20 jobs each.
   void DoAllKindsOfThings(int rounds);
+  // Raises the level. In the queue "tenants", groups that have a turn, wait for each reason, or
+  // have no jobs. In other queues: runs, and groups that a purge, a deletion or new options have
+  // not reached yet. Every call adds more.
+  void DoThingsWithGroups(int rounds);
   // Makes it all durable. OK, or the store's error.
   absl::Status Flush();
 
@@ -47,6 +51,8 @@ class SampleShard {
  private:
   Outcome ApplyCommand(const Command& command, const std::vector<std::string_view>& payloads,
                        const EntryBuffer& entry);
+  // Enqueues three jobs, and returns the leases on the first `reserved` of them.
+  LeaseRefs AddGroup(std::string_view queue, std::string_view group, size_t reserved);
   void LoadNeeds(const Command& command);
 
   StateStore* const store_;

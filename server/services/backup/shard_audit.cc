@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/status_macros.h"
 #include "queue/state_hash.h"
+#include "server/engine/codec/group_codec.h"
 #include "server/engine/codec/payload_codec.h"
 #include "server/engine/codec/row_codec.h"
 #include "server/engine/codec/row_keys.h"
@@ -62,6 +63,8 @@ absl::Status ShardAudit::Add(Table table, std::string_view key, std::string_view
   switch (table) {
     case Table::kMeta:
       if (kind == static_cast<uint8_t>(MetaKind::kQueue)) return AddQueue(key, value);
+      if (kind == static_cast<uint8_t>(MetaKind::kGroup)) RETURN_IF_ERROR(AddGroup(key, value));
+      if (kind == static_cast<uint8_t>(MetaKind::kGroupByName)) groups_.AddIdRow(key, value);
       break;
     case Table::kJob:
       return AddJob(key, value);
@@ -73,7 +76,7 @@ absl::Status ShardAudit::Add(Table table, std::string_view key, std::string_view
       }
       break;
     case Table::kIndex:
-      if (kind <= static_cast<uint8_t>(SetKind::kHeld)) index_balance_ -= IndexMark(key);
+      if (kind < kSetKinds) AddIndexRow(static_cast<SetKind>(kind), key, value);
       break;
   }
   return visitor_->OnOtherRow(table, key, value);
@@ -85,6 +88,22 @@ absl::Status ShardAudit::AddQueue(std::string_view key, std::string_view value) 
   ASSIGN_OR_RETURN(record, DecodeQueueRow(id, value));
   digest_ += LastingDigest(record);
   return visitor_->OnQueue(record);
+}
+
+absl::Status ShardAudit::AddGroup(std::string_view key, std::string_view value) {
+  ASSIGN_OR_RETURN(const GroupId id, ParseGroupRowKey(shard_, key));
+  ASSIGN_OR_RETURN(const GroupRecord group, DecodeGroupRow(id, value));
+  const auto queue = queues_.find(group.queue);
+  groups_.AddGroup(group, queue == queues_.end() ? nullptr : &queue->second.record);
+  return absl::OkStatus();
+}
+
+void ShardAudit::AddIndexRow(SetKind kind, std::string_view key, std::string_view value) {
+  if (HasGroups(kind)) {
+    groups_.AddIdRow(key, value);
+  } else if (kind != SetKind::kDedup) {
+    index_balance_ -= IndexMark(key);
+  }
 }
 
 absl::Status ShardAudit::AddJob(std::string_view key, std::string_view value) {
@@ -102,6 +121,7 @@ absl::Status ShardAudit::AddJob(std::string_view key, std::string_view value) {
   AuditedQueue& queue = found->second;
   ++queue.counts[state];
   queue.hashes[state] += HashOf(job);
+  if (HasGroup(job)) groups_.AddJob(job);
   digest_ += LastingDigest(job, queue.record);
   return visitor_->OnJob(job, &queue.record);
 }
@@ -117,7 +137,9 @@ absl::Status ShardAudit::Finish(backup::v1::ShardSummary* summary) const {
       }
       jobs[state] += queue.counts[state];
     }
+    RETURN_IF_ERROR(groups_.CheckQueue(queue.record));
   }
+  RETURN_IF_ERROR(groups_.CheckBalances());
   if (payload_balance_ != 0) return absl::DataLossError("the payloads do not match the jobs");
   if (index_balance_ != 0) return absl::DataLossError("the index does not match the jobs");
   summary->set_digest(digest_);

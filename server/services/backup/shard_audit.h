@@ -2,7 +2,7 @@
 // that its counts and hashes stand for, and each job has its payload and its places in the index.
 // Checksums only prove that a backup is what the node sent. This checks what the node sent.
 //
-// Bounds: the shard's queues are in memory, its jobs are not.
+// Bounds: the shard's queues are in memory, its jobs and groups are not.
 // Thread-safety: thread-compatible. Ownership: the visitor outlives it.
 
 #ifndef HOLDFAST_SERVER_SERVICES_BACKUP_SHARD_AUDIT_H_
@@ -18,6 +18,7 @@
 #include "queue/job.h"
 #include "queue/records.h"
 #include "server/services/backup/backup_visitor.h"
+#include "server/services/backup/group_audit.h"
 #include "storage/state_batch.h"
 
 namespace holdfast {
@@ -27,7 +28,8 @@ Job WithoutLease(Job job, const QueueRecord& queue);
 
 class ShardAudit {
  public:
-  ShardAudit(ShardId shard, BackupVisitor* visitor) : shard_(shard), visitor_(visitor) {}
+  ShardAudit(ShardId shard, BackupVisitor* visitor)
+      : shard_(shard), visitor_(visitor), groups_(shard) {}
 
   // Passes the next row to the visitor. Errors: DATA_LOSS if it is malformed; those of the visitor.
   // REQUIRES: the key begins with the shard.
@@ -43,11 +45,14 @@ class ShardAudit {
   };
 
   absl::Status AddQueue(std::string_view key, std::string_view value);
+  absl::Status AddGroup(std::string_view key, std::string_view value);
+  void AddIndexRow(SetKind kind, std::string_view key, std::string_view value);
   absl::Status AddJob(std::string_view key, std::string_view value);
 
   const ShardId shard_;
   BackupVisitor* const visitor_;
   std::map<QueueId, AuditedQueue> queues_;
+  GroupAudit groups_;
   // A job adds the hash of each row that it needs, and the row subtracts it. Both end at 0.
   uint64_t payload_balance_ = 0;
   uint64_t index_balance_ = 0;

@@ -1,6 +1,7 @@
 #include "server/services/backup/state_restorer.h"
 
 #include <algorithm>
+#include <utility>
 #include <variant>
 
 #include "absl/status/statusor.h"
@@ -8,8 +9,10 @@
 #include "base/status_macros.h"
 #include "queue/command.h"
 #include "queue/feature_level.h"
+#include "queue/group_rules.h"
 #include "queue/machine.h"
 #include "queue/state_hash.h"
+#include "server/engine/codec/group_codec.h"
 #include "server/engine/codec/row_keys.h"
 #include "server/engine/shard/overlay/cold_reader.h"
 #include "server/services/backup/shard_audit.h"
@@ -69,7 +72,13 @@ absl::Status StateRestorer::OnJob(const Job& job, const QueueRecord* queue) {
     }
   }
   restored.token = LeaseToken(job.token.value() + options_.advance);
-  if (queue != nullptr) Recount(job, restored, &queues_[job.queue]);
+  if (queue != nullptr) {
+    QueueRecord* const record = &queues_[job.queue];
+    Recount(job, restored, record);
+    if (job.state == JobState::kReserved && !record->groups.empty()) {
+      RETURN_IF_ERROR(ReturnToGroup(job, restored, record));
+    }
+  }
   return staging_->Add(Table::kJob, JobRowKey(shard_, job.id), EncodeJobRow(restored));
 }
 
@@ -80,6 +89,46 @@ void StateRestorer::MoveInIndex(const Job& before, const Job& after) {
   for (const IndexPlace& place : IndexPlacesOf(after.id, PlacesOf(after))) {
     changes_.Put(Table::kIndex, IndexKey(shard_, place.set, place.key), "");
   }
+}
+
+absl::Status StateRestorer::KeepGroupIfLeased(std::string_view key, std::string_view value) {
+  ASSIGN_OR_RETURN(const GroupId id, ParseGroupRowKey(shard_, key));
+  ASSIGN_OR_RETURN(GroupRecord group, DecodeGroupRow(id, value));
+  if (group.state.jobs_in(JobState::kReserved) > 0) leased_groups_[id] = std::move(group);
+  return absl::OkStatus();
+}
+
+// Does to the stored rows what JobGroups does in a machine.
+absl::Status StateRestorer::ReturnToGroup(const Job& before, const Job& after, QueueRecord* queue) {
+  GroupTotals& totals = queue->groups.Mutable();
+  if (!HasGroup(after)) {
+    const bool is_only = queue->counts[static_cast<int>(JobState::kReady)] == totals.ready + 1;
+    if (is_only) totals.plain_turn = ++totals.last_turn;
+    return absl::OkStatus();
+  }
+  const auto found = leased_groups_.find(after.group);
+  if (found == leased_groups_.end()) {
+    return absl::DataLossError(absl::StrCat("job ", after.id.value(), " is missing its group"));
+  }
+  GroupRecord& group = found->second;
+  for (const IndexPlace& place : IndexPlacesOf(group.id, group.queue, group.places)) {
+    changes_.Delete(Table::kIndex, IndexKey(shard_, place.set, place.key));
+  }
+  totals.hash -= HashOf(group);
+  BeginGroupChange(&totals, &group);
+  RemoveFromGroup(before, &group.state);
+  AddToGroup(after, queue->options, &group.state);
+  ++totals.ready;
+  PlaceGroup(globals_.now, queue, &group);  // it stays, because it has a job
+  totals.hash += HashOf(group);
+  queue->deadline = std::min(queue->deadline, group.places.wake);
+  for (const IndexPlace& place : IndexPlacesOf(group.id, group.queue, group.places)) {
+    changes_.Put(Table::kIndex, IndexKey(shard_, place.set, place.key), EncodeGroupIdRow(group.id));
+  }
+  std::string row;
+  AppendGroupRow(&row, group);
+  changes_.Put(Table::kMeta, GroupRowKey(shard_, group.id), row);
+  return absl::OkStatus();
 }
 
 absl::Status StateRestorer::OnPayload(JobId job, std::string_view payload) {
@@ -115,6 +164,9 @@ absl::Status StateRestorer::OnOtherRow(Table table, std::string_view key, std::s
       if (!std::get<RequestRow>(row).outcome.grants.empty()) return absl::OkStatus();
       break;
     }
+    case MetaKind::kGroup:
+      RETURN_IF_ERROR(KeepGroupIfLeased(key, value));
+      break;
     default:
       break;
   }
@@ -146,6 +198,7 @@ absl::Status StateRestorer::EndShard() {
   staging_.reset();
   changes_.Clear();
   queues_.clear();
+  leased_groups_.clear();
   ended_keys_.clear();
   // The hash comes from the stored rows, read as a starting node reads them.
   Machine machine({.shard = shard_, .shards = options_.shards});

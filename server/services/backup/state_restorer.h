@@ -2,11 +2,12 @@
 //
 //   the next job id, each job's token     advanced, so that none is issued a second time
 //   reserved jobs                         ready, in their old place; no failure is counted
+//   their groups                          follow, and may get a turn; holds and rates stay
 //   holders, lost nodes, members,
 //   sessions, answers that granted jobs   dropped: they belong to the old cluster
 //   every other row                       copied unchanged, whether this class knows it or not
 //
-// Bounds: the queues and the reserved jobs of one shard are in memory.
+// Bounds: one shard's queues, its reserved jobs and their groups are in memory.
 // Thread-safety: thread-compatible. Ownership: the store outlives it.
 
 #ifndef HOLDFAST_SERVER_SERVICES_BACKUP_STATE_RESTORER_H_
@@ -22,6 +23,7 @@
 
 #include "absl/status/status.h"
 #include "base/types.h"
+#include "queue/group_record.h"
 #include "queue/job.h"
 #include "queue/records.h"
 #include "server/engine/codec/row_codec.h"
@@ -57,6 +59,9 @@ class StateRestorer final : public BackupVisitor {
  private:
   absl::Status AdvanceCounters();
   void MoveInIndex(const Job& before, const Job& after);
+  absl::Status KeepGroupIfLeased(std::string_view key, std::string_view value);
+  // For a job that has gone from reserved to ready. REQUIRES: `queue` has groups, and counts it so.
+  absl::Status ReturnToGroup(const Job& before, const Job& after, QueueRecord* queue);
 
   const Options options_;
   StateStore* const store_;
@@ -69,6 +74,7 @@ class StateRestorer final : public BackupVisitor {
   StateBatch changes_;
   GlobalsRow globals_;
   std::map<QueueId, QueueRecord> queues_;
+  std::map<GroupId, GroupRecord> leased_groups_;  // those with reserved jobs
   // The index rows of keys that end with their jobs' leases. The index comes after the jobs.
   std::map<std::string, QueueId, std::less<>> ended_keys_;
 };

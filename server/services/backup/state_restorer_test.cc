@@ -2,10 +2,15 @@
 
 #include <gtest/gtest.h>
 
+#include <map>
 #include <string>
+#include <utility>
 #include <vector>
 
+#include "base/prng.h"
 #include "base/status_macros.h"
+#include "queue/option_table.h"
+#include "server/engine/codec/group_codec.h"
 #include "server/engine/codec/row_keys.h"
 #include "server/engine/shard/snapshot/snapshot_pins.h"
 #include "server/engine/testing/sample_shard.h"
@@ -122,6 +127,144 @@ TEST_F(Restore, EndsTheWaitingKeysOfReservedJobs) {
   EXPECT_TRUE(put(&restored, "waiting").deduplicated);
   EXPECT_EQ(Reserve(&restored, "q").grants.size(), 3u);
   restored.machine().CheckInvariants();
+}
+
+TEST_F(Restore, GroupsGetTheirReservedJobsBackAndKeepTheirWaits) {
+  constexpr size_t kRounds = 8;
+  old_.DoThingsWithGroups(kRounds);
+  ASSERT_EQ(Copy(), absl::OkStatus());
+  const auto after = Audit(new_store_);
+  ASSERT_EQ(after.status(), absl::OkStatus());
+  EXPECT_EQ(after->reserved(), 0u);
+  EXPECT_EQ(after->digest(), Audit(old_store_).value().digest());
+
+  SampleShard restored(&new_store_, kShard, kShards);
+  const auto waiting = [&](GroupWait wait) {
+    return restored.machine().FindQueue("tenants")->groups->waiting[static_cast<size_t>(wait)];
+  };
+  EXPECT_EQ(waiting(GroupWait::kLimit), 0u);
+  for (const GroupWait wait : {GroupWait::kBuried, GroupWait::kRetry, GroupWait::kHold}) {
+    EXPECT_EQ(waiting(wait), kRounds);
+  }
+  const Outcome granted = Reserve(&restored, "tenants");
+  // No group: 3 jobs. Free: 2, its limit. Busy and spent: 1 each, their last token.
+  ASSERT_EQ(granted.grants.size(), kRounds * 7);
+  // The jobs without a group had none ready, so they join the turns behind the first free group.
+  EXPECT_TRUE(HasGroup(granted.grants[0].job));
+  EXPECT_EQ(Reserve(&restored, "runs").grants.size(), kRounds * 3);
+  restored.machine().CheckInvariants();
+  restored.Apply(ExpireCommand());
+  restored.machine().CheckInvariants();
+  ASSERT_TRUE(restored.Flush().ok());
+  EXPECT_EQ(Audit(new_store_).status(), absl::OkStatus());
+}
+
+// One random command for the queue "q".
+void ChangeGroupsAtRandom(Prng* prng, SampleShard* shard) {
+  const LogDuration span = LogDuration::Micros(1 + prng->Below(100'000));
+  const uint64_t kind = prng->Below(100);
+  if (kind < 45) {
+    const std::string group = prng->Chance(1, 5) ? "" : std::to_string(prng->Below(40));
+    JobSpec spec;
+    spec.group = group;
+    spec.priority = static_cast<uint32_t>(prng->Below(2));
+    shard->Enqueue("q", {"a", "b"}, spec);
+  } else if (kind < 85) {
+    const ReserveCommand reserve = {.queues = {"q"}, .max = 4, .holder = {}, .lease = {}};
+    for (const Grant& grant : shard->Apply(reserve).grants) {
+      ReleaseCommand release;
+      release.leases = {{grant.job.id, grant.job.token}};
+      if (prng->Chance(1, 2)) release.delay = span;
+      if (prng->Chance(1, 2)) release.hold_group = span;
+      const uint64_t end = prng->Below(10);
+      if (end < 4) shard->Apply(DeleteCommand{.leases = release.leases});
+      if (end == 4 || end == 5) shard->Apply(release);
+      if (end == 6) shard->Apply(BuryCommand{.leases = release.leases, .priority = {}});
+    }
+  } else if (kind < 91) {
+    shard->Apply(ExpireCommand{.max = 5});
+  } else if (kind < 96) {
+    QueueOptions options;
+    options.group_max_reserved = prng->Below(3);
+    options.group_failure = static_cast<GroupFailure>(prng->Below(3));
+    if (prng->Chance(1, 2)) options.group_max_rate = {2, 2, LogDuration::Seconds(1)};
+    options.group_runs = prng->Chance(1, 3);
+    shard->Apply(PutQueueOptionsCommand{"q", options, kGroupOptionFields});
+  } else if (kind < 99) {
+    shard->Apply(PurgeQueueCommand{"q", static_cast<uint8_t>(1 << prng->Below(kJobStates))});
+  } else if (prng->Chance(1, 2)) {
+    shard->Apply(DeleteQueueCommand{"q"});
+  }
+}
+
+// Lifts the limits, and expects every ready job, each group's in their order.
+void ExpectReadyJobsInGroupOrder(SampleShard* shard) {
+  shard->Apply(PutQueueOptionsCommand{"q", QueueOptions(), kGroupOptionFields});
+  shard->Apply(PurgeQueueCommand{"q", 1 << static_cast<int>(JobState::kDelayed)});
+  shard->Apply(PauseQueueCommand{.queue = "q", .duration = LogDuration()});
+  shard->Apply(ExpireCommand());
+  const uint64_t ready = shard->machine().FindQueue("q")->counts[0];
+  const Outcome granted = Reserve(shard, "q");
+  EXPECT_EQ(granted.grants.size(), ready);
+  std::map<GroupId, SetKey> last;
+  for (const Grant& grant : granted.grants) {
+    const SetKey key = ReadyKeyOf(grant.job);
+    EXPECT_LT(std::exchange(last[grant.job.group], key), key);
+  }
+  shard->machine().CheckInvariants();
+}
+
+TEST_F(Restore, AnyStateOfGroupsPassesTheAuditAndRestores) {
+  constexpr uint64_t kSeed = 41;
+  Prng prng(kSeed);
+  old_.Apply(RaiseLevelCommand{kLevelOfGroups});
+  for (int round = 0; round < 60 && !HasFailure(); ++round) {
+    SCOPED_TRACE(testing::Message() << "seed " << kSeed << ", round " << round);
+    for (int i = 0; i < 25; ++i) ChangeGroupsAtRandom(&prng, &old_);
+    ASSERT_EQ(Copy(), absl::OkStatus());
+    const auto after = Audit(new_store_);
+    ASSERT_EQ(after.status(), absl::OkStatus());
+    EXPECT_EQ(after->digest(), Audit(old_store_).value().digest());
+    SampleShard restored(&new_store_, kShard, kShards);
+    restored.machine().CheckInvariants();
+    ExpectReadyJobsInGroupOrder(&restored);
+    ASSERT_TRUE(restored.Flush().ok());
+    EXPECT_EQ(Audit(new_store_).status(), absl::OkStatus());
+  }
+}
+
+TEST_F(Restore, AuditNoticesAnyMissingOrChangedRowOfAGroup) {
+  old_.DoThingsWithGroups(1);
+  ASSERT_TRUE(old_.Flush().ok());
+  const std::string shard = ShardRange(kShard).begin;
+  const std::string end = ShardRange(kShard).end;
+  std::map<std::pair<Table, std::string>, std::string> rows;
+  for (const auto& from :
+       {std::pair(Table::kMeta, MetaKeyPrefix(kShard, MetaKind::kGroup)),
+        std::pair(Table::kIndex, shard + static_cast<char>(SetKind::kGroupReady))}) {
+    const ScanRange range = {
+        .begin = from.second, .end = end, .rows_max = 1000, .bytes_max = UINT64_MAX};
+    const auto keep = [&](std::string_view key, std::string_view value) {
+      rows[{from.first, std::string(key)}] = value;
+      return true;
+    };
+    ASSERT_TRUE(old_store_.Snapshot()->Scan(from.first, range, keep).ok());
+  }
+  ASSERT_GT(rows.size(), 80u);
+  const auto audit_with = [&](const auto& row, const std::string* value) {
+    StateBatch batch;
+    value == nullptr ? batch.Delete(row.first, row.second)
+                     : batch.Put(row.first, row.second, *value);
+    EXPECT_TRUE(old_store_.Flush(batch).ok());
+    return Audit(old_store_).status();
+  };
+  for (const auto& [row, value] : rows) {
+    SCOPED_TRACE(testing::PrintToString(row.second));
+    EXPECT_TRUE(absl::IsDataLoss(audit_with(row, nullptr)));
+    const std::string other = EncodeGroupIdRow(GroupId(1));
+    EXPECT_TRUE(value.empty() || absl::IsDataLoss(audit_with(row, &other)));
+    ASSERT_EQ(audit_with(row, &value), absl::OkStatus());
+  }
 }
 
 TEST_F(Restore, CopiesUnknownRowsUnchanged) {

@@ -249,5 +249,18 @@ TEST(DirtyOverlayDeathTest, JobIsNotEnqueuedTwice) {
   EXPECT_DEATH(overlay.JobChanged(JobId(job.id.value() + 1), nullptr, &job), "CHECK failed");
 }
 
+TEST(DirtyOverlay, GroupThatEndsBeforeAFlushLeavesNothing) {
+  DirtyOverlay overlay(kShard, kShards);
+  const size_t before = overlay.bytes();
+  const GroupRecord group = {.id = GroupId(6), .queue = QueueId(1), .name = "acme"};
+  overlay.GroupChanged(group, nullptr, true);
+  EXPECT_TRUE(overlay.IsDirty(group.id));
+  EXPECT_GT(overlay.bytes(), before);
+  overlay.GroupChanged(group, &group.places, false);
+  EXPECT_FALSE(overlay.IsDirty(group.id));
+  EXPECT_EQ(overlay.FindGroupName(group.queue, group.name), nullptr);
+  EXPECT_EQ(overlay.bytes(), before);
+}
+
 }  // namespace
 }  // namespace holdfast

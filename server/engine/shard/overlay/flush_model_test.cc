@@ -2,6 +2,7 @@
 // changes when, and however flushes, releases and fetches cross, the rows of the store are exactly
 // those of the model at the last flush, and what is not dirty is what the store says.
 
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <optional>
@@ -12,6 +13,7 @@
 
 #include "base/prng.h"
 #include "gtest/gtest.h"
+#include "server/engine/codec/group_codec.h"
 #include "server/engine/codec/payload_codec.h"
 #include "server/engine/codec/row_keys.h"
 #include "server/engine/shard/overlay/cold_reader.h"
@@ -33,6 +35,7 @@ struct Model {
   };
   std::map<JobId, JobAndPayload> jobs;
   std::map<std::pair<QueueId, std::string>, DedupRecord> dedups;
+  std::map<GroupId, GroupRecord> groups;
   std::map<QueueId, QueueRecord> queues;
   std::map<uint64_t, HolderRow> holders;
   AppliedRow applied;
@@ -58,6 +61,13 @@ Rows RowsOf(const Model& model) {
     const SetRef set = {SetKind::kDedup, key.first, 0, Holder()};
     rows[{Table::kIndex, IndexKey(kShard, set, {record.expires.micros(), record.job.value()})}] =
         EncodeDedupIndexRow(key.second);
+  }
+  for (const auto& [id, group] : model.groups) {
+    AppendGroupRow(&rows[{Table::kMeta, GroupRowKey(kShard, id)}], group);
+    rows[{Table::kMeta, GroupNameKey(kShard, group.queue, group.name)}] = EncodeGroupIdRow(id);
+    for (const IndexPlace& place : IndexPlacesOf(id, group.queue, group.places)) {
+      rows[{Table::kIndex, IndexKey(kShard, place.set, place.key)}] = EncodeGroupIdRow(id);
+    }
   }
   for (const auto& [id, record] : model.queues) {
     rows[{Table::kMeta, QueueRowKey(kShard, id)}] = EncodeQueueRow(record);
@@ -96,6 +106,8 @@ class FlushModelTest : public ::testing::Test {
     job.expires = prng_.Chance(1, 2) ? LogTime::Never() : LogTime::FromMicros(prng_.Below(50));
     job.holder = {NodeId(prng_.Below(2)), 1, prng_.Below(3)};
     job.attempts = static_cast<uint32_t>(prng_.Next());
+    job.reserves = static_cast<uint32_t>(prng_.Below(2));
+    job.group = GroupId(prng_.Below(3));
     return job;
   }
 
@@ -115,6 +127,7 @@ class FlushModelTest : public ::testing::Test {
       }
     }
     DrainDedups();
+    DrainGroup();
     DrainRecords();
     Enqueue();
     model_.applied = {LogIndex(model_.applied.index.value() + 1), Term(1), prng_.Next()};
@@ -166,6 +179,36 @@ class FlushModelTest : public ::testing::Test {
     overlay_.DedupChanged(queue, key, before ? &*before : nullptr, after ? &*after : nullptr);
   }
 
+  std::string AnyGroupName() { return "group" + std::to_string(prng_.Below(5)); }
+  GroupId FindGroup(QueueId queue, const std::string& name) const {
+    for (const auto& [id, group] : model_.groups) {
+      if (group.queue == queue && group.name == name) return id;
+    }
+    return GroupId();
+  }
+
+  // There are few names and turns, so that they often pass from one group to another.
+  void DrainGroup() {
+    GroupRecord group = {.queue = QueueId(1 + prng_.Below(kQueues)), .name = AnyGroupName()};
+    group.id = FindGroup(group.queue, group.name);
+    std::optional<GroupPlaces> before;
+    if (group.id == GroupId()) {
+      group.id = GroupId(++last_group_);
+    } else {
+      before = model_.groups.at(group.id).places;
+      model_.groups.erase(group.id);
+      if (prng_.Chance(1, 3)) return overlay_.GroupChanged(group, &*before, false);
+    }
+    const SetKey turn = {0, prng_.Below(20)};
+    const auto has_it = [&](const auto& other) { return other.second.places.turn == turn; };
+    if (std::none_of(model_.groups.begin(), model_.groups.end(), has_it)) group.places.turn = turn;
+    group.places.review = prng_.Below(30);
+    if (prng_.Chance(1, 2)) group.places.wake = LogTime::FromMicros(prng_.Below(50));
+    group.offered = prng_.Next();
+    model_.groups[group.id] = group;
+    overlay_.GroupChanged(group, before ? &*before : nullptr, true);
+  }
+
   void DrainRecords() {
     const QueueId queue(1 + prng_.Below(kQueues));
     if (prng_.Chance(1, 4)) {
@@ -208,6 +251,10 @@ class FlushModelTest : public ::testing::Test {
     for (const DedupRef& dedup : released.dedups) {
       EXPECT_FALSE(overlay_.IsDirty(dedup.queue, dedup.key));
     }
+    for (const GroupId id : released.groups) {
+      EXPECT_FALSE(overlay_.IsDirty(id));
+      EXPECT_TRUE(model_.groups.contains(id));
+    }
     at_freeze_.reset();
   }
 
@@ -238,16 +285,18 @@ class FlushModelTest : public ::testing::Test {
   // Asks for rows on a snapshot of now; they arrive some entries later.
   void BeginFetch() {
     fetch_ = Needs();
-    const auto kind = static_cast<SetKind>(prng_.Below(7));
+    const auto kind = static_cast<SetKind>(prng_.Below(kSetKinds));
     const SetRef set = {kind,
                         QueueId(1 + prng_.Below(kQueues)),
                         static_cast<uint32_t>(prng_.Below(2)),
-                        {NodeId(1), 1, prng_.Below(3)}};
+                        {NodeId(1), 1, prng_.Below(3)},
+                        GroupId(1 + prng_.Below(2))};
     fetch_->scans.push_back({set, {prng_.Below(20), 0}, 1 + prng_.Below(10)});
     for (int i = 0; i < 5; ++i) {
       fetch_->jobs.push_back(JobId(prng_.Below(next_) * kShards + kShard.value()));
     }
     fetch_->dedups.push_back({QueueId(1), "key" + std::to_string(prng_.Below(20))});
+    fetch_->groups.push_back({QueueId(1), AnyGroupName()});
     fetch_releases_ = overlay_.releases();
     auto fetched = FetchNeeds(*store_.Snapshot(), kShard, *fetch_);
     ASSERT_TRUE(fetched.ok()) << fetched.status();
@@ -274,6 +323,34 @@ class FlushModelTest : public ::testing::Test {
       EXPECT_EQ(dedup.found, model_.dedups.contains({dedup.queue, dedup.key}));
     }
     CheckScan(loaded->scans.at(0));
+    CheckGroups(*loaded);
+  }
+
+  // A fetch gives every clean group that was named, scanned, or has one of its jobs.
+  void CheckGroups(const Loaded& loaded) {
+    std::set<GroupId> got;
+    for (const GroupRecord& group : loaded.groups) {
+      EXPECT_FALSE(overlay_.IsDirty(group.id));
+      EXPECT_TRUE(group == model_.groups.at(group.id));
+      got.insert(group.id);
+    }
+    const Loaded::GroupName& named = loaded.group_names.at(0);
+    EXPECT_EQ(named.group, FindGroup(named.queue, named.name));
+    std::set<GroupId> wanted = {named.group};
+    for (const Job& job : loaded.jobs) wanted.insert(job.group);
+    const Loaded::Scan& scan = loaded.scans.at(0);
+    for (const auto& [id, group] : model_.groups) {
+      for (const IndexPlace& place : IndexPlacesOf(id, group.queue, group.places)) {
+        if (IndexPrefix(kShard, place.set) == IndexPrefix(kShard, scan.set) &&
+            place.key >= scan.from && (scan.exhausted || place.key <= scan.last)) {
+          wanted.insert(id);
+        }
+      }
+      if (wanted.contains(id) && !overlay_.IsDirty(id)) {
+        EXPECT_TRUE(got.contains(id));
+      }
+    }
+    loaded_groups_ += got.size();
   }
 
   void CheckJob(const Job& job) {
@@ -332,6 +409,7 @@ class FlushModelTest : public ::testing::Test {
     }
     EXPECT_GT(stale_, 0u);
     EXPECT_GT(scanned_, 0u);
+    EXPECT_GT(loaded_groups_, 0u);
   }
 
   Prng prng_{0};
@@ -340,6 +418,8 @@ class FlushModelTest : public ::testing::Test {
   Model model_;
   uint64_t next_ = 1;
   uint64_t next_dedup_ = 0;
+  uint64_t last_group_ = 0;
+  uint64_t loaded_groups_ = 0;
   std::shared_ptr<const Generation> frozen_;  // until it is flushed
   std::optional<Model> at_freeze_;            // until it is released
   std::optional<Needs> fetch_;
@@ -447,6 +527,16 @@ TEST_F(DamageTest, IndexRowWithoutItsJobIsRefused) {
 TEST_F(DamageTest, IndexRowThatItsJobDoesNotHaveIsRefused) {
   Put(Table::kIndex, IndexKey(kShard, place_.set, {place_.key.key + 1, id_.value()}), "");
   ExpectDataLoss(Scan(), "this job's row puts it elsewhere");
+}
+
+TEST_F(DamageTest, GroupNameWithoutAValidGroupIsRefused) {
+  Needs needs;
+  needs.groups.push_back({QueueId(1), "lost"});
+  const auto fetch = [&] { return FetchNeeds(*store_.Snapshot(), kShard, needs).status(); };
+  Put(Table::kMeta, GroupNameKey(kShard, QueueId(1), "lost"), EncodeGroupIdRow(GroupId(999)));
+  ExpectDataLoss(fetch(), "there is no row for this group");
+  Put(Table::kMeta, GroupRowKey(kShard, GroupId(999)), "\x09");
+  ExpectDataLoss(fetch(), "table kMeta, key 0000000142");
 }
 
 TEST_F(DamageTest, OtherLayoutIsRefused) {

@@ -126,6 +126,7 @@ TEST_P(Snapshot, AMachineRestoredElsewhereIsTheSameAndGoesOnTheSame) {
   SampleShard source(source_store_.get(), kShard, kShards);
   source.set_configuration("1 2 3");
   source.DoAllKindsOfThings(15);
+  source.DoThingsWithGroups(5);
   source.Enqueue("mail", {std::string(300'000, 'L')});  // travels in pieces
   ASSERT_TRUE(source.Flush().ok());
   const auto pin = Pin();
@@ -150,6 +151,10 @@ TEST_P(Snapshot, AMachineRestoredElsewhereIsTheSameAndGoesOnTheSame) {
   ExpectSameJobs(source, target);
   for (SampleShard* shard : {&source, &target}) {
     shard->DoAllKindsOfThings(4);
+    // In each round, the free group has room for two jobs, and the spent one has one left.
+    const ReserveCommand reserve = {.queues = {"tenants"}, .max = 100, .holder = {}, .lease = {}};
+    EXPECT_EQ(shard->Apply(reserve).grants.size(), 5u * (2 + 1));
+    shard->DoThingsWithGroups(1);
     shard->Apply(ExpireCommand{});
     ASSERT_TRUE(shard->Flush().ok());
   }
