@@ -22,6 +22,7 @@ load("//tools/build:python.bzl", "holdfast_python_test")
 ) for name, cases in [
     ("clusters_test", "Clusters"),
     ("files_test", "Files"),
+    ("groups_test", "Groups"),
     ("queues_test", "Queues"),
 ]]
 

@@ -237,6 +237,92 @@ class Queues(Case):
         self.assertEqual(len(new.jobs("buries", v1.JOB_STATE_BURIED)), 1)
 
 
+class Groups(Case):
+    COLD = 3000
+
+    def source(self) -> Server:
+        """Has three jobs in each group of "mail". Group names say what the first job did."""
+        server = self.lab.start("source", "--shards", "2").wait_ready()
+        server.call("UpdateQueue", queue={"name": "mail", "default_lease": {"seconds": 3600},
+                                          "group_max_reserved": 1,
+                                          "group_failure": v1.GROUP_FAILURE_STOP})
+        names = ("reserved", "held", "retry", "stopped", "")
+        server.enqueue("mail", *({"group": name, "body": body}
+                                 for body in (b"1", b"2", b"3") for name in names))
+        first = {job.group: [job.lease] for job in server.reserve("mail", len(names))}
+        server.call("Release", leases=first["held"], hold_group={"seconds": 3600})
+        server.call("Release", leases=first["retry"], mode=v1.RELEASE_MODE_FAIL,
+                    delay={"seconds": 3600})
+        server.call("Bury", leases=first["stopped"])
+        for queue in ("cold", "purged"):
+            for begin in range(0, self.COLD, 1000):
+                server.enqueue(queue, *({"group": f"{number:04}"}
+                                        for number in range(begin, begin + 1000)))
+        server.stop()
+        server.start().wait_ready()
+        server.reserve("purged", 2)
+        server.call("PurgeQueue", queue="purged", states=[v1.JOB_STATE_READY])
+        self.lab.back_up(server, "backup")
+        return server
+
+    def waits(self, server: Server) -> dict[str, int]:
+        groups = server.call("ListGroups", queue="mail", only_waiting=True).groups
+        return {group.name: group.wait for group in groups}
+
+    def drain(self, server: Server, queue: str) -> list[Any]:
+        done = []
+        while jobs := server.reserve(queue, 1000):
+            server.call("Delete", leases=[job.lease for job in jobs])
+            done += jobs
+        return done
+
+    def expect_drained(self, server: Server, *groups: str) -> None:
+        jobs = sorted(self.drain(server, "mail"), key=lambda job: job.group)
+        self.assertEqual([(job.group, job.body) for job in jobs],
+                         [(group, body) for group in groups for body in (b"1", b"2", b"3")])
+
+    def expect_other_queues(self, server: Server) -> None:
+        for queue, count in (("cold", self.COLD), ("purged", 2)):
+            self.assertEqual([job.group for job in self.drain(server, queue)],
+                             [f"{number:04}" for number in range(count)])
+
+    def test_whole_restore_keeps_waits_and_order(self) -> None:
+        self.source()
+        new = self.lab.restore("backup", "new").crash()
+        self.assertEqual(self.lab.back_up(new, "again")["digest"],
+                         self.lab.ask("backup", "verify", "backup")["digest"])
+        self.assertEqual(self.waits(new), {"held": v1.GROUP_WAIT_HOLD, "retry": v1.GROUP_WAIT_RETRY,
+                                           "stopped": v1.GROUP_WAIT_BURIED})
+        self.expect_drained(new, "", "reserved")
+        new.call("ResumeQueue", queue="mail")
+        wait_until(lambda: new.call("GetQueue", name="mail").counts.waiting_groups == 2)
+        for _ in ("buried", "delayed"):
+            new.call("Kick", queue="mail", max_jobs=1)
+        self.expect_drained(new, "held", "retry", "stopped")
+        self.expect_other_queues(new)
+
+    def test_restore_by_queue_keeps_order_and_lets_no_job_pass_a_failed_one(self) -> None:
+        self.source()
+        new = self.lab.start("new", "--shards", "1").wait_ready()
+        self.lab.run("backup", "restore", "backup", "--endpoint", new.address,
+                     "--queue", "mail", "cold", "purged")
+        self.assertEqual(self.waits(new), {"stopped": v1.GROUP_WAIT_BURIED})
+        self.expect_drained(new, "", "held", "reserved")
+        delayed = new.jobs("mail", v1.JOB_STATE_DELAYED)
+        self.assertEqual([(job.group, job.body) for job in delayed],
+                         [("retry", b"1"), ("retry", b"2"), ("retry", b"3")])
+        self.expect_other_queues(new)
+
+    def test_cluster_of_a_lower_level_refuses_groups(self) -> None:
+        old = self.lab.start("old", "--shards", "1").wait_ready()
+        old.enqueue("tenants", {"group": "acme"})
+        self.lab.back_up(old, "backup")
+        low = self.lab.restore(RECORDED, "low")
+        self.refused("needs feature level 6", "restore", "backup", "--endpoint", low.address,
+                     "--queue", "tenants")
+        self.assertFalse(low.call("ListQueues", prefix="tenants").queues)
+
+
 if __name__ == "__main__":
     print(f"HOLDFAST_SEED={SEED}", flush=True)
     unittest.main()

@@ -32,6 +32,8 @@ def example(option):
         case "count":
             count = option.most - step % option.most
             return str(count), [option.flag, count]
+        case "bool":
+            return True, [option.flag]
         case "choice":
             word = option.words[option.default - 1]
             return option.enum_prefix + word.upper(), [option.flag, word]
@@ -44,7 +46,9 @@ def example(option):
                     "--max-attempts 3 --backoff-min 2s --backoff-max 9s "
                     "--backoff-multiplier 150".split())
         case "rate":
-            return ({"jobs": 5, "period": "60s", "burst": 2}, ["--max-rate", "5/m", "--burst", 2])
+            prefix = "--" + option.name.removesuffix("max_rate").replace("_", "-")
+            return ({"jobs": 5 + step, "period": "60s", "burst": step},
+                    [prefix + "max-rate", f"{5 + step}/m", prefix + "burst", step])
     raise AssertionError(f"{option.name}: add an example of the kind {option.kind}")
 
 
