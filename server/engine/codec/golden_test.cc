@@ -379,8 +379,13 @@ Lines GroupRows() {
   group.places = {3, {4, 5}, 6, at(7)};
   group.wait = GroupWait::kRetry;
   group.offered = 8;
-  group.state = {
-      {9, 10, 11, 12}, 13, {14, 15}, 16, {{17, 18}}, at(19), {20, at(21), LogDuration::Micros(22)}};
+  group.state = {{9, 10, 11, 12},
+                 13,
+                 {14, 15},
+                 16,
+                 {{17, 18}},
+                 at(19),
+                 {20, at(21), LogDuration::Micros(22), 23}};
   std::string row;
   AppendGroupRow(&row, group);
   const SetRef grave = {.kind = SetKind::kGroups, .queue = QueueId(2)};

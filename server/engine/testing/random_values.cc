@@ -410,7 +410,8 @@ GroupRecord RandomValues::Group() {
   for (SetKey& key : state.run) key = {Number(), Number()};
   state.held_until = Time();
   if (prng_.Chance(1, 2)) {
-    state.bucket = {Number(), Time(), prng_.Chance(1, 2) ? kRatePeriodMin : kRatePeriodMax};
+    state.bucket = {Number(), Time(), prng_.Chance(1, 2) ? kRatePeriodMin : kRatePeriodMax,
+                    Number32() | 1};
   }
   return group;
 }
