@@ -161,7 +161,7 @@ TEST_F(Restore, GroupsGetTheirReservedJobsBackAndKeepTheirWaits) {
 
 // One random command for the queue "q".
 void ChangeGroupsAtRandom(Prng* prng, SampleShard* shard) {
-  const LogDuration span = LogDuration::Micros(1 + prng->Below(100'000));
+  const LogDuration span = LogDuration::Micros(static_cast<int64_t>(1 + prng->Below(100'000)));
   const uint64_t kind = prng->Below(100);
   if (kind < 45) {
     const std::string group = prng->Chance(1, 5) ? "" : std::to_string(prng->Below(40));
