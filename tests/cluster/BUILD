@@ -178,6 +178,19 @@ holdfast_python_test(
 )
 
 holdfast_python_test(
+    name = "groups_test",
+    size = "large",
+    srcs = ["//tests/api/contract:helpers"],
+    args = ["$(rootpath //server:holdfast)"],
+    data = ["//server:holdfast"],
+    main = "groups_test.py",
+    tags = [
+        "no-asan",
+        "no-tsan",
+    ],
+)
+
+holdfast_python_test(
     name = "time_of_day_test",
     size = "large",
     srcs = ["//tests/harness:python"],

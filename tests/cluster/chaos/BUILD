@@ -59,6 +59,34 @@ cc_binary(
     ],
 )
 
+cc_binary(
+    name = "group_order",
+    srcs = ["group_order_main.cc"],
+    deps = [
+        ":library",
+        "//base",
+        "//tests/cluster",
+        "//tests/harness",
+        "//tests/support",
+        "@absl",
+    ],
+)
+
+server_aware_test(
+    name = "group_order_test",
+    size = "large",
+    srcs = ["//tools/build:run_program.sh"],
+    args = [
+        "$(rootpath :group_order)",
+        "$(rootpath //server:holdfast)",
+    ],
+    data = [
+        ":group_order",
+        "//server:holdfast",
+    ],
+    tags = ["no-tsan"],
+)
+
 # It makes a network of its own, which Bazel's sandbox does not let it.
 cc_binary(
     name = "chaos_tests",

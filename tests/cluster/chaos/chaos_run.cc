@@ -19,6 +19,7 @@
 #include "tests/cluster/chaos/duration_probes.h"
 #include "tests/cluster/chaos/faults.h"
 #include "tests/cluster/chaos/feature_load.h"
+#include "tests/cluster/chaos/group_load.h"
 #include "tests/cluster/chaos/library_workers.h"
 #include "tests/cluster/connection.h"
 #include "tests/cluster/workload.h"
@@ -91,7 +92,19 @@ class Life {
         .addresses = cluster_->Addresses(),
         .one_attempt = options_.one_attempt,
         .clocks_step = std::any_of(faults_.begin(), faults_.end(), steps_clock)});
-    return features_->Start();
+    RETURN_IF_ERROR(features_->Start());
+    // The workers of groups fail jobs and let leases expire.
+    return options_.one_attempt ? absl::OkStatus() : StartGroups();
+  }
+
+  absl::Status StartGroups() {
+    groups_ = std::make_unique<GroupLoad>(
+        GroupLoad::Options{.addresses = cluster_->Addresses(), .seed = random_.Next()});
+    absl::Status status = groups_->Start();
+    if (!absl::IsFailedPrecondition(status)) return status;
+    std::cout << "SKIPPED: ordered groups: " << status.message() << std::endl;
+    groups_.reset();
+    return absl::OkStatus();
   }
 
   absl::Status FinishFeatures() {
@@ -99,6 +112,11 @@ class Life {
     verdict_.checked = result.checked;
     verdict_.violations.insert(verdict_.violations.end(), result.violations.begin(),
                                result.violations.end());
+    if (groups_ == nullptr) return absl::OkStatus();
+    GroupLoad::Result of_groups = groups_->Finish();
+    verdict_.checked.merge(of_groups.checked);
+    verdict_.violations.insert(verdict_.violations.end(), of_groups.violations.begin(),
+                               of_groups.violations.end());
     return absl::OkStatus();
   }
 
@@ -217,6 +235,7 @@ class Life {
   SharedState shared_;
   std::unique_ptr<Cluster> cluster_;
   std::unique_ptr<FeatureLoad> features_;  // nullptr in a control run
+  std::unique_ptr<GroupLoad> groups_;      // also in a gentle run, and if the cluster has no groups
   bool queues_made_ = false;
   absl::Time begin_;
   absl::Time traffic_begin_;

@@ -9,6 +9,7 @@
 #include "absl/time/clock.h"
 #include "gtest/gtest.h"
 #include "tests/cluster/chaos/chaos_run.h"
+#include "tests/cluster/chaos/group_load.h"
 #include "tests/cluster/chaos/sandbox.h"
 #include "tests/support/process.h"
 
@@ -60,6 +61,7 @@ TEST_F(ChaosTest, EachFaultOnceLosesNothingAcknowledged) {
   const Verdict verdict = Run();
   ExpectPromisesKept(verdict);
   ExpectEveryFeatureChecked(verdict);
+  EXPECT_TRUE(verdict.checked.contains(kGroupJobsChecked));
   EXPECT_GT(verdict.by_beanstalkd, 0u);
   EXPECT_GT(verdict.durations.measured, 0);
   EXPECT_LT(verdict.by_beanstalkd, verdict.acknowledged);

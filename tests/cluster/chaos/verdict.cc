@@ -7,6 +7,8 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 #include "tests/cluster/chaos/feature_checkers.h"
+#include "tests/cluster/chaos/group_checkers.h"
+#include "tests/cluster/chaos/group_load.h"
 
 namespace holdfast::testing {
 namespace {
@@ -65,6 +67,11 @@ std::vector<std::pair<std::string, std::string>> RulesCheckedIn(const Verdict& v
                                {"bursts above the rate", kRateRule},
                                {"twins of a unique job", kUniqueKeyRule},
                                {"give-backs that left a trace", kGiveBackRule}});
+  }
+  if (verdict.checked.contains(kGroupJobsChecked)) {
+    rules.insert(rules.end(), {{"jobs that passed one of their group", kGroupOrderRule},
+                               {"overlapping leases in a group", kGroupLeaseRule},
+                               {"unfinished jobs of groups", kGroupFinishRule}});
   }
   rules.emplace_back("replicas that differ", "replicas are equal");
   rules.emplace_back("workers idle for too long", "workers do not idle beside ready jobs");
