@@ -105,9 +105,9 @@ def per_job(rounds: list[Window], idle: list[Window]) -> Counts:
     return costs
 
 
-def heading() -> str:
+def heading(old: str = "old", new: str = "new") -> str:
     measures = "".join(f"{measure:>28}" for measure in _DECIMALS)
-    return f"{'per job':20}{measures}\n{'':20}" + f"{'old':>10}{'new':>9}{'change':>9}" * 4
+    return f"{'per job':20}{measures}\n{'':20}" + f"{old:>10}{new:>9}{'change':>9}" * 4
 
 
 def row(load: str, old: Counts, new: Counts) -> str:

@@ -20,7 +20,7 @@ from tests.harness.node import Node
 from tests.harness.process import Process
 from tests.harness.wait import Failed
 
-_QUEUE = "cost"
+QUEUE = "cost"
 _BODY = b"x" * 100
 _BATCH_JOBS = 100
 
@@ -98,7 +98,7 @@ class Client(abc.ABC):
 
     def _new_jobs(self, kind: Any, jobs: int) -> Any:
         """An enqueue with a request id, as the libraries send it."""
-        return kind(queue=_QUEUE, jobs=[v1.JobSpec(body=_BODY)] * jobs,
+        return kind(queue=QUEUE, jobs=[v1.JobSpec(body=_BODY)] * jobs,
                     request_id=f"{next(self._numbers):032}")
 
     def _enqueue(self, jobs: int) -> int:
@@ -116,7 +116,7 @@ class Producers(Client):
 class Cycles(Client):
     def _step(self) -> int:
         jobs = self._enqueue(1)
-        reserved = self._call("Reserve", [v1.ReserveRequest(queues=[_QUEUE], max_jobs=1)] * jobs)
+        reserved = self._call("Reserve", [v1.ReserveRequest(queues=[QUEUE], max_jobs=1)] * jobs)
         deletes = [v1.DeleteRequest(leases=[job.lease for job in one.jobs]) for one in reserved]
         for response in self._call("Delete", deletes):
             _check(response.results, 1)
@@ -148,7 +148,7 @@ class Drain(Client):
     def __init__(self, address: str, *, steps: int) -> None:
         super().__init__(address, connections=1, steps=steps)
         self._stream = self._connections[0].open("Work")
-        self._exchange(v1.WorkRequest(subscribe=v1.Subscribe(queues=[_QUEUE])))
+        self._exchange(v1.WorkRequest(subscribe=v1.Subscribe(queues=[QUEUE])))
 
     def prepare(self) -> None:
         for _ in range(self._steps):

@@ -1,9 +1,9 @@
-// light_client enqueue|cycle PORT CONNECTIONS IN_FLIGHT SECONDS
+// light_client enqueue|cycle PORT CONNECTIONS IN_FLIGHT SECONDS [GROUPS]
 //
 // Makes unary gRPC calls on loopback with nghttp2, from one thread. It costs about as little as the
 // clients of Redis and NATS in peers_load, so it measures the server rather than gRPC's library.
 // Uses TLS if HOLDFAST_CA is set, and the token in HOLDFAST_TOKEN. Prints what `holdfast bench
-// --format json` prints.
+// --format json` prints. With GROUPS, the jobs go to that many groups in turn.
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -39,6 +39,8 @@ constexpr int32_t kWindowBytes = 16 << 20;
 struct Load {
   bool cycles = false;
   int port = 0;
+  uint64_t groups = 0;
+  uint64_t next_group = 0;
   SSL_CTX* tls = nullptr;
   std::string authorization;
   v1::EnqueueRequest enqueue;
@@ -63,6 +65,10 @@ class Caller {
 
   void BeginJob() {
     began_ = MonotonicTime::Now();
+    if (load_->groups > 0) {
+      const uint64_t group = load_->next_group++ % load_->groups;
+      load_->enqueue.mutable_jobs(0)->set_group("tenant-" + std::to_string(group));
+    }
     Call("/holdfast.v1.Holdfast/Enqueue", load_->enqueue, &Caller::OnEnqueued);
   }
   void OnData(std::string_view bytes) { response_.append(bytes); }
@@ -254,6 +260,7 @@ void Measure(char** arguments) {
   Load load;
   load.cycles = std::string_view(arguments[1]) == "cycle";
   load.port = std::atoi(arguments[2]);
+  if (arguments[6] != nullptr) load.groups = std::strtoull(arguments[6], nullptr, 10);
   load.enqueue.set_queue("bench");
   load.enqueue.add_jobs()->set_body(std::string(100, 'x'));
   load.reserve.add_queues("bench");
@@ -288,8 +295,9 @@ void Measure(char** arguments) {
 }  // namespace holdfast
 
 int main(int argc, char** argv) {
-  if (argc != 6) {
-    std::fputs("usage: light_client enqueue|cycle PORT CONNECTIONS IN_FLIGHT SECONDS\n", stderr);
+  if (argc != 6 && argc != 7) {
+    std::fputs("usage: light_client enqueue|cycle PORT CONNECTIONS IN_FLIGHT SECONDS [GROUPS]\n",
+               stderr);
     return 2;
   }
   holdfast::Measure(argv);

@@ -165,7 +165,8 @@ class ClockSteps(GroupsTest):
             clock.with_suffix(".new").replace(clock)
             for _ in range(2):
                 (job,) = self.reserve(wait_s=PATIENCE_S // 2)
-                self.assertGreater(time.monotonic() - begin, 0.99 * length["seconds"], job.group)
+                # A bucket has 50 ms of slack.
+                self.assertGreater(time.monotonic() - begin, length["seconds"] - 0.1, job.group)
             shown = job.lease_expire_time.ToDatetime(datetime.UTC).timestamp()
             self.assertAlmostEqual(shown, time.time() + step_s, delta=DAY_S / 4)
 
