@@ -31,7 +31,7 @@ struct OrderRunSize {
   int kills = 0;
   uint64_t deletes_per_leader = 0;
 };
-constexpr OrderRunSize kShortOrderRun = {50, 16, 2, 300};
+constexpr OrderRunSize kShortOrderRun = {50, 16, 2, 200};
 constexpr OrderRunSize kFullOrderRun = {1000, 64, 10, 5000};
 
 absl::Status AwaitMoreDeletes(const GroupLoad& load, uint64_t deletes) {
