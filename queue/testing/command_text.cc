@@ -51,6 +51,7 @@ std::string SpecText(const JobSpec& spec) {
          If(spec.lease != none, "lease", DurationText(spec.lease)) +
          If(spec.ttl != none, "ttl", DurationText(spec.ttl)) +
          If(!spec.dedup_key.empty(), "key", std::string(spec.dedup_key)) +
+         If(!spec.group.empty(), "group", std::string(spec.group)) +
          If(spec.dedup_window != none, "window", DurationText(spec.dedup_window)) +
          If(spec.dedup_scope != DedupScope::kWindow, "unique", DedupScopeText(spec.dedup_scope)) +
          If(spec.on_repeat == OnRepeat::kReplace, "repeat", "replace") +
@@ -85,7 +86,9 @@ std::string Text(const DeleteJobCommand& c) {
 }
 std::string Text(const ReleaseCommand& c) {
   return "release" + LeasesText(c.leases) + (c.mode == ReleaseMode::kFail ? " fail" : "") +
-         If(c.hold != LogDuration(), "hold", DurationText(c.hold)) + FailureWords(c.failure) +
+         If(c.hold != LogDuration(), "hold", DurationText(c.hold)) +
+         If(c.hold_group != LogDuration(), "hold_group", DurationText(c.hold_group)) +
+         FailureWords(c.failure) +
          If(c.priority.has_value(), "priority", std::to_string(c.priority.value_or(0))) +
          If(c.delay.has_value(), "delay", DurationText(c.delay.value_or(LogDuration())));
 }
@@ -316,6 +319,7 @@ JobSpec ReadSpec(Words* words) {
   spec.lease = words->Duration("lease");
   spec.ttl = words->Duration("ttl");
   spec.dedup_key = Intern(words->Named("key").value_or(""));
+  spec.group = Intern(words->Named("group").value_or(""));
   spec.dedup_window = words->Duration("window");
   spec.buried = words->Named("begins") == "buried";
   if (const auto past = words->Named("past")) spec.past = ReadPast(*past, words);
@@ -438,6 +442,7 @@ ReleaseCommand ReadRelease(Words* words) {
   c.priority = words->OptionalNumber("priority");
   c.delay = words->OptionalDuration("delay");
   c.hold = words->Duration("hold");
+  c.hold_group = words->Duration("hold_group");
   c.failure = ReadFailureWords(words);
   return c;
 }

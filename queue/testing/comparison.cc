@@ -5,9 +5,11 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <csignal>
 #include <cstdio>
 #include <cstring>
+#include <map>
 #include <memory>
 #include <set>
 
@@ -24,6 +26,7 @@ constexpr int kExpiresMax = 1'000'000;
 // A reserve that meets no more than so many due jobs, and no garbage, ends them all on its way.
 constexpr uint64_t kDueMax = 8;
 constexpr size_t kCompleteChecksEvery = 40;
+constexpr size_t kGroupChecksEvery = 5;
 constexpr int kShrinkTriesMax = 600;
 
 char run_name[256];
@@ -53,18 +56,21 @@ class OraclePair {
   std::string Step(const TimedCommand& timed) {
     const bool expire = std::holds_alternative<ExpireCommand>(timed.command.body);
     const auto* reserve = std::get_if<ReserveCommand>(&timed.command.body);
-    const bool many_due = reserve != nullptr && (oracle_.DueFor(*reserve, timed.now) > kDueMax ||
-                                                 driver_.machine().HasGarbage());
-    if (many_due) {
+    if (reserve != nullptr && MustExpireBefore(*reserve, timed.now)) {
       const std::string wrong = Step({{{}, ExpireCommand{}}, timed.now});
       if (!wrong.empty()) return wrong;
     }
-    const Outcome expected = oracle_.Apply(timed.command, timed.now);
-    Outcome outcome = driver_.Apply(timed.command, timed.now);
+    Oracle::Report report;
+    report.queues_with_groups = QueuesWithGroups();
+    const Outcome& outcome = report.outcome = driver_.Apply(timed.command, timed.now);
     if (expire) {
-      const std::string wrong = ExpireAll(timed, std::move(outcome));
+      const std::string wrong = ExpireAll(timed, outcome);
+      report.queues_with_groups = QueuesWithGroups();
+      oracle_.Apply(timed.command, timed.now, &report);
       return wrong.empty() ? CompareAll(timed.now) : wrong;
     }
+    const Outcome expected = oracle_.Apply(timed.command, timed.now, &report);
+    if (!oracle_.broken_rule().empty()) return oracle_.broken_rule();
     const std::string wrong =
         Both("outcome", OutcomeText(timed.command.body, expected, Detail::kFull),
              OutcomeText(timed.command.body, outcome, Detail::kFull));
@@ -72,6 +78,24 @@ class OraclePair {
   }
 
  private:
+  std::set<std::string, std::less<>> QueuesWithGroups() const {
+    std::set<std::string, std::less<>> names;
+    for (const std::string& name : driver_.machine().ListQueues("", 1'000'000)) {
+      if (!driver_.machine().FindQueue(name)->groups.empty()) names.insert(name);
+    }
+    return names;
+  }
+
+  // A reserve ends nothing that is due in a queue with groups. Their wakes and reviews may remain.
+  bool MustExpireBefore(const ReserveCommand& reserve, LogTime now) const {
+    const auto with_groups = QueuesWithGroups();
+    const bool has_groups =
+        std::any_of(reserve.queues.begin(), reserve.queues.end(),
+                    [&](std::string_view name) { return with_groups.contains(name); });
+    return oracle_.DueFor(reserve, now) > (has_groups ? 0 : kDueMax) ||
+           driver_.machine().HasGarbage();
+  }
+
   std::string ExpireAll(const TimedCommand& timed, Outcome outcome) {
     const uint32_t max = std::get<ExpireCommand>(timed.command.body).max;
     for (int i = 0; i < kExpiresMax; ++i) {
@@ -112,7 +136,31 @@ class OraclePair {
       return "NextDeadline is late: " + TimeText(machine.NextDeadline()) + " instead of " +
              TimeText(oracle_.NextJobDeadline());
     }
-    return ++complete_expires_ % kCompleteChecksEvery == 0 ? CompareJobs() : "";
+    if (++complete_expires_ % kGroupChecksEvery == 0) wrong = CompareGroups(now);
+    return wrong.empty() && complete_expires_ % kCompleteChecksEvery == 0 ? CompareJobs() : wrong;
+  }
+
+  std::string CompareGroups(LogTime now) {
+    using Counts = std::array<uint64_t, kJobStates>;
+    std::map<std::pair<QueueId, GroupId>, Counts> expected;
+    for (const auto& [id, job] : oracle_.jobs()) {
+      if (HasGroup(job)) ++expected[{job.queue, job.group}][static_cast<size_t>(job.state)];
+    }
+    if (expected.empty() && QueuesWithGroups().empty()) return "";
+    driver_.Drain();
+    for (const auto& [stored_id, group] : driver_.store().Groups()) {
+      const GroupModel* model = oracle_.FindGroups(group.queue);
+      const GroupId id = oracle_.GroupNamed(group.name);
+      const std::string who = "group " + group.name;
+      if (model == nullptr || driver_.machine().FindQueue(group.queue) == nullptr) {
+        return who + " has outlived its queue";
+      }
+      if (group.state.counts != expected[{group.queue, id}]) return who + " has other counts";
+      expected.erase({group.queue, id});
+      if (model->HasTurn(id) && !group.places.has_turn()) return who + " has no turn";
+      if (model->IsIdleSince(id, now + LogDuration::Seconds(-1))) return who + " has not ended";
+    }
+    return expected.empty() ? "" : "a group is missing";
   }
 
   std::string CompareQueues() {

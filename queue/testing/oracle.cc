@@ -186,8 +186,11 @@ Job* Oracle::BestReady(const std::set<std::string_view>& names) {
   for (const std::string_view name : names) {
     const QueueRecord* queue = Queue(name);
     if (queue == nullptr || !IsOpen(*queue)) continue;
+    const GroupModel* groups = FindGroups(queue->id);
+    const JobId in_turn = groups == nullptr ? JobId() : groups->Next().value_or(Job()).id;
     for (auto& [id, job] : jobs_) {
       if (job.queue != queue->id || job.state != JobState::kReady) continue;
+      if (groups != nullptr && id != in_turn) continue;
       const bool sooner =
           best == nullptr || std::pair(job.priority, job.id) < std::pair(best->priority, best->id);
       if (sooner) {
@@ -294,7 +297,9 @@ Grant Oracle::Lease(Job* job, const Holder& holder, LogDuration lease) {
   job->current_lease = lease > LogDuration() ? lease : job->lease;
   job->due = now_ + job->current_lease;
   if (level_ < FeatureLevel(6)) SpendKey(job);
-  const bool charged = level_ >= FeatureLevel(6) && !QueueOf(*job)->options.max_rate.none();
+  const QueueOptions& options = QueueOf(*job)->options;
+  const bool charged = (level_ >= FeatureLevel(6) && !options.max_rate.none()) ||
+                       (HasGroup(*job) && !options.group_max_rate.none());
   job->charged = charged ? now_ : LogTime();
   Refill(QueueOf(*job));
   QueueOf(*job)->bucket.level -= QueueOf(*job)->options.max_rate.period.micros();
@@ -303,14 +308,19 @@ Grant Oracle::Lease(Job* job, const Holder& holder, LogDuration lease) {
 
 // --- Applying.
 
-Outcome Oracle::Apply(const Command& command, LogTime now) {
+Outcome Oracle::Apply(const Command& command, LogTime now, const Report* report) {
   CHECK_GE(now, now_);
   now_ = now;
   scope_ = command.scope;
+  report_ = report;
   const std::vector<JobId> ready_before = ReadyJobs();
   const std::set<QueueId> open_before = OpenQueues();
   Outcome outcome = ApplyOnce(command);
   UpdateIdle();
+  auto visited = GroupModel::Visited::kChanged;
+  if (std::holds_alternative<PurgeQueueCommand>(command.body)) visited = GroupModel::Visited::kNone;
+  if (std::holds_alternative<ExpireCommand>(command.body)) visited = GroupModel::Visited::kAll;
+  for (const auto& [name, queue] : queues_) UpdateGroups(queue, visited);
   CollectWakeups(ready_before, open_before);
   resumed_.clear();
   return outcome;
@@ -324,7 +334,8 @@ ItemOutcome Oracle::EnqueueOne(const JobSpec& spec, QueueRecord* queue) {
   const LogDuration none;
   if (spec.delay < none || spec.lease < none || spec.ttl < none ||
       spec.dedup_key.size() > kDedupKeyBytesMax || spec.dedup_window < none ||
-      spec.dedup_window > kDedupWindowMax || (spec.past.has_value() && spec.past->delay < none)) {
+      spec.group.size() > 128 || spec.dedup_window > kDedupWindowMax ||
+      (spec.past.has_value() && spec.past->delay < none)) {
     return Refused(JobId(), OutcomeCode::kInvalidArgument);
   }
   const Job* replaced = nullptr;
@@ -365,6 +376,7 @@ const Job& Oracle::AddJob(JobId id, const JobSpec& spec, QueueRecord* queue) {
   job.id = id;
   job.queue = queue->id;
   job.priority = spec.priority;
+  JoinGroup(spec.group, &job);
   job.created = now_;
   const LogDuration ttl = spec.ttl > none ? spec.ttl : options.ttl;
   job.expires = ttl > none ? now_ + ttl : LogTime::Never();
@@ -415,22 +427,38 @@ Outcome Oracle::Do(const EnqueueCommand& command) {
   return Summed(std::move(outcome));
 }
 
+bool Oracle::ExceedsReserveBytes(const Outcome& so_far, const Job& next) const {
+  uint64_t bytes = next.payload_size_bytes;
+  for (const Grant& grant : so_far.grants) bytes += grant.job.payload_size_bytes;
+  return level_ >= FeatureLevel(6) && !so_far.grants.empty() && bytes > 3'145'728;
+}
+
 Outcome Oracle::Do(const ReserveCommand& command) {
   if (command.max > kItemsPerCommandMax || command.queues.size() > kQueuesPerReserveMax) {
     return Just(OutcomeCode::kInvalidArgument);
   }
   if (HolderGone(command.holder)) return Just(OutcomeCode::kHolderGone);
   const std::set<std::string_view> names(command.queues.begin(), command.queues.end());
+  bool follows_machine = false;
   for (const std::string_view name : names) {
-    if (QueueRecord* queue = Queue(name)) ExpireQueue(queue);
+    QueueRecord* queue = Queue(name);
+    if (queue == nullptr) continue;
+    if (MachineHasGroups(name)) {
+      follows_machine = true;
+    } else {
+      ExpireQueue(queue);
+      UpdateGroups(*queue, GroupModel::Visited::kAll);
+    }
+    if (GroupModel* groups = GroupsOf(queue->id)) groups->BeginReserve(now_);
   }
   Outcome outcome;
   while (outcome.grants.size() < command.max) {
-    Job* job = BestReady(names);
-    if (job == nullptr) break;
-    uint64_t bytes = job->payload_size_bytes;
-    for (const Grant& grant : outcome.grants) bytes += grant.job.payload_size_bytes;
-    if (level_ >= FeatureLevel(6) && !outcome.grants.empty() && bytes > 3'145'728) break;
+    Job* job = follows_machine ? ReportedChoice(names, outcome) : BestReady(names);
+    if (job == nullptr || ExceedsReserveBytes(outcome, *job)) break;
+    GroupModel* groups = GroupsOf(job->queue);
+    if (const char* rule = groups == nullptr ? nullptr : groups->HandOut(*job)) {
+      broken_rule_ += "job " + std::to_string(job->id.value()) + " breaks: " + rule + "\n";
+    }
     outcome.grants.push_back(Lease(job, command.holder, command.lease));
   }
   if (outcome.grants.empty()) outcome.code = OutcomeCode::kNothingReady;
@@ -447,6 +475,7 @@ Outcome Oracle::Do(const ReserveJobCommand& command) {
     return Just(OutcomeCode::kReservedCap);
   }
   if (!RateAllows(*QueueOf(*job))) return Just(OutcomeCode::kRateLimited);
+  if (const OutcomeCode code = ChargeGroup(*job); code != OutcomeCode::kOk) return Just(code);
   Outcome outcome;
   outcome.grants.push_back(Lease(job, command.holder, command.lease));
   return outcome;
@@ -501,6 +530,7 @@ ItemOutcome Oracle::ReleaseOne(const ReleaseCommand& command, const LeaseRef& le
   } else {
     MakeReadyOrDelayed(job, command.delay.value_or(LogDuration()));
   }
+  HoldGroup(command.hold_group, job);
   return Done(*job);
 }
 
@@ -560,6 +590,9 @@ Outcome Oracle::Do(const ReturnUndeliveredCommand& command) {
     --job->attempts;
     --job->reserves;
     Credit(*job);
+    if (HasGroup(*job) && job->charged != LogTime()) {
+      GroupsOf(job->queue)->ReturnToken(job->group, job->charged);
+    }
     MakeReadyOrDelayed(job, LogDuration());
     outcome.items.push_back(Done(*job));
   }
@@ -611,6 +644,7 @@ Outcome Oracle::Do(const PauseQueueCommand& command) {
   if (queue == nullptr) return Just(OutcomeCode::kTooManyQueues);
   const bool resume = command.duration == LogDuration();
   if (resume) queue->held_until = LogTime();
+  if (resume && GroupsOf(queue->id) != nullptr) GroupsOf(queue->id)->EndHolds();
   if (level_ >= FeatureLevel(5)) {
     if (!IsPaused(*queue) || queue->paused_since == LogTime()) queue->paused_since = now_;
     queue->pause_reason = command.reason;
@@ -646,7 +680,9 @@ Outcome Oracle::Do(const PutQueueOptionsCommand& command) {
   const bool bad_window =
       (fields & kFieldDedupWindow) &&
       (put.dedup_window <= none || put.dedup_window > LogDuration::Seconds(30 * 86'400));
-  const bool bad_rate = (fields & kFieldMaxRate) && !put.max_rate.valid();
+  const bool bad_rate =
+      ((fields & kFieldMaxRate) && !put.max_rate.valid()) ||
+      ((fields & kFieldOf<&QueueOptions::group_max_rate>)&&!put.group_max_rate.valid());
   if (!IsValidQueueName(command.queue) || bad_lease || bad_rate || bad_retry || bad_ttl ||
       bad_window) {
     return Just(OutcomeCode::kInvalidArgument);
@@ -664,6 +700,8 @@ Outcome Oracle::Do(const PutQueueOptionsCommand& command) {
   if (fields & kFieldDedupWindow) options.dedup_window = put.dedup_window;
   if (fields & kFieldMaxRate) PutRate(put.max_rate, queue);
   if (fields & kFieldAlertAge) options.alert_age = put.alert_age;
+  ForEachOption(fields & kGroupOptionFields,
+                [&](const auto& option) { *option.In(&options) = option.Of(put); });
   queue->has_options = true;
   return Outcome();
 }

@@ -25,6 +25,7 @@
 #include "queue/machine.h"
 #include "queue/outcome.h"
 #include "queue/records.h"
+#include "queue/testing/group_model.h"
 
 namespace holdfast {
 
@@ -34,7 +35,15 @@ class Oracle {
   Oracle(ShardId shard, uint32_t shards) : shard_(shard), shards_(shards) {}
 
   // REQUIRES: now >= the last now. Bounds of the command itself are checked as the contract says.
-  Outcome Apply(const Command& command, LogTime now);
+  //
+  // The rules of groups leave the machine some choice. With its `report` of the same command, the
+  // oracle follows that choice, and notes in broken_rule() if the rules forbid it.
+  struct Report {
+    Outcome outcome;
+    std::set<std::string, std::less<>> queues_with_groups;  // before a reserve, after an expire
+  };
+  Outcome Apply(const Command& command, LogTime now, const Report* report = nullptr);
+  const std::string& broken_rule() const { return broken_rule_; }
 
   // nullptr: there is no such job.
   const Job* FindJob(JobId id) const;
@@ -46,6 +55,10 @@ class Oracle {
   // By name, with counts and sums made by scanning; epochs and hashes stay 0.
   bool FindQueue(std::string_view name, QueueRecord* record) const;
   std::vector<std::string> QueueNames() const;
+  // The oracle numbers groups by their names alone. 0: no job has had that name.
+  GroupId GroupNamed(std::string_view name) const;
+  // nullptr: no job of the queue has had a group.
+  const GroupModel* FindGroups(QueueId queue) const;
   const std::map<ScheduleKey, ScheduleRow>& schedules() const { return schedules_; }
   const std::map<std::string, CatalogRow, std::less<>>& catalog() const { return catalog_; }
   size_t requests() const { return requests_.size(); }
@@ -127,6 +140,17 @@ class Oracle {
   // The job if it is in the command's scope, else no job's id.
   JobId Scoped(JobId id);
 
+  GroupModel* GroupsOf(QueueId queue);
+  void JoinGroup(std::string_view name, Job* job);
+  void UpdateGroups(const QueueRecord& queue, GroupModel::Visited visited);
+  bool MachineHasGroups(std::string_view queue) const;
+  // For a reserve by id. Takes nothing unless it returns kOk.
+  OutcomeCode ChargeGroup(const Job& job);
+  void HoldGroup(LogDuration hold, Job* job);
+  // The machine's next job if the queues allow it, else the oracle's own.
+  Job* ReportedChoice(const std::set<std::string_view>& names, const Outcome& so_far);
+  bool ExceedsReserveBytes(const Outcome& so_far, const Job& next) const;
+
   ItemOutcome EnqueueOne(const JobSpec& spec, QueueRecord* queue);
   const Job& AddJob(JobId id, const JobSpec& spec, QueueRecord* queue);
   ItemOutcome ReleaseOne(const ReleaseCommand& command, const LeaseRef& lease);
@@ -201,6 +225,10 @@ class Oracle {
   std::map<NodeId, uint64_t> lost_incarnations_;
   std::map<std::pair<uint64_t, uint64_t>, Request> requests_;
   std::map<SessionId, Session> sessions_;
+  std::map<std::string, GroupId, std::less<>> group_ids_;
+  std::map<QueueId, GroupModel> groups_;
+  const Report* report_ = nullptr;  // of the current command
+  std::string broken_rule_;
   std::set<QueueId> resumed_;  // by this command, their pauses being over
   std::set<std::string> wakeups_;
   std::vector<Machine::EndedLease> ended_;

@@ -60,6 +60,10 @@ class Generator {
     // A session that is over keeps its place in the table until its outcomes are collected.
     sessions_max_ = expiring == Expiring::kPromptly ? prng_.Between(1, 6) : 10'000;
     requests_max_ = prng_.Chance(1, 2) ? prng_.Between(1, 30) : 1'000'000;
+    // Half of the streams have groups. Those reach the newest level early.
+    if (seed % 2 == 0) groups_ = prng_.Chance(1, 2) ? prng_.Between(1, 5) : prng_.Between(6, 60);
+    if (groups_ > 0) queues_ = 1 + prng_.Below(3);
+    few_priorities_ = groups_ > 0 && prng_.Chance(2, 3);
   }
 
   CommandStream Run(size_t length) {
@@ -67,12 +71,12 @@ class Generator {
     for (size_t i = 0; i < length; ++i) {
       if (i % 250 == 0) NextPhase();
       StepTime();
-      if (i == length / 2) {
+      if (i == (groups_ > 0 ? length / 20 : length / 2)) {
         Emit({{}, RaiseLevelCommand{FeatureLevel(kNewestLevel.value() - 1), Retry()}});
         Emit({{}, MarkStateCommand{}});
         upgraded_ = true;
       }
-      if (i == length * 2 / 3) {
+      if (i == (groups_ > 0 ? length / 10 : length * 2 / 3)) {
         Emit({{}, RaiseLevelCommand{kNewestLevel}});
         newest_ = true;
       }
@@ -157,6 +161,12 @@ class Generator {
   // Whether to use a feature of a later level, once in `n` times.
   bool Newer(uint64_t n) { return upgraded_ && prng_.Chance(1, n); }
 
+  bool UsesGroups() const { return newest_ && groups_ > 0; }
+  // Some groups are much busier than others.
+  std::string_view GroupName() {
+    if (!UsesGroups() || prng_.Chance(1, 5)) return {};
+    return Intern("g" + std::to_string(prng_.Below(prng_.Between(1, groups_))));
+  }
   std::string_view QueueName() {
     static constexpr std::string_view kNames[] = {"a", "b", "c", "d", "e", "f", "g"};
     if (prng_.Chance(1, 200)) return prng_.Chance(1, 2) ? "never" : "seldom";
@@ -177,7 +187,7 @@ class Generator {
   LogDuration MaybeTicks(uint64_t most) { return prng_.Chance(1, 3) ? Ticks(most) : LogDuration(); }
   uint32_t Priority() {
     static constexpr uint32_t kPriorities[] = {0, 1, 1023, 1024, 5000, UINT32_MAX};
-    return kPriorities[prng_.Below(6)];
+    return kPriorities[few_priorities_ && prng_.Chance(7, 8) ? 3 : prng_.Below(6)];
   }
   // A job that exists, of any age; nullptr if there is none.
   const Job* DrawJob() {
@@ -300,6 +310,7 @@ class Generator {
     for (uint64_t n = BatchSize(); n > 0; --n) {
       JobSpec spec;
       spec.priority = Priority();
+      spec.group = GroupName();
       spec.delay = MaybeTicks(60);
       spec.lease = MaybeTicks(60);
       spec.ttl = prng_.Chance(1, 6) ? Ticks(200) : LogDuration();
@@ -338,6 +349,7 @@ class Generator {
     tick.tick = seen.next;
     if (prng_.Chance(1, 8)) return tick;
     JobSpec& job = tick.job.emplace();
+    job.group = GroupName();
     if (prng_.Chance(1, 2)) MakeUnique(&job);
     return tick;
   }
@@ -393,6 +405,7 @@ class Generator {
     if (prng_.Chance(1, 3)) release.delay = MaybeTicks(40);
     release.failure = Failure();
     if (Newer(6)) release.hold = Ticks(100);
+    if (UsesGroups() && prng_.Chance(1, 4)) release.hold_group = Ticks(200);
     return release;
   }
   CommandBody Bury() {
@@ -449,7 +462,22 @@ class Generator {
                           .burst = static_cast<uint32_t>(prng_.Between(1, 4)),
                           .period = Ticks(200)};
     }
+    if (!newest_) put.fields &= ~kGroupOptionFields;
+    if (UsesGroups()) DrawGroupOptions(&put);
     return put;
+  }
+  void DrawGroupOptions(PutQueueOptionsCommand* put) {
+    // The limits of the queue would often hide those of its groups.
+    if (prng_.Chance(3, 4)) put->options.max_rate = RateLimit();
+    QueueOptions& options = put->options;
+    options.group_max_reserved = prng_.Below(4);
+    options.group_failure = static_cast<GroupFailure>(prng_.Below(3));
+    options.group_runs = prng_.Chance(1, 3);
+    options.group_max_rate = RateLimit();
+    if (prng_.Chance(1, 2)) return;
+    options.group_max_rate = {.jobs = static_cast<uint32_t>(prng_.Between(1, 4)),
+                              .burst = static_cast<uint32_t>(prng_.Between(1, 3)),
+                              .period = Ticks(300)};
   }
   CommandBody CloseHolder() {
     Holder holder = DrawHolder();
@@ -494,6 +522,8 @@ class Generator {
   LogTime now_;
   uint64_t queues_ = 1;
   uint64_t holders_ = 1;
+  uint64_t groups_ = 0;
+  bool few_priorities_ = false;
   bool calm_ = false;
   bool upgraded_ = false;  // to the feature level before the newest
   bool newest_ = false;

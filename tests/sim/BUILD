@@ -21,6 +21,7 @@ holdfast_package(
         "//base:pure",
         "//base/testing",
         "//queue",
+        "//queue/testing",
         "//replication/node",
         "//replication/node/testing",
         "//replication/raft",

@@ -1,5 +1,5 @@
-// The workloads for rate limits, unique keys, recurring jobs and stream order. They start at
-// construction, use separate queues, and report violations to the checker.
+// The workloads for rate limits, unique keys, recurring jobs, stream order and groups. They start
+// at construction, use separate queues, and report violations to the checker.
 //
 // Thread-safety: thread-compatible.
 
@@ -9,6 +9,8 @@
 #include <cstdint>
 #include <utility>
 
+#include "tests/sim/group_wake_probe.h"
+#include "tests/sim/group_workload.h"
 #include "tests/sim/order_workload.h"
 #include "tests/sim/patient_client.h"
 #include "tests/sim/rate_workload.h"
@@ -20,7 +22,9 @@ namespace holdfast::sim {
 class FeatureWorkloads {
  public:
   FeatureWorkloads(uint64_t seed, PatientClient::Surroundings around)
-      : order_(seed + 1, around), client_(~seed, std::move(around)) {}
+      : order_(seed + 1, around),
+        group_client_(seed + (uint64_t{1} << 62), around),
+        client_(~seed, std::move(around)) {}
 
   // Begins the final checks. REQUIRES: the cluster has healed.
   void Finish() {
@@ -28,19 +32,25 @@ class FeatureWorkloads {
     rates_.Finish();
     unique_.Finish();
     ticks_.Finish();
+    groups_.Finish();
+    group_wakes_.Start();
   }
   // nullptr once the final checks are done.
   const char* Unfinished() const {
     if (!rates_.finished()) return "a worker waits for a token";
+    if (!group_wakes_.finished()) return "a worker waits for a group";
     return ticks_.finished() ? nullptr : "a schedule has not caught up";
   }
 
  private:
   OrderWorkload order_;
+  PatientClient group_client_;
   PatientClient client_;
   RateWorkload rates_{&client_};
   UniqueWorkload unique_{&client_};
   TickWorkload ticks_{&client_};
+  GroupWorkload groups_{&group_client_};
+  GroupWakeProbe group_wakes_{&group_client_};
 };
 
 }  // namespace holdfast::sim

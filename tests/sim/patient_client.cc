@@ -61,6 +61,7 @@ void PatientClient::Enqueue(const std::string& queue, const std::vector<JobSpec>
   for (const JobSpec& job : jobs) {
     PayloadView payload;
     payload.dedup_key = job.dedup_key;
+    payload.group = job.group;
     command.Add(job, payload);
   }
   Insist<ExecuteResult>(
@@ -74,6 +75,19 @@ void PatientClient::Ask(const Query& query, Done<QueryResult> done) {
   Insist<QueryResult>(
       [query](Engine* engine, Done<QueryResult> answer) { engine->Ask(query, std::move(answer)); },
       std::move(done));
+}
+
+void PatientClient::Reserve(const std::string& queue, uint32_t max, OnOutcome done) {
+  ReserveRequest request;
+  request.queues = {queue};
+  request.max = max;
+  request.lease = kLongLease;
+  request.request = NewRequest();
+  Insist<ExecuteResult>(
+      [request](Engine* engine, Done<ExecuteResult> answer) {
+        engine->Reserve(request, std::move(answer));
+      },
+      [done = std::move(done)](const ExecuteResult& result) { done(result.outcome); });
 }
 
 void PatientClient::TryReserve(const std::string& queue, uint32_t max, SimTime wait,

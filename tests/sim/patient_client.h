@@ -41,6 +41,8 @@ class PatientClient {
   void Execute(const CommandBody& body, OnOutcome done);
   void Enqueue(const std::string& queue, const std::vector<JobSpec>& jobs, OnOutcome done);
   void Ask(const Query& query, std::function<void(const QueryResult&)> done);
+  // Does not wait. The outcome is replayed and empty if the engine has given the jobs back.
+  void Reserve(const std::string& queue, uint32_t max, OnOutcome done);
   // Tries once. The status is not OK if no answer came in time.
   void TryReserve(const std::string& queue, uint32_t max, SimTime wait,
                   std::function<void(const ExecuteResult&)> done);
@@ -49,6 +51,7 @@ class PatientClient {
   void Think(SimTime longest, std::function<void()> next);
   // Fails the run unless `holds`, and returns `holds`.
   bool Expect(bool holds, const char* rule, const std::string& otherwise) const;
+  SimTime now() const { return around_.timeline->now(); }
   Prng& random() { return random_; }
   RunStats& stats() const { return *around_.stats; }
 

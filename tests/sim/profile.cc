@@ -231,7 +231,7 @@ std::vector<Profile> EngineProfiles() {
        WithLinks({kCrash, kMembers, kFlush, kTransfer}),
        {kWipe}},
       {"everything",
-       "the engine, every fault, with rates, unique keys and schedules",
+       "the engine, every fault, with rates, unique keys, schedules and job groups",
        Layer::kEngine,
        WithLinks({kCrash, kPause, kSlowDisk, kFailWrite, kTransfer},
                  {kMembers, kFlush, kCutLog, kWipe, kClockStep}),

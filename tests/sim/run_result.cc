@@ -38,6 +38,7 @@ constexpr Column kColumns[] = {
     {"reboots", &RunStats::reboots},
     {"rate-limited hand-outs", &RunStats::limited_hand_outs},
     {"unique enqueues", &RunStats::unique_enqueues},
+    {"hand-outs in turn", &RunStats::group_hand_outs},
     {"ticks", &RunStats::ticks},
     {"missed ticks", &RunStats::missed_ticks},
 };

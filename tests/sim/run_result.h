@@ -39,6 +39,7 @@ struct RunStats {
   uint64_t reboots = 0;
   uint64_t limited_hand_outs = 0;
   uint64_t unique_enqueues = 0;
+  uint64_t group_hand_outs = 0;
   uint64_t ticks = 0;
   uint64_t missed_ticks = 0;
   uint64_t heal_micros = 0;      // the sum, and the longest, of the time from healing to progress

@@ -50,6 +50,7 @@ TEST_P(Sim, NoPromiseIsBroken) {
   if (profile.workload != Workload::kJobsAndFeatures) return;
   EXPECT_GT(stats.limited_hand_outs, stats.runs);
   EXPECT_GT(stats.unique_enqueues, stats.runs);
+  EXPECT_GT(stats.group_hand_outs, stats.runs);
   EXPECT_GT(stats.ticks, stats.runs);
   EXPECT_GT(stats.missed_ticks, 0u);
 }
