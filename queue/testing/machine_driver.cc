@@ -1,5 +1,6 @@
 #include "queue/testing/machine_driver.h"
 
+#include <algorithm>
 #include <cstdio>
 #include <cstdlib>
 #include <utility>
@@ -174,6 +175,8 @@ std::vector<Job> MachineDriver::Range(QueueId queue, JobState state) {
   CheckHot(machine_->StateSet(queue, state), members);
   std::vector<Job> range;
   for (const auto& [key, job] : members) range.push_back(job);
+  std::sort(range.begin(), range.end(),
+            [](const Job& a, const Job& b) { return ListKeyOf(a) < ListKeyOf(b); });
   return range;
 }
 

@@ -181,26 +181,6 @@ bool Oracle::IsOpen(const QueueRecord& queue) const {
   return cap == 0 || Count(queue.id, JobState::kReserved) < cap;
 }
 
-Job* Oracle::BestReady(const std::set<std::string_view>& names) {
-  Job* best = nullptr;
-  for (const std::string_view name : names) {
-    const QueueRecord* queue = Queue(name);
-    if (queue == nullptr || !IsOpen(*queue)) continue;
-    const GroupModel* groups = FindGroups(queue->id);
-    const JobId in_turn = groups == nullptr ? JobId() : groups->Next().value_or(Job()).id;
-    for (auto& [id, job] : jobs_) {
-      if (job.queue != queue->id || job.state != JobState::kReady) continue;
-      if (groups != nullptr && id != in_turn) continue;
-      const bool sooner =
-          best == nullptr || std::pair(job.priority, job.id) < std::pair(best->priority, best->id);
-      if (sooner) {
-        best = &job;
-      }
-    }
-  }
-  return best;
-}
-
 // --- Moves of one job.
 
 void Oracle::MakeReadyOrDelayed(Job* job, LogDuration delay) {

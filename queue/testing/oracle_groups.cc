@@ -1,11 +1,11 @@
-// The oracle's groups. Their rules are in group_model.h.
+// The oracle's groups, and which job a reserve takes next. The rules of groups are in
+// group_model.h.
 
-#include <algorithm>
-#include <cstdint>
 #include <optional>
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "queue/testing/oracle.h"
@@ -59,6 +59,26 @@ void Oracle::HoldGroup(LogDuration hold, Job* job) {
   if (hold == LogDuration()) return;
   if (HasGroup(*job)) return GroupsOf(job->queue)->Hold(job->group, now_ + hold);
   if (job->state != JobState::kBuried && job->due < now_ + hold) MakeReadyOrDelayed(job, hold);
+}
+
+Job* Oracle::BestReady(const std::set<std::string_view>& names) {
+  Job* best = nullptr;
+  for (const std::string_view name : names) {
+    const QueueRecord* queue = Queue(name);
+    if (queue == nullptr || !IsOpen(*queue)) continue;
+    const GroupModel* groups = FindGroups(queue->id);
+    const JobId in_turn = groups == nullptr ? JobId() : groups->Next().value_or(Job()).id;
+    for (auto& [id, job] : jobs_) {
+      if (job.queue != queue->id || job.state != JobState::kReady) continue;
+      if (groups != nullptr && id != in_turn) continue;
+      const bool sooner =
+          best == nullptr || std::pair(job.priority, job.id) < std::pair(best->priority, best->id);
+      if (sooner) {
+        best = &job;
+      }
+    }
+  }
+  return best;
 }
 
 Job* Oracle::ReportedChoice(const std::set<std::string_view>& names, const Outcome& so_far) {

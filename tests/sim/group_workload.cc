@@ -28,6 +28,7 @@ GroupWorkload::GroupWorkload(PatientClient* client) : client_(client) {
   for (uint64_t n = random.Between(2, random.Chance(1, 4) ? 30 : 5); n > 0; --n) {
     names_.push_back(absl::StrCat("tenant-", n));
   }
+  now_ = LogTime::FromMicros(1);
   // A job whose lease expires is ready at once.
   options_.retry = AsOwnPolicy(RetryPolicy());
   // There is always a rate, so that each grant tells its exact time.
