@@ -91,7 +91,7 @@ bool OpenTurns(const ReserveCommand& command, QueueState* queue, OpenPlan* plan,
                MachineParts* machine, Source* source) {
   const LogTime now = machine->now();
   Needs missing;
-  plan->steps = PlanTurns(*queue, HandOutsOf(command, *queue, now), now, *machine, &missing);
+  plan->steps = PlanTurns(*queue, TurnRoomOf(command, *queue, now), now, *machine, &missing);
   CHECK(missing.empty());
   // OfferedJobs counts too few of such jobs, so too few waiting reserves may have been woken.
   const QueueOptions& options = queue->record.options;
@@ -142,8 +142,9 @@ bool FindNextSource(size_t* room, MachineParts* machine, Source* source) {
 
 }  // namespace
 
-uint64_t HandOutsOf(const ReserveCommand& command, const QueueState& queue, LogTime now) {
-  return std::min<uint64_t>(command.max, HandOutRoom(queue.record, now));
+TurnRoom TurnRoomOf(const ReserveCommand& command, const QueueState& queue, LogTime now) {
+  return {.hand_outs = std::min<uint64_t>(command.max, HandOutRoom(queue.record, now)),
+          .detours = (command.max + kTurnDetoursMax) / command.queues.size() + 1};
 }
 
 OutcomeCode CheckHolder(const Holder& holder, const MachineParts& machine) {
@@ -157,8 +158,8 @@ bool IsUnderReservedCap(const QueueState& queue) {
   return cap == 0 || queue.jobs_in(JobState::kReserved) < cap;
 }
 
-std::vector<QueueState*> QueuesOf(const ReserveCommand& command, const MachineParts& machine) {
-  std::vector<QueueState*> queues;
+NamedQueues QueuesOf(const ReserveCommand& command, const MachineParts& machine) {
+  NamedQueues queues;
   queues.reserve(command.queues.size());
   for (const std::string_view name : command.queues) {
     if (QueueState* queue = machine.tables.queues.Find(name)) queues.push_back(queue);
@@ -180,7 +181,7 @@ Outcome Execute(const ReserveCommand& command, MachineParts* machine) {
   if (holder != OutcomeCode::kOk) return Refused(holder);
   const LogTime now = machine->now();
   size_t room = ReserveRoom(command.max);
-  const std::vector<QueueState*> named = QueuesOf(command, *machine);
+  const NamedQueues named = QueuesOf(command, *machine);
   const size_t prefetched = command.max / std::max<size_t>(named.size(), 1);
   std::forward_list<OpenPlan> plans;
   absl::InlinedVector<Source, 1> sources;  // a heap with the smallest place on top
