@@ -69,7 +69,8 @@ bool GroupModel::HasToken(const Group& group, int64_t debt, LogTime now) const {
 std::optional<bool> GroupModel::RateAllows(GroupId group, LogTime now) const {
   const Group& found = Find(group);
   if (now < found.held_until || !HasToken(found, found.debt_min, now)) return false;
-  return HasToken(found, found.debt_max, now) ? std::optional(true) : std::nullopt;
+  const bool is_known = !found.has_old_rate || options_.group_max_rate.none();
+  return is_known && HasToken(found, found.debt_max, now) ? std::optional(true) : std::nullopt;
 }
 
 bool GroupModel::IsAtLimit(GroupId group) const {
@@ -80,7 +81,7 @@ bool GroupModel::IsAtLimit(GroupId group) const {
 
 bool GroupModel::IsIdleSince(GroupId group, LogTime time) const {
   const Group& found = Find(group);
-  return found.jobs.empty() && found.held_until <= time &&
+  return found.jobs.empty() && found.held_until <= time && !found.has_old_rate &&
          (options_.group_max_rate.none() || Refilled(found.debt_max, found.charged, time) == 0);
 }
 
@@ -96,10 +97,26 @@ void GroupModel::Charge(GroupId group, LogTime now) {
   const RateLimit& rate = options_.group_max_rate;
   if (group == GroupId() || rate.none()) return;
   Group& found = groups_[group];
+  if (found.has_old_rate) found.charged = now;
   for (int64_t* debt : {&found.debt_min, &found.debt_max}) {
     *debt = std::min(Refilled(*debt, found.charged, now) + rate.period.micros(), Capacity());
   }
   found.charged = now;
+  found.has_old_rate = false;
+}
+
+// A group refills at its old rate until the machine visits it. At worst its bucket is empty then.
+void GroupModel::UpdateDebt(const RateLimit& old_rate, bool visited, Group* group) const {
+  if (old_rate != options_.group_max_rate) {
+    group->has_old_rate |=
+        group->debt_max > 0 && group->debt_max > (now_ - group->charged).micros() * old_rate.jobs;
+    group->debt_min = 0;
+    group->debt_max = 0;
+  }
+  if (!group->has_old_rate) return;
+  group->debt_max = Capacity();
+  group->charged = now_;
+  group->has_old_rate = !visited;
 }
 
 void GroupModel::ReturnToken(GroupId group, LogTime granted) {
@@ -163,7 +180,7 @@ void GroupModel::UpdateTurn(GroupId id, LogTime visit) {
 
 void GroupModel::Update(const std::vector<Job>& jobs, const QueueOptions& options, LogTime now,
                         Visited visited) {
-  const bool has_new_rate = options.group_max_rate != options_.group_max_rate;
+  const RateLimit old_rate = options_.group_max_rate;
   options_ = options;
   now_ = now;
   run_.reset();
@@ -186,12 +203,9 @@ void GroupModel::Update(const std::vector<Job>& jobs, const QueueOptions& option
     // Within the command, the group may have lost its turn and got a new one.
     if (!keeps_all) group.waits_since = ++step_;
     group.jobs = std::move(list);
-    if (has_new_rate) {
-      group.debt_min = 0;
-      group.debt_max = group.charged == LogTime() ? 0 : Capacity();
-    }
     LogTime visit = visited == Visited::kAll ? last_wake : LogTime();
     if (id == GroupId() || (changed && visited != Visited::kNone)) visit = now;
+    UpdateDebt(old_rate, visit != LogTime(), &group);
     UpdateTurn(id, visit);
   }
 }

@@ -69,6 +69,7 @@ class GroupModel {
     int64_t debt_min = 0;
     int64_t debt_max = 0;
     LogTime charged;
+    bool has_old_rate = false;      // its debt may not have been converted to the new rate yet
     bool has_older_leases = false;  // they are part of no run, and may make the group wait
     uint64_t turn = 0;              // the step that began its turn; 0: it has none
     uint64_t waits_since = 0;       // from this step on, it has certainly kept its place
@@ -85,6 +86,7 @@ class GroupModel {
   bool CertainlyMayGo(GroupId id, LogTime now) const;
   std::optional<Job> NextOfRun() const;
   const char* Judge(const Job& job) const;
+  void UpdateDebt(const RateLimit& old_rate, bool visited, Group* group) const;
   void UpdateTurn(GroupId id, LogTime visit);
 
   QueueOptions options_;
