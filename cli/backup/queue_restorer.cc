@@ -9,6 +9,7 @@
 #include "client/duration.h"
 #include "client/status.h"
 #include "queue/command.h"
+#include "queue/option_table.h"
 #include "server/api/message_options.h"
 #include "server/engine/codec/payload_codec.h"
 
@@ -27,9 +28,9 @@ constexpr size_t kRestoreBatchBytes = 768 << 10;
 absl::Duration SpanOf(LogDuration span) { return absl::Microseconds(span.micros()); }
 
 // Negative if the time has passed.
-absl::Duration LeftUntil(LogTime time, LogDuration wall_shift) {
+absl::Duration LeftUntil(LogTime time, LogDuration wall_shift, absl::Time now = absl::Now()) {
   const auto micros = static_cast<int64_t>(std::min<uint64_t>(time.micros(), INT64_MAX));
-  return std::min(absl::FromUnixMicros(micros) + SpanOf(wall_shift) - absl::Now(), kLongestSpan);
+  return std::min(absl::FromUnixMicros(micros) + SpanOf(wall_shift) - now, kLongestSpan);
 }
 
 bool HasDefaultOptions(const v1::Queue& queue) {
@@ -55,10 +56,26 @@ absl::Status RestorePause(const QueueRecord& record, LogDuration wall_shift, Cli
   return client->Call(&JobStub::PauseQueue, request).status();
 }
 
+// A node that is older than groups would drop them silently. A later one checks the level itself.
+absl::Status CheckNodeKnowsGroups(const QueueRecord& record, Client* client) {
+  if (record.groups.empty() && NonDefaultOptions(record.options, kGroupOptionFields) == 0) {
+    return absl::OkStatus();
+  }
+  v1::ListGroupsRequest request;
+  request.set_queue(record.name);
+  request.set_page_size(1);
+  const absl::Status status = client->Call(&JobStub::ListGroups, request).status();
+  if (!absl::IsUnimplemented(status)) return absl::IsNotFound(status) ? absl::OkStatus() : status;
+  return absl::FailedPreconditionError(absl::StrCat(
+      "queue '", record.name, "' uses groups, which need feature level 6. Upgrade all nodes, ",
+      "then run holdfast cluster upgrade"));
+}
+
 }  // namespace
 
 absl::Status QueueRestorer::OnQueue(const QueueRecord& queue) {
   if (!names_.contains(queue.name)) return absl::OkStatus();
+  RETURN_IF_ERROR(CheckNodeKnowsGroups(queue, client_));
   Target& target = targets_[queue.id];
   target.batch.set_queue(queue.name);
   v1::GetQueueRequest request;
@@ -87,8 +104,11 @@ absl::Status QueueRestorer::OnJob(const Job& job, const QueueRecord* queue) {
                    .due = job.due,
                    .expires = job.expires,
                    .lease = job.lease,
+                   .group = job.group,
                    .priority = job.priority,
-                   .state = job.state});
+                   .state = job.state,
+                   .holds_group = HasGroup(job) && WaitsForRetry(job) &&
+                                  target->second.queue.group_failure() > v1::GROUP_FAILURE_NEXT});
   return absl::OkStatus();
 }
 
@@ -120,6 +140,25 @@ absl::Status QueueRestorer::MarkOriginals(const Target& target, v1::JobState sta
   return absl::OkStatus();
 }
 
+void QueueRestorer::FindHeldGroups() {
+  holds_found_ = absl::Now();
+  for (const SavedJob& job : jobs_) {
+    if (!job.holds_group || job.still_there) continue;
+    held_until_[job.group] = std::max(held_until_[job.group], job.due);
+  }
+}
+
+absl::Duration QueueRestorer::DelayOf(const SavedJob& job) const {
+  if (job.state == JobState::kBuried) return absl::ZeroDuration();
+  const LogTime due = job.state == JobState::kDelayed ? job.due : LogTime();
+  const auto held = held_until_.find(job.group);
+  if (held == held_until_.end()) {
+    return due == LogTime() ? absl::ZeroDuration() : LeftUntil(due, wall_shift_);
+  }
+  // With equal delays, a job of a later request cannot become ready before an earlier job.
+  return LeftUntil(std::max(due, held->second), wall_shift_, holds_found_);
+}
+
 absl::StatusOr<v1::JobSpec> QueueRestorer::ToSpec(const SavedJob& job,
                                                   std::string_view payload) const {
   ASSIGN_OR_RETURN(const PayloadView view, DecodePayload(payload));
@@ -128,11 +167,11 @@ absl::StatusOr<v1::JobSpec> QueueRestorer::ToSpec(const SavedJob& job,
   for (const Attribute& attribute : view.attributes) {
     (*spec.mutable_attributes())[std::string(attribute.name)] = std::string(attribute.value);
   }
+  spec.set_group(std::string(view.group));
   spec.set_priority(job.priority);
   *spec.mutable_lease() = ToProto(std::clamp(SpanOf(job.lease), kShortestSpan, kLongestLease));
-  if (job.state == JobState::kDelayed) {
-    *spec.mutable_delay() =
-        ToProto(std::max(LeftUntil(job.due, wall_shift_), absl::ZeroDuration()));
+  if (const absl::Duration delay = DelayOf(job); delay > absl::ZeroDuration()) {
+    *spec.mutable_delay() = ToProto(delay);
   }
   // The API cannot say "no ttl" in a queue that has one, so such a job gets the longest.
   const absl::Duration ttl = LeftUntil(job.expires, wall_shift_);
@@ -157,6 +196,7 @@ absl::Status QueueRestorer::OnPayload(JobId id, std::string_view payload) {
         RETURN_IF_ERROR(MarkOriginals(target, state));
       }
     }
+    FindHeldGroups();
   }
   if (job->still_there) {
     ++counts_.still_there;
@@ -203,6 +243,7 @@ absl::Status QueueRestorer::EndShard() {
   RETURN_IF_ERROR(SendBatches());
   jobs_.clear();
   targets_.clear();
+  held_until_.clear();
   originals_marked_ = false;
   return absl::OkStatus();
 }

@@ -3,6 +3,9 @@
 // Each job gets a dedup key made of its old cluster and id, so a second run adds nothing. One
 // request is in flight at a time, which keeps the jobs' order even across retries.
 //
+// The API cannot add a job that waits for a retry. If such a job held its group, all jobs of the
+// group are delayed until that retry instead.
+//
 // Bounds: a shard's job rows come before its payloads, so one SavedJob for each chosen job of the
 // shard is in memory, and one request.
 // Thread-safety: thread-compatible. Ownership: the client outlives it.
@@ -21,6 +24,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/time/time.h"
 #include "base/types.h"
 #include "client/client.h"
 #include "queue/job.h"
@@ -66,8 +70,10 @@ class QueueRestorer final : public BackupVisitor {
     LogTime due;
     LogTime expires;
     LogDuration lease;
+    GroupId group;
     uint32_t priority = 0;
     JobState state = JobState::kReady;
+    bool holds_group = false;
     bool still_there = false;
   };
 
@@ -75,6 +81,9 @@ class QueueRestorer final : public BackupVisitor {
   SavedJob* Find(JobId id);
   // Marks the jobs that the running queue still has in this state.
   absl::Status MarkOriginals(const Target& target, v1::JobState state);
+  // REQUIRES: the originals are marked.
+  void FindHeldGroups();
+  absl::Duration DelayOf(const SavedJob& job) const;
   absl::StatusOr<v1::JobSpec> ToSpec(const SavedJob& job, std::string_view payload) const;
   absl::Status SendBatches();
 
@@ -87,6 +96,8 @@ class QueueRestorer final : public BackupVisitor {
   // Of the current shard.
   std::map<QueueId, Target> targets_;
   std::deque<SavedJob> jobs_;  // by id
+  std::map<GroupId, LogTime> held_until_;
+  absl::Time holds_found_;
   bool originals_marked_ = false;
   size_t batched_jobs_ = 0;
   size_t batched_bytes_ = 0;
