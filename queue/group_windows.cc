@@ -110,8 +110,7 @@ void GroupWindows::Flushed(const std::vector<GroupId>& groups, std::vector<Queue
   }
 }
 
-void GroupWindows::EvictLoadedBeyond(size_t count) {
-  if (loaded_.size() <= count) return;
+void GroupWindows::EvictLoaded() {
   for (const GroupId id : std::exchange(loaded_, {})) TryEvict(tables_->groups.Find(id));
 }
 

@@ -34,8 +34,9 @@ class GroupWindows {
 
   // These groups' latest changes are durable. Adds the queues of those that stay.
   void Flushed(const std::vector<GroupId>& groups, std::vector<QueueId>* kept);
-  // Evicts the groups that were loaded and are no longer used, if there are more than `count`.
-  void EvictLoadedBeyond(size_t count);
+  // Evicts the groups that were loaded since the last call and are no longer used.
+  void EvictLoaded();
+  size_t loaded() const { return loaded_.size(); }
   // Evicts what is outside the windows of a queue's groups.
   void EvictBeyondWindows(const QueueGroups& groups);
 

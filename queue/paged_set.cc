@@ -37,15 +37,18 @@ size_t PagedSet::CountUpTo(uint64_t key, size_t limit) const {
 }
 
 void PagedSet::Add(SetKey key) {
-  const bool inserted = tree_.insert(key).second;
-  CHECK(inserted);
+  const size_t before = tree_.size();
+  tree_.insert(tree_.end(), key);  // most members come last, and leave first
+  CHECK_GT(tree_.size(), before);
   ++total_;
   if (key < window_end_) ++prefix_;
 }
 
 void PagedSet::Remove(SetKey key) {
-  const size_t erased = tree_.erase(key);
-  CHECK_EQ(erased, size_t{1});
+  CHECK(!tree_.empty());
+  const auto member = *tree_.begin() == key ? tree_.begin() : tree_.find(key);
+  CHECK(member != tree_.end());
+  tree_.erase(member);
   --total_;
   if (key < window_end_) --prefix_;
 }

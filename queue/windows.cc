@@ -242,7 +242,7 @@ void Windows::EvictJobsOutside() {
 
 void Windows::EvictOutsideIfMany() {
   if (jobs_outside_window_.size() > kOutsideWindowMax) EvictJobsOutside();
-  groups_.EvictLoadedBeyond(kOutsideWindowMax);
+  if (groups_.loaded() > kOutsideWindowMax) groups_.EvictLoaded();
   if (dedups_outside_window_.size() > kOutsideWindowMax) {
     for (const DedupRef& ref : std::exchange(dedups_outside_window_, {})) {
       dedups_->TryEvict(ref.queue, ref.key);
@@ -350,7 +350,7 @@ void Windows::Flushed(const std::vector<JobId>& jobs, const std::vector<DedupRef
     if (QueueState* queue = tables_->queues.Find(id)) ShrinkQueue(queue, members_max);
   }
   EvictJobsOutside();
-  groups_.EvictLoadedBeyond(0);
+  groups_.EvictLoaded();
   Sweep(std::exchange(sweeps_owed_, 0) + jobs.size() / 16 + 16);
 }
 

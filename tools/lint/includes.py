@@ -68,9 +68,9 @@ _PURE_FOLDERS = ("queue", "replication/raft")
 # thread, lock, file, stream, locale or randomness.
 _PURE_SYSTEM = frozenset("""
     algorithm array bit bitset cctype charconv climits compare concepts cstddef cstdint cstring
-    deque exception functional initializer_list iterator limits list map memory new numeric
-    optional queue ranges set span stdexcept string string_view tuple type_traits unordered_map
-    unordered_set utility variant vector version
+    deque exception forward_list functional initializer_list iterator limits list map memory new
+    numeric optional queue ranges set span stdexcept string string_view tuple type_traits
+    unordered_map unordered_set utility variant vector version
 """.split())
 _PURE_ABSL = ("absl/base/attributes.h", "absl/container/", "absl/hash/", "absl/numeric/",
               "absl/types/")
