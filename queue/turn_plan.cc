@@ -42,6 +42,7 @@ class TurnPlanner {
         machine_(machine),
         now_(now),
         needs_(needs),
+        hand_outs_(room.hand_outs),
         next_turn_(queue.groups->turns.tree().begin()),
         last_turn_(queue.record.groups->last_turn),
         jobs_left_(room.hand_outs),
@@ -214,6 +215,12 @@ class TurnPlanner {
   // The plan goes on without the group, only to find more rows that it lacks.
   void NeedJobsOf(const TurnCursor& cursor) {
     if (MutantIs(Mutant::kColdGroupLooksEmpty)) return;
+    // Turns often follow the order of the jobs, and then one scan serves all groups.
+    if (!queue_.ready.Has(hand_outs_)) {
+      machine_.windows.NeedFirst(queue_.ref(SetKind::kReady), queue_.ready, hand_outs_, needs_);
+      jobs_left_ = 0;
+      return;
+    }
     const uint64_t groups = queue_.groups->turns.total();
     const uint64_t ready = cursor.state.jobs_in(JobState::kReady);
     const uint64_t share = options_.group_runs ? kRunJobsMax : jobs_left_ / groups + 1;
@@ -231,6 +238,7 @@ class TurnPlanner {
   const MachineParts& machine_;
   const LogTime now_;
   Needs* const needs_;
+  const uint64_t hand_outs_;
   absl::InlinedVector<TurnCursor, 2> cursors_;
   absl::InlinedVector<Entry, 2> turns_;       // a heap with the first turn on top
   PagedSet::Tree::const_iterator next_turn_;  // the first stored turn that has no cursor yet

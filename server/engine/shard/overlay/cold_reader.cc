@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <memory>
-#include <numeric>
 #include <string_view>
 #include <utility>
 
@@ -12,6 +11,7 @@
 #include "server/engine/codec/payload_codec.h"
 #include "server/engine/codec/row_keys.h"
 #include "server/engine/shard/overlay/group_reader.h"
+#include "server/engine/shard/overlay/rows_by_id.h"
 
 namespace holdfast {
 namespace {
@@ -19,68 +19,14 @@ namespace {
 constexpr uint64_t kScanBytesMax = UINT64_MAX;
 constexpr uint64_t kRowsPerScan = 4096;
 
-// A few lookups are cheaper than an iterator.
-constexpr size_t kScanJobsMin = 32;
-// Rows stepped over for each that is wanted: stepping costs about a tenth of a lookup.
-constexpr uint64_t kScanSpanMax = 2;
-
-// True if the jobs, sorted, lie so close together that reading all rows from the first to the last
-// is cheaper than looking each one up. The ids of a shard's jobs differ by multiples of the number
-// of shards, which is the smallest distance if any two are neighbours.
-bool AreDense(absl::Span<const JobId> jobs, absl::Span<const uint32_t> order) {
-  if (jobs.size() < kScanJobsMin) return false;
-  uint64_t step = UINT64_MAX;
-  for (size_t i = 1; i < order.size(); ++i) {
-    step = std::min(step, jobs[order[i]].value() - jobs[order[i - 1]].value());
-  }
-  const uint64_t span = jobs[order.back()].value() - jobs[order.front()].value();
-  return step > 0 && span / step < kScanSpanMax * jobs.size();
-}
-
-// Finds the first keys by one scan, as many as it reaches within its bound; how many those are.
-// REQUIRES: `keys` ascending.
-absl::StatusOr<size_t> ScanRows(
-    const StateSnapshot& snapshot, Table table, absl::Span<const std::string> keys,
-    absl::FunctionRef<void(size_t, std::optional<std::string_view>)> found) {
-  const std::string past = keys.back() + '\0';
-  const ScanRange range = {.begin = keys.front(),
-                           .end = past,
-                           .rows_max = kScanSpanMax * keys.size(),
-                           .bytes_max = kScanBytesMax};
-  size_t next = 0;
-  ASSIGN_OR_RETURN(const ScanEnd end,
-                   snapshot.Scan(table, range, [&](std::string_view key, std::string_view value) {
-                     while (next < keys.size() && keys[next] < key) found(next++, std::nullopt);
-                     if (next < keys.size() && keys[next] == key) found(next++, value);
-                     return true;
-                   }));
-  while (end.reached_end && next < keys.size()) found(next++, std::nullopt);
-  return next;
-}
-
-// Reads the rows of many jobs: found(i, value) for each, nullopt if there is none. The store is
-// asked in order of ids, which is cheapest, whatever the order of `jobs`.
+// Reads the rows of many jobs: found(i, value) for each, nullopt if there is none.
 absl::Status ReadRows(const StateSnapshot& snapshot, Table table, ShardId shard,
-                      absl::Span<const JobId> jobs, Reach reach,
-                      absl::FunctionRef<void(size_t, std::optional<std::string_view>)> found) {
-  std::vector<uint32_t> order(jobs.size());
-  std::iota(order.begin(), order.end(), 0);
-  std::sort(order.begin(), order.end(), [&](uint32_t a, uint32_t b) { return jobs[a] < jobs[b]; });
-  std::vector<std::string> keys;
-  keys.reserve(jobs.size());
-  for (const uint32_t i : order) keys.push_back(JobRowKey(shard, jobs[i]));
-  size_t scanned = 0;
-  if (reach == Reach::kDevice && AreDense(jobs, order)) {
-    ASSIGN_OR_RETURN(scanned, ScanRows(snapshot, table, keys,
-                                       [&](size_t i, std::optional<std::string_view> value) {
-                                         found(order[i], value);
-                                       }));
-  }
-  const std::vector<std::string_view> rest(keys.begin() + static_cast<ptrdiff_t>(scanned),
-                                           keys.end());
-  return snapshot.MultiGet(
-      table, rest, reach,
-      [&](size_t i, std::optional<std::string_view> value) { found(order[scanned + i], value); });
+                      absl::Span<const JobId> jobs, Reach reach, RowFound found) {
+  std::vector<uint64_t> ids;
+  ids.reserve(jobs.size());
+  for (const JobId job : jobs) ids.push_back(job.value());
+  const auto key_of = [shard](uint64_t id) { return JobRowKey(shard, JobId(id)); };
+  return ReadRowsById(snapshot, table, ids, key_of, reach, found);
 }
 
 // Decodes job rows; nullopt for those that are absent.

@@ -13,6 +13,7 @@
 #include "base/status_macros.h"
 #include "server/engine/codec/group_codec.h"
 #include "server/engine/codec/row_codec.h"
+#include "server/engine/shard/overlay/rows_by_id.h"
 
 namespace holdfast {
 namespace {
@@ -40,26 +41,32 @@ absl::Status ReadMetaRows(
 
 // Appends the records of the groups `certain`, and of those among `possible` that exist.
 absl::Status ReadGroupRows(const StateSnapshot& snapshot, ShardId shard,
-                           std::vector<GroupId> certain, std::vector<GroupId> possible,
+                           std::vector<GroupId> certain, const std::vector<GroupId>& possible,
                            std::vector<GroupRecord>* out) {
   SortWithoutRepeats(&certain);
-  std::vector<GroupId> ids = std::move(possible);
-  ids.insert(ids.end(), certain.begin(), certain.end());
+  std::vector<uint64_t> ids;
+  ids.reserve(certain.size() + possible.size());
+  for (const GroupId id : certain) ids.push_back(id.value());
+  for (const GroupId id : possible) ids.push_back(id.value());
+  if (ids.empty()) return absl::OkStatus();
   SortWithoutRepeats(&ids);
-  std::vector<std::string> keys;
-  keys.reserve(ids.size());
-  for (const GroupId id : ids) keys.push_back(GroupRowKey(shard, id));
   out->reserve(out->size() + ids.size());
-  const auto found = [&](size_t i, std::optional<std::string_view> value) -> absl::Status {
-    if (!value.has_value()) {
-      const bool must_exist = std::binary_search(certain.begin(), certain.end(), ids[i]);
-      return must_exist ? absl::DataLossError("there is no row for this group") : absl::OkStatus();
+  absl::Status error;
+  const auto key_of = [shard](uint64_t id) { return GroupRowKey(shard, GroupId(id)); };
+  const auto found = [&](size_t i, std::optional<std::string_view> value) {
+    const GroupId id(ids[i]);
+    if (!value.has_value() && !std::binary_search(certain.begin(), certain.end(), id)) return;
+    absl::StatusOr<GroupRecord> group = value.has_value()
+                                            ? DecodeGroupRow(id, *value)
+                                            : absl::DataLossError("there is no row for this group");
+    if (group.ok()) {
+      out->push_back(*std::move(group));
+    } else {
+      error = RowError(group.status(), "kMeta", key_of(ids[i]));
     }
-    ASSIGN_OR_RETURN(GroupRecord group, DecodeGroupRow(ids[i], *value));
-    out->push_back(std::move(group));
-    return absl::OkStatus();
   };
-  return ReadMetaRows(snapshot, keys, found);
+  RETURN_IF_ERROR(ReadRowsById(snapshot, Table::kMeta, ids, key_of, Reach::kDevice, found));
+  return error;
 }
 
 }  // namespace
@@ -89,7 +96,7 @@ absl::Status FetchGroups(const StateSnapshot& snapshot, ShardId shard,
   };
   add(loaded->jobs);
   for (const Loaded::Scan& scan : loaded->scans) add(scan.jobs);
-  return ReadGroupRows(snapshot, shard, std::move(members), std::move(of_jobs), &loaded->groups);
+  return ReadGroupRows(snapshot, shard, std::move(members), of_jobs, &loaded->groups);
 }
 
 absl::StatusOr<StoredGroups> ScanGroupsByName(const StateSnapshot& snapshot, ShardId shard,
