@@ -13,6 +13,11 @@
 namespace holdfast {
 namespace {
 
+// Spaces at the ends would not show.
+std::string NameInTable(const std::string& name) {
+  return name.starts_with(' ') || name.ends_with(' ') ? ShellWord(name) : Printable(name);
+}
+
 absl::Time GroupInstant(const google::protobuf::Timestamp& time) {
   return absl::FromUnixSeconds(time.seconds()) + absl::Nanoseconds(time.nanos());
 }
@@ -92,7 +97,7 @@ std::string JobGroupsText(const std::string& queue, const std::vector<v1::JobGro
     const bool has_job = group.oldest_job_id() != 0;
     const bool waits = group.wait() != v1::GROUP_WAIT_UNSPECIFIED;
     rows.push_back(
-        {Printable(group.name()), absl::StrCat(group.ready()), absl::StrCat(group.delayed()),
+        {NameInTable(group.name()), absl::StrCat(group.ready()), absl::StrCat(group.delayed()),
          absl::StrCat(group.reserved()), absl::StrCat(group.buried()),
          has_job ? absl::StrCat(group.oldest_job_id()) : "-",
          has_job ? GroupSpanText(now - GroupInstant(group.oldest_job_create_time())) : "-",

@@ -279,7 +279,7 @@ bool AddRateLimit(CliContext* context, const RateChanges& changes,
 }
 
 // Adds what --group-ordered stands for. --group-failure stop keeps the order too, so it stays.
-absl::Status AddGroupOrder(v1::UpdateQueueRequest* request) {
+absl::Status AddGroupOrder(const v1::Queue& current, v1::UpdateQueueRequest* request) {
   v1::Queue* const queue = request->mutable_queue();
   const auto& paths = request->update_mask().paths();
   if (std::find(paths.begin(), paths.end(), "group_max_reserved") == paths.end()) {
@@ -287,7 +287,7 @@ absl::Status AddGroupOrder(v1::UpdateQueueRequest* request) {
     request->mutable_update_mask()->add_paths("group_max_reserved");
   }
   if (queue->group_failure() == v1::GROUP_FAILURE_UNSPECIFIED) {
-    queue->set_group_failure(v1::GROUP_FAILURE_WAIT);
+    queue->set_group_failure(std::max(current.group_failure(), v1::GROUP_FAILURE_WAIT));
     request->mutable_update_mask()->add_paths("group_failure");
   }
   if (queue->group_max_reserved() != 1) {
@@ -299,6 +299,11 @@ absl::Status AddGroupOrder(v1::UpdateQueueRequest* request) {
   if (queue->group_failure() == v1::GROUP_FAILURE_NEXT) {
     return absl::InvalidArgumentError(
         "--group-ordered makes a group wait for a retry, which contradicts --group-failure next");
+  }
+  if (queue->group_runs()) {
+    return absl::InvalidArgumentError(
+        "--group-ordered runs one job of a group at a time, which contradicts --group-runs. For "
+        "runs in order, use --group-failure wait");
   }
   return absl::OkStatus();
 }
@@ -323,8 +328,13 @@ void Defaults(CliContext* context, const RetryChanges& changes) {
 void SetQueue(CliContext* context, const QueueChanges& changes) {
   v1::UpdateQueueRequest request = ToRequest(changes);
   if (changes.group_ordered) {
-    if (const absl::Status added = AddGroupOrder(&request); !added.ok())
-      return context->Misuse(added);
+    v1::GetQueueRequest get;
+    get.set_name(changes.queue);
+    const auto current = context->client().Call(&v1::Holdfast::Stub::GetQueue, get);
+    const absl::Status added = AddGroupOrder(current.value_or(v1::Queue()), &request);
+    if (!added.ok()) return context->Misuse(added);
+    if (!current.ok() && !absl::IsNotFound(current.status()))
+      return context->Fail(current.status());
   }
   if (changes.default_retry) request.mutable_update_mask()->add_paths("retry_policy");
   if (changes.retry.any() && !AddRetryPolicy(context, changes, &request)) return;

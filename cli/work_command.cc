@@ -98,8 +98,23 @@ std::string LastLineOf(const std::string& text) {
   return trimmed.substr(trimmed.rfind('\n') + 1);
 }
 
+// Only the first job that has a group is asked about, so a busy worker makes no further calls.
+void WarnOfRuns(const v1::Job& job, CliContext* context) {
+  static std::atomic<bool> asked{false};
+  if (job.group().empty() || asked.exchange(true)) return;
+  v1::GetQueueRequest request;
+  request.set_name(job.queue());
+  const auto queue = context->client().Call(&v1::Holdfast::Stub::GetQueue, request);
+  if (!queue.ok() || !queue->group_runs() || queue->group_max_reserved() == 1) return;
+  std::fprintf(stderr,
+               "holdfast work: queue %s hands out runs, and --parallel starts their jobs at once, "
+               "out of order. Use --group-ordered on the queue, or workers without --parallel\n",
+               job.queue().c_str());
+}
+
 Verdict Handle(const WorkArguments& arguments, const WorkItem& item, CliContext* context) {
   const v1::Job& job = item.job();
+  if (arguments.parallel > 1) WarnOfRuns(job, context);
   const absl::StatusOr<ChildResult> result = RunChild(
       context->command(), job.body(), EnvironmentOf(job),
       [&item] { return item.cancelled() || hurry.load(); },

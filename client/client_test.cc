@@ -129,6 +129,7 @@ TEST(Methods, HaveARequestIdOrMayBeRepeated) {
                                           "ListJobs",
                                           "GetQueue",
                                           "GetQueueDefaults",
+                                          "ListGroups",
                                           "ListQueues",  // reads
                                           "GetCluster",
                                           "AddMember",

@@ -208,11 +208,16 @@ absl::Status QueueRestorer::OnPayload(JobId id, std::string_view payload) {
     ++counts_.expired;
     return absl::OkStatus();
   }
-  if (batched_jobs_ == kItemsPerCommandMax ||
+  // A smaller job of a group must not get into a nearly full queue that refuses the one before it.
+  const bool may_pass = !spec.group().empty() && job->target->queue.max_bytes() > 0 &&
+                        payload.size() < largest_batched_bytes_;
+  if (may_pass || batched_jobs_ == kItemsPerCommandMax ||
       batched_bytes_ + payload.size() > kRestoreBatchBytes) {
     RETURN_IF_ERROR(SendBatches());
   }
   *job->target->batch.add_jobs() = std::move(spec);
+  largest_batched_bytes_ =
+      std::max(batched_jobs_ == 0 ? 0 : largest_batched_bytes_, payload.size());
   ++batched_jobs_;
   batched_bytes_ += payload.size();
   return absl::OkStatus();

@@ -101,6 +101,7 @@ class QueueRestorer final : public BackupVisitor {
   bool originals_marked_ = false;
   size_t batched_jobs_ = 0;
   size_t batched_bytes_ = 0;
+  size_t largest_batched_bytes_ = 0;  // of one payload
 };
 
 }  // namespace holdfast

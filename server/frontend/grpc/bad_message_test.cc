@@ -54,7 +54,7 @@ TEST_F(BadMessageTest, EveryMethodSaysThatItCannotParseARequest) {
       ++methods;
     }
   }
-  EXPECT_EQ(methods, 22);
+  EXPECT_EQ(methods, 23);
 }
 
 TEST_F(BadMessageTest, ACallNamesTheStringThatIsNotUtf8) {

@@ -71,6 +71,7 @@ class GroupsTest(unittest.TestCase):
         self.assertEqual(options("--group-ordered"),
                          {"group_max_reserved": 1, "group_failure": "wait"})
         options("--group-ordered", "--group-failure", "stop", "--group-max-rate", "10/s")
+        self.assertEqual(options("--group-ordered")["group_failure"], "stop")
         self.assertEqual(options("--group-burst", 3, "--group-runs"), {
             "group_max_reserved": 1, "group_failure": "stop", "group_runs": True,
             "group_max_rate": {"jobs": 10, "period": "1s", "burst": 3}})
@@ -82,6 +83,7 @@ class GroupsTest(unittest.TestCase):
         for flags, message in (("--group-ordered --group-max-reserved 2", "contradicts"),
                                ("--group-ordered --group-max-reserved 0", "contradicts"),
                                ("--group-ordered --group-failure next", "contradicts"),
+                               ("--group-ordered --group-runs", "contradicts"),
                                ("--group-runs --no-group-runs", "excludes"),
                                ("--group-burst 2", "such as --group-max-rate")):
             self.assertIn(message, self.cli("queue", "set", "q", *flags.split(), codes=[2]).stderr)
