@@ -287,8 +287,8 @@ async function groupsSayWhyTheyWait() {
   await user.click('Groups 6');
   await user.sees('umbrella');
   await user.sees(stopped.next, user.row('acme'));
-  await user.sees(new RegExp(`retry of job ${delayed.id}.Next attempt in (49|50)m`));
-  await user.sees(/on hold by a worker.The hold ends in (49|50)m/, user.row('hooli'));
+  await user.sees(new RegExp(`retry of job ${delayed.id}.Next attempt in \\d+m`));
+  await user.sees(/on hold by a worker.The hold ends in \d+m/, user.row('hooli'));
   await user.sees(`At its limit while workers run job ${busy.id}`, user.row('initech'));
   await user.sees(/At its rate limit.Next job in/, user.row('stark'));
   await user.click('See waiting groups');

@@ -13,6 +13,13 @@ export const TICK_MS = 250;
 const AFTERMATH_MS = 1_000;
 const CHECKS_MAX = 100;
 
+/** What was left of a job's lease at the time `since`: undefined if it is lost. */
+interface Reading {
+  job: Job;
+  remainingMs: number | undefined;
+  since: number;
+}
+
 function hasGroupOf(jobs: Job[], job: Job): boolean {
   return Boolean(job.group) && jobs.some((other) => groupKey(other) === groupKey(job));
 }
@@ -20,6 +27,8 @@ function hasGroupOf(jobs: Job[], job: Job): boolean {
 export class Arrivals {
   /** Jobs whose leases are being checked. */
   checking = 0;
+  /** By group: what arrives while its check is open. A large run arrives in several messages. */
+  private readonly behind = new Map<string, Reading[]>();
   private lastTick = performance.now();
   private block = { ms: 0, end: -Infinity };
 
@@ -45,7 +54,11 @@ export class Arrivals {
     const old: Job[] = [];
     for (const job of jobs) {
       const remainingMs = fromDuration(job.leaseRemaining);
-      if (lagMs > remainingMs / 4 || hasGroupOf(old, job)) old.push(job);
+      const behind = this.behind.get(groupKey(job));
+      if (behind !== undefined) {
+        this.checking += 1;
+        behind.push({ job, remainingMs, since: now - lagMs });
+      } else if (lagMs > remainingMs / 4 || hasGroupOf(old, job)) old.push(job);
       else this.accept(job, remainingMs - lagMs);
     }
     if (old.length > 0) void this.check(old);
@@ -57,19 +70,17 @@ export class Arrivals {
     let open = jobs;
     const lost: Job[] = [];
     for (let tries = 0; open.length > 0 && tries < CHECKS_MAX; ++tries) {
-      const sent = performance.now();
-      const request = { leases: open.map((job) => job.lease ?? {}) };
-      const { results = [] } = await this.nodes
-        .call('touch', request)
-        .catch(() => ({ results: [] }));
-      // The answer may have waited, too, while the handler of another job blocked the event loop.
-      const lagMs = performance.now() - sent;
-      const checked = open;
+      const later: Reading[] = [];
+      const keys = open.map(groupKey).filter(Boolean);
+      for (const key of keys) this.behind.set(key, later);
+      const renewed = await this.renew(open);
+      for (const key of keys) this.behind.delete(key);
+      const now = performance.now();
       open = [];
-      checked.forEach((job, i) => {
-        const result = results[i];
-        const remainingMs = fromDuration(result?.leaseRemaining);
-        if (result === undefined || result.error !== undefined) {
+      for (const { job, remainingMs, since } of [...renewed, ...later]) {
+        // The answer may have waited, too, while the handler of another job blocked the event loop.
+        const lagMs = now - since;
+        if (remainingMs === undefined) {
           this.checking -= 1;
           lost.push(job);
         } else if (hasGroupOf(lost, job)) {
@@ -83,8 +94,19 @@ export class Arrivals {
           this.checking -= 1;
           this.accept(job, remainingMs - lagMs);
         }
-      });
+      }
     }
     this.checking -= open.length;
+  }
+
+  private async renew(jobs: Job[]): Promise<Reading[]> {
+    const since = performance.now();
+    const request = { leases: jobs.map((job) => job.lease ?? {}) };
+    const { results = [] } = await this.nodes.call('touch', request).catch(() => ({ results: [] }));
+    return jobs.map((job, i) => {
+      const result = results[i];
+      const isLost = result === undefined || result.error !== undefined;
+      return { job, remainingMs: isLost ? undefined : fromDuration(result.leaseRemaining), since };
+    });
   }
 }

@@ -8,7 +8,7 @@ import type { Service } from './nodes';
 import { fromField, toField } from './option_kinds';
 import { OPTION_TABLE, type QueueOptions } from './option_table';
 import { OptionNames } from './options';
-import { completePolicy } from './retry_policy';
+import { completePolicy, queueBeforeUpdate } from './retry_policy';
 import { oneOf, optional, tagOf, toFlag, toList, toText } from './values';
 
 export type { RateLimit } from './option_kinds';
@@ -34,7 +34,10 @@ export interface QueueCounts {
 }
 
 export interface UpdateQueueOptions extends QueueOptions {
-  /** True sets `groupMaxReserved: 1` and `groupFailure: 'wait'`. False resets both. */
+  /**
+   * True sets `groupMaxReserved: 1` and `groupFailure: 'wait'`, but a queue that has `'stop'` keeps
+   * it. False resets both.
+   */
   groupOrdered?: boolean;
 }
 
@@ -142,7 +145,12 @@ export abstract class QueueCommands {
 
   /** Sets the given options and leaves the others. Creates the queue if necessary. */
   async updateQueue(name: string, options: UpdateQueueOptions): Promise<QueueInfo> {
-    const set = withOrder(readOptions(options));
+    const given = readOptions(options);
+    const set = withOrder(given);
+    if (set.groupFailure === 'wait' && given.groupFailure === undefined) {
+      const before = await queueBeforeUpdate(this.service, toText(name, 'queue'));
+      if (before !== undefined && toInfo(before).groupFailure === 'stop') delete set.groupFailure;
+    }
     const queue = toMessage(toText(name, 'queue'), set);
     queue.retryPolicy &&= await completePolicy(this.service, queue.name ?? '', queue.retryPolicy);
     const request = { queue, updateMask: maskOf(set) };

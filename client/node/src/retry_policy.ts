@@ -5,6 +5,7 @@ import { type Span, fromDuration, optionalDuration, toDuration } from './duratio
 import { HoldfastError } from './errors';
 import { POLICY_HINTS } from './foreign_options';
 import type { RetryPolicy as PolicyMessage } from './generated/holdfast/v1/queue';
+import type { Queue } from './generated/holdfast/v1/queue';
 import type { Service } from './nodes';
 import { OptionNames } from './options';
 import { numeric, optional, show, toObject, toUint32 } from './values';
@@ -76,11 +77,18 @@ function unless(...codes: string[]): (error: unknown) => undefined {
   };
 }
 
-async function followedPolicy(service: Service, name: string): Promise<PolicyMessage> {
-  // The update itself reports an invalid name or a missing permission.
-  const queue = await service
+/**
+ * The update itself reports an invalid name or a missing permission.
+ * @internal
+ */
+export function queueBeforeUpdate(service: Service, name: string): Promise<Queue | undefined> {
+  return service
     .call('getQueue', { name })
     .catch(unless('NOT_FOUND', 'PERMISSION_DENIED', 'INVALID_ARGUMENT'));
+}
+
+async function followedPolicy(service: Service, name: string): Promise<PolicyMessage> {
+  const queue = await queueBeforeUpdate(service, name);
   if (queue?.retryPolicy !== undefined) return queue.retryPolicy;
   const defaults = await service
     .call('getQueueDefaults', {})

@@ -15,6 +15,7 @@ import { warnOnce } from './options';
 
 /** So that a worker follows a change of the option within a second. */
 const KNOWN_MS = 1_000;
+const RETRY_MS = 1_000;
 const REFUSED_MS = 60_000;
 /** The jobs of a run have one hand-out time. The node converts it again for each message. */
 const TOGETHER_MS = 1;
@@ -96,6 +97,11 @@ export class Runs {
     if (this.broken.size > BROKEN_MAX) this.broken.delete(oldest);
   }
 
+  private askAgain(queue: string): void {
+    if ([...this.waiting].some((held) => held.job.queue === queue)) void this.ask(queue);
+    else this.queues.delete(queue);
+  }
+
   private async ask(queue: string): Promise<void> {
     // One question at a time.
     this.queues.set(queue, { hasRuns: true, knownUntil: Infinity });
@@ -103,13 +109,15 @@ export class Runs {
     try {
       hasRuns = (await this.service.call('getQueue', { name: queue })).groupRuns ?? false;
     } catch (error) {
-      if ((error as HoldfastError).reason === 'NOT_PERMITTED') {
-        knownMs = REFUSED_MS;
-        warnOnce(
-          `this worker runs one job of each group of ${queue} at a time, because its token ` +
-            'cannot see whether the queue has groupRuns; give it the permission inspect',
-        );
+      if ((error as HoldfastError).reason !== 'NOT_PERMITTED') {
+        setTimeout(() => this.askAgain(queue), RETRY_MS).unref();
+        return;
       }
+      knownMs = REFUSED_MS;
+      warnOnce(
+        `this worker runs one job of each group of ${queue} at a time, because its token ` +
+          'cannot see whether the queue has groupRuns; give it the permission inspect',
+      );
     }
     this.queues.set(queue, { hasRuns, knownUntil: performance.now() + knownMs });
     if (hasRuns) return;

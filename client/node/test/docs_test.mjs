@@ -82,7 +82,7 @@ test('features.mjs saves its schedule and its rate', async () => {
 
 test('groups.mjs holds one tenant, and keeps the order of the other', async () => {
   const held = async () =>
-    (await all(client.listGroups('webhooks'))).some(({ delayed }) => delayed);
+    (await all(client.listGroups('webhooks'))).some(({ wait }) => ['retry', 'hold'].includes(wait));
   const lines = await run('groups.mjs', (printed) => printed.length === 2 && held());
   assert.deepEqual(lines.slice(0, 2), ['tenant-42 200', 'tenant-42 204']);
   assert.match(lines[2], /^tenant-7 waits: (retry|hold)/);

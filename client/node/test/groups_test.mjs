@@ -1,9 +1,14 @@
 // Groups on a real node and in the fake, and the order that a worker keeps.
 
 import assert from 'node:assert/strict';
+import { createRequire } from 'node:module';
 import { after, before, test } from 'node:test';
 import { Bury, Client, FakeHoldfast, Item, Retry, Return, Worker } from '../dist/index.mjs';
 import { all, startCluster, until } from './cluster.mjs';
+
+const load = createRequire(import.meta.url);
+const { Arrivals } = load('../dist/arrivals.js');
+const { Runs } = load('../dist/runs.js');
 
 let cluster;
 let client;
@@ -94,14 +99,19 @@ test('a schedule has a group', async () => {
 });
 
 test('groupOrdered sets two options', async () => {
-  const update = async (options) => {
-    const { groupMaxReserved, groupFailure } = await client.updateQueue('ordered', options);
-    return [groupMaxReserved, groupFailure];
-  };
-  assert.deepEqual(await update({ groupOrdered: true }), [1, 'wait']);
-  assert.deepEqual(await update({ groupOrdered: true, groupFailure: 'stop' }), [1, 'stop']);
-  assert.deepEqual(await update({ groupOrdered: false }), [0, 'next']);
-  await assert.rejects(update({ groupOrdered: true, groupMaxReserved: 2 }), /groupOrdered needs/);
+  for (const hf of [client, new FakeHoldfast()]) {
+    const update = async (options) => {
+      const { groupMaxReserved, groupFailure } = await hf.updateQueue('ordered', options);
+      return [groupMaxReserved, groupFailure];
+    };
+    assert.deepEqual(await update({ groupOrdered: true }), [1, 'wait']);
+    assert.deepEqual(await update({ groupOrdered: true, groupFailure: 'stop' }), [1, 'stop']);
+    assert.deepEqual(await update({ groupOrdered: false }), [0, 'next']);
+    await update({ groupFailure: 'stop' });
+    assert.deepEqual(await update({ groupOrdered: true }), [1, 'stop']);
+    assert.deepEqual(await update({ groupOrdered: true, groupFailure: 'wait' }), [1, 'wait']);
+    await assert.rejects(update({ groupOrdered: true, groupMaxReserved: 2 }), /groupOrdered needs/);
+  }
 });
 
 test('a list names the job that holds a group', async () => {
@@ -183,7 +193,7 @@ test('a stop or a lost lease gives the rest of a run back', async () => {
   const ran = [];
   let go = false;
   const handler = ({ data }) => ran.push(data) && until(() => go);
-  const worker = new Worker(client, 'stop', handler, { lease: '3s' });
+  const worker = new Worker(client, 'stop', handler, { lease: '1h' });
   await until(() => ran.length > 0);
   await client.deleteJobs([first], { cancelReserved: true });
   await until(() => ran.length === 2 && worker.status().counts.returned >= 2);
@@ -199,6 +209,38 @@ test('without runs, the jobs of a group run in parallel', async () => {
   let started = 0;
   const handler = () => ++started && until(() => started === 4);
   await work('parallel', handler, ({ done }) => done === 4);
+});
+
+test('a worker asks again whether the queue has runs', async () => {
+  let calls = 0;
+  const call = async () => (++calls === 1 ? Promise.reject(new Error('no leader')) : {});
+  const started = [];
+  const runs = new Runs({ call }, ({ job }) => started.push(job.id), assert.fail);
+  for (const id of [1, 2]) runs.add({ job: { id, queue: 'q', group: 'a' } }, {});
+  await until(() => started.length === 2);
+  assert.deepEqual({ calls, started }, { calls: 2, started: [1, 2] });
+});
+
+test('after a block, the next message of a run stays behind the check', async () => {
+  const leaseRemaining = { seconds: 3600n };
+  const job = (id, group) => ({ id, queue: 'q', group, lease: { jobId: id }, leaseRemaining });
+  for (const [result, expected] of [
+    [{ leaseRemaining }, ['start 3', 'start 1', 'start 2', 'start 4']],
+    [{ error: {} }, ['start 3', 'return 2', 'start 4']],
+  ]) {
+    const steps = [];
+    const call = async (method, { leases }) => {
+      if (method === 'release') steps.push(`return ${leases[0].jobId}`);
+      return { results: leases.map(() => result) };
+    };
+    const arrivals = new Arrivals({ call }, ({ id }) => steps.push(`start ${id}`));
+    arrivals.lastTick -= 10_000;
+    arrivals.receive([{ ...job(1, 'a'), leaseRemaining: { seconds: 1n } }]);
+    arrivals.receive([job(2, 'a'), job(3, 'b')]);
+    await until(() => arrivals.checking === 0);
+    arrivals.receive([job(4, 'a')]);
+    assert.deepEqual(steps, expected);
+  }
 });
 
 test('each group gets its own hold, also from a child process', async () => {

@@ -72,18 +72,31 @@ class QueueCommands(abc.ABC):
     ) -> QueueInfo:
         """Sets the given options and leaves the others. Creates the queue if necessary.
 
-        group_ordered: True sets group_max_reserved=1 and group_failure="wait". False resets both.
+        group_ordered: True sets group_max_reserved=1 and group_failure="wait", but a queue that has
+        "stop" keeps it. False resets both.
         """
         name = text(name, "name")
         known(options, [*OPTIONS, "group_ordered"], "queue option")
         if group_ordered is not None:
-            options = _with_order(options, flag(group_ordered, "group_ordered"))
+            ordered, named = flag(group_ordered, "group_ordered"), "group_failure" in options
+            options = _with_order(options, ordered)
+            if ordered and not named and self._stops_groups(name):
+                del options["group_failure"]
         queue = {key: OPTIONS[key].to_field(value, key) for key, value in options.items()}
         policy = options.get("retry_policy")
         if policy is not None and 0 < len(given_parts(policy)) < len(vars(policy)):
             queue["retry_policy"] = policy_to_proto(complete(policy, self._followed_policy(name)))
         mask = {"paths": list(options)}
         return _to_info(self.call("UpdateQueue", queue={"name": name, **queue}, update_mask=mask))
+
+    def _stops_groups(self, queue: str) -> bool:
+        try:
+            return self.get_queue(queue).group_failure == "stop"
+        except HoldfastError as error:
+            # The update itself reports an invalid name or a missing permission.
+            if error.code not in ("NOT_FOUND", "PERMISSION_DENIED", "INVALID_ARGUMENT"):
+                raise
+            return False
 
     def _followed_policy(self, queue: str) -> RetryPolicy:
         lookups: dict[str, Any] = {"GetQueue": {"name": queue}, "GetQueueDefaults": {}}

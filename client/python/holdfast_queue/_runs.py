@@ -23,6 +23,7 @@ from ._protocol import messages
 log = logging.getLogger("holdfast_queue")
 
 _KNOWN_S = 1.0  # so that a worker follows a change of the option within a second
+_RETRY_S = 1.0
 _REFUSED_S = 60.0
 # The jobs of a run have one hand-out time. The node converts it again for each message.
 _TOGETHER_S = 0.001
@@ -115,9 +116,13 @@ class Runs:
             request = messages.GetQueueRequest(name=queue)
             has_runs = self._calls.call("GetQueue", request, 5.0).group_runs
         except HoldfastError as error:
-            if error.reason == "NOT_PERMITTED":
-                known_s = _REFUSED_S
-                self._warn_once(queue)
+            if error.reason != "NOT_PERMITTED":
+                timer = threading.Timer(_RETRY_S, self._ask_again, (queue,))
+                timer.daemon = True
+                timer.start()
+                return
+            known_s = _REFUSED_S
+            self._warn_once(queue)
         with self._lock:
             self._has_runs[queue] = has_runs
             self._known_until[queue] = time.monotonic() + known_s
@@ -125,6 +130,13 @@ class Runs:
                 return
             self._on_free(self.clear(queue))
         self._go_on()
+
+    def _ask_again(self, queue: str) -> None:
+        with self._lock:
+            if not any(key[0] == queue and len(line) > 1 for key, line in self._lines.items()):
+                del self._known_until[queue]
+                return
+        self._ask(queue)
 
     def _warn_once(self, queue: str) -> None:
         if queue not in self._refused:

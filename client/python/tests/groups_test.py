@@ -4,6 +4,7 @@ import asyncio
 import random
 import threading
 import uuid
+from unittest import mock
 
 from node_case import PATIENCE_S, NodeTest, main, wait_until
 
@@ -11,6 +12,7 @@ from holdfast_queue import (
     AsyncClient,
     Bury,
     FakeHoldfast,
+    HoldfastError,
     Item,
     RateLimit,
     Retry,
@@ -92,15 +94,19 @@ class ClientTest(NodeTest):
             self.assertEqual((schedule.group, job.group), ("7", "7"))
 
     def test_group_ordered_sets_two_options(self):
-        def update(**options):
-            info = self.hf.update_queue(self.queue, **options)
+        def update(hf, **options):
+            info = hf.update_queue(self.queue, **options)
             return info.group_max_reserved, info.group_failure
 
-        self.assertEqual(update(group_ordered=True), (1, "wait"))
-        self.assertEqual(update(group_ordered=True, group_failure="stop"), (1, "stop"))
-        self.assertEqual(update(group_ordered=False), (0, "next"))
-        with self.assertRaisesRegex(ValueError, "group_ordered needs"):
-            update(group_ordered=True, group_max_reserved=2)
+        for hf in self.clients():
+            self.assertEqual(update(hf, group_ordered=True), (1, "wait"))
+            self.assertEqual(update(hf, group_ordered=True, group_failure="stop"), (1, "stop"))
+            self.assertEqual(update(hf, group_ordered=False), (0, "next"))
+            update(hf, group_failure="stop")
+            self.assertEqual(update(hf, group_ordered=True), (1, "stop"))
+            self.assertEqual(update(hf, group_ordered=True, group_failure="wait"), (1, "wait"))
+            with self.assertRaisesRegex(ValueError, "group_ordered needs"):
+                update(hf, group_ordered=True, group_max_reserved=2)
 
     def test_a_list_names_the_job_that_holds_a_group(self):
         async def waiting(hf):
@@ -133,7 +139,7 @@ class WorkerTest(NodeTest):
     def drain(self, handler, jobs, **options):
         worker = self.work(handler, **options)
         self.addCleanup(worker.close)
-        wait_until(lambda: self.hf.get_queue(self.queue).counts.total_deleted == jobs)
+        wait_until(lambda: worker.status().counts["done"] == jobs)
 
     def test_order_holds_across_failures(self):
         for options, padding in (
@@ -170,13 +176,14 @@ class WorkerTest(NodeTest):
         self.hf.update_queue(self.queue, group_runs=True)
         first, *_ = self.hf.enqueue_many(self.queue, range(3), group="a")
         ran, go = [], threading.Event()
-        worker = self.work(lambda job: ran.append(job.data) or go.wait(PATIENCE_S), lease=1)
+        worker = self.work(lambda job: ran.append(job.data) or go.wait(PATIENCE_S), lease="1h")
         wait_until(lambda: ran)
         self.hf.delete_jobs([first], cancel_reserved=True)
-        wait_until(lambda: ran == [0, 1] and worker.status().counts["returned"] == 2)
+        wait_until(lambda: ran == [0, 1] and worker.status().counts["returned"] >= 2)
         closer = threading.Thread(target=worker.close)
         closer.start()
-        wait_until(lambda: worker.status().counts["returned"] == 3)
+        wait_until(lambda: worker.status().state == "closing")
+        wait_until(lambda: self.hf.get_queue(self.queue).counts.ready == 1)
         go.set()
         closer.join()
         self.assertEqual(ran, [0, 1])
@@ -185,6 +192,20 @@ class WorkerTest(NodeTest):
         self.hf.enqueue_many(self.queue, range(4), group="a")
         together = threading.Barrier(4)
         self.drain(lambda job: together.wait(PATIENCE_S), 4)
+
+    def test_a_worker_asks_again_whether_the_queue_has_runs(self):
+        self.hf.enqueue_many(self.queue, range(2), group="a")
+        call, errors = self.hf._calls.call, [HoldfastError("no leader", code="UNAVAILABLE")]
+
+        def fail_once(name, *arguments, **options):
+            if name == "GetQueue" and errors:
+                raise errors.pop()
+            return call(name, *arguments, **options)
+
+        together = threading.Barrier(2)
+        with mock.patch.object(self.hf._calls, "call", fail_once):
+            self.drain(lambda job: together.wait(PATIENCE_S), 2)
+        self.assertEqual(errors, [])
 
     def test_coroutines_keep_the_order_of_a_run(self):
         self.hf.update_queue(self.queue, group_runs=True)

@@ -105,6 +105,7 @@ class GroupsTest(unittest.TestCase):
     def test_stopped_group_is_reported_without_blaming_the_workers(self) -> None:
         node = self.node
         node.call("Enqueue", queue="plain", jobs=[{}])
+        node.call("PauseQueue", queue="plain")  # or it would come to lack workers itself
         self.set_queue(group_failure="stop", alert_age="1s")
         buried = self.add("ab", buried=True)
         self.add("a")
