@@ -70,6 +70,8 @@ constexpr Found kFound[] = {
     {"everything", 23697},
     // A rebooted node that led at once took a small step of its wall clock into log time.
     {"everything", 55507},
+    // A leader that applied slowly found nothing ready after a follower had acknowledged the job.
+    {"everything", 2730},
 };
 
 TEST(SimFound, StaysMended) {

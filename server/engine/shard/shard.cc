@@ -25,6 +25,12 @@ namespace {
 // How long after a refused proposal the next is made though no command comes.
 constexpr int64_t kRefusedRetryMicros = 100'000;
 
+// A repeated request must find in the log what the first one was given.
+bool MayGrant(const Machine& machine, const ReserveRequest& request) {
+  return request.request.has_session() || machine.Remembers(request.request) ||
+         MayFindJobIn(machine, request.queues);
+}
+
 // The mutant: a delete is answered before it is agreed on.
 void AnswerDeleteAtOnce(Submission* submission) {
   const absl::StatusOr<DecodedCommand> decoded = DecodeCommand(submission->command);
@@ -156,15 +162,20 @@ void Shard::Submit(Submission submission) {
 void Shard::Reserve(WaiterPtr waiter) {
   CHECK(parts_.executor->IsCurrent());
   if (!leading()) return GiveBack(source_, std::move(waiter), leadership_.obstacle());
-  const ReserveRequest& request = waiter->request;
-  // A repeated request must find in the log what the first one was given.
-  if (request.request.has_session() || machine_->Remembers(request.request) ||
-      MayFindJobIn(*machine_, request.queues)) {
+  if (MayGrant(*machine_, waiter->request)) {
     if (machine_->level() < kLevelOfReserveBytes) LimitReserve(*machine_, &waiter->request);
     proposer_.Try(std::move(waiter));
     return SchedulePump();
   }
-  if (!waiting_.MayWait(*waiter)) return queries_.AnswerNothingReady(std::move(waiter->done));
+  if (!waiting_.MayWait(*waiter)) {
+    // A follower may have acknowledged a job that this replica applies only on the way there.
+    return queries_.AnswerNothingReady(
+        [this, waiter = std::move(waiter)](ExecuteResult result) mutable {
+          if (result.status.ok() && MayGrant(*machine_, waiter->request))
+            return Reserve(std::move(waiter));
+          std::move(waiter->done)(std::move(result));
+        });
+  }
   waiting_.Park(std::move(waiter));
   SetTimer();
 }
