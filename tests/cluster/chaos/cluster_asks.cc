@@ -205,6 +205,18 @@ absl::Status Cluster::AwaitHealthy(absl::Duration timeout) {
         leaders[replica.shard()] += replica.leading() ? 1 : 0;
       }
     }
+    // A node that has not noticed its damaged disk goes on, and may be given shards to lead.
+    for (const int node : retired_) {
+      if (!Running(node)) continue;
+      const auto replicas = Ask<v1::ListReplicasResponse>(
+          *this, node, [](Connection* to, auto* context, auto* response) {
+            return to->admin()->ListReplicas(context, {}, response);
+          });
+      if (!replicas.ok()) continue;
+      for (const v1::Replica& replica : replicas->replicas()) {
+        if (replica.leading() && leaders[replica.shard()] == 0) leaders[replica.shard()] = 1;
+      }
+    }
     const auto odd = std::find_if(leaders.begin(), leaders.end(), [](int n) { return n != 1; });
     if (odd == leaders.end()) return absl::OkStatus();
     return absl::UnavailableError(
