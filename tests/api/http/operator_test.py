@@ -68,7 +68,9 @@ class OperatorTest(unittest.TestCase):
 
     def test_lines_have_priorities_only_for_journald(self) -> None:
         node = Node(self, AS_JOURNAL, min_free_bytes="1000TiB")
+        # The two lines come in either order.
         wait_until(lambda: "disk_full" in node.log.read_text())
+        wait_until(lambda: "serving HTTP" in node.log.read_text())
         self.assertRegex(node.log.read_text(), r"(?m)^<6>\S+ info serving HTTP")
         self.assertRegex(node.log.read_text(), r'(?m)^<3>\S+ error .* event="disk_full"$')
         inherited = Node(self, ["env", "JOURNAL_STREAM=1:1"]).wait_ready()
