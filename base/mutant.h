@@ -111,6 +111,27 @@ enum class Mutant : uint8_t {
   kNoWakeForGroup,           // a group sleeps through its next token or the end of its hold
   kEmptyGroupForgetsLimits,  // the hold and the bucket end with the last job
   kGroupsNotReviewed,        // a raised limit does not reach the groups that wait
+  // --- the outbox, Complete, dead letters and batches
+  kParcelGoesUnanswered,   // a parcel goes before its outcome is logged
+  kShipmentNumberedAnew,   // a new leader sends its shipment under the next number
+  kRepeatAcknowledgesAll,  // the answer to a repeat counts for the parcels that only the repeat had
+  kRefusalCountsAsArrival,     // a parcel that a full queue refuses is dropped
+  kChannelsNotInSnapshot,      // a restored shard forgets its last shipments
+  kParcelPassesRefused,        // a parcel passes an earlier one that was refused
+  kBackupWithoutCut,           // a backup ignores the traffic between its shards
+  kCompleteWithoutLease,       // follow-ups are added although the lease has ended
+  kCompleteIgnoresFullOutbox,  // the lease ends although its follow-ups have no room
+  kCompleteRepeated,           // a repeated Complete is not recognized, and adds its jobs again
+  kCompleteHalfTheTargets,     // only the follow-ups for this shard are added
+  kLetterAlsoBuried,           // a dead letter is sent and stays buried
+  kLetterForgetsExpiry,        // a job whose ttl has ended does not become a dead letter
+  kLetterKeepsAttempts,        // a dead letter arrives with its failures counted
+  kLetterGoesInCircles,        // a dead letter that fails again is sent on
+  kFollowUpBeforeClose,        // an open batch ends when it has no pending job
+  kFollowUpTwice,              // a finished batch accepts its follow-ups again
+  kExpiredLeaseEndsMember,     // a lease that expires counts as the end of its job
+  kPurgedMembersHang,          // purged jobs never leave their batch
+  kLastMemberAddsLate,         // a batch does not wait for the jobs that its last member adds
   kCount,
 };
 

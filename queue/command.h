@@ -17,11 +17,13 @@
 
 #include "absl/container/inlined_vector.h"
 #include "base/types.h"
+#include "queue/batch_record.h"
 #include "queue/failure_record.h"
 #include "queue/feature_level.h"
 #include "queue/group_record.h"
 #include "queue/job.h"
 #include "queue/option_table.h"
+#include "queue/outcome.h"
 #include "queue/queue_options.h"
 
 namespace holdfast {
@@ -33,6 +35,8 @@ inline constexpr size_t kQueuesPerReserveMax = 1000;
 
 // 1..200 bytes of A-Z a-z 0-9 - + / ; . $ _ ( ) and not starting with '-' (beanstalkd's rule).
 bool IsValidQueueName(std::string_view name);
+// XXH3-64 of the name, modulo the number of shards.
+ShardId ShardOfQueue(std::string_view queue, uint32_t shards);
 
 inline constexpr LogDuration kRequestLifetimeMax = LogDuration::Seconds(300);
 
@@ -101,11 +105,35 @@ struct LeaseRef {
 };
 using LeaseRefs = absl::InlinedVector<LeaseRef, 1>;
 
+// A new job together with its queue. The codec makes these (addressed_job_codec.h).
+struct AddressedJob {
+  std::string_view queue = {};
+  JobSpec spec = {};
+  bool joins_batch = false;       // that of the job which is completed, if it has one
+  std::string_view payload = {};  // encoded; the machine does not read it
+  std::string_view bytes = {};    // all of the above, encoded: the payload of its parcel
+  uint64_t digest = 0;            // of `bytes`
+};
+
+// The batch that the jobs of an enqueue join. It is opened if there is none of that name.
+struct BatchChange {
+  std::string_view name = {};
+  bool close = false;  // ignored if a job is refused
+  // The bytes of an AddressedJob, at most kBatchFollowUpBytesMax. Empty: unchanged.
+  std::string_view on_success = {};
+  std::string_view on_end = {};
+  LogDuration keep = {};  // at most kBatchKeepMax; 0: unchanged
+};
+
 // Jobs get ids in the order given. All of one command are for one queue. Each job is accepted or
 // refused on its own (caps, invalid fields).
+//
+// With a batch, the outcome's count is its BatchState afterwards. Codes: kTooManyBatches, and
+// kBatchClosed unless the command only closes a closed batch again.
 struct EnqueueCommand {
   std::string_view queue;
   absl::InlinedVector<JobSpec, 1> jobs;
+  std::optional<BatchChange> batch = std::nullopt;
 };
 
 // Leases up to `max` jobs, smallest (priority, id) first over all `queues` that are not paused
@@ -381,6 +409,101 @@ struct TickCommand {
   std::string_view payload = {};              // encoded; the machine does not read it
 };
 
+inline constexpr size_t kFollowUpsMax = 100;
+
+enum class CompleteMode : uint8_t { kDelete = 0, kFail = 1, kBury = 2 };
+
+// Ends a lease as a delete, a failed release or a bury does, and adds the follow-ups: all or
+// nothing. The outcome's first item is the lease's, and its code is the outcome's. If that is kOk,
+// an item for each follow-up comes after it. Codes without items: kOutboxFull, and
+// kInvalidArgument, also for a follow-up that would join the batch from another queue.
+struct CompleteCommand {
+  LeaseRef held = {};
+  CompleteMode mode = CompleteMode::kDelete;
+  std::optional<LogDuration> delay = std::nullopt;  // with kFail, as in a release
+  FailureText failure = {};                         // with kFail and kBury
+  std::vector<AddressedJob> follow_ups = {};
+};
+
+// Turns jobs of one queue into parcels, in the order given. Item codes: kJobNotFound unless the job
+// is in that queue and state, and kOutboxFull for the first job without room and all after it.
+// REQUIRES: the state is not kReserved, and each target is a valid name; else kInvalidArgument.
+struct MoveCommand {
+  struct Move {
+    JobId job;
+    std::string_view target;
+  };
+  std::string_view queue = {};
+  JobState state = JobState::kReady;
+  std::vector<Move> moves = {};
+};
+
+// Names a parcel in its shard. Its departure keeps it apart from a job that reuses the id after a
+// forced recovery.
+struct ParcelRef {
+  JobId job = {};
+  LogTime departure = {};
+};
+
+// A parcel as its target gets it.
+struct Arrival {
+  ParcelRef parcel = {};
+  AddressedJob job = {};
+  BatchId batch = {};  // joins it, even if it is closed. Only within one shard
+  bool is_letter = false;
+  std::vector<FailureRecord> failures = {};  // a job's kept records, oldest first
+};
+
+// Enqueues a shipment from the shard `from`, unless this shard has had one with that number or a
+// higher one. Either way, the outcome describes the latest shipment: its number is the count, and
+// each parcel that it tried has an item with its code, id and departure (`due`). After a refusal,
+// the later parcels for that queue are not tried. Codes without items: kOutboxPaused,
+// kInvalidArgument.
+struct DeliverCommand {
+  ShardId from = {};
+  ShardId to = {};
+  uint64_t shipment = 0;  // at least 1
+  std::vector<Arrival> arrivals = {};
+};
+
+// Logs the outcome of a DeliverCommand at its source, and removes the parcels that have arrived.
+// Codes: kOutboxPaused, and kRecordChanged unless `shipment` is the next one for that shard.
+struct AcknowledgeCommand {
+  struct Receipt {
+    ParcelRef parcel;
+    OutcomeCode code = OutcomeCode::kOk;
+  };
+  ShardId to = {};
+  uint64_t shipment = 0;  // that was sent
+  uint64_t answered = 0;  // that the outcome described; higher only after a forced recovery
+  std::vector<Receipt> receipts = {};
+};
+
+inline constexpr LogDuration kOutboxPauseMax = LogDuration::Seconds(60);
+
+struct PutOutboxCommand {
+  // For this long, the shard refuses deliveries and acknowledgements, so that a backup finds a
+  // consistent cut. 0 ends a pause. nullopt: unchanged.
+  std::optional<LogDuration> pause = std::nullopt;
+  uint64_t jobs_max = 0;  // see OutboxRow. 0: unchanged
+  uint64_t bytes_max = 0;
+};
+
+// Closes a batch, and leaves its pending jobs to be deleted by expire commands. A batch that has
+// ended stays as it is. Code: kBatchNotFound.
+struct CancelBatchCommand {
+  std::string_view queue = {};
+  std::string_view name = {};
+};
+
+// Adds the follow-ups of a batch that has ended, exactly once. The leader has put the counts into
+// their payloads. The outcome has an item for each. Codes without items: kOutboxFull, and
+// kRecordChanged unless the batch's state is kEnded.
+struct FinishBatchCommand {
+  BatchId batch = {};
+  std::vector<AddressedJob> follow_ups = {};
+};
+
 // Each of them has a row in command_traits.h.
 using CommandBody =
     std::variant<EnqueueCommand, ReserveCommand, ReserveJobCommand, DeleteCommand, DeleteJobCommand,
@@ -390,7 +513,8 @@ using CommandBody =
                  OpenSessionCommand, CloseSessionCommand, PutSettingsCommand,
                  PutClusterRecordCommand, RaiseLevelCommand, MarkStateCommand,
                  PutDefaultRetryCommand, PutCatalogCommand, PutScheduleCommand,
-                 DeleteScheduleCommand, TickCommand>;
+                 DeleteScheduleCommand, TickCommand, CompleteCommand, MoveCommand, DeliverCommand,
+                 AcknowledgeCommand, PutOutboxCommand, CancelBatchCommand, FinishBatchCommand>;
 
 inline constexpr size_t kScopeBytesMax = 2048;
 // A scope is a comma-separated list of queue names and prefixes, such as "mail.*,audit". The empty

@@ -17,6 +17,18 @@ AddedJobs CountAddedJobs(const TickCommand& tick) {
   if (!tick.job.has_value()) return {};
   return {.count = 1, .bytes = tick.payload.size()};
 }
+template <class Body>
+requires requires(Body body) { body.follow_ups; }
+AddedJobs CountAddedJobs(const Body& command) {
+  AddedJobs added = {.count = static_cast<uint32_t>(command.follow_ups.size())};
+  for (const AddressedJob& job : command.follow_ups) added.bytes += job.payload.size();
+  return added;
+}
+AddedJobs CountAddedJobs(const DeliverCommand& deliver) {
+  AddedJobs added = {.count = static_cast<uint32_t>(deliver.arrivals.size())};
+  for (const Arrival& arrival : deliver.arrivals) added.bytes += arrival.job.payload.size();
+  return added;
+}
 
 }  // namespace
 

@@ -27,6 +27,8 @@ enum class CommandRoute : uint8_t {
   kByJobIds,    // likewise, by its `jobs`
   kLeasingJob,  // to the shard of its `job`, which grants a lease to its `holder`
   kByQueue,     // to the shard of its `queue`
+  kByHeld,      // to the shard of its one lease, `held`
+  kToShard,     // to the shard `to`
   kFirstShard,
   kAllShards,
   kNotRouted,  // refused: it has its own method in Engine, or a shard submits it
@@ -94,20 +96,28 @@ inline constexpr std::tuple kRows = {
     Row<PutScheduleCommand>(kByQueue, kLevelOfSchedules, kNoJobs, kCaller, "other"),
     Row<DeleteScheduleCommand>(kByQueue, kLevelOfSchedules, kNoJobs, kCaller, "other"),
     Row<TickCommand>(kByQueue, kLevelOfSchedules, kJobs, kCaller, "other"),
+    Row<CompleteCommand>(kByHeld, kLevelOfOutbox, kJobs, kCaller, "complete"),
+    Row<MoveCommand>(kByQueue, kLevelOfOutbox, kNoJobs, kCaller, "other"),
+    Row<DeliverCommand>(kToShard, kLevelOfOutbox, kJobs, kCaller, "other"),
+    Row<AcknowledgeCommand>(kNotRouted, kLevelOfOutbox, kNoJobs, kCaller, "other"),
+    Row<PutOutboxCommand>(kAllShards, kLevelOfOutbox, kNoJobs, kCaller, "other"),
+    Row<CancelBatchCommand>(kByQueue, kLevelOfOutbox, kNoJobs, kCaller, "other"),
+    Row<FinishBatchCommand>(kNotRouted, kLevelOfOutbox, kJobs, kCaller, "other"),
 };
 static_assert(std::tuple_size_v<decltype(kRows)> == std::variant_size_v<CommandBody>,
               "each command needs a row");
 
 // Whether a row agrees with the members of its command. New jobs must go to exactly one shard, and
-// leases to the shards that granted them. So no row fits a command with both: it needs a new route.
+// leases to the shards that granted them.
 template <class Body>
 constexpr bool Fits(const CommandTraits& traits) {
   constexpr bool kHasSpec = requires(Body body) { body.job->payload_digest; };
   constexpr bool kHasSpecs = requires(Body body) { body.jobs.front().payload_digest; };
   constexpr bool kHasLeases = requires(Body body) { body.leases; };
+  constexpr bool kHasFollowUps = requires(Body body) { body.follow_ups; };
   if (kHasLeases != (traits.route == kByLeases)) return false;
-  if (traits.adds == kJobs) return traits.route == kByQueue || traits.route == kNotRouted;
-  return !kHasSpec && !kHasSpecs;
+  if (traits.adds == kNoJobs) return !kHasSpec && !kHasSpecs && !kHasFollowUps;
+  return traits.route != kByLeases && traits.route != kByJobIds && traits.route != kAllShards;
 }
 
 template <class Body>

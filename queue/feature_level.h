@@ -76,6 +76,8 @@ inline constexpr FeatureLevel kLevelOfReserveBytes(6);
 inline constexpr FeatureLevel kLevelOfLeftHolders(6);
 // Jobs can name a group, and queues have options for groups (group_rules.h).
 inline constexpr FeatureLevel kLevelOfGroups(6);
+// Jobs travel through the outbox (outbox.h): moves, dead letters, Complete and batches.
+inline constexpr FeatureLevel kLevelOfOutbox(6);
 
 }  // namespace holdfast
 

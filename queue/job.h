@@ -66,6 +66,17 @@ struct NodeRun {
 // Names a group (group_record.h) within its shard. Never reused. 0: none.
 using GroupId = StrongInt<struct GroupIdTag, uint64_t>;
 
+// Names a batch (batch_record.h) within its shard. Never reused. 0: none.
+using BatchId = StrongInt<struct BatchIdTag, uint64_t>;
+
+// Why a job is a parcel (outbox.h). The numbers are stored.
+enum class Travel : uint8_t {
+  kNone = 0,      // it is in a queue
+  kFollowUp = 1,  // it has never been in one. Its payload is an encoded AddressedJob
+  kMove = 2,      // its `delay` is what remained at its departure
+  kLetter = 3,    // a dead letter
+};
+
 // Plain data, trivially copyable; its stored form is server/engine/codec/row_codec.h.
 struct Job {
   JobId id;
@@ -100,14 +111,20 @@ struct Job {
   uint64_t payload_digest = 0;
   Holder holder;              // of the current lease
   LogDuration current_lease;  // length of the current lease; what a touch renews
-  FailureTally failure_records = {};
+  [[no_unique_address]] FailureTally failure_records = {};  // the next two fill its padding
+  Travel travel = Travel::kNone;
+  bool is_letter = false;  // it arrived as a dead letter, so it never becomes one again
   // When the current lease took a rate token, of its queue or its group. 0: it took none, or began
   // below kLevelOfExactReturns.
   LogTime charged = {};
   GroupId group = {};
+  // The batch that waits for it. It may be gone with its queue. A parcel joins it on arrival.
+  BatchId batch = {};
 };
 
 inline bool HasGroup(const Job& job) { return job.group != GroupId(); }
+inline bool IsParcel(const Job& job) { return job.travel != Travel::kNone; }
+inline bool IsInBatch(const Job& job) { return job.batch != BatchId() && !IsParcel(job); }
 
 // True of a job that was given back with a delay, and not of one that its sender delayed.
 inline bool WaitsForRetry(const Job& job) {
@@ -166,8 +183,9 @@ enum class SetKind : uint8_t {
   kGroups = 12,      // all, by (review, group)
   kTurns = 13,       // those that have a turn, by (priority, number)
   kGroupWakes = 14,  // those that wait for a time, by (time, group)
+  kBatch = 15,       // the pending jobs of one batch, by (0, id)
 };
-inline constexpr int kSetKinds = 15;
+inline constexpr int kSetKinds = 16;
 
 constexpr SetKind GroupSetKindOf(JobState state) {
   return static_cast<SetKind>(static_cast<int>(SetKind::kGroupReady) + static_cast<int>(state));
@@ -175,7 +193,9 @@ constexpr SetKind GroupSetKindOf(JobState state) {
 constexpr bool HasJobsOfGroup(SetKind kind) {
   return kind >= SetKind::kGroupReady && kind <= SetKind::kGroupRetries;
 }
-constexpr bool HasGroups(SetKind kind) { return kind >= SetKind::kGroups; }
+constexpr bool HasGroups(SetKind kind) {
+  return kind >= SetKind::kGroups && kind <= SetKind::kGroupWakes;
+}
 // The state whose purge ends the members of a set. REQUIRES: a state's set, a group's, or kTurns.
 constexpr JobState StateOfSet(SetKind kind) {
   if (kind == SetKind::kGroupRetries) return JobState::kDelayed;
@@ -190,10 +210,11 @@ constexpr bool HasEpoch(SetKind kind) {
 // Names one ordered set. Which fields count depends on the kind; the others are zero.
 struct SetRef {
   SetKind kind = SetKind::kReady;
-  QueueId queue = {};  // every kind but kHeld
+  QueueId queue = {};  // every kind but kHeld and kBatch
   uint32_t epoch = 0;  // HasEpoch(kind): that of StateOfSet(kind)
   Holder holder = {};  // kHeld
   GroupId group = {};  // HasJobsOfGroup(kind)
+  BatchId batch = {};  // kBatch
 
   auto operator<=>(const SetRef&) const = default;
 };
@@ -208,6 +229,7 @@ struct JobPlaces {
   LogTime expires;  // of the kTtl place; Never(): not in that set
   Holder holder;    // of the kHeld place; none(): not in such a set
   GroupId group = {};
+  BatchId batch = {};  // of the kBatch place; 0: not in such a set
 
   auto operator<=>(const JobPlaces&) const = default;
 };

@@ -94,12 +94,12 @@ class Machine {
   // --- Queries. Hot state only; the caller loads what is cold.
   // The earliest log time at which an Expire would do something; Never() if none. May be early.
   LogTime NextDeadline() const;
-  // True if purged, deleted or lost-holder jobs wait to be collected by Expire at once.
+  // True if purged, deleted, cancelled or lost-holder jobs wait to be collected by Expire at once.
   bool HasGarbage() const;
   const Job* FindHotJob(JobId id) const;
   // True if the job is in memory or known not to exist: no durable row need be read.
   bool IsJobKnown(JobId id) const;
-  // False for a job that a purge or a queue's deletion has ended (loaded or hot).
+  // False for a job that a purge or a queue's deletion has ended (loaded or hot), and for a parcel.
   bool IsAlive(const Job& job) const;
   const QueueRecord* FindQueue(std::string_view name) const;
   const QueueRecord* FindQueue(QueueId id) const;
@@ -139,6 +139,7 @@ class Machine {
 
  private:
   friend class GroupQueries;
+  friend class TravelQueries;
 
   const std::unique_ptr<MachineParts> parts_;
 };

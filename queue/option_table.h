@@ -234,6 +234,17 @@ inline constexpr std::tuple kOptionTable = {
         .label = "Runs of one group",
         .applies_to = "the next hand-out of each [group](groups.md)",
     },
+    QueueOption<&QueueOptions::dead_letter_queue>{
+        .name = "dead_letter_queue",
+        .bit = 14,
+        .level = kLevelOfOutbox,
+        .range = {.bytes_max = 200, .syntax = OptionSyntax::kQueueName},
+        .flag = "--dead-letter-queue",
+        .help = "Send jobs that run out of attempts or expire to this queue; empty: bury them",
+        .label = "Dead letter queue",
+        .unset = "none",
+        .applies_to = "jobs that fail or expire from now on; see [workflows](workflows.md)",
+    },
 };
 
 // Calls `visit` with each row whose bit is in `fields`, in the order of the bits. Each row has its

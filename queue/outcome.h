@@ -40,6 +40,11 @@ enum class OutcomeCode : uint8_t {
   kTooManySchedules = 21,
   kCatalogFull = 22,
   kTickNotDue = 23,  // log time has not reached the tick
+  kOutboxFull = 24,  // no room for another parcel to that queue
+  kOutboxPaused = 25,
+  kBatchNotFound = 26,
+  kBatchClosed = 27,
+  kTooManyBatches = 28,
 };
 
 // The result for one job, lease or id of a command, in the order given.
@@ -52,12 +57,14 @@ struct ItemOutcome {
   bool replaced = false;  // enqueue: `job` took the place of a waiting one with the same key
   // Deduplicated, and `state` is the earlier job's. Never for a plain repeat within a window.
   bool state_known = false;
+  bool is_parcel = false;  // a follow-up that has to travel; `job` is the parcel
 };
 
 // One leased job.
 struct Grant {
-  Job job;            // as it is after the reserve; job.token and job.due are the lease
-  std::string queue;  // name
+  Job job;                 // as it is after the reserve; job.token and job.due are the lease
+  std::string queue;       // name
+  std::string batch = {};  // name; set if and only if IsInBatch(job)
 };
 
 struct Outcome {

@@ -4,6 +4,7 @@
 #define HOLDFAST_QUEUE_QUEUE_OPTIONS_H_
 
 #include <cstdint>
+#include <string>
 
 #include "base/types.h"
 
@@ -91,6 +92,8 @@ struct QueueOptions {
   RateLimit group_max_rate = {};
   // A turn takes consecutive jobs, and a group has no turn while an earlier job is reserved.
   bool group_runs = false;
+  // Gets the jobs that the retry policy or the ttl would bury. Empty: none.
+  std::string dead_letter_queue = {};
 
   auto operator<=>(const QueueOptions&) const = default;
 };

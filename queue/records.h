@@ -10,6 +10,7 @@
 #include <variant>
 
 #include "base/types.h"
+#include "queue/batch_record.h"
 #include "queue/command.h"
 #include "queue/group_record.h"
 #include "queue/job.h"
@@ -26,6 +27,15 @@ struct RateBucket {
   LogTime wake = {};   // when waiting reserves are woken next; 0: not planned
 
   bool operator==(const RateBucket&) const = default;
+};
+
+// What a lane of the outbox (outbox.h) has beyond a queue's record.
+struct LaneState {
+  LogTime waiting_since = {};              // since when it has had parcels without any arriving
+  LogTime arrived = {};                    // the departure of the last parcel that has arrived
+  OutcomeCode refusal = OutcomeCode::kOk;  // of the last parcel that was tried
+
+  bool operator==(const LaneState&) const = default;
 };
 
 struct QueueRecord {
@@ -60,6 +70,7 @@ struct QueueRecord {
   LogTime paused_since = {};    // 0: not paused, or not known
   std::string pause_reason = {};
   Sparse<GroupTotals> groups = {};  // empty if and only if it has none
+  Sparse<LaneState> lane = {};      // empty unless this is a lane, which users never see
 };
 
 // False if all fields of feature level 5 have their defaults. They are then not stored or hashed.
@@ -118,9 +129,17 @@ struct ScheduleKey {
 
   auto operator<=>(const ScheduleKey&) const = default;
 };
-using SmallRowKey =
-    std::variant<GlobalsKey, HolderKey, NodeFloorKey, RequestKey, SessionKey, SessionOutcomeKey,
-                 GraveKey, ClusterRecordKey, CatalogKey, ScheduleKey>;
+struct OutboxKey {};
+// Between this shard and `peer`, which may be this one.
+struct ChannelKey {
+  ShardId peer;
+};
+struct BatchKey {
+  BatchId batch;
+};
+using SmallRowKey = std::variant<GlobalsKey, HolderKey, NodeFloorKey, RequestKey, SessionKey,
+                                 SessionOutcomeKey, GraveKey, ClusterRecordKey, CatalogKey,
+                                 ScheduleKey, OutboxKey, ChannelKey, BatchKey>;
 
 struct GlobalsRow {
   uint32_t machine_version = 1;  // the shard's feature level (feature_level.h)
@@ -184,9 +203,24 @@ struct ScheduleRow {
 
   bool operator==(const ScheduleRow&) const = default;
 };
-using SmallRow =
-    std::variant<GlobalsRow, HolderRow, NodeFloorRow, RequestRow, SessionRow, SessionOutcomeRow,
-                 GraveRow, ClusterRecordRow, CatalogRow, ScheduleRow>;
+// A shard that has never used its outbox has no such row.
+struct OutboxRow {
+  // Parcels, and the bytes of their payloads and failure records (Outbox::HasRoom).
+  uint64_t jobs_max = 100'000;
+  uint64_t bytes_max = uint64_t{1} << 30;
+  LogTime last_departure = {};
+  LogTime paused_until = {};
+  uint64_t traffic = 0;  // deliveries and acknowledgements that have changed this shard
+
+  bool operator==(const OutboxRow&) const = default;
+};
+struct ChannelRow {
+  uint64_t acknowledged = 0;  // the last shipment to the peer whose outcome is logged here
+  Outcome received = {};      // of the last shipment from the peer (DeliverCommand)
+};
+using SmallRow = std::variant<GlobalsRow, HolderRow, NodeFloorRow, RequestRow, SessionRow,
+                              SessionOutcomeRow, GraveRow, ClusterRecordRow, CatalogRow,
+                              ScheduleRow, OutboxRow, ChannelRow, BatchRow>;
 
 }  // namespace holdfast
 

@@ -59,6 +59,9 @@ uint64_t HashOf(const SessionOutcomeKey& key, const SessionOutcomeRow& row);
 uint64_t HashOf(const ClusterRecordRow& row);
 uint64_t HashOf(std::string_view key, const CatalogRow& row);
 uint64_t HashOf(const ScheduleKey& key, const ScheduleRow& row);
+uint64_t HashOf(const OutboxRow& row);
+uint64_t HashOf(ShardId peer, const ChannelRow& row);
+uint64_t HashOf(BatchId id, const BatchRow& row);
 
 }  // namespace holdfast
 

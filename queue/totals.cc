@@ -15,6 +15,10 @@ ShardTotals& ShardTotals::operator+=(const ShardTotals& other) {
   holders += other.holders;
   requests += other.requests;
   sessions += other.sessions;
+  parcels += other.parcels;
+  parcel_bytes += other.parcel_bytes;
+  outbox_traffic += other.outbox_traffic;
+  running_batches += other.running_batches;
   return *this;
 }
 

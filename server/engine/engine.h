@@ -32,6 +32,7 @@
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "base/types.h"
+#include "queue/batch_record.h"
 #include "queue/command.h"
 #include "queue/ended_lease.h"
 #include "queue/failure_record.h"
@@ -184,9 +185,25 @@ struct ScheduleListQuery {
   uint32_t limit = 100;    // [1, 1000]
   bool stale = false;
 };
+// Batches in order of (queue, name).
+struct BatchListQuery {
+  std::string queue = {};        // empty: of all queues
+  std::string name = {};         // with a queue: only this one, or kBatchNotFound
+  std::string after_queue = {};  // with after_name; exclusive
+  std::string after_name = {};
+  bool only_running = false;  // open or closed
+  uint32_t limit = 100;       // [1, 1000]
+  bool stale = false;
+};
+// The outbox's lanes that have parcels, those that have waited longest first.
+struct LaneListQuery {
+  std::string source = {};  // empty: of all queues
+  uint32_t limit = 1000;    // [1, 1000]
+  bool stale = false;
+};
 using Query = std::variant<JobQuery, JobListQuery, QueueQuery, QueueListQuery, TotalsQuery,
                            ReplicasQuery, ClusterRecordQuery, CatalogQuery, ScheduleQuery,
-                           ScheduleListQuery, GroupListQuery>;
+                           ScheduleListQuery, GroupListQuery, BatchListQuery, LaneListQuery>;
 
 struct JobView {
   Job job;
@@ -194,6 +211,15 @@ struct JobView {
   PayloadRef payload;                        // empty if not asked for
   std::vector<FailureRecord> failures = {};  // oldest first
   std::string group = {};                    // empty: none
+  std::string batch = {};                    // empty: none
+};
+struct LaneView {
+  std::string target = {};
+  std::string source = {};
+  uint64_t parcels = 0;
+  uint64_t bytes = 0;
+  LaneState state = {};
+  LogDuration waited = {};  // since state.waiting_since
 };
 struct JobGroupView {
   std::string name = {};
@@ -222,7 +248,7 @@ struct ScheduleView {
 };
 struct QueryResult {
   absl::Status status;
-  OutcomeCode code = OutcomeCode::kOk;  // kOk, kJobNotFound, kQueueNotFound, kScheduleNotFound
+  OutcomeCode code = OutcomeCode::kOk;  // kOk, or that a job, queue, schedule or batch is missing
   std::vector<JobView> jobs;
   std::vector<QueueRecord> queues;
   bool more = false;  // lists: there are more after the last one
@@ -244,7 +270,12 @@ struct QueryResult {
   // Differs whenever the rows of the prefix's section differ (queue/catalog.h). 0: it has none.
   uint64_t catalog_stamp = 0;
   std::vector<JobGroupView> groups = {};
-  std::string last_group = {};  // group lists: pass as `after` for the next page
+  std::string last_group = {};         // group lists: pass as `after` for the next page
+  std::vector<BatchRow> batches = {};  // without their follow-ups
+  std::vector<LaneView> lanes = {};
+  // Lanes of one source: all jobs that have left it so far departed no later than this. Those of a
+  // lane have arrived once it is not listed, or its `arrived` is no earlier.
+  LogTime last_departure = {};
 };
 using QueryDone = absl::AnyInvocable<void(QueryResult) &&>;
 

@@ -60,6 +60,13 @@ enum class CommandKind : uint8_t {
   kPutSchedule = 27,
   kDeleteSchedule = 28,
   kTick = 29,
+  kComplete = 30,
+  kMove = 31,
+  kDeliver = 32,
+  kAcknowledge = 33,
+  kPutOutbox = 34,
+  kCancelBatch = 35,
+  kFinishBatch = 36,
 };
 
 // The command as bytes. `payloads`: for an enqueue one per job, in order; else empty.
@@ -86,6 +93,9 @@ class EnqueueEncoder {
   void AddInPlace(const JobSpec& spec, std::string body);
   // The same with a payload that is encoded already.
   void AddEncoded(const JobSpec& spec, std::string_view payload);
+
+  // The jobs join this batch. Call it after the last job. REQUIRES: the bounds of BatchChange.
+  void SetBatch(const BatchChange& batch);
 
   // The command has something that replicas below `level` cannot read.
   void Needs(FeatureLevel level) { level_ = std::max(level_, level); }

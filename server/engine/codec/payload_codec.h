@@ -12,12 +12,16 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include "absl/container/inlined_vector.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "base/types.h"
+#include "queue/batch_record.h"
+#include "queue/job.h"
 
 namespace holdfast {
 
@@ -33,11 +37,49 @@ struct Attribute {
   bool operator==(const Attribute&) const = default;
 };
 
+// What a dead letter was before it left its queue.
+struct JobOrigin {
+  std::string_view queue = {};  // a valid name
+  JobId job = {};
+  LogTime created = {};
+  LogTime left = {};
+  BuriedReason reason = BuriedReason::kAttemptsExhausted;  // or kExpired
+  uint32_t attempts = 0;
+  uint32_t failures = 0;  // and losses
+
+  bool operator==(const JobOrigin&) const = default;
+};
+
+// The batch whose end a job follows.
+struct EndedBatch {
+  std::string_view queue = {};  // a valid name
+  std::string_view name = {};   // 1 to kBatchNameBytesMax bytes
+  bool cancel_requested = false;
+  BatchCounts counts = {};
+  LogTime created = {};
+  LogTime ended = {};
+
+  bool operator==(const EndedBatch&) const = default;
+};
+
+// What the server adds to a payload.
+struct Provenance {
+  std::optional<JobOrigin> origin = std::nullopt;
+  std::optional<EndedBatch> ended_batch = std::nullopt;
+
+  bool operator==(const Provenance&) const = default;
+};
+// Empty if it has neither part.
+std::string EncodeProvenance(const Provenance& provenance);
+// DataLoss if the bytes are not what EncodeProvenance returns.
+absl::StatusOr<Provenance> DecodeProvenance(std::string_view bytes);
+
 struct PayloadView {
   absl::InlinedVector<Attribute, 2> attributes;  // in the order given; names may repeat
   std::string_view dedup_key;                    // empty: none
   std::string_view body;
-  std::string_view group = {};  // empty: none
+  std::string_view group = {};       // empty: none
+  std::string_view provenance = {};  // encoded, and checked by DecodePayload. Empty: none
 };
 
 // InvalidArgument, naming the bound and the value, if a payload is over one of the bounds above

@@ -39,10 +39,13 @@ enum class MetaKind : uint8_t {
   kSessionOutcome = 9,  // session u64, sequence u64
   kGrave = 10,          // set kind u8, queue id u64, epoch u32, holder's three u64
   kClusterRecord = 11,
-  kRequest = 12,      // expires u64, digest high u64, low u64; 7 was the same without the first
-  kCatalog = 13,      // key, with its length
-  kSchedule = 14,     // queue name and schedule name, each with its length
-  kFirstParts = 15,   // of a command whose last part is not applied yet
+  kRequest = 12,     // expires u64, digest high u64, low u64; 7 was the same without the first
+  kCatalog = 13,     // key, with its length
+  kSchedule = 14,    // queue name and schedule name, each with its length
+  kFirstParts = 15,  // of a command whose last part is not applied yet
+  kOutbox = 16,
+  kChannel = 17,      // peer shard u32
+  kBatch = 18,        // batch id u64
   kDedupByKey = 64,   // queue id u64, then the dedup key's bytes
   kFailure = 65,      // job id u64, slot u8
   kGroup = 66,        // group id u64
@@ -93,7 +96,7 @@ struct IndexPlace {
   bool operator==(const IndexPlace&) const = default;
 };
 struct IndexPlaces {
-  IndexPlace places[4];
+  IndexPlace places[5];
   int size = 0;
 
   void Add(const SetRef& set, SetKey key) { places[size++] = {set, key}; }
@@ -106,7 +109,7 @@ IndexPlaces IndexPlacesOf(JobId job, const JobPlaces& places);
 absl::StatusOr<JobId> ParseJobRowKey(ShardId shard, std::string_view key);
 absl::StatusOr<QueueId> ParseQueueRowKey(ShardId shard, std::string_view key);
 absl::StatusOr<SetKey> ParseIndexKey(ShardId shard, const SetRef& set, std::string_view key);
-// A kMeta key of kind kGlobals..kSchedule without kQueue.
+// A kMeta key of kind kGlobals..kBatch without kQueue and kFirstParts.
 absl::StatusOr<SmallRowKey> ParseSmallRowKey(ShardId shard, std::string_view key);
 
 }  // namespace holdfast

@@ -1,0 +1,67 @@
+// A batch: jobs of one queue that are counted together, and the jobs that follow their end.
+//
+//   enqueue ─▶ kOpen ──close, cancel──▶ kClosed ──last job ends──▶ kEnded ──FinishBatch──▶
+//   kFinished
+//
+// A batch without a follow-up to send skips kEnded. A finished one goes after `keep`. All batches
+// of a queue go when it is deleted, without follow-ups.
+//
+// Plain data.
+
+#ifndef HOLDFAST_QUEUE_BATCH_RECORD_H_
+#define HOLDFAST_QUEUE_BATCH_RECORD_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+
+#include "base/types.h"
+
+namespace holdfast {
+
+inline constexpr size_t kBatchNameBytesMax = 200;
+// The API allows a payload of 64 KiB. The rest is for its queue and options.
+inline constexpr size_t kBatchFollowUpBytesMax = 66 << 10;
+inline constexpr LogDuration kBatchKeepMax = LogDuration::Seconds(int64_t{30} * 24 * 60 * 60);
+
+// The numbers are stored.
+enum class BatchState : uint8_t { kOpen = 0, kClosed = 1, kEnded = 2, kFinished = 3 };
+
+// How a job leaves its batch. It does so once.
+enum class MemberEnd : uint8_t {
+  kDone,       // deleted by its lease
+  kFailed,     // buried or expired
+  kCancelled,  // deleted by id, replaced, moved or purged
+};
+
+struct BatchCounts {
+  uint64_t total = 0;
+  uint64_t done = 0;
+  uint64_t failed = 0;
+  uint64_t cancelled = 0;
+
+  uint64_t pending() const { return total - done - failed - cancelled; }
+  bool operator==(const BatchCounts&) const = default;
+};
+
+struct BatchRow {
+  std::string queue = {};
+  std::string name = {};
+  BatchState state = BatchState::kOpen;
+  bool cancel_requested = false;
+  BatchCounts counts = {};
+  uint64_t arriving = 0;  // parcels that will join it. It does not end while there are any
+  LogTime created = {};
+  LogTime ended = {};  // 0: not yet
+  LogDuration keep = LogDuration::Seconds(int64_t{24} * 60 * 60);
+  // The bytes of an AddressedJob, which the machine does not read. Empty: none. From the end on,
+  // only those that are still to be sent are here.
+  std::string on_success = {};
+  std::string on_end = {};
+
+  bool operator==(const BatchRow&) const = default;
+};
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_QUEUE_BATCH_RECORD_H_

@@ -1,0 +1,33 @@
+// What the shell can read about a machine's outbox and batches.
+//
+// Thread-safety: as the machine. References are valid until its next command.
+
+#ifndef HOLDFAST_QUEUE_TRAVEL_QUERIES_H_
+#define HOLDFAST_QUEUE_TRAVEL_QUERIES_H_
+
+#include <string_view>
+
+#include "queue/batch_table.h"
+#include "queue/job.h"
+#include "queue/machine.h"
+#include "queue/outbox.h"
+
+namespace holdfast {
+
+class TravelQueries {
+ public:
+  explicit TravelQueries(const Machine& machine) : parts_(machine.parts_.get()) {}
+
+  // Machine::FindQueue finds a lane by its name, so its parcels can be listed as buried jobs.
+  const Outbox& outbox() const;
+  const BatchTable& batches() const;
+  // Empty unless the job is in a batch.
+  std::string_view BatchNameOf(const Job& job) const;
+
+ private:
+  const MachineParts* parts_;
+};
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_QUEUE_TRAVEL_QUERIES_H_

@@ -1,0 +1,31 @@
+// A new job together with its queue, as bytes: a follow-up in a command, in a batch's row or in a
+// parcel's payload, and each job of a shipment. Layout: FORMAT.md, "Command".
+//
+// Thread-safety: functions without state.
+
+#ifndef HOLDFAST_SERVER_ENGINE_CODEC_ADDRESSED_JOB_CODEC_H_
+#define HOLDFAST_SERVER_ENGINE_CODEC_ADDRESSED_JOB_CODEC_H_
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "absl/status/statusor.h"
+#include "queue/command.h"
+#include "server/engine/codec/payload_codec.h"
+
+namespace holdfast {
+
+enum class JoinsBatch : uint8_t { kNo, kYes };
+
+// The spec's payload size and digest are computed here.
+// REQUIRES: a valid queue name, and CheckPayload(payload).ok().
+std::string EncodeAddressedJob(std::string_view queue, const JobSpec& spec,
+                               const PayloadView& payload, JoinsBatch joins = JoinsBatch::kNo);
+
+// The result points into `bytes`. DataLoss if they are not exactly one such job.
+absl::StatusOr<AddressedJob> DecodeAddressedJob(std::string_view bytes);
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_SERVER_ENGINE_CODEC_ADDRESSED_JOB_CODEC_H_

@@ -1,0 +1,31 @@
+// What parcels and ended batches become in their target queues.
+//
+// Thread-safety: functions without state.
+
+#ifndef HOLDFAST_SERVER_SERVICES_OUTBOX_ARRIVALS_H_
+#define HOLDFAST_SERVER_SERVICES_OUTBOX_ARRIVALS_H_
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "base/types.h"
+#include "queue/batch_record.h"
+#include "queue/job.h"
+#include "queue/outbox.h"
+
+namespace holdfast {
+
+// The bytes of the AddressedJob that a parcel becomes if it arrives at `now`, a log time of its own
+// shard. `payload` is the parcel's. DataLoss if that is malformed.
+absl::StatusOr<std::string> EncodeArrivingJob(const Job& parcel, const LaneEnds& lane,
+                                              std::string_view payload, LogTime now);
+
+// The bytes of the AddressedJobs that follow a batch, with its counts in their payloads.
+// REQUIRES: the batch has ended. DataLoss if its row is malformed.
+absl::StatusOr<std::vector<std::string>> EncodeFollowUpsOf(const BatchRow& batch);
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_SERVER_SERVICES_OUTBOX_ARRIVALS_H_

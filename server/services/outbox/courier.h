@@ -1,0 +1,91 @@
+// Takes a shard's parcels to their targets while this node leads it (queue/outbox.h).
+//
+//   for each target shard:  read parcels ─▶ Deliver there ─▶ Acknowledge here ─▶ again
+//
+// Correctness does not depend on the courier's memory: the shipment's number is in the log, so a
+// repeat, or a command of a former leader, changes nothing. It reaches a target only through
+// Engine::Execute, so the target's shard needs no replica on this node.
+//
+// Bounds: one shipment for each target shard, of 1000 parcels and about 1 MiB, or one larger
+// parcel. Without parcels it never sets a timer.
+// Thread-safety: loop-bound with its shard, except for the constructor.
+// Ownership: the engine and the loop must have run or dropped all callbacks and tasks before the
+// courier is destroyed.
+
+#ifndef HOLDFAST_SERVER_SERVICES_OUTBOX_COURIER_H_
+#define HOLDFAST_SERVER_SERVICES_OUTBOX_COURIER_H_
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+
+#include "absl/container/flat_hash_map.h"
+#include "base/executor.h"
+#include "base/types.h"
+#include "queue/command.h"
+#include "queue/outbox.h"
+#include "server/engine/engine.h"
+#include "server/engine/shard/leader_work.h"
+
+namespace holdfast {
+
+class Courier final : private LeaderWork {
+ public:
+  // `engine` reads the lanes of the host's shard, and sends the shipments.
+  Courier(LeaderWorkHost* host, Engine* engine)
+      : host_(host), loop_(host->loop()), engine_(engine) {}
+
+  void Start() { host_->Add(this); }
+  // No further shipment begins. REQUIRES: Start was called.
+  void Stop() { host_->Remove(this); }
+
+ private:
+  // After a refusal, a target queue rests, and then gets few parcels at first. Otherwise a full
+  // queue would fill its shard's log with bodies that it refuses.
+  struct Backoff {
+    int64_t rest_micros = 0;
+    int64_t until_micros = 0;  // monotonic
+    uint32_t parcels_max = 1;
+  };
+  struct Channel {
+    bool is_busy = false;
+    int64_t rest_micros = 0;                             // after a shipment has failed as a whole
+    int64_t until_micros = 0;                            // monotonic
+    std::string last_lane;                               // the lanes take turns
+    absl::flat_hash_map<std::string, Backoff> backoffs;  // by target queue
+  };
+  struct Shipment;
+  using ShipmentPtr = std::shared_ptr<Shipment>;
+
+  void OnLeaderStart() override;
+  void OnApplied() override;
+  void OnLeaderStop() override { leading_ = false; }
+
+  const Outbox& outbox() const;
+  void LookIn(int64_t micros);
+  void Look();
+  void Begin(ShardId to, Channel* channel);
+  void ReadNextLane(const ShipmentPtr& shipment);
+  void ReadLane(const ShipmentPtr& shipment, JobListQuery query);
+  void Pack(const ShipmentPtr& shipment, const JobListQuery& query, const QueryResult& page);
+  void Send(const ShipmentPtr& shipment);
+  void Acknowledge(const ShipmentPtr& shipment, const Outcome& delivered);
+  void NoteRefusals(const Shipment& shipment, const Outcome& delivered);
+  void End(const Shipment& shipment, bool has_failed);
+
+  LeaderWorkHost* const host_;
+  Executor* const loop_;
+  Engine* const engine_;
+
+  bool leading_ = false;
+  uint64_t terms_ = 0;
+  const Outbox* outbox_ = nullptr;    // valid while it leads
+  LogTime last_departure_;            // after the last entry
+  int64_t timer_micros_ = INT64_MAX;  // the earliest timer that is set
+  std::map<ShardId, Channel> channels_;
+};
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_SERVER_SERVICES_OUTBOX_COURIER_H_
