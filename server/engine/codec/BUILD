@@ -6,7 +6,12 @@ package(default_visibility = ["//visibility:public"])
 holdfast_package(
     end_to_end = ["//tests/data:recorded_test"],
     optimize = True,
-    private = ["job_spec_codec.h"],
+    private = [
+        "job_spec_codec.h",
+        "outbox_command_codec.h",
+        "outbox_row_codec.h",
+        "schedule_command_codec.h",
+    ],
     spare_units = 2,
     test_deps = [
         "//queue/testing",

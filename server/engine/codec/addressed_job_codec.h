@@ -25,6 +25,8 @@ std::string EncodeAddressedJob(std::string_view queue, const JobSpec& spec,
 
 // The result points into `bytes`. DataLoss if they are not exactly one such job.
 absl::StatusOr<AddressedJob> DecodeAddressedJob(std::string_view bytes);
+// Whether the bytes decode. It does not read the body.
+bool IsAddressedJob(std::string_view bytes);
 
 }  // namespace holdfast
 

@@ -11,22 +11,22 @@
 #include "queue/option_table.h"
 #include "server/engine/codec/field_codec.h"
 #include "server/engine/codec/job_spec_codec.h"
+#include "server/engine/codec/outbox_command_codec.h"
+#include "server/engine/codec/schedule_command_codec.h"
 
 namespace holdfast {
 namespace {
 
 using field_codec::Put;
-using field_codec::PutEach;
 using field_codec::PutEnum;
 using field_codec::Read;
 using field_codec::ReadCount;
-using field_codec::ReadEach;
 using field_codec::ReadEnum;
 using field_codec::ReadFlags;
 using field_codec::WriteFixed64;
 
 // A kind is its body's place in the variant, plus one.
-static_assert(std::variant_size_v<CommandBody> == static_cast<size_t>(CommandKind::kTick));
+static_assert(std::variant_size_v<CommandBody> == static_cast<size_t>(CommandKind::kFinishBatch));
 static_assert(std::is_same_v<std::variant_alternative_t<0, CommandBody>, EnqueueCommand>);
 static_assert(std::is_same_v<std::variant_alternative_t<13, CommandBody>, PutQueueOptionsCommand>);
 
@@ -392,45 +392,9 @@ bool ReadBody(ByteReader* in, PutCatalogCommand* body) {
   });
 }
 
-void PutBody(std::string* out, const PutScheduleCommand& body) {
-  for (const std::string_view bytes : {body.queue, body.name, body.spec}) PutBytes(out, bytes);
-  PutEach(out, body.next, body.shift, body.expected_version, body.expected_next);
-}
-bool ReadBody(ByteReader* in, PutScheduleCommand* body) {
-  return in->Bytes(&body->queue) && in->Bytes(&body->name) && in->Bytes(&body->spec) &&
-         ReadEach(in, &body->next, &body->shift, &body->expected_version, &body->expected_next);
-}
-
-void PutBody(std::string* out, const DeleteScheduleCommand& body) {
-  PutBytes(out, body.queue);
-  PutBytes(out, body.name);
-}
-bool ReadBody(ByteReader* in, DeleteScheduleCommand* body) {
-  return in->Bytes(&body->queue) && in->Bytes(&body->name);
-}
-
-void PutBody(std::string* out, const TickCommand& body) {
-  PutBytes(out, body.queue);
-  PutBytes(out, body.name);
-  PutEach(out, body.version, body.expected, body.next, body.shift, body.missed, body.tick);
-  PutFixed8(out, body.job.has_value() ? 1 : 0);
-  if (!body.job.has_value()) return;
-  PutJobSpec(out, *body.job, body.payload.size());
-  PutFixed64(out, PayloadDigest(body.payload));
-  out->append(body.payload);
-}
-bool ReadBody(ByteReader* in, TickCommand* body) {
-  uint8_t has_job = 0;
-  return in->Bytes(&body->queue) && in->Bytes(&body->name) &&
-         ReadEach(in, &body->version, &body->expected, &body->next, &body->shift, &body->missed,
-                  &body->tick) &&
-         ReadFlags(in, 1, &has_job) &&
-         (has_job == 0 || ReadJobSpec(in, &body->job.emplace(), &body->payload));
-}
-
 // --- Feature levels.
 FeatureLevel LevelOf(const EnqueueCommand& body) {
-  FeatureLevel level = kFirstLevel;
+  FeatureLevel level = body.batch.has_value() ? kLevelOfOutbox : kFirstLevel;
   for (const JobSpec& job : body.jobs) level = std::max(level, LevelOfJobSpec(job));
   return level;
 }
@@ -521,7 +485,7 @@ bool ReadEnqueue(ByteReader* in, EnqueueCommand* body,
   for (size_t i = 0; i < count; ++i) {
     if (!ReadJobSpec(in, &body->jobs[i], &(*payloads)[i])) return false;
   }
-  return true;
+  return in->remaining() == 0 || ReadBatchChange(in, &body->batch.emplace());
 }
 
 template <class Body>
@@ -619,6 +583,11 @@ void EnqueueEncoder::AddEncoded(const JobSpec& spec, std::string_view payload, u
   bytes_.append(payload);
 }
 
+void EnqueueEncoder::SetBatch(const BatchChange& batch) {
+  Needs(kLevelOfOutbox);
+  PutBatchChange(&bytes_, batch);
+}
+
 std::string EnqueueEncoder::Finish() && {
   bytes_[count_offset_] = static_cast<char>(jobs_ & 0xff);
   bytes_[count_offset_ + 1] = static_cast<char>(jobs_ >> 8);
@@ -637,6 +606,7 @@ std::string EncodeCommand(const Command& command, absl::Span<const std::string_v
       CHECK_EQ(job.payload_size_bytes, payloads[i].size());
       encoder.AddEncoded(job, payloads[i], job.payload_digest);
     }
+    if (enqueue->batch.has_value()) encoder.SetBatch(*enqueue->batch);
     return std::move(encoder).Finish();
   }
   CHECK(payloads.empty());

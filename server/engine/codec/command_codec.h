@@ -71,7 +71,7 @@ enum class CommandKind : uint8_t {
 
 // The command as bytes. `payloads`: for an enqueue one per job, in order; else empty.
 // REQUIRES: counts within the bounds of queue/command.h; an enqueue's payload_size_bytes are the
-// payloads' sizes, and their digests are set.
+// payloads' sizes, and their digests are set; each AddressedJob comes from DecodeAddressedJob.
 std::string EncodeCommand(const Command& command, absl::Span<const std::string_view> payloads = {});
 
 // Encodes an enqueue job by job, each payload written once, straight into the command's bytes.
@@ -94,7 +94,8 @@ class EnqueueEncoder {
   // The same with a payload that is encoded already.
   void AddEncoded(const JobSpec& spec, std::string_view payload);
 
-  // The jobs join this batch. Call it after the last job. REQUIRES: the bounds of BatchChange.
+  // The jobs join this batch. Call it once, after the last job.
+  // REQUIRES: each follow-up is an encoded AddressedJob within kBatchFollowUpBytesMax.
   void SetBatch(const BatchChange& batch);
 
   // The command has something that replicas below `level` cannot read.

@@ -17,9 +17,13 @@ using field_codec::ReadEnum;
 using field_codec::ReadFlags;
 
 constexpr uint8_t kOutcomeVersion = 1;
-constexpr OutcomeCode kLastCode = OutcomeCode::kTickNotDue;
 enum OutcomeFlag : uint8_t { kMore = 1, kReplayed = 2 };
-enum ItemOutcomeFlag : uint8_t { kDeduplicated = 1, kItemReplaced = 2, kItemStateKnown = 4 };
+enum ItemOutcomeFlag : uint8_t {
+  kDeduplicated = 1,
+  kItemReplaced = 2,
+  kItemStateKnown = 4,
+  kItemIsParcel = 8,
+};
 // Code, state, flags, job, due.
 constexpr size_t kItemBytesMin = 5;
 // Queue, job, row.
@@ -27,13 +31,15 @@ constexpr size_t kGrantBytesMin = 3;
 
 bool ReadItem(ByteReader* in, ItemOutcome* item) {
   uint8_t flags = 0;
-  if (!ReadEnum(in, kLastCode, &item->code) || !ReadEnum(in, JobState::kBuried, &item->state) ||
-      !ReadFlags(in, kDeduplicated | kItemReplaced | kItemStateKnown, &flags)) {
+  if (!ReadEnum(in, kLastOutcomeCode, &item->code) ||
+      !ReadEnum(in, JobState::kBuried, &item->state) ||
+      !ReadFlags(in, kDeduplicated | kItemReplaced | kItemStateKnown | kItemIsParcel, &flags)) {
     return false;
   }
   item->deduplicated = (flags & kDeduplicated) != 0;
   item->replaced = (flags & kItemReplaced) != 0;
   item->state_known = (flags & kItemStateKnown) != 0;
+  item->is_parcel = (flags & kItemIsParcel) != 0;
   return Read(in, &item->job) && Read(in, &item->due);
 }
 
@@ -46,6 +52,10 @@ bool ReadGrant(ByteReader* in, Grant* grant) {
   if (!job.ok()) return false;
   grant->job = *job;
   grant->queue = std::string(queue);
+  if (!IsInBatch(*job)) return true;
+  std::string_view batch;
+  if (!in->Bytes(&batch)) return false;
+  grant->batch = batch;
   return true;
 }
 
@@ -55,9 +65,9 @@ bool ReadOutcome(ByteReader* in, Outcome* outcome) {
   uint64_t items = 0;
   uint64_t grants = 0;
   if (!in->Fixed8(&version) || version != kOutcomeVersion ||
-      !ReadEnum(in, kLastCode, &outcome->code) || !ReadFlags(in, kMore | kReplayed, &flags) ||
-      !Read(in, &outcome->count) || !Read(in, &outcome->session) ||
-      !ReadCount(in, kItemsPerCommandMax, kItemBytesMin, &items)) {
+      !ReadEnum(in, kLastOutcomeCode, &outcome->code) ||
+      !ReadFlags(in, kMore | kReplayed, &flags) || !Read(in, &outcome->count) ||
+      !Read(in, &outcome->session) || !ReadCount(in, kItemsPerCommandMax, kItemBytesMin, &items)) {
     return false;
   }
   outcome->more = (flags & kMore) != 0;
@@ -91,7 +101,8 @@ void AppendOutcome(std::string* out, const Outcome& outcome) {
     PutEnum(out, item.state);
     PutFixed8(out, static_cast<uint8_t>((item.deduplicated ? kDeduplicated : 0) |
                                         (item.replaced ? kItemReplaced : 0) |
-                                        (item.state_known ? kItemStateKnown : 0)));
+                                        (item.state_known ? kItemStateKnown : 0) |
+                                        (item.is_parcel ? kItemIsParcel : 0)));
     Put(out, item.job);
     Put(out, item.due);
   }
@@ -101,6 +112,7 @@ void AppendOutcome(std::string* out, const Outcome& outcome) {
     Put(out, grant.job.id);
     char row[kJobRowBytesMax];
     PutBytes(out, std::string_view(row, WriteJobRow(grant.job, row)));
+    if (IsInBatch(grant.job)) PutBytes(out, grant.batch);
   }
 }
 

@@ -13,6 +13,8 @@
 
 namespace holdfast {
 
+inline constexpr OutcomeCode kLastOutcomeCode = OutcomeCode::kTooManyBatches;
+
 // REQUIRES: at most kItemsPerCommandMax items and as many grants.
 void AppendOutcome(std::string* out, const Outcome& outcome);
 

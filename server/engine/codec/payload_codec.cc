@@ -15,6 +15,7 @@ constexpr uint8_t kPayloadVersion = 1;
 // It has flags for the parts that follow the dedup key.
 constexpr uint8_t kPayloadVersion2 = 2;
 constexpr uint8_t kPayloadHasGroup = 1;
+constexpr uint8_t kPayloadHasProvenance = 2;
 
 size_t VarintSize(uint64_t v) {
   const int bits = 64 - std::countl_zero(v | 1);
@@ -29,6 +30,19 @@ absl::Status Malformed(std::string_view bytes, const std::string& what) {
 absl::Status TooBig(const std::string& what, size_t is, size_t bound) {
   return absl::InvalidArgumentError(what + " is " + std::to_string(is) + ", at most " +
                                     std::to_string(bound) + " are allowed");
+}
+
+uint8_t FlagsOfPayload(const PayloadView& payload) {
+  return static_cast<uint8_t>((payload.group.empty() ? 0 : kPayloadHasGroup) |
+                              (payload.provenance.empty() ? 0 : kPayloadHasProvenance));
+}
+
+bool ReadFlaggedParts(ByteReader* in, PayloadView* payload) {
+  uint8_t flags = 0;
+  return in->Fixed8(&flags) && flags != 0 &&
+         ((flags & kPayloadHasGroup) == 0 || in->Bytes(&payload->group)) &&
+         ((flags & kPayloadHasProvenance) == 0 || in->Bytes(&payload->provenance)) &&
+         flags == FlagsOfPayload(*payload);
 }
 
 }  // namespace
@@ -53,6 +67,9 @@ absl::Status CheckPayload(const PayloadView& payload) {
   if (payload.body.size() > kBodyBytesMax) {
     return TooBig("number of bytes of the body", payload.body.size(), kBodyBytesMax);
   }
+  if (!payload.provenance.empty() && !DecodeProvenance(payload.provenance).ok()) {
+    return absl::InvalidArgumentError("the provenance is malformed");
+  }
   return absl::OkStatus();
 }
 
@@ -62,21 +79,26 @@ size_t PayloadSize(const PayloadView& payload) {
   for (const Attribute& attribute : payload.attributes) {
     size += BytesSize(attribute.name) + BytesSize(attribute.value);
   }
-  return payload.group.empty() ? size : size + 1 + BytesSize(payload.group);
+  if (FlagsOfPayload(payload) == 0) return size;
+  if (!payload.group.empty()) size += BytesSize(payload.group);
+  if (!payload.provenance.empty()) size += BytesSize(payload.provenance);
+  return size + 1;
 }
 
 void AppendPayload(std::string* out, const PayloadView& payload) {
   CHECK(CheckPayload(payload).ok());
-  PutFixed8(out, payload.group.empty() ? kPayloadVersion : kPayloadVersion2);
+  const uint8_t flags = FlagsOfPayload(payload);
+  PutFixed8(out, flags == 0 ? kPayloadVersion : kPayloadVersion2);
   PutVarint(out, payload.attributes.size());
   for (const Attribute& attribute : payload.attributes) {
     PutBytes(out, attribute.name);
     PutBytes(out, attribute.value);
   }
   PutBytes(out, payload.dedup_key);
-  if (!payload.group.empty()) {
-    PutFixed8(out, kPayloadHasGroup);
-    PutBytes(out, payload.group);
+  if (flags != 0) {
+    PutFixed8(out, flags);
+    if (!payload.group.empty()) PutBytes(out, payload.group);
+    if (!payload.provenance.empty()) PutBytes(out, payload.provenance);
   }
   out->append(payload.body);
 }
@@ -101,12 +123,8 @@ absl::StatusOr<PayloadView> DecodePayload(std::string_view bytes) {
     payload.attributes.push_back(attribute);
   }
   if (!in.Bytes(&payload.dedup_key)) return Malformed(bytes, "dedup key is cut");
-  if (version == kPayloadVersion2) {
-    uint8_t flags = 0;
-    if (!in.Fixed8(&flags) || flags != kPayloadHasGroup || !in.Bytes(&payload.group) ||
-        payload.group.empty()) {
-      return Malformed(bytes, "bad group");
-    }
+  if (version == kPayloadVersion2 && !ReadFlaggedParts(&in, &payload)) {
+    return Malformed(bytes, "bad group or provenance");
   }
   CHECK(in.Skip(in.remaining(), &payload.body));
   if (absl::Status status = CheckPayload(payload); !status.ok()) {

@@ -8,6 +8,7 @@
 #include "queue/option_table.h"
 #include "server/engine/codec/field_codec.h"
 #include "server/engine/codec/group_codec.h"
+#include "server/engine/codec/outbox_row_codec.h"
 #include "server/engine/codec/outcome_codec.h"
 
 namespace holdfast {
@@ -37,6 +38,8 @@ constexpr uint8_t kJobRowVersion4 = 4;
 constexpr uint8_t kJobRowVersion5 = 5;
 // A job with a group.
 constexpr uint8_t kJobRowVersion6 = 6;
+// A parcel, a dead letter, or a job of a batch.
+constexpr uint8_t kJobRowVersion7 = 7;
 // A request with its share.
 constexpr uint8_t kRequestRowVersion2 = 2;
 constexpr uint8_t kAppliedRowVersion2 = 2;
@@ -104,8 +107,21 @@ bool ReadTally(ByteReader* in, FailureTally* tally) {
   return true;
 }
 
+// In rows of version 7, this bit shares a byte with the job's Travel.
+constexpr uint8_t kJobIsLetter = 4;
+
+bool ReadTravel(ByteReader* in, Job* job) {
+  constexpr uint8_t kTravelBits = kJobIsLetter - 1;
+  uint8_t flags = 0;
+  if (!Read(in, &job->batch) || !ReadFlags(in, kTravelBits | kJobIsLetter, &flags)) return false;
+  job->travel = static_cast<Travel>(flags & kTravelBits);
+  job->is_letter = (flags & kJobIsLetter) != 0;
+  return true;
+}
+
 // The oldest version that can hold the job.
 uint8_t RowVersionOf(const Job& job) {
+  if (job.batch != BatchId() || IsParcel(job) || job.is_letter) return kJobRowVersion7;
   if (HasGroup(job)) return kJobRowVersion6;
   if (job.charged != LogTime()) return kJobRowVersion5;
   if (HoldsKey(job)) return kJobRowVersion4;
@@ -118,7 +134,7 @@ bool ReadJob(ByteReader* in, Job* job) {
   uint8_t state = 0;
   uint8_t low = 0;
   uint8_t high = 0;
-  if (!in->Fixed8(&version) || version == 0 || version > kJobRowVersion6 || !in->Fixed8(&state) ||
+  if (!in->Fixed8(&version) || version == 0 || version > kJobRowVersion7 || !in->Fixed8(&state) ||
       (state & 0xf) >= kJobStates || (state >> 4) > static_cast<uint8_t>(BuriedReason::kExpired)) {
     return false;
   }
@@ -142,7 +158,8 @@ bool ReadJob(ByteReader* in, Job* job) {
          (version < kJobRowVersion4 ||
           field_codec::ReadEnum(in, DedupScope::kDone, &job->key_scope)) &&
          (version < kJobRowVersion5 || Read(in, &job->charged)) &&
-         (version < kJobRowVersion6 || Read(in, &job->group)) && version == RowVersionOf(*job) &&
+         (version < kJobRowVersion6 || Read(in, &job->group)) &&
+         (version < kJobRowVersion7 || ReadTravel(in, job)) && version == RowVersionOf(*job) &&
          in->Done();
 }
 
@@ -151,8 +168,9 @@ constexpr uint8_t kHasOptions = 1;
 constexpr uint8_t kHasLevel5Fields = 2;
 constexpr uint8_t kHasLaterOptions = 4;
 constexpr uint8_t kHasGroupTotals = 8;
+constexpr uint8_t kHasLaneState = 16;
 constexpr uint8_t kQueueRowFlags =
-    kHasOptions | kHasLevel5Fields | kHasLaterOptions | kHasGroupTotals;
+    kHasOptions | kHasLevel5Fields | kHasLaterOptions | kHasGroupTotals | kHasLaneState;
 constexpr uint32_t kLevel5OptionFields = OptionFieldsUpTo(kLevelOfRates) & ~kFirstLevelOptionFields;
 
 void PutLevel5Fields(std::string* out, const QueueRecord& queue) {
@@ -207,7 +225,7 @@ bool ReadQueue(ByteReader* in, QueueRecord* record) {
   return ((flags & kHasLevel5Fields) == 0 || ReadLevel5Fields(in, record)) &&
          ((flags & kHasLaterOptions) == 0 || ReadLaterOptions(in, &record->options)) &&
          ((flags & kHasGroupTotals) == 0 || ReadGroupTotals(in, &record->groups.Mutable())) &&
-         in->Done();
+         ((flags & kHasLaneState) == 0 || ReadLaneState(in, &record->lane.Mutable())) && in->Done();
 }
 
 // --- Small rows.
@@ -337,6 +355,14 @@ bool ReadRow(ByteReader* in, SessionOutcomeRow* row) {
   return ReadRestAsOutcome(in, &row->outcome);
 }
 
+void PutRow(std::string* out, const ChannelRow& row) {
+  Put(out, row.acknowledged);
+  AppendOutcome(out, row.received);
+}
+bool ReadRow(ByteReader* in, ChannelRow* row) {
+  return Read(in, &row->acknowledged) && ReadRestAsOutcome(in, &row->received);
+}
+
 void PutRow(std::string* out, const GraveRow& row) { Put(out, row.members); }
 bool ReadRow(ByteReader* in, GraveRow* row) { return Read(in, &row->members); }
 
@@ -432,6 +458,10 @@ size_t WriteJobRow(const Job& job, char* out) {
   if (version >= kJobRowVersion4) *p++ = static_cast<char>(job.key_scope);
   if (version >= kJobRowVersion5) p = WriteVarint(p, job.charged.micros());
   if (version >= kJobRowVersion6) p = WriteVarint(p, job.group.value());
+  if (version >= kJobRowVersion7) {
+    p = WriteVarint(p, job.batch.value());
+    *p++ = static_cast<char>(static_cast<uint8_t>(job.travel) | (job.is_letter ? kJobIsLetter : 0));
+  }
   out[0] = static_cast<char>(version);
   out[1] = static_cast<char>(static_cast<uint8_t>(job.state) |
                              static_cast<uint8_t>(job.buried_reason) << 4);
@@ -449,7 +479,7 @@ absl::StatusOr<Job> DecodeJobRow(JobId id, std::string_view value) {
   ByteReader in(value);
   Job job;
   job.id = id;
-  if (!ReadJob(&in, &job)) return Malformed("job", value, in, kJobRowVersion6);
+  if (!ReadJob(&in, &job)) return Malformed("job", value, in, kJobRowVersion7);
   if (MutantIs(Mutant::kDelayIgnoredAfterRestart) && job.state == JobState::kDelayed) {
     job.due = job.created;
   }
@@ -540,7 +570,8 @@ std::string EncodeQueueRow(const QueueRecord& record) {
   PutFixed8(&out, static_cast<uint8_t>((record.has_options ? kHasOptions : 0) |
                                        (HasLevel5Fields(record) ? kHasLevel5Fields : 0) |
                                        (later != 0 ? kHasLaterOptions : 0) |
-                                       (record.groups.empty() ? 0 : kHasGroupTotals)));
+                                       (record.groups.empty() ? 0 : kHasGroupTotals) |
+                                       (record.lane.empty() ? 0 : kHasLaneState)));
   PutBytes(&out, record.name);
   field_codec::PutOptions(&out, record.options, kFirstLevelOptionFields);
   Put(&out, record.created);
@@ -565,6 +596,7 @@ std::string EncodeQueueRow(const QueueRecord& record) {
     field_codec::PutOptions(&out, record.options, later);
   }
   if (!record.groups.empty()) PutGroupTotals(&out, *record.groups);
+  if (!record.lane.empty()) PutLaneState(&out, *record.lane);
   return out;
 }
 
@@ -642,6 +674,9 @@ absl::StatusOr<SmallRow> DecodeSmallRow(const SmallRowKey& key, std::string_view
   }
   if (std::holds_alternative<CatalogKey>(key)) return DecodeAs<CatalogRow>("catalog", value);
   if (std::holds_alternative<ScheduleKey>(key)) return DecodeAs<ScheduleRow>("schedule", value);
+  if (std::holds_alternative<OutboxKey>(key)) return DecodeAs<OutboxRow>("outbox", value);
+  if (std::holds_alternative<ChannelKey>(key)) return DecodeAs<ChannelRow>("channel", value);
+  if (std::holds_alternative<BatchKey>(key)) return DecodeAs<BatchRow>("batch", value);
   return DecodeAs<GraveRow>("grave", value);
 }
 

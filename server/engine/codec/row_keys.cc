@@ -28,6 +28,7 @@ void PutHolder(std::string* key, const Holder& holder) {
 void PutSet(std::string* key, const SetRef& set) {
   PutFixed8(key, static_cast<uint8_t>(set.kind));
   if (set.kind == SetKind::kHeld) return PutHolder(key, set.holder);
+  if (set.kind == SetKind::kBatch) return PutBigEndian64(key, set.batch.value());
   PutBigEndian64(key, set.queue.value());
   if (HasEpoch(set.kind)) PutBigEndian32(key, set.epoch);
   if (HasJobsOfGroup(set.kind)) PutBigEndian64(key, set.group.value());
@@ -109,6 +110,17 @@ bool ReadSmallRowKey(ByteReader* in, MetaKind kind, SmallRowKey* out) {
       auto& key = out->emplace<ScheduleKey>();
       return ReadKeyText(in, &key.queue) && ReadKeyText(in, &key.name);
     }
+    case MetaKind::kOutbox:
+      out->emplace<OutboxKey>();
+      return true;
+    case MetaKind::kChannel: {
+      uint32_t peer = 0;
+      if (!in->BigEndian32(&peer)) return false;
+      out->emplace<ChannelKey>().peer = ShardId(peer);
+      return true;
+    }
+    case MetaKind::kBatch:
+      return ReadId(in, &out->emplace<BatchKey>().batch);
     case MetaKind::kLayout:
     case MetaKind::kApplied:
     case MetaKind::kFirstParts:
@@ -222,6 +234,14 @@ void SmallRowKeyBytes(ShardId shard, const SmallRowKey& small, std::string* key)
     kind(MetaKind::kSchedule);
     PutBytes(key, schedule->queue);
     PutBytes(key, schedule->name);
+  } else if (std::holds_alternative<OutboxKey>(small)) {
+    kind(MetaKind::kOutbox);
+  } else if (const auto* channel = std::get_if<ChannelKey>(&small)) {
+    kind(MetaKind::kChannel);
+    PutBigEndian32(key, channel->peer.value());
+  } else if (const auto* batch = std::get_if<BatchKey>(&small)) {
+    kind(MetaKind::kBatch);
+    PutBigEndian64(key, batch->batch.value());
   } else {
     kind(MetaKind::kGrave);
     PutGraveSet(key, std::get<GraveKey>(small).set);
@@ -251,6 +271,9 @@ IndexPlaces IndexPlacesOf(JobId job, const JobPlaces& places) {
   }
   if (!places.holder.none()) {
     out.places[out.size++] = {{SetKind::kHeld, QueueId(), 0, places.holder}, {0, job.value()}};
+  }
+  if (places.batch != BatchId()) {
+    out.Add({.kind = SetKind::kBatch, .batch = places.batch}, {0, job.value()});
   }
   if (places.group == GroupId()) return out;
   SetRef of_group = {GroupSetKindOf(places.state), places.queue, places.epoch, {}, places.group};

@@ -4,11 +4,13 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <tuple>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
 #include "queue/command_traits.h"
+#include "queue/outbox.h"
 #include "server/engine/codec/command_codec.h"
 #include "server/engine/failed_result.h"
 #include "server/engine/hand_out.h"
@@ -54,11 +56,36 @@ void KeepFirstQueues(uint32_t limit, QueryResult* result) {
   result->queues = std::move(first);
 }
 
+// Moves a shard's page into `all`, which keeps the first `limit` in the order of `before`.
+template <class Item, class Before>
+void MergeShardPage(std::vector<Item>* page, uint32_t limit, Before before, std::vector<Item>* all,
+                    bool* more) {
+  if (page->empty()) return;
+  std::move(page->begin(), page->end(), std::back_inserter(*all));
+  std::sort(all->begin(), all->end(), before);
+  if (all->size() <= limit) return;
+  all->resize(limit);
+  *more = true;
+}
+
+bool IsEarlierBatch(const BatchRow& a, const BatchRow& b) {
+  return std::tie(a.queue, a.name) < std::tie(b.queue, b.name);
+}
+
+bool IsOlderLane(const LaneView& a, const LaneView& b) {
+  return std::tie(b.waited, a.target, a.source) < std::tie(a.waited, b.target, b.source);
+}
+
 // An enqueue counts for its queue and for its client. Other commands count apart from enqueues, so
 // producers cannot shut out the workers that would relieve the node, even on the same connection.
+// Follow-ups and deliveries count apart from both: they may be large, but they are workers' too.
 Admission::Users UsersOf(const Submission& submission, uint32_t shard, ClientKey client) {
   const std::string& queue = submission.queue;
   const uint64_t key = client.value();
+  if (queue.empty() && submission.jobs > 0) {
+    return {.first =
+                XXH3_64bits_withSeed(&key, sizeof(key), client == ClientKey() ? 3 + shard : 2)};
+  }
   const uint64_t sender = XXH3_64bits_withSeed(&key, sizeof(key), queue.empty() ? 1 : 0);
   if (queue.empty()) return {.first = client == ClientKey() ? shard : sender};
   Admission::Users users = {.first = XXH3_64bits(queue.data(), queue.size())};
@@ -77,7 +104,7 @@ Router::Router(std::vector<LeaderClientOnLoop> shards, HolderRegistry* holders,
 Router::~Router() = default;
 
 uint32_t Router::ShardOfQueue(std::string_view queue) const {
-  return static_cast<uint32_t>(XXH3_64bits(queue.data(), queue.size()) % shards_.size());
+  return ::holdfast::ShardOfQueue(queue, info_.shards).value();
 }
 
 void Router::Send(uint32_t shard, Submission submission, ClientKey client) {
@@ -104,7 +131,10 @@ void Router::Submit(uint32_t shard, std::string command, ExecuteDone done, Clien
 
 void Router::Enqueue(std::string_view queue, EnqueueEncoder command, ExecuteDone done,
                      ClientKey client) {
-  if (absl::Status full = gate_->Check(); !full.ok()) return std::move(done)(FailedResult(full));
+  // One without jobs only changes a batch.
+  if (absl::Status full = gate_->Check(); !full.ok() && command.jobs() > 0) {
+    return std::move(done)(FailedResult(full));
+  }
   Submission submission;
   submission.jobs = static_cast<uint32_t>(command.jobs());
   submission.queue = std::string(queue);
@@ -113,8 +143,8 @@ void Router::Enqueue(std::string_view queue, EnqueueEncoder command, ExecuteDone
   Send(ShardOfQueue(queue), std::move(submission), client);
 }
 
-void Router::SubmitAdding(const Command& command, std::string_view queue, ExecuteDone done,
-                          ClientKey client) {
+void Router::SubmitAdding(uint32_t shard, const Command& command, std::string_view queue,
+                          ExecuteDone done, ClientKey client) {
   Submission submission;
   if (const uint32_t jobs = JobsAddedBy(command.body).count; jobs > 0) {
     if (absl::Status full = gate_->Check(); !full.ok()) return std::move(done)(FailedResult(full));
@@ -123,7 +153,7 @@ void Router::SubmitAdding(const Command& command, std::string_view queue, Execut
   submission.queue = std::string(queue);
   submission.command = EncodeCommand(command);
   submission.done = std::move(done);
-  Send(ShardOfQueue(queue), std::move(submission), client);
+  Send(shard, std::move(submission), client);
 }
 
 // Sends part(places) to each shard that has items; `part` gives the command for some items.
@@ -191,9 +221,18 @@ void Router::Execute(const Command& command, ExecuteDone done, ClientKey client)
               Leasing(body.holder, ShardOf(body.job), std::move(done)), client);
         } else if constexpr (kRoute == CommandRoute::kByQueue) {
           if constexpr (kTraitsOf<Body>.adds == CommandAdds::kJobs) {
-            SubmitAdding(command, body.queue, std::move(done), client);
+            SubmitAdding(ShardOfQueue(body.queue), command, body.queue, std::move(done), client);
           } else {
             Submit(ShardOfQueue(body.queue), EncodeCommand(command), std::move(done), client);
+          }
+        } else if constexpr (kRoute == CommandRoute::kByHeld) {
+          SubmitAdding(ShardOf(body.held), command, {}, std::move(done), client);
+        } else if constexpr (kRoute == CommandRoute::kToShard) {
+          if (body.to.value() < shards_.size()) {
+            SubmitAdding(body.to.value(), command, {}, std::move(done), client);
+          } else {
+            std::move(done)(FailedResult(
+                absl::InvalidArgumentError(absl::StrCat("there is no shard ", body.to.value()))));
           }
         } else if constexpr (kRoute == CommandRoute::kFirstShard) {
           Submit(0, EncodeCommand(command), std::move(done));
@@ -300,7 +339,8 @@ void Router::Ask(Query query, QueryDone done) {
   if (const auto* job = std::get_if<JobQuery>(&query)) {
     shard = ShardOf(job->job);
   } else if (const auto* list = std::get_if<JobListQuery>(&query)) {
-    shard = ShardOfQueue(list->queue);
+    const std::optional<LaneEnds> lane = ParseLaneName(list->queue);
+    shard = ShardOfQueue(lane.has_value() ? lane->source : list->queue);
   } else if (const auto* groups = std::get_if<GroupListQuery>(&query)) {
     shard = ShardOfQueue(groups->queue);
   } else if (const auto* queue = std::get_if<QueueQuery>(&query)) {
@@ -310,6 +350,12 @@ void Router::Ask(Query query, QueryDone done) {
   } else if (const auto* schedules = std::get_if<ScheduleListQuery>(&query)) {
     if (schedules->queue.empty()) return AskAllShards(query, schedules->limit, std::move(done));
     shard = ShardOfQueue(schedules->queue);
+  } else if (const auto* batches = std::get_if<BatchListQuery>(&query)) {
+    if (batches->queue.empty()) return AskAllShards(query, batches->limit, std::move(done));
+    shard = ShardOfQueue(batches->queue);
+  } else if (const auto* lanes = std::get_if<LaneListQuery>(&query)) {
+    if (lanes->source.empty()) return AskAllShards(query, lanes->limit, std::move(done));
+    shard = ShardOfQueue(lanes->source);
   } else if (std::holds_alternative<ClusterRecordQuery>(query) ||
              std::holds_alternative<CatalogQuery>(query)) {
     shard = 0;
@@ -349,6 +395,8 @@ void Router::AskAllShards(const Query& query, uint32_t limit, QueryDone done) {
         QueryResult& all = lists->result;
         all.status.Update(part.status);
         if (!part.schedules.empty()) MergeSchedulePage(&part, limit, &all);
+        MergeShardPage(&part.batches, limit, IsEarlierBatch, &all.batches, &all.more);
+        MergeShardPage(&part.lanes, limit, IsOlderLane, &all.lanes, &all.more);
         all.more |= part.more;
         all.now = std::max(all.now, part.now);
         all.totals += part.totals;

@@ -70,9 +70,9 @@ class Router final : public Engine {
   template <class Body, class Refs>
   void ToShardsOf(const Command& command, const Body& body, Refs Body::*refs, ExecuteDone done,
                   ClientKey client);
-  // Submits a command that can add jobs to `queue`. It counts as an enqueue.
-  void SubmitAdding(const Command& command, std::string_view queue, ExecuteDone done,
-                    ClientKey client);
+  // Submits a command that can add jobs. If they are all for one `queue`, it counts as an enqueue.
+  void SubmitAdding(uint32_t shard, const Command& command, std::string_view queue,
+                    ExecuteDone done, ClientKey client);
   void ToAllShards(const Command& command, ExecuteDone done, ClientKey client);
   // Notes that `holder` asks `shard` for leases. Returns `done`, extended to end leases that are
   // granted after the holder has closed.
@@ -82,7 +82,7 @@ class Router final : public Engine {
   void ReleaseLeases(uint32_t shard, Holder holder, LeasesAtClose leases, int tries);
   // A reserve over several shards, or with a request id.
   void ReserveInSteps(ReserveId id, ReserveRequest request, ExecuteDone done);
-  // Queues, schedules, totals and replicas of all shards; of a list the first `limit`. The
+  // The lists, totals and replicas of all shards; of a list the first `limit`. The
   // query's own limit is for each shard, and is raised if it proves too low.
   void AskAllShards(const Query& query, uint32_t limit, QueryDone done);
 

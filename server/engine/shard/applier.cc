@@ -8,6 +8,8 @@
 #include "base/check.h"
 #include "base/mutant.h"
 #include "base/status_macros.h"
+#include "queue/command_traits.h"
+#include "queue/travel_queries.h"
 
 namespace holdfast {
 namespace {
@@ -24,7 +26,7 @@ constexpr size_t kCommandsAheadMax = 256;
 
 bool HasColdJobs(const Machine& machine) {
   const Machine::Totals totals = machine.totals();
-  uint64_t jobs = totals.garbage_jobs;
+  uint64_t jobs = totals.garbage_jobs + totals.parcels;
   for (const uint64_t count : totals.jobs_by_state) jobs += count;
   return jobs > totals.hot_jobs;
 }
@@ -188,22 +190,12 @@ absl::StatusOr<bool> Applier::ApplyCommands() {
 void Applier::ApplyOne() {
   Current& current = *current_;
   Outcome outcome = parts_.machine->Apply(current.command.command, current.reader.log_time());
-  if (!outcome.replayed) {
-    if (const auto* tick = std::get_if<TickCommand>(&current.command.command.body)) {
-      current.command.payloads = {tick->payload};
-    }
-    for (size_t i = 0; i < current.command.payloads.size() && i < outcome.items.size(); ++i) {
-      const ItemOutcome& item = outcome.items[i];
-      if (item.code != OutcomeCode::kOk || item.deduplicated) continue;
-      current.payloads.push_back({item.job, current.command.payloads[i]});
-      current.work.has_small_job |= current.reader.last_bytes() < parts_.bulk_bytes;
-    }
-  }
+  const CommandBody& body = current.command.command.body;
+  if (!outcome.replayed && TraitsOf(body).adds == CommandAdds::kJobs) KeepNewPayloads(outcome);
   for (const Grant& grant : outcome.grants) {
     current.granted.push_back(PayloadInMemory(grant.job.id));
     current.work.has_small_job |= grant.job.payload_size_bytes < parts_.bulk_bytes;
   }
-  const CommandBody& body = current.command.command.body;
   if (std::holds_alternative<MarkStateCommand>(body)) {
     current.marks_state = true;
   } else if (std::holds_alternative<ExpireCommand>(body) ||
@@ -214,6 +206,46 @@ void Applier::ApplyOne() {
   }
   current.outcomes.push_back(std::move(outcome));
   current.decoded = false;
+}
+
+void Applier::KeepNewPayloads(const Outcome& outcome) {
+  Current& current = *current_;
+  const auto keep = [&](JobId job, std::string_view payload) {
+    current.payloads.push_back({job, payload});
+    current.work.has_small_job |= current.reader.last_bytes() < parts_.bulk_bytes;
+  };
+  const auto is_new = [&outcome](size_t place) {
+    return place < outcome.items.size() && outcome.items[place].code == OutcomeCode::kOk &&
+           !outcome.items[place].deduplicated;
+  };
+  const auto keep_follow_ups = [&](const std::vector<AddressedJob>& jobs, size_t first_place) {
+    for (size_t i = 0; i < jobs.size(); ++i) {
+      if (!is_new(first_place + i)) continue;
+      const ItemOutcome& item = outcome.items[first_place + i];
+      keep(item.job, item.is_parcel ? jobs[i].bytes : jobs[i].payload);
+    }
+  };
+  const CommandBody& body = current.command.command.body;
+  if (std::holds_alternative<EnqueueCommand>(body)) {
+    for (size_t i = 0; i < current.command.payloads.size(); ++i) {
+      if (is_new(i)) keep(outcome.items[i].job, current.command.payloads[i]);
+    }
+  } else if (const auto* tick = std::get_if<TickCommand>(&body)) {
+    if (is_new(0)) keep(outcome.items[0].job, tick->payload);
+  } else if (const auto* complete = std::get_if<CompleteCommand>(&body)) {
+    keep_follow_ups(complete->follow_ups, 1);
+  } else if (const auto* finish = std::get_if<FinishBatchCommand>(&body)) {
+    keep_follow_ups(finish->follow_ups, 0);
+  } else {
+    // The outcome names parcels, and may be that of an earlier shipment.
+    const std::vector<Arrival>& arrivals = std::get<DeliverCommand>(body).arrivals;
+    const TravelQueries travel(*parts_.machine);
+    const std::vector<JobId>& jobs = travel.last_arrivals();
+    CHECK_LE(jobs.size(), arrivals.size());
+    for (size_t i = 0; i < jobs.size(); ++i) {
+      if (jobs[i] != JobId()) keep(jobs[i], arrivals[i].job.payload);
+    }
+  }
 }
 
 PayloadRef Applier::PayloadInMemory(JobId job) const {

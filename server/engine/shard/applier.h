@@ -137,6 +137,8 @@ class Applier {
   // Applies commands of the current entry; false if rows are awaited.
   absl::StatusOr<bool> ApplyCommands();
   void ApplyOne();
+  // Notes the payloads of the jobs that the current command has just added.
+  void KeepNewPayloads(const Outcome& outcome);
   PayloadRef PayloadInMemory(JobId job) const;
   void Finish();
   void Fetch(Needs needs, Purpose purpose);

@@ -13,6 +13,7 @@
 #include "absl/status/statusor.h"
 #include "queue/group_queries.h"
 #include "queue/group_rules.h"
+#include "queue/travel_queries.h"
 #include "server/engine/shard/overlay/cold_reader.h"
 
 namespace holdfast {
@@ -106,6 +107,7 @@ void ShardLists::ReadStored(Read read, Then then) {
 JobView ShardLists::ViewOf(const Job& job, const std::vector<GroupRecord>& loaded) const {
   const QueueRecord* queue = parts_.machine->FindQueue(job.queue);
   JobView view = {.job = job, .queue = queue == nullptr ? "" : queue->name, .payload = {}};
+  if (IsInBatch(job)) view.batch = TravelQueries(*parts_.machine).BatchNameOf(job);
   if (!HasGroup(job)) return view;
   const GroupRecord* group = GroupQueries(*parts_.machine).FindHot(job.group);
   if (group == nullptr) {

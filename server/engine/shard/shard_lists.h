@@ -44,7 +44,7 @@ class ShardLists {
   // Sets the status, the code, `more`, `groups` and `last_group`. Waits are judged at `now`.
   void ListGroups(const GroupListQuery& query, LogTime now, QueryDone done);
 
-  // A job with the names of its queue and group. `loaded` has the groups that are not in memory.
+  // A job with the names of its queue, group and batch. `loaded` has the groups that are cold.
   JobView ViewOf(const Job& job, const std::vector<GroupRecord>& loaded = {}) const;
 
  private:

@@ -10,11 +10,13 @@
 #include "base/check.h"
 #include "queue/catalog.h"
 #include "queue/group_queries.h"
+#include "queue/outbox.h"
 #include "queue/schedule_table.h"
 #include "server/engine/failed_result.h"
 #include "server/engine/shard/answers.h"
 #include "server/engine/shard/overlay/cold_reader.h"
 #include "server/engine/shard/overlay/failure_reader.h"
+#include "server/engine/shard/travel_lists.h"
 
 namespace holdfast {
 namespace {
@@ -30,6 +32,11 @@ QueryResult NotFound(OutcomeCode code, LogTime now) {
   result.code = code;
   result.now = now;
   return result;
+}
+
+// A lane shows only in a list of its jobs.
+const QueueRecord* FindVisibleQueue(const Machine& machine, const std::string& name) {
+  return name.starts_with(kLaneMark) ? nullptr : machine.FindQueue(name);
 }
 
 // The turn, the group's job, and perhaps the job after it.
@@ -170,6 +177,9 @@ void ShardQueries::AnswerInTurn(JobListQuery query, int loads_left, QueryDone do
 
 void ShardQueries::Answer(const GroupListQuery& query, QueryDone done) {
   const LogTime now = parts_.leadership->Now();
+  if (FindVisibleQueue(*machine_, query.queue) == nullptr) {
+    return std::move(done)(NotFound(OutcomeCode::kQueueNotFound, now));
+  }
   lists_.ListGroups(query, now, [now, done = std::move(done)](QueryResult result) mutable {
     result.now = now;
     std::move(done)(std::move(result));
@@ -237,7 +247,7 @@ void ShardQueries::AddPayloads(QueryResult result, uint64_t payload_bytes_max, Q
 }
 
 void ShardQueries::Answer(const QueueQuery& query, QueryDone done) {
-  const QueueRecord* queue = machine_->FindQueue(query.queue);
+  const QueueRecord* queue = FindVisibleQueue(*machine_, query.queue);
   if (queue == nullptr) {
     return std::move(done)(NotFound(OutcomeCode::kQueueNotFound, machine_->now()));
   }
@@ -253,7 +263,7 @@ void ShardQueries::Answer(const QueueListQuery& query, QueryDone done) {
   // Names before the prefix are skipped by starting just before it.
   const bool behind = query.after >= query.prefix;
   std::string after = behind ? query.after : query.prefix;
-  if (!behind && !query.prefix.empty() && machine_->FindQueue(query.prefix) != nullptr) {
+  if (!behind && !query.prefix.empty() && FindVisibleQueue(*machine_, query.prefix) != nullptr) {
     result.queues.push_back(*machine_->FindQueue(query.prefix));
   }
   const std::vector<std::string> names = machine_->ListQueues(after, size_t{query.limit} + 1);
@@ -319,6 +329,18 @@ void ShardQueries::Answer(const ScheduleListQuery& query, QueryDone done) {
     result.schedules.push_back({row->first, row->second});
     bytes += row->second.spec.size();
   }
+  std::move(done)(std::move(result));
+}
+
+void ShardQueries::Answer(const BatchListQuery& query, QueryDone done) {
+  QueryResult result = ResultNow();
+  ListShardBatches(*machine_, query, &result);
+  std::move(done)(std::move(result));
+}
+
+void ShardQueries::Answer(const LaneListQuery& query, QueryDone done) {
+  QueryResult result = ResultNow();
+  ListShardLanes(*machine_, query, &result);
   std::move(done)(std::move(result));
 }
 

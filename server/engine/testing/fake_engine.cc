@@ -20,6 +20,8 @@ size_t ItemsOf(const CommandBody& body) {
       [](const auto& command) -> size_t {
         if constexpr (requires { command.leases.size(); }) return command.leases.size();
         if constexpr (requires { command.jobs.size(); }) return command.jobs.size();
+        if constexpr (requires { command.moves.size(); }) return command.moves.size();
+        if constexpr (requires { command.held; }) return 1 + command.follow_ups.size();
         return 0;
       },
       body);
@@ -172,7 +174,9 @@ ExecuteResult FakeEngine::Default(const DecodedCommand& command) {
   absl::MutexLock lock(&mutex_);
   for (size_t i = 0; i < items; ++i) {
     ItemOutcome item;
-    if (std::holds_alternative<EnqueueCommand>(command.command.body)) {
+    const bool is_follow_up =
+        i > 0 && std::holds_alternative<CompleteCommand>(command.command.body);
+    if (is_follow_up || std::holds_alternative<EnqueueCommand>(command.command.body)) {
       item.job = JobId(next_job_++);
     }
     result.outcome.items.push_back(item);

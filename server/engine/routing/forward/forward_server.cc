@@ -1,5 +1,6 @@
 #include "server/engine/routing/forward/forward_server.h"
 
+#include <algorithm>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -18,10 +19,25 @@ namespace {
 
 // Every node stops that finds a job whose payload is not what its digest says. One node's damaged
 // memory must not do that to all of them.
-bool AreWhole(const EnqueueCommand& enqueue,
-              const absl::InlinedVector<std::string_view, 1>& payloads) {
-  for (size_t i = 0; i < payloads.size(); ++i) {
-    if (PayloadDigest(payloads[i]) != enqueue.jobs[i].payload_digest) return false;
+bool IsWholeJob(const AddressedJob& job) {
+  return PayloadDigest(job.payload) == job.spec.payload_digest;
+}
+
+bool AreWhole(const DecodedCommand& decoded) {
+  const CommandBody& body = decoded.command.body;
+  if (const auto* enqueue = std::get_if<EnqueueCommand>(&body)) {
+    for (size_t i = 0; i < decoded.payloads.size(); ++i) {
+      if (PayloadDigest(decoded.payloads[i]) != enqueue->jobs[i].payload_digest) return false;
+    }
+  } else if (const auto* tick = std::get_if<TickCommand>(&body)) {
+    return !tick->job.has_value() || PayloadDigest(tick->payload) == tick->job->payload_digest;
+  } else if (const auto* complete = std::get_if<CompleteCommand>(&body)) {
+    return std::all_of(complete->follow_ups.begin(), complete->follow_ups.end(), IsWholeJob);
+  } else if (const auto* finish = std::get_if<FinishBatchCommand>(&body)) {
+    return std::all_of(finish->follow_ups.begin(), finish->follow_ups.end(), IsWholeJob);
+  } else if (const auto* deliver = std::get_if<DeliverCommand>(&body)) {
+    return std::all_of(deliver->arrivals.begin(), deliver->arrivals.end(),
+                       [](const Arrival& arrival) { return IsWholeJob(arrival.job); });
   }
   return true;
 }
@@ -59,14 +75,12 @@ void ForwardServer::Execute(const ForwardRequest& request, ExecuteDone done) {
   }
   const Command& command = decoded->command;
   const auto* const enqueue = std::get_if<EnqueueCommand>(&command.body);
-  const auto* const tick = std::get_if<TickCommand>(&command.body);
-  const bool ticks_job = tick != nullptr && tick->job.has_value();
-  if ((enqueue != nullptr && !AreWhole(*enqueue, decoded->payloads)) ||
-      (ticks_job && PayloadDigest(tick->payload) != tick->job->payload_digest)) {
+  if (!AreWhole(*decoded)) {
     return std::move(done)(FailedResult(absl::InvalidArgumentError(
         "a forwarded command: a job's payload was damaged in transit; nothing was done")));
   }
-  if (options_.gate != nullptr && JobsAddedBy(command.body).count > 0) {
+  const uint32_t added_jobs = JobsAddedBy(command.body).count;
+  if (options_.gate != nullptr && added_jobs > 0) {
     if (absl::Status full = options_.gate->Check(); !full.ok()) {
       return std::move(done)(FailedResult(std::move(full)));
     }
@@ -86,10 +100,8 @@ void ForwardServer::Execute(const ForwardRequest& request, ExecuteDone done) {
   submission.command = std::string(request.command);
   submission.done = std::move(done);
   submission.from_peer = true;
-  if (enqueue != nullptr) {
-    submission.queue = std::string(enqueue->queue);
-    submission.jobs = static_cast<uint32_t>(enqueue->jobs.size());
-  }
+  submission.jobs = added_jobs;
+  if (enqueue != nullptr) submission.queue = std::string(enqueue->queue);
   shard_->Submit(std::move(submission));
 }
 

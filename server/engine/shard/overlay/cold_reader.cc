@@ -335,7 +335,8 @@ absl::Status ReadRecords(const StateSnapshot& snapshot, ShardId shard,
   for (const MetaKind kind :
        {MetaKind::kGlobals, MetaKind::kHolder, MetaKind::kNodeFloor, MetaKind::kRequest,
         MetaKind::kSession, MetaKind::kSessionOutcome, MetaKind::kGrave, MetaKind::kClusterRecord,
-        MetaKind::kCatalog, MetaKind::kSchedule}) {
+        MetaKind::kCatalog, MetaKind::kSchedule, MetaKind::kOutbox, MetaKind::kChannel,
+        MetaKind::kBatch}) {
     RETURN_IF_ERROR(ForEachRow(snapshot, Table::kMeta, MetaRange(shard, kind), on_row));
   }
   return absl::OkStatus();

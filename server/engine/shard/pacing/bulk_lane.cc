@@ -1,21 +1,26 @@
 #include "server/engine/shard/pacing/bulk_lane.h"
 
-#include <string_view>
+#include <string>
 #include <utility>
 #include <variant>
 
 #include "queue/command.h"
+#include "queue/outbox.h"
 #include "server/engine/codec/command_codec.h"
 
 namespace holdfast {
 namespace {
 
-// Empty if the command is not about one queue.
-std::string_view QueueNamedBy(const CommandBody& command) {
+// The queue in whose turn the command waits. Empty: it never waits here.
+std::string QueueNamedBy(const CommandBody& command) {
   return std::visit(
-      [](const auto& body) -> std::string_view {
+      [](const auto& body) -> std::string {
         if constexpr (requires { body.queue; }) {
-          return body.queue;
+          return std::string(body.queue);
+        } else if constexpr (requires { body.follow_ups; }) {
+          return body.follow_ups.empty() ? std::string() : std::string(body.follow_ups[0].queue);
+        } else if constexpr (requires { body.arrivals; }) {
+          return kLaneMark + std::to_string(body.from.value());
         } else {
           return {};
         }
@@ -34,7 +39,7 @@ bool BulkLane::Offer(Submission* submission, uint64_t after) {
   // Submission::queue is only a hint: a command that is retried has none.
   DecodedCommand decoded;
   if (!DecodeCommand(bytes, &decoded).ok()) return false;
-  const std::string queue(QueueNamedBy(decoded.command.body));
+  const std::string queue = QueueNamedBy(decoded.command.body);
   const bool is_bulk = is_large || TakesAsKick(decoded.command.body, bulk_bytes_);
   if (queue.empty() || (!is_bulk && !queues_.contains(queue))) return false;
   std::deque<Item>& items = queues_[queue];

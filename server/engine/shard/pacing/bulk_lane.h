@@ -1,5 +1,6 @@
-// Commands that would hold up a shard's other clients: large enqueues and the steps of a mass kick.
-// They wait here while small commands go ahead. Their queues take turns.
+// Commands that would hold up a shard's other clients: large ones and the steps of a mass kick.
+// They wait here while small commands go ahead. Their queues take turns. A command with follow-ups
+// counts for the queue of the first one, and the deliveries from one shard count as one queue.
 //
 // Invariant: commands that name the same queue keep their order. While a queue has a command here,
 // its later commands join it, whatever their size. With several shards, that is the only order that

@@ -14,10 +14,9 @@ namespace holdfast {
 // One encoded command and who waits for its outcome.
 struct Submission {
   std::string command;  // server/engine/codec/command_codec
-  // Of an enqueue: its queue and how many jobs it brings, for the reserves that wait there.
-  std::string queue;
-  uint32_t jobs = 0;
-  ExecuteDone done;  // may be empty: nobody waits
+  std::string queue;    // of an enqueue, for the reserves that wait there
+  uint32_t jobs = 0;    // that the command adds
+  ExecuteDone done;     // may be empty: nobody waits
   Admission::Permit permit;
   // Another node's: if it is certainly not executed it is answered so, and not given back.
   bool from_peer = false;

@@ -1,0 +1,71 @@
+#include "server/engine/codec/addressed_job_codec.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "base/check.h"
+#include "base/coding.h"
+#include "queue/command.h"
+#include "server/engine/codec/field_codec.h"
+#include "server/engine/codec/job_spec_codec.h"
+#include "server/engine/codec/payload_codec.h"
+
+namespace holdfast {
+namespace {
+
+// Enough for all but the names, the key and the payload.
+constexpr size_t kAddressedHeadBytes = 128;
+
+// The whole is bounded like a payload, since it becomes one in a parcel.
+bool ReadAddressedJob(std::string_view bytes, AddressedJob* job) {
+  ByteReader in(bytes);
+  uint8_t joins = 0;
+  if (bytes.size() > kPayloadBytesMax || !field_codec::ReadFlags(&in, 1, &joins)) return false;
+  job->joins_batch = joins != 0;
+  job->bytes = bytes;
+  return in.Bytes(&job->queue) && IsValidQueueName(job->queue) &&
+         ReadJobSpec(&in, &job->spec, &job->payload) && in.Done() &&
+         DecodePayload(job->payload).ok();
+}
+
+}  // namespace
+
+std::string EncodeAddressedJob(std::string_view queue, const JobSpec& spec,
+                               const PayloadView& payload, JoinsBatch joins) {
+  CHECK(IsValidQueueName(queue));
+  const size_t size = PayloadSize(payload);
+  std::string out;
+  out.reserve(kAddressedHeadBytes + queue.size() + spec.dedup_key.size() + spec.group.size() +
+              size);
+  PutFixed8(&out, joins == JoinsBatch::kYes ? 1 : 0);
+  PutBytes(&out, queue);
+  PutJobSpec(&out, spec, size);
+  const size_t digest_offset = out.size();
+  PutFixed64(&out, 0);
+  const size_t payload_offset = out.size();
+  AppendPayload(&out, payload);
+  field_codec::WriteFixed64(&out[digest_offset],
+                            PayloadDigest(std::string_view(out).substr(payload_offset)));
+  return out;
+}
+
+absl::StatusOr<AddressedJob> DecodeAddressedJob(std::string_view bytes) {
+  AddressedJob job;
+  if (!ReadAddressedJob(bytes, &job)) {
+    return absl::DataLossError("addressed job of " + std::to_string(bytes.size()) +
+                               " bytes: malformed");
+  }
+  job.digest = PayloadDigest(bytes);
+  return job;
+}
+
+bool IsAddressedJob(std::string_view bytes) {
+  AddressedJob job;
+  return ReadAddressedJob(bytes, &job);
+}
+
+}  // namespace holdfast

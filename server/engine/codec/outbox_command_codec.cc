@@ -1,0 +1,220 @@
+#include "server/engine/codec/outbox_command_codec.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "base/check.h"
+#include "base/coding.h"
+#include "base/types.h"
+#include "queue/batch_record.h"
+#include "queue/command.h"
+#include "queue/failure_record.h"
+#include "queue/job.h"
+#include "server/engine/codec/addressed_job_codec.h"
+#include "server/engine/codec/field_codec.h"
+#include "server/engine/codec/outcome_codec.h"
+#include "server/engine/codec/row_codec.h"
+
+namespace holdfast {
+namespace {
+
+using field_codec::Put;
+using field_codec::PutEach;
+using field_codec::PutEnum;
+using field_codec::Read;
+using field_codec::ReadEach;
+using field_codec::ReadEnum;
+using field_codec::ReadFlags;
+
+constexpr uint8_t kCompleteHasDelay = 1;
+constexpr uint8_t kCompleteHasFailure = 2;
+
+void PutListItem(std::string* out, const AddressedJob& job) {
+  CHECK(IsAddressedJob(job.bytes));
+  PutBytes(out, job.bytes);
+}
+bool ReadListItem(ByteReader* in, AddressedJob* job) {
+  std::string_view bytes;
+  if (!in->Bytes(&bytes)) return false;
+  const absl::StatusOr<AddressedJob> decoded = DecodeAddressedJob(bytes);
+  if (decoded.ok()) *job = *decoded;
+  return decoded.ok();
+}
+
+void PutListItem(std::string* out, const FailureRecord& record) {
+  CHECK_GT(record.number, 0U);
+  PutBytes(out, EncodeFailureRow(record));
+}
+bool ReadListItem(ByteReader* in, FailureRecord* record) {
+  std::string_view row;
+  if (!in->Bytes(&row)) return false;
+  absl::StatusOr<FailureRecord> decoded = DecodeFailureRow(row);
+  if (!decoded.ok()) return false;
+  *record = *std::move(decoded);
+  return true;
+}
+
+void PutListItem(std::string* out, const MoveCommand::Move& move) {
+  Put(out, move.job);
+  PutBytes(out, move.target);
+}
+bool ReadListItem(ByteReader* in, MoveCommand::Move* move) {
+  return Read(in, &move->job) && in->Bytes(&move->target);
+}
+
+void PutListItem(std::string* out, const AcknowledgeCommand::Receipt& receipt) {
+  PutEach(out, receipt.parcel.job, receipt.parcel.departure);
+  PutEnum(out, receipt.code);
+}
+bool ReadListItem(ByteReader* in, AcknowledgeCommand::Receipt* receipt) {
+  return ReadEach(in, &receipt->parcel.job, &receipt->parcel.departure) &&
+         ReadEnum(in, kLastOutcomeCode, &receipt->code);
+}
+
+void PutListItem(std::string* out, const Arrival& arrival);
+bool ReadListItem(ByteReader* in, Arrival* arrival);
+
+template <class Item>
+void PutItemList(std::string* out, const std::vector<Item>& items, size_t bound) {
+  CHECK_LE(items.size(), bound);
+  Put(out, items.size());
+  for (const Item& item : items) PutListItem(out, item);
+}
+template <class Item>
+bool ReadItemList(ByteReader* in, size_t bound, std::vector<Item>* items) {
+  uint64_t count = 0;
+  if (!field_codec::ReadCount(in, bound, 2, &count)) return false;
+  items->resize(count);
+  return std::all_of(items->begin(), items->end(),
+                     [in](Item& item) { return ReadListItem(in, &item); });
+}
+
+void PutListItem(std::string* out, const Arrival& arrival) {
+  PutEach(out, arrival.parcel.job, arrival.parcel.departure, arrival.batch);
+  PutFixed8(out, arrival.is_letter ? 1 : 0);
+  PutItemList(out, arrival.failures, kFailureSlots);
+  PutListItem(out, arrival.job);
+}
+bool ReadListItem(ByteReader* in, Arrival* arrival) {
+  uint8_t is_letter = 0;
+  if (!ReadEach(in, &arrival->parcel.job, &arrival->parcel.departure, &arrival->batch) ||
+      !ReadFlags(in, 1, &is_letter)) {
+    return false;
+  }
+  arrival->is_letter = is_letter != 0;
+  return ReadItemList(in, kFailureSlots, &arrival->failures) && ReadListItem(in, &arrival->job);
+}
+
+bool ReadShardNumber(ByteReader* in, ShardId* shard) {
+  uint32_t value = 0;
+  if (!Read(in, &value)) return false;
+  *shard = ShardId(value);
+  return true;
+}
+
+bool FitsAsBatchFollowUp(std::string_view bytes) {
+  return bytes.empty() || (bytes.size() <= kBatchFollowUpBytesMax && IsAddressedJob(bytes));
+}
+
+}  // namespace
+
+void PutBatchChange(std::string* out, const BatchChange& batch) {
+  CHECK(FitsAsBatchFollowUp(batch.on_success) && FitsAsBatchFollowUp(batch.on_end));
+  // Neither value is a level, so no part of the command is a whole one.
+  PutFixed8(out, batch.close ? 1 : 0);
+  PutBytes(out, batch.name);
+  PutBytes(out, batch.on_success);
+  PutBytes(out, batch.on_end);
+  Put(out, batch.keep);
+}
+bool ReadBatchChange(ByteReader* in, BatchChange* batch) {
+  uint8_t closes = 0;
+  if (!ReadFlags(in, 1, &closes)) return false;
+  batch->close = closes != 0;
+  return in->Bytes(&batch->name) && in->Bytes(&batch->on_success) && in->Bytes(&batch->on_end) &&
+         Read(in, &batch->keep) && FitsAsBatchFollowUp(batch->on_success) &&
+         FitsAsBatchFollowUp(batch->on_end);
+}
+
+void PutBody(std::string* out, const CompleteCommand& body) {
+  PutEach(out, body.held.job, body.held.token);
+  PutEnum(out, body.mode);
+  PutFixed8(out, static_cast<uint8_t>((body.delay.has_value() ? kCompleteHasDelay : 0) |
+                                      (body.failure.empty() ? 0 : kCompleteHasFailure)));
+  if (body.delay.has_value()) Put(out, *body.delay);
+  if (!body.failure.empty()) field_codec::PutFailureText(out, body.failure);
+  PutItemList(out, body.follow_ups, kFollowUpsMax);
+}
+bool ReadBody(ByteReader* in, CompleteCommand* body) {
+  uint8_t flags = 0;
+  return ReadEach(in, &body->held.job, &body->held.token) &&
+         ReadEnum(in, CompleteMode::kBury, &body->mode) &&
+         ReadFlags(in, kCompleteHasDelay | kCompleteHasFailure, &flags) &&
+         ((flags & kCompleteHasDelay) == 0 || Read(in, &body->delay.emplace())) &&
+         ((flags & kCompleteHasFailure) == 0 ||
+          (field_codec::ReadFailureText(in, &body->failure) && !body->failure.empty())) &&
+         ReadItemList(in, kFollowUpsMax, &body->follow_ups);
+}
+
+void PutBody(std::string* out, const MoveCommand& body) {
+  PutBytes(out, body.queue);
+  PutEnum(out, body.state);
+  PutItemList(out, body.moves, kItemsPerCommandMax);
+}
+bool ReadBody(ByteReader* in, MoveCommand* body) {
+  return in->Bytes(&body->queue) && ReadEnum(in, JobState::kBuried, &body->state) &&
+         ReadItemList(in, kItemsPerCommandMax, &body->moves);
+}
+
+void PutBody(std::string* out, const DeliverCommand& body) {
+  PutEach(out, body.from, body.to, body.shipment);
+  PutItemList(out, body.arrivals, kItemsPerCommandMax);
+}
+bool ReadBody(ByteReader* in, DeliverCommand* body) {
+  return ReadShardNumber(in, &body->from) && ReadShardNumber(in, &body->to) &&
+         Read(in, &body->shipment) && ReadItemList(in, kItemsPerCommandMax, &body->arrivals);
+}
+
+void PutBody(std::string* out, const AcknowledgeCommand& body) {
+  PutEach(out, body.to, body.shipment, body.answered);
+  PutItemList(out, body.receipts, kItemsPerCommandMax);
+}
+bool ReadBody(ByteReader* in, AcknowledgeCommand* body) {
+  return ReadShardNumber(in, &body->to) && ReadEach(in, &body->shipment, &body->answered) &&
+         ReadItemList(in, kItemsPerCommandMax, &body->receipts);
+}
+
+void PutBody(std::string* out, const PutOutboxCommand& body) {
+  PutFixed8(out, body.pause.has_value() ? 1 : 0);
+  if (body.pause.has_value()) Put(out, *body.pause);
+  PutEach(out, body.jobs_max, body.bytes_max);
+}
+bool ReadBody(ByteReader* in, PutOutboxCommand* body) {
+  uint8_t has_pause = 0;
+  return ReadFlags(in, 1, &has_pause) && (has_pause == 0 || Read(in, &body->pause.emplace())) &&
+         ReadEach(in, &body->jobs_max, &body->bytes_max);
+}
+
+void PutBody(std::string* out, const CancelBatchCommand& body) {
+  PutBytes(out, body.queue);
+  PutBytes(out, body.name);
+}
+bool ReadBody(ByteReader* in, CancelBatchCommand* body) {
+  return in->Bytes(&body->queue) && in->Bytes(&body->name);
+}
+
+void PutBody(std::string* out, const FinishBatchCommand& body) {
+  Put(out, body.batch);
+  PutItemList(out, body.follow_ups, kFollowUpsMax);
+}
+bool ReadBody(ByteReader* in, FinishBatchCommand* body) {
+  return Read(in, &body->batch) && ReadItemList(in, kFollowUpsMax, &body->follow_ups);
+}
+
+}  // namespace holdfast

@@ -1,0 +1,62 @@
+#include "server/engine/codec/outbox_row_codec.h"
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "base/coding.h"
+#include "queue/batch_record.h"
+#include "queue/records.h"
+#include "server/engine/codec/field_codec.h"
+#include "server/engine/codec/outcome_codec.h"
+
+namespace holdfast {
+
+using field_codec::PutEach;
+using field_codec::PutEnum;
+using field_codec::ReadEach;
+using field_codec::ReadEnum;
+
+void PutLaneState(std::string* out, const LaneState& lane) {
+  PutEach(out, lane.waiting_since, lane.arrived);
+  PutEnum(out, lane.refusal);
+}
+bool ReadLaneState(ByteReader* in, LaneState* lane) {
+  return ReadEach(in, &lane->waiting_since, &lane->arrived) &&
+         ReadEnum(in, kLastOutcomeCode, &lane->refusal);
+}
+
+void PutRow(std::string* out, const OutboxRow& row) {
+  PutEach(out, row.jobs_max, row.bytes_max, row.last_departure, row.paused_until, row.traffic);
+}
+bool ReadRow(ByteReader* in, OutboxRow* row) {
+  return ReadEach(in, &row->jobs_max, &row->bytes_max, &row->last_departure, &row->paused_until,
+                  &row->traffic);
+}
+
+void PutRow(std::string* out, const BatchRow& row) {
+  for (const std::string* text : {&row.queue, &row.name, &row.on_success, &row.on_end}) {
+    PutBytes(out, *text);
+  }
+  PutEnum(out, row.state);
+  PutFixed8(out, row.cancel_requested ? 1 : 0);
+  PutEach(out, row.counts.total, row.counts.done, row.counts.failed, row.counts.cancelled,
+          row.arriving, row.created, row.ended, row.keep);
+}
+bool ReadRow(ByteReader* in, BatchRow* row) {
+  for (std::string* text : {&row->queue, &row->name, &row->on_success, &row->on_end}) {
+    std::string_view bytes;
+    if (!in->Bytes(&bytes)) return false;
+    *text = bytes;
+  }
+  uint8_t cancel_requested = 0;
+  if (!ReadEnum(in, BatchState::kFinished, &row->state) ||
+      !field_codec::ReadFlags(in, 1, &cancel_requested)) {
+    return false;
+  }
+  row->cancel_requested = cancel_requested != 0;
+  return ReadEach(in, &row->counts.total, &row->counts.done, &row->counts.failed,
+                  &row->counts.cancelled, &row->arriving, &row->created, &row->ended, &row->keep);
+}
+
+}  // namespace holdfast

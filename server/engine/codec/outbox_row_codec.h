@@ -1,0 +1,26 @@
+// What the outbox and batches store, without the version byte. Internal to server/engine/codec,
+// with the conventions of field_codec.h. Layout: FORMAT.md, "Rows".
+
+#ifndef HOLDFAST_SERVER_ENGINE_CODEC_OUTBOX_ROW_CODEC_H_
+#define HOLDFAST_SERVER_ENGINE_CODEC_OUTBOX_ROW_CODEC_H_
+
+#include <string>
+
+#include "base/coding.h"
+#include "queue/batch_record.h"
+#include "queue/records.h"
+
+namespace holdfast {
+
+// The end of a lane's queue row.
+void PutLaneState(std::string* out, const LaneState& lane);
+bool ReadLaneState(ByteReader* in, LaneState* lane);
+
+void PutRow(std::string* out, const OutboxRow& row);
+bool ReadRow(ByteReader* in, OutboxRow* row);
+void PutRow(std::string* out, const BatchRow& row);
+bool ReadRow(ByteReader* in, BatchRow* row);
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_SERVER_ENGINE_CODEC_OUTBOX_ROW_CODEC_H_
