@@ -14,6 +14,7 @@
 #include "gtest/gtest.h"
 #include "queue/option_table.h"
 #include "queue/testing/option_examples.h"
+#include "server/engine/codec/addressed_job_codec.h"
 #include "server/engine/codec/entry_codec.h"
 #include "server/engine/codec/group_codec.h"
 #include "server/engine/codec/outcome_codec.h"
@@ -410,6 +411,74 @@ Lines GroupRows() {
   return lines;
 }
 
+Lines OutboxCommands() {
+  const LogDuration minute = LogDuration::Seconds(60);
+  const LogTime later = kNow + minute;
+  const std::string provenance =
+      EncodeProvenance({JobOrigin{"mail", JobId(35), kNow, later, BuriedReason::kExpired, 3, 4},
+                        EndedBatch{"mail", "june", true, {10, 5, 3, 2}, kNow, later}});
+  JobSpec spec;
+  spec.priority = 7;
+  spec.group = "acme";
+  const std::string addressed = EncodeAddressedJob(
+      "sms", spec, {{}, "order-7", "hello", "acme", provenance}, JoinsBatch::kYes);
+  const AddressedJob job = *DecodeAddressedJob(addressed);
+  const FailureText text = {"Timeout", "no answer", "send:12", "host:7"};
+  FailureRecord record = {1, FailureCause::kFailed, kNow, 3, NodeId(1)};
+  record.SetText(text);
+  const ParcelRef parcel = {JobId(35), kNow};
+  const Arrival arrival = {parcel, job, BatchId(19), true, {record}};
+  const AcknowledgeCommand::Receipt receipt = {parcel, OutcomeCode::kQueueFullJobs};
+  const LeaseRef held = {JobId(35), LeaseToken(9)};
+  const auto bytes = [](CommandBody body) { return EncodeCommand({{}, std::move(body)}); };
+  return {
+      {"provenance", provenance},
+      {"payload.provenance", std::string(job.payload)},
+      {"addressed_job", addressed},
+      {"command.enqueue_batch",
+       bytes(EnqueueCommand{"mail", {}, BatchChange{"june", true, addressed, "", minute}})},
+      {"command.complete", bytes(CompleteCommand{held, CompleteMode::kFail, minute, text, {job}})},
+      {"command.move", bytes(MoveCommand{"mail", JobState::kBuried, {{JobId(35), "sms"}}})},
+      {"command.deliver", bytes(DeliverCommand{ShardId(2), kShard, 300, {arrival}})},
+      {"command.acknowledge", bytes(AcknowledgeCommand{kShard, 300, 301, {receipt}})},
+      {"command.put_outbox", bytes(PutOutboxCommand{minute, 1, 2})},
+      {"command.cancel_batch", bytes(CancelBatchCommand{"mail", "june"})},
+      {"command.finish_batch", bytes(FinishBatchCommand{BatchId(19), {job}})},
+  };
+}
+
+Lines OutboxRows() {
+  const auto at = [](uint64_t micros) { return LogTime::FromMicros(micros); };
+  const BatchId id(19);
+  Job member = GoldenJob();
+  member.batch = id;
+  member.is_letter = true;
+  Job parcel = GoldenJob();
+  parcel.travel = Travel::kMove;
+  QueueRecord lane;
+  lane.name = ">sms mail";
+  lane.lane.Mutable() = {at(1), at(2), OutcomeCode::kQueueFullJobs};
+  Outcome outcome;
+  outcome.code = OutcomeCode::kTooManyBatches;
+  outcome.items.emplace_back().is_parcel = true;
+  outcome.grants = {{member, "mail", "june"}};
+  const BatchRow batch = {"mail", "june", BatchState::kEnded,     true,      {10, 5, 3, 2}, 1,
+                          at(6),  at(7),  LogDuration::Micros(8), "success", "end"};
+  return {
+      {"key.outbox", SmallRowKeyBytes(kShard, OutboxKey{})},
+      {"key.channel", SmallRowKeyBytes(kShard, ChannelKey{ShardId(2)})},
+      {"key.batch", SmallRowKeyBytes(kShard, BatchKey{id})},
+      {"key.index.batch", IndexKey(kShard, {.kind = SetKind::kBatch, .batch = id}, {0, 35})},
+      {"row.job_batch", EncodeJobRow(member)},
+      {"row.job_parcel", EncodeJobRow(parcel)},
+      {"row.queue_lane", EncodeQueueRow(lane)},
+      {"row.outbox", EncodeSmallRow(OutboxRow{1, 2, at(3), at(4), 5})},
+      {"row.channel", EncodeSmallRow(ChannelRow{300, Outcome()})},
+      {"row.batch", EncodeSmallRow(batch)},
+      {"row.request_outbox", EncodeSmallRow(RequestRow{outcome})},
+  };
+}
+
 // Rows that only a shard of a higher level writes, by their names. All others must be readable by
 // the first release.
 const std::map<std::string, FeatureLevel>& RowLevels() {
@@ -458,6 +527,10 @@ TEST(Golden, StoredBytesOfEachLevelHaveNotChanged) {
   }
   for (const auto& [name, bytes] : Level5Rows()) made[FeatureLevel(5)][name] = Hex(bytes);
   for (const auto& [name, bytes] : GroupRows()) made[kLevelOfGroups][name] = Hex(bytes);
+  for (const auto& [name, bytes] : OutboxRows()) made[kLevelOfOutbox][name] = Hex(bytes);
+  for (const auto& [name, bytes] : OutboxCommands()) {
+    made[name.starts_with("command.") ? LevelOf(bytes) : kLevelOfOutbox][name] = Hex(bytes);
+  }
   ForEachOption(kLaterOptionFields, [&](const auto& option) {
     QueueRecord queue;
     queue.options = ExampleOptions(option.field());

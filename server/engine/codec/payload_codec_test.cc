@@ -26,6 +26,7 @@ TEST(Payload, RoundTripsAndHasTheSizeThatWasPredicted) {
     EXPECT_EQ(decoded->attributes, payload.attributes);
     EXPECT_EQ(decoded->dedup_key, payload.dedup_key);
     EXPECT_EQ(decoded->group, payload.group);
+    EXPECT_EQ(decoded->provenance, payload.provenance);
     EXPECT_EQ(decoded->body, payload.body);
   }
 }
@@ -74,6 +75,34 @@ TEST(Payload, BoundsAreNamedWithTheValue) {
   EXPECT_NE(CheckPayload(payload).ToString().find("33"), std::string::npos);
   payload.attributes.resize(kAttributesMax);
   EXPECT_TRUE(CheckPayload(payload).ok());
+}
+
+TEST(Provenance, RoundTripsAndIsStrict) {
+  RandomValues random(20260102);
+  for (int i = 0; i < 300; ++i) {
+    const Provenance provenance = random.AnyProvenance();
+    const std::string bytes = EncodeProvenance(provenance);
+    EXPECT_EQ(bytes.empty(), provenance == Provenance());
+    const auto decoded = DecodeProvenance(bytes);
+    ASSERT_TRUE(decoded.ok()) << decoded.status();
+    EXPECT_TRUE(*decoded == provenance) << i;
+    for (size_t size = 1; size < bytes.size(); ++size) {
+      EXPECT_FALSE(DecodeProvenance(bytes.substr(0, size)).ok()) << size;
+    }
+    EXPECT_FALSE(DecodeProvenance(bytes + '\0').ok());
+  }
+}
+
+TEST(Provenance, PayloadWithAMalformedOneIsRefused) {
+  for (const JobOrigin& origin :
+       {JobOrigin{.queue = ">a b"}, JobOrigin{.queue = "a", .reason = BuriedReason::kByWorker}}) {
+    const std::string bytes = EncodeProvenance({.origin = origin});
+    PayloadView payload;
+    payload.provenance = bytes;
+    EXPECT_FALSE(CheckPayload(payload).ok());
+    const std::string head("\x02\x00\x00\x02", 4);
+    EXPECT_FALSE(DecodePayload(head + static_cast<char>(bytes.size()) + bytes).ok());
+  }
 }
 
 TEST(Payload, DigestIsXxh3For64Bits) {

@@ -48,6 +48,12 @@ SmallRowKey KeyOfKind(int kind) {
       return CatalogKey{};
     case 9:
       return ScheduleKey{};
+    case 10:
+      return OutboxKey{};
+    case 11:
+      return ChannelKey{};
+    case 12:
+      return BatchKey{};
     default:
       return GraveKey{};
   }
@@ -127,7 +133,7 @@ void DecodeRow(int kind, std::string_view bytes) {
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (size == 0) return 0;
-  holdfast::DecodeRow(data[0] % 18,
+  holdfast::DecodeRow(data[0] % 21,
                       std::string_view(reinterpret_cast<const char*>(data), size).substr(1));
   return 0;
 }

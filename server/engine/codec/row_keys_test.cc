@@ -90,10 +90,11 @@ TEST(RowKeys, MalformedKeysAreNamedInHex) {
 
 TEST(RowKeys, SmallRowsOfAKindAreWithinItsRange) {
   RandomValues random(14);
-  const MetaKind kinds[] = {MetaKind::kGlobals, MetaKind::kHolder,        MetaKind::kNodeFloor,
-                            MetaKind::kRequest, MetaKind::kSession,       MetaKind::kSessionOutcome,
-                            MetaKind::kGrave,   MetaKind::kClusterRecord, MetaKind::kCatalog,
-                            MetaKind::kSchedule};
+  const MetaKind kinds[] = {
+      MetaKind::kGlobals, MetaKind::kHolder,         MetaKind::kNodeFloor, MetaKind::kRequest,
+      MetaKind::kSession, MetaKind::kSessionOutcome, MetaKind::kGrave,     MetaKind::kClusterRecord,
+      MetaKind::kCatalog, MetaKind::kSchedule,       MetaKind::kOutbox,    MetaKind::kChannel,
+      MetaKind::kBatch};
   for (int i = 0; i < 300; ++i) {
     const int kind = i % RandomValues::kSmallRowKinds;
     const std::string key = SmallRowKeyBytes(kShard, random.Key(kind));
@@ -135,6 +136,9 @@ TEST(IndexPlaces, FollowFromTheJobsPlaces) {
   EXPECT_EQ(all.places[0], (IndexPlace{{SetKind::kReserved, QueueId(4), 2, {}}, {100, 7}}));
   EXPECT_EQ(all.places[1], (IndexPlace{{SetKind::kTtl, QueueId(4), 0, {}}, {55, 7}}));
   EXPECT_EQ(all.places[2], (IndexPlace{{SetKind::kHeld, {}, 0, places.holder}, {0, 7}}));
+  places.batch = BatchId(9);
+  EXPECT_EQ(IndexPlacesOf(JobId(7), places).places[3],
+            (IndexPlace{{.kind = SetKind::kBatch, .batch = BatchId(9)}, {0, 7}}));
 }
 
 }  // namespace

@@ -17,7 +17,11 @@ holdfast_library(
 
 holdfast_library(
     name = "random_values",
-    srcs = ["random_values.cc"],
+    srcs = [
+        "random_values.cc",
+        "random_values_equality.cc",
+        "random_values_outbox.cc",
+    ],
     hdrs = [
         "neighbourhood.h",
         "random_values.h",

@@ -49,6 +49,21 @@ class Neighbourhood {
   void Set(std::optional<JobSpec>* job) {
     if (job->has_value()) Set(&**job);
   }
+  void Set(ShardId* shard) {
+    if (IsNear()) *shard = ShardId(0);
+  }
+  void Set(BatchId* batch) {
+    if (IsNear()) *batch = BatchId(1 + prng_->Below(20));
+  }
+  void Set(std::optional<BatchChange>* batch) {
+    if (batch->has_value()) Set(&(*batch)->name);
+  }
+  void Set(MoveCommand::Move* move) {
+    Set(&move->job);
+    Set(&move->target);
+  }
+  void Set(Arrival* arrival) { Set(&arrival->batch); }
+  void Set(AcknowledgeCommand::Receipt* receipt) { Set(&receipt->parcel.job); }
   void Set(RequestIdentity* request) {
     if (prng_->Chance(1, 2)) *request = RequestIdentity();
     if (request->has_session()) {
@@ -62,7 +77,12 @@ class Neighbourhood {
   }
   void Set(Command* command) {
     Set(&command->request);
-    std::visit([this](auto& body) { SetBody(&body); }, command->body);
+    std::visit(
+        [this](auto& body) {
+          SetBody(&body);
+          SetOutboxFields(&body);
+        },
+        command->body);
   }
 
  private:
@@ -108,6 +128,25 @@ class Neighbourhood {
       if (IsNear()) body->settings = Settings();
     }
   }
+  template <class Body>
+  void SetOutboxFields(Body* body) {
+    if constexpr (requires { body->held; }) Set(&body->held);
+    if constexpr (requires { body->batch; }) Set(&body->batch);
+    if constexpr (requires { body->moves; }) SetAll(&body->moves);
+    if constexpr (requires { body->shipment; }) {
+      Set(&body->to);
+      if (IsNear()) body->shipment = 1 + prng_->Below(3);
+    }
+    if constexpr (std::is_same_v<Body, DeliverCommand>) {
+      Set(&body->from);
+      SetAll(&body->arrivals);
+    }
+    if constexpr (std::is_same_v<Body, AcknowledgeCommand>) {
+      if (IsNear()) body->answered = body->shipment;
+      SetAll(&body->receipts);
+    }
+    if constexpr (std::is_same_v<Body, CancelBatchCommand>) Set(&body->name);
+  }
   // Random ones are hardly ever valid.
   QueueOptions NearOptions() {
     QueueOptions options;
@@ -117,6 +156,7 @@ class Neighbourhood {
     options.on_expiry = static_cast<ExpiryAction>(prng_->Below(2));
     options.max_jobs = prng_->Below(50);
     options.max_reserved = prng_->Below(10);
+    if (prng_->Chance(1, 2)) options.dead_letter_queue = "c";
     return options;
   }
   template <class List>

@@ -1,249 +1,14 @@
 #include "server/engine/testing/random_values.h"
 
-#include <algorithm>
 #include <optional>
-#include <tuple>
 #include <type_traits>
 #include <utility>
 #include <variant>
 
 #include "base/check.h"
+#include "server/engine/codec/outcome_codec.h"
 
 namespace holdfast {
-namespace {
-
-// --- Equality: the fields of each struct, then one rule for all of them.
-auto Fields(const LeaseRef& v) { return std::tie(v.job, v.token); }
-auto Fields(const RequestIdentity& v) {
-  return std::tie(v.session, v.sequence, v.floor, v.digest_high, v.digest_low, v.lifetime);
-}
-auto Fields(const JobSpec& v) {
-  return std::tie(v.priority, v.delay, v.lease, v.ttl, v.dedup_key, v.payload_size_bytes,
-                  v.payload_digest, v.dedup_window, v.buried, v.past, v.dedup_scope, v.on_repeat,
-                  v.group);
-}
-auto Fields(const Job& v) {
-  return std::tie(v.id, v.queue, v.state, v.buried_reason, v.priority, v.epoch, v.due, v.created,
-                  v.expires, v.lease, v.delay, v.token, v.attempts, v.failures, v.reserves,
-                  v.timeouts, v.releases, v.buries, v.kicks, v.payload_size_bytes, v.payload_digest,
-                  v.holder, v.current_lease, v.losses, v.last_try, v.failure_records, v.key_scope,
-                  v.charged, v.group);
-}
-auto Fields(const ItemOutcome& v) {
-  return std::tie(v.code, v.state, v.deduplicated, v.job, v.due, v.replaced, v.state_known);
-}
-auto Fields(const DedupRecord& v) { return std::tie(v.queue, v.key, v.job, v.expires); }
-auto Fields(const CatalogWrite& v) { return std::tie(v.key, v.value, v.version); }
-auto Fields(const PutScheduleCommand& v) {
-  return std::tie(v.queue, v.name, v.spec, v.next, v.shift, v.expected_version, v.expected_next);
-}
-auto Fields(const TickCommand& v) {
-  return std::tie(v.queue, v.name, v.version, v.expected, v.next, v.shift, v.missed, v.tick,
-                  v.payload);
-}
-
-template <class T>
-bool SameFields(const T& a, const T& b) {
-  return Fields(a) == Fields(b);
-}
-template <class List>
-bool SameLists(const List& a, const List& b) {
-  if (a.size() != b.size()) return false;
-  for (size_t i = 0; i < a.size(); ++i) {
-    if (!SameFields(a[i], b[i])) return false;
-  }
-  return true;
-}
-
-bool SameBody(const EnqueueCommand& a, const EnqueueCommand& b) {
-  return a.queue == b.queue && SameLists(a.jobs, b.jobs);
-}
-bool SameBody(const ReserveCommand& a, const ReserveCommand& b) {
-  return a.queues == b.queues && a.max == b.max && a.holder == b.holder && a.lease == b.lease;
-}
-bool SameBody(const ReserveJobCommand& a, const ReserveJobCommand& b) {
-  return a.job == b.job && a.holder == b.holder && a.lease == b.lease;
-}
-bool SameBody(const DeleteCommand& a, const DeleteCommand& b) {
-  return SameLists(a.leases, b.leases);
-}
-bool SameBody(const DeleteJobCommand& a, const DeleteJobCommand& b) {
-  return a.jobs == b.jobs && a.reserved == b.reserved;
-}
-bool SameBody(const ReleaseCommand& a, const ReleaseCommand& b) {
-  return SameLists(a.leases, b.leases) && a.mode == b.mode && a.priority == b.priority &&
-         a.delay == b.delay && a.hold == b.hold && a.hold_group == b.hold_group &&
-         a.failure == b.failure;
-}
-bool SameBody(const TouchCommand& a, const TouchCommand& b) {
-  return SameLists(a.leases, b.leases) && a.lease == b.lease;
-}
-bool SameBody(const BuryCommand& a, const BuryCommand& b) {
-  return SameLists(a.leases, b.leases) && a.priority == b.priority && a.failure == b.failure;
-}
-bool SameBody(const ReturnUndeliveredCommand& a, const ReturnUndeliveredCommand& b) {
-  return SameLists(a.leases, b.leases);
-}
-bool SameBody(const KickCommand& a, const KickCommand& b) {
-  return a.queue == b.queue && a.bound == b.bound && a.from == b.from;
-}
-bool SameBody(const KickJobsCommand& a, const KickJobsCommand& b) { return a.jobs == b.jobs; }
-bool SameBody(const PauseQueueCommand& a, const PauseQueueCommand& b) {
-  return a.queue == b.queue && a.duration == b.duration && a.existence == b.existence &&
-         a.reason == b.reason;
-}
-bool SameBody(const PurgeQueueCommand& a, const PurgeQueueCommand& b) {
-  return a.queue == b.queue && a.states == b.states;
-}
-bool SameBody(const PutQueueOptionsCommand& a, const PutQueueOptionsCommand& b) {
-  return a.queue == b.queue && a.options == b.options && a.fields == b.fields;
-}
-bool SameBody(const DeleteQueueCommand& a, const DeleteQueueCommand& b) {
-  return a.queue == b.queue;
-}
-bool SameBody(const CloseHolderCommand& a, const CloseHolderCommand& b) {
-  return a.holder == b.holder && a.end == b.end;
-}
-bool SameBody(const NodeLostCommand& a, const NodeLostCommand& b) {
-  return a.node == b.node && a.incarnation == b.incarnation;
-}
-bool SameBody(const ExpireCommand& a, const ExpireCommand& b) {
-  return a.max == b.max && a.order == b.order;
-}
-bool SameBody(const OpenSessionCommand& a, const OpenSessionCommand& b) {
-  return a.idle_limit == b.idle_limit;
-}
-bool SameBody(const CloseSessionCommand& a, const CloseSessionCommand& b) {
-  return a.session == b.session;
-}
-bool SameBody(const PutSettingsCommand& a, const PutSettingsCommand& b) {
-  return a.settings == b.settings;
-}
-bool SameBody(const PutClusterRecordCommand& a, const PutClusterRecordCommand& b) {
-  return a.version == b.version && a.record == b.record;
-}
-
-bool SameBody(const RaiseLevelCommand& a, const RaiseLevelCommand& b) {
-  return a.level == b.level && a.default_retry == b.default_retry;
-}
-bool SameBody(const MarkStateCommand&, const MarkStateCommand&) { return true; }
-bool SameBody(const PutDefaultRetryCommand& a, const PutDefaultRetryCommand& b) {
-  return a.retry == b.retry;
-}
-bool SameBody(const PutCatalogCommand& a, const PutCatalogCommand& b) {
-  return SameLists(a.writes, b.writes);
-}
-bool SameBody(const PutScheduleCommand& a, const PutScheduleCommand& b) { return SameFields(a, b); }
-bool SameBody(const DeleteScheduleCommand& a, const DeleteScheduleCommand& b) {
-  return a.queue == b.queue && a.name == b.name;
-}
-bool SameBody(const TickCommand& a, const TickCommand& b) {
-  return SameFields(a, b) && a.job.has_value() == b.job.has_value() &&
-         SameFields(a.job.value_or(JobSpec()), b.job.value_or(JobSpec()));
-}
-
-bool SameRow(const CatalogRow& a, const CatalogRow& b) { return a == b; }
-bool SameRow(const ScheduleRow& a, const ScheduleRow& b) { return a == b; }
-bool SameRow(const GlobalsRow& a, const GlobalsRow& b) {
-  return a.machine_version == b.machine_version && a.next_sequence == b.next_sequence &&
-         a.next_queue == b.next_queue && a.next_session == b.next_session && a.now == b.now &&
-         a.settings == b.settings && a.default_retry == b.default_retry &&
-         a.last_version == b.last_version;
-}
-bool SameRow(const HolderRow& a, const HolderRow& b) {
-  return a.closed == b.closed && a.held == b.held && a.last_tries == b.last_tries &&
-         a.lost == b.lost;
-}
-bool SameRow(const NodeFloorRow& a, const NodeFloorRow& b) {
-  return a.lost_incarnation == b.lost_incarnation;
-}
-bool SameRow(const RequestRow& a, const RequestRow& b) {
-  return a.share == b.share && Same(a.outcome, b.outcome);
-}
-bool SameRow(const SessionRow& a, const SessionRow& b) {
-  return a.idle_limit == b.idle_limit && a.expires == b.expires && a.floor == b.floor;
-}
-bool SameRow(const SessionOutcomeRow& a, const SessionOutcomeRow& b) {
-  return Same(a.outcome, b.outcome);
-}
-bool SameRow(const GraveRow& a, const GraveRow& b) { return a.members == b.members; }
-bool SameRow(const ClusterRecordRow& a, const ClusterRecordRow& b) {
-  return a.version == b.version && a.record == b.record;
-}
-
-bool SameKey(const GlobalsKey&, const GlobalsKey&) { return true; }
-bool SameKey(const ClusterRecordKey&, const ClusterRecordKey&) { return true; }
-bool SameKey(const HolderKey& a, const HolderKey& b) { return a.holder == b.holder; }
-bool SameKey(const NodeFloorKey& a, const NodeFloorKey& b) { return a.node == b.node; }
-bool SameKey(const RequestKey& a, const RequestKey& b) { return a == b; }
-bool SameKey(const SessionKey& a, const SessionKey& b) { return a.session == b.session; }
-bool SameKey(const SessionOutcomeKey& a, const SessionOutcomeKey& b) {
-  return a.session == b.session && a.sequence == b.sequence;
-}
-bool SameKey(const CatalogKey& a, const CatalogKey& b) { return a.key == b.key; }
-bool SameKey(const ScheduleKey& a, const ScheduleKey& b) { return a == b; }
-bool SameKey(const GraveKey& a, const GraveKey& b) { return a.set == b.set; }
-
-}  // namespace
-
-bool Same(const Job& a, const Job& b) { return SameFields(a, b); }
-bool Same(const DedupRecord& a, const DedupRecord& b) { return SameFields(a, b); }
-
-bool Same(const QueueRecord& a, const QueueRecord& b) {
-  const auto fields = [](const QueueRecord& v) {
-    return std::tie(v.id, v.name, v.options, v.has_options, v.created, v.paused_until, v.pause,
-                    v.idle_since, v.deadline, v.urgent, v.ttl_count, v.dedup_count, v.bytes,
-                    v.total_enqueued, v.total_deleted, v.total_timeouts, v.total_pauses,
-                    v.total_failed, v.total_buried, v.held_until, v.bucket, v.schedule_bytes,
-                    v.paused_since, v.pause_reason);
-  };
-  return fields(a) == fields(b) && *a.groups == *b.groups &&
-         std::equal(a.epochs, a.epochs + 5, b.epochs) &&
-         std::equal(a.counts, a.counts + kJobStates, b.counts) &&
-         std::equal(a.hash_by_state, a.hash_by_state + kJobStates, b.hash_by_state);
-}
-
-bool Same(const Outcome& a, const Outcome& b) {
-  if (a.code != b.code || a.more != b.more || a.replayed != b.replayed || a.count != b.count ||
-      a.session != b.session || !SameLists(a.items, b.items) ||
-      a.grants.size() != b.grants.size()) {
-    return false;
-  }
-  for (size_t i = 0; i < a.grants.size(); ++i) {
-    if (!Same(a.grants[i].job, b.grants[i].job) || a.grants[i].queue != b.grants[i].queue) {
-      return false;
-    }
-  }
-  return true;
-}
-
-bool Same(const SmallRow& a, const SmallRow& b) {
-  return a.index() == b.index() &&
-         std::visit(
-             [&b](const auto& row) {
-               return SameRow(row, std::get<std::decay_t<decltype(row)>>(b));
-             },
-             a);
-}
-
-bool Same(const SmallRowKey& a, const SmallRowKey& b) {
-  return a.index() == b.index() &&
-         std::visit(
-             [&b](const auto& key) {
-               return SameKey(key, std::get<std::decay_t<decltype(key)>>(b));
-             },
-             a);
-}
-
-bool Same(const Command& a, const Command& b) {
-  return SameFields(a.request, b.request) && a.scope == b.scope &&
-         a.body.index() == b.body.index() &&
-         std::visit(
-             [&b](const auto& body) {
-               return SameBody(body, std::get<std::decay_t<decltype(body)>>(b.body));
-             },
-             a.body);
-}
 
 uint64_t RandomValues::Number() {
   switch (prng_.Below(8)) {
@@ -276,6 +41,8 @@ PayloadView RandomValues::Payload(size_t body_bytes_max) {
   }
   if (prng_.Chance(1, 3)) payload.dedup_key = Bytes(kDedupKeyBytesMax);
   if (prng_.Chance(1, 3)) payload.group = GroupName();
+  if (prng_.Chance(1, 4))
+    payload.provenance = kept_.emplace_back(EncodeProvenance(AnyProvenance()));
   payload.body = Bytes(body_bytes_max);
   return payload;
 }
@@ -306,6 +73,9 @@ Job RandomValues::AnyJob(JobId id) {
   job.key_scope = static_cast<DedupScope>(prng_.Below(3));
   if (prng_.Chance(1, 4)) job.charged = LogTime::FromMicros(Number());
   if (prng_.Chance(1, 4)) job.group = GroupId(Number());
+  if (prng_.Chance(1, 4)) job.batch = BatchId(Number());
+  if (prng_.Chance(1, 4)) job.travel = static_cast<Travel>(prng_.Below(4));
+  job.is_letter = prng_.Chance(1, 8);
   FailureTally& tally = job.failure_records;
   if (prng_.Chance(1, 2)) tally.count = Number32();
   for (uint32_t slot = 0; slot < tally.kept(); ++slot) {
@@ -364,6 +134,7 @@ QueueRecord RandomValues::Queue() {
     *number = Number();
   }
   if (prng_.Chance(1, 3)) record.groups.Mutable() = Totals();
+  if (prng_.Chance(1, 3)) record.lane.Mutable() = {Time(), Time(), Code()};
   if (record.options.max_rate.none()) return record;
   record.total_failed = Number();
   record.total_buried = Number();
@@ -417,24 +188,34 @@ GroupRecord RandomValues::Group() {
 }
 
 SetRef RandomValues::Set() {
-  return {static_cast<SetKind>(prng_.Below(kSetKinds)), QueueId(Number()), Number32(), AnyHolder(),
-          GroupId(Number())};
+  return {static_cast<SetKind>(prng_.Below(kSetKinds)),
+          QueueId(Number()),
+          Number32(),
+          AnyHolder(),
+          GroupId(Number()),
+          BatchId(Number())};
+}
+
+OutcomeCode RandomValues::Code() {
+  return static_cast<OutcomeCode>(prng_.Below(static_cast<uint64_t>(kLastOutcomeCode) + 1));
 }
 
 Outcome RandomValues::AnyOutcome() {
   Outcome outcome;
-  outcome.code = static_cast<OutcomeCode>(prng_.Below(24));
+  outcome.code = Code();
   outcome.more = prng_.Chance(1, 2);
   outcome.replayed = prng_.Chance(1, 2);
   outcome.count = Number();
   outcome.session = SessionId(Number());
   for (uint64_t i = prng_.Below(4); i > 0; --i) {
-    outcome.items.push_back({static_cast<OutcomeCode>(prng_.Below(19)),
-                             static_cast<JobState>(prng_.Below(kJobStates)), prng_.Chance(1, 2),
-                             JobId(Number()), Time(), prng_.Chance(1, 2), prng_.Chance(1, 2)});
+    outcome.items.push_back({Code(), static_cast<JobState>(prng_.Below(kJobStates)),
+                             prng_.Chance(1, 2), JobId(Number()), Time(), prng_.Chance(1, 2),
+                             prng_.Chance(1, 2), prng_.Chance(1, 2)});
   }
   for (uint64_t i = prng_.Below(3); i > 0; --i) {
     outcome.grants.push_back({AnyJob(JobId(Number())), std::string(Bytes(kQueueNameBytesMax))});
+    Grant& grant = outcome.grants.back();
+    if (IsInBatch(grant.job)) grant.batch = Bytes(kBatchNameBytesMax);
   }
   return outcome;
 }
@@ -459,11 +240,18 @@ SmallRowKey RandomValues::Key(int kind) {
       return CatalogKey{std::string(Bytes(200))};
     case 9:
       return ScheduleKey{std::string(Bytes(200)), std::string(Bytes(200))};
+    case 10:
+      return OutboxKey{};
+    case 11:
+      return ChannelKey{ShardId(Number32())};
+    case 12:
+      return BatchKey{BatchId(Number())};
     default: {
       // No set of a single group gets a grave.
       SetRef set = Set();
       if (set.kind > SetKind::kDedup) set.kind = SetKind::kGroups;
       set.group = GroupId();
+      set.batch = BatchId();
       return GraveKey{set};
     }
   }
@@ -501,6 +289,12 @@ SmallRow RandomValues::Row(int kind) {
       return ScheduleRow{Number(), std::string(Bytes(100)), Time(),   Duration(),
                          Time(),   JobId(Number()),         Number(), Number(),
                          Number()};
+    case 10:
+      return OutboxRow{Number(), Number(), Time(), Time(), Number()};
+    case 11:
+      return ChannelRow{Number(), AnyOutcome()};
+    case 12:
+      return Batch();
     default:
       return GraveRow{Number()};
   }
@@ -537,6 +331,28 @@ absl::InlinedVector<JobId, 1> RandomValues::Jobs() {
   return jobs;
 }
 
+JobSpec RandomValues::Spec(std::string_view payload) {
+  JobSpec job = {Number32(),
+                 Duration(),
+                 Duration(),
+                 Duration(),
+                 prng_.Chance(1, 2) ? Bytes(kDedupKeyBytesMax) : std::string_view(),
+                 static_cast<uint32_t>(payload.size()),
+                 PayloadDigest(payload)};
+  if (prng_.Chance(1, 4)) job.dedup_window = Duration();
+  if (prng_.Chance(1, 8)) job.group = GroupName();
+  job.buried = prng_.Chance(1, 4);
+  if (prng_.Chance(1, 8)) job.dedup_scope = static_cast<DedupScope>(prng_.Below(3));
+  if (prng_.Chance(1, 8)) job.on_repeat = OnRepeat::kReplace;
+  if (prng_.Chance(1, 4)) {
+    job.past = {JobId(Number()), LogTime::FromMicros(Number()),
+                Duration(),      Number32(),
+                Number32(),      Number32(),
+                Number32(),      Number32()};
+  }
+  return job;
+}
+
 RandomValues::EncodableCommand RandomValues::Enqueue() {
   EncodableCommand out;
   EnqueueCommand enqueue;
@@ -545,37 +361,24 @@ RandomValues::EncodableCommand RandomValues::Enqueue() {
     std::string payload;
     AppendPayload(&payload, Payload(40));
     out.payloads.push_back(kept_.emplace_back(std::move(payload)));
-    JobSpec job = {Number32(),
-                   Duration(),
-                   Duration(),
-                   Duration(),
-                   prng_.Chance(1, 2) ? Bytes(kDedupKeyBytesMax) : std::string_view(),
-                   static_cast<uint32_t>(out.payloads.back().size()),
-                   PayloadDigest(out.payloads.back())};
-    if (prng_.Chance(1, 4)) job.dedup_window = Duration();
-    if (prng_.Chance(1, 8)) job.group = GroupName();
-    job.buried = prng_.Chance(1, 4);
-    if (prng_.Chance(1, 8)) job.dedup_scope = static_cast<DedupScope>(prng_.Below(3));
-    if (prng_.Chance(1, 8)) job.on_repeat = OnRepeat::kReplace;
-    if (prng_.Chance(1, 4)) {
-      job.past = {JobId(Number()), LogTime::FromMicros(Number()),
-                  Duration(),      Number32(),
-                  Number32(),      Number32(),
-                  Number32(),      Number32()};
-    }
-    enqueue.jobs.push_back(job);
+    enqueue.jobs.push_back(Spec(out.payloads.back()));
   }
   out.command = {Request(), std::move(enqueue)};
   return out;
 }
 
 RandomValues::EncodableCommand RandomValues::AnyCommand(size_t kind) {
-  if (kind == 0) return Enqueue();
+  if (kind == 0) {
+    EncodableCommand enqueue = Enqueue();
+    if (prng_.Chance(1, 4)) std::get<EnqueueCommand>(enqueue.command.body).batch = ChangeOfBatch();
+    return enqueue;
+  }
   return {{Request(), kind < 25 ? Body(kind) : RowCommand(kind), prng_.Chance(1, 10) ? "a,b*" : ""},
           {}};
 }
 
 CommandBody RandomValues::RowCommand(size_t kind) {
+  if (kind > 28) return OutboxCommand(kind);
   if (kind == 25) {
     PutCatalogCommand put;
     for (uint64_t i = prng_.Below(4); i > 0; --i) {

@@ -36,6 +36,9 @@ class RandomValues {
   LogDuration Duration();
   Holder AnyHolder();
   PayloadView Payload(size_t body_bytes_max);
+  Provenance AnyProvenance();
+  // Decoded, with a valid queue name: most often "a", "b" or "c".
+  AddressedJob Addressed();
   Job AnyJob(JobId id);
   RetryPolicy Retry();
   QueueOptions Options();
@@ -44,7 +47,7 @@ class RandomValues {
   SetRef Set();
   Outcome AnyOutcome();
   // A key and a row that belongs to it; `kind` is the index in SmallRowKey.
-  static constexpr int kSmallRowKinds = 10;
+  static constexpr int kSmallRowKinds = 13;
   SmallRowKey Key(int kind);
   SmallRow Row(int kind);
 
@@ -61,10 +64,18 @@ class RandomValues {
   RequestIdentity Request();
   LeaseRefs Leases();
   absl::InlinedVector<JobId, 1> Jobs();
+  OutcomeCode Code();
+  JobSpec Spec(std::string_view payload);
   EncodableCommand Enqueue();
   ReleaseCommand Release(std::optional<uint32_t> priority, const FailureText& failure);
   CommandBody Body(size_t kind);
-  CommandBody RowCommand(size_t kind);  // for the catalog or a schedule
+  CommandBody RowCommand(size_t kind);  // for the catalog, a schedule or the outbox
+  std::string_view ValidName();
+  BatchRow Batch();
+  BatchChange ChangeOfBatch();
+  std::vector<AddressedJob> FollowUps();
+  Arrival AnyArrival();
+  CommandBody OutboxCommand(size_t kind);
 
   Prng prng_;
   std::deque<std::string> kept_;

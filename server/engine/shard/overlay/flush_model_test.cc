@@ -9,6 +9,7 @@
 #include <set>
 #include <string>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include "base/prng.h"
@@ -37,13 +38,25 @@ struct Model {
   std::map<std::pair<QueueId, std::string>, DedupRecord> dedups;
   std::map<GroupId, GroupRecord> groups;
   std::map<QueueId, QueueRecord> queues;
-  std::map<uint64_t, HolderRow> holders;
+  std::map<uint64_t, SmallRow> small_rows;  // by the argument of KeyOf
   AppliedRow applied;
 };
 
 using Rows = std::map<std::pair<Table, std::string>, std::string>;
 
-SmallRowKey KeyOf(uint64_t holder) { return HolderKey{{NodeId(1), 1, holder}}; }
+SmallRowKey KeyOf(uint64_t n) {
+  if (n == 0) return OutboxKey{};
+  if (n < 3) return ChannelKey{ShardId(static_cast<uint32_t>(n))};
+  if (n < 6) return BatchKey{BatchId(n)};
+  return HolderKey{{NodeId(1), 1, n}};
+}
+
+SmallRow AnyRowOf(const SmallRowKey& key, Prng* prng) {
+  if (std::holds_alternative<OutboxKey>(key)) return OutboxRow{.traffic = prng->Next()};
+  if (std::holds_alternative<ChannelKey>(key)) return ChannelRow{.acknowledged = prng->Next()};
+  if (std::holds_alternative<BatchKey>(key)) return BatchRow{.arriving = prng->Next()};
+  return HolderRow{prng->Below(3), prng->Next()};
+}
 
 Rows RowsOf(const Model& model) {
   Rows rows;
@@ -72,8 +85,8 @@ Rows RowsOf(const Model& model) {
   for (const auto& [id, record] : model.queues) {
     rows[{Table::kMeta, QueueRowKey(kShard, id)}] = EncodeQueueRow(record);
   }
-  for (const auto& [holder, row] : model.holders) {
-    rows[{Table::kMeta, SmallRowKeyBytes(kShard, KeyOf(holder))}] = EncodeSmallRow(row);
+  for (const auto& [n, row] : model.small_rows) {
+    rows[{Table::kMeta, SmallRowKeyBytes(kShard, KeyOf(n))}] = EncodeSmallRow(row);
   }
   return rows;
 }
@@ -108,6 +121,8 @@ class FlushModelTest : public ::testing::Test {
     job.attempts = static_cast<uint32_t>(prng_.Next());
     job.reserves = static_cast<uint32_t>(prng_.Below(2));
     job.group = GroupId(prng_.Below(3));
+    job.batch = BatchId(prng_.Below(3));
+    job.travel = prng_.Chance(1, 4) ? Travel::kMove : Travel::kNone;
     return job;
   }
 
@@ -218,16 +233,16 @@ class FlushModelTest : public ::testing::Test {
       record.id = queue;
       record.name = std::string(prng_.Below(60), 'n');
       record.bytes = prng_.Next();
+      if (queue == QueueId(1)) record.lane.Mutable().arrived = LogTime::FromMicros(prng_.Next());
       overlay_.QueueChanged(queue, &record);
     }
-    const uint64_t holder = prng_.Below(5);
+    const uint64_t n = prng_.Below(10);
     if (prng_.Chance(1, 3)) {
-      if (model_.holders.erase(holder) > 0) overlay_.RowChanged(KeyOf(holder), nullptr);
+      if (model_.small_rows.erase(n) > 0) overlay_.RowChanged(KeyOf(n), nullptr);
     } else {
-      const HolderRow row = {prng_.Below(3), prng_.Next()};
-      model_.holders[holder] = row;
-      const SmallRow small = row;
-      overlay_.RowChanged(KeyOf(holder), &small);
+      const SmallRow row = AnyRowOf(KeyOf(n), &prng_);
+      model_.small_rows[n] = row;
+      overlay_.RowChanged(KeyOf(n), &row);
     }
   }
 
@@ -290,8 +305,10 @@ class FlushModelTest : public ::testing::Test {
                         QueueId(1 + prng_.Below(kQueues)),
                         static_cast<uint32_t>(prng_.Below(2)),
                         {NodeId(1), 1, prng_.Below(3)},
-                        GroupId(1 + prng_.Below(2))};
-    fetch_->scans.push_back({set, {prng_.Below(20), 0}, 1 + prng_.Below(10)});
+                        GroupId(1 + prng_.Below(2)),
+                        BatchId(1 + prng_.Below(2))};
+    fetch_->scans.push_back(
+        {set, {kind == SetKind::kBatch ? 0 : prng_.Below(20), 0}, 1 + prng_.Below(10)});
     for (int i = 0; i < 5; ++i) {
       fetch_->jobs.push_back(JobId(prng_.Below(next_) * kShards + kShard.value()));
     }
@@ -451,9 +468,9 @@ TEST_F(FlushModelTest, RestoreReadsWhatWasFlushed) {
                   .ok());
   ASSERT_EQ(queues.size(), model_.queues.size());
   for (const auto& [id, record] : model_.queues) EXPECT_EQ(queues[id], EncodeQueueRow(record));
-  ASSERT_EQ(rows.size(), model_.holders.size());
-  for (const auto& [holder, row] : model_.holders) {
-    EXPECT_EQ(rows[SmallRowKeyBytes(kShard, KeyOf(holder))], EncodeSmallRow(row));
+  ASSERT_EQ(rows.size(), model_.small_rows.size());
+  for (const auto& [n, row] : model_.small_rows) {
+    EXPECT_EQ(rows[SmallRowKeyBytes(kShard, KeyOf(n))], EncodeSmallRow(row));
   }
 }
 

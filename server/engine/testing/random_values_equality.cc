@@ -1,0 +1,303 @@
+// The equality of random_values.h.
+
+#include <algorithm>
+#include <cstddef>
+#include <tuple>
+#include <type_traits>
+#include <variant>
+
+#include "queue/batch_record.h"
+#include "queue/command.h"
+#include "queue/job.h"
+#include "queue/outcome.h"
+#include "queue/records.h"
+#include "server/engine/testing/random_values.h"
+
+namespace holdfast {
+namespace {
+
+// --- Equality: the fields of each struct, then one rule for all of them.
+auto Fields(const LeaseRef& v) { return std::tie(v.job, v.token); }
+auto Fields(const RequestIdentity& v) {
+  return std::tie(v.session, v.sequence, v.floor, v.digest_high, v.digest_low, v.lifetime);
+}
+auto Fields(const JobSpec& v) {
+  return std::tie(v.priority, v.delay, v.lease, v.ttl, v.dedup_key, v.payload_size_bytes,
+                  v.payload_digest, v.dedup_window, v.buried, v.past, v.dedup_scope, v.on_repeat,
+                  v.group);
+}
+auto Fields(const Job& v) {
+  return std::tie(v.id, v.queue, v.state, v.buried_reason, v.priority, v.epoch, v.due, v.created,
+                  v.expires, v.lease, v.delay, v.token, v.attempts, v.failures, v.reserves,
+                  v.timeouts, v.releases, v.buries, v.kicks, v.payload_size_bytes, v.payload_digest,
+                  v.holder, v.current_lease, v.losses, v.last_try, v.failure_records, v.key_scope,
+                  v.charged, v.group, v.travel, v.is_letter, v.batch);
+}
+auto Fields(const ItemOutcome& v) {
+  return std::tie(v.code, v.state, v.deduplicated, v.job, v.due, v.replaced, v.state_known,
+                  v.is_parcel);
+}
+auto Fields(const DedupRecord& v) { return std::tie(v.queue, v.key, v.job, v.expires); }
+auto Fields(const CatalogWrite& v) { return std::tie(v.key, v.value, v.version); }
+auto Fields(const PutScheduleCommand& v) {
+  return std::tie(v.queue, v.name, v.spec, v.next, v.shift, v.expected_version, v.expected_next);
+}
+auto Fields(const TickCommand& v) {
+  return std::tie(v.queue, v.name, v.version, v.expected, v.next, v.shift, v.missed, v.tick,
+                  v.payload);
+}
+auto Fields(const BatchChange& v) {
+  return std::tie(v.name, v.close, v.on_success, v.on_end, v.keep);
+}
+auto Fields(const AddressedJob& v) {
+  return std::tuple_cat(Fields(v.spec),
+                        std::tie(v.queue, v.joins_batch, v.payload, v.bytes, v.digest));
+}
+auto Fields(const MoveCommand::Move& v) { return std::tie(v.job, v.target); }
+auto Fields(const Arrival& v) {
+  return std::tuple_cat(
+      Fields(v.job), std::tie(v.parcel.job, v.parcel.departure, v.batch, v.is_letter, v.failures));
+}
+auto Fields(const AcknowledgeCommand::Receipt& v) {
+  return std::tie(v.parcel.job, v.parcel.departure, v.code);
+}
+
+template <class T>
+bool SameFields(const T& a, const T& b) {
+  return Fields(a) == Fields(b);
+}
+template <class List>
+bool SameLists(const List& a, const List& b) {
+  if (a.size() != b.size()) return false;
+  for (size_t i = 0; i < a.size(); ++i) {
+    if (!SameFields(a[i], b[i])) return false;
+  }
+  return true;
+}
+
+bool SameBody(const EnqueueCommand& a, const EnqueueCommand& b) {
+  return a.queue == b.queue && SameLists(a.jobs, b.jobs) &&
+         a.batch.has_value() == b.batch.has_value() &&
+         SameFields(a.batch.value_or(BatchChange()), b.batch.value_or(BatchChange()));
+}
+bool SameBody(const ReserveCommand& a, const ReserveCommand& b) {
+  return a.queues == b.queues && a.max == b.max && a.holder == b.holder && a.lease == b.lease;
+}
+bool SameBody(const ReserveJobCommand& a, const ReserveJobCommand& b) {
+  return a.job == b.job && a.holder == b.holder && a.lease == b.lease;
+}
+bool SameBody(const DeleteCommand& a, const DeleteCommand& b) {
+  return SameLists(a.leases, b.leases);
+}
+bool SameBody(const DeleteJobCommand& a, const DeleteJobCommand& b) {
+  return a.jobs == b.jobs && a.reserved == b.reserved;
+}
+bool SameBody(const ReleaseCommand& a, const ReleaseCommand& b) {
+  return SameLists(a.leases, b.leases) && a.mode == b.mode && a.priority == b.priority &&
+         a.delay == b.delay && a.hold == b.hold && a.hold_group == b.hold_group &&
+         a.failure == b.failure;
+}
+bool SameBody(const TouchCommand& a, const TouchCommand& b) {
+  return SameLists(a.leases, b.leases) && a.lease == b.lease;
+}
+bool SameBody(const BuryCommand& a, const BuryCommand& b) {
+  return SameLists(a.leases, b.leases) && a.priority == b.priority && a.failure == b.failure;
+}
+bool SameBody(const ReturnUndeliveredCommand& a, const ReturnUndeliveredCommand& b) {
+  return SameLists(a.leases, b.leases);
+}
+bool SameBody(const KickCommand& a, const KickCommand& b) {
+  return a.queue == b.queue && a.bound == b.bound && a.from == b.from;
+}
+bool SameBody(const KickJobsCommand& a, const KickJobsCommand& b) { return a.jobs == b.jobs; }
+bool SameBody(const PauseQueueCommand& a, const PauseQueueCommand& b) {
+  return a.queue == b.queue && a.duration == b.duration && a.existence == b.existence &&
+         a.reason == b.reason;
+}
+bool SameBody(const PurgeQueueCommand& a, const PurgeQueueCommand& b) {
+  return a.queue == b.queue && a.states == b.states;
+}
+bool SameBody(const PutQueueOptionsCommand& a, const PutQueueOptionsCommand& b) {
+  return a.queue == b.queue && a.options == b.options && a.fields == b.fields;
+}
+bool SameBody(const DeleteQueueCommand& a, const DeleteQueueCommand& b) {
+  return a.queue == b.queue;
+}
+bool SameBody(const CloseHolderCommand& a, const CloseHolderCommand& b) {
+  return a.holder == b.holder && a.end == b.end;
+}
+bool SameBody(const NodeLostCommand& a, const NodeLostCommand& b) {
+  return a.node == b.node && a.incarnation == b.incarnation;
+}
+bool SameBody(const ExpireCommand& a, const ExpireCommand& b) {
+  return a.max == b.max && a.order == b.order;
+}
+bool SameBody(const OpenSessionCommand& a, const OpenSessionCommand& b) {
+  return a.idle_limit == b.idle_limit;
+}
+bool SameBody(const CloseSessionCommand& a, const CloseSessionCommand& b) {
+  return a.session == b.session;
+}
+bool SameBody(const PutSettingsCommand& a, const PutSettingsCommand& b) {
+  return a.settings == b.settings;
+}
+bool SameBody(const PutClusterRecordCommand& a, const PutClusterRecordCommand& b) {
+  return a.version == b.version && a.record == b.record;
+}
+
+bool SameBody(const RaiseLevelCommand& a, const RaiseLevelCommand& b) {
+  return a.level == b.level && a.default_retry == b.default_retry;
+}
+bool SameBody(const MarkStateCommand& /*a*/, const MarkStateCommand& /*b*/) { return true; }
+bool SameBody(const PutDefaultRetryCommand& a, const PutDefaultRetryCommand& b) {
+  return a.retry == b.retry;
+}
+bool SameBody(const PutCatalogCommand& a, const PutCatalogCommand& b) {
+  return SameLists(a.writes, b.writes);
+}
+bool SameBody(const PutScheduleCommand& a, const PutScheduleCommand& b) { return SameFields(a, b); }
+bool SameBody(const DeleteScheduleCommand& a, const DeleteScheduleCommand& b) {
+  return a.queue == b.queue && a.name == b.name;
+}
+bool SameBody(const TickCommand& a, const TickCommand& b) {
+  return SameFields(a, b) && a.job.has_value() == b.job.has_value() &&
+         SameFields(a.job.value_or(JobSpec()), b.job.value_or(JobSpec()));
+}
+bool SameBody(const CompleteCommand& a, const CompleteCommand& b) {
+  return SameFields(a.held, b.held) && a.mode == b.mode && a.delay == b.delay &&
+         a.failure == b.failure && SameLists(a.follow_ups, b.follow_ups);
+}
+bool SameBody(const MoveCommand& a, const MoveCommand& b) {
+  return a.queue == b.queue && a.state == b.state && SameLists(a.moves, b.moves);
+}
+bool SameBody(const DeliverCommand& a, const DeliverCommand& b) {
+  return a.from == b.from && a.to == b.to && a.shipment == b.shipment &&
+         SameLists(a.arrivals, b.arrivals);
+}
+bool SameBody(const AcknowledgeCommand& a, const AcknowledgeCommand& b) {
+  return a.to == b.to && a.shipment == b.shipment && a.answered == b.answered &&
+         SameLists(a.receipts, b.receipts);
+}
+bool SameBody(const PutOutboxCommand& a, const PutOutboxCommand& b) {
+  return a.pause == b.pause && a.jobs_max == b.jobs_max && a.bytes_max == b.bytes_max;
+}
+bool SameBody(const CancelBatchCommand& a, const CancelBatchCommand& b) {
+  return a.queue == b.queue && a.name == b.name;
+}
+bool SameBody(const FinishBatchCommand& a, const FinishBatchCommand& b) {
+  return a.batch == b.batch && SameLists(a.follow_ups, b.follow_ups);
+}
+
+bool SameRow(const OutboxRow& a, const OutboxRow& b) { return a == b; }
+bool SameRow(const ChannelRow& a, const ChannelRow& b) {
+  return a.acknowledged == b.acknowledged && Same(a.received, b.received);
+}
+bool SameRow(const BatchRow& a, const BatchRow& b) { return a == b; }
+bool SameRow(const CatalogRow& a, const CatalogRow& b) { return a == b; }
+bool SameRow(const ScheduleRow& a, const ScheduleRow& b) { return a == b; }
+bool SameRow(const GlobalsRow& a, const GlobalsRow& b) {
+  return a.machine_version == b.machine_version && a.next_sequence == b.next_sequence &&
+         a.next_queue == b.next_queue && a.next_session == b.next_session && a.now == b.now &&
+         a.settings == b.settings && a.default_retry == b.default_retry &&
+         a.last_version == b.last_version;
+}
+bool SameRow(const HolderRow& a, const HolderRow& b) {
+  return a.closed == b.closed && a.held == b.held && a.last_tries == b.last_tries &&
+         a.lost == b.lost;
+}
+bool SameRow(const NodeFloorRow& a, const NodeFloorRow& b) {
+  return a.lost_incarnation == b.lost_incarnation;
+}
+bool SameRow(const RequestRow& a, const RequestRow& b) {
+  return a.share == b.share && Same(a.outcome, b.outcome);
+}
+bool SameRow(const SessionRow& a, const SessionRow& b) {
+  return a.idle_limit == b.idle_limit && a.expires == b.expires && a.floor == b.floor;
+}
+bool SameRow(const SessionOutcomeRow& a, const SessionOutcomeRow& b) {
+  return Same(a.outcome, b.outcome);
+}
+bool SameRow(const GraveRow& a, const GraveRow& b) { return a.members == b.members; }
+bool SameRow(const ClusterRecordRow& a, const ClusterRecordRow& b) {
+  return a.version == b.version && a.record == b.record;
+}
+
+bool SameKey(const GlobalsKey& /*a*/, const GlobalsKey& /*b*/) { return true; }
+bool SameKey(const ClusterRecordKey& /*a*/, const ClusterRecordKey& /*b*/) { return true; }
+bool SameKey(const HolderKey& a, const HolderKey& b) { return a.holder == b.holder; }
+bool SameKey(const NodeFloorKey& a, const NodeFloorKey& b) { return a.node == b.node; }
+bool SameKey(const RequestKey& a, const RequestKey& b) { return a == b; }
+bool SameKey(const SessionKey& a, const SessionKey& b) { return a.session == b.session; }
+bool SameKey(const SessionOutcomeKey& a, const SessionOutcomeKey& b) {
+  return a.session == b.session && a.sequence == b.sequence;
+}
+bool SameKey(const CatalogKey& a, const CatalogKey& b) { return a.key == b.key; }
+bool SameKey(const ScheduleKey& a, const ScheduleKey& b) { return a == b; }
+bool SameKey(const OutboxKey& /*a*/, const OutboxKey& /*b*/) { return true; }
+bool SameKey(const ChannelKey& a, const ChannelKey& b) { return a.peer == b.peer; }
+bool SameKey(const BatchKey& a, const BatchKey& b) { return a.batch == b.batch; }
+bool SameKey(const GraveKey& a, const GraveKey& b) { return a.set == b.set; }
+
+}  // namespace
+
+bool Same(const Job& a, const Job& b) { return SameFields(a, b); }
+bool Same(const DedupRecord& a, const DedupRecord& b) { return SameFields(a, b); }
+
+bool Same(const QueueRecord& a, const QueueRecord& b) {
+  const auto fields = [](const QueueRecord& v) {
+    return std::tie(v.id, v.name, v.options, v.has_options, v.created, v.paused_until, v.pause,
+                    v.idle_since, v.deadline, v.urgent, v.ttl_count, v.dedup_count, v.bytes,
+                    v.total_enqueued, v.total_deleted, v.total_timeouts, v.total_pauses,
+                    v.total_failed, v.total_buried, v.held_until, v.bucket, v.schedule_bytes,
+                    v.paused_since, v.pause_reason);
+  };
+  return fields(a) == fields(b) && *a.groups == *b.groups && a.lane.empty() == b.lane.empty() &&
+         *a.lane == *b.lane && std::ranges::equal(a.epochs, b.epochs) &&
+         std::ranges::equal(a.counts, b.counts) &&
+         std::ranges::equal(a.hash_by_state, b.hash_by_state);
+}
+
+bool Same(const Outcome& a, const Outcome& b) {
+  if (a.code != b.code || a.more != b.more || a.replayed != b.replayed || a.count != b.count ||
+      a.session != b.session || !SameLists(a.items, b.items) ||
+      a.grants.size() != b.grants.size()) {
+    return false;
+  }
+  for (size_t i = 0; i < a.grants.size(); ++i) {
+    if (!Same(a.grants[i].job, b.grants[i].job) || a.grants[i].queue != b.grants[i].queue ||
+        a.grants[i].batch != b.grants[i].batch) {
+      return false;
+    }
+  }
+  return true;
+}
+
+bool Same(const SmallRow& a, const SmallRow& b) {
+  return a.index() == b.index() &&
+         std::visit(
+             [&b](const auto& row) {
+               return SameRow(row, std::get<std::decay_t<decltype(row)>>(b));
+             },
+             a);
+}
+
+bool Same(const SmallRowKey& a, const SmallRowKey& b) {
+  return a.index() == b.index() &&
+         std::visit(
+             [&b](const auto& key) {
+               return SameKey(key, std::get<std::decay_t<decltype(key)>>(b));
+             },
+             a);
+}
+
+bool Same(const Command& a, const Command& b) {
+  return SameFields(a.request, b.request) && a.scope == b.scope &&
+         a.body.index() == b.body.index() &&
+         std::visit(
+             [&b](const auto& body) {
+               return SameBody(body, std::get<std::decay_t<decltype(body)>>(b.body));
+             },
+             a.body);
+}
+
+}  // namespace holdfast

@@ -1,0 +1,134 @@
+// The values of random_values.h that concern the outbox and batches.
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/check.h"
+#include "base/types.h"
+#include "queue/batch_record.h"
+#include "queue/command.h"
+#include "queue/failure_record.h"
+#include "queue/job.h"
+#include "server/engine/codec/addressed_job_codec.h"
+#include "server/engine/codec/payload_codec.h"
+#include "server/engine/testing/random_values.h"
+
+namespace holdfast {
+
+std::string_view RandomValues::ValidName() {
+  const size_t size = prng_.Chance(1, 10) ? 1 + prng_.Below(kQueueNameBytesMax) : 1;
+  return kept_.emplace_back(size, static_cast<char>('a' + prng_.Below(3)));
+}
+
+Provenance RandomValues::AnyProvenance() {
+  Provenance provenance;
+  if (prng_.Chance(1, 2)) {
+    const BuriedReason reason =
+        prng_.Chance(1, 2) ? BuriedReason::kAttemptsExhausted : BuriedReason::kExpired;
+    provenance.origin =
+        JobOrigin{ValidName(), JobId(Number()), Time(), Time(), reason, Number32(), Number32()};
+  }
+  if (prng_.Chance(1, 2)) {
+    const BatchCounts counts = {Number(), Number(), Number(), Number()};
+    provenance.ended_batch =
+        EndedBatch{ValidName(), GroupName(), prng_.Chance(1, 2), counts, Time(), Time()};
+  }
+  return provenance;
+}
+
+AddressedJob RandomValues::Addressed() {
+  const std::string_view queue = ValidName();
+  // The machine accepts few random specs.
+  const JobSpec spec = prng_.Chance(1, 4) ? Spec("") : JobSpec();
+  const PayloadView payload = Payload(40);
+  const JoinsBatch joins = prng_.Chance(1, 4) ? JoinsBatch::kYes : JoinsBatch::kNo;
+  return *DecodeAddressedJob(kept_.emplace_back(EncodeAddressedJob(queue, spec, payload, joins)));
+}
+
+BatchRow RandomValues::Batch() {
+  return {.queue = std::string(Bytes(kQueueNameBytesMax)),
+          .name = std::string(Bytes(kBatchNameBytesMax)),
+          .state = static_cast<BatchState>(prng_.Below(4)),
+          .cancel_requested = prng_.Chance(1, 2),
+          .counts = {Number(), Number(), Number(), Number()},
+          .arriving = Number(),
+          .created = Time(),
+          .ended = Time(),
+          .keep = Duration(),
+          .on_success = std::string(Bytes(100)),
+          .on_end = std::string(Bytes(100))};
+}
+
+BatchChange RandomValues::ChangeOfBatch() {
+  BatchChange batch = {.name = Bytes(kBatchNameBytesMax + 1), .close = prng_.Chance(1, 2)};
+  if (prng_.Chance(1, 2)) batch.on_success = Addressed().bytes;
+  if (prng_.Chance(1, 2)) batch.on_end = Addressed().bytes;
+  if (prng_.Chance(1, 4)) batch.keep = Duration();
+  return batch;
+}
+
+std::vector<AddressedJob> RandomValues::FollowUps() {
+  std::vector<AddressedJob> jobs(prng_.Chance(1, 50) ? kFollowUpsMax : prng_.Below(4));
+  for (AddressedJob& job : jobs) job = Addressed();
+  return jobs;
+}
+
+Arrival RandomValues::AnyArrival() {
+  Arrival arrival = {{JobId(Number()), Time()}, Addressed(), BatchId(Number()), prng_.Chance(1, 2)};
+  arrival.failures.resize(prng_.Chance(1, 2) ? 0 : prng_.Below(kFailureSlots + 1));
+  uint32_t number = 0;
+  for (FailureRecord& record : arrival.failures) {
+    record = {prng_.Chance(1, 20) ? Number32() | 1U : ++number,
+              static_cast<FailureCause>(prng_.Below(4)), Time(), Number32(), NodeId(Number())};
+    record.SetText({Bytes(20), Bytes(20), Bytes(20), Bytes(20)});
+  }
+  return arrival;
+}
+
+CommandBody RandomValues::OutboxCommand(size_t kind) {
+  const size_t items = prng_.Chance(1, 100) ? kItemsPerCommandMax : prng_.Below(4);
+  switch (kind) {
+    case 29: {
+      CompleteCommand complete = {{JobId(Number()), LeaseToken(Number())},
+                                  static_cast<CompleteMode>(prng_.Below(3))};
+      if (prng_.Chance(1, 4)) complete.delay = Duration();
+      complete.failure = {Bytes(1), Bytes(1), Bytes(1), Bytes(1)};
+      complete.follow_ups = FollowUps();
+      return complete;
+    }
+    case 30: {
+      MoveCommand move = {Bytes(kQueueNameBytesMax),
+                          static_cast<JobState>(prng_.Below(kJobStates))};
+      move.moves.resize(items);
+      for (MoveCommand::Move& one : move.moves) one = {JobId(Number()), Bytes(20)};
+      return move;
+    }
+    case 31: {
+      DeliverCommand deliver = {ShardId(Number32()), ShardId(Number32()), Number()};
+      deliver.arrivals.resize(items);
+      for (Arrival& arrival : deliver.arrivals) arrival = AnyArrival();
+      return deliver;
+    }
+    case 32: {
+      AcknowledgeCommand acknowledge = {ShardId(Number32()), Number(), Number()};
+      acknowledge.receipts.resize(items);
+      for (auto& receipt : acknowledge.receipts) receipt = {{JobId(Number()), Time()}, Code()};
+      return acknowledge;
+    }
+    case 33: {
+      PutOutboxCommand put = {.jobs_max = Number(), .bytes_max = Number()};
+      if (prng_.Chance(1, 2)) put.pause = Duration();
+      return put;
+    }
+    case 34:
+      return CancelBatchCommand{Bytes(kQueueNameBytesMax), Bytes(kBatchNameBytesMax)};
+    default:
+      CHECK_EQ(kind, 35U);
+      return FinishBatchCommand{BatchId(Number()), FollowUps()};
+  }
+}
+
+}  // namespace holdfast
