@@ -186,13 +186,17 @@ class Filler:
             self._node.wait_until(lambda: self._node.call("Manage/GetTask", id=task).get(until))
             return str(task)
 
-        self._enqueue("tasks", job("retried", buried=True), job("moved", buried=True))
-        self._set("full", max_jobs=1)
-        self._enqueue("full", job("fills the queue"))
+        def move_to_full_queue(job_id: str, queue: str) -> str:
+            self._set(queue, max_jobs=1)
+            self._enqueue(queue, job("fills the queue"))
+            return start("TASK_ACTION_MOVE", "error", job_ids=[job_id],
+                         target_queue=self._name(queue), jobs_per_second=100)
+
+        _, cancelled, moved = self._enqueue(
+            "tasks", *(job(body, buried=True) for body in ("retried", "cancelled", "moved")))
         start("TASK_ACTION_RETRY", "end_time", filter={"body_prefix": job("retr")["body"]})
-        move = {"target_queue": self._name("full"), "jobs_per_second": 100}
-        self._node.call("Manage/CancelTask", id=start("TASK_ACTION_MOVE", "error", **move))
-        start("TASK_ACTION_MOVE", "error", **move)
+        self._node.call("Manage/CancelTask", id=move_to_full_queue(cancelled, "also-full"))
+        move_to_full_queue(moved, "full")
 
 
 def flushes(node: JsonNode) -> list[str]:
