@@ -21,6 +21,7 @@ holdfast_package(
         "commands.h",
         "dedup_keys.h",
         "globals.h",
+        "departures.h",
         "group_invariants.h",
         "group_windows.h",
         "job_changes.h",
@@ -45,6 +46,7 @@ holdfast_package(
     deps = [
         "//base:pure",
         "@absl",
+        "@xxhash",
     ],
 )
 

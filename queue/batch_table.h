@@ -62,7 +62,10 @@ class BatchTable {
   // Those that are cancelled and still have jobs.
   const Ids& cancelling() const { return cancelling_; }
   // When the next finished batch goes; Never() if there is none.
-  LogTime Earliest() const { return expiry_.empty() ? LogTime::Never() : expiry_.begin()->first; }
+  LogTime Earliest() const {
+    if (expiry_.empty()) return LogTime::Never();
+    return expiry_.size() > kFinishedMax ? LogTime::FromMicros(1) : expiry_.begin()->first;
+  }
   // Whether a queue's batches can grow by that much.
   bool HasRoom(std::string_view queue, uint64_t bytes) const;
   // The sum of the rows' hashes.
@@ -76,13 +79,17 @@ class BatchTable {
   void Add(BatchNode* batch, JobId job);
   // A job of the batch ends, which may end the batch. The batch may be gone.
   void Leave(BatchId id, JobId job, MemberEnd end, LogTime now);
-  // The row's state and counts change only between these two. Settle may end the batch.
+  // After a change of the row's counts, call Settle, which may end the batch.
   BatchRow& Change(BatchNode* batch);
   void Settle(BatchNode* batch, LogTime now);
+  // REQUIRES: it has not ended.
+  void Close(BatchNode* batch, LogTime now);
+  void Cancel(BatchNode* batch, LogTime now);
   // Its follow-ups are on their way. REQUIRES: it has ended.
   void Finish(BatchNode* batch);
   // Removes at most `room` finished batches whose time is over, and returns how many.
   size_t Collect(LogTime now, size_t room);
+  void Remove(BatchNode* batch);
   void RemoveAllOf(std::string_view queue);
 
   void Restore(BatchId id, const BatchRow& row);
@@ -90,10 +97,9 @@ class BatchTable {
 
  private:
   BatchNode* Insert(BatchId id, BatchRow row);
-  // Enters the batch in all that follows from its row, or takes it out.
+  // Enters the batch in all that follows from its state and size, or takes it out.
   void Index(BatchNode* batch);
   void Unindex(BatchNode* batch);
-  void Remove(BatchNode* batch);
 
   absl::flat_hash_map<BatchId, std::unique_ptr<BatchNode>> by_id_;
   ByName running_;

@@ -1,5 +1,5 @@
 // The order in which things are collected follows from the state alone: queues by (deadline, id),
-// sets by kind and then place, closed holders and purged sets by their names.
+// sets by kind and then place, closed holders, cancelled batches and purged sets by their names.
 
 #include "queue/collect.h"
 
@@ -124,6 +124,7 @@ size_t CollectTime(size_t room, DueOrder order, MachineParts* machine) {
     }
   }
   if (done + visits < room) done += machine->answered.Collect(now, room - done - visits);
+  if (done + visits < room) done += machine->tables.batches.Collect(now, room - done - visits);
   return done;
 }
 
@@ -150,6 +151,20 @@ size_t CollectHolder(const Holder& holder, size_t room, MachineParts* machine) {
   return done;
 }
 
+// Deletes one job of the first cancelled batch.
+void CollectCancelled(MachineParts* machine) {
+  const BatchTable& batches = machine->tables.batches;
+  const SetKey* first = batches.Find(*batches.cancelling().begin())->members.First();
+  CHECK(first != nullptr);
+  JobNode* node = machine->tables.jobs.Find(JobId(first->id));
+  QueueState* queue = machine->tables.queues.FindOwner(node->job);
+  if (queue == nullptr) return machine->lifecycle.DeletePurged(node);
+  if (node->job.state == JobState::kReserved) {
+    machine->lifecycle.NoteEnded(node->job, EndedLease::Why::kDeleted);
+  }
+  machine->lifecycle.Delete(queue, node, MemberEnd::kCancelled);
+}
+
 // Collects one member of the first purged set.
 void CollectPurged(MachineParts* machine) {
   const SetRef ref = machine->tables.purged.First();
@@ -169,6 +184,9 @@ size_t CollectGarbage(size_t room, MachineParts* machine) {
   Holder holder;
   while (done < room && machine->tables.holders.FirstToCollect(&holder)) {
     done += CollectHolder(holder, room - done, machine);
+  }
+  for (; done < room && !machine->tables.batches.cancelling().empty(); ++done) {
+    CollectCancelled(machine);
   }
   PurgedSets& purged = machine->tables.purged;
   if (purged.empty()) return done;

@@ -1,5 +1,7 @@
 #include "queue/command.h"
 
+#include <xxhash.h>
+
 namespace holdfast {
 namespace {
 
@@ -16,6 +18,10 @@ bool IsValidQueueName(std::string_view name) {
     if (!IsNameByte(c)) return false;
   }
   return true;
+}
+
+ShardId ShardOfQueue(std::string_view queue, uint32_t shards) {
+  return ShardId(static_cast<uint32_t>(XXH3_64bits(queue.data(), queue.size()) % shards));
 }
 
 bool IsInScope(std::string_view queue, std::string_view scope) {

@@ -51,6 +51,15 @@ Outcome Execute(const PutCatalogCommand& command, MachineParts* machine);
 Outcome Execute(const PutScheduleCommand& command, MachineParts* machine);
 Outcome Execute(const DeleteScheduleCommand& command, MachineParts* machine);
 Outcome Execute(const TickCommand& command, MachineParts* machine);
+// outbox_commands.cc
+Outcome Execute(const MoveCommand& command, MachineParts* machine);
+Outcome Execute(const DeliverCommand& command, MachineParts* machine);
+Outcome Execute(const AcknowledgeCommand& command, MachineParts* machine);
+Outcome Execute(const PutOutboxCommand& command, MachineParts* machine);
+// follow_ups.cc
+Outcome Execute(const CompleteCommand& command, MachineParts* machine);
+Outcome Execute(const FinishBatchCommand& command, MachineParts* machine);
+Outcome Execute(const CancelBatchCommand& command, MachineParts* machine);
 // collect.cc
 Outcome Execute(const ExpireCommand& command, MachineParts* machine);
 
@@ -61,8 +70,14 @@ Outcome Refused(OutcomeCode code);
 void Summarise(Outcome* outcome);
 // The queue of that name, created if need be. nullptr, and the reason in `code`, if it cannot be.
 QueueState* FindOrCreateQueue(std::string_view name, MachineParts* machine, OutcomeCode* code);
-// One job of an enqueue or a tick.
-ItemOutcome EnqueueOne(QueueState* queue, const JobSpec& spec, MachineParts* machine);
+// False if a field is out of its bounds.
+bool IsValidSpec(const JobSpec& spec);
+// One new job. It joins `batch`, and brings the past of `arrival`, unless these are nullptr.
+ItemOutcome EnqueueOne(QueueState* queue, const JobSpec& spec, MachineParts* machine,
+                       BatchNode* batch = nullptr, const Arrival* arrival = nullptr);
+// kOk, with the job and its queue, if the lease is valid.
+OutcomeCode FindLease(const LeaseRef& lease, const MachineParts& machine, QueueState** queue,
+                      JobNode** node);
 // The state that a kick takes jobs from.
 JobState KickedState(const KickCommand& command, const QueueState& queue);
 

@@ -109,6 +109,7 @@ Outcome Execute(const DeleteQueueCommand& command, MachineParts* machine) {
   }
   if (queue->groups != nullptr) machine->groups.EndAll(queue);
   if (queue->record.schedule_bytes > 0) machine->schedules.RemoveAllOf(command.queue);
+  machine->tables.batches.RemoveAllOf(command.queue);
   machine->tables.queues.Remove(queue);
   return outcome;
 }

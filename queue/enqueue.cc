@@ -1,4 +1,6 @@
 #include <algorithm>
+#include <string>
+#include <string_view>
 #include <utility>
 
 #include "base/mutant.h"
@@ -7,13 +9,6 @@
 
 namespace holdfast {
 namespace {
-
-bool IsValid(const JobSpec& spec) {
-  return spec.delay >= LogDuration() && spec.lease >= LogDuration() && spec.ttl >= LogDuration() &&
-         spec.dedup_key.size() <= kDedupKeyBytesMax && spec.dedup_window >= LogDuration() &&
-         spec.dedup_window <= kDedupWindowMax && spec.group.size() <= kGroupNameBytesMax &&
-         (!spec.past.has_value() || spec.past->delay >= LogDuration());
-}
 
 // The earlier job that a dedup key stands for.
 struct KeyOwner {
@@ -36,6 +31,7 @@ KeyOwner FindKeyOwner(QueueState* queue, const JobSpec& spec, MachineParts* mach
   }
   if (!RepeatReadsJob(spec, entry)) return {.id = entry.job};
   JobNode* node = machine->tables.jobs.Find(entry.job);
+  if (node != nullptr && IsParcel(node->job)) node = nullptr;
   if (node != nullptr && machine->tables.queues.FindOwner(node->job) == nullptr) {
     machine->lifecycle.DeletePurged(std::exchange(node, nullptr));
   }
@@ -131,11 +127,89 @@ Job NewJob(const QueueRecord& queue, const JobSpec& spec, JobId id, LogTime now)
   return job;
 }
 
+// REQUIRES: the job is new, and not linked yet.
+void JoinBatch(BatchNode* batch, Job* job, MachineParts* machine) {
+  BatchTable& batches = machine->tables.batches;
+  if (job->state == JobState::kBuried) {
+    BatchCounts& counts = batches.Change(batch).counts;
+    ++counts.total;
+    ++counts.failed;
+  } else {
+    job->batch = batch->id;
+    batches.Add(batch, job->id);
+  }
+}
+
+Outcome EnqueueAll(const EnqueueCommand& command, QueueState* queue, BatchNode* batch,
+                   MachineParts* machine) {
+  Outcome outcome;
+  outcome.items.reserve(command.jobs.size());
+  for (const JobSpec& spec : command.jobs) {
+    outcome.items.push_back(EnqueueOne(queue, spec, machine, batch));
+  }
+  machine->lifecycle.NoteIdle(queue);
+  Summarise(&outcome);
+  return outcome;
+}
+
+bool IsValidChange(const BatchChange& change) {
+  return !change.name.empty() && change.name.size() <= kBatchNameBytesMax &&
+         change.on_success.size() <= kBatchFollowUpBytesMax &&
+         change.on_end.size() <= kBatchFollowUpBytesMax && change.keep >= LogDuration() &&
+         change.keep <= kBatchKeepMax;
+}
+
+// How much the change adds to the size of a batch.
+uint64_t GrowthOf(const BatchRow& row, const BatchChange& change) {
+  const auto growth = [](const std::string& has, std::string_view gets) {
+    return gets.size() - std::min(gets.size(), has.size());
+  };
+  return growth(row.on_success, change.on_success) + growth(row.on_end, change.on_end);
+}
+
+Outcome EnqueueInBatch(const EnqueueCommand& command, const BatchChange& change,
+                       MachineParts* machine) {
+  if (!IsValidChange(change)) return Refused(OutcomeCode::kInvalidArgument);
+  BatchTable& batches = machine->tables.batches;
+  const LogTime now = machine->now();
+  BatchNode* batch = batches.Find(BatchTable::Name(command.queue, change.name));
+  if (batch != nullptr && batch->row.state == BatchState::kFinished &&
+      batch->row.ended + batch->row.keep <= now) {
+    batches.Remove(std::exchange(batch, nullptr));
+  }
+  Outcome outcome;
+  if (batch != nullptr && batch->row.state != BatchState::kOpen) {
+    if (!command.jobs.empty() || !change.close) return Refused(OutcomeCode::kBatchClosed);
+    outcome.count = static_cast<uint64_t>(batch->row.state);
+    return outcome;
+  }
+  BatchRow row = {
+      .queue = std::string(command.queue), .name = std::string(change.name), .created = now};
+  const uint64_t growth = batch == nullptr ? BatchTable::BytesOf(row) + GrowthOf(row, change)
+                                           : GrowthOf(batch->row, change);
+  if (!batches.HasRoom(command.queue, growth)) return Refused(OutcomeCode::kTooManyBatches);
+  QueueState* const queue = FindOrCreateQueue(command.queue, machine, &outcome.code);
+  if (queue == nullptr) return outcome;
+  if (batch == nullptr) batch = batches.Open(BatchId(machine->globals.DrawVersion()), std::move(row));
+  batches.Amend(batch, change);
+  outcome = EnqueueAll(command, queue, batch, machine);
+  if (change.close && outcome.code == OutcomeCode::kOk) batches.Close(batch, now);
+  outcome.count = static_cast<uint64_t>(batch->row.state);
+  return outcome;
+}
+
 }  // namespace
 
-ItemOutcome EnqueueOne(QueueState* queue, const JobSpec& spec, MachineParts* machine) {
+bool IsValidSpec(const JobSpec& spec) {
+  return spec.delay >= LogDuration() && spec.lease >= LogDuration() && spec.ttl >= LogDuration() &&
+         spec.dedup_key.size() <= kDedupKeyBytesMax && spec.dedup_window >= LogDuration() &&
+         spec.dedup_window <= kDedupWindowMax && spec.group.size() <= kGroupNameBytesMax &&
+         (!spec.past.has_value() || spec.past->delay >= LogDuration());
+}
+
+ItemOutcome EnqueueOne(QueueState* queue, const JobSpec& spec, MachineParts* machine, BatchNode* batch, const Arrival* arrival) {
   ItemOutcome item;
-  if (!IsValid(spec)) {
+  if (!IsValidSpec(spec)) {
     item.code = OutcomeCode::kInvalidArgument;
     return item;
   }
@@ -149,11 +223,13 @@ ItemOutcome EnqueueOne(QueueState* queue, const JobSpec& spec, MachineParts* mac
     return item;
   }
   item.replaced = owner.node != nullptr;
-  if (item.replaced) machine->lifecycle.Delete(queue, owner.node);
+  if (item.replaced) machine->lifecycle.Delete(queue, owner.node, MemberEnd::kCancelled);
   if (owner.in_reserve != nullptr) machine->lifecycle.YieldKey(queue, owner.in_reserve);
   const LogTime now = machine->now();
   JobNode* node = machine->lifecycle.Create(queue, NewJob(queue->record, spec, id, now));
   if (!spec.group.empty()) node->job.group = machine->groups.FindOrCreate(queue, spec.group, id);
+  if (batch != nullptr) JoinBatch(batch, &node->job, machine);
+  if (arrival != nullptr) machine->lifecycle.TakeOver(queue, &node->job, *arrival);
   if (spec.buried) {
     machine->lifecycle.Link(queue, node);
   } else {
@@ -168,17 +244,10 @@ ItemOutcome EnqueueOne(QueueState* queue, const JobSpec& spec, MachineParts* mac
 
 Outcome Execute(const EnqueueCommand& command, MachineParts* machine) {
   if (command.jobs.size() > kItemsPerCommandMax) return Refused(OutcomeCode::kInvalidArgument);
+  if (command.batch.has_value()) return EnqueueInBatch(command, *command.batch, machine);
   OutcomeCode code = OutcomeCode::kOk;
   QueueState* queue = FindOrCreateQueue(command.queue, machine, &code);
-  if (queue == nullptr) return Refused(code);
-  Outcome outcome;
-  outcome.items.reserve(command.jobs.size());
-  for (const JobSpec& spec : command.jobs) {
-    outcome.items.push_back(EnqueueOne(queue, spec, machine));
-  }
-  machine->lifecycle.NoteIdle(queue);
-  Summarise(&outcome);
-  return outcome;
+  return queue == nullptr ? Refused(code) : EnqueueAll(command, queue, nullptr, machine);
 }
 
 }  // namespace holdfast

@@ -129,6 +129,56 @@ void CheckSchedulesOf(const MachineParts& machine) {
   CHECK_EQ(bytes, machine.schedules.bytes());
 }
 
+// (11) Parcels are in lanes, which hold nothing else, and the outbox counts them.
+void CheckOutboxOf(const MachineParts& machine) {
+  const Tables& tables = machine.tables;
+  Outbox::Load load;
+  size_t busy = 0;
+  tables.queues.table().ForEach([&](const QueueState& queue) {
+    CHECK_EQ(queue.record.lane.empty(), !ParseLaneName(queue.record.name).has_value());
+    if (queue.record.lane.empty()) return;
+    CHECK_EQ(queue.live_jobs(), ParcelsIn(queue.record));
+    load.jobs += queue.live_jobs();
+    load.bytes += queue.record.bytes;
+    busy += queue.live_jobs() > 0 ? 1 : 0;
+  });
+  CHECK_EQ(load.jobs, machine.outbox.load().jobs);
+  CHECK_EQ(load.bytes, machine.outbox.load().bytes);
+  for (const auto& [shard, lanes] : machine.outbox.busy_lanes()) busy -= lanes.size();
+  CHECK_EQ(busy, 0u);
+  tables.jobs.ForEach([&](const JobNode& node) {
+    const QueueState* queue = tables.queues.FindOwner(node.job);
+    CHECK_EQ(IsParcel(node.job), queue != nullptr && !queue->record.lane.empty());
+  });
+}
+
+// (12) A batch's pending jobs are its members, and none of them is buried. One that has ended has
+// none.
+void CheckBatchesOf(const Tables& tables) {
+  size_t hot = 0;
+  for (const auto* batches : {&tables.batches.running(), &tables.batches.finished()}) {
+    for (const auto& [name, batch] : *batches) {
+      const BatchRow& row = batch->row;
+      batch->members.CheckInvariants();
+      CHECK_EQ(batch->members.total(), row.counts.pending());
+      CHECK_EQ(row.state >= BatchState::kEnded,
+               row.state != BatchState::kOpen && row.counts.pending() + row.arriving == 0);
+      hot += batch->members.hot();
+    }
+  }
+  tables.jobs.ForEach([&](const JobNode& node) {
+    const BatchNode* batch = tables.FindBatchOf(node.job);
+    if (batch == nullptr) {
+      if (IsInBatch(node.job)) CHECK(tables.queues.FindOwner(node.job) == nullptr);
+      return;
+    }
+    CHECK(node.job.state != JobState::kBuried);
+    CHECK(batch->members.tree().contains(SetKey{0, node.job.id.value()}));
+    --hot;
+  });
+  CHECK_EQ(hot, 0u);
+}
+
 }  // namespace
 
 void Machine::CheckInvariants() const {
@@ -145,6 +195,8 @@ void Machine::CheckInvariants() const {
   CheckPurged(tables);
   CheckGroupInvariants(*parts_);
   CheckSchedulesOf(*parts_);
+  CheckOutboxOf(*parts_);
+  CheckBatchesOf(tables);
   tables.queues.CheckInvariants();
   tables.holders.CheckInvariants();
   parts_->windows.CheckInvariants();

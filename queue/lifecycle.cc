@@ -91,6 +91,18 @@ void Lifecycle::RecordFailure(QueueState* queue, Job* job, FailureCause cause,
   changes_.Recorded(job->id, std::move(record));
 }
 
+void Lifecycle::TakeOver(QueueState* queue, Job* job, const Arrival& arrival) {
+  job->is_letter = arrival.is_letter;
+  for (const FailureRecord& record : arrival.failures) {
+    const auto bytes = static_cast<uint16_t>(record.text().bytes());
+    job->failure_records.count = record.number;
+    job->failure_records.text_bytes[FailureSlotOf(record.number)] = bytes;
+    queue->record.bytes += bytes;
+    changes_.Recorded(job->id, record);
+    if (MutantIs(Mutant::kLetterKeepsAttempts)) job->attempts = job->failures = record.attempt;
+  }
+}
+
 void Lifecycle::MakeReady(QueueState* queue, JobNode* node) {
   SetUnreserved(JobState::kReady, BuriedReason::kNone, LogTime(), &node->job);
   Link(queue, node);
@@ -107,7 +119,13 @@ void Lifecycle::Bury(QueueState* queue, JobNode* node, BuriedReason reason) {
   ++node->job.buries;
   if (globals_->level() >= kLevelOfFailureTotals) ++queue->record.total_buried;
   FreeKey(queue, &node->job);
+  LeaveBatch(&node->job, MemberEnd::kFailed);
   Link(queue, node);
+  if (reason == BuriedReason::kByWorker || queue->record.options.dead_letter_queue.empty()) return;
+  if (reason == BuriedReason::kExpired && MutantIs(Mutant::kLetterForgetsExpiry)) return;
+  if (!node->job.is_letter || MutantIs(Mutant::kLetterGoesInCircles)) {
+    letters_.push_back(node->job.id);
+  }
 }
 
 void Lifecycle::Retry(QueueState* queue, JobNode* node) {
@@ -140,6 +158,7 @@ void Lifecycle::ExpireLease(QueueState* queue, JobNode* node) {
   if (job.last_try) CHECK(tables_->holders.FindRow(job.holder, &holder));
   Unlink(queue, node);
   FreeKeyInReserve(queue, &job);
+  if (MutantIs(Mutant::kExpiredLeaseEndsMember)) LeaveBatch(&job, MemberEnd::kFailed);
   ++job.timeouts;
   ++job.failures;
   ++queue->record.total_timeouts;
@@ -178,20 +197,38 @@ void Lifecycle::ReturnFromClosedHolder(QueueState* queue, JobNode* node) {
 }
 
 void Lifecycle::ExpireJob(QueueState* queue, JobNode* node) {
-  if (queue->record.options.on_expiry == ExpiryAction::kDelete) return Delete(queue, node);
+  if (queue->record.options.on_expiry == ExpiryAction::kDelete) {
+    return Delete(queue, node, MemberEnd::kFailed);
+  }
   Unlink(queue, node);
   Bury(queue, node, BuriedReason::kExpired);
 }
 
-void Lifecycle::Delete(QueueState* queue, JobNode* node) {
+void Lifecycle::TakeOut(QueueState* queue, JobNode* node, MemberEnd end) {
   Unlink(queue, node);
   if (!MutantIs(Mutant::kKeyKeptAfterDelete)) FreeKey(queue, &node->job);
   queue->record.bytes -= CountedBytesOf(node->job);
   if (!MutantIs(Mutant::kCountersNotConserved)) ++queue->record.total_deleted;
   if (HasGroup(node->job)) groups_->Place(queue, node->job.group);
+  LeaveBatch(&node->job, end);
   windows_->Release(queue, 1);
-  Forget(node);
   NoteIdle(queue);
+}
+
+void Lifecycle::Delete(QueueState* queue, JobNode* node, MemberEnd end) {
+  TakeOut(queue, node, end);
+  Forget(node);
+}
+
+void Lifecycle::Transfer(QueueState* queue, JobNode* node, QueueState* to) {
+  TakeOut(queue, node, MemberEnd::kCancelled);
+  tables_->queues.MarkChanged(to);
+  node->job.queue = to->record.id;
+  node->job.group = GroupId();
+  windows_->Keep(to);
+  to->record.bytes += CountedBytesOf(node->job);
+  to->record.idle_since = LogTime();
+  ++to->record.total_enqueued;
 }
 
 JobNode* Lifecycle::BringUpToDate(JobNode* node) {
@@ -254,6 +291,7 @@ void Lifecycle::DeletePurged(JobNode* node) {
     if (!job.holder.none()) tables_->holders.Remove(job.holder, job);
     NoteEnded(job, EndedLease::Why::kPurged);
   }
+  if (!MutantIs(Mutant::kPurgedMembersHang)) LeaveBatch(&node->job, MemberEnd::kCancelled);
   Forget(node);
 }
 

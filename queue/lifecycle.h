@@ -25,6 +25,7 @@
 
 #include "base/types.h"
 #include "queue/change_sink.h"
+#include "queue/command.h"
 #include "queue/dedup_keys.h"
 #include "queue/ended_lease.h"
 #include "queue/failure_record.h"
@@ -52,6 +53,8 @@ class Lifecycle {
   // Adds a failure record, if the shard's level has them. REQUIRES: the job is unlinked and still
   // reserved; text.fits().
   void RecordFailure(QueueState* queue, Job* job, FailureCause cause, const FailureText& text = {});
+  // Gives a new, unlinked job what it keeps from its last queue.
+  void TakeOver(QueueState* queue, Job* job, const Arrival& arrival);
   // Ends the job's unique key, if it holds one. REQUIRES: the job is unlinked.
   void FreeKey(QueueState* queue, Job* job) {
     if (!HoldsKey(*job)) return;
@@ -82,7 +85,10 @@ class Lifecycle {
   void ReturnFromClosedHolder(QueueState* queue, JobNode* node);
   // Its ttl has ended: deleted or buried, as the queue's options say.
   void ExpireJob(QueueState* queue, JobNode* node);
-  void Delete(QueueState* queue, JobNode* node);
+  void Delete(QueueState* queue, JobNode* node, MemberEnd end);
+  // It counts as deleted in its queue, and loses its group, batch and key. It is then an unlinked
+  // job of `to`.
+  void Transfer(QueueState* queue, JobNode* node, QueueState* to);
   // Applies everything that time and closed holders have done to the job, however far collecting
   // has come. Returns nullptr if `node` is, or if the job has ended.
   JobNode* BringUpToDate(JobNode* node);
@@ -108,11 +114,22 @@ class Lifecycle {
   // Leases that have expired since this object was made.
   uint64_t timeouts() const { return timeouts_; }
 
+  // The jobs that were buried since the last call, and that may become dead letters.
+  bool has_letters() const { return !letters_.empty(); }
+  std::vector<JobId> TakeLetters() { return std::exchange(letters_, {}); }
+
   // Reports each changed job.
   void DrainChanges(ChangeSink* sink) { changes_.Drain(sink); }
   const JobChanges& changes() const { return changes_; }
 
  private:
+  // The queue no longer has the job, which stays in memory.
+  void TakeOut(QueueState* queue, JobNode* node, MemberEnd end);
+  // REQUIRES: the job is unlinked, or purged.
+  void LeaveBatch(Job* job, MemberEnd end) {
+    if (!IsInBatch(*job)) return;
+    tables_->batches.Leave(std::exchange(job->batch, BatchId()), job->id, end, globals_->now());
+  }
   // An ended job, in no set any more, leaves memory.
   void Forget(JobNode* node);
 
@@ -123,6 +140,7 @@ class Lifecycle {
   JobGroups* const groups_;
   JobChanges changes_;
   std::vector<EndedLease> ended_leases_;
+  std::vector<JobId> letters_;
   uint64_t timeouts_ = 0;
 };
 

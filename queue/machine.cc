@@ -5,7 +5,9 @@
 #include <optional>
 #include <utility>
 
+#include "base/mutant.h"
 #include "queue/commands.h"
+#include "queue/departures.h"
 #include "queue/group_rules.h"
 #include "queue/machine_parts.h"
 #include "queue/needs.h"
@@ -19,6 +21,7 @@ namespace {
 Outcome ExecuteNew(const Command& command, RequestShare share, MachineParts* machine) {
   Outcome outcome =
       std::visit([=](const auto& body) { return Execute(body, machine); }, command.body);
+  if (machine->lifecycle.has_letters()) SendLetters(machine);
   machine->answered.Keep(command.request, share, outcome, machine->now());
   machine->windows.EvictOutsideIfMany();
   return outcome;
@@ -38,6 +41,7 @@ const PagedSet::Tree* HotJobsOf(const SetRef& ref, const Tables& tables) {
 
 MachineParts::MachineParts(const Machine::Options& options)
     : globals(options.shard, options.shards),
+      outbox(options.shard, options.shards),
       dedups(&tables),
       windows({.window_jobs_max = options.window_jobs_max,
                .window_jobs_low = options.window_jobs_low,
@@ -51,12 +55,12 @@ bool MachineParts::IsJobKnown(JobId id) const {
 }
 
 LogTime MachineParts::NextDeadline() const {
-  return std::min(tables.queues.deadlines().Earliest(), answered.Earliest());
+  return std::min({tables.queues.deadlines().Earliest(), answered.Earliest(), tables.batches.Earliest()});
 }
 
 bool MachineParts::HasGarbage() const {
   Holder holder;
-  return !tables.purged.empty() || tables.holders.FirstToCollect(&holder);
+  return !tables.purged.empty() || !tables.batches.cancelling().empty() || tables.holders.FirstToCollect(&holder);
 }
 
 Machine::Machine(const Options& options) : parts_(std::make_unique<MachineParts>(options)) {}
@@ -71,6 +75,9 @@ Needs Machine::NeedsOf(const Command& command, LogTime now) const {
 Outcome Machine::Apply(const Command& command, LogTime now) {
   parts_->globals.AdvanceTo(now);
   parts_->scope = command.scope;
+  if (MutantIs(Mutant::kCompleteRepeated) && std::holds_alternative<CompleteCommand>(command.body)) {
+    return ExecuteNew({.request = {}, .body = command.body}, RequestShare(), parts_.get());
+  }
   // A repeat's jobs may not be loaded, but then its share is not used.
   const bool has_share = command.request.has_digest() && level() >= kLevelOfRequestShares;
   const RequestShare share = has_share ? ShareOf(command.body, *parts_) : RequestShare();
@@ -108,7 +115,7 @@ const Job* Machine::FindHotJob(JobId id) const {
 bool Machine::IsJobKnown(JobId id) const { return parts_->IsJobKnown(id); }
 
 bool Machine::IsAlive(const Job& job) const {
-  return parts_->tables.queues.FindOwner(job) != nullptr;
+  return !IsParcel(job) && parts_->tables.queues.FindOwner(job) != nullptr;
 }
 
 SetRef Machine::StateSet(QueueId id, JobState state) const {
@@ -158,7 +165,8 @@ const Job* Machine::Front(const SetRef& ref, bool* cold) const {
 // --- Queries: queues.
 
 const QueueRecord* Machine::FindQueue(std::string_view name) const {
-  const QueueState* queue = parts_->tables.queues.Find(name);
+  const QueueTable& table = parts_->tables.queues.table();
+  const QueueState* queue = name.starts_with(kLaneMark) ? table.FindLane(name) : table.Find(name);
   return queue == nullptr ? nullptr : &queue->record;
 }
 
@@ -202,6 +210,11 @@ Machine::Totals Machine::totals() const {
   totals.holders = tables.holders.size();
   totals.requests = parts_->answered.unique().size();
   totals.sessions = parts_->answered.sessions().size();
+  totals.parcels = parts_->outbox.load().jobs;
+  totals.jobs_by_state[static_cast<int>(JobState::kBuried)] -= totals.parcels;
+  totals.parcel_bytes = parts_->outbox.load().bytes;
+  totals.outbox_traffic = parts_->outbox.row().traffic;
+  totals.running_batches = tables.batches.running().size();
   return totals;
 }
 
@@ -214,6 +227,8 @@ uint64_t Machine::StateHash() const {
   // States from before there were such records keep their hash.
   if (cluster_record().version > 0) hash.Add(HashOf(cluster_record()), 0);
   if (parts.globals.row().last_version > 0) hash.Add(parts.catalog.hash(), parts.schedules.hash());
+  const uint64_t travel = parts.outbox.hash() + parts.tables.batches.Hash();
+  if (travel != 0) hash.Add(0, travel);
   return hash.Finish();
 }
 

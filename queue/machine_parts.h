@@ -1,12 +1,13 @@
 // The parts that Machine is made of. Commands are functions on top of them (commands.h).
 //
-//     commands            enqueue, reserve, settle, kick, control, collect, schedule_commands
+//     commands            enqueue, reserve, settle, kick, control, collect, schedule_commands,
+//                         outbox_commands, follow_ups
 //     Lifecycle           a job's moves between its states
 //     JobGroups           what follows for a job's group
 //     Windows             which jobs and groups are in memory
 //     DedupKeys           dedup keys as they come and go
-//     Tables              jobs, groups, queues, holders and purged sets in memory
-//     Globals, ClusterRecord, Catalog, ScheduleTable, AnsweredRequests
+//     Tables              jobs, groups, queues, holders, purged sets and batches in memory
+//     Globals, ClusterRecord, Catalog, ScheduleTable, AnsweredRequests, Outbox
 //
 // A part uses only parts below it.
 //
@@ -16,6 +17,7 @@
 #define HOLDFAST_QUEUE_MACHINE_PARTS_H_
 
 #include <string_view>
+#include <vector>
 
 #include "base/types.h"
 #include "queue/answered_requests.h"
@@ -26,6 +28,7 @@
 #include "queue/job_groups.h"
 #include "queue/lifecycle.h"
 #include "queue/machine.h"
+#include "queue/outbox.h"
 #include "queue/schedule_table.h"
 #include "queue/tables.h"
 #include "queue/windows.h"
@@ -40,10 +43,11 @@ struct MachineParts {
   LogTime now() const { return globals.now(); }
   // True if the job is in memory or known not to exist: no durable row need be read.
   bool IsJobKnown(JobId id) const;
-  // A job that the current command names; nullptr if it is not in memory or not in scope.
+  // A job that the current command names; nullptr if it is not in memory, not in scope, or a parcel.
   JobNode* FindNamedJob(JobId id) const {
     JobNode* const node = tables.jobs.Find(id);
-    if (scope.empty() || node == nullptr) return node;
+    if (node == nullptr || IsParcel(node->job)) return nullptr;
+    if (scope.empty()) return node;
     const QueueState* const queue = tables.queues.Find(node->job.queue);
     return queue != nullptr && IsInScope(queue->record.name, scope) ? node : nullptr;
   }
@@ -56,12 +60,14 @@ struct MachineParts {
   Catalog catalog;
   ScheduleTable schedules;
   AnsweredRequests answered;
+  Outbox outbox;
   Tables tables;
   DedupKeys dedups;
   Windows windows;
   JobGroups groups;
   Lifecycle lifecycle;
   std::string_view scope;  // of the current command; valid only within Machine::Apply
+  std::vector<JobId> last_arrivals;  // see TravelQueries
 };
 
 }  // namespace holdfast

@@ -100,6 +100,36 @@ void NeedFor(const TickCommand& command, LogTime, const MachineParts& machine, N
   NeedGroup(*queue, *command.job, machine, needs);
 }
 
+// For a job that may be enqueued in this shard.
+void NeedKeyAndGroup(const AddressedJob& job, const MachineParts& machine, Needs* needs) {
+  if (job.spec.dedup_key.empty() && job.spec.group.empty()) return;
+  const QueueState* queue = machine.tables.queues.Find(job.queue);
+  if (queue == nullptr) return;
+  NeedKey(*queue, job.spec, machine, needs);
+  NeedGroup(*queue, job.spec, machine, needs);
+}
+
+void NeedFor(const CompleteCommand& command, LogTime, const MachineParts& machine, Needs* needs) {
+  NeedJob(command.held.job, machine, needs);
+  for (const AddressedJob& job : command.follow_ups) NeedKeyAndGroup(job, machine, needs);
+}
+
+void NeedFor(const FinishBatchCommand& command, LogTime, const MachineParts& machine, Needs* needs) {
+  for (const AddressedJob& job : command.follow_ups) NeedKeyAndGroup(job, machine, needs);
+}
+
+void NeedFor(const DeliverCommand& command, LogTime, const MachineParts& machine, Needs* needs) {
+  for (const Arrival& arrival : command.arrivals) NeedKeyAndGroup(arrival.job, machine, needs);
+}
+
+void NeedFor(const MoveCommand& command, LogTime, const MachineParts& machine, Needs* needs) {
+  for (const MoveCommand::Move& move : command.moves) NeedJob(move.job, machine, needs);
+}
+
+void NeedFor(const AcknowledgeCommand& command, LogTime, const MachineParts& machine, Needs* needs) {
+  for (const auto& receipt : command.receipts) NeedJob(receipt.parcel.job, machine, needs);
+}
+
 void NeedFor(const ReserveCommand& command, LogTime now, const MachineParts& machine,
              Needs* needs) {
   if (command.max == 0 || command.max > kItemsPerCommandMax) return;
@@ -148,6 +178,14 @@ void NeedFor(const ExpireCommand& command, LogTime now, const MachineParts& mach
     const SetRef ref{SetKind::kHeld, QueueId(), 0, holder};
     machine.windows.NeedFirst(ref, *held, std::min<uint64_t>(held->total(), room), needs);
     left -= std::min<uint64_t>(left, std::max<uint64_t>(held->total(), 1));
+  }
+  left = room;
+  for (const BatchId id : tables.batches.cancelling()) {
+    if (left == 0) break;
+    const PagedSet& members = tables.batches.Find(id)->members;
+    const SetRef ref = {.kind = SetKind::kBatch, .batch = id};
+    machine.windows.NeedFirst(ref, members, std::min<uint64_t>(members.total(), room), needs);
+    left -= std::min<uint64_t>(left, members.total());
   }
   left = room;
   size_t visited = 0;

@@ -47,6 +47,9 @@ struct LaneEnds {
 std::string LaneName(const LaneEnds& ends);
 // nullopt unless this is a lane's name, with two valid queue names.
 std::optional<LaneEnds> ParseLaneName(std::string_view name);
+inline uint64_t ParcelsIn(const QueueRecord& lane) {
+  return lane.counts[static_cast<int>(JobState::kBuried)];
+}
 
 class Outbox {
  public:
@@ -78,6 +81,7 @@ class Outbox {
     changed_ = true;
     return row_;
   }
+  // Counts as traffic.
   void PutChannel(ShardId peer, ChannelRow row);
   // Parcels have entered or left a lane, whose record counts them already.
   void Entered(const QueueRecord& lane, const Load& load);

@@ -13,16 +13,16 @@ QueueState* QueueTable::Insert(const QueueRecord& record) {
   const bool new_id = by_id_.emplace(record.id, std::move(owned)).second;
   CHECK(new_id);
   const std::string_view name = queue->record.name;
-  const bool new_name = by_name_.emplace(name, queue).second;
+  const bool new_name = (record.lane.empty() ? by_name_ : lanes_).emplace(name, queue).second;
   CHECK(new_name);
-  names_.insert(name);
+  if (record.lane.empty()) names_.insert(name);
   return queue;
 }
 
 void QueueTable::Remove(QueueState* queue) {
   const std::string_view name = queue->record.name;
   names_.erase(name);
-  by_name_.erase(name);
+  (queue->record.lane.empty() ? by_name_ : lanes_).erase(name);
   const QueueId id = queue->record.id;
   by_id_.erase(id);
 }

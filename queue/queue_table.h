@@ -1,4 +1,5 @@
-// The queues of one shard, by name and by id.
+// The queues of one shard, by name and by id. The lanes of the outbox are queues too, but only
+// FindLane, their ids and ForEach show them.
 //
 // Bounds: about 130 bytes a queue beyond its QueueState.
 // Thread-safety: thread-compatible. Ownership: owns the states; one stays where it is until it is
@@ -21,7 +22,12 @@ namespace holdfast {
 
 class QueueTable {
  public:
-  size_t size() const { return by_id_.size(); }
+  size_t size() const { return by_name_.size(); }
+  size_t lanes() const { return lanes_.size(); }
+  QueueState* FindLane(std::string_view name) const {
+    const auto it = lanes_.find(name);
+    return it == lanes_.end() ? nullptr : it->second;
+  }
   QueueState* Find(std::string_view name) const {
     const auto it = by_name_.find(name);
     return it == by_name_.end() ? nullptr : it->second;
@@ -47,6 +53,7 @@ class QueueTable {
   absl::flat_hash_map<QueueId, std::unique_ptr<QueueState>> by_id_;
   // The keys point into the records.
   absl::flat_hash_map<std::string_view, QueueState*, StringHash, StringEqual> by_name_;
+  absl::flat_hash_map<std::string_view, QueueState*, StringHash, StringEqual> lanes_;
   absl::btree_set<std::string_view> names_;
 };
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "queue/outbox.h"
 #include "queue/state_hash.h"
 
 namespace holdfast {
@@ -13,6 +14,7 @@ QueueState* Queues::Create(QueueId id, std::string_view name, LogTime now) {
   record.id = id;
   record.name = std::string(name);
   record.created = now;
+  if (name.starts_with(kLaneMark)) record.lane.Mutable();
   QueueState* queue = table_.Insert(record);
   MarkChanged(queue);
   return queue;

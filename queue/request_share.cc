@@ -25,6 +25,8 @@ RequestShare ShareOf(const CommandBody& command, const MachineParts& machine) {
       if (!body.queues.empty()) return body.queues.front();
     } else if constexpr (requires { body.leases; }) {
       if (!body.leases.empty()) return QueueNameOfJob(body.leases.front().job, machine);
+    } else if constexpr (requires { body.held; }) {
+      return QueueNameOfJob(body.held.job, machine);
     } else if constexpr (requires { body.jobs; }) {
       if (!body.jobs.empty()) return QueueNameOfJob(body.jobs.front(), machine);
     } else if constexpr (requires { body.job; }) {

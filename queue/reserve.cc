@@ -45,7 +45,9 @@ Grant Lease(QueueState* queue, JobNode* node, const Holder& holder, LogDuration 
     TakeToken(machine->now(), &queue->record);
     machine->tables.queues.LowerDeadline(queue, NextLimitChange(queue->record));
   }
-  return Grant{job, queue->record.name};
+  Grant grant = {job, queue->record.name};
+  if (const BatchNode* batch = machine->tables.FindBatchOf(job)) grant.batch = batch->row.name;
+  return grant;
 }
 
 // What is left of the plan for a queue that has groups.

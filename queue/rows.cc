@@ -58,6 +58,9 @@ void Machine::Restore(const QueueRecord& record) {
     PagedSet* set = queue->FindSet(kind);
     if (set->total() > 0) parts_->windows.WantRefill(queue->ref(kind), set);
   }
+  if (!record.lane.empty() && ParcelsIn(record) > 0) {
+    parts_->outbox.Entered(record, {.jobs = ParcelsIn(record), .bytes = record.bytes});
+  }
   if (record.groups->turns > 0) {
     parts_->windows.WantRefill(queue->ref(SetKind::kTurns), &queue->groups->turns);
   }
@@ -84,6 +87,12 @@ void Machine::Restore(const SmallRowKey& key, const SmallRow& row) {
     parts.catalog.Restore(entry->key, std::get<CatalogRow>(row));
   } else if (const auto* schedule = std::get_if<ScheduleKey>(&key)) {
     parts.schedules.Restore(*schedule, std::get<ScheduleRow>(row));
+  } else if (std::holds_alternative<OutboxKey>(key)) {
+    parts.outbox.Restore(std::get<OutboxRow>(row));
+  } else if (const auto* channel = std::get_if<ChannelKey>(&key)) {
+    parts.outbox.Restore(channel->peer, std::get<ChannelRow>(row));
+  } else if (const auto* batch = std::get_if<BatchKey>(&key)) {
+    parts.tables.batches.Restore(batch->batch, std::get<BatchRow>(row));
   } else {
     parts.tables.purged.Restore(std::get<GraveKey>(key).set, std::get<GraveRow>(row));
   }
@@ -107,6 +116,8 @@ void Machine::DrainChanges(ChangeSink* sink) {
   for (const ScheduleKey& key : parts.schedules.TakeChanged()) {
     ReportRow(key, parts.schedules.Find(key), sink);
   }
+  parts.outbox.DrainChanges(sink);
+  parts.tables.batches.DrainChanges(sink);
   ReportPurged(&parts.tables.purged, sink);
   parts.windows.ForgetAbsent();
 }

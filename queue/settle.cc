@@ -12,19 +12,6 @@
 namespace holdfast {
 namespace {
 
-OutcomeCode FindLease(const LeaseRef& lease, const MachineParts& machine, QueueState** queue,
-                      JobNode** node) {
-  *node = machine.FindNamedJob(lease.job);
-  if (*node == nullptr) return OutcomeCode::kJobNotFound;
-  const Job& job = (*node)->job;
-  *queue = machine.tables.queues.FindOwner(job);
-  if (*queue == nullptr) return OutcomeCode::kJobNotFound;
-  const bool its_lease = job.token == lease.token || MutantIs(Mutant::kLeaseSurvivesToken);
-  const bool valid = job.state == JobState::kReserved && its_lease && machine.now() < job.due &&
-                     !machine.tables.holders.IsClosed(job.holder);
-  return valid ? OutcomeCode::kOk : OutcomeCode::kLeaseInvalid;
-}
-
 // Calls `settle(queue, node, item)` for the job of each valid lease.
 template <class Settle>
 Outcome SettleEach(const LeaseRefs& leases, MachineParts* machine, Settle settle) {
@@ -46,11 +33,24 @@ Outcome SettleEach(const LeaseRefs& leases, MachineParts* machine, Settle settle
 
 }  // namespace
 
+OutcomeCode FindLease(const LeaseRef& lease, const MachineParts& machine, QueueState** queue,
+                      JobNode** node) {
+  *node = machine.FindNamedJob(lease.job);
+  if (*node == nullptr) return OutcomeCode::kJobNotFound;
+  const Job& job = (*node)->job;
+  *queue = machine.tables.queues.FindOwner(job);
+  if (*queue == nullptr) return OutcomeCode::kJobNotFound;
+  const bool its_lease = job.token == lease.token || MutantIs(Mutant::kLeaseSurvivesToken);
+  const bool valid = job.state == JobState::kReserved && its_lease && machine.now() < job.due &&
+                     !machine.tables.holders.IsClosed(job.holder);
+  return valid ? OutcomeCode::kOk : OutcomeCode::kLeaseInvalid;
+}
+
 Outcome Execute(const DeleteCommand& command, MachineParts* machine) {
   Lifecycle& lifecycle = machine->lifecycle;
   const auto remove = [&](QueueState* queue, JobNode* node, ItemOutcome*) {
     lifecycle.NoteSettled(node->job);
-    lifecycle.Delete(queue, node);
+    lifecycle.Delete(queue, node, MemberEnd::kDone);
   };
   return SettleEach(command.leases, machine, remove);
 }
@@ -174,7 +174,7 @@ Outcome Execute(const DeleteJobCommand& command, MachineParts* machine) {
     } else {
       const Job& job = node->job;
       if (job.state == JobState::kReserved) lifecycle.NoteEnded(job, EndedLease::Why::kDeleted);
-      lifecycle.Delete(machine->tables.queues.FindOwner(job), node);
+      lifecycle.Delete(machine->tables.queues.FindOwner(job), node, MemberEnd::kCancelled);
     }
     outcome.items.push_back(item);
   }

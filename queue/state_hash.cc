@@ -108,6 +108,9 @@ uint64_t HashOf(const Job& job) {
   if (job.losses != 0 || job.last_try) hash.Add(job.losses, job.last_try);
   if (job.charged != LogTime()) hash.Add(Bits(job.charged), 0);
   if (HasGroup(job)) hash.Add(0, job.group.value());
+  if (job.batch != BatchId() || IsParcel(job) || job.is_letter) {
+    hash.Add(job.batch.value(), Pair(static_cast<uint32_t>(job.travel), job.is_letter ? 3 : 2));
+  }
   const FailureTally& tally = job.failure_records;
   for (uint32_t slot = 0; slot < tally.kept(); ++slot)
     hash.Add(tally.count, tally.text_bytes[slot]);
@@ -133,6 +136,10 @@ uint64_t HashOf(const QueueRecord& record) {
   if (HasLevel5Fields(record)) AddLevel5Fields(record, &hash);
   AddLaterOptions(record.options, &hash);
   if (!record.groups.empty()) AddGroupTotals(*record.groups, &hash);
+  if (!record.lane.empty()) {
+    hash.Add(Bits(record.lane->waiting_since), Bits(record.lane->arrived))
+        .Add(static_cast<uint64_t>(record.lane->refusal), 0);
+  }
   return hash.Finish();
 }
 
@@ -172,7 +179,7 @@ uint64_t HashOf(const Outcome& outcome) {
   for (const ItemOutcome& item : outcome.items) {
     const uint64_t flags =
         (static_cast<uint64_t>(item.code) << 16) | (static_cast<uint64_t>(item.state) << 8) |
-        (static_cast<uint64_t>(item.state_known) << 2) |
+        (static_cast<uint64_t>(item.is_parcel) << 3) | (static_cast<uint64_t>(item.state_known) << 2) |
         (static_cast<uint64_t>(item.replaced) << 1) | static_cast<uint64_t>(item.deduplicated);
     hash.Add(flags, item.job.value()).Add(Bits(item.due), 0);
   }
@@ -244,6 +251,32 @@ uint64_t HashOf(const ScheduleKey& key, const ScheduleRow& row) {
       .Add(Bits(row.shift), Bits(row.last_tick))
       .Add(row.last_job.value(), row.runs)
       .Add(row.missed, row.skipped)
+      .Finish();
+}
+
+uint64_t HashOf(const OutboxRow& row) {
+  return RecordHash(17)
+      .Add(row.jobs_max, row.bytes_max)
+      .Add(Bits(row.last_departure), Bits(row.paused_until))
+      .Add(row.traffic, 0)
+      .Finish();
+}
+
+uint64_t HashOf(ShardId peer, const ChannelRow& row) {
+  return RecordHash(18).Add(peer.value(), row.acknowledged).Add(HashOf(row.received), 0).Finish();
+}
+
+uint64_t HashOf(BatchId id, const BatchRow& row) {
+  return RecordHash(19)
+      .Add(row.queue)
+      .Add(row.name)
+      .Add(id.value(), Pair(static_cast<uint32_t>(row.state), row.cancel_requested ? 1 : 0))
+      .Add(row.counts.total, row.counts.done)
+      .Add(row.counts.failed, row.counts.cancelled)
+      .Add(row.arriving, Bits(row.keep))
+      .Add(Bits(row.created), Bits(row.ended))
+      .Add(row.on_success)
+      .Add(row.on_end)
       .Finish();
 }
 

@@ -4,6 +4,10 @@ namespace holdfast {
 
 PagedSet* Tables::FindSet(const SetRef& ref) {
   if (ref.kind == SetKind::kHeld) return holders.FindSet(ref.holder);
+  if (ref.kind == SetKind::kBatch) {
+    BatchNode* batch = batches.Find(ref.batch);
+    return batch == nullptr ? nullptr : &batch->members;
+  }
   if (HasJobsOfGroup(ref.kind)) {
     GroupNode* group = ref.kind == SetKind::kGroupReady ? FindGroupOf(ref) : nullptr;
     return group == nullptr ? nullptr : &group->ready;

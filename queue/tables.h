@@ -1,5 +1,5 @@
-// What the machine has in memory: jobs, groups, queues, holders and purged sets, and the ordered
-// set that a name stands for.
+// What the machine has in memory: jobs, groups, queues, holders, purged sets and batches, and the
+// ordered set that a name stands for.
 //
 // Thread-safety: thread-compatible.
 
@@ -7,6 +7,7 @@
 #define HOLDFAST_QUEUE_TABLES_H_
 
 #include "base/types.h"
+#include "queue/batch_table.h"
 #include "queue/dedup_table.h"
 #include "queue/group_table.h"
 #include "queue/holder_table.h"
@@ -24,6 +25,7 @@ struct Tables {
   Queues queues;
   HolderTable holders;
   PurgedSets purged;
+  BatchTable batches;
 
   // The set of that name, live or purged; nullptr if it has no members, cold ones included. Of a
   // group's jobs, only the ready ones are such a set, and only while the group is in memory.
@@ -33,6 +35,10 @@ struct Tables {
   }
   // The group of a set of its jobs; nullptr if it is cold, or a purge has ended the set.
   GroupNode* FindGroupOf(const SetRef& ref) const;
+  // nullptr if the job is in no batch, or its batch has gone with its queue.
+  BatchNode* FindBatchOf(const Job& job) const {
+    return IsInBatch(job) ? batches.Find(job.batch) : nullptr;
+  }
   // The dedup keys of a queue, live or deleted; nullptr if it has none.
   DedupTable* FindDedups(QueueId queue);
   // Starts the cache misses for looking up a set's first jobs, so that they overlap.

@@ -6,6 +6,7 @@
 #define HOLDFAST_QUEUE_TRAVEL_QUERIES_H_
 
 #include <string_view>
+#include <vector>
 
 #include "queue/batch_table.h"
 #include "queue/job.h"
@@ -23,6 +24,9 @@ class TravelQueries {
   const BatchTable& batches() const;
   // Empty unless the job is in a batch.
   std::string_view BatchNameOf(const Job& job) const;
+  // Right after a DeliverCommand that was not replayed: the job that each arrival became, or 0.
+  // Empty if the command enqueued nothing because it was a repeat or was refused.
+  const std::vector<JobId>& last_arrivals() const;
 
  private:
   const MachineParts* parts_;

@@ -47,7 +47,7 @@ class Windows {
   JobNode* Create(QueueState* queue, const Job& job);
   // The job's latest change is not durable, so it stays in memory.
   void KeepUntilFlushed(JobNode* node) { SetUnflushed(node, true); }
-  // A new group of the queue is in memory.
+  // A new group of the queue is in memory, or a job from another queue.
   void Keep(QueueState* queue) { hot_queues_.AddJob(queue); }
   // So many hot jobs or groups of the queue are no longer live.
   void Release(QueueState* queue, size_t jobs) { hot_queues_.RemoveJobs(queue, jobs); }

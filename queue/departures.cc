@@ -1,0 +1,149 @@
+#include "queue/departures.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/mutant.h"
+#include "queue/commands.h"
+#include "queue/outbox.h"
+
+namespace holdfast {
+namespace {
+
+// Up to this many lanes, an empty one lingers as a queue does. Most are used again soon.
+constexpr size_t kLingeringLanesMax = 1024;
+
+QueueState* FindOrCreateLane(const LaneEnds& ends, MachineParts* machine) {
+  Queues& queues = machine->tables.queues;
+  const std::string name = LaneName(ends);
+  QueueState* lane = queues.table().FindLane(name);
+  if (lane == nullptr) lane = queues.Create(machine->globals.DrawQueueId(), name, machine->now());
+  queues.MarkChanged(lane);
+  if (lane->live_jobs() == 0) lane->record.lane.Mutable().waiting_since = machine->now();
+  return lane;
+}
+
+// REQUIRES: the lane counts the job's bytes, and the job is in no set.
+void EnterLane(QueueState* lane, JobNode* node, MachineParts* machine) {
+  LogTime& last = machine->outbox.Change().last_departure;
+  last = std::max(machine->now(), last + LogDuration::Micros(1));
+  Job& job = node->job;
+  job.state = JobState::kBuried;
+  if (job.travel != Travel::kLetter) job.buried_reason = BuriedReason::kByWorker;
+  job.due = last;
+  machine->lifecycle.Link(lane, node);
+  machine->outbox.Entered(lane->record, {.jobs = 1, .bytes = CountedBytesOf(job)});
+}
+
+// The mutant.
+bool BuryLetterAgain(QueueState* lane, JobNode* node, MachineParts* machine) {
+  const std::optional<LaneEnds> ends = ParseLaneName(lane->record.name);
+  QueueState* const source = ends ? machine->tables.queues.Find(ends->source) : nullptr;
+  if (node->job.travel != Travel::kLetter || source == nullptr) return false;
+  machine->lifecycle.Transfer(lane, node, source);
+  node->job.travel = Travel::kNone;
+  machine->lifecycle.Link(source, node);
+  return true;
+}
+
+}  // namespace
+
+void Depart(QueueState* queue, JobNode* node, std::string_view target, Travel travel,
+            MachineParts* machine) {
+  QueueState* const lane =
+      FindOrCreateLane({.target = target, .source = queue->record.name}, machine);
+  machine->lifecycle.Transfer(queue, node, lane);
+  Job& job = node->job;
+  const LogTime now = machine->now();
+  job.travel = travel;
+  job.delay = job.state == JobState::kDelayed ? job.due - now : LogDuration();
+  if (job.expires <= now) job.expires = LogTime::Never();
+  EnterLane(lane, node, machine);
+}
+
+void SendLetters(MachineParts* machine) {
+  for (const JobId id : machine->lifecycle.TakeLetters()) {
+    JobNode* const node = machine->tables.jobs.Find(id);
+    if (node == nullptr || node->job.state != JobState::kBuried || IsParcel(node->job)) continue;
+    QueueState* const queue = machine->tables.queues.FindOwner(node->job);
+    const std::string& target = queue->record.options.dead_letter_queue;
+    if (machine->outbox.HasRoom(target)) Depart(queue, node, target, Travel::kLetter, machine);
+  }
+}
+
+bool CanArrive(const AddressedJob& job) {
+  return IsValidQueueName(job.queue) && IsValidSpec(job.spec) && !job.spec.past.has_value();
+}
+
+ItemOutcome Arrive(const AddressedJob& job, BatchNode* batch, const Arrival* arrival,
+                   MachineParts* machine) {
+  ItemOutcome item;
+  if (batch != nullptr && batch->row.cancel_requested) {
+    BatchCounts& counts = machine->tables.batches.Change(batch).counts;
+    ++counts.total;
+    ++counts.cancelled;
+    item.deduplicated = true;
+    return item;
+  }
+  QueueState* const queue = FindOrCreateQueue(job.queue, machine, &item.code);
+  if (queue == nullptr) return item;
+  item = EnqueueOne(queue, job.spec, machine, batch, arrival);
+  machine->lifecycle.NoteIdle(queue);
+  return item;
+}
+
+ItemOutcome AddFollowUp(const AddressedJob& job, std::string_view source, BatchNode* batch,
+                        MachineParts* machine) {
+  const Outbox& outbox = machine->outbox;
+  ItemOutcome item;
+  if (ShardOfQueue(job.queue, outbox.shards()) == outbox.shard()) {
+    // It must not pass earlier jobs that are still on their way.
+    if (!outbox.HasParcelsFor(job.queue)) {
+      const ItemOutcome arrived = Arrive(job, batch, nullptr, machine);
+      if (arrived.code == OutcomeCode::kOk) return arrived;
+    }
+  } else if (MutantIs(Mutant::kCompleteHalfTheTargets)) {
+    item.deduplicated = true;
+    return item;
+  }
+  QueueState* const lane = FindOrCreateLane({.target = job.queue, .source = source}, machine);
+  Job parcel;
+  parcel.id = machine->globals.DrawJobId();
+  parcel.queue = lane->record.id;
+  parcel.travel = Travel::kFollowUp;
+  parcel.created = machine->now();
+  parcel.expires = LogTime::Never();
+  parcel.payload_size_bytes = static_cast<uint32_t>(job.bytes.size());
+  parcel.payload_digest = job.digest;
+  if (batch != nullptr) {
+    parcel.batch = batch->id;
+    if (!MutantIs(Mutant::kLastMemberAddsLate)) ++machine->tables.batches.Change(batch).arriving;
+  }
+  EnterLane(lane, machine->lifecycle.Create(lane, parcel), machine);
+  item.job = parcel.id;
+  item.is_parcel = true;
+  return item;
+}
+
+void RemoveParcel(QueueState* lane, JobNode* node, MachineParts* machine) {
+  const Job parcel = node->job;
+  if (!MutantIs(Mutant::kLetterAlsoBuried) || !BuryLetterAgain(lane, node, machine)) {
+    machine->lifecycle.Delete(lane, node, MemberEnd::kDone);
+  }
+  machine->outbox.Left(lane->record, {.jobs = 1, .bytes = CountedBytesOf(parcel)});
+  LaneState& state = lane->record.lane.Mutable();
+  state = {.waiting_since = machine->now(), .arrived = std::max(state.arrived, parcel.due)};
+  BatchTable& batches = machine->tables.batches;
+  if (BatchNode* batch = batches.Find(parcel.batch); batch != nullptr && batch->row.arriving > 0) {
+    --batches.Change(batch).arriving;
+    batches.Settle(batch, machine->now());
+  }
+  Queues& queues = machine->tables.queues;
+  if (lane->live_jobs() == 0 && queues.table().lanes() > kLingeringLanesMax) queues.Remove(lane);
+}
+
+}  // namespace holdfast

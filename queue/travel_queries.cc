@@ -1,0 +1,19 @@
+#include "queue/travel_queries.h"
+
+#include <string_view>
+#include <vector>
+
+#include "queue/machine_parts.h"
+
+namespace holdfast {
+
+const Outbox& TravelQueries::outbox() const { return parts_->outbox; }
+const BatchTable& TravelQueries::batches() const { return parts_->tables.batches; }
+const std::vector<JobId>& TravelQueries::last_arrivals() const { return parts_->last_arrivals; }
+
+std::string_view TravelQueries::BatchNameOf(const Job& job) const {
+  const BatchNode* batch = parts_->tables.FindBatchOf(job);
+  return batch == nullptr ? std::string_view() : std::string_view(batch->row.name);
+}
+
+}  // namespace holdfast
