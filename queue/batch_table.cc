@@ -140,8 +140,9 @@ void BatchTable::Cancel(BatchNode* batch, LogTime now) {
 
 void BatchTable::Settle(BatchNode* batch, LogTime now) {
   const BatchRow& before = batch->row;
-  const bool may_end = before.state == BatchState::kClosed ||
-                       (before.state == BatchState::kOpen && MutantIs(Mutant::kFollowUpBeforeClose));
+  const bool may_end =
+      before.state == BatchState::kClosed ||
+      (before.state == BatchState::kOpen && MutantIs(Mutant::kFollowUpBeforeClose));
   if (!may_end || before.counts.pending() > 0 || before.arriving > 0) return;
   BatchRow& row = Change(batch);
   Unindex(batch);

@@ -265,7 +265,8 @@ struct PutQueueOptionsCommand {
   uint32_t fields = kAllQueueOptionFields;
 };
 
-// Purges all states and forgets options, counters, schedules and batches. Jobs that have left the queue still arrive.
+// Purges all states and forgets options, counters, schedules and batches. Jobs that have left the
+// queue still arrive.
 struct DeleteQueueCommand {
   std::string_view queue;
 };

@@ -190,7 +190,8 @@ Outcome EnqueueInBatch(const EnqueueCommand& command, const BatchChange& change,
   if (!batches.HasRoom(command.queue, growth)) return Refused(OutcomeCode::kTooManyBatches);
   QueueState* const queue = FindOrCreateQueue(command.queue, machine, &outcome.code);
   if (queue == nullptr) return outcome;
-  if (batch == nullptr) batch = batches.Open(BatchId(machine->globals.DrawVersion()), std::move(row));
+  if (batch == nullptr)
+    batch = batches.Open(BatchId(machine->globals.DrawVersion()), std::move(row));
   batches.Amend(batch, change);
   outcome = EnqueueAll(command, queue, batch, machine);
   if (change.close && outcome.code == OutcomeCode::kOk) batches.Close(batch, now);
@@ -207,7 +208,8 @@ bool IsValidSpec(const JobSpec& spec) {
          (!spec.past.has_value() || spec.past->delay >= LogDuration());
 }
 
-ItemOutcome EnqueueOne(QueueState* queue, const JobSpec& spec, MachineParts* machine, BatchNode* batch, const Arrival* arrival) {
+ItemOutcome EnqueueOne(QueueState* queue, const JobSpec& spec, MachineParts* machine,
+                       BatchNode* batch, const Arrival* arrival) {
   ItemOutcome item;
   if (!IsValidSpec(spec)) {
     item.code = OutcomeCode::kInvalidArgument;

@@ -43,9 +43,9 @@ Outcome EndHeldLease(const CompleteCommand& command, MachineParts* machine) {
 Outcome RefuseHeldLease(const CompleteCommand& command, OutcomeCode code, MachineParts* machine) {
   Outcome outcome;
   outcome.items.emplace_back().job = command.held.job;
-  const bool adds_anyway = MutantIs(code == OutcomeCode::kJobNotFound
-                                        ? Mutant::kCompleteRepeated
-                                        : Mutant::kCompleteWithoutLease);
+  const bool adds_anyway =
+      MutantIs(code == OutcomeCode::kJobNotFound ? Mutant::kCompleteRepeated
+                                                 : Mutant::kCompleteWithoutLease);
   if (adds_anyway && machine->tables.queues.table().size() > 0) {
     const std::string source = machine->tables.queues.table().Names("", 1).front();
     for (const AddressedJob& job : command.follow_ups) {

@@ -55,12 +55,14 @@ bool MachineParts::IsJobKnown(JobId id) const {
 }
 
 LogTime MachineParts::NextDeadline() const {
-  return std::min({tables.queues.deadlines().Earliest(), answered.Earliest(), tables.batches.Earliest()});
+  return std::min(
+      {tables.queues.deadlines().Earliest(), answered.Earliest(), tables.batches.Earliest()});
 }
 
 bool MachineParts::HasGarbage() const {
   Holder holder;
-  return !tables.purged.empty() || !tables.batches.cancelling().empty() || tables.holders.FirstToCollect(&holder);
+  return !tables.purged.empty() || !tables.batches.cancelling().empty() ||
+         tables.holders.FirstToCollect(&holder);
 }
 
 Machine::Machine(const Options& options) : parts_(std::make_unique<MachineParts>(options)) {}
@@ -75,7 +77,8 @@ Needs Machine::NeedsOf(const Command& command, LogTime now) const {
 Outcome Machine::Apply(const Command& command, LogTime now) {
   parts_->globals.AdvanceTo(now);
   parts_->scope = command.scope;
-  if (MutantIs(Mutant::kCompleteRepeated) && std::holds_alternative<CompleteCommand>(command.body)) {
+  if (MutantIs(Mutant::kCompleteRepeated) &&
+      std::holds_alternative<CompleteCommand>(command.body)) {
     return ExecuteNew({.request = {}, .body = command.body}, RequestShare(), parts_.get());
   }
   // A repeat's jobs may not be loaded, but then its share is not used.

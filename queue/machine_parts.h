@@ -43,7 +43,8 @@ struct MachineParts {
   LogTime now() const { return globals.now(); }
   // True if the job is in memory or known not to exist: no durable row need be read.
   bool IsJobKnown(JobId id) const;
-  // A job that the current command names; nullptr if it is not in memory, not in scope, or a parcel.
+  // A job that the current command names; nullptr if it is not in memory, not in scope, or a
+  // parcel.
   JobNode* FindNamedJob(JobId id) const {
     JobNode* const node = tables.jobs.Find(id);
     if (node == nullptr || IsParcel(node->job)) return nullptr;
@@ -66,7 +67,7 @@ struct MachineParts {
   Windows windows;
   JobGroups groups;
   Lifecycle lifecycle;
-  std::string_view scope;  // of the current command; valid only within Machine::Apply
+  std::string_view scope;            // of the current command; valid only within Machine::Apply
   std::vector<JobId> last_arrivals;  // see TravelQueries
 };
 

@@ -114,7 +114,8 @@ void NeedFor(const CompleteCommand& command, LogTime, const MachineParts& machin
   for (const AddressedJob& job : command.follow_ups) NeedKeyAndGroup(job, machine, needs);
 }
 
-void NeedFor(const FinishBatchCommand& command, LogTime, const MachineParts& machine, Needs* needs) {
+void NeedFor(const FinishBatchCommand& command, LogTime, const MachineParts& machine,
+             Needs* needs) {
   for (const AddressedJob& job : command.follow_ups) NeedKeyAndGroup(job, machine, needs);
 }
 
@@ -126,7 +127,8 @@ void NeedFor(const MoveCommand& command, LogTime, const MachineParts& machine, N
   for (const MoveCommand::Move& move : command.moves) NeedJob(move.job, machine, needs);
 }
 
-void NeedFor(const AcknowledgeCommand& command, LogTime, const MachineParts& machine, Needs* needs) {
+void NeedFor(const AcknowledgeCommand& command, LogTime, const MachineParts& machine,
+             Needs* needs) {
   for (const auto& receipt : command.receipts) NeedJob(receipt.parcel.job, machine, needs);
 }
 

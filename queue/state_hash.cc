@@ -179,7 +179,8 @@ uint64_t HashOf(const Outcome& outcome) {
   for (const ItemOutcome& item : outcome.items) {
     const uint64_t flags =
         (static_cast<uint64_t>(item.code) << 16) | (static_cast<uint64_t>(item.state) << 8) |
-        (static_cast<uint64_t>(item.is_parcel) << 3) | (static_cast<uint64_t>(item.state_known) << 2) |
+        (static_cast<uint64_t>(item.is_parcel) << 3) |
+        (static_cast<uint64_t>(item.state_known) << 2) |
         (static_cast<uint64_t>(item.replaced) << 1) | static_cast<uint64_t>(item.deduplicated);
     hash.Add(flags, item.job.value()).Add(Bits(item.due), 0);
   }

@@ -37,6 +37,7 @@ holdfast_package(
         "//server/services/backup",
         "//server/services/manage",
         "//server/services/metrics",
+        "//server/services/outbox",
         "//server/services/schedule",
         "//server/services/schedule:ticking",
         "//storage",

@@ -5,6 +5,7 @@
 
 #include <atomic>
 #include <memory>
+#include <vector>
 
 #include "server/auth/auth.h"
 #include "server/cluster/cluster_admin.h"
@@ -34,6 +35,7 @@
 #include "server/services/metrics/metered_engine.h"
 #include "server/services/metrics/metrics_collector.h"
 #include "server/services/metrics/timed_log_store.h"
+#include "server/services/outbox/outbox_works.h"
 #include "server/services/schedule/recurring_jobs.h"
 
 namespace holdfast {
@@ -66,6 +68,7 @@ struct ServedNode {
   std::unique_ptr<BackupService> backups;
   std::unique_ptr<MetricsCollector> collector;
   std::unique_ptr<RecurringJobs> schedules;
+  std::vector<std::unique_ptr<OutboxWorks>> outboxes;  // by shard
   std::unique_ptr<Manager> manager;
   std::unique_ptr<GrpcServer> grpc;
   std::unique_ptr<BeanstalkServer> beanstalk;  // may be nullptr

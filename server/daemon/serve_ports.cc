@@ -20,6 +20,11 @@ absl::Status StartServices(const ServeConfig& config, ServedNode* node) {
   node->schedules = std::make_unique<RecurringJobs>(node->engine.get(), node->metered.get(),
                                                     config.body_bytes_max);
   node->schedules->Start();
+  for (uint32_t shard = 0; shard < node->engine->options().shards; ++shard) {
+    LeaderWorkHost* const host = node->engine->shard(ShardId(shard))->works();
+    node->outboxes.push_back(std::make_unique<OutboxWorks>(host, node->engine->router()));
+    node->outboxes.back()->Start();
+  }
   node->manager = std::make_unique<Manager>(Manager::Options{.node = node->engine.get(),
                                                              .collector = node->collector.get(),
                                                              .workers = &node->workers,

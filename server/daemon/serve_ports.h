@@ -14,7 +14,7 @@
 
 namespace holdfast {
 
-// Starts metrics, authentication, schedules and bulk tasks. Errors: those of StartAuth.
+// Starts metrics, authentication, schedules, outboxes and bulk tasks. Errors: those of StartAuth.
 // REQUIRES: the engine runs.
 absl::Status StartServices(const ServeConfig& config, ServedNode* node);
 

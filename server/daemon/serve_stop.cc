@@ -75,6 +75,7 @@ void StopInOrder(std::unique_ptr<ServedNode> node) {
   // First, so that workers are at other nodes before anything here changes for them.
   node->grpc->Drain(answered_by);
   node->schedules->Stop();
+  for (const auto& outbox : node->outboxes) outbox->Stop();
   if (has_others) HandOver(node.get(), &limit);
   node->engine->Drain();
   FinishHandOuts(node.get(), answered_by, returned_by, &limit);

@@ -21,7 +21,7 @@
 
 namespace holdfast {
 
-class Outbox {
+class PendingMessages {
  public:
   enum class Which : uint8_t { kUrgent, kAll };
   using Sink = absl::FunctionRef<void(NodeId to, std::vector<PeerEnvelope> messages)>;

@@ -37,7 +37,7 @@ PeerEnvelope Answer(uint32_t shard, uint64_t index, bool may_wait, bool reject =
 }
 
 // What leaves, by node: of each message its shard, its commit or index, and "!" if it is urgent.
-std::map<NodeId, std::string> Taken(Outbox* outbox, Outbox::Which which) {
+std::map<NodeId, std::string> Taken(PendingMessages* outbox, PendingMessages::Which which) {
   std::map<NodeId, std::string> taken;
   outbox->Take(which, [&](NodeId to, std::vector<PeerEnvelope> messages) {
     for (const PeerEnvelope& envelope : messages) {
@@ -52,29 +52,29 @@ std::map<NodeId, std::string> Taken(Outbox* outbox, Outbox::Which which) {
 
 using ByNode = std::map<NodeId, std::string>;
 
-TEST(Outbox, WhatMayWaitWaitsForWhatGoesToThatNode) {
-  Outbox outbox;
+TEST(PendingMessages, WhatMayWaitWaitsForWhatGoesToThatNode) {
+  PendingMessages outbox;
   EXPECT_FALSE(outbox.Add(kNode, Append(0, 5, 0)));
   EXPECT_FALSE(outbox.Add(kOther, Append(0, 5, 0)));
-  EXPECT_EQ(Taken(&outbox, Outbox::Which::kUrgent), ByNode());
+  EXPECT_EQ(Taken(&outbox, PendingMessages::Which::kUrgent), ByNode());
   EXPECT_TRUE(outbox.Add(kNode, Append(1, 7, 2)));
-  EXPECT_EQ(Taken(&outbox, Outbox::Which::kUrgent), (ByNode{{kNode, "0:5 1:7! "}}));
-  EXPECT_EQ(Taken(&outbox, Outbox::Which::kAll), (ByNode{{kOther, "0:5 "}}));
-  EXPECT_EQ(Taken(&outbox, Outbox::Which::kAll), ByNode());
+  EXPECT_EQ(Taken(&outbox, PendingMessages::Which::kUrgent), (ByNode{{kNode, "0:5 1:7! "}}));
+  EXPECT_EQ(Taken(&outbox, PendingMessages::Which::kAll), (ByNode{{kOther, "0:5 "}}));
+  EXPECT_EQ(Taken(&outbox, PendingMessages::Which::kAll), ByNode());
 }
 
-TEST(Outbox, ALaterMessageThatTellsTheSameReplacesWhatWaits) {
-  Outbox outbox;
+TEST(PendingMessages, ALaterMessageThatTellsTheSameReplacesWhatWaits) {
+  PendingMessages outbox;
   outbox.Add(kNode, Append(0, 5, 0));
   outbox.Add(kNode, Append(0, 6, 0));
   outbox.Add(kNode, Answer(2, 8, true));
   outbox.Add(kNode, Append(0, 6, 3));
   outbox.Add(kNode, Answer(2, 9, false));
-  EXPECT_EQ(Taken(&outbox, Outbox::Which::kUrgent), (ByNode{{kNode, "0:6! 2:9! "}}));
+  EXPECT_EQ(Taken(&outbox, PendingMessages::Which::kUrgent), (ByNode{{kNode, "0:6! 2:9! "}}));
 }
 
-TEST(Outbox, WhatTellsSomethingElseDoesNotReplaceIt) {
-  Outbox outbox;
+TEST(PendingMessages, WhatTellsSomethingElseDoesNotReplaceIt) {
+  PendingMessages outbox;
   outbox.Add(kNode, Append(0, 5, 0));
   outbox.Add(kNode, Append(1, 6, 1));     // another shard
   outbox.Add(kNode, Append(0, 4, 1));     // an earlier commit
@@ -82,16 +82,16 @@ TEST(Outbox, WhatTellsSomethingElseDoesNotReplaceIt) {
   outbox.Add(kNode, Answer(3, 8, true));
   outbox.Add(kNode, Answer(3, 9, false, true));  // says no
   outbox.Add(kNode, Answer(3, 7, false));        // less
-  EXPECT_EQ(Taken(&outbox, Outbox::Which::kUrgent),
+  EXPECT_EQ(Taken(&outbox, PendingMessages::Which::kUrgent),
             (ByNode{{kNode, "0:5 1:6! 0:4! 0:6! 3:8 3:9! 3:7! "}}));
 }
 
-TEST(Outbox, WhatIsToGoAtOnceIsNeverReplaced) {
-  Outbox outbox;
+TEST(PendingMessages, WhatIsToGoAtOnceIsNeverReplaced) {
+  PendingMessages outbox;
   outbox.Add(kNode, Append(0, 5, 1));
   outbox.Add(kNode, Append(0, 6, 1));
   EXPECT_FALSE(outbox.Add(kNode, Append(0, 7, 0)));
-  EXPECT_EQ(Taken(&outbox, Outbox::Which::kUrgent), (ByNode{{kNode, "0:5! 0:6! 0:7 "}}));
+  EXPECT_EQ(Taken(&outbox, PendingMessages::Which::kUrgent), (ByNode{{kNode, "0:5! 0:6! 0:7 "}}));
 }
 
 }  // namespace

@@ -60,15 +60,18 @@ class Courier final : private LeaderWork {
 
   void OnLeaderStart() override;
   void OnApplied() override;
-  void OnLeaderStop() override { leading_ = false; }
+  void OnLeaderStop() override { outbox_ = nullptr; }
 
-  const Outbox& outbox() const;
+  bool IsCurrent(const Shipment& shipment) const;
+  // A callback for any thread. It calls `then` on the loop, unless the shipment's term has ended.
+  template <class Then>
+  auto OnLoop(const ShipmentPtr& shipment, Then then);
+
   void LookIn(int64_t micros);
   void Look();
   void Begin(ShardId to, Channel* channel);
   void ReadNextLane(const ShipmentPtr& shipment);
-  void ReadLane(const ShipmentPtr& shipment, JobListQuery query);
-  void Pack(const ShipmentPtr& shipment, const JobListQuery& query, const QueryResult& page);
+  void ReadLane(const ShipmentPtr& shipment, const JobListQuery& query);
   void Send(const ShipmentPtr& shipment);
   void Acknowledge(const ShipmentPtr& shipment, const Outcome& delivered);
   void NoteRefusals(const Shipment& shipment, const Outcome& delivered);
@@ -78,9 +81,8 @@ class Courier final : private LeaderWork {
   Executor* const loop_;
   Engine* const engine_;
 
-  bool leading_ = false;
   uint64_t terms_ = 0;
-  const Outbox* outbox_ = nullptr;    // valid while it leads
+  const Outbox* outbox_ = nullptr;    // nullptr: it does not lead
   LogTime last_departure_;            // after the last entry
   int64_t timer_micros_ = INT64_MAX;  // the earliest timer that is set
   std::map<ShardId, Channel> channels_;

@@ -1,0 +1,279 @@
+#include "server/services/outbox/courier.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/container/flat_hash_map.h"
+#include "absl/status/status.h"
+#include "base/check.h"
+#include "base/mutant.h"
+#include "base/status_macros.h"
+#include "queue/travel_queries.h"
+#include "server/engine/codec/addressed_job_codec.h"
+#include "server/engine/codec/command_codec.h"
+#include "server/services/outbox/arrivals.h"
+
+namespace holdfast {
+namespace {
+
+constexpr uint64_t kShipmentBytesMax = 1 << 20;
+constexpr size_t kShipmentLanesMax = 256;
+constexpr int64_t kCourierRestMicrosMin = 20'000;
+// After a failure of the whole shipment, and after a refusal by one queue.
+constexpr int64_t kChannelRestMicrosMax = 1'000'000;
+constexpr int64_t kTargetRestMicrosMax = 5'000'000;
+
+int64_t LongerRest(int64_t micros, int64_t micros_max) {
+  return std::clamp(2 * micros, kCourierRestMicrosMin, micros_max);
+}
+
+LaneEnds EndsOfLane(std::string_view name) {
+  const std::optional<LaneEnds> ends = ParseLaneName(name);
+  CHECK(ends.has_value());
+  return ends.value_or(LaneEnds());
+}
+
+}  // namespace
+
+struct Courier::Shipment {
+  uint64_t term = 0;
+  uint64_t number = 0;            // the channel's next one when the shipment began
+  std::deque<std::string> lanes;  // yet to be read
+  DeliverCommand command;
+  std::deque<std::string> jobs;  // what the arrivals point into
+  uint64_t bytes = 0;
+  bool is_full = false;
+
+  // Adds the page's parcels, as many as fit.
+  absl::Status Pack(const LaneEnds& lane, QueryResult page) {
+    for (JobView& view : page.jobs) {
+      const Job& parcel = view.job;
+      is_full = !jobs.empty() && bytes + CountedBytesOf(parcel) > kShipmentBytesMax;
+      if (is_full) break;
+      bytes += CountedBytesOf(parcel);
+      ASSIGN_OR_RETURN(std::string job,
+                       EncodeArrivingJob(parcel, lane, view.payload.bytes, page.now));
+      Arrival arrival = {.parcel = {.job = parcel.id, .departure = parcel.due},
+                         .batch = parcel.batch,
+                         .is_letter = parcel.travel == Travel::kLetter};
+      ASSIGN_OR_RETURN(arrival.job, DecodeAddressedJob(jobs.emplace_back(std::move(job))));
+      if (arrival.is_letter) arrival.failures = std::move(view.failures);
+      command.arrivals.push_back(std::move(arrival));
+    }
+    is_full |= bytes >= kShipmentBytesMax || jobs.size() == kItemsPerCommandMax;
+    return absl::OkStatus();
+  }
+
+  // The mutants take this for the answer.
+  Outcome AllArrived() const {
+    Outcome outcome;
+    outcome.count = command.shipment;
+    for (const Arrival& arrival : command.arrivals) {
+      outcome.items.push_back({.job = arrival.parcel.job, .due = arrival.parcel.departure});
+    }
+    return outcome;
+  }
+};
+
+bool Courier::IsCurrent(const Shipment& shipment) const {
+  return outbox_ != nullptr && shipment.term == terms_;
+}
+
+template <class Then>
+auto Courier::OnLoop(const ShipmentPtr& shipment, Then then) {
+  return [this, loop = loop_, shipment, then = std::move(then)](auto result) mutable {
+    loop->Post([this, shipment = std::move(shipment), then = std::move(then),
+                result = std::move(result)]() mutable {
+      if (IsCurrent(*shipment)) then(shipment, std::move(result));
+    });
+  };
+}
+
+void Courier::OnLeaderStart() {
+  outbox_ = &TravelQueries(host_->machine()).outbox();
+  ++terms_;
+  channels_.clear();
+  last_departure_ = outbox_->row().last_departure;
+  LookIn(0);
+}
+
+void Courier::OnApplied() {
+  const LogTime last = outbox_->row().last_departure;
+  if (std::exchange(last_departure_, last) != last) LookIn(0);
+}
+
+void Courier::LookIn(int64_t micros) {
+  if (outbox_->busy_lanes().empty()) return;
+  const int64_t at = loop_->MonotonicMicros() + micros;
+  if (at >= timer_micros_) return;
+  timer_micros_ = at;
+  loop_->RunAt(at, [this, at] {
+    if (at != timer_micros_) return;  // an earlier timer has replaced this one
+    timer_micros_ = INT64_MAX;
+    if (outbox_ != nullptr) Look();
+  });
+}
+
+void Courier::Look() {
+  if (outbox_->paused(host_->Now())) return LookIn(kCourierRestMicrosMin);
+  const int64_t now = loop_->MonotonicMicros();
+  // Beginning only asks a query, so the lanes do not change during the loop.
+  for (const auto& [to, lanes] : outbox_->busy_lanes()) {
+    Channel& channel = channels_[to];
+    if (channel.is_busy) continue;
+    if (channel.until_micros > now) {
+      LookIn(channel.until_micros - now);
+    } else {
+      Begin(to, &channel);
+    }
+  }
+}
+
+void Courier::Begin(ShardId to, Channel* channel) {
+  const int64_t now = loop_->MonotonicMicros();
+  const auto& busy = outbox_->busy_lanes().find(to)->second;
+  std::deque<std::string> lanes;
+  auto lane = busy.upper_bound(channel->last_lane);
+  for (size_t left = busy.size(); left > 0 && lanes.size() < kShipmentLanesMax; --left, ++lane) {
+    if (lane == busy.end()) lane = busy.begin();
+    const auto backoff = channel->backoffs.empty()
+                             ? channel->backoffs.end()
+                             : channel->backoffs.find(std::string(EndsOfLane(*lane).target));
+    if (backoff != channel->backoffs.end() && backoff->second.until_micros > now) {
+      LookIn(backoff->second.until_micros - now);
+    } else {
+      lanes.push_back(*lane);
+    }
+  }
+  if (lanes.empty()) return;
+  const auto shipment = std::make_shared<Shipment>();
+  shipment->term = terms_;
+  shipment->number = outbox_->channel(to).acknowledged + 1;
+  shipment->lanes = std::move(lanes);
+  shipment->command = {.from = outbox_->shard(), .to = to, .shipment = shipment->number};
+  if (MutantIs(Mutant::kShipmentNumberedAnew) && channel->last_lane.empty()) {
+    ++shipment->command.shipment;
+  }
+  channel->is_busy = true;
+  ReadNextLane(shipment);
+}
+
+void Courier::ReadNextLane(const ShipmentPtr& shipment) {
+  if (shipment->is_full || shipment->lanes.empty()) return Send(shipment);
+  JobListQuery query;
+  query.queue = std::move(shipment->lanes.front());
+  shipment->lanes.pop_front();
+  query.state = JobState::kBuried;
+  // Storage still has the tombstones of the parcels before that.
+  if (const QueueRecord* lane = host_->machine().FindQueue(query.queue)) {
+    query.after = {lane->lane->arrived.micros(), kJobIdEnd};
+  }
+  query.limit = static_cast<uint32_t>(kItemsPerCommandMax - shipment->jobs.size());
+  const auto& backoffs = channels_[shipment->command.to].backoffs;
+  const auto backoff = backoffs.find(std::string(EndsOfLane(query.queue).target));
+  if (backoff != backoffs.end()) query.limit = std::min(query.limit, backoff->second.parcels_max);
+  query.payload_bytes_max = kShipmentBytesMax - shipment->bytes;
+  query.failures_max = kFailureSlots;
+  query.stale = true;
+  ReadLane(shipment, query);
+}
+
+void Courier::ReadLane(const ShipmentPtr& shipment, const JobListQuery& query) {
+  const auto pack = [this, query](const ShipmentPtr& own, QueryResult page) {
+    if (!page.status.ok()) return End(*own, /*has_failed=*/true);
+    if (page.jobs.empty() && query.after != SetKey()) {
+      // After a forced recovery, a parcel can remain although a later one has arrived.
+      JobListQuery whole = query;
+      whole.after = {};
+      return ReadLane(own, whole);
+    }
+    const size_t before = own->jobs.size();
+    const absl::Status packed = own->Pack(EndsOfLane(query.queue), std::move(page));
+    // A lane whose first parcel did not fit comes first next time.
+    if (own->jobs.size() > before || !own->is_full)
+      channels_[own->command.to].last_lane = query.queue;
+    packed.ok() ? ReadNextLane(own) : End(*own, /*has_failed=*/true);
+  };
+  engine_->Ask(query, OnLoop(shipment, pack));
+}
+
+void Courier::Send(const ShipmentPtr& shipment) {
+  if (shipment->command.arrivals.empty()) return End(*shipment, /*has_failed=*/true);
+  const auto answered = [this](const ShipmentPtr& own, const ExecuteResult& result) {
+    const bool is_known = result.status.ok() && result.outcome.code == OutcomeCode::kOk;
+    if (MutantIs(is_known ? Mutant::kRepeatAcknowledgesAll : Mutant::kParcelGoesUnanswered)) {
+      const auto& items = result.outcome.items;
+      const auto refused = [](const ItemOutcome& item) { return item.code != OutcomeCode::kOk; };
+      if (std::none_of(items.begin(), items.end(), refused)) {
+        return Acknowledge(own, own->AllArrived());
+      }
+    }
+    if (!is_known) return End(*own, /*has_failed=*/true);
+    NoteRefusals(*own, result.outcome);
+    Acknowledge(own, result.outcome);
+  };
+  engine_->Execute({.request = {}, .body = shipment->command}, OnLoop(shipment, answered),
+                   kNoClient);
+}
+
+void Courier::NoteRefusals(const Shipment& shipment, const Outcome& delivered) {
+  auto& backoffs = channels_[shipment.command.to].backoffs;
+  const auto arrived = [](const ItemOutcome& item) { return item.code == OutcomeCode::kOk; };
+  if (backoffs.empty() && std::all_of(delivered.items.begin(), delivered.items.end(), arrived)) {
+    return;
+  }
+  absl::flat_hash_map<JobId, std::string_view> targets;
+  for (const Arrival& arrival : shipment.command.arrivals) {
+    targets[arrival.parcel.job] = arrival.job.queue;
+  }
+  const int64_t now = loop_->MonotonicMicros();
+  for (const ItemOutcome& item : delivered.items) {
+    const auto target = targets.find(item.job);
+    if (target == targets.end()) continue;  // it was in an earlier try of this shipment
+    const std::string name(target->second);
+    if (!arrived(item)) {
+      Backoff& backoff = backoffs[name];
+      backoff.rest_micros = LongerRest(backoff.rest_micros, kTargetRestMicrosMax);
+      backoff.until_micros = now + backoff.rest_micros;
+      backoff.parcels_max = backoff.parcels_max / 2 + 1;
+    } else if (const auto backoff = backoffs.find(name); backoff != backoffs.end()) {
+      backoff->second.rest_micros = 0;
+      if (++backoff->second.parcels_max >= kItemsPerCommandMax) backoffs.erase(backoff);
+    }
+  }
+}
+
+void Courier::Acknowledge(const ShipmentPtr& shipment, const Outcome& delivered) {
+  AcknowledgeCommand command = {
+      .to = shipment->command.to, .shipment = shipment->number, .answered = delivered.count};
+  command.receipts.reserve(delivered.items.size());
+  for (const ItemOutcome& item : delivered.items) {
+    command.receipts.push_back({{.job = item.job, .departure = item.due}, item.code});
+  }
+  Submission submission;
+  submission.command = EncodeCommand({.request = {}, .body = std::move(command)});
+  submission.done = OnLoop(shipment, [this](const ShipmentPtr& own, const ExecuteResult& result) {
+    End(*own, !result.status.ok() || result.outcome.code != OutcomeCode::kOk);
+  });
+  host_->Submit(std::move(submission));
+}
+
+void Courier::End(const Shipment& shipment, bool has_failed) {
+  Channel& channel = channels_[shipment.command.to];
+  channel.is_busy = false;
+  channel.rest_micros = has_failed ? LongerRest(channel.rest_micros, kChannelRestMicrosMax) : 0;
+  channel.until_micros = loop_->MonotonicMicros() + channel.rest_micros;
+  absl::erase_if(channel.backoffs,
+                 [this](const auto& entry) { return !outbox_->HasParcelsFor(entry.first); });
+  LookIn(0);
+}
+
+}  // namespace holdfast

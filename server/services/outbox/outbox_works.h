@@ -1,0 +1,44 @@
+// The courier and the batch finisher of one shard.
+//
+// Thread-safety: loop-bound with its shard, except for the constructor.
+// Ownership: as for both of them.
+
+#ifndef HOLDFAST_SERVER_SERVICES_OUTBOX_OUTBOX_WORKS_H_
+#define HOLDFAST_SERVER_SERVICES_OUTBOX_OUTBOX_WORKS_H_
+
+#include "base/executor.h"
+#include "server/engine/engine.h"
+#include "server/engine/shard/leader_work.h"
+#include "server/services/outbox/batch_finisher.h"
+#include "server/services/outbox/courier.h"
+
+namespace holdfast {
+
+class OutboxWorks {
+ public:
+  OutboxWorks(LeaderWorkHost* host, Engine* engine)
+      : loop_(host->loop()), courier_(host, engine), finisher_(host) {}
+
+  // These two may be called from any thread. They take effect on the loop, in order.
+  void Start() {
+    loop_->Post([this] {
+      courier_.Start();
+      finisher_.Start();
+    });
+  }
+  void Stop() {
+    loop_->Post([this] {
+      courier_.Stop();
+      finisher_.Stop();
+    });
+  }
+
+ private:
+  Executor* const loop_;
+  Courier courier_;
+  BatchFinisher finisher_;
+};
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_SERVER_SERVICES_OUTBOX_OUTBOX_WORKS_H_
