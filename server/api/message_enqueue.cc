@@ -5,10 +5,12 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "server/api/message_batch.h"
 #include "server/api/message_group.h"
 #include "server/api/message_job.h"
 #include "server/api/request_identity.h"
 #include "server/api/validation.h"
+#include "server/engine/codec/addressed_job_codec.h"
 #include "server/engine/codec/payload_codec.h"
 
 namespace holdfast {
@@ -74,7 +76,9 @@ Violation Encode(const Request& request, size_t body_bytes_max,
   const auto& jobs = request.jobs();
   RequestIdentity identity;
   if (Violation violation = CheckQueueName("queue", queue)) return violation;
-  if (Violation violation = CheckItems("jobs", jobs.size())) return violation;
+  if (!jobs.empty() || !request.has_batch()) {
+    if (Violation violation = CheckItems("jobs", jobs.size())) return violation;
+  }
   if (Violation violation = ReadRequestIdentity("Enqueue", queue, request, &identity)) {
     return violation;
   }
@@ -91,7 +95,7 @@ Violation Encode(const Request& request, size_t body_bytes_max,
     }
     (*out)->Add(spec, payload);
   }
-  return nullptr;
+  return request.has_batch() ? EncodeBatch(request.batch(), body_bytes_max, &**out) : nullptr;
 }
 
 }  // namespace
@@ -140,6 +144,20 @@ Violation CheckJob(const v1::JobSpec& job, size_t body_bytes_max, JobSpec* spec,
   const bool is_plain = job.dedup_scope() == v1::DEDUP_SCOPE_UNSPECIFIED &&
                         job.on_repeat() == v1::ON_REPEAT_UNSPECIFIED;
   return is_plain ? nullptr : CheckUniqueness(job, spec);
+}
+
+Violation EncodeFollowUp(const v1::FollowUp& follow_up, size_t body_bytes_max, std::string* out) {
+  if (Violation violation = CheckQueueName("queue", follow_up.queue())) return violation;
+  if (!follow_up.has_job()) return MakeViolation("job", "is required");
+  JobSpec spec;
+  PayloadView payload;
+  if (Violation violation = CheckJob(follow_up.job(), body_bytes_max, &spec, &payload)) {
+    violation->field.insert(0, "job.");
+    return violation;
+  }
+  *out = EncodeAddressedJob(follow_up.queue(), spec, payload,
+                            follow_up.join_batch() ? JoinsBatch::kYes : JoinsBatch::kNo);
+  return nullptr;
 }
 
 Violation EncodeEnqueue(const v1::EnqueueRequest& request, size_t body_bytes_max,

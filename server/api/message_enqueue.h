@@ -9,6 +9,7 @@
 
 #include <cstddef>
 #include <optional>
+#include <string>
 
 #include "proto/holdfast/v1/enqueue.pb.h"
 #include "queue/outcome.h"
@@ -21,6 +22,9 @@ namespace holdfast {
 // The results point into `job`.
 Violation CheckJob(const v1::JobSpec& job, size_t body_bytes_max, JobSpec* spec,
                    PayloadView* payload);
+
+// Checks a follow-up as a job of an enqueue is checked. `out` gets the bytes of an AddressedJob.
+Violation EncodeFollowUp(const v1::FollowUp& follow_up, size_t body_bytes_max, std::string* out);
 
 // Checks and encodes in one pass; each body is copied once, into the command.
 // A violation leaves `out` unspecified.

@@ -1,11 +1,9 @@
 #include "server/api/message_group.h"
 
-#include <algorithm>
 #include <cstddef>
 #include <string>
 #include <string_view>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "queue/group_record.h"
 #include "queue/job.h"
@@ -43,12 +41,7 @@ void FillGroup(const JobGroupView& view, LogDuration shift, v1::JobGroup* out) {
 }  // namespace
 
 Violation CheckGroupName(std::string_view field, std::string_view name) {
-  if (Violation violation = CheckLength(field, name, kGroupNameBytesMax)) return violation;
-  const auto* const control = std::find_if(name.begin(), name.end(), absl::ascii_iscntrl);
-  if (control == name.end()) return nullptr;
-  return MakeViolation(std::string(field), absl::StrCat("has the control character 0x",
-                                                        absl::Hex(*control, absl::kZeroPad2),
-                                                        " at byte ", control - name.begin()));
+  return CheckLabel(field, name, kGroupNameBytesMax);
 }
 
 Violation ToGroupQuery(const v1::ListGroupsRequest& request, GroupListQuery* out) {

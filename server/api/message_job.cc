@@ -8,6 +8,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "queue/group_rules.h"
+#include "server/api/message_batch.h"
 #include "server/api/message_options.h"
 #include "server/engine/codec/payload_codec.h"
 
@@ -45,12 +46,43 @@ static_assert(static_cast<int>(v1::BURIED_REASON_EXPIRED) ==
 
 namespace {
 
-absl::Status FillPayload(const Job& job, const PayloadRef& payload, v1::Job* out) {
-  const auto view = DecodePayload(payload.bytes);
-  if (!view.ok()) {
-    return absl::DataLossError(absl::StrCat("the payload of job ", job.id.value(),
-                                            " is damaged: ", view.status().message()));
+absl::Status DamagedPayloadError(const Job& job, const absl::Status& why) {
+  return absl::DataLossError(
+      absl::StrCat("the payload of job ", job.id.value(), " is damaged: ", why.message()));
+}
+
+void FillOrigin(const JobOrigin& origin, LogDuration shift, v1::JobOrigin* out) {
+  out->set_queue(origin.queue.data(), origin.queue.size());
+  out->set_job_id(origin.job.value());
+  FillTime(origin.created, shift, out->mutable_create_time());
+  FillTime(origin.left, shift, out->mutable_leave_time());
+  out->set_reason(static_cast<v1::BuriedReason>(origin.reason));
+  out->set_attempts(origin.attempts);
+  out->set_failures(origin.failures);
+}
+
+absl::Status FillProvenance(const Job& job, std::string_view bytes, LogDuration shift,
+                            v1::Job* out) {
+  const auto provenance = DecodeProvenance(bytes);
+  if (!provenance.ok()) return DamagedPayloadError(job, provenance.status());
+  if (const auto& origin = provenance->origin) FillOrigin(*origin, shift, out->mutable_origin());
+  if (const auto& batch = provenance->ended_batch) {
+    FillBatch({.queue = std::string(batch->queue),
+               .name = std::string(batch->name),
+               .state = BatchState::kEnded,
+               .cancel_requested = batch->cancel_requested,
+               .counts = batch->counts,
+               .created = batch->created,
+               .ended = batch->ended},
+              shift, out->mutable_ended_batch());
   }
+  return absl::OkStatus();
+}
+
+absl::Status FillPayload(const Job& job, const PayloadRef& payload, LogDuration shift,
+                         v1::Job* out) {
+  const auto view = DecodePayload(payload.bytes);
+  if (!view.ok()) return DamagedPayloadError(job, view.status());
   out->set_body(view->body.data(), view->body.size());
   for (const Attribute& attribute : view->attributes) {
     (*out->mutable_attributes())[std::string(attribute.name)].assign(attribute.value);
@@ -59,7 +91,8 @@ absl::Status FillPayload(const Job& job, const PayloadRef& payload, v1::Job* out
     out->set_dedup_key(view->dedup_key.data(), view->dedup_key.size());
   }
   if (!view->group.empty()) out->set_group(view->group.data(), view->group.size());
-  return absl::OkStatus();
+  if (view->provenance.empty()) return absl::OkStatus();
+  return FillProvenance(job, view->provenance, shift, out);
 }
 
 void FillStateTimes(const Job& job, LogTime now, LogDuration shift, v1::Job* out) {
@@ -108,7 +141,13 @@ absl::Status FillJob(const Job& job, std::string_view queue, const PayloadRef& p
     counters->set_kicks(job.kicks);
   }
   if (parts == JobParts::kRecord) return absl::OkStatus();
-  return FillPayload(job, payload, out);
+  return FillPayload(job, payload, shift, out);
+}
+
+absl::Status FillGrant(const Grant& grant, const PayloadRef& payload, LogTime now,
+                       LogDuration shift, v1::Job* out) {
+  if (!grant.batch.empty()) out->set_batch(grant.batch);
+  return FillJob(grant.job, grant.queue, payload, JobParts::kHandOut, now, shift, out);
 }
 
 void FillRetryPolicy(const RetryPolicy& policy, v1::RetryPolicy* out) {

@@ -16,6 +16,7 @@
 #include "proto/holdfast/v1/job.pb.h"
 #include "proto/holdfast/v1/queue.pb.h"
 #include "queue/job.h"
+#include "queue/outcome.h"
 #include "queue/records.h"
 #include "server/engine/codec/payload_ref.h"
 
@@ -40,6 +41,9 @@ void FillRemaining(LogTime due, LogTime now, google::protobuf::Duration* out);
 // shard at the answer; if it is 0, `out` does not tell what is left of the lease.
 absl::Status FillJob(const Job& job, std::string_view queue, const PayloadRef& payload,
                      JobParts parts, LogTime now, LogDuration shift, v1::Job* out);
+// FillJob for a job that is handed out.
+absl::Status FillGrant(const Grant& grant, const PayloadRef& payload, LogTime now,
+                       LogDuration shift, v1::Job* out);
 
 void FillRetryPolicy(const RetryPolicy& policy, v1::RetryPolicy* out);
 // `default_retry`: of queues that have none. `now`: the shard's log time, which tells whether a

@@ -38,6 +38,9 @@ Violation ToCommand(const v1::UpdateQueueRequest& request, Command* out) {
   }
   if (request.update_mask().paths_size() == 0)
     command.fields = PopulatedOptionFields(request.queue());
+  if (request.queue().dead_letter_queue() == request.queue().name()) {
+    return MakeViolation("queue.dead_letter_queue", "must name another queue than this one");
+  }
   return ReadQueueOptions(request.queue(), &command.options);
 }
 

@@ -102,6 +102,7 @@ Violation ToCommand(const v1::Settlement& settlement, Command* out, SettleKind* 
       *kind = SettleKind::kBury;
       *leases = count(settlement.bury_jobs());
       return ToCommand(settlement.bury_jobs(), out);
+    case v1::Settlement::kCompleteJob:
     case v1::Settlement::ACTION_NOT_SET:
       break;
   }

@@ -26,7 +26,7 @@ Violation ToCommand(const v1::ReleaseRequest& request, Command* out);
 Violation ToCommand(const v1::TouchRequest& request, Command* out);
 Violation ToCommand(const v1::BuryRequest& request, Command* out);
 
-// Any of the four. `leases`: how many there are.
+// Any of the four; message_complete.h has the fifth. `leases`: how many there are.
 Violation ToCommand(const v1::Settlement& settlement, Command* out, SettleKind* kind,
                     size_t* leases);
 

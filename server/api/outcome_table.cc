@@ -67,8 +67,19 @@ constexpr Answer kOutcomes[] = {
      "There is no room for another token or task; nothing was done."},
     {Code::kInternal, "INTERNAL_ERROR", "INTERNAL_ERROR", 500,
      "This is a defect of Holdfast."},  // only the leader sends ticks
+    {Code::kResourceExhausted, "OUTBOX_FULL", "-", 507,
+     "Too many jobs are on their way to a follow-up's queue, which is probably full; nothing was "
+     "done, and the lease is still valid.",
+     kQueuePauseMs},
+    {Code::kInternal, "INTERNAL_ERROR", "INTERNAL_ERROR", 500,
+     "This is a defect of Holdfast."},  // only the leader sends what a paused outbox refuses
+    {Code::kNotFound, "BATCH_NOT_FOUND", "-", 404, "The queue has no batch with that name."},
+    {Code::kFailedPrecondition, "BATCH_CLOSED", "-", 409,
+     "The batch is closed or has ended; nothing was done. Use another name."},
+    {Code::kResourceExhausted, "TOO_MANY_BATCHES", "-", 507,
+     "There is no room for another batch; nothing was done. Close or cancel some."},
 };
-static_assert(std::size(kOutcomes) == static_cast<size_t>(OutcomeCode::kTickNotDue) + 1);
+static_assert(std::size(kOutcomes) == static_cast<size_t>(OutcomeCode::kTooManyBatches) + 1);
 
 // By Trouble's numbers.
 constexpr Answer kTroubleRows[] = {

@@ -1,10 +1,12 @@
 #include "server/api/validation.h"
 
+#include <algorithm>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "absl/container/flat_hash_set.h"
+#include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
@@ -133,6 +135,15 @@ Violation CheckLength(std::string_view field, std::string_view text, size_t byte
   if (text.size() <= bytes_max) return nullptr;
   return MakeViolation(std::string(field),
                        absl::StrCat("has ", text.size(), " bytes, more than ", bytes_max));
+}
+
+Violation CheckLabel(std::string_view field, std::string_view text, size_t bytes_max) {
+  if (Violation violation = CheckLength(field, text, bytes_max)) return violation;
+  const auto* const control = std::find_if(text.begin(), text.end(), absl::ascii_iscntrl);
+  if (control == text.end()) return nullptr;
+  return MakeViolation(std::string(field), absl::StrCat("has the control character 0x",
+                                                        absl::Hex(*control, absl::kZeroPad2),
+                                                        " at byte ", control - text.begin()));
 }
 
 Violation CheckState(std::string_view field, v1::JobState state, JobState* out) {

@@ -62,6 +62,8 @@ Violation CheckJobIds(const google::protobuf::RepeatedField<uint64_t>& ids,
                       absl::InlinedVector<JobId, 1>* out);
 Violation CheckAtMost(std::string_view field, uint64_t value, uint64_t max);
 Violation CheckLength(std::string_view field, std::string_view text, size_t bytes_max);
+// At most so many bytes, without control characters.
+Violation CheckLabel(std::string_view field, std::string_view text, size_t bytes_max);
 // A state that a job can be in.
 Violation CheckState(std::string_view field, v1::JobState state, JobState* out);
 // A page size with its default.

@@ -5,7 +5,6 @@ package(default_visibility = ["//visibility:public"])
 
 holdfast_package(
     end_to_end = ["//tests/api/security:matrix_test"],
-    test_deps = ["//proto/holdfast/v1"],
     unit = "api",
     deps = [
         "//base",
@@ -15,6 +14,7 @@ holdfast_package(
         "//base:pure",
         "//proto:methods",
         "//proto/holdfast/auth/v1:auth",
+        "//proto/holdfast/v1",
         "//queue",
         "//rpc",
         "//server/api",

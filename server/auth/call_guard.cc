@@ -128,10 +128,26 @@ grpc::Status CallGuard::OnMessage(rpc::Call* call, const rpc::Message& message, 
   GuardedCall* const state = GuardedCall::Of(*call);
   if (state == nullptr) return grpc::Status::OK;
   const QueueNames queues = QueuesIn(message, state->rule->queue_field);
-  const std::optional<Failure> failure =
+  std::optional<Failure> failure =
       gatekeeper_->Admit(*state->login, *state->rule, {queues.data(), queues.size()}, size_bytes);
+  if (!failure && state->rule->permission == Permission::kEnqueue) {
+    const QueueNames targets = BatchTargetsIn(message);
+    state->confined.set_batch_follow_ups(targets.size());
+    for (const std::string_view target : targets) {
+      if (!failure) failure = CheckTarget(*call, target);
+    }
+  }
   state->was_refused = failure.has_value();
   return failure ? failure->ToGrpc() : grpc::Status::OK;
+}
+
+std::optional<Failure> CallGuard::CheckTarget(const rpc::Call& call, std::string_view queue) const {
+  const Caller& caller = CallerOf(&call);
+  const std::optional<Failure> failure = caller.CheckTarget(queue);
+  if (!failure) return std::nullopt;
+  AuditRecord record = RecordOfCall(call, caller);
+  record.queue = queue.substr(0, kAuditedQueueBytesMax);
+  return gatekeeper_->Refuse(std::move(record), *failure);
 }
 
 void CallGuard::OnEnd(rpc::Call* call, const rpc::Message* request, const grpc::Status& status) {

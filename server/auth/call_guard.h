@@ -11,6 +11,7 @@
 #include <cstddef>
 #include <memory>
 #include <optional>
+#include <string_view>
 
 #include "rpc/call.h"
 #include "rpc/guard.h"
@@ -30,6 +31,7 @@ class CallGuard final : public rpc::Guard {
  private:
   std::optional<Failure> CheckNode(const rpc::Call& call) const;
   std::optional<Failure> CheckClient(rpc::Call* call) const;
+  std::optional<Failure> CheckTarget(const rpc::Call& call, std::string_view queue) const;
   std::optional<Failure> Confine(rpc::Call* call, const Rule& rule,
                                  const std::shared_ptr<const Login>& login) const;
 

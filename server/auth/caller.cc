@@ -7,6 +7,19 @@
 #include "server/auth/secret.h"
 
 namespace holdfast::auth {
+namespace {
+
+std::string ShownQueueName(std::string_view queue) {
+  return Printable(WithoutSecrets(std::string(queue.substr(0, kQueueNameBytesMax))));
+}
+
+Failure LackOfPermission(const Caller& caller, Permission permission, std::string_view queue) {
+  return Refusal(Trouble::kNotPermitted,
+                 absl::StrCat("'", caller.name(), "' lacks the permission ", NameOf(permission),
+                              ":", ShownQueueName(queue), "."));
+}
+
+}  // namespace
 
 const Caller& Caller::Anonymous() {
   static const Caller* const anonymous =
@@ -16,15 +29,15 @@ const Caller& Caller::Anonymous() {
 
 std::optional<Failure> Caller::Check(Permission permission, std::string_view queue) const {
   if (May(permission, queue)) return std::nullopt;
-  const std::string shown =
-      Printable(WithoutSecrets(std::string(queue.substr(0, kQueueNameBytesMax))));
-  if (Knows(queue)) {
-    return Refusal(Trouble::kNotPermitted, absl::StrCat("'", name(), "' lacks the permission ",
-                                                        NameOf(permission), ":", shown, "."));
-  }
+  if (Knows(queue)) return LackOfPermission(*this, permission, queue);
   return Failure{.answer = &AnswerFor(OutcomeCode::kQueueNotFound),
-                 .message = absl::StrCat("There is no queue '", shown,
+                 .message = absl::StrCat("There is no queue '", ShownQueueName(queue),
                                          "' within the permissions of '", name(), "'.")};
+}
+
+std::optional<Failure> Caller::CheckTarget(std::string_view queue) const {
+  if (May(Permission::kEnqueue, queue)) return std::nullopt;
+  return LackOfPermission(*this, Permission::kEnqueue, queue);
 }
 
 std::optional<Failure> Caller::CheckAny(Permission permission) const {

@@ -54,6 +54,9 @@ class Caller {
   // QUEUE_NOT_FOUND if no permission covers the queue, whether or not it exists. NOT_PERMITTED if
   // only others do.
   std::optional<Failure> Check(Permission permission, std::string_view queue) const;
+  // For a queue that a request sends jobs on to: NOT_PERMITTED without `enqueue`. A QUEUE_NOT_FOUND
+  // would seem to be about the request's own queue.
+  std::optional<Failure> CheckTarget(std::string_view queue) const;
   // NOT_PERMITTED unless it has the permission for the cluster, or for at least one queue.
   std::optional<Failure> CheckAny(Permission permission) const;
   // IDENTITY_LIMIT.

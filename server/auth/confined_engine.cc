@@ -1,5 +1,6 @@
 #include "server/auth/confined_engine.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -10,6 +11,8 @@
 #include "absl/strings/str_cat.h"
 #include "base/monotonic_time.h"
 #include "queue/command_traits.h"
+#include "queue/option_table.h"
+#include "server/auth/batch_lister.h"
 #include "server/auth/queue_lister.h"
 #include "server/auth/secret.h"
 
@@ -36,9 +39,11 @@ RequestIdentity RequestOfCaller(RequestIdentity request, const Caller& caller) {
 
 void ConfinedEngine::Enqueue(std::string_view queue, EnqueueEncoder command, ExecuteDone done,
                              ClientKey client) {
-  if (!caller().limits().limits_storage())
+  const size_t jobs = command.jobs() + batch_follow_ups_;
+  // Closing a batch adds nothing, so it works at the limit.
+  if (!caller().limits().limits_storage() || jobs == 0)
     return options_.engine->Enqueue(queue, std::move(command), std::move(done), client);
-  if (AdmitJobs({.jobs = command.jobs(), .bytes = command.bytes()}, queue, &done)) {
+  if (AdmitJobs({.jobs = jobs, .bytes = command.bytes()}, queue, &done)) {
     options_.engine->Enqueue(queue, std::move(command), std::move(done), client);
   }
 }
@@ -57,23 +62,49 @@ bool ConfinedEngine::AdmitJobs(StoredAmount amount, std::string_view queue,
   return true;
 }
 
+bool ConfinedEngine::AdmitTargets(const CommandBody& body, ExecuteDone* done) const {
+  if (const auto* const complete = std::get_if<CompleteCommand>(&body)) {
+    return std::ranges::all_of(complete->follow_ups, [&](const AddressedJob& job) {
+      return AdmitTarget(job.queue, done);
+    });
+  }
+  const auto* const update = std::get_if<PutQueueOptionsCommand>(&body);
+  if (update == nullptr || (update->fields & kFieldOf<&QueueOptions::dead_letter_queue>) == 0)
+    return true;
+  const std::string& target = update->options.dead_letter_queue;
+  return target.empty() || AdmitTarget(target, done);
+}
+
+bool ConfinedEngine::AdmitTarget(std::string_view queue, ExecuteDone* done) const {
+  const std::optional<Failure> failure = caller().CheckTarget(queue);
+  if (!failure) return true;
+  // The guard records a unary call's refusal when the call ends.
+  if (options_.is_work_stream) Audit(*failure, queue);
+  ExecuteResult result;
+  result.status = absl::PermissionDeniedError(failure->message);
+  std::move (*done)(std::move(result));
+  return false;
+}
+
 void ConfinedEngine::Execute(const Command& command, ExecuteDone done, ClientKey client) {
   Command confined = command;
   const CommandTraits& traits = TraitsOf(command.body);
+  const AddedJobs added =
+      traits.adds == CommandAdds::kJobs ? JobsAddedBy(command.body) : AddedJobs();
   if (traits.actor == CommandActor::kDelivery) {
     // Only the server sends this command. Its identity must stay the DeliveryOf its reserve's, and
     // DeliveryOf is its own inverse.
     confined.request = DeliveryOf(RequestOfCaller(DeliveryOf(command.request), caller()));
   } else {
-    if (const auto excess = MeterStream(kSettlementBurst))
+    if (const auto excess = MeterStream(kSettlementBurst, added.bytes))
       return std::move(done)(Refuse(*excess, ""));
+    if (!AdmitTargets(command.body, &done)) return;
     confined.request = RequestOfCaller(command.request, caller());
     confined.scope = options_.scope;
   }
-  if (traits.adds == CommandAdds::kJobs && caller().limits().limits_storage()) {
-    const AddedJobs added = JobsAddedBy(command.body);
-    if (added.count > 0 && !AdmitJobs({.jobs = added.count, .bytes = added.bytes}, "", &done))
-      return;
+  if (added.count > 0 && caller().limits().limits_storage() &&
+      !AdmitJobs({.jobs = added.count, .bytes = added.bytes}, "", &done)) {
+    return;
   }
   options_.engine->Execute(confined, std::move(done), client);
 }
@@ -103,6 +134,12 @@ void ConfinedEngine::Ask(Query query, QueryDone done) {
                               caller().permissions().PatternsOf(Permission::kInspect),
                               std::move(*list), std::move(done));
   }
+  if (auto* const list = std::get_if<BatchListQuery>(&query);
+      list != nullptr && list->queue.empty()) {
+    return ListMatchingBatches(options_.engine,
+                               caller().permissions().PatternsOf(Permission::kInspect),
+                               std::move(*list), std::move(done));
+  }
   if (!std::holds_alternative<JobQuery>(query))
     return options_.engine->Ask(std::move(query), std::move(done));
   options_.engine->Ask(std::move(query), [scope = std::string(options_.scope),
@@ -115,19 +152,23 @@ void ConfinedEngine::Ask(Query query, QueryDone done) {
   });
 }
 
-std::optional<Excess> ConfinedEngine::MeterStream(absl::Duration burst) const {
+std::optional<Excess> ConfinedEngine::MeterStream(absl::Duration burst, uint64_t bytes) const {
   if (!options_.is_work_stream || !caller().limits().limits_rate()) return std::nullopt;
-  return caller().usage().TakeCall(caller().limits(), 0, MonotonicTime::Now(), burst);
+  return caller().usage().TakeCall(caller().limits(), bytes, MonotonicTime::Now(), burst);
 }
 
-ExecuteResult ConfinedEngine::Refuse(const Excess& excess, std::string_view queue) const {
-  const Failure failure = caller().Exceeded(excess);
+void ConfinedEngine::Audit(const Failure& refusal, std::string_view queue) const {
   options_.audit->RecordRefusal({.identity = caller().name(),
                                  .peer = options_.login->peer,
                                  .action = std::string(options_.action),
                                  .queue = std::string(queue),
-                                 .detail = failure.message,
-                                 .result = std::string(failure.answer->reason)});
+                                 .detail = refusal.message,
+                                 .result = std::string(refusal.answer->reason)});
+}
+
+ExecuteResult ConfinedEngine::Refuse(const Excess& excess, std::string_view queue) const {
+  const Failure failure = caller().Exceeded(excess);
+  Audit(failure, queue);
   ExecuteResult result;
   result.status = absl::ResourceExhaustedError(failure.message);
   result.status.SetPayload(kIdentityLimitPayload, absl::Cord());

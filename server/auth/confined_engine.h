@@ -2,16 +2,19 @@
 // class covers everything that a request does not show:
 //
 //   jobs named by id or lease   are not found unless their queue is in scope
-//   lists of queues             hold only those that the identity may inspect
+//   lists of queues or batches  hold only those that the identity may inspect
+//   follow-ups, dead letters    need `enqueue` for their queue. A refusal does not end a stream
 //   request ids                 are separate for each identity, so a replay reveals no other's jobs
 //                               (an enqueue's id belongs to its queue instead)
 //   stored jobs and waiting     count towards the identity's limits
 //
-// Thread-safety: thread-safe, except set_scope. Ownership: callbacks may outlive it.
+// Thread-safety: thread-safe, except the setters. Ownership: callbacks may outlive it.
 
 #ifndef HOLDFAST_SERVER_AUTH_CONFINED_ENGINE_H_
 #define HOLDFAST_SERVER_AUTH_CONFINED_ENGINE_H_
 
+#include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <string_view>
 #include <utility>
@@ -38,6 +41,8 @@ class ConfinedEngine final : public Engine {
 
   explicit ConfinedEngine(Options options) : options_(std::move(options)) {}
   void set_scope(std::string_view scope) { options_.scope = scope; }
+  // The next enqueue gives its batch so many follow-ups, which count as stored jobs.
+  void set_batch_follow_ups(size_t count) { batch_follow_ups_ = count; }
 
   void Enqueue(std::string_view queue, EnqueueEncoder command, ExecuteDone done,
                ClientKey client) override;
@@ -58,10 +63,15 @@ class ConfinedEngine final : public Engine {
   const Caller& caller() const { return *options_.login->caller; }
   // Counts new jobs towards the storage quota until `done` runs. False: `done` got a refusal.
   bool AdmitJobs(StoredAmount amount, std::string_view queue, ExecuteDone* done) const;
-  std::optional<Excess> MeterStream(absl::Duration burst) const;
+  // False: `done` got a refusal.
+  bool AdmitTargets(const CommandBody& body, ExecuteDone* done) const;
+  bool AdmitTarget(std::string_view queue, ExecuteDone* done) const;
+  std::optional<Excess> MeterStream(absl::Duration burst, uint64_t bytes = 0) const;
   ExecuteResult Refuse(const Excess& excess, std::string_view queue) const;
+  void Audit(const Failure& refusal, std::string_view queue) const;
 
   Options options_;
+  size_t batch_follow_ups_ = 0;
 };
 
 }  // namespace holdfast::auth

@@ -159,6 +159,7 @@ std::optional<Failure> Gatekeeper::Admit(const Login& login, const Rule& rule,
   if (login.is_from_jwt && !options_.jwts->freshness().IsCurrent())
     return refuse(JwtKeysUnconfirmed());
   for (const std::string_view queue : queues) {
+    if (rule.Has(kAnyPermission) && caller.Knows(queue)) continue;
     std::optional<Failure> failure =
         caller.Check(rule.permission.value_or(Permission::kInspect), queue);
     if (!failure && rule.Has(kAlsoEnqueues)) failure = caller.Check(Permission::kEnqueue, queue);

@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "base/check.h"
+#include "proto/holdfast/v1/enqueue.pb.h"
 
 namespace holdfast::auth {
 namespace {
@@ -48,6 +49,17 @@ void CollectArguments(const rpc::Message& message, const std::string& prefix,
   }
 }
 
+template <class Request>
+void CollectBatchTargets(const rpc::Message& message, QueueNames* names) {
+  if (message.GetDescriptor() != Request::descriptor()) return;
+  const auto* const request = static_cast<const Request*>(&message);
+  if (!request->has_batch()) return;
+  for (const v1::FollowUp* follow_up :
+       {&request->batch().on_success(), &request->batch().on_end()}) {
+    if (!follow_up->queue().empty()) names->push_back(follow_up->queue());
+  }
+}
+
 }  // namespace
 
 QueueNames QueuesIn(const rpc::Message& request, std::string_view path) {
@@ -71,6 +83,13 @@ QueueNames QueuesIn(const rpc::Message& request, std::string_view path) {
     CHECK(&name != &scratch);
     if (!name.empty()) names.push_back(name);
   }
+  return names;
+}
+
+QueueNames BatchTargetsIn(const rpc::Message& request) {
+  QueueNames names;
+  CollectBatchTargets<v1::EnqueueRequest>(request, &names);
+  CollectBatchTargets<v1::EnqueueStreamRequest>(request, &names);
   return names;
 }
 

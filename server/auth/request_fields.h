@@ -1,4 +1,4 @@
-// Reads requests of any type through protobuf's reflection.
+// Reads what permissions and the audit log need from a request of any type.
 //
 // Thread-safety: functions without state.
 
@@ -18,6 +18,10 @@ using QueueNames = absl::InlinedVector<std::string_view, 4>;
 // The names in the field at `path` (Rule::queue_field), except empty ones. They point into the
 // request. REQUIRES: the path is empty or leads to a string field.
 QueueNames QueuesIn(const rpc::Message& request, std::string_view path);
+
+// The queues of the follow-ups that an enqueue gives its batch, except empty names. They point into
+// the request. None for other requests.
+QueueNames BatchTargetsIn(const rpc::Message& request);
 
 // The request on one line, for the audit log, without job bodies and attributes.
 std::string ArgumentsOf(const rpc::Message& request);

@@ -76,6 +76,7 @@ Rule RuleOfMethod(const methods::Options& method) {
   if (method.also_enqueues) rule.traits |= kAlsoEnqueues;
   if (method.unaudited) rule.traits |= kUnaudited;
   if (method.audit_anonymous) rule.traits |= kTokens;
+  if (rule.action == "/holdfast.v1.Holdfast/GetBatch") rule.traits |= kAnyPermission;
   return rule;
 }
 

@@ -18,10 +18,11 @@ enum RuleTrait : uint8_t {
   kPublic = 1 << 0,   // needs no credentials
   kMayWait = 1 << 1,  // a revocation must end it
   kWorkStream = 1 << 2,
-  kAlsoEnqueues = 1 << 3,  // needs `enqueue` for its queue, too
-  kUnaudited = 1 << 4,     // a further step of an audited action
-  kTokens = 1 << 5,        // audited for anonymous callers, too
-  kOrManage = 1 << 6,      // `manage` is as good as its permission
+  kAlsoEnqueues = 1 << 3,   // needs `enqueue` for its queue, too
+  kUnaudited = 1 << 4,      // a further step of an audited action
+  kTokens = 1 << 5,         // audited for anonymous callers, too
+  kOrManage = 1 << 6,       // `manage` is as good as its permission
+  kAnyPermission = 1 << 7,  // every permission for its queue is as good as `inspect`
 };
 
 struct Rule {

@@ -23,7 +23,23 @@ void StorageSurvey::SurveyNextCaller() {
   }
   found_ = {};
   callers_.back()->usage().BeginSurvey();
-  AddPage("");
+  AddOutbox();
+}
+
+// Before the queues: a job that arrives in between then counts twice rather than not at all.
+void StorageSurvey::AddOutbox() {
+  if (is_stopped_) return;
+  const auto add = [this](const QueryResult& result) {
+    for (const LaneView& lane : result.lanes) {
+      if (!callers_.back()->May(Permission::kEnqueue, lane.target)) continue;
+      found_.jobs += lane.parcels;
+      found_.bytes += lane.bytes;
+    }
+    AddPage("");
+  };
+  engine_->Ask(LaneListQuery{.stale = true}, [loop = loop_, add](QueryResult result) {
+    loop->Post([add, result = std::move(result)] { add(result); });
+  });
 }
 
 void StorageSurvey::AddPage(const std::string& after) {

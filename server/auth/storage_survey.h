@@ -1,4 +1,5 @@
-// Adds up the jobs in the queues to which an identity may enqueue, for its storage limits.
+// Adds up the jobs in the queues to which an identity may enqueue, and those on their way there,
+// for its storage limits.
 //
 // Bounds: one query at a time. It rests nine times as long as a round took, and at least 0.5 s.
 // Thread-safety: loop-bound. Ownership: it outlives the engine's threads.
@@ -28,6 +29,7 @@ class StorageSurvey {
 
  private:
   void SurveyNextCaller();
+  void AddOutbox();
   void AddPage(const std::string& after);
 
   Engine* const engine_;

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "server/api/message_batch.h"
 #include "server/api/message_enqueue.h"
 #include "server/api/message_fault.h"
 #include "server/api/request_gate.h"
@@ -122,7 +123,8 @@ EnqueueStreamCall::Message EnqueueStreamCall::Parse(const rpc::Received& receive
   }
   message.sequence = request->sequence();
   message.queue = request->queue();
-  message.jobs = static_cast<size_t>(request->jobs_size());
+  message.jobs = static_cast<uint32_t>(request->jobs_size());
+  message.has_batch = request->has_batch();
   message.refused = call_->Admit(*request, received.size);
   if (!message.refused.ok()) return message;
   const Violation violation =
@@ -144,10 +146,14 @@ void EnqueueStreamCall::Submit(Message message, uint64_t number) {
   }
   environment_.engine->Enqueue(
       message.queue, *std::move(message.command),
-      [this, number, bytes = message.bytes, sequence = done.sequence,
-       jobs = done.jobs](ExecuteResult result) {
+      [this, number, bytes = message.bytes, sequence = done.sequence, jobs = done.jobs,
+       has_batch = message.has_batch](ExecuteResult result) {
         Complete(number, bytes,
-                 {.sequence = sequence, .jobs = jobs, .refused = {}, .result = std::move(result)});
+                 {.sequence = sequence,
+                  .jobs = jobs,
+                  .has_batch = has_batch,
+                  .refused = {},
+                  .result = std::move(result)});
       },
       ClientOf(call_));
 }
@@ -177,6 +183,7 @@ void EnqueueStreamCall::FillAcknowledgement(const Done& done, v1::EnqueueAcknowl
   } else {
     FillEnqueueResults(done.result.outcome, out->mutable_results());
     out->set_replayed(done.result.outcome.replayed);
+    if (done.has_batch) out->set_batch_state(BatchStateAfter(done.result.outcome));
   }
 }
 

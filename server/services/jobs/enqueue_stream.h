@@ -50,7 +50,8 @@ class EnqueueStreamCall final : private rpc::Observer, private LastingCall {
     uint64_t sequence = 0;
     size_t bytes = 0;
     std::string_view queue = {};  // until the next read
-    size_t jobs = 0;
+    uint32_t jobs = 0;
+    bool has_batch = false;
     Lanes lanes = kAllLanes;
     grpc::Status refused = {};
     std::optional<EnqueueEncoder> command = {};
@@ -58,7 +59,8 @@ class EnqueueStreamCall final : private rpc::Observer, private LastingCall {
   // A message that is done, acknowledged with the next write.
   struct Done {
     uint64_t sequence = 0;
-    size_t jobs = 0;
+    uint32_t jobs = 0;
+    bool has_batch = false;
     grpc::Status refused = {};  // not OK: by this frontend or the guard
     ExecuteResult result = {};  // otherwise
   };

@@ -135,8 +135,8 @@ absl::Status ReserveCall::TellGrants(const ExecuteResult& result) {
   for (; count < grants.size() && status.ok(); ++count) {
     bytes += result.payloads[count].bytes.size();
     if (count > 0 && bytes > kPayloadBytesMax) break;
-    status = FillJob(grants[count].job, grants[count].queue, result.payloads[count],
-                     JobParts::kHandOut, result.TimeOf(count), shift, response_->add_jobs());
+    status = FillGrant(grants[count], result.payloads[count], result.TimeOf(count), shift,
+                       response_->add_jobs());
   }
   if (!status.ok()) count = 0;
   // Jobs of a repeated answer may have been delivered by the first one.

@@ -3,7 +3,7 @@
 //
 // No thread ever waits: a call's answer is sent from the engine's callback. Methods are in files
 // by duty: service.cc (Reserve and the streams), service_enqueue.cc, service_settle.cc,
-// service_inspect.cc, service_queues.cc.
+// service_inspect.cc, service_queues.cc, service_batches.cc.
 //
 // Thread-safety: thread-safe (every loop calls it). Ownership: engine and registry
 // must outlive it.
@@ -45,11 +45,15 @@ class HoldfastService final : public rpc::Service {
   void Release(rpc::Call*, const v1::ReleaseRequest*, v1::ReleaseResponse*);
   void Touch(rpc::Call*, const v1::TouchRequest*, v1::TouchResponse*);
   void Bury(rpc::Call*, const v1::BuryRequest*, v1::BuryResponse*);
+  void Complete(rpc::Call*, const v1::CompleteRequest*, v1::CompleteResponse*);
   void Kick(rpc::Call*, const v1::KickRequest*, v1::KickResponse*);
   void KickJobs(rpc::Call*, const v1::KickJobsRequest*, v1::KickJobsResponse*);
   void Peek(rpc::Call*, const v1::PeekRequest*, v1::PeekResponse*);
   void ListJobs(rpc::Call*, const v1::ListJobsRequest*, v1::ListJobsResponse*);
   void ListGroups(rpc::Call*, const v1::ListGroupsRequest*, v1::ListGroupsResponse*);
+  void GetBatch(rpc::Call*, const v1::GetBatchRequest*, v1::Batch*);
+  void ListBatches(rpc::Call*, const v1::ListBatchesRequest*, v1::ListBatchesResponse*);
+  void CancelBatch(rpc::Call*, const v1::CancelBatchRequest*, v1::Batch*);
   void DeleteJobs(rpc::Call*, const v1::DeleteJobsRequest*, v1::DeleteJobsResponse*);
   void PurgeQueue(rpc::Call*, const v1::PurgeQueueRequest*, v1::PurgeQueueResponse*);
   void PauseQueue(rpc::Call*, const v1::PauseQueueRequest*, v1::PauseQueueResponse*);

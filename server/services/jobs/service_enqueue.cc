@@ -1,6 +1,7 @@
 #include <optional>
 #include <utility>
 
+#include "server/api/message_batch.h"
 #include "server/api/message_enqueue.h"
 #include "server/services/jobs/service.h"
 #include "server/services/jobs/unary.h"
@@ -13,16 +14,16 @@ void HoldfastService::Enqueue(rpc::Call* call, const v1::EnqueueRequest* request
   if (const Violation violation = EncodeEnqueue(*request, environment_.body_bytes_max, &command)) {
     return Refuse(call, *violation);
   }
-  const auto items = static_cast<size_t>(request->jobs_size());
   EngineOf(call)->Enqueue(
       request->queue(), *std::move(command),
-      [call, items, response](ExecuteResult result) {
-        if (const auto failure = WholeFailure(result, items)) {
+      [call, request, response](ExecuteResult result) {
+        if (const auto failure = WholeFailure(result, static_cast<size_t>(request->jobs_size()))) {
           call->Finish(failure->ToGrpc());
           return;
         }
         FillEnqueueResults(result.outcome, response->mutable_results());
         response->set_replayed(result.outcome.replayed);
+        if (request->has_batch()) response->set_batch_state(BatchStateAfter(result.outcome));
         call->Finish(grpc::Status::OK);
       },
       ClientOf(call));

@@ -37,6 +37,7 @@ absl::Status FillJobView(const JobView& view, JobParts parts, LogTime now, LogDu
     if (parts == JobParts::kRecord) told->clear_stack();
   }
   out->set_group(view.group);
+  if (!view.batch.empty()) out->set_batch(view.batch);
   return FillJob(view.job, view.queue, view.payload, parts, now, shift, out);
 }
 

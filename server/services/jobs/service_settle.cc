@@ -1,3 +1,7 @@
+#include <string>
+#include <vector>
+
+#include "server/api/message_complete.h"
 #include "server/api/message_queue.h"
 #include "server/api/message_settle.h"
 #include "server/services/jobs/service.h"
@@ -58,6 +62,24 @@ void HoldfastService::Touch(rpc::Call* call, const v1::TouchRequest* request,
 void HoldfastService::Bury(rpc::Call* call, const v1::BuryRequest* request,
                            v1::BuryResponse* response) {
   return Settle<SettleKind::kBury>(EnvironmentOf(call), call, *request, response);
+}
+
+void HoldfastService::Complete(rpc::Call* call, const v1::CompleteRequest* request,
+                               v1::CompleteResponse* response) {
+  Command command;
+  std::vector<std::string> follow_ups;
+  if (const Violation violation =
+          ToCommand(*request, environment_.body_bytes_max, &follow_ups, &command)) {
+    return Refuse(call, *violation);
+  }
+  auto answer = [call, response, count = follow_ups.size(), kind = SettleKindOf(request->mode()),
+                 shift = environment_.wall_shift.Now()](ExecuteResult result) {
+    if (const auto failure = ReduceToLease(count, &result)) return call->Finish(failure->ToGrpc());
+    FillLeaseResults(kind, result, shift, response->mutable_results());
+    response->set_replayed(result.outcome.replayed);
+    call->Finish(grpc::Status::OK);
+  };
+  EngineOf(call)->Execute(command, answer, ClientOf(call));
 }
 
 void HoldfastService::KickJobs(rpc::Call* call, const v1::KickJobsRequest* request,

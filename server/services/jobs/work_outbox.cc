@@ -89,8 +89,7 @@ absl::Status WorkOutbox::Fill(LogDuration shift, v1::WorkResponse* out, HandOut*
   out->mutable_jobs()->Reserve(static_cast<int>(jobs.size()));
   for (size_t i = 0; i < jobs.size(); ++i) {
     const GrantedJob& job = jobs[i];
-    absl::Status status = FillJob(job.grant.job, job.grant.queue, job.payload, JobParts::kHandOut,
-                                  job.now, shift, out->add_jobs());
+    absl::Status status = FillGrant(job.grant, job.payload, job.now, shift, out->add_jobs());
     if (status.ok()) continue;
     out->mutable_jobs()->RemoveLast();
     jobs.resize(i);

@@ -96,6 +96,7 @@ class WorkStreamCall final : private rpc::Observer, private LastingCall {
   Violation AddCredits(uint32_t credits);
   // `fault`: why it cannot be parsed; nullptr: it could.
   void Settle(const v1::Settlement& settlement, const FieldError* fault);
+  void Complete(uint64_t sequence, const v1::CompleteRequest& request);
   // `number`: of order_.
   void Answer(uint64_t number, Settled settled);
   void LetGoOf(const Settled& settled) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);

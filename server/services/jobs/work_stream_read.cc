@@ -3,9 +3,13 @@
 #include <google/protobuf/io/zero_copy_stream_impl_lite.h>
 
 #include <algorithm>
+#include <optional>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "server/api/message_complete.h"
 #include "server/api/request_gate.h"
 #include "server/api/validation.h"
 #include "server/services/jobs/unary.h"
@@ -26,6 +30,7 @@ const Leases& LeasesOf(const v1::Settlement& settlement) {
       return settlement.touch_jobs().leases();
     case v1::Settlement::kBuryJobs:
       return settlement.bury_jobs().leases();
+    case v1::Settlement::kCompleteJob:
     case v1::Settlement::ACTION_NOT_SET:
       break;
   }
@@ -186,6 +191,9 @@ Violation WorkStreamCall::AddCredits(uint32_t credits) {
 }
 
 void WorkStreamCall::Settle(const v1::Settlement& settlement, const FieldError* fault) {
+  if (settlement.has_complete_job()) {
+    return Complete(settlement.sequence(), settlement.complete_job());
+  }
   Command command;
   Settling settling{.sequence = settlement.sequence()};
   Violation violation;
@@ -216,6 +224,34 @@ void WorkStreamCall::Settle(const v1::Settlement& settlement, const FieldError* 
         Answer(number, {.settling = std::move(settling), .result = std::move(result)});
       },
       ClientOf(call_));
+}
+
+void WorkStreamCall::Complete(uint64_t sequence, const v1::CompleteRequest& request) {
+  Command command;
+  std::vector<std::string> follow_ups;
+  const Violation violation =
+      ToCommand(request, environment_.body_bytes_max, &follow_ups, &command);
+  const v1::Lease& lease = request.lease();
+  Settling settling{.sequence = sequence, .kind = SettleKindOf(request.mode()), .leases = 1};
+  if (held_jobs_max_ > 0 && violation == nullptr) {
+    settling.known.push_back({JobId(lease.job_id()), LeaseToken(lease.token())});
+  }
+  uint64_t number = 0;
+  {
+    absl::MutexLock lock(&mutex_);
+    number = order_.Begin(request.has_lease() ? LaneOf(lease.job_id() % shards_) : kAllLanes);
+  }
+  if (violation != nullptr) {
+    return Answer(number, {.settling = std::move(settling), .refused = FailureOf(*violation)});
+  }
+  auto answer = [this, number, count = follow_ups.size(),
+                 settling = std::move(settling)](ExecuteResult result) mutable {
+    std::optional<Failure> refused = ReduceToLease(count, &result);
+    Answer(number, {.settling = std::move(settling),
+                    .refused = std::move(refused),
+                    .result = std::move(result)});
+  };
+  environment_.engine->Execute(command, std::move(answer), ClientOf(call_));
 }
 
 void WorkStreamCall::Answer(uint64_t number, Settled settled) {

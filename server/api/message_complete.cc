@@ -1,0 +1,107 @@
+#include "server/api/message_complete.h"
+
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "base/check.h"
+#include "base/types.h"
+#include "queue/outcome.h"
+#include "server/api/message_enqueue.h"
+#include "server/api/message_failure.h"
+#include "server/api/request_identity.h"
+#include "server/api/validation.h"
+#include "server/engine/codec/addressed_job_codec.h"
+
+namespace holdfast {
+namespace {
+
+Violation ReadCompletedLease(const v1::CompleteRequest& request, CompleteCommand* out) {
+  if (!request.has_lease()) return MakeViolation("lease", "is required");
+  const v1::Lease& lease = request.lease();
+  if (Violation violation = CheckJobId("lease.job_id", lease.job_id())) return violation;
+  if (lease.token() == 0) return MakeViolation("lease.token", "must not be 0");
+  out->held = {JobId(lease.job_id()), LeaseToken(lease.token())};
+  return nullptr;
+}
+
+Violation ReadCompleteMode(const v1::CompleteRequest& request, CompleteCommand* out) {
+  if (!v1::CompleteMode_IsValid(request.mode())) {
+    return MakeViolation("mode", absl::StrCat(static_cast<int>(request.mode()),
+                                              " is not a CompleteMode (DELETE, FAIL, BURY)"));
+  }
+  if (request.mode() == v1::COMPLETE_MODE_FAIL) out->mode = CompleteMode::kFail;
+  if (request.mode() == v1::COMPLETE_MODE_BURY) out->mode = CompleteMode::kBury;
+  out->failure = ToFailureText(request.failure(), 1);
+  if (!out->failure.empty() && out->mode == CompleteMode::kDelete) {
+    return MakeViolation("failure", "requires the mode COMPLETE_MODE_FAIL or COMPLETE_MODE_BURY");
+  }
+  if (!request.has_delay()) return nullptr;
+  if (out->mode != CompleteMode::kFail) {
+    return MakeViolation("delay", "requires the mode COMPLETE_MODE_FAIL");
+  }
+  return CheckSpan("delay", request.delay(), kDelayRange, &out->delay.emplace());
+}
+
+}  // namespace
+
+Violation ToCommand(const v1::CompleteRequest& request, size_t body_bytes_max,
+                    std::vector<std::string>* follow_ups, Command* out) {
+  auto& command = out->body.emplace<CompleteCommand>();
+  if (Violation violation = ReadRequestIdentity("Complete", "", request, &out->request)) {
+    return violation;
+  }
+  if (Violation violation = ReadCompletedLease(request, &command)) return violation;
+  if (Violation violation = ReadCompleteMode(request, &command)) return violation;
+  const auto count = static_cast<size_t>(request.follow_ups_size());
+  if (count > kFollowUpsMax) {
+    return MakeViolation("follow_ups",
+                         absl::StrCat("has ", count, " items, more than ", kFollowUpsMax));
+  }
+  follow_ups->resize(count);
+  command.follow_ups.reserve(count);
+  for (size_t i = 0; i < count; ++i) {
+    std::string& bytes = (*follow_ups)[i];
+    if (Violation violation =
+            EncodeFollowUp(request.follow_ups(static_cast<int>(i)), body_bytes_max, &bytes)) {
+      violation->field = absl::StrCat("follow_ups[", i, "].", violation->field);
+      return violation;
+    }
+    const absl::StatusOr<AddressedJob> job = DecodeAddressedJob(bytes);
+    CHECK(job.ok());
+    command.follow_ups.push_back(*job);
+  }
+  return nullptr;
+}
+
+SettleKind SettleKindOf(v1::CompleteMode mode) {
+  if (mode == v1::COMPLETE_MODE_FAIL) return SettleKind::kRelease;
+  return mode == v1::COMPLETE_MODE_BURY ? SettleKind::kBury : SettleKind::kDelete;
+}
+
+std::optional<Failure> ReduceToLease(size_t follow_ups, ExecuteResult* result) {
+  Outcome& outcome = result->outcome;
+  // ToCommand has checked everything else. Only the shard knows the job's queue.
+  if (result->status.ok() && outcome.items.empty() &&
+      outcome.code == OutcomeCode::kInvalidArgument) {
+    Failure failure = FailureOf(FieldError{
+        .field = "follow_ups",
+        .description = "has a job with join_batch for another queue than the completed job's"});
+    failure.replayed = outcome.replayed;
+    return failure;
+  }
+  // A lease's error needs no count: no follow-up was added.
+  if (result->status.ok() && !outcome.items.empty() &&
+      outcome.items.front().code != OutcomeCode::kOk) {
+    outcome.items.resize(1);
+    return std::nullopt;
+  }
+  std::optional<Failure> failure = WholeFailure(*result, 1 + follow_ups);
+  if (!failure.has_value()) outcome.items.resize(1);
+  return failure;
+}
+
+}  // namespace holdfast

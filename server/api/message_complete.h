@@ -1,0 +1,35 @@
+// Complete requests to commands, and their outcomes to the result of one lease; for the unary call
+// and for the settlement of Work.
+//
+// Thread-safety: functions without state.
+
+#ifndef HOLDFAST_SERVER_API_MESSAGE_COMPLETE_H_
+#define HOLDFAST_SERVER_API_MESSAGE_COMPLETE_H_
+
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "proto/holdfast/v1/settle.pb.h"
+#include "queue/command.h"
+#include "server/api/failure.h"
+#include "server/api/message_settle.h"
+#include "server/engine/engine.h"
+
+namespace holdfast {
+
+// The command points into `request` and into `follow_ups`, which gets their encoded bytes.
+Violation ToCommand(const v1::CompleteRequest& request, size_t body_bytes_max,
+                    std::vector<std::string>* follow_ups, Command* out);
+
+// The settlement that ends a lease in the same way.
+SettleKind SettleKindOf(v1::CompleteMode mode);
+
+// As WholeFailure, for a Complete with so many follow-ups. Without a failure, it removes their
+// items, so `result` is that of a settlement with one lease.
+std::optional<Failure> ReduceToLease(size_t follow_ups, ExecuteResult* result);
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_SERVER_API_MESSAGE_COMPLETE_H_
