@@ -1,10 +1,14 @@
 load("//tools/build:fuzz.bzl", "holdfast_fuzz_test")
-load("//tools/build:package.bzl", "holdfast_package")
+load("//tools/build:package.bzl", "holdfast_library", "holdfast_package")
 
 package(default_visibility = ["//visibility:public"])
 
 holdfast_package(
     end_to_end = ["//tests/backup:files_test"],
+    exclude = [
+        "backup_cut.cc",
+        "backup_cut.h",
+    ],
     test_deps = [
         "//base/testing",
         "//server/engine/testing:sample_shard",
@@ -12,6 +16,7 @@ holdfast_package(
     ],
     unit = "cold",
     deps = [
+        ":backup_cut",
         "//base",
         "//base:private_files",
         "//base:pure",
@@ -23,6 +28,7 @@ holdfast_package(
         "//server/api",
         "//server/cluster/data_dir",
         "//server/cluster/members",
+        "//server/engine",
         "//server/engine/codec",
         "//server/engine/node",
         "//server/engine/shard/overlay",
@@ -33,6 +39,24 @@ holdfast_package(
         "//storage/rocksdb",
         "@absl",
         "@spdlog",
+    ],
+)
+
+# Separate, so that the simulator can run it without gRPC.
+holdfast_library(
+    name = "backup_cut",
+    srcs = ["backup_cut.cc"],
+    hdrs = ["backup_cut.h"],
+    unit = "cold",
+    deps = [
+        "//base",
+        "//base:pure",
+        "//queue",
+        "//server/engine",
+        "//server/engine/codec",
+        "//server/engine/shard/overlay",
+        "//storage",
+        "@absl",
     ],
 )
 

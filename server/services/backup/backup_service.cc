@@ -13,11 +13,11 @@ namespace {
 
 constexpr int64_t kExpireBackupsMicros = 1'000'000;
 
-void FindBackupPosition(NodeEngine* engine, ShardId id, BackupSessions::Freshness freshness,
-                        BackupSessions::PositionDone done) {
+void FindBackupPosition(NodeEngine* engine, ShardId id, BackupCut::Freshness freshness,
+                        BackupCut::PositionDone done) {
   Executor* const loop = engine->loop(engine->LoopIndexOf(id));
   loop->Post([shard = engine->shard(id), freshness, done = std::move(done)] {
-    if (freshness == BackupSessions::Freshness::kStale) return done(shard->applied().index);
+    if (freshness == BackupCut::Freshness::kStale) return done(shard->applied().index);
     shard->barriers()->AfterBarrier([shard, done](const absl::Status& status) {
       if (!status.ok()) return done(status);
       done(shard->applied().index);
@@ -27,8 +27,9 @@ void FindBackupPosition(NodeEngine* engine, ShardId id, BackupSessions::Freshnes
 
 BackupSessions::Parts SessionParts(const BackupService::Parts& node, const Executor* loop) {
   BackupSessions::Parts parts;
-  parts.clocks = loop;
-  parts.store = node.store;
+  parts.cut.clocks = loop;
+  parts.cut.engine = node.engine->router();
+  parts.cut.store = node.store;
   parts.describe = [node] {
     backup::v1::Header header;
     header.set_cluster_id(node.engine->options().cluster_id);
@@ -39,8 +40,8 @@ BackupSessions::Parts SessionParts(const BackupService::Parts& node, const Execu
     header.set_wall_shift_micros(node.engine->router()->Info().wall_shift.Now().micros());
     return header;
   };
-  parts.find_position = std::bind_front(FindBackupPosition, node.engine);
-  parts.flush_soon = [engine = node.engine] { engine->FlushSoon(); };
+  parts.cut.find_position = std::bind_front(FindBackupPosition, node.engine);
+  parts.cut.flush_soon = [engine = node.engine] { engine->FlushSoon(); };
   parts.disk_has_room = [node] {
     const std::optional<DiskSpace> space = DiskSpaceOf(node.data_path);
     return !space.has_value() ||

@@ -34,7 +34,7 @@ absl::Status BackupSessions::Open(const backup::v1::BeginBackupRequest& request)
     return absl::FailedPreconditionError(
         "the node's disk is too full for a backup: free some space, or use another node");
   }
-  const int64_t now = parts_.clocks->MonotonicMicros();
+  const int64_t now = parts_.cut.clocks->MonotonicMicros();
   if (sessions_.size() >= kSessionsMax) {
     const auto idlest = std::min_element(
         sessions_.begin(), sessions_.end(),
@@ -44,50 +44,28 @@ absl::Status BackupSessions::Open(const backup::v1::BeginBackupRequest& request)
           absl::StrCat("the node is serving ", kSessionsMax, " backups, which is the limit"));
     }
     spdlog::warn("backup {:016x} was idle and makes room for another one", idlest->first);
+    idlest->second.cut->Abandon();
     sessions_.erase(idlest);
   }
   Session& session = sessions_[request.backup_id()];
   session.header = parts_.describe();
   session.header.set_format(kBackupFormat);
   session.header.set_backup_id(request.backup_id());
-  session.header.set_start_time_micros(parts_.clocks->WallMicros());
+  session.header.set_start_time_micros(parts_.cut.clocks->WallMicros());
   session.header.set_stale(request.stale());
   session.begun_micros = now;
-  session.barrier = std::make_shared<Barrier>();
-  const Freshness freshness = request.stale() ? Freshness::kStale : Freshness::kAcknowledged;
-  for (uint32_t i = 0; i < session.header.shards(); ++i) {
-    const auto note = [barrier = session.barrier, i](absl::StatusOr<LogIndex> position) {
-      absl::MutexLock lock(&barrier->mutex);
-      barrier->status.Update(position.status());
-      if (position.ok()) barrier->positions[ShardId(i)] = *position;
-    };
-    parts_.find_position(ShardId(i), freshness, note);
-  }
+  session.cut = std::make_unique<BackupCut>(
+      parts_.cut, session.header.shards(),
+      request.stale() ? BackupCut::Freshness::kStale : BackupCut::Freshness::kAcknowledged);
   return absl::OkStatus();
 }
 
-absl::Status BackupSessions::TryToPin(Session* session) const {
-  std::map<ShardId, LogIndex> positions;
-  {
-    Barrier& barrier = *session->barrier;
-    absl::MutexLock lock(&barrier.mutex);
-    RETURN_IF_ERROR(barrier.status);
-    if (barrier.positions.size() < session->header.shards()) return absl::OkStatus();
-    positions = barrier.positions;
-  }
-  std::shared_ptr<const StateSnapshot> rows = parts_.store->Snapshot();
-  for (const auto& [shard, position] : positions) {
-    if (position == LogIndex()) {
-      return absl::UnavailableError(
-          absl::StrCat("the node has no copy of shard ", shard.value(), " yet"));
-    }
-    ASSIGN_OR_RETURN(const std::optional<AppliedRow> applied, ReadApplied(*rows, shard));
-    if (!applied.has_value() || applied->index < position) {
-      parts_.flush_soon();
-      return absl::OkStatus();
-    }
+absl::Status BackupSessions::TryToPin(Session* session) {
+  ASSIGN_OR_RETURN(BackupCut::Rows rows, session->cut->Poll());
+  if (rows == nullptr) return absl::OkStatus();
+  for (uint32_t i = 0; i < session->header.shards(); ++i) {
     // During an upgrade, a shard can be ahead of the table of members.
-    ASSIGN_OR_RETURN(const uint32_t level, StoredLevel(*rows, shard));
+    ASSIGN_OR_RETURN(const uint32_t level, StoredLevel(*rows, ShardId(i)));
     session->header.set_feature_level(std::max(level, session->header.feature_level()));
   }
   session->rows = std::move(rows);
@@ -99,7 +77,7 @@ absl::Status BackupSessions::Begin(const backup::v1::BeginBackupRequest& request
                                    backup::v1::BeginBackupResponse* response) {
   if (!sessions_.contains(request.backup_id())) RETURN_IF_ERROR(Open(request));
   Session& session = sessions_[request.backup_id()];
-  session.used_micros = parts_.clocks->MonotonicMicros();
+  session.used_micros = parts_.cut.clocks->MonotonicMicros();
   if (session.rows == nullptr) {
     if (absl::Status status = TryToPin(&session); !status.ok()) {
       sessions_.erase(request.backup_id());
@@ -138,7 +116,7 @@ absl::Status BackupSessions::Read(const backup::v1::ReadBackupRequest& request,
         "again");
   }
   Session& session = found->second;
-  session.used_micros = parts_.clocks->MonotonicMicros();
+  session.used_micros = parts_.cut.clocks->MonotonicMicros();
   const ShardId shard(request.shard());
   if (request.chunk() == 0) RETURN_IF_ERROR(StartShard(shard, &session));
   const auto cursor = session.cursors.find(request.chunk());
@@ -154,18 +132,24 @@ absl::Status BackupSessions::Read(const backup::v1::ReadBackupRequest& request,
 }
 
 void BackupSessions::End(uint64_t backup_id) {
-  if (sessions_.erase(backup_id) > 0) spdlog::info("backup {:016x} has ended", backup_id);
+  const auto found = sessions_.find(backup_id);
+  if (found == sessions_.end()) return;
+  found->second.cut->Abandon();
+  sessions_.erase(found);
+  spdlog::info("backup {:016x} has ended", backup_id);
 }
 
 void BackupSessions::Expire() {
-  const int64_t now = parts_.clocks->MonotonicMicros();
+  const int64_t now = parts_.cut.clocks->MonotonicMicros();
   std::erase_if(sessions_, [&](const auto& entry) {
     const char* why = nullptr;
     if (now - entry.second.used_micros > kIdleMicrosMax) why = "its client has stopped reading";
     if (now - entry.second.begun_micros > kAgeMicrosMax) why = "it takes too long: raise --rate";
     if (!parts_.disk_has_room()) why = "the disk is nearly full";
-    if (why != nullptr) spdlog::warn("backup {:016x} is cancelled, because {}", entry.first, why);
-    return why != nullptr;
+    if (why == nullptr) return false;
+    spdlog::warn("backup {:016x} is cancelled, because {}", entry.first, why);
+    entry.second.cut->Abandon();
+    return true;
   });
 }
 

@@ -1,6 +1,6 @@
 // The backups that a node is serving. Each one pins the state store as of one flush.
 //
-//   Begin ─▶ read barrier in each shard ─▶ flush ─▶ pinned ─▶ Read ... ─▶ End
+//   Begin ─▶ find a cut (backup_cut.h) ─▶ pinned ─▶ Read ... ─▶ End
 //
 // Bounds: a pin keeps deleted rows on disk. So there are at most kSessionsMax, and each ends when
 // it is idle or old, or when the disk is nearly full. Requests and errors: backup.proto.
@@ -20,14 +20,12 @@
 #include <utility>
 #include <vector>
 
-#include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/synchronization/mutex.h"
-#include "base/executor.h"
 #include "base/types.h"
 #include "proto/holdfast/backup/v1/backup.pb.h"
 #include "server/engine/shard/snapshot/snapshot_pins.h"
+#include "server/services/backup/backup_cut.h"
 #include "storage/state_store.h"
 
 namespace holdfast {
@@ -40,16 +38,10 @@ class BackupSessions {
   static constexpr int64_t kYieldMicros = 10'000'000;
   static constexpr int64_t kAgeMicrosMax = int64_t{6} * 3600 * 1'000'000;
 
-  enum class Freshness : uint8_t { kAcknowledged, kStale };
-  using PositionDone = std::function<void(absl::StatusOr<LogIndex>)>;
   struct Parts {
-    const Executor* clocks = nullptr;
-    const StateStore* store = nullptr;
+    BackupCut::Parts cut;
     // Describes the node and its cluster.
     std::function<backup::v1::Header()> describe;
-    // Finds the entry that the backup must include. May answer later, from any thread.
-    std::function<void(ShardId, Freshness, PositionDone)> find_position;
-    std::function<void()> flush_soon;
     std::function<bool()> disk_has_room;
   };
   explicit BackupSessions(Parts parts) : parts_(std::move(parts)) {}
@@ -63,17 +55,11 @@ class BackupSessions {
   void Expire();
 
  private:
-  // Shared with the shards' loops, which may answer after the session has ended.
-  struct Barrier {
-    absl::Mutex mutex;
-    absl::Status status ABSL_GUARDED_BY(mutex);
-    std::map<ShardId, LogIndex> positions ABSL_GUARDED_BY(mutex);
-  };
   struct Session {
     backup::v1::Header header;
     int64_t begun_micros = 0;
     int64_t used_micros = 0;
-    std::shared_ptr<Barrier> barrier;
+    std::unique_ptr<BackupCut> cut;
     std::shared_ptr<const StateSnapshot> rows;  // nullptr: not pinned yet
     // The shard that is being read, and the cursors of its last chunk and its next one. They stay
     // here because the pin trusts them.
@@ -82,8 +68,7 @@ class BackupSessions {
   };
 
   absl::Status Open(const backup::v1::BeginBackupRequest& request);
-  // Pins the store if it has everything that the backup must include.
-  absl::Status TryToPin(Session* session) const;
+  static absl::Status TryToPin(Session* session);
   static absl::Status StartShard(ShardId shard, Session* session);
 
   const Parts parts_;
