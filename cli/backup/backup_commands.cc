@@ -27,6 +27,7 @@
 #include "client/endpoint_list.h"
 #include "server/services/backup/backup_reader.h"
 #include "server/services/backup/backup_writer.h"
+#include "server/services/backup/outbox_census.h"
 #include "server/services/backup/restore_node.h"
 
 namespace holdfast {
@@ -66,6 +67,17 @@ void PrintBackupResult(const CliContext& context, const nlohmann::json& json,
   std::fputs(text.c_str(), stdout);
 }
 
+void WarnOfBackup(const std::string& text) {
+  std::fprintf(stderr, "holdfast: warning: %s\n", text.c_str());
+}
+
+void WarnIfNoCut(const backup::v1::Header& header) {
+  if (!header.stale() || header.shards() == 1) return;
+  WarnOfBackup(
+      "with --stale, the shards are not copied at the same moment. A job that was on its way to "
+      "another queue may be missing, or there twice");
+}
+
 absl::StatusOr<uint64_t> ParseBackupRate(std::string text) {
   if (text.ends_with("/s")) text.resize(text.size() - 2);
   ASSIGN_OR_RETURN(const uint64_t rate, ParseSize(text));
@@ -90,22 +102,24 @@ absl::Status CreateBackup(const BackupArguments& arguments, CliContext* context)
   std::signal(SIGPIPE, SIG_IGN);
   ASSIGN_OR_RETURN(BackupWriter writer, BackupWriter::Create(arguments.path));
   BackupDownload download(options);
-  const auto run = [&](const BackupProgress& show) { return download.Run(&writer, show); };
+  OutboxCensus census;
+  const auto run = [&](const BackupProgress& show) { return download.Run(&writer, &census, show); };
   ASSIGN_OR_RETURN(const backup::v1::Trailer trailer, WithProgress("bytes written", run));
+  WarnIfNoCut(download.header());
   // The writer has its own descriptor. The summary must not end up in the stream.
   if (is_stream && dup2(STDERR_FILENO, STDOUT_FILENO) < 0) return absl::OkStatus();
-  PrintBackupResult(*context, BackupJson(download.header(), trailer),
-                    BackupText(download.header(), trailer));
+  PrintBackupResult(*context, BackupJson(download.header(), trailer, census.Total()),
+                    BackupText(download.header(), trailer, census.Total()));
   return absl::OkStatus();
 }
 
 absl::Status VerifyBackup(const BackupArguments& arguments, CliContext* context) {
   ASSIGN_OR_RETURN(BackupReader reader, BackupReader::Open(arguments.path));
-  BackupVisitor nobody;
-  ASSIGN_OR_RETURN(const backup::v1::Trailer trailer, ReadWholeBackup(&reader, &nobody));
-  PrintBackupResult(
-      *context, BackupJson(reader.header(), trailer),
-      BackupText(reader.header(), trailer) + "\nThe backup is complete and intact.\n");
+  OutboxCensus census;
+  ASSIGN_OR_RETURN(const backup::v1::Trailer trailer, ReadWholeBackup(&reader, &census));
+  PrintBackupResult(*context, BackupJson(reader.header(), trailer, census.Total()),
+                    BackupText(reader.header(), trailer, census.Total()) +
+                        "\nThe backup is complete and intact.\n");
   return absl::OkStatus();
 }
 
@@ -114,8 +128,8 @@ absl::Status ShowBackup(const BackupArguments& arguments, CliContext* context) {
   QueueCatalog catalog;
   ASSIGN_OR_RETURN(const backup::v1::Trailer trailer,
                    arguments.list_queues ? ReadWholeBackup(&reader, &catalog) : reader.Skim());
-  nlohmann::json json = BackupJson(reader.header(), trailer);
-  std::string text = BackupText(reader.header(), trailer);
+  nlohmann::json json = BackupJson(reader.header(), trailer, catalog.Total());
+  std::string text = BackupText(reader.header(), trailer, catalog.Total());
   if (arguments.list_queues) {
     json["queues"] = catalog.Json();
     absl::StrAppend(&text, "\n", catalog.Text());
@@ -131,14 +145,16 @@ absl::Status RestoreCluster(const BackupArguments& arguments, CliContext* contex
                                       .generation = arguments.generation};
   const auto run = [&](const BackupProgress& show) { return RestoreNode(options, &reader, show); };
   ASSIGN_OR_RETURN(const RestoredNode node, WithProgress("bytes restored", run));
-  nlohmann::json json = BackupJson(reader.header(), node.trailer);
+  WarnIfNoCut(reader.header());
+  nlohmann::json json = BackupJson(reader.header(), node.trailer, node.on_their_way);
   json["restored_cluster_id"] = node.cluster_id;
   PrintBackupResult(
       *context, json,
       absl::StrCat(
-          BackupText(reader.header(), node.trailer), "\nRestored as the new cluster ",
-          node.cluster_id, ".\nStart it: holdfast serve --data-dir ", Printable(arguments.data_dir),
-          " --node-id ", arguments.node_id, " (without --initial-cluster).\n",
+          BackupText(reader.header(), node.trailer, node.on_their_way),
+          "\nRestored as the new cluster ", node.cluster_id,
+          ".\nStart it: holdfast serve --data-dir ", Printable(arguments.data_dir), " --node-id ",
+          arguments.node_id, " (without --initial-cluster).\n",
           "Add other nodes on empty directories: holdfast cluster add, then holdfast serve "
           "--join.\n",
           "Then take a new backup. To replace this cluster from an older one, use --generation ",
@@ -147,30 +163,51 @@ absl::Status RestoreCluster(const BackupArguments& arguments, CliContext* contex
 }
 
 // Reads the whole backup, so that damage or a mistyped name is found before anything is added.
-absl::Status CheckChosenQueues(const BackupArguments& arguments) {
+absl::Status CheckChosenQueues(const BackupArguments& arguments, QueueCatalog* catalog) {
   std::error_code ignored;  // opening the file reports it
   if (arguments.path == "-" || std::filesystem::is_other(arguments.path, ignored)) {
     return absl::InvalidArgumentError("--queue reads the backup twice: save the stream to a file");
   }
   ASSIGN_OR_RETURN(BackupReader reader, BackupReader::Open(arguments.path));
-  QueueCatalog catalog;
-  RETURN_IF_ERROR(ReadWholeBackup(&reader, &catalog).status());
+  RETURN_IF_ERROR(ReadWholeBackup(&reader, catalog).status());
   for (const std::string& name : arguments.queues) {
-    if (catalog.Has(name)) continue;
+    if (catalog->Has(name)) continue;
     return absl::InvalidArgumentError(absl::StrCat(
         "the backup has no queue '", name, "': holdfast backup show --queues lists its queues"));
   }
   return absl::OkStatus();
 }
 
+void WarnOfLosses(const QueueRestorer::Counts& counts) {
+  if (counts.batches > 0) {
+    WarnOfBackup(absl::StrCat(
+        "restored batches count only the jobs that were pending (batches: ", counts.batches, ")"));
+  }
+  if (counts.batches_left_alone > 0) {
+    WarnOfBackup(
+        absl::StrCat("jobs are back without the follow-ups of their batch, because it has been "
+                     "closed or its name is taken (batches: ",
+                     counts.batches_left_alone, ")"));
+  }
+  if (counts.origins_lost > 0) {
+    WarnOfBackup(absl::StrCat(
+        "restored dead letters lose their origin, and follow-ups the counts of their batch (jobs: ",
+        counts.origins_lost, ")"));
+  }
+}
+
 absl::Status RestoreQueues(const BackupArguments& arguments, CliContext* context) {
-  RETURN_IF_ERROR(CheckChosenQueues(arguments));
+  QueueCatalog catalog;
+  RETURN_IF_ERROR(CheckChosenQueues(arguments, &catalog));
   ASSIGN_OR_RETURN(BackupReader reader, BackupReader::Open(arguments.path));
-  QueueRestorer restorer(&context->client(), reader.header().cluster_id(),
+  WarnIfNoCut(reader.header());
+  QueueRestorer restorer(&context->client(), &catalog, reader.header().cluster_id(),
                          LogDuration::Micros(reader.header().wall_shift_micros()),
                          {arguments.queues.begin(), arguments.queues.end()});
-  const absl::Status status = ReadWholeBackup(&reader, &restorer).status();
+  absl::Status status = ReadWholeBackup(&reader, &restorer).status();
+  if (status.ok()) status = restorer.Finish();
   const QueueRestorer::Counts& counts = restorer.counts();
+  WarnOfLosses(counts);
   PrintBackupResult(
       *context,
       {{"restored", counts.restored},

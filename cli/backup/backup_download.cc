@@ -100,18 +100,18 @@ absl::StatusOr<std::string> BackupDownload::ReadChunk(ShardId shard, uint64_t nu
 }
 
 absl::StatusOr<backup::v1::Trailer> BackupDownload::Run(BackupWriter* writer,
+                                                        BackupVisitor* visitor,
                                                         const BackupProgress& progress) {
   const MonotonicTime begin = MonotonicTime::Now();
   RETURN_IF_ERROR(Begin());
   RETURN_IF_ERROR(writer->WriteHeader(header_));
   backup::v1::Trailer trailer;
   trailer.set_backup_id(backup_id_);
-  BackupVisitor nobody;
   uint64_t bytes = 0;
   for (uint32_t i = 0; i < header_.shards(); ++i) {
     const ShardId shard(i);
     RETURN_IF_ERROR(writer->BeginShard(shard));
-    ShardDecoder decoder(SnapshotId(backup_id_), shard, &nobody);
+    ShardDecoder decoder(SnapshotId(backup_id_), shard, visitor);
     for (uint64_t number = 0; !decoder.complete(); ++number) {
       ASSIGN_OR_RETURN(const std::string chunk, ReadChunk(shard, number));
       if (const absl::Status status = decoder.Add(chunk); !status.ok()) {

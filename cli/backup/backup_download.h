@@ -22,6 +22,7 @@
 #include "client/credentials.h"
 #include "proto/holdfast/backup/v1/backup.grpc.pb.h"
 #include "server/services/backup/backup_reader.h"
+#include "server/services/backup/backup_visitor.h"
 #include "server/services/backup/backup_writer.h"
 
 namespace holdfast {
@@ -42,7 +43,8 @@ class BackupDownload {
 
   // Once. Errors: those of backup.proto and of the writer; DATA_LOSS if the node's rows do not fit
   // together; FAILED_PRECONDITION if this version is too old for the node.
-  absl::StatusOr<backup::v1::Trailer> Run(BackupWriter* writer, const BackupProgress& progress);
+  absl::StatusOr<backup::v1::Trailer> Run(BackupWriter* writer, BackupVisitor* visitor,
+                                          const BackupProgress& progress);
   // REQUIRES: Run has succeeded.
   const backup::v1::Header& header() const { return header_; }
 

@@ -7,6 +7,7 @@
 #include "absl/strings/str_format.h"
 #include "absl/time/time.h"
 #include "base/printable.h"
+#include "queue/outbox.h"
 
 namespace holdfast {
 namespace {
@@ -38,7 +39,8 @@ std::string TimeAfterStart(const backup::v1::Header& header, int64_t micros) {
 
 }  // namespace
 
-nlohmann::json BackupJson(const backup::v1::Header& header, const backup::v1::Trailer& trailer) {
+nlohmann::json BackupJson(const backup::v1::Header& header, const backup::v1::Trailer& trailer,
+                          uint64_t on_their_way) {
   nlohmann::json shards = nlohmann::json::array();
   for (const backup::v1::ShardSummary& shard : trailer.shards()) {
     shards.push_back({{"shard", shards.size()},
@@ -48,27 +50,30 @@ nlohmann::json BackupJson(const backup::v1::Header& header, const backup::v1::Tr
                       {"bytes", shard.bytes()}});
   }
   const backup::v1::ShardSummary sum = SumOfShards(trailer);
-  return {{"backup_id", absl::StrFormat("%016x", header.backup_id())},
-          {"cluster_id", header.cluster_id()},
-          {"node_id", header.node_id()},
-          {"version", header.version()},
-          {"format", header.format()},
-          {"feature_level", header.feature_level()},
-          {"stale", header.stale()},
-          {"start_time", TimeAfterStart(header, 0)},
-          {"end_time", TimeAfterStart(header, trailer.duration_micros())},
-          {"bytes", sum.bytes()},
-          {"digest", absl::StrFormat("%016x", sum.digest())},
-          {"queue_count", sum.queues()},
-          {"jobs", JobsIn(sum)},
-          {"ready", sum.ready()},
-          {"delayed", sum.delayed()},
-          {"reserved", sum.reserved()},
-          {"buried", sum.buried()},
-          {"shards", std::move(shards)}};
+  nlohmann::json json = {{"backup_id", absl::StrFormat("%016x", header.backup_id())},
+                         {"cluster_id", header.cluster_id()},
+                         {"node_id", header.node_id()},
+                         {"version", header.version()},
+                         {"format", header.format()},
+                         {"feature_level", header.feature_level()},
+                         {"stale", header.stale()},
+                         {"start_time", TimeAfterStart(header, 0)},
+                         {"end_time", TimeAfterStart(header, trailer.duration_micros())},
+                         {"bytes", sum.bytes()},
+                         {"digest", absl::StrFormat("%016x", sum.digest())},
+                         {"queue_count", sum.queues()},
+                         {"jobs", JobsIn(sum)},
+                         {"ready", sum.ready()},
+                         {"delayed", sum.delayed()},
+                         {"reserved", sum.reserved()},
+                         {"buried", sum.buried()},
+                         {"shards", std::move(shards)}};
+  if (on_their_way > 0) json["on_their_way"] = on_their_way;
+  return json;
 }
 
-std::string BackupText(const backup::v1::Header& header, const backup::v1::Trailer& trailer) {
+std::string BackupText(const backup::v1::Header& header, const backup::v1::Trailer& trailer,
+                       uint64_t on_their_way) {
   const backup::v1::ShardSummary sum = SumOfShards(trailer);
   std::string text = absl::StrFormat("backup   %016x\n", header.backup_id());
   absl::StrAppendFormat(&text, "source   node %d of cluster %s%s\n", header.node_id(),
@@ -81,24 +86,37 @@ std::string BackupText(const backup::v1::Header& header, const backup::v1::Trail
   absl::StrAppendFormat(&text, "shards   %d\nqueues   %d\n", header.shards(), sum.queues());
   absl::StrAppendFormat(&text, "jobs     %d: %d ready, %d delayed, %d reserved, %d buried\n",
                         JobsIn(sum), sum.ready(), sum.delayed(), sum.reserved(), sum.buried());
+  if (on_their_way > 0) absl::StrAppend(&text, "outbox   ", on_their_way, " more on their way\n");
   absl::StrAppendFormat(&text, "bytes    %d\ndigest   %016x\n", sum.bytes(), sum.digest());
   return text;
 }
 
 absl::Status QueueCatalog::OnQueue(const QueueRecord& queue) {
-  counts_[queue.name] = std::to_array(queue.counts);
+  if (ParseLaneName(queue.name).has_value()) return absl::OkStatus();
+  queues_[queue.name].counts = std::to_array(queue.counts);
   return absl::OkStatus();
+}
+
+bool QueueCatalog::Has(const std::string& name) const {
+  return queues_.contains(name) || ByTarget().contains(name);
+}
+
+std::map<std::string, QueueCatalog::Row> QueueCatalog::Rows() const {
+  std::map<std::string, Row> rows = queues_;
+  for (const auto& [target, count] : ByTarget()) rows[target].on_their_way = count;
+  return rows;
 }
 
 nlohmann::json QueueCatalog::Json() const {
   nlohmann::json queues = nlohmann::json::array();
-  for (const auto& [name, counts] : counts_) {
-    const auto [ready, delayed, reserved, buried] = counts;
+  for (const auto& [name, row] : Rows()) {
+    const auto [ready, delayed, reserved, buried] = row.counts;
     queues.push_back({{"name", name},
                       {"ready", ready},
                       {"delayed", delayed},
                       {"reserved", reserved},
                       {"buried", buried}});
+    if (row.on_their_way > 0) queues.back()["on_their_way"] = row.on_their_way;
   }
   return queues;
 }
@@ -106,9 +124,11 @@ nlohmann::json QueueCatalog::Json() const {
 std::string QueueCatalog::Text() const {
   std::string text =
       absl::StrFormat("%10s %10s %10s %10s  QUEUE\n", "READY", "DELAYED", "RESERVED", "BURIED");
-  for (const auto& [name, counts] : counts_) {
-    for (const uint64_t count : counts) absl::StrAppendFormat(&text, "%10d ", count);
-    absl::StrAppend(&text, " ", Printable(name), "\n");
+  for (const auto& [name, row] : Rows()) {
+    for (const uint64_t count : row.counts) absl::StrAppendFormat(&text, "%10d ", count);
+    absl::StrAppend(&text, " ", Printable(name));
+    if (row.on_their_way > 0) absl::StrAppend(&text, " (", row.on_their_way, " more on their way)");
+    text += '\n';
   }
   return text;
 }

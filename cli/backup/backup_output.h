@@ -15,24 +15,34 @@
 #include "proto/holdfast/backup/v1/backup.pb.h"
 #include "queue/job.h"
 #include "queue/records.h"
-#include "server/services/backup/backup_visitor.h"
+#include "server/services/backup/outbox_census.h"
 
 namespace holdfast {
 
-nlohmann::json BackupJson(const backup::v1::Header& header, const backup::v1::Trailer& trailer);
-std::string BackupText(const backup::v1::Header& header, const backup::v1::Trailer& trailer);
+// `on_their_way`: OutboxCensus::Total. The trailer does not have it, so 0 is not shown.
+nlohmann::json BackupJson(const backup::v1::Header& header, const backup::v1::Trailer& trailer,
+                          uint64_t on_their_way);
+std::string BackupText(const backup::v1::Header& header, const backup::v1::Trailer& trailer,
+                       uint64_t on_their_way);
 
-// Collects the names and counts of a backup's queues.
-class QueueCatalog final : public BackupVisitor {
+// Collects the names and counts of a backup's queues, including those that only jobs on their way
+// would create.
+class QueueCatalog final : public OutboxCensus {
  public:
   absl::Status OnQueue(const QueueRecord& queue) override;
 
-  bool Has(const std::string& name) const { return counts_.contains(name); }
+  bool Has(const std::string& name) const;
   nlohmann::json Json() const;
   std::string Text() const;
 
  private:
-  std::map<std::string, std::array<uint64_t, kJobStates>> counts_;
+  struct Row {
+    std::array<uint64_t, kJobStates> counts = {};
+    uint64_t on_their_way = 0;
+  };
+  std::map<std::string, Row> Rows() const;
+
+  std::map<std::string, Row> queues_;  // without the jobs on their way
 };
 
 }  // namespace holdfast

@@ -1,31 +1,31 @@
 #include "cli/backup/queue_restorer.h"
 
 #include <algorithm>
+#include <optional>
+#include <tuple>
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "base/status_macros.h"
+#include "cli/backup/restored_spec.h"
 #include "client/duration.h"
 #include "client/status.h"
 #include "queue/command.h"
 #include "queue/option_table.h"
+#include "queue/outbox.h"
 #include "server/api/message_options.h"
-#include "server/engine/codec/payload_codec.h"
+#include "server/engine/codec/addressed_job_codec.h"
+#include "server/services/outbox/arrivals.h"
 
 namespace holdfast {
 namespace {
 
 using JobStub = v1::Holdfast::Stub;
 
-// The API's bounds: job.proto.
-constexpr absl::Duration kShortestSpan = absl::Milliseconds(1);
-constexpr absl::Duration kLongestLease = absl::Hours(24 * 30);
-constexpr absl::Duration kLongestSpan = absl::Hours(24 * 3650);
-// With the keys and options of its jobs, a batch stays below the 1 MiB that proxies commonly allow.
-constexpr size_t kRestoreBatchBytes = 768 << 10;
-
-absl::Duration SpanOf(LogDuration span) { return absl::Microseconds(span.micros()); }
+// With the keys and options of its jobs, a request stays below the 1 MiB that proxies commonly
+// allow.
+constexpr size_t kRestoreRequestBytes = 768 << 10;
 
 // Negative if the time has passed.
 absl::Duration LeftUntil(LogTime time, LogDuration wall_shift, absl::Time now = absl::Now()) {
@@ -56,50 +56,82 @@ absl::Status RestorePause(const QueueRecord& record, LogDuration wall_shift, Cli
   return client->Call(&JobStub::PauseQueue, request).status();
 }
 
-// A node that is older than groups would drop them silently. A later one checks the level itself.
-absl::Status CheckNodeKnowsGroups(const QueueRecord& record, Client* client) {
-  if (record.groups.empty() && NonDefaultOptions(record.options, kGroupOptionFields) == 0) {
-    return absl::OkStatus();
-  }
+// A node that is older than level 6 would drop these things silently. A later one checks the level
+// itself.
+absl::Status CheckNodeKnowsLevel6(const QueueRecord& record, Client* client) {
+  const bool has_groups =
+      !record.groups.empty() || NonDefaultOptions(record.options, kGroupOptionFields) != 0;
+  if (!has_groups && record.options.dead_letter_queue.empty()) return absl::OkStatus();
   v1::ListGroupsRequest request;
   request.set_queue(record.name);
   request.set_page_size(1);
   const absl::Status status = client->Call(&JobStub::ListGroups, request).status();
   if (!absl::IsUnimplemented(status)) return absl::IsNotFound(status) ? absl::OkStatus() : status;
   return absl::FailedPreconditionError(absl::StrCat(
-      "queue '", record.name, "' uses groups, which need feature level 6. Upgrade all nodes, ",
-      "then run holdfast cluster upgrade"));
+      "queue '", record.name, "' uses ", has_groups ? "groups" : "dead letters",
+      ", which need feature level 6. Upgrade all nodes, ", "then run holdfast cluster upgrade"));
 }
 
 }  // namespace
 
+absl::StatusOr<bool> QueueRestorer::OpenTarget(const std::string& name) {
+  Target& target = targets_[name];
+  target.request.set_queue(name);
+  v1::GetQueueRequest request;
+  request.set_name(name);
+  const absl::StatusOr<v1::Queue> running = client_->Call(&JobStub::GetQueue, request);
+  if (absl::IsNotFound(running.status())) return false;
+  RETURN_IF_ERROR(running.status());
+  target.queue = *running;
+  return true;
+}
+
 absl::Status QueueRestorer::OnQueue(const QueueRecord& queue) {
   if (!names_.contains(queue.name)) return absl::OkStatus();
-  RETURN_IF_ERROR(CheckNodeKnowsGroups(queue, client_));
-  Target& target = targets_[queue.id];
-  target.batch.set_queue(queue.name);
-  v1::GetQueueRequest request;
-  request.set_name(queue.name);
-  const absl::StatusOr<v1::Queue> running = client_->Call(&JobStub::GetQueue, request);
-  if (running.ok()) {
-    target.queue = *running;
-  } else if (absl::IsNotFound(running.status())) {
-    RETURN_IF_ERROR(RestorePause(queue, wall_shift_, client_));
-  } else {
-    return running.status();
-  }
+  RETURN_IF_ERROR(CheckNodeKnowsLevel6(queue, client_));
+  ASSIGN_OR_RETURN(const bool exists, OpenTarget(queue.name));
+  Target& target = targets_[queue.name];
+  shard_targets_[queue.id] = &target;
+  if (!exists) RETURN_IF_ERROR(RestorePause(queue, wall_shift_, client_));
   // Producers recreate a deleted queue at once, but without its options.
-  if (queue.has_options && (!running.ok() || HasDefaultOptions(*running))) {
+  if (queue.has_options && (!exists || HasDefaultOptions(target.queue))) {
     ASSIGN_OR_RETURN(target.queue, client_->Call(&JobStub::UpdateQueue, OptionsRequest(queue)));
   }
   return absl::OkStatus();
 }
 
+absl::Status QueueRestorer::OnBatch(BatchId id, const BatchRow& row) {
+  if (!names_.contains(row.queue) || row.state == BatchState::kFinished) return absl::OkStatus();
+  RestoredBatch& batch = batches_.emplace_back(cluster_id_, row);
+  shard_batches_[id] = &batch;
+  return batch.LookUp(wall_shift_, client_);
+}
+
+RestoredBatch* QueueRestorer::BatchOf(const Job& job) const {
+  const auto found = shard_batches_.find(job.batch);
+  return found == shard_batches_.end() ? nullptr : found->second;
+}
+
 absl::Status QueueRestorer::OnJob(const Job& job, const QueueRecord* queue) {
-  const auto target = targets_.find(job.queue);
-  if (queue == nullptr || target == targets_.end()) return absl::OkStatus();
+  RestoredBatch* const batch = BatchOf(job);
+  if (queue == nullptr) {
+    // It was purged, and its batch has not counted it yet.
+    if (batch != nullptr) batch->NoteNotDone();
+    return absl::OkStatus();
+  }
+  // The cluster was about to delete it.
+  if (batch != nullptr && batch->row().cancel_requested) return absl::OkStatus();
+  if (const std::optional<LaneEnds> lane = ParseLaneName(queue->name); lane.has_value()) {
+    if (names_.contains(std::string(lane->target)) && !census_->HasArrived(job)) {
+      parcels_[job.id] = {.job = job, .lane = queue->name, .batch = batch};
+    }
+    return absl::OkStatus();
+  }
+  const auto target = shard_targets_.find(job.queue);
+  if (target == shard_targets_.end()) return absl::OkStatus();
   jobs_.push_back({.id = job.id,
-                   .target = &target->second,
+                   .target = target->second,
+                   .batch = batch,
                    .created = job.created,
                    .due = job.due,
                    .expires = job.expires,
@@ -108,7 +140,7 @@ absl::Status QueueRestorer::OnJob(const Job& job, const QueueRecord* queue) {
                    .priority = job.priority,
                    .state = job.state,
                    .holds_group = HasGroup(job) && WaitsForRetry(job) &&
-                                  target->second.queue.group_failure() > v1::GROUP_FAILURE_NEXT});
+                                  target->second->queue.group_failure() > v1::GROUP_FAILURE_NEXT});
   return absl::OkStatus();
 }
 
@@ -120,7 +152,7 @@ QueueRestorer::SavedJob* QueueRestorer::Find(JobId id) {
 
 absl::Status QueueRestorer::MarkOriginals(const Target& target, v1::JobState state) {
   v1::ListJobsRequest request;
-  request.set_queue(target.batch.queue());
+  request.set_queue(target.request.queue());
   request.set_state(state);
   request.set_page_size(kItemsPerCommandMax);
   do {
@@ -129,11 +161,9 @@ absl::Status QueueRestorer::MarkOriginals(const Target& target, v1::JobState sta
     RETURN_IF_ERROR(page.status());
     for (const v1::Job& job : page->jobs()) {
       // Another cluster uses the same ids for other jobs, but not in the same microsecond.
-      const auto created =
-          static_cast<uint64_t>(job.create_time().seconds() * 1'000'000 +
-                                job.create_time().nanos() / 1000 - wall_shift_.micros());
+      const LogTime created = LogTimeOf(job.create_time(), wall_shift_);
       SavedJob* const saved = Find(JobId(job.id()));
-      if (saved != nullptr && saved->created.micros() == created) saved->still_there = true;
+      if (saved != nullptr && saved->created == created) saved->still_there = true;
     }
     request.set_page_token(page->next_page_token());
   } while (!request.page_token().empty());
@@ -159,15 +189,8 @@ absl::Duration QueueRestorer::DelayOf(const SavedJob& job) const {
   return LeftUntil(std::max(due, held->second), wall_shift_, holds_found_);
 }
 
-absl::StatusOr<v1::JobSpec> QueueRestorer::ToSpec(const SavedJob& job,
-                                                  std::string_view payload) const {
-  ASSIGN_OR_RETURN(const PayloadView view, DecodePayload(payload));
-  v1::JobSpec spec;
-  spec.set_body(std::string(view.body));
-  for (const Attribute& attribute : view.attributes) {
-    (*spec.mutable_attributes())[std::string(attribute.name)] = std::string(attribute.value);
-  }
-  spec.set_group(std::string(view.group));
+v1::JobSpec QueueRestorer::ToSpec(const SavedJob& job, const PayloadView& payload) const {
+  v1::JobSpec spec = SpecOfPayload(payload);
   spec.set_priority(job.priority);
   *spec.mutable_lease() = ToProto(std::clamp(SpanOf(job.lease), kShortestSpan, kLongestLease));
   if (const absl::Duration delay = DelayOf(job); delay > absl::ZeroDuration()) {
@@ -180,76 +203,146 @@ absl::StatusOr<v1::JobSpec> QueueRestorer::ToSpec(const SavedJob& job,
     *spec.mutable_ttl() = ToProto(std::max(ttl, kShortestSpan));
   }
   spec.set_buried(job.state == JobState::kBuried || ttl < kShortestSpan);
-  spec.set_dedup_key(absl::StrCat("backup:", cluster_id_, ":", job.id.value()));
-  *spec.mutable_dedup_window() = ToProto(SpanOf(kDedupWindowMax));
+  SetRestoreKey(cluster_id_, absl::StrCat(job.id.value()), &spec);
   return spec;
 }
 
 absl::Status QueueRestorer::OnPayload(JobId id, std::string_view payload) {
+  if (const auto parcel = parcels_.find(id); parcel != parcels_.end()) {
+    parcel->second.payload = payload;
+  }
   const SavedJob* const job = Find(id);
   if (job == nullptr) return absl::OkStatus();
   if (!std::exchange(originals_marked_, true)) {
-    for (const auto& [queue, target] : targets_) {
+    for (const auto& [queue, target] : shard_targets_) {
       // In the order in which jobs usually move, so that few slip between the lists.
       for (const v1::JobState state : {v1::JOB_STATE_DELAYED, v1::JOB_STATE_READY,
                                        v1::JOB_STATE_RESERVED, v1::JOB_STATE_BURIED}) {
-        RETURN_IF_ERROR(MarkOriginals(target, state));
+        RETURN_IF_ERROR(MarkOriginals(*target, state));
       }
     }
     FindHeldGroups();
   }
   if (job->still_there) {
     ++counts_.still_there;
+    if (job->batch != nullptr) job->batch->NoteKnown();
     return absl::OkStatus();
   }
-  ASSIGN_OR_RETURN(v1::JobSpec spec, ToSpec(*job, payload));
+  ASSIGN_OR_RETURN(const PayloadView view, DecodePayload(payload));
+  v1::JobSpec spec = ToSpec(*job, view);
+  if (const auto held = held_until_.find(job->group); held != held_until_.end()) {
+    job->target->held_groups[spec.group()] = LeftUntil(held->second, wall_shift_, holds_found_);
+  }
   const bool has_expired = spec.buried() && job->state != JobState::kBuried;
+  if (has_expired && job->batch != nullptr) job->batch->NoteNotDone();
   if (has_expired && job->target->queue.expiry_action() == v1::EXPIRY_ACTION_DELETE) {
     ++counts_.expired;
     return absl::OkStatus();
   }
+  return Add(std::move(spec), payload, job->target, job->batch);
+}
+
+absl::Status QueueRestorer::Add(v1::JobSpec spec, std::string_view payload, Target* target,
+                                RestoredBatch* batch) {
+  ASSIGN_OR_RETURN(const PayloadView view, DecodePayload(payload));
   // A smaller job of a group must not get into a nearly full queue that refuses the one before it.
-  const bool may_pass = !spec.group().empty() && job->target->queue.max_bytes() > 0 &&
-                        payload.size() < largest_batched_bytes_;
-  if (may_pass || batched_jobs_ == kItemsPerCommandMax ||
-      batched_bytes_ + payload.size() > kRestoreBatchBytes) {
-    RETURN_IF_ERROR(SendBatches());
+  const bool may_pass = !spec.group().empty() && target->queue.max_bytes() > 0 &&
+                        payload.size() < largest_unsent_bytes_;
+  if (may_pass || unsent_jobs_ == kItemsPerCommandMax ||
+      unsent_bytes_ + payload.size() > kRestoreRequestBytes) {
+    RETURN_IF_ERROR(SendAll());
   }
-  *job->target->batch.add_jobs() = std::move(spec);
-  largest_batched_bytes_ =
-      std::max(batched_jobs_ == 0 ? 0 : largest_batched_bytes_, payload.size());
-  ++batched_jobs_;
-  batched_bytes_ += payload.size();
+  if (batch != target->batch) RETURN_IF_ERROR(Send(target));
+  target->batch = batch;
+  *target->request.add_jobs() = std::move(spec);
+  target->loses_origin.push_back(!view.provenance.empty());
+  largest_unsent_bytes_ = std::max(unsent_jobs_ == 0 ? 0 : largest_unsent_bytes_, payload.size());
+  ++unsent_jobs_;
+  unsent_bytes_ += payload.size();
   return absl::OkStatus();
 }
 
-absl::Status QueueRestorer::SendBatches() {
-  for (auto& [queue, target] : targets_) {
-    if (target.batch.jobs().empty()) continue;
-    ASSIGN_OR_RETURN(const v1::EnqueueResponse response,
-                     client_->Call(&JobStub::Enqueue, target.batch));
-    target.batch.clear_jobs();
-    absl::Status refusal;
-    for (const v1::EnqueueResult& result : response.results()) {
-      if (result.has_error()) {
-        refusal.Update(FromRpcStatus(result.error()));
-      } else {
-        ++(result.deduplicated() ? counts_.restored_before : counts_.restored);
-      }
+absl::Status QueueRestorer::Send(Target* target) {
+  v1::EnqueueRequest& request = target->request;
+  if (request.jobs().empty()) return absl::OkStatus();
+  RestoredBatch* const batch = target->batch;
+  request.clear_batch();
+  if (batch != nullptr && batch->accepts_jobs())
+    request.mutable_batch()->set_name(batch->row().name);
+  ASSIGN_OR_RETURN(const v1::EnqueueResponse response, client_->Call(&JobStub::Enqueue, request));
+  request.clear_jobs();
+  const std::vector<bool> loses_origin = std::exchange(target->loses_origin, {});
+  absl::Status refusal;
+  for (int i = 0; i < response.results_size() && std::cmp_less(i, loses_origin.size()); ++i) {
+    const v1::EnqueueResult& result = response.results(i);
+    if (result.has_error()) {
+      refusal.Update(FromRpcStatus(result.error()));
+    } else if (result.deduplicated()) {
+      ++counts_.restored_before;
+      if (batch != nullptr) batch->NoteKnown();
+    } else {
+      ++counts_.restored;
+      if (loses_origin[i]) ++counts_.origins_lost;
+      if (batch != nullptr) batch->NoteAdded();
     }
-    RETURN_IF_ERROR(refusal);
   }
-  batched_jobs_ = 0;
-  batched_bytes_ = 0;
+  return refusal;
+}
+
+absl::Status QueueRestorer::SendAll() {
+  for (auto& [name, target] : targets_) RETURN_IF_ERROR(Send(&target));
+  unsent_jobs_ = 0;
+  unsent_bytes_ = 0;
   return absl::OkStatus();
 }
 
 absl::Status QueueRestorer::EndShard() {
-  RETURN_IF_ERROR(SendBatches());
+  RETURN_IF_ERROR(SendAll());
   jobs_.clear();
-  targets_.clear();
+  shard_targets_.clear();
+  shard_batches_.clear();
   held_until_.clear();
   originals_marked_ = false;
+  return absl::OkStatus();
+}
+
+absl::Status QueueRestorer::AddParcel(const SavedParcel& parcel) {
+  const LaneEnds lane = ParseLaneName(parcel.lane).value_or(LaneEnds());
+  const std::string name(lane.target);
+  if (!targets_.contains(name)) RETURN_IF_ERROR(OpenTarget(name).status());
+  Target& target = targets_[name];
+  const auto now = static_cast<uint64_t>(absl::ToUnixMicros(absl::Now()) - wall_shift_.micros());
+  ASSIGN_OR_RETURN(const std::string bytes,
+                   EncodeArrivingJob(parcel.job, lane, parcel.payload,
+                                     std::max(parcel.job.due, LogTime::FromMicros(now))));
+  ASSIGN_OR_RETURN(const AddressedJob job, DecodeAddressedJob(bytes));
+  ASSIGN_OR_RETURN(const PayloadView view, DecodePayload(job.payload));
+  v1::JobSpec spec = SpecOfArrival(job.spec, view);
+  if (job.spec.ttl == LogDuration::Max() && FromProto(target.queue.ttl()) == absl::ZeroDuration()) {
+    spec.clear_ttl();
+  }
+  const auto held = target.held_groups.find(spec.group());
+  if (held != target.held_groups.end() && held->second > FromProto(spec.delay())) {
+    *spec.mutable_delay() = ToProto(held->second);
+  }
+  SetRestoreKey(cluster_id_, absl::StrCat(parcel.job.id.value()), &spec);
+  return Add(std::move(spec), job.payload, &target, parcel.batch);
+}
+
+absl::Status QueueRestorer::Finish() {
+  std::vector<const SavedParcel*> parcels;
+  parcels.reserve(parcels_.size());
+  for (const auto& [id, parcel] : parcels_) parcels.push_back(&parcel);
+  std::sort(parcels.begin(), parcels.end(), [](const SavedParcel* a, const SavedParcel* b) {
+    return std::tie(a->job.due, a->job.id) < std::tie(b->job.due, b->job.id);
+  });
+  for (const SavedParcel* parcel : parcels) RETURN_IF_ERROR(AddParcel(*parcel));
+  RETURN_IF_ERROR(SendAll());
+  for (const RestoredBatch& batch : batches_) {
+    ASSIGN_OR_RETURN(const RestoredBatch::End end, batch.Finish(client_));
+    if (end == RestoredBatch::End::kRestored) ++counts_.batches;
+    if (end == RestoredBatch::End::kLeftAlone) ++counts_.batches_left_alone;
+  }
   return absl::OkStatus();
 }
 

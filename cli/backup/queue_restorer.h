@@ -6,9 +6,12 @@
 // The API cannot add a job that waits for a retry. If such a job held its group, all jobs of the
 // group are delayed until that retry instead.
 //
+// Jobs on their way to a chosen queue follow its own jobs, in the order of their departure.
+//
 // Bounds: a shard's job rows come before its payloads, so one SavedJob for each chosen job of the
-// shard is in memory, and one request.
-// Thread-safety: thread-compatible. Ownership: the client outlives it.
+// shard is in memory, and one request. So are the chosen queues' batches and parcels, which the
+// shards' own limits bound.
+// Thread-safety: thread-compatible. Ownership: the client and the census outlive it.
 
 #ifndef HOLDFAST_CLI_BACKUP_QUEUE_RESTORER_H_
 #define HOLDFAST_CLI_BACKUP_QUEUE_RESTORER_H_
@@ -21,15 +24,20 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "base/types.h"
+#include "cli/backup/restored_batch.h"
 #include "client/client.h"
+#include "queue/batch_record.h"
 #include "queue/job.h"
 #include "queue/records.h"
+#include "server/engine/codec/payload_codec.h"
 #include "server/services/backup/backup_visitor.h"
+#include "server/services/backup/outbox_census.h"
 
 namespace holdfast {
 
@@ -41,31 +49,48 @@ class QueueRestorer final : public BackupVisitor {
     uint64_t restored_before = 0;  // by an earlier run
     uint64_t still_there = 0;      // the queue has the original job
     uint64_t expired = 0;          // the ttl has ended, and the queue deletes such jobs
+    uint64_t origins_lost = 0;     // restored jobs whose payload had a Provenance
+    uint64_t batches = 0;
+    uint64_t batches_left_alone = 0;  // see RestoredBatch::End
   };
 
-  // `cluster_id` and `wall_shift`: from the backup's header.
-  QueueRestorer(Client* client, std::string cluster_id, LogDuration wall_shift,
-                std::set<std::string> names)
+  // `census` has seen the whole backup. `cluster_id` and `wall_shift`: from the backup's header.
+  QueueRestorer(Client* client, const OutboxCensus* census, std::string cluster_id,
+                LogDuration wall_shift, std::set<std::string> names)
       : client_(client),
+        census_(census),
         cluster_id_(std::move(cluster_id)),
         wall_shift_(wall_shift),
         names_(std::move(names)) {}
 
   absl::Status OnQueue(const QueueRecord& queue) override;
+  absl::Status OnBatch(BatchId id, const BatchRow& row) override;
   absl::Status OnJob(const Job& job, const QueueRecord* queue) override;
   absl::Status OnPayload(JobId id, std::string_view payload) override;
   absl::Status EndShard() override;
+  // After the last shard: adds the jobs on their way, and completes the batches.
+  absl::Status Finish();
 
   const Counts& counts() const { return counts_; }
 
  private:
   struct Target {
     v1::Queue queue;  // as the running cluster has it
-    v1::EnqueueRequest batch;
+    v1::EnqueueRequest request;
+    RestoredBatch* batch = nullptr;                     // of all jobs in the request
+    std::vector<bool> loses_origin;                     // for each job in the request
+    std::map<std::string, absl::Duration> held_groups;  // with the delay of their jobs
+  };
+  struct SavedParcel {
+    Job job = {};
+    std::string lane = {};
+    RestoredBatch* batch = nullptr;
+    std::string payload = {};
   };
   struct SavedJob {
     JobId id;
     Target* target = nullptr;
+    RestoredBatch* batch = nullptr;
     LogTime created;
     LogTime due;
     LogTime expires;
@@ -77,6 +102,10 @@ class QueueRestorer final : public BackupVisitor {
     bool still_there = false;
   };
 
+  // Reads the running queue into its target. False if it does not exist.
+  absl::StatusOr<bool> OpenTarget(const std::string& name);
+  // nullptr: the job is in no batch that is restored.
+  RestoredBatch* BatchOf(const Job& job) const;
   // nullptr: the job was not chosen.
   SavedJob* Find(JobId id);
   // Marks the jobs that the running queue still has in this state.
@@ -84,24 +113,34 @@ class QueueRestorer final : public BackupVisitor {
   // REQUIRES: the originals are marked.
   void FindHeldGroups();
   absl::Duration DelayOf(const SavedJob& job) const;
-  absl::StatusOr<v1::JobSpec> ToSpec(const SavedJob& job, std::string_view payload) const;
-  absl::Status SendBatches();
+  v1::JobSpec ToSpec(const SavedJob& job, const PayloadView& payload) const;
+  absl::Status AddParcel(const SavedParcel& parcel);
+  // `payload`: as it is stored.
+  absl::Status Add(v1::JobSpec spec, std::string_view payload, Target* target,
+                   RestoredBatch* batch);
+  absl::Status Send(Target* target);
+  absl::Status SendAll();
 
   Client* const client_;
+  const OutboxCensus* const census_;
   const std::string cluster_id_;
   const LogDuration wall_shift_;
   const std::set<std::string> names_;
   Counts counts_;
+  std::map<std::string, Target> targets_;
+  std::deque<RestoredBatch> batches_;
+  std::map<JobId, SavedParcel> parcels_;
 
   // Of the current shard.
-  std::map<QueueId, Target> targets_;
+  std::map<QueueId, Target*> shard_targets_;
+  std::map<BatchId, RestoredBatch*> shard_batches_;
   std::deque<SavedJob> jobs_;  // by id
   std::map<GroupId, LogTime> held_until_;
   absl::Time holds_found_;
   bool originals_marked_ = false;
-  size_t batched_jobs_ = 0;
-  size_t batched_bytes_ = 0;
-  size_t largest_batched_bytes_ = 0;  // of one payload
+  size_t unsent_jobs_ = 0;
+  size_t unsent_bytes_ = 0;
+  size_t largest_unsent_bytes_ = 0;  // of one payload
 };
 
 }  // namespace holdfast

@@ -83,9 +83,9 @@ absl::StatusOr<Identity> DrawIdentity(const std::string& folder, NodeId node,
   return data->identity();
 }
 
-absl::StatusOr<backup::v1::Trailer> RestoreState(const NodeRestoreOptions& options,
-                                                 const Identity& identity, BackupReader* reader,
-                                                 const BackupProgress& progress) {
+absl::StatusOr<RestoredNode> RestoreState(const NodeRestoreOptions& options,
+                                          const Identity& identity, BackupReader* reader,
+                                          const BackupProgress& progress) {
   ASSIGN_OR_RETURN(const std::unique_ptr<StateStore> store,
                    OpenRocksDbStateStore({.directory = options.data_dir + "/state"}));
   raft::Configuration alone;
@@ -96,7 +96,9 @@ absl::StatusOr<backup::v1::Trailer> RestoreState(const NodeRestoreOptions& optio
                          store.get());
   ASSIGN_OR_RETURN(backup::v1::Trailer trailer, reader->Read(&restorer, progress));
   RETURN_IF_ERROR(restorer.Finish());
-  return trailer;
+  return RestoredNode{.cluster_id = identity.cluster.cluster_id,
+                      .trailer = std::move(trailer),
+                      .on_their_way = restorer.census().Total()};
 }
 
 // Each shard's log begins after its state, so nodes that join are sent the state.
@@ -124,9 +126,7 @@ absl::StatusOr<RestoredNode> RestoreNode(const NodeRestoreOptions& options, Back
   const std::string mark = absl::StrCat(path, "/", kRestoringFolder);
   ASSIGN_OR_RETURN(const std::unique_ptr<FileLock> lock, ClaimForRestore(path, mark));
   ASSIGN_OR_RETURN(const Identity identity, DrawIdentity(mark, options.node, reader->header()));
-  RestoredNode restored;
-  restored.cluster_id = identity.cluster.cluster_id;
-  ASSIGN_OR_RETURN(restored.trailer, RestoreState(options, identity, reader, progress));
+  ASSIGN_OR_RETURN(RestoredNode restored, RestoreState(options, identity, reader, progress));
   RETURN_IF_ERROR(BeginLogs(path + "/log", restored.trailer));
   FileSystem& files = PosixFileSystem();
   RETURN_IF_ERROR(files.Rename(mark + "/clock.json", path + "/clock.json"));

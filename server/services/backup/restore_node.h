@@ -29,6 +29,7 @@ struct NodeRestoreOptions {
 struct RestoredNode {
   std::string cluster_id;  // the new one
   backup::v1::Trailer trailer;
+  uint64_t on_their_way = 0;  // OutboxCensus::Total
 };
 
 // Durable when it returns. Errors: FAILED_PRECONDITION if the directory is in use or has other

@@ -1,10 +1,16 @@
 #include "server/services/backup/shard_audit.h"
 
+#include <algorithm>
 #include <cstddef>
+#include <optional>
+#include <string>
+#include <variant>
 
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "base/status_macros.h"
+#include "queue/batch_record.h"
+#include "queue/outbox.h"
 #include "queue/state_hash.h"
 #include "server/engine/codec/group_codec.h"
 #include "server/engine/codec/payload_codec.h"
@@ -43,6 +49,16 @@ uint64_t LastingDigest(const QueueRecord& queue) {
   return HashOf(lasting);
 }
 
+std::string JobsOfRecord(const QueueRecord& queue) {
+  const std::optional<LaneEnds> lane = ParseLaneName(queue.name);
+  if (!lane.has_value()) return absl::StrCat("the jobs of queue '", queue.name, "'");
+  return absl::StrCat("the jobs on their way to queue '", std::string(lane->target), "'");
+}
+
+bool IsTravelRow(MetaKind kind) {
+  return kind == MetaKind::kOutbox || kind == MetaKind::kChannel || kind == MetaKind::kBatch;
+}
+
 }  // namespace
 
 Job WithoutLease(Job job, const QueueRecord& queue) {
@@ -65,6 +81,7 @@ absl::Status ShardAudit::Add(Table table, std::string_view key, std::string_view
       if (kind == static_cast<uint8_t>(MetaKind::kQueue)) return AddQueue(key, value);
       if (kind == static_cast<uint8_t>(MetaKind::kGroup)) RETURN_IF_ERROR(AddGroup(key, value));
       if (kind == static_cast<uint8_t>(MetaKind::kGroupByName)) groups_.AddIdRow(key, value);
+      if (IsTravelRow(static_cast<MetaKind>(kind))) RETURN_IF_ERROR(AddTravelRow(key, value));
       break;
     case Table::kJob:
       return AddJob(key, value);
@@ -86,7 +103,11 @@ absl::Status ShardAudit::AddQueue(std::string_view key, std::string_view value) 
   ASSIGN_OR_RETURN(const QueueId id, ParseQueueRowKey(shard_, key));
   QueueRecord& record = queues_[id].record;
   ASSIGN_OR_RETURN(record, DecodeQueueRow(id, value));
-  digest_ += LastingDigest(record);
+  const bool is_lane = ParseLaneName(record.name).has_value();
+  queues_[id].is_lane = is_lane;
+  if (!is_lane || record.counts[static_cast<int>(JobState::kBuried)] > 0) {
+    digest_ += LastingDigest(record);
+  }
   return visitor_->OnQueue(record);
 }
 
@@ -96,6 +117,19 @@ absl::Status ShardAudit::AddGroup(std::string_view key, std::string_view value) 
   const auto queue = queues_.find(group.queue);
   groups_.AddGroup(group, queue == queues_.end() ? nullptr : &queue->second.record);
   return absl::OkStatus();
+}
+
+absl::Status ShardAudit::AddTravelRow(std::string_view key, std::string_view value) {
+  ASSIGN_OR_RETURN(const SmallRowKey parsed, ParseSmallRowKey(shard_, key));
+  ASSIGN_OR_RETURN(const SmallRow row, DecodeSmallRow(parsed, value));
+  if (const auto* channel = std::get_if<ChannelRow>(&row)) return visitor_->OnChannel(*channel);
+  const auto* const batch = std::get_if<BatchRow>(&row);
+  if (batch == nullptr) return absl::OkStatus();
+  const BatchId id = std::get<BatchKey>(parsed).batch;
+  unseen_members_[id] = batch->counts.pending();
+  // A finished batch disappears by itself.
+  if (batch->state != BatchState::kFinished) digest_ += HashOf(id, *batch);
+  return visitor_->OnBatch(id, *batch);
 }
 
 void ShardAudit::AddIndexRow(SetKind kind, std::string_view key, std::string_view value) {
@@ -113,12 +147,18 @@ absl::Status ShardAudit::AddJob(std::string_view key, std::string_view value) {
   for (const IndexPlace& place : IndexPlacesOf(id, PlacesOf(job))) {
     index_balance_ += IndexMark(IndexKey(shard_, place.set, place.key));
   }
+  // A purged job leaves its batch when it is collected. The batches of a deleted queue are gone.
+  if (IsInBatch(job) && unseen_members_.contains(job.batch)) --unseen_members_[job.batch];
   const int state = static_cast<int>(job.state);
   const auto found = queues_.find(job.queue);
   if (found == queues_.end() || found->second.record.epochs[state] != job.epoch) {
     return visitor_->OnJob(job, nullptr);
   }
   AuditedQueue& queue = found->second;
+  if (IsParcel(job) != queue.is_lane || (IsParcel(job) && job.state != JobState::kBuried)) {
+    return absl::DataLossError(
+        absl::StrCat("job ", id.value(), " is out of place among ", JobsOfRecord(queue.record)));
+  }
   ++queue.counts[state];
   queue.hashes[state] += HashOf(job);
   if (HasGroup(job)) groups_.AddJob(job);
@@ -127,23 +167,29 @@ absl::Status ShardAudit::AddJob(std::string_view key, std::string_view value) {
 }
 
 absl::Status ShardAudit::Finish(backup::v1::ShardSummary* summary) const {
+  uint64_t queues = 0;
   uint64_t jobs[kJobStates] = {};
   for (const auto& [id, queue] : queues_) {
     for (int state = 0; state < kJobStates; ++state) {
       if (queue.counts[state] != queue.record.counts[state] ||
           queue.hashes[state] != queue.record.hash_by_state[state]) {
         return absl::DataLossError(
-            absl::StrCat("the jobs of queue '", queue.record.name, "' do not match its record"));
+            absl::StrCat(JobsOfRecord(queue.record), " do not match its record"));
       }
-      jobs[state] += queue.counts[state];
+      if (!queue.is_lane) jobs[state] += queue.counts[state];
     }
+    if (!queue.is_lane) ++queues;
     RETURN_IF_ERROR(groups_.CheckQueue(queue.record));
   }
   RETURN_IF_ERROR(groups_.CheckBalances());
+  if (std::any_of(unseen_members_.begin(), unseen_members_.end(),
+                  [](const auto& batch) { return batch.second != 0; })) {
+    return absl::DataLossError("the batches do not match their jobs");
+  }
   if (payload_balance_ != 0) return absl::DataLossError("the payloads do not match the jobs");
   if (index_balance_ != 0) return absl::DataLossError("the index does not match the jobs");
   summary->set_digest(digest_);
-  summary->set_queues(queues_.size());
+  summary->set_queues(queues);
   summary->set_ready(jobs[static_cast<int>(JobState::kReady)]);
   summary->set_delayed(jobs[static_cast<int>(JobState::kDelayed)]);
   summary->set_reserved(jobs[static_cast<int>(JobState::kReserved)]);

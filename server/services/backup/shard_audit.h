@@ -1,8 +1,9 @@
 // Decodes the rows of one shard and checks that they fit together: each queue has exactly the jobs
 // that its counts and hashes stand for, and each job has its payload and its places in the index.
+// Parcels are in lanes and nowhere else, and each batch has the jobs that it waits for.
 // Checksums only prove that a backup is what the node sent. This checks what the node sent.
 //
-// Bounds: the shard's queues are in memory, its jobs and groups are not.
+// Bounds: the shard's queues and a count for each batch are in memory, its jobs and groups are not.
 // Thread-safety: thread-compatible. Ownership: the visitor outlives it.
 
 #ifndef HOLDFAST_SERVER_SERVICES_BACKUP_SHARD_AUDIT_H_
@@ -34,18 +35,22 @@ class ShardAudit {
   // Passes the next row to the visitor. Errors: DATA_LOSS if it is malformed; those of the visitor.
   // REQUIRES: the key begins with the shard.
   absl::Status Add(Table table, std::string_view key, std::string_view value);
-  // After the last row: sets the counts and the digest. DATA_LOSS if the rows do not fit together.
+  // After the last row: sets the digest, and the counts, which leave out the outbox. DATA_LOSS if
+  // the rows do not fit together.
   absl::Status Finish(backup::v1::ShardSummary* summary) const;
 
  private:
   struct AuditedQueue {
     QueueRecord record;
+    bool is_lane = false;
     uint64_t counts[kJobStates] = {};  // of the jobs seen so far
     uint64_t hashes[kJobStates] = {};
   };
 
   absl::Status AddQueue(std::string_view key, std::string_view value);
   absl::Status AddGroup(std::string_view key, std::string_view value);
+  // The outbox's row, a channel or a batch.
+  absl::Status AddTravelRow(std::string_view key, std::string_view value);
   void AddIndexRow(SetKind kind, std::string_view key, std::string_view value);
   absl::Status AddJob(std::string_view key, std::string_view value);
 
@@ -53,6 +58,7 @@ class ShardAudit {
   BackupVisitor* const visitor_;
   std::map<QueueId, AuditedQueue> queues_;
   GroupAudit groups_;
+  std::map<BatchId, uint64_t> unseen_members_;
   // A job adds the hash of each row that it needs, and the row subtracts it. Both end at 0.
   uint64_t payload_balance_ = 0;
   uint64_t index_balance_ = 0;

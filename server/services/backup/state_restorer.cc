@@ -59,6 +59,7 @@ absl::Status StateRestorer::OnQueue(const QueueRecord& queue) {
 }
 
 absl::Status StateRestorer::OnJob(const Job& job, const QueueRecord* queue) {
+  RETURN_IF_ERROR(census_.OnJob(job, queue));
   Job restored = job;
   if (job.state == JobState::kReserved) {
     // A purged job stays in its set until it is collected, but it loses its holder, too.
@@ -163,6 +164,11 @@ absl::Status StateRestorer::OnOtherRow(Table table, std::string_view key, std::s
       ASSIGN_OR_RETURN(const SmallRow row, SmallRowOf(shard_, key, value));
       if (!std::get<RequestRow>(row).outcome.grants.empty()) return absl::OkStatus();
       break;
+    }
+    case MetaKind::kOutbox: {
+      ASSIGN_OR_RETURN(SmallRow row, SmallRowOf(shard_, key, value));
+      std::get<OutboxRow>(row).paused_until = LogTime();
+      return staging_->Add(table, key, EncodeSmallRow(row));
     }
     case MetaKind::kGroup:
       RETURN_IF_ERROR(KeepGroupIfLeased(key, value));

@@ -5,6 +5,8 @@
 //   their groups                          follow, and may get a turn; holds and rates stay
 //   holders, lost nodes, members,
 //   sessions, answers that granted jobs   dropped: they belong to the old cluster
+//   the outbox's pause                    ended. Its parcels and channels stay, so a shipment that
+//                                         was under way is repeated under its old number
 //   every other row                       copied unchanged, whether this class knows it or not
 //
 // Bounds: one shard's queues, its reserved jobs and their groups are in memory.
@@ -28,6 +30,7 @@
 #include "queue/records.h"
 #include "server/engine/codec/row_codec.h"
 #include "server/services/backup/backup_visitor.h"
+#include "server/services/backup/outbox_census.h"
 #include "storage/state_store.h"
 
 namespace holdfast {
@@ -48,6 +51,7 @@ class StateRestorer final : public BackupVisitor {
 
   absl::Status BeginShard(const ShardSnapshotDescriptor& descriptor) override;
   absl::Status OnQueue(const QueueRecord& queue) override;
+  absl::Status OnChannel(const ChannelRow& channel) override { return census_.OnChannel(channel); }
   absl::Status OnJob(const Job& job, const QueueRecord* queue) override;
   absl::Status OnPayload(JobId job, std::string_view payload) override;
   absl::Status OnOtherRow(Table table, std::string_view key, std::string_view value) override;
@@ -55,6 +59,7 @@ class StateRestorer final : public BackupVisitor {
 
   // After the last shard: stores the log positions and state hashes, which makes the shards usable.
   absl::Status Finish();
+  const OutboxCensus& census() const { return census_; }
 
  private:
   absl::Status AdvanceCounters();
@@ -66,6 +71,7 @@ class StateRestorer final : public BackupVisitor {
   const Options options_;
   StateStore* const store_;
   StateBatch applied_rows_;  // of the finished shards
+  OutboxCensus census_;
 
   // Of the current shard. Staged rows must come in order, so the others wait in `changes_`.
   ShardId shard_;

@@ -1,0 +1,70 @@
+// A batch that had not finished in a backup, on its way into a running cluster.
+//
+// Its pending jobs open it again. Only after the last of them does it get its follow-ups, and is
+// closed or cancelled. So it cannot end early, and a later run can complete an interrupted one.
+//
+// Errors of all methods: those of the calls; DATA_LOSS for a malformed follow-up.
+// Thread-safety: thread-compatible.
+
+#ifndef HOLDFAST_CLI_BACKUP_RESTORED_BATCH_H_
+#define HOLDFAST_CLI_BACKUP_RESTORED_BATCH_H_
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "base/types.h"
+#include "client/client.h"
+#include "queue/batch_record.h"
+
+namespace holdfast {
+
+class RestoredBatch {
+ public:
+  RestoredBatch(std::string cluster_id, BatchRow row)
+      : cluster_id_(std::move(cluster_id)), row_(std::move(row)) {}
+
+  // Looks for a batch of this name in the running cluster. Call it first.
+  absl::Status LookUp(LogDuration wall_shift, Client* client);
+
+  const BatchRow& row() const { return row_; }
+  bool accepts_jobs() const { return found_ != Found::kClosed; }
+
+  // --- What became of one of its pending jobs.
+  void NoteAdded() { has_added_ = true; }
+  // It is still there, or an earlier run has added it.
+  void NoteKnown() { has_known_ = true; }
+  // It has expired or was purged.
+  void NoteNotDone() { has_undone_ = true; }
+
+  enum class End : uint8_t {
+    kRestored,
+    kUnchanged,  // the cluster has or had it, and nothing is missing
+    kLeftAlone,  // jobs were added, but its follow-ups were not: its name is taken, or it has ended
+  };
+  // After its last job.
+  absl::StatusOr<End> Finish(Client* client) const;
+
+ private:
+  enum class Found : uint8_t { kNothing, kOriginal, kEmpty, kOpen, kClosed };
+
+  bool CanSucceed() const;
+  v1::EnqueueRequest Request() const;
+  absl::StatusOr<v1::FollowUp> FollowUpOf(const std::string& bytes, std::string_view role) const;
+  absl::Status RuleOutSuccess(Client* client) const;
+  absl::Status Complete(Client* client) const;
+
+  const std::string cluster_id_;
+  const BatchRow row_;
+  Found found_ = Found::kNothing;
+  bool has_added_ = false;
+  bool has_known_ = false;
+  bool has_undone_ = false;
+};
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_CLI_BACKUP_RESTORED_BATCH_H_

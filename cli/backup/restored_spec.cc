@@ -1,0 +1,61 @@
+#include "cli/backup/restored_spec.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <string>
+
+#include "absl/strings/str_cat.h"
+#include "client/duration.h"
+#include "queue/job.h"
+#include "queue/queue_options.h"
+
+namespace holdfast {
+
+LogTime LogTimeOf(const google::protobuf::Timestamp& time, LogDuration wall_shift) {
+  return LogTime::FromMicros(static_cast<uint64_t>((time.seconds() * 1'000'000) +
+                                                   (time.nanos() / 1000) - wall_shift.micros()));
+}
+
+v1::JobSpec SpecOfPayload(const PayloadView& payload) {
+  v1::JobSpec spec;
+  spec.set_body(std::string(payload.body));
+  for (const Attribute& attribute : payload.attributes) {
+    (*spec.mutable_attributes())[std::string(attribute.name)] = std::string(attribute.value);
+  }
+  spec.set_group(std::string(payload.group));
+  return spec;
+}
+
+v1::JobSpec SpecOfArrival(const JobSpec& job, const PayloadView& payload) {
+  v1::JobSpec spec = SpecOfPayload(payload);
+  spec.set_priority(job.priority);
+  spec.set_buried(job.buried);
+  if (job.delay != LogDuration()) {
+    *spec.mutable_delay() = ToProto(std::min(SpanOf(job.delay), kLongestSpan));
+  }
+  if (job.lease != LogDuration()) {
+    *spec.mutable_lease() = ToProto(std::clamp(SpanOf(job.lease), kShortestSpan, kLongestLease));
+  }
+  if (job.ttl != LogDuration()) {
+    *spec.mutable_ttl() = ToProto(std::clamp(SpanOf(job.ttl), kShortestSpan, kLongestSpan));
+  }
+  if (job.dedup_key.empty()) return spec;
+  spec.set_dedup_key(std::string(job.dedup_key));
+  if (job.on_repeat == OnRepeat::kReplace) spec.set_on_repeat(v1::ON_REPEAT_REPLACE);
+  if (job.dedup_scope != DedupScope::kWindow) {
+    spec.set_dedup_scope(job.dedup_scope == DedupScope::kDone ? v1::DEDUP_SCOPE_DONE
+                                                              : v1::DEDUP_SCOPE_WAITING);
+  } else if (job.dedup_window != LogDuration()) {
+    *spec.mutable_dedup_window() = ToProto(SpanOf(job.dedup_window));
+  }
+  return spec;
+}
+
+void SetRestoreKey(std::string_view cluster_id, std::string_view name, v1::JobSpec* spec) {
+  spec->set_dedup_key(absl::StrCat("backup:", std::string(cluster_id), ":", std::string(name)));
+  *spec->mutable_dedup_window() = ToProto(SpanOf(kDedupWindowMax));
+  spec->clear_dedup_scope();
+  spec->clear_on_repeat();
+}
+
+}  // namespace holdfast

@@ -1,0 +1,37 @@
+// Turns stored jobs into what the public API accepts.
+//
+// Thread-safety: functions without state.
+
+#ifndef HOLDFAST_CLI_BACKUP_RESTORED_SPEC_H_
+#define HOLDFAST_CLI_BACKUP_RESTORED_SPEC_H_
+
+#include <string_view>
+
+#include "absl/time/time.h"
+#include "base/types.h"
+#include "proto/holdfast/v1/job.pb.h"
+#include "queue/command.h"
+#include "server/engine/codec/payload_codec.h"
+
+namespace holdfast {
+
+// The API's bounds: job.proto.
+inline constexpr absl::Duration kShortestSpan = absl::Milliseconds(1);
+inline constexpr absl::Duration kLongestLease = absl::Hours(24 * 30);
+inline constexpr absl::Duration kLongestSpan = absl::Hours(24 * 3650);
+
+inline absl::Duration SpanOf(LogDuration span) { return absl::Microseconds(span.micros()); }
+// The log time of a time in the API. `wall_shift`: from the backup's header.
+LogTime LogTimeOf(const google::protobuf::Timestamp& time, LogDuration wall_shift);
+
+// Has the body, the attributes and the group. The payload's dedup key may no longer count.
+v1::JobSpec SpecOfPayload(const PayloadView& payload);
+// The job as its queue would get it. A job that must not expire gets the longest ttl.
+v1::JobSpec SpecOfArrival(const JobSpec& job, const PayloadView& payload);
+// Replaces the job's dedup key with one that keeps a later restore from adding it again. `name`
+// stands for the job in the cluster that was backed up.
+void SetRestoreKey(std::string_view cluster_id, std::string_view name, v1::JobSpec* spec);
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_CLI_BACKUP_RESTORED_SPEC_H_

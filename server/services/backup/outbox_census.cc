@@ -1,0 +1,41 @@
+#include "server/services/backup/outbox_census.h"
+
+#include <optional>
+
+#include "queue/outbox.h"
+#include "queue/outcome.h"
+
+namespace holdfast {
+
+absl::Status OutboxCensus::OnChannel(const ChannelRow& channel) {
+  for (const ItemOutcome& item : channel.received.items) {
+    if (item.code == OutcomeCode::kOk) arrived_.emplace(item.job, item.due);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status OutboxCensus::OnJob(const Job& job, const QueueRecord* queue) {
+  if (queue == nullptr) return absl::OkStatus();
+  if (const std::optional<LaneEnds> lane = ParseLaneName(queue->name); lane.has_value()) {
+    parcels_[std::string(lane->target)].emplace_back(job.id, job.due);
+  }
+  return absl::OkStatus();
+}
+
+std::map<std::string, uint64_t> OutboxCensus::ByTarget() const {
+  std::map<std::string, uint64_t> counts;
+  for (const auto& [target, parcels] : parcels_) {
+    for (const Parcel& parcel : parcels) {
+      if (!arrived_.contains(parcel)) ++counts[target];
+    }
+  }
+  return counts;
+}
+
+uint64_t OutboxCensus::Total() const {
+  uint64_t total = 0;
+  for (const auto& [target, count] : ByTarget()) total += count;
+  return total;
+}
+
+}  // namespace holdfast

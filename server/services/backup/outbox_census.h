@@ -1,0 +1,47 @@
+// Finds the jobs of a backup that are on their way to a queue.
+//
+// A parcel stays in its source until its arrival is acknowledged there. If the target shard's
+// channel lists it as arrived, the job is already in its queue, and the parcel does not count.
+//
+// Bounds: a few words for each parcel, and for each item of a channel's last shipment.
+// Thread-safety: thread-compatible.
+
+#ifndef HOLDFAST_SERVER_SERVICES_BACKUP_OUTBOX_CENSUS_H_
+#define HOLDFAST_SERVER_SERVICES_BACKUP_OUTBOX_CENSUS_H_
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "base/types.h"
+#include "queue/job.h"
+#include "queue/records.h"
+#include "server/services/backup/backup_visitor.h"
+
+namespace holdfast {
+
+class OutboxCensus : public BackupVisitor {
+ public:
+  absl::Status OnChannel(const ChannelRow& channel) final;
+  absl::Status OnJob(const Job& job, const QueueRecord* queue) final;
+
+  // --- After the last shard.
+  bool HasArrived(const Job& parcel) const { return arrived_.contains({parcel.id, parcel.due}); }
+  // The number of jobs on their way, for each target queue that has any.
+  std::map<std::string, uint64_t> ByTarget() const;
+  uint64_t Total() const;
+
+ private:
+  using Parcel = std::pair<JobId, LogTime>;  // as in ParcelRef. An id includes its shard
+
+  std::map<std::string, std::vector<Parcel>> parcels_;  // by target
+  std::set<Parcel> arrived_;
+};
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_SERVER_SERVICES_BACKUP_OUTBOX_CENSUS_H_
