@@ -1,13 +1,12 @@
 // Writing and reading the command language; the rest of text.h is in text.cc.
 
 #include <algorithm>
-#include <charconv>
 #include <cstdlib>
-#include <map>
 #include <sstream>
 #include <type_traits>
 
 #include "base/check.h"
+#include "queue/testing/command_words.h"
 #include "queue/testing/text.h"
 
 namespace holdfast {
@@ -30,10 +29,6 @@ std::string IdsText(const Ids& ids) {
   return out.str();
 }
 
-std::string If(bool given, const char* name, const std::string& value) {
-  return given ? std::string(" ") + name + "=" + value : "";
-}
-
 std::string PastText(const JobPast& past) {
   std::string text = std::to_string(past.id.value()) + ":" +
                      DurationText(past.created - kTestOrigin) + ":" + DurationText(past.delay);
@@ -44,24 +39,8 @@ std::string PastText(const JobPast& past) {
   return text;
 }
 
-std::string SpecText(const JobSpec& spec) {
-  const LogDuration none;
-  return If(spec.priority != 0, "priority", std::to_string(spec.priority)) +
-         If(spec.delay != none, "delay", DurationText(spec.delay)) +
-         If(spec.lease != none, "lease", DurationText(spec.lease)) +
-         If(spec.ttl != none, "ttl", DurationText(spec.ttl)) +
-         If(!spec.dedup_key.empty(), "key", std::string(spec.dedup_key)) +
-         If(!spec.group.empty(), "group", std::string(spec.group)) +
-         If(spec.dedup_window != none, "window", DurationText(spec.dedup_window)) +
-         If(spec.dedup_scope != DedupScope::kWindow, "unique", DedupScopeText(spec.dedup_scope)) +
-         If(spec.on_repeat == OnRepeat::kReplace, "repeat", "replace") +
-         If(spec.buried, "begins", "buried") +
-         If(spec.past.has_value(), "past", PastText(spec.past.value_or(JobPast()))) +
-         If(spec.payload_size_bytes != 0, "bytes", std::to_string(spec.payload_size_bytes)) +
-         If(spec.payload_digest != 0, "digest", std::to_string(spec.payload_digest));
-}
-
 std::string Text(const EnqueueCommand& c) {
+  if (c.batch.has_value()) return TravelText(c);
   std::string text = "enqueue " + std::string(c.queue);
   for (size_t i = 0; i < c.jobs.size(); ++i) text += (i == 0 ? "" : " ,") + SpecText(c.jobs[i]);
   return text;
@@ -71,14 +50,14 @@ std::string Text(const ReserveCommand& c) {
   for (size_t i = 0; i < c.queues.size(); ++i) {
     text += (i == 0 ? "" : ",") + std::string(c.queues[i]);
   }
-  return text + If(c.max != 1, "max", std::to_string(c.max)) +
-         If(!c.holder.none(), "holder", HolderText(c.holder)) +
-         If(c.lease != LogDuration(), "lease", DurationText(c.lease));
+  return text + WordIf(c.max != 1, "max", std::to_string(c.max)) +
+         WordIf(!c.holder.none(), "holder", HolderText(c.holder)) +
+         WordIf(c.lease != LogDuration(), "lease", DurationText(c.lease));
 }
 std::string Text(const ReserveJobCommand& c) {
   return "reserve-job " + std::to_string(c.job.value()) +
-         If(!c.holder.none(), "holder", HolderText(c.holder)) +
-         If(c.lease != LogDuration(), "lease", DurationText(c.lease));
+         WordIf(!c.holder.none(), "holder", HolderText(c.holder)) +
+         WordIf(c.lease != LogDuration(), "lease", DurationText(c.lease));
 }
 std::string Text(const DeleteCommand& c) { return "delete" + LeasesText(c.leases); }
 std::string Text(const DeleteJobCommand& c) {
@@ -86,31 +65,31 @@ std::string Text(const DeleteJobCommand& c) {
 }
 std::string Text(const ReleaseCommand& c) {
   return "release" + LeasesText(c.leases) + (c.mode == ReleaseMode::kFail ? " fail" : "") +
-         If(c.hold != LogDuration(), "hold", DurationText(c.hold)) +
-         If(c.hold_group != LogDuration(), "hold_group", DurationText(c.hold_group)) +
+         WordIf(c.hold != LogDuration(), "hold", DurationText(c.hold)) +
+         WordIf(c.hold_group != LogDuration(), "hold_group", DurationText(c.hold_group)) +
          FailureWords(c.failure) +
-         If(c.priority.has_value(), "priority", std::to_string(c.priority.value_or(0))) +
-         If(c.delay.has_value(), "delay", DurationText(c.delay.value_or(LogDuration())));
+         WordIf(c.priority.has_value(), "priority", std::to_string(c.priority.value_or(0))) +
+         WordIf(c.delay.has_value(), "delay", DurationText(c.delay.value_or(LogDuration())));
 }
 std::string Text(const TouchCommand& c) {
   return "touch" + LeasesText(c.leases) +
-         If(c.lease != LogDuration(), "lease", DurationText(c.lease));
+         WordIf(c.lease != LogDuration(), "lease", DurationText(c.lease));
 }
 std::string Text(const BuryCommand& c) {
   return "bury" + LeasesText(c.leases) + FailureWords(c.failure) +
-         If(c.priority.has_value(), "priority", std::to_string(c.priority.value_or(0)));
+         WordIf(c.priority.has_value(), "priority", std::to_string(c.priority.value_or(0)));
 }
 std::string Text(const ReturnUndeliveredCommand& c) { return "return" + LeasesText(c.leases); }
 std::string Text(const KickCommand& c) {
   return "kick " + std::string(c.queue) + " bound=" + std::to_string(c.bound) +
-         If(c.from != KickFrom::kBuriedElseDelayed, "from",
-            c.from == KickFrom::kBuried ? "buried" : "delayed");
+         WordIf(c.from != KickFrom::kBuriedElseDelayed, "from",
+                c.from == KickFrom::kBuried ? "buried" : "delayed");
 }
 std::string Text(const KickJobsCommand& c) { return "kick-job" + IdsText(c.jobs); }
 std::string Text(const PauseQueueCommand& c) {
   return "pause " + std::string(c.queue) + " for=" + DurationText(c.duration) +
          (c.existence == Existence::kCreate ? " create" : "") +
-         If(!c.reason.empty(), "reason", std::string(c.reason));
+         WordIf(!c.reason.empty(), "reason", std::string(c.reason));
 }
 std::string Text(const PurgeQueueCommand& c) {
   std::string states;
@@ -118,7 +97,7 @@ std::string Text(const PurgeQueueCommand& c) {
     if ((c.states >> state & 1) == 0) continue;
     states += (states.empty() ? "" : ",") + std::string(StateText(static_cast<JobState>(state)));
   }
-  return "purge " + std::string(c.queue) + If(c.states != 0xf, "states", states);
+  return "purge " + std::string(c.queue) + WordIf(c.states != 0xf, "states", states);
 }
 std::string Text(const PutQueueOptionsCommand& c) {
   return "options " + std::string(c.queue) + OptionsText(c.options, c.fields);
@@ -133,7 +112,7 @@ std::string Text(const NodeLostCommand& c) {
          " incarnation=" + std::to_string(c.incarnation);
 }
 std::string Text(const ExpireCommand& c) {
-  return "expire" + If(c.max != 1000, "max", std::to_string(c.max)) +
+  return "expire" + WordIf(c.max != 1000, "max", std::to_string(c.max)) +
          (c.order == DueOrder::kNewestFirst ? " newest-first" : "");
 }
 std::string Text(const OpenSessionCommand& c) {
@@ -154,7 +133,7 @@ std::string Text(const PutClusterRecordCommand& c) {
 }
 std::string Text(const RaiseLevelCommand& c) {
   return "raise-level " + std::to_string(c.level.value()) +
-         If(c.default_retry != RetryPolicy(), "retry", RetryText(c.default_retry));
+         WordIf(c.default_retry != RetryPolicy(), "retry", RetryText(c.default_retry));
 }
 std::string Text(const MarkStateCommand&) { return "mark-state"; }
 std::string Text(const PutDefaultRetryCommand& c) { return "default-retry " + RetryText(c.retry); }
@@ -187,115 +166,8 @@ std::string Text(const TickCommand& c) {
 
 // --- Reading.
 
-// The words of one line: positional ones in order, then name=value and bare flags.
-class Words {
- public:
-  explicit Words(std::string_view line) {
-    for (std::string& word : SplitWords(line)) {
-      const size_t equals = word.find('=');
-      if (equals == std::string::npos) {
-        positional_.push_back(std::move(word));
-      } else {
-        named_[word.substr(0, equals)] = word.substr(equals + 1);
-      }
-    }
-  }
-  bool HasNext() const { return next_ < positional_.size(); }
-  std::string Next() {
-    if (HasNext()) return positional_[next_++];
-    Fail("a word is missing");
-    return "";
-  }
-  // True if the next positional word is `flag`, which is then taken.
-  bool Flag(std::string_view flag) {
-    if (!HasNext() || positional_[next_] != flag) return false;
-    ++next_;
-    return true;
-  }
-  std::optional<std::string> Named(const std::string& name) {
-    const auto it = named_.find(name);
-    if (it == named_.end()) return std::nullopt;
-    std::string value = it->second;
-    named_.erase(it);
-    return value;
-  }
-  uint64_t ToNumber(const std::string& text) {
-    uint64_t value = 0;
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-    if (error != std::errc() || end != text.data() + text.size()) Fail("not a number: " + text);
-    return value;
-  }
-  LogDuration ToDuration(const std::string& text) {
-    const std::optional<LogDuration> duration = ParseDuration(text);
-    if (!duration.has_value()) Fail("not a duration: " + text);
-    return duration.value_or(LogDuration());
-  }
-  uint64_t Number(const std::string& name, uint64_t otherwise) {
-    const std::optional<std::string> text = Named(name);
-    return text.has_value() ? ToNumber(*text) : otherwise;
-  }
-  std::optional<uint32_t> OptionalNumber(const std::string& name) {
-    const std::optional<std::string> text = Named(name);
-    if (!text.has_value()) return std::nullopt;
-    return static_cast<uint32_t>(ToNumber(*text));
-  }
-  LogDuration Duration(const std::string& name) {
-    return OptionalDuration(name).value_or(LogDuration());
-  }
-  std::optional<LogDuration> OptionalDuration(const std::string& name) {
-    const std::optional<std::string> text = Named(name);
-    if (!text.has_value()) return std::nullopt;
-    return ToDuration(*text);
-  }
-  LogTime Time(const std::string& name) {
-    const std::string text = Named(name).value_or("unset");
-    if (text == "unset") return LogTime();
-    return text == "never" ? LogTime::Never() : kTestOrigin + ToDuration(text);
-  }
-  Holder ToHolder(const std::string& text) {
-    if (text == "none") return Holder();
-    const std::vector<std::string> parts = SplitWords(text, '/');
-    if (parts.size() != 3) {
-      Fail("not a holder: " + text);
-      return Holder();
-    }
-    return {NodeId(ToNumber(parts[0])), ToNumber(parts[1]), ToNumber(parts[2])};
-  }
-  LeaseRefs Leases() {
-    LeaseRefs leases;
-    while (HasNext() && positional_[next_].find('/') != std::string::npos) {
-      const std::vector<std::string> parts = SplitWords(Next(), '/');
-      if (parts.size() != 2) {
-        Fail("not a lease");
-        return leases;
-      }
-      leases.push_back({JobId(ToNumber(parts[0])), LeaseToken(ToNumber(parts[1]))});
-    }
-    return leases;
-  }
-  template <class Ids>
-  void TakeIds(Ids* ids) {
-    while (HasNext() && isdigit(positional_[next_][0])) ids->push_back(JobId(ToNumber(Next())));
-  }
-  void Fail(const std::string& why) {
-    if (error_.empty()) error_ = why;
-  }
-  // Empty if all was well and every word was taken.
-  std::string Error() {
-    if (HasNext()) Fail("what is " + positional_[next_] + "?");
-    if (!named_.empty()) Fail("what is " + named_.begin()->first + "?");
-    return error_;
-  }
-
- private:
-  std::vector<std::string> positional_;
-  std::map<std::string, std::string> named_;
-  size_t next_ = 0;
-  std::string error_;
-};
-
 // ID:CREATED:DELAY:RESERVES:TIMEOUTS:RELEASES:BURIES:KICKS
-JobPast ReadPast(const std::string& text, Words* words) {
+JobPast ReadPast(const std::string& text, CommandWords* words) {
   const std::vector<std::string> parts = SplitWords(text, ':');
   if (parts.size() != 8) {
     words->Fail("not a past: " + text);
@@ -312,30 +184,10 @@ JobPast ReadPast(const std::string& text, Words* words) {
           count(7)};
 }
 
-JobSpec ReadSpec(Words* words) {
-  JobSpec spec;
-  spec.priority = static_cast<uint32_t>(words->Number("priority", 0));
-  spec.delay = words->Duration("delay");
-  spec.lease = words->Duration("lease");
-  spec.ttl = words->Duration("ttl");
-  spec.dedup_key = Intern(words->Named("key").value_or(""));
-  spec.group = Intern(words->Named("group").value_or(""));
-  spec.dedup_window = words->Duration("window");
-  spec.buried = words->Named("begins") == "buried";
-  if (const auto past = words->Named("past")) spec.past = ReadPast(*past, words);
-  spec.payload_size_bytes = static_cast<uint32_t>(words->Number("bytes", 0));
-  spec.payload_digest = words->Number("digest", 0);
-  const std::optional<std::string> unique = words->Named("unique");
-  if (unique == "waiting") spec.dedup_scope = DedupScope::kWaiting;
-  if (unique == "done") spec.dedup_scope = DedupScope::kDone;
-  if (words->Named("repeat") == "replace") spec.on_repeat = OnRepeat::kReplace;
-  return spec;
-}
-
-void ReadSpecs(std::string_view text, EnqueueCommand* command, Words* errors) {
+void ReadSpecs(std::string_view text, EnqueueCommand* command, CommandWords* errors) {
   for (size_t comma = 0; comma != std::string_view::npos;) {
     comma = text.find(',');
-    Words words(text.substr(0, comma));
+    CommandWords words(text.substr(0, comma));
     if (comma != std::string_view::npos) text.remove_prefix(comma + 1);
     const JobSpec spec = ReadSpec(&words);
     uint64_t times = 1;
@@ -350,7 +202,7 @@ void ReadSpecs(std::string_view text, EnqueueCommand* command, Words* errors) {
 }
 
 // ATTEMPTS:MIN:MAX:PERCENT
-RetryPolicy ReadRetry(const std::string& text, Words* words) {
+RetryPolicy ReadRetry(const std::string& text, CommandWords* words) {
   const std::vector<std::string> parts = SplitWords(text, ':');
   if (parts.size() != 4) {
     words->Fail("not a retry policy: " + text);
@@ -361,7 +213,7 @@ RetryPolicy ReadRetry(const std::string& text, Words* words) {
 }
 
 // JOBS:PERIOD:BURST
-RateLimit ReadRate(const std::string& text, Words* words) {
+RateLimit ReadRate(const std::string& text, CommandWords* words) {
   std::vector<std::string> parts = SplitWords(text, ':');
   parts.resize(3, "1");
   return {.jobs = static_cast<uint32_t>(words->ToNumber(parts[0])),
@@ -369,7 +221,7 @@ RateLimit ReadRate(const std::string& text, Words* words) {
           .period = words->ToDuration(parts[1])};
 }
 
-QueueOptions ReadOptions(Words* words, uint32_t* fields) {
+QueueOptions ReadOptions(CommandWords* words, uint32_t* fields) {
   QueueOptions options;
   *fields = 0;
   ForEachOption(kAllQueueOptionFields, [&]<class Row>(const Row& option) {
@@ -398,7 +250,7 @@ QueueOptions ReadOptions(Words* words, uint32_t* fields) {
   return options;
 }
 
-uint8_t ReadStates(Words* words) {
+uint8_t ReadStates(CommandWords* words) {
   const std::optional<std::string> names = words->Named("states");
   if (!names.has_value()) return 0xf;
   uint8_t states = 0;
@@ -413,7 +265,7 @@ uint8_t ReadStates(Words* words) {
   return states;
 }
 
-ReserveCommand ReadReserve(Words* words) {
+ReserveCommand ReadReserve(CommandWords* words) {
   ReserveCommand c;
   for (const std::string& name : SplitWords(words->Next(), ',')) c.queues.push_back(Intern(name));
   c.max = static_cast<uint32_t>(words->Number("max", 1));
@@ -422,7 +274,7 @@ ReserveCommand ReadReserve(Words* words) {
   return c;
 }
 
-ReserveJobCommand ReadReserveJob(Words* words) {
+ReserveJobCommand ReadReserveJob(CommandWords* words) {
   ReserveJobCommand c;
   c.job = JobId(words->ToNumber(words->Next()));
   c.holder = words->ToHolder(words->Named("holder").value_or("none"));
@@ -430,12 +282,7 @@ ReserveJobCommand ReadReserveJob(Words* words) {
   return c;
 }
 
-FailureText ReadFailureWords(Words* words) {
-  const auto word = [words](const char* name) { return Intern(words->Named(name).value_or("")); };
-  return {word("type"), word("message"), word("stack"), word("worker")};
-}
-
-ReleaseCommand ReadRelease(Words* words) {
+ReleaseCommand ReadRelease(CommandWords* words) {
   ReleaseCommand c;
   c.leases = words->Leases();
   if (words->Flag("fail")) c.mode = ReleaseMode::kFail;
@@ -447,7 +294,7 @@ ReleaseCommand ReadRelease(Words* words) {
   return c;
 }
 
-KickCommand ReadKick(Words* words) {
+KickCommand ReadKick(CommandWords* words) {
   KickCommand c;
   c.queue = Intern(words->Next());
   c.bound = static_cast<uint32_t>(words->Number("bound", 1));
@@ -457,7 +304,7 @@ KickCommand ReadKick(Words* words) {
   return c;
 }
 
-PauseQueueCommand ReadPause(Words* words) {
+PauseQueueCommand ReadPause(CommandWords* words) {
   PauseQueueCommand c;
   c.queue = Intern(words->Next());
   c.duration = words->Duration("for");
@@ -466,7 +313,7 @@ PauseQueueCommand ReadPause(Words* words) {
   return c;
 }
 
-Settings ReadSettings(Words* words) {
+Settings ReadSettings(CommandWords* words) {
   Settings settings;
   settings.requests_max = words->Number("requests_max", settings.requests_max);
   settings.sessions_max = words->Number("sessions_max", settings.sessions_max);
@@ -479,7 +326,7 @@ Settings ReadSettings(Words* words) {
 }
 
 // Commands that name leases, ids or nothing but a few numbers.
-std::optional<CommandBody> ReadJobCommand(const std::string& verb, Words* words) {
+std::optional<CommandBody> ReadJobCommand(const std::string& verb, CommandWords* words) {
   if (verb == "reserve") return ReadReserve(words);
   if (verb == "reserve-job") return ReadReserveJob(words);
   if (verb == "delete") return DeleteCommand{words->Leases()};
@@ -512,7 +359,7 @@ std::optional<CommandBody> ReadJobCommand(const std::string& verb, Words* words)
   return std::nullopt;
 }
 
-std::optional<CommandBody> ReadQueueCommand(const std::string& verb, Words* words) {
+std::optional<CommandBody> ReadQueueCommand(const std::string& verb, CommandWords* words) {
   if (verb == "kick") return ReadKick(words);
   if (verb == "pause") return ReadPause(words);
   if (verb == "purge") {
@@ -532,7 +379,7 @@ std::optional<CommandBody> ReadQueueCommand(const std::string& verb, Words* word
 }
 
 // KEY:VERSION[:VALUE] ...
-PutCatalogCommand ReadCatalog(Words* words) {
+PutCatalogCommand ReadCatalog(CommandWords* words) {
   PutCatalogCommand c;
   while (words->HasNext()) {
     const std::vector<std::string> parts = SplitWords(words->Next(), ':');
@@ -544,7 +391,7 @@ PutCatalogCommand ReadCatalog(Words* words) {
   return c;
 }
 
-std::optional<CommandBody> ReadScheduleCommand(const std::string& verb, Words* words) {
+std::optional<CommandBody> ReadScheduleCommand(const std::string& verb, CommandWords* words) {
   if (verb != "schedule" && verb != "delete-schedule" && verb != "tick") return std::nullopt;
   const std::string_view queue = Intern(words->Next());
   const std::string_view name = Intern(words->Next());
@@ -563,7 +410,7 @@ std::optional<CommandBody> ReadScheduleCommand(const std::string& verb, Words* w
   return tick;
 }
 
-std::optional<CommandBody> ReadShardCommand(const std::string& verb, Words* words) {
+std::optional<CommandBody> ReadShardCommand(const std::string& verb, CommandWords* words) {
   if (verb == "close-holder") {
     const Holder holder = words->ToHolder(words->Next());
     if (words->Flag("left")) return CloseHolderCommand{holder, HolderEnd::kLeft};
@@ -607,7 +454,7 @@ std::optional<CommandBody> ReadShardCommand(const std::string& verb, Words* word
   return std::nullopt;
 }
 
-RequestIdentity ReadIdentity(Words* words) {
+RequestIdentity ReadIdentity(CommandWords* words) {
   RequestIdentity request;
   request.session = SessionId(words->Number("session", 0));
   request.sequence = words->Number("sequence", 0);
@@ -620,8 +467,58 @@ RequestIdentity ReadIdentity(Words* words) {
 
 }  // namespace
 
+std::string SpecText(const JobSpec& spec) {
+  const LogDuration none;
+  return WordIf(spec.priority != 0, "priority", std::to_string(spec.priority)) +
+         WordIf(spec.delay != none, "delay", DurationText(spec.delay)) +
+         WordIf(spec.lease != none, "lease", DurationText(spec.lease)) +
+         WordIf(spec.ttl != none, "ttl", DurationText(spec.ttl)) +
+         WordIf(!spec.dedup_key.empty(), "key", std::string(spec.dedup_key)) +
+         WordIf(!spec.group.empty(), "group", std::string(spec.group)) +
+         WordIf(spec.dedup_window != none, "window", DurationText(spec.dedup_window)) +
+         WordIf(spec.dedup_scope != DedupScope::kWindow, "unique",
+                DedupScopeText(spec.dedup_scope)) +
+         WordIf(spec.on_repeat == OnRepeat::kReplace, "repeat", "replace") +
+         WordIf(spec.buried, "begins", "buried") +
+         WordIf(spec.past.has_value(), "past", PastText(spec.past.value_or(JobPast()))) +
+         WordIf(spec.payload_size_bytes != 0, "bytes", std::to_string(spec.payload_size_bytes)) +
+         WordIf(spec.payload_digest != 0, "digest", std::to_string(spec.payload_digest));
+}
+
+JobSpec ReadSpec(CommandWords* words) {
+  JobSpec spec;
+  spec.priority = static_cast<uint32_t>(words->Number("priority", 0));
+  spec.delay = words->Duration("delay");
+  spec.lease = words->Duration("lease");
+  spec.ttl = words->Duration("ttl");
+  spec.dedup_key = Intern(words->Named("key").value_or(""));
+  spec.group = Intern(words->Named("group").value_or(""));
+  spec.dedup_window = words->Duration("window");
+  spec.buried = words->Named("begins") == "buried";
+  if (const auto past = words->Named("past")) spec.past = ReadPast(*past, words);
+  spec.payload_size_bytes = static_cast<uint32_t>(words->Number("bytes", 0));
+  spec.payload_digest = words->Number("digest", 0);
+  const std::optional<std::string> unique = words->Named("unique");
+  if (unique == "waiting") spec.dedup_scope = DedupScope::kWaiting;
+  if (unique == "done") spec.dedup_scope = DedupScope::kDone;
+  if (words->Named("repeat") == "replace") spec.on_repeat = OnRepeat::kReplace;
+  return spec;
+}
+
+FailureText ReadFailureWords(CommandWords* words) {
+  const auto word = [words](const char* name) { return Intern(words->Named(name).value_or("")); };
+  return {word("type"), word("message"), word("stack"), word("worker")};
+}
+
 std::string CommandText(const Command& command) {
-  std::string text = std::visit([](const auto& body) { return Text(body); }, command.body);
+  const auto text_of = [](const auto& body) {
+    if constexpr (requires { Text(body); }) {
+      return Text(body);
+    } else {
+      return TravelText(body);
+    }
+  };
+  std::string text = std::visit(text_of, command.body);
   const RequestIdentity& request = command.request;
   std::string identity;
   if (request.has_session()) {
@@ -631,29 +528,29 @@ std::string CommandText(const Command& command) {
   } else if (request.has_digest()) {
     identity =
         " request=" + std::to_string(request.digest_low) +
-        If(request.digest_high != 0, "request_high", std::to_string(request.digest_high)) +
-        If(request.lifetime != kRequestLifetimeMax, "lifetime", DurationText(request.lifetime));
+        WordIf(request.digest_high != 0, "request_high", std::to_string(request.digest_high)) +
+        WordIf(request.lifetime != kRequestLifetimeMax, "lifetime", DurationText(request.lifetime));
   }
-  identity += If(!command.scope.empty(), "scope", std::string(command.scope));
+  identity += WordIf(!command.scope.empty(), "scope", std::string(command.scope));
   if (identity.empty()) return text;
   return text + " ;" + identity;
 }
 
 std::optional<Command> ParseCommand(std::string_view line, std::string* error) {
   const size_t semicolon = line.find(';');
-  Words identity(semicolon == std::string_view::npos ? "" : line.substr(semicolon + 1));
+  CommandWords identity(semicolon == std::string_view::npos ? "" : line.substr(semicolon + 1));
   line = line.substr(0, semicolon);
   Command command;
   command.request = ReadIdentity(&identity);
   command.scope = Intern(identity.Named("scope").value_or(""));
-  Words words(line);
+  CommandWords words(line);
   const std::string verb = words.HasNext() ? words.Next() : "";
   std::optional<CommandBody> body;
   if (verb == "enqueue") {
     EnqueueCommand enqueue;
     const std::string queue = words.Next();
     enqueue.queue = Intern(queue);
-    words = Words("");
+    words = CommandWords("");
     const size_t end = line.find(queue, verb.size()) + queue.size();
     ReadSpecs(line.substr(end), &enqueue, &words);
     body = enqueue;
@@ -662,6 +559,7 @@ std::optional<Command> ParseCommand(std::string_view line, std::string* error) {
   if (!body.has_value()) body = ReadQueueCommand(verb, &words);
   if (!body.has_value()) body = ReadShardCommand(verb, &words);
   if (!body.has_value()) body = ReadScheduleCommand(verb, &words);
+  if (!body.has_value()) body = ReadTravelCommand(line, &words);
   *error = body.has_value() ? words.Error() + identity.Error() : "no such command: " + verb;
   if (!error->empty()) return std::nullopt;
   command.body = *body;

@@ -41,6 +41,10 @@ std::string RowBytes(const SmallRowKey& key) {
   } else if (const auto* schedule = std::get_if<ScheduleKey>(&key)) {
     PutBytes(&bytes, schedule->queue);
     bytes += schedule->name;
+  } else if (const auto* channel = std::get_if<ChannelKey>(&key)) {
+    PutBigEndian64(&bytes, channel->peer.value());
+  } else if (const auto* batch = std::get_if<BatchKey>(&key)) {
+    PutBigEndian64(&bytes, batch->batch.value());
   }
   return bytes;
 }
@@ -70,6 +74,10 @@ std::vector<std::pair<SetRef, SetKey>> IndexEntries(const Job& job) {
     held.kind = SetKind::kHeld;
     held.holder = places.holder;
     entries.emplace_back(held, SetKey{0, job.id.value()});
+  }
+  if (places.batch != BatchId()) {
+    entries.emplace_back(SetRef{.kind = SetKind::kBatch, .batch = places.batch},
+                         SetKey{0, job.id.value()});
   }
   if (!HasGroup(job)) return entries;
   SetRef of_group = state;

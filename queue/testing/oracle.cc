@@ -307,7 +307,14 @@ Outcome Oracle::Apply(const Command& command, LogTime now, const Report* report)
 }
 
 Outcome Oracle::Execute(const CommandBody& body) {
-  return std::visit([this](const auto& command) { return Do(command); }, body);
+  const auto execute = [this](const auto& command) {
+    if constexpr (requires { this->Do(command); }) {
+      return this->Do(command);
+    } else {
+      return Just(OutcomeCode::kInvalidArgument);
+    }
+  };
+  return std::visit(execute, body);
 }
 
 ItemOutcome Oracle::EnqueueOne(const JobSpec& spec, QueueRecord* queue) {

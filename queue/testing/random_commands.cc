@@ -462,6 +462,7 @@ class Generator {
                           .burst = static_cast<uint32_t>(prng_.Between(1, 4)),
                           .period = Ticks(200)};
     }
+    put.fields &= ~kFieldOf<&QueueOptions::dead_letter_queue>;
     if (!newest_) put.fields &= ~kGroupOptionFields;
     if (UsesGroups()) DrawGroupOptions(&put);
     return put;

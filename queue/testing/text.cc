@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <iterator>
 #include <set>
 #include <sstream>
 #include <tuple>
@@ -40,7 +41,14 @@ const char* const kCodeTexts[] = {"ok",
                                   "schedule_not_found",
                                   "too_many_schedules",
                                   "catalog_full",
-                                  "tick_not_due"};
+                                  "tick_not_due",
+                                  "outbox_full",
+                                  "outbox_paused",
+                                  "batch_not_found",
+                                  "batch_closed",
+                                  "too_many_batches"};
+const char* const kTravelTexts[] = {"none", "follow_up", "move", "letter"};
+const char* const kBatchStateTexts[] = {"open", "closed", "ended", "finished"};
 const char* const kWhyTexts[] = {"expired", "deleted", "purged", "holder_closed", "settled"};
 
 void AppendFullJob(std::ostringstream& out, const Job& job) {
@@ -56,7 +64,8 @@ void AppendFullJob(std::ostringstream& out, const Job& job) {
 
 bool ShowsState(const CommandBody& body) {
   return !std::holds_alternative<DeleteCommand>(body) &&
-         !std::holds_alternative<DeleteJobCommand>(body);
+         !std::holds_alternative<DeleteJobCommand>(body) &&
+         !std::holds_alternative<MoveCommand>(body);
 }
 
 bool ShowsCount(const CommandBody& body) {
@@ -71,12 +80,18 @@ bool ShowsCount(const CommandBody& body) {
 
 void AppendItem(std::ostringstream& out, const CommandBody& body, const ItemOutcome& item) {
   out << "\n ";
+  if (std::holds_alternative<DeliverCommand>(body)) {
+    out << " " << item.job.value() << " " << TimeText(item.due) << " " << CodeText(item.code);
+    return;
+  }
   if (item.code != OutcomeCode::kOk) {
     out << " " << CodeText(item.code);
     return;
   }
   out << " " << item.job.value();
-  if (item.deduplicated) {
+  if (item.is_parcel) {
+    out << " parcel";
+  } else if (item.deduplicated) {
     out << " deduplicated";
     if (item.state_known) out << " " << StateText(item.state);
   } else if (ShowsState(body)) {
@@ -180,6 +195,9 @@ std::string JobText(const Job& job, Detail detail) {
   if (job.attempts != 0) out << " attempts=" << job.attempts;
   if (job.failures != 0) out << " failures=" << job.failures;
   if (job.losses != 0) out << " losses=" << job.losses;
+  if (IsParcel(job)) out << " travel=" << kTravelTexts[static_cast<int>(job.travel)];
+  if (job.is_letter) out << " letter";
+  if (job.batch != BatchId()) out << " batch=" << job.batch.value();
   if (job.last_try) out << " last_try";
   if (HoldsKey(job)) out << " unique=" << DedupScopeText(job.key_scope);
   if (job.expires != LogTime::Never()) out << " expires=" << TimeText(job.expires);
@@ -268,12 +286,33 @@ std::string QueueText(const QueueRecord& queue) {
   return out.str();
 }
 
+std::string BatchText(BatchId id, const BatchRow& row) {
+  std::ostringstream out;
+  out << id.value() << " " << row.queue << " " << row.name << " "
+      << kBatchStateTexts[static_cast<int>(row.state)]
+      << (row.cancel_requested ? " cancel_requested" : "") << " total=" << row.counts.total
+      << " done=" << row.counts.done << " failed=" << row.counts.failed
+      << " cancelled=" << row.counts.cancelled;
+  if (row.arriving != 0) out << " arriving=" << row.arriving;
+  out << " created=" << TimeText(row.created) << " keep=" << DurationText(row.keep);
+  if (row.ended != LogTime()) out << " ended=" << TimeText(row.ended);
+  if (!row.on_success.empty()) out << " on_success=" << row.on_success;
+  if (!row.on_end.empty()) out << " on_end=" << row.on_end;
+  return out.str();
+}
+
 std::string OutcomeText(const CommandBody& body, const Outcome& outcome, Detail detail) {
   std::ostringstream out;
   out << CodeText(outcome.code);
   if (outcome.replayed) out << " replayed";
   const bool moved_jobs = ShowsCount(body) && outcome.items.empty() && outcome.grants.empty();
   if (moved_jobs && outcome.code == OutcomeCode::kOk) out << " count=" << outcome.count;
+  if (std::holds_alternative<DeliverCommand>(body)) out << " shipment=" << outcome.count;
+  const auto* enqueue = std::get_if<EnqueueCommand>(&body);
+  if (enqueue != nullptr && enqueue->batch.has_value() &&
+      (outcome.code == OutcomeCode::kOk || !outcome.items.empty())) {
+    out << " " << kBatchStateTexts[outcome.count % std::size(kBatchStateTexts)];
+  }
   if (outcome.more) out << " more";
   if (outcome.session != SessionId()) out << " session=" << outcome.session.value();
   if (detail == Detail::kBrief && outcome.items.size() > kBriefItems) {
@@ -284,6 +323,7 @@ std::string OutcomeText(const CommandBody& body, const Outcome& outcome, Detail 
   }
   for (const Grant& grant : outcome.grants) {
     out << "\n  " << grant.queue << " " << JobText(grant.job, detail);
+    if (!grant.batch.empty()) out << " of " << grant.batch;
   }
   return out.str();
 }

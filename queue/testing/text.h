@@ -53,6 +53,7 @@ std::string FailuresText(const std::vector<FailureRecord>& records);
 // " type=T message=M stack=S worker=W", without the empty ones.
 std::string FailureWords(const FailureText& text);
 std::string QueueText(const QueueRecord& queue);
+std::string BatchText(BatchId id, const BatchRow& row);
 // ATTEMPTS:MIN:MAX:PERCENT
 std::string RetryText(const RetryPolicy& retry);
 // What scripts call the option that the API calls `name`.

@@ -1,0 +1,240 @@
+// The command language for the outbox, Complete and batches. A comma begins each job of a command.
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/types.h"
+#include "queue/command.h"
+#include "queue/testing/command_words.h"
+#include "queue/testing/text.h"
+
+namespace holdfast {
+namespace {
+
+std::string AddressedWords(const AddressedJob& job) {
+  return " , " + std::string(job.queue) + (job.joins_batch ? " joins" : "") + SpecText(job.spec) +
+         WordIf(!job.bytes.empty(), "parcel_bytes", std::to_string(job.bytes.size())) +
+         WordIf(job.digest != 0, "parcel_digest", std::to_string(job.digest));
+}
+
+std::string FollowUpWords(const std::vector<AddressedJob>& jobs) {
+  std::string text;
+  for (const AddressedJob& job : jobs) text += AddressedWords(job);
+  return text;
+}
+
+AddressedJob ReadAddressedJob(CommandWords* words) {
+  AddressedJob job;
+  job.queue = Intern(words->Next());
+  job.joins_batch = words->Flag("joins");
+  job.spec = ReadSpec(words);
+  job.bytes = Intern(std::string(words->Number("parcel_bytes", 0), 'x'));
+  job.digest = words->Number("parcel_digest", 0);
+  return job;
+}
+
+ParcelRef ReadParcelRef(CommandWords* words) {
+  return {JobId(words->Number("parcel", 0)), words->Time("departure")};
+}
+
+std::string ParcelWords(const ParcelRef& parcel) {
+  return " parcel=" + std::to_string(parcel.job.value()) +
+         " departure=" + TimeText(parcel.departure);
+}
+
+// Of a failure record, only the number and the size of the text are written.
+Arrival ReadArrival(CommandWords* words) {
+  Arrival arrival = {.parcel = ReadParcelRef(words), .job = ReadAddressedJob(words)};
+  arrival.batch = BatchId(words->Number("batch", 0));
+  arrival.is_letter = words->Flag("letter");
+  for (const std::string& text : SplitWords(words->Named("failures").value_or(""), '/')) {
+    std::vector<std::string> parts = SplitWords(text, ':');
+    parts.resize(2, "0");
+    FailureRecord& record = arrival.failures.emplace_back();
+    record.number = static_cast<uint32_t>(words->ToNumber(parts[0]));
+    record.SetText({.message = Intern(std::string(words->ToNumber(parts[1]), 'x'))});
+  }
+  return arrival;
+}
+
+AcknowledgeCommand::Receipt ReadReceipt(CommandWords* words) {
+  const ParcelRef parcel = ReadParcelRef(words);
+  const std::string word = words->Next();
+  for (int i = 0; i <= static_cast<int>(OutcomeCode::kTooManyBatches); ++i) {
+    const auto code = static_cast<OutcomeCode>(i);
+    if (word == CodeText(code)) return {parcel, code};
+  }
+  words->Fail("not a code: " + word);
+  return {parcel};
+}
+
+// Reads what follows each comma of the line, N times if it ends in "xN".
+template <class Items, class Read>
+Items ReadAfterCommas(std::string_view line, const Read& read, CommandWords* errors) {
+  Items items;
+  const std::vector<std::string> parts = SplitWords(line, ',');
+  for (size_t i = 1; i < parts.size(); ++i) {
+    CommandWords words(parts[i]);
+    const auto item = read(&words);
+    const uint64_t times = words.HasNext() ? words.ToNumber(words.Next().substr(1)) : 1;
+    items.insert(items.end(), times, item);
+    if (const std::string error = words.Error(); !error.empty()) errors->Fail(error);
+  }
+  return items;
+}
+
+std::vector<AddressedJob> ReadFollowUps(std::string_view line, CommandWords* errors) {
+  return ReadAfterCommas<std::vector<AddressedJob>>(line, ReadAddressedJob, errors);
+}
+
+EnqueueCommand ReadBatchEnqueue(std::string_view line, CommandWords* words) {
+  EnqueueCommand c;
+  c.queue = Intern(words->Next());
+  BatchChange& batch = c.batch.emplace();
+  batch.name = Intern(words->Next());
+  batch.close = words->Flag("close");
+  batch.on_success = Intern(words->Named("on_success").value_or(""));
+  batch.on_end = Intern(words->Named("on_end").value_or(""));
+  batch.keep = words->Duration("keep");
+  c.jobs = ReadAfterCommas<decltype(c.jobs)>(line, ReadSpec, words);
+  return c;
+}
+
+CompleteCommand ReadComplete(std::string_view line, CommandWords* words) {
+  CompleteCommand c;
+  const LeaseRefs leases = words->Leases();
+  if (leases.size() != 1) words->Fail("complete takes one lease");
+  if (!leases.empty()) c.held = leases.front();
+  if (words->Flag("fail")) c.mode = CompleteMode::kFail;
+  if (words->Flag("bury")) c.mode = CompleteMode::kBury;
+  c.delay = words->OptionalDuration("delay");
+  c.failure = ReadFailureWords(words);
+  c.follow_ups = ReadFollowUps(line, words);
+  return c;
+}
+
+MoveCommand ReadMove(CommandWords* words) {
+  MoveCommand c;
+  c.queue = Intern(words->Next());
+  for (int state = 0; state < kJobStates; ++state) {
+    if (words->Flag(StateText(static_cast<JobState>(state))))
+      c.state = static_cast<JobState>(state);
+  }
+  while (words->HasNext()) {
+    std::vector<std::string> parts = SplitWords(words->Next(), ':');
+    parts.resize(2);
+    c.moves.push_back({JobId(words->ToNumber(parts[0])), Intern(parts[1])});
+  }
+  return c;
+}
+
+ShardId ReadShardId(const std::string& name, CommandWords* words) {
+  return ShardId(static_cast<uint32_t>(words->Number(name, 0)));
+}
+
+}  // namespace
+
+std::string TravelText(const EnqueueCommand& c) {
+  const BatchChange batch = c.batch.value_or(BatchChange());
+  std::string text =
+      "batch " + std::string(c.queue) + " " + std::string(batch.name) +
+      (batch.close ? " close" : "") +
+      WordIf(!batch.on_success.empty(), "on_success", std::string(batch.on_success)) +
+      WordIf(!batch.on_end.empty(), "on_end", std::string(batch.on_end)) +
+      WordIf(batch.keep != LogDuration(), "keep", DurationText(batch.keep));
+  for (const JobSpec& spec : c.jobs) text += " ," + SpecText(spec) + " x1";
+  return text;
+}
+
+std::string TravelText(const CompleteCommand& c) {
+  return "complete " + std::to_string(c.held.job.value()) + "/" +
+         std::to_string(c.held.token.value()) + (c.mode == CompleteMode::kFail ? " fail" : "") +
+         (c.mode == CompleteMode::kBury ? " bury" : "") +
+         WordIf(c.delay.has_value(), "delay", DurationText(c.delay.value_or(LogDuration()))) +
+         FailureWords(c.failure) + FollowUpWords(c.follow_ups);
+}
+
+std::string TravelText(const MoveCommand& c) {
+  std::string text = "move " + std::string(c.queue) + " " + StateText(c.state);
+  for (const MoveCommand::Move& move : c.moves) {
+    text += " " + std::to_string(move.job.value()) + ":" + std::string(move.target);
+  }
+  return text;
+}
+
+std::string TravelText(const DeliverCommand& c) {
+  std::string text = "deliver from=" + std::to_string(c.from.value()) +
+                     " to=" + std::to_string(c.to.value()) +
+                     " shipment=" + std::to_string(c.shipment);
+  for (const Arrival& arrival : c.arrivals) {
+    text += AddressedWords(arrival.job) + ParcelWords(arrival.parcel) +
+            WordIf(arrival.batch != BatchId(), "batch", std::to_string(arrival.batch.value())) +
+            (arrival.is_letter ? " letter" : "");
+    const char* before = " failures=";
+    for (const FailureRecord& record : arrival.failures) {
+      text += before + std::to_string(record.number) + ":" + std::to_string(record.text().bytes());
+      before = "/";
+    }
+  }
+  return text;
+}
+
+std::string TravelText(const AcknowledgeCommand& c) {
+  std::string text = "acknowledge to=" + std::to_string(c.to.value()) +
+                     " shipment=" + std::to_string(c.shipment) +
+                     WordIf(c.answered != c.shipment, "answered", std::to_string(c.answered));
+  for (const AcknowledgeCommand::Receipt& receipt : c.receipts) {
+    text += std::string(" , ") + CodeText(receipt.code) + ParcelWords(receipt.parcel);
+  }
+  return text;
+}
+
+std::string TravelText(const PutOutboxCommand& c) {
+  return "outbox" +
+         WordIf(c.pause.has_value(), "pause", DurationText(c.pause.value_or(LogDuration()))) +
+         WordIf(c.jobs_max != 0, "jobs_max", std::to_string(c.jobs_max)) +
+         WordIf(c.bytes_max != 0, "bytes_max", std::to_string(c.bytes_max));
+}
+
+std::string TravelText(const CancelBatchCommand& c) {
+  return "cancel-batch " + std::string(c.queue) + " " + std::string(c.name);
+}
+
+std::string TravelText(const FinishBatchCommand& c) {
+  return "finish-batch " + std::to_string(c.batch.value()) + FollowUpWords(c.follow_ups);
+}
+
+std::optional<CommandBody> ReadTravelCommand(std::string_view line, CommandWords* words) {
+  *words = CommandWords(line.substr(0, line.find(',')));
+  if (words->Flag("batch")) return ReadBatchEnqueue(line, words);
+  if (words->Flag("complete")) return ReadComplete(line, words);
+  if (words->Flag("move")) return ReadMove(words);
+  if (words->Flag("deliver")) {
+    return DeliverCommand{ReadShardId("from", words), ReadShardId("to", words),
+                          words->Number("shipment", 0),
+                          ReadAfterCommas<std::vector<Arrival>>(line, ReadArrival, words)};
+  }
+  if (words->Flag("acknowledge")) {
+    const uint64_t shipment = words->Number("shipment", 0);
+    return AcknowledgeCommand{
+        ReadShardId("to", words), shipment, words->Number("answered", shipment),
+        ReadAfterCommas<std::vector<AcknowledgeCommand::Receipt>>(line, ReadReceipt, words)};
+  }
+  if (words->Flag("outbox")) {
+    return PutOutboxCommand{words->OptionalDuration("pause"), words->Number("jobs_max", 0),
+                            words->Number("bytes_max", 0)};
+  }
+  if (words->Flag("cancel-batch")) {
+    return CancelBatchCommand{Intern(words->Next()), Intern(words->Next())};
+  }
+  if (words->Flag("finish-batch")) {
+    return FinishBatchCommand{BatchId(words->ToNumber(words->Next())), ReadFollowUps(line, words)};
+  }
+  return std::nullopt;
+}
+
+}  // namespace holdfast
