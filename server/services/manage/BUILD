@@ -11,6 +11,8 @@ holdfast_package(
     private = [
         "call_lane.h",
         "cluster_workers.h",
+        "copying_move.h",
+        "outbox_move.h",
     ],
     unit = "cluster",
     deps = [
@@ -36,6 +38,7 @@ holdfast_package(
         "@absl",
         "@grpc//:grpc++",
         "@protobuf",
+        "@xxhash",
     ],
 )
 

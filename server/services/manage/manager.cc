@@ -16,6 +16,7 @@
 #include "server/api/request_identity.h"
 #include "server/api/validation.h"
 #include "server/auth/caller.h"
+#include "server/cluster/members/membership.h"
 #include "server/engine/node/node_engine.h"
 #include "server/services/manage/call_lane.h"
 #include "server/services/manage/cluster_workers.h"
@@ -58,6 +59,7 @@ std::optional<Failure> CheckMayStart(const auth::Caller& caller, const manage::v
   const bool moves = spec.action() == manage::v1::TASK_ACTION_MOVE;
   if (!moves && spec.filter().ByteSizeLong() == 0) return std::nullopt;
   if (auto failure = caller.Check(auth::Permission::kInspect, spec.queue())) return failure;
+  if (spec.to_origin()) return caller.CheckAny(auth::Permission::kEnqueue);
   return moves ? caller.Check(auth::Permission::kEnqueue, spec.target_queue()) : std::nullopt;
 }
 
@@ -89,6 +91,7 @@ class ManageService final : public rpc::Service, public Inspector {
   explicit ManageService(const Manager::Options& options)
       : Service("holdfast.manage.v1.Manage", rpc::Audience::kClients),
         collector_(options.collector),
+        membership_(options.membership),
         engine_(options.node->router()),
         workers_({.cluster_id = options.node->options().cluster_id,
                   .self = options.node->options().node,
@@ -226,10 +229,12 @@ class ManageService final : public rpc::Service, public Inspector {
   Result CreateTask(rpc::Call* call, const manage::v1::TaskSpec& spec, Task* task) {
     const auth::Caller& caller = auth::CallerOf(call);
     *task->mutable_spec() = spec;
+    task->mutable_spec()->set_origin_scope(
+        spec.to_origin() ? caller.permissions().ScopeOf(auth::Permission::kEnqueue) : "");
     task->set_state(manage::v1::TASK_STATE_RUNNING);
     task->set_creator(caller.name().empty() ? call->connection().peer : caller.name());
     FillWallTime(MonotonicTime::Now(), task->mutable_create_time());
-    if (auto failure = PlanTask(&engine_, task)) return failure;
+    if (auto failure = PlanTask(&engine_, membership_->Get()->level, task)) return failure;
     const size_t share =
         caller.MayAll(auth::Permission::kManage) ? SIZE_MAX : kRunningTasksPerTenantMax;
     if (auto failure = tasks_.Create(share, task)) return failure;
@@ -267,13 +272,18 @@ class ManageService final : public rpc::Service, public Inspector {
               auth::CallerOf(call).Check(auth::Permission::kManage, task->spec().queue()))
         return failure;
       const auto cancel = [](Task* stored) {
-        if (IsTaskRunning(*stored)) EndTask(manage::v1::TASK_STATE_CANCELLED, stored);
+        if (!IsTaskRunning(*stored)) return;
+        EndTask(manage::v1::TASK_STATE_CANCELLED, stored);
+        if (SendsThroughOutbox(*stored))
+          stored->set_warning(
+              "Jobs that have already left the queue still arrive in their target.");
       };
       return tasks_.Update(request->id(), cancel, task);
     });
   }
 
   MetricsCollector* const collector_;
+  const Membership* const membership_;
   BlockingEngine engine_;
   Overviews overviews_{&engine_};     // on view_lane_
   FailureGroups failures_{&engine_};  // on scan_lane_

@@ -106,9 +106,11 @@ manage::v1::Overview SummarizeQueues(const auth::Caller& caller, const QueueTren
 
 void AddFoundProblems(const auth::Caller& caller, std::span<const FoundProblem> found,
                       const std::string& only_queue, manage::v1::Overview* out) {
+  const auto may_inspect = [&caller](const std::string& queue) {
+    return caller.May(auth::Permission::kInspect, queue);
+  };
   const auto is_wanted = [&](const std::string& queue) {
-    return (only_queue.empty() || queue == only_queue) &&
-           caller.May(auth::Permission::kInspect, queue);
+    return (only_queue.empty() || queue == only_queue) && may_inspect(queue);
   };
   std::map<ProblemKind, size_t> listed;
   for (const FoundProblem& each : found) {
@@ -116,8 +118,12 @@ void AddFoundProblems(const auth::Caller& caller, std::span<const FoundProblem> 
     if (queue == each.queues.end()) continue;
     out->set_total_problems(out->total_problems() + 1);
     if (++listed[each.kind] > kOverviewProblemsMax) continue;
+    const bool sees_all = each.narrow_messages.empty() ||
+                          std::all_of(each.queues.begin(), each.queues.end(), may_inspect);
+    const auto place = static_cast<size_t>(queue - each.queues.begin());
     manage::v1::Problem* const problem =
-        AddProblem(each.kind, MonotonicTime::Now(), each.message, out);
+        AddProblem(each.kind, MonotonicTime::Now(),
+                   sees_all ? each.message : each.narrow_messages[place], out);
     *problem->mutable_since() = each.since;
     problem->set_queue(*queue);
     problem->set_node_id(each.node);

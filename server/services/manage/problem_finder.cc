@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "server/api/outcome_table.h"
 #include "server/services/manage/wall_time.h"
 #include "server/services/schedule/doubtful_schedules.h"
 
@@ -17,6 +18,7 @@ namespace {
 constexpr absl::Duration kFoundProblemsAreFreshFor = absl::Seconds(1);
 constexpr absl::Duration kScheduleReadRestMax = absl::Minutes(1);
 constexpr int64_t kScheduleReadRestFactor = 100;
+constexpr LogDuration kOutboxIsStuckAfter = LogDuration::Seconds(60);
 
 FoundProblem ProblemOfStuckWorker(const manage::v1::Worker& worker) {
   const std::string& name = worker.identity().name();
@@ -29,6 +31,38 @@ FoundProblem ProblemOfStuckWorker(const manage::v1::Worker& worker) {
           .message = std::move(message),
           .since = worker.stuck_time(),
           .node = worker.node_id()};
+}
+
+std::string AdviceOnRefusal(OutcomeCode refusal) {
+  switch (refusal) {
+    case OutcomeCode::kOk:
+      return "the target's shard has not accepted them. Check holdfast cluster status";
+    case OutcomeCode::kQueueFullJobs:
+      return "the target is full. Add workers to it, or raise its max_jobs";
+    case OutcomeCode::kQueueFullBytes:
+      return "the target is full. Add workers to it, or raise its max_bytes";
+    case OutcomeCode::kTooManyQueues:
+      return "the cluster has no room to create the target. Delete queues that you do not need";
+    default:
+      return absl::StrCat("the target refuses them with ", std::string(AnswerFor(refusal).reason),
+                          ". See the manual's list of errors");
+  }
+}
+
+FoundProblem ProblemOfStuckLane(const LaneView& lane) {
+  const auto message = [&lane](const std::string& source, const std::string& target) {
+    return absl::StrCat(lane.parcels, lane.parcels == 1 ? " job" : " jobs", " from ", source,
+                        " cannot enter ", target, ": ", AdviceOnRefusal(lane.state.refusal));
+  };
+  const std::string source = absl::StrCat("queue '", lane.source, "'");
+  const std::string target = absl::StrCat("queue '", lane.target, "'");
+  FoundProblem problem = {
+      .kind = ProblemKind::kOutboxStuck,
+      .queues = {lane.target, lane.source},
+      .message = message(source, target),
+      .narrow_messages = {message("another queue", target), message(source, "another queue")}};
+  FillWallTime(MonotonicTime::Now() - absl::Microseconds(lane.waited.micros()), &problem.since);
+  return problem;
 }
 
 }  // namespace
@@ -61,6 +95,9 @@ void ProblemFinder::Search() {
   std::vector<FoundProblem> found;
   for (const manage::v1::Worker& worker : stuck_workers_())
     found.push_back(ProblemOfStuckWorker(worker));
+  for (const LaneView& lane : engine_->Ask(LaneListQuery{.stale = true}).lanes) {
+    if (lane.waited > kOutboxIsStuckAfter) found.push_back(ProblemOfStuckLane(lane));
+  }
   ReadSchedulesIfDue();
   found.insert(found.end(), schedules_.begin(), schedules_.end());
   absl::MutexLock lock(&mutex_);

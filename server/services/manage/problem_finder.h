@@ -1,5 +1,6 @@
-// Finds the problems that a survey of the queues does not show: the stuck workers of all nodes, and
-// doubtful schedules. It searches only when asked, on a thread that starts with the first search.
+// Finds the problems that a survey of the queues does not show: the stuck workers of all nodes,
+// jobs that are stuck in the outbox, and doubtful schedules. It searches only when asked, on a
+// thread that starts with the first search.
 //
 // Bounds: a result is reused for a second. The schedules are read for at most 1 % of the time, or
 // once a minute if that is more. The searches have their own limits of 1,000 results each.
@@ -34,6 +35,8 @@ struct FoundProblem {
   std::string message = {};
   google::protobuf::Timestamp since = {};
   uint64_t node = 0;  // 0: none
+  // If `message` names all the queues: one for each queue, for callers that may inspect only it.
+  std::vector<std::string> narrow_messages = {};
 };
 
 class ProblemFinder {

@@ -3,23 +3,19 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <map>
 #include <optional>
-#include <span>
 #include <string>
-#include <string_view>
 #include <utility>
 #include <vector>
 
-#include "absl/status/statusor.h"
-#include "absl/strings/escaping.h"
+#include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
-#include "base/coding.h"
 #include "server/api/message_filter.h"
 #include "server/api/validation.h"
-#include "server/engine/codec/command_codec.h"
-#include "server/engine/codec/payload_codec.h"
+#include "server/services/manage/copying_move.h"
 #include "server/services/manage/job_scan.h"
+#include "server/services/manage/outbox_move.h"
+#include "server/services/manage/task_cursor.h"
 
 namespace holdfast {
 namespace {
@@ -30,28 +26,25 @@ constexpr uint32_t kTaskBatchesPerSecond = 10;
 constexpr uint32_t kTaskBatchScanJobs = 5000;
 constexpr uint64_t kTaskBatchBytes = 2 << 20;
 
-// Stored in Task.cursor: five varints in this order, in base64.
-struct TaskCursor {
-  SetKey after;
-  // The set's last job when the task began. Without it, a task could chase arrivals forever.
-  SetKey end;
-  uint64_t next_id = 0;  // an index into TaskSpec.job_ids
+constexpr char kCopyingMoveWarning[] =
+    "The move began below feature level 6, so it copies each job and then deletes it. A crash, a "
+    "worker or a delete between these steps can leave an extra copy, and a backup can miss jobs. "
+    "Moves that begin after holdfast cluster upgrade are exactly once.";
 
-  std::string Text() const {
-    std::string bytes;
-    for (const uint64_t part : {after.key, after.id, end.key, end.id, next_id})
-      PutVarint(&bytes, part);
-    return absl::WebSafeBase64Escape(bytes);
+Violation CheckMoveTarget(const manage::v1::TaskSpec& spec) {
+  if (spec.action() != manage::v1::TASK_ACTION_MOVE) {
+    if (spec.to_origin()) return MakeViolation("to_origin", "applies only to a move");
+    if (spec.target_queue().empty()) return nullptr;
+    return MakeViolation("target_queue", "applies only to a move");
   }
-  bool Parse(const std::string& text) {
-    std::string bytes;
-    if (!absl::WebSafeBase64Unescape(text, &bytes)) return false;
-    ByteReader reader(bytes);
-    for (uint64_t* const part : {&after.key, &after.id, &end.key, &end.id, &next_id})
-      reader.Varint(part);
-    return reader.Done();
+  if (spec.to_origin()) {
+    if (spec.target_queue().empty()) return nullptr;
+    return MakeViolation("target_queue", "must be empty with to_origin");
   }
-};
+  if (spec.target_queue() == spec.queue())
+    return MakeViolation("target_queue", "must differ from the queue");
+  return CheckQueueName("target_queue", spec.target_queue());
+}
 
 Violation ReadTaskSpec(const manage::v1::TaskSpec& spec, JobListQuery* query, JobMatcher* matcher) {
   if (spec.action() == manage::v1::TASK_ACTION_UNSPECIFIED ||
@@ -67,14 +60,7 @@ Violation ReadTaskSpec(const manage::v1::TaskSpec& spec, JobListQuery* query, Jo
   if (query->state == JobState::kReady && spec.action() == manage::v1::TASK_ACTION_RETRY) {
     return MakeViolation("state", "must be BURIED or DELAYED for a retry");
   }
-  if (spec.action() == manage::v1::TASK_ACTION_MOVE) {
-    if (auto violation = CheckQueueName("target_queue", spec.target_queue())) return violation;
-    if (spec.target_queue() == spec.queue())
-      return MakeViolation("target_queue", "must differ from the queue");
-    query->payload_bytes_max = kTaskBatchBytes;
-  } else if (!spec.target_queue().empty()) {
-    return MakeViolation("target_queue", "applies only to a move");
-  }
+  if (auto violation = CheckMoveTarget(spec)) return violation;
   if (absl::InlinedVector<JobId, 1> ids; !spec.job_ids().empty()) {
     if (auto violation = CheckJobIds(spec.job_ids(), &ids)) return violation;
   }
@@ -120,84 +106,6 @@ JobScan NextTaskJobsInOrder(BlockingEngine* engine, JobListQuery query, const Jo
   return scan;
 }
 
-JobSpec MovedJobSpec(const Job& job, LogTime now) {
-  JobSpec spec;
-  spec.priority = job.priority;
-  spec.lease = job.lease;
-  if (job.state == JobState::kDelayed && job.due > now) spec.delay = job.due - now;
-  if (job.expires != LogTime::Never() && job.expires > now) spec.ttl = job.expires - now;
-  spec.dedup_window = kDay;
-  return spec;
-}
-
-struct MoveTarget {
-  std::string queue;
-  LogTime now;
-  bool limits_bytes = false;
-};
-
-// Copies the first of `jobs` in one command, and removes them from the span. Adds those that the
-// target accepted to `copied`, even if it refused others.
-//
-// A target that limits bytes could refuse a job and accept a smaller one behind it. So with
-// `limits_bytes`, the command ends before a job that is smaller than the previous one of its group.
-std::optional<Failure> CopySomeToTarget(BlockingEngine* engine, const manage::v1::Task& task,
-                                        const MoveTarget& target, std::span<const JobView*>* jobs,
-                                        absl::InlinedVector<JobId, 1>* copied) {
-  EnqueueEncoder command({}, target.queue, 0);
-  std::map<std::string_view, size_t> previous_sizes;
-  size_t count = 0;
-  for (const JobView* const view : *jobs) {
-    absl::StatusOr<PayloadView> payload = DecodePayload(view->payload.bytes);
-    if (!payload.ok()) return FailureOf(payload.status());
-    const std::string key = absl::StrCat("move-", task.id(), "-", view->job.id.value());
-    JobSpec spec = MovedJobSpec(view->job, target.now);
-    spec.dedup_key = payload->dedup_key = key;
-    spec.group = payload->group;
-    if (target.limits_bytes && !spec.group.empty()) {
-      const size_t size = PayloadSize(*payload);
-      if (std::exchange(previous_sizes[spec.group], size) > size) break;
-    }
-    command.Add(spec, *payload);
-    ++count;
-  }
-  const std::span<const JobView*> sent = jobs->first(count);
-  *jobs = jobs->subspan(count);
-  const ExecuteResult result = engine->Enqueue(target.queue, std::move(command));
-  if (auto failure = WholeFailure(result, count)) return failure;
-  std::optional<Failure> refusal;
-  for (size_t i = 0; i < count; ++i) {
-    if (result.outcome.items[i].code == OutcomeCode::kOk) {
-      copied->push_back(sent[i]->job.id);
-    } else {
-      refusal = FailureOf(result.outcome.items[i].code);
-    }
-  }
-  return refusal;
-}
-
-std::optional<Failure> CopyToTarget(BlockingEngine* engine, const manage::v1::Task& task,
-                                    const QueryResult& page,
-                                    absl::InlinedVector<JobId, 1>* copied) {
-  MoveTarget target = {.queue = task.spec().target_queue(), .now = page.now};
-  std::vector<const JobView*> jobs;
-  jobs.reserve(page.jobs.size());
-  for (const JobView& view : page.jobs) jobs.push_back(&view);
-  if (std::any_of(jobs.begin(), jobs.end(),
-                  [](const JobView* view) { return HasGroup(view->job); })) {
-    // The order within a group is that of the ids, which the copies get in turn.
-    std::sort(jobs.begin(), jobs.end(),
-              [](const JobView* a, const JobView* b) { return a->job.id < b->job.id; });
-    const QueryResult found = engine->Ask(QueueQuery{target.queue});
-    if (!found.status.ok()) return FailureOf(found.status);
-    target.limits_bytes = !found.queues.empty() && found.queues.front().options.max_bytes > 0;
-  }
-  for (std::span<const JobView*> left(jobs); !left.empty();) {
-    if (auto failure = CopySomeToTarget(engine, task, target, &left, copied)) return failure;
-  }
-  return std::nullopt;
-}
-
 void ChangeTaskJobs(BlockingEngine* engine, const manage::v1::Task& task, const QueryResult& page,
                     TaskBatch* batch) {
   absl::InlinedVector<JobId, 1> ids;
@@ -240,8 +148,14 @@ Violation CheckTaskSpec(const manage::v1::TaskSpec& spec) {
   return violation;
 }
 
-std::optional<Failure> PlanTask(BlockingEngine* engine, manage::v1::Task* task) {
+std::optional<Failure> PlanTask(BlockingEngine* engine, FeatureLevel level,
+                                manage::v1::Task* task) {
   manage::v1::TaskSpec& spec = *task->mutable_spec();
+  if (spec.to_origin() && level < kLevelOfOutbox) {
+    return FailureOf(absl::UnimplementedError(absl::StrCat(
+        "to_origin needs feature level ", kLevelOfOutbox.value(), ", but the cluster has level ",
+        level.value(), ". When all nodes run the new version, run holdfast cluster upgrade")));
+  }
   JobListQuery last_job = {.queue = spec.queue(), .after = {}, .order = SetOrder::kDescending};
   if (auto violation = CheckState("spec.state", spec.state(), &last_job.state))
     return FailureOf(*violation);
@@ -257,10 +171,23 @@ std::optional<Failure> PlanTask(BlockingEngine* engine, manage::v1::Task* task) 
     spec.mutable_filter()->set_bound(BoundText(spec.queue(), BoundOf(results[0])));
   FenceOlderVersions(spec.mutable_filter());
   if (spec.jobs_per_second() == 0) spec.set_jobs_per_second(kTaskRateDefault);
-  task->set_cursor(TaskCursor{.after = {}, .end = results[0].last}.Text());
+  TaskCursor cursor = {.end = results[0].last};
+  if (spec.action() == manage::v1::TASK_ACTION_MOVE) {
+    if (level >= kLevelOfOutbox) {
+      cursor.stage = MoveStage::kSending;
+    } else {
+      task->set_warning(kCopyingMoveWarning);
+    }
+  }
+  task->set_cursor(cursor.Text());
   task->set_total_jobs(spec.job_ids().empty() ? JobsOfQueueOrGroup(results[1], last_job.state)
                                               : static_cast<uint64_t>(spec.job_ids_size()));
   return std::nullopt;
+}
+
+bool SendsThroughOutbox(const manage::v1::Task& task) {
+  TaskCursor cursor;
+  return cursor.Parse(task.cursor()) && !cursor.targets.empty();
 }
 
 TaskBatch RunTaskBatch(BlockingEngine* engine, const manage::v1::Task& task) {
@@ -272,6 +199,10 @@ TaskBatch RunTaskBatch(BlockingEngine* engine, const manage::v1::Task& task) {
     batch.failure = FailureOf(FieldError{"spec", "is not supported by this node's version"});
     return batch;
   }
+  if (cursor.stage == MoveStage::kArriving) return CheckArrivals(engine, task.spec(), cursor);
+  const bool copies =
+      task.spec().action() == manage::v1::TASK_ACTION_MOVE && cursor.stage == MoveStage::kNone;
+  if (copies || task.spec().to_origin()) query.payload_bytes_max = kTaskBatchBytes;
   const JobScan scan = task.spec().job_ids().empty()
                            ? NextTaskJobsInOrder(engine, query, matcher, &cursor)
                            : NextTaskJobsById(engine, task.spec(), query, matcher, &cursor);
@@ -279,6 +210,8 @@ TaskBatch RunTaskBatch(BlockingEngine* engine, const manage::v1::Task& task) {
     batch.failure = FailureOf(scan.page.status);
     return batch;
   }
+  if (cursor.stage == MoveStage::kSending)
+    return SendThroughOutbox(engine, task, scan, std::move(cursor));
   batch.scanned = scan.scanned;
   batch.cursor = cursor.Text();
   batch.is_last = !scan.page.more;  // also if the queue is gone

@@ -1,8 +1,10 @@
 // Plans a bulk task, and carries it out one batch at a time.
 //
 // A batch is safe to repeat, which is how a task survives a failover. A job that was changed has
-// left the set, and the bound keeps it out if it returns. A move gives each copy a dedup key, so a
-// repeat within a day adds no second copy.
+// left the set, and the bound keeps it out if it returns.
+//
+// A move goes through the outbox (outbox_move.h), or copies and deletes (copying_move.h). It keeps
+// its way after an upgrade: the outbox would send a job again whose copy has already arrived.
 //
 // Bounds: a batch examines 5,000 jobs, changes 1,000, and copies 2 MiB or one job.
 // Thread-safety: as BlockingEngine.
@@ -15,6 +17,7 @@
 #include <string>
 
 #include "proto/holdfast/manage/v1/manage.pb.h"
+#include "queue/feature_level.h"
 #include "server/api/failure.h"
 #include "server/services/manage/blocking_engine.h"
 
@@ -22,15 +25,21 @@ namespace holdfast {
 
 Violation CheckTaskSpec(const manage::v1::TaskSpec& spec);
 
-// Fixes the task's bound, rate and cursor. REQUIRES: its spec passed CheckTaskSpec.
-std::optional<Failure> PlanTask(BlockingEngine* engine, manage::v1::Task* task);
+// Fixes the task's bound, rate, cursor and warning. `level`: the cluster's.
+// REQUIRES: its spec passed CheckTaskSpec.
+std::optional<Failure> PlanTask(BlockingEngine* engine, FeatureLevel level, manage::v1::Task* task);
+
+// Whether jobs of the task may be on their way.
+bool SendsThroughOutbox(const manage::v1::Task& task);
 
 struct TaskBatch {
   uint64_t scanned = 0;
   uint64_t changed = 0;
   uint64_t skipped = 0;
-  std::string cursor;  // after this batch
+  uint64_t ineligible = 0;  // skipped without a command, so the rate does not apply
+  std::string cursor;       // after this batch
   bool is_last = false;
+  bool awaits_arrivals = false;
   // If set, the batch must be repeated, and only `changed` counts.
   std::optional<Failure> failure;
 };

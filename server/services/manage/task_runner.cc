@@ -16,6 +16,7 @@ namespace {
 
 constexpr int64_t kTaskPollMicros = 500'000;
 constexpr absl::Duration kTaskRetryPause = absl::Seconds(1);
+constexpr absl::Duration kTaskArrivalPause = absl::Milliseconds(100);
 constexpr absl::Duration kTaskRestPerScannedJob = absl::Microseconds(10);
 
 // A full target, a full disk or a missing leader only delays a task.
@@ -40,7 +41,7 @@ void RecordBatch(const TaskBatch& batch, const std::string& began_at, manage::v1
   }
   task->clear_error();
   task->set_scanned_jobs(task->scanned_jobs() + batch.scanned);
-  task->set_skipped_jobs(task->skipped_jobs() + batch.skipped);
+  task->set_skipped_jobs(task->skipped_jobs() + batch.skipped + batch.ineligible);
   task->set_cursor(batch.cursor);
   if (batch.is_last) EndTask(manage::v1::TASK_STATE_DONE, task);
 }
@@ -99,6 +100,7 @@ std::optional<absl::Duration> TaskRunner::Advance(const std::string& id) {
     if (store_.Update(id, record, &task).has_value()) return kTaskRetryPause;
     if (IsTaskRunning(task)) {
       if (batch.failure.has_value()) return kTaskRetryPause;
+      if (batch.awaits_arrivals) return kTaskArrivalPause;
       return std::max(absl::Seconds(batch.changed + batch.skipped) /
                           std::max(task.spec().jobs_per_second(), 1u),
                       kTaskRestPerScannedJob * batch.scanned);

@@ -15,6 +15,7 @@
 #include "absl/time/time.h"
 #include "base/logging.h"
 #include "base/monotonic_time.h"
+#include "server/services/metrics/outbox_metrics.h"
 #include "server/services/metrics/process_metrics.h"
 
 namespace holdfast {
@@ -104,6 +105,7 @@ void MetricsCollector::AnswerScrapes() {
   options_.requests->WriteMetrics(&text);
   options_.log->WriteMetrics(&text);
   WriteEngineMetrics(&text);
+  WriteOutboxMetrics(options_.engine->router(), &text);
   options_.write_more(&text);
   WriteProcessMetrics(&text);
   const std::string page = text.Take();

@@ -32,6 +32,7 @@ enum class ProblemKind : uint8_t {
   kQueueHeld,
   kWorkerStuck,
   kScheduleDoubtful,
+  kOutboxStuck,
 };
 
 enum class Urgency : uint8_t { kNotice = 1, kWarning = 2, kCritical = 3 };
@@ -59,6 +60,7 @@ inline constexpr ProblemType kProblemTypes[] = {
     {"queue_held", Urgency::kNotice},
     {"worker_stuck", Urgency::kWarning},
     {"schedule_doubtful", Urgency::kWarning},
+    {"outbox_stuck", Urgency::kWarning},
 };
 
 constexpr const ProblemType& TypeOfProblem(ProblemKind kind) {

@@ -1,0 +1,31 @@
+// The batches of a move that sends its jobs through the outbox.
+//
+// A job that has left is no longer in its queue, so a repeated batch cannot send it twice. A batch
+// may take effect without its cursor being stored. So a new target gets into the cursor first, and
+// only the next batch sends jobs there.
+//
+// Thread-safety: as BlockingEngine.
+
+#ifndef HOLDFAST_SERVER_SERVICES_MANAGE_OUTBOX_MOVE_H_
+#define HOLDFAST_SERVER_SERVICES_MANAGE_OUTBOX_MOVE_H_
+
+#include "proto/holdfast/manage/v1/manage.pb.h"
+#include "server/services/manage/blocking_engine.h"
+#include "server/services/manage/job_scan.h"
+#include "server/services/manage/task_batch.h"
+#include "server/services/manage/task_cursor.h"
+
+namespace holdfast {
+
+// Sends the jobs of `scan`, which has led from the task's stored cursor to `next`.
+// REQUIRES: with to_origin, the scan has the payloads.
+TaskBatch SendThroughOutbox(BlockingEngine* engine, const manage::v1::Task& task,
+                            const JobScan& scan, TaskCursor next);
+
+// The last batch, once all jobs have arrived. REQUIRES: the stage is kArriving.
+TaskBatch CheckArrivals(BlockingEngine* engine, const manage::v1::TaskSpec& spec,
+                        const TaskCursor& cursor);
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_SERVER_SERVICES_MANAGE_OUTBOX_MOVE_H_
