@@ -153,10 +153,15 @@ class Client {
       timeout += FromProto(request->wait());
     }
     Response response;
-    const absl::Status status = Retry(MonotonicTime::Now() + timeout, repeat,
-                                      [&](const Node& node, grpc::ClientContext* context) {
-                                        return send(node, context, &response);
-                                      });
+    const auto attempt = [&](const Node& node, grpc::ClientContext* context) {
+      grpc::Status answer = send(node, context, &response);
+      if constexpr (std::is_same_v<Request, v1::CompleteRequest>) {
+        // The old id would get the same refusal. The lease keeps a new one from acting twice.
+        if (IsOutboxFull(FromGrpc(answer))) request->set_request_id(MakeRequestId());
+      }
+      return answer;
+    };
+    const absl::Status status = Retry(MonotonicTime::Now() + timeout, repeat, attempt);
     if (status.ok()) return response;
     if constexpr (requires { request->set_give_back(true); }) {
       // What the lost answer leased would otherwise stay leased until it expires.

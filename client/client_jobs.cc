@@ -12,6 +12,17 @@
 namespace holdfast {
 namespace {
 
+absl::Status NotUtf8(const std::string& what, const std::string& text) {
+  return absl::InvalidArgumentError(
+      absl::StrCat(what, " '", Printable(text), "' is not UTF-8; encode it, for example as hex"));
+}
+
+absl::Status NotSentBecause(const absl::Status& error) {
+  return absl::AbortedError(absl::StrCat("not sent after an earlier error: ", error.message()));
+}
+
+}  // namespace
+
 v1::JobSpec SpecWithoutBody(const EnqueueOptions& options) {
   constexpr absl::Duration kUnset = absl::ZeroDuration();
   v1::JobSpec spec;
@@ -27,17 +38,6 @@ v1::JobSpec SpecWithoutBody(const EnqueueOptions& options) {
   if (!options.group.empty()) spec.set_group(options.group);
   return spec;
 }
-
-absl::Status NotUtf8(const std::string& what, const std::string& text) {
-  return absl::InvalidArgumentError(
-      absl::StrCat(what, " '", Printable(text), "' is not UTF-8; encode it, for example as hex"));
-}
-
-absl::Status NotSentBecause(const absl::Status& error) {
-  return absl::AbortedError(absl::StrCat("not sent after an earlier error: ", error.message()));
-}
-
-}  // namespace
 
 absl::Status CheckJobText(const v1::JobSpec& spec) {
   if (!IsUtf8(spec.dedup_key())) return NotUtf8("the dedup_key", spec.dedup_key());

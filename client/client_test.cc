@@ -124,12 +124,15 @@ TEST(Methods, HaveARequestIdOrMayBeRepeated) {
                                           "PauseQueue",
                                           "ResumeQueue",
                                           "UpdateQueue",
+                                          "CancelBatch",
                                           "UpdateQueueDefaults",  // as they document
                                           "Peek",
                                           "ListJobs",
                                           "GetQueue",
                                           "GetQueueDefaults",
                                           "ListGroups",
+                                          "GetBatch",
+                                          "ListBatches",
                                           "ListQueues",  // reads
                                           "GetCluster",
                                           "AddMember",

@@ -45,6 +45,8 @@ struct EnqueuedJob {
   bool replaced = false;   // the job replaced a waiting job with the same dedup_key
 };
 
+v1::JobSpec SpecWithoutBody(const EnqueueOptions& options);
+
 // INVALID_ARGUMENT names a dedup key, a group or an attribute that is not UTF-8. A server cannot
 // parse a request with such text, so it could not say what is wrong.
 absl::Status CheckJobText(const v1::JobSpec& spec);

@@ -49,6 +49,17 @@ absl::Status JobHandle::Settle(const Verdict& verdict) {
   Client* const client = std::exchange(client_, nullptr);
   if (client == nullptr) return HandleIsEmpty();
   const v1::Settlement action = ToSettlement(verdict, job_.lease());
+  if (action.has_complete_job()) {
+    absl::StatusOr<v1::CompleteResponse> response;
+    if (absl::Status text = CheckFollowUpText(action.complete_job()); text.ok()) {
+      response = client->Call(&v1::Holdfast::Stub::Complete, action.complete_job());
+    } else {
+      response = std::move(text);
+    }
+    // Even after a lost answer: if the lease has ended, a further settlement changes nothing.
+    if (!response.ok()) client_ = client;
+    return OnlyLeaseStatus(response);
+  }
   if (action.has_delete_jobs()) {
     return OnlyLeaseStatus(client->Call(&v1::Holdfast::Stub::Delete, action.delete_jobs()));
   }

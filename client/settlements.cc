@@ -1,35 +1,85 @@
 #include "client/settlements.h"
 
+#include <algorithm>
+#include <cstdio>
+#include <string>
 #include <utility>
 
+#include "base/printable.h"
+#include "client/duration.h"
 #include "client/status.h"
 
 namespace holdfast {
 namespace {
 
 constexpr absl::Duration kRetryPause = absl::Milliseconds(200);
+constexpr absl::Duration kOutboxRetryPauseMax = absl::Seconds(2);
+// Every server takes messages of 16 MiB. A larger one could end each stream that it is sent on.
+constexpr size_t kCompleteBytesMax = 15 << 20;
+
+absl::Status CheckFitsStream(const v1::CompleteRequest& request) {
+  if (request.ByteSizeLong() <= kCompleteBytesMax) return CheckFollowUpText(request);
+  return absl::InvalidArgumentError("the follow-ups together are larger than 15 MiB");
+}
 
 }  // namespace
 
 void Settlements::Send(Open* open, WorkStream* stream) {
   if (stream == nullptr) return;
   open->stream = stream;
+  if (open->blocked_since != MonotonicTime::InfiniteFuture()) {
+    SendTouch(open->settlement.complete_job().lease(), stream);
+  }
   stream->Settle(open->settlement);
+}
+
+void Settlements::Replace(Open* open, const Verdict& verdict) {
+  v1::Settlement settlement = ToSettlement(verdict, open->settlement.complete_job().lease());
+  settlement.set_sequence(open->settlement.sequence());
+  open->settlement = std::move(settlement);
+  open->stream = nullptr;
+  open->send_at = MonotonicTime();
+  open->blocked_since = MonotonicTime::InfiniteFuture();
+}
+
+void Settlements::RefuseFollowUps(Open* open, const absl::Status& why) {
+  const v1::CompleteRequest& request = open->settlement.complete_job();
+  const std::string message(why.message());
+  std::fprintf(stderr, "holdfast: the follow-ups of job %llu were refused: %s\n",
+               static_cast<unsigned long long>(request.lease().job_id()),
+               Printable(message).c_str());
+  const Verdict verdict =
+      request.mode() == v1::COMPLETE_MODE_BURY ? Verdict::Buried() : Verdict::Failed();
+  Replace(open, verdict.Because({.type = kFollowUpsRefused, .message = message}));
+}
+
+void Settlements::ReturnBlocked(MonotonicTime time) {
+  for (auto& [sequence, open] : verdicts_) {
+    if (open.stream == nullptr && open.blocked_since < time) Replace(&open, Verdict::Returned());
+  }
 }
 
 void Settlements::Settle(const v1::Job& job, const Verdict& verdict, WorkStream* stream) {
   Open open;
   open.settlement = ToSettlement(verdict, job.lease());
   open.settlement.set_sequence(++sequence_);
-  Send(&open, stream);
-  verdicts_.emplace(sequence_, std::move(open));
+  if (open.settlement.has_complete_job()) {
+    open.completes = true;
+    open.lease = FromProto(job.lease_duration());
+    ++completing_;
+    const absl::Status fits = CheckFitsStream(open.settlement.complete_job());
+    if (!fits.ok()) RefuseFollowUps(&open, fits);
+  }
+  Send(&verdicts_.emplace(sequence_, std::move(open)).first->second, stream);
 }
 
-void Settlements::Touch(const v1::Job& job, WorkStream* stream) {
+void Settlements::Touch(const v1::Job& job, WorkStream* stream) { SendTouch(job.lease(), stream); }
+
+void Settlements::SendTouch(const v1::Lease& lease, WorkStream* stream) {
   v1::Settlement touch;
   touch.set_sequence(++sequence_);
-  *touch.mutable_touch_jobs()->add_leases() = job.lease();
-  touches_[sequence_] = {.lease = KeyOf(job.lease()), .stream = stream};
+  *touch.mutable_touch_jobs()->add_leases() = lease;
+  touches_[sequence_] = {.lease = KeyOf(lease), .stream = stream};
   stream->Settle(touch);
 }
 
@@ -65,6 +115,17 @@ std::optional<Settlements::Touched> Settlements::Take(const v1::SettlementResult
   if (sent == verdicts_.end()) return std::nullopt;
   Open& open = sent->second;
   const absl::Status error = FromRpcStatus(result.error());
+  // A limit of the worker's identity can take as long to pass as a full outbox.
+  const bool lacks_room =
+      IsOutboxFull(error) || (absl::IsResourceExhausted(error) && IsPassing(error));
+  if (lacks_room && open.settlement.has_complete_job()) {
+    open.blocked_since = std::min(open.blocked_since, now);
+    const absl::Duration pause =
+        std::clamp(now - open.blocked_since, kRetryPause, kOutboxRetryPauseMax);
+    open.send_at = now + std::min(pause, open.lease / 4);
+    open.stream = nullptr;
+    return std::nullopt;
+  }
   if (IsPassing(error)) {
     // A node that is about to stop refuses what another one takes at once.
     open.send_at = open.stream == in_use ? now + kRetryPause : now;
@@ -72,7 +133,12 @@ std::optional<Settlements::Touched> Settlements::Take(const v1::SettlementResult
     open.perhaps_done |= !NothingWasDone(error);
     return std::nullopt;
   }
+  if (!error.ok() && open.settlement.has_complete_job()) {
+    RefuseFollowUps(&open, error);
+    return std::nullopt;
+  }
   Count(open, result);
+  if (open.completes) --completing_;
   verdicts_.erase(sent);
   ++settled_;
   return std::nullopt;
@@ -81,18 +147,22 @@ std::optional<Settlements::Touched> Settlements::Take(const v1::SettlementResult
 void Settlements::Count(const Open& open, const v1::SettlementResult& result) {
   const v1::Settlement& settlement = open.settlement;
   const bool answered = !result.has_error() && result.results_size() == 1;
+  const v1::CompleteMode mode = settlement.complete_job().mode();
+  const bool deletes = settlement.has_delete_jobs() ||
+                       (settlement.has_complete_job() && mode == v1::COMPLETE_MODE_UNSPECIFIED);
   // A delete whose first result was lost finds nothing to delete.
-  const bool done_before = answered && open.perhaps_done && settlement.has_delete_jobs() &&
+  const bool done_before = answered && open.perhaps_done && deletes &&
                            result.results(0).has_error() &&
                            absl::IsNotFound(FromRpcStatus(result.results(0).error()));
   const bool ok = answered && (!result.results(0).has_error() || done_before);
   if (!ok) {
     ++counts_.lost;
-  } else if (settlement.has_delete_jobs()) {
+  } else if (deletes) {
     ++counts_.done;
-  } else if (settlement.has_bury_jobs()) {
+  } else if (settlement.has_bury_jobs() || mode == v1::COMPLETE_MODE_BURY) {
     ++counts_.buried;
-  } else if (settlement.release_jobs().mode() == v1::RELEASE_MODE_FAIL) {
+  } else if (settlement.release_jobs().mode() == v1::RELEASE_MODE_FAIL ||
+             mode == v1::COMPLETE_MODE_FAIL) {
     ++counts_.failed;
   } else {
     ++counts_.returned;

@@ -7,6 +7,9 @@
 //
 // A touch is not sent again: the next one follows soon.
 //
+// A verdict with follow-ups waits while the outbox is full, and a touch precedes each repeat. It
+// has no request id, because a lease ends only once. If its follow-ups are refused, the job fails.
+//
 // Bounds: one verdict for each job that the worker took.
 // Thread-safety: thread-compatible. Ownership: streams outlive their StreamEnded.
 
@@ -62,6 +65,11 @@ class Settlements {
   std::optional<Touched> Take(const v1::SettlementResult& result, MonotonicTime now,
                               const WorkStream* in_use);
 
+  // Gives back the jobs that found the outbox full before `time`, and still wait for it.
+  void ReturnBlocked(MonotonicTime time);
+
+  // Verdicts with follow-ups that have no result. Their jobs still take up the worker's slots.
+  uint64_t completing() const { return completing_; }
   // No verdict is without a result.
   bool empty() const { return verdicts_.empty(); }
   // Verdicts with a result.
@@ -76,18 +84,26 @@ class Settlements {
     const WorkStream* stream = nullptr;  // that owes the result; nullptr: to be sent
     MonotonicTime send_at;
     bool perhaps_done = false;  // by an earlier attempt whose result is lost
+    bool completes = false;     // it began with follow-ups
+    absl::Duration lease = {};
+    MonotonicTime blocked_since = MonotonicTime::InfiniteFuture();  // by a full outbox
   };
   struct OpenTouch {
     LeaseKey lease;
     const WorkStream* stream = nullptr;
   };
-  static void Send(Open* open, WorkStream* stream);
+  void Send(Open* open, WorkStream* stream);
+  void SendTouch(const v1::Lease& lease, WorkStream* stream);
+  // Replaces a verdict that has follow-ups with one that has none.
+  static void Replace(Open* open, const Verdict& verdict);
+  static void RefuseFollowUps(Open* open, const absl::Status& why);
   void Count(const Open& open, const v1::SettlementResult& result);
 
   uint64_t sequence_ = 0;
   std::map<uint64_t, Open> verdicts_;      // by sequence
   std::map<uint64_t, OpenTouch> touches_;  // by sequence
   uint64_t settled_ = 0;
+  uint64_t completing_ = 0;
   SettlementCounts counts_;
 };
 

@@ -64,4 +64,8 @@ bool IsPassing(const absl::Status& status) {
           DetailsOf(status).retry_after > absl::ZeroDuration());
 }
 
+bool IsOutboxFull(const absl::Status& status) {
+  return absl::IsResourceExhausted(status) && DetailsOf(status).reason == "OUTBOX_FULL";
+}
+
 }  // namespace holdfast

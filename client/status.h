@@ -35,6 +35,9 @@ bool NothingWasDone(const absl::Status& status);
 // NothingWasDone, it may have been executed: repeat only what has a request_id or does no harm.
 bool IsPassing(const absl::Status& status);
 
+// OUTBOX_FULL: a Complete did nothing, and its lease is still valid.
+bool IsOutboxFull(const absl::Status& status);
+
 }  // namespace holdfast
 
 #endif  // HOLDFAST_CLIENT_STATUS_H_

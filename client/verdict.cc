@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/utf8.h"
 #include "client/duration.h"
 
 namespace holdfast {
@@ -12,10 +13,75 @@ google::protobuf::Duration ClampedHold(absl::Duration length) {
   return ToProto(std::clamp(length, absl::ZeroDuration(), absl::Hours(1)));
 }
 
+void FillComplete(const Verdict& verdict, const v1::Lease& lease, v1::CompleteRequest* request) {
+  *request->mutable_lease() = lease;
+  request->mutable_follow_ups()->Add(verdict.follow_ups.begin(), verdict.follow_ups.end());
+  if (verdict.kind == Verdict::Kind::kDelete) return;
+  const bool fails = verdict.kind == Verdict::Kind::kFail;
+  request->set_mode(fails ? v1::COMPLETE_MODE_FAIL : v1::COMPLETE_MODE_BURY);
+  if (fails && verdict.delay.has_value()) *request->mutable_delay() = ToProto(*verdict.delay);
+  if (fails || verdict.reason.has_value()) {
+    *request->mutable_failure() = ToReport(verdict.reason.value_or(FailureReason()));
+  }
+}
+
 }  // namespace
+
+Verdict Verdict::Because(FailureReason why) const {
+  Verdict verdict = *this;
+  verdict.reason = std::move(why);
+  return verdict;
+}
+
+Verdict Verdict::After(absl::Duration wait) const {
+  Verdict verdict = *this;
+  verdict.delay = wait;
+  return verdict;
+}
+
+Verdict Verdict::HoldingQueue(absl::Duration length) const {
+  Verdict verdict = *this;
+  verdict.hold = length;
+  return verdict;
+}
+
+Verdict Verdict::HoldingGroup(absl::Duration length) const {
+  Verdict verdict = *this;
+  verdict.hold_group = length;
+  return verdict;
+}
+
+Verdict Verdict::Then(std::string queue, std::string body, const EnqueueOptions& options) const {
+  Verdict verdict = *this;
+  v1::FollowUp& follow_up = verdict.follow_ups.emplace_back();
+  follow_up.set_queue(std::move(queue));
+  *follow_up.mutable_job() = SpecWithoutBody(options);
+  follow_up.mutable_job()->set_body(std::move(body));
+  return verdict;
+}
+
+Verdict Verdict::ThenInBatch(std::string queue, std::string body,
+                             const EnqueueOptions& options) const {
+  Verdict verdict = Then(std::move(queue), std::move(body), options);
+  verdict.follow_ups.back().set_join_batch(true);
+  return verdict;
+}
+
+absl::Status CheckFollowUpText(const v1::CompleteRequest& request) {
+  for (const v1::FollowUp& follow_up : request.follow_ups()) {
+    if (!IsUtf8(follow_up.queue()))
+      return absl::InvalidArgumentError("the queue of a follow-up is not UTF-8");
+    if (absl::Status text = CheckJobText(follow_up.job()); !text.ok()) return text;
+  }
+  return absl::OkStatus();
+}
 
 v1::Settlement ToSettlement(const Verdict& verdict, const v1::Lease& lease) {
   v1::Settlement settlement;
+  if (!verdict.follow_ups.empty() && verdict.kind != Verdict::Kind::kReturn) {
+    FillComplete(verdict, lease, settlement.mutable_complete_job());
+    return settlement;
+  }
   switch (verdict.kind) {
     case Verdict::Kind::kDelete:
       *settlement.mutable_delete_jobs()->add_leases() = lease;

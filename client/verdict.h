@@ -7,9 +7,13 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <utility>
+#include <vector>
 
+#include "absl/status/status.h"
 #include "absl/time/time.h"
+#include "client/enqueue_options.h"
 #include "client/failure_reason.h"
 #include "proto/holdfast/v1/work.pb.h"
 
@@ -21,6 +25,7 @@ struct Verdict {
   std::optional<FailureReason> reason = std::nullopt;       // kFail, kBury: kept with the job
   std::optional<absl::Duration> hold = std::nullopt;        // kReturn, kFail: see HoldingQueue
   std::optional<absl::Duration> hold_group = std::nullopt;  // kReturn, kFail: see HoldingGroup
+  std::vector<v1::FollowUp> follow_ups = {};                // see Then
 
   static Verdict Done() { return {}; }
   // Counts a failure; the queue's retry policy applies.
@@ -30,27 +35,28 @@ struct Verdict {
   static Verdict Buried() { return {.kind = Kind::kBury, .delay = std::nullopt}; }
 
   // Verdict::Failed().Because({.type = "Timeout", .message = "no answer from the mail server"})
-  [[nodiscard]] Verdict Because(FailureReason why) const {
-    return {.kind = kind,
-            .delay = delay,
-            .reason = std::move(why),
-            .hold = hold,
-            .hold_group = hold_group};
-  }
+  [[nodiscard]] Verdict Because(FailureReason why) const;
   // The returned or failed job is ready again after `wait`.
-  [[nodiscard]] Verdict After(absl::Duration wait) const {
-    return {.kind = kind, .delay = wait, .reason = reason, .hold = hold, .hold_group = hold_group};
-  }
+  [[nodiscard]] Verdict After(absl::Duration wait) const;
   // The queue hands out no jobs for `length`, at most an hour, for example after an HTTP 429.
-  [[nodiscard]] Verdict HoldingQueue(absl::Duration length) const {
-    return {
-        .kind = kind, .delay = delay, .reason = reason, .hold = length, .hold_group = hold_group};
-  }
+  [[nodiscard]] Verdict HoldingQueue(absl::Duration length) const;
   // The same for only the job's group. A job without a group waits at least that long itself.
-  [[nodiscard]] Verdict HoldingGroup(absl::Duration length) const {
-    return {.kind = kind, .delay = delay, .reason = reason, .hold = hold, .hold_group = length};
-  }
+  [[nodiscard]] Verdict HoldingGroup(absl::Duration length) const;
+  // Adds a follow-up: a job that is enqueued exactly once if this verdict takes effect, and
+  // otherwise not at all. At most 100. Requires feature level 6. A returned job has no follow-ups,
+  // and a verdict with follow-ups holds no queue or group.
+  [[nodiscard]] Verdict Then(std::string queue, std::string body,
+                             const EnqueueOptions& options = {}) const;
+  // The same, and the follow-up joins the job's batch if it has one. `queue` must be the job's.
+  [[nodiscard]] Verdict ThenInBatch(std::string queue, std::string body,
+                                    const EnqueueOptions& options = {}) const;
 };
+
+// The type of the failure that a worker reports for a job whose follow-ups cannot be enqueued.
+inline constexpr const char* kFollowUpsRefused = "FollowUpsRefused";
+
+// INVALID_ARGUMENT names text of a follow-up that is not UTF-8.
+absl::Status CheckFollowUpText(const v1::CompleteRequest& request);
 
 // The request that reports `verdict` to the server, without a sequence number.
 v1::Settlement ToSettlement(const Verdict& verdict, const v1::Lease& lease);

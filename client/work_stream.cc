@@ -1,5 +1,6 @@
 #include "client/work_stream.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "client/status.h"
@@ -8,6 +9,17 @@ namespace holdfast {
 namespace {
 
 constexpr int kSettlementsPerMessage = 100;
+constexpr size_t kFollowUpBytesPerMessage = 512 << 10;  // a larger settlement goes alone
+
+int SettlementsThatFit(const v1::WorkRequest& request) {
+  const int count = std::min(request.settlements_size(), kSettlementsPerMessage);
+  size_t bytes = 0;
+  for (int i = 0; i < count; ++i) {
+    if (request.settlements(i).has_complete_job()) bytes += request.settlements(i).ByteSizeLong();
+    if (i > 0 && bytes > kFollowUpBytesPerMessage) return i;
+  }
+  return count;
+}
 
 }  // namespace
 
@@ -73,14 +85,15 @@ void WorkStream::Flush() {
     return StartWritesDone();
   }
   sending_.Clear();
-  if (next_.settlements_size() <= kSettlementsPerMessage) {
+  const int count = SettlementsThatFit(next_);
+  if (count == next_.settlements_size()) {
     sending_.Swap(&next_);
   } else {
-    sending_.mutable_settlements()->Reserve(kSettlementsPerMessage);
-    for (int i = 0; i < kSettlementsPerMessage; ++i) {
+    sending_.mutable_settlements()->Reserve(count);
+    for (int i = 0; i < count; ++i) {
       *sending_.add_settlements() = std::move(*next_.mutable_settlements(i));
     }
-    next_.mutable_settlements()->DeleteSubrange(0, kSettlementsPerMessage);
+    next_.mutable_settlements()->DeleteSubrange(0, count);
     if (next_.has_subscribe()) sending_.set_allocated_subscribe(next_.release_subscribe());
     sending_.set_add_credits(next_.add_credits());
     next_.set_add_credits(0);

@@ -10,6 +10,7 @@ namespace {
 
 constexpr absl::Duration kLookEvery = absl::Milliseconds(50);
 constexpr absl::Duration kWorkerRetryPause = absl::Milliseconds(200);
+constexpr absl::Duration kStopWaitsForOutbox = absl::Seconds(10);
 
 }  // namespace
 
@@ -47,6 +48,7 @@ absl::Status Worker::Run() {
       ReplaceThreads();
       if (MayConnect(now)) Connect(now);
       LookAfterLink(now);
+      if (stop_.load()) settlements_.ReturnBlocked(now - kStopWaitsForOutbox);
       settlements_.SendDue(now, stream());
       const absl::Duration until_touch = TouchLeases(now) - now;
       changed_.WaitWithTimeout(&mutex_, std::min(until_touch, kLookEvery));
@@ -131,7 +133,9 @@ void Worker::OnResponse(uint64_t number, const v1::WorkResponse& response) {
 }
 
 void Worker::Take(const v1::SettlementResult& result, MonotonicTime now) {
+  const uint64_t completing = settlements_.completing();
   const auto touched = settlements_.Take(result, now, stream());
+  if (settlements_.completing() < completing) AskForJob();
   if (!touched.has_value()) return;
   const auto running = running_.find(touched->lease);
   if (running == running_.end()) return;
@@ -145,8 +149,14 @@ void Worker::Take(const v1::SettlementResult& result, MonotonicTime now) {
 }
 
 void Worker::Settle(const v1::Job& job, const Verdict& verdict) {
+  const uint64_t completing = settlements_.completing();
+  settlements_.Settle(job, verdict, stream());
+  // Follow-ups keep their slot until they are accepted, so a full outbox slows the worker down.
+  if (settlements_.completing() == completing) AskForJob();
+}
+
+void Worker::AskForJob() {
   WorkStream* const stream = this->stream();
-  settlements_.Settle(job, verdict, stream);
   const bool more = options_.jobs_max == 0 || taken_ < options_.jobs_max;
   if (stream != nullptr && !stop_.load() && more) stream->AddCredits(1);
 }

@@ -108,7 +108,8 @@ class Worker {
   // `parallel` handlers are stuck; RESOURCE_EXHAUSTED if a thread cannot be started. It does
   // not wait for stuck handlers.
   absl::Status Run();
-  // Takes no more jobs; Run returns when the running ones are settled. Async-signal-safe.
+  // Takes no more jobs; Run returns when the running ones are settled. A job whose follow-ups have
+  // waited 10 s for room in the outbox goes back to its queue. Async-signal-safe.
   void Stop() { stop_.store(true); }
 
   Counts counts() const;
@@ -154,6 +155,8 @@ class Worker {
   // Settles a running job. False: the worker has already given up on its handler.
   bool Finish(const WorkItem& item, Verdict verdict) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Settle(const v1::Job& job, const Verdict& verdict) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  // Asks for a job for a slot that has become free.
+  void AskForJob() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Take(const v1::SettlementResult& result, MonotonicTime now)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Leaves the stream to its results, and the next node is connected to at once. The only node is

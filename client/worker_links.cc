@@ -48,7 +48,7 @@ void Worker::Connect(MonotonicTime now) {
   v1::Subscribe subscribe;
   for (const std::string& queue : options_.queues) subscribe.add_queues(queue);
   *subscribe.mutable_worker() = DescribeThisWorker(options_.name);
-  const uint64_t held = running_.size() + waiting_.size();
+  const uint64_t held = running_.size() + waiting_.size() + settlements_.completing();
   uint64_t credits = options_.parallel - std::min<uint64_t>(options_.parallel, held);
   if (options_.jobs_max > 0) {
     credits = std::min(credits, options_.jobs_max - std::min(options_.jobs_max, taken_));

@@ -22,6 +22,7 @@ Verdict AfterTimeout(Verdict verdict, absl::Duration timeout) {
   reason.type = "Timeout";
   reason.message = absl::StrCat("the job ran longer than ", absl::FormatDuration(timeout));
   verdict.kind = Verdict::Kind::kFail;
+  verdict.follow_ups.clear();
   return verdict.Because(std::move(reason));
 }
 
