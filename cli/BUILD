@@ -18,6 +18,8 @@ holdfast_package(
         "missing_lines.*",
     ],
     private = [
+        "batch_commands.h",
+        "follow_ups.h",
         "health_command.h",
         "task_commands.h",
     ],

@@ -11,6 +11,7 @@
 #include "base/printable.h"
 #include "base/quantity.h"
 #include "base/version.h"
+#include "cli/batch_commands.h"
 #include "cli/bench/bench_command.h"
 #include "cli/context.h"
 #include "cli/health_command.h"
@@ -105,6 +106,7 @@ int RunCli(int argc, const char* const* argv, AddCommands add_more) {
   AddWorkCommand(&app, &context);
   AddInspectCommands(&app, &context);
   AddQueueCommands(&app, &context);
+  AddBatchCommands(&app, &context);
   AddMonitorCommands(&app, &context);
   AddTaskCommands(&app, &context);
   AddImportCommand(&app, &context);

@@ -10,6 +10,7 @@
 #include "base/status_macros.h"
 #include "base/text_lines.h"
 #include "base/utf8.h"
+#include "cli/batch_commands.h"
 #include "cli/batch_enqueuer.h"
 #include "cli/context.h"
 #include "cli/group_command.h"
@@ -41,6 +42,7 @@ struct EnqueueArguments {
   bool raw = false;
   bool with_options = false;
   std::string request_id;
+  BatchFlags batch;
 };
 
 absl::StatusOr<v1::JobSpec> EnqueueSpecOf(const EnqueueArguments& arguments) {
@@ -87,6 +89,12 @@ void PrintResults(CliContext* context, const v1::EnqueueResponse& response,
   }
 }
 
+void SayBatchIsOpen(const BatchFlags& batch) {
+  if (!batch.close) return;
+  std::fprintf(stderr, "holdfast: not closing batch %s, because some jobs may be missing from it\n",
+               ShellWord(batch.name).c_str());
+}
+
 void EnqueueCopies(CliContext* context, const EnqueueArguments& arguments, v1::JobSpec spec) {
   if (arguments.body == "-") {
     absl::StatusOr<std::string> body = InputFile::StandardInput().ReadAll(kInputBytesMax);
@@ -106,6 +114,7 @@ void EnqueueCopies(CliContext* context, const EnqueueArguments& arguments, v1::J
     if (!known.ok()) return context->Fail(known);
   }
   nlohmann::json results = nlohmann::json::array();
+  const bool has_batch = !arguments.batch.name.empty();
   for (uint64_t left = arguments.count; left > 0;) {
     v1::EnqueueRequest request;
     request.set_queue(arguments.queue);
@@ -116,9 +125,18 @@ void EnqueueCopies(CliContext* context, const EnqueueArguments& arguments, v1::J
     }
     const uint64_t now = std::min(left, batch);
     for (uint64_t i = 0; i < now; ++i) *request.add_jobs() = spec;
-    const auto response = context->Call(&v1::Holdfast::Stub::Enqueue, request);
+    if (has_batch) {
+      *request.mutable_batch() = arguments.batch.ToSpec();
+      request.mutable_batch()->set_close(arguments.batch.close && now == left &&
+                                         context->exit_code() == kExitOk);
+    }
+    const auto response = has_batch ? EnqueueIntoBatch(context, request)
+                                    : context->Call(&v1::Holdfast::Stub::Enqueue, request);
     if (!response.has_value()) break;
     PrintResults(context, *response, &results);
+    if (has_batch && response->batch_state() == v1::BATCH_STATE_UNSPECIFIED) break;
+    if (now == left && response->batch_state() == v1::BATCH_STATE_OPEN)
+      SayBatchIsOpen(arguments.batch);
     left -= now;
   }
   if (context->json()) context->PrintJson(results);
@@ -147,6 +165,9 @@ void EnqueueLines(CliContext* context, const EnqueueArguments& arguments, const 
   absl::StatusOr<InputFile> file =
       arguments.lines == "-" ? InputFile::StandardInput() : InputFile::Open(arguments.lines);
   if (!file.ok()) return context->Misuse(file.status());
+  const BatchFlags& batch = arguments.batch;
+  // Opening it first shows that the node knows batches, before any job is sent.
+  if (!batch.name.empty() && !ChangeBatch(context, arguments.queue, batch.ToSpec())) return;
   LineJobs jobs(
       [&file](char* to, size_t size) { return file->Read(to, size); },
       arguments.raw ? TextLines::Form::kBytes : TextLines::Form::kText, arguments.queue, spec,
@@ -162,6 +183,7 @@ void EnqueueLines(CliContext* context, const EnqueueArguments& arguments, const 
   bool knows_groups = false;
   const auto next = [&](v1::EnqueueStreamRequest* message) -> absl::StatusOr<bool> {
     const bool more = jobs.Next(message);
+    if (!batch.name.empty()) message->mutable_batch()->set_name(batch.name);
     const auto has_group = [](const v1::JobSpec& job) { return !job.group().empty(); };
     if (!knows_groups && std::any_of(message->jobs().begin(), message->jobs().end(), has_group)) {
       RETURN_IF_ERROR(CheckNodeKnowsGroups(&context->client()));
@@ -185,6 +207,18 @@ void EnqueueLines(CliContext* context, const EnqueueArguments& arguments, const 
     say(absl::StrCat(jobs.status().message(), "; the rest of the file was not enqueued"));
     context->SetExit(enqueuer.answered() == 0 ? kExitUsage : kExitRefused);
   }
+  if (context->exit_code() != kExitOk) return SayBatchIsOpen(batch);
+  if (batch.close) CloseBatch(context, arguments.queue, batch.name);
+}
+
+void EnqueueNoJobs(CliContext* context, const EnqueueArguments& arguments) {
+  v1::EnqueueRequest request;
+  request.set_queue(arguments.queue);
+  request.set_request_id(arguments.request_id);
+  *request.mutable_batch() = arguments.batch.ToSpec();
+  request.mutable_batch()->set_close(arguments.batch.close);
+  if (EnqueueIntoBatch(context, request).has_value() && context->json())
+    context->PrintJson(nlohmann::json::array());
 }
 
 void RunEnqueueCommand(CliContext* context, const EnqueueArguments& arguments, bool has_body) {
@@ -195,6 +229,8 @@ void RunEnqueueCommand(CliContext* context, const EnqueueArguments& arguments, b
       return context->Misuse(absl::InvalidArgumentError(
           "--raw works only with --lines; a BODY is always taken as it is"));
     }
+    if (!has_body && !arguments.batch.name.empty() && arguments.count == 1)
+      return EnqueueNoJobs(context, arguments);
     if (!has_body) {
       return context->Misuse(absl::InvalidArgumentError(
           "enqueue needs a BODY ('-' reads it from standard input), or --lines FILE"));
@@ -259,6 +295,7 @@ void AddEnqueueCommand(CLI::App* app, CliContext* context) {
       ->excludes(raw, key);
   command->add_option("--request-id", arguments->request_id,
                       "Repeating the command with the same id within 5 minutes adds nothing");
+  arguments->batch.AddTo(command);
   command->callback([context, arguments, command, body, key] {
     for (const char* flag : {"--dedup-scope", "--on-repeat"}) {
       if (command->count(flag) > 0 && key->count() == 0 && !arguments->with_options) {

@@ -66,6 +66,13 @@ std::string LastFailureText(const v1::Job& job) {
   return "  last failure: " + FailureSummary(*job.failure_records().rbegin());
 }
 
+std::string JobRemarks(const v1::Job& job) {
+  std::string text = job.group().empty() ? "" : "  group " + ShellWord(job.group());
+  if (!job.batch().empty()) text += "  batch " + ShellWord(job.batch());
+  if (job.has_origin()) text += "  from " + ShellWord(job.origin().queue());
+  return text;
+}
+
 void ListJobs(CliContext* context, const InspectArguments& arguments) {
   const absl::StatusOr<v1::JobState> state = ParseState(arguments.state);
   if (!state.ok()) return context->Misuse(state.status());
@@ -96,10 +103,9 @@ void ListJobs(CliContext* context, const InspectArguments& arguments) {
         if (!arguments.bodies) jobs.back().erase("body");
       } else {
         const bool buried = job.state() == v1::JOB_STATE_BURIED;
-        const std::string group = job.group().empty() ? "" : "  group " + ShellWord(job.group());
         std::printf("%-12llu priority %-10u %8u bytes  attempts %u  created %s%s%s%s%s\n",
                     static_cast<unsigned long long>(job.id()), job.priority(), job.payload_bytes(),
-                    job.attempts(), TimeText(job.create_time()).c_str(), group.c_str(),
+                    job.attempts(), TimeText(job.create_time()).c_str(), JobRemarks(job).c_str(),
                     buried ? "  buried: " : "",
                     buried ? ReasonText(job.buried_reason()).c_str() : "",
                     LastFailureText(job).c_str());

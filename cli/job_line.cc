@@ -115,17 +115,34 @@ absl::StatusOr<nlohmann::json> ParseJobLine(const std::string& line) {
   }
 }
 
+absl::Status ReadLineFields(const nlohmann::json& fields, v1::JobSpec* job) {
+  for (const auto& [key, value] : fields.items()) {
+    if (value.is_null() && key != "body") continue;
+    if (absl::Status status = ReadLineField(key, value, job); !status.ok()) return status;
+  }
+  if (!fields.contains("body")) return absl::InvalidArgumentError(R"("body" is missing)");
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 absl::Status ReadJobLine(const std::string& line, v1::JobSpec* job) {
   const absl::StatusOr<nlohmann::json> fields = ParseJobLine(line);
+  return fields.ok() ? ReadLineFields(*fields, job) : fields.status();
+}
+
+absl::Status ReadFollowUpLine(const std::string& line, v1::FollowUp* follow_up) {
+  absl::StatusOr<nlohmann::json> fields = ParseJobLine(line);
   if (!fields.ok()) return fields.status();
-  for (const auto& [key, value] : fields->items()) {
-    if (value.is_null() && key != "body") continue;
-    if (absl::Status status = ReadLineField(key, value, job); !status.ok()) return status;
-  }
-  if (!fields->contains("body")) return absl::InvalidArgumentError(R"("body" is missing)");
-  return absl::OkStatus();
+  const nlohmann::json queue = (*fields)["queue"];
+  const nlohmann::json joins = (*fields)["join_batch"];
+  if (!queue.is_string()) return KeyMustBe("queue", "the name of a queue");
+  if (!joins.is_null() && !joins.is_boolean()) return KeyMustBe("join_batch", "true or false");
+  follow_up->set_queue(queue.get<std::string>());
+  follow_up->set_join_batch(joins == true);
+  fields->erase("queue");
+  fields->erase("join_batch");
+  return ReadLineFields(*fields, follow_up->mutable_job());
 }
 
 }  // namespace holdfast

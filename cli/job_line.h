@@ -17,6 +17,8 @@ namespace holdfast {
 // Sets the fields of `*job` that the line names, and adds its attributes. Only "body" is required,
 // and an option that is null counts as absent. INVALID_ARGUMENT says what is wrong with the line.
 absl::Status ReadJobLine(const std::string& line, v1::JobSpec* job);
+// The same with two more keys: "queue", which is required, and "join_batch".
+absl::Status ReadFollowUpLine(const std::string& line, v1::FollowUp* follow_up);
 
 }  // namespace holdfast
 

@@ -84,6 +84,41 @@ std::string HolderText(const v1::JobHolder& holder) {
   return absl::StrCat(name.empty() ? "a worker" : name, " at node ", holder.node_id());
 }
 
+json OriginJson(const v1::JobOrigin& origin) {
+  return {{"queue", origin.queue()},
+          {"job_id", origin.job_id()},
+          {"create_time", TimeText(origin.create_time())},
+          {"leave_time", TimeText(origin.leave_time())},
+          {"reason", ReasonText(origin.reason())},
+          {"attempts", origin.attempts()},
+          {"failures", origin.failures()}};
+}
+
+void AppendOrigin(std::string* out, const v1::JobOrigin& origin) {
+  AppendLine(out, "origin", absl::StrCat("job ", origin.job_id(), " of queue ", origin.queue()));
+  AppendLine(out, "  reason", ReasonText(origin.reason()));
+  AppendLine(out, "  created", TimeText(origin.create_time()));
+  AppendLine(out, "  left", TimeText(origin.leave_time()));
+  AppendLine(out, "  attempts", Number(origin.attempts()));
+  AppendLine(out, "  failures", Number(origin.failures()));
+}
+
+std::string BatchStateWord(const v1::Batch& batch) {
+  return EnumWord(v1::BatchState_Name(batch.state()), "BATCH_STATE_");
+}
+
+void AppendBatch(std::string* out, const v1::Batch& batch, const std::string& indent) {
+  AppendLine(out, indent + "queue", batch.queue());
+  AppendLine(out, indent + "state", BatchStateText(batch));
+  AppendLine(out, indent + "total", absl::StrCat(batch.total()));
+  AppendLine(out, indent + "pending", absl::StrCat(batch.pending()));
+  AppendLine(out, indent + "done", absl::StrCat(batch.done()));
+  AppendLine(out, indent + "failed", absl::StrCat(batch.failed()));
+  AppendLine(out, indent + "cancelled", absl::StrCat(batch.cancelled()));
+  AppendLine(out, indent + "created", TimeText(batch.create_time()));
+  AppendLine(out, indent + "ended", TimeText(batch.end_time()));
+}
+
 // The server always sends an enum, so its first value counts as absent.
 template <class Row>
 bool HasOption(const v1::Queue& queue, const Row& option) {
@@ -165,6 +200,27 @@ json WorkerIdentityJson(const v1::WorkerIdentity& worker) {
           {"start_time", TimeText(worker.start_time())}};
 }
 
+json BatchJson(const v1::Batch& batch) {
+  json out = {{"queue", batch.queue()},         {"name", batch.name()},
+              {"state", BatchStateWord(batch)}, {"cancel_requested", batch.cancel_requested()},
+              {"total", batch.total()},         {"pending", batch.pending()},
+              {"done", batch.done()},           {"failed", batch.failed()},
+              {"cancelled", batch.cancelled()}, {"create_time", TimeText(batch.create_time())}};
+  if (batch.has_end_time()) out["end_time"] = TimeText(batch.end_time());
+  return out;
+}
+
+std::string BatchStateText(const v1::Batch& batch) {
+  return BatchStateWord(batch) + (batch.cancel_requested() ? ", cancelled" : "");
+}
+
+std::string BatchText(const v1::Batch& batch) {
+  std::string out;
+  AppendLine(&out, "batch", batch.name());
+  AppendBatch(&out, batch, "");
+  return out;
+}
+
 json JobJson(const v1::Job& job) {
   json out = {{"id", job.id()},
               {"queue", job.queue()},
@@ -177,6 +233,9 @@ json JobJson(const v1::Job& job) {
               {"attributes", json::object()}};
   for (const auto& [name, value] : job.attributes()) out["attributes"][name] = value;
   if (!job.group().empty()) out["group"] = job.group();
+  if (!job.batch().empty()) out["batch"] = job.batch();
+  if (job.has_origin()) out["origin"] = OriginJson(job.origin());
+  if (job.has_ended_batch()) out["ended_batch"] = BatchJson(job.ended_batch());
   if (!job.dedup_key().empty()) out["dedup_key"] = job.dedup_key();
   if (job.has_lease()) {
     out["lease"] = LeaseText(job.lease());
@@ -212,6 +271,7 @@ std::string JobText(const v1::Job& job) {
   AppendLine(&out, "id", absl::StrCat(job.id()));
   AppendLine(&out, "queue", job.queue());
   AppendLine(&out, "group", job.group());
+  AppendLine(&out, "batch", job.batch());
   AppendLine(&out, "state", StateText(job.state()));
   if (job.state() == v1::JOB_STATE_BURIED) {
     AppendLine(&out, "reason", ReasonText(job.buried_reason()));
@@ -235,6 +295,11 @@ std::string JobText(const v1::Job& job) {
   AppendLine(&out, "dedup key", job.dedup_key());
   for (const auto& [name, value] : job.attributes()) {
     absl::StrAppend(&out, "attribute ", Printable(name), ": ", Printable(value), "\n");
+  }
+  if (job.has_origin()) AppendOrigin(&out, job.origin());
+  if (job.has_ended_batch()) {
+    AppendLine(&out, "ended batch", job.ended_batch().name());
+    AppendBatch(&out, job.ended_batch(), "  ");
   }
   for (const v1::FailureRecord& record : job.failure_records()) AppendFailureRecord(&out, record);
   return out;

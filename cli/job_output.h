@@ -15,6 +15,10 @@ namespace holdfast {
 
 nlohmann::json WorkerIdentityJson(const v1::WorkerIdentity& worker);
 nlohmann::json JobJson(const v1::Job& job);
+nlohmann::json BatchJson(const v1::Batch& batch);
+// "open", "closed" or "ended", and ", cancelled" if it was.
+std::string BatchStateText(const v1::Batch& batch);
+std::string BatchText(const v1::Batch& batch);
 nlohmann::json QueueJson(const v1::Queue& queue);
 // Several lines, each "name: value", without the body.
 std::string JobText(const v1::Job& job);

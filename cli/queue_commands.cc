@@ -558,6 +558,7 @@ void AddQueueCommands(CLI::App* app, CliContext* context) {
   command->callback([context, list] { ListQueues(context, *list); });
   auto get = std::make_shared<QueueArguments>();
   command = AddOnQueue(queue, context, "get", "Shows a queue's counts and options", GetQueue, get);
+  command->alias("show");
   AddStale(command, &get->stale);
   AddGroupsCommand(queue, context);
   AddQueueSet(queue, context);

@@ -1,7 +1,11 @@
 #include <cstdio>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
+#include "base/input_file.h"
+#include "base/status_macros.h"
 #include "cli/context.h"
+#include "cli/follow_ups.h"
 #include "cli/group_command.h"
 #include "client/failure_reason.h"
 
@@ -16,7 +20,11 @@ struct SettleArguments {
   std::optional<absl::Duration> hold;
   std::optional<absl::Duration> hold_group;
   bool fail = false;
+  bool bury = false;
   FailureReason reason;
+  std::vector<v1::FollowUp> follow_ups;
+  std::optional<std::string> follow_ups_file;
+  bool join_batch = false;
 };
 
 template <class Request>
@@ -114,6 +122,66 @@ void Bury(CliContext* context, const SettleArguments& arguments) {
   if (response.has_value()) PrintSettled(context, arguments, *response, "buried");
 }
 
+absl::StatusOr<v1::CompleteRequest> CompleteRequestOf(const SettleArguments& arguments) {
+  v1::CompleteRequest request;
+  ASSIGN_OR_RETURN(*request.mutable_lease(), ParseLease(arguments.leases.front()));
+  if (arguments.fail) request.set_mode(v1::COMPLETE_MODE_FAIL);
+  if (arguments.bury) request.set_mode(v1::COMPLETE_MODE_BURY);
+  if (arguments.delay.has_value()) *request.mutable_delay() = ToProto(*arguments.delay);
+  AddFailureReport(arguments.reason, &request);
+  if (request.has_failure() && !arguments.fail && !arguments.bury)
+    return absl::InvalidArgumentError("--error and its related flags need --fail or --bury");
+  for (v1::FollowUp follow_up : arguments.follow_ups) {
+    follow_up.set_join_batch(arguments.join_batch);
+    *request.add_follow_ups() = std::move(follow_up);
+  }
+  if (!arguments.follow_ups_file.has_value()) return request;
+  const std::string& path = *arguments.follow_ups_file;
+  absl::StatusOr<InputFile> file = path == "-" ? InputFile::StandardInput() : InputFile::Open(path);
+  if (!file.ok()) return file.status();
+  const absl::StatusOr<std::vector<v1::FollowUp>> read = ReadFollowUps(&*file);
+  if (!read.ok())
+    return absl::InvalidArgumentError(absl::StrCat(file->name(), ": ", read.status().message()));
+  request.mutable_follow_ups()->Add(read->begin(), read->end());
+  return request;
+}
+
+void RunComplete(CliContext* context, const SettleArguments& arguments) {
+  const absl::StatusOr<v1::CompleteRequest> request = CompleteRequestOf(arguments);
+  if (!request.ok()) return context->Misuse(request.status());
+  const auto response = context->Call(&v1::Holdfast::Stub::Complete, *request);
+  if (response.has_value()) PrintSettled(context, arguments, *response, "completed");
+}
+
+void AddCompleteCommand(CLI::App* app, CliContext* context) {
+  auto arguments = std::make_shared<SettleArguments>();
+  CLI::App* const command =
+      app->add_subcommand("complete", "Ends a lease and enqueues follow-up jobs, all or nothing");
+  command
+      ->add_option_function<std::string>(
+          "lease", [arguments](const std::string& text) { arguments->leases = {text}; },
+          "JOB_ID:TOKEN, as reserve prints it")
+      ->required();
+  CLI::Option* const follow_up = AddFollowUpOption(command, "--follow-up", &arguments->follow_ups,
+                                                   "A job to enqueue; may be repeated")
+                                     ->take_all();
+  command
+      ->add_flag("--join-batch", arguments->join_batch,
+                 "Add each --follow-up to the batch of the completed job")
+      ->needs(follow_up);
+  command
+      ->add_option("--follow-ups", arguments->follow_ups_file,
+                   "A file with a JSON object for each follow-up; '-' reads standard input")
+      ->type_name("FILE");
+  CLI::Option* const fail =
+      command->add_flag("--fail", arguments->fail, "Count a failure instead of deleting the job");
+  command->add_flag("--bury", arguments->bury, "Bury the job instead of deleting it")
+      ->excludes(fail);
+  AddDuration(command, "--delay", &arguments->delay, "How long the failed job waits")->needs(fail);
+  AddReasonOptions(command, &arguments->reason);
+  command->callback([context, arguments] { RunComplete(context, *arguments); });
+}
+
 CLI::App* Add(CLI::App* app, CliContext* context, const char* name, const char* help,
               void (*run)(CliContext*, const SettleArguments&),
               std::shared_ptr<SettleArguments> arguments) {
@@ -130,6 +198,8 @@ CLI::App* Add(CLI::App* app, CliContext* context, const char* name, const char* 
 void AddSettleCommands(CLI::App* app, CliContext* context) {
   Add(app, context, "delete", "Deletes leased jobs whose work is done", Delete,
       std::make_shared<SettleArguments>());
+
+  AddCompleteCommand(app, context);
 
   auto release = std::make_shared<SettleArguments>();
   CLI::App* command =

@@ -31,8 +31,9 @@ namespace {
 struct BulkArguments {
   BulkAction action = BulkAction::kRetry;
   std::string queue;
-  std::string state = "buried";
+  std::string state;  // empty: the default
   std::string target;
+  bool to_origin = false;
   std::vector<std::string> matches;
   std::vector<uint64_t> jobs;
   std::string bound;
@@ -55,7 +56,8 @@ std::string TaskObjectText(const manage::v1::TaskSpec& spec) {
   const std::string& group = spec.filter().group();
   return Printable(absl::StrCat(StateText(spec.state()), " jobs of ", spec.queue(),
                                 group.empty() ? "" : " in group " + ShellWord(group),
-                                spec.target_queue().empty() ? "" : " to ", spec.target_queue()));
+                                spec.target_queue().empty() ? "" : " to ", spec.target_queue(),
+                                spec.to_origin() ? " to their origins" : ""));
 }
 
 nlohmann::json TaskJson(const manage::v1::Task& task) {
@@ -76,11 +78,20 @@ nlohmann::json TaskJson(const manage::v1::Task& task) {
                         {"changed_jobs", task.changed_jobs()},
                         {"skipped_jobs", task.skipped_jobs()},
                         {"error", task.error()}};
+  if (spec.to_origin()) out["spec"]["to_origin"] = true;
+  if (!task.warning().empty()) out["warning"] = task.warning();
   if (!spec.filter().group().empty()) out["spec"]["filter"]["group"] = spec.filter().group();
   return out;
 }
 
-void PrintTask(CliContext* context, const manage::v1::Task& task) {
+// Prints the task's warning, unless that is `shown`.
+void WarnOfTask(const manage::v1::Task& task, const std::string& shown = "") {
+  if (task.warning().empty() || task.warning() == shown) return;
+  std::fprintf(stderr, "holdfast: warning: %s\n", Printable(task.warning()).c_str());
+}
+
+void PrintTask(CliContext* context, const manage::v1::Task& task, const std::string& shown = "") {
+  WarnOfTask(task, shown);
   if (context->json()) return context->PrintJson(TaskJson(task));
   const std::string text = absl::StrCat(
       "task ", task.id(), " (", TaskActionWord(task.spec()), " ", TaskObjectText(task.spec()), ") ",
@@ -103,6 +114,8 @@ void ShowTask(CliContext* context, const std::string& id) {
 void AwaitTask(CliContext* context, const std::string& id) {
   std::optional<manage::v1::Task> task = FetchTask(context, id);
   if (!task.has_value()) return;
+  WarnOfTask(*task);
+  const std::string warning = task->warning();
   Progress progress("jobs examined", task->total_jobs());
   std::string error;
   for (; task.has_value() && !task->has_end_time(); task = FetchTask(context, id)) {
@@ -115,7 +128,7 @@ void AwaitTask(CliContext* context, const std::string& id) {
   }
   progress.End();
   if (!task.has_value()) return;
-  PrintTask(context, *task);
+  PrintTask(context, *task, warning);
   if (task->state() != manage::v1::TASK_STATE_DONE) context->SetExit(kExitRefused);
 }
 
@@ -148,17 +161,22 @@ absl::StatusOr<manage::v1::TaskSpec> TaskSpecOf(const BulkArguments& arguments) 
                                           ? "jobs delete needs ids, or --queue QUEUE"
                                           : "--queue QUEUE is required");
   }
+  if (arguments.action == BulkAction::kMove && arguments.target.empty() && !arguments.to_origin)
+    return absl::InvalidArgumentError("jobs move needs --to QUEUE or --to-origin");
   manage::v1::TaskSpec spec;
   spec.set_action(arguments.action == BulkAction::kRetry  ? manage::v1::TASK_ACTION_RETRY
                   : arguments.action == BulkAction::kMove ? manage::v1::TASK_ACTION_MOVE
                                                           : manage::v1::TASK_ACTION_DELETE);
   spec.set_queue(arguments.queue);
-  ASSIGN_OR_RETURN(const v1::JobState state, ParseState(arguments.state));
+  const char* const usual = arguments.to_origin ? "ready" : "buried";  // Dead letters arrive ready.
+  ASSIGN_OR_RETURN(const v1::JobState state,
+                   ParseState(arguments.state.empty() ? usual : arguments.state));
   spec.set_state(state);
   ASSIGN_OR_RETURN(*spec.mutable_filter(), ParseMatches(arguments.matches));
   spec.mutable_filter()->set_bound(arguments.bound);
   spec.mutable_job_ids()->Add(arguments.jobs.begin(), arguments.jobs.end());
   spec.set_target_queue(arguments.target);
+  spec.set_to_origin(arguments.to_origin);
   spec.set_jobs_per_second(arguments.rate);
   return spec;
 }
@@ -186,8 +204,8 @@ bool ConfirmTask(CliContext* context, const BulkArguments& arguments, manage::v1
   if (!asks && !arguments.dry_run) return true;
   const std::optional<uint64_t> jobs = CountForTask(context, spec);
   if (!jobs.has_value()) return false;
-  const std::string text =
-      absl::StrCat(TaskActionWord(*spec), " ", *jobs, " ", TaskObjectText(*spec));
+  const std::string text = absl::StrCat(TaskActionWord(*spec), spec->to_origin() ? " up to " : " ",
+                                        *jobs, " ", TaskObjectText(*spec));
   if (arguments.dry_run) {
     const std::string& bound = spec->filter().bound();
     if (context->json()) {
@@ -246,12 +264,19 @@ std::function<void()> AddBulkOptions(CLI::App* command, CliContext* context, Bul
   arguments->action = action;
   CLI::Option* const queue = command->add_option("--queue", arguments->queue, "Queue");
   if (action == BulkAction::kMove) {
-    command->add_option("--to", arguments->target, "The target queue")->required();
+    command->add_option("--to", arguments->target, "The target queue");
+    command
+        ->add_flag("--to-origin", arguments->to_origin,
+                   "Send dead letters back to the queues that they came from, and skip other jobs")
+        ->excludes("--to");
   }
   command
       ->add_option("--state", arguments->state,
-                   action == BulkAction::kRetry ? "buried or delayed" : "buried, delayed or ready")
-      ->capture_default_str();
+                   action == BulkAction::kRetry ? "buried or delayed"
+                   : action == BulkAction::kMove
+                       ? "buried, delayed or ready; with --to-origin, the default is ready"
+                       : "buried, delayed or ready")
+      ->default_str("buried");
   AddMatchOption(command, &arguments->matches);
   command->add_option("--id", arguments->jobs, "Only this job; may be repeated")
       ->allow_extra_args(false);

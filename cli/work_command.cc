@@ -11,6 +11,7 @@
 #include "base/printable.h"
 #include "cli/child_process.h"
 #include "cli/context.h"
+#include "cli/follow_ups.h"
 #include "client/worker.h"
 
 namespace holdfast {
@@ -61,13 +62,31 @@ void HandleSignals() {
   signal(SIGCHLD, SIG_DFL);  // ignored, as some parents leave it, exit codes would be lost
 }
 
-std::vector<std::pair<std::string, std::string>> EnvironmentOf(const v1::Job& job) {
+std::vector<std::pair<std::string, std::string>> EnvironmentOf(const v1::Job& job,
+                                                               const FollowUpFile& follow_ups) {
+  // A variable that does not apply is empty, so that it cannot come from the worker's environment.
+  const v1::JobOrigin& origin = job.origin();
+  const v1::Batch& ended = job.ended_batch();
+  const auto count = [&job](uint64_t jobs) {
+    return job.has_ended_batch() ? absl::StrCat(jobs) : "";
+  };
   std::vector<std::pair<std::string, std::string>> environment = {
       {"HOLDFAST_JOB_ID", absl::StrCat(job.id())},
       {"HOLDFAST_JOB_QUEUE", job.queue()},
       {"HOLDFAST_JOB_GROUP", job.group()},
       {"HOLDFAST_JOB_TOKEN", absl::StrCat(job.lease().token())},
       {"HOLDFAST_JOB_ATTEMPTS", absl::StrCat(job.attempts())},
+      {"HOLDFAST_JOB_BATCH", job.batch()},
+      {"HOLDFAST_ORIGIN_QUEUE", origin.queue()},
+      {"HOLDFAST_ORIGIN_JOB_ID", job.has_origin() ? absl::StrCat(origin.job_id()) : ""},
+      {"HOLDFAST_ORIGIN_REASON", job.has_origin() ? ReasonText(origin.reason()) : ""},
+      {"HOLDFAST_ENDED_BATCH", ended.name()},
+      {"HOLDFAST_ENDED_BATCH_QUEUE", ended.queue()},
+      {"HOLDFAST_ENDED_BATCH_TOTAL", count(ended.total())},
+      {"HOLDFAST_ENDED_BATCH_DONE", count(ended.done())},
+      {"HOLDFAST_ENDED_BATCH_FAILED", count(ended.failed())},
+      {"HOLDFAST_ENDED_BATCH_CANCELLED", count(ended.cancelled())},
+      {"HOLDFAST_FOLLOW_UPS", follow_ups.path()},
   };
   for (const auto& [name, value] : job.attributes()) {
     const bool plain = name.find('=') == std::string::npos &&
@@ -112,11 +131,25 @@ void WarnOfRuns(const v1::Job& job, CliContext* context) {
                job.queue().c_str());
 }
 
+Verdict DoneWithFollowUps(const v1::Job& job, const FollowUpFile& file, CliContext* context) {
+  absl::StatusOr<std::vector<v1::FollowUp>> follow_ups = file.Read();
+  if (follow_ups.ok()) {
+    Verdict verdict = Verdict::Done();
+    verdict.follow_ups = *std::move(follow_ups);
+    return verdict;
+  }
+  const std::string why = absl::StrCat("HOLDFAST_FOLLOW_UPS: ", follow_ups.status().message());
+  std::fprintf(stderr, "holdfast work: job %llu failed: %s\n",
+               static_cast<unsigned long long>(job.id()), Printable(why).c_str());
+  return FailedWithBackoff(job, context).Because({.type = kFollowUpsRefused, .message = why});
+}
+
 Verdict Handle(const WorkArguments& arguments, const WorkItem& item, CliContext* context) {
   const v1::Job& job = item.job();
   if (arguments.parallel > 1) WarnOfRuns(job, context);
+  const FollowUpFile follow_ups;
   const absl::StatusOr<ChildResult> result = RunChild(
-      context->command(), job.body(), EnvironmentOf(job),
+      context->command(), job.body(), EnvironmentOf(job, follow_ups),
       [&item] { return item.cancelled() || hurry.load(); },
       arguments.record_stderr ? ChildErrors::kCopy : ChildErrors::kInherit);
   if (!result.ok()) {
@@ -128,7 +161,8 @@ Verdict Handle(const WorkArguments& arguments, const WorkItem& item, CliContext*
   }
   // A command that traps SIGTERM may exit with 0 in the middle of its work.
   const bool interrupted = result->killed || item.timed_out();
-  if (!interrupted && result->exit_code == 0 && result->signal == 0) return Verdict::Done();
+  if (!interrupted && result->exit_code == 0 && result->signal == 0)
+    return DoneWithFollowUps(job, follow_ups, context);
   if (result->killed && !item.cancelled()) return Verdict::Returned();  // in a hurry
   const std::string how = result->signal != 0 ? absl::StrCat("signal ", result->signal)
                                               : absl::StrCat("exit code ", result->exit_code);
