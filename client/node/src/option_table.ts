@@ -31,6 +31,8 @@ export interface QueueOptions {
   groupMaxRate?: RateLimit;
   /** Hand out consecutive jobs of one group together, one run at a time. */
   groupRuns?: boolean;
+  /** Send jobs that run out of attempts or expire to this queue; empty: bury them. */
+  deadLetterQueue?: string;
 }
 
 /** @internal */
@@ -114,5 +116,11 @@ export const OPTION_TABLE: Readonly<Record<keyof QueueOptions, OptionKind>> = {
   groupRuns: {
     kind: 'bool',
     field: 'group_runs',
+  },
+  deadLetterQueue: {
+    kind: 'text',
+    field: 'dead_letter_queue',
+    bytesMax: 200,
+    isQueueName: true,
   },
 };

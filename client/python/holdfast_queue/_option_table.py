@@ -27,6 +27,7 @@ OPTIONS: dict[str, kinds.Kind] = {
     "group_failure": kinds.Choice(("next", "wait", "stop"), default=0),
     "group_max_rate": kinds.Rate(),
     "group_runs": kinds.Switch(),
+    "dead_letter_queue": kinds.Text(200, is_queue_name=True),
 }
 
 
@@ -51,6 +52,7 @@ class QueueOptions(TypedDict, total=False):
     group_failure: str
     group_max_rate: RateLimit
     group_runs: bool
+    dead_letter_queue: str
 
 
 @dataclass(frozen=True)
@@ -75,3 +77,4 @@ class QueueInfo:
     group_failure: str = "next"
     group_max_rate: RateLimit | None = None
     group_runs: bool = False
+    dead_letter_queue: str = ""

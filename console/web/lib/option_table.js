@@ -79,6 +79,11 @@ export const OPTIONS = [
     label: 'Runs of one group',
   },
   {
+    name: 'dead_letter_queue',
+    kind: 'text',
+    label: 'Dead letter queue',
+  },
+  {
     name: 'retry_policy',
     kind: 'retry',
   },
