@@ -81,18 +81,18 @@ void PeerLoop::Send(ShardId shard, PeerMessage message, std::shared_ptr<const Pi
   if (urgent && !std::exchange(flush_posted_, true)) {
     parts_.executor->Post([this] {
       flush_posted_ = false;
-      Flush(PendingMessages::Which::kUrgent);
+      Flush(PeerOutbox::Which::kUrgent);
     });
   }
   if (!urgent && !std::exchange(flush_timed_, true)) {
     parts_.executor->RunAt(parts_.executor->MonotonicMicros() + kMayWaitMicros, [this] {
       flush_timed_ = false;
-      Flush(PendingMessages::Which::kAll);
+      Flush(PeerOutbox::Which::kAll);
     });
   }
 }
 
-void PeerLoop::Flush(PendingMessages::Which which) {
+void PeerLoop::Flush(PeerOutbox::Which which) {
   outbox_.Take(which, [this](NodeId to, std::vector<PeerEnvelope> messages) {
     transport_->Send(to, std::move(messages));
   });

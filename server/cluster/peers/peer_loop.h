@@ -1,7 +1,7 @@
 // One loop's messages to and from the other nodes, for all shards of that loop. It only passes them
 // on: leader_duties.h decides.
 //
-//   Group ──Send──▶ PendingMessages ──once a turn──▶ PeerTransport::Send
+//   Group ──Send──▶ PeerOutbox ──once a turn──▶ PeerTransport::Send
 //         ──SendSnapshot──▶ SnapshotSender ──parts──▶ PeerTransport::SendSnapshot
 //   PeerTransport ──OnMessages──▶ Group::Step, if the sender is who the stream says
 //                 ──OnSnapshotPart──▶ SnapshotReceiver ──▶ Group::StepSnapshot
@@ -81,12 +81,12 @@ class PeerLoop final : public PeerHandler {
   bool IsSender(NodeId from, const raft::Message& message) const;
   SnapshotSender::Parts SenderParts();
   SnapshotReceiver::Parts ReceiverParts();
-  void Flush(PendingMessages::Which which);
+  void Flush(PeerOutbox::Which which);
 
   const Parts parts_;
   PeerTransport* transport_ = nullptr;
   Membership::View members_;
-  PendingMessages outbox_;
+  PeerOutbox outbox_;
   bool flush_posted_ = false;
   bool flush_timed_ = false;  // of what may wait
   bool refuses_leadership_ = false;

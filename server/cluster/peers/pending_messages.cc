@@ -22,7 +22,7 @@ bool Covers(const PeerEnvelope& later, const PeerEnvelope& earlier) {
 
 }  // namespace
 
-bool PendingMessages::Add(NodeId to, PeerEnvelope envelope) {
+bool PeerOutbox::Add(NodeId to, PeerEnvelope envelope) {
   Lane& lane = lanes_[to];
   if (lane.waiting > 0) {
     lane.waiting -= std::erase_if(lane.messages, [&](const PeerEnvelope& earlier) {
@@ -35,7 +35,7 @@ bool PendingMessages::Add(NodeId to, PeerEnvelope envelope) {
   return !may_wait;
 }
 
-void PendingMessages::Take(Which which, Sink sink) {
+void PeerOutbox::Take(Which which, Sink sink) {
   for (auto& [to, lane] : lanes_) {
     const size_t urgent = lane.messages.size() - lane.waiting;
     if (lane.messages.empty() || (which == Which::kUrgent && urgent == 0)) continue;

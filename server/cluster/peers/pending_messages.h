@@ -21,7 +21,7 @@
 
 namespace holdfast {
 
-class PendingMessages {
+class PeerOutbox {
  public:
   enum class Which : uint8_t { kUrgent, kAll };
   using Sink = absl::FunctionRef<void(NodeId to, std::vector<PeerEnvelope> messages)>;

@@ -37,7 +37,7 @@ PeerEnvelope Answer(uint32_t shard, uint64_t index, bool may_wait, bool reject =
 }
 
 // What leaves, by node: of each message its shard, its commit or index, and "!" if it is urgent.
-std::map<NodeId, std::string> Taken(PendingMessages* outbox, PendingMessages::Which which) {
+std::map<NodeId, std::string> Taken(PeerOutbox* outbox, PeerOutbox::Which which) {
   std::map<NodeId, std::string> taken;
   outbox->Take(which, [&](NodeId to, std::vector<PeerEnvelope> messages) {
     for (const PeerEnvelope& envelope : messages) {
@@ -52,29 +52,29 @@ std::map<NodeId, std::string> Taken(PendingMessages* outbox, PendingMessages::Wh
 
 using ByNode = std::map<NodeId, std::string>;
 
-TEST(PendingMessages, WhatMayWaitWaitsForWhatGoesToThatNode) {
-  PendingMessages outbox;
+TEST(PeerOutbox, WhatMayWaitWaitsForWhatGoesToThatNode) {
+  PeerOutbox outbox;
   EXPECT_FALSE(outbox.Add(kNode, Append(0, 5, 0)));
   EXPECT_FALSE(outbox.Add(kOther, Append(0, 5, 0)));
-  EXPECT_EQ(Taken(&outbox, PendingMessages::Which::kUrgent), ByNode());
+  EXPECT_EQ(Taken(&outbox, PeerOutbox::Which::kUrgent), ByNode());
   EXPECT_TRUE(outbox.Add(kNode, Append(1, 7, 2)));
-  EXPECT_EQ(Taken(&outbox, PendingMessages::Which::kUrgent), (ByNode{{kNode, "0:5 1:7! "}}));
-  EXPECT_EQ(Taken(&outbox, PendingMessages::Which::kAll), (ByNode{{kOther, "0:5 "}}));
-  EXPECT_EQ(Taken(&outbox, PendingMessages::Which::kAll), ByNode());
+  EXPECT_EQ(Taken(&outbox, PeerOutbox::Which::kUrgent), (ByNode{{kNode, "0:5 1:7! "}}));
+  EXPECT_EQ(Taken(&outbox, PeerOutbox::Which::kAll), (ByNode{{kOther, "0:5 "}}));
+  EXPECT_EQ(Taken(&outbox, PeerOutbox::Which::kAll), ByNode());
 }
 
-TEST(PendingMessages, ALaterMessageThatTellsTheSameReplacesWhatWaits) {
-  PendingMessages outbox;
+TEST(PeerOutbox, ALaterMessageThatTellsTheSameReplacesWhatWaits) {
+  PeerOutbox outbox;
   outbox.Add(kNode, Append(0, 5, 0));
   outbox.Add(kNode, Append(0, 6, 0));
   outbox.Add(kNode, Answer(2, 8, true));
   outbox.Add(kNode, Append(0, 6, 3));
   outbox.Add(kNode, Answer(2, 9, false));
-  EXPECT_EQ(Taken(&outbox, PendingMessages::Which::kUrgent), (ByNode{{kNode, "0:6! 2:9! "}}));
+  EXPECT_EQ(Taken(&outbox, PeerOutbox::Which::kUrgent), (ByNode{{kNode, "0:6! 2:9! "}}));
 }
 
-TEST(PendingMessages, WhatTellsSomethingElseDoesNotReplaceIt) {
-  PendingMessages outbox;
+TEST(PeerOutbox, WhatTellsSomethingElseDoesNotReplaceIt) {
+  PeerOutbox outbox;
   outbox.Add(kNode, Append(0, 5, 0));
   outbox.Add(kNode, Append(1, 6, 1));     // another shard
   outbox.Add(kNode, Append(0, 4, 1));     // an earlier commit
@@ -82,16 +82,16 @@ TEST(PendingMessages, WhatTellsSomethingElseDoesNotReplaceIt) {
   outbox.Add(kNode, Answer(3, 8, true));
   outbox.Add(kNode, Answer(3, 9, false, true));  // says no
   outbox.Add(kNode, Answer(3, 7, false));        // less
-  EXPECT_EQ(Taken(&outbox, PendingMessages::Which::kUrgent),
+  EXPECT_EQ(Taken(&outbox, PeerOutbox::Which::kUrgent),
             (ByNode{{kNode, "0:5 1:6! 0:4! 0:6! 3:8 3:9! 3:7! "}}));
 }
 
-TEST(PendingMessages, WhatIsToGoAtOnceIsNeverReplaced) {
-  PendingMessages outbox;
+TEST(PeerOutbox, WhatIsToGoAtOnceIsNeverReplaced) {
+  PeerOutbox outbox;
   outbox.Add(kNode, Append(0, 5, 1));
   outbox.Add(kNode, Append(0, 6, 1));
   EXPECT_FALSE(outbox.Add(kNode, Append(0, 7, 0)));
-  EXPECT_EQ(Taken(&outbox, PendingMessages::Which::kUrgent), (ByNode{{kNode, "0:5! 0:6! 0:7 "}}));
+  EXPECT_EQ(Taken(&outbox, PeerOutbox::Which::kUrgent), (ByNode{{kNode, "0:5! 0:6! 0:7 "}}));
 }
 
 }  // namespace
