@@ -64,13 +64,13 @@ _INCLUDE = re.compile(r'^\s*#\s*include\s+[<"]([^>"]+)[>"]')
 
 _PURE_FOLDERS = ("queue", "replication/raft")
 
-# The C++ library that the pure folders may use: values, containers and algorithms. No clock,
+# What the pure folders may use: values, containers, algorithms and a fixed hash. No clock,
 # thread, lock, file, stream, locale or randomness.
 _PURE_SYSTEM = frozenset("""
     algorithm array bit bitset cctype charconv climits compare concepts cstddef cstdint cstring
     deque exception forward_list functional initializer_list iterator limits list map memory new
     numeric optional queue ranges set span stdexcept string string_view tuple type_traits
-    unordered_map unordered_set utility variant vector version
+    unordered_map unordered_set utility variant vector version xxhash.h
 """.split())
 _PURE_ABSL = ("absl/base/attributes.h", "absl/container/", "absl/hash/", "absl/numeric/",
               "absl/types/")
