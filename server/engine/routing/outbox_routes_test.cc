@@ -180,6 +180,8 @@ TEST_F(OutboxRoutes, ShipmentArrivesOnceAndWakesAReserve) {
   node().events().RunUntilIdle();
   ASSERT_EQ(Do(ShipmentOf(1, {"a", "b", "c"})).outcome.items.size(), 3U);
   EXPECT_EQ(DecodePayload(reserve->payloads.at(0).bytes)->body, "a");
+  EXPECT_EQ(Do(ShipmentOf(2, {"late"}), {.session = SessionId(9), .sequence = 1}).outcome.code,
+            OutcomeCode::kSessionExpired);
   for (int restarts = 0; restarts < 2; ++restarts) {
     EXPECT_EQ(Do(ShipmentOf(1, {"other"})).outcome.items.size(), 3U);
     EXPECT_EQ(ReadyIn(In(1)), Texts({"b", "c"}));
