@@ -39,3 +39,19 @@ holdfast_python_test(
     main = "options_test.py",
     tags = ["no-tsan"],
 )
+
+holdfast_python_test(
+    name = "outbox_test",
+    size = "large",
+    srcs = [
+        "lab.py",
+        "//tests/api/contract:helpers",
+    ],
+    args = ["$(rootpath //server:holdfast)"],
+    data = [
+        "//server:holdfast",
+        "//server/services/backup:testdata/corpus/format1.hfb",
+    ],
+    main = "outbox_test.py",
+    tags = ["no-tsan"],
+)

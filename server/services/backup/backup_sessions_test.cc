@@ -3,18 +3,51 @@
 #include <gtest/gtest.h>
 
 #include <string>
+#include <utility>
+#include <variant>
+#include <vector>
 
 #include "base/status_macros.h"
 #include "base/testing/simulated_executor.h"
+#include "queue/feature_level.h"
 #include "server/engine/testing/sample_shard.h"
 #include "storage/memory_state/memory_state_store.h"
 
 namespace holdfast {
 namespace {
 
+// Answers at once from one shard.
+class OneShardEngine final : public Engine {
+ public:
+  explicit OneShardEngine(SampleShard* shard) : shard_(shard) {}
+
+  std::vector<LogDuration> pauses;  // that were asked for
+
+ private:
+  void Ask(Query, QueryDone done) override {
+    QueryResult result;
+    result.totals = shard_->machine().totals();
+    std::move(done)(std::move(result));
+  }
+  void Execute(const Command& command, ExecuteDone done, ClientKey) override {
+    pauses.push_back(std::get<PutOutboxCommand>(command.body).pause.value());
+    shard_->Apply(command.body);
+    std::move(done)(ExecuteResult());
+  }
+  void Enqueue(std::string_view, EnqueueEncoder, ExecuteDone, ClientKey) override {}
+  ReserveId Reserve(ReserveRequest, ExecuteDone) override { return {}; }
+  void CancelReserve(ReserveId) override {}
+  Holder OpenHolder(LeasesAtClose, LeaseEndedFn, EndsHeard) override { return {}; }
+  void CloseHolder(Holder, LeasesAtClose) override {}
+  EngineInfo Info() const override { return {}; }
+
+  SampleShard* const shard_;
+};
+
 class Sessions : public testing::Test {
  protected:
   Sessions() {
+    shard_.Apply(RaiseLevelCommand{kLevelOfOutbox});
     shard_.Enqueue("q", {std::string(1 << 20, 'x')});
     EXPECT_TRUE(shard_.Flush().ok());
   }
@@ -22,12 +55,14 @@ class Sessions : public testing::Test {
   BackupSessions::Parts MakeParts() {
     backup::v1::Header header;
     header.set_shards(1);
-    return {.clocks = &clocks_,
-            .store = &store_,
-            .describe = [header] { return header; },
-            .find_position = [this](ShardId, auto, auto done) { done(shard_.applied().index); },
-            .flush_soon = [this] { flush_wanted_ = true; },
-            .disk_has_room = [this] { return has_room_; }};
+    return {
+        .cut = {.clocks = &clocks_,
+                .engine = &engine_,
+                .store = &store_,
+                .find_position = [this](ShardId, auto, auto done) { done(shard_.applied().index); },
+                .flush_soon = [this] { flush_wanted_ = true; }},
+        .describe = [header] { return header; },
+        .disk_has_room = [this] { return has_room_; }};
   }
   // Whether the backup is ready.
   absl::StatusOr<bool> Begin(uint64_t id) {
@@ -46,6 +81,17 @@ class Sessions : public testing::Test {
     RETURN_IF_ERROR(sessions_.Read(request, &response));
     return response.chunk();
   }
+  OutcomeCode Deliver() { return shard_.Apply(DeliverCommand{.shipment = ++shipments_}).code; }
+  // Begins a backup, which then waits for a flush.
+  void BeginWithParcel() {
+    const JobId job = shard_.Enqueue("q", {"moves"}).items[0].job;
+    shard_.Apply(MoveCommand{.queue = "q", .moves = {{.job = job, .target = "other"}}});
+    EXPECT_FALSE(Begin(1).value());
+  }
+  absl::StatusOr<bool> FlushAndBegin() {
+    RETURN_IF_ERROR(shard_.Flush());
+    return Begin(1);
+  }
   void Pass(int64_t micros) {
     events_.RunFor(micros);
     sessions_.Expire();
@@ -55,6 +101,8 @@ class Sessions : public testing::Test {
   SimulatedExecutor clocks_{&events_};
   MemoryStateStore store_;
   SampleShard shard_{&store_, ShardId(0), 1};
+  OneShardEngine engine_{&shard_};
+  uint64_t shipments_ = 0;
   bool flush_wanted_ = false;
   bool has_room_ = true;
   BackupSessions sessions_{MakeParts()};
@@ -71,6 +119,48 @@ TEST_F(Sessions, PinWaitsForAcknowledgedChangesAndIgnoresLaterOnes) {
   EXPECT_TRUE(Begin(1).value());
   ASSERT_TRUE(shard_.Flush().ok());
   EXPECT_EQ(DecodeChunk(Read(0).value())->descriptor->index, acknowledged);
+  sessions_.End(1);
+  EXPECT_TRUE(engine_.pauses.empty());
+}
+
+TEST_F(Sessions, TrafficAfterTheBarrierCausesAnotherTryWithAPause) {
+  Deliver();
+  EXPECT_FALSE(Begin(1).value());
+  Deliver();
+  EXPECT_FALSE(FlushAndBegin().value());
+  EXPECT_EQ(Deliver(), OutcomeCode::kOutboxPaused);
+  EXPECT_TRUE(FlushAndBegin().value());
+  EXPECT_EQ(Deliver(), OutcomeCode::kOk);
+}
+
+TEST_F(Sessions, AbandonedBackupEndsItsPause) {
+  BeginWithParcel();
+  EXPECT_EQ(Deliver(), OutcomeCode::kOutboxPaused);
+  sessions_.End(1);
+  EXPECT_EQ(Deliver(), OutcomeCode::kOk);
+}
+
+TEST_F(Sessions, PauseGrowsIfATryOutlastsIt) {
+  BeginWithParcel();
+  Pass(BackupCut::kFirstPause.micros());
+  shard_.Apply(PutOutboxCommand{.pause = LogDuration()});
+  Deliver();
+  EXPECT_FALSE(FlushAndBegin().value());
+  EXPECT_TRUE(FlushAndBegin().value());
+  EXPECT_EQ(engine_.pauses,
+            (std::vector{LogDuration::Seconds(10), LogDuration::Seconds(20), LogDuration()}));
+}
+
+TEST_F(Sessions, BackupFailsIfOthersKeepEndingItsPause) {
+  BeginWithParcel();
+  absl::StatusOr<bool> ready = false;
+  for (int i = 0; i < BackupCut::kTriesMax && ready.ok(); ++i) {
+    shard_.Apply(PutOutboxCommand{.pause = LogDuration()});
+    Deliver();
+    ready = FlushAndBegin();
+  }
+  EXPECT_TRUE(absl::IsAborted(ready.status()));
+  EXPECT_EQ(Deliver(), OutcomeCode::kOk);
 }
 
 TEST_F(Sessions, ChunksCanBeRepeatedButNotSkipped) {

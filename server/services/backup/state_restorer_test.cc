@@ -10,6 +10,8 @@
 #include "base/prng.h"
 #include "base/status_macros.h"
 #include "queue/option_table.h"
+#include "queue/travel_queries.h"
+#include "server/engine/codec/addressed_job_codec.h"
 #include "server/engine/codec/group_codec.h"
 #include "server/engine/codec/row_keys.h"
 #include "server/engine/shard/snapshot/snapshot_pins.h"
@@ -264,6 +266,105 @@ TEST_F(Restore, AuditNoticesAnyMissingOrChangedRowOfAGroup) {
     const std::string other = EncodeGroupIdRow(GroupId(1));
     EXPECT_TRUE(value.empty() || absl::IsDataLoss(audit_with(row, &other)));
     ASSERT_EQ(audit_with(row, &value), absl::OkStatus());
+  }
+}
+
+// One shard sends to itself. The sample shard cannot store the payload of a job that arrives, so
+// the target already has the job's dedup key, and the arrival succeeds without adding one.
+class RestoreOutbox : public Restore {
+ protected:
+  RestoreOutbox() {
+    old_.Apply(RaiseLevelCommand{kLevelOfOutbox});
+    while (ShardOfQueue(target_, kShards) != kShard) target_ += "x";
+    JobSpec spec;
+    spec.dedup_key = "key";
+    old_.Enqueue(target_, {"own"}, spec);
+    arriving_ =
+        EncodeAddressedJob(target_, spec, {.attributes = {}, .dedup_key = "key", .body = ""});
+  }
+
+  ParcelRef Depart(SampleShard* shard) {
+    const JobId job = shard->Enqueue("source", {"moves"}).items[0].job;
+    shard->Apply(MoveCommand{.queue = "source", .moves = {{.job = job, .target = target_}}});
+    return {.job = job, .departure = OutboxOf(shard).row().last_departure};
+  }
+  Outcome Deliver(SampleShard* shard, uint64_t shipment, ParcelRef parcel) {
+    const Arrival arrival = {.parcel = parcel, .job = DecodeAddressedJob(arriving_).value()};
+    return shard->Apply(
+        DeliverCommand{.from = kShard, .to = kShard, .shipment = shipment, .arrivals = {arrival}});
+  }
+  // Sends the parcel with the next number, as the leader of `source` does.
+  void Ship(SampleShard* source, ParcelRef parcel, SampleShard* target) {
+    AcknowledgeCommand command = {.to = kShard};
+    command.shipment = OutboxOf(source).channel(kShard).acknowledged + 1;
+    const Outcome delivered = Deliver(target, command.shipment, parcel);
+    command.answered = delivered.count;
+    for (const ItemOutcome& item : delivered.items) {
+      command.receipts.push_back({.parcel = {item.job, item.due}, .code = item.code});
+    }
+    EXPECT_EQ(source->Apply(command).code, OutcomeCode::kOk);
+  }
+  static const Outbox& OutboxOf(SampleShard* shard) {
+    return TravelQueries(shard->machine()).outbox();
+  }
+
+  std::string target_ = "target";
+  std::string arriving_;
+};
+
+TEST_F(RestoreOutbox, EndsThePauseAndRepeatsTheShipmentThatWasUnderWay) {
+  const ParcelRef arrived = Depart(&old_);
+  const ParcelRef waiting = Depart(&old_);
+  Deliver(&old_, 1, arrived);
+  old_.Apply(PutOutboxCommand{.pause = kOutboxPauseMax});
+  ASSERT_EQ(Copy(), absl::OkStatus());
+  OutboxCensus census;
+  const auto summary = Visit(new_store_, &census).value();
+  EXPECT_EQ(summary.digest(), Audit(old_store_).value().digest());
+  EXPECT_EQ(summary.queues(), 2u);
+  EXPECT_EQ(summary.buried(), 0u);
+  EXPECT_EQ(census.ByTarget(), (std::map<std::string, uint64_t>{{target_, 1}}));
+
+  SampleShard restored(&new_store_, kShard, kShards);
+  Ship(&restored, waiting, &restored);
+  EXPECT_EQ(OutboxOf(&restored).channel(kShard).received.items.at(0).job, arrived.job);
+  EXPECT_EQ(OutboxOf(&restored).load().jobs, 1u);
+  Ship(&restored, waiting, &restored);
+  EXPECT_EQ(OutboxOf(&restored).load().jobs, 0u);
+  restored.machine().CheckInvariants();
+}
+
+// After a forced recovery or with a stale backup, either end of a channel can be behind the other.
+TEST_F(RestoreOutbox, ShardThatLostShipmentsNeitherDropsNorBlocksLaterOnes) {
+  ASSERT_TRUE(old_.Flush().ok());
+  SampleShard behind_source(&old_store_, kShard, kShards);
+  SampleShard behind_target(&old_store_, kShard, kShards);
+  Ship(&old_, Depart(&old_), &old_);
+  const ParcelRef last = Depart(&old_);
+  Ship(&old_, last, &old_);
+
+  Depart(&behind_source);
+  const ParcelRef same_id = Depart(&behind_source);
+  ASSERT_EQ(same_id.job, last.job);
+  Ship(&behind_source, same_id, &old_);
+  EXPECT_EQ(OutboxOf(&behind_source).load().jobs, 2u);
+  Ship(&behind_source, same_id, &old_);
+  EXPECT_EQ(OutboxOf(&behind_source).load().jobs, 1u);
+
+  Ship(&old_, Depart(&old_), &behind_target);
+  EXPECT_EQ(OutboxOf(&old_).load().jobs, 0u);
+}
+
+TEST_F(Restore, AuditNoticesABatchWithoutItsJobs) {
+  old_.Apply(RaiseLevelCommand{kLevelOfOutbox});
+  old_.Enqueue("q", {"job"});
+  ASSERT_TRUE(old_.Flush().ok());
+  for (const uint64_t pending : {0, 1}) {
+    const BatchRow row = {.queue = "q", .name = "rows", .counts = {.total = pending}};
+    StateBatch batch;
+    batch.Put(Table::kMeta, SmallRowKeyBytes(kShard, BatchKey{BatchId(1)}), EncodeSmallRow(row));
+    ASSERT_TRUE(old_store_.Flush(batch).ok());
+    EXPECT_EQ(absl::IsDataLoss(Audit(old_store_).status()), pending > 0);
   }
 }
 
