@@ -60,7 +60,7 @@ class Traffic(Case):
     def pass_on(self, server, stop):
         """Sends jobs around the ring until it is stopped."""
         while not stop.is_set():
-            for queue, later in zip(self.RING, self.RING[1:] + self.RING[:1]):
+            for queue, later in zip(self.RING, self.RING[1:] + self.RING[:1], strict=True):
                 try:
                     for job in server.reserve(queue, 10):
                         server.call("Complete", lease=job.lease,
@@ -143,7 +143,8 @@ class Stuck(Case):
         lab, old = self.lab, self.lab.start("old", "--shards", "3").wait_ready()
         self.block(old)
         backup = lab.back_up(old, "backup")
-        self.assertEqual([backup[key] for key in ("queue_count", "jobs", "on_their_way")], [2, 1, 4])
+        self.assertEqual([backup[key] for key in ("queue_count", "jobs", "on_their_way")],
+                         [2, 1, 4])
         self.assertEqual(lab.ask("backup", "verify", "backup"), backup)
         shown = lab.ask("backup", "show", "backup", "--queues")["queues"]
         self.assertEqual([(queue["name"], queue.get("on_their_way")) for queue in shown],
