@@ -97,6 +97,12 @@ absl::Status QueueCatalog::OnQueue(const QueueRecord& queue) {
   return absl::OkStatus();
 }
 
+absl::Status QueueCatalog::OnBatch(BatchId, const BatchRow& batch) {
+  // A batch without jobs can outlast its idle queue.
+  if (batch.state != BatchState::kFinished) queues_.try_emplace(batch.queue);
+  return absl::OkStatus();
+}
+
 bool QueueCatalog::Has(const std::string& name) const {
   return queues_.contains(name) || ByTarget().contains(name);
 }

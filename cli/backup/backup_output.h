@@ -30,6 +30,7 @@ std::string BackupText(const backup::v1::Header& header, const backup::v1::Trail
 class QueueCatalog final : public OutboxCensus {
  public:
   absl::Status OnQueue(const QueueRecord& queue) override;
+  absl::Status OnBatch(BatchId id, const BatchRow& batch) override;
 
   bool Has(const std::string& name) const;
   nlohmann::json Json() const;
