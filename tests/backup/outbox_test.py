@@ -109,7 +109,7 @@ class Traffic(Case):
 
 
 class Stuck(Case):
-    # Behind the queue's own job. The move takes its jobs by priority, so not in order of their ids.
+    # Behind the queue's own job. The letter has the lowest id, but leaves after the moved jobs.
     ARRIVALS = [b"own", b"first", b"second", b"letter", b"follow-up"]
 
     def block(self, server):
@@ -118,12 +118,15 @@ class Stuck(Case):
         server.call("UpdateQueue", queue={"name": "source", "dead_letter_queue": "full",
                                           "retry_policy": {"max_attempts": 1}})
         server.enqueue("full", {"body": b"own"})
-        server.enqueue("source", {"body": b"second", "priority": 2, "dedup_key": "key"},
-                       {"body": b"first", "priority": 1, "attributes": {"a": "b"}, "group": "g"})
+        lease = {"seconds": 3600}
+        server.enqueue("source", {"body": b"letter", "lease": lease},
+                       {"body": b"step", "lease": lease})
+        letter, step = server.reserve("source", 2)
+        server.enqueue("source",
+                       {"body": b"first", "priority": 1, "attributes": {"a": "b"}, "group": "g"},
+                       {"body": b"second", "priority": 2, "dedup_key": "key"})
         self.move(server, "source", "full")
         wait_until(lambda: not bodies(server, "source"))
-        server.enqueue("source", {"body": b"letter"}, {"body": b"step"})
-        letter, step = server.reserve("source", 2)
         server.call("Release", leases=[letter.lease], mode=v1.RELEASE_MODE_FAIL)
         server.call("Complete", lease=step.lease,
                     follow_ups=[follow_up("full", b"follow-up", priority=7)])
@@ -233,6 +236,21 @@ class Batches(Case):
         self.expect_batches(new)
         self.assertEqual(self.restore(new, "backup", "rows"),
                          ("0 restored, 7 restored before, 0 still there, 0 expired\n", ""))
+
+    def test_jobs_on_their_way_join_their_batch(self):
+        old = self.lab.start("old", "--shards", "2").wait_ready()
+        self.add(old, "tree", b"root", close=True)
+        old.call("UpdateQueue", queue={"name": "rows", "max_jobs": 1})
+        old.call("Complete", lease=old.reserve("rows", 1)[0].lease,
+                 follow_ups=[{**follow_up("rows", body), "join_batch": True}
+                             for body in (b"1", b"2", b"3")])
+        self.assertEqual(self.lab.back_up(old, "backup")["on_their_way"], 2)
+        new = self.lab.start("new", "--shards", "1").wait_ready()
+        new.call("UpdateQueue", queue={"name": "rows", "max_jobs": 100})
+        self.restore(new, "backup", "rows")
+        self.assertEqual(bodies(new, "rows"), [b"1", b"2", b"3"])
+        batch = new.call("GetBatch", queue="rows", name="tree")
+        self.assertEqual((batch.state, batch.pending), (v1.BATCH_STATE_CLOSED, 3))
 
     def test_batch_that_has_ended_since_is_left_alone(self):
         server = self.source()
