@@ -66,9 +66,14 @@ void CheckSeed(uint64_t seed) {
   NameRun(name);
   Prng prng(seed);
   const Expiring expiring = prng.Chance(1, 4) ? Expiring::kPromptly : Expiring::kLazily;
-  const CommandStream stream = RandomStream(seed + 1'000'000, kCommands, expiring);
+  const uint64_t stream_seed = seed + 1'000'000;
+  const CommandStream stream = RandomStream(stream_seed, kCommands, expiring);
   std::vector<MachineDriver::Options> variants = {Yardstick(), Smallest(1 + seed % 2)};
   for (int i = 0; i < 3; ++i) variants.push_back(Drawn(&prng));
+  for (MachineDriver::Options& variant : variants) {
+    variant.machine.shard = ShardOfStream(stream_seed).shard;
+    variant.machine.shards = ShardOfStream(stream_seed).shards;
+  }
   const auto differs = [&variants](const CommandStream& part) {
     return CompareMachines(part, variants).has_value();
   };

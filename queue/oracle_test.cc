@@ -20,8 +20,7 @@ constexpr size_t kCommands = 2000;
 MachineDriver::Options DriverOptions(uint64_t seed) {
   Prng prng(seed);
   MachineDriver::Options options;
-  options.machine.shard = ShardId(1);
-  options.machine.shards = 4;
+  options.machine = ShardOfStream(seed);
   options.seed = seed;
   if (prng.Chance(1, 3)) return options;
   options.machine.window_jobs_max = prng.Between(1, 20);

@@ -19,6 +19,7 @@
 #include "queue/testing/machine_driver.h"
 #include "queue/testing/oracle.h"
 #include "queue/testing/text.h"
+#include "queue/testing/travel_state.h"
 
 namespace holdfast {
 namespace {
@@ -39,6 +40,7 @@ class Subject {
   virtual std::vector<FailureRecord> Failures(JobId id) = 0;
   virtual std::vector<std::string> QueueNames() = 0;
   virtual std::vector<Machine::EndedLease> TakeEndedLeases() = 0;
+  virtual TravelState Travels() = 0;
   // Null if it is an oracle.
   virtual MachineDriver* driver() = 0;
 };
@@ -62,6 +64,7 @@ class OracleSubject final : public Subject {
   std::vector<std::string> QueueNames() override { return oracle_.QueueNames(); }
   std::vector<Machine::EndedLease> TakeEndedLeases() override { return oracle_.TakeEndedLeases(); }
   std::vector<FailureRecord> Failures(JobId id) override { return oracle_.Failures(id); }
+  TravelState Travels() override { return oracle_.travel(); }
   MachineDriver* driver() override { return nullptr; }
 
  private:
@@ -90,6 +93,10 @@ class MachineSubject final : public Subject {
   std::vector<FailureRecord> Failures(JobId id) override {
     driver_.Drain();
     return driver_.store().Failures(id);
+  }
+  TravelState Travels() override {
+    driver_.Drain();
+    return driver_.store().Travels();
   }
   MachineDriver* driver() override { return &driver_; }
 
@@ -160,7 +167,8 @@ class Runner {
     return true;
   }
 
-  // stats QUEUE | job ID | failures ID | jobs QUEUE | queues | ended | wakeups | totals
+  // stats QUEUE | job ID | failures ID | jobs QUEUE | queues | parcels | batches | ended | wakeups
+  // | totals
   bool Query(const std::vector<std::string>& words, std::string* printed) {
     const std::string& verb = words[0];
     if ((verb == "stats" || verb == "jobs") && words.size() == 2) {
@@ -182,6 +190,10 @@ class Runner {
       *printed = FailuresText(subject_->Failures(id));
     } else if (verb == "queues") {
       for (const std::string& name : subject_->QueueNames()) *printed += name + "\n";
+    } else if (verb == "parcels") {
+      *printed = OutboxStateText(subject_->Travels(), Detail::kBrief);
+    } else if (verb == "batches") {
+      *printed = BatchesText(subject_->Travels());
     } else if (verb == "ended") {
       *printed = EndedLeasesText(subject_->TakeEndedLeases());
     } else if (verb == "wakeups" && subject_->driver() != nullptr) {

@@ -18,6 +18,7 @@
 #include "queue/schedule_table.h"
 #include "queue/testing/oracle.h"
 #include "queue/testing/text.h"
+#include "queue/testing/travel_state.h"
 
 namespace holdfast {
 namespace {
@@ -27,6 +28,8 @@ constexpr int kExpiresMax = 1'000'000;
 constexpr uint64_t kDueMax = 8;
 constexpr size_t kCompleteChecksEvery = 40;
 constexpr size_t kGroupChecksEvery = 5;
+constexpr size_t kTravelChecksEvery = 7;
+constexpr uint32_t kExpireAllAtOnce = 10'000;
 constexpr int kShrinkTriesMax = 600;
 
 char run_name[256];
@@ -53,17 +56,19 @@ class OraclePair {
       : driver_(options), oracle_(options.machine.shard, options.machine.shards) {}
 
   // Empty if they agree.
-  std::string Step(const TimedCommand& timed) {
-    const bool expire = std::holds_alternative<ExpireCommand>(timed.command.body);
+  std::string Step(TimedCommand timed) {
+    auto* const expire = std::get_if<ExpireCommand>(&timed.command.body);
+    if (expire != nullptr && oracle_.ExpireOrderShows(timed.now)) expire->max = kExpireAllAtOnce;
     const auto* reserve = std::get_if<ReserveCommand>(&timed.command.body);
     if (reserve != nullptr && MustExpireBefore(*reserve, timed.now)) {
       const std::string wrong = Step({{{}, ExpireCommand{}}, timed.now});
       if (!wrong.empty()) return wrong;
     }
     Oracle::Report report;
+    report.departure_of = [this](JobId id) { return driver_.DepartureOf(id); };
     report.queues_with_groups = QueuesWithGroups();
     const Outcome& outcome = report.outcome = driver_.Apply(timed.command, timed.now);
-    if (expire) {
+    if (expire != nullptr) {
       const std::string wrong = ExpireAll(timed, outcome);
       report.queues_with_groups = QueuesWithGroups();
       oracle_.Apply(timed.command, timed.now, &report);
@@ -137,7 +142,26 @@ class OraclePair {
              TimeText(oracle_.NextJobDeadline());
     }
     if (++complete_expires_ % kGroupChecksEvery == 0) wrong = CompareGroups(now);
+    if (wrong.empty() && complete_expires_ % kTravelChecksEvery == 0) wrong = CompareTravels();
     return wrong.empty() && complete_expires_ % kCompleteChecksEvery == 0 ? CompareJobs() : wrong;
+  }
+
+  std::string CompareTravels() {
+    if (driver_.machine().level() < kLevelOfOutbox) return "";
+    driver_.Drain();
+    const auto text = [](const TravelState& state) {
+      return OutboxStateText(state, Detail::kFull) + BatchesText(state);
+    };
+    std::string wrong = Both("travels", text(oracle_.travel()), text(driver_.store().Travels()));
+    for (const auto& [id, parcel] : oracle_.travel().parcels) {
+      if (wrong.empty()) wrong = CompareFailures(id);
+    }
+    return wrong;
+  }
+
+  std::string CompareFailures(JobId id) {
+    return Both("failures of job " + std::to_string(id.value()), FailuresText(oracle_.Failures(id)),
+                FailuresText(driver_.store().Failures(id)));
   }
 
   std::string CompareGroups(LogTime now) {
@@ -185,6 +209,11 @@ class OraclePair {
     }
     if (totals.queues != oracle_.QueueNames().size()) return "total of queues differs";
     if (totals.garbage_jobs != 0) return "garbage jobs are left";
+    const Outbox::Load load = oracle_.LoadOf({});
+    if (totals.parcels != load.jobs || totals.parcel_bytes != load.bytes ||
+        totals.outbox_traffic != oracle_.travel().outbox.traffic) {
+      return "totals of the outbox differ\n" + CompareTravels();
+    }
     const auto sizes = [](uint64_t requests, uint64_t sessions) {
       return std::to_string(requests) + " requests " + std::to_string(sessions) + " sessions";
     };
@@ -211,9 +240,7 @@ class OraclePair {
       Job found;
       if (!driver_.FindJob(id, &found)) return "job " + std::to_string(id.value()) + " is lost";
       driver_.Drain();
-      const std::string wrong =
-          Both("failures of job " + std::to_string(id.value()), FailuresText(oracle_.Failures(id)),
-               FailuresText(driver_.store().Failures(id)));
+      const std::string wrong = CompareFailures(id);
       if (!wrong.empty()) return wrong;
     }
     return "";

@@ -157,9 +157,17 @@ void MachineDriver::Replay() {
   }
 }
 
+const Job* MachineDriver::FindRow(JobId id) const {
+  return machine_->IsJobKnown(id) ? machine_->FindHotJob(id) : store_.FindJob(id);
+}
+
+LogTime MachineDriver::DepartureOf(JobId id) const {
+  const Job* found = FindRow(id);
+  return found != nullptr && IsParcel(*found) ? found->due : LogTime::Never();
+}
+
 bool MachineDriver::FindJob(JobId id, Job* job) const {
-  const Job* found = machine_->FindHotJob(id);
-  if (found == nullptr && !machine_->IsJobKnown(id)) found = store_.FindJob(id);
+  const Job* found = FindRow(id);
   if (found == nullptr || !machine_->IsAlive(*found)) return false;
   *job = *found;
   return true;

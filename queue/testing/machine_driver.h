@@ -62,6 +62,8 @@ class MachineDriver {
   const MemoryColdStore& store() const { return store_; }
   // The job wherever it is; false if there is none or it has been ended.
   bool FindJob(JobId id, Job* job) const;
+  // Never() unless the job is a parcel.
+  LogTime DepartureOf(JobId id) const;
   // All jobs of a state, hot and cold, in the set's order. Drains, and CHECKs that what the
   // machine shows of the set from memory agrees.
   std::vector<Job> Range(QueueId queue, JobState state);
@@ -80,6 +82,7 @@ class MachineDriver {
   bool OneIn(uint32_t n) { return n != 0 && prng_.Below(n) == 0; }
   void LoadNeeds(const Command& command, LogTime now);
   Outcome ApplyLoaded(const Command& command, LogTime now);
+  const Job* FindRow(JobId id) const;
   void TakeNews();
   void FollowSchedule();
   void FollowRefills();

@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/coding.h"
+#include "queue/outbox.h"
 
 namespace holdfast {
 namespace {
@@ -220,6 +221,37 @@ std::map<GroupId, GroupRecord> MemoryColdStore::Groups() const {
     }
   }
   return latest;
+}
+
+TravelState MemoryColdStore::Travels() const {
+  Layer latest;
+  latest.queues.insert(queues_.begin(), queues_.end());
+  latest.rows.insert(rows_.begin(), rows_.end());
+  for (const Layer* layer : {&frozen_, &active_}) {
+    for (const auto& [id, queue] : layer->queues) latest.queues[id] = queue;
+    for (const auto& [bytes, row] : layer->rows) latest.rows[bytes] = row;
+  }
+  TravelState state;
+  for (const auto& [id, queue] : latest.queues) {
+    if (!queue.has_value() || queue->lane.empty()) continue;
+    const LaneEnds ends = ParseLaneName(queue->name).value_or(LaneEnds());
+    state.lanes[id] = {id, std::string(ends.target), std::string(ends.source), *queue->lane};
+  }
+  for (const auto& [bytes, entry] : latest.rows) {
+    const auto& [key, row] = entry;
+    if (!row.has_value()) continue;
+    if (const auto* channel = std::get_if<ChannelKey>(&key)) {
+      state.channels[channel->peer] = std::get<ChannelRow>(*row);
+    } else if (const auto* batch = std::get_if<BatchKey>(&key)) {
+      state.batches[batch->batch] = std::get<BatchRow>(*row);
+    } else if (std::holds_alternative<OutboxKey>(key)) {
+      state.outbox = std::get<OutboxRow>(*row);
+    }
+  }
+  for (const Job& job : Jobs()) {
+    if (IsParcel(job)) state.parcels[job.id] = job;
+  }
+  return state;
 }
 
 void MemoryColdStore::AddGroup(GroupId id, Loaded* loaded) const {

@@ -20,6 +20,7 @@
 #include "queue/job.h"
 #include "queue/machine.h"
 #include "queue/records.h"
+#include "queue/testing/travel_state.h"
 
 namespace holdfast {
 
@@ -60,6 +61,8 @@ class MemoryColdStore final : public ChangeSink {
   std::map<GroupId, GroupRecord> Groups() const;
   // The latest failure records of a job that may be gone, by number.
   std::vector<FailureRecord> Failures(JobId id) const;
+  // From the latest rows.
+  TravelState Travels() const;
   size_t durable_jobs() const { return jobs_.size(); }
   // Jobs and queues changed but not durable, oldest layer and newer one together.
   size_t unflushed_jobs() const { return frozen_.jobs.size() + active_.jobs.size(); }

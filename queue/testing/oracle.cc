@@ -14,39 +14,6 @@ namespace {
 constexpr LogDuration kDay = LogDuration::Seconds(86'400);
 constexpr uint32_t kUrgentBelow = 1024;
 
-Outcome Just(OutcomeCode code) {
-  Outcome outcome;
-  outcome.code = code;
-  return outcome;
-}
-
-// The code of the whole follows from the codes of its items.
-Outcome Summed(Outcome outcome) {
-  for (const ItemOutcome& item : outcome.items) {
-    if (item.code != outcome.items[0].code) {
-      outcome.code = OutcomeCode::kPartial;
-      return outcome;
-    }
-    outcome.code = item.code;
-  }
-  return outcome;
-}
-
-ItemOutcome Refused(JobId job, OutcomeCode code) {
-  ItemOutcome item;
-  item.code = code;
-  item.job = job;
-  return item;
-}
-
-ItemOutcome Done(const Job& job) {
-  ItemOutcome item;
-  item.job = job.id;
-  item.state = job.state;
-  if (job.state == JobState::kDelayed || job.state == JobState::kReserved) item.due = job.due;
-  return item;
-}
-
 // min(backoff_max, backoff_min * multiplier^(n-1)) for the n-th failure.
 LogDuration Backoff(const RetryPolicy& retry, uint32_t n) {
   LogDuration most = kDay;
@@ -65,6 +32,40 @@ bool IsInvalid(const RetryPolicy& retry) {
 }
 
 }  // namespace
+
+// --- Outcomes.
+
+Outcome Oracle::Just(OutcomeCode code) {
+  Outcome outcome;
+  outcome.code = code;
+  return outcome;
+}
+
+Outcome Oracle::Summed(Outcome outcome) {
+  for (const ItemOutcome& item : outcome.items) {
+    if (item.code != outcome.items[0].code) {
+      outcome.code = OutcomeCode::kPartial;
+      return outcome;
+    }
+    outcome.code = item.code;
+  }
+  return outcome;
+}
+
+ItemOutcome Oracle::Refused(JobId job, OutcomeCode code) {
+  ItemOutcome item;
+  item.code = code;
+  item.job = job;
+  return item;
+}
+
+ItemOutcome Oracle::Done(const Job& job) {
+  ItemOutcome item;
+  item.job = job.id;
+  item.state = job.state;
+  if (job.state == JobState::kDelayed || job.state == JobState::kReserved) item.due = job.due;
+  return item;
+}
 
 // --- Looking things up.
 
@@ -198,6 +199,8 @@ void Oracle::BuryJob(Job* job, BuriedReason reason) {
   ++job->buries;
   QueueOf(*job)->total_buried += level_ >= FeatureLevel(5);
   FreeKey(job);
+  LeaveBatch(job, MemberEnd::kFailed);
+  if (reason != BuriedReason::kByWorker) given_up_.push_back(job->id);
 }
 
 void Oracle::Fail(Job* job, const std::optional<LogDuration>& delay) {
@@ -248,7 +251,8 @@ void Oracle::KickJob(Job* job) {
   MakeReadyOrDelayed(job, LogDuration());
 }
 
-void Oracle::Remove(JobId id) {
+void Oracle::Remove(JobId id, MemberEnd end) {
+  LeaveBatch(Find(id), end);
   ++QueueOf(jobs_.at(id))->total_deleted;
   FreeKey(Find(id));
   jobs_.erase(id);
@@ -283,7 +287,8 @@ Grant Oracle::Lease(Job* job, const Holder& holder, LogDuration lease) {
   job->charged = charged ? now_ : LogTime();
   Refill(QueueOf(*job));
   QueueOf(*job)->bucket.level -= QueueOf(*job)->options.max_rate.period.micros();
-  return Grant{*job, QueueOf(*job)->name};
+  const BatchRow* const batch = FindBatch(job->batch);
+  return Grant{*job, QueueOf(*job)->name, batch == nullptr ? "" : batch->name};
 }
 
 // --- Applying.
@@ -296,6 +301,8 @@ Outcome Oracle::Apply(const Command& command, LogTime now, const Report* report)
   const std::vector<JobId> ready_before = ReadyJobs();
   const std::set<QueueId> open_before = OpenQueues();
   Outcome outcome = ApplyOnce(command);
+  SendLetters();
+  EndBatches();
   UpdateIdle();
   auto visited = GroupModel::Visited::kChanged;
   if (std::holds_alternative<PurgeQueueCommand>(command.body)) visited = GroupModel::Visited::kNone;
@@ -307,111 +314,7 @@ Outcome Oracle::Apply(const Command& command, LogTime now, const Report* report)
 }
 
 Outcome Oracle::Execute(const CommandBody& body) {
-  const auto execute = [this](const auto& command) {
-    if constexpr (requires { this->Do(command); }) {
-      return this->Do(command);
-    } else {
-      return Just(OutcomeCode::kInvalidArgument);
-    }
-  };
-  return std::visit(execute, body);
-}
-
-ItemOutcome Oracle::EnqueueOne(const JobSpec& spec, QueueRecord* queue) {
-  const LogDuration none;
-  if (spec.delay < none || spec.lease < none || spec.ttl < none ||
-      spec.dedup_key.size() > kDedupKeyBytesMax || spec.dedup_window < none ||
-      spec.group.size() > 128 || spec.dedup_window > kDedupWindowMax ||
-      (spec.past.has_value() && spec.past->delay < none)) {
-    return Refused(JobId(), OutcomeCode::kInvalidArgument);
-  }
-  const Job* replaced = nullptr;
-  if (const auto repeat = Repeat(spec, queue->id, &replaced)) return *repeat;
-  QueueRecord scanned;
-  CHECK(FindQueue(queue->name, &scanned));
-  const QueueOptions& options = queue->options;
-  if (replaced != nullptr) {
-    scanned.bytes -= replaced->payload_size_bytes;
-    for (const FailureRecord& old : Failures(replaced->id)) scanned.bytes -= old.text().bytes();
-  } else if (options.max_jobs != 0 && CountAll(queue->id) >= options.max_jobs) {
-    return Refused(JobId(), OutcomeCode::kQueueFullJobs);
-  }
-  if (options.max_bytes != 0 && scanned.bytes + spec.payload_size_bytes > options.max_bytes) {
-    return Refused(JobId(), OutcomeCode::kQueueFullBytes);
-  }
-  Job job;
-  job.id = JobId(next_sequence_ * shards_ + shard_.value());
-  if (spec.past.has_value() && spec.past->id > JobId()) {
-    if (spec.past->id < job.id || spec.past->id >= JobId(kJobIdEnd) ||
-        (spec.past->id.value() - job.id.value()) % shards_ != 0) {
-      return Refused(JobId(), OutcomeCode::kInvalidArgument);
-    }
-    job.id = spec.past->id;
-  }
-  next_sequence_ = job.id.value() / shards_ + 1;
-  const bool replaces = replaced != nullptr;
-  if (replaces) Remove(replaced->id);
-  ItemOutcome item = Done(AddJob(job.id, spec, queue));
-  item.replaced = replaces;
-  return item;
-}
-
-const Job& Oracle::AddJob(JobId id, const JobSpec& spec, QueueRecord* queue) {
-  const LogDuration none;
-  const QueueOptions& options = queue->options;
-  Job& job = jobs_[id];
-  job.id = id;
-  job.queue = queue->id;
-  job.priority = spec.priority;
-  JoinGroup(spec.group, &job);
-  job.created = now_;
-  const LogDuration ttl = spec.ttl > none ? spec.ttl : options.ttl;
-  job.expires = ttl > none ? now_ + ttl : LogTime::Never();
-  job.lease = spec.lease > none ? spec.lease : options.default_lease;
-  job.delay = spec.delay;
-  job.payload_size_bytes = spec.payload_size_bytes;
-  job.payload_digest = spec.payload_digest;
-  if (spec.past.has_value()) {
-    const JobPast& past = *spec.past;
-    if (past.created < now_) job.created = past.created;
-    job.delay = past.delay;
-    std::tie(job.reserves, job.timeouts, job.releases, job.buries, job.kicks) =
-        std::tie(past.reserves, past.timeouts, past.releases, past.buries, past.kicks);
-  }
-  if (spec.buried) {
-    BuryJob(&job, BuriedReason::kByWorker);
-    --job.buries;
-    queue->total_buried -= level_ >= FeatureLevel(5);
-  } else {
-    MakeReadyOrDelayed(&job, spec.delay);
-  }
-  ++queue->total_enqueued;
-  if (spec.dedup_key.empty()) return job;
-  const auto dedup_key = std::pair(queue->id, std::string(spec.dedup_key));
-  if (dedups_.contains(dedup_key) && dedups_[dedup_key].expires == LogTime::Never()) {
-    SpendKey(Find(dedups_[dedup_key].job));
-  }
-  dedups_.erase(dedup_key);
-  if (spec.dedup_scope == DedupScope::kWindow) {
-    dedups_[dedup_key] = {
-        queue->id, dedup_key.second, job.id,
-        now_ + (spec.dedup_window > none ? spec.dedup_window : options.dedup_window)};
-  } else if (!spec.buried) {
-    job.key_scope = spec.dedup_scope;
-    dedups_[dedup_key] = {queue->id, dedup_key.second, job.id, LogTime::Never()};
-  }
-  return job;
-}
-
-Outcome Oracle::Do(const EnqueueCommand& command) {
-  if (!IsValidQueueName(command.queue) || command.jobs.size() > kItemsPerCommandMax) {
-    return Just(OutcomeCode::kInvalidArgument);
-  }
-  QueueRecord* queue = QueueOrNew(command.queue);
-  if (queue == nullptr) return Just(OutcomeCode::kTooManyQueues);
-  Outcome outcome;
-  for (const JobSpec& spec : command.jobs) outcome.items.push_back(EnqueueOne(spec, queue));
-  return Summed(std::move(outcome));
+  return std::visit([this](const auto& command) { return Do(command); }, body);
 }
 
 bool Oracle::ExceedsReserveBytes(const Outcome& so_far, const Job& next) const {
@@ -474,7 +377,7 @@ Outcome Oracle::Do(const DeleteCommand& command) {
     OutcomeCode why;
     if (const Job* job = Leased(lease, &why); job != nullptr) {
       Settled(*job);
-      Remove(lease.job);
+      Remove(lease.job, MemberEnd::kDone);
     }
     outcome.items.push_back(Refused(lease.job, why));
   }
@@ -492,7 +395,7 @@ Outcome Oracle::Do(const DeleteJobCommand& command) {
       code = OutcomeCode::kReserved;
     } else {
       if (job->state == JobState::kReserved) EndLease(*job, Machine::EndedLease::Why::kDeleted);
-      Remove(id);
+      Remove(id, MemberEnd::kCancelled);
     }
     outcome.items.push_back(Refused(id, code));
   }
@@ -650,7 +553,8 @@ Outcome Oracle::Do(const PurgeQueueCommand& command) {
     if ((command.states >> state & 1) == 0) continue;
     for (const Job& job : Range(queue->id, static_cast<JobState>(state))) {
       if (job.state == JobState::kReserved) EndLease(job, Machine::EndedLease::Why::kPurged);
-      Remove(job.id);
+      NotePurgedMember(Find(job.id));
+      Remove(job.id, MemberEnd::kCancelled);
       ++outcome.count;
     }
   }
@@ -670,8 +574,11 @@ Outcome Oracle::Do(const PutQueueOptionsCommand& command) {
   const bool bad_rate =
       ((fields & kFieldMaxRate) && !put.max_rate.valid()) ||
       ((fields & kFieldOf<&QueueOptions::group_max_rate>)&&!put.group_max_rate.valid());
-  if (!IsValidQueueName(command.queue) || bad_lease || bad_rate || bad_retry || bad_ttl ||
-      bad_window) {
+  constexpr uint32_t kFieldDeadLetters = kFieldOf<&QueueOptions::dead_letter_queue>;
+  const bool bad_target = (fields & kFieldDeadLetters) && !put.dead_letter_queue.empty() &&
+                          !IsValidQueueName(put.dead_letter_queue);
+  if (!IsValidQueueName(command.queue) || bad_target || bad_lease || bad_rate || bad_retry ||
+      bad_ttl || bad_window) {
     return Just(OutcomeCode::kInvalidArgument);
   }
   QueueRecord* queue = QueueOrNew(command.queue);
@@ -687,7 +594,7 @@ Outcome Oracle::Do(const PutQueueOptionsCommand& command) {
   if (fields & kFieldDedupWindow) options.dedup_window = put.dedup_window;
   if (fields & kFieldMaxRate) PutRate(put.max_rate, queue);
   if (fields & kFieldAlertAge) options.alert_age = put.alert_age;
-  ForEachOption(fields & kGroupOptionFields,
+  ForEachOption(fields & kLaterOptionFields,
                 [&](const auto& option) { *option.In(&options) = option.Of(put); });
   queue->has_options = true;
   return Outcome();
@@ -701,6 +608,8 @@ Outcome Oracle::Do(const DeleteQueueCommand& command) {
   const QueueId id = Queue(command.queue)->id;
   std::erase_if(dedups_, [id](const auto& entry) { return entry.first.first == id; });
   std::erase_if(schedules_, [&](const auto& entry) { return entry.first.queue == command.queue; });
+  std::erase_if(travel_.batches,
+                [&](const auto& entry) { return entry.second.queue == command.queue; });
   queues_.erase(queues_.find(command.queue));
   return outcome;
 }
@@ -790,6 +699,13 @@ Outcome Oracle::Do(const PutDefaultRetryCommand& command) {
 // --- Time.
 
 Outcome Oracle::Do(const ExpireCommand&) {
+  // A cancel finds the jobs as time and closed holders have left them.
+  for (const auto& [name, queue] : queues_) {
+    while (ExpireJobs(&queue) || ExpireTtls(&queue)) {
+    }
+  }
+  ExpireJobs(nullptr);
+  CollectMembers();
   while (ExpireJobs(nullptr) || ExpireTtls(nullptr)) {
   }
   ExpireRest();

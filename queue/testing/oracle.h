@@ -11,6 +11,7 @@
 #ifndef HOLDFAST_QUEUE_TESTING_ORACLE_H_
 #define HOLDFAST_QUEUE_TESTING_ORACLE_H_
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -23,9 +24,11 @@
 #include "queue/command.h"
 #include "queue/job.h"
 #include "queue/machine.h"
+#include "queue/outbox.h"
 #include "queue/outcome.h"
 #include "queue/records.h"
 #include "queue/testing/group_model.h"
+#include "queue/testing/travel_state.h"
 
 namespace holdfast {
 
@@ -41,6 +44,8 @@ class Oracle {
   struct Report {
     Outcome outcome;
     std::set<std::string, std::less<>> queues_with_groups;  // before a reserve, after an expire
+    // The order of one command's dead letters is open too. Never() unless the job is a parcel.
+    std::function<LogTime(JobId)> departure_of;
   };
   Outcome Apply(const Command& command, LogTime now, const Report* report = nullptr);
   const std::string& broken_rule() const { return broken_rule_; }
@@ -61,6 +66,13 @@ class Oracle {
   const GroupModel* FindGroups(QueueId queue) const;
   const std::map<ScheduleKey, ScheduleRow>& schedules() const { return schedules_; }
   const std::map<std::string, CatalogRow, std::less<>>& catalog() const { return catalog_; }
+  const TravelState& travel() const { return travel_; }
+  ChannelRow Channel(ShardId peer) const;
+  // The parcels for one queue, or all if `target` is empty.
+  Outbox::Load LoadOf(std::string_view target) const;
+  ShardId shard() const { return shard_; }
+  uint32_t shards() const { return shards_; }
+  LogTime now() const { return now_; }
   size_t requests() const { return requests_.size(); }
   size_t sessions() const { return sessions_.size(); }
 
@@ -71,7 +83,10 @@ class Oracle {
   // At least how many jobs and dedup entries of the command's queues are due at `now`. A machine's
   // reserve ends them first, but not without bound; this oracle's ends them all.
   uint64_t DueFor(const ReserveCommand& command, LogTime now) const;
-  // When the next job or pause changes by time alone; Never() if none does.
+  // True if the result of expiring depends on how the work is split into commands: a cancel races
+  // with time, and the end of an empty lane races with its next letter. This oracle does not split.
+  bool ExpireOrderShows(LogTime now) const;
+  // When the next job, batch or pause changes by time alone; Never() if none does.
   LogTime NextJobDeadline() const;
 
  private:
@@ -87,6 +102,18 @@ class Oracle {
     Outcome outcome;
     std::optional<Share> share;
   };
+  // Its batch waits for it until it is collected.
+  struct PurgedMember {
+    Job job = {};
+    DedupRecord key = {};
+  };
+
+  static Outcome Just(OutcomeCode code);
+  // The code of the whole follows from the codes of its items.
+  static Outcome Summed(Outcome outcome);
+  static ItemOutcome Refused(JobId job, OutcomeCode code);
+  static ItemOutcome Done(const Job& job);
+  static bool IsWellFormed(const JobSpec& spec);
 
   Outcome ApplyOnce(const Command& command);
   Outcome ApplySession(const Command& command);
@@ -123,6 +150,39 @@ class Oracle {
   Outcome Do(const PutScheduleCommand& command);
   Outcome Do(const DeleteScheduleCommand& command);
   Outcome Do(const TickCommand& command);
+  Outcome Do(const CompleteCommand& command);
+  Outcome Do(const MoveCommand& command);
+  Outcome Do(const DeliverCommand& command);
+  Outcome Do(const AcknowledgeCommand& command);
+  Outcome Do(const PutOutboxCommand& command);
+  Outcome Do(const CancelBatchCommand& command);
+  Outcome Do(const FinishBatchCommand& command);
+
+  bool OutboxHasRoom(std::string_view target) const;
+  bool IsLaneEmpty(QueueId lane) const;
+  bool HasLingered(const TravelState::Lane& lane, LogTime now) const;
+  void AddParcel(Job parcel, const LaneEnds& ends);
+  void Depart(JobId id, std::string_view target, Travel travel);
+  void SendLetters();
+  static bool CanTravel(const AddressedJob& job);
+  OutcomeCode JudgeFollowUps(const std::vector<AddressedJob>& jobs) const;
+  // In both, `batch` exists or is 0.
+  ItemOutcome Arrive(const AddressedJob& job, BatchId batch);
+  ItemOutcome FollowUp(const AddressedJob& job, std::string_view source, BatchId batch);
+  OutcomeCode Receive(const Arrival& arrival, ShardId from);
+
+  BatchId BatchNamed(std::string_view queue, std::string_view name) const;
+  BatchRow* FindBatch(BatchId id);
+  bool IsForgotten(const BatchRow& batch) const;
+  Outcome EnqueueInBatch(const EnqueueCommand& command, const BatchChange& change);
+  // Adds the job that an enqueue has made, if any.
+  void JoinBatch(BatchId batch, const ItemOutcome& item);
+  void LeaveBatch(Job* job, MemberEnd end);
+  void NotePurgedMember(Job* job);
+  void CollectPurgedOwner(const JobSpec& spec, QueueId queue);
+  // Ends the members that were purged or cancelled.
+  void CollectMembers();
+  void EndBatches();
 
   // Brings the bucket's level up to now.
   void Refill(QueueRecord* queue) const;
@@ -177,7 +237,7 @@ class Oracle {
   void Return(Job* job);
   void BuryJob(Job* job, BuriedReason reason);
   void KickJob(Job* job);
-  void Remove(JobId id);
+  void Remove(JobId id, MemberEnd end);
   void EndLease(const Job& job, Machine::EndedLease::Why why);
   void Settled(const Job& job);
   // One step that time or a closed holder makes of a job; false if there is none.
@@ -227,6 +287,9 @@ class Oracle {
   std::map<SessionId, Session> sessions_;
   std::map<std::string, GroupId, std::less<>> group_ids_;
   std::map<QueueId, GroupModel> groups_;
+  TravelState travel_;
+  std::vector<PurgedMember> purged_members_;
+  std::vector<JobId> given_up_;     // buried by this command, and not by their workers
   const Report* report_ = nullptr;  // of the current command
   std::string broken_rule_;
   std::set<QueueId> resumed_;  // by this command, their pauses being over

@@ -84,6 +84,7 @@ std::optional<Oracle::Share> Oracle::ShareOf(const CommandBody& body) {
   const auto look = [&](const auto& command) {
     if constexpr (requires { command.queue; }) queue = command.queue;
     if constexpr (requires { JobId(command.job); }) id = command.job;
+    if constexpr (requires { command.held; }) id = command.held.job;
     if constexpr (requires { command.queues; }) {
       if (!command.queues.empty()) queue = command.queues[0];
     }

@@ -57,7 +57,7 @@ void Oracle::ExpireTtl(Job* job) {
   if (QueueOf(*job)->options.on_expiry == ExpiryAction::kBury) {
     BuryJob(job, BuriedReason::kExpired);
   } else {
-    Remove(job->id);
+    Remove(job->id, MemberEnd::kFailed);
   }
 }
 
@@ -133,6 +133,9 @@ void Oracle::ExpireRest() {
   std::erase_if(dedups_, [now](const auto& entry) { return entry.second.expires <= now; });
   std::erase_if(requests_, [now](const auto& entry) { return entry.second.expires <= now; });
   ForgetSessions();
+  std::erase_if(travel_.batches, [this](const auto& entry) { return IsForgotten(entry.second); });
+  std::erase_if(travel_.lanes,
+                [this](const auto& entry) { return HasLingered(entry.second, now_); });
   for (auto& [name, queue] : queues_) {
     EndPause(&queue);
   }
@@ -164,6 +167,9 @@ LogTime Oracle::NextJobDeadline() const {
   for (const auto& [name, queue] : queues_) {
     if (queue.paused_until != LogTime()) next = std::min(next, queue.paused_until);
     if (queue.held_until != LogTime()) next = std::min(next, queue.held_until);
+  }
+  for (const auto& [id, batch] : travel_.batches) {
+    if (batch.state == BatchState::kFinished) next = std::min(next, batch.ended + batch.keep);
   }
   return next;
 }

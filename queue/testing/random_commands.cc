@@ -8,6 +8,7 @@
 #include "base/prng.h"
 #include "queue/testing/option_examples.h"
 #include "queue/testing/oracle.h"
+#include "queue/testing/random_travel.h"
 #include "queue/testing/text.h"
 
 namespace holdfast {
@@ -52,7 +53,16 @@ constexpr int kDraining[kKinds] = {60, 400, 60, 350, 60, 40, 20, 10, 10, 40, 40,
 class Generator {
  public:
   Generator(uint64_t seed, Expiring expiring)
-      : prng_(seed), expiring_(expiring), oracle_(ShardId(1), 4), now_(kTestOrigin) {
+      : prng_(seed),
+        expiring_(expiring),
+        oracle_(ShardOfStream(seed).shard, ShardOfStream(seed).shards),
+        travel_(&prng_, &oracle_,
+                {.queue = [this] { return QueueName(); },
+                 .spec = [this] { return Spec(); },
+                 .id = [this] { return DrawId(); },
+                 .lease = [this] { return DrawLease(); },
+                 .failure = [this] { return Failure(); }}),
+        now_(kTestOrigin) {
     queues_ = 1 + prng_.Below(6);
     holders_ = 1 + prng_.Below(4);
     calm_ = prng_.Chance(1, 2);
@@ -64,19 +74,22 @@ class Generator {
     if (seed % 2 == 0) groups_ = prng_.Chance(1, 2) ? prng_.Between(1, 5) : prng_.Between(6, 60);
     if (groups_ > 0) queues_ = 1 + prng_.Below(3);
     few_priorities_ = groups_ > 0 && prng_.Chance(2, 3);
+    // So do those in which jobs travel: half of each kind.
+    travels_ = seed % 4 < 2;
   }
 
   CommandStream Run(size_t length) {
     Emit({{}, PutSettings()});
+    const bool upgrades_early = groups_ > 0 || travels_;
     for (size_t i = 0; i < length; ++i) {
       if (i % 250 == 0) NextPhase();
       StepTime();
-      if (i == (groups_ > 0 ? length / 20 : length / 2)) {
+      if (i == (upgrades_early ? length / 20 : length / 2)) {
         Emit({{}, RaiseLevelCommand{FeatureLevel(kNewestLevel.value() - 1), Retry()}});
         Emit({{}, MarkStateCommand{}});
         upgraded_ = true;
       }
-      if (i == (groups_ > 0 ? length / 10 : length * 2 / 3)) {
+      if (i == (upgrades_early ? length / 10 : length * 2 / 3)) {
         Emit({{}, RaiseLevelCommand{kNewestLevel}});
         newest_ = true;
       }
@@ -162,6 +175,7 @@ class Generator {
   bool Newer(uint64_t n) { return upgraded_ && prng_.Chance(1, n); }
 
   bool UsesGroups() const { return newest_ && groups_ > 0; }
+  bool UsesTravel() const { return newest_ && travels_; }
   // Some groups are much busier than others.
   std::string_view GroupName() {
     if (!UsesGroups() || prng_.Chance(1, 5)) return {};
@@ -236,6 +250,7 @@ class Generator {
   }
 
   CommandBody Body() {
+    if (UsesTravel() && prng_.Chance(1, 3)) return travel_.Draw();
     if (Newer(15)) return ScheduleCommand();
     if (Newer(60)) return PutCatalog();
     const Kind kind = DrawKind();
@@ -304,28 +319,29 @@ class Generator {
   }
 
   CommandBody Enqueue() {
-    static constexpr std::string_view kKeys[] = {"k1", "k2", "k3", "k4", "k5", "k6"};
     EnqueueCommand enqueue;
     enqueue.queue = QueueName();
-    for (uint64_t n = BatchSize(); n > 0; --n) {
-      JobSpec spec;
-      spec.priority = Priority();
-      spec.group = GroupName();
-      spec.delay = MaybeTicks(60);
-      spec.lease = MaybeTicks(60);
-      spec.ttl = prng_.Chance(1, 6) ? Ticks(200) : LogDuration();
-      if (prng_.Chance(1, 20)) spec.ttl = LogDuration::Max();
-      if (prng_.Chance(1, 6)) spec.dedup_key = kKeys[prng_.Below(6)];
-      if (Newer(3)) MakeUnique(&spec);
-      spec.payload_size_bytes = static_cast<uint32_t>(prng_.Below(100));
-      if (Newer(8)) spec.payload_size_bytes = static_cast<uint32_t>(prng_.Between(1, 4) << 20);
-      spec.payload_digest = prng_.Next();
-      if (prng_.Chance(1, 20)) spec.dedup_window = Ticks(300);
-      spec.buried = prng_.Chance(1, 20);
-      if (prng_.Chance(1, 30)) spec.past = Past();
-      enqueue.jobs.push_back(spec);
-    }
+    for (uint64_t n = BatchSize(); n > 0; --n) enqueue.jobs.push_back(Spec());
     return enqueue;
+  }
+  JobSpec Spec() {
+    static constexpr std::string_view kKeys[] = {"k1", "k2", "k3", "k4", "k5", "k6"};
+    JobSpec spec;
+    spec.priority = Priority();
+    spec.group = GroupName();
+    spec.delay = MaybeTicks(60);
+    spec.lease = MaybeTicks(60);
+    spec.ttl = prng_.Chance(1, 6) ? Ticks(200) : LogDuration();
+    if (prng_.Chance(1, 20)) spec.ttl = LogDuration::Max();
+    if (prng_.Chance(1, 6)) spec.dedup_key = kKeys[prng_.Below(6)];
+    if (Newer(3)) MakeUnique(&spec);
+    spec.payload_size_bytes = static_cast<uint32_t>(prng_.Below(100));
+    if (Newer(8)) spec.payload_size_bytes = static_cast<uint32_t>(prng_.Between(1, 4) << 20);
+    spec.payload_digest = prng_.Next();
+    if (prng_.Chance(1, 20)) spec.dedup_window = Ticks(300);
+    spec.buried = prng_.Chance(1, 20);
+    if (prng_.Chance(1, 30)) spec.past = Past();
+    return spec;
   }
   void MakeUnique(JobSpec* spec) {
     spec->dedup_key = Intern("k" + std::to_string(prng_.Below(prng_.Chance(1, 2) ? 7 : 200)));
@@ -367,7 +383,7 @@ class Generator {
     }
     return put;
   }
-  // Mostly one that the shard, 1 of 4, can take.
+  // Mostly one that the shard can take.
   JobPast Past() {
     JobPast past;
     const uint64_t last = ids_.empty() ? 1 : ids_.back().value();
@@ -462,7 +478,8 @@ class Generator {
                           .burst = static_cast<uint32_t>(prng_.Between(1, 4)),
                           .period = Ticks(200)};
     }
-    put.fields &= ~kFieldOf<&QueueOptions::dead_letter_queue>;
+    if (!UsesTravel()) put.fields &= ~kFieldOf<&QueueOptions::dead_letter_queue>;
+    if (UsesTravel() && prng_.Chance(2, 3)) options.dead_letter_queue = QueueName();
     if (!newest_) put.fields &= ~kGroupOptionFields;
     if (UsesGroups()) DrawGroupOptions(&put);
     return put;
@@ -520,11 +537,13 @@ class Generator {
   Prng prng_;
   const Expiring expiring_;
   Oracle oracle_;
+  RandomTravel travel_;
   LogTime now_;
   uint64_t queues_ = 1;
   uint64_t holders_ = 1;
   uint64_t groups_ = 0;
   bool few_priorities_ = false;
+  bool travels_ = false;
   bool calm_ = false;
   bool upgraded_ = false;  // to the feature level before the newest
   bool newest_ = false;
@@ -543,6 +562,11 @@ class Generator {
 };
 
 }  // namespace
+
+Machine::Options ShardOfStream(uint64_t seed) {
+  const uint32_t shards = 1u << seed % 3;
+  return {.shard = ShardId(1 % shards), .shards = shards};
+}
 
 CommandStream RandomStream(uint64_t seed, size_t length, Expiring expiring) {
   return Generator(seed, expiring).Run(length);

@@ -16,6 +16,7 @@
 
 #include "base/types.h"
 #include "queue/command.h"
+#include "queue/machine.h"
 
 namespace holdfast {
 
@@ -31,6 +32,9 @@ enum class Expiring {
   // Now and then: commands meet jobs whose time is over but that still wait for Expire.
   kLazily,
 };
+
+// The shard for which the streams of a seed are made: one of one, two or four.
+Machine::Options ShardOfStream(uint64_t seed);
 
 // The same arguments give the same stream. `length` counts commands other than prompt Expires.
 CommandStream RandomStream(uint64_t seed, size_t length, Expiring expiring);

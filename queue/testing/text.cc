@@ -62,7 +62,10 @@ void AppendFullJob(std::ostringstream& out, const Job& job) {
   }
 }
 
-bool ShowsState(const CommandBody& body) {
+bool ShowsState(const CommandBody& body, const ItemOutcome& item) {
+  if (const auto* complete = std::get_if<CompleteCommand>(&body)) {
+    return complete->mode != CompleteMode::kDelete || item.job != complete->held.job;
+  }
   return !std::holds_alternative<DeleteCommand>(body) &&
          !std::holds_alternative<DeleteJobCommand>(body) &&
          !std::holds_alternative<MoveCommand>(body);
@@ -94,7 +97,7 @@ void AppendItem(std::ostringstream& out, const CommandBody& body, const ItemOutc
   } else if (item.deduplicated) {
     out << " deduplicated";
     if (item.state_known) out << " " << StateText(item.state);
-  } else if (ShowsState(body)) {
+  } else if (ShowsState(body, item)) {
     out << " " << StateText(item.state);
     if (item.due != LogTime()) out << " " << TimeText(item.due);
     if (item.replaced) out << " replaced";

@@ -1,0 +1,113 @@
+// How the oracle adds jobs.
+
+#include <string>
+#include <tuple>
+#include <utility>
+
+#include "base/check.h"
+#include "queue/testing/oracle.h"
+
+namespace holdfast {
+
+bool Oracle::IsWellFormed(const JobSpec& spec) {
+  const LogDuration none;
+  return spec.delay >= none && spec.lease >= none && spec.ttl >= none &&
+         spec.dedup_key.size() <= kDedupKeyBytesMax && spec.dedup_window >= none &&
+         spec.group.size() <= 128 && spec.dedup_window <= kDedupWindowMax &&
+         (!spec.past.has_value() || spec.past->delay >= none);
+}
+
+ItemOutcome Oracle::EnqueueOne(const JobSpec& spec, QueueRecord* queue) {
+  if (!IsWellFormed(spec)) return Refused(JobId(), OutcomeCode::kInvalidArgument);
+  CollectPurgedOwner(spec, queue->id);
+  const Job* replaced = nullptr;
+  if (const auto repeat = Repeat(spec, queue->id, &replaced)) return *repeat;
+  QueueRecord scanned;
+  CHECK(FindQueue(queue->name, &scanned));
+  const QueueOptions& options = queue->options;
+  if (replaced != nullptr) {
+    scanned.bytes -= replaced->payload_size_bytes;
+    for (const FailureRecord& old : Failures(replaced->id)) scanned.bytes -= old.text().bytes();
+  } else if (options.max_jobs != 0 && CountAll(queue->id) >= options.max_jobs) {
+    return Refused(JobId(), OutcomeCode::kQueueFullJobs);
+  }
+  if (options.max_bytes != 0 && scanned.bytes + spec.payload_size_bytes > options.max_bytes) {
+    return Refused(JobId(), OutcomeCode::kQueueFullBytes);
+  }
+  Job job;
+  job.id = JobId(next_sequence_ * shards_ + shard_.value());
+  if (spec.past.has_value() && spec.past->id > JobId()) {
+    if (spec.past->id < job.id || spec.past->id >= JobId(kJobIdEnd) ||
+        (spec.past->id.value() - job.id.value()) % shards_ != 0) {
+      return Refused(JobId(), OutcomeCode::kInvalidArgument);
+    }
+    job.id = spec.past->id;
+  }
+  next_sequence_ = job.id.value() / shards_ + 1;
+  const bool replaces = replaced != nullptr;
+  if (replaces) Remove(replaced->id, MemberEnd::kCancelled);
+  ItemOutcome item = Done(AddJob(job.id, spec, queue));
+  item.replaced = replaces;
+  return item;
+}
+
+const Job& Oracle::AddJob(JobId id, const JobSpec& spec, QueueRecord* queue) {
+  const LogDuration none;
+  const QueueOptions& options = queue->options;
+  Job& job = jobs_[id];
+  job.id = id;
+  job.queue = queue->id;
+  job.priority = spec.priority;
+  JoinGroup(spec.group, &job);
+  job.created = now_;
+  const LogDuration ttl = spec.ttl > none ? spec.ttl : options.ttl;
+  job.expires = ttl > none ? now_ + ttl : LogTime::Never();
+  job.lease = spec.lease > none ? spec.lease : options.default_lease;
+  job.delay = spec.delay;
+  job.payload_size_bytes = spec.payload_size_bytes;
+  job.payload_digest = spec.payload_digest;
+  if (spec.past.has_value()) {
+    const JobPast& past = *spec.past;
+    if (past.created < now_) job.created = past.created;
+    job.delay = past.delay;
+    std::tie(job.reserves, job.timeouts, job.releases, job.buries, job.kicks) =
+        std::tie(past.reserves, past.timeouts, past.releases, past.buries, past.kicks);
+  }
+  if (spec.buried) {
+    BuryJob(&job, BuriedReason::kByWorker);
+    --job.buries;
+    queue->total_buried -= level_ >= FeatureLevel(5);
+  } else {
+    MakeReadyOrDelayed(&job, spec.delay);
+  }
+  ++queue->total_enqueued;
+  if (spec.dedup_key.empty()) return job;
+  const auto dedup_key = std::pair(queue->id, std::string(spec.dedup_key));
+  if (dedups_.contains(dedup_key) && dedups_[dedup_key].expires == LogTime::Never()) {
+    SpendKey(Find(dedups_[dedup_key].job));
+  }
+  dedups_.erase(dedup_key);
+  if (spec.dedup_scope == DedupScope::kWindow) {
+    dedups_[dedup_key] = {
+        queue->id, dedup_key.second, job.id,
+        now_ + (spec.dedup_window > none ? spec.dedup_window : options.dedup_window)};
+  } else if (!spec.buried) {
+    job.key_scope = spec.dedup_scope;
+    dedups_[dedup_key] = {queue->id, dedup_key.second, job.id, LogTime::Never()};
+  }
+  return job;
+}
+
+Outcome Oracle::Do(const EnqueueCommand& command) {
+  if (!IsValidQueueName(command.queue) || command.jobs.size() > kItemsPerCommandMax) {
+    return Just(OutcomeCode::kInvalidArgument);
+  }
+  if (command.batch.has_value()) return EnqueueInBatch(command, *command.batch);
+  QueueRecord* queue = QueueOrNew(command.queue);
+  if (queue == nullptr) return Just(OutcomeCode::kTooManyQueues);
+  Outcome outcome;
+  for (const JobSpec& spec : command.jobs) outcome.items.push_back(EnqueueOne(spec, queue));
+  return Summed(std::move(outcome));
+}
+
+}  // namespace holdfast

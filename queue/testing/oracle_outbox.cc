@@ -1,0 +1,310 @@
+// The oracle's outbox: moves, dead letters, follow-ups and shipments.
+
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "queue/testing/oracle.h"
+
+namespace holdfast {
+namespace {
+
+// The first record, and the last four.
+bool AreRecordsOfOneJob(const std::vector<FailureRecord>& records) {
+  std::vector<uint32_t> expected;
+  const uint64_t last = records.empty() ? 0 : records.back().number;
+  if (last > 0) expected.push_back(1);
+  for (uint64_t n = std::max<uint64_t>(last, 5) - 3; n <= last; ++n) {
+    expected.push_back(static_cast<uint32_t>(n));
+  }
+  return std::ranges::equal(records, expected, {}, &FailureRecord::number);
+}
+
+}  // namespace
+
+// --- Parcels.
+
+Outbox::Load Oracle::LoadOf(std::string_view target) const {
+  Outbox::Load load;
+  for (const auto& [id, parcel] : travel_.parcels) {
+    if (!target.empty() && travel_.lanes.at(parcel.queue).target != target) continue;
+    ++load.jobs;
+    load.bytes += parcel.payload_size_bytes;
+    for (const FailureRecord& record : Failures(id)) load.bytes += record.text().bytes();
+  }
+  return load;
+}
+
+// A target may take a quarter of the room that the others leave.
+bool Oracle::OutboxHasRoom(std::string_view target) const {
+  const auto fits = [](uint64_t own, uint64_t all, uint64_t most) {
+    const uint64_t others = all - own;
+    return others < most && 4 * own < most - others;
+  };
+  const Outbox::Load own = LoadOf(target);
+  const Outbox::Load all = LoadOf({});
+  return fits(own.jobs, all.jobs, travel_.outbox.jobs_max) &&
+         fits(own.bytes, all.bytes, travel_.outbox.bytes_max);
+}
+
+bool Oracle::IsLaneEmpty(QueueId lane) const {
+  return std::ranges::none_of(travel_.parcels,
+                              [lane](const auto& entry) { return entry.second.queue == lane; });
+}
+
+// The last parcel's arrival has set `waiting_since`.
+bool Oracle::HasLingered(const TravelState::Lane& lane, LogTime now) const {
+  return lane.state.waiting_since + settings_.idle_queue_linger <= now && IsLaneEmpty(lane.id);
+}
+
+bool Oracle::ExpireOrderShows(LogTime now) const {
+  for (const auto& [id, lane] : travel_.lanes) {
+    if (HasLingered(lane, now)) return true;
+  }
+  return std::ranges::any_of(travel_.batches, [](const auto& entry) {
+    return entry.second.cancel_requested && entry.second.counts.pending() > 0;
+  });
+}
+
+void Oracle::AddParcel(Job parcel, const LaneEnds& ends) {
+  parcel.queue = QueueId(next_queue_);
+  for (const auto& [id, lane] : travel_.lanes) {
+    if (lane.target == ends.target && lane.source == ends.source) parcel.queue = id;
+  }
+  if (parcel.queue == QueueId(next_queue_)) {
+    travel_.lanes[parcel.queue] = {QueueId(next_queue_), std::string(ends.target),
+                                   std::string(ends.source)};
+    ++next_queue_;
+  }
+  if (IsLaneEmpty(parcel.queue)) travel_.lanes[parcel.queue].state.waiting_since = now_;
+  LogTime& last = travel_.outbox.last_departure;
+  last = last < now_ ? now_ : last + LogDuration::Micros(1);
+  parcel.state = JobState::kBuried;
+  parcel.due = last;
+  if (parcel.travel != Travel::kLetter) parcel.buried_reason = BuriedReason::kByWorker;
+  travel_.parcels[parcel.id] = parcel;
+}
+
+void Oracle::Depart(JobId id, std::string_view target, Travel travel) {
+  Job parcel = *Find(id);
+  const LaneEnds ends = {target, QueueOf(parcel)->name};
+  std::vector<FailureRecord> failures = Failures(id);
+  Remove(id, MemberEnd::kCancelled);
+  failures_[id] = std::move(failures);
+  parcel.travel = travel;
+  parcel.delay = parcel.state == JobState::kDelayed ? parcel.due - now_ : LogDuration();
+  if (parcel.expires <= now_) parcel.expires = LogTime::Never();
+  parcel.key_scope = DedupScope::kWindow;
+  parcel.group = GroupId();
+  parcel.batch = BatchId();
+  AddParcel(parcel, ends);
+}
+
+// Room only shrinks here. So if the machine has passed over a letter, that one comes last and must
+// find no room.
+void Oracle::SendLetters() {
+  std::vector<JobId> letters = std::exchange(given_up_, {});
+  if (report_ != nullptr && report_->departure_of) {
+    std::ranges::stable_sort(letters, {}, report_->departure_of);
+  }
+  for (const JobId id : letters) {
+    const Job* const job = Find(id);
+    if (job == nullptr || job->state != JobState::kBuried || job->is_letter) continue;
+    const std::string& target = QueueOf(*job)->options.dead_letter_queue;
+    if (!target.empty() && OutboxHasRoom(target)) Depart(id, target, Travel::kLetter);
+  }
+}
+
+Outcome Oracle::Do(const MoveCommand& command) {
+  if (command.state == JobState::kReserved) return Just(OutcomeCode::kInvalidArgument);
+  for (const MoveCommand::Move& move : command.moves) {
+    if (!IsValidQueueName(move.target)) return Just(OutcomeCode::kInvalidArgument);
+  }
+  const QueueRecord* const queue = Queue(command.queue);
+  if (queue == nullptr) return Just(OutcomeCode::kQueueNotFound);
+  Outcome outcome;
+  bool is_full = false;
+  for (const MoveCommand::Move& move : command.moves) {
+    const Job* job = is_full ? nullptr : Find(Scoped(move.job));
+    job = job != nullptr && job->queue == queue->id ? Refreshed(move.job) : nullptr;
+    OutcomeCode code = OutcomeCode::kJobNotFound;
+    if (job != nullptr && job->state == command.state) {
+      code = OutcomeCode::kOk;
+      is_full = !OutboxHasRoom(move.target);
+      if (!is_full) Depart(move.job, move.target, Travel::kMove);
+    }
+    outcome.items.push_back(Refused(move.job, is_full ? OutcomeCode::kOutboxFull : code));
+  }
+  return Summed(std::move(outcome));
+}
+
+// --- Follow-ups.
+
+bool Oracle::CanTravel(const AddressedJob& job) {
+  return IsValidQueueName(job.queue) && IsWellFormed(job.spec) && !job.spec.past.has_value();
+}
+
+OutcomeCode Oracle::JudgeFollowUps(const std::vector<AddressedJob>& jobs) const {
+  if (jobs.size() > 100 || !std::ranges::all_of(jobs, CanTravel)) {
+    return OutcomeCode::kInvalidArgument;
+  }
+  for (const AddressedJob& job : jobs) {
+    if (!OutboxHasRoom(job.queue)) return OutcomeCode::kOutboxFull;
+  }
+  return OutcomeCode::kOk;
+}
+
+ItemOutcome Oracle::Arrive(const AddressedJob& job, BatchId batch) {
+  if (BatchRow* const row = FindBatch(batch); row != nullptr && row->cancel_requested) {
+    ++row->counts.total;
+    ++row->counts.cancelled;
+    ItemOutcome dropped;
+    dropped.deduplicated = true;
+    return dropped;
+  }
+  QueueRecord* const queue = QueueOrNew(job.queue);
+  if (queue == nullptr) return Refused(JobId(), OutcomeCode::kTooManyQueues);
+  const ItemOutcome item = EnqueueOne(job.spec, queue);
+  JoinBatch(batch, item);
+  return item;
+}
+
+ItemOutcome Oracle::FollowUp(const AddressedJob& job, std::string_view source, BatchId batch) {
+  if (ShardOfQueue(job.queue, shards_) == shard_ && LoadOf(job.queue).jobs == 0) {
+    const ItemOutcome item = Arrive(job, batch);
+    if (item.code == OutcomeCode::kOk) return item;
+  }
+  Job parcel;
+  parcel.id = JobId(next_sequence_++ * shards_ + shard_.value());
+  parcel.travel = Travel::kFollowUp;
+  parcel.created = now_;
+  parcel.expires = LogTime::Never();
+  parcel.payload_size_bytes = static_cast<uint32_t>(job.bytes.size());
+  parcel.payload_digest = job.digest;
+  parcel.batch = batch;
+  AddParcel(parcel, {job.queue, source});
+  ItemOutcome item;
+  item.job = parcel.id;
+  item.is_parcel = true;
+  return item;
+}
+
+Outcome Oracle::Do(const CompleteCommand& command) {
+  const OutcomeCode code = JudgeFollowUps(command.follow_ups);
+  if (code == OutcomeCode::kInvalidArgument ||
+      command.delay.value_or(LogDuration()) < LogDuration()) {
+    return Just(OutcomeCode::kInvalidArgument);
+  }
+  const LeaseRefs leases = {command.held};
+  OutcomeCode why = OutcomeCode::kOk;
+  const Job* const held = Leased(command.held, &why);
+  if (held == nullptr) return Do(DeleteCommand{leases});
+  const std::string source = QueueOf(*held)->name;
+  const BatchId batch = held->batch;
+  for (const AddressedJob& job : command.follow_ups) {
+    if (job.joins_batch && batch != BatchId() && job.queue != source) {
+      return Just(OutcomeCode::kInvalidArgument);
+    }
+  }
+  if (code != OutcomeCode::kOk) return Just(code);
+  Outcome outcome;
+  if (command.mode == CompleteMode::kDelete) {
+    outcome = Do(DeleteCommand{leases});
+  } else if (command.mode == CompleteMode::kBury) {
+    outcome = Do(BuryCommand{leases, {}, command.failure});
+  } else {
+    outcome = Do(ReleaseCommand{leases, ReleaseMode::kFail, {}, command.delay, command.failure});
+  }
+  for (const AddressedJob& job : command.follow_ups) {
+    outcome.items.push_back(FollowUp(job, source, job.joins_batch ? batch : BatchId()));
+  }
+  return outcome;
+}
+
+// --- Shipments.
+
+OutcomeCode Oracle::Receive(const Arrival& arrival, ShardId from) {
+  if (!CanTravel(arrival.job) || !AreRecordsOfOneJob(arrival.failures) ||
+      ShardOfQueue(arrival.job.queue, shards_) != shard_) {
+    return OutcomeCode::kInvalidArgument;
+  }
+  const BatchRow* const batch = FindBatch(arrival.batch);
+  const bool is_awaited = from == shard_ && batch != nullptr && batch->arriving > 0 &&
+                          batch->queue == arrival.job.queue;
+  const ItemOutcome item = Arrive(arrival.job, is_awaited ? arrival.batch : BatchId());
+  if (item.code == OutcomeCode::kOk && !item.deduplicated) {
+    Find(item.job)->is_letter = arrival.is_letter;
+    failures_[item.job] = arrival.failures;
+  }
+  return item.code;
+}
+
+Outcome Oracle::Do(const DeliverCommand& command) {
+  if (command.shipment == 0 || command.to != shard_ || command.from.value() >= shards_) {
+    return Just(OutcomeCode::kInvalidArgument);
+  }
+  if (now_ < travel_.outbox.paused_until) return Just(OutcomeCode::kOutboxPaused);
+  Outcome& latest = travel_.channels[command.from].received;
+  if (command.shipment <= latest.count) return latest;
+  ++travel_.outbox.traffic;
+  latest = Outcome();
+  latest.count = command.shipment;
+  std::set<std::string_view> refusing;
+  for (const Arrival& arrival : command.arrivals) {
+    if (refusing.contains(arrival.job.queue)) continue;
+    ItemOutcome item = Refused(arrival.parcel.job, Receive(arrival, command.from));
+    item.due = arrival.parcel.departure;
+    if (item.code != OutcomeCode::kOk) refusing.insert(arrival.job.queue);
+    latest.items.push_back(item);
+  }
+  return latest;
+}
+
+Outcome Oracle::Do(const AcknowledgeCommand& command) {
+  if (command.answered < command.shipment || command.to.value() >= shards_) {
+    return Just(OutcomeCode::kInvalidArgument);
+  }
+  if (now_ < travel_.outbox.paused_until) return Just(OutcomeCode::kOutboxPaused);
+  if (command.shipment != Channel(command.to).acknowledged + 1) {
+    return Just(OutcomeCode::kRecordChanged);
+  }
+  ++travel_.outbox.traffic;
+  travel_.channels[command.to].acknowledged = command.answered;
+  for (const auto& [parcel, code] : command.receipts) {
+    const auto found = travel_.parcels.find(parcel.job);
+    if (found == travel_.parcels.end() || found->second.due != parcel.departure) continue;
+    LaneState& lane = travel_.lanes.at(found->second.queue).state;
+    lane.refusal = code;
+    if (code != OutcomeCode::kOk) continue;
+    lane.waiting_since = now_;
+    lane.arrived = std::max(lane.arrived, parcel.departure);
+    travel_.parcels.erase(found);
+    failures_.erase(parcel.job);
+  }
+  return Outcome();
+}
+
+ChannelRow Oracle::Channel(ShardId peer) const {
+  const auto found = travel_.channels.find(peer);
+  return found == travel_.channels.end() ? ChannelRow() : found->second;
+}
+
+Outcome Oracle::Do(const PutOutboxCommand& command) {
+  if (command.pause.has_value()) {
+    const LogDuration pause = *command.pause;
+    if (pause < LogDuration() || pause > LogDuration::Seconds(60)) {
+      return Just(OutcomeCode::kInvalidArgument);
+    }
+    travel_.outbox.paused_until = pause == LogDuration() ? LogTime() : now_ + pause;
+  }
+  if (command.jobs_max != 0) travel_.outbox.jobs_max = command.jobs_max;
+  if (command.bytes_max != 0) travel_.outbox.bytes_max = command.bytes_max;
+  return Outcome();
+}
+
+}  // namespace holdfast

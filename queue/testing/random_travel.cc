@@ -1,0 +1,212 @@
+#include "queue/testing/random_travel.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "queue/testing/text.h"
+#include "queue/testing/travel_state.h"
+
+namespace holdfast {
+
+CommandBody RandomTravel::Draw() {
+  const uint64_t dice = prng_.Below(100);
+  if (dice < 24) return EnqueueInBatch();
+  if (dice < 50) return Complete();
+  if (dice < 58) return Move();
+  if (dice < 84) return Ship();
+  if (dice < 90) return DeliverForeign();
+  if (dice < 92) return PutOutbox();
+  return dice < 95 ? CancelBatch() : FinishBatch();
+}
+
+// --- Parts.
+
+std::string_view RandomTravel::Target() {
+  static constexpr std::string_view kElsewhere[] = {"t", "u", "v", "w"};
+  if (prng_.Chance(1, 300)) return "-bad";
+  return prng_.Chance(1, 5) ? kElsewhere[prng_.Below(4)] : draws_.queue();
+}
+
+AddressedJob RandomTravel::Addressed(std::string_view queue) {
+  AddressedJob job = {.queue = queue, .spec = draws_.spec()};
+  if (!prng_.Chance(1, 10)) job.spec.past.reset();
+  job.bytes = Intern(std::string(prng_.Between(1, 200), 'x'));
+  job.digest = prng_.Next();
+  return job;
+}
+
+ShardId RandomTravel::Peer() {
+  const uint32_t shards = oracle_.shards();
+  return ShardId(static_cast<uint32_t>(prng_.Chance(1, 50) ? shards : prng_.Below(shards)));
+}
+
+RandomTravel::NamedBatch RandomTravel::Batch(BatchState preferred) {
+  NamedBatch named = {.id = BatchId(prng_.Below(50)),
+                      .queue = draws_.queue(),
+                      .name = Intern("n" + std::to_string(prng_.Below(40)))};
+  const bool any_state = prng_.Chance(1, 6);
+  uint64_t seen = 0;
+  for (const auto& [id, row] : oracle_.travel().batches) {
+    if ((any_state || row.state == preferred) && prng_.Below(++seen) == 0) {
+      named = {id, Intern(row.queue), Intern(row.name)};
+    }
+  }
+  return named;
+}
+
+// --- Batches and follow-ups.
+
+CommandBody RandomTravel::EnqueueInBatch() {
+  const NamedBatch batch = Batch(BatchState::kOpen);
+  EnqueueCommand enqueue;
+  enqueue.queue = batch.queue;
+  BatchChange& change = enqueue.batch.emplace();
+  change.name = prng_.Chance(1, 4) ? Intern("n" + std::to_string(prng_.Below(40))) : batch.name;
+  change.close = prng_.Chance(1, 3);
+  if (prng_.Chance(1, 3)) change.on_success = prng_.Chance(1, 2) ? "s" : "success";
+  if (prng_.Chance(1, 3)) change.on_end = prng_.Chance(1, 2) ? "e" : "end";
+  if (prng_.Chance(2, 3)) change.keep = Seconds(20);
+  if (prng_.Chance(1, 100)) change.keep = LogDuration::Max();
+  for (uint64_t n = prng_.Below(prng_.Chance(1, 30) ? 40 : 4); n > 0; --n) {
+    enqueue.jobs.push_back(draws_.spec());
+  }
+  return enqueue;
+}
+
+CommandBody RandomTravel::Complete() {
+  CompleteCommand complete = {.held = draws_.lease()};
+  const Job* held = oracle_.FindJob(complete.held.job);
+  for (const auto& [id, job] : oracle_.jobs()) {
+    const bool is_member = IsInBatch(job) && job.state == JobState::kReserved;
+    if (is_member && job.due > oracle_.now() && prng_.Chance(1, 2)) held = &job;
+  }
+  if (held != nullptr && held->id != complete.held.job) complete.held = {held->id, held->token};
+  if (prng_.Chance(1, 3)) complete.mode = static_cast<CompleteMode>(prng_.Between(1, 2));
+  if (prng_.Chance(1, 4)) complete.delay = Seconds(3);
+  complete.failure = draws_.failure();
+  for (uint64_t n = prng_.Chance(1, 200) ? prng_.Between(100, 101) : prng_.Below(4); n > 0; --n) {
+    const bool stays = held != nullptr && prng_.Chance(1, 2);
+    complete.follow_ups.push_back(Addressed(stays ? NameOfQueue(held->queue) : Target()));
+    complete.follow_ups.back().joins_batch = prng_.Chance(1, stays ? 2 : 30);
+  }
+  return complete;
+}
+
+CommandBody RandomTravel::CancelBatch() {
+  const NamedBatch batch = Batch(prng_.Chance(1, 3) ? BatchState::kOpen : BatchState::kClosed);
+  return CancelBatchCommand{batch.queue, batch.name};
+}
+
+CommandBody RandomTravel::FinishBatch() {
+  FinishBatchCommand finish = {.batch = Batch(BatchState::kEnded).id};
+  for (uint64_t n = prng_.Between(1, 2); n > 0; --n) {
+    finish.follow_ups.push_back(Addressed(Target()));
+  }
+  return finish;
+}
+
+// --- The outbox.
+
+std::string_view RandomTravel::NameOfQueue(QueueId id) const {
+  for (const std::string& name : oracle_.QueueNames()) {
+    QueueRecord record;
+    if (oracle_.FindQueue(name, &record) && record.id == id) return Intern(name);
+  }
+  return "none";
+}
+
+CommandBody RandomTravel::Move() {
+  MoveCommand move = {.queue = draws_.queue(), .state = static_cast<JobState>(prng_.Below(4))};
+  std::vector<Job> jobs;
+  if (const Job* job = oracle_.FindJob(draws_.id())) {
+    move.queue = NameOfQueue(job->queue);
+    if (job->state != JobState::kReserved && prng_.Chance(7, 8)) move.state = job->state;
+    jobs = oracle_.Range(job->queue, job->state);
+  }
+  const std::string_view target = Target();
+  for (uint64_t n = prng_.Between(1, prng_.Chance(1, 10) ? 30 : 4); n > 0; --n) {
+    const bool is_there = !jobs.empty() && prng_.Chance(7, 8);
+    const JobId id = is_there ? jobs[prng_.Below(jobs.size())].id : draws_.id();
+    move.moves.push_back({id, prng_.Chance(1, 6) ? Target() : target});
+  }
+  return move;
+}
+
+std::vector<Job> RandomTravel::OldestParcelsFor(ShardId to) {
+  const TravelState& travel = oracle_.travel();
+  std::vector<Job> parcels;
+  for (const auto& [id, parcel] : travel.parcels) {
+    const std::string& target = travel.lanes.at(parcel.queue).target;
+    if (ShardOfQueue(target, oracle_.shards()) == to) parcels.push_back(parcel);
+  }
+  std::ranges::sort(parcels, {}, &Job::due);
+  parcels.resize(std::min<size_t>(parcels.size(), prng_.Between(1, 40)));
+  return parcels;
+}
+
+CommandBody RandomTravel::Ship() {
+  const ShardId own = oracle_.shard();
+  const ShardId to = prng_.Chance(1, 2) ? own : Peer();
+  const ChannelRow channel = oracle_.Channel(to);
+  const uint64_t shipment = channel.acknowledged + (prng_.Chance(1, 12) ? prng_.Below(4) : 1);
+  AcknowledgeCommand acknowledge = {.to = to, .shipment = shipment, .answered = shipment};
+  if (to != own) {
+    if (prng_.Chance(1, 20)) acknowledge.answered = shipment + prng_.Below(4) - 1;
+    for (const Job& parcel : OldestParcelsFor(to)) {
+      const OutcomeCode code = prng_.Chance(1, 8) ? OutcomeCode::kQueueFullJobs : OutcomeCode::kOk;
+      acknowledge.receipts.push_back({{parcel.id, parcel.due}, code});
+    }
+    if (prng_.Chance(1, 4)) acknowledge.receipts.push_back({{draws_.id(), oracle_.now()}});
+    return acknowledge;
+  }
+  if (channel.received.count > channel.acknowledged && prng_.Chance(5, 6)) {
+    acknowledge.answered = channel.received.count;
+    for (const ItemOutcome& item : channel.received.items) {
+      acknowledge.receipts.push_back({{item.job, item.due}, item.code});
+    }
+    return acknowledge;
+  }
+  DeliverCommand deliver = {.from = own, .to = own, .shipment = shipment};
+  for (const Job& parcel : OldestParcelsFor(own)) {
+    const std::string& target = oracle_.travel().lanes.at(parcel.queue).target;
+    deliver.arrivals.push_back({.parcel = {parcel.id, parcel.due},
+                                .job = Addressed(Intern(target)),
+                                .batch = parcel.batch,
+                                .is_letter = parcel.travel == Travel::kLetter,
+                                .failures = oracle_.Failures(parcel.id)});
+  }
+  return deliver;
+}
+
+CommandBody RandomTravel::DeliverForeign() {
+  DeliverCommand deliver = {.from = Peer(), .to = prng_.Chance(1, 20) ? Peer() : oracle_.shard()};
+  deliver.shipment = oracle_.Channel(deliver.from).received.count + prng_.Below(3);
+  for (uint64_t n = prng_.Below(6); n > 0; --n) {
+    Arrival& arrival = deliver.arrivals.emplace_back();
+    arrival.parcel = {draws_.id(), oracle_.now()};
+    arrival.job = Addressed(Target());
+    if (prng_.Chance(1, 4)) arrival.batch = Batch(BatchState::kClosed).id;
+    arrival.is_letter = prng_.Chance(1, 2);
+    const auto records = static_cast<uint32_t>(prng_.Below(9));
+    for (uint32_t number = 1; number <= records; ++number) {
+      if (number != 1 && number + 4 <= records && !prng_.Chance(1, 50)) continue;
+      arrival.failures.push_back({.number = number, .time = oracle_.now(), .attempt = number});
+      arrival.failures.back().SetText(draws_.failure());
+    }
+  }
+  return deliver;
+}
+
+CommandBody RandomTravel::PutOutbox() {
+  PutOutboxCommand put;
+  if (prng_.Chance(1, 2)) put.pause = Seconds(prng_.Chance(1, 10) ? 100 : 5);
+  if (prng_.Chance(1, 2)) put.jobs_max = prng_.Between(1, prng_.Chance(1, 2) ? 40 : 1000);
+  if (prng_.Chance(1, 3)) put.bytes_max = uint64_t{1} << prng_.Between(10, 40);
+  return put;
+}
+
+}  // namespace holdfast

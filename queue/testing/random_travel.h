@@ -1,0 +1,76 @@
+// Random commands for the outbox, Complete and batches, as a part of a random stream.
+//
+// It plays the courier and the other shards. Most shipments are faithful to the oracle's parcels,
+// but some are repeats, come late, or name parcels and batches that never were.
+//
+// Thread-safety: thread-compatible.
+
+#ifndef HOLDFAST_QUEUE_TESTING_RANDOM_TRAVEL_H_
+#define HOLDFAST_QUEUE_TESTING_RANDOM_TRAVEL_H_
+
+#include <cstdint>
+#include <functional>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/prng.h"
+#include "base/types.h"
+#include "queue/command.h"
+#include "queue/testing/oracle.h"
+
+namespace holdfast {
+
+class RandomTravel {
+ public:
+  // What the rest of the stream draws in the same way.
+  struct Draws {
+    std::function<std::string_view()> queue;
+    std::function<JobSpec()> spec;
+    std::function<JobId()> id;
+    std::function<LeaseRef()> lease;
+    std::function<FailureText()> failure;
+  };
+
+  // `oracle` has applied the stream so far. It and `prng` must outlive this.
+  RandomTravel(Prng* prng, const Oracle* oracle, Draws draws)
+      : prng_(*prng), oracle_(*oracle), draws_(std::move(draws)) {}
+
+  CommandBody Draw();
+
+ private:
+  struct NamedBatch {
+    BatchId id;
+    std::string_view queue;
+    std::string_view name;
+  };
+
+  LogDuration Seconds(uint64_t end) {
+    return LogDuration::Seconds(static_cast<int64_t>(prng_.Below(end)));
+  }
+  std::string_view Target();
+  AddressedJob Addressed(std::string_view queue);
+  ShardId Peer();
+  // Mostly one in that state. If there is none, one that may not exist.
+  NamedBatch Batch(BatchState preferred);
+  std::string_view NameOfQueue(QueueId id) const;
+  std::vector<Job> OldestParcelsFor(ShardId to);
+
+  CommandBody EnqueueInBatch();
+  CommandBody Complete();
+  CommandBody CancelBatch();
+  CommandBody FinishBatch();
+  CommandBody Move();
+  // The courier's next step.
+  CommandBody Ship();
+  CommandBody DeliverForeign();
+  CommandBody PutOutbox();
+
+  Prng& prng_;
+  const Oracle& oracle_;
+  const Draws draws_;
+};
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_QUEUE_TESTING_RANDOM_TRAVEL_H_
