@@ -94,6 +94,10 @@ QueueRecord* Oracle::QueueOf(const Job& job) {
   return nullptr;
 }
 
+const std::string& Oracle::QueueNameOf(const Job& job) const {
+  return const_cast<Oracle*>(this)->QueueOf(job)->name;
+}
+
 RetryPolicy Oracle::RetryOf(const Job& job) {
   const RetryPolicy own = QueueOf(job)->options.retry;
   return own == RetryPolicy() ? default_retry_ : own;
@@ -699,12 +703,14 @@ Outcome Oracle::Do(const PutDefaultRetryCommand& command) {
 // --- Time.
 
 Outcome Oracle::Do(const ExpireCommand&) {
-  // A cancel finds the jobs as time and closed holders have left them.
-  for (const auto& [name, queue] : queues_) {
-    while (ExpireJobs(&queue) || ExpireTtls(&queue)) {
+  if (ExpireOrderShows(now_)) {
+    // A cancel finds the jobs as time and closed holders have left them.
+    for (const auto& [name, queue] : queues_) {
+      while (ExpireJobs(&queue) || ExpireTtls(&queue)) {
+      }
     }
+    ExpireJobs(nullptr);
   }
-  ExpireJobs(nullptr);
   CollectMembers();
   while (ExpireJobs(nullptr) || ExpireTtls(nullptr)) {
   }

@@ -60,6 +60,8 @@ class Oracle {
   // By name, with counts and sums made by scanning; epochs and hashes stay 0.
   bool FindQueue(std::string_view name, QueueRecord* record) const;
   std::vector<std::string> QueueNames() const;
+  // REQUIRES: the job is one of jobs().
+  const std::string& QueueNameOf(const Job& job) const;
   // The oracle numbers groups by their names alone. 0: no job has had that name.
   GroupId GroupNamed(std::string_view name) const;
   // nullptr: no job of the queue has had a group.

@@ -23,8 +23,8 @@ ItemOutcome Oracle::EnqueueOne(const JobSpec& spec, QueueRecord* queue) {
   const Job* replaced = nullptr;
   if (const auto repeat = Repeat(spec, queue->id, &replaced)) return *repeat;
   QueueRecord scanned;
-  CHECK(FindQueue(queue->name, &scanned));
   const QueueOptions& options = queue->options;
+  if (options.max_bytes != 0) CHECK(FindQueue(queue->name, &scanned));
   if (replaced != nullptr) {
     scanned.bytes -= replaced->payload_size_bytes;
     for (const FailureRecord& old : Failures(replaced->id)) scanned.bytes -= old.text().bytes();

@@ -14,13 +14,13 @@ namespace holdfast {
 
 CommandBody RandomTravel::Draw() {
   const uint64_t dice = prng_.Below(100);
-  if (dice < 24) return EnqueueInBatch();
-  if (dice < 50) return Complete();
-  if (dice < 58) return Move();
-  if (dice < 84) return Ship();
+  if (dice < 16) return EnqueueInBatch();
+  if (dice < 54) return Complete();
+  if (dice < 62) return Move();
+  if (dice < 85) return Ship();
   if (dice < 90) return DeliverForeign();
   if (dice < 92) return PutOutbox();
-  return dice < 95 ? CancelBatch() : FinishBatch();
+  return dice < 94 ? CancelBatch() : FinishBatch();
 }
 
 // --- Parts.
@@ -71,26 +71,44 @@ CommandBody RandomTravel::EnqueueInBatch() {
   if (prng_.Chance(1, 3)) change.on_end = prng_.Chance(1, 2) ? "e" : "end";
   if (prng_.Chance(2, 3)) change.keep = Seconds(20);
   if (prng_.Chance(1, 100)) change.keep = LogDuration::Max();
-  for (uint64_t n = prng_.Below(prng_.Chance(1, 30) ? 40 : 4); n > 0; --n) {
+  for (uint64_t n = prng_.Below(prng_.Chance(1, 60) ? 40 : 4); n > 0; --n) {
     enqueue.jobs.push_back(draws_.spec());
   }
   return enqueue;
 }
 
+const Job* RandomTravel::JobToWorkOn() {
+  const Job* best = nullptr;
+  uint64_t best_rank = 0;
+  for (const auto& [id, job] : oracle_.jobs()) {
+    const bool is_held = job.state == JobState::kReserved;
+    if (is_held && job.due <= oracle_.now()) continue;
+    const auto batch = oracle_.travel().batches.find(job.batch);
+    uint64_t rank = 1 + prng_.Below(1000) + (is_held ? 1000 : 0);
+    if (batch != oracle_.travel().batches.end() && batch->second.state == BatchState::kClosed) {
+      rank += 300 / batch->second.counts.pending();
+    }
+    if (rank <= best_rank) continue;
+    best = &job;
+    best_rank = rank;
+  }
+  return best;
+}
+
 CommandBody RandomTravel::Complete() {
   CompleteCommand complete = {.held = draws_.lease()};
-  const Job* held = oracle_.FindJob(complete.held.job);
-  for (const auto& [id, job] : oracle_.jobs()) {
-    const bool is_member = IsInBatch(job) && job.state == JobState::kReserved;
-    if (is_member && job.due > oracle_.now() && prng_.Chance(1, 2)) held = &job;
+  const Job* const held = prng_.Chance(1, 10) ? nullptr : JobToWorkOn();
+  if (held != nullptr && held->state != JobState::kReserved) {
+    return ReserveJobCommand{held->id, Holder(), LogDuration::Seconds(60)};
   }
-  if (held != nullptr && held->id != complete.held.job) complete.held = {held->id, held->token};
-  if (prng_.Chance(1, 3)) complete.mode = static_cast<CompleteMode>(prng_.Between(1, 2));
+  if (held != nullptr) complete.held = {held->id, held->token};
+  if (prng_.Chance(1, 3))
+    complete.mode = prng_.Chance(1, 4) ? CompleteMode::kBury : CompleteMode::kFail;
   if (prng_.Chance(1, 4)) complete.delay = Seconds(3);
   complete.failure = draws_.failure();
-  for (uint64_t n = prng_.Chance(1, 200) ? prng_.Between(100, 101) : prng_.Below(4); n > 0; --n) {
+  for (uint64_t n = prng_.Chance(1, 200) ? prng_.Between(100, 101) : prng_.Below(3); n > 0; --n) {
     const bool stays = held != nullptr && prng_.Chance(1, 2);
-    complete.follow_ups.push_back(Addressed(stays ? NameOfQueue(held->queue) : Target()));
+    complete.follow_ups.push_back(Addressed(stays ? Intern(oracle_.QueueNameOf(*held)) : Target()));
     complete.follow_ups.back().joins_batch = prng_.Chance(1, stays ? 2 : 30);
   }
   return complete;
@@ -111,19 +129,11 @@ CommandBody RandomTravel::FinishBatch() {
 
 // --- The outbox.
 
-std::string_view RandomTravel::NameOfQueue(QueueId id) const {
-  for (const std::string& name : oracle_.QueueNames()) {
-    QueueRecord record;
-    if (oracle_.FindQueue(name, &record) && record.id == id) return Intern(name);
-  }
-  return "none";
-}
-
 CommandBody RandomTravel::Move() {
   MoveCommand move = {.queue = draws_.queue(), .state = static_cast<JobState>(prng_.Below(4))};
   std::vector<Job> jobs;
   if (const Job* job = oracle_.FindJob(draws_.id())) {
-    move.queue = NameOfQueue(job->queue);
+    move.queue = Intern(oracle_.QueueNameOf(*job));
     if (job->state != JobState::kReserved && prng_.Chance(7, 8)) move.state = job->state;
     jobs = oracle_.Range(job->queue, job->state);
   }

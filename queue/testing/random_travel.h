@@ -53,7 +53,8 @@ class RandomTravel {
   ShardId Peer();
   // Mostly one in that state. If there is none, one that may not exist.
   NamedBatch Batch(BatchState preferred);
-  std::string_view NameOfQueue(QueueId id) const;
+  // Prefers valid leases, and then the last members of closed batches. nullptr if there is none.
+  const Job* JobToWorkOn();
   std::vector<Job> OldestParcelsFor(ShardId to);
 
   CommandBody EnqueueInBatch();
