@@ -152,6 +152,13 @@ groups:
         annotations:
           summary: "Buried jobs have stopped {{ $value }} of the groups in queue {{ $labels.queue }}."
 
+      - alert: HoldfastOutboxStuck
+        expr: max by (job) (holdfast_outbox_longest_wait_seconds) > 60
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Jobs in the outbox have not entered their queue for {{ $value | humanizeDuration }}."
+
       - alert: HoldfastCertificateExpiring
         expr: holdfast_tls_certificate_expiry_timestamp_seconds - time() < 30 * 86400
         labels: {severity: warning}

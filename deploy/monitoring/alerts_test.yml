@@ -223,6 +223,15 @@ tests:
         eval_time: 45m
         exp_samples: [{labels: '{queue="stopped"}', value: 1}]
 
+  - interval: 1m
+    input_series:
+      - {series: 'holdfast_outbox_longest_wait_seconds{job="bad"}', values: '0x40 0+60x20'}
+      - {series: 'holdfast_outbox_longest_wait_seconds{job="good"}', values: '30x44 90'}
+    promql_expr_test:
+      - expr: sum by (job) (ALERTS{alertname="HoldfastOutboxStuck",alertstate="firing"})
+        eval_time: 45m
+        exp_samples: [{labels: '{job="bad"}', value: 1}]
+
   # A queue's alert age replaces the 15 minutes.
   - interval: 1m
     input_series:
