@@ -5,6 +5,7 @@ package(default_visibility = ["//visibility:public"])
 holdfast_package(
     end_to_end = [
         "//tests/api/cli:groups_test",
+        "//tests/api/cli:workflows_test",
         "//tests/cluster:cli_test",
         "//tests/cluster:text_test",
     ],

@@ -11,6 +11,7 @@
 #include "absl/time/time.h"
 #include "client/duration.h"
 #include "google/protobuf/descriptor.h"
+#include "google/rpc/error_details.pb.h"
 #include "grpcpp/grpcpp.h"
 #include "gtest/gtest.h"
 
@@ -37,6 +38,23 @@ class Recorder final : public v1::Holdfast::Service {
     return grpc::Status(grpc::StatusCode::UNAVAILABLE, "Socket closed");
   }
 
+  // Its outbox is full for the first request id, and it remembers that answer.
+  grpc::Status Complete(grpc::ServerContext*, const v1::CompleteRequest* request,
+                        v1::CompleteResponse* response) override {
+    const absl::MutexLock lock(&mutex_);
+    if (refused_id_.empty()) refused_id_ = request->request_id();
+    response->add_results();
+    if (request->request_id() != refused_id_) return grpc::Status::OK;
+    google::rpc::Status details;
+    google::rpc::ErrorInfo info;
+    info.set_reason("OUTBOX_FULL");
+    details.add_details()->PackFrom(info);
+    google::rpc::RetryInfo retry;
+    retry.mutable_retry_delay()->set_nanos(1000);
+    details.add_details()->PackFrom(retry);
+    return grpc::Status(grpc::StatusCode::RESOURCE_EXHAUSTED, "full", details.SerializeAsString());
+  }
+
   std::vector<v1::KickRequest> kicks() const {
     absl::MutexLock lock(&mutex_);
     return kicks_;
@@ -48,6 +66,7 @@ class Recorder final : public v1::Holdfast::Service {
 
  private:
   mutable absl::Mutex mutex_;
+  std::string refused_id_ ABSL_GUARDED_BY(mutex_);
   std::vector<v1::EnqueueRequest> seen_ ABSL_GUARDED_BY(mutex_);
   std::vector<v1::KickRequest> kicks_ ABSL_GUARDED_BY(mutex_);
 };
@@ -106,6 +125,14 @@ TEST_F(ClientTest, DoesNotRepeatWhatHasNoIdAndMayHaveBeenDone) {
   EXPECT_TRUE(absl::IsUnavailable(response.status())) << response.status();
   ASSERT_EQ(recorder_.kicks().size(), 1u);
   EXPECT_EQ(recorder_.kicks()[0].request_id(), "");
+}
+
+TEST_F(ClientTest, HandleKeepsItsLeaseUntilItsFollowUpsAreAccepted) {
+  JobHandle job(client_.get(), v1::Job());
+  EXPECT_TRUE(
+      absl::IsInvalidArgument(job.Settle(Verdict::Done().Then("a", "x", {.group = "\xff"}))));
+  EXPECT_EQ(job.Settle(Verdict::Done().Then("a", "x")), absl::OkStatus());
+  EXPECT_TRUE(absl::IsFailedPrecondition(job.Delete()));
 }
 
 TEST_F(ClientTest, SaysWhatIsWrongWithItsEndpoint) {

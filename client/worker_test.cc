@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/notification.h"
 #include "client/duration.h"
+#include "google/rpc/error_details.pb.h"
 #include "grpcpp/grpcpp.h"
 #include "gtest/gtest.h"
 
@@ -180,6 +181,81 @@ TEST(Worker, SendsAgainWhatABrokenStreamDidNotAnswer) {
   EXPECT_EQ(streams, 2);
   EXPECT_EQ(worker.counts().done, 1u);
   EXPECT_EQ(news, node.address() + " does not answer (Socket closed); trying again");
+}
+
+v1::WorkResponse Refused(const v1::Settlement& settlement, absl::StatusCode code,
+                         const char* reason) {
+  v1::WorkResponse response;
+  v1::SettlementResult* const result = response.add_results();
+  result->set_sequence(settlement.sequence());
+  result->mutable_error()->set_code(static_cast<int>(code));
+  result->mutable_error()->set_message(reason);
+  google::rpc::ErrorInfo info;
+  info.set_reason(reason);
+  result->mutable_error()->add_details()->PackFrom(info);
+  return response;
+}
+
+TEST(Worker, KeepsTheLeaseAndTheSlotWhileTheOutboxIsFull) {
+  std::string heard;
+  Worker* running = nullptr;
+  ScriptedNode node([&](Stream* stream) {
+    v1::WorkRequest request;
+    stream->Read(&request);
+    stream->Write(Push(1, 1, absl::Hours(1)));
+    for (int refusals = 2; stream->Read(&request);) {
+      if (request.add_credits() > 0) {
+        heard += "credit";
+        running->Stop();
+      }
+      for (const v1::Settlement& settlement : request.settlements()) {
+        const bool touches = settlement.has_touch_jobs();
+        heard += touches ? "touch " : settlement.complete_job().follow_ups(1).job().body();
+        stream->Write(
+            touches || refusals-- == 0
+                ? Done(settlement)
+                : Refused(settlement, absl::StatusCode::kResourceExhausted, "OUTBOX_FULL"));
+      }
+    }
+    return grpc::Status::OK;
+  });
+  Client client({.endpoint = node.address()});
+  Worker worker(&client, {.queues = {"q"}}, [](const WorkItem&) {
+    return Verdict::Done().Then("a", "first").ThenInBatch("q", "complete ").Because({});
+  });
+  running = &worker;
+  EXPECT_TRUE(worker.Run().ok());
+  EXPECT_EQ(heard, "complete touch complete touch complete credit");
+  EXPECT_EQ(worker.counts().done, 1u);
+}
+
+TEST(Worker, FailsAJobWhoseFollowUpsAreRefusedOrCannotBeSent) {
+  std::string failures;
+  ScriptedNode node([&](Stream* stream) {
+    v1::WorkRequest request;
+    stream->Read(&request);
+    for (uint64_t id = 1; id <= 3; ++id) {
+      stream->Write(Push(id));
+      v1::Settlement verdict = NextVerdict(stream);
+      if (verdict.has_complete_job()) {
+        stream->Write(Refused(verdict, absl::StatusCode::kPermissionDenied, "NOT_PERMITTED"));
+        verdict = NextVerdict(stream);
+      }
+      absl::StrAppend(&failures, verdict.release_jobs().failure().message(), "; ");
+      stream->Write(Done(verdict));
+    }
+    return ReadToTheEnd(stream);
+  });
+  Client client({.endpoint = node.address()});
+  Worker worker(&client, {.queues = {"q"}, .jobs_max = 3}, [](const WorkItem& item) {
+    const uint64_t id = item.job().id();
+    return Verdict::Done().Then(id == 2 ? "\xff" : "a", std::string(id == 3 ? 16 << 20 : 1, 'x'));
+  });
+  EXPECT_TRUE(worker.Run().ok());
+  EXPECT_EQ(failures,
+            "NOT_PERMITTED; the queue of a follow-up is not UTF-8; the follow-ups together are "
+            "larger than 15 MiB; ");
+  EXPECT_EQ(worker.counts().failed, 3u);
 }
 
 // Its first lease has ended, and it was given the job once more: each hand-out has its own lease.

@@ -19,9 +19,13 @@ namespace {
 
 // Has schedules as an older version stored them. Only "daily" has a line from AWS.
 class OldSchedules final : public Engine {
+ public:
+  std::vector<LaneView> lanes;
+
  private:
   void Ask(Query, QueryDone done) override {
     QueryResult result;
+    result.lanes = lanes;
     for (const auto& [name, cron] :
          {std::pair("daily", "0 10 * * ? *"), std::pair("fine", "0 10 * * *")}) {
       ScheduleSpec spec;
@@ -85,6 +89,37 @@ TEST(ProblemFinderTest, OverviewShowsWhatTheCallerMayInspect) {
       words.insert(words.end(), {problem.kind(), problem.queue()});
     EXPECT_EQ(absl::StrJoin(words, " "), each.listed);
     EXPECT_EQ(overview.total_problems(), each.total);
+  }
+}
+
+TEST(ProblemFinderTest, StuckOutboxNamesOnlyQueuesThatTheCallerMayInspect) {
+  OldSchedules engine;
+  engine.lanes = {{.target = "b",
+                   .source = "a",
+                   .parcels = 7,
+                   .state = {.refusal = OutcomeCode::kQueueFullJobs},
+                   .waited = LogDuration::Seconds(61)},
+                  {.target = "c", .source = "a", .parcels = 1, .waited = LogDuration::Seconds(59)}};
+  BlockingEngine blocking(&engine);
+  const ProblemFinder::Problems found =
+      ProblemFinder(&blocking, TwoStuckWorkers).Find(absl::Minutes(1));
+  const std::string advice = ": the target is full. Add workers to it, or raise its max_jobs.";
+  const std::pair<const char*, std::string> cases[] = {
+      {"inspect:a,inspect:b", "b: 7 jobs from queue 'a' cannot enter queue 'b'" + advice},
+      {"inspect:a", "a: 7 jobs from queue 'a' cannot enter another queue" + advice},
+      {"inspect:b", "b: 7 jobs from another queue cannot enter queue 'b'" + advice},
+      {"inspect:c", ""}};
+  for (const auto& [permissions, expected] : cases) {
+    const auth::Caller caller(
+        {.name = "app", .permissions = auth::Permissions::Parse({permissions}).value()});
+    manage::v1::Overview overview;
+    Overviews(&blocking).Fill(caller, {}, *found, {}, &overview);
+    std::string shown;
+    for (const manage::v1::Problem& problem : overview.problems()) {
+      EXPECT_EQ(problem.kind(), "outbox_stuck");
+      shown += problem.queue() + ": " + problem.message();
+    }
+    EXPECT_EQ(shown, expected);
   }
 }
 

@@ -14,5 +14,6 @@ load("//tools/build:python.bzl", "holdfast_python_test")
 ) for name in [
     "command_test",
     "inspect_test",
+    "moves_test",
     "tasks_test",
 ]]

@@ -4,7 +4,15 @@ import time
 import unittest
 from typing import Any
 
-from tests.api.manage.managed_node import BURIED, READY, encode, ids_of, start_cluster, start_node
+from tests.api.manage.managed_node import (
+    BURIED,
+    READY,
+    encode,
+    ids_of,
+    start_cluster,
+    start_level_5,
+    start_node,
+)
 from tests.harness.wait import wait_until
 
 DELAYED = "JOB_STATE_DELAYED"
@@ -48,25 +56,6 @@ class TasksTest(unittest.TestCase):
         node.await_task(node.start_task("RETRY", "q", job_ids=[*foreign, own[1], own[1], 99999]))
         self.assertEqual(ids_of(node.jobs("q", READY)), own[1:2])
         self.assertEqual(ids_of(node.jobs("other")), foreign)
-
-    def test_move_waits_for_room_and_survives_a_restart(self) -> None:
-        node = start_node(self)
-        ids = node.add_failed("q", 10, "broken", priority=7, attributes={"k": "v"}, ttl="900s")
-        node.run("queue set target --max-jobs 4")
-        task = node.start_task("MOVE", "q", target_queue="target")
-        wait_until(lambda: "max_jobs" in node.task(task)["error"])
-        self.assertEqual(len(node.jobs("q")), 6)
-        node.stop()
-        node.start()
-        node.run("queue set target --max-jobs 0")
-        self.assertEqual(node.await_task(task), 10)
-        self.assertEqual(
-            [(job["body"], job["priority"], job["attributes"], "expire_time" in job)
-             for job in node.jobs("target", READY, view="JOB_VIEW_FULL")],
-            [(encode(i), 7, {"k": "v"}, True) for i in range(10)])
-        # A repeated batch would send this key.
-        repeat = node.run_json(f"enqueue target x --dedup-key move-{task}-{ids[0]}")
-        self.assertTrue(repeat[0]["deduplicated"])
 
     def test_filter_selects_one_group_and_frees_it(self) -> None:
         node = start_node(self)
@@ -139,7 +128,7 @@ class TasksTest(unittest.TestCase):
         self.assertEqual(ids_of(node.manage("ListTasks")["tasks"]), [task])
 
     def test_tasks_are_bounded_and_only_ended_ones_are_forgotten(self) -> None:
-        node = start_node(self)
+        node = start_level_5(self)  # The job stays in its queue, so it blocks every move.
         node.add_failed("q", 1)
         node.run("queue set full --max-bytes 1")
         running = [node.start_task("MOVE", "q", target_queue="full") for _ in range(32)]
