@@ -37,7 +37,7 @@ class WorkflowsTest(unittest.TestCase):
         bodies = ["{}", "[1,2]", "", "%%", "-5", "--fail", "a b"]
         flags = [word for body in bodies for word in ("--follow-up", "next", body)]
         self.cli("complete", *flags, lease, "--follow-ups", "-",
-                 stdin='\ufeff{"queue": "next", "body": "last", "group": "g"}\r\n\r\n')
+                 stdin='\ufeff{"queue": "next", "body": "last", "priority": 2000}\r\n\r\n')
         self.assertEqual([self.take("next")["body"] for _ in range(8)], [*bodies, "last"])
         self.assertIn("JOB_NOT_FOUND", self.cli("complete", lease, *flags, codes=[1]).stderr)
         self.cli("enqueue", "q", "x")

@@ -144,6 +144,7 @@ class TasksTest(unittest.TestCase):
     def test_move_continues_without_duplicates_when_its_node_is_killed(self) -> None:
         nodes = start_cluster(self)
         nodes[0].add_failed("q", 600)
+        nodes[0].run("queue set q --max-jobs 600")  # With an option, it stays when it is empty.
         nodes[0].run("queue set target --max-jobs 500")  # The task cannot end before the kill.
         task = nodes[0].run_json("jobs move --queue q --to target --rate 500 --no-wait")["id"]
         wait_until(lambda: nodes[0].task(task)["changed_jobs"] != "0")
