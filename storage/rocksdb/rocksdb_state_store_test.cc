@@ -678,7 +678,9 @@ TEST_F(RocksDbStateStoreBacklog, AFewLargePayloadsAreReclaimedWithoutFurtherFlus
   for (uint32_t n = 0; n < 39; n += 3) {
     batch.Clear();
     for (uint32_t i = n; i < n + 3; ++i) batch.Delete(Table::kPayload, Key(i / 20, i));
-    Flush(batch);
+    ASSERT_TRUE(store_->Flush(batch).ok());
+    // Not once a compaction is due. One that races with the deletions may leave a few rows behind.
+    if (n < 9) store_->Reclaim();
   }
   const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(60);
   while (store_->Stats().disk_bytes > (1 << 20) && std::chrono::steady_clock::now() < deadline) {
