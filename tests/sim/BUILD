@@ -13,7 +13,7 @@ holdfast_package(
     test_options = {
         "sim_test": {
             "size": "large",
-            "shard_count": 14,
+            "shard_count": 15,
         },
     },
     deps = [
@@ -32,8 +32,12 @@ holdfast_package(
         "//server/engine/routing/forward",
         "//server/engine/shard",
         "//server/engine/shard/overlay",
+        "//server/engine/shard/pacing",
         "//server/engine/shard/snapshot",
+        "//server/services/backup:backup_cut",
+        "//server/services/outbox",
         "//server/services/schedule:ticking",
+        "//storage",
         "//storage/faulty",
         "//storage/memory_log",
         "//tests/support",

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <map>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -36,20 +37,64 @@ int64_t DriftPpmMax(const Setup& setup) {
 
 }  // namespace
 
+// The checkers of one shard, and their view of the disks.
+class EngineCluster::Judges final : public RaftChecker::Disks {
+ public:
+  Judges(const EngineCluster* cluster, ShardId shard, const Setup& setup)
+      : id(shard),
+        checker({}, InitialConfiguration(setup), this, cluster->stats_),
+        log_time(DriftPpmMax(setup),
+                 setup.late_duplicate_per_1000 > 0 ? kLateDuplicateMax : SimTime(0)),
+        cluster_(cluster) {}
+
+  bool HasEntry(ReplicaId replica, raft::EntryId entry) const override {
+    for (const auto& node : cluster_->nodes_) {
+      if (node->replica() != replica) continue;
+      const LogImage& log = node->at(id).log();
+      return entry.index <= log.base().index || log.TermAt(entry.index) == entry.term;
+    }
+    return true;  // wiped: not known any more
+  }
+
+  raft::HardState HardStateOf(ReplicaId replica) const override {
+    for (const auto& node : cluster_->nodes_) {
+      if (node->replica() == replica) return node->at(id).hard_state();
+    }
+    const auto found = wiped.find(replica);
+    return found == wiped.end() ? raft::HardState() : found->second;
+  }
+
+  const ShardId id;
+  RaftChecker checker;
+  LogTimeJudge log_time;
+  std::map<ReplicaId, raft::HardState> wiped;
+
+ private:
+  const EngineCluster* const cluster_;
+};
+
+std::vector<std::unique_ptr<EngineCluster::Judges>> EngineCluster::MakeJudges() const {
+  std::vector<std::unique_ptr<Judges>> judges;
+  judges.reserve(schedule_.setup.shards);
+  for (uint32_t i = 0; i < schedule_.setup.shards; ++i) {
+    judges.push_back(std::make_unique<Judges>(this, ShardId(i), schedule_.setup));
+  }
+  return judges;
+}
+
 EngineCluster::EngineCluster(const Schedule& schedule, holdfast::EventQueue* events,
-                             Timeline* timeline, RunStats* stats, Trace* trace)
+                             Timeline* timeline, RunStats* stats, Trace* trace,
+                             const CommitWatcher& on_committed)
     : schedule_(schedule),
       timeline_(timeline),
       stats_(stats),
       trace_(trace),
       network_(schedule, timeline, stats),
       initial_(InitialVoters(schedule.setup)),
-      checker_({}, InitialConfiguration(schedule.setup), this, stats),
-      log_time_(DriftPpmMax(schedule.setup),
-                schedule.setup.late_duplicate_per_1000 > 0 ? kLateDuplicateMax : SimTime(0)),
+      shards_(MakeJudges()),
       clients_(schedule.seed, {.setup = &schedule.setup,
                                .timeline = timeline,
-                               .checker = &checker_,
+                               .checker = &shards_[0]->checker,
                                .stats = stats,
                                .engine_at = [this](Slot slot) { return EngineAt(slot); }}) {
   const Setup& setup = schedule.setup;
@@ -57,13 +102,12 @@ EngineCluster::EngineCluster(const Schedule& schedule, holdfast::EventQueue* eve
                                   .events = events,
                                   .timeline = timeline,
                                   .network = &network_,
-                                  .checker = &checker_,
-                                  .log_time = &log_time_,
                                   .stats = stats,
                                   .trace = trace,
                                   .host = this,
                                   .hash = &hash_,
-                                  .seed = schedule.seed};
+                                  .seed = schedule.seed,
+                                  .on_committed = on_committed};
   for (Slot slot = 0; slot < setup.nodes + setup.spares; ++slot) {
     nodes_.push_back(std::make_unique<EngineNode>(slot, DiskNumber(++disks_), around));
   }
@@ -79,29 +123,23 @@ EngineNode* EngineCluster::NodeOf(ReplicaId replica) {
   return nullptr;
 }
 
-bool EngineCluster::HasEntry(ReplicaId replica, raft::EntryId entry) const {
-  for (const auto& node : nodes_) {
-    if (node->replica() != replica) continue;
-    return entry.index <= node->log().base().index || node->log().TermAt(entry.index) == entry.term;
-  }
-  return true;  // wiped: not known any more
-}
-
-raft::HardState EngineCluster::HardStateOf(ReplicaId replica) const {
-  for (const auto& node : nodes_) {
-    if (node->replica() == replica) return node->hard_state();
-  }
-  const auto wiped = wiped_.find(replica);
-  return wiped == wiped_.end() ? raft::HardState() : wiped->second;
-}
+RaftChecker& EngineCluster::checker(ShardId shard) { return shards_[shard.value()]->checker; }
+LogTimeJudge& EngineCluster::log_time(ShardId shard) { return shards_[shard.value()]->log_time; }
 
 // --- What is so.
 
-EngineNode* EngineCluster::Leader() {
+const std::optional<Violation>& EngineCluster::violation() const {
+  for (const auto& shard : shards_) {
+    if (shard->checker.violation().has_value()) return shard->checker.violation();
+  }
+  return shards_[0]->checker.violation();
+}
+
+EngineNode* EngineCluster::Leader(ShardId shard) {
   EngineNode* leader = nullptr;
   Term highest;
   for (const auto& node : nodes_) {
-    const std::optional<raft::Status> status = node->GetStatus();
+    const std::optional<raft::Status> status = node->at(shard).GetStatus();
     if (!status.has_value() || status->soft_state.role != raft::Role::kLeader) continue;
     if (leader != nullptr && status->hard_state.term <= highest) continue;
     leader = node.get();
@@ -110,29 +148,34 @@ EngineNode* EngineCluster::Leader() {
   return leader;
 }
 
-EngineNode* EngineCluster::Find(Slot slot) {
-  if (slot == kLeaderSlot) return Leader();
+ShardId EngineCluster::ShardOf(const Action& action) const {
+  return ShardId(static_cast<uint32_t>(action.at.count() / 2 % schedule_.setup.shards));
+}
+
+EngineNode* EngineCluster::Find(Slot slot, ShardId shard) {
+  if (slot == kLeaderSlot) return Leader(shard);
   return slot < nodes_.size() ? nodes_[slot].get() : nullptr;
 }
 
 Engine* EngineCluster::EngineAt(Slot slot) {
-  EngineNode* const node = Find(slot);
+  EngineNode* const node = Find(slot, ShardId());
   return node != nullptr && node->up() ? &node->engine() : nullptr;
 }
 
-bool EngineCluster::ConfigurationUnderWay() const {
-  return std::any_of(nodes_.begin(), nodes_.end(), [this](const auto& node) {
-    return node->ChangesMembersAfter(checker_.configuration_index());
-  });
+bool EngineCluster::MayLose(const std::set<ReplicaId>& lost) const {
+  return std::all_of(shards_.begin(), shards_.end(),
+                     [&](const auto& shard) { return MayLose(lost, *shard); });
 }
 
-bool EngineCluster::MayLose(const std::set<ReplicaId>& lost) const {
-  if (ConfigurationUnderWay() || !MajorityAlive(checker_.configuration(), lost)) return false;
+bool EngineCluster::MayLose(const std::set<ReplicaId>& lost, const Judges& shard) const {
+  if (!MajorityAlive(shard.checker.configuration(), lost)) return false;
   // Who knows that it is no voter does not stand for election, whatever others think of it.
   std::set<ReplicaId> useless = lost;
   std::vector<raft::Configuration> configurations;
   for (const auto& node : nodes_) {
-    const std::optional<raft::Status> status = node->GetStatus();
+    const EngineReplica& replica = node->at(shard.id);
+    if (replica.ChangesMembersAfter(shard.checker.configuration_index())) return false;
+    const std::optional<raft::Status> status = replica.GetStatus();
     if (node->up() && !status.has_value()) return false;  // what it knows is not known
     if (!status.has_value()) continue;
     configurations.push_back(status->configuration);
@@ -144,33 +187,33 @@ bool EngineCluster::MayLose(const std::set<ReplicaId>& lost) const {
                      });
 }
 
-std::vector<const EngineNode*> EngineCluster::LivingMembers() const {
-  std::vector<const EngineNode*> living;
-  const std::set<ReplicaId> members = AllMembers(checker_.configuration());
-  for (const auto& node : nodes_) {
-    if (members.contains(node->replica()) && !gone_.contains(node->replica())) {
-      living.push_back(node.get());
-    }
-  }
-  return living;
-}
-
 std::optional<std::string> EngineCluster::Unsettled() const {
   if (clients_.unanswered() > 0) {
     return absl::StrCat(clients_.unanswered(), " enqueues are not answered");
   }
-  if (IsJoint(checker_.configuration())) return "the configuration is joint";
-  for (const ReplicaId member : AllMembers(checker_.configuration())) {
+  for (const auto& shard : shards_) {
+    if (auto missing = Unsettled(*shard)) return missing;
+  }
+  return std::nullopt;
+}
+
+std::optional<std::string> EngineCluster::Unsettled(const Judges& shard) const {
+  const RaftChecker& checker = shard.checker;
+  if (IsJoint(checker.configuration())) return "the configuration is joint";
+  const std::set<ReplicaId> members = AllMembers(checker.configuration());
+  for (const ReplicaId member : members) {
     if (wiped_.contains(member)) {
       return absl::StrCat("replica ", member.value(), ", whose disk is gone, is a member");
     }
   }
-  for (const EngineNode* const node : LivingMembers()) {
+  for (const auto& node : nodes_) {
+    if (!members.contains(node->replica()) || gone_.contains(node->replica())) continue;
     const std::string who = absl::StrCat("node ", node->slot());
     if (!node->up()) return who + " is down";
-    if (node->applied() < checker_.committed()) {
-      return absl::StrCat(who, " has applied ", node->applied().value(), " of ",
-                          checker_.committed().value());
+    const LogIndex applied = node->at(shard.id).applied();
+    if (applied < checker.committed()) {
+      return absl::StrCat(who, " has applied ", applied.value(), " of ",
+                          checker.committed().value());
     }
   }
   return std::nullopt;
@@ -206,7 +249,7 @@ void EngineCluster::Do(const Action& action) {
       for (const auto& node : nodes_) node->StepClock(-static_cast<int64_t>(action.n) * 1000);
       return;
     default:
-      if (EngineNode* const node = Find(action.node); node != nullptr) DoToNode(action, node);
+      if (EngineNode* const node = Find(action.node, ShardOf(action))) DoToNode(action, node);
   }
 }
 
@@ -232,7 +275,7 @@ void EngineCluster::DoToNode(const Action& action, EngineNode* node) {
     case ActionKind::kCutLink:
       return network_.Disturb(action, node->slot());
     case ActionKind::kTransfer:
-      return node->Transfer(nodes_[action.peer]->replica());
+      return node->at(ShardOf(action)).Transfer(nodes_[action.peer]->replica());
     case ActionKind::kFlush:
       return node->Flush();
     case ActionKind::kClockStep:
@@ -266,19 +309,23 @@ void EngineCluster::Wipe(EngineNode* node, SimTime span) {
   if (!MayLose(lost)) return;
   ++stats_->wiped_disks;
   node->Crash();
-  wiped_[node->replica()] = node->hard_state();
+  for (const auto& shard : shards_)
+    shard->wiped[node->replica()] = node->at(shard->id).hard_state();
+  wiped_.insert(node->replica());
   gone_.insert(node->replica());
   node->ReplaceDisk(DiskNumber(++disks_));
   CrashFor(node, span);
 }
 
 void EngineCluster::ChangeMembers(uint64_t choice) {
-  EngineNode* const leader = Leader();
+  CHECK_EQ(shards_.size(), 1u);
+  EngineNode* const leader = Leader(ShardId());
   if (leader == nullptr) return;
   Choice choose{schedule_.setup.pre_vote ? ReplicaId() : leader->replica(), {}, gone_, choice};
   for (const auto& node : nodes_) choose.candidates.push_back(node->replica());
-  const auto change = ChooseChange(leader->GetStatus()->configuration, choose);
-  if (change.has_value()) leader->ChangeMembers(*change);
+  EngineReplica& replica = leader->at(ShardId());
+  const auto change = ChooseChange(replica.GetStatus()->configuration, choose);
+  if (change.has_value()) replica.ChangeMembers(*change);
 }
 
 // One node's clock may be wrong: log time is promised to follow the majority's.
@@ -321,12 +368,25 @@ void EngineCluster::Operate() {
     if (!node->fatal().ok()) node->Crash();
     if (!node->up()) Start(node.get());
   }
-  EngineNode* const leader = Leader();
+  for (const auto& shard : shards_) Repair(shard->id);
+}
+
+void EngineCluster::Repair(ShardId shard) {
+  EngineNode* const leader = Leader(shard);
   if (leader == nullptr) return;
-  std::set<ReplicaId> wiped;
-  for (const auto& [replica, state] : wiped_) wiped.insert(replica);
-  const auto change = RepairChange(leader->GetStatus()->configuration, wiped);
-  if (change.has_value()) leader->ChangeMembers(*change);
+  EngineReplica& replica = leader->at(shard);
+  const raft::Configuration configuration = replica.GetStatus()->configuration;
+  if (const auto change = RepairChange(configuration, wiped_))
+    return replica.ChangeMembers(*change);
+  // With several shards, each new disk gets a copy of all of them.
+  if (shards_.size() == 1 || wiped_.empty()) return;
+  const std::set<ReplicaId> members = AllMembers(configuration);
+  for (const auto& node : nodes_) {
+    if (members.contains(node->replica()) || gone_.contains(node->replica())) continue;
+    raft::ConfigChange change;
+    change.steps.push_back({raft::ConfigStep::Kind::kAddLearner, node->replica()});
+    return replica.ChangeMembers(change);
+  }
 }
 
 }  // namespace holdfast::sim

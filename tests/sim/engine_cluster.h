@@ -1,13 +1,14 @@
 // The nodes of one engine run, who is whose disk, and what may be done to them.
 //
-// As core_cluster.h, with the daemon's own group and shard in each node. Thread-safety:
-// thread-compatible.
+// As core_cluster.h, with the daemon's own groups and shards in each node. Each shard has its
+// own leader, members and checker.
+//
+// Thread-safety: thread-compatible.
 
 #ifndef HOLDFAST_TESTS_SIM_ENGINE_CLUSTER_H_
 #define HOLDFAST_TESTS_SIM_ENGINE_CLUSTER_H_
 
 #include <cstdint>
-#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -16,6 +17,7 @@
 
 #include "base/testing/simulated_executor.h"
 #include "base/types.h"
+#include "tests/sim/engine_host.h"
 #include "tests/sim/engine_node.h"
 #include "tests/sim/job_clients.h"
 #include "tests/sim/log_time_judge.h"
@@ -25,11 +27,11 @@
 
 namespace holdfast::sim {
 
-class EngineCluster final : public EngineHost, public RaftChecker::Disks {
+class EngineCluster final : public EngineHost {
  public:
   // The initial members are started. What is given outlives it.
   EngineCluster(const Schedule& schedule, holdfast::EventQueue* events, Timeline* timeline,
-                RunStats* stats, Trace* trace);
+                RunStats* stats, Trace* trace, const CommitWatcher& on_committed = nullptr);
   ~EngineCluster() override;
 
   void Do(const Action& action);
@@ -39,10 +41,12 @@ class EngineCluster final : public EngineHost, public RaftChecker::Disks {
   // the time after Heal.
   void Operate();
 
-  RaftChecker& checker() { return checker_; }
-  const LogTimeJudge& log_time() const { return log_time_; }
+  // The first violation of any shard's checker.
+  const std::optional<Violation>& violation() const;
   JobClients& clients() { return clients_; }
-  // nullptr: the node is down, or nobody leads.
+  // nullptr: there is no such node, or nobody leads that shard.
+  EngineNode* Find(Slot slot, ShardId shard);
+  // nullptr: the node is down, or nobody leads the first shard.
   Engine* EngineAt(Slot slot);
   uint64_t hash() const { return hash_; }
   // nullopt: every enqueue is answered and every living member has applied the whole log.
@@ -51,13 +55,16 @@ class EngineCluster final : public EngineHost, public RaftChecker::Disks {
 
   // EngineHost.
   EngineNode* NodeOf(ReplicaId replica) override;
-  // RaftChecker::Disks.
-  bool HasEntry(ReplicaId replica, raft::EntryId entry) const override;
-  raft::HardState HardStateOf(ReplicaId replica) const override;
+  RaftChecker& checker(ShardId shard) override;
+  LogTimeJudge& log_time(ShardId shard) override;
 
  private:
-  EngineNode* Find(Slot slot);
-  EngineNode* Leader();
+  class Judges;
+
+  std::vector<std::unique_ptr<Judges>> MakeJudges() const;
+  EngineNode* Leader(ShardId shard);
+  // The shard whose leader an action means.
+  ShardId ShardOf(const Action& action) const;
   void Start(EngineNode* node);
   void CrashFor(EngineNode* node, SimTime span);
   void DoToNode(const Action& action, EngineNode* node);
@@ -66,8 +73,9 @@ class EngineCluster final : public EngineHost, public RaftChecker::Disks {
   void ChangeMembers(uint64_t choice);
   void StepClock(const Action& action, EngineNode* node);
   bool MayLose(const std::set<ReplicaId>& lost) const;
-  bool ConfigurationUnderWay() const;
-  std::vector<const EngineNode*> LivingMembers() const;
+  bool MayLose(const std::set<ReplicaId>& lost, const Judges& shard) const;
+  std::optional<std::string> Unsettled(const Judges& shard) const;
+  void Repair(ShardId shard);
 
   const Schedule& schedule_;
   Timeline* const timeline_;
@@ -76,11 +84,10 @@ class EngineCluster final : public EngineHost, public RaftChecker::Disks {
   Network network_;
   uint64_t hash_ = 0;
   std::vector<ReplicaId> initial_;
-  std::map<ReplicaId, raft::HardState> wiped_;
+  std::set<ReplicaId> wiped_;
   std::set<ReplicaId> gone_;  // wiped, or away for good
   std::optional<Slot> wrong_clock_;
-  RaftChecker checker_;
-  LogTimeJudge log_time_;
+  std::vector<std::unique_ptr<Judges>> shards_;
   std::vector<std::unique_ptr<EngineNode>> nodes_;  // by slot
   JobClients clients_;
   uint64_t disks_ = 0;  // ever

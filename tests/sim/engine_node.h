@@ -1,9 +1,10 @@
-// One node of the engine profiles: the daemon's Group, Shard and Router over a simulated disk.
+// One node of the engine profiles: the daemon's Router and a replica of each shard, over a
+// simulated disk with one state store.
 //
-//   clients ─▶ Router ─▶ Shard ─▶ (watched) ─▶ Group ─▶ GroupIo: this node's disk and links
+//   clients ─▶ Router ─▶ an EngineReplica for each shard ─▶ one flush for all of them
 //
-// A crash drops the process; the log keeps some prefix of the writes under way, the state store its
-// last completed flush. What passes between shard, group, disk and network is told to the checker.
+// A crash drops the process. Each shard's log keeps some prefix of its writes under way, and the
+// state store keeps its last completed flush.
 //
 // Thread-safety: thread-compatible.
 
@@ -13,65 +14,35 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
-#include <map>
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "base/executor.h"
 #include "base/prng.h"
-#include "base/testing/simulated_executor.h"
 #include "base/types.h"
-#include "replication/node/group.h"
-#include "replication/node/group_io.h"
-#include "replication/node/state_machine.h"
-#include "replication/raft/types.h"
+#include "replication/node/cluster_clock.h"
 #include "server/engine/engine.h"
-#include "server/engine/routing/leader_client.h"
+#include "server/engine/shard/pacing/enqueue_gate.h"
 #include "server/engine/shard/shard.h"
 #include "storage/faulty/faulty_state_store.h"
 #include "storage/memory_log/memory_log_store.h"
-#include "tests/sim/log_image.h"
-#include "tests/sim/log_time_judge.h"
+#include "storage/state_store.h"
+#include "tests/sim/engine_host.h"
+#include "tests/sim/engine_replica.h"
 #include "tests/sim/machine_time.h"
-#include "tests/sim/network.h"
-#include "tests/sim/raft_checker.h"
-#include "tests/sim/run_result.h"
 #include "tests/sim/schedule.h"
 #include "tests/sim/timeline.h"
-#include "tests/sim/trace.h"
 
 namespace holdfast::sim {
 
-class EngineNode;
-
-class EngineHost {
- public:
-  virtual ~EngineHost() = default;
-  // nullptr: nobody has that disk (any more).
-  virtual EngineNode* NodeOf(ReplicaId replica) = 0;
-};
-
-struct EngineSurroundings {
-  const Setup* setup;
-  holdfast::EventQueue* events;  // of the executors
-  Timeline* timeline;            // of everything else, on the same time
-  Network* network;
-  RaftChecker* checker;
-  LogTimeJudge* log_time;
-  RunStats* stats;
-  Trace* trace;
-  EngineHost* host;
-  uint64_t* hash;  // of the run
-  uint64_t seed;
-};
-
-class EngineNode final : public GroupIo, private Forwarder {
+class EngineNode {
  public:
   EngineNode(Slot slot, DiskId disk, const EngineSurroundings& around);
-  ~EngineNode() override;
+  ~EngineNode();
 
   // --- What is done to it.
 
@@ -88,75 +59,37 @@ class EngineNode final : public GroupIo, private Forwarder {
   void SlowDisk(SimTime until, uint64_t micros);
   void StepClock(int64_t micros);
   void Flush();
-  void Transfer(ReplicaId to);
-  raft::ProposeResult ChangeMembers(const raft::ConfigChange& change);
   void Heal();
+  // On the world's time, unless the process ends before.
+  void Later(SimTime span, std::function<void()> what);
 
   // --- What is so.
 
   Slot slot() const { return slot_; }
   ReplicaId replica() const { return replica_; }
+  EngineReplica& at(ShardId shard) const { return *shards_[shard.value()]; }
   bool up() const { return run_ != nullptr; }
   // It has said that it cannot go on.
   const absl::Status& fatal() const { return fatal_; }
-  // REQUIRES: up().
+  // REQUIRES, for these three: up().
   Engine& engine();
-  std::optional<raft::Status> GetStatus() const;
-  bool leads() const;
-  LogIndex applied() const;
-  const LogImage& log() const { return log_; }
-  // Its log, written or not, has a change of members after `index`, or one is about to be proposed.
-  bool ChangesMembersAfter(LogIndex index) const;
-  const raft::HardState& hard_state() const { return hard_state_; }
-
-  // --- GroupIo.
-  void Write(LogWrite write, GroupIo::Done done) override;
-  void Resume(GroupIo::Done done) override;
-  void Read(LogIndex begin, LogIndex end, uint64_t bytes_max, ReadDone done) override;
-  void Send(PeerMessage message) override;
-  void SendSnapshot(PeerMessage message, std::shared_ptr<const PinnedState> state) override;
-  void OnView(const GroupView& view) override;
-  void OnFatal(const absl::Status& status) override;
+  Executor& loop();
+  const StateStore& state() const;
 
  private:
+  friend class EngineReplica;
   struct Run;
-  class WatchedMachine;
-  class WatchedClock;
-  class WatchedLog;
-  struct QueuedWrite {
-    LogWrite write;
-    GroupIo::Done done;
-    bool resumes = false;  // it is none, but the end of a failure
-  };
-  struct Sending;
-  struct Piece;
-  struct Forwarding;
 
-  // --- Forwarder.
-  void Forward(ReplicaId to, ShardId shard, std::shared_ptr<const std::string> request,
-               Forwarder::Done done) override;
-  void Execute(const std::shared_ptr<Forwarding>& forwarding);
-  void EndForwarding(const std::shared_ptr<Forwarding>& forwarding, Result result,
-                     std::shared_ptr<const std::string> reply);
-
-  // On the world's time, unless the process ends before.
-  void Later(SimTime span, std::function<void()> what);
+  Shard::Parts ShardParts();
+  ClusterClock& cluster_clock();
+  EnqueueGate& enqueue_gate();
   void OnLoop(std::function<void()> what);
-  void WriteNext();
-  void Put(const LogWrite& write);
   void SaveClockAgain();
   void FlushAgain();
-  void EndFlush(const Shard::Frozen& frozen);
+  void OnFrozen(Shard::Frozen frozen);
+  void EndFlush();
   void RunBetweenFlushes();
   SimTime DrawWrite();
-  void SendChunk(const std::shared_ptr<Sending>& sending, std::string cursor);
-  // At the receiver, as a task of its loop.
-  void ReceiveChunk(const std::shared_ptr<Sending>& sending, const Piece& piece);
-  void EndSending(const std::shared_ptr<Sending>& sending, raft::Core::SnapshotResult result);
-  void OnLeaderStart(Term term);
-  void OnDelivered(absl::Span<const raft::Entry> entries);
-  void OnApplied(LogIndex index);
-  void OnFlushed(LogIndex index);
   SimTime Draw(SimTime bound) {
     return SimTime(random_.Below(static_cast<uint64_t>(bound.count()) + 1));
   }
@@ -167,25 +100,18 @@ class EngineNode final : public GroupIo, private Forwarder {
   Prng random_;
   ReplicaId replica_;
   DiskId disk_id_;
+  std::vector<std::unique_ptr<EngineReplica>> shards_;
 
   // The disk.
   std::unique_ptr<MemoryLogStore> store_;
   std::unique_ptr<FaultyStateDisk> state_disk_;
-  LogImage log_;                // what store_ holds
-  raft::HardState hard_state_;  // what store_ holds
   uint64_t incarnation_ = 0;
 
   // The process.
   std::unique_ptr<Run> run_;
-  std::deque<QueuedWrite> writes_;
-  absl::Status failed_;  // until Resume
   absl::Status fatal_;
-  LogIndex delivered_;
-  uint32_t changes_posted_ = 0;  // of members, that the loop has not come to
-  SimTime disk_free_{0};
   bool flushing_ = false;
   std::deque<Task> between_flushes_;  // wait for the end of the flush
-  std::map<ReplicaId, std::shared_ptr<Sending>> sending_;
   MachineTime machine_time_;
 
   std::optional<absl::Status> fail_next_write_;

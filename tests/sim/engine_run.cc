@@ -1,14 +1,13 @@
 #include "tests/sim/engine_run.h"
 
-#include <functional>
 #include <optional>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "base/testing/simulated_executor.h"
 #include "tests/sim/engine_cluster.h"
+#include "tests/sim/executor_timeline.h"
 #include "tests/sim/feature_workloads.h"
 #include "tests/sim/ledger.h"
 #include "tests/support/checkers.h"
@@ -25,22 +24,6 @@ constexpr SimTime kLogTimeWithin{2'000'000};
 constexpr size_t kHealedEnqueues = 10;
 constexpr uint64_t kStepsMax = 5'000'000;
 
-// The world's time is that of the nodes' executors.
-class ExecutorTimeline final : public Timeline {
- public:
-  explicit ExecutorTimeline(holdfast::EventQueue* events) : world_(events) {}
-
-  SimTime now() const override { return SimTime(world_.MonotonicMicros()); }
-  void At(SimTime when, std::function<void()> what) override {
-    Task run_at = [this, when, what = std::move(what)] { world_.RunAt(when.count(), what); };
-    if (world_.IsCurrent()) return std::move(run_at)();
-    world_.Post(std::move(run_at));
-  }
-
- private:
-  SimulatedExecutor world_;
-};
-
 class EngineRun {
  public:
   EngineRun(const Schedule& schedule, std::FILE* trace)
@@ -56,7 +39,7 @@ class EngineRun {
     }
     timeline_.At(schedule_.setup.faults_end, [this] { Heal(); });
     const SimTime end = schedule_.setup.faults_end + kProgressWithin;
-    RaftChecker& checker = cluster_.checker();
+    RaftChecker& checker = cluster_.checker(ShardId());
     while (!done_ && !checker.violation().has_value()) {
       if (++stats_.steps > kStepsMax) checker.Fail("bounded steps", "a run that does not end");
       if (!events_.RunOne() || timeline_.now() > end) {
@@ -78,13 +61,13 @@ class EngineRun {
 
  private:
   void StartFeatures() {
-    features_.emplace(schedule_.seed, PatientClient::Surroundings{.setup = &schedule_.setup,
-                                                                  .timeline = &timeline_,
-                                                                  .checker = &cluster_.checker(),
-                                                                  .stats = &stats_,
-                                                                  .engine_at = [this](Slot slot) {
-                                                                    return cluster_.EngineAt(slot);
-                                                                  }});
+    features_.emplace(schedule_.seed,
+                      PatientClient::Surroundings{
+                          .setup = &schedule_.setup,
+                          .timeline = &timeline_,
+                          .checker = &cluster_.checker(ShardId()),
+                          .stats = &stats_,
+                          .engine_at = [this](Slot slot) { return cluster_.EngineAt(slot); }});
   }
 
   // nullptr once all clients are done.
@@ -140,11 +123,11 @@ class EngineRun {
   void Judge() {
     cluster_.clients().GiveUpAll();
     // LogTimeJudge has seen how log time runs. What it differs by is no violation.
-    const SimTime within = cluster_.log_time().difference_max() + kLogTimeWithin;
+    const SimTime within = cluster_.log_time(ShardId()).difference_max() + kLogTimeWithin;
     const std::vector<testing::Violation> violations = testing::CheckAll(
         cluster_.clients().history(), {.clock_difference_micros = within.count()});
     if (violations.empty()) return;
-    cluster_.checker().Fail(violations[0].rule, testing::Describe(violations, 3));
+    cluster_.checker(ShardId()).Fail(violations[0].rule, testing::Describe(violations, 3));
   }
 
   const Schedule& schedule_;

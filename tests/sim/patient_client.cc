@@ -47,9 +47,12 @@ RequestIdentity PatientClient::NewRequest() {
 }
 
 void PatientClient::Execute(const CommandBody& body, OnOutcome done) {
+  Execute(Command{.request = NewRequest(), .body = body}, std::move(done));
+}
+
+void PatientClient::Execute(const Command& command, OnOutcome done) {
   Insist<ExecuteResult>(
-      [command = Command{.request = NewRequest(), .body = body}](Engine* engine,
-                                                                 Done<ExecuteResult> answer) {
+      [command](Engine* engine, Done<ExecuteResult> answer) {
         engine->Execute(command, std::move(answer), kNoClient);
       },
       [done = std::move(done)](const ExecuteResult& result) { done(result.outcome); });
@@ -64,6 +67,11 @@ void PatientClient::Enqueue(const std::string& queue, const std::vector<JobSpec>
     payload.group = job.group;
     command.Add(job, payload);
   }
+  Enqueue(queue, command, std::move(done));
+}
+
+void PatientClient::Enqueue(const std::string& queue, const EnqueueEncoder& command,
+                            OnOutcome done) {
   Insist<ExecuteResult>(
       [queue, command](Engine* engine, Done<ExecuteResult> answer) {
         engine->Enqueue(queue, command, std::move(answer), kNoClient);
@@ -91,12 +99,12 @@ void PatientClient::Reserve(const std::string& queue, uint32_t max, OnOutcome do
 }
 
 void PatientClient::TryReserve(const std::string& queue, uint32_t max, SimTime wait,
-                               Done<ExecuteResult> done) {
+                               Done<ExecuteResult> done, LogDuration lease) {
   ReserveRequest request;
   request.queues = {queue};
   request.max = max;
   request.wait = absl::Microseconds(wait.count());
-  request.lease = kLongLease;
+  request.lease = lease;
   Try<ExecuteResult>(
       [&request](Engine* engine, Done<ExecuteResult> answer) {
         engine->Reserve(request, std::move(answer));

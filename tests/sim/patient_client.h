@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "base/prng.h"
+#include "server/engine/codec/command_codec.h"
 #include "server/engine/engine.h"
 #include "tests/sim/raft_checker.h"
 #include "tests/sim/run_result.h"
@@ -40,12 +41,16 @@ class PatientClient {
   // The text that a command or job points to must live as long as the run.
   void Execute(const CommandBody& body, OnOutcome done);
   void Enqueue(const std::string& queue, const std::vector<JobSpec>& jobs, OnOutcome done);
+  // The same for commands that have their request ids already.
+  void Execute(const Command& command, OnOutcome done);
+  void Enqueue(const std::string& queue, const EnqueueEncoder& command, OnOutcome done);
+  RequestIdentity NewRequest();
   void Ask(const Query& query, std::function<void(const QueryResult&)> done);
   // Does not wait. The outcome is replayed and empty if the engine has given the jobs back.
   void Reserve(const std::string& queue, uint32_t max, OnOutcome done);
   // Tries once. The status is not OK if no answer came in time.
   void TryReserve(const std::string& queue, uint32_t max, SimTime wait,
-                  std::function<void(const ExecuteResult&)> done);
+                  std::function<void(const ExecuteResult&)> done, LogDuration lease = kLongLease);
 
   // Runs `next` after a random time up to `longest`.
   void Think(SimTime longest, std::function<void()> next);
@@ -65,7 +70,6 @@ class PatientClient {
   void Try(const Send<Result>& send, SimTime timeout, Done<Result> done);
   template <class Result>
   void Insist(Send<Result> send, Done<Result> done);
-  RequestIdentity NewRequest();
 
   Prng random_;
   const Surroundings around_;

@@ -98,6 +98,25 @@ void DrawLostMinority(Prng& random, Setup* setup) {
   }
   setup->lost_how =
       Pick(random, {ActionKind::kCrash, ActionKind::kIsolate, ActionKind::kFailWrite});
+  // A failed write ends one replica here, while a real node stops with all its shards.
+  if (setup->shards > 1 && setup->lost_how == ActionKind::kFailWrite)
+    setup->lost_how = ActionKind::kCrash;
+}
+
+// Each shard costs as much as a whole run of another profile. So these runs are shorter, and have
+// fewer nodes and heartbeats.
+void DrawShards(Prng& random, Setup* setup) {
+  setup->shards = Pick<uint32_t>(random, {2, 2, 3});
+  setup->nodes = Pick<uint32_t>(random, {3, 3, 3, 3, 3, 3, 3, 3, 5, 1});
+  setup->faults_end = SimTime(random.Between(1'200'000, 2'200'000));
+  setup->tick = SimTime(20'000);
+  setup->election_ticks = 6;
+  setup->heartbeat_ticks = 2;
+  setup->newest_level = true;
+  setup->window_jobs_max = Pick<uint32_t>(random, {1, 2, 4, 0});
+  // A job needs several commits to travel, and should get somewhere during the faults.
+  setup->delay_max = std::min(setup->delay_max, SimTime(10'000));
+  setup->write_max = std::min(setup->write_max, SimTime(15'000));
 }
 
 Slot DrawSlot(Prng& random, const Setup& setup) {
@@ -134,7 +153,8 @@ void DrawClients(Prng& random, Layer layer, Schedule* schedule) {
   uint64_t every = Pick<uint64_t>(random, {4'000, 8'000, 8'000, 30'000});
   // The features take a third of the load, so a run costs about the same with them.
   if (setup.job_features) every += every / 2;
-  const uint64_t reads_per_10 = Pick<uint64_t>(random, {0, 2, 6});
+  if (setup.shards > 1) every = Pick<uint64_t>(random, {20'000, 30'000, 50'000});
+  const uint64_t reads_per_10 = setup.shards > 1 ? 0 : Pick<uint64_t>(random, {0, 2, 6});
   for (uint64_t at = random.Below(every); at < static_cast<uint64_t>(setup.faults_end.count());
        at += 1 + random.Below(2 * every)) {
     Action action;
@@ -238,6 +258,13 @@ std::vector<Profile> EngineProfiles() {
        {},
        {kClocksBack, kReboot},
        Workload::kJobsAndFeatures},
+      {"travel",
+       "several shards, with Complete, dead letters, moves, batches and backups",
+       Layer::kEngine,
+       WithLinks({kCrash, kPause, kSlowDisk, kFailWrite, kCutLog, kWipe, kClockStep}),
+       {kTransfer, kFlush},
+       {kClocksBack, kReboot},
+       Workload::kTravel},
   };
 }
 
@@ -271,10 +298,11 @@ Schedule DrawSchedule(const Profile& profile, uint64_t seed) {
   setup.job_features = setup.newest_level && profile.workload == Workload::kJobsAndFeatures;
   DrawRaft(random, &setup);
   DrawSurroundings(random, &setup);
+  if (profile.workload == Workload::kTravel) DrawShards(random, &setup);
   DrawLostMinority(random, &setup);
   std::vector<ActionKind> kinds = profile.always;
   for (const ActionKind kind : profile.sometimes) {
-    if (random.Chance(2, 5)) kinds.push_back(kind);
+    if (random.Chance(setup.shards > 1 ? 1 : 2, 5)) kinds.push_back(kind);
   }
   const auto has_any = [&kinds](std::initializer_list<ActionKind> any) {
     return std::find_first_of(kinds.begin(), kinds.end(), any.begin(), any.end()) != kinds.end();

@@ -5,12 +5,14 @@
 #include "tests/sim/core_run.h"
 #include "tests/sim/engine_run.h"
 #include "tests/sim/profile.h"
+#include "tests/sim/travel_run.h"
 
 namespace holdfast::sim {
 
 RunResult Run(const Schedule& schedule, std::FILE* trace) {
   const Profile* const profile = FindProfile(schedule.profile);
   CHECK(profile != nullptr);
+  if (profile->workload == Workload::kTravel) return RunTravel(schedule, trace);
   return profile->layer == Layer::kCore ? RunCore(schedule, trace) : RunEngine(schedule, trace);
 }
 

@@ -41,6 +41,21 @@ constexpr Column kColumns[] = {
     {"hand-outs in turn", &RunStats::group_hand_outs},
     {"ticks", &RunStats::ticks},
     {"missed ticks", &RunStats::missed_ticks},
+    {"Completes", &RunStats::completes},
+    {"late Completes", &RunStats::late_completes},
+    {"repeated Completes", &RunStats::repeated_completes},
+    {"refusals of a full outbox", &RunStats::outbox_refusals},
+    {"moves", &RunStats::moves},
+    {"dead letters", &RunStats::letters},
+    {"letters that died again", &RunStats::buried_letters},
+    {"arrivals", &RunStats::arrivals},
+    {"parcels refused", &RunStats::refused_parcels},
+    {"targets blocked to the end", &RunStats::blocked_targets},
+    {"batches", &RunStats::batches},
+    {"follow-ups of batches", &RunStats::batch_follow_ups},
+    {"backups", &RunStats::backups},
+    {"jobs in backups", &RunStats::backed_up_jobs},
+    {"parcels in backups", &RunStats::backed_up_parcels},
 };
 
 std::string WithCommas(uint64_t n) {

@@ -42,6 +42,21 @@ struct RunStats {
   uint64_t group_hand_outs = 0;
   uint64_t ticks = 0;
   uint64_t missed_ticks = 0;
+  uint64_t completes = 0;
+  uint64_t late_completes = 0;
+  uint64_t repeated_completes = 0;
+  uint64_t outbox_refusals = 0;
+  uint64_t moves = 0;
+  uint64_t letters = 0;
+  uint64_t buried_letters = 0;
+  uint64_t arrivals = 0;
+  uint64_t refused_parcels = 0;
+  uint64_t blocked_targets = 0;
+  uint64_t batches = 0;
+  uint64_t batch_follow_ups = 0;
+  uint64_t backups = 0;
+  uint64_t backed_up_jobs = 0;
+  uint64_t backed_up_parcels = 0;
   uint64_t heal_micros = 0;      // the sum, and the longest, of the time from healing to progress
   uint64_t heal_micros_max = 0;  // of one run
 

@@ -20,6 +20,7 @@ namespace holdfast::sim {
 // A node's place in the cluster, from 0; who is there (which disk) changes when a disk is wiped.
 using Slot = uint32_t;
 // Whoever leads, in the highest term, when the action comes; nobody: the action does nothing.
+// With several shards, the action's time picks the shard.
 constexpr Slot kLeaderSlot = 1000;
 
 enum class ActionKind : uint8_t {
@@ -103,6 +104,8 @@ struct Setup {
   uint32_t write_bytes_max = 100;  // a client's write
 
   // The engine.
+  uint32_t shards = 1;
+  uint32_t window_jobs_max = 0;     // in memory, of each ordered set; 0: the default
   uint64_t keep_bytes = 1 << 20;    // of the log, beyond what is flushed
   uint64_t hot_jobs_max = 1 << 20;  // in memory
   bool newest_level = true;         // false: the shard stays at the first feature level

@@ -30,6 +30,20 @@ SeedRange SeedsToRun() {
 
 class Sim : public ::testing::TestWithParam<Profile> {};
 
+// What TravelJudge has judged.
+void ExpectTravel(const RunStats& stats) {
+  for (const uint64_t common :
+       {stats.completes, stats.moves, stats.letters, stats.arrivals, stats.batches,
+        stats.batch_follow_ups, stats.backups, stats.backed_up_jobs}) {
+    EXPECT_GT(common, stats.runs);
+  }
+  for (const uint64_t rare :
+       {stats.late_completes, stats.repeated_completes, stats.outbox_refusals, stats.buried_letters,
+        stats.refused_parcels, stats.blocked_targets, stats.backed_up_parcels, stats.snapshots}) {
+    EXPECT_GT(rare, 0u);
+  }
+}
+
 TEST_P(Sim, NoPromiseIsBroken) {
   const Profile& profile = GetParam();
   const SeedRange seeds = SeedsToRun();
@@ -47,6 +61,7 @@ TEST_P(Sim, NoPromiseIsBroken) {
   EXPECT_GT(stats.acknowledged, stats.runs);
   EXPECT_GT(stats.leader_changes, stats.runs);
   EXPECT_GT(stats.lost, stats.runs);
+  if (profile.workload == Workload::kTravel) ExpectTravel(stats);
   if (profile.workload != Workload::kJobsAndFeatures) return;
   EXPECT_GT(stats.limited_hand_outs, stats.runs);
   EXPECT_GT(stats.unique_enqueues, stats.runs);

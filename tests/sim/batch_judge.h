@@ -1,0 +1,72 @@
+// Counts the members of each batch, and judges its follow-ups: they come once, only after the batch
+// has ended, and with the right counts. TravelJudge tells it what happens to the members.
+//
+// Thread-safety: thread-compatible. Ownership: the checker and the stats outlive it.
+
+#ifndef HOLDFAST_TESTS_SIM_BATCH_JUDGE_H_
+#define HOLDFAST_TESTS_SIM_BATCH_JUDGE_H_
+
+#include <cstdint>
+#include <deque>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "queue/batch_record.h"
+#include "queue/command.h"
+#include "queue/outcome.h"
+#include "tests/sim/raft_checker.h"
+#include "tests/sim/run_result.h"
+
+namespace holdfast::sim {
+
+class BatchJudge {
+ public:
+  struct FollowUp {
+    std::string queue = {};
+    std::string body = {};  // empty: none
+  };
+  struct Batch {
+    std::string queue = {};
+    std::string name = {};
+    FollowUp on_success = {};
+    FollowUp on_end = {};
+    BatchCounts counts = {};
+    // Of the cancelled members, those that may have expired first, and then count as failed.
+    uint64_t overdue = 0;
+    uint64_t arriving = 0;  // members in the outbox
+    bool closed = false;
+    bool cancelled = false;
+    bool followed = false;  // its follow-ups were added
+    bool dropped = false;   // with its queue
+
+    bool ended() const { return closed && counts.pending() == 0 && arriving == 0; }
+    std::vector<FollowUp> DueFollowUps() const;
+  };
+
+  BatchJudge(RaftChecker* checker, RunStats* stats) : checker_(checker), stats_(stats) {}
+
+  // Returns the batch that the accepted jobs join; nullptr if the command was refused.
+  Batch* OnEnqueue(std::string_view queue, const BatchChange& change, const Outcome& outcome);
+  void OnCancel(const CancelBatchCommand& command);
+  void OnQueueDeleted(std::string_view queue);
+  // The command has taken effect. Returns its batch; nullptr after a violation.
+  const Batch* OnFinish(const FinishBatchCommand& command);
+
+  // A batch that has ended and still owes follow-ups, none of them to the queue `except`.
+  const Batch* Owing(std::string_view except) const;
+  // Compares all batches with what the cluster lists. REQUIRES: none has pending jobs or owes any.
+  void JudgeList(const std::vector<BatchRow>& rows);
+
+ private:
+  Batch* Find(std::string_view queue, std::string_view name);
+  void JudgeCounts(const Batch& batch, const BatchCounts& counts);
+
+  RaftChecker* const checker_;
+  RunStats* const stats_;
+  std::deque<Batch> batches_;
+};
+
+}  // namespace holdfast::sim
+
+#endif  // HOLDFAST_TESTS_SIM_BATCH_JUDGE_H_

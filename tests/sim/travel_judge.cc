@@ -1,0 +1,439 @@
+#include "tests/sim/travel_judge.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <utility>
+#include <variant>
+
+#include "absl/strings/str_cat.h"
+#include "queue/option_table.h"
+#include "queue/outbox.h"
+#include "queue/outcome.h"
+#include "server/engine/codec/payload_codec.h"
+
+namespace holdfast::sim {
+namespace {
+
+using JobChange = AppliedCommand::JobChange;
+
+constexpr char kOnePlace[] = "each job is in one place";
+constexpr char kAllOrNothing[] = "Complete is all or nothing";
+
+TravelJudge::Origin OriginOf(const PayloadView& payload) {
+  if (payload.provenance.empty()) return {};
+  const std::optional<JobOrigin> origin = DecodeProvenance(payload.provenance).value().origin;
+  if (!origin.has_value()) return {};
+  return {std::string(origin->queue), origin->job, origin->reason, origin->attempts};
+}
+
+bool IsCancelled(const BatchJudge::Batch* batch) {
+  return batch != nullptr && batch->cancelled && !batch->dropped;
+}
+
+}  // namespace
+
+bool TravelJudge::Expect(bool holds, const char* rule, std::string_view subject) const {
+  if (holds) return true;
+  checker_->Fail(rule, absl::StrCat(std::string(subject), ", in entry ", applied_->index.value(),
+                                    " of shard ", applied_->shard.value()));
+  return false;
+}
+
+void TravelJudge::Judge(const AppliedCommand& command) {
+  if (checker_->violation().has_value()) return;
+  applied_ = &command;
+  shards_[command.shard.value()].now = command.now;
+  const Command& logged = command.decoded.command;
+  if (completes_.contains(logged.request.digest_low)) {
+    ++stats_->repeated_completes;
+    Expect(command.outcome.replayed && command.outcome.code == OutcomeCode::kOk,
+           "a repeat gets the first answer", "a Complete");
+  }
+  if (command.outcome.replayed) {
+    Expect(command.jobs.empty(), "a repeat changes nothing", "a command");
+    return;
+  }
+  std::visit([this](const auto& body) { On(body); }, logged.body);
+  // Several jobs may become letters. Their rows tell in which order.
+  std::vector<JobChange> changes = command.jobs;
+  std::stable_sort(changes.begin(), changes.end(), [](const JobChange& a, const JobChange& b) {
+    return (a.after.has_value() ? a.after->due : LogTime()) <
+           (b.after.has_value() ? b.after->due : LogTime());
+  });
+  std::vector<JobId> unburied;
+  for (const JobChange& change : changes) {
+    const auto found = places_.find(change.id);
+    if (found != places_.end() && found->second.row.state != JobState::kBuried)
+      unburied.push_back(change.id);
+    JudgeChange(change);
+  }
+  for (const AppliedCommand::NewFailure& failure : command.failures) {
+    const auto found = places_.find(failure.job);
+    if (found != places_.end())
+      found->second.failures[FailureSlotOf(failure.record.number)] = failure.record;
+  }
+  for (const JobId job : unburied) JudgeStay(job);
+}
+
+// --- Commands that add jobs.
+
+const JobChange* TravelJudge::FindNewRow(uint64_t payload_digest) const {
+  for (const JobChange& change : applied_->jobs) {
+    if (change.after.has_value() && change.after->payload_digest == payload_digest &&
+        !places_.contains(change.id)) {
+      return &change;
+    }
+  }
+  return nullptr;
+}
+
+TravelJudge::Place* TravelJudge::Begin(const JobChange& row, std::string_view payload,
+                                       uint32_t priority) {
+  const PayloadView view = DecodePayload(payload).value();
+  Place& place = places_[row.id];
+  place = {.body = std::string(view.body),
+           .group = std::string(view.group),
+           .priority = priority,
+           .queue = row.queue,
+           .row = row.after.value_or(Job())};
+  const bool is_new = lives_.emplace(place.body, Life{{applied_->shard, applied_->index}}).second;
+  Expect(is_new, kOnePlace, place.body + " is added again");
+  return &place;
+}
+
+void TravelJudge::On(const EnqueueCommand& command) {
+  const Outcome& outcome = applied_->outcome;
+  BatchJudge::Batch* const batch = command.batch.has_value()
+                                       ? batches_.OnEnqueue(command.queue, *command.batch, outcome)
+                                       : nullptr;
+  for (size_t i = 0; i < outcome.items.size(); ++i) {
+    if (outcome.items[i].code != OutcomeCode::kOk) continue;
+    const JobChange* const row = FindNewRow(command.jobs[i].payload_digest);
+    if (!Expect(row != nullptr, kOnePlace, "an accepted job has no row")) return;
+    Begin(*row, applied_->decoded.payloads[i], command.jobs[i].priority)->batch = batch;
+    if (batch != nullptr) ++batch->counts.total;
+  }
+}
+
+void TravelJudge::On(const CompleteCommand& command) {
+  const auto found = places_.find(command.held.job);
+  Place* const held =
+      found != places_.end() && found->second.is_queued() ? &found->second : nullptr;
+  const bool has_lease = held != nullptr && held->row.state == JobState::kReserved &&
+                         held->row.token == command.held.token && applied_->now < held->row.due;
+  const bool has_room = std::all_of(command.follow_ups.begin(), command.follow_ups.end(),
+                                    [this](const AddressedJob& job) { return HasRoom(job.queue); });
+  const std::string subject = absl::StrCat("the Complete of job ", command.held.job.value());
+  if (applied_->outcome.code != OutcomeCode::kOk) {
+    ++(has_lease ? stats_->outbox_refusals : stats_->late_completes);
+    Expect(!has_lease || !has_room, "Complete needs only a lease and room",
+           subject + " is refused");
+    Expect(applied_->jobs.empty(), kAllOrNothing, subject + " is refused, but changes jobs");
+    return;
+  }
+  if (!Expect(has_lease, "Complete needs a lease", subject)) return;
+  if (!Expect(has_room, "Complete needs room in the outbox", subject)) return;
+  ++stats_->completes;
+  const RequestIdentity& request = applied_->decoded.command.request;
+  if (request.has_digest()) completes_.insert(request.digest_low);
+  for (const AddressedJob& job : command.follow_ups) {
+    AddFollowUp(job, held->queue, job.joins_batch ? held->batch : nullptr);
+  }
+  const auto ends_lease = [&command](const JobChange& change) {
+    if (change.id != command.held.job) return false;
+    if (!change.after.has_value()) return command.mode == CompleteMode::kDelete;
+    return command.mode == CompleteMode::kBury
+               ? change.after->state == JobState::kBuried
+               : command.mode == CompleteMode::kFail && change.after->state != JobState::kReserved;
+  };
+  Expect(std::any_of(applied_->jobs.begin(), applied_->jobs.end(), ends_lease), kAllOrNothing,
+         subject + " does not end the lease as asked");
+  if (command.mode != CompleteMode::kDelete) return;
+  End(held);
+  LeaveBatch(held, MemberEnd::kDone);
+}
+
+void TravelJudge::On(const FinishBatchCommand& command) {
+  if (applied_->outcome.code != OutcomeCode::kOk) return;
+  const BatchJudge::Batch* const batch = batches_.OnFinish(command);
+  if (batch == nullptr) return;
+  for (const AddressedJob& job : command.follow_ups) AddFollowUp(job, batch->queue, nullptr);
+}
+
+void TravelJudge::AddFollowUp(const AddressedJob& job, const std::string& source,
+                              BatchJudge::Batch* batch) {
+  if (const JobChange* const row = FindNewRow(job.digest)) {
+    Place* const parcel = Begin(*row, job.payload, job.spec.priority);
+    parcel->queue = source;
+    Depart(parcel, job.queue);
+    parcel->batch = batch;
+    if (batch != nullptr) ++batch->arriving;
+  } else if (const JobChange* const queued = FindNewRow(job.spec.payload_digest)) {
+    JudgeOrder(source, job.queue, UINT64_MAX);
+    Begin(*queued, job.payload, job.spec.priority)->batch = batch;
+    Expect(queued->queue == job.queue, "a job arrives in its target", queued->queue);
+    if (batch != nullptr) ++batch->counts.total;
+  } else if (IsCancelled(batch)) {
+    ++batch->counts.total;
+    ++batch->counts.cancelled;
+  } else {
+    Expect(false, kAllOrNothing,
+           absl::StrCat("a follow-up for ", std::string(job.queue), " is missing"));
+  }
+}
+
+// --- Travel.
+
+bool TravelJudge::HasRoom(std::string_view target) const {
+  uint64_t own = 0;
+  uint64_t others = 0;
+  for (const auto& [id, place] : places_) {
+    if (place.target.empty() || id.value() % shards_.size() != applied_->shard.value()) continue;
+    ++(place.target == target ? own : others);
+  }
+  // A target may take a quarter of the room that the others leave.
+  return 4 * own + others < shards_[applied_->shard.value()].outbox_jobs_max;
+}
+
+void TravelJudge::Depart(Place* place, std::string_view target) {
+  place->target = target;
+  place->departure = ++departures_;
+}
+
+void TravelJudge::On(const MoveCommand& command) {
+  const Outcome& outcome = applied_->outcome;
+  bool is_full = false;
+  for (size_t i = 0; i < outcome.items.size(); ++i) {
+    const MoveCommand::Move& move = command.moves[i];
+    const OutcomeCode code = outcome.items[i].code;
+    if (code == OutcomeCode::kOutboxFull && !std::exchange(is_full, true)) {
+      ++stats_->outbox_refusals;
+      Expect(!HasRoom(move.target), "a move needs only room", move.target);
+    }
+    Place* const place = code == OutcomeCode::kOk ? Named(move.job) : nullptr;
+    if (place == nullptr) continue;
+    ++stats_->moves;
+    Expect(HasRoom(move.target), "a move needs room in the outbox", place->body);
+    Expect(place->queue == command.queue, "a move takes jobs of its queue", place->body);
+    LeaveBatch(place, MemberEnd::kCancelled);
+    Depart(place, move.target);
+    place->is_letter = false;
+    if (place->origin.queue == move.target) place->origin = {};
+  }
+}
+
+void TravelJudge::On(const DeliverCommand& command) {
+  for (const Arrival& arrival : command.arrivals) {
+    if (const JobChange* const row = FindNewRow(arrival.job.spec.payload_digest))
+      Arrive(arrival, *row);
+  }
+  for (const ItemOutcome& item : applied_->outcome.items) {
+    if (item.code != OutcomeCode::kOk) ++stats_->refused_parcels;
+    const auto found = places_.find(item.job);
+    if (item.code != OutcomeCode::kOk || found == places_.end()) continue;
+    // A member that reaches a cancelled batch counts there, and gets no row.
+    Place& parcel = found->second;
+    if (!parcel.is_travelling() || !IsCancelled(parcel.batch)) continue;
+    ++parcel.batch->counts.total;
+    ++parcel.batch->counts.cancelled;
+    End(&parcel);
+  }
+}
+
+void TravelJudge::JudgeOrder(const std::string& source, std::string_view target,
+                             uint64_t departure) {
+  for (const auto& [id, place] : places_) {
+    const bool waits = place.is_travelling() && !IsCancelled(place.batch);
+    if (waits && place.departure < departure && place.queue == source && place.target == target) {
+      Expect(false, "jobs arrive in order", place.body + " is passed");
+    }
+  }
+}
+
+void TravelJudge::Arrive(const Arrival& arrival, const JobChange& row) {
+  const PayloadView payload = DecodePayload(arrival.job.payload).value();
+  const std::string body(payload.body);
+  const auto found = places_.find(arrival.parcel.job);
+  const bool is_due = found != places_.end() && found->second.is_travelling();
+  if (!Expect(is_due, kOnePlace, body + " arrives again")) return;
+  Place& parcel = found->second;
+  JudgeOrder(parcel.queue, parcel.target, parcel.departure);
+  const Job job = row.after.value_or(Job());
+  Expect(row.queue == parcel.target, "a job arrives in its target", body);
+  Expect(body == parcel.body && payload.group == parcel.group && job.priority == parcel.priority &&
+             HasGroup(job) == !parcel.group.empty(),
+         "a job arrives as it left", body);
+  Expect(job.attempts == 0 && job.failures == 0, "a job arrives without attempts", body);
+  Expect(OriginOf(payload) == parcel.origin, "a job has the right origin", body);
+  std::map<uint32_t, FailureRecord> failures;
+  for (const AppliedCommand::NewFailure& failure : applied_->failures) {
+    if (failure.job == row.id) failures[FailureSlotOf(failure.record.number)] = failure.record;
+  }
+  if (!parcel.is_letter) parcel.failures.clear();
+  Expect(failures == parcel.failures, "only a letter keeps its failure records", body);
+  Place& place = places_[row.id] = parcel;
+  place.queue = std::exchange(place.target, "");
+  place.row = job;
+  if (place.batch != nullptr) ++place.batch->counts.total;
+  parcel.is_spent = true;
+  ++stats_->arrivals;
+}
+
+void TravelJudge::On(const PutOutboxCommand& command) {
+  ShardFacts& shard = shards_[applied_->shard.value()];
+  if (command.jobs_max != 0) shard.outbox_jobs_max = command.jobs_max;
+  if (command.pause.has_value()) shard.paused_until = applied_->now + *command.pause;
+}
+
+bool TravelJudge::IsAnyOutboxPaused() const {
+  return std::any_of(shards_.begin(), shards_.end(),
+                     [](const ShardFacts& shard) { return shard.now < shard.paused_until; });
+}
+
+// --- Commands that end jobs, and others.
+
+TravelJudge::Place* TravelJudge::Named(JobId job) {
+  const auto found = places_.find(job);
+  if (found != places_.end() && found->second.is_queued()) return &found->second;
+  Expect(false, kOnePlace,
+         absl::StrCat("job ", job.value(), " is used after it has left its queue"));
+  return nullptr;
+}
+
+void TravelJudge::End(Place* place) {
+  place->is_spent = true;
+  lives_.at(place->body).ended = {applied_->shard, applied_->index};
+}
+
+void TravelJudge::LeaveBatch(Place* place, MemberEnd end) {
+  BatchJudge::Batch* const batch = std::exchange(place->batch, nullptr);
+  if (batch == nullptr) return;
+  BatchCounts& counts = batch->counts;
+  ++(end == MemberEnd::kDone     ? counts.done
+     : end == MemberEnd::kFailed ? counts.failed
+                                 : counts.cancelled);
+  const Job& job = place->row;
+  const bool is_overdue = job.expires <= applied_->now ||
+                          (job.state == JobState::kReserved && job.due <= applied_->now);
+  if (end == MemberEnd::kCancelled && is_overdue) ++batch->overdue;
+}
+
+void TravelJudge::On(const ReserveCommand& /*command*/) {
+  for (const Grant& grant : applied_->outcome.grants) Named(grant.job.id);
+}
+
+void TravelJudge::EndNamed(MemberEnd end) {
+  for (const ItemOutcome& item : applied_->outcome.items) {
+    Place* const place = item.code == OutcomeCode::kOk ? Named(item.job) : nullptr;
+    if (place == nullptr) continue;
+    End(place);
+    LeaveBatch(place, end);
+  }
+}
+
+// Purged members count in their batches when their rows go.
+void TravelJudge::On(const PurgeQueueCommand& command) {
+  uint64_t ended = 0;
+  for (auto& [id, place] : places_) {
+    const bool in_state = (command.states >> static_cast<int>(place.row.state) & 1) != 0;
+    if (!place.is_queued() || place.queue != command.queue || !in_state) continue;
+    End(&place);
+    ++ended;
+  }
+  Expect(ended == applied_->outcome.count, "a purge ends the jobs of its queue", command.queue);
+}
+
+void TravelJudge::On(const DeleteQueueCommand& command) {
+  On(PurgeQueueCommand{.queue = command.queue});
+  options_.erase(std::string(command.queue));
+  batches_.OnQueueDeleted(command.queue);
+}
+
+void TravelJudge::On(const PutQueueOptionsCommand& command) {
+  if (!Expect(applied_->outcome.code == OutcomeCode::kOk, "options are accepted", command.queue))
+    return;
+  QueueOptions& options = options_[std::string(command.queue)];
+  options = MergeOptions(options, command.options, command.fields);
+}
+
+// --- Rows.
+
+void TravelJudge::JudgeChange(const JobChange& change) {
+  const auto found = places_.find(change.id);
+  if (found == places_.end()) {
+    Expect(false, kOnePlace, absl::StrCat("job ", change.id.value(), " appears in ", change.queue));
+    return;
+  }
+  Place& place = found->second;
+  if (!change.after.has_value()) return JudgeRemoval(change.id, &place);
+  const Job& after = *change.after;
+  if (!Expect(!place.is_spent, kOnePlace,
+              absl::StrCat(place.body, " comes back in ", change.queue)))
+    return;
+  if (place.target.empty() && after.state == JobState::kBuried)
+    LeaveBatch(&place, MemberEnd::kFailed);
+  if (place.target.empty() && after.travel == Travel::kLetter) JudgeLetter(after, &place);
+  const std::string where =
+      place.target.empty() ? place.queue : LaneName({place.target, place.queue});
+  if (change.queue != where)
+    Expect(false, kOnePlace, absl::StrCat(place.body, " is in ", change.queue, ", not in ", where));
+  place.row = after;
+}
+
+void TravelJudge::JudgeRemoval(JobId job, Place* place) {
+  if (place->is_queued() && IsCancelled(place->batch)) End(place);
+  Expect(place->is_spent, kOnePlace, place->body + " is lost");
+  if (place->target.empty()) {
+    LeaveBatch(place, MemberEnd::kCancelled);
+  } else if (place->batch != nullptr) {
+    --place->batch->arriving;
+  }
+  places_.erase(job);
+}
+
+void TravelJudge::JudgeLetter(const Job& after, Place* place) {
+  const QueueOptions& options = options_[place->queue];
+  const uint32_t attempts_max = options.retry.max_attempts;
+  const bool has_cause = after.buried_reason == BuriedReason::kExpired
+                             ? place->row.expires <= applied_->now
+                             : after.buried_reason == BuriedReason::kAttemptsExhausted &&
+                                   attempts_max > 0 && place->row.attempts >= attempts_max;
+  Expect(has_cause && !options.dead_letter_queue.empty(), "only dead jobs become letters",
+         place->body);
+  Expect(!place->is_letter, "letters do not circle", place->body);
+  Expect(HasRoom(options.dead_letter_queue), "a letter needs room in the outbox", place->body);
+  Depart(place, options.dead_letter_queue);
+  place->is_letter = true;
+  place->origin = {place->queue, after.id, after.buried_reason, place->row.attempts};
+  ++stats_->letters;
+}
+
+void TravelJudge::JudgeStay(JobId job) {
+  const auto found = places_.find(job);
+  if (found == places_.end() || !found->second.is_queued()) return;
+  const Place& place = found->second;
+  const std::string& target = options_[place.queue].dead_letter_queue;
+  if (place.row.state != JobState::kBuried || place.row.buried_reason == BuriedReason::kByWorker ||
+      target.empty())
+    return;
+  if (place.is_letter) ++stats_->buried_letters;
+  Expect(place.is_letter || !HasRoom(target), "dead jobs become letters", place.body);
+}
+
+void TravelJudge::JudgeCut(const std::vector<LogIndex>& cut, std::map<std::string, int> copies) {
+  const auto is_in = [&cut](const Moment& at) { return at.index <= cut[at.shard.value()]; };
+  for (const auto& [body, life] : lives_) {
+    const bool has_ended = life.ended.has_value() && is_in(*life.ended);
+    const int due = static_cast<int>(is_in(life.began)) - static_cast<int>(has_ended);
+    if (copies[body] != due) {
+      checker_->Fail("a backup has each job once",
+                     absl::StrCat(body, " is there ", copies[body], " times, not ", due));
+    }
+    stats_->backed_up_jobs += due > 0 ? 1 : 0;
+    copies.erase(body);
+  }
+  if (!copies.empty())
+    checker_->Fail("a backup has each job once", copies.begin()->first + " was never added");
+}
+
+}  // namespace holdfast::sim
