@@ -236,8 +236,9 @@ void Applier::KeepNewPayloads(const Outcome& outcome) {
     keep_follow_ups(complete->follow_ups, 1);
   } else if (const auto* finish = std::get_if<FinishBatchCommand>(&body)) {
     keep_follow_ups(finish->follow_ups, 0);
-  } else {
-    // The outcome names parcels, and may be that of an earlier shipment.
+  } else if (outcome.code == OutcomeCode::kOk) {
+    // The outcome names parcels, and may be that of an earlier shipment. After a refusal, such as
+    // that of an ended session, the last arrivals may be those of an earlier command.
     const std::vector<Arrival>& arrivals = std::get<DeliverCommand>(body).arrivals;
     const TravelQueries travel(*parts_.machine);
     const std::vector<JobId>& jobs = travel.last_arrivals();
