@@ -97,7 +97,7 @@ class EngineReplica::WatchedMachine final : public StateMachine {
   void Install(const raft::SnapshotDescriptor& snapshot, std::shared_ptr<StagedState> staged,
                absl::AnyInvocable<void(const absl::Status&) &&> done) override {
     ++owner_->around_.stats->snapshots;
-    owner_->delivered_ = snapshot.index;
+    owner_->delivered_ = owner_->installed_ = snapshot.index;
     shard_->Install(snapshot, std::move(staged), std::move(done));
   }
 
@@ -306,6 +306,7 @@ void EngineReplica::Close() { run_.reset(); }
 
 void EngineReplica::ForgetLog() {
   log_ = LogImage();
+  installed_ = LogIndex();
   hard_state_ = raft::HardState();
 }
 
@@ -637,7 +638,9 @@ void EngineReplica::OnApplied(LogIndex index) {
 }
 
 void EngineReplica::OnFlushed(LogIndex index) {
-  if (index <= log_.last()) return;
+  // A snapshot is stored before the log is reset to it. A flush of the other shards may report it
+  // in between.
+  if (index <= log_.last() || (index == installed_ && around_.setup->shards > 1)) return;
   checker_->Fail("flushed within the log", absl::StrCat(Name(), " has flushed ", index.value(),
                                                         "; its log ends at ", log_.last().value()));
 }

@@ -120,6 +120,7 @@ class EngineReplica final : public GroupIo, private Forwarder {
   // What the node's log store holds of this shard.
   LogImage log_;
   raft::HardState hard_state_;
+  LogIndex installed_;  // of the last snapshot that this disk has received
 
   // The process.
   std::unique_ptr<Run> run_;

@@ -69,10 +69,15 @@ void TravelWorkload::Configure(Role queue) {
 
 void TravelWorkload::Limit(Role queue, uint64_t jobs) {
   QueueOptions options;
-  options.max_jobs = jobs;
+  // A limit in bytes refuses a large job, and has room for a small one behind it.
+  if (random_.Chance(1, 2)) {
+    options.max_bytes = jobs * 100;
+  } else {
+    options.max_jobs = jobs;
+  }
   is_limited_[queue] = true;
-  Send(
-      PutQueueOptionsCommand{.queue = queues_[queue], .options = options, .fields = kFieldMaxJobs});
+  Send(PutQueueOptionsCommand{
+      .queue = queues_[queue], .options = options, .fields = kFieldMaxJobs | kFieldMaxBytes});
 }
 
 void TravelWorkload::Disrupt() {
@@ -94,7 +99,7 @@ TravelWorkload::NewJob TravelWorkload::MakeJob() {
   NewJob job = {};
   // A few are large enough to be logged in parts.
   job.payload.body =
-      Keep(absl::StrCat("body-", texts_.size(), std::string(random_.Chance(1, 20) ? 300 : 0, '.')));
+      Keep(absl::StrCat("body-", texts_.size(), std::string(random_.Chance(1, 12) ? 300 : 0, '.')));
   job.spec.priority = static_cast<uint32_t>(random_.Below(3));
   job.spec.lease = LogDuration::Millis(static_cast<int64_t>(random_.Between(80, 400)));
   if (random_.Chance(1, 3))

@@ -65,6 +65,7 @@ class TravelWorkload {
   };
 
   void Configure(Role queue);
+  // Leaves room for about that many jobs. 0: for any number.
   void Limit(Role queue, uint64_t jobs);
   void Add(Role queue, uint64_t jobs, const BatchChange* batch);
   void OpenBatch();
