@@ -52,6 +52,7 @@ TEST(RulesTest, OptionsOfMethodsBecomeTraits) {
   for (const auto& [action, traits] : std::vector<std::pair<std::string, unsigned>>{
            {"/holdfast.v1.Holdfast/Enqueue", 0},
            {"/holdfast.v1.Holdfast/Reserve", kMayWait},
+           {"/holdfast.v1.Holdfast/GetBatch", kAnyPermission},
            {"/holdfast.v1.Holdfast/Work", kWorkStream},
            {"/holdfast.schedule.v1.Schedules/RunSchedule", kAlsoEnqueues},
            {"/holdfast.backup.v1.Backup/ReadBackup", kUnaudited},

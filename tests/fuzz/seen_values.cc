@@ -39,8 +39,10 @@ std::string SeenValues::Topic(const pb::FieldDescriptor* field) {
   }
   if (topic == "name" || topic == "prefix") {
     const std::string& message = field->containing_type()->name();
+    if (absl::StrContains(message, "Batch")) return "batch";
     return message == "JobGroup" || message == "ListGroupsRequest" ? "group" : "queue";
   }
+  if (topic == "dead_letter_queue") return "queue";
   if (absl::StartsWith(topic, "next_")) topic.erase(0, 5);
   if (field->is_repeated() && absl::EndsWith(topic, "s")) topic.pop_back();
   return topic;

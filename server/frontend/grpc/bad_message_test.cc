@@ -54,7 +54,7 @@ TEST_F(BadMessageTest, EveryMethodSaysThatItCannotParseARequest) {
       ++methods;
     }
   }
-  EXPECT_EQ(methods, 23);
+  EXPECT_EQ(methods, 27);
 }
 
 TEST_F(BadMessageTest, ACallNamesTheStringThatIsNotUtf8) {

@@ -277,7 +277,7 @@ class Ending(Worker):
 
     @promise("WorkResponse.cancelled", "Leases of this stream that the worker did not end itself")
     @promise("CANCEL_REASON_EXPIRED", "It was not settled or touched in time.")
-    @promise("CANCEL_REASON_DELETED", "The job was deleted by id (DeleteJobs).")
+    @promise("CANCEL_REASON_DELETED", "The job was deleted by id (DeleteJobs)")
     @promise("CANCEL_REASON_PURGED", "The job was purged, or its queue deleted.")
     def test_a_worker_learns_that_its_lease_ended(self) -> None:
         ends: dict[int, Callable[[Any], Any]] = {

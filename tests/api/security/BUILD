@@ -22,6 +22,7 @@ load("//tools/build:python.bzl", "holdfast_python_test")
     main = name + ".py",
     tags = ["no-tsan"],
 ) for name in [
+    "follow_ups_test",
     "identities_test",
     "matrix_test",
     "revocation_test",

@@ -89,6 +89,11 @@ class Matrix(InFolder):
             schedule = {"queue": "mail", "name": "daily"}
             node.admin.call("Schedules/PutSchedule", timing={"every": "86400s"}, job={}, **schedule)
             return schedule
+        if name.endswith("Batch"):
+            node.admin.call("Enqueue", queue="mail", batch={"name": "b", "close": True})
+            return {"queue": "mail", "name": "b"}
+        if name == "Holdfast/Complete":
+            return {"lease": node.add_lease("mail")}
         values: dict[str, Callable[[], Any]] = {
             "queue": lambda: {"name": "mail"} if fields["queue"].message_type else "mail",
             "name": lambda: "mail" if name.startswith("Holdfast/") else "",
