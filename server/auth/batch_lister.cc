@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "queue/batch_record.h"
+#include "server/api/validation.h"
 
 namespace holdfast::auth {
 namespace {
@@ -26,8 +27,8 @@ void ListNextBatchRange(const std::shared_ptr<MatchingBatches>& list) {
     query.after_queue = first.stem;
     query.after_name.clear();
   }
-  // With a full page, one more batch shows whether another page follows.
-  query.limit = std::max(static_cast<uint32_t>(query.limit - list->found.size()), uint32_t{1});
+  // One batch more than fits shows whether the range continues.
+  query.limit = std::min(static_cast<uint32_t>(query.limit - list->found.size()) + 1, kPageSizeMax);
   list->engine->Ask(std::move(query), [list](QueryResult result) {
     if (!result.status.ok()) return std::move(list->done)(std::move(result));
     const QueuePattern range = std::move(list->ranges.front());

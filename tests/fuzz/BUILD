@@ -51,6 +51,7 @@ holdfast_fuzz_test(
         "//proto/holdfast/v1",
         "//server/api",
         "//server/auth",
+        "//server/engine",
         "//server/engine/codec",
     ],
 )

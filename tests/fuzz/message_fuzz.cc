@@ -7,15 +7,19 @@
 #include <string>
 #include <type_traits>
 #include <utility>
+#include <vector>
 
 #include "base/check.h"
 #include "proto/holdfast/v1/holdfast.pb.h"
 #include "proto/methods.h"
+#include "server/api/message_batch.h"
+#include "server/api/message_complete.h"
 #include "server/api/message_enqueue.h"
 #include "server/api/message_queue.h"
 #include "server/api/message_settle.h"
 #include "server/auth/request_fields.h"
 #include "server/engine/codec/command_codec.h"
+#include "server/engine/engine.h"
 
 namespace holdfast {
 namespace {
@@ -41,12 +45,26 @@ void FuzzEnqueue(const std::string& bytes) {
   CHECK(DecodeCommand(std::move(*encoder).Finish()).ok());
 }
 
+void FuzzComplete(const std::string& bytes) {
+  v1::CompleteRequest request;
+  std::vector<std::string> follow_ups;
+  Command command;
+  if (!request.ParseFromString(bytes) || ToCommand(request, 1024, &follow_ups, &command) != nullptr)
+    return;
+  CHECK(DecodeCommand(EncodeCommand(command)).ok());
+}
+
 void FuzzMessages(const std::string& bytes) {
   const google::protobuf::LogSilencer silencer;
   FuzzEnqueue(bytes);
+  FuzzComplete(bytes);
   methods::ForEachJobRequest([&bytes](auto request) { FuzzCommand(std::move(request), bytes); });
   std::string queue;
   ParseQueuePageToken(bytes, "", &queue);
+  v1::ListBatchesRequest batches;
+  batches.set_page_token(QueuePageToken(" batches", bytes));
+  BatchListQuery query;
+  ToBatchQuery(batches, &query);
   SetKey job;
   ParseJobPageToken(bytes, "mail", JobState::kReady, &job);
 }

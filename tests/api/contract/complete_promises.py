@@ -39,7 +39,7 @@ class OutboxContract(GroupContract):
         queue = queue or self.target
 
         def jobs() -> list[Any]:
-            if not self.call("ListQueues", prefix=queue).queues:
+            if queue not in [one.name for one in self.call("ListQueues", prefix=queue).queues]:
                 return []
             return list(self.call("ListJobs", queue=queue, state=state, page_size=1000,
                                   view=v1.JOB_VIEW_FULL).jobs)
@@ -50,7 +50,7 @@ class OutboxContract(GroupContract):
         return found
 
     def assert_bodies(self, *bodies: bytes) -> None:
-        """Checks all jobs that this queue has sent to the target. A last one closes the row."""
+        """Checks all jobs that this queue has sent to the target. Sends a last one after them."""
         self.complete(follow_up(self.target, b"last", priority=2**32 - 1))
         self.assertEqual([job.body for job in self.arrived(len(bodies) + 1)], [*bodies, b"last"])
 
@@ -118,6 +118,7 @@ class Complete(OutboxContract):
             self.assertEqual(len(answer.results), 1)
             self.assert_item(answer.results[0], code, reason)
 
+        self.set_queue(retry_policy={"max_attempts": 5})
         self.enqueue()
         expired = self.reserve(lease=span(0.001))[0].lease
         again = self.reserve()[0].lease

@@ -79,21 +79,24 @@ class FollowUps(InFolder):
     def test_follow_ups_count_as_stored_jobs_even_while_they_wait(self) -> None:
         node = self.node
         node.admin.call("UpdateQueue", queue={"name": "t", "max_jobs": 1})
-        client = node.grpc(node.token("a", "work:a,enqueue:t", limits={"stored_jobs": 3}))
+        client = node.grpc(node.token("a", "work:a,enqueue:t", limits={"stored_jobs": 6}))
         lease = node.add_lease("a")
-        self.assertEqual(client.code("Complete", lease=lease, follow_ups=to(*"tttt")), EXHAUSTED)
+        self.assertEqual(client.code("Complete", lease=lease, follow_ups=to("t") * 7), EXHAUSTED)
         batch = {"name": "b", "on_end": to("t")[0], "on_success": to("t")[0]}
-        self.assertEqual(client.code("Enqueue", queue="t", jobs=[{}] * 2, batch=batch), EXHAUSTED)
-        client.call("Complete", lease=lease, follow_ups=to(*"ttt"))
-        # A new identity knows of these jobs only from a count.
-        wait_until(lambda: "t" in self.queues())
-        late = node.grpc(node.token("late", "work:a,enqueue:t", limits={"stored_jobs": 3}))
-        missing = {"lease": {"job_id": 10**9, "token": 1}, "follow_ups": to("t")}
-        wait_until(lambda: late.code("Complete", **missing) == EXHAUSTED)
+        self.assertEqual(client.code("Enqueue", queue="t", jobs=[{}] * 5, batch=batch), EXHAUSTED)
+        client.call("Complete", lease=lease, follow_ups=to("t") * 3)
+        # Follow-ups of an invalid lease use up the rest, until the node has counted again.
+        missing = {"job_id": 10**9, "token": 1}
+        client.code("Complete", lease=missing, follow_ups=to("t") * 3)
+        wait_until(lambda: client.code("Complete", lease=missing, follow_ups=to("t")) == "OK")
         lease = node.add_lease("a")
         send, responses = client.stream("Work", subscribe={"queues": ["a"]})
-        send({"settlements": [{"complete_job": {"lease": lease, "follow_ups": to("t")}}]})
-        self.assertIn("limited to 3 stored jobs", first(responses, "results")["error"]["message"])
+        send({"settlements": [{"complete_job": {"lease": lease, "follow_ups": to("t") * 4}}]})
+        self.assertIn("limited to 6 stored jobs", first(responses, "results")["error"]["message"])
+        node.admin.call("UpdateQueue", queue={"name": "t", "max_jobs": 9})
+        wait_until(lambda: node.admin.call("GetQueue", name="t")["counts"].get("ready") == "3")
+        node.admin.call("Enqueue", queue="t", jobs=[{}] * 6)
+        wait_until(lambda: client.code("Complete", lease=missing, follow_ups=to("t")) == EXHAUSTED)
         # These add nothing.
         client.call("Enqueue", queue="t", batch={"name": "b", "close": True})
         self.assertEqual(client.call("Complete", lease=lease)["results"], [{}])
