@@ -1,7 +1,6 @@
 // A batch: jobs of one queue that are counted together, and the jobs that follow their end.
 //
-//   enqueue ─▶ kOpen ──close, cancel──▶ kClosed ──last job ends──▶ kEnded ──FinishBatch──▶
-//   kFinished
+//   kOpen ──close──▶ kClosed ──no job left──▶ kEnded ──follow-ups──▶ kFinished
 //
 // A batch without a follow-up to send skips kEnded. A finished one goes after `keep`. All batches
 // of a queue go when it is deleted, without follow-ups.

@@ -101,7 +101,7 @@ BatchRow& BatchTable::Change(BatchNode* batch) {
 void BatchTable::Amend(BatchNode* batch, const BatchChange& change) {
   BatchRow& row = Change(batch);
   if (change.keep != LogDuration()) row.keep = change.keep;
-  if (change.on_success.empty() && change.on_end.empty()) return;
+  if (!change.has_follow_up()) return;
   Unindex(batch);
   if (!change.on_success.empty()) row.on_success = change.on_success;
   if (!change.on_end.empty()) row.on_end = change.on_end;

@@ -123,6 +123,8 @@ struct BatchChange {
   std::string_view on_success = {};
   std::string_view on_end = {};
   LogDuration keep = {};  // at most kBatchKeepMax; 0: unchanged
+
+  bool has_follow_up() const { return !on_success.empty() || !on_end.empty(); }
 };
 
 // Jobs get ids in the order given. All of one command are for one queue. Each job is accepted or

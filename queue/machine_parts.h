@@ -1,7 +1,6 @@
 // The parts that Machine is made of. Commands are functions on top of them (commands.h).
 //
-//     commands            enqueue, reserve, settle, kick, control, collect, schedule_commands,
-//                         outbox_commands, follow_ups
+//     commands            enqueue, reserve, settle, kick, control, collect, and others
 //     Lifecycle           a job's moves between its states
 //     JobGroups           what follows for a job's group
 //     Windows             which jobs and groups are in memory

@@ -37,7 +37,10 @@ std::optional<LaneEnds> ParseLaneName(std::string_view name) {
 
 bool Outbox::HasRoom(std::string_view target) const {
   const auto found = by_target_.find(target);
-  const Load own = found == by_target_.end() ? Load() : found->second;
+  if (found == by_target_.end()) {
+    return load_.jobs / 2 < row_.jobs_max && load_.bytes / 2 < row_.bytes_max;
+  }
+  const Load& own = found->second;
   return load_.jobs + 3 * own.jobs < row_.jobs_max && load_.bytes + 3 * own.bytes < row_.bytes_max;
 }
 

@@ -69,8 +69,8 @@ class Outbox {
   const Load& load() const { return load_; }
   const BusyLanes& busy_lanes() const { return busy_lanes_; }
   bool HasParcelsFor(std::string_view target) const { return by_target_.contains(target); }
-  // A target may take a quarter of the room that the others leave. So targets that are blocked do
-  // not use it up. One command may exceed the limit.
+  // A target may take a quarter of the room that the others leave, and one command may exceed that.
+  // A target without parcels has room up to twice the limit, so blocked ones do not shut it out.
   bool HasRoom(std::string_view target) const;
   // An empty row if nothing has passed between the two shards.
   const ChannelRow& channel(ShardId peer) const;

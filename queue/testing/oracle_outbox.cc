@@ -40,7 +40,7 @@ Outbox::Load Oracle::LoadOf(std::string_view target) const {
   return load;
 }
 
-// A target may take a quarter of the room that the others leave.
+// A target may take a quarter of the room that the others leave. One without parcels has a reserve.
 bool Oracle::OutboxHasRoom(std::string_view target) const {
   const auto fits = [](uint64_t own, uint64_t all, uint64_t most) {
     const uint64_t others = all - own;
@@ -48,6 +48,9 @@ bool Oracle::OutboxHasRoom(std::string_view target) const {
   };
   const Outbox::Load own = LoadOf(target);
   const Outbox::Load all = LoadOf({});
+  if (own.jobs == 0) {
+    return all.jobs < 2 * travel_.outbox.jobs_max && all.bytes < 2 * travel_.outbox.bytes_max;
+  }
   return fits(own.jobs, all.jobs, travel_.outbox.jobs_max) &&
          fits(own.bytes, all.bytes, travel_.outbox.bytes_max);
 }

@@ -22,7 +22,8 @@ absl::Status StartServices(const ServeConfig& config, ServedNode* node) {
   node->schedules->Start();
   for (uint32_t shard = 0; shard < node->engine->options().shards; ++shard) {
     LeaderWorkHost* const host = node->engine->shard(ShardId(shard))->works();
-    node->outboxes.push_back(std::make_unique<OutboxWorks>(host, node->engine->router()));
+    node->outboxes.push_back(
+        std::make_unique<OutboxWorks>(host, node->engine->router(), node->engine->enqueue_gate()));
     node->outboxes.back()->Start();
   }
   node->manager = std::make_unique<Manager>(Manager::Options{.node = node->engine.get(),

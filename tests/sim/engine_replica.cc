@@ -181,7 +181,7 @@ struct EngineReplica::Run {
         forward_server(ForwardServer::Options(), parts.executor, &shard),
         ticker(shard.works(), &node->enqueue_gate(), WallShift(),
                [owner](const ScheduleKey&, const absl::Status& why) { owner->OnFatal(why); }),
-        finisher(shard.works()) {
+        finisher(shard.works(), &node->enqueue_gate()) {
     shard.Attach(&log, &leader_client);
   }
 

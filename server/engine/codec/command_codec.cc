@@ -585,6 +585,7 @@ void EnqueueEncoder::AddEncoded(const JobSpec& spec, std::string_view payload, u
 
 void EnqueueEncoder::SetBatch(const BatchChange& batch) {
   Needs(kLevelOfOutbox);
+  has_follow_up_ = batch.has_follow_up();
   PutBatchChange(&bytes_, batch);
 }
 

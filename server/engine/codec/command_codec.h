@@ -102,6 +102,8 @@ class EnqueueEncoder {
   void Needs(FeatureLevel level) { level_ = std::max(level_, level); }
 
   size_t jobs() const { return jobs_; }
+  // False if it has no jobs, and its batch no follow-up.
+  bool brings_jobs() const { return jobs_ > 0 || has_follow_up_; }
   size_t bytes() const { return bytes_.size(); }
 
   // The command's bytes; the encoder is then used up.
@@ -117,6 +119,7 @@ class EnqueueEncoder {
   size_t count_offset_ = 0;  // of the u16 count, set by Finish
   size_t jobs_ = 0;
   FeatureLevel level_ = kFirstLevel;
+  bool has_follow_up_ = false;
 };
 
 // The feature level that replicas must have to read the command. Of bytes that are no command: any.

@@ -212,6 +212,8 @@ TEST_F(OutboxRoutes, FullDiskRefusesOnlyWhatAddsJobs) {
   EXPECT_TRUE(absl::IsResourceExhausted(Do(adding).status));
   EXPECT_TRUE(absl::IsResourceExhausted(Do(ShipmentOf(1, {"x"})).status));
   EXPECT_TRUE(absl::IsResourceExhausted(AddToBatch(In(2), {.name = "b"}, 1).status));
+  const BatchChange with_follow_up = {.name = "c", .on_end = JobFor(In(1), "x").bytes};
+  EXPECT_TRUE(absl::IsResourceExhausted(AddToBatch(In(2), with_follow_up, 0).status));
   EXPECT_EQ(Do(CompleteCommand{.held = held}).outcome.items.size(), 1U);
   EXPECT_EQ(AddToBatch(In(2), {.name = "b", .close = true}, 0).outcome.count,
             static_cast<uint64_t>(BatchState::kClosed));

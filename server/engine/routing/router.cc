@@ -131,8 +131,8 @@ void Router::Submit(uint32_t shard, std::string command, ExecuteDone done, Clien
 
 void Router::Enqueue(std::string_view queue, EnqueueEncoder command, ExecuteDone done,
                      ClientKey client) {
-  // One without jobs only changes a batch.
-  if (absl::Status full = gate_->Check(); !full.ok() && command.jobs() > 0) {
+  // A batch can be closed on a full disk.
+  if (absl::Status full = gate_->Check(); !full.ok() && command.brings_jobs()) {
     return std::move(done)(FailedResult(full));
   }
   Submission submission;

@@ -165,6 +165,9 @@ class ManageService final : public rpc::Service, public Inspector {
   using Result = std::optional<Failure>;
   using Task = manage::v1::Task;
 
+  // It names the creator's queues, which others may not see.
+  static void HideOriginScope(Task* task) { task->mutable_spec()->clear_origin_scope(); }
+
   // A node without a survey must not report that all is well.
   Result Look(MonitorSnapshot* snapshot) {
     *snapshot = collector_->Look();
@@ -220,6 +223,7 @@ class ManageService final : public rpc::Service, public Inspector {
       Result failure = tasks_.Get(task->id(), task);
       if (failure.has_value() && failure->answer == TaskNotFound().answer)
         failure = CreateTask(call, request->spec(), task);
+      HideOriginScope(task);
       if (failure.has_value() || task->spec().queue() == request->spec().queue()) return failure;
       // The digest is not cryptographic, so the id may be that of a task the caller must not see.
       return FailureOf(FieldError{"request_id", "was used before; choose another"});
@@ -245,6 +249,7 @@ class ManageService final : public rpc::Service, public Inspector {
   Result GetVisibleTask(rpc::Call* call, const std::string& id, Task* task) {
     if (id.size() != 16) return FailureOf(FieldError{"id", "must have 16 hexadecimal digits"});
     if (auto failure = tasks_.Get(id, task)) return failure;
+    HideOriginScope(task);
     return MaySeeTask(auth::CallerOf(call), *task) ? Result() : TaskNotFound();
   }
 
@@ -259,6 +264,7 @@ class ManageService final : public rpc::Service, public Inspector {
       const auto read = request->stale() ? TaskStore::Read::kStale : TaskStore::Read::kLatest;
       if (auto failure = tasks_.List(read, &tasks)) return failure;
       for (Task& task : tasks) {
+        HideOriginScope(&task);
         if (MaySeeTask(auth::CallerOf(call), task)) *response->add_tasks() = std::move(task);
       }
       return std::nullopt;
@@ -278,7 +284,9 @@ class ManageService final : public rpc::Service, public Inspector {
           stored->set_warning(
               "Jobs that have already left the queue still arrive in their target.");
       };
-      return tasks_.Update(request->id(), cancel, task);
+      Result failure = tasks_.Update(request->id(), cancel, task);
+      HideOriginScope(task);
+      return failure;
     });
   }
 

@@ -12,6 +12,7 @@ holdfast_package(
         "//server/engine",
         "//server/engine/codec",
         "//server/engine/shard",
+        "//server/engine/shard/pacing",
         "@absl",
     ],
 )

@@ -22,7 +22,7 @@ namespace holdfast {
 absl::StatusOr<std::string> EncodeArrivingJob(const Job& parcel, const LaneEnds& lane,
                                               std::string_view payload, LogTime now);
 
-// The bytes of the AddressedJobs that follow a batch, with its counts in their payloads.
+// The bytes of each AddressedJob that follows a batch, with the counts in its payload.
 // REQUIRES: the batch has ended. DataLoss if its row is malformed.
 absl::StatusOr<std::vector<std::string>> EncodeFollowUpsOf(const BatchRow& batch);
 

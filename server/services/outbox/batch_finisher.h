@@ -18,12 +18,15 @@
 #include "queue/batch_table.h"
 #include "queue/job.h"
 #include "server/engine/shard/leader_work.h"
+#include "server/engine/shard/pacing/enqueue_gate.h"
 
 namespace holdfast {
 
 class BatchFinisher final : private LeaderWork {
  public:
-  explicit BatchFinisher(LeaderWorkHost* host) : host_(host), loop_(host->loop()) {}
+  // Follow-ups wait while the gate is closed.
+  BatchFinisher(LeaderWorkHost* host, const EnqueueGate* gate)
+      : host_(host), loop_(host->loop()), gate_(gate) {}
 
   void Start() { host_->Add(this); }
   // Commands in flight may still commit. REQUIRES: Start was called.
@@ -41,6 +44,7 @@ class BatchFinisher final : private LeaderWork {
 
   LeaderWorkHost* const host_;
   Executor* const loop_;
+  const EnqueueGate* const gate_;
 
   const BatchTable* batches_ = nullptr;  // nullptr: it does not lead
   size_t ended_ = 0;                     // after the last entry

@@ -48,7 +48,8 @@ struct Courier::Shipment {
   uint64_t number = 0;            // the channel's next one when the shipment began
   std::deque<std::string> lanes;  // yet to be read
   DeliverCommand command;
-  std::deque<std::string> jobs;  // what the arrivals point into
+  std::deque<std::string> jobs;                        // what the arrivals point into
+  std::vector<std::pair<std::string, size_t>> packed;  // each lane, and where its arrivals end
   uint64_t bytes = 0;
   bool is_full = false;
 
@@ -141,18 +142,25 @@ void Courier::Begin(ShardId to, Channel* channel) {
   const int64_t now = loop_->MonotonicMicros();
   const auto& busy = outbox_->busy_lanes().find(to)->second;
   std::deque<std::string> lanes;
+  std::vector<std::string_view> last_lanes;
   auto lane = busy.upper_bound(channel->last_lane);
   for (size_t left = busy.size(); left > 0 && lanes.size() < kShipmentLanesMax; --left, ++lane) {
     if (lane == busy.end()) lane = busy.begin();
     const auto backoff = channel->backoffs.empty()
                              ? channel->backoffs.end()
                              : channel->backoffs.find(std::string(EndsOfLane(*lane).target));
-    if (backoff != channel->backoffs.end() && backoff->second.until_micros > now) {
+    const bool was_refused = backoff != channel->backoffs.end();
+    if (was_refused && backoff->second.until_micros > now) {
       LookIn(backoff->second.until_micros - now);
+    } else if (was_refused && *lane <= backoff->second.refused_lane) {
+      last_lanes.push_back(*lane);
     } else {
       lanes.push_back(*lane);
     }
   }
+  std::sort(last_lanes.begin(), last_lanes.end());
+  last_lanes.resize(std::min(last_lanes.size(), kShipmentLanesMax - lanes.size()));
+  lanes.insert(lanes.end(), last_lanes.begin(), last_lanes.end());
   if (lanes.empty()) return;
   const auto shipment = std::make_shared<Shipment>();
   shipment->term = terms_;
@@ -197,6 +205,7 @@ void Courier::ReadLane(const ShipmentPtr& shipment, const JobListQuery& query) {
     }
     const size_t before = own->jobs.size();
     const absl::Status packed = own->Pack(EndsOfLane(query.queue), std::move(page));
+    own->packed.emplace_back(query.queue, own->command.arrivals.size());
     // A lane whose first parcel did not fit comes first next time.
     if (own->jobs.size() > before || !own->is_full)
       channels_[own->command.to].last_lane = query.queue;
@@ -230,20 +239,22 @@ void Courier::NoteRefusals(const Shipment& shipment, const Outcome& delivered) {
   if (backoffs.empty() && std::all_of(delivered.items.begin(), delivered.items.end(), arrived)) {
     return;
   }
-  absl::flat_hash_map<JobId, std::string_view> targets;
-  for (const Arrival& arrival : shipment.command.arrivals) {
-    targets[arrival.parcel.job] = arrival.job.queue;
+  absl::flat_hash_map<JobId, std::string_view> lanes;
+  size_t place = 0;
+  for (const auto& [lane, end] : shipment.packed) {
+    for (; place < end; ++place) lanes[shipment.command.arrivals[place].parcel.job] = lane;
   }
   const int64_t now = loop_->MonotonicMicros();
   for (const ItemOutcome& item : delivered.items) {
-    const auto target = targets.find(item.job);
-    if (target == targets.end()) continue;  // it was in an earlier try of this shipment
-    const std::string name(target->second);
+    const auto lane = lanes.find(item.job);
+    if (lane == lanes.end()) continue;  // it was in an earlier try of this shipment
+    const std::string name(EndsOfLane(lane->second).target);
     if (!arrived(item)) {
       Backoff& backoff = backoffs[name];
       backoff.rest_micros = LongerRest(backoff.rest_micros, kTargetRestMicrosMax);
       backoff.until_micros = now + backoff.rest_micros;
       backoff.parcels_max = backoff.parcels_max / 2 + 1;
+      backoff.refused_lane = lane->second;
     } else if (const auto backoff = backoffs.find(name); backoff != backoffs.end()) {
       backoff->second.rest_micros = 0;
       if (++backoff->second.parcels_max >= kItemsPerCommandMax) backoffs.erase(backoff);

@@ -47,6 +47,8 @@ class Courier final : private LeaderWork {
     int64_t rest_micros = 0;
     int64_t until_micros = 0;  // monotonic
     uint32_t parcels_max = 1;
+    // The target tries nothing after a refusal, so the lanes after this one come first next time.
+    std::string refused_lane;
   };
   struct Channel {
     bool is_busy = false;

@@ -9,6 +9,7 @@
 #include "base/executor.h"
 #include "server/engine/engine.h"
 #include "server/engine/shard/leader_work.h"
+#include "server/engine/shard/pacing/enqueue_gate.h"
 #include "server/services/outbox/batch_finisher.h"
 #include "server/services/outbox/courier.h"
 
@@ -16,8 +17,8 @@ namespace holdfast {
 
 class OutboxWorks {
  public:
-  OutboxWorks(LeaderWorkHost* host, Engine* engine)
-      : loop_(host->loop()), courier_(host, engine), finisher_(host) {}
+  OutboxWorks(LeaderWorkHost* host, Engine* engine, const EnqueueGate* gate)
+      : loop_(host->loop()), courier_(host, engine), finisher_(host, gate) {}
 
   // These two may be called from any thread. They take effect on the loop, in order.
   void Start() {

@@ -1,5 +1,6 @@
 """A move takes each job to its target exactly once, and ends when the last one has arrived."""
 
+import json
 import unittest
 
 from tests.api.manage.managed_node import READY, ManagedNode, encode, start_level_5, start_node
@@ -72,6 +73,7 @@ class MovesTest(unittest.TestCase):
             b'"to_origin": true, "origin_scope": "*", "filter": {"body_prefix": "eA=="}}}',
             {"Content-Type": "application/json", "Authorization": f"Bearer {mailer}"})
         self.assertEqual(status, 200, text)
+        self.assertFalse(json.loads(text)["spec"].get("origin_scope"))
         task = node.run_json("task list", HOLDFAST_TOKEN=mailer)[0]["id"]
         ended = node.run_json(f"task wait {task}", HOLDFAST_TOKEN=mailer)
         self.assertEqual((ended["changed_jobs"], ended["skipped_jobs"]), (1, 2))

@@ -141,6 +141,14 @@ class OutboxTest(unittest.TestCase):
         self.complete(refused, to("to"))
         self.await_ready("to", OUTBOX_SHARE + 2)
 
+    def test_a_job_that_never_fits_does_not_hold_up_other_sources(self) -> None:
+        node = self.start(shards=1)
+        node.call("UpdateQueue", queue={"name": "to", "max_bytes": 1000})
+        for source in "a", "c":
+            self.complete(*self.leases(source), to("to", "x" * 2000))
+        self.complete(*self.leases("b"), to("to"), to("to"))
+        self.await_ready("to", 2)
+
     def test_a_full_disk_refuses_follow_ups_but_lets_jobs_end(self) -> None:
         node = self.start()
         node.call("UpdateQueue", queue={"name": "from", "dead_letter_queue": "to",
@@ -155,6 +163,7 @@ class OutboxTest(unittest.TestCase):
         self.complete(failed, mode="fail")
         node.call("CancelBatch", queue="from", name="b")
         node.wait_until(lambda: node.call("GetBatch", queue="from", name="b")["pending"] == "0")
+        self.assert_refused(404, "QUEUE_NOT_FOUND", "GetQueue", name="to")
         node.settings["min_free_bytes"] = None
         node.restart().wait_ready()
         self.await_ready("to", 2)

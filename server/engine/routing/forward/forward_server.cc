@@ -80,7 +80,9 @@ void ForwardServer::Execute(const ForwardRequest& request, ExecuteDone done) {
         "a forwarded command: a job's payload was damaged in transit; nothing was done")));
   }
   const uint32_t added_jobs = JobsAddedBy(command.body).count;
-  if (options_.gate != nullptr && added_jobs > 0) {
+  const bool has_follow_up =
+      enqueue != nullptr && enqueue->batch && enqueue->batch->has_follow_up();
+  if (options_.gate != nullptr && (added_jobs > 0 || has_follow_up)) {
     if (absl::Status full = options_.gate->Check(); !full.ok()) {
       return std::move(done)(FailedResult(std::move(full)));
     }
