@@ -2,6 +2,7 @@
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import type { Socket } from 'node:net';
+import { deserialize } from 'node:v8';
 import {
   type FromChild,
   LIFELINE_FD,
@@ -9,11 +10,14 @@ import {
   packError,
   unpackError,
 } from './child_messages';
+import { PLAIN_JSON, toBody } from './codec';
 import { describe } from './duration';
 import { describeError } from './error_text';
+import { append } from './follow_ups';
 import { CHILD_MAIN } from './generated/child_main_source';
 import { Unfinished } from './handler';
 import type { Job } from './job';
+import { toAttributes } from './job_spec';
 
 /** A child has so long to stop after its job's signal. */
 const KILL_AFTER_MS = 1_000;
@@ -49,6 +53,22 @@ function decode(job: Job): (ToChild & { holdfast: 'job' })['decoded'] {
   }
 }
 
+type FollowUps = FromChild & { holdfast: 'followUps' };
+
+/** Does to a child's follow-ups what only the worker's client can. */
+function adopt(job: Job, { followUps, serialized }: FollowUps): void {
+  const { codec, inject } = job.encoder;
+  for (const {
+    job: { body = Buffer.alloc(0), attributes = {}, ...spec } = {},
+    ...rest
+  } of followUps) {
+    inject?.(attributes);
+    const encoded = serialized ? toBody(deserialize(body), codec) : body;
+    const whole = { ...spec, body: encoded, attributes: toAttributes(attributes) };
+    append(job.followUps, { ...rest, job: whole });
+  }
+}
+
 export class Child {
   /** Resolves when the module is loaded. */
   readonly ready: Promise<unknown>;
@@ -59,6 +79,7 @@ export class Child {
   private readonly process: ChildProcess;
   private waiter: { resolve(result: unknown): void; reject(error: Error): void } | undefined;
   private killedBecause: string | undefined;
+  private followUps: FollowUps | undefined;
   private crash: Error | undefined;
   private killer: NodeJS.Timeout | undefined;
 
@@ -94,12 +115,21 @@ export class Child {
       this.send({ holdfast: 'cancel', reason: packError(signal.reason) });
       this.killAfter(KILL_AFTER_MS, describeError(signal.reason).message);
     };
-    const answer = this.ask({ holdfast: 'job', job: job.message, decoded: decode(job) });
+    const answer = this.ask({
+      holdfast: 'job',
+      job: job.message,
+      facts: { origin: job.origin, endedBatch: job.endedBatch },
+      hasCodec: job.encoder.codec !== PLAIN_JSON,
+      decoded: decode(job),
+    });
     signal.addEventListener('abort', cancel);
     try {
       return await answer;
     } finally {
       signal.removeEventListener('abort', cancel);
+      const { followUps } = this;
+      this.followUps = undefined;
+      if (followUps !== undefined) adopt(job, followUps);
     }
   }
 
@@ -130,6 +160,7 @@ export class Child {
   /** Ignores the messages that a handler sends itself. */
   private receive(message: FromChild | null): void {
     if (message?.holdfast === 'ready') this.take()?.resolve(undefined);
+    else if (message?.holdfast === 'followUps') this.followUps = message;
     else if (message?.holdfast === 'returned') this.take()?.resolve(message.result);
     else if (message?.holdfast === 'threw') this.take()?.reject(unpackError(message.error));
     else if (message?.holdfast === 'crashing') this.crash = unpackError(message.error);

@@ -2,6 +2,7 @@
 //
 // The build embeds it as text with all that it imports, so that bundlers need not know it.
 
+import { serialize } from 'node:v8';
 import { Worker as Thread } from 'node:worker_threads';
 import { type FromChild, IN_CHILD, LIFELINE_FD, type ToChild, packError } from './child_messages';
 import { type Codec, PLAIN_JSON } from './codec';
@@ -25,26 +26,26 @@ function send(message: FromChild): void {
   if (process.connected) process.send?.(message);
 }
 
-/** The module's own codec decodes here. Otherwise the worker has decoded the data already. */
-function toJob(
-  { job, decoded }: ToChild & { holdfast: 'job' },
-  cancellation: Cancellation,
-  codec: Codec | undefined,
-): Job {
-  if (codec !== undefined || decoded === undefined) {
-    return new Job(job, cancellation, codec ?? PLAIN_JSON);
-  }
+/** For a module without a codec: the worker has decoded the data, and encodes that of follow-ups. */
+function standInCodec({ decoded, hasCodec }: ToChild & { holdfast: 'job' }): Codec {
+  if (decoded === undefined) return PLAIN_JSON;
   const decode = (): unknown => {
     if ('data' in decoded) return decoded.data;
     throw Object.assign(new Error(), decoded.error.fields);
   };
-  return new Job(job, cancellation, { ...PLAIN_JSON, decode });
+  return hasCodec ? { encode: serialize, decode } : { ...PLAIN_JSON, decode };
 }
 
 async function run(handler: Handler, job: Job): Promise<void> {
+  const end = (): void => {
+    job.ended = true;
+    const { followUps, encoder } = job;
+    const serialized = encoder.codec.encode === serialize;
+    if (followUps.length > 0) send({ holdfast: 'followUps', followUps, serialized });
+  };
   let result: unknown;
   try {
-    result = await callHandler(handler, job);
+    result = await callHandler(handler, job).finally(end);
   } catch (error) {
     send({ holdfast: 'threw', error: packError(error) });
     return;
@@ -67,7 +68,8 @@ function serve(handler: Handler, codec: Codec | undefined): void {
     if (message.holdfast === 'stop') process.exit(0);
     if (message.holdfast === 'job') {
       cancellation = new Cancellation();
-      void run(handler, toJob(message, cancellation, codec));
+      const job = new Job(message.job, cancellation, { codec: codec ?? standInCodec(message) });
+      void run(handler, Object.assign(job, message.facts));
     } else {
       cancellation.cancel(Object.assign(new Error(), message.reason.fields));
     }

@@ -1,8 +1,9 @@
 // What a worker and its child processes say to each other. Messages are structured clones.
 
 import { describeError, isError } from './error_text';
-import type { Job as JobMessage } from './generated/holdfast/v1/job';
+import type { FollowUp, Job as JobMessage } from './generated/holdfast/v1/job';
 import { Unfinished } from './handler';
+import type { Job } from './job';
 import { Bury, Retry, Return, Skip, type Verdict, verdictIn } from './verdicts';
 
 /** A pipe that carries nothing. Its end tells a child that the worker is gone. */
@@ -23,6 +24,9 @@ export type ToChild =
   | {
       holdfast: 'job';
       job: JobMessage;
+      facts: Pick<Job, 'origin' | 'endedBatch'>;
+      /** The worker's client has a codec, which cannot be copied. */
+      hasCodec: boolean;
       /** Undefined: the body is plain JSON that nobody has read. */
       decoded: { data: unknown } | { error: PackedError } | undefined;
     }
@@ -31,6 +35,13 @@ export type ToChild =
 
 export type FromChild =
   | { holdfast: 'ready' }
+  | {
+      /** Comes before the handler's result. */
+      holdfast: 'followUps';
+      followUps: FollowUp[];
+      /** Each body is the data as V8 serializes it, for the worker's codec. */
+      serialized: boolean;
+    }
   | { holdfast: 'returned'; result: unknown }
   | { holdfast: 'threw' | 'crashing'; error: PackedError };
 

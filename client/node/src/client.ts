@@ -1,5 +1,7 @@
 // The connection of a program to a cluster.
 
+import { Batch } from './batch';
+import { BatchCommands, type BatchOptions, toBatchSpec } from './batch_commands';
 import { type Codec, PLAIN_JSON, toCodec } from './codec';
 import { Credentials, type TlsOptions, type Token } from './credentials';
 import { type Span, toMs } from './duration';
@@ -9,21 +11,14 @@ import { type HoldfastError, closedError } from './errors';
 import { type HoldfastEvent, type Report, guarded } from './events';
 import { CLIENT_HINTS } from './foreign_options';
 import type { JobSpec } from './generated/holdfast/v1/job';
-import { toItems, unwrap } from './item';
-import {
-  ENQUEUE_OPTIONS,
-  type EnqueueOptions,
-  refuseJobName,
-  toAttributes,
-  toJobSpec,
-} from './job_spec';
+import { encodeItem, toItems } from './item';
+import { ENQUEUE_OPTIONS, type EnqueueOptions, refuseJobName } from './job_spec';
 import { Leases } from './leases';
 import type { LoopSetup } from './loop_setup';
 import { Nodes, type Service } from './nodes';
 import { OptionNames } from './options';
 import { type EnqueueResult, Producer, type ProducerLimits } from './producer';
-import { ScheduleCommands } from './schedule_commands';
-import { optional, toFunction, toText, wholeNumber } from './values';
+import { optional, tagOf, toFunction, toText, wholeNumber } from './values';
 import { WorkLoop } from './work_loop';
 import type { Worker } from './worker';
 
@@ -59,12 +54,13 @@ const OPTIONS = new OptionNames<ClientOptions>(
 );
 
 /** Create one per process. It connects when it is first used. */
-export class Client extends ScheduleCommands {
+export class Client extends BatchCommands {
   /** @internal */
   readonly report: Report;
   /** @internal */
   readonly codec: Codec;
-  private readonly inject: ClientOptions['inject'];
+  /** @internal */
+  readonly inject: ClientOptions['inject'];
   private readonly endpoints: Endpoint[];
   private readonly credentials: Credentials;
   private readonly timeoutMs: number;
@@ -145,26 +141,32 @@ export class Client extends ScheduleCommands {
     items: Iterable<unknown>,
     options?: EnqueueOptions,
   ): Promise<EnqueueResult[]> {
-    const name = toText(queue, 'queue');
-    const shared = ENQUEUE_OPTIONS.read(options);
-    const jobs = toItems(items, shared).map((item, i, all) => {
-      try {
-        return this.prepare(item, shared);
-      } catch (cause) {
-        const message = `item ${i}: ${describeError(cause).message}; no item was added`;
-        const error = new TypeError(message, { cause });
-        throw Object.defineProperty(error, 'results', { value: all.map(() => error) });
-      }
+    return this.sendMany(toText(queue, 'queue'), items, options);
+  }
+
+  /**
+   * Returns an object that adds jobs to a batch. The first add opens the batch, and `close` lets it
+   * end. `name`: within the queue; by default a random one.
+   */
+  batch(queue: string, options?: BatchOptions): Batch;
+  batch(queue: string, name: string | undefined, options?: BatchOptions): Batch;
+  batch(queue: string, second?: string | BatchOptions, third?: BatchOptions): Batch {
+    const target = toText(queue, 'queue');
+    // The id of a database is an object too, but has a text of its own.
+    const unnamed = tagOf(second) === 'Object' && !('toJSON' in (second as object));
+    const spec = unnamed
+      ? toBatchSpec(undefined, second as BatchOptions, this)
+      : toBatchSpec(second, third, this);
+    return new Batch(this.service, target, spec, (call) => {
+      const producer = new Producer(call, this.limits);
+      return {
+        one: async (data, options) => {
+          refuseJobName(data, options, []);
+          return this.send(target, this.prepare(data, ENQUEUE_OPTIONS.read(options)), producer);
+        },
+        many: (items, options) => this.sendMany(target, items, options, producer),
+      };
     });
-    const settled = await Promise.allSettled(jobs.map((job) => this.send(name, job)));
-    const added = settled.flatMap((one) => (one.status === 'fulfilled' ? one.value : []));
-    if (added.length === jobs.length) return added;
-    const results = settled.map((one) =>
-      one.status === 'fulfilled' ? one.value.id : (one.reason as HoldfastError),
-    );
-    const refused = results.find((result) => typeof result !== 'number') as HoldfastError;
-    refused.results = results;
-    throw refused;
   }
 
   /** Closes its workers, waits for open `enqueue` calls and disconnects. Always completes. */
@@ -199,20 +201,50 @@ export class Client extends ScheduleCommands {
   }
 
   private prepare(item: unknown, shared: EnqueueOptions): Prepared {
-    const [data, options] = unwrap(item, shared);
-    const attributes = toAttributes(options.attributes);
-    this.inject?.(attributes);
-    return {
-      spec: toJobSpec(data, { ...options, attributes }, this.codec),
-      timeoutMs: optional(toMs, options.timeout, 'timeout') ?? this.timeoutMs,
-    };
+    const { spec, timeout } = encodeItem(item, shared, this);
+    return { spec, timeoutMs: optional(toMs, timeout, 'timeout') ?? this.timeoutMs };
   }
 
-  private send(queue: string, { spec, timeoutMs }: Prepared): Promise<EnqueueResult> {
+  private async sendMany(
+    name: string,
+    items: Iterable<unknown>,
+    options: EnqueueOptions | undefined,
+    producer?: Producer,
+  ): Promise<EnqueueResult[]> {
+    const shared = ENQUEUE_OPTIONS.read(options);
+    const jobs = toItems(items, shared).map((item, i, all) => {
+      try {
+        return this.prepare(item, shared);
+      } catch (cause) {
+        const message = `item ${i}: ${describeError(cause).message}; no item was added`;
+        const error = new TypeError(message, { cause });
+        throw Object.defineProperty(error, 'results', { value: all.map(() => error) });
+      }
+    });
+    const settled = await Promise.allSettled(jobs.map((job) => this.send(name, job, producer)));
+    const added = settled.flatMap((one) => (one.status === 'fulfilled' ? one.value : []));
+    if (added.length === jobs.length) return added;
+    const results = settled.map((one) =>
+      one.status === 'fulfilled' ? one.value.id : (one.reason as HoldfastError),
+    );
+    const refused = results.find((result) => typeof result !== 'number') as HoldfastError;
+    refused.results = results;
+    throw refused;
+  }
+
+  /** `producer`: that of a batch. */
+  private send(
+    queue: string,
+    { spec, timeoutMs }: Prepared,
+    producer?: Producer,
+  ): Promise<EnqueueResult> {
     // While workers close, their handlers may still add jobs.
     if (this.over) return Promise.reject(closedError('the client'));
-    this.producer ??= new Producer(this.service, this.limits);
-    return this.producer.add(queue, spec, timeoutMs);
+    this.producer ??= new Producer(
+      (request, options) => this.service.call('enqueue', request, options),
+      this.limits,
+    );
+    return (producer ?? this.producer).add(queue, spec, timeoutMs);
   }
 
   private async end(): Promise<void> {

@@ -47,7 +47,7 @@ export class HoldfastError extends Error {
   }
 }
 
-/** The queue has reached its limit of jobs or bytes. The job was not added. */
+/** The queue, or the outbox for it, has reached its limit of jobs or bytes. Nothing was added. */
 export class QueueFull extends HoldfastError {
   override name = 'QueueFull';
 }
@@ -92,6 +92,7 @@ const RETRYABLE = new Set([
   ...REPEATED,
   'QUEUE_FULL_JOBS',
   'QUEUE_FULL_BYTES',
+  'OUTBOX_FULL',
   'HOLDER_GONE',
   'CLUSTER_CHANGED',
 ]);
@@ -111,6 +112,7 @@ const RESET_BY_PROXY = /^(Bandwidth exhausted|Protocol not secure enough)/;
 const BY_REASON: Readonly<Record<string, typeof HoldfastError>> = {
   QUEUE_FULL_JOBS: QueueFull,
   QUEUE_FULL_BYTES: QueueFull,
+  OUTBOX_FULL: QueueFull,
   LEASE_INVALID: LeaseLost,
   NODE_UNAVAILABLE: Unavailable,
 };
@@ -168,6 +170,13 @@ export function fromServiceError(error: ServiceError): HoldfastError {
     ? Status.decode(details)
     : { code: error.code, message: error.details || error.message };
   return fromStatus(status, error);
+}
+
+/** @internal */
+export function tooOld(feature: string, effect?: string): HoldfastError {
+  const message = `the server is too old for ${feature}, so ${effect ?? 'nothing was done'}`;
+  const facts = { reason: 'SERVER_TOO_OLD', code: 'UNIMPLEMENTED', outcomeKnown: !effect };
+  return new HoldfastError(`${message}; upgrade it`, facts);
 }
 
 /** @internal */

@@ -1,6 +1,7 @@
 // A Holdfast in memory, for the tests of programs that use this library.
 
 import { Client, type ClientOptions } from './client';
+import { sendFollowUps } from './completion';
 import { type Span, toDuration, toMs } from './duration';
 import { LeaseLost } from './errors';
 import { toJobMessage } from './fake_messages';
@@ -8,7 +9,7 @@ import { checkRequest } from './fake_rules';
 import { JobState } from './generated/holdfast/v1/job';
 import { runHandler } from './handler';
 import { Cancellation, Job } from './job';
-import { type JobInfo, toJobInfo } from './job_commands';
+import { type JobInfo, toJobInfo } from './job_info';
 import { ENQUEUE_OPTIONS, type EnqueueOptions, toJobSpec } from './job_spec';
 import type { Service } from './nodes';
 import { OptionNames } from './options';
@@ -16,6 +17,7 @@ import { type JobState as StateName, toState } from './queue_commands';
 import { settleAlone } from './settlements';
 import { optional, toFlag, toText, wholeNumber } from './values';
 import type { Worker } from './worker';
+import type { BatchInfo } from './workflow_info';
 import { FakeService } from './fake_service';
 import { FakeState } from './fake_state';
 
@@ -26,13 +28,18 @@ export interface DrainOptions {
   maxJobs?: number;
 }
 
-type MadeJobOptions = EnqueueOptions & { queue?: string; attempt?: number };
+type MadeJobOptions = EnqueueOptions & { queue?: string; attempt?: number } & Partial<
+    Pick<Job, 'batch' | 'origin' | 'endedBatch'>
+  >;
 
 const DRAIN_OPTIONS = new OptionNames<DrainOptions>('drain', ['retry', 'maxJobs']);
 const MADE_JOB_OPTIONS = new OptionNames<MadeJobOptions>('makeJob', [
   ...ENQUEUE_OPTIONS.known,
   'queue',
   'attempt',
+  'batch',
+  'origin',
+  'endedBatch',
 ]);
 
 /**
@@ -71,10 +78,16 @@ export class FakeHoldfast extends Client {
       if (stored === undefined) return ran;
       if (ran === maxJobs) throw new Error(`more than ${maxJobs} jobs: do handlers add more?`);
       const cancellation = new Cancellation();
-      const job = new Job(toJobMessage(this.state, stored), cancellation, this.codec);
+      const job = new Job(toJobMessage(this.state, stored), cancellation, this);
       this.running.set(job.id, cancellation);
-      const verdict = await runHandler(handler, job);
+      let verdict = await runHandler(handler, job);
+      job.ended = true;
       this.running.delete(job.id);
+      if (verdict.kind === 'done' && job.followUps.length > 0) {
+        const end = await sendFollowUps(this.fake, job, () => false);
+        if (typeof end === 'string') continue;
+        verdict = end;
+      }
       await settleAlone(this.fake, {
         lease: { jobId: BigInt(job.id), token: job.token },
         verdict: await rules.apply(job, verdict),
@@ -111,7 +124,14 @@ export class FakeHoldfast extends Client {
 
   /** A job that is in no queue, to call a handler with. */
   makeJob<T>(data: T, options: MadeJobOptions = {}): Job<T> {
-    const { queue = 'fake', attempt = 1, ...rest } = MADE_JOB_OPTIONS.read(options);
+    const {
+      queue = 'fake',
+      attempt = 1,
+      batch,
+      origin,
+      endedBatch,
+      ...rest
+    } = MADE_JOB_OPTIONS.read(options);
     wholeNumber(attempt, 'attempt', 1, 2 ** 32 - 1);
     const { body, attributes, priority, group } = toJobSpec(data, rest, this.codec);
     const lease = { jobId: 1n, token: BigInt(attempt) };
@@ -126,7 +146,8 @@ export class FakeHoldfast extends Client {
       lease,
       ...attempts,
     };
-    return new Job<T>(message, new Cancellation(), this.codec);
+    const job = new Job<T>(message, new Cancellation(), this);
+    return Object.assign(job, { batch, origin, endedBatch });
   }
 
   /** Ends the lease of a job while its handler runs, as if the worker had lost its connection. */
@@ -134,14 +155,25 @@ export class FakeHoldfast extends Client {
     const stored = this.state.jobs.get(id);
     if (stored === undefined || !this.running.has(id)) throw new Error(`job ${id} does not run`);
     this.state.expireLease(stored);
+    this.state.deliver();
     this.lose(id, 'its lease has expired');
   }
 
   /** Deletes a job while its handler runs, as an operator can. */
   cancel({ id }: { id: number }): void {
     if (!this.running.has(id)) throw new Error(`job ${id} does not run`);
-    this.state.jobs.delete(id);
+    const stored = this.state.jobs.get(id);
+    if (stored !== undefined) this.state.delete(stored);
+    this.state.deliver();
     this.lose(id, 'it was deleted');
+  }
+
+  override async cancelBatch(queue: string, name: string): Promise<BatchInfo> {
+    const info = await super.cancelBatch(queue, name);
+    for (const id of this.running.keys()) {
+      if (!this.state.jobs.has(id)) this.lose(id, 'it was deleted');
+    }
+    return info;
   }
 
   /** Makes every call fail with Unavailable until `connect`. */

@@ -38,6 +38,8 @@ export function toJobMessage(state: FakeState, job: StoredJob): Job {
     failures: job.failures,
     failureRecords: [...job.failureRecords],
     leaseRemaining: reserved ? toDuration(job.until - state.now) : undefined,
+    batch: job.batch?.name,
+    ...job.facts,
   };
 }
 

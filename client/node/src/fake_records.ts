@@ -1,5 +1,6 @@
 // What the fake keeps of a job and of a queue.
 
+import type { FakeBatch, Parcel } from './fake_batch';
 import type { FakeBucket } from './fake_bucket';
 import type { FakeGroups } from './fake_groups';
 import type { Schedule } from './generated/holdfast/schedule/v1/schedule';
@@ -26,6 +27,8 @@ export interface StoredJob {
   failures: number;
   readonly failureRecords: FailureRecord[];
   buriedReason: BuriedReason;
+  batch?: FakeBatch | undefined;
+  facts?: Parcel['facts'];
 }
 
 export interface StoredQueue {

@@ -6,8 +6,16 @@ import { cronProblem, cronZone } from './fake_cron';
 import { invalid } from './fake_errors';
 import type { Duration } from './generated/google/protobuf/duration';
 import type { PutScheduleRequest, Timing } from './generated/holdfast/schedule/v1/schedule';
-import { DedupScope, type JobSpec, type Lease, OnRepeat } from './generated/holdfast/v1/job';
+import {
+  type BatchSpec,
+  DedupScope,
+  type FollowUp,
+  type JobSpec,
+  type Lease,
+  OnRepeat,
+} from './generated/holdfast/v1/job';
 import type { Queue, RateLimit } from './generated/holdfast/v1/queue';
+import { CompleteMode, type CompleteRequest } from './generated/holdfast/v1/settle';
 import type { RequestOf, UnaryMethod } from './node';
 import type { OptionKind } from './option_kinds';
 import { OPTION_TABLE, type QueueOptions } from './option_table';
@@ -74,6 +82,11 @@ function groupLength(field: string, text = ''): void {
   between(field, Buffer.byteLength(text), 0, 128, ' bytes');
 }
 
+function printable(field: string, text = ''): void {
+  const isControl = (byte: number): boolean => byte < 0x20 || byte === 0x7f;
+  if (Buffer.from(text).some(isControl)) throw invalid(field, 'has a control character');
+}
+
 function rate(field: string, { jobs = 0, period, burst }: RateLimit = {}): void {
   if (burst || period) between(`${field}.jobs`, jobs, 1, 1e6);
   span(`${field}.period`, period, [1_000, DAY_MS]);
@@ -84,9 +97,7 @@ function jobSpec(at: string, job: JobSpec, bodyBytesMax: number): void {
   attributes(`${at}.attributes`, job, 32, 16 << 10);
   between(`${at}.dedup_key`, Buffer.byteLength(job.dedupKey ?? ''), 0, 255, ' bytes');
   groupLength(`${at}.group`, job.group);
-  if (Buffer.from(job.group ?? '').some((byte) => byte < 0x20 || byte === 0x7f)) {
-    throw invalid(`${at}.group`, 'has a control character');
-  }
+  printable(`${at}.group`, job.group);
   span(`${at}.delay`, job.delay, DELAY);
   span(`${at}.lease`, job.lease, LEASE);
   span(`${at}.ttl`, job.ttl, TTL);
@@ -116,6 +127,9 @@ function queueOptions(queue: Queue = {}): void {
   for (const [key, option] of Object.entries(OPTION_TABLE)) {
     const value = queue[key as keyof QueueOptions];
     if (value !== undefined) queueOption(option, value);
+  }
+  if (queue.deadLetterQueue === queue.name) {
+    throw invalid('queue.dead_letter_queue', 'must be another queue');
   }
   const { retryPolicy = {} } = queue;
   const { backoffMin, backoffMax, multiplierPercent } = retryPolicy;
@@ -174,9 +188,48 @@ function schedule({ job = {}, ...request }: PutScheduleRequest): void {
   }
 }
 
+function followUp(at: string, { queue, job = {} }: FollowUp): void {
+  name(`${at}.queue`, queue);
+  jobSpec(`${at}.job`, job, 1 << 20);
+}
+
+function batchKey(queue: string | undefined, field: string, text = ''): void {
+  name('queue', queue);
+  between(field, Buffer.byteLength(text), 1, 200, ' bytes');
+  printable(field, text);
+}
+
+function batch(queue: string | undefined, spec: BatchSpec): void {
+  batchKey(queue, 'batch.name', spec.name);
+  span('batch.keep', spec.keep, [1_000, 30 * DAY_MS]);
+  const ends = { 'batch.on_success': spec.onSuccess, 'batch.on_end': spec.onEnd };
+  for (const [at, next] of Object.entries(ends)) {
+    if (next === undefined) continue;
+    if (next.joinBatch) throw invalid(`${at}.join_batch`, 'applies only to Complete');
+    const text = Object.entries(next.job?.attributes ?? {}).flat();
+    const bytes = (next.job?.body?.length ?? 0) + Buffer.byteLength(text.join(''));
+    between(`${at}.job`, bytes, 0, 64 << 10, ' bytes');
+    followUp(at, next);
+  }
+}
+
+function complete({ followUps = [], mode, failure, delay }: CompleteRequest): void {
+  followUps.forEach((next, i) => followUp(`follow_ups[${i}]`, next));
+  if (failure && mode === CompleteMode.DELETE) throw invalid('failure', 'excludes DELETE');
+  if (delay && mode !== CompleteMode.FAIL) throw invalid('delay', 'requires COMPLETE_MODE_FAIL');
+  span('delay', delay, DELAY);
+}
+
 const RULES: { [M in UnaryMethod]?: (request: RequestOf<M>) => void } = {
-  enqueue({ queue, jobs = [] }) {
+  complete,
+  getBatch: (key) => batchKey(key.queue, 'name', key.name),
+  cancelBatch: (key) => batchKey(key.queue, 'name', key.name),
+  listBatches({ queue }) {
+    if (queue) name('queue', queue);
+  },
+  enqueue({ queue, jobs = [], batch: spec }) {
     name('queue', queue);
+    if (spec !== undefined) batch(queue, spec);
     jobs.forEach((job, i) => jobSpec(`jobs[${i}]`, job, 1 << 20));
   },
   reserve({ queues = [], maxJobs = 0, wait, lease }) {

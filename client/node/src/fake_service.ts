@@ -7,6 +7,7 @@ import { toJobMessage, toQueueMessage } from './fake_messages';
 import type { StoredJob, StoredQueue } from './fake_records';
 import { checkRequest } from './fake_rules';
 import { FakeSchedules } from './fake_schedules';
+import { FakeWorkflows } from './fake_workflows';
 import type { Status } from './generated/google/rpc/status';
 import { type JobSpec, JobState, type Lease } from './generated/holdfast/v1/job';
 import type { EnqueueResult } from './generated/holdfast/v1/enqueue';
@@ -31,11 +32,16 @@ export class FakeService implements Service {
   /** False: every call fails, as without a connection. */
   connected = true;
   readonly schedules: FakeSchedules;
+  private readonly workflows: FakeWorkflows;
   private readonly answers: Answers;
 
   constructor(private readonly state: FakeState) {
     this.schedules = new FakeSchedules(state, (queue, spec) => this.add(queue, spec));
+    this.workflows = new FakeWorkflows(state, (queue, spec) => this.add(queue, spec));
     this.answers = {
+      getBatch: (key) => this.workflows.find(key).message,
+      listBatches: (request) => ({ batches: this.workflows.list(request) }),
+      cancelBatch: (key) => this.workflows.cancel(this.workflows.find(key)),
       ...this.schedules.answers(),
       ...this.jobAnswers(),
       ...this.leaseAnswers(),
@@ -55,7 +61,9 @@ export class FakeService implements Service {
       }
       checkRequest(method, request);
       resolve(answer(request));
-      if (method !== 'enqueue' && !READS.test(method)) this.state.updateTurns();
+      if (READS.test(method)) return;
+      this.state.deliver();
+      if (method !== 'enqueue') this.state.updateTurns();
     });
   }
 
@@ -72,9 +80,7 @@ export class FakeService implements Service {
       }),
     });
     return {
-      enqueue: ({ queue = '', jobs = [] }) => ({
-        results: jobs.map((spec) => this.add(queue, spec)),
-      }),
+      enqueue: (request) => this.workflows.enqueue(request),
       peek: ({ jobId, next }) => {
         const found =
           next === undefined
@@ -121,7 +127,7 @@ export class FakeService implements Service {
           if (job.state === JobState.RESERVED && !cancelReserved) {
             return refusal('FAILED_PRECONDITION', 'JOB_RESERVED', 'a worker has the job');
           }
-          state.jobs.delete(job.id);
+          state.delete(job);
           return undefined;
         }),
     };
@@ -145,7 +151,9 @@ export class FakeService implements Service {
         const jobs = state.reserve(queues, maxJobs || 1, fromDuration(lease));
         return { jobs: jobs.map((job) => toJobMessage(state, job)) };
       },
-      delete: ({ leases }) => each(leases, (job) => state.jobs.delete(job.id)),
+      delete: ({ leases }) => each(leases, (job) => state.delete(job, 'done')),
+      complete: (request) =>
+        each([request.lease ?? {}], (job) => this.workflows.complete(job, request)),
       release: ({ leases, mode, delay, priority, failure, holdQueue, holdGroup }) =>
         each(leases, (job) => {
           const queue = state.queue(job.queue);
@@ -173,7 +181,7 @@ export class FakeService implements Service {
       const jobs = [...state.jobs.values()].filter(
         (job) => job.queue === queue && (states.length === 0 || states.includes(job.state)),
       );
-      for (const job of jobs) state.jobs.delete(job.id);
+      for (const job of jobs) state.delete(job);
       return { deletedJobs: BigInt(jobs.length) };
     };
     return {
@@ -201,6 +209,7 @@ export class FakeService implements Service {
       deleteQueue: ({ name = '' }) => {
         const answer = purge(name, []);
         state.queues.delete(name);
+        this.workflows.forget(name);
         return answer;
       },
       purgeQueue: ({ queue = '', states = [] }) => purge(queue, states),

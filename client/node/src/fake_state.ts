@@ -2,8 +2,10 @@
 // failures, retry policies, ttl, rates and deduplication.
 
 import { fromDuration, toTimestamp } from './duration';
+import type { MemberEnd, Parcel } from './fake_batch';
 import { FakeBucket } from './fake_bucket';
 import { FakeGroups, type QueueView, jobsIn } from './fake_groups';
+import { toLetter } from './fake_letters';
 import type { StoredJob, StoredQueue } from './fake_records';
 import {
   BuriedReason,
@@ -25,6 +27,9 @@ export class FakeState {
   now = Date.UTC(2030, 0, 1);
   readonly jobs = new Map<number, StoredJob>();
   readonly queues = new Map<string, StoredQueue>();
+  readonly outbox: Parcel[] = [];
+  /** Lets the outbox and the batches go on. */
+  deliver = (): void => undefined;
   private lastId = 0;
 
   queue(name: string): StoredQueue {
@@ -51,11 +56,11 @@ export class FakeState {
   repeated(queue: string, spec: JobSpec): number | undefined {
     const earlier = this.queue(queue).dedup.get(spec.dedupKey ?? '');
     if (earlier === undefined || earlier.until <= this.now) return undefined;
-    const state = this.jobs.get(earlier.id)?.state;
-    if (state === undefined && earlier.until === Infinity) return undefined;
-    const waits = state === JobState.READY || state === JobState.DELAYED;
+    const job = this.jobs.get(earlier.id);
+    if (job === undefined && earlier.until === Infinity) return undefined;
+    const waits = job?.state === JobState.READY || job?.state === JobState.DELAYED;
     if (!waits || spec.onRepeat !== OnRepeat.REPLACE) return earlier.id;
-    this.jobs.delete(earlier.id);
+    this.delete(job);
     return undefined;
   }
 
@@ -218,6 +223,18 @@ export class FakeState {
     job.buriedReason = reason;
     this.freeKey(job);
     job.until = this.now;
+    job.batch?.leave('failed');
+    job.batch = undefined;
+    const target = this.queue(job.queue).options.deadLetterQueue;
+    if (!target || reason === BuriedReason.BY_WORKER || job.facts?.origin) return;
+    this.outbox.push(toLetter(job, target, this.now));
+    this.delete(job);
+  }
+
+  /** `end`: how its batch counts it. */
+  delete(job: StoredJob, end: MemberEnd = 'cancelled'): void {
+    job.batch?.leave(end);
+    this.jobs.delete(job.id);
   }
 
   kick(job: StoredJob): void {
@@ -244,10 +261,12 @@ export class FakeState {
       } else {
         this.expire(next.job);
       }
+      this.deliver();
       const queue = this.queue(next.job.queue);
       queue.groups.updateTurns(this.view(queue));
     }
     this.now = target;
+    this.deliver();
     this.updateTurns();
   }
 
@@ -263,7 +282,7 @@ export class FakeState {
 
   private expire(job: StoredJob): void {
     const action = this.queue(job.queue).options.expiryAction;
-    if (action === ExpiryAction.DELETE) this.jobs.delete(job.id);
+    if (action === ExpiryAction.DELETE) this.delete(job, 'failed');
     else this.bury(job, BuriedReason.EXPIRED);
   }
 }

@@ -5,9 +5,9 @@
 // Its lease is renewed all the time: also while the worker closes, and until the cluster has the
 // verdict.
 
-import type { Codec } from './codec';
 import type { Job as JobMessage, Lease } from './generated/holdfast/v1/job';
 import { CancelReason } from './generated/holdfast/v1/work';
+import type { Encoder } from './item';
 import { Cancellation, Job } from './job';
 import type { HeldLease } from './lease_table';
 import type { Leases } from './leases';
@@ -27,7 +27,7 @@ const CANCEL_REASONS: Readonly<Record<CancelReason, string>> = {
 export interface Holder {
   readonly leases: Leases;
   readonly owner: number;
-  readonly codec: Codec;
+  readonly encoder: Encoder;
   readonly onLost: (held: HeldJob, why: string) => void;
 }
 
@@ -53,9 +53,9 @@ export class HeldJob {
     remainingMs: number,
     private readonly holder: Holder,
   ) {
-    const { leases, owner, codec } = holder;
+    const { leases, owner, encoder } = holder;
     this.lease = message.lease ?? {};
-    this.job = new Job(message, this.cancellation, codec);
+    this.job = new Job(message, this.cancellation, encoder);
     this.renewed = leases.add(this.lease, remainingMs, this.job.leaseMs, owner, (certain) => {
       this.lost(certain ? 'its lease has ended' : 'no node renewed its lease in time', certain);
     });
@@ -78,6 +78,7 @@ export class HeldJob {
 
   decide(): void {
     this.decided = true;
+    this.job.ended = true;
     this.holder.leases.table.setRunning(this.renewed, false);
   }
 

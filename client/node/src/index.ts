@@ -1,5 +1,7 @@
 // What programs import.
 
+export type { Batch } from './batch';
+export type { BatchOptions } from './batch_commands';
 export { Client, type ClientOptions } from './client';
 export { type Codec, TypedJson } from './codec';
 export type { TlsOptions, Token } from './credentials';
@@ -15,17 +17,19 @@ export {
 export type { HoldfastEvent } from './events';
 export type { FailureRecord } from './failures';
 export { FakeHoldfast, type DrainOptions } from './fake_holdfast';
+export type { FollowUp, FollowUpOptions } from './follow_ups';
 export type { GroupInfo, ListGroupsOptions } from './group_commands';
 export type { Handler } from './handler';
 export { Item } from './item';
 export type { Job } from './job';
 export type {
-  JobInfo,
+  CompleteOptions,
   Lease,
   ListJobsOptions,
   ReleaseOptions,
   ReserveOptions,
 } from './job_commands';
+export type { JobInfo } from './job_info';
 export type { EnqueueOptions } from './job_spec';
 export type { Middleware } from './middleware';
 export type { EnqueueResult } from './producer';
@@ -46,4 +50,5 @@ export {
 } from './temporary_node';
 export { Bury, Retry, type RetryOptions, Return, Skip } from './verdicts';
 export { Worker, type WorkerOptions, type WorkerStatus } from './worker';
+export type { BatchInfo, JobOrigin } from './workflow_info';
 export type { Backoff } from './backoff';

@@ -1,6 +1,8 @@
 // The items of a bulk enqueue, and their own options.
 
-import { ENQUEUE_OPTIONS, type EnqueueOptions, toAttributes } from './job_spec';
+import type { Codec } from './codec';
+import type { JobSpec } from './generated/holdfast/v1/job';
+import { ENQUEUE_OPTIONS, type EnqueueOptions, toAttributes, toJobSpec } from './job_spec';
 import { warnOnce } from './options';
 import { show } from './values';
 
@@ -22,15 +24,37 @@ function isItem(value: unknown): value is Item {
   return typeof value === 'object' && value !== null && ITEM in value;
 }
 
-/**
- * The data and the options of an Item or of plain data. Attributes are merged.
- * @internal
- */
-export function unwrap(item: unknown, shared: EnqueueOptions): [unknown, EnqueueOptions] {
+/** The data and the options of an Item or of plain data. Attributes are merged. */
+function unwrap(item: unknown, shared: EnqueueOptions): [unknown, EnqueueOptions] {
   if (!isItem(item)) return [item, shared];
   const own = ENQUEUE_OPTIONS.read(item.options);
   const attributes = { ...toAttributes(shared.attributes), ...toAttributes(own.attributes) };
   return [item.data, { ...shared, ...own, attributes }];
+}
+
+/** Adds attributes to a new job. */
+export type Inject = (attributes: Record<string, string>) => void;
+
+/**
+ * What a client does to each new job.
+ * @internal
+ */
+export interface Encoder {
+  readonly codec: Codec;
+  readonly inject?: Inject | undefined;
+}
+
+/** @internal */
+export function encodeItem(
+  item: unknown,
+  shared: EnqueueOptions,
+  encoder: Encoder,
+): { spec: JobSpec; timeout: EnqueueOptions['timeout'] } {
+  const [data, options] = unwrap(item, shared);
+  const attributes = toAttributes(options.attributes);
+  encoder.inject?.(attributes);
+  const spec = toJobSpec(data, { ...options, attributes }, encoder.codec);
+  return { spec, timeout: options.timeout };
 }
 
 /**

@@ -1,8 +1,11 @@
 // A job in the hands of a handler.
 
-import { type Codec, PLAIN_JSON } from './codec';
+import { PLAIN_JSON } from './codec';
 import { fromDuration, fromTimestamp, toDuration, toTimestamp } from './duration';
-import type { Job as JobMessage } from './generated/holdfast/v1/job';
+import { type FollowUpOptions, append, encodeFollowUp } from './follow_ups';
+import type { FollowUp, Job as JobMessage } from './generated/holdfast/v1/job';
+import type { Encoder } from './item';
+import { type BatchInfo, type JobOrigin, toBatchInfo, toOrigin } from './workflow_info';
 
 /**
  * The cancel signal of a job, with the reason why it was given.
@@ -32,6 +35,12 @@ export class Job<T = unknown> {
   readonly attributes: Readonly<Record<string, string>>;
   /** As enqueued. Undefined: it has none. */
   readonly group: string | undefined;
+  /** The name of the batch that waits for it. Undefined: none. */
+  readonly batch: string | undefined;
+  /** Where a dead letter came from. Undefined: it is not one. */
+  readonly origin: JobOrigin | undefined;
+  /** For the `onSuccess` or `onEnd` job of a batch: its final counts. */
+  readonly endedBatch: BatchInfo | undefined;
   /** Exactly what was enqueued. */
   readonly body: Buffer;
   /**
@@ -42,12 +51,20 @@ export class Job<T = unknown> {
   readonly createdAt: Date;
   /** @internal */
   readonly leaseMs: number;
+  /** @internal */
+  readonly followUps: FollowUp[] = [];
+  /**
+   * Its handler has ended, so a follow-up would be lost.
+   * @internal
+   */
+  ended = false;
+  /** @internal */
+  readonly encoder: Encoder;
   private readonly cancellation: Cancellation;
-  private readonly codec: Codec;
   private parsed: { data: T } | undefined;
 
   /** @internal */
-  constructor(message: JobMessage, cancellation: Cancellation, codec: Codec) {
+  constructor(message: JobMessage, cancellation: Cancellation, { codec, inject }: Encoder) {
     this.id = Number(message.id);
     this.queue = message.queue ?? '';
     this.attempt = message.attempts ?? 1;
@@ -55,12 +72,15 @@ export class Job<T = unknown> {
     this.priority = message.priority ?? 0;
     this.attributes = message.attributes ?? {};
     this.group = message.group || undefined;
+    this.batch = message.batch || undefined;
+    this.origin = message.origin && toOrigin(message.origin);
+    this.endedBatch = message.endedBatch && toBatchInfo(message.endedBatch);
     this.body = message.body ?? Buffer.alloc(0);
     this.token = message.lease?.token ?? 0n;
     this.createdAt = fromTimestamp(message.createTime) ?? new Date(0);
     this.leaseMs = fromDuration(message.leaseDuration);
     this.cancellation = cancellation;
-    this.codec = codec;
+    this.encoder = { codec, inject };
   }
 
   /** Aborted when the lease is lost, the timeout is over or the worker is closing. */
@@ -71,8 +91,25 @@ export class Job<T = unknown> {
 
   /** The body, decoded when first read. Without a codec, throws a SyntaxError unless it is JSON. */
   get data(): T {
-    this.parsed ??= { data: this.codec.decode(this.body) as T };
+    this.parsed ??= { data: this.encoder.codec.decode(this.body) as T };
     return this.parsed.data;
+  }
+
+  /**
+   * Notes a job to add when this one is done: both happen together, and exactly once. If the
+   * handler does not succeed, nothing is added. A job can have 100 follow-ups, of 15 MiB in all.
+   */
+  followUp(queue: string, data?: unknown, options?: FollowUpOptions): void {
+    if (this.ended) {
+      throw new Error(
+        `the handler of ${this.describe()} has ended: it is too late for a follow-up`,
+      );
+    }
+    const next = encodeFollowUp(queue, data, options, this.encoder);
+    if (next.joinBatch && this.batch !== undefined && next.queue !== this.queue) {
+      throw new TypeError(`joinBatch: the batch is in ${this.queue}, not in ${queue}`);
+    }
+    append(this.followUps, next);
   }
 
   /**
@@ -80,7 +117,7 @@ export class Job<T = unknown> {
    * @internal
    */
   get isUnreadJson(): boolean {
-    return this.parsed === undefined && this.codec === PLAIN_JSON;
+    return this.parsed === undefined && this.encoder.codec === PLAIN_JSON;
   }
 
   /**
@@ -102,6 +139,7 @@ export class Job<T = unknown> {
       priority,
       attributes,
       group: this.group,
+      batch: this.batch,
       body,
       lease: { token },
       ...times,

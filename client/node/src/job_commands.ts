@@ -1,24 +1,23 @@
 // The calls for single jobs: to look at them, and to work on them without a Worker.
 
 import type { Codec } from './codec';
-import { type Span, fromTimestamp, optionalDuration, toMs } from './duration';
+import { type Span, optionalDuration, toMs } from './duration';
 import { type HoldfastError, fromStatus } from './errors';
-import { type FailureRecord, toFailureRecord, toReport } from './failures';
+import { toReport } from './failures';
+import { type FollowUp, append, toFollowUp } from './follow_ups';
 import type { Status } from './generated/google/rpc/status';
-import {
-  BuriedReason,
-  type Job as JobMessage,
-  JobState as StateMessage,
-  JobView,
-} from './generated/holdfast/v1/job';
-import { ReleaseMode } from './generated/holdfast/v1/settle';
+import { JobView } from './generated/holdfast/v1/job';
+import { CompleteMode, ReleaseMode } from './generated/holdfast/v1/settle';
 import { GroupCommands } from './group_commands';
 import { identity } from './identity';
+import type { Inject } from './item';
 import { Cancellation, Job } from './job';
+import { type JobInfo, toJobInfo } from './job_info';
 import { OptionNames } from './options';
 import { type JobState, toState } from './queue_commands';
 import {
   numeric,
+  oneOf,
   optional,
   show,
   toFlag,
@@ -33,27 +32,6 @@ import {
 export interface Lease {
   id: number;
   token: bigint;
-}
-
-/** A job as it is in its queue. */
-export interface JobInfo {
-  id: number;
-  queue: string;
-  state: JobState | 'unknown';
-  priority: number;
-  body: Buffer;
-  attributes: Record<string, string>;
-  dedupKey: string;
-  group?: string | undefined;
-  attempts: number;
-  failures: number;
-  /** Why it failed: the first record and the last four, oldest first. */
-  failureRecords: FailureRecord[];
-  createdAt: Date | undefined;
-  /** When a delayed job becomes ready. */
-  readyAt: Date | undefined;
-  leaseExpiresAt: Date | undefined;
-  buriedReason: 'worker' | 'attempts' | 'expired' | undefined;
 }
 
 export interface ReserveOptions {
@@ -79,45 +57,18 @@ export interface ReleaseOptions {
   holdGroup?: Span;
 }
 
+export interface CompleteOptions {
+  /** What happens to the job. By default `delete`, or `fail` with an error. */
+  mode?: 'delete' | 'fail' | 'bury';
+  /** Why it failed: an Error or a message, which is kept with the job. */
+  error?: unknown;
+  /** With `fail`: until the job is ready again. */
+  delay?: Span;
+}
+
 export interface ListJobsOptions {
   /** Only the jobs that were enqueued with this group. */
   group?: string | number | bigint;
-}
-
-const STATE_NAMES: Readonly<Record<StateMessage, JobInfo['state']>> = {
-  [StateMessage.UNSPECIFIED]: 'unknown',
-  [StateMessage.READY]: 'ready',
-  [StateMessage.DELAYED]: 'delayed',
-  [StateMessage.RESERVED]: 'reserved',
-  [StateMessage.BURIED]: 'buried',
-};
-
-const BURIED_REASONS: Readonly<Record<BuriedReason, JobInfo['buriedReason']>> = {
-  [BuriedReason.UNSPECIFIED]: undefined,
-  [BuriedReason.BY_WORKER]: 'worker',
-  [BuriedReason.ATTEMPTS_EXHAUSTED]: 'attempts',
-  [BuriedReason.EXPIRED]: 'expired',
-};
-
-/** @internal */
-export function toJobInfo(job: JobMessage): JobInfo {
-  return {
-    id: Number(job.id),
-    queue: job.queue ?? '',
-    state: STATE_NAMES[job.state ?? StateMessage.UNSPECIFIED],
-    priority: job.priority ?? 0,
-    body: job.body ?? Buffer.alloc(0),
-    attributes: job.attributes ?? {},
-    dedupKey: job.dedupKey ?? '',
-    group: job.group || undefined,
-    attempts: job.attempts ?? 0,
-    failures: job.failures ?? 0,
-    failureRecords: (job.failureRecords ?? []).map(toFailureRecord),
-    createdAt: fromTimestamp(job.createTime),
-    readyAt: fromTimestamp(job.readyTime),
-    leaseExpiresAt: fromTimestamp(job.leaseExpireTime),
-    buriedReason: BURIED_REASONS[job.buriedReason ?? BuriedReason.UNSPECIFIED],
-  };
 }
 
 const RESERVE_OPTIONS = new OptionNames<ReserveOptions>('reserve', ['maxJobs', 'wait', 'lease'], {
@@ -131,6 +82,8 @@ const RELEASE_OPTIONS = new OptionNames<ReleaseOptions>('release', [
   'holdQueue',
   'holdGroup',
 ]);
+const COMPLETE_OPTIONS = new OptionNames<CompleteOptions>('complete', ['mode', 'error', 'delay']);
+const MODES = { delete: CompleteMode.DELETE, fail: CompleteMode.FAIL, bury: CompleteMode.BURY };
 const LIST_OPTIONS = new OptionNames<ListJobsOptions>('listJobs', ['group']);
 const BURY_OPTIONS = new OptionNames<{ error?: unknown }>('bury', ['error']);
 const DELETE_OPTIONS = new OptionNames<{ cancelReserved?: boolean }>('deleteJobs', [
@@ -177,6 +130,8 @@ const KICKED_PER_CALL = 1_000;
 export abstract class JobCommands extends GroupCommands {
   /** @internal */
   abstract readonly codec: Codec;
+  /** @internal */
+  abstract readonly inject: Inject | undefined;
 
   async getJob(id: number): Promise<JobInfo> {
     const request = { jobId: toUint64(id, 'id'), view: JobView.FULL };
@@ -257,12 +212,38 @@ export abstract class JobCommands extends GroupCommands {
     };
     const waitMs = toMs(wait ?? 0, 'wait');
     const { jobs = [] } = await this.service.call('reserve', request, { waitMs });
-    return jobs.map((job) => new Job<T>(job, new Cancellation(), this.codec));
+    return jobs.map((job) => new Job<T>(job, new Cancellation(), this));
   }
 
-  /** Deletes the job, because its work is done. */
+  /** Deletes the job, because its work is done. The jobs that `job.followUp` has noted are added. */
   async delete(lease: Lease): Promise<void> {
-    throwFirst((await this.service.call('delete', leasesOf(lease))).results);
+    const request = leasesOf(lease);
+    if ((lease as Partial<Job>).followUps?.length) return this.complete(lease);
+    throwFirst((await this.service.call('delete', request)).results);
+  }
+
+  /**
+   * Ends the lease and adds jobs, all or nothing: those of `job.followUp`, then `followUps`.
+   * Rejects with QueueFull if the outbox is full. The lease is then still valid.
+   */
+  async complete(
+    lease: Lease,
+    followUps: FollowUp[] = [],
+    options: CompleteOptions = {},
+  ): Promise<void> {
+    const [held] = leasesOf(lease).leases;
+    const { error, mode, delay } = COMPLETE_OPTIONS.read(options);
+    const all = [...((lease as Partial<Job>).followUps ?? [])];
+    toList(followUps, 'followUps', (one, name) => append(all, toFollowUp(one, name, this)));
+    const failure = error === undefined ? undefined : toReport(error);
+    const request = {
+      lease: held,
+      mode: oneOf(mode ?? (failure ? 'fail' : 'delete'), 'mode', MODES),
+      followUps: all,
+      failure,
+      delay: optionalDuration(delay, 'delay'),
+    };
+    throwFirst((await this.service.call('complete', request)).results);
   }
 
   /** Gives the job back. */

@@ -2,16 +2,16 @@
 
 import type { RetryRules } from './backoff';
 import type { ChildPool } from './child_pool';
-import type { Codec } from './codec';
 import type { Report } from './events';
 import type { Handler } from './handler';
+import type { Encoder } from './item';
 import type { Limits } from './running_jobs';
 
 export interface LoopSetup extends Limits {
   handler: Handler;
   /** Runs the handler, with the option `processes`. */
   pool: ChildPool | undefined;
-  codec: Codec;
+  encoder: Encoder;
   rules: RetryRules;
   report: Report;
   onOver: () => void;

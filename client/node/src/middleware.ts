@@ -121,10 +121,27 @@ function refuseLateCall(): never {
   throw new Unfinished('next() was called after the middleware had returned');
 }
 
+/** Middleware may forgive a handler's failure, or run it again. Its follow-ups must not stay. */
+async function runInnermost(handler: Handler, job: Job): Promise<unknown> {
+  const kept = job.followUps.length;
+  let succeeded = false;
+  try {
+    const result = await callHandler(handler, job);
+    succeeded = (verdictIn(result)?.kind ?? 'done') === 'done';
+    return result;
+  } catch (error) {
+    succeeded = verdictIn(error)?.kind === 'done';
+    throw error;
+  } finally {
+    if (!succeeded) job.followUps.splice(kept);
+  }
+}
+
 /** @internal */
 export function withMiddleware(handler: Handler, middleware: readonly Middleware[]): Handler {
+  if (middleware.length === 0) return handler;
   return middleware.reduceRight<Handler>(
     (inner, around) => (job) => runAround(around, inner, job),
-    handler,
+    (job) => runInnermost(handler, job),
   );
 }

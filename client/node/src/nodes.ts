@@ -15,6 +15,8 @@ export interface CallOptions {
   timeoutMs?: number;
   /** How long the server may wait before it answers, on top of the timeout. */
   waitMs?: number;
+  /** To repeat an earlier call. By default a new one. */
+  requestId?: string;
 }
 
 /** What a client needs of a server, so that a fake can take its place. */
@@ -83,14 +85,14 @@ export class Nodes implements Service {
   async call<M extends UnaryMethod>(
     method: M,
     request: RequestOf<M>,
-    { timeoutMs = this.timeoutMs, waitMs = 0 }: CallOptions = {},
+    { timeoutMs = this.timeoutMs, waitMs = 0, requestId }: CallOptions = {},
   ): Promise<ResponseOf<M>> {
     let deadline = performance.now() + timeoutMs + waitMs;
     const attemptMs = Math.max(ATTEMPT_MS_MIN, timeoutMs / 3) + waitMs;
     const identified = takesRequestId(method)
       ? {
           ...request,
-          requestId: randomUUID(),
+          requestId: requestId ?? randomUUID(),
           requestIdLifetime: toDuration(lifetimeMs(timeoutMs + waitMs)),
         }
       : request;

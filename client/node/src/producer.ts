@@ -8,10 +8,14 @@
 
 import { describe } from './duration';
 import { HoldfastError, Unavailable, closedError, fromStatus } from './errors';
-import type { EnqueueResult as ResultMessage } from './generated/holdfast/v1/enqueue';
+import type {
+  EnqueueRequest,
+  EnqueueResponse,
+  EnqueueResult as ResultMessage,
+} from './generated/holdfast/v1/enqueue';
 import type { JobSpec } from './generated/holdfast/v1/job';
 import { sizeOf } from './job_spec';
-import type { Service } from './nodes';
+import type { CallOptions } from './nodes';
 import { within } from './patience';
 
 export interface EnqueueResult {
@@ -26,6 +30,12 @@ export interface ProducerLimits {
   jobsMax: number;
   bytesMax: number;
 }
+
+/** @internal */
+export type EnqueueCall = (
+  request: EnqueueRequest,
+  options: CallOptions,
+) => Promise<EnqueueResponse>;
 
 interface Pending {
   queue: string;
@@ -61,7 +71,7 @@ export class Producer {
   private nextDeadline = Infinity;
 
   constructor(
-    private readonly service: Service,
+    private readonly enqueue: EnqueueCall,
     private readonly limits: ProducerLimits,
   ) {}
 
@@ -151,7 +161,7 @@ export class Producer {
     const timeoutMs = Math.max(1, last - performance.now());
     try {
       const request = { queue, jobs: batch.map((job) => job.spec) };
-      const { results = [] } = await this.service.call('enqueue', request, { timeoutMs });
+      const { results = [] } = await this.enqueue(request, { timeoutMs });
       batch.forEach((job, i) => this.answer(job, results[i]));
     } catch (error) {
       const others = this.withoutInvalid(batch, error);

@@ -3,9 +3,9 @@
 import { isMainThread } from 'node:worker_threads';
 import { Arrivals, TICK_MS } from './arrivals';
 import { isNoChild } from './child_pool';
+import { sendFollowUps } from './completion';
 import { Connection, type Conversation } from './connection';
-import { describeError } from './error_text';
-import { HoldfastError, LeaseLost } from './errors';
+import { type HoldfastError, LeaseLost } from './errors';
 import type { Report } from './events';
 import type { WorkRequest, WorkResponse } from './generated/holdfast/v1/work';
 import type { Job as JobMessage } from './generated/holdfast/v1/job';
@@ -20,6 +20,7 @@ import { Settlements, settleAlone } from './settlements';
 import { healthNews, idleSubscription, subscribeMessage } from './subscription';
 import type { Verdict } from './verdicts';
 import type { WorkStream } from './work_stream';
+import { COUNTS, failed, reportFailure, reportLost, reportSettled } from './work_reports';
 
 /** A handler has so long to react to its signal. */
 const AFTER_STOP_MS = 3_000;
@@ -41,6 +42,8 @@ export class WorkLoop implements Conversation {
   private readonly ticker: NodeJS.Timeout;
   private readonly arrivals: Arrivals;
   private readonly holder: Holder;
+  /** Jobs whose follow-ups have no answer yet. */
+  private completing = 0;
   private stoppingSince: number | undefined;
   private over = false;
   private readonly report: Report;
@@ -57,7 +60,7 @@ export class WorkLoop implements Conversation {
     const giveBack = (held: HeldJob): void => this.settle(held, { kind: 'return' });
     this.runs = new Runs(nodes, (held) => this.admit(held), giveBack);
     const onLost = (held: HeldJob, why: string): void => this.lost(held, why);
-    this.holder = { leases, owner: leases.newOwner(), codec: options.codec, onLost };
+    this.holder = { leases, owner: leases.newOwner(), encoder: options.encoder, onLost };
     this.watchForBlocks('keep');
     this.connection = new Connection(nodes, this, options.report);
     this.arrivals = new Arrivals(nodes, (job, remainingMs) => this.accept(job, remainingMs));
@@ -94,7 +97,9 @@ export class WorkLoop implements Conversation {
     const stopping = this.stoppingSince !== undefined;
     const { concurrency, prefetch } = this.options;
     const unstarted = this.waiting.length + this.runs.waiting.size + this.arrivals.checking;
-    const held = this.running.active.size + unstarted + stream.credits;
+    // While the outbox is full, more work would only wait too.
+    const behind = Math.max(0, this.completing - concurrency);
+    const held = this.running.active.size + unstarted + behind + stream.credits;
     const room = Math.min(concurrency + prefetch, UNSETTLED_MAX - this.settlements.size + 1);
     const credits = stopping ? 0 : Math.max(0, room - held);
     stream.credits += credits;
@@ -192,11 +197,7 @@ export class WorkLoop implements Conversation {
     } else if (verdict.kind === 'fail' && !held.leaseEnded) {
       complete = await this.options.rules.apply(held.job, verdict);
     }
-    if (complete.kind === 'fail' || complete.kind === 'bury') {
-      const [kind, fate] = complete.kind === 'bury' ? BURIED : FAILED;
-      const message = `${held.job.describe()} ${fate}`;
-      this.report({ kind, message, job: held.job, error: complete.error });
-    }
+    reportFailure(this.report, held, complete);
     this.settle(held, complete);
   }
 
@@ -204,22 +205,32 @@ export class WorkLoop implements Conversation {
     if (held.wasTaken)
       return this.settled(held, verdict, verdict.kind === 'done' ? 'lost' : 'done');
     if (held.leaseEnded) return this.settled(held, verdict, 'lost');
+    if (verdict.kind === 'done' && held.job.followUps.length > 0) return void this.complete(held);
     const settled = (outcome: 'done' | 'lost'): void => this.settled(held, verdict, outcome);
     const unsettled = { lease: held.lease, verdict, worker: this.options.name, settled };
     if (this.over) void settleAlone(this.nodes, unsettled);
     else this.settlements.add(unsettled);
   }
 
+  private async complete(held: HeldJob): Promise<void> {
+    this.completing += 1;
+    const goOn = (): boolean => !this.over && !this.isStopOverdue && !held.leaseEnded;
+    const end = await sendFollowUps(this.nodes, held.job, goOn);
+    if (typeof end === 'string') this.settled(held, { kind: 'done' }, end);
+    else await this.conclude(held, end);
+    this.completing -= 1;
+    this.connection.flush();
+    this.endIfReady();
+  }
+
+  private get isStopOverdue(): boolean {
+    return performance.now() - (this.stoppingSince ?? Infinity) > this.options.stopTimeoutMs;
+  }
+
   private settled(held: HeldJob, verdict: Verdict, outcome: 'done' | 'lost'): void {
     held.letGo();
     this.counts[outcome === 'lost' ? 'lost' : COUNTS[verdict.kind]] += 1;
-    const { job } = held;
-    if (outcome === 'lost') {
-      this.reportLost(held, 'its lease had ended before the verdict arrived');
-    } else if (verdict.kind === 'done' || verdict.kind === 'return') {
-      const kind = COUNTS[verdict.kind];
-      this.report({ kind, message: `${job.describe()} is ${kind}`, job });
-    }
+    reportSettled(this.report, held, verdict, outcome);
     this.runs.end(held, verdict.kind === 'done' && outcome === 'done');
   }
 
@@ -229,15 +240,8 @@ export class WorkLoop implements Conversation {
       code: 'FAILED_PRECONDITION',
     });
     held.cancel('lease', error);
-    if (this.running.active.has(held)) this.reportLost(held, why);
+    if (this.running.active.has(held)) reportLost(this.report, held, why);
     this.runs.end(held, false);
-  }
-
-  private reportLost(held: HeldJob, why: string): void {
-    if (held.lossReported) return;
-    held.lossReported = true;
-    const message = `${held.job.describe()}: ${why}; another worker may run it`;
-    this.report({ kind: 'lease_lost', message, job: held.job });
   }
 
   private tick(): void {
@@ -248,7 +252,7 @@ export class WorkLoop implements Conversation {
     if (this.stoppingSince === undefined) {
       if (this.running.abandoned.size < ABANDONED_MAX) this.pump();
       else this.refused(failed(`${ABANDONED_MAX} handlers are stuck`, 'WORKER_STUCK'));
-    } else if (performance.now() - this.stoppingSince > this.options.stopTimeoutMs) {
+    } else if (this.isStopOverdue) {
       for (const held of this.running.active)
         held.cancel('close', new Error('the worker is closing'));
     }
@@ -261,7 +265,7 @@ export class WorkLoop implements Conversation {
     const ms = performance.now() - this.stoppingSince;
     const { stream } = this.connection;
     const quiet = stream === undefined || stream.pushingStopped || ms > PUSHING_STOPS_MS;
-    const settled = this.settlements.size === 0 || this.failure !== undefined;
+    const settled = this.settlements.size + this.completing === 0 || this.failure !== undefined;
     const idle = this.running.active.size === 0 && settled;
     const outOfTime = ms > this.options.stopTimeoutMs + AFTER_STOP_MS;
     if (!(idle && quiet) && !outOfTime) return;
@@ -279,12 +283,3 @@ export class WorkLoop implements Conversation {
     );
   }
 }
-
-function failed(what: string, reason: string, cause?: unknown): HoldfastError {
-  const message = cause === undefined ? what : `${what}: ${describeError(cause).message}`;
-  return new HoldfastError(message, { reason, code: 'INTERNAL', cause });
-}
-
-const FAILED = ['failed', 'failed'] as const;
-const BURIED = ['buried', 'failed and was buried'] as const;
-const COUNTS = { done: 'done', fail: 'failed', return: 'returned', bury: 'buried' } as const;

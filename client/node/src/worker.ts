@@ -122,7 +122,7 @@ function toSetup(
   return {
     handler: withMiddleware(toInnermost(handler, pool), middleware),
     pool,
-    codec: client.codec,
+    encoder: client,
     rules: toRules(client, options),
     report: onEvent === undefined ? client.report : guarded(onEvent),
     name: optional(toText, options.name, 'name') || defaultName(),

@@ -12,7 +12,9 @@ import { all, startCluster, until } from './cluster.mjs';
 
 const PACKAGE = join(dirname(fileURLToPath(import.meta.url)), '..');
 const EXAMPLES = join(PACKAGE, 'examples');
-const PAGES = [join(PACKAGE, 'README.md'), join(PACKAGE, '../../docs/node.md')];
+const PAGES = ['README.md', '../../docs/node.md', '../../docs/workflows.md'].map((page) =>
+  join(PACKAGE, page),
+);
 
 // Prints each span.
 const TRACING = `
@@ -92,6 +94,23 @@ test('invoices.mjs adds each invoice once, and renders it in a child process', a
   const lines = await run('invoices.mjs', (printed) => printed.length === 3);
   const due = [17, 18].map((id) => `invoice ${id} is due in 2027`);
   assert.deepEqual(lines.sort(), ['1 was already there', ...due]);
+});
+
+test('pipeline.mjs takes an order through its steps', async () => {
+  const lines = await run('pipeline.mjs', (printed) => printed.length === 2);
+  assert.deepEqual(lines, ['charged 17', 'shipped 17']);
+  await until(async () => (await all(client.listQueues('surveys')))[0]?.counts.delayed === 1);
+});
+
+test('fan_out.mjs has one summary after 500 rows, in 15 lines', async () => {
+  const lines = await run('fan_out.mjs', (printed) => printed.length > 500);
+  assert.deepEqual(lines.slice(500), ['500 of 500 rows are done']);
+  assert.ok(readFileSync(join(EXAMPLES, 'fan_out.mjs'), 'utf8').trim().split('\n').length <= 15);
+});
+
+test('dead_letters.mjs finds its failed job', async () => {
+  const arrived = async () => (await all(client.listQueues('sms.dead')))[0]?.counts.ready === 1;
+  assert.deepEqual(await run('dead_letters.mjs', arrived), ['from sms after: the gateway is down']);
 });
 
 test('sign_up_test.mjs passes', async () => {

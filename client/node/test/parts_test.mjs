@@ -80,12 +80,12 @@ test('a reset by a proxy is retried, whatever its code', () => {
 function recorder() {
   const calls = [];
   let id = 0;
-  const call = (_method, { queue, jobs }) =>
+  const call = ({ queue, jobs }) =>
     new Promise((resolve, reject) => {
       const answer = () => resolve({ results: jobs.map(() => ({ jobId: BigInt(++id) })) });
       calls.push({ queue, bodies: jobs.map(({ body }) => String(body)), answer, reject });
     });
-  return { calls, call, close: () => undefined };
+  return { calls, call };
 }
 
 const LIMITS = { jobsMax: 10_000, bytesMax: 1 << 20 };
@@ -94,7 +94,7 @@ const spec = (text) => ({ body: Buffer.from(text) });
 
 test('while a message is under way, the next one collects', async () => {
   const service = recorder();
-  const producer = new Producer(service, LIMITS);
+  const producer = new Producer(service.call, LIMITS);
   const first = [producer.add('q', spec('1'), 5_000), producer.add('q', spec('2'), 5_000)];
   await pause(1);
   const rest = [producer.add('q', spec('3'), 5_000), producer.add('q', spec('4'), 5_000)];
@@ -115,7 +115,7 @@ test('while a message is under way, the next one collects', async () => {
 
 test('beyond the limit a job waits for room', async () => {
   const service = recorder();
-  const producer = new Producer(service, { ...LIMITS, jobsMax: 2 });
+  const producer = new Producer(service.call, { ...LIMITS, jobsMax: 2 });
   const added = ['1', '2', '3'].map((text) => producer.add('q', spec(text), 5_000));
   await pause(1);
   assert.deepEqual(service.calls[0].bodies, ['1', '2']);
@@ -129,7 +129,7 @@ test('beyond the limit a job waits for room', async () => {
 
 test('an invalid job does not harm those that it travels with', async () => {
   const service = recorder();
-  const producer = new Producer(service, LIMITS);
+  const producer = new Producer(service.call, LIMITS);
   const added = ['1', 'bad', '3'].map((text) => producer.add('q', spec(text), 5_000));
   await pause(1);
   const field = 'jobs[1].body';
@@ -142,7 +142,7 @@ test('an invalid job does not harm those that it travels with', async () => {
 });
 
 test('a job that is not answered in time fails, and says whether it was sent', async () => {
-  const producer = new Producer(recorder(), { ...LIMITS, jobsMax: 1 });
+  const producer = new Producer(recorder().call, { ...LIMITS, jobsMax: 1 });
   const [sent, waiting] = [producer.add('q', spec('1'), 50), producer.add('q', spec('2'), 50)];
   const closed = producer.close();
   await assert.rejects(sent, { outcomeKnown: false, retryable: true });

@@ -1,12 +1,14 @@
 """Client and worker for Holdfast, a replicated job queue."""
 
-from ._aio import AsyncClient
+from ._aio import AsyncBatch, AsyncClient
+from ._batch import Batch
 from ._client import Client
 from ._codecs import Codec, TypedJson
 from ._errors import HoldfastError, LeaseLost, QueueFull, TooLarge, Unavailable
 from ._events import Event
 from ._failures import FailureRecord
 from ._fake import FakeHoldfast
+from ._follow_ups import FollowUp
 from ._group_commands import GroupInfo
 from ._job import Job
 from ._job_commands import JobInfo
@@ -19,9 +21,13 @@ from ._specs import EnqueueResult, Item
 from ._temporary_node import TemporaryNode
 from ._tracing import trace_jobs
 from ._worker import Worker
+from ._workflow_info import BatchInfo, JobOrigin
 
 __all__ = [
+    "AsyncBatch",
     "AsyncClient",
+    "Batch",
+    "BatchInfo",
     "Bury",
     "Client",
     "Codec",
@@ -29,11 +35,13 @@ __all__ = [
     "Event",
     "FailureRecord",
     "FakeHoldfast",
+    "FollowUp",
     "GroupInfo",
     "HoldfastError",
     "Item",
     "Job",
     "JobInfo",
+    "JobOrigin",
     "LeaseLost",
     "QueueCounts",
     "QueueFull",

@@ -10,14 +10,17 @@ from collections.abc import AsyncIterator, Iterable, Iterator
 from types import TracebackType
 from typing import TYPE_CHECKING, Any, Callable, TypeVar
 
+from ._batch import Batch
 from ._checks import Group
 from ._client import Client
 from ._durations import Duration
+from ._follow_ups import FollowUp
 from ._group_commands import GroupInfo
 from ._job_commands import JobInfo
 from ._queue_commands import QueueInfo
 from ._schedule_commands import ScheduleInfo
 from ._specs import EnqueueResult, JobOptions
+from ._workflow_info import BatchInfo
 
 T = TypeVar("T")
 
@@ -71,6 +74,46 @@ async def _iterate(items: Iterator[T]) -> AsyncIterator[T]:
         if item is end:
             return
         yield item
+
+
+class AsyncBatch:
+    """A Batch whose methods are coroutines; see there. AsyncClient.batch makes one."""
+
+    def __init__(self, batch: Batch) -> None:
+        self.queue = batch.queue
+        self.name = batch.name
+        self._batch = batch
+
+    @_at_once
+    def add(
+        self, data: Any, *, timeout: Duration | None = None, **options: Unpack[JobOptions]
+    ) -> Coroutine[Any, Any, int]:
+        return asyncio.to_thread(self._batch._begin_add(data, options, timeout))
+
+    @_at_once
+    def add_many(
+        self,
+        items: Iterable[Any],
+        *,
+        timeout: Duration | None = None,
+        **options: Unpack[JobOptions],
+    ) -> Coroutine[Any, Any, list[int]]:
+        return asyncio.to_thread(self._batch._begin_add_many(items, options, timeout))
+
+    async def close(self) -> None:
+        await asyncio.to_thread(self._batch.close)
+
+    async def __aenter__(self) -> AsyncBatch:
+        return self
+
+    async def __aexit__(
+        self,
+        kind: type[BaseException] | None,
+        error: BaseException | None,
+        trace: TracebackType | None,
+    ) -> None:
+        if kind is None:
+            await self.close()
 
 
 class AsyncClient:
@@ -170,6 +213,10 @@ class AsyncClient:
     release = _on_thread(Client.release)
     touch = _on_thread(Client.touch)
     bury = _on_thread(Client.bury)
+    complete = _on_thread(Client.complete)
+
+    get_batch = _on_thread(Client.get_batch)
+    cancel_batch = _on_thread(Client.cancel_batch)
 
     put_schedule = _on_thread(Client.put_schedule)
     get_schedule = _on_thread(Client.get_schedule)
@@ -178,6 +225,24 @@ class AsyncClient:
     resume_schedule = _on_thread(Client.resume_schedule)
     run_schedule = _on_thread(Client.run_schedule)
     preview_schedule = _on_thread(Client.preview_schedule)
+
+    def batch(
+        self,
+        queue: str,
+        name: Group | None = None,
+        *,
+        on_success: FollowUp | None = None,
+        on_end: FollowUp | None = None,
+        keep: Duration | None = None,
+    ) -> AsyncBatch:
+        """See Client.batch. Use it with `async with`."""
+        batch = self.sync.batch(queue, name, on_success=on_success, on_end=on_end, keep=keep)
+        return AsyncBatch(batch)
+
+    def list_batches(
+        self, queue: str = "", *, only_running: bool = False
+    ) -> AsyncIterator[BatchInfo]:
+        return _iterate(self.sync.list_batches(queue, only_running=only_running))
 
     def list_schedules(self, queue: str = "") -> AsyncIterator[ScheduleInfo]:
         return _iterate(self.sync.list_schedules(queue))

@@ -14,7 +14,7 @@ from typing import Any, Callable
 import grpc
 
 from ._durations import to_proto
-from ._errors import HoldfastError, Unavailable, closed, from_grpc
+from ._errors import HoldfastError, QueueFull, Unavailable, closed, from_grpc
 from ._nodes import Node, Nodes
 from ._protocol import METHODS
 
@@ -79,7 +79,7 @@ class Calls:
             if not isinstance(error, HoldfastError):
                 return error
             maybe_done = maybe_done or not error.outcome_known
-            if not error.retryable or error.reason.startswith("QUEUE_FULL") or not repeatable:
+            if not error.retryable or isinstance(error, QueueFull) or not repeatable:
                 raise error
             # A node that has too much to do is not helped by asking the others, who ask it.
             # A full disk may be this node's problem alone.

@@ -113,6 +113,7 @@ class Chain:
         self._open: list[int] = []  # the steps that run() has called and that have not ended
         self._dropped: list[str] = []
         self._cancelled = False
+        self._follow_ups_before = 0  # how many the job had when its handler began
         self._handled = False  # the handler has ended, or a step has said Skip
         self._fault: BaseException | None = None  # fails the job, even if a middleware catches it
         self.loop: Loop | None = None
@@ -168,6 +169,7 @@ class Chain:
         step, is_handler = self._steps[index], self._is_handler(index)
         _dropped.watch(step.hidden, self._job if is_handler else None, self._dropped)
         run = () if is_handler else (self._inner(index + 1),)
+        self._follow_ups_before = len(self._job._follow_ups)
         try:
             result = step.function(self._job, *run)
         except BaseException as error:
@@ -230,6 +232,9 @@ class Chain:
         """A middleware may forgive an exception, but not an outcome or an unfinished handler."""
         self._end_if_forked(error)
         is_handler = self._is_handler(index)
+        if is_handler and not isinstance(error, Skip):
+            # Middleware may forgive the error, or run the handler again.
+            del self._job._follow_ups[self._follow_ups_before :]
         cut_short = isinstance(error, asyncio.CancelledError) or self._job.cancelled.is_set()
         if isinstance(error, Skip):
             self._handled, self._fault = True, None

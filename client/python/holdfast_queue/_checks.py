@@ -34,7 +34,7 @@ def optional_text(value: object, name: str) -> str:
     return "" if value is None else text(value, name)
 
 
-def group_name(value: Any, name: str) -> str:
+def group_name(value: Any, name: str, kind: str = "group") -> str:
     """A tenant's id is often a number or a UUID. An empty one would silently lose its order."""
     if isinstance(value, uuid.UUID):
         return str(value)
@@ -43,7 +43,7 @@ def group_name(value: Any, name: str) -> str:
     if not isinstance(value, (str, bytes)):
         raise wrong_type(name, value, "a string, a whole number or a UUID")
     if not value:
-        raise ValueError(f"{name} is empty; pass the name of a group, or None")
+        raise ValueError(f"{name} is empty; pass the name of a {kind}, or None")
     return text(value, name)
 
 

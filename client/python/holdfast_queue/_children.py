@@ -179,7 +179,7 @@ def serve_jobs(descriptor: int, handlers: Handlers, codec: Codec) -> None:
     """Runs one job at a time on the main thread, until the worker closes the connection."""
     jobs = Connection(descriptor)
     runner = Runner(handlers, None, None)
-    waiting: queue.SimpleQueue[Chain | None] = queue.SimpleQueue()
+    waiting: queue.SimpleQueue[tuple[Job, Chain] | None] = queue.SimpleQueue()
 
     def read() -> None:
         with contextlib.suppress(EOFError, OSError):
@@ -189,7 +189,7 @@ def serve_jobs(descriptor: int, handlers: Handlers, codec: Codec) -> None:
                 if message != CANCEL:
                     job = Job(**message, codec=codec)
                     chain = runner.chain(job)
-                    waiting.put(chain)
+                    waiting.put((job, chain))
                 elif job is not None and chain is not None:
                     job.cancelled.set()
                     chain.cancel()
@@ -197,16 +197,23 @@ def serve_jobs(descriptor: int, handlers: Handlers, codec: Codec) -> None:
 
     threading.Thread(target=read, name="holdfast-child", daemon=True).start()
     jobs.send(None)  # the greeting
-    while (chain := waiting.get()) is not None:
-        outcome = None
-        try:
-            chain.run()
-        except BaseException as error:
-            outcome = _pack(error)
+    while (work := waiting.get()) is not None:
+        outcome = _run(*work)
         flush_clients()  # This process may be killed with jobs that the handler has submitted.
         _flush_output()
         with contextlib.suppress(OSError):
             jobs.send(outcome)
+
+
+def _run(job: Job, chain: Chain) -> list[bytes] | dict[str, Any]:
+    """Returns the job's follow-ups, or what the handler has raised."""
+    try:
+        chain.run()
+    except BaseException as error:
+        return _pack(error)
+    finally:
+        job._ended = True
+    return [one.SerializeToString() for one in job._follow_ups]
 
 
 def _pack(error: BaseException) -> dict[str, Any]:

@@ -15,6 +15,7 @@ from types import TracebackType
 from typing import TYPE_CHECKING, Any, Callable
 
 from . import _checks, _green, _specs
+from ._batch_commands import BatchCommands
 from ._calls import Calls
 from ._channel import ChannelOptions, tls_credentials
 from ._codecs import Codec, check_codec
@@ -25,7 +26,6 @@ from ._events import Event, Listener, tell
 from ._nodes import Node, Nodes
 from ._producer import Producer, Submitted
 from ._protocol import METHODS
-from ._schedule_commands import ScheduleCommands
 from ._specs import EnqueueResult, JobOptions
 from ._tracing import trace_attributes
 
@@ -38,7 +38,7 @@ CALL_TIMEOUT_S = 15.0
 _CLOSE_S = 5.0
 
 
-class Client(ScheduleCommands):
+class Client(BatchCommands):
     """A connection to a Holdfast cluster. Make one for the whole process. Thread-safe.
 
         hf = Client("10.0.0.1:7400,10.0.0.2:7400,10.0.0.3:7400")

@@ -80,7 +80,7 @@ class Engine:
             options,
             self._on_settled,
             self._on_progress,
-            self._leases.attempt_timeout,
+            self._leases,
         )
         # Unsettled jobs beyond this cost credits, so that a slow server is not swamped.
         self._slack = 100 + 4 * options.concurrency
@@ -135,7 +135,9 @@ class Engine:
                 return 0
             held = len(self._running) + len(self._waiting) + self._runs.waiting
             unsettled = max(self._settler.open - self._slack, 0)
-            return slots + self._options.prefetch - held - unsettled
+            # While the outbox is full, more work would only wait too.
+            completing = max(self._settler.completer.open - slots, 0)
+            return slots + self._options.prefetch - held - max(unsettled, completing)
 
     def health(self) -> tuple[int, bool]:
         if not self._abandoned:
@@ -277,6 +279,7 @@ class Engine:
         return verdict_of(error, stopping=run.why == "stop")
 
     def _settle(self, job: Job, verdict: Verdict) -> None:
+        job._ended = True
         self._leases.settling(job)
         self._settler.settle(job, verdict)
 
@@ -326,7 +329,7 @@ class Engine:
             self._closed.wait(limit + 2 * _SETTLE_S)
             return not self._running and not self._abandoned
         self._give_back_waiting()
-        deadline = time.monotonic() + limit
+        deadline = self._settler.completer.give_up_at = time.monotonic() + limit
         self._feed.stop()
         if not self._wait_for_handlers(deadline - time.monotonic()):
             for run in list(self._running.values()):

@@ -14,7 +14,7 @@ from google.rpc import error_details_pb2, status_pb2
 _CODE_NAMES = {code.value[0]: code.name for code in grpc.StatusCode}
 # Certainly not executed, and the same request may succeed later.
 _NOT_NOW = {"NODE_UNAVAILABLE", "OVERLOADED", "DISK_FULL", "REQUEST_TABLE_FULL", "IDENTITY_LIMIT"}
-_QUEUE_FULL = {"QUEUE_FULL_JOBS", "QUEUE_FULL_BYTES"}
+_QUEUE_FULL = {"QUEUE_FULL_JOBS", "QUEUE_FULL_BYTES", "OUTBOX_FULL"}
 # Whether it was executed is open.
 _UNKNOWN = {"OUTCOME_UNKNOWN", "DATA_DAMAGED", "CALL_CANCELLED", "CALL_DEADLINE_EXCEEDED"}
 # Without an ErrorInfo: a repeat would be refused as well.
@@ -58,7 +58,7 @@ class HoldfastError(Exception):
 
 
 class QueueFull(HoldfastError):
-    """The queue holds as much as its options allow. Enqueue again when workers have made room."""
+    """The queue, or the outbox for it, is full. Try again when workers have made room."""
 
 
 class LeaseLost(HoldfastError):
@@ -127,6 +127,15 @@ def from_grpc(error: Any) -> HoldfastError:
     number = (code or grpc.StatusCode.UNKNOWN).value[0]
     message = error.details() or "the connection broke"
     return from_status(status_pb2.Status(code=number, message=message), has_details=False)
+
+
+def too_old(feature: str, effect: str = "") -> HoldfastError:
+    return HoldfastError(
+        f"the server is too old for {feature}, so {effect or 'nothing was done'}; upgrade it",
+        reason="SERVER_TOO_OLD",
+        code="UNIMPLEMENTED",
+        outcome_known=not effect,
+    )
 
 
 def closed() -> HoldfastError:

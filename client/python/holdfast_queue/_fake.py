@@ -10,12 +10,13 @@ from . import _checks
 from ._chain import Chain
 from ._client import Client
 from ._codecs import encode
+from ._completer import after_refusal, complete_request
 from ._durations import Duration, seconds, to_proto
 from ._errors import HoldfastError, from_status
 from ._fake_rules import BODY_BYTES_DEFAULT
-from ._fake_schedules import SchedulingFakeServer
 from ._fake_server import FakeServer
 from ._fake_state import ENDLESS, RESERVED, FakeState, Stored
+from ._fake_workflows import WorkflowFakeServer
 from ._job import Job, from_message
 from ._job_commands import JobInfo
 from ._outcomes import Outcome, apply_backoff, verdict_of
@@ -24,6 +25,7 @@ from ._protocol import messages
 from ._queue_commands import state_number
 from ._retry_policy import NEW_CLUSTER_POLICY, RetryPolicy, policy_from_proto
 from ._settler import Policies, settlement
+from ._workflow_info import BatchInfo
 
 _ATTEMPTS_MAX = 100_000
 
@@ -75,7 +77,7 @@ class FakeHoldfast(Client):
             return  # After a fork, the child goes on with its copy.
         super()._connect()
         self._state = FakeState()
-        self._server = SchedulingFakeServer(self._state)
+        self._server = WorkflowFakeServer(self._state)
         self._calls: Any = self._server
         self._producer: Any = _Direct(self._server)
         self._in_hand: dict[int, Job] = {}
@@ -103,10 +105,19 @@ class FakeHoldfast(Client):
     def expire_lease(self, job: Job | JobInfo) -> None:
         """Ends the lease of a running job, as if its worker had been cut off."""
         self._state.expire(self._lose(job))
+        self._state.deliver()
 
     def cancel(self, job: Job | JobInfo) -> None:
         """Deletes a running job, as an operator can."""
         self._state.delete(self._lose(job))
+        self._state.deliver()
+
+    def cancel_batch(self, queue: str, name: _checks.Group) -> BatchInfo:
+        info = super().cancel_batch(queue, name)
+        for job in self._in_hand.values():
+            if job.id not in self._state.jobs:
+                job.cancelled.set()
+        return info
 
     def disconnect(self) -> None:
         """Until connect(), every call raises Unavailable, and no lease is renewed."""
@@ -164,8 +175,16 @@ class FakeHoldfast(Client):
         except (Exception, SystemExit) as raised:
             error = raised
         self._in_hand.pop(job.id, None)
+        job._ended = True
+        verdict = verdict_of(error, stopping=False)
+        if self._server.connected and error is None and job._follow_ups:
+            try:
+                self._server.call("Complete", complete_request(job), 1)
+                return
+            except HoldfastError as refusal:
+                verdict = after_refusal(refusal)
+                error = verdict.error
         if self._server.connected:
-            verdict = verdict_of(error, stopping=False)
             backoff = worker.options.backoff
             if not Policies(self._calls, backoff).decide(job.queue):
                 verdict = apply_backoff(verdict, job.failures, backoff, spread=0)

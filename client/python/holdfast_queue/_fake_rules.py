@@ -12,11 +12,19 @@ from . import _option_kinds as kinds
 from ._durations import from_proto
 from ._errors import HoldfastError, TooLarge
 from ._fake_cron import cron_fault, zone_fault, zones_conflict
+from ._follow_ups import FOLLOW_UPS_MAX
 from ._option_table import OPTIONS
-from ._protocol import ON_REPEAT_REPLACE, RELEASE_FAIL, SCOPE_DONE, SCOPE_WAITING
+from ._protocol import (
+    COMPLETE_BURY,
+    COMPLETE_FAIL,
+    ON_REPEAT_REPLACE,
+    RELEASE_FAIL,
+    SCOPE_DONE,
+    SCOPE_WAITING,
+)
 
 BODY_BYTES_DEFAULT = 1 << 20
-_SCHEDULE_BODY_BYTES_MAX = 64 << 10
+_SCHEDULE_BODY_BYTES_MAX = _BATCH_JOB_BYTES_MAX = 64 << 10
 _DAY = 86400
 _NAME = re.compile(r"(?!-)[A-Za-z0-9\-+/;.$_()]{1,200}")
 _CONTROL = re.compile(r"[\x00-\x1f\x7f]")
@@ -57,8 +65,12 @@ def _bytes(most: int) -> Rule:
     return lambda text: f"has more than {most} bytes" if len(text.encode()) > most else ""
 
 
-def _group(name: str) -> str:
-    return _bytes(128)(name) or ("has a control character" if _CONTROL.search(name) else "")
+def _label(most: int) -> Rule:
+    return lambda name: "has a control character" if _CONTROL.search(name) else _bytes(most)(name)
+
+
+def _batch_name(name: str) -> str:
+    return _label(200)(name) if name else "is empty"
 
 
 def _items(each: Rule = _any) -> Rule:
@@ -111,7 +123,7 @@ _RULES: dict[str, dict[str, Rule]] = {
         "dedup_window": _WINDOW,
         "dedup_scope": _number(0, 3),
         "on_repeat": _number(0, 2),
-        "group": _group,
+        "group": _label(128),
     },
     "JobFilter": {"group": _bytes(128)},
     "Lease": {"job_id": _ID, "token": _ID},
@@ -128,7 +140,36 @@ _RULES: dict[str, dict[str, Rule]] = {
         "time_zone": lambda zone: zone and zone_fault(zone),
         "every": _span(1, 366 * _DAY),
     },
-    "EnqueueRequest": {"queue": _name, "jobs": _items(), **_REQUEST_ID},
+    "FollowUp": {"queue": _name, "job": _any, "join_batch": _any},
+    "BatchSpec": {
+        "name": _batch_name,
+        "close": _any,
+        "on_success": _any,
+        "on_end": _any,
+        "keep": _span(1, 30 * _DAY),
+    },
+    "EnqueueRequest": {
+        "queue": _name,
+        "jobs": lambda jobs: _items()(jobs) if jobs else "",
+        "batch": _any,
+        **_REQUEST_ID,
+    },
+    "CompleteRequest": {
+        "lease": _any,
+        "mode": _number(0, 3),
+        "follow_ups": lambda jobs: _number(0, FOLLOW_UPS_MAX)(len(jobs)),
+        "failure": _any,
+        "delay": _DELAY,
+        **_REQUEST_ID,
+    },
+    "GetBatchRequest": {"queue": _name, "name": _batch_name, "stale": _any},
+    "CancelBatchRequest": {"queue": _name, "name": _batch_name},
+    "ListBatchesRequest": {
+        "queue": lambda queue: queue and _name(queue),
+        "only_running": _any,
+        "stale": _any,
+        **_PAGE,
+    },
     "ReserveRequest": {
         "queues": _items(_name),
         "max_jobs": _number(0, 1000),
@@ -249,10 +290,39 @@ def _combinations(message: Any, body_bytes_max: int) -> list[tuple[Any, str, str
     if kind == "ReleaseRequest":
         stray = message.HasField("failure") and message.mode != RELEASE_FAIL
         return [(stray, "failure", "requires the mode RELEASE_MODE_FAIL")]
+    return _workflow_combinations(message, kind)
+
+
+def _content_bytes(job: Any) -> int:
+    return len(job.body) + len("".join([*job.attributes, *job.attributes.values()]).encode())
+
+
+def _workflow_combinations(message: Any, kind: str) -> list[tuple[Any, str, str]]:
+    if kind == "EnqueueRequest":
+        return [(not message.jobs and not message.HasField("batch"), "jobs", "is empty")]
+    if kind == "Queue":
+        own = message.dead_letter_queue == message.name
+        return [(own, "dead_letter_queue", "must be another queue")]
+    if kind == "CompleteRequest":
+        fails, buries = message.mode == COMPLETE_FAIL, message.mode == COMPLETE_BURY
+        return [
+            (message.HasField("failure") and not (fails or buries), "failure", "excludes DELETE"),
+            (message.HasField("delay") and not fails, "delay", "requires COMPLETE_MODE_FAIL"),
+        ]
+    if kind == "BatchSpec":
+        ends = {"on_success": message.on_success, "on_end": message.on_end}
+        return [
+            rule
+            for name, one in ends.items()
+            for rule in (
+                (one.join_batch, f"{name}.join_batch", "applies only to Complete"),
+                (_content_bytes(one.job) > _BATCH_JOB_BYTES_MAX, f"{name}.job", "is over 64 KiB"),
+            )
+        ]
     return []
 
 
-def _invalid(field: str, why: str) -> HoldfastError:
+def invalid(field: str, why: str) -> HoldfastError:
     kind = TooLarge if field.endswith("body") else HoldfastError
     facts: dict[str, Any] = {"reason": "INVALID_FIELD", "code": "INVALID_ARGUMENT", "field": field}
     return kind(f"{field}: {why}", outcome_known=True, **facts)
@@ -270,7 +340,7 @@ def check_request(message: Any, body_bytes_max: int, path: str = "") -> None:
             raise not_modelled(f"{message.DESCRIPTOR.name}.{field.name}")
     for name, rule in rules.items():
         if why := rule(getattr(message, name)):
-            raise _invalid(path + name, why)
+            raise invalid(path + name, why)
     for field, value in message.ListFields():
         if field.message_type is None or field.message_type.name not in _RULES:
             continue
@@ -281,4 +351,4 @@ def check_request(message: Any, body_bytes_max: int, path: str = "") -> None:
                 check_request(item, body_bytes_max, f"{path}{field.name}[{index}].")
     for broken, name, why in _combinations(message, body_bytes_max):
         if broken:
-            raise _invalid((path + name).rstrip("."), why)
+            raise invalid((path + name).rstrip("."), why)

@@ -85,8 +85,10 @@ class FakeServer:
                 raise not_modelled("a repeated request_id")
             self._request_ids.add((name, request.request_id))
         response = METHODS[name].response(**answer(request))
-        if name != "Enqueue" and METHODS[name].path not in READ_ONLY:
-            self._state.update_turns()
+        if METHODS[name].path not in READ_ONLY:
+            self._state.deliver()
+            if name != "Enqueue":
+                self._state.update_turns()
         return response
 
     # --- Jobs. One method for each call; it returns the fields of the response.
@@ -132,6 +134,8 @@ class FakeServer:
             "failures": job.failures,
             "failure_records": job.failure_records,
             "buried_reason": job.buried_reason,
+            "batch": job.batch and job.batch.info.name,
+            **job.facts,
         }
         if job.state == RESERVED:
             fields["lease"] = {"job_id": job.id, "token": job.token}
@@ -156,7 +160,7 @@ class FakeServer:
         return {"results": results}
 
     def _Delete(self, request: Any) -> dict[str, Any]:
-        return self._settle(request.leases, self._state.delete)
+        return self._settle(request.leases, lambda job: self._state.delete(job, "done"))
 
     def _Bury(self, request: Any) -> dict[str, Any]:
         def bury(job: Stored) -> None:

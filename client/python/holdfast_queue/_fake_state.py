@@ -6,10 +6,11 @@ Order, delays, leases, failures, policies, ttls and dedup keys are those of docs
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, Callable
 
 from ._durations import from_proto, to_proto
 from ._failures import CAUSE_LEASE_EXPIRED
+from ._fake_batches import FakeBatch, Parcel
 from ._fake_groups import Bucket, FakeGroups
 from ._protocol import ON_REPEAT_REPLACE, SCOPE_DONE, SCOPE_WAITING, messages
 
@@ -39,6 +40,8 @@ class Stored:
     buried_at: float = 0.0
     buried_reason: int = 0
     failure_records: list[dict[str, Any]] = field(default_factory=list)
+    batch: FakeBatch | None = None
+    facts: dict[str, Any] = field(default_factory=dict)  # see Parcel
 
 
 @dataclass
@@ -65,6 +68,9 @@ class FakeState:
         self.jobs: dict[int, Stored] = {}
         self.queues: dict[str, Queue] = {}
         self.default_retry = messages.RetryPolicy()  # of queues without a policy
+        self.batches: dict[tuple[str, str], FakeBatch] = {}  # by queue and name
+        self.outbox: list[Parcel] = []
+        self.deliver: Callable[[], None] = lambda: None  # lets the outbox and the batches go on
         self._ids = 0
 
     def queue(self, name: str) -> Queue:
@@ -203,6 +209,36 @@ class FakeState:
     def bury(self, job: Stored, reason: int = BY_WORKER) -> None:
         job.state, job.buried_reason, job.buried_at = BURIED, reason, self.now
         self._free_key(job)
+        self._leave_batch(job, "failed")
+        target = self.queue(job.queue).options.dead_letter_queue
+        if target and reason != BY_WORKER and "origin" not in job.facts:
+            self._send_letter(job, target)
+
+    def _send_letter(self, job: Stored, target: str) -> None:
+        origin = {
+            "queue": job.queue,
+            "job_id": job.id,
+            "create_time": to_proto(job.created_at),
+            "leave_time": to_proto(self.now),
+            "reason": job.buried_reason,
+            "attempts": job.attempts,
+            "failures": job.failures,
+        }
+        spec = messages.JobSpec(
+            body=job.spec.body,
+            attributes=dict(job.spec.attributes),
+            group=job.spec.group,
+            priority=job.priority,
+            lease=to_proto(job.lease),
+        )
+        facts = {**job.facts, "origin": origin}
+        self.outbox.append(Parcel(target, spec, None, facts, job.failure_records))
+        self.delete(job)
+
+    def _leave_batch(self, job: Stored, end: str) -> None:
+        if job.batch is not None:
+            job.batch.leave(end)
+            job.batch = None
 
     def kick(self, job: Stored) -> None:
         if job.state == BURIED:
@@ -217,7 +253,9 @@ class FakeState:
         self.record(job, CAUSE_LEASE_EXPIRED, messages.FailureReport(message=message))
         self.fail(job)
 
-    def delete(self, job: Stored) -> None:
+    def delete(self, job: Stored, end: str = "cancelled") -> None:
+        """end: how its batch counts it."""
+        self._leave_batch(job, end)
         del self.jobs[job.id]
         self.queue(job.queue).deleted += 1
 
@@ -229,10 +267,11 @@ class FakeState:
             self.now = min([time for time in times if time <= end], default=end)
             due = [job for job in self.jobs.values() if self._next_change(job) <= self.now]
             self.update_turns()
-            if not due:
-                return
             for job in due:
                 self._change(job)
+            self.deliver()
+            if not due:
+                return
 
     def _next_change(self, job: Stored) -> float:
         if job.state == RESERVED:
@@ -247,6 +286,6 @@ class FakeState:
         elif job.ends_at > self.now:
             job.state = READY
         elif self.queue(job.queue).options.expiry_action == 2:
-            self.delete(job)
+            self.delete(job, "failed")
         else:
             self.bury(job, EXPIRED)

@@ -4,9 +4,15 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Mapping
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from ._codecs import PLAIN_JSON, Codec
+from ._follow_ups import FollowUp, append, to_message
+from ._specs import JobOptions
+from ._workflow_info import BatchInfo, JobOrigin, ended_batch_of, origin_of
+
+if TYPE_CHECKING:
+    from typing_extensions import Unpack
 
 
 class Job:
@@ -16,6 +22,8 @@ class Job:
     body: the bytes as enqueued. data: the body as the client's codec reads it; default: JSON.
     attempt: 1 for the first. failures: how many attempts failed before.
     attributes, group: as enqueued. The group is None if the job has none.
+    batch: the name of the batch that waits for it. origin: where a dead letter came from.
+    ended_batch: for the on_success or on_end job of a batch, its final counts. Otherwise None.
     token: rises with every attempt. If your store refuses tokens smaller than the largest one it
     has seen for this id, a worker that wakes up late cannot overwrite newer results.
     cancelled: a threading.Event. It is set when the work should stop: the lease has ended, so that
@@ -34,6 +42,9 @@ class Job:
         attributes: Mapping[str, str] | None = None,
         codec: Codec = PLAIN_JSON,
         group: str | None = None,
+        batch: str | None = None,
+        origin: JobOrigin | None = None,
+        ended_batch: BatchInfo | None = None,
     ) -> None:
         self.id = id
         self.queue = queue
@@ -43,9 +54,14 @@ class Job:
         self.token = token
         self.attributes = dict(attributes or {})
         self.group = group
+        self.batch = batch
+        self.origin = origin
+        self.ended_batch = ended_batch
         self.cancelled = threading.Event()
         self._codec = codec
         self._key = (id, token)
+        self._follow_ups: list[Any] = []
+        self._ended = False  # Its handler has ended, so a follow-up would be lost.
 
     @property
     def data(self) -> Any:
@@ -58,6 +74,23 @@ class Job:
     def key(self) -> tuple[int, int]:
         """Names this attempt: a worker may get a job again while it still works on it."""
         return self._key
+
+    def follow_up(
+        self, queue: str, data: Any, *, join_batch: bool = False, **options: Unpack[JobOptions]
+    ) -> None:
+        """Notes a job to add when this one is done: both happen together, and exactly once.
+
+        It takes the options of Client.enqueue, and does not block. If the handler does not succeed,
+        nothing is added. A job can have 100 follow-ups, of 15 MiB in all.
+
+        join_batch: the new job joins this job's batch, if it has one. It needs the same queue.
+        """
+        if self._ended:
+            raise RuntimeError(f"the handler of {self!r} has ended: it is too late for a follow-up")
+        follow_up = FollowUp(queue, data, join_batch=join_batch, **options)
+        if follow_up.join_batch and self.batch and follow_up.queue != self.queue:
+            raise ValueError(f"join_batch: the batch is in {self.queue}, not in {follow_up.queue}")
+        append(self._follow_ups, to_message(follow_up, "follow_up", self._codec))
 
     def __repr__(self) -> str:
         return f"<Job {self.id} of {self.queue}, attempt {self.attempt}>"
@@ -74,4 +107,7 @@ def from_message(message: Any, codec: Codec) -> Job:
         attributes=message.attributes,
         codec=codec,
         group=message.group or None,
+        batch=message.batch or None,
+        origin=origin_of(message),
+        ended_batch=ended_batch_of(message),
     )

@@ -7,21 +7,23 @@ import uuid
 from collections.abc import Iterable, Iterator
 from dataclasses import InitVar, dataclass, field
 from datetime import datetime
-from typing import Any
+from typing import Any, Literal
 
-from ._checks import UINT64_MAX, Group, flag, group_name, several, text, whole
+from ._checks import UINT64_MAX, Group, flag, group_name, one_of, several, text, whole
 from ._codecs import PLAIN_JSON, Codec
 from ._durations import Duration, span, time_of
 from ._errors import HoldfastError, from_status
 from ._failures import FailureRecord, to_record, to_report
+from ._follow_ups import FollowUp, append, to_message
 from ._group_commands import GroupCommands
 from ._identity import identity
 from ._job import Job, from_message
 from ._protocol import RELEASE_FAIL, RELEASE_RETURN, VIEW_FULL
 from ._queue_commands import STATES, state_number
+from ._workflow_info import BURIED_REASONS, BatchInfo, JobOrigin, ended_batch_of, origin_of
 
 _STATE_NAMES = {number: name for name, number in STATES.items()}
-_BURIED_REASONS = {1: "worker", 2: "attempts", 3: "expired"}
+_MODES = ("delete", "fail", "bury")
 _KICKED_PER_CALL = 1000
 _GIVE_BACK_S = 2.0
 
@@ -33,6 +35,7 @@ class JobInfo:
     state: "ready", "delayed", "reserved" or "buried". ready_at: when a delayed job becomes ready.
     buried_reason: "worker", "attempts" or "expired".
     failure_records: why it failed: the first record and the last four, oldest first.
+    batch, origin, ended_batch: see Job.
     """
 
     id: int
@@ -51,6 +54,9 @@ class JobInfo:
     failure_records: tuple[FailureRecord, ...] = ()
     _codec: InitVar[Codec] = PLAIN_JSON
     group: str | None = None
+    batch: str | None = None
+    origin: JobOrigin | None = None
+    ended_batch: BatchInfo | None = None
 
     def __post_init__(self, _codec: Codec) -> None:
         vars(self)["_codec"] = _codec  # not a field, so that asdict() and == leave it out
@@ -73,12 +79,15 @@ def to_info(job: Any, codec: Codec) -> JobInfo:
         created_at=time_of(job, "create_time"),
         ready_at=time_of(job, "ready_time"),
         lease_expires_at=time_of(job, "lease_expire_time"),
-        buried_reason=_BURIED_REASONS.get(job.buried_reason),
+        buried_reason=BURIED_REASONS.get(job.buried_reason),
         attributes=dict(job.attributes),
         body=job.body,
         failure_records=tuple(map(to_record, job.failure_records)),
         _codec=codec,
         group=job.group or None,
+        batch=job.batch or None,
+        origin=origin_of(job),
+        ended_batch=ended_batch_of(job),
     )
 
 
@@ -174,8 +183,47 @@ class JobCommands(GroupCommands):
         return [from_message(job, self.codec) for job in answer.jobs]
 
     def delete(self, job: Job) -> None:
-        """Deletes the job: its work is done. Raises LeaseLost if another worker may have it."""
-        self._settle("Delete", job)
+        """Deletes the job: its work is done. Raises LeaseLost if another worker may have it.
+
+        The jobs that job.follow_up has noted are added.
+        """
+        if getattr(job, "_follow_ups", None):
+            self.complete(job)
+        else:
+            self._settle("Delete", job)
+
+    def complete(
+        self,
+        job: Job,
+        follow_ups: Iterable[FollowUp] = (),
+        *,
+        mode: Literal["delete", "fail", "bury"] | None = None,
+        error: BaseException | str | None = None,
+        delay: Duration | None = None,
+    ) -> None:
+        """Ends the lease and adds jobs, all or nothing: those of job.follow_up, then follow_ups.
+
+        mode: what happens to the job; default: "delete", or "fail" with an error.
+        error: why it failed, which is kept with the job. delay: with "fail", as for release().
+
+        Raises QueueFull if the outbox is full. The lease is then still valid.
+        """
+        jobs = list(getattr(job, "_follow_ups", ()))
+        for one in several(follow_ups, "follow_ups"):
+            append(jobs, to_message(one, "each of the follow_ups", self.codec))
+        if mode is None:
+            mode = "delete" if error is None else "fail"
+        answer = self.call(
+            "Complete",
+            lease=_lease(job)[0],
+            mode=one_of(mode, "mode", _MODES),
+            follow_ups=jobs,
+            failure=to_report(error),
+            delay=None if delay is None else span(delay, "delay"),
+        )
+        (refusal,) = _errors(answer.results)
+        if refusal is not None:
+            raise refusal
 
     def release(
         self,

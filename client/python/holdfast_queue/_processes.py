@@ -19,6 +19,7 @@ from ._codecs import Codec
 from ._failures import attach_report
 from ._handlers import Handlers
 from ._job import Job
+from ._protocol import messages
 from ._runner import OnEnd
 from ._threads import Threads
 
@@ -30,6 +31,7 @@ _EXIT_S = 5.0
 _START_S = 10.0
 _STARTS_MAX = 3
 _JOB_FIELDS = ("id", "queue", "body", "attempt", "failures", "token", "attributes", "group")
+_WORKFLOW_FIELDS = ("batch", "origin", "ended_batch")
 
 
 class ProcessEnded(Exception):
@@ -88,7 +90,7 @@ class _Child:
         """Returns what the handler raised. Kills a handler that ignores job.cancelled."""
         kill_at = None
         with contextlib.suppress(EOFError, OSError):
-            self._jobs.send({name: getattr(job, name) for name in _JOB_FIELDS})
+            self._jobs.send({name: getattr(job, name) for name in _JOB_FIELDS + _WORKFLOW_FIELDS})
             while not (ready := wait([self._jobs, self._life], _CANCEL_CHECK_S)):
                 if kill_at is None and job.cancelled.is_set():
                     kill_at = time.monotonic() + KILL_GRACE_S
@@ -98,7 +100,10 @@ class _Child:
                     return ProcessEnded("the handler was cancelled, did not stop, and was killed")
             if self._jobs in ready:
                 outcome = self._jobs.recv()
-                return None if outcome is None else _unpack(outcome)
+                if isinstance(outcome, dict):
+                    return _unpack(outcome)
+                job._follow_ups += map(messages.FollowUp.FromString, outcome)
+                return None
         return ProcessEnded(_describe_exit(self.kill()))
 
     def request_kill(self) -> None:

@@ -20,8 +20,8 @@ from ._specs import EnqueueResult
 
 JOBS_MAX = 10_000
 BYTES_MAX = 64 << 20
-_MESSAGE_JOBS_MAX = 1000
-_MESSAGE_BYTES_MAX = 900 << 10  # proxies commonly allow 1 MiB
+MESSAGE_JOBS_MAX = 1000
+MESSAGE_BYTES_MAX = 900 << 10  # proxies commonly allow 1 MiB
 _SENDERS_MAX = 4
 _IDLE_S = 10.0
 
@@ -132,7 +132,7 @@ class Producer:
         jobs = self._queues.pop(queue)
         batch = [jobs.popleft()]
         size = batch[0].size
-        while jobs and len(batch) < _MESSAGE_JOBS_MAX and size + jobs[0].size < _MESSAGE_BYTES_MAX:
+        while jobs and len(batch) < MESSAGE_JOBS_MAX and size + jobs[0].size < MESSAGE_BYTES_MAX:
             batch.append(jobs.popleft())
             size += batch[-1].size
         if jobs:

@@ -12,10 +12,12 @@ from dataclasses import dataclass
 from typing import Any, Callable, Optional
 
 from ._calls import Calls
+from ._completer import Completer
 from ._durations import from_proto, to_proto
-from ._errors import HoldfastError, from_status
+from ._errors import HoldfastError, QueueFull, from_status
 from ._failures import log_failure, to_report
 from ._job import Job
+from ._leases import Leases
 from ._options import Options
 from ._outcomes import Backoff, JobTimeout, Retry, Verdict, apply_backoff
 from ._protocol import RELEASE_FAIL, RELEASE_RETURN, messages
@@ -74,15 +76,16 @@ class Settler:
         options: Options,
         on_settled: OnSettled,
         on_progress: Callable[[], None],
-        attempt_timeout: Callable[[], float],
+        leases: Leases,
     ) -> None:
-        """on_progress: called when `open` has fallen. attempt_timeout: see Leases."""
+        """on_progress: called when `open` has fallen."""
         self._calls = calls
         self._backoff = options.backoff
         self._name = options.name
         self._on_settled = on_settled
         self._on_progress = on_progress
-        self._attempt_timeout = attempt_timeout
+        self._attempt_timeout = leases.attempt_timeout
+        self.completer = Completer(self._complete, leases.call_later, self._completed)
         self.policies = Policies(calls, options.backoff)
         self._changed = threading.Condition()
         self._waiting: dict[tuple[str, float | None], list[_Finished]] = {}
@@ -100,6 +103,9 @@ class Settler:
         """Returns at once. on_settled follows, from a thread of this."""
         with self._changed:
             self._open += 1
+            if job._follow_ups and verdict.kind == "done":
+                self.completer.add(job)
+                return
             key = (verdict.kind, verdict.delay)
             self._waiting.setdefault(key, []).append(_Finished(job, verdict))
             if key in self._sending:
@@ -140,6 +146,20 @@ class Settler:
                 self._changed.notify_all()
             self._on_progress()
 
+    def _complete(self, request: Any) -> HoldfastError | None:
+        (error,), unsure = self._call("Complete", request, 1)
+        return None if unsure and error and error.reason == "JOB_NOT_FOUND" else error
+
+    def _completed(self, job: Job, verdict: Verdict, error: HoldfastError | None) -> None:
+        if verdict.kind == "done":
+            self._on_settled(job, verdict, error)
+        else:
+            self.settle(job, verdict)
+        with self._changed:
+            self._open -= 1
+            self._changed.notify_all()
+        self._on_progress()
+
     def _next_key(self) -> tuple[str, float | None] | None:
         return next((key for key in self._waiting if key not in self._sending), None)
 
@@ -174,6 +194,8 @@ class Settler:
                     from_status(result.error) if result.HasField("error") else None
                     for result in results
                 ]
+            except QueueFull as error:  # The cluster remembers this answer for the request id.
+                return [error] * jobs, False
             except HoldfastError as error:
                 errors = [error] * jobs
             unsure = unsure or any(error and not error.outcome_known for error in errors)

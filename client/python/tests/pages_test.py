@@ -3,6 +3,8 @@
 Run from the repository's root.
 """
 
+from __future__ import annotations
+
 import os
 import pathlib
 import re
@@ -10,15 +12,19 @@ import runpy
 import signal
 import subprocess
 import sys
+import tempfile
 import threading
 import unittest
+from typing import Callable
 
+from node_case import wait_until
+from tests.clients import pages
 from tests.clients.cluster import Cluster
 
 from holdfast_queue import Client, TemporaryNode
 
 EXAMPLES = pathlib.Path("client/python/examples").resolve()
-PAGES = ("client/python/README.md", "docs/python.md")
+PAGES = ("client/python/README.md", "docs/python.md", "docs/workflows.md")
 PATIENCE_S = 30
 HOLDFAST = ""
 
@@ -35,8 +41,13 @@ class PagesTest(unittest.TestCase):
 
 
 class ExamplesTest(unittest.TestCase):
-    def run_example(self, name: str, endpoint: str, last_line: str) -> str:
-        """Runs it until it prints the line, then sends SIGTERM."""
+    def run_example(
+        self, name: str, endpoint: str, last_line: str, then: Callable[[], object] | None = None
+    ) -> str:
+        """Runs it until it prints the line, then sends SIGTERM.
+
+        then: a condition to wait for first. With it, the result has the rest of the output too.
+        """
         code = (EXAMPLES / name).read_text(encoding="utf-8").replace("127.0.0.1:7400", endpoint)
         with subprocess.Popen(
             [sys.executable, "-uc", code], stdout=subprocess.PIPE, text=True
@@ -49,7 +60,9 @@ class ExamplesTest(unittest.TestCase):
                 line = process.stdout.readline()
                 self.assertTrue(line, f"{name} has ended after: {printed}")
                 printed += line
+            wait_until(then or (lambda: True))
             process.send_signal(signal.SIGTERM)
+            printed += process.stdout.read() if then else ""
             self.assertEqual(process.wait(PATIENCE_S), 0)
             impatience.cancel()
         return printed
@@ -69,6 +82,35 @@ class ExamplesTest(unittest.TestCase):
             printed = self.run_example("groups.py", cluster.endpoints, "tenant-42 204")
             self.assertEqual(printed, "tenant-42 200\ntenant-42 204\n")
             self.assertEqual([group.name for group in hf.list_groups("webhooks")], ["tenant-7"])
+
+    def test_the_workflows_run(self) -> None:
+        self.assertLessEqual((EXAMPLES / "fan_out.py").read_text(encoding="utf-8").count("\n"), 15)
+        with Cluster(HOLDFAST, nodes=1) as cluster, Client(cluster.endpoints) as hf:
+
+            def count(queue: str, state: str) -> int:
+                return sum(
+                    getattr(one.counts, state) for one in hf.list_queues() if one.name == queue
+                )
+
+            printed = self.run_example("pipeline.py", cluster.endpoints, "shipped 17")
+            self.assertEqual(printed, "charged 17\nshipped 17\n")
+            wait_until(lambda: count("surveys", "delayed") == 1)
+            self.run_example("fan_out.py", cluster.endpoints, "500 of 500 rows are done")
+            printed = self.run_example(
+                "dead_letters.py", cluster.endpoints, "", lambda: count("sms.dead", "ready")
+            )
+            self.assertEqual(printed, "from sms after: the gateway is down\n")
+
+            text = pages.section("workflows", "Dead letters") + pages.section(
+                "workflows", "The command line"
+            )
+            with tempfile.TemporaryDirectory() as folder:
+                pathlib.Path(folder, "holdfast").symlink_to(HOLDFAST)
+                environment = {**cluster.environment, "PATH": f"{folder}:{os.environ['PATH']}"}
+                pages.shell("".join(pages.commands(text)), pathlib.Path(folder), environment)
+            (job,) = hf.list_jobs("sms", "ready")
+            self.assertEqual((job.data, job.origin, job.failures), ({"to": "anna"}, None, 0))
+            self.assertTrue(hf.get_batch("rows", "import-7").cancel_requested)
 
     def test_the_users_test_passes(self) -> None:
         example = runpy.run_path(str(EXAMPLES / "sign_up_test.py"))

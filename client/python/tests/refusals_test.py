@@ -2,7 +2,7 @@
 
 from node_case import NodeTest, main
 
-from holdfast_queue import FakeHoldfast, HoldfastError, RateLimit, RetryPolicy
+from holdfast_queue import FakeHoldfast, FollowUp, HoldfastError, RateLimit, RetryPolicy
 
 
 def enqueue(data=0, queue=None, **options):
@@ -24,6 +24,10 @@ def reserved(method, **options):
         getattr(hf, method)(hf.reserve(q)[0], **options)
 
     return call
+
+
+def batch(name="b", **options):
+    return lambda hf, q: hf.batch(q, name, **options).close()
 
 
 def fill(max_bytes, **options):
@@ -50,6 +54,9 @@ ACCEPTED = [
     enqueue(group="é" * 64),
     update(group_max_rate=RateLimit(10**6, "1d", 10**6), group_runs=True),
     reserved("release", hold_group="1h"),
+    batch("é" * 100, keep="30d", on_end=FollowUp("next", bytes(64 << 10))),
+    reserved("complete", follow_ups=[FollowUp("next", join_batch=True)] * 100),
+    reserved("complete", error="why", delay="3650d"),
     schedule(bytes(64 << 10), every="366d", attributes=attributes(30, 510)),
     *(schedule(cron=cron) for cron in ("@Yearly", "0 0 29 feb *", "5 0 0 30 2 mon")),
     *(schedule(cron=cron) for cron in ("0 5-1 * * *", "0 0 L * *", "0 0 15W * *")),
@@ -106,6 +113,19 @@ REFUSED = [
     reserved("release", hold_queue="2h"),
     reserved("release", delay="3651d"),
     reserved("touch", lease="31d"),
+    *(batch(name) for name in ("a\n", "é" * 101)),
+    *(batch(keep=keep) for keep in (0.5, "31d")),
+    *(batch(on_end=one) for one in (FollowUp("a b"), FollowUp("next", join_batch=True))),
+    batch(on_success=FollowUp("next", bytes(64 << 10), attributes={"a": ""})),
+    reserved("complete", follow_ups=[FollowUp("next", bytes((1 << 20) + 1))]),
+    reserved("complete", mode="delete", error="why"),
+    reserved("complete", mode="bury", delay=1),
+    lambda hf, q: hf.update_queue(q, dead_letter_queue=q),
+    update(dead_letter_queue="a b"),
+    lambda hf, q: hf.get_batch(q, "b"),
+    lambda hf, q: hf.cancel_batch(q, "b"),
+    lambda hf, q: list(hf.list_batches("a b")),
+    lambda hf, q: hf.call("Enqueue", queue=q),
     lambda hf, q: hf.reserve(),
     lambda hf, q: hf.reserve(q, "a b"),
     lambda hf, q: hf.reserve(q, max_jobs=1001),

@@ -1,0 +1,25 @@
+// What a job of the fake takes along to its dead letter queue.
+
+import { toDuration, toTimestamp } from './duration';
+import type { Parcel } from './fake_batch';
+import type { StoredJob } from './fake_records';
+
+export function toLetter(job: StoredJob, queue: string, now: number): Parcel {
+  const { spec, group, priority, attempts, failures, failureRecords } = job;
+  const origin = {
+    queue: job.queue,
+    jobId: BigInt(job.id),
+    createTime: toTimestamp(job.createdAt),
+    leaveTime: toTimestamp(now),
+    reason: job.buriedReason,
+    attempts,
+    failures,
+  };
+  const lease = toDuration(job.leaseMs);
+  return {
+    queue,
+    spec: { body: spec.body, attributes: spec.attributes, group, priority, lease },
+    facts: { ...job.facts, origin },
+    failureRecords,
+  };
+}

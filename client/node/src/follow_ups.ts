@@ -1,0 +1,67 @@
+// Jobs that are added when another job, or a batch, ends.
+
+import { JOB_HINTS } from './foreign_options';
+import type { FollowUp as FollowUpMessage } from './generated/holdfast/v1/job';
+import { type Encoder, encodeItem } from './item';
+import { type EnqueueOptions, JOB_OPTION_NAMES, refuseJobName, sizeOf } from './job_spec';
+import { OptionNames } from './options';
+import { optional, toFlag, toObject, toText } from './values';
+
+export interface FollowUpOptions extends Omit<EnqueueOptions, 'timeout'> {
+  /** The new job joins the batch of the job that ends, if it has one. It needs the same queue. */
+  joinBatch?: boolean;
+}
+
+/** A job for a batch's `onSuccess` or `onEnd`, or for `complete`. */
+export interface FollowUp extends FollowUpOptions {
+  queue: string;
+  data?: unknown;
+}
+
+/** @internal */
+export const FOLLOW_UPS_MAX = 100;
+/** Every server takes a message of 16 MiB. */
+const BYTES_MAX = 15 << 20;
+const OPTIONS = new OptionNames<FollowUpOptions>(
+  'followUp',
+  [...JOB_OPTION_NAMES, 'joinBatch'],
+  JOB_HINTS,
+);
+
+/** @internal */
+export function encodeFollowUp(
+  queue: string,
+  data: unknown,
+  options: FollowUpOptions | undefined,
+  encoder: Encoder,
+): FollowUpMessage {
+  const { joinBatch, ...shared } = OPTIONS.read(options);
+  refuseJobName(data, { ...options, joinBatch: undefined }, []);
+  return {
+    queue: toText(queue, 'queue'),
+    job: encodeItem(data, shared, encoder).spec,
+    joinBatch: optional(toFlag, joinBatch, 'joinBatch'),
+  };
+}
+
+/** @internal */
+export function toFollowUp(given: FollowUp, name: string, encoder: Encoder): FollowUpMessage {
+  const { queue, data, ...options } = toObject(given, name);
+  return encodeFollowUp(toText(queue, `${name}.queue`), data, options, encoder);
+}
+
+/**
+ * Throws a RangeError if one Complete could not carry them all.
+ * @internal
+ */
+export function append(followUps: FollowUpMessage[], next: FollowUpMessage): void {
+  if (followUps.length >= FOLLOW_UPS_MAX) {
+    throw new RangeError(`a job can have at most ${FOLLOW_UPS_MAX} follow-ups; use a batch`);
+  }
+  const bytes = [...followUps, next].reduce((sum, { job = {} }) => sum + sizeOf(job), 0);
+  // A single job may be as large as the server allows.
+  if (followUps.length > 0 && bytes > BYTES_MAX) {
+    throw new RangeError(`the follow-ups of a job can have at most ${BYTES_MAX >> 20} MiB in all`);
+  }
+  followUps.push(next);
+}

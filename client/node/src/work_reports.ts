@@ -1,0 +1,42 @@
+// What a worker tells its program about the ends of jobs, and about its own end.
+
+import { describeError } from './error_text';
+import { HoldfastError } from './errors';
+import type { Report } from './events';
+import type { HeldJob } from './held_job';
+import type { Verdict } from './verdicts';
+
+export const COUNTS = { done: 'done', fail: 'failed', return: 'returned', bury: 'buried' } as const;
+
+/** Before the verdict is sent. */
+export function reportFailure(report: Report, { job }: HeldJob, verdict: Verdict): void {
+  if (verdict.kind !== 'fail' && verdict.kind !== 'bury') return;
+  const message = `${job.describe()} failed${verdict.kind === 'bury' ? ' and was buried' : ''}`;
+  report({ kind: COUNTS[verdict.kind], message, job, error: verdict.error });
+}
+
+export function reportSettled(
+  report: Report,
+  held: HeldJob,
+  verdict: Verdict,
+  outcome: 'done' | 'lost',
+): void {
+  if (outcome === 'lost') {
+    reportLost(report, held, 'its lease had ended before the verdict arrived');
+  } else if (verdict.kind === 'done' || verdict.kind === 'return') {
+    const kind = COUNTS[verdict.kind];
+    report({ kind, message: `${held.job.describe()} is ${kind}`, job: held.job });
+  }
+}
+
+export function reportLost(report: Report, held: HeldJob, why: string): void {
+  if (held.lossReported) return;
+  held.lossReported = true;
+  const message = `${held.job.describe()}: ${why}; another worker may run it`;
+  report({ kind: 'lease_lost', message, job: held.job });
+}
+
+export function failed(what: string, reason: string, cause?: unknown): HoldfastError {
+  const message = cause === undefined ? what : `${what}: ${describeError(cause).message}`;
+  return new HoldfastError(message, { reason, code: 'INTERNAL', cause });
+}

@@ -1,0 +1,25 @@
+// A handler that notes a follow-up, and then ends as its job says.
+
+import { Bury, Retry, Return, Skip } from '../dist/index.mjs';
+
+const THROWN = {
+  done: () => undefined,
+  skip: () => new Skip(),
+  error: () => new Error('error'),
+  retry: () => new Retry(),
+  return: () => new Return({ delay: '1h' }),
+  bury: () => new Bury('bury'),
+  refused: () => undefined,
+  forgiven: () => new Error('forgiven'),
+  repeated: (first) => first && new Error('repeated'),
+};
+const seen = new Set();
+
+export const ENDINGS = Object.keys(THROWN);
+
+export default function handle(job) {
+  job.followUp(job.data === 'refused' ? 'a b' : `${job.queue}.next`, [job.data, new Date(0)]);
+  const thrown = THROWN[job.data](!seen.has(`${job.queue} ${job.id}`));
+  seen.add(`${job.queue} ${job.id}`);
+  if (thrown) throw thrown;
+}

@@ -1,0 +1,108 @@
+"""Ends the jobs that have follow-ups, with one Complete for each.
+
+    done ──▶ Complete ──▶ deleted, and its follow-ups are on their way
+               ▲   │ OUTBOX_FULL: a pause, then a new request id
+               └───┤
+                   └ refused: the job fails
+
+These are calls of their own, so a refusal cannot affect the Work stream or another job.
+"""
+
+from __future__ import annotations
+
+import random
+import threading
+import time
+from collections import deque
+from typing import Any, Callable
+
+from ._errors import HoldfastError, QueueFull, too_old
+from ._job import Job
+from ._outcomes import Verdict
+from ._protocol import messages
+from ._threads import Threads
+
+_SENDERS_MAX = 16
+_PAUSE_MIN_S = 0.1
+_PAUSE_MAX_S = 2.0
+_LEASE_ENDED = ("JOB_NOT_FOUND", "LEASE_INVALID")
+
+
+def complete_request(job: Job) -> Any:
+    lease = {"job_id": job.key[0], "token": job.key[1]}
+    return messages.CompleteRequest(lease=lease, follow_ups=job._follow_ups)
+
+
+def after_refusal(error: HoldfastError) -> Verdict:
+    """The failure of a job whose handler has succeeded."""
+    if error.code == "UNIMPLEMENTED":
+        return Verdict("failed", None, too_old("follow-ups"))
+    error.args = (f"the server refused the job's follow-ups: {error.args[0]}",)
+    return Verdict("failed", None, error)
+
+
+class Completer:
+    """Thread-safe. Its owner limits the number of jobs, and renews their leases.
+
+    open: the jobs that it has. give_up_at: from this time of time.monotonic on, a job goes back to
+    its queue instead of waiting for room in the outbox.
+    """
+
+    def __init__(
+        self,
+        send: Callable[[Any], HoldfastError | None],
+        call_later: Callable[[float, Callable[[], None]], object],
+        on_end: Callable[[Job, Verdict, HoldfastError | None], None],
+    ) -> None:
+        """send: repeats a request until it has an answer, or gives up.
+
+        on_end: gets "done", with an error if the lease is lost, or a verdict that is still to send.
+        """
+        self._send = send
+        self._call_later = call_later
+        self._on_end = on_end
+        self._lock = threading.Lock()
+        self._threads = Threads()
+        self._due: deque[tuple[Job, float]] = deque()  # with the pause after the next OUTBOX_FULL
+        self._senders = 0
+        self.open = 0
+        self.give_up_at = float("inf")
+
+    def add(self, job: Job) -> None:
+        with self._lock:
+            self.open += 1
+        self._queue(job, _PAUSE_MIN_S)
+
+    def _queue(self, job: Job, pause: float) -> None:
+        with self._lock:
+            self._due.append((job, pause))
+            if self._senders == _SENDERS_MAX:
+                return
+            self._senders += 1
+        self._threads.start(self._send_all)
+
+    def _send_all(self) -> None:
+        while True:
+            with self._lock:
+                if not self._due:
+                    self._senders -= 1
+                    return
+                job, pause = self._due.popleft()
+            self._complete(job, pause)
+
+    def _complete(self, job: Job, pause: float) -> None:
+        error = self._send(complete_request(job))
+        left = self.give_up_at - time.monotonic()
+        if isinstance(error, QueueFull) and left > 0:
+            longer = min(2 * pause, _PAUSE_MAX_S)
+            wait = min(max(pause, error.retry_after) * random.uniform(1, 1.25), left)
+            self._call_later(wait, lambda: self._queue(job, longer))
+            return
+        with self._lock:
+            self.open -= 1
+        if isinstance(error, QueueFull):
+            self._on_end(job, Verdict("returned", 0.0), None)
+        elif error is None or error.retryable or error.reason in _LEASE_ENDED:
+            self._on_end(job, Verdict("done"), error)
+        else:
+            self._on_end(job, after_refusal(error), None)

@@ -1,0 +1,54 @@
+"""Jobs that are added when another job, or a batch, ends."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from . import _checks
+from ._codecs import Codec
+from ._protocol import messages
+from ._specs import JobOptions, make_spec
+from ._tracing import trace_attributes
+
+if TYPE_CHECKING:
+    from typing_extensions import Unpack
+
+FOLLOW_UPS_MAX = 100
+_BYTES_MAX = 15 << 20  # Every server takes a message of 16 MiB.
+
+
+class FollowUp:
+    """A job for a batch's on_success or on_end, or for Client.complete.
+
+    It takes the arguments of Job.follow_up.
+    """
+
+    def __init__(
+        self,
+        queue: str,
+        data: Any = None,
+        *,
+        join_batch: bool = False,
+        **options: Unpack[JobOptions],
+    ) -> None:
+        self.queue = _checks.text(queue, "queue")
+        self.data = data
+        self.join_batch = _checks.flag(join_batch, "join_batch")
+        self.options = options
+
+
+def to_message(follow_up: object, name: str, codec: Codec) -> Any:
+    if not isinstance(follow_up, FollowUp):
+        raise _checks.wrong_type(name, follow_up, "a FollowUp(queue, data)")
+    spec = make_spec(codec, follow_up.data, follow_up.options, trace_attributes())
+    return messages.FollowUp(queue=follow_up.queue, job=spec, join_batch=follow_up.join_batch)
+
+
+def append(follow_ups: list[Any], message: Any) -> None:
+    """Raises a ValueError if one Complete could not carry them all."""
+    if len(follow_ups) >= FOLLOW_UPS_MAX:
+        raise ValueError(f"a job can have at most {FOLLOW_UPS_MAX} follow-ups; use a batch")
+    # A single job may be as large as the server allows.
+    if follow_ups and sum(one.ByteSize() for one in (*follow_ups, message)) > _BYTES_MAX:
+        raise ValueError(f"the follow-ups of a job can have at most {_BYTES_MAX >> 20} MiB in all")
+    follow_ups.append(message)
