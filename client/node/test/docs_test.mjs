@@ -48,7 +48,7 @@ async function run(name, enough, flags = []) {
     const env = { ...process.env, NODE_TEST_CONTEXT: undefined };
     const stdio = ['ignore', 'pipe', 'inherit'];
     const program = spawn(process.execPath, [...flags, file], { env, stdio });
-    const ended = new Promise((resolve) => program.once('exit', resolve));
+    const ended = new Promise((resolve) => program.once('close', resolve));
     createInterface({ input: program.stdout }).on('line', (line) => lines.push(line));
     await until(() => program.exitCode !== null || enough(lines));
     program.kill('SIGTERM');

@@ -268,8 +268,10 @@ test('a full outbox makes the worker wait', async (t) => {
   assert.ok(answers.includes('OUTBOX_FULL'));
   const { mock } = t.mock.method(client.service, 'call');
   const tries = () => mock.calls.filter((call) => call.arguments[0] === 'complete').length;
-  const id = await client.enqueue('patient');
-  const start = (options) => new Worker(client, 'patient', (j) => j.followUp('blocked'), options);
+  // The same queue, because each shard has its own outbox.
+  await client.purgeQueue('filler');
+  const id = await client.enqueue('filler');
+  const start = (options) => new Worker(client, 'filler', (j) => j.followUp('blocked'), options);
 
   const first = start({ stopTimeout: 0 });
   await until(() => tries() > 0);
