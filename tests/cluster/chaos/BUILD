@@ -20,6 +20,7 @@ holdfast_package(
         "//base/testing",
         "//client",
         "//proto/holdfast/auth/v1:auth",
+        "//proto/holdfast/manage/v1:manage",
         "//proto/holdfast/schedule/v1:schedule",
         "//proto/holdfast/v1",
         "//tests/cluster",
@@ -27,6 +28,7 @@ holdfast_package(
         "//tests/support",
         "@absl",
         "@grpc//:grpc++",
+        "@nlohmann_json//:json",
     ],
 )
 

@@ -21,6 +21,7 @@
 #include "tests/cluster/chaos/feature_load.h"
 #include "tests/cluster/chaos/group_load.h"
 #include "tests/cluster/chaos/library_workers.h"
+#include "tests/cluster/chaos/travel_load.h"
 #include "tests/cluster/connection.h"
 #include "tests/cluster/workload.h"
 
@@ -61,6 +62,7 @@ class Life {
       std::optional<DurationProbes> probes;  // They let leases expire.
       if (!options_.one_attempt) probes.emplace(cluster_->Addresses());
       RETURN_IF_ERROR(options_.rolling_restarts > 0 ? RestartRepeatedly() : InjectFaults());
+      if (travels_ != nullptr) travels_->StopProducing();
       clients.Stop();
       RETURN_IF_ERROR(BecomeHealthy());
       if (probes.has_value()) verdict_.durations = probes->Stop();
@@ -93,8 +95,10 @@ class Life {
         .one_attempt = options_.one_attempt,
         .clocks_step = std::any_of(faults_.begin(), faults_.end(), steps_clock)});
     RETURN_IF_ERROR(features_->Start());
-    // The workers of groups fail jobs and let leases expire.
-    return options_.one_attempt ? absl::OkStatus() : StartGroups();
+    // The other loads fail jobs and let leases expire.
+    if (options_.one_attempt) return absl::OkStatus();
+    RETURN_IF_ERROR(StartGroups());
+    return StartTravels();
   }
 
   absl::Status StartGroups() {
@@ -107,16 +111,33 @@ class Life {
     return absl::OkStatus();
   }
 
+  absl::Status StartTravels() {
+    travels_ = std::make_unique<TravelLoad>(
+        TravelLoad::Options{.addresses = cluster_->Addresses(),
+                            .binary = options_.binary,
+                            .directory = cluster_options_.directory + "/backups",
+                            .shards = static_cast<uint64_t>(options_.shards),
+                            .seed = random_.Next()});
+    absl::Status status = travels_->Start();
+    if (!absl::IsFailedPrecondition(status)) return status;
+    std::cout << "SKIPPED: travelling jobs: " << status.message() << std::endl;
+    travels_.reset();
+    return absl::OkStatus();
+  }
+
   absl::Status FinishFeatures() {
+    const auto add = [this](auto result) {
+      verdict_.checked.merge(result.checked);
+      verdict_.violations.insert(verdict_.violations.end(), result.violations.begin(),
+                                 result.violations.end());
+    };
     ASSIGN_OR_RETURN(const FeatureLoad::Result result, features_->Finish());
-    verdict_.checked = result.checked;
-    verdict_.violations.insert(verdict_.violations.end(), result.violations.begin(),
-                               result.violations.end());
-    if (groups_ == nullptr) return absl::OkStatus();
-    GroupLoad::Result of_groups = groups_->Finish();
-    verdict_.checked.merge(of_groups.checked);
-    verdict_.violations.insert(verdict_.violations.end(), of_groups.violations.begin(),
-                               of_groups.violations.end());
+    add(result);
+    if (groups_ != nullptr) add(groups_->Finish());
+    if (travels_ == nullptr) return absl::OkStatus();
+    std::vector<std::string> undamaged;
+    for (const int node : cluster_->All()) undamaged.push_back(cluster_->AddressOf(node));
+    add(travels_->Finish(undamaged));
     return absl::OkStatus();
   }
 
@@ -236,6 +257,7 @@ class Life {
   std::unique_ptr<Cluster> cluster_;
   std::unique_ptr<FeatureLoad> features_;  // nullptr in a control run
   std::unique_ptr<GroupLoad> groups_;      // also in a gentle run, and if the cluster has no groups
+  std::unique_ptr<TravelLoad> travels_;    // the same, if it has no outbox
   bool queues_made_ = false;
   absl::Time begin_;
   absl::Time traffic_begin_;

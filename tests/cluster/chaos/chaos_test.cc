@@ -11,6 +11,7 @@
 #include "tests/cluster/chaos/chaos_run.h"
 #include "tests/cluster/chaos/group_load.h"
 #include "tests/cluster/chaos/sandbox.h"
+#include "tests/cluster/chaos/travel_load.h"
 #include "tests/support/process.h"
 
 namespace holdfast::testing {
@@ -61,7 +62,10 @@ TEST_F(ChaosTest, EachFaultOnceLosesNothingAcknowledged) {
   const Verdict verdict = Run();
   ExpectPromisesKept(verdict);
   ExpectEveryFeatureChecked(verdict);
-  EXPECT_TRUE(verdict.checked.contains(kGroupJobsChecked));
+  for (const char* kind : {kGroupJobsChecked, kChainStepsChecked, kBatchesChecked, kLettersChecked,
+                           kMovedJobsChecked, kBackupsChecked}) {
+    EXPECT_TRUE(verdict.checked.contains(kind)) << kind;
+  }
   EXPECT_GT(verdict.by_beanstalkd, 0u);
   EXPECT_GT(verdict.durations.measured, 0);
   EXPECT_LT(verdict.by_beanstalkd, verdict.acknowledged);

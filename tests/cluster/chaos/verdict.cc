@@ -9,6 +9,8 @@
 #include "tests/cluster/chaos/feature_checkers.h"
 #include "tests/cluster/chaos/group_checkers.h"
 #include "tests/cluster/chaos/group_load.h"
+#include "tests/cluster/chaos/travel_checkers.h"
+#include "tests/cluster/chaos/travel_load.h"
 
 namespace holdfast::testing {
 namespace {
@@ -72,6 +74,17 @@ std::vector<std::pair<std::string, std::string>> RulesCheckedIn(const Verdict& v
     rules.insert(rules.end(), {{"jobs that passed one of their group", kGroupOrderRule},
                                {"overlapping leases in a group", kGroupLeaseRule},
                                {"unfinished jobs of groups", kGroupFinishRule}});
+  }
+  if (verdict.checked.contains(kChainStepsChecked)) {
+    rules.insert(rules.end(), {{"steps missing or doubled", kStepOnceRule},
+                               {"Completes with two answers", kCompleteRepeatRule},
+                               {"travelling jobs lost or doubled", kOnePlaceRule},
+                               {"follow-ups missing or doubled", kFollowUpOnceRule},
+                               {"early follow-ups", kFollowUpEarlyRule},
+                               {"batches with wrong counts", kBatchCountsRule},
+                               {"moves that ended wrongly", kMoveEndRule},
+                               {"outboxes that did not drain", kOutboxEmptyRule},
+                               {"faults in restored backups", kBackupCutRule}});
   }
   rules.emplace_back("replicas that differ", "replicas are equal");
   rules.emplace_back("workers idle for too long", "workers do not idle beside ready jobs");
