@@ -1,4 +1,4 @@
-"""Fills a queue with jobs of groups, for tests/bench/groups and tests/bench/cost."""
+"""Chooses and fills queues for tests/bench/groups, batches and cost."""
 
 import contextlib
 from typing import Any
@@ -41,6 +41,18 @@ def fill(address: str, queue: str, jobs: int, groups: int) -> None:
         call_all(address, "Enqueue", [
             v1.EnqueueRequest(queue=queue, jobs=specs[first:first + _BATCH_JOBS])
             for first in range(0, len(specs), _BATCH_JOBS)])
+
+
+def queue_in_other_shard(address: str, queue: str) -> str:
+    """Returns the name of an empty queue. Requires that the node has two shards."""
+    def shard_of(name: str) -> int:
+        (answer,) = call_all(address, "Enqueue", [v1.EnqueueRequest(queue=name, jobs=[{}])])
+        job_id: int = answer.results[0].job_id
+        call_all(address, "DeleteJobs", [v1.DeleteJobsRequest(job_ids=[job_id])])
+        return job_id % 2
+
+    shard = shard_of(queue)
+    return next(name for name in (f"next-{n}" for n in range(100)) if shard_of(name) != shard)
 
 
 def require_groups(address: str) -> None:
