@@ -191,6 +191,19 @@ holdfast_python_test(
 )
 
 holdfast_python_test(
+    name = "outbox_test",
+    size = "large",
+    srcs = ["//tests/api/contract:helpers"],
+    args = ["$(rootpath //server:holdfast)"],
+    data = ["//server:holdfast"],
+    main = "outbox_test.py",
+    tags = [
+        "no-asan",
+        "no-tsan",
+    ],
+)
+
+holdfast_python_test(
     name = "time_of_day_test",
     size = "large",
     srcs = ["//tests/harness:python"],
