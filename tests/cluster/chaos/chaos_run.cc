@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <future>
 #include <iostream>
 #include <memory>
 #include <optional>
@@ -131,13 +132,16 @@ class Life {
       verdict_.violations.insert(verdict_.violations.end(), result.violations.begin(),
                                  result.violations.end());
     };
+    std::vector<std::string> undamaged;
+    for (const int node : cluster_->All()) undamaged.push_back(cluster_->AddressOf(node));
+    // It mostly waits, as the others do.
+    auto travelled = std::async(std::launch::async, [&] {
+      return travels_ == nullptr ? TravelLoad::Result() : travels_->Finish(undamaged);
+    });
     ASSIGN_OR_RETURN(const FeatureLoad::Result result, features_->Finish());
     add(result);
     if (groups_ != nullptr) add(groups_->Finish());
-    if (travels_ == nullptr) return absl::OkStatus();
-    std::vector<std::string> undamaged;
-    for (const int node : cluster_->All()) undamaged.push_back(cluster_->AddressOf(node));
-    add(travels_->Finish(undamaged));
+    add(travelled.get());
     return absl::OkStatus();
   }
 

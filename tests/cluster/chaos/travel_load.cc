@@ -1,5 +1,6 @@
 #include "tests/cluster/chaos/travel_load.h"
 
+#include <cstddef>
 #include <filesystem>
 #include <iostream>
 #include <utility>
@@ -22,6 +23,7 @@ namespace {
 // The same jobs go round the queues for moves.
 constexpr uint64_t kMovePoolJobs = 100;
 constexpr uint32_t kMovedJobsPerSecond = 100;
+constexpr size_t kChainsBeforeBackup = 60;
 
 void CountJudgedTravels(const TravelHistory& history, const TravelCensus& census, uint64_t shards,
                         std::map<std::string, uint64_t>* checked) {
@@ -181,6 +183,10 @@ void TravelLoad::JudgeBackup(uint64_t round, Prng* random) {
   TravelAudit audit(options_.binary, directory);
   std::vector<std::string> addresses = options_.addresses;
   random->Shuffle(&addresses);
+  // The steady load seldom has a job on its way at the moment of the cut.
+  std::vector<std::string> chains(kChainsBeforeBackup);
+  for (size_t i = 0; i < chains.size(); ++i) chains[i] = absl::StrCat(kChainKind, round, "-", i);
+  StartTravellers(kHopQueues[round % 2], chains);
   const int64_t begin_micros = NowMicros();
   const absl::StatusOr<uint64_t> on_their_way = audit.BackUp(addresses);
   std::vector<Violation> found;
