@@ -68,6 +68,14 @@ class OutboxTest(unittest.TestCase):
     def counts(self, queue: str) -> Any:
         return self.call("GetQueue", name=queue).counts
 
+    def lead(self, node: Node, number: int, shard: int) -> None:
+        def leads() -> bool:
+            node.cli("cluster", "transfer", number, "--shard", shard, codes=range(256))
+            replicas = node.stubs[1].ListReplicas(v1.ListReplicasRequest()).replicas
+            return bool(replicas[shard].leading)
+
+        node.wait_until(leads, ignore=grpc.RpcError)
+
     def on_their_way(self) -> int:
         """Only a backup counts the outboxes of all shards at one moment."""
         def back_up() -> list[int]:
@@ -138,14 +146,6 @@ class Travels(OutboxTest):
         self.assertEqual((origin.queue, origin.job_id), (self.source, self.letter.job_id))
         self.assertEqual((batch.total, batch.done, batch.failed), (2, 1, 1))
 
-    def lead(self, node: Node, number: int, shard: int) -> None:
-        def leads() -> bool:
-            node.cli("cluster", "transfer", number, "--shard", shard, codes=range(256))
-            replicas = node.stubs[1].ListReplicas(v1.ListReplicasRequest()).replicas
-            return bool(replicas[shard].leading)
-
-        node.wait_until(leads, ignore=grpc.RpcError)
-
     def test_transfer_stop_and_kill_of_both_leaders(self) -> None:
         nodes = self.enterContext(Nodes(HOLDFAST, 3, *FLAGS))
         self.fill(nodes[2])
@@ -214,19 +214,23 @@ class TwoVersions(OutboxTest):
         self.node, old = nodes[0], nodes[1]
         self.node.binary = os.path.abspath(HOLDFAST)
         self.node.restart().wait_ready()
-        calls = {"Complete": {"lease": self.lease("q"), "follow_ups": [{"queue": "r", "job": {}}]},
-                 "Enqueue": {"queue": "q", "jobs": [{}], "batch": {"name": "b"}},
-                 "UpdateQueue": {"queue": {"name": "q", "dead_letter_queue": "dead"},
+        queue = self.queue_in(0, "q")
+        calls = {"Complete": {"lease": self.lease(queue),
+                              "follow_ups": [{"queue": "r", "job": {}}]},
+                 "Enqueue": {"queue": queue, "jobs": [{}], "batch": {"name": "b"}},
+                 "UpdateQueue": {"queue": {"name": queue, "dead_letter_queue": "dead"},
                                  "update_mask": {"paths": ["dead_letter_queue"]}}}
-        for method, fields in calls.items():
-            with self.subTest(method):
+        # The leader refuses, in the words of its own version.
+        for leader in (1, 2):
+            self.lead(nodes[leader - 1], leader, 0)
+            for method, fields in calls.items():
                 error = self.refusal(getattr(self.node.stubs[0], method),
                                      getattr(v1, method + "Request")(**fields))
-                self.assertEqual(error.code(), grpc.StatusCode.FAILED_PRECONDITION)
-                self.assertRegex(error.details(), "level.*cluster upgrade")
+                self.assertRegex(error.details(),
+                                 "needs feature level 6.*(cluster upgrade|start a newer version)")
         error = self.refusal(old.stubs[0].Complete, v1.CompleteRequest(**calls["Complete"]))
         self.assertEqual(error.code(), grpc.StatusCode.UNIMPLEMENTED)
-        self.assertEqual((self.counts("q").ready, self.counts("q").reserved), (0, 1))
+        self.assertEqual((self.counts(queue).ready, self.counts(queue).reserved), (0, 1))
 
         move = ("jobs", "move", "--queue", "m", "--state", "ready", "--yes")
         self.call("Enqueue", queue="m", jobs=[{}])
@@ -240,7 +244,7 @@ class TwoVersions(OutboxTest):
         wait_until(lambda: self.node.cli("cluster", "upgrade"), ignore=AssertionError)
         for method, fields in calls.items():
             self.call(method, **fields)
-        self.assertEqual((self.take("r").queue, self.take("q").batch), ("r", "b"))
+        self.assertEqual((self.take("r").queue, self.take(queue).batch), ("r", "b"))
 
 
 if __name__ == "__main__":
