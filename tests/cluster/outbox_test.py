@@ -80,7 +80,8 @@ class OutboxTest(unittest.TestCase):
         """Only a backup counts the outboxes of all shards at one moment."""
         def back_up() -> list[int]:
             with temporary_folder() as folder:
-                return [self.node.ask("backup", "create", f"{folder}/b").get("on_their_way", 0)]
+                self.node.cli("backup", "create", f"{folder}/b")
+                return [self.node.ask("backup", "verify", f"{folder}/b").get("on_their_way", 0)]
 
         return wait_until(back_up, ignore=AssertionError)[0]
 

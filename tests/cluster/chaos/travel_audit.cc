@@ -90,10 +90,11 @@ absl::StatusOr<uint64_t> TravelAudit::BackUp(const std::vector<std::string>& add
   std::filesystem::remove_all(path);
   const std::string endpoint = absl::StrJoin(addresses, ",");
   RETURN_IF_ERROR(RunHoldfast({"backup", "create", path, "--endpoint", endpoint}).status());
+  // `show` does not read the rows, so it would leave out the jobs on their way.
   ASSIGN_OR_RETURN(const std::string shown,
-                   RunHoldfast({"backup", "show", path, "--format", "json"}));
+                   RunHoldfast({"backup", "verify", path, "--format", "json"}));
   const nlohmann::json summary = nlohmann::json::parse(shown, nullptr, /*allow_exceptions=*/false);
-  if (!summary.is_object()) return absl::InternalError("backup show printed " + shown);
+  if (!summary.is_object()) return absl::InternalError("backup verify printed " + shown);
   return summary.value("on_their_way", uint64_t{0});
 }
 
