@@ -26,10 +26,10 @@ class Workers:
 
 
 WORKERS = {
-    "workers-64": Workers(64, 10),
-    "worker-1": Workers(1, 200),
+    "workers-64": Workers(64, 8),
+    "worker-1": Workers(1, 60),
     # No two jobs share a delivery, which is the worst case.
-    "worker-1-slow": Workers(1, 30, _DELIVERY_S),
+    "worker-1-slow": Workers(1, 12, _DELIVERY_S),
 }
 
 
