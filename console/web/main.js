@@ -9,6 +9,7 @@ import { setClock, updateTimes } from './lib/time.js';
 import { editSettings } from './actions/settings.js';
 import { button } from './parts/buttons.js';
 import { banner, heading, tab } from './parts/elements.js';
+import { batchesView, batchView } from './views/batches.js';
 import { clusterView } from './views/cluster.js';
 import { failuresView } from './views/failures.js';
 import { findView } from './views/find.js';
@@ -36,12 +37,14 @@ const VIEWS = [
   { name: 'failures', draw: failuresView },
   { name: 'workers', draw: workersView },
   { name: 'schedules', draw: schedulesView },
+  { name: 'batches', draw: batchesView },
   { name: 'tasks', draw: tasksView },
   { name: 'cluster', draw: clusterView },
   { name: 'queue', draw: queueView, parent: 'queues' },
   { name: 'job', draw: jobView, parent: 'queues' },
   { name: 'find', draw: findView, parent: 'queues' },
   { name: 'schedule', draw: scheduleView, parent: 'schedules' },
+  { name: 'batch', draw: batchView, parent: 'batches' },
   { name: 'login', draw: loginView, parent: 'overview' },
 ];
 const SECTIONS = VIEWS.filter(({ parent }) => !parent).map(({ name }) => name);

@@ -384,6 +384,115 @@ async function actionsKeepToTheirGroup() {
   );
 }
 
+async function batchesShowProgressAndCancel() {
+  const queue = 'imports';
+  const name = '-rows #1/ü';
+  await server.call('Holdfast/Enqueue', {
+    queue,
+    jobs: Array(5).fill({}),
+    batch: { name, on_end: { queue: 'summaries', job: { body: btoa('summary') } } },
+  });
+  const { jobs } = await server.call('Holdfast/Reserve', {
+    queues: [queue],
+    max_jobs: 3,
+    wait: '60s',
+  });
+  const bar = (/** @type {string} */ text) =>
+    page.locator(`[role=progressbar][aria-valuetext="5 jobs: ${text}"]`).waitFor();
+  await user.open('job', { id: jobs[0].id });
+  await user.click(name);
+  await bar('0 done, 5 pending');
+  await user.click('All batches of this queue');
+  await user.sees(/^1 batch$/);
+  await server.call('Holdfast/Delete', { leases: [jobs[0].lease, jobs[1].lease] });
+  await server.call('Holdfast/Bury', { leases: [jobs[2].lease] });
+  await bar('2 done, 1 failed, 2 pending');
+
+  await user.click('Cancel batch');
+  await user.confirm('Keep batch');
+  assert.equal((await server.call('Holdfast/GetBatch', { queue, name })).cancel_requested, false);
+  await user.click('Cancel batch');
+  assert.equal(await user.copy('Copy command'), `holdfast batch cancel -- ${queue} '${name}'`);
+  await user.confirm('Cancel batch and delete its jobs');
+  await bar('2 done, 1 failed, 2 cancelled');
+  await user.sees(/^cancelled$/, user.row(name));
+  await user.field('Only running batches').click();
+  await user.sees('No running batches found');
+
+  await user.open('job', { id: (await server.readyJobs('summaries', 1))[0].id });
+  await bar('2 done, 1 failed, 2 cancelled');
+  await user.click(name);
+  await user.sees(name, page.locator('h1'));
+
+  await Promise.all(
+    Array.from({ length: 52 }, (_, i) =>
+      server.call('Holdfast/Enqueue', { queue: 'exports', jobs: [{}], batch: { name: `b${i}` } }),
+    ),
+  );
+  await user.open('batches');
+  await user.click('Next page →');
+  await user.sees(/^3 batches$/);
+  await user.sees(queue, user.row(name));
+}
+
+async function deadLettersGoBack() {
+  const [queue, dead] = ['sms', 'sms.dead'];
+  await server.enqueue(queue, ['north', 'south']);
+  await user.open('queue', { queue });
+  await user.click('Edit options');
+  await user.fill({ 'Dead letter queue': ` ${dead} `, 'Max attempts': '1' });
+  await user.confirm('Save options');
+  const { jobs } = await server.call('Holdfast/Reserve', {
+    queues: [queue],
+    max_jobs: 2,
+    wait: '60s',
+  });
+  await server.call('Holdfast/Release', {
+    leases: jobs.map(({ lease }) => lease),
+    mode: 'RELEASE_MODE_FAIL',
+    failure: { message: 'no signal' },
+  });
+  const [letter] = await server.readyJobs(dead, 2);
+  await server.enqueue(dead, ['no letter']);
+  await user.click(dead);
+  await user.click('See and filter them');
+  await user.click(letter.id, page.locator('tbody'));
+  await user.sees('Became a dead letter');
+  assert.match(
+    await page.locator('.timeline').innerText(),
+    /dead letter: attempts exhausted.*no signal.*Enqueued in sms/s,
+  );
+  await user.click(queue);
+  await page.waitForURL(/queue=sms$/);
+
+  await user.open('queue', { queue: dead, state: 'ready', body: 'south' });
+  await user.click('Send back all matching');
+  await user.fill({ 'Jobs per second': '7' });
+  await user.sees('arrives exactly once');
+  assert.match(
+    await user.copy('Copy command'),
+    /jobs move --to-origin .*--rate=7 --match=body=south/,
+  );
+  await user.confirm(`Send back up to 1 job of ${dead}`);
+  assert.deepEqual(
+    (await server.readyJobs(queue, 1)).map(({ body }) => atob(body)),
+    ['south'],
+  );
+
+  await server.call('Holdfast/UpdateQueue', { queue: { name: queue, max_jobs: '1' } });
+  await user.open('queue', { queue: dead });
+  await user.click('Send back all ready');
+  await user.confirm(`Send back up to 2 jobs of ${dead}`);
+  await user.sees(/Waiting: .*'sms', which is full/, page.locator('#notices'));
+  await user.open('tasks');
+  await user.click('Cancel task', user.row('which is full'));
+  await user.sees('still arrive', user.row(`${dead} to their origins`));
+  await server.call('Holdfast/UpdateQueue', { queue: { name: queue, max_jobs: '9' } });
+  await server.readyJobs(queue, 2);
+  assert.deepEqual(await server.counts(dead), { ready: 1, buried: 0 });
+  await page.reload();
+}
+
 async function markupStaysTextOnAPhone() {
   const queue = 'w'.repeat(200);
   const mark = (/** @type {string} */ field) => `${field}${MARKUP}`;
@@ -398,6 +507,12 @@ async function markupStaysTextOnAPhone() {
     attributes: { [mark('name')]: mark('value') },
     dedup_key: mark('key'),
     group,
+  });
+  const batch = mark('batch').padEnd(200, 'W');
+  const { results } = await server.call('Holdfast/Enqueue', {
+    queue,
+    jobs: [{ delay: '3000s' }],
+    batch: { name: batch },
   });
   await server.enqueue(queue, ['held']);
   await server.call('Holdfast/Reserve', {
@@ -438,6 +553,11 @@ async function markupStaysTextOnAPhone() {
     ['queue', { queue, tab: 'groups' }, ['group']],
     ['queue', { queue, state: 'reserved' }, ['holder']],
     ['job', { id }, ['body', 'name', 'value', 'key', 'group', ...Object.keys(failure)]],
+    ['job', { id: results[0].job_id }, ['batch']],
+    ['queue', { queue, state: 'delayed' }, ['batch']],
+    ['queue', { queue, tab: 'batches' }, ['batch']],
+    ['batch', { queue, name: batch }, ['batch']],
+    ['batches', {}, []],
     ['failures', { queue }, ['type', 'message']],
     ['find', { queue, text: MARKUP }, ['Find "', 'body', 'group']],
     ['workers', {}, ['holder', 'version']],
@@ -478,6 +598,7 @@ async function settingsSurviveAReload() {
 
 async function loginAndPermissions() {
   const [id] = await server.fail('guarded', ['private'], { message: 'failed' });
+  await server.call('Holdfast/Enqueue', { queue: 'guarded', batch: { name: 'nightly' } });
   server.token = (
     await server.call('Tokens/CreateToken', { name: 'root', allow: ['admin'] })
   ).secret;
@@ -504,6 +625,12 @@ async function loginAndPermissions() {
   await user.click('Retry');
   await user.sees('manage', page.locator('#notices .bad'));
   assert.deepEqual(await server.counts('guarded'), { ready: 0, buried: 1 });
+  await user.open('batches');
+  await user.sees(/^1 batch$/);
+  await user.click('Cancel batch', user.row('nightly'));
+  await user.click('Cancel batch and delete its jobs');
+  await user.sees('enqueue', page.locator('dialog').getByRole('alert'));
+  await user.confirm('Keep batch');
   await user.open('overview');
   assert.deepEqual(await page.getByRole('alert').allTextContents(), []);
   await user.click('Log out');
@@ -531,6 +658,8 @@ describe('the console', () => {
   it('says why each group waits, and frees it', groupsSayWhyTheyWait);
   it('pages and searches groups, and hides them in a queue without any', groupsArePagedAndSearched);
   it('keeps lists and actions to one group, whatever its name', actionsKeepToTheirGroup);
+  it('shows the progress of batches, and cancels one', batchesShowProgressAndCancel);
+  it('sends dead letters back, and says why the task waits', deadLettersGoBack);
   it('shows markup as text, and fits a phone, in every view', markupStaysTextOnAPhone);
   it('remembers the theme and the form of times', settingsSurviveAReload);
   it('logs in with a token, and shows refusals', loginAndPermissions);

@@ -91,6 +91,17 @@ export class Server extends Node {
     return ids;
   }
 
+  /**
+   * Waits until the queue exists and has this many ready jobs, and returns them.
+   * @param {string} queue
+   * @param {number} count
+   */
+  async readyJobs(queue, count) {
+    await waitUntil(async () => (await this.counts(queue).catch(() => undefined))?.ready === count);
+    const request = /** @type {const} */ ({ state: 'JOB_STATE_READY', view: 'JOB_VIEW_FULL' });
+    return (await this.call('Holdfast/ListJobs', { queue, ...request })).jobs;
+  }
+
   /** @param {string} name */
   async counts(name) {
     const { counts } = await this.call('Holdfast/GetQueue', { name });

@@ -1,11 +1,12 @@
-// Retries, moves or deletes many jobs: a count first, then a task on the server.
+// Retries, moves, sends back or deletes many jobs: a count first, then a task on the server.
 
 import { call, messageOf } from '../lib/api.js';
 import { box, h, show } from '../lib/dom.js';
 import { apiState, jobFilter, matches } from '../lib/filter.js';
 import { capitalize, number, parseCount, plural } from '../lib/format.js';
+import { hasLevel, LEVEL_OF_OUTBOX } from '../lib/level.js';
 import { ask } from '../parts/dialog.js';
-import { facts, groupName, note } from '../parts/elements.js';
+import { banner, facts, groupName, note } from '../parts/elements.js';
 import { field } from '../parts/forms.js';
 import { followTask } from '../parts/task_progress.js';
 
@@ -22,11 +23,44 @@ import { followTask } from '../parts/task_progress.js';
 
 const EFFECTS = {
   retry: 'The jobs become ready at once.',
-  move: 'Each job gets a new id and loses its failures. Buried jobs arrive ready. Pause the queue first if workers might take a job during the move.',
+  move: 'Each job gets a new id and loses its failures. Buried jobs arrive ready.',
+  return:
+    'Each dead letter goes back to the queue that it came from, with a new id and no failures. The task skips other jobs, and letters from queues where you may not enqueue.',
   delete: 'You cannot undo this. To keep the jobs, move them to a queue without workers instead.',
 };
 const COUNT_PAGES_MAX = 500;
 const COUNT_SCAN_LIMIT = 20_000;
+
+/** @param {Verb} verb */
+export function verbLabel(verb) {
+  return verb === 'return' ? 'Send back' : capitalize(verb);
+}
+
+/**
+ * The task's action. A return is a move to each job's origin.
+ * @param {Verb} verb
+ */
+function actionOf(verb) {
+  return verb === 'return' ? 'move' : verb;
+}
+
+/**
+ * Adds what a move promises at the cluster's level. If that is unknown, the task's warning tells.
+ * @param {Element} effect
+ */
+async function explainMove(effect) {
+  const exact = await hasLevel(LEVEL_OF_OUTBOX);
+  if (exact) effect.append(' Every job arrives exactly once. If its target is full, it waits.');
+  if (exact !== false) return;
+  effect.after(
+    banner(
+      'warning',
+      `Below feature level ${LEVEL_OF_OUTBOX}, a move copies each job and then deletes it, so a job can run twice. Pause the queue first, or run `,
+      h('code', {}, 'holdfast cluster upgrade'),
+      '.',
+    ),
+  );
+}
 
 /**
  * Yields the running total after each page.
@@ -66,8 +100,11 @@ async function showCount(verb, selection, confirm, status) {
   try {
     for await (const { jobs, complete } of count(selection)) {
       if (!confirm.isConnected) return;
-      const amount = `${complete ? '' : 'at least '}${plural(jobs, 'job')}`;
-      show(confirm, `${capitalize(verb)} ${amount} of ${selection.queue}`);
+      // The count includes the jobs that are no dead letters.
+      const limit = complete ? (verb === 'return' ? 'up to ' : '') : 'at least ';
+      const amount =
+        verb === 'return' && !complete ? 'the dead letters' : limit + plural(jobs, 'job');
+      show(confirm, `${verbLabel(verb)} ${amount} of ${selection.queue}`);
       show(status, number(jobs), !complete && ' counted so far. The task takes all that match.');
       confirm.disabled = jobs === 0;
     }
@@ -86,7 +123,8 @@ function command(verb, { queue, state, filter, ids = [] }, { target, rate = '' }
   const flags = { queue, state, to: target?.trim(), bound: filter.bound, rate: perSecond };
   return [
     'jobs',
-    verb,
+    actionOf(verb),
+    ...(verb === 'return' ? ['--to-origin'] : []),
     ...Object.entries(flags).flatMap(([name, value]) => (value ? [`--${name}=${value}`] : [])),
     ...matches(filter).map((match) => `--match=${match}`),
     ...ids.map((id) => `--id=${id}`),
@@ -104,8 +142,9 @@ export function bulk(verb, selection, onStart) {
   const { job_group: group, ...others } = filter;
   const conditions = matches(others).map((match) => match.replace(/^group=/, 'failure group '));
   const scope = ids ? 'Only the selected jobs' : (description ?? conditions.join(', '));
+  const effect = h('p', {}, EFFECTS[verb]);
   const dialog = ask({
-    title: `${capitalize(verb)} ${state} jobs`,
+    title: `${verbLabel(verb)} ${state} jobs`,
     content: [
       facts({
         Queue: queue,
@@ -113,7 +152,7 @@ export function bulk(verb, selection, onStart) {
         Filter: scope || `All ${state} jobs${group ? ' of this group' : ''}`,
         Jobs: status,
       }),
-      h('p', {}, EFFECTS[verb]),
+      effect,
       box(
         'fields',
         verb === 'move' && field('Target queue', 'target', { required: true }),
@@ -123,18 +162,19 @@ export function bulk(verb, selection, onStart) {
         'Jobs that arrived after the list was drawn are not affected. The task continues if you close this page.',
       ),
     ],
-    confirm: capitalize(verb),
+    confirm: verbLabel(verb),
     danger: verb === 'delete',
     queueToType: verb === 'delete' && !scope && !group ? queue : undefined,
     command: (values) => command(verb, selection, values),
     async action({ target, rate }, request_id) {
       const spec = {
-        action: /** @type {Api.TaskAction} */ (`TASK_ACTION_${verb.toUpperCase()}`),
+        action: /** @type {Api.TaskAction} */ (`TASK_ACTION_${actionOf(verb).toUpperCase()}`),
         queue,
         state: apiState(state),
         filter: jobFilter(filter),
         job_ids: ids,
         target_queue: target?.trim(),
+        to_origin: verb === 'return',
         jobs_per_second: Number(parseCount(rate)),
       };
       void followTask(await call('Manage/StartTask', { spec, request_id }));
@@ -143,4 +183,5 @@ export function bulk(verb, selection, onStart) {
   });
   const confirm = /** @type {HTMLButtonElement} */ (dialog.querySelector('footer > :last-child'));
   void showCount(verb, selection, confirm, status);
+  if (actionOf(verb) === 'move') void explainMove(effect);
 }

@@ -12,12 +12,15 @@ import {
 } from '../lib/format.js';
 import { OPTIONS } from '../lib/option_table.js';
 import { ask } from '../parts/dialog.js';
-import { facts, note } from '../parts/elements.js';
+import { facts, note, queueLink } from '../parts/elements.js';
 import { choice, field } from '../parts/forms.js';
 import { notify } from '../parts/notices.js';
 
 /** @import { Option } from '../lib/option_table.js' */
 /** @import { Values } from '../parts/forms.js' */
+
+/** @type {Record<string, string>} By form field. */
+const HINTS = { dead_letter_queue: 'Gets the jobs that run out of attempts or time.' };
 
 /** @param {number | string} [count] */
 const unlessZero = (count) => (Number(count) ? String(count) : '');
@@ -128,7 +131,7 @@ function toOptions(values) {
 function formField(name, value) {
   const option = OPTIONS.find((each) => each.name === name);
   const words = option?.kind === 'bool' ? ['off', 'on'] : option?.words;
-  if (!words) return field(LABELS[name], name, { value });
+  if (!words) return field(LABELS[name], name, { value, hint: HINTS[name] });
   const texts = words.map((word) => [word, capitalize(word.replaceAll('_', ' '))]);
   return choice(LABELS[name], name, Object.fromEntries(texts), value);
 }
@@ -146,6 +149,14 @@ function changedPaths(before, after) {
 }
 
 /**
+ * @param {string} name
+ * @param {string} value
+ */
+function optionValue(name, value) {
+  return name === 'dead_letter_queue' ? queueLink(value) : value;
+}
+
+/**
  * A queue without groups shows only the group options that are set.
  * @param {Api.Queue} queue
  */
@@ -154,7 +165,7 @@ export function optionFacts(queue) {
   const hasGroups = Number(queue.counts?.groups) > 0;
   const entries = Object.entries(toValues({ ...queue }))
     .filter(([name, value]) => hasGroups || !isGroupOption(name) || value !== defaults[name])
-    .map(([name, value]) => [LABELS[name], value || 'not set']);
+    .map(([name, value]) => [LABELS[name], value ? optionValue(name, value) : 'not set']);
   return [
     facts(Object.fromEntries(entries)),
     queue.retry_policy_is_default && note("Attempts and backoff follow the cluster's default."),

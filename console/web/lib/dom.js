@@ -44,7 +44,7 @@ export function h(tag, attributes = {}, ...children) {
 }
 
 /**
- * @param {'svg' | 'path'} tag
+ * @param {'svg' | 'path' | 'rect'} tag
  * @param {Attributes} attributes
  * @param {Children} children
  */

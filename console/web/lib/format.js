@@ -14,8 +14,8 @@ export function number(value = 0) {
  * @param {number | string} count
  * @param {string} noun
  */
-export function plural(count, noun) {
-  return `${number(count)} ${noun}${Number(count) === 1 ? '' : 's'}`;
+export function plural(count, noun, nouns = `${noun}s`) {
+  return `${number(count)} ${Number(count) === 1 ? noun : nouns}`;
 }
 
 /** @param {number | string} count */

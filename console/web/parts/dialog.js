@@ -14,6 +14,7 @@ import { notify } from './notices.js';
  * @property {string} title
  * @property {Child} content
  * @property {string} confirm The button's label. It names the object and the number.
+ * @property {string} [dismiss] The other button's label, where "Cancel" would be ambiguous.
  * @property {boolean} [danger] The action cannot be undone.
  * @property {string} [queueToType] The user must type this name to confirm.
  * @property {(values: Values) => string[]} [command] The same action as arguments of `holdfast`.
@@ -25,13 +26,13 @@ import { notify } from './notices.js';
  * Opens a dialog that closes when its action succeeds, and returns its form.
  * @param {Question} question
  */
-export function ask({ title, content, confirm, danger, queueToType, command, action }) {
+export function ask({ title, content, confirm, dismiss, danger, queueToType, command, action }) {
   const dialog = h('dialog', { 'aria-label': title });
   let requestId = newRequestId();
   const footer = h(
     'footer',
     { class: 'row' },
-    button('Cancel', () => dialog.close()),
+    button(dismiss ?? 'Cancel', () => dialog.close()),
     command && copyButton('Copy command', () => commandLine(command(valuesOf(body)))),
     h('button', { class: danger ? 'danger' : 'primary' }, confirm),
   );

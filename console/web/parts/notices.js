@@ -1,4 +1,4 @@
-// Results of actions. A success fades, and a refusal stays until it is dismissed.
+// Results of actions. A success fades, and anything else stays until it is dismissed.
 
 import { box, byId, h } from '../lib/dom.js';
 
@@ -7,7 +7,7 @@ const SUCCESS_MS = 6_000;
 
 /**
  * @param {string} message
- * @param {'good' | 'bad'} tone
+ * @param {'good' | 'warning' | 'bad'} tone
  */
 export function notify(message, tone = 'good') {
   const notices = byId('notices');

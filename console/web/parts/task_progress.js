@@ -20,7 +20,9 @@ const PAST = {
 /** @param {Api.Task} task */
 export function taskTitle({ spec }) {
   if (!spec) return '';
-  const target = spec.target_queue && ` to ${spec.target_queue}`;
+  const target = spec.to_origin
+    ? ' to their origins'
+    : spec.target_queue && ` to ${spec.target_queue}`;
   return `${capitalize(words(spec.action))} ${words(spec.state)} jobs of ${spec.queue}${target}`;
 }
 
@@ -39,7 +41,11 @@ export function taskProgress(task) {
   return [
     h('progress', { value, 'aria-label': 'Jobs examined' }),
     note(taskResult(task)),
-    task.error && h('small', { class: 'bad' }, task.error),
+    task.error &&
+      (task.end_time
+        ? h('small', { class: 'bad' }, task.error)
+        : h('small', { class: 'warning' }, `Waiting: ${task.error}`)),
+    task.warning && h('small', { class: 'warning' }, task.warning),
   ];
 }
 
@@ -75,8 +81,8 @@ export async function followTask(task) {
       if (!document.hidden) task = await call('Manage/GetTask', { id: task.id });
     }
     notify(
-      `Task ${words(task.state)}. ${taskResult(task)}. ${task.error}`,
-      task.state === 'TASK_STATE_FAILED' ? 'bad' : 'good',
+      `Task ${words(task.state)}. ${taskResult(task)}. ${task.error} ${task.warning}`,
+      task.state === 'TASK_STATE_FAILED' ? 'bad' : task.warning ? 'warning' : 'good',
     );
     refresh();
   } catch (error) {

@@ -9,6 +9,7 @@ import { bytes, commandLine, exactSpan, number, plural, span, words } from '../l
 import { live } from '../lib/live.js';
 import { href, hrefWith } from '../lib/route.js';
 import { time } from '../lib/time.js';
+import { batchLink, batchProgress, batchState } from '../parts/batch_progress.js';
 import { button, copyButton } from '../parts/buttons.js';
 import {
   badge,
@@ -74,11 +75,25 @@ function currentStep(job) {
   }
 }
 
+/** @param {Api.JobOrigin} origin */
+function departureStep({ reason, leave_time }) {
+  return step('warning', `Became a dead letter: ${words(reason)}`, note(time(leave_time)));
+}
+
 /** @param {Api.Job} job */
 function timeline(job) {
-  const steps = [step('muted', 'Enqueued', note(time(job.create_time)))];
-  let previous = { number: 0, time: job.create_time };
+  const { origin } = job;
+  const start = (origin ?? job).create_time;
+  const steps = [step('muted', 'Enqueued', origin && ` in ${origin.queue}`, note(time(start)))];
+  let previous = { number: 0, time: start };
+  // A dead letter keeps the failures from before its departure.
+  let departure = origin;
   for (const record of job.failure_records) {
+    if (departure && Date.parse(record.time ?? '') > Date.parse(departure.leave_time ?? '')) {
+      steps.push(departureStep(departure));
+      previous.time = departure.leave_time;
+      departure = undefined;
+    }
     const dropped = record.number - previous.number - 1;
     if (dropped > 0) steps.push(step('muted', note(`${plural(dropped, 'failure')} not kept`)));
     const gap = (Date.parse(record.time ?? '') - Date.parse(previous.time ?? '')) / 1000;
@@ -97,6 +112,7 @@ function timeline(job) {
     );
     previous = { number: record.number, time: record.time };
   }
+  if (departure) steps.push(departureStep(departure));
   return h('ol', { class: 'timeline' }, currentStep(job), steps.reverse());
 }
 
@@ -150,6 +166,7 @@ function details(job) {
     facts({
       Queue: queueLink(queue),
       Group: groupLink(queue, words(job.state), job.group),
+      Batch: batchLink(queue, job.batch),
       Schedule: schedule && link(href('schedule', { queue, name: schedule }), schedule),
       Priority: String(job.priority),
       Attempts: number(job.attempts),
@@ -170,13 +187,42 @@ function details(job) {
   );
 }
 
+/** @param {Api.JobOrigin} origin */
+function originCard(origin) {
+  return card(
+    subheading('Origin'),
+    facts({
+      Queue: queueLink(origin.queue),
+      'Id there': origin.job_id,
+      Reason: words(origin.reason),
+      Left: time(origin.leave_time),
+      Attempts: number(origin.attempts),
+      Failures: number(origin.failures),
+    }),
+  );
+}
+
+/** @param {Api.Batch} batch */
+function endedBatchCard(batch) {
+  return card(
+    subheading('Follow-up of a batch', batchState(batch)),
+    facts({
+      Batch: batchLink(batch.queue, batch.name),
+      Queue: queueLink(batch.queue),
+      Ended: time(batch.end_time),
+    }),
+    box('', batchProgress(batch)),
+  );
+}
+
 /**
  * @param {Api.Job} job
  * @param {Params} params
  */
 async function drawJob(job, params) {
-  const { id, queue, group } = job;
+  const { id, queue, group, origin, ended_batch } = job;
   const state = words(job.state);
+  const selection = { queue, state, filter: {}, ids: [id] };
   const error = errorText(job.failure_records.at(-1));
   // The order of a map differs from one answer to the next.
   const attributes = Object.entries(job.attributes).sort();
@@ -184,8 +230,10 @@ async function drawJob(job, params) {
     heading(
       [`Job ${id} `, badge(state, TONES[state])],
       canRetry(state) && button('Retry', () => retryJob(id), 'primary'),
-      state !== 'reserved' &&
-        button('Move', () => bulk('move', { queue, state, filter: {}, ids: [id] })),
+      state !== 'reserved' && [
+        origin && button('Send back', () => bulk('return', selection)),
+        button('Move', () => bulk('move', selection)),
+      ],
       button('Delete', () => deleteJob(job), 'danger'),
     ),
     error && banner('bad', error),
@@ -196,6 +244,8 @@ async function drawJob(job, params) {
       box(
         'stack',
         details(job),
+        origin && originCard(origin),
+        ended_batch && endedBatchCard(ended_batch),
         attributes.length > 0 &&
           card(subheading('Attributes'), facts(Object.fromEntries(attributes))),
       ),
@@ -218,7 +268,7 @@ export function jobView(params) {
       heading(`Job ${id}`),
       banner(
         'muted',
-        'There is no such job. It may have finished, or been moved or deleted. ',
+        'There is no such job. It may have finished, become a dead letter, or been moved or deleted. ',
         link(href('find', { text: id }), `Search queues and bodies for "${id}"`),
       ),
     ];

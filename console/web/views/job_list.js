@@ -1,17 +1,26 @@
 // The jobs of one queue in one state. The list never reloads by itself, because the moment when it
 // was drawn is the bound of its bulk actions.
 
-import { bulk } from '../actions/bulk.js';
+import { bulk, verbLabel } from '../actions/bulk.js';
 import { canRetry, retryJob } from '../actions/job.js';
 import { call } from '../lib/api.js';
 import { box, h, show } from '../lib/dom.js';
 import { apiState, jobFilter, matches } from '../lib/filter.js';
-import { capitalize, number, plural, shorten, typedName } from '../lib/format.js';
+import { number, plural, shorten, typedName } from '../lib/format.js';
 import { live, once } from '../lib/live.js';
 import { go, href, hrefWith } from '../lib/route.js';
 import { now, time } from '../lib/time.js';
+import { batchLink } from '../parts/batch_progress.js';
 import { button } from '../parts/buttons.js';
-import { badge, banner, groupLink, groupName, jobLink, link } from '../parts/elements.js';
+import {
+  badge,
+  banner,
+  groupLink,
+  groupName,
+  jobLink,
+  link,
+  queueLink,
+} from '../parts/elements.js';
 import { field, form } from '../parts/forms.js';
 import { bodyPreview } from '../parts/job_body.js';
 import { pager, table } from '../parts/table.js';
@@ -53,12 +62,16 @@ const TIME_COLUMNS = {
  * @returns {Column<Row>[]}
  */
 function columns(state, jobs) {
-  /** @type {Column<Row>} */
-  const group = {
-    title: 'Group',
-    kind: 'text',
-    cell: ({ job }) => groupLink(job.queue, state, job.group),
+  /** @type {Record<string, (job: Api.Job) => HTMLElement | undefined>} Shown if a job has one. */
+  const links = {
+    Group: (job) => groupLink(job.queue, state, job.group),
+    Batch: (job) => batchLink(job.queue, job.batch),
+    Origin: (job) => job.origin && queueLink(job.origin.queue),
   };
+  /** @type {Column<Row>[]} */
+  const optional = Object.entries(links)
+    .filter(([, linkOf]) => jobs.some(linkOf))
+    .map(([title, linkOf]) => ({ title, kind: 'text', cell: ({ job }) => linkOf(job) }));
   /** @type {Column<Row>[]} */
   const shared = [
     {
@@ -66,7 +79,7 @@ function columns(state, jobs) {
       kind: 'tight',
       cell: ({ job, checkbox }) => box('row', state !== 'reserved' && checkbox, jobLink(job.id)),
     },
-    ...(jobs.some((job) => job.group) ? [group] : []),
+    ...optional,
     { title: 'Body', kind: 'text', cell: ({ job }) => bodyPreview(job) },
     {
       title: 'Latest error',
@@ -120,6 +133,7 @@ function toRow(job, state) {
 function bulkBar(all, rows) {
   /** @type {Verb[]} */
   const verbs = canRetry(all.state) ? ['retry', 'move', 'delete'] : ['move', 'delete'];
+  if (rows.some(({ job }) => job.origin)) verbs.unshift('return');
   const buttons = box('row');
   const everything = h('input', { type: 'checkbox' });
   function update() {
@@ -136,7 +150,7 @@ function bulkBar(all, rows) {
       buttons,
       verbs.map((verb) =>
         button(
-          `${capitalize(verb)} ${scope}`,
+          `${verbLabel(verb)} ${scope}`,
           () => bulk(verb, { ...all, ids }, onStart),
           verb === 'delete' ? 'danger' : undefined,
         ),

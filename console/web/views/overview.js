@@ -38,11 +38,14 @@ function problemLink({ kind, queue }) {
 
 /**
  * A queue can have several stuck workers and doubtful schedules. Their messages begin with a name.
+ * Jobs from several queues can be stuck on their way to it. Those messages begin with a count.
  * @param {Api.Problem} problem
  */
 function problemKey({ kind, queue, node_id, message }) {
+  const [subject] = message.split(': ');
+  if (kind === 'outbox_stuck') return `${kind} ${queue} ${subject.replace(/^\d+ jobs?/, '')}`;
   const isNamed = kind === 'worker_stuck' || kind === 'schedule_doubtful';
-  return `${kind} ${queue} ${node_id} ${isNamed ? message.split(': ')[0] : ''}`;
+  return `${kind} ${queue} ${node_id} ${isNamed ? subject : ''}`;
 }
 
 /** @type {Column<Api.Problem>[]} */

@@ -1,5 +1,6 @@
-// One queue: its summary, its groups, or its jobs in the state that the URL names.
+// One queue: its summary, its groups, its batches, or its jobs in the state that the URL names.
 
+import { bulk } from '../actions/bulk.js';
 import { enqueue } from '../actions/enqueue.js';
 import { deleteQueue, pauseButtons, purgeQueue } from '../actions/queue.js';
 import { editOptions, optionFacts } from '../actions/queue_options.js';
@@ -11,8 +12,19 @@ import { live } from '../lib/live.js';
 import { href, hrefWith } from '../lib/route.js';
 import { time } from '../lib/time.js';
 import { button } from '../parts/buttons.js';
-import { badge, banner, card, facts, heading, note, subheading, tab } from '../parts/elements.js';
+import {
+  badge,
+  banner,
+  card,
+  facts,
+  heading,
+  link,
+  note,
+  subheading,
+  tab,
+} from '../parts/elements.js';
 import { historyCharts } from '../parts/history.js';
+import { batchList } from './batches.js';
 import { groupList, stoppedGroupsBanner } from './groups.js';
 import { groupFilter, jobList } from './job_list.js';
 import { queueStatus } from './queues.js';
@@ -25,14 +37,14 @@ import { queueStatus } from './queues.js';
  */
 function tabs({ name: queue, counts }, params) {
   const onGroups = params.tab === 'groups';
-  const current = onGroups ? 'groups' : params.state;
+  const current = params.tab ?? params.state;
   return h(
     'nav',
     { 'aria-label': 'Parts of the queue' },
     tab(href('queue', { queue }), 'Summary', !current),
     STATES.map((state) =>
       tab(
-        onGroups
+        params.tab
           ? href('queue', { queue, state })
           : hrefWith({ state, group: undefined, bound: undefined }),
         [`${capitalize(state)} `, badge(number(counts?.[state]), 'muted')],
@@ -45,9 +57,39 @@ function tabs({ name: queue, counts }, params) {
         ['Groups ', badge(number(counts?.groups), 'muted')],
         onGroups,
       ),
+    tab(href('queue', { queue, tab: 'batches' }), 'Batches', current === 'batches'),
     ['failures', 'workers', 'schedules'].map((view) =>
       tab(href(view, { queue }), capitalize(view), false),
     ),
+  );
+}
+
+/**
+ * No count tells whether a queue holds dead letters, so its first ready job decides.
+ * @param {Api.Queue} queue
+ */
+async function deadLettersBanner({ name: queue, counts }) {
+  if (!Number(counts?.ready)) return undefined;
+  const { jobs, bound } = await call('Holdfast/ListJobs', {
+    queue,
+    state: 'JOB_STATE_READY',
+    view: 'JOB_VIEW_FULL',
+    page_size: 1,
+    body_bytes_max: 1,
+  });
+  const state = 'ready';
+  return (
+    jobs[0]?.origin &&
+    box(
+      'banner spread accent',
+      h(
+        'p',
+        {},
+        'This queue holds dead letters. ',
+        link(href('queue', { queue, state }), 'See and filter them'),
+      ),
+      button('Send back all ready', () => bulk('return', { queue, state, filter: { bound } })),
+    )
   );
 }
 
@@ -74,6 +116,7 @@ async function summary(queue) {
   return [
     box(
       'stack',
+      await deadLettersBanner(queue),
       // Stopped groups have their own banner on every tab.
       problems
         .filter(({ kind }) => kind !== 'queue_groups_stopped')
@@ -114,7 +157,6 @@ async function summary(queue) {
 /** @param {Params} params */
 export function queueView(params) {
   const { queue: name = '', state, job_group } = params;
-  const onGroups = params.tab === 'groups';
   const groupField = groupFilter(params);
   const top = live(async () => {
     const queue = await call('Holdfast/GetQueue', { name });
@@ -127,11 +169,10 @@ export function queueView(params) {
       ),
       tabs(queue, params),
       stoppedGroupsBanner(queue),
-      !state && !onGroups && (await summary(queue)),
+      !state && !params.tab && (await summary(queue)),
     ];
   });
-  return [
-    top,
-    onGroups ? groupList(name, params) : state && jobList(name, state, params, groupField),
-  ];
+  if (params.tab === 'groups') return [top, groupList(name, params)];
+  if (params.tab === 'batches') return [top, batchList(params)];
+  return [top, state && jobList(name, state, params, groupField)];
 }
