@@ -70,7 +70,7 @@ class Complete(OutboxContract):
 
     @promise("FollowUp.job", "Its delay, ttl and dedup_key count from its arrival.")
     def test_a_follow_up_keeps_its_fields(self) -> None:
-        spec = {"attributes": {"a": "b"}, "priority": 7, "group": "g", "dedup_key": "k"}
+        spec: Any = {"attributes": {"a": "b"}, "priority": 7, "group": "g", "dedup_key": "k"}
         self.complete(follow_up(self.target, delay=span(LONG_S), ttl=span(2 * LONG_S),
                                 lease=span(5), **spec))
         (job,) = self.arrived(1, state=v1.JOB_STATE_DELAYED)
