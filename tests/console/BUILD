@@ -8,6 +8,7 @@ filegroup(
     ]) + [
         "//console:sources",
         "//docs:openapi.json",
+        "//tests/data:level5/killed.tar.xz",
         "//tests/harness:javascript",
     ],
 )

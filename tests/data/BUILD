@@ -30,3 +30,8 @@ holdfast_python_test(
     # The node runs with libfaketime.
     tags = ["no-tsan"],
 )
+
+exports_files(
+    ["level5/killed.tar.xz"],
+    visibility = ["//tests/console:__pkg__"],
+)
