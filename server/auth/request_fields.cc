@@ -54,7 +54,7 @@ void CollectBatchTargets(const rpc::Message& message, QueueNames* names) {
   if (message.GetDescriptor() != Request::descriptor()) return;
   const auto* const request = static_cast<const Request*>(&message);
   if (!request->has_batch()) return;
-  for (const v1::FollowUp* follow_up :
+  for (const holdfast::v1::FollowUp* follow_up :
        {&request->batch().on_success(), &request->batch().on_end()}) {
     if (!follow_up->queue().empty()) names->push_back(follow_up->queue());
   }
@@ -88,8 +88,8 @@ QueueNames QueuesIn(const rpc::Message& request, std::string_view path) {
 
 QueueNames BatchTargetsIn(const rpc::Message& request) {
   QueueNames names;
-  CollectBatchTargets<v1::EnqueueRequest>(request, &names);
-  CollectBatchTargets<v1::EnqueueStreamRequest>(request, &names);
+  CollectBatchTargets<holdfast::v1::EnqueueRequest>(request, &names);
+  CollectBatchTargets<holdfast::v1::EnqueueStreamRequest>(request, &names);
   return names;
 }
 
