@@ -63,14 +63,18 @@ absl::StatusOr<std::vector<v1::FollowUp>> ReadFollowUps(InputFile* file) {
 
 FollowUpFile::FollowUpFile() {
   std::error_code error;
-  const std::filesystem::path folder = std::filesystem::temp_directory_path(error);
-  if (error) return;
-  // Absolute, because the command may change its directory.
-  std::string path = std::filesystem::absolute(folder / "holdfast-follow-ups-XXXXXX", error);
-  const int fd = error ? -1 : mkostemp(path.data(), O_CLOEXEC);
-  if (fd < 0) return;
-  close(fd);
-  path_ = std::move(path);
+  const std::filesystem::path temporary = std::filesystem::temp_directory_path(error);
+  // A container with a read-only root can usually still write to /dev/shm.
+  for (const std::filesystem::path& folder : {temporary, std::filesystem::path("/dev/shm")}) {
+    if (folder.empty()) continue;
+    // Absolute, because the command may change its directory.
+    std::string path = std::filesystem::absolute(folder / "holdfast-follow-ups-XXXXXX", error);
+    const int fd = error ? -1 : mkostemp(path.data(), O_CLOEXEC);
+    if (fd < 0) continue;
+    close(fd);
+    path_ = std::move(path);
+    return;
+  }
 }
 
 FollowUpFile::~FollowUpFile() {

@@ -4,10 +4,15 @@
 #include <algorithm>
 #include <atomic>
 #include <cstdio>
+#include <map>
+#include <string>
 #include <string_view>
 #include <thread>
 
+#include "absl/base/thread_annotations.h"
 #include "absl/strings/str_cat.h"
+#include "absl/synchronization/mutex.h"
+#include "base/monotonic_time.h"
 #include "base/printable.h"
 #include "cli/child_process.h"
 #include "cli/context.h"
@@ -97,17 +102,46 @@ std::vector<std::pair<std::string, std::string>> EnvironmentOf(const v1::Job& jo
   return environment;
 }
 
-// A queue with a backoff of its own decides when a failed job is tried again; in one without, it
-// waits here: 1 s after the first failure, twice as long after each further one, at most 5 min.
+bool LacksBackoff(const std::string& name, CliContext* context) {
+  v1::GetQueueRequest request;
+  request.set_name(name);
+  const auto queue = context->client().Call(&v1::Holdfast::Stub::GetQueue, request);
+  return queue.ok() && FromProto(queue->retry_policy().backoff_min()) == absl::ZeroDuration();
+}
+
+// Remembers LacksBackoff for 10 s, so that a job that succeeds costs no further call.
+// Bounds: one entry for each of the worker's queues. Thread-safety: thread-safe.
+class RecentBackoffs {
+ public:
+  bool Lacks(const std::string& queue, CliContext* context) {
+    const absl::MutexLock lock(&mutex_);
+    auto [entry, is_new] = answers_.try_emplace(queue);
+    Answer& answer = entry->second;
+    if (is_new || MonotonicTime::Now() >= answer.expires) {
+      answer.lacks = LacksBackoff(queue, context);
+      answer.expires = MonotonicTime::Now() + absl::Seconds(10);
+    }
+    return answer.lacks;
+  }
+
+ private:
+  struct Answer {
+    bool lacks = false;
+    MonotonicTime expires;
+  };
+  absl::Mutex mutex_;
+  std::map<std::string, Answer> answers_ ABSL_GUARDED_BY(mutex_);
+};
+
+// 1 s after the first failure, twice as long after each further one, at most 5 min.
+absl::Duration WorkerBackoff(const v1::Job& job) {
+  return std::min(absl::Seconds(1) * (1 << std::min(job.failures(), 9u)), absl::Minutes(5));
+}
+
+// A queue with a backoff of its own decides when a failed job is tried again.
 Verdict FailedWithBackoff(const v1::Job& job, CliContext* context) {
   Verdict verdict = Verdict::Failed();
-  v1::GetQueueRequest request;
-  request.set_name(job.queue());
-  const auto queue = context->client().Call(&v1::Holdfast::Stub::GetQueue, request);
-  if (queue.ok() && FromProto(queue->retry_policy().backoff_min()) == absl::ZeroDuration()) {
-    verdict.delay =
-        std::min(absl::Seconds(1) * (1 << std::min(job.failures(), 9u)), absl::Minutes(5));
-  }
+  if (LacksBackoff(job.queue(), context)) verdict.delay = WorkerBackoff(job);
   return verdict;
 }
 
@@ -131,11 +165,24 @@ void WarnOfRuns(const v1::Job& job, CliContext* context) {
                job.queue().c_str());
 }
 
-Verdict DoneWithFollowUps(const v1::Job& job, const FollowUpFile& file, CliContext* context) {
+// The job still runs, because most commands add no follow-ups.
+void WarnOfNoFollowUpFile() {
+  static std::atomic<bool> warned{false};
+  if (warned.exchange(true)) return;
+  std::fprintf(stderr,
+               "holdfast work: cannot create a file in TMPDIR or /dev/shm, so HOLDFAST_FOLLOW_UPS "
+               "is empty and commands cannot add follow-ups. Set TMPDIR to a writable folder\n");
+}
+
+Verdict DoneWithFollowUps(const v1::Job& job, const FollowUpFile& file, RecentBackoffs* backoffs,
+                          CliContext* context) {
   absl::StatusOr<std::vector<v1::FollowUp>> follow_ups = file.Read();
   if (follow_ups.ok()) {
     Verdict verdict = Verdict::Done();
     verdict.follow_ups = *std::move(follow_ups);
+    // The job fails after all if the server refuses them.
+    if (!verdict.follow_ups.empty() && backoffs->Lacks(job.queue(), context))
+      verdict.delay = WorkerBackoff(job);
     return verdict;
   }
   const std::string why = absl::StrCat("HOLDFAST_FOLLOW_UPS: ", follow_ups.status().message());
@@ -144,10 +191,12 @@ Verdict DoneWithFollowUps(const v1::Job& job, const FollowUpFile& file, CliConte
   return FailedWithBackoff(job, context).Because({.type = kFollowUpsRefused, .message = why});
 }
 
-Verdict Handle(const WorkArguments& arguments, const WorkItem& item, CliContext* context) {
+Verdict Handle(const WorkArguments& arguments, const WorkItem& item, RecentBackoffs* backoffs,
+               CliContext* context) {
   const v1::Job& job = item.job();
   if (arguments.parallel > 1) WarnOfRuns(job, context);
   const FollowUpFile follow_ups;
+  if (follow_ups.path().empty()) WarnOfNoFollowUpFile();
   const absl::StatusOr<ChildResult> result = RunChild(
       context->command(), job.body(), EnvironmentOf(job, follow_ups),
       [&item] { return item.cancelled() || hurry.load(); },
@@ -162,7 +211,7 @@ Verdict Handle(const WorkArguments& arguments, const WorkItem& item, CliContext*
   // A command that traps SIGTERM may exit with 0 in the middle of its work.
   const bool interrupted = result->killed || item.timed_out();
   if (!interrupted && result->exit_code == 0 && result->signal == 0)
-    return DoneWithFollowUps(job, follow_ups, context);
+    return DoneWithFollowUps(job, follow_ups, backoffs, context);
   if (result->killed && !item.cancelled()) return Verdict::Returned();  // in a hurry
   const std::string how = result->signal != 0 ? absl::StrCat("signal ", result->signal)
                                               : absl::StrCat("exit code ", result->exit_code);
@@ -210,9 +259,9 @@ void RunWorkCommand(CliContext* context, const WorkArguments& arguments) {
     if (arguments.quiet) return;
     std::fprintf(stderr, "holdfast work: %s\n", Printable(std::string(status.message())).c_str());
   };
-  Worker worker(&context->client(), options, [&arguments, context](const WorkItem& item) {
-    return Handle(arguments, item, context);
-  });
+  RecentBackoffs backoffs;
+  Worker worker(&context->client(), options,
+                [&](const WorkItem& item) { return Handle(arguments, item, &backoffs, context); });
   running_worker.store(&worker);
   HandleSignals();
   const absl::Status status = worker.Run();

@@ -48,8 +48,9 @@ void Settlements::RefuseFollowUps(Open* open, const absl::Status& why) {
   std::fprintf(stderr, "holdfast: the follow-ups of job %llu were refused: %s\n",
                static_cast<unsigned long long>(request.lease().job_id()),
                Printable(message).c_str());
-  const Verdict verdict =
+  Verdict verdict =
       request.mode() == v1::COMPLETE_MODE_BURY ? Verdict::Buried() : Verdict::Failed();
+  verdict.delay = open->delay;
   Replace(open, verdict.Because({.type = kFollowUpsRefused, .message = message}));
 }
 
@@ -66,6 +67,7 @@ void Settlements::Settle(const v1::Job& job, const Verdict& verdict, WorkStream*
   if (open.settlement.has_complete_job()) {
     open.completes = true;
     open.lease = FromProto(job.lease_duration());
+    open.delay = verdict.delay;
     ++completing_;
     const absl::Status fits = CheckFitsStream(open.settlement.complete_job());
     if (!fits.ok()) RefuseFollowUps(&open, fits);

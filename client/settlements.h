@@ -86,6 +86,7 @@ class Settlements {
     bool perhaps_done = false;  // by an earlier attempt whose result is lost
     bool completes = false;     // it began with follow-ups
     absl::Duration lease = {};
+    std::optional<absl::Duration> delay = std::nullopt;  // the verdict's, for RefuseFollowUps
     MonotonicTime blocked_since = MonotonicTime::InfiniteFuture();  // by a full outbox
   };
   struct OpenTouch {

@@ -36,7 +36,8 @@ struct Verdict {
 
   // Verdict::Failed().Because({.type = "Timeout", .message = "no answer from the mail server"})
   [[nodiscard]] Verdict Because(FailureReason why) const;
-  // The returned or failed job is ready again after `wait`.
+  // The returned or failed job is ready again after `wait`. This includes a job that a Worker
+  // fails because its follow-ups are refused.
   [[nodiscard]] Verdict After(absl::Duration wait) const;
   // The queue hands out no jobs for `length`, at most an hour, for example after an HTTP 429.
   [[nodiscard]] Verdict HoldingQueue(absl::Duration length) const;

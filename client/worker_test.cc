@@ -242,6 +242,7 @@ TEST(Worker, FailsAJobWhoseFollowUpsAreRefusedOrCannotBeSent) {
         verdict = NextVerdict(stream);
       }
       absl::StrAppend(&failures, verdict.release_jobs().failure().message(), "; ");
+      EXPECT_EQ(FromProto(verdict.release_jobs().delay()), absl::Hours(1));
       stream->Write(Done(verdict));
     }
     return ReadToTheEnd(stream);
@@ -249,7 +250,9 @@ TEST(Worker, FailsAJobWhoseFollowUpsAreRefusedOrCannotBeSent) {
   Client client({.endpoint = node.address()});
   Worker worker(&client, {.queues = {"q"}, .jobs_max = 3}, [](const WorkItem& item) {
     const uint64_t id = item.job().id();
-    return Verdict::Done().Then(id == 2 ? "\xff" : "a", std::string(id == 3 ? 16 << 20 : 1, 'x'));
+    const Verdict verdict = id == 1 ? Verdict::Failed() : Verdict::Done();
+    return verdict.After(absl::Hours(1))
+        .Then(id == 2 ? "\xff" : "a", std::string(id == 3 ? 16 << 20 : 1, 'x'));
   });
   EXPECT_TRUE(worker.Run().ok());
   EXPECT_EQ(failures,

@@ -3,6 +3,7 @@
 import concurrent.futures
 import json
 import unittest
+from datetime import datetime, timezone
 from typing import Any
 
 import grpc
@@ -95,6 +96,27 @@ class WorkflowsTest(unittest.TestCase):
         self.cli("peek", "next", codes=[3])
         self.assertNotIn("dead_letter_queue",
                          self.ask("queue", "set", "q", "--dead-letter-queue", ""))
+
+    def test_job_whose_follow_ups_are_refused_waits_like_any_failed_job(self) -> None:
+        script = """echo '{"queue": "no name", "body": ""}' > "$HOLDFAST_FOLLOW_UPS" """
+        self.cli("enqueue", "q", "x")
+        for _ in range(9):
+            self.cli("release", self.take("q")["lease"], "--fail")
+        self.cli("queue", "set", "slow", "--backoff-min", "1h", "--backoff-max", "1h")
+        self.cli("enqueue", "slow", "x")
+        for queue, low, high in ("q", 100, 300), ("slow", 900, 7200):
+            self.work(queue, 1, script)
+            job = self.ask("peek", queue, "--state", "delayed")
+            wait = datetime.fromisoformat(job["ready_time"]) - datetime.now(timezone.utc)
+            self.assertTrue(low < wait.total_seconds() <= high, job)
+
+    def test_command_adds_follow_ups_without_a_writable_tmpdir(self) -> None:
+        for folder in "/proc", str(self.node.folder / "missing"):
+            self.cli("enqueue", "q", "x")
+            self.cli("work", "q", "--max-jobs", 1, "--", "sh", "-c",
+                     """echo '{"queue": "next", "body": "y"}' >> "$HOLDFAST_FOLLOW_UPS" """,
+                     env={"TMPDIR": folder})
+            self.assertEqual(self.take("next")["body"], "y")
 
 
 class OldNodeTest(unittest.TestCase):
