@@ -10,7 +10,7 @@ import {
   packError,
   unpackError,
 } from './child_messages';
-import { PLAIN_JSON, toBody } from './codec';
+import { type Codec, PLAIN_JSON, TypedJson, toBody } from './codec';
 import { describe } from './duration';
 import { describeError } from './error_text';
 import { append } from './follow_ups';
@@ -51,6 +51,13 @@ function decode(job: Job): (ToChild & { holdfast: 'job' })['decoded'] {
   } catch (error) {
     return { error: packError(error) };
   }
+}
+
+function kindOf(codec: Codec): (ToChild & { holdfast: 'job' })['codec'] {
+  if (codec === PLAIN_JSON) return 'plain';
+  // A subclass may have its own encode.
+  const typed = codec.encode === TypedJson.encode || codec.encode === TypedJson.prototype.encode;
+  return typed ? 'typed' : 'other';
 }
 
 type FollowUps = FromChild & { holdfast: 'followUps' };
@@ -119,7 +126,7 @@ export class Child {
       holdfast: 'job',
       job: job.message,
       facts: { origin: job.origin, endedBatch: job.endedBatch },
-      hasCodec: job.encoder.codec !== PLAIN_JSON,
+      codec: kindOf(job.encoder.codec),
       decoded: decode(job),
     });
     signal.addEventListener('abort', cancel);

@@ -2,10 +2,10 @@
 //
 // The build embeds it as text with all that it imports, so that bundlers need not know it.
 
-import { serialize } from 'node:v8';
 import { Worker as Thread } from 'node:worker_threads';
 import { type FromChild, IN_CHILD, LIFELINE_FD, type ToChild, packError } from './child_messages';
-import { type Codec, PLAIN_JSON } from './codec';
+import { type Codec, PLAIN_JSON, TypedJson } from './codec';
+import { serializeExactly } from './exact_copy';
 import { type Handler, callHandler, toHandler } from './handler';
 import { Cancellation, Job } from './job';
 import { verdictIn } from './verdicts';
@@ -26,21 +26,23 @@ function send(message: FromChild): void {
   if (process.connected) process.send?.(message);
 }
 
-/** For a module without a codec: the worker has decoded the data, and encodes that of follow-ups. */
-function standInCodec({ decoded, hasCodec }: ToChild & { holdfast: 'job' }): Codec {
+/** For a module without a codec: the worker has decoded the data, and may have to encode. */
+function standInCodec({ decoded, codec }: ToChild & { holdfast: 'job' }): Codec {
   if (decoded === undefined) return PLAIN_JSON;
   const decode = (): unknown => {
     if ('data' in decoded) return decoded.data;
     throw Object.assign(new Error(), decoded.error.fields);
   };
-  return hasCodec ? { encode: serialize, decode } : { ...PLAIN_JSON, decode };
+  if (codec === 'plain') return { ...PLAIN_JSON, decode };
+  if (codec === 'typed') return { encode: (value) => TypedJson.encode(value), decode };
+  return { encode: serializeExactly, decode };
 }
 
 async function run(handler: Handler, job: Job): Promise<void> {
   const end = (): void => {
     job.ended = true;
     const { followUps, encoder } = job;
-    const serialized = encoder.codec.encode === serialize;
+    const serialized = encoder.codec.encode === serializeExactly;
     if (followUps.length > 0) send({ holdfast: 'followUps', followUps, serialized });
   };
   let result: unknown;

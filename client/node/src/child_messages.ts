@@ -25,8 +25,8 @@ export type ToChild =
       holdfast: 'job';
       job: JobMessage;
       facts: Pick<Job, 'origin' | 'endedBatch'>;
-      /** The worker's client has a codec, which cannot be copied. */
-      hasCodec: boolean;
+      /** The codec of the worker's client. A child has the first two, and cannot get another. */
+      codec: 'plain' | 'typed' | 'other';
       /** Undefined: the body is plain JSON that nobody has read. */
       decoded: { data: unknown } | { error: PackedError } | undefined;
     }

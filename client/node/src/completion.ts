@@ -2,14 +2,14 @@
 //
 //   done ──▶ Complete ──▶ deleted, and its follow-ups are on their way
 //              ▲   │ OUTBOX_FULL: a pause, then a new request id
-//              └───┤ no answer: the same request id
+//              └───┤ no answer, or another limit: the same request id
 //                  └ refused: the job fails
 //
 // This is a call of its own, so a refusal cannot affect the Work stream or another job.
 
 import { randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
-import { HoldfastError, QueueFull, fromStatus, tooOld } from './errors';
+import { HoldfastError, QueueFull, fromStatus, lacksRoom, tooOld } from './errors';
 import type { Job } from './job';
 import type { Service } from './nodes';
 import type { Verdict } from './verdicts';
@@ -21,7 +21,8 @@ const LEASE_ENDED = ['JOB_NOT_FOUND', 'LEASE_INVALID'];
 async function attempt(service: Service, job: Job, requestId: string): Promise<unknown> {
   const request = { lease: { jobId: BigInt(job.id), token: job.token }, followUps: job.followUps };
   try {
-    const error = (await service.call('complete', request, { requestId })).results?.[0]?.error;
+    const { results } = await service.call('complete', request, { requestId, waitForRoom: false });
+    const error = results?.[0]?.error;
     return error && fromStatus(error);
   } catch (error) {
     return error;
@@ -59,7 +60,7 @@ export async function sendFollowUps(
     perhapsDone ||= !error.outcomeKnown;
     // The cluster remembers this answer for the request id.
     if (error instanceof QueueFull) requestId = randomUUID();
-    if (!goOn()) return error instanceof QueueFull ? { kind: 'return' } : 'lost';
+    if (!goOn()) return lacksRoom(error) ? { kind: 'return' } : 'lost';
     const waitMs = Math.min(Math.max(pauseMs, error.retryAfterMs), PAUSE_MS_MAX);
     await pause(waitMs * (1 + Math.random() / 4));
   }

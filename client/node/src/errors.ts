@@ -88,6 +88,14 @@ export const REPEATED: ReadonlySet<string> = new Set([
   'REQUEST_TABLE_FULL',
 ]);
 
+/**
+ * Whether a limit has refused the call for now, such as a full outbox or a storage quota.
+ * @internal
+ */
+export function lacksRoom(error: HoldfastError): boolean {
+  return error.code === 'RESOURCE_EXHAUSTED' && error.retryable && error.outcomeKnown;
+}
+
 const RETRYABLE = new Set([
   ...REPEATED,
   'QUEUE_FULL_JOBS',

@@ -224,6 +224,7 @@ export abstract class JobCommands extends GroupCommands {
 
   /**
    * Ends the lease and adds jobs, all or nothing: those of `job.followUp`, then `followUps`.
+   * Only the mode 'delete' adds those of `job.followUp`.
    * Rejects with QueueFull if the outbox is full. The lease is then still valid.
    */
   async complete(
@@ -233,12 +234,13 @@ export abstract class JobCommands extends GroupCommands {
   ): Promise<void> {
     const [held] = leasesOf(lease).leases;
     const { error, mode, delay } = COMPLETE_OPTIONS.read(options);
-    const all = [...((lease as Partial<Job>).followUps ?? [])];
+    const ending = mode ?? (error === undefined ? 'delete' : 'fail');
+    const all = ending === 'delete' ? [...((lease as Partial<Job>).followUps ?? [])] : [];
     toList(followUps, 'followUps', (one, name) => append(all, toFollowUp(one, name, this)));
     const failure = error === undefined ? undefined : toReport(error);
     const request = {
       lease: held,
-      mode: oneOf(mode ?? (failure ? 'fail' : 'delete'), 'mode', MODES),
+      mode: oneOf(ending, 'mode', MODES),
       followUps: all,
       failure,
       delay: optionalDuration(delay, 'delay'),

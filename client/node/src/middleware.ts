@@ -121,8 +121,8 @@ function refuseLateCall(): never {
   throw new Unfinished('next() was called after the middleware had returned');
 }
 
-/** Middleware may forgive a handler's failure, or run it again. Its follow-ups must not stay. */
-async function runInnermost(handler: Handler, job: Job): Promise<unknown> {
+/** Middleware may forgive an inner step's failure, or run it again. Its follow-ups must not stay. */
+async function runInner(handler: Handler, job: Job): Promise<unknown> {
   const kept = job.followUps.length;
   let succeeded = false;
   try {
@@ -139,9 +139,8 @@ async function runInnermost(handler: Handler, job: Job): Promise<unknown> {
 
 /** @internal */
 export function withMiddleware(handler: Handler, middleware: readonly Middleware[]): Handler {
-  if (middleware.length === 0) return handler;
   return middleware.reduceRight<Handler>(
-    (inner, around) => (job) => runAround(around, inner, job),
-    (job) => runInnermost(handler, job),
+    (inner, around) => (job) => runAround(around, (same) => runInner(inner, same), job),
+    handler,
   );
 }

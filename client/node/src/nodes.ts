@@ -6,7 +6,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { Credentials } from './credentials';
 import { describe, toDuration } from './duration';
 import type { Endpoint } from './endpoints';
-import { HoldfastError, REPEATED, Unavailable, closedError } from './errors';
+import { HoldfastError, REPEATED, Unavailable, closedError, lacksRoom } from './errors';
 import type { Report } from './events';
 import { Node, type RequestOf, type ResponseOf, type UnaryMethod, takesRequestId } from './node';
 
@@ -17,6 +17,8 @@ export interface CallOptions {
   waitMs?: number;
   /** To repeat an earlier call. By default a new one. */
   requestId?: string;
+  /** False leaves it to the caller to repeat a call that a limit has refused. */
+  waitForRoom?: boolean;
 }
 
 /** What a client needs of a server, so that a fake can take its place. */
@@ -85,7 +87,7 @@ export class Nodes implements Service {
   async call<M extends UnaryMethod>(
     method: M,
     request: RequestOf<M>,
-    { timeoutMs = this.timeoutMs, waitMs = 0, requestId }: CallOptions = {},
+    { timeoutMs = this.timeoutMs, waitMs = 0, requestId, waitForRoom = true }: CallOptions = {},
   ): Promise<ResponseOf<M>> {
     let deadline = performance.now() + timeoutMs + waitMs;
     const attemptMs = Math.max(ATTEMPT_MS_MIN, timeoutMs / 3) + waitMs;
@@ -111,6 +113,9 @@ export class Nodes implements Service {
         if (!(error instanceof HoldfastError)) throw error;
         neverSent &&= error.outcomeKnown || wasNotSent(error);
         if (!error.retryable || !REPEATED.has(error.reason)) throw error;
+        // Another node may have room on its disk.
+        if (!waitForRoom && neverSent && lacksRoom(error) && error.reason !== 'DISK_FULL')
+          throw error;
         if (identified === request && performance.now() > deadline + BLOCKED_MS) {
           // A handler has blocked the event loop. A request id may be forgotten by now, but calls
           // without one can always be repeated.

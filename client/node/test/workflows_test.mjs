@@ -207,6 +207,68 @@ test('only a handler that succeeds adds its follow-ups', async () => {
   }
 });
 
+test('middleware that fails loses the follow-ups of its run', async () => {
+  const hf = new FakeHoldfast(OPTIONS);
+  let runs = 0;
+  const again = (job, next) => (job.followUp('next', 'outer'), next().catch(next));
+  const commit = (job, next) => next().then(() => assert.ok(runs++ > 0));
+  const handler = (job) => job.followUp('next', 'inner');
+  await hf.enqueue('q');
+  await hf.drain(new Worker(hf, 'q', handler, { middleware: [again, commit] }));
+  assert.deepEqual((await jobsOf(hf, 'next')).map(dataOf), ['outer', 'inner']);
+});
+
+test('a failure leaves out the noted follow-ups', async () => {
+  const hf = new FakeHoldfast(OPTIONS);
+  for (const ending of [{ error: 'why' }, { mode: 'bury' }, {}]) {
+    await hf.enqueue('q');
+    const [job] = await hf.reserve('q');
+    job.followUp('next', 'noted');
+    await hf.complete(job, [{ queue: 'next', data: 'given' }], ending);
+  }
+  assert.deepEqual((await jobsOf(hf, 'next')).map(dataOf), ['given', 'given', 'noted', 'given']);
+});
+
+test('the data of a follow-up never loses its class in a child process', async (t) => {
+  const own = { encode: (value) => TypedJson.encode(value), decode: TypedJson.decode };
+  const handler = new URL('instance_handler.mjs', import.meta.url);
+  for (const [queue, codec] of Object.entries({ TypedJson, typed: new TypedJson(), own })) {
+    const hf = new Client(cluster.endpoints, { ...OPTIONS, codec });
+    t.after(() => hf.close());
+    const [id] = await hf.enqueueMany(queue, ['instance', 'plain']);
+    const worker = new Worker(hf, queue, handler, {
+      processes: true,
+      concurrency: 1,
+      backoff: '1h',
+    });
+    await until(() => settled(worker) === 2);
+    await worker.close();
+    const expected = [...(codec === own ? [] : [{ sums: ['5 EUR'] }]), { sums: [new Date(0)] }];
+    const added = await awaitJobs(hf, `${queue}.next`, expected.length);
+    assert.deepEqual(added.map(dataOf), expected);
+    if (codec !== own) continue;
+    const [{ message }] = (await hf.getJob(id)).failureRecords;
+    assert.match(message, /an instance of Money would lose its class/);
+  }
+});
+
+test('a worker that closes gives back a job that a quota holds up', async (t) => {
+  const node = client.service.current;
+  const call = node.call.bind(node);
+  const limit = { reason: 'IDENTITY_LIMIT', code: 'RESOURCE_EXHAUSTED' };
+  let refusals = 0;
+  t.mock.method(node, 'call', async (method, ...rest) => {
+    if (method !== 'complete') return call(method, ...rest);
+    refusals += 1;
+    throw new HoldfastError('', { ...limit, retryable: true, outcomeKnown: true });
+  });
+  const id = await client.enqueue('quota');
+  const worker = new Worker(client, 'quota', (job) => job.followUp('quota'), { stopTimeout: 0 });
+  await until(() => refusals >= 2);
+  await worker.close();
+  assert.deepEqual([worker.status().counts.returned, (await client.getJob(id)).failures], [1, 0]);
+});
+
 test('followUp refuses what Complete would refuse', async () => {
   const hf = new FakeHoldfast();
   const [many, large, member] = [hf.makeJob(0), hf.makeJob(0), hf.makeJob(0, { batch: 'b' })];

@@ -14,7 +14,7 @@ from typing import Any, Callable
 import grpc
 
 from ._durations import to_proto
-from ._errors import HoldfastError, QueueFull, Unavailable, closed, from_grpc
+from ._errors import HoldfastError, QueueFull, Unavailable, closed, from_grpc, lacks_room
 from ._nodes import Node, Nodes
 from ._protocol import METHODS
 
@@ -54,11 +54,14 @@ class Calls:
         request: Any,
         timeout: float,
         attempt_timeout: float | None = None,
+        *,
+        wait_for_room: bool = True,
     ) -> Any:
         """Answers the response, or raises a HoldfastError after `timeout` seconds at the latest.
 
         attempt_timeout: how long a node may take before the next one is asked. It grows with each
         round; default: a third of the whole, 5 s at most.
+        wait_for_room: False leaves it to the caller to repeat a call that a limit has refused.
         """
         method = METHODS[name]
         if method.takes_request_id and not request.request_id:
@@ -86,6 +89,8 @@ class Calls:
             stay = error.code == "RESOURCE_EXHAUSTED" and error.reason != "DISK_FULL"
             if not stay:
                 self.nodes.move_from(node, silent=error.code == "DEADLINE_EXCEEDED")
+            if not wait_for_room and not maybe_done and lacks_room(error):
+                raise error
             wait = 0.0
             if stay or tries % len(self.nodes) == 0:
                 wait = max(pause * random.uniform(0.75, 1.25), error.retry_after)

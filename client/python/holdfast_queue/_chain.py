@@ -113,7 +113,6 @@ class Chain:
         self._open: list[int] = []  # the steps that run() has called and that have not ended
         self._dropped: list[str] = []
         self._cancelled = False
-        self._follow_ups_before = 0  # how many the job had when its handler began
         self._handled = False  # the handler has ended, or a step has said Skip
         self._fault: BaseException | None = None  # fails the job, even if a middleware catches it
         self.loop: Loop | None = None
@@ -169,7 +168,6 @@ class Chain:
         step, is_handler = self._steps[index], self._is_handler(index)
         _dropped.watch(step.hidden, self._job if is_handler else None, self._dropped)
         run = () if is_handler else (self._inner(index + 1),)
-        self._follow_ups_before = len(self._job._follow_ups)
         try:
             result = step.function(self._job, *run)
         except BaseException as error:
@@ -228,13 +226,13 @@ class Chain:
             )
         return result
 
-    def _raised(self, index: int, error: BaseException) -> None:
+    def _raised(self, index: int, error: BaseException, follow_ups_before: int) -> None:
         """A middleware may forgive an exception, but not an outcome or an unfinished handler."""
         self._end_if_forked(error)
         is_handler = self._is_handler(index)
-        if is_handler and not isinstance(error, Skip):
-            # Middleware may forgive the error, or run the handler again.
-            del self._job._follow_ups[self._follow_ups_before :]
+        if not isinstance(error, Skip):
+            # Outer middleware may forgive the error, or run this step again.
+            del self._job._follow_ups[follow_ups_before:]
         cut_short = isinstance(error, asyncio.CancelledError) or self._job.cancelled.is_set()
         if isinstance(error, Skip):
             self._handled, self._fault = True, None
@@ -246,13 +244,14 @@ class Chain:
     # --- On a thread.
 
     def _call(self, index: int) -> Any:
+        follow_ups_before = len(self._job._follow_ups)
         try:
             result = self._invoke(index)
             if not _is_pending(result):
                 return self._returned(index, result)
             result = self._returned(index, self._wait(index, result))
         except BaseException as error:
-            self._raised(index, error)
+            self._raised(index, error, follow_ups_before)
             raise
         return _Ended(result, self._steps[index - 1].name)
 
@@ -289,11 +288,12 @@ class Chain:
     async def _call_async(self, index: int) -> Any:
         self._enter_loop()
         stays = self._steps[index].is_async or (self._on_thread is None and self._is_handler(index))
+        follow_ups_before = len(self._job._follow_ups)
         try:
             result = self._invoke(index) if stays else await self._invoke_on_thread(index)
             return self._returned(index, await self._finish(result))
         except BaseException as error:
-            self._raised(index, error)
+            self._raised(index, error, follow_ups_before)
             raise
 
     async def _finish(self, result: Any) -> Any:

@@ -1,7 +1,7 @@
 """Ends the jobs that have follow-ups, with one Complete for each.
 
     done ──▶ Complete ──▶ deleted, and its follow-ups are on their way
-               ▲   │ OUTBOX_FULL: a pause, then a new request id
+               ▲   │ a full outbox or another limit: a pause, then a new request id
                └───┤
                    └ refused: the job fails
 
@@ -16,7 +16,7 @@ import time
 from collections import deque
 from typing import Any, Callable
 
-from ._errors import HoldfastError, QueueFull, too_old
+from ._errors import HoldfastError, lacks_room, too_old
 from ._job import Job
 from ._outcomes import Verdict
 from ._protocol import messages
@@ -45,7 +45,7 @@ class Completer:
     """Thread-safe. Its owner limits the number of jobs, and renews their leases.
 
     open: the jobs that it has. give_up_at: from this time of time.monotonic on, a job goes back to
-    its queue instead of waiting for room in the outbox.
+    its queue instead of waiting for room.
     """
 
     def __init__(
@@ -63,7 +63,7 @@ class Completer:
         self._on_end = on_end
         self._lock = threading.Lock()
         self._threads = Threads()
-        self._due: deque[tuple[Job, float]] = deque()  # with the pause after the next OUTBOX_FULL
+        self._due: deque[tuple[Job, float]] = deque()  # with the pause after the next refusal
         self._senders = 0
         self.open = 0
         self.give_up_at = float("inf")
@@ -93,14 +93,14 @@ class Completer:
     def _complete(self, job: Job, pause: float) -> None:
         error = self._send(complete_request(job))
         left = self.give_up_at - time.monotonic()
-        if isinstance(error, QueueFull) and left > 0:
+        if error is not None and lacks_room(error) and left > 0:
             longer = min(2 * pause, _PAUSE_MAX_S)
             wait = min(max(pause, error.retry_after) * random.uniform(1, 1.25), left)
             self._call_later(wait, lambda: self._queue(job, longer))
             return
         with self._lock:
             self.open -= 1
-        if isinstance(error, QueueFull):
+        if error is not None and lacks_room(error):
             self._on_end(job, Verdict("returned", 0.0), None)
         elif error is None or error.retryable or error.reason in _LEASE_ENDED:
             self._on_end(job, Verdict("done"), error)

@@ -61,6 +61,11 @@ class QueueFull(HoldfastError):
     """The queue, or the outbox for it, is full. Try again when workers have made room."""
 
 
+def lacks_room(error: HoldfastError) -> bool:
+    """Whether a limit has refused the call for now, such as a full outbox or a storage quota."""
+    return error.code == "RESOURCE_EXHAUSTED" and error.retryable and error.outcome_known
+
+
 class LeaseLost(HoldfastError):
     """The lease has ended: another worker may have the job."""
 

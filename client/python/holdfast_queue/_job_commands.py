@@ -203,16 +203,17 @@ class JobCommands(GroupCommands):
     ) -> None:
         """Ends the lease and adds jobs, all or nothing: those of job.follow_up, then follow_ups.
 
-        mode: what happens to the job; default: "delete", or "fail" with an error.
+        mode: what happens to the job; default: "delete", or "fail" with an error. Only "delete"
+        adds the jobs of job.follow_up.
         error: why it failed, which is kept with the job. delay: with "fail", as for release().
 
         Raises QueueFull if the outbox is full. The lease is then still valid.
         """
-        jobs = list(getattr(job, "_follow_ups", ()))
-        for one in several(follow_ups, "follow_ups"):
-            append(jobs, to_message(one, "each of the follow_ups", self.codec))
         if mode is None:
             mode = "delete" if error is None else "fail"
+        jobs = list(getattr(job, "_follow_ups", ())) if mode == "delete" else []
+        for one in several(follow_ups, "follow_ups"):
+            append(jobs, to_message(one, "each of the follow_ups", self.codec))
         answer = self.call(
             "Complete",
             lease=_lease(job)[0],

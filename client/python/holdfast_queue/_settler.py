@@ -14,7 +14,7 @@ from typing import Any, Callable, Optional
 from ._calls import Calls
 from ._completer import Completer
 from ._durations import from_proto, to_proto
-from ._errors import HoldfastError, QueueFull, from_status
+from ._errors import HoldfastError, QueueFull, from_status, lacks_room
 from ._failures import log_failure, to_report
 from ._job import Job
 from ._leases import Leases
@@ -186,10 +186,13 @@ class Settler:
         """Returns an error or None for each lease, and whether an attempt's answer was lost."""
         give_up = time.monotonic() + _PATIENCE_S
         unsure = False
+        waits = method != "Complete"  # The completer waits for room, without a time limit.
         while True:
             errors: list[HoldfastError | None]
             try:
-                results = self._calls.call(method, request, 15.0, self._attempt_timeout()).results
+                results = self._calls.call(
+                    method, request, 15.0, self._attempt_timeout(), wait_for_room=waits
+                ).results
                 errors = [
                     from_status(result.error) if result.HasField("error") else None
                     for result in results
@@ -197,6 +200,8 @@ class Settler:
             except QueueFull as error:  # The cluster remembers this answer for the request id.
                 return [error] * jobs, False
             except HoldfastError as error:
+                if not waits and not unsure and lacks_room(error):
+                    return [error] * jobs, False
                 errors = [error] * jobs
             unsure = unsure or any(error and not error.outcome_known for error in errors)
             # Jobs of several shards: those that are done answer as before.

@@ -213,8 +213,69 @@ class RulesTest(NodeTest):
             (record,) = hf.get_job(ids[6]).failure_records
             self.assertRegex(record.message, r"refused the job's follow-ups.*follow_ups\[0\].queue")
 
+    def test_a_failure_leaves_out_the_noted_follow_ups(self):
+        hf = FakeHoldfast()
+        for ending in ({"error": "why"}, {"mode": "bury"}, {}):
+            hf.enqueue("q", 0)
+            (job,) = hf.reserve("q")
+            job.follow_up("next", "noted")
+            hf.complete(job, [FollowUp("next", "given")], **ending)
+        self.assertEqual(
+            [job.data for job in jobs_of(hf, "next")], [*["given"] * 2, "noted", "given"]
+        )
+
 
 class WorkerTest(NodeTest):
+    def test_a_middleware_that_fails_loses_the_follow_ups_of_its_run(self):
+        def again(job, run):
+            job.follow_up("next", "outer")
+            with contextlib.suppress(OSError):
+                return run()
+            return run()
+
+        def commit(job, run):
+            run()
+            if next(runs) == 0:
+                raise OSError
+
+        async def commit_async(job, run):
+            await run()
+            commit(job, lambda: None)
+
+        async def again_async(job, run):
+            job.follow_up("next", "outer")
+            with contextlib.suppress(OSError):
+                return await run()
+            return await run()
+
+        for middleware in ([again, commit], [again_async, commit_async]):
+            hf, runs = FakeHoldfast(), itertools.count()
+            worker = Worker(hf, middleware=middleware)
+            worker.job("q")(lambda job: job.follow_up("next", "inner"))
+            hf.enqueue("q", 0)
+            hf.drain(worker)
+            self.assertEqual([job.data for job in jobs_of(hf, "next")], ["outer", "inner"])
+
+    def test_a_storage_quota_makes_the_worker_wait(self):
+        with Cluster(os.environ["HOLDFAST_BIN"], nodes=1, auth=True) as cluster:
+            token = cluster.create_token(
+                "worker", "work:in,enqueue:in,inspect:in", "--max-stored-jobs", "2"
+            )
+            self.hf, self.queue = Client(cluster.endpoints, token=token), "in"
+            patience = mock.patch("holdfast_queue._settler._PATIENCE_S", 0)
+            with self.hf, self.watching() as seen, patience:
+                job_id = self.hf.enqueue("in", 0)
+                worker = self.work(
+                    lambda job: [job.follow_up("in", n) for n in range(5)], stop_timeout=0
+                )
+                wait_until(lambda: len(seen) >= 3)
+                worker.close()
+                wait_until(self.kinds)
+                self.assertEqual({reason for _, reason in seen}, {"IDENTITY_LIMIT"})
+                self.assertEqual(
+                    (self.kinds(), self.hf.get_job(job_id).failures), (["returned"], 0)
+                )
+
     def test_follow_up_refuses_what_complete_would_refuse(self):
         make = FakeHoldfast().make_job
         many, large = make(0), make(0)

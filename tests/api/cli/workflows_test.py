@@ -3,7 +3,7 @@
 import concurrent.futures
 import json
 import unittest
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from typing import Any
 
 import grpc
@@ -108,7 +108,7 @@ class WorkflowsTest(unittest.TestCase):
         for queue, low, high in ("q", 100, 300), ("slow", 900, 7200):
             self.work(queue, 1, script)
             job = self.ask("peek", queue, "--state", "delayed")
-            wait = datetime.fromisoformat(job["ready_time"]) - datetime.now(timezone.utc)
+            wait = datetime.fromisoformat(job["ready_time"]) - datetime.now(UTC)
             self.assertTrue(low < wait.total_seconds() <= high, job)
 
     def test_command_adds_follow_ups_without_a_writable_tmpdir(self) -> None:
