@@ -35,7 +35,13 @@ CLI::Option* AddFollowUpOption(CLI::App* command, const std::string& flag,
     }
     return words.size() % 2 == 0;
   };
+  // Without this, a forgotten body would swallow the next flag.
+  const auto check = [command](const std::string& word) {
+    const bool is_flag = word.starts_with("--") && command->get_option_no_throw(word) != nullptr;
+    return is_flag ? "needs a body before " + word + "; '' is an empty one" : std::string();
+  };
   return command->add_option(flag, CLI::callback_t(store), help)
+      ->check(check)
       ->type_name("QUEUE BODY")
       ->type_size(2);
 }

@@ -179,7 +179,10 @@ Outcome EnqueueInBatch(const EnqueueCommand& command, const BatchChange& change,
   }
   Outcome outcome;
   if (batch != nullptr && batch->row.state != BatchState::kOpen) {
-    if (!command.jobs.empty() || !change.close) return Refused(OutcomeCode::kBatchClosed);
+    // A follow-up would never be sent, so it counts as more than a repeated close.
+    if (!command.jobs.empty() || !change.close || change.has_follow_up()) {
+      return Refused(OutcomeCode::kBatchClosed);
+    }
     outcome.count = static_cast<uint64_t>(batch->row.state);
     return outcome;
   }

@@ -103,7 +103,8 @@ Outcome Oracle::EnqueueInBatch(const EnqueueCommand& command, const BatchChange&
   Outcome outcome;
   if (const BatchRow* batch = FindBatch(id);
       batch != nullptr && batch->state != BatchState::kOpen) {
-    if (!change.close || !command.jobs.empty()) return Just(OutcomeCode::kBatchClosed);
+    const bool adds = command.jobs.size() + change.on_success.size() + change.on_end.size() > 0;
+    if (!change.close || adds) return Just(OutcomeCode::kBatchClosed);
     outcome.count = static_cast<uint64_t>(batch->state);
     return outcome;
   }

@@ -37,7 +37,8 @@ export class FakeWorkflows {
     const key = keyOf(queue, spec.name);
     const batch = this.batches.get(key) ?? new FakeBatch(queue, spec.name ?? '', this.state.now);
     if (batch.state !== BatchState.OPEN) {
-      if (spec.close && jobs.length === 0) return { batchState: batch.state };
+      const adds = jobs.length > 0 || Boolean(spec.onSuccess ?? spec.onEnd);
+      if (spec.close && !adds) return { batchState: batch.state };
       throw fromStatus(refusal('FAILED_PRECONDITION', 'BATCH_CLOSED', 'the batch is closed'));
     }
     this.state.queue(queue);

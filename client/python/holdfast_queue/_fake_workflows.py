@@ -106,7 +106,8 @@ class WorkflowFakeServer(SchedulingFakeServer):
         key, spec = (request.queue, request.batch.name), request.batch
         batch = self._state.batches.setdefault(key, FakeBatch(*key, self._state.now))
         if batch.info.state != BATCH_OPEN:
-            if request.jobs or not spec.close:
+            has_follow_up = spec.HasField("on_success") or spec.HasField("on_end")
+            if request.jobs or has_follow_up or not spec.close:
                 raise _refusal("BATCH_CLOSED", "FAILED_PRECONDITION", "The batch is closed.")
             return {"batch_state": batch.info.state}
         self._state.queue(request.queue)

@@ -73,6 +73,8 @@ class WorkflowsTest(unittest.TestCase):
             self.assertEqual(self.ask("batch", "show", "q", "b")["state"], "open")
         for flags in ("--close",), ("--batch", ""), ("--batch", "b", "--on-end", "end"):
             self.cli("enqueue", "q", "x", *flags, codes=[2])
+        forgot = self.cli("enqueue", "q", "--batch", "b", "--on-end", "end", "--close", codes=[2])
+        self.assertIn("needs a body before --close", forgot.stderr)
         self.cli("enqueue", "q", "--batch", "b", "--on-end", "end", "x")
         self.assertIn("BATCH_NOT_FOUND", self.cli("batch", "close", "q", "typo", codes=[1]).stderr)
         self.assertEqual(self.ask("batch", "close", "q", "b")["state"], "closed")

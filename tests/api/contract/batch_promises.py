@@ -67,10 +67,12 @@ class Batches(OutboxContract):
     @promise("BatchSpec.on_success", "Replaces the one of an earlier call.")
     def test_a_closed_batch_takes_no_jobs_and_ends_once(self) -> None:
         self.fill(on_success=follow_up(self.target, b"replaced"))
-        for _ in range(2):
-            self.fill(close=True, state=ENDED)
-        refusal = self.refusal("Enqueue", queue=self.queue, jobs=[{}], batch={"name": "b"})
-        self.assert_refused(refusal, "FAILED_PRECONDITION", "BATCH_CLOSED")
+        self.fill(close=True, state=ENDED)
+        again = self.call("Enqueue", queue=self.queue, batch={"name": "b", "close": True})
+        self.assertEqual(again.batch_state, ENDED)
+        for jobs, batch in ([{}], {"name": "b"}), ([], self.spec(close=True)):
+            refusal = self.refusal("Enqueue", queue=self.queue, jobs=jobs, batch=batch)
+            self.assert_refused(refusal, "FAILED_PRECONDITION", "BATCH_CLOSED")
         self.assertFalse(self.call("CancelBatch", queue=self.queue, name="b").cancel_requested)
         self.assert_end(b"success", b"end")
 
