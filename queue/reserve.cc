@@ -205,7 +205,9 @@ Outcome Execute(const ReserveCommand& command, MachineParts* machine) {
     std::push_heap(sources.begin(), sources.end(), later);
   }
   Outcome outcome;
-  outcome.grants.reserve(sources.empty() ? 0 : std::min<size_t>(command.max, 64));
+  uint64_t ready = 0;
+  for (const Source& each : sources) ready += each.queue->jobs_in(JobState::kReady);
+  outcome.grants.reserve(std::min<uint64_t>(command.max, ready));
   ReserveBudget budget;
   while (!sources.empty() && outcome.grants.size() < command.max) {
     std::pop_heap(sources.begin(), sources.end(), later);

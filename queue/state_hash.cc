@@ -104,7 +104,11 @@ uint64_t HashOf(const Job& job) {
       .Add(Pair(job.kicks, job.payload_size_bytes), job.payload_digest)
       .Add(job.holder.node.value(), job.holder.incarnation)
       .Add(job.holder.n, Bits(job.current_lease));
-  // Jobs of level 1 have neither.
+  // Most jobs have none of the later fields, and one test is cheaper than one for each.
+  const uint64_t later = job.losses | job.failure_records.count | Bits(job.charged) |
+                         job.group.value() | job.batch.value() | static_cast<uint8_t>(job.travel) |
+                         static_cast<uint8_t>(job.is_letter) | static_cast<uint8_t>(job.last_try);
+  if (later == 0) return hash.Finish();
   if (job.losses != 0 || job.last_try) hash.Add(job.losses, job.last_try);
   if (job.charged != LogTime()) hash.Add(Bits(job.charged), 0);
   if (HasGroup(job)) hash.Add(0, job.group.value());

@@ -411,7 +411,8 @@ absl::StatusOr<SmallRow> DecodeAs(const char* what, std::string_view value) {
 
 }  // namespace
 
-size_t WriteJobRow(const Job& job, char* out) {
+// Flattened, because gcc otherwise calls a function for each field.
+[[gnu::flatten]] size_t WriteJobRow(const Job& job, char* out) {
   uint16_t fields = 0;
   char* p = out + 4;
   p = WriteVarint(p, job.queue.value());

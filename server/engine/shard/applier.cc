@@ -210,9 +210,9 @@ void Applier::ApplyOne() {
 
 void Applier::KeepNewPayloads(const Outcome& outcome) {
   Current& current = *current_;
+  const size_t before = current.payloads.size();
   const auto keep = [&](JobId job, std::string_view payload) {
     current.payloads.push_back({job, payload});
-    current.work.has_small_job |= current.reader.last_bytes() < parts_.bulk_bytes;
   };
   const auto is_new = [&outcome](size_t place) {
     return place < outcome.items.size() && outcome.items[place].code == OutcomeCode::kOk &&
@@ -227,8 +227,12 @@ void Applier::KeepNewPayloads(const Outcome& outcome) {
   };
   const CommandBody& body = current.command.command.body;
   if (std::holds_alternative<EnqueueCommand>(body)) {
-    for (size_t i = 0; i < current.command.payloads.size(); ++i) {
-      if (is_new(i)) keep(outcome.items[i].job, current.command.payloads[i]);
+    const std::string_view* payload = current.command.payloads.data();
+    // An enqueue that is refused as a whole has no items.
+    for (const ItemOutcome& item : outcome.items) {
+      if (item.code == OutcomeCode::kOk && !item.deduplicated)
+        current.payloads.push_back({item.job, *payload});
+      ++payload;
     }
   } else if (const auto* tick = std::get_if<TickCommand>(&body)) {
     if (is_new(0)) keep(outcome.items[0].job, tick->payload);
@@ -247,6 +251,8 @@ void Applier::KeepNewPayloads(const Outcome& outcome) {
       if (jobs[i] != JobId()) keep(jobs[i], arrivals[i].job.payload);
     }
   }
+  current.work.has_small_job |=
+      current.payloads.size() > before && current.reader.last_bytes() < parts_.bulk_bytes;
 }
 
 PayloadRef Applier::PayloadInMemory(JobId job) const {

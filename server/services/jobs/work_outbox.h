@@ -11,6 +11,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -45,6 +46,11 @@ struct WorkOutbox {
     ExecuteResult result = {};            // otherwise
   };
   struct GrantedJob {
+    GrantedJob() = default;
+    // So that it can be built in its place: a grant is large.
+    GrantedJob(Grant&& its_grant, PayloadRef&& its_payload, LogTime its_now)
+        : grant(std::move(its_grant)), payload(std::move(its_payload)), now(its_now) {}
+
     Grant grant;
     PayloadRef payload;
     LogTime now;  // when the engine granted it

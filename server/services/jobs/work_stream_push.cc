@@ -114,7 +114,8 @@ void WorkStreamCall::TakeGrants(ExecuteResult result, Next* next) {
   const MonotonicTime now = MonotonicTime::Now();
   for (size_t i = 0; i < grants.size(); ++i) {
     budget_.Hold(grants[i].job, now);
-    outbox_.jobs.push_back({std::move(grants[i]), std::move(result.payloads[i]), result.TimeOf(i)});
+    outbox_.jobs.emplace_back(std::move(grants[i]), std::move(result.payloads[i]),
+                              result.TimeOf(i));
   }
 }
 
