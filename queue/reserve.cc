@@ -16,8 +16,9 @@
 namespace holdfast {
 namespace {
 
-Grant Lease(QueueState* queue, JobNode* node, const Holder& holder, LogDuration lease,
-            MachineParts* machine) {
+// The grant is filled in its place, because it is large.
+void Lease(QueueState* queue, JobNode* node, const Holder& holder, LogDuration lease,
+           MachineParts* machine, Grant* grant) {
   machine->lifecycle.Unlink(queue, node);
   Job& job = node->job;
   if (job.key_scope == DedupScope::kWaiting &&
@@ -45,9 +46,9 @@ Grant Lease(QueueState* queue, JobNode* node, const Holder& holder, LogDuration 
     TakeToken(machine->now(), &queue->record);
     machine->tables.queues.LowerDeadline(queue, NextLimitChange(queue->record));
   }
-  Grant grant = {job, queue->record.name};
-  if (const BatchNode* batch = machine->tables.FindBatchOf(job)) grant.batch = batch->row.name;
-  return grant;
+  grant->job = job;
+  grant->queue.append(queue->record.name);
+  if (const BatchNode* batch = machine->tables.FindBatchOf(job)) grant->batch = batch->row.name;
 }
 
 // What is left of the plan for a queue that has groups.
@@ -221,7 +222,8 @@ Outcome Execute(const ReserveCommand& command, MachineParts* machine) {
     }
     sources.pop_back();
     if (source.plan != nullptr) BeginStep(source.queue, source.plan, machine);
-    outcome.grants.push_back(Lease(source.queue, node, command.holder, command.lease, machine));
+    Lease(source.queue, node, command.holder, command.lease, machine,
+          &outcome.grants.emplace_back());
     if (outcome.grants.size() == command.max || !FindNextSource(&room, machine, &source)) continue;
     sources.push_back(source);
     std::push_heap(sources.begin(), sources.end(), later);
@@ -243,7 +245,7 @@ Outcome Execute(const ReserveJobCommand& command, MachineParts* machine) {
   const OutcomeCode group = CheckGroupRoom(*queue, node->job, *machine);
   if (group != OutcomeCode::kOk) return Refused(group);
   Outcome outcome;
-  outcome.grants.push_back(Lease(queue, node, command.holder, command.lease, machine));
+  Lease(queue, node, command.holder, command.lease, machine, &outcome.grants.emplace_back());
   return outcome;
 }
 
