@@ -191,8 +191,9 @@ bool TravelJudge::HasRoom(std::string_view target) const {
     if (place.target.empty() || id.value() % shards_.size() != applied_->shard.value()) continue;
     ++(place.target == target ? own : others);
   }
-  // A target may take a quarter of the room that the others leave.
-  return 4 * own + others < shards_[applied_->shard.value()].outbox_jobs_max;
+  // A target may take a quarter of the room that the others leave. Its first job has a reserve.
+  const uint64_t most = shards_[applied_->shard.value()].outbox_jobs_max;
+  return own == 0 ? others < 2 * most : 4 * own + others < most;
 }
 
 void TravelJudge::Depart(Place* place, std::string_view target) {
