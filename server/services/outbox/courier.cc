@@ -91,8 +91,7 @@ bool Courier::IsCurrent(const Shipment& shipment) const {
 template <class Then>
 auto Courier::OnLoop(const ShipmentPtr& shipment, Then then) {
   return [this, loop = loop_, shipment, then = std::move(then)](auto result) mutable {
-    loop->Post([this, shipment = std::move(shipment), then = std::move(then),
-                result = std::move(result)]() mutable {
+    loop->Post([this, shipment, then = std::move(then), result = std::move(result)]() mutable {
       if (IsCurrent(*shipment)) then(shipment, std::move(result));
     });
   };
