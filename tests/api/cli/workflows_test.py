@@ -35,7 +35,7 @@ class WorkflowsTest(unittest.TestCase):
                                           codes=[2]).stderr)
         self.cli("complete", lease, "--follow-up", "next", codes=[2])
         self.cli("complete", lease, "--error", "why", codes=[2])
-        bodies = ["{}", "[1,2]", "", "%%", "-5", "--fail", "a b"]
+        bodies = ["{}", "[1,2]", "", "%%", "-5", "--no-flag", "a b"]
         flags = [word for body in bodies for word in ("--follow-up", "next", body)]
         self.cli("complete", *flags, lease, "--follow-ups", "-",
                  stdin='\ufeff{"queue": "next", "body": "last", "priority": 2000}\r\n\r\n')
