@@ -548,8 +548,8 @@ struct ConfigureQueueCommand {
 // The numbers are logged. kAwait, kRetry and kGiveUp need a valid lease, and the others do not.
 enum class PushStep : uint8_t {
   kNote = 0,  // the job stays as it is
-  // It stays reserved for `delay`, without a holder. If that lease expires while the queue still
-  // pushes, the job is ready again, and no failure is counted.
+  // It stays reserved for `delay`, without a holder. If that lease expires, the job is ready again,
+  // and no failure is counted.
   kAwait = 1,
   kRetry = 2,   // it is ready again after `delay`, whatever its failures
   kGiveUp = 3,  // it is buried, or becomes a dead letter, because its attempts are exhausted
@@ -572,6 +572,9 @@ struct SettlePushCommand {
   // For the record. With kDone the worker's name, and with kDiscard a valid queue name.
   std::string_view target = {};
   std::vector<AddressedJob> follow_ups = {};  // none joins a batch
+  // With kAwait and kRetry: this hand-out reached no subscriber, so it is refunded as a
+  // ReturnUndeliveredCommand would do it.
+  bool is_unsent = false;
 };
 
 // Each of them has a row in command_traits.h.

@@ -81,6 +81,9 @@ ItemOutcome EnqueueOne(QueueState* queue, const JobSpec& spec, MachineParts* mac
 // kOk, with the job and its queue, if the lease is valid.
 OutcomeCode FindLease(const LeaseRef& lease, const MachineParts& machine, QueueState** queue,
                       JobNode** node);
+// Takes back the attempt and the rate tokens of a hand-out that reached nobody.
+// REQUIRES: the job is unlinked and still reserved.
+void RefundHandOut(QueueState* queue, Job* job, MachineParts* machine);
 // kOk, kInvalidArgument or kOutboxFull. The answer does not depend on which shard a target is in.
 OutcomeCode CheckFollowUps(const std::vector<AddressedJob>& jobs, const MachineParts& machine);
 // The state that a kick takes jobs from.

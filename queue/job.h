@@ -97,7 +97,8 @@ struct Job {
   QueueId queue;
   JobState state = JobState::kReady;
   BuriedReason buried_reason = BuriedReason::kNone;
-  // Reserved, by a holder, and one more loss reaches the queue's limit (lost_jobs.h).
+  // Reserved, by a holder, and one more loss reaches the queue's limit (lost_jobs.h). Or reserved
+  // without a holder, after PushStep::kAwait.
   bool last_try = false;
   // Not kWindow: the job holds a unique key, a dedup entry that expires Never().
   DedupScope key_scope = DedupScope::kWindow;

@@ -103,11 +103,17 @@ void EndPushLease(const SettlePushCommand& command, QueueState* queue, JobNode* 
   NotePushStep(command, queue, &job, &lifecycle);
   if (command.step == PushStep::kGiveUp)
     return lifecycle.Bury(queue, node, BuriedReason::kAttemptsExhausted);
+  const LogTime started = StartOfLease(job);
+  if (command.is_unsent) {
+    RefundHandOut(queue, &job, machine);
+    job.charged = LogTime();
+    machine->tables.queues.Wake(queue);  // another job may take the token
+  }
   if (command.step == PushStep::kRetry) {
-    lifecycle.FreeKeyInReserve(queue, &job);
+    if (!command.is_unsent) lifecycle.FreeKeyInReserve(queue, &job);
     return lifecycle.MakeReadyAt(queue, node, machine->now() + command.delay);
   }
-  job.started = StartOfLease(job);
+  job.started = started;
   job.holder = Holder();
   job.last_try = true;  // without a holder, this tells ExpireLease that no worker has the job
   job.due = machine->now() + command.delay;

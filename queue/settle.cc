@@ -180,29 +180,32 @@ Outcome Execute(const BuryCommand& command, MachineParts* machine) {
   return SettleEach(command.leases, machine, bury);
 }
 
+void RefundHandOut(QueueState* queue, Job* job, MachineParts* machine) {
+  // A kick may have reset the attempts since the reserve, but never the reserves.
+  if (job->attempts > 0 && !MutantIs(Mutant::kUndeliveredCountsAttempt)) --job->attempts;
+  if (job->reserves > 0) --job->reserves;
+  if (job->reserves == 0) job->first_started = LogTime();
+  job->started = LogTime();
+  if (machine->globals.level() < kLevelOfExactReturns || MutantIs(Mutant::kRenewalMovesCharge)) {
+    // This takes a renewal of the lease for the time of the grant.
+    ReturnToken(job->due + (LogDuration() - job->current_lease), &queue->record);
+  } else if (job->charged != LogTime()) {
+    ReturnToken(job->charged, &queue->record);
+  }
+  if (HasGroup(*job) && job->charged != LogTime()) {
+    ReturnGroupToken(queue->record.options.group_max_rate, job->charged,
+                     &machine->groups.Change(queue, job->group).bucket);
+  }
+}
+
 Outcome Execute(const ReturnUndeliveredCommand& command, MachineParts* machine) {
   Lifecycle& lifecycle = machine->lifecycle;
   const auto give_back = [&](QueueState* queue, JobNode* node, ItemOutcome* item, size_t) {
     machine->notices.NoteSettled(node->job);
     lifecycle.Unlink(queue, node);
-    Job& job = node->job;
-    // A kick may have reset the attempts since the reserve, but never the reserves.
-    if (job.attempts > 0 && !MutantIs(Mutant::kUndeliveredCountsAttempt)) --job.attempts;
-    --job.reserves;
-    if (job.reserves == 0) job.first_started = LogTime();
-    job.started = LogTime();
-    if (machine->globals.level() < kLevelOfExactReturns || MutantIs(Mutant::kRenewalMovesCharge)) {
-      // This takes a renewal of the lease for the time of the grant.
-      ReturnToken(job.due + (LogDuration() - job.current_lease), &queue->record);
-    } else if (job.charged != LogTime()) {
-      ReturnToken(job.charged, &queue->record);
-    }
-    if (HasGroup(job) && job.charged != LogTime()) {
-      ReturnGroupToken(queue->record.options.group_max_rate, job.charged,
-                       &machine->groups.Change(queue, job.group).bucket);
-    }
+    RefundHandOut(queue, &node->job, machine);
     lifecycle.MakeReady(queue, node);
-    item->state = job.state;
+    item->state = node->job.state;
   };
   return SettleEach(command.leases, machine, give_back);
 }

@@ -499,6 +499,17 @@ Outcome Oracle::Do(const BuryCommand& command) {
   return Summed(std::move(outcome));
 }
 
+void Oracle::Refund(Job* job) {
+  if (job->attempts > 0) --job->attempts;
+  if (job->reserves > 0) --job->reserves;
+  job->started = LogTime();
+  if (job->reserves == 0) job->first_started = LogTime();
+  Credit(*job);
+  if (HasGroup(*job) && job->charged != LogTime()) {
+    GroupsOf(job->queue)->ReturnToken(job->group, job->charged);
+  }
+}
+
 Outcome Oracle::Do(const ReturnUndeliveredCommand& command) {
   Outcome outcome;
   for (const LeaseRef& lease : command.leases) {
@@ -509,14 +520,7 @@ Outcome Oracle::Do(const ReturnUndeliveredCommand& command) {
       continue;
     }
     Settled(*job);
-    --job->attempts;
-    --job->reserves;
-    job->started = LogTime();
-    if (job->reserves == 0) job->first_started = LogTime();
-    Credit(*job);
-    if (HasGroup(*job) && job->charged != LogTime()) {
-      GroupsOf(job->queue)->ReturnToken(job->group, job->charged);
-    }
+    Refund(job);
     MakeReadyOrDelayed(job, LogDuration());
     outcome.items.push_back(Done(*job));
   }

@@ -182,6 +182,7 @@ class Oracle {
   Outcome Do(const SettlePushCommand& command);
 
   // REQUIRES: the command may take its step.
+  void Refund(Job* job);
   ItemOutcome TakePushStep(const SettlePushCommand& command, Job* job);
 
   bool OutboxHasRoom(std::string_view target) const;

@@ -73,6 +73,10 @@ ItemOutcome Oracle::TakePushStep(const SettlePushCommand& command, Job* job) {
     case PushStep::kNote:
       break;
     case PushStep::kAwait:
+      if (command.is_unsent) {
+        Refund(job);
+        job->charged = LogTime();
+      }
       awaited_.insert(id);
       job->started = attempt_starts_.at(id);
       job->due = now_ + command.delay;
@@ -80,7 +84,7 @@ ItemOutcome Oracle::TakePushStep(const SettlePushCommand& command, Job* job) {
       job->last_try = true;  // without a holder, this is how the row says so
       break;
     case PushStep::kRetry:
-      SpendKey(job);
+      command.is_unsent ? Refund(job) : SpendKey(job);
       MakeReadyOrDelayed(job, command.delay);
       break;
     case PushStep::kGiveUp:

@@ -70,6 +70,7 @@ CommandBody RandomPush::Settle() {
   if (prng_.Chance(1, 2)) push.failure = draws_.failure();
   if (prng_.Chance(9, 10)) push.target = "errors";
   push.follow_ups = draws_.follow_ups();
+  push.is_unsent = prng_.Chance(1, 4);
   return push;
 }
 

@@ -135,6 +135,7 @@ SettlePushCommand ReadSettlePush(std::string_view line, CommandWords* words) {
   if (step == kPushStepWords.end()) words->Fail("not a step: " + word);
   c.step = static_cast<PushStep>(step - kPushStepWords.begin());
   c.revision = words->OptionalNumber("revision").value_or(0);
+  c.is_unsent = words->OptionalNumber("unsent").value_or(0) != 0;
   c.delay = words->Duration("delay");
   c.statuses = Intern(words->Named("statuses").value_or(""));
   c.failure = ReadFailureWords(words);
@@ -191,6 +192,7 @@ std::string TravelText(const SettlePushCommand& c) {
   return "push " + std::to_string(c.held.job.value()) + "/" + std::to_string(c.held.token.value()) +
          " " + kPushStepWords.at(static_cast<size_t>(c.step)) +
          WordIf(c.revision != 0, "revision", std::to_string(c.revision)) +
+         WordIf(c.is_unsent, "unsent", "1") +
          WordIf(c.delay != LogDuration(), "delay", DurationText(c.delay)) +
          WordIf(!c.statuses.empty(), "statuses", std::string(c.statuses)) +
          (c.result == ResultView() ? "" : ResultWords({c.result})) +

@@ -42,6 +42,15 @@ bool InheritsAcknowledgement(const PushedJob& job, const SubscriberStatus& statu
   });
 }
 
+// A copy leaves its token in the statuses.
+bool HasReachedSubscriber(const PushedJob& job, const PushStatuses& statuses, LeaseToken token) {
+  const auto has_left = [token](const PushTry& one) {
+    return one.job.token == token && (!one.answer.is_unsent || one.answer.was_interrupted);
+  };
+  return std::ranges::any_of(job.tries, has_left) ||
+         std::ranges::count(statuses.subscribers, token, &SubscriberStatus::token) > 0;
+}
+
 // A request whose answer was lost with its leader counts, because it may have failed.
 bool HasUsedAttempts(const PushedJob& job, const std::string& subscriber) {
   const uint32_t attempts_max = job.queue->options.retry.max_attempts;
@@ -165,6 +174,8 @@ void PushLogJudge::On(const SettlePushCommand& command) {
   }
   if (command.step >= PushStep::kAwait && command.step <= PushStep::kGiveUp) {
     JudgeLastAnswers(statuses, job);
+    Expect(command.is_unsent != HasReachedSubscriber(job, statuses, command.held.token),
+           "a hand-out is refunded exactly if it sent nothing", job);
     job.hand_outs.at(command.held.token).is_settled = true;
   }
   const auto is_result = [&command](const PushTry& one) {

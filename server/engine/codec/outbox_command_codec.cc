@@ -177,6 +177,12 @@ bool ReadBody(ByteReader* in, CompleteCommand* body) {
          ReadItemList(in, kFollowUpsMax, &body->follow_ups);
 }
 
+static bool ReadUnsentMark(ByteReader* in, bool* is_unsent) {
+  *is_unsent = in->remaining() > 0;
+  uint64_t mark = 0;
+  return !*is_unsent || (ReadEach(in, &mark) && mark == 1);
+}
+
 void PutBody(std::string* out, const SettlePushCommand& body) {
   PutEach(out, body.held.job, body.held.token, uint64_t{body.revision}, body.delay);
   PutEnum(out, body.step);
@@ -185,12 +191,14 @@ void PutBody(std::string* out, const SettlePushCommand& body) {
   PutJobResult(out, body.result);
   PutWorkerName(out, body.target);
   PutItemList(out, body.follow_ups, kFollowUpsMax);
+  if (body.is_unsent) PutEach(out, uint64_t{1});
 }
 bool ReadBody(ByteReader* in, SettlePushCommand* body) {
   return ReadEach(in, &body->held.job, &body->held.token, &body->revision, &body->delay) &&
          ReadEnum(in, PushStep::kDiscard, &body->step) && in->Bytes(&body->statuses) &&
          field_codec::ReadFailureText(in, &body->failure) && ReadJobResult(in, &body->result) &&
-         ReadWorkerName(in, &body->target) && ReadItemList(in, kFollowUpsMax, &body->follow_ups);
+         ReadWorkerName(in, &body->target) && ReadItemList(in, kFollowUpsMax, &body->follow_ups) &&
+         ReadUnsentMark(in, &body->is_unsent);
 }
 
 void PutBody(std::string* out, const MoveCommand& body) {

@@ -35,10 +35,10 @@ bool ReadPushPart(ByteReader* in, PushHeader* header) {
 
 void PutPushPart(std::string* out, const PushSecret& secret) {
   PutBytes(out, secret.key);
-  field_codec::Put(out, secret.expires_unix_seconds);
+  field_codec::Put(out, secret.expires);
 }
 bool ReadPushPart(ByteReader* in, PushSecret* secret) {
-  return ReadPushText(in, &secret->key) && field_codec::Read(in, &secret->expires_unix_seconds);
+  return ReadPushText(in, &secret->key) && field_codec::Read(in, &secret->expires);
 }
 
 void PutPushPart(std::string* out, const SubscriberStatus& status) {

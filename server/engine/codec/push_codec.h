@@ -41,11 +41,15 @@ struct PushSubscriber {
 };
 
 struct PushSecret {
-  std::string key = {};               // raw bytes
-  uint64_t expires_unix_seconds = 0;  // 0: never
+  std::string key = {};  // raw bytes
+  LogTime expires = {};  // 0: never
 
   bool operator==(const PushSecret&) const = default;
 };
+
+inline bool StillSigns(const PushSecret& secret, LogTime now) {
+  return secret.expires == LogTime() || secret.expires > now;
+}
 
 // The numbers are stored.
 enum class PushMode : uint8_t { kMulticast = 0, kUnicast = 1 };

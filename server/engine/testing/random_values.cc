@@ -480,7 +480,8 @@ SettlePushCommand RandomValues::SettlePush() {
           .failure = {Bytes(1), Bytes(1), Bytes(1), Bytes(1)},
           .result = AnyResult(),
           .target = Bytes(kWorkerNameBytesMax),
-          .follow_ups = FollowUps()};
+          .follow_ups = FollowUps(),
+          .is_unsent = prng_.Chance(1, 2)};
 }
 
 CommandBody RandomValues::Body(size_t kind) {

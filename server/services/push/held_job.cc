@@ -141,6 +141,7 @@ PushAttempt HeldJob::BeginRequest(size_t place, const PushMoment& at) {
           .job = job_,
           .payload = payload_,
           .tries = tries,
+          .now = at.now,
           .wants_result = at.keeps_record || job_.keep_seconds != 0};
 }
 
@@ -223,6 +224,9 @@ std::optional<PushEntry> HeldJob::BeginEntry(const PushMoment& at, size_t report
     if (!has_news) return std::nullopt;
     entry.step = PushStep::kNote;
   }
+  entry.is_unsent =
+      EndsPushLease(entry.step) && requests_ == 0 &&
+      std::ranges::count(statuses.subscribers, job_.token, &SubscriberStatus::token) == 0;
   entry.statuses = EncodePushStatuses(statuses);
   if (!failures_.empty()) entry.failure = failures_.front();
   if (!copies.empty() && !finisher_.has_value()) finisher_ = copies.back();
@@ -242,11 +246,8 @@ void HeldJob::PlanEnd(const PushMoment& at, size_t report_bytes_max, PushStatuse
   } else if (verdict == PushVerdict::kOpen) {
     absl::InlinedVector<SubscriberRoom, 4> rooms;
     for (size_t place = 0; place < errands_.size(); ++place) {
-      PushLine& line = *route_->lines[place];
-      SubscriberRoom room = {.wait = LogDuration::Micros(line.gate.Wait(at.micros)),
-                             .has_room = is_closed_ || HasRoomAt(place, at)};
-      if (!room.has_room && errands_.size() > 1) room.put_off_min = line.PutAside(at);
-      rooms.push_back(room);
+      rooms.push_back({.wait = LogDuration::Micros(route_->lines[place]->gate.Wait(at.micros)),
+                       .has_room = is_closed_ || HasRoomAt(place, at)});
     }
     const PushPause pause = PlanPushPause(CaseAt(at), rooms, statuses);
     entry->step = pause.step;
@@ -267,7 +268,8 @@ SettlePushCommand HeldJob::CommandOf(const PushEntry& entry) const {
                                .revision = job_.releases,
                                .step = entry.step,
                                .delay = entry.delay,
-                               .statuses = entry.statuses};
+                               .statuses = entry.statuses,
+                               .is_unsent = entry.is_unsent};
   if (const std::optional<PushFailure>& failure = entry.failure; failure.has_value()) {
     command.failure = {
         .type = failure->type, .message = failure->message, .worker = failure->subscriber};

@@ -43,6 +43,7 @@ struct PushEntry {
   std::string statuses = {};
   std::optional<PushFailure> failure = std::nullopt;
   std::vector<std::string> follow_ups = {};
+  bool is_unsent = false;
 };
 
 class HeldJob : public std::enable_shared_from_this<HeldJob> {

@@ -81,7 +81,7 @@ LogTime NextPushTime(const PushCase& push, const SubscriberRoom& room, Subscribe
   } else if (!room.has_room && status->due <= push.now) {
     if (status->put_off_since == LogTime()) status->put_off_since = push.now;
     const LogDuration half = LogDuration::Micros((push.now - status->put_off_since).micros() / 2);
-    const LogDuration delay = std::max(std::clamp(half, kPutOffMin, kPutOffMax), room.put_off_min);
+    const LogDuration delay = std::clamp(half, kPutOffMin, kPutOffMax);
     return std::max(earliest, push.now + SpreadDelay(delay, push.job.id, push.job.releases));
   }
   return std::max(earliest, status->due);

@@ -71,7 +71,6 @@ std::optional<PushFailure> ExpireAcceptance(const PushCase& push, SubscriberStat
 struct SubscriberRoom {
   LogDuration wait = {};  // until its hold ends, or its next probe
   bool has_room = true;
-  LogDuration put_off_min = {};
 };
 struct PushPause {
   PushStep step = PushStep::kRetry;  // or kAwait

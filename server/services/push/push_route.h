@@ -9,7 +9,6 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -30,7 +29,6 @@ struct PushMoment {
   RetryPolicy retry = {};
   // A rate counts hand-outs, so each hand-out must be one request that begins at once.
   bool has_rate = false;
-  LogDuration backlog_time = {};  // that the rate needs for the delayed jobs; 0 without a rate
   bool keeps_record = false;
   bool is_paused = false;   // or on hold
   bool is_crowded = false;  // see HeldShares
@@ -54,25 +52,14 @@ struct PushLine {
     return load() < WantedAt(at) + (may_lag ? kLagMax : 0);
   }
 
-  // Notes that a job is put aside for it, and returns for how long at least. Each time that the job
-  // comes back, it uses up some of the queue's rate. Three times the age of the backlog leaves the
-  // other subscribers about three quarters of the rate.
-  LogDuration PutAside(const PushMoment& at) {
-    if (gate.held_until() > at.micros) return {};  // the job comes back when the hold ends
-    const int64_t since = behind_since.value_or(at.micros);
-    behind_since = since;
-    return LogDuration::Micros(3 * std::min(at.micros - since, at.backlog_time.micros()));
-  }
-
   uint64_t WantedAt(const PushMoment& at) const {
     return uint64_t{gate.Slots(at.micros)} + (at.has_rate ? 0 : gate.Ahead(at.micros));
   }
   uint64_t load() const { return waiting.size() + copies; }
 
   SubscriberGate gate;
-  std::deque<HeldJob*> waiting;         // for a slot
-  uint32_t copies = 0;                  // that are not logged yet
-  std::optional<int64_t> behind_since;  // monotonic; nullopt: it has wanted jobs since
+  std::deque<HeldJob*> waiting;  // for a slot
+  uint32_t copies = 0;           // that are not logged yet
   BoardRowId row;
 };
 

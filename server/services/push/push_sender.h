@@ -25,6 +25,7 @@ struct PushAttempt {
   Job job = {};  // as it was handed out
   PayloadRef payload = {};
   uint32_t tries = 0;  // at this subscriber, including this one
+  LogTime now = {};
   bool wants_result = false;
 };
 

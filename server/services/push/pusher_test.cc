@@ -346,7 +346,7 @@ TEST_F(PusherTest, ReceiverThatIsDownGetsFewRequestsAndHoldsUpNoOther) {
   EXPECT_EQ(SentTo("a"), 400u);
 }
 
-TEST_F(PusherTest, JobsThatWaitForAReceiverLeaveMostOfTheRateToAnother) {
+TEST_F(PusherTest, JobsThatWaitForAReceiverLeaveTheRateToAnother) {
   bool is_down = true;
   receiver_ = [&](const Request& request) {
     return Status(request.to == "b" && is_down ? 0 : 200);
@@ -356,10 +356,11 @@ TEST_F(PusherTest, JobsThatWaitForAReceiverLeaveMostOfTheRateToAnother) {
   options_.max_rate = {.jobs = 10, .burst = 1, .period = Seconds(1)};
   Configure();
   PutMany(200);
-  Run(40 * kSecond);
+  // The rate needs 20 s. Only b's probes take further tokens.
+  Run(23 * kSecond);
   EXPECT_EQ(SentTo("a"), 200u);
   is_down = false;
-  Run(200 * kSecond);
+  Run(90 * kSecond);
   EXPECT_EQ(Left(), 0u);
 }
 

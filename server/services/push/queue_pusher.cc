@@ -28,14 +28,6 @@ uint64_t MeanJobBytesOf(const QueueRecord& queue) {
   return queue.bytes / std::max<uint64_t>(jobs, 1);
 }
 
-LogDuration TimeForDelayedJobs(const QueueRecord& queue, const RateLimit& rate) {
-  if (rate.none()) return {};
-  const uint64_t jobs = queue.counts[static_cast<int>(JobState::kDelayed)];
-  const auto each = static_cast<uint64_t>(rate.period.micros()) / rate.jobs;
-  const auto longest = static_cast<uint64_t>(kBackoffLongest.micros());
-  return LogDuration::Micros(static_cast<int64_t>(std::min(jobs, longest / each) * each));
-}
-
 }  // namespace
 
 QueuePusher::QueuePusher(Parts parts, const QueueRecord& queue)
@@ -146,8 +138,6 @@ PushMoment QueuePusher::Moment() {
     const QueueOptions& options = queue->options;
     moment_.retry = PolicyOr(options.retry, parts_.host->machine().default_retry());
     moment_.has_rate = !options.max_rate.none() || !options.group_max_rate.none();
-    moment_.backlog_time = std::max(TimeForDelayedJobs(*queue, options.max_rate),
-                                    TimeForDelayedJobs(*queue, options.group_max_rate));
     moment_.keeps_record = options.keep_finished > LogDuration();
     moment_.is_paused = std::max(queue->paused_until, queue->held_until) > moment_.now;
   }
@@ -224,9 +214,6 @@ void QueuePusher::SetTimer(const PushMoment& at) {
 
 void QueuePusher::Dispatch(size_t place, const PushMoment& at) {
   PushLine& line = *route_->lines[place];
-  if (line.behind_since.has_value() && line.gate.IsFlowing(at.micros) && line.Demand(at) > 0) {
-    line.behind_since.reset();
-  }
   while (!line.waiting.empty()) {
     const bool has_slot = line.gate.Slots(at.micros) > 0;
     if (!has_slot && line.gate.IsFlowing(at.micros)) return;

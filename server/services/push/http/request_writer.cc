@@ -167,8 +167,7 @@ std::string PushRequestWriter::Head(const PushAttempt& attempt, const PushUrl& u
   const std::string prefix = absl::StrCat(id, ".", unix_seconds, ".");
   std::string signatures;
   for (const PushSecret& secret : attempt.settings->secrets) {
-    const uint64_t end = secret.expires_unix_seconds;
-    if (secret.key.empty() || (end != 0 && end <= unix_seconds)) continue;
+    if (secret.key.empty() || !StillSigns(secret, attempt.now)) continue;
     absl::StrAppend(&signatures, signatures.empty() ? "" : " ",
                     Signature(secret.key, prefix, payload.body));
   }

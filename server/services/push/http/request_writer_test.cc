@@ -18,8 +18,10 @@ class PushHeadTest : public testing::Test {
  protected:
   // With \n for \r\n.
   std::string Head() {
-    PushAttempt attempt = {
-        .settings = std::make_shared<PushSettings>(settings_), .queue = "orders", .tries = 2};
+    PushAttempt attempt = {.settings = std::make_shared<PushSettings>(settings_),
+                           .queue = "orders",
+                           .tries = 2,
+                           .now = LogTime(7)};
     attempt.job.id = JobId(17);
     attempt.job.token = LeaseToken(3);
     const PushUrl url = ParsePushUrl(settings_.subscribers[0].url).value();
@@ -33,7 +35,7 @@ class PushHeadTest : public testing::Test {
 
 TEST_F(PushHeadTest, HasASignatureForEachSecretThatHasNotExpired) {
   settings_.ack_later = true;
-  settings_.secrets = {{"new", 0}, {"old", 1001}, {"expired", 1000}};
+  settings_.secrets = {{"new"}, {"old", LogTime(8)}, {"expired", LogTime(7)}};
   payload_.group = "a b";
   payload_.attributes = {{"traceparent", "00-1"}, {"other", "x"}, {"push-header.X", "y"}};
   const std::string signatures =

@@ -174,7 +174,7 @@ Violation ReadPushSecretField(const std::string& text, std::string* key) {
   return nullptr;
 }
 
-void FillPushSettings(const PushSettings& settings, uint64_t now_unix_seconds,
+void FillPushSettings(const PushSettings& settings, LogTime now, LogDuration shift,
                       push::v1::PushSettings* out) {
   for (const PushSubscriber& subscriber : settings.subscribers) {
     push::v1::Subscriber* const message = out->add_subscribers();
@@ -191,18 +191,18 @@ void FillPushSettings(const PushSettings& settings, uint64_t now_unix_seconds,
   if (settings.ack_time != LogDuration()) FillSpan(settings.ack_time, out->mutable_ack_time());
   FillSpan(settings.timeout, out->mutable_timeout());
   out->set_concurrency(settings.concurrency);
-  FillPushSecrets(settings.secrets, now_unix_seconds, out->mutable_secrets());
+  FillPushSecrets(settings.secrets, now, shift, out->mutable_secrets());
   out->set_error_queue(settings.error_queue);
 }
 
-void FillPushSecrets(const std::vector<PushSecret>& secrets, uint64_t now_unix_seconds,
+void FillPushSecrets(const std::vector<PushSecret>& secrets, LogTime now, LogDuration shift,
                      google::protobuf::RepeatedPtrField<push::v1::PushSecret>* out) {
   for (const PushSecret& secret : secrets) {
-    if (!StillSigns(secret, now_unix_seconds)) continue;
+    if (!StillSigns(secret, now)) continue;
     push::v1::PushSecret* const message = out->Add();
     if (!secret.key.empty()) message->set_secret(PushSecretText(secret.key));
-    if (secret.expires_unix_seconds == 0) continue;
-    message->mutable_expire_time()->set_seconds(static_cast<int64_t>(secret.expires_unix_seconds));
+    if (secret.expires != LogTime())
+      FillTime(secret.expires, shift, message->mutable_expire_time());
   }
 }
 

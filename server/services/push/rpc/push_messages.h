@@ -22,9 +22,9 @@ Violation ApplyPushUpdate(const push::v1::UpdatePushRequest& request, PushSettin
 Violation ReadPushSecretField(const std::string& text, std::string* key);
 
 // These leave out the secrets that have ended. A secret without a key gets no text.
-void FillPushSettings(const PushSettings& settings, uint64_t now_unix_seconds,
+void FillPushSettings(const PushSettings& settings, LogTime now, LogDuration shift,
                       push::v1::PushSettings* out);
-void FillPushSecrets(const std::vector<PushSecret>& secrets, uint64_t now_unix_seconds,
+void FillPushSecrets(const std::vector<PushSecret>& secrets, LogTime now, LogDuration shift,
                      google::protobuf::RepeatedPtrField<push::v1::PushSecret>* out);
 
 // `shift`: WallShift::Now().

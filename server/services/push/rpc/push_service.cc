@@ -9,7 +9,6 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/ascii.h"
-#include "base/executor.h"
 #include "proto/holdfast/push/v1/push.pb.h"
 #include "server/api/failure.h"
 #include "server/api/validation.h"
@@ -43,10 +42,6 @@ std::optional<Failure> FailureOfPushQuery(const QueryResult& result) {
   return std::nullopt;
 }
 
-uint64_t UnixSecondsOfCall(rpc::Call* call) {
-  return static_cast<uint64_t>(call->loop()->WallMicros() / 1'000'000);
-}
-
 Violation ReadPushRotation(const pv1::RotatePushSecretRequest& request, PushRotation* out) {
   if (Violation violation = CheckQueueName("queue", request.queue())) return violation;
   LogDuration keep = kDay;
@@ -55,7 +50,7 @@ Violation ReadPushRotation(const pv1::RotatePushSecretRequest& request, PushRota
       return violation;
     }
   }
-  out->keep_old_seconds = static_cast<uint64_t>((keep.micros() + 999'999) / 1'000'000);
+  out->keep_old = keep;
   if (!request.secret().empty()) return ReadPushSecretField(request.secret(), &out->key);
   out->key = RandomPushKey();
   return nullptr;
@@ -92,8 +87,8 @@ class PushService final : public rpc::Service {
       return std::nullopt;
     };
     Change(call, auth::EngineOf(call, engine_).get(), request->queue(), edit,
-           [response, now = UnixSecondsOfCall(call)](const QueueDraft& stored) {
-             FillPushSettings(stored.push.value_or(PushSettings()), now,
+           [this, response](const QueueDraft& stored) {
+             FillPushSettings(stored.push.value_or(PushSettings()), stored.now, Shift(),
                               response->mutable_settings());
              response->set_version(stored.push_version);
            });
@@ -106,14 +101,13 @@ class PushService final : public rpc::Service {
                         auth::CallerOf(call).Check(auth::Permission::kManage, request->queue()))) {
       return;
     }
-    const auto answer = [call, request, response,
-                         now = UnixSecondsOfCall(call)](const QueryResult& result) {
+    const auto answer = [this, call, request, response](const QueryResult& result) {
       if (RefusesPushCall(call, FailureOfPushQuery(result))) return;
       if (const SharedPushRow& row = result.queues[0].push; row != nullptr) {
         const absl::StatusOr<PushSettings> settings = DecodePushSettings(row->settings);
         if (!settings.ok()) return call->Finish(FailureOf(settings.status()).ToGrpc());
-        FillPushSettings(request->show_secrets() ? *settings : WithoutPushSecrets(*settings), now,
-                         response->mutable_settings());
+        FillPushSettings(request->show_secrets() ? *settings : WithoutPushSecrets(*settings),
+                         result.now, Shift(), response->mutable_settings());
         response->set_version(row->version);
       }
       call->Finish(grpc::Status::OK);
@@ -134,22 +128,21 @@ class PushService final : public rpc::Service {
 
   void Rotate(rpc::Call* call, const pv1::RotatePushSecretRequest* request,
               pv1::RotatePushSecretResponse* response) {
-    PushRotation rotation = {.now_unix_seconds = UnixSecondsOfCall(call)};
+    PushRotation rotation;
     if (RefusesPushCall(call, ReadPushRotation(*request, &rotation))) return;
     const auto edit = [rotation](QueueDraft* draft) -> std::optional<Failure> {
       if (!draft->exists) return FailureOf(OutcomeCode::kQueueNotFound);
       if (!draft->push.has_value()) {
         return FailureOf(FieldError{"queue", "does not push, so it has no secret"});
       }
-      RotatePushSecrets(rotation, &draft->push->secrets);
+      RotatePushSecrets(rotation, draft->now, &draft->push->secrets);
       return std::nullopt;
     };
     // Not confined: a rotation sends no job anywhere new, so `manage` is enough.
-    Change(call, engine_, request->queue(), edit,
-           [response, now = rotation.now_unix_seconds](const QueueDraft& stored) {
-             FillPushSecrets(stored.push.value_or(PushSettings()).secrets, now,
-                             response->mutable_secrets());
-           });
+    Change(call, engine_, request->queue(), edit, [this, response](const QueueDraft& stored) {
+      FillPushSecrets(stored.push.value_or(PushSettings()).secrets, stored.now, Shift(),
+                      response->mutable_secrets());
+    });
   }
 
   void GetStatus(rpc::Call* call, const pv1::GetPushStatusRequest* request,
@@ -159,7 +152,7 @@ class PushService final : public rpc::Service {
                    [this, call, response](const PushReport& report) {
                      if (RefusesPushCall(call, FailureOfPushQuery(report.found))) return;
                      response->set_queue(report.found.jobs[0].queue);
-                     const LogDuration shift = engine_->Info().wall_shift.Now();
+                     const LogDuration shift = Shift();
                      for (const SubscriberStatus& status : report.statuses) {
                        FillPushStatus(status, shift, response->add_statuses());
                      }
@@ -191,6 +184,8 @@ class PushService final : public rpc::Service {
           if (!RefusesPushCall(call, WholeFailure(result, 0))) call->Finish(grpc::Status::OK);
         });
   }
+
+  LogDuration Shift() const { return engine_->Info().wall_shift.Now(); }
 
   // `fill` completes the response. The call keeps a confined engine alive until it is finished.
   static void Change(rpc::Call* call, Engine* engine, const std::string& queue,

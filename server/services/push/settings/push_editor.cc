@@ -128,7 +128,7 @@ class QueueEditor : public std::enable_shared_from_this<QueueEditor> {
  private:
   void Change(const QueryResult& read) {
     if (!read.status.ok()) return End(FailureOf(read.status));
-    found_ = {.exists = !read.queues.empty()};
+    found_ = {.exists = !read.queues.empty(), .now = read.now};
     if (found_.exists) found_.options = read.queues[0].options;
     if (found_.exists && read.queues[0].push != nullptr) {
       absl::StatusOr<PushSettings> settings = DecodePushSettings(read.queues[0].push->settings);
@@ -231,7 +231,7 @@ Violation CheckPushSettings(const PushSettings& settings, std::string_view queue
   }
   // A rotation must not fail for lack of room.
   PushSettings largest = settings;
-  largest.secrets.assign(kPushSecretsMax, {std::string(kPushKeyBytesMax, '\0'), UINT64_MAX});
+  largest.secrets.assign(kPushSecretsMax, {std::string(kPushKeyBytesMax, '\0'), LogTime::Never()});
   const size_t bytes = EncodePushSettings(largest).size();
   if (bytes <= kPushSettingsBytesMax) return nullptr;
   return MakeViolation("subscribers", absl::StrCat("make the settings ", bytes,

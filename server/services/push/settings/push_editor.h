@@ -37,6 +37,7 @@ PushSettings WithoutPushSecrets(PushSettings settings);
 // A queue as an edit finds and leaves it.
 struct QueueDraft {
   bool exists = false;
+  LogTime now = {};  // when it was read
   // An edit that sets another version than it found fails with ABORTED, after all other checks.
   uint64_t push_version = 0;
   QueueOptions options = {};

@@ -46,14 +46,13 @@ absl::StatusOr<std::string> ParsePushSecret(std::string_view text) {
                                                  "..", kPushKeyBytesMax));
 }
 
-void RotatePushSecrets(const PushRotation& rotation, std::vector<PushSecret>* secrets) {
-  const uint64_t end = rotation.now_unix_seconds + rotation.keep_old_seconds;
+void RotatePushSecrets(const PushRotation& rotation, LogTime now,
+                       std::vector<PushSecret>* secrets) {
+  const LogTime end = now + rotation.keep_old;
   std::vector<PushSecret> rotated = {{.key = rotation.key}};
   for (PushSecret& old : *secrets) {
-    old.expires_unix_seconds =
-        old.expires_unix_seconds == 0 ? end : std::min(old.expires_unix_seconds, end);
-    if (old.key != rotation.key && StillSigns(old, rotation.now_unix_seconds) &&
-        rotated.size() < kPushSecretsMax) {
+    old.expires = old.expires == LogTime() ? end : std::min(old.expires, end);
+    if (old.key != rotation.key && StillSigns(old, now) && rotated.size() < kPushSecretsMax) {
       rotated.push_back(std::move(old));
     }
   }

@@ -7,12 +7,12 @@
 #define HOLDFAST_SERVER_SERVICES_PUSH_SETTINGS_PUSH_SECRET_H_
 
 #include <cstddef>
-#include <cstdint>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "base/types.h"
 #include "server/engine/codec/push_codec.h"
 
 namespace holdfast {
@@ -27,18 +27,13 @@ std::string PushSecretText(std::string_view key);
 // Errors: INVALID_ARGUMENT. The message continues "the secret ", and has no part of `text`.
 absl::StatusOr<std::string> ParsePushSecret(std::string_view text);
 
-inline bool StillSigns(const PushSecret& secret, uint64_t now_unix_seconds) {
-  return secret.expires_unix_seconds == 0 || secret.expires_unix_seconds > now_unix_seconds;
-}
-
 struct PushRotation {
   std::string key = {};
-  uint64_t now_unix_seconds = 0;
-  uint64_t keep_old_seconds = 0;
+  LogDuration keep_old = {};
 };
-// Puts the key first, without an end. The others end after `keep_old_seconds` at the latest. Those
+// Puts the key first, without an end. The others end after `keep_old` at the latest. Those
 // that have ended are dropped, and so are the oldest beyond kPushSecretsMax.
-void RotatePushSecrets(const PushRotation& rotation, std::vector<PushSecret>* secrets);
+void RotatePushSecrets(const PushRotation& rotation, LogTime now, std::vector<PushSecret>* secrets);
 
 }  // namespace holdfast
 
