@@ -139,6 +139,19 @@ constexpr std::array kNames = std::to_array<std::string_view>({
     "PushRetriesForever",
     "FanOutRepeated",
     "NewLeaderDoesNotPush",
+    "DropBeforeRowCloses",
+    "TombstoneForgotten",
+    "SwapInTwoChanges",
+    "PlanFromStaleRows",
+    "RowClosesEarly",
+    "TargetAddedUnaware",
+    "MoveIgnoresZones",
+    "WatchNotRenewed",
+    "WatchSkipsFirstCheck",
+    "LeaseNoticeNotSent",
+    "OwnLossUnheard",
+    "LivenessFromRaftAlone",
+    "MajorityOfAllMembers",
 });
 static_assert(kNames.size() == static_cast<size_t>(Mutant::kCount));
 

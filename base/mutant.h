@@ -155,6 +155,20 @@ enum class Mutant : uint8_t {
   kPushRetriesForever,      // a subscriber never runs out of attempts
   kFanOutRepeated,          // a queue that subscribes gets a copy in each round
   kNewLeaderDoesNotPush,    // a leader pushes only after the settings change
+  // --- placement
+  kDropBeforeRowCloses,    // a node drops its replica as soon as a move begins
+  kTombstoneForgotten,     // a dropped replica votes as a new one would
+  kSwapInTwoChanges,       // a move adds a voter, and removes the other one later
+  kPlanFromStaleRows,      // the planner writes its table without compare-and-set
+  kRowClosesEarly,         // a row closes as soon as its newcomers are learners
+  kTargetAddedUnaware,     // a leader adds a node that does not follow the row yet
+  kMoveIgnoresZones,       // balancing may put two replicas into one zone
+  kWatchNotRenewed,        // a watch is lost with its leader
+  kWatchSkipsFirstCheck,   // a new watch does not look for ready jobs
+  kLeaseNoticeNotSent,     // only nodes with a replica hear of ended leases
+  kOwnLossUnheard,         // a node without a replica never learns that it was lost
+  kLivenessFromRaftAlone,  // pings do not count as signs of life
+  kMajorityOfAllMembers,   // a differing hash needs a majority of all members
   kCount,
 };
 

@@ -89,6 +89,8 @@ inline constexpr FeatureLevel kLevelOfPush(6);
 // An enqueue can require its queue, a touch can change the token, and a change of options can have
 // conditions (ConfigureQueueCommand).
 inline constexpr FeatureLevel kLevelOfConditions(6);
+// Shards can be kept on some of the nodes (server/cluster/placement).
+inline constexpr FeatureLevel kLevelOfPlacement(6);
 
 }  // namespace holdfast
 

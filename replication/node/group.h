@@ -137,6 +137,15 @@ class Group final : public ReplicatedLog {
   // the connection breaks.
   void TransferLeadership(ReplicaId to);
 
+  // --- From the placement. A replica is *vacant* while it has neither state nor entries.
+  // Whether a vacant replica listens to other replicas. At first it does. May precede Start.
+  void SetWelcome(bool is_welcome);
+  // Gives up leadership, stores a tombstone, and empties the state and the log. It ignores all
+  // messages from this call until it is vacant. Does nothing if it is vacant, or about to be.
+  void Drop();
+  // Also true while it is being dropped.
+  bool is_vacant() const;
+
   // --- What is.
   // nullopt before Start, and after a full disk until the replica has started again.
   std::optional<raft::Status> GetStatus() const;

@@ -406,6 +406,14 @@ absl::StatusOr<std::string> DataDir::ReadMembers() const {
   return ReadIfThere(path_ + "/members.json");
 }
 
+absl::Status DataDir::WritePlacement(const std::string& bytes) const {
+  return ReplaceFile(path_, "placement", bytes, Durability::kSynced);
+}
+
+absl::StatusOr<std::string> DataDir::ReadPlacement() const {
+  return ReadIfThere(path_ + "/placement");
+}
+
 absl::Status DataDir::WriteClock(const std::string& text) const {
   return ReplaceFile(path_, "clock.json", text, Durability::kSynced);
 }

@@ -4,6 +4,7 @@
 //   DATA_DIR/identity.json  checksummed: cluster as it was made, node and disk id, incarnation
 //   DATA_DIR/log/           storage/log_store
 //   DATA_DIR/state/         storage/state_store
+//   DATA_DIR/placement      which nodes keep each shard, if not all do
 //   DATA_DIR/clock.json     the cluster's time, for the next start (saved_clock.h)
 //   DATA_DIR/ports.json     the addresses of the running process; not durable, not read back
 //
@@ -118,6 +119,12 @@ class DataDir {
   absl::Status WriteMembers(const std::string& text) const;
   // "": none were written. Errors: as above.
   absl::StatusOr<std::string> ReadMembers() const;
+
+  // The placement table as it was known last; opaque. Durably, and errors, as above.
+  // Thread-safety: from any thread, one at a time.
+  absl::Status WritePlacement(const std::string& bytes) const;
+  // "": none was written.
+  absl::StatusOr<std::string> ReadPlacement() const;
 
   // The cluster's time as it was last; opaque. Durably, and errors, as above. Thread-safety: from
   // any thread, one at a time.

@@ -39,7 +39,7 @@ struct ClusterMember {
   MemberState state = MemberState::kVoter;
   bool operator==(const ClusterMember&) const = default;
 };
-inline constexpr size_t kMembersMax = 64;
+inline constexpr size_t kMembersMax = 256;
 
 // The members as of one moment.
 struct MembersView {

@@ -106,6 +106,8 @@ void LeaderClient::SetObstacle(const std::string& why) {
   }
 }
 
+void LeaderClient::SetRole(const ShardRole& role) { role_ = role; }
+
 void LeaderClient::OnLeading() { OnLeader(options_.self); }
 
 void LeaderClient::Pump() {

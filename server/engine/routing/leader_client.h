@@ -41,28 +41,13 @@
 #include "base/types.h"
 #include "server/engine/hand_out.h"
 #include "server/engine/routing/forward/forward_codec.h"
+#include "server/engine/routing/forward/forwarder.h"
+#include "server/engine/routing/shard_role.h"
 #include "server/engine/shard/command_source.h"
 #include "server/engine/shard/holder_registry.h"
 #include "server/engine/shard/shard.h"
 
 namespace holdfast {
-
-// Passes requests to other nodes. Thread-safety: called on the shard's loop; calls `done` there,
-// exactly once, not before the call has returned.
-class Forwarder {
- public:
-  enum class Result : uint8_t {
-    kReplied,
-    kNotSent,  // certainly not executed
-    kUnknown,  // it may have been executed
-  };
-  using Done = absl::AnyInvocable<void(Result, std::shared_ptr<const std::string>) &&>;
-
-  virtual ~Forwarder() = default;
-  // To the node that has the replica.
-  virtual void Forward(ReplicaId to, ShardId shard, std::shared_ptr<const std::string> request,
-                       Done done) = 0;
-};
 
 class LeaderClient final : public CommandSource {
  public:
@@ -86,6 +71,10 @@ class LeaderClient final : public CommandSource {
 
   Shard* shard() const { return parts_.shard; }
   ReplicaId leader() const { return leader_; }
+
+  // What this node has of the shard. Told when it changes.
+  void SetRole(const ShardRole& role);
+  const ShardRole& role() const { return role_; }
 
   void Submit(Submission submission);
   void Reserve(WaiterPtr waiter);
@@ -158,6 +147,7 @@ class LeaderClient final : public CommandSource {
 
   const Options options_;
   const Parts parts_;
+  ShardRole role_;
   ReplicaId leader_;
   std::string obstacle_;
   bool draining_ = false;

@@ -1,0 +1,36 @@
+// What an operator should know of the shards' safety. It also holds for a cluster without rows.
+//
+// Pure. Thread-safety: functions without state. REQUIRES: the facts have the nodes' replicas.
+
+#ifndef HOLDFAST_SERVER_CLUSTER_PLACEMENT_PLACEMENT_ADVICE_H_
+#define HOLDFAST_SERVER_CLUSTER_PLACEMENT_PLACEMENT_ADVICE_H_
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "base/types.h"
+#include "server/cluster/placement/planner.h"
+
+namespace holdfast {
+
+enum class ShardSafety : uint8_t {
+  kSafe,        // all its voters are up to date
+  kDegraded,    // one is not, but the shard would survive another failure
+  kEndangered,  // one is not, and another failure would stop the shard
+  kUnreachable,
+};
+// By shard.
+std::vector<ShardSafety> JudgeShards(const PlacementCase& now);
+
+// Why the node must not stop now, such as "shards 3 and 7 would lose their majority". Empty: it
+// may.
+std::string StopObstacle(const PlacementCase& now, NodeId node);
+
+// Sentences, the most urgent first: a zone that holds a shard's majority, nodes without a zone
+// among nodes with one, fewer nodes than replicas, fewer shards than nodes, and the like.
+std::vector<std::string> PlacementWarnings(const PlacementCase& now);
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_SERVER_CLUSTER_PLACEMENT_PLACEMENT_ADVICE_H_
