@@ -9,10 +9,13 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <map>
+#include <utility>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
 #include "absl/synchronization/mutex.h"
+#include "base/types.h"
 
 namespace holdfast {
 
@@ -25,17 +28,34 @@ class EnqueueGate {
   void Set(Keeper keeper, const absl::Status& why) {
     absl::MutexLock lock(&mutex_);
     reasons_[static_cast<size_t>(keeper)] = why;
-    is_open_.store(Reason().ok(), std::memory_order_relaxed);
+    NoteChange();
+  }
+  // Closes the gate for these shards alone, and opens it for those of the last call.
+  void SetShards(std::map<ShardId, absl::Status> reasons) {
+    absl::MutexLock lock(&mutex_);
+    shard_reasons_ = std::move(reasons);
+    NoteChange();
   }
 
-  // OK, or why enqueues are refused.
+  // OK, or why enqueues are refused for all shards.
   absl::Status Check() const {
     if (is_open_.load(std::memory_order_relaxed)) return absl::OkStatus();
     absl::MutexLock lock(&mutex_);
     return Reason();
   }
 
+  // OK, or why enqueues are refused for this shard.
+  absl::Status Check(ShardId shard) const {
+    if (is_open_.load(std::memory_order_relaxed)) return absl::OkStatus();
+    absl::MutexLock lock(&mutex_);
+    const auto own = shard_reasons_.find(shard);
+    return own == shard_reasons_.end() ? Reason() : own->second;
+  }
+
  private:
+  void NoteChange() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    is_open_.store(Reason().ok() && shard_reasons_.empty(), std::memory_order_relaxed);
+  }
   absl::Status Reason() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     for (const absl::Status& reason : reasons_) {
       if (!reason.ok()) return reason;
@@ -46,6 +66,7 @@ class EnqueueGate {
   std::atomic<bool> is_open_{true};
   mutable absl::Mutex mutex_;
   std::array<absl::Status, 3> reasons_ ABSL_GUARDED_BY(mutex_);  // by Keeper
+  std::map<ShardId, absl::Status> shard_reasons_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace holdfast
