@@ -502,6 +502,8 @@ void LeaderClient::WaitForOffer(ReserveId id) {
   parts_.shard->Reserve(std::move(offer));
 }
 
+void LeaderClient::WaitForOffer(WaiterPtr waiter) { parts_.shard->Reserve(std::move(waiter)); }
+
 void LeaderClient::OfferCame(ReserveId id, ExecuteResult result) {
   const bool offer = result.status.ok() && result.outcome.code == OutcomeCode::kOk;
   if (!offer) return FinishReserve(id, std::move(result));

@@ -71,6 +71,8 @@ class LeaderClient final : public CommandSource {
 
   Shard* shard() const { return parts_.shard; }
   ReplicaId leader() const { return leader_; }
+  // The shard's feature level, as far as this node knows.
+  FeatureLevel level() const { return parts_.shard->machine().level(); }
 
   // What this node has of the shard. Told when it changes.
   void SetRole(const ShardRole& role);
@@ -78,6 +80,9 @@ class LeaderClient final : public CommandSource {
 
   void Submit(Submission submission);
   void Reserve(WaiterPtr waiter);
+  // Answers an offer_only waiter with kOk once a job of its queues may be ready, also if one is
+  // now.
+  void WaitForOffer(WaiterPtr waiter);
   void CancelReserve(ReserveId id);
   // Reserves do not wait any more. Tell the shard, too.
   void Drain() { draining_ = true; }

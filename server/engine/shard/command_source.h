@@ -10,6 +10,7 @@
 
 #include "absl/status/status.h"
 #include "queue/command.h"
+#include "server/engine/engine.h"
 #include "server/engine/shard/proposer.h"
 #include "server/engine/shard/waiter_table.h"
 
@@ -26,6 +27,8 @@ class CommandSource {
   virtual void Return(WaiterPtr waiter) = 0;
   // Submits the command that gives undelivered jobs back. Like any other, it follows the leader.
   virtual void SubmitReturn(const Command& command) = 0;
+  // An entry that was applied here has ended this lease, whichever node its holder is of.
+  virtual void OnLeaseEnded(const EndedLease&) {}
 };
 
 // These are certainly not executed: they go back to their source. Without a source, or if they come

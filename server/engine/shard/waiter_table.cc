@@ -72,10 +72,10 @@ WaiterPtr WaiterTable::TakeLate(int64_t now_micros) {
 
 WaiterPtr WaiterTable::TakeAny() { return TakeLate(INT64_MAX); }
 
-std::vector<WaiterPtr> WaiterTable::TakeAllForGrant() {
+std::vector<WaiterPtr> WaiterTable::TakeAll(bool offer_only) {
   std::vector<ReserveId> ids;
   for (const Deadline& deadline : deadlines_) {
-    if (!waiters_.find(deadline.id)->second->offer_only) ids.push_back(deadline.id);
+    if (waiters_.find(deadline.id)->second->offer_only == offer_only) ids.push_back(deadline.id);
   }
   std::vector<WaiterPtr> taken;
   taken.reserve(ids.size());

@@ -58,8 +58,9 @@ class WaiterTable {
   // One whose deadline has come; nullptr if there is none.
   WaiterPtr TakeLate(int64_t now_micros);
   WaiterPtr TakeAny();
-  // All that wait for a grant, in order of their deadlines.
-  std::vector<WaiterPtr> TakeAllForGrant();
+  // All of that kind, in order of their deadlines.
+  std::vector<WaiterPtr> TakeAllForGrant() { return TakeAll(/*offer_only=*/false); }
+  std::vector<WaiterPtr> TakeAllForOffer() { return TakeAll(/*offer_only=*/true); }
 
   // INT64_MAX if none waits.
   int64_t NextDeadlineMicros() const;
@@ -83,6 +84,7 @@ class WaiterTable {
   using Lists = absl::flat_hash_map<std::string, absl::btree_set<Turn>, StringHash, StringEqual>;
 
   Lists& ListsOf(const Waiter& waiter) { return waiter.offer_only ? for_offers_ : for_grants_; }
+  std::vector<WaiterPtr> TakeAll(bool offer_only);
   WaiterPtr TakeFirst(const Lists& lists, std::string_view queue);
   WaiterPtr Take(absl::flat_hash_map<ReserveId, WaiterPtr>::iterator it);
 

@@ -105,6 +105,11 @@ void WaitingReserves::OfferAgain(const Machine& machine, int64_t now_micros) {
   }
 }
 
+void WaitingReserves::OfferToAll() {
+  to_repeat_.clear();
+  for (const WaiterPtr& waiter : table_.TakeAllForOffer()) std::move(waiter->done)(ExecuteResult());
+}
+
 void WaitingReserves::EndLate(int64_t now_micros) {
   while (WaiterPtr waiter = table_.TakeLate(now_micros)) std::move(waiter->done)(NothingReady());
 }

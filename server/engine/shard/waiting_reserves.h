@@ -55,6 +55,8 @@ class WaitingReserves {
   void Wake(Machine* machine, Proposer* proposer, int64_t now_micros, LogTime log_now = LogTime());
   // Repeats the offers that are due.
   void OfferAgain(const Machine& machine, int64_t now_micros);
+  // Makes an offer to all that wait for one, whatever is ready: they are to ask the leader again.
+  void OfferToAll();
   // Answers those whose deadline has come.
   void EndLate(int64_t now_micros);
   // When to call EndLate and OfferAgain.
