@@ -315,6 +315,9 @@ void Shard::OnApplied(Applier::Applied applied) {
   job_waits_.Applied();
   for (const Machine::EndedLease& lease : machine_->TakeEndedLeases()) {
     parts_.holders->Notify(lease);
+    if (lease.holder.node != options_.node && leading() && source_ != nullptr) {
+      source_->OnLeaseEnded(lease);
+    }
   }
   leader_commands_.Applied(position);
   std::vector<Proposer::InFlight> lost;

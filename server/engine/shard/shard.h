@@ -145,6 +145,8 @@ class Shard final : public StateMachine {
 
   // --- On every replica.
   void CancelReserve(ReserveId id);
+  // Answers every `offer_only` waiter with an offer, whether or not there is a job for it.
+  void EndOffers() { waiting_.OfferToAll(); }
   size_t WaitersFor(std::string_view queue) { return waiting_.table()->CountFor(queue); }
   ShardQueries* queries() { return &queries_; }
   JobWaits* job_waits() { return &job_waits_; }
