@@ -1,5 +1,7 @@
 // Which node leads one shard, by this node's own replica and by what the others claim in their
-// pings. The highest term wins.
+// pings. The highest term that has a leader wins. A term without one hides no claim, since a
+// removed or cut-off replica may stay in it. Until the first claim, the leader is exactly the own
+// view.
 //
 // Thread-safety: loop-bound with its shard.
 
@@ -22,6 +24,7 @@ class LeaderFinder {
 
     bool operator==(const Leader&) const = default;
   };
+  // Called when leader() has changed.
   using OnChange = std::function<void(const Leader&)>;
 
   explicit LeaderFinder(OnChange on_change) : on_change_(std::move(on_change)) {}
@@ -42,6 +45,9 @@ class LeaderFinder {
   Leader own_;
   Leader claimed_;
   Leader leader_;
+  // The highest terms in which each source has named a leader. Earlier leaders are deposed.
+  Term own_led_term_;
+  Term claimed_term_;
 };
 
 }  // namespace holdfast
