@@ -1,3 +1,4 @@
+load("//tools/build:fuzz.bzl", "holdfast_fuzz_test")
 load("//tools/build:package.bzl", "holdfast_package")
 
 package(default_visibility = ["//visibility:public"])
@@ -12,5 +13,15 @@ holdfast_package(
         "//replication/raft",
         "//server/cluster/members",
         "@absl",
+    ],
+)
+
+holdfast_fuzz_test(
+    name = "placement_codec_fuzz",
+    srcs = ["placement_codec_fuzz.cc"],
+    corpus = "testdata/placement_corpus",
+    deps = [
+        ":placement",
+        "//base:pure",
     ],
 )

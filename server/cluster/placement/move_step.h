@@ -7,6 +7,9 @@
 // is added only once it follows the row, or it might drop the replica by an older one. Members that
 // are learners stay in every group.
 //
+// If no voter that stays can take over, the leader enters the joint configuration and hands over to
+// a new voter, which then leaves it by a change without steps.
+//
 // Pure. Thread-safety: functions without state.
 
 #ifndef HOLDFAST_SERVER_CLUSTER_PLACEMENT_MOVE_STEP_H_
@@ -15,7 +18,6 @@
 #include <cstdint>
 #include <map>
 #include <optional>
-#include <set>
 
 #include "base/types.h"
 #include "replication/raft/core.h"
@@ -38,6 +40,7 @@ struct MoveCase {
   const PlacementRow& row;
   const MembersView& members;
   // The placement version of each node that is connected and has pinged lately, this one included.
+  // This node's version is no later than the table of `row`.
   const std::map<NodeId, uint64_t>& versions;
   // The leader has applied this entry, and it is no earlier than the last change of its
   // configuration. A learner must have it before it votes.
