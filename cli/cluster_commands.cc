@@ -8,6 +8,7 @@
 #include "cli/cluster_health.h"
 #include "cli/cluster_output.h"
 #include "cli/context.h"
+#include "queue/feature_level.h"
 
 namespace holdfast {
 namespace {
@@ -31,6 +32,15 @@ void CallAndPrint(CliContext* context,
                   const Request& request) {
   const auto view = context->Call(method, request);
   if (view.has_value()) PrintView(context, *view);
+}
+
+// A fourth voter adds neither safety nor capacity to a cluster that keeps everything everywhere.
+void SuggestPlacement(const v1::ClusterView& view) {
+  if (view.replicas() != 0 || view.feature_level() < kLevelOfPlacement.value()) return;
+  if (std::ranges::count(view.members(), v1::MEMBER_STATE_VOTER, &v1::Member::state) != 4) return;
+  std::puts(
+      "hint: every node keeps every job, so a fourth node adds no capacity. To spread the shards "
+      "over the nodes, run holdfast cluster set --replicas 3");
 }
 
 // A subcommand about one node.
@@ -70,7 +80,10 @@ void AddChanges(CLI::App* cluster, CliContext* context) {
                   request.set_node_id(arguments.node);
                   request.set_address(arguments.address);
                   request.set_learner(arguments.learner);
-                  CallAndPrint(context, &v1::Cluster::Stub::AddMember, request);
+                  const auto view = context->Call(&v1::Cluster::Stub::AddMember, request);
+                  if (!view.has_value()) return;
+                  PrintView(context, *view);
+                  if (!context->json() && !arguments.learner) SuggestPlacement(*view);
                 });
   command->add_option("ADDRESS", add->address, "HOST:PORT at which the other nodes reach it")
       ->required();
@@ -113,7 +126,7 @@ void AddChanges(CLI::App* cluster, CliContext* context) {
   command->add_option("ADDRESS", move->address, "HOST:PORT")->required();
 
   auto transfer = std::make_shared<ClusterArguments>();
-  command = AddOnNode(cluster, "transfer", "Makes a node the leader of all shards, or of some",
+  command = AddOnNode(cluster, "transfer", "Makes a node the leader of all its shards, or of some",
                       transfer, [context](const ClusterArguments& arguments) {
                         v1::TransferLeadershipRequest request;
                         request.set_node_id(arguments.node);
@@ -186,7 +199,7 @@ void AddRecover(CLI::App* cluster, CliContext* context) {
 
 void AddClusterCommands(CLI::App* app, CliContext* context) {
   CLI::App* const cluster =
-      app->add_subcommand("cluster", "Shows and changes the members of the cluster");
+      app->add_subcommand("cluster", "Shows and changes the members, and where the shards are");
   cluster->require_subcommand(1);
   AddShow(cluster, context);
   AddChanges(cluster, context);

@@ -27,6 +27,10 @@ std::string NodesAre(const std::vector<uint64_t>& nodes) {
 
 }  // namespace
 
+bool IsPlaced(const v1::ClusterView& view) {
+  return !view.shards().empty() && !view.shards(0).nodes().empty();
+}
+
 ClusterHealth HealthOf(const v1::ClusterView& view) {
   int voters = 0;
   std::vector<uint64_t> lost_voters;
@@ -41,6 +45,11 @@ ClusterHealth HealthOf(const v1::ClusterView& view) {
     if (!member.connected()) lost_voters.push_back(member.node_id());
   }
   const int64_t without = CountOf(view, v1::SHARD_HEALTH_NO_LEADER);
+  if (without > 0 && without < view.shards_size() && IsPlaced(view) && !lost_voters.empty()) {
+    return {.exit_code = kExitNoLeader,
+            .text = absl::StrCat(without, " of ", view.shards_size(), " shards have no leader (",
+                                 NodesAre(lost_voters), " missing), so their queues do not serve")};
+  }
   if (without > 0 && 2 * lost_voters.size() >= static_cast<size_t>(voters) && voters > 0) {
     return {.exit_code = kExitNoLeader,
             .text = absl::StrCat("no majority: ", lost_voters.size(), " of ", voters,

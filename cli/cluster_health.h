@@ -18,6 +18,9 @@ enum HealthExitCode : int {
   kExitNotReady = 7,       // a node answers and does not serve yet, or no longer
 };
 
+// Whether each shard has its own nodes. False for the answer to a change, which has no shards.
+bool IsPlaced(const v1::ClusterView& view);
+
 struct ClusterHealth {
   int exit_code = 0;  // 0 or one of the first two above
   std::string text;   // why; "" with code 0

@@ -14,14 +14,29 @@
 #include "absl/strings/str_join.h"
 #include "absl/time/time.h"
 #include "base/printable.h"
+#include "cli/cluster_health.h"
 #include "cli/values.h"
 #include "client/duration.h"
+#include "queue/feature_level.h"
 
 namespace holdfast {
 namespace {
 
-// So many shards of one kind are named.
+// So many shards or nodes of one kind are named.
 constexpr size_t kNamedMax = 16;
+
+bool KnowsPlacement(const v1::ClusterView& view) {
+  return view.feature_level() >= kLevelOfPlacement.value();
+}
+
+// "shard 1", or "shards 1, 4 and 20 more".
+std::string NumberedText(const char* noun, const std::vector<uint64_t>& numbers) {
+  const size_t named = std::min(numbers.size(), kNamedMax);
+  std::string text = absl::StrCat(noun, numbers.size() == 1 ? " " : "s ",
+                                  absl::StrJoin(numbers.data(), numbers.data() + named, ", "));
+  if (named < numbers.size()) absl::StrAppend(&text, " and ", numbers.size() - named, " more");
+  return text;
+}
 
 std::string StateName(const v1::Member& member) {
   switch (member.state()) {
@@ -85,6 +100,11 @@ nlohmann::json MemberJson(const v1::ClusterView& view, const v1::Member& member)
     told["status"] = StatusJson(member.status());
     told["lag"] = WorstLag(member.status());
   }
+  if (KnowsPlacement(view) && !view.shards().empty()) {
+    told["can_stop"] = member.can_stop();
+    told["stop_obstacle"] = member.stop_obstacle();
+    if (member.has_status()) told["status"]["zone"] = member.status().zone();
+  }
   if (member.has_clock_offset()) {
     told["clock_offset"] = absl::FormatDuration(FromProto(member.clock_offset()));
     told["clock_uncertainty"] = absl::FormatDuration(FromProto(member.clock_uncertainty()));
@@ -126,8 +146,58 @@ TableRow MemberRow(const v1::ClusterView& view, const v1::Member& member) {
   return row;
 }
 
+std::string MembersTableText(const v1::ClusterView& view) {
+  std::vector<TableRow> rows = {{"NODE", "ADDRESS", "STATE", "UP", "LEADS", "LAG", "CLOCK",
+                                 "DISK FREE", "UPTIME", "VERSION"}};
+  constexpr int kAfterUp = 4;
+  if (IsPlaced(view)) rows[0].insert(rows[0].begin() + kAfterUp, {"ZONE", "SHARDS"});
+  for (const v1::Member& member : view.members()) {
+    TableRow& row = rows.emplace_back(MemberRow(view, member));
+    if (!IsPlaced(view)) continue;
+    const v1::NodeStatus& status = member.status();
+    row.insert(row.begin() + kAfterUp,
+               {status.zone().empty() ? "-" : Printable(status.zone()),
+                member.has_status() ? absl::StrCat(status.replicas_size()) : "-"});
+  }
+  return TableText(rows);
+}
+
+// Nothing if the answer does not say, or for a lone node.
+std::string CanStopText(const v1::ClusterView& view) {
+  std::vector<uint64_t> needed;
+  bool is_known = false;
+  for (const v1::Member& member : view.members()) {
+    is_known |= member.can_stop() || !member.stop_obstacle().empty();
+    if (!member.stop_obstacle().empty()) needed.push_back(member.node_id());
+  }
+  if (!is_known || view.members_size() == 1) return "";
+  if (needed.empty()) return "any one node can stop\n";
+  return absl::StrCat(NumberedText("node", needed),
+                      " cannot stop now: holdfast cluster can-stop NODE says why\n");
+}
+
+// A placed cluster may be large, so its nodes with the same warning share a line.
+std::string MemberWarningsText(const v1::ClusterView& view) {
+  std::vector<std::pair<std::string, std::vector<uint64_t>>> lines;
+  for (const v1::Member& member : view.members()) {
+    for (const std::string& warning : member.status().warnings()) {
+      const auto same = std::ranges::find(lines, warning, &decltype(lines)::value_type::first);
+      if (IsPlaced(view) && same != lines.end()) {
+        same->second.push_back(member.node_id());
+      } else {
+        lines.emplace_back(warning, std::vector<uint64_t>{member.node_id()});
+      }
+    }
+  }
+  std::string text;
+  for (const auto& [warning, nodes] : lines) {
+    absl::StrAppend(&text, "warning: ", NumberedText("node", nodes), ": ", Printable(warning),
+                    "\n");
+  }
+  return text;
+}
+
 std::string ProblemText(const v1::Member& member) {
-  if (member.problem().empty()) return "";
   std::string text =
       absl::StrCat("node ", member.node_id(),
                    member.connected() ? " does not report its status" : " has not been reached");
@@ -137,18 +207,31 @@ std::string ProblemText(const v1::Member& member) {
   return absl::StrCat(text, ": ", Printable(member.problem()), "\n");
 }
 
+std::string ProblemsText(const v1::ClusterView& view) {
+  std::string text;
+  size_t count = 0;
+  std::vector<uint64_t> others;
+  for (const v1::Member& member : view.members()) {
+    if (member.problem().empty()) continue;
+    if (++count > kNamedMax && IsPlaced(view)) {
+      others.push_back(member.node_id());
+    } else {
+      text += ProblemText(member);
+    }
+  }
+  if (others.empty()) return text;
+  return absl::StrCat(text, NumberedText("node", others),
+                      ": no answer either; --format json has the reasons\n");
+}
+
 // "shards 1, 4: WHAT", or nothing.
 std::string ShardsText(const v1::ClusterView& view, v1::ShardHealth health,
                        const std::string& what) {
-  std::string names;
-  size_t count = 0;
+  std::vector<uint64_t> shards;
   for (const v1::ShardStatus& shard : view.shards()) {
-    if (shard.health() != health || ++count > kNamedMax) continue;
-    absl::StrAppend(&names, count > 1 ? ", " : "", shard.shard());
+    if (shard.health() == health) shards.push_back(shard.shard());
   }
-  if (count == 0) return "";
-  if (count > kNamedMax) absl::StrAppend(&names, " and ", count - kNamedMax, " more");
-  return absl::StrCat(count == 1 ? "shard " : "shards ", names, ": ", what, "\n");
+  return shards.empty() ? "" : absl::StrCat(NumberedText("shard", shards), ": ", what, "\n");
 }
 
 std::string AllShardsText(const v1::ClusterView& view) {
@@ -240,36 +323,34 @@ nlohmann::json ClusterJson(const v1::ClusterView& view) {
                       {"leader", shard.leader()},
                       {"commit_index", shard.commit_index()},
                       {"health", HealthName(shard.health())}});
+    if (!KnowsPlacement(view)) continue;
+    shards.back()["nodes"] = std::vector<uint64_t>(shard.nodes().begin(), shard.nodes().end());
   }
-  return {{"cluster_id", view.cluster_id()},
-          {"node_id", view.node_id()},
-          {"version", view.version()},
-          {"feature_level", std::max(view.feature_level(), 1u)},
-          {"members", std::move(members)},
-          {"leaders", std::vector<uint64_t>(view.leaders().begin(), view.leaders().end())},
-          {"shards", std::move(shards)},
-          {"warnings", std::vector<std::string>(view.warnings().begin(), view.warnings().end())}};
+  nlohmann::json json = {
+      {"cluster_id", view.cluster_id()},
+      {"node_id", view.node_id()},
+      {"version", view.version()},
+      {"feature_level", std::max(view.feature_level(), 1u)},
+      {"members", std::move(members)},
+      {"leaders", std::vector<uint64_t>(view.leaders().begin(), view.leaders().end())},
+      {"shards", std::move(shards)},
+      {"warnings", std::vector<std::string>(view.warnings().begin(), view.warnings().end())}};
+  if (KnowsPlacement(view)) json["replicas"] = view.replicas();
+  return json;
 }
 
 std::string ClusterText(const v1::ClusterView& view) {
-  std::vector<TableRow> rows = {{"NODE", "ADDRESS", "STATE", "UP", "LEADS", "LAG", "CLOCK",
-                                 "DISK FREE", "UPTIME", "VERSION"}};
-  for (const v1::Member& member : view.members()) rows.push_back(MemberRow(view, member));
-  std::string text = absl::StrFormat("cluster %s, %d shards, seen from node %d\n",
-                                     view.cluster_id(), view.leaders_size(), view.node_id());
-  absl::StrAppend(&text, TableText(rows));
-  for (const v1::Member& member : view.members()) absl::StrAppend(&text, ProblemText(member));
-  absl::StrAppend(&text, AllShardsText(view), LevelText(view), ZoneReleasesText(view),
-                  LoopbackText(view));
+  const std::string replicas =
+      view.replicas() == 0 ? "" : absl::StrCat(" with ", view.replicas(), " replicas");
+  std::string text =
+      absl::StrFormat("cluster %s, %d shards%s, seen from node %d\n", view.cluster_id(),
+                      view.leaders_size(), replicas, view.node_id());
+  absl::StrAppend(&text, MembersTableText(view), ProblemsText(view), AllShardsText(view),
+                  CanStopText(view), LevelText(view), ZoneReleasesText(view), LoopbackText(view));
   for (const std::string& warning : view.warnings()) {
     absl::StrAppend(&text, "warning: ", Printable(warning), "\n");
   }
-  for (const v1::Member& member : view.members()) {
-    for (const std::string& warning : member.status().warnings()) {
-      absl::StrAppend(&text, "warning: node ", member.node_id(), ": ", Printable(warning), "\n");
-    }
-  }
-  return text;
+  return text + MemberWarningsText(view);
 }
 
 }  // namespace holdfast

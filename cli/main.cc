@@ -14,6 +14,7 @@
 #include "cli/auth/token_commands.h"
 #include "cli/backup/backup_commands.h"
 #include "cli/cli.h"
+#include "cli/placement/placement_commands.h"
 #include "cli/push/push_commands.h"
 #include "cli/schedule/schedule_commands.h"
 #include "cli/security/security_commands.h"
@@ -67,6 +68,7 @@ std::vector<const char*> SpellOutHelp(int argc, const char* const* argv) {
 void AddServerCommands(CLI::App* app, holdfast::CliContext* context) {
   holdfast::AddScheduleCommands(app, context);
   holdfast::AddPushCommands(app, context);
+  holdfast::AddPlacementCommands(app, context);
   holdfast::AddBackupCommands(app, context);
   holdfast::AddTokenCommands(app, context);
   holdfast::AddSecurityCommands(app, context);

@@ -19,6 +19,7 @@ filegroup(
         "//proto/holdfast/backup/v1:backup_descriptor_set.pb",
         "//proto/holdfast/manage/v1:manage_descriptor_set.pb",
         "//proto/holdfast/peer/v1:peer_descriptor_set.pb",
+        "//proto/holdfast/placement/v1:placement_descriptor_set.pb",
         "//proto/holdfast/push/v1:push_descriptor_set.pb",
         "//proto/holdfast/schedule/v1:schedule_descriptor_set.pb",
         "//proto/holdfast/v1:v1_descriptor_set.pb",

@@ -45,6 +45,9 @@ constexpr Contract kSchedule = {"holdfast.schedule.v1",
                                 "proto/testdata/schedule_contract.golden", 1};
 constexpr Contract kPush = {"holdfast.push.v1", "proto/holdfast/push/v1/push_descriptor_set.pb",
                             "proto/testdata/push_contract.golden", 1};
+constexpr Contract kPlacement = {"holdfast.placement.v1",
+                                 "proto/holdfast/placement/v1/placement_descriptor_set.pb",
+                                 "proto/testdata/placement_contract.golden", 1};
 
 // The files of the package, by its descriptor set.
 std::vector<const FileDescriptor*> LoadContract(const Contract& contract, DescriptorPool* pool) {
@@ -77,8 +80,8 @@ const FileDescriptor* Build(DescriptorPool* pool, const FileDescriptorProto& pro
 
 class ContractOf : public testing::TestWithParam<Contract> {};
 INSTANTIATE_TEST_SUITE_P(Packages, ContractOf,
-                         testing::Values(kPublic, kPeer, kBackup, kAuth, kManage, kSchedule,
-                                         kPush));
+                         testing::Values(kPublic, kPeer, kBackup, kAuth, kManage, kSchedule, kPush,
+                                         kPlacement));
 
 TEST_P(ContractOf, EveryFileKeepsTheRules) {
   DescriptorPool pool;

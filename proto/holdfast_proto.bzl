@@ -10,6 +10,7 @@ API_SOURCES = [
     "//proto/holdfast/auth/v1:sources",
     "//proto/holdfast/backup/v1:sources",
     "//proto/holdfast/manage/v1:sources",
+    "//proto/holdfast/placement/v1:sources",
     "//proto/holdfast/push/v1:sources",
     "//proto/holdfast/schedule/v1:sources",
     "//proto/holdfast/v1:sources",

@@ -7,6 +7,7 @@ _LIBRARIES = [
     "//cli",
     "//cli/auth",
     "//cli/backup",
+    "//cli/placement",
     "//cli/push",
     "//cli/schedule",
     "//cli/security",

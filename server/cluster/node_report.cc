@@ -49,6 +49,7 @@ void NodeReporter::Collect(Done done) {
   report.set_disk_id(options_.disk.value());
   v1::NodeStatus* const status = report.mutable_status();
   status->set_version(options_.version);
+  status->set_zone(options_.zone);
   status->set_time_zone_release(options_.time_zone_release);
   status->set_feature_level_max(kNewestLevel.value());
   *status->mutable_uptime() =

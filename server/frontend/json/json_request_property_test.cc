@@ -23,6 +23,7 @@
 #include "proto/google/rpc/status.pb.h"
 #include "proto/holdfast/auth/v1/auth.pb.h"
 #include "proto/holdfast/manage/v1/manage.pb.h"
+#include "proto/holdfast/placement/v1/placement.pb.h"
 #include "proto/holdfast/push/v1/push.pb.h"
 #include "proto/holdfast/schedule/v1/schedule.pb.h"
 #include "proto/holdfast/v1/admin.pb.h"
@@ -151,7 +152,8 @@ std::vector<const pb::MethodDescriptor*> MethodsOfJsonApi() {
   for (const pb::Descriptor* const member :
        {v1::ReserveRequest::descriptor(), v1::GetClusterRequest::descriptor(),
         auth::v1::Token::descriptor(), manage::v1::Task::descriptor(),
-        schedule::v1::Timing::descriptor(), push::v1::Subscriber::descriptor()}) {
+        schedule::v1::Timing::descriptor(), push::v1::Subscriber::descriptor(),
+        placement::v1::ShardMove::descriptor()}) {
     const pb::FileDescriptor& file = *member->file();
     EXPECT_GT(file.service_count(), 0) << file.name();
     for (int s = 0; s < file.service_count(); ++s) {

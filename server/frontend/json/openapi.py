@@ -22,7 +22,7 @@ Place = tuple[str | int, ...]
 OUTPUT = pathlib.Path("docs/openapi.json")
 PACKAGE = "holdfast.v1"
 PACKAGES = (PACKAGE, "holdfast.auth.v1", "holdfast.manage.v1", "holdfast.schedule.v1",
-            "holdfast.push.v1")
+            "holdfast.push.v1", "holdfast.placement.v1")
 FILES = [file for package in PACKAGES
          for file in sorted(glob.glob(f"proto/{package.replace('.', '/')}/*.proto"))]
 

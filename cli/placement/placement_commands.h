@@ -1,0 +1,15 @@
+// `holdfast cluster placement`, `set`, `drain`, `place` and `can-stop`.
+
+#ifndef HOLDFAST_CLI_PLACEMENT_PLACEMENT_COMMANDS_H_
+#define HOLDFAST_CLI_PLACEMENT_PLACEMENT_COMMANDS_H_
+
+#include "cli/context.h"
+
+namespace holdfast {
+
+// REQUIRES: `app` has the command `cluster`.
+void AddPlacementCommands(CLI::App* app, CliContext* context);
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_CLI_PLACEMENT_PLACEMENT_COMMANDS_H_

@@ -1,0 +1,23 @@
+// The placement as the API shows it: proto/holdfast/placement/v1/placement.proto.
+//
+// Pure. Thread-safety: functions without state. REQUIRES: the facts have the nodes' replicas.
+
+#ifndef HOLDFAST_SERVER_SERVICES_PLACEMENT_PLACEMENT_VIEW_H_
+#define HOLDFAST_SERVER_SERVICES_PLACEMENT_PLACEMENT_VIEW_H_
+
+#include "proto/holdfast/placement/v1/placement.pb.h"
+#include "server/cluster/placement/placement_change.h"
+#include "server/cluster/placement/planner.h"
+
+namespace holdfast {
+
+void FillPlacementView(const PlacementCase& now, placement::v1::PlacementView* view);
+
+// Fills all but `dry_run`. `now` has the table after `change`. It plans every move that follows,
+// which can take seconds in a large cluster.
+void FillPlacementOutcome(const PlacementCase& now, const PlacementChange& change,
+                          placement::v1::PlacementOutcome* outcome);
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_SERVER_SERVICES_PLACEMENT_PLACEMENT_VIEW_H_
