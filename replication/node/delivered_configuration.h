@@ -18,7 +18,12 @@ class DeliveredConfiguration {
   explicit DeliveredConfiguration(ReplicaId self) : self_(self) {}
 
   // Takes the configuration of a stored or installed state.
-  void Set(raft::Configuration configuration) { configuration_ = std::move(configuration); }
+  void Set(raft::Configuration configuration, LogIndex as_of) {
+    configuration_ = std::move(configuration);
+    changed_at_ = as_of;
+  }
+  // The replica is dropped.
+  void Clear();
   // Makes this replica the only voter, and ignores changes in entries through `through`.
   void ForceAlone(LogIndex through);
   // Applies the change in `entry`, a committed kConfiguration entry, and replaces the entry's data
@@ -31,10 +36,15 @@ class DeliveredConfiguration {
   // Whether this replica is the only voter and there are no learners. Then it needs no ticks, no
   // elections, and no entries for followers.
   bool IsAlone() const;
+  // Whether this replica is a voter or a learner.
+  bool HasSelf() const;
+  // A delivered entry that is no earlier than the last change.
+  LogIndex changed_at() const { return changed_at_; }
 
  private:
   const ReplicaId self_;
   raft::Configuration configuration_;
+  LogIndex changed_at_;
   LogIndex ignored_through_;
 };
 

@@ -63,7 +63,8 @@ Group::Group(const Options& options, Executor* executor, ClusterClock* clock, co
       retention_({.shard = options.shard,
                   .tail_bytes_max = options.tail_bytes_max,
                   .keep_bytes = options.keep_bytes,
-                  .catch_up_bytes = options.catch_up_bytes},
+                  .catch_up_bytes = options.catch_up_bytes,
+                  .raised_catch_up_bytes = options.raised_catch_up_bytes},
                  {.store = store,
                   .io = io,
                   .log = &log_,
@@ -105,6 +106,7 @@ absl::StatusOr<LogPosition> Group::Propose(std::shared_ptr<const std::string> da
 
 void Group::ReadBarrier(ReadBarriers::Done done) {
   CHECK(executor_->IsCurrent());
+  if (!is_listening()) return std::move(done)(Vacancy());
   if (phase_ != Phase::kRunning) return std::move(done)(leadership_.refusal());
   reads_.Add(std::move(done));
   reads_.Ask(core_.get());
@@ -136,6 +138,18 @@ void Group::Flushed(LogIndex index) {
 std::optional<raft::Status> Group::GetStatus() const {
   if (core_ == nullptr) return std::nullopt;
   return core_->GetStatus();
+}
+
+LogPosition Group::applied() const {
+  if (applied_ == delivered_.index) return delivered_;
+  LogPosition position = {Term(), applied_};
+  CHECK(log_.TermAt(applied_, &position.term) == raft::LogRead::kOk);
+  return position;
+}
+
+bool Group::is_changing() const {
+  return installing_ || changed_at() > applied_ ||
+         (core_ != nullptr && core_->has_pending_change());
 }
 
 void Group::CheckInvariants() const {
@@ -191,9 +205,10 @@ void Group::OnWritten(const absl::Status& status) {
   CHECK(executor_->IsCurrent());
   if (!status.ok() && !MutantIs(Mutant::kMemoryAheadOfFailedAppend)) return OnWriteFailed(status);
   do {
-    Finish(writes_.Pop(), &log_, &peers_, core_.get());
+    PendingWrites::Write write = writes_.Pop();
+    if (core_ != nullptr) Finish(std::move(write), &log_, &peers_, core_.get());
   } while (writes_.IsNextDone());
-  Process();
+  core_ != nullptr ? Process() : Restart();
 }
 
 void Group::Deliver(std::vector<Entry> committed) {
@@ -224,7 +239,7 @@ void Group::Install(raft::Ready ready) {
                       if (!status.ok()) return Fail(status);
                       delivered_ = {ready.snapshot->term, ready.snapshot->index};
                       applied_ = ready.snapshot->index;
-                      configuration_.Set(ready.snapshot->configuration);
+                      configuration_.Set(ready.snapshot->configuration, applied_);
                       state_installed_ = true;
                       // After a failed write, the next start resets the log.
                       if (phase_ != Phase::kRunning) return Restart();
@@ -252,7 +267,7 @@ void Group::FollowCore() {
 
   if (std::exchange(leader_, core_->leader()) != core_->leader()) {
     reads_.AskAgain(core_.get());
-    const bool lacks_leader = leader_ == ReplicaId() && !configuration_.IsAlone();
+    const bool lacks_leader = leader_ == ReplicaId() && !configuration_.IsAlone() && is_listening();
     if (lacks_leader) ScheduleElection(EarlyElections::Cause::kNoLeaderYet);
   }
 
@@ -283,14 +298,20 @@ void Group::FetchForCore() {
 }
 
 void Group::ReportView() {
-  GroupView view = {
-      .term = reported_view_.term, .leader = {}, .leading = leading(), .has_others = false};
+  GroupView view = {.term = reported_view_.term,
+                    .leader = {},
+                    .leading = leading(),
+                    .has_others = drop_ != DropStep::kNone,
+                    .vacant = is_vacant()};
+  view.is_member = !view.vacant &&
+                   (changed_at() <= applied_ ? configuration_.HasSelf() : reported_view_.is_member);
   if (core_ != nullptr) {
     view.term = core_->term();
     view.leader = core_->leader();
     // A replica without a configuration waits for others that have one.
-    view.has_others =
-        configuration_.empty() ? options_.initial_voters.empty() : !configuration_.IsAlone();
+    view.has_others = configuration_.empty()
+                          ? options_.initial_voters.empty() || tombstone_.has_value() || view.vacant
+                          : !configuration_.IsAlone();
   }
   if (view == reported_view_) return;
   reported_view_ = view;
@@ -300,7 +321,7 @@ void Group::ReportView() {
 // --- Timers.
 
 void Group::KeepTicking() {
-  if (ticking_) return;
+  if (ticking_ || !is_listening()) return;
   // A replica without a configuration ticks too, once it has heard of a leader: the time since then
   // decides whether it votes for another one.
   const bool knows_others = !configuration_.empty() || core_->leader() != ReplicaId();
@@ -312,7 +333,7 @@ void Group::KeepTicking() {
 
 void Group::Tick() {
   ticking_ = false;
-  if (phase_ != Phase::kRunning) return;
+  if (phase_ != Phase::kRunning || !is_listening()) return;
   if (IsAtRest(configuration_, *core_)) return reads_.Expire(core_.get());
   ticking_ = true;
   const int64_t now = executor_->MonotonicMicros();

@@ -30,6 +30,9 @@
 // A failed write: leadership is given up, nothing of the write is acknowledged, and after a full
 // disk (RESOURCE_EXHAUSTED) the replica starts again, after a pause, from what is on the disk.
 //
+// A drop halts the replica in the same way. It then takes the steps of group_drop.cc, also after a
+// crash, and starts again as a vacant replica.
+//
 // Bounds: entries in memory: those in flight, Options::tail_bytes_max of later ones, and a few
 // chunks read back. Thread-safety: loop-bound to the executor. Ownership: what it is given outlives
 // it; the executor must have run, or dropped, all its tasks before it is destroyed.
@@ -37,6 +40,7 @@
 #ifndef HOLDFAST_REPLICATION_NODE_GROUP_H_
 #define HOLDFAST_REPLICATION_NODE_GROUP_H_
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -60,6 +64,7 @@
 #include "replication/node/read_barriers.h"
 #include "replication/node/replica_log.h"
 #include "replication/node/state_machine.h"
+#include "replication/node/tombstone.h"
 #include "replication/raft/core.h"
 #include "replication/raft/types.h"
 #include "replication/replicated_log.h"
@@ -72,6 +77,9 @@ ReplicaId ReplicaOf(NodeId node, DiskId disk);
 
 class Group final : public ReplicatedLog {
  public:
+  // The bits of a term from this one on count the group's forced recoveries.
+  static constexpr int kGenerationShift = 40;
+
   struct Options {
     ShardId shard;
     ReplicaId self;
@@ -95,9 +103,11 @@ class Group final : public ReplicatedLog {
     uint64_t message_bytes_max = 1 << 20;
     uint32_t inflight_messages_max = 64;
     uint64_t inflight_bytes_max = 16 << 20;
-    uint64_t tail_bytes_max = 4 << 20;        // newest entries in memory, for followers
-    uint64_t keep_bytes = 64 << 20;           // of the node's log, kept for followers
-    uint64_t catch_up_bytes = 1 << 30;        // the same, for a follower that got a snapshot
+    uint64_t tail_bytes_max = 4 << 20;  // newest entries in memory, for followers
+    uint64_t keep_bytes = 64 << 20;     // of the node's log, kept for followers
+    uint64_t catch_up_bytes = 1 << 30;  // the same, for a follower that got a snapshot
+    // If not nullptr, it replaces catch_up_bytes while it is more. Any thread may change it.
+    const std::atomic<uint64_t>* raised_catch_up_bytes = nullptr;
     int64_t pin_micros = 60'000'000;          // how long a state stays pinned for further followers
     int64_t transfer_micros = 200'000;        // who is handed leadership leads by then, or does not
     int64_t retry_micros = 100'000;           // the pause after a full disk
@@ -138,21 +148,35 @@ class Group final : public ReplicatedLog {
   void TransferLeadership(ReplicaId to);
 
   // --- From the placement. A replica is *vacant* while it has neither state nor entries.
-  // Whether a vacant replica listens to other replicas. At first it does. May precede Start.
+  // Whether a vacant replica listens to other replicas. At first it does. One that does not listen
+  // sets no timers, knows no leader and refuses read barriers at once. May precede Start.
   void SetWelcome(bool is_welcome);
   // Gives up leadership, stores a tombstone, and empties the state and the log. It ignores all
   // messages from this call until it is vacant. Does nothing if it is vacant, or about to be.
+  // May precede Start.
   void Drop();
-  // Also true while it is being dropped.
+  // Also true while it is being dropped. Otherwise false before Start.
   bool is_vacant() const;
+  // False while it is being dropped, and while it is vacant and not welcome.
+  bool is_listening() const { return drop_ == DropStep::kNone && (is_welcome_ || !is_vacant()); }
 
   // --- What is.
-  // nullopt before Start, and after a full disk until the replica has started again.
+  // nullopt before Start, and after a full disk or a drop until the replica has started again.
   std::optional<raft::Status> GetStatus() const;
   // Whether this replica leads and may propose.
   bool leading() const { return leadership_.leading(); }
   // The last entry that is in this replica's durable log.
   LogIndex last_index() const { return log_.Last(); }
+  // The last entry that the state machine has applied.
+  LogPosition applied() const;
+  // Whether GetStatus()'s configuration is not applied yet. On a leader, also whether a later one
+  // is logged.
+  bool is_changing() const;
+  // An entry no earlier than the last change of the configuration. Applied unless is_changing().
+  LogIndex changed_at() const { return configuration_.changed_at(); }
+  // Whether this replica leads, and had to cut entries that a follower needed after its snapshot
+  // (Options::catch_up_bytes). It ends when the follower has caught up or is removed.
+  bool is_stalled() const { return core_ != nullptr && peers_.HasStalled(core_->GetStatus()); }
   // CHECKs what must hold at any time. For tests.
   void CheckInvariants() const;
 
@@ -164,10 +188,12 @@ class Group final : public ReplicatedLog {
   enum class Phase : uint8_t {
     kStarting,    // the log gets what it lacks before the core can start
     kRunning,     // there is a core
-    kHalted,      // after a full disk: earlier writes or an installation must end first
+    kHalted,      // after a full disk or Drop: earlier writes or an installation must end first
     kRestarting,  // a restart is scheduled or in progress
     kFailed,      // the group does nothing any more
   };
+  // What a drop does next.
+  enum class DropStep : uint8_t { kNone, kEmptyLog, kEmptyState, kFinish };
   // A snapshot between the end of its reception and its installation.
   struct Received {
     raft::SnapshotDescriptor snapshot;
@@ -179,9 +205,20 @@ class Group final : public ReplicatedLog {
   void StartCore();
   // Starts the core again after a pause. Does nothing unless the group has halted.
   void Restart();
+  // Calls StartCore again: at once after a step that succeeded, after a pause if the disk was full.
+  void OnStartStep(const absl::Status& status);
   // Gives up leadership and the core, and restarts if the disk was full.
   void OnWriteFailed(const absl::Status& status);
   void Fail(const absl::Status& status);
+
+  // --- Dropping (group_drop.cc).
+  void HaltForDrop();
+  // Takes the step drop_. REQUIRES: no core, write or installation.
+  void ContinueDrop();
+  // Whether the replica has no entries and no state, and is not about to found its group.
+  bool HasNothing() const;
+  // Why a replica that does not listen refuses a call.
+  static absl::Status Vacancy();
 
   // --- The duties.
   // Handles every Ready there is. Each call that may have changed something ends with it.
@@ -213,6 +250,11 @@ class Group final : public ReplicatedLog {
   std::unique_ptr<raft::Core> core_;  // nullptr unless kRunning or kFailed
   bool processing_ = false;           // Process() is on the stack
   bool ticking_ = false;              // a tick is scheduled
+
+  bool started_ = false;
+  bool is_welcome_ = true;
+  DropStep drop_ = DropStep::kNone;
+  std::optional<Tombstone> tombstone_;  // as stored, from Start on
 
   ReplicaLog log_;
   PendingWrites writes_;

@@ -120,6 +120,14 @@ void GroupClock::CorrectNode() {
   wrong_since_.reset();
 }
 
+void GroupClock::Forget() {
+  CHECK(!leading_);
+  known_ = exact_ = false;
+  term_ = Term();
+  noted_->store(ClusterClock::kNoLogTime, std::memory_order_relaxed);
+  node_->Confirm(shard_);
+}
+
 int64_t GroupClock::At(int64_t boot) const {
   const int64_t passed = std::max<int64_t>(boot - boot_, 0);
   if (MutantIs(Mutant::kLogTimeFrozen) && leading_) return time_;

@@ -64,6 +64,9 @@ class GroupClock final : public LogClock {
   // it is wrong. To be called now and then.
   void CorrectNode();
 
+  // The replica is vacant, so no leader would correct its estimate. REQUIRES: it does not lead.
+  void Forget();
+
   // --- LogClock.
   LogTime Now() override;
   void Begin(const LogTimeStart& start) override;

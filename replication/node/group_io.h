@@ -32,6 +32,8 @@ struct GroupView {
   ReplicaId leader;         // 0: unknown
   bool leading = false;     // it is this replica, and it may propose
   bool has_others = false;  // the replica is not the only one: it may have to wait for a leader
+  bool vacant = false;      // Group::is_vacant
+  bool is_member = false;   // the replica is a voter or learner of its applied configuration
   bool operator==(const GroupView&) const = default;
 };
 

@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
 #include "replication/node/group.h"
+#include "replication/raft/config_changer.h"
 
 namespace holdfast {
 namespace {
@@ -61,17 +62,29 @@ bool IsSound(const Message& said) {
   return said.from != ReplicaId() && AreInOrder(said);
 }
 
+// Replicas from before a forced recovery must not learn the new term from an answer. If they are a
+// majority of their configuration, they could elect a leader above the recovered one.
+bool IsOfEarlierGeneration(const Message& said, Term own, const raft::Configuration& members) {
+  const uint64_t generation = own.value() >> Group::kGenerationShift;
+  if (generation == 0) return false;
+  if (said.term == Term()) return !raft::IsMember(members, said.from);
+  return said.term.value() >> Group::kGenerationShift < generation;
+}
+
 }  // namespace
 
 void Group::Step(PeerMessage message) {
   CHECK(executor_->IsCurrent());
   const Message& said = message.message;
   if (phase_ != Phase::kRunning || said.to != options_.self || said.from == options_.self) return;
-  if (!IsPeerMessage(said.type) || !IsSound(said)) return;
+  if (!is_listening() || !IsPeerMessage(said.type) || !IsSound(said)) return;
+  if (IsOfEarlierGeneration(said, delivered_.term, configuration_.get())) return;
   peers_.Hear(said);
-  // A leader tells a replica no more than what that replica has acknowledged.
+  // A leader tells a replica no more than what that replica has acknowledged, perhaps before a
+  // drop.
   if (said.type == MessageType::kHeartbeat && said.term >= core_->term() &&
-      said.commit > core_->last_index()) {
+      said.commit > core_->last_index() &&
+      said.commit > tombstone_.value_or(Tombstone()).last.index) {
     return Fail(absl::DataLossError(absl::StrCat(
         "shard ", options_.shard.value(), ": this node acknowledged log entry ",
         said.commit.value(), ", but its disk has no entry after ", core_->last_index().value(),
@@ -98,7 +111,7 @@ void Group::StepSnapshot(PeerMessage message, std::shared_ptr<StagedState> stage
   if (phase_ != Phase::kRunning || said.to != options_.self || said.from == options_.self) return;
   if (said.type != MessageType::kSnapshot || said.snapshot == nullptr || !IsSound(said)) return;
   if (said.snapshot->term > said.term || said.snapshot->index.value() >= kPositionEnd) return;
-  if (received_.has_value() || installing_) return;
+  if (received_.has_value() || installing_ || !is_listening()) return;
   received_ = Received{*said.snapshot, std::move(staged)};
   core_->Step(std::move(message.message));
   Process();

@@ -85,7 +85,8 @@ absl::Status CheckLog(const LogStore& store, ShardId id, const AppliedState& app
 // to an installed snapshot. nullopt: nothing.
 std::optional<LogWrite> MissingWrite(const LogStore& store, const Group::Options& options,
                                      LogPosition delivered, bool state_installed) {
-  const bool is_new = IsNew(store.Describe(options.shard)) && delivered.index == LogIndex();
+  const bool is_new = IsNew(store.Describe(options.shard)) && delivered.index == LogIndex() &&
+                      !ReadTombstone(store, options.shard).has_value();
   if (is_new && !options.initial_voters.empty()) return FirstWrite(options.initial_voters);
   if (!state_installed) return std::nullopt;
   const absl::StatusOr<Term> term = store.TermAt(options.shard, delivered.index);
@@ -112,6 +113,9 @@ raft::Core::Options CoreOptions(const LogStore& store, const Group::Options& opt
   result.hard_state = state;
   result.applied = applied;
   result.configuration = configuration;
+  if (const std::optional<Tombstone> tombstone = ReadTombstone(store, options.shard)) {
+    if (!options.forced_alone) result.tombstone = tombstone->last;
+  }
   result.message_bytes_max = options.message_bytes_max;
   result.inflight_messages_max = options.inflight_messages_max;
   result.inflight_bytes_max = options.inflight_bytes_max;
@@ -132,28 +136,35 @@ absl::Status Group::Start(const AppliedState& applied) {
                        ": the state does not name the shard's replicas, because an unreleased "
                        "version wrote it; start with an empty data directory"));
     }
-    configuration_.Set(*std::move(configuration));
+    configuration_.Set(*std::move(configuration), applied.position.index);
   }
-  RETURN_IF_ERROR(CheckLog(*store_, options_.shard, applied));
+  tombstone_ = ReadTombstone(*store_, options_.shard);
+  // A state beyond the tombstone was put here by a forced recovery since.
+  const bool was_dropping =
+      tombstone_.has_value() && tombstone_->is_dropping && applied.position <= tombstone_->last;
+  if (!was_dropping) RETURN_IF_ERROR(CheckLog(*store_, options_.shard, applied));
   if (options_.forced_alone) configuration_.ForceAlone(store_->Describe(options_.shard).last);
   delivered_ = applied.position;
   applied_ = applied.position.index;
   state_installed_ = applied.installing;
+  started_ = true;
+  if (HasNothing()) {
+    drop_ = DropStep::kNone;
+    if (tombstone_.has_value()) clock_.Forget();
+  }
+  if (was_dropping) drop_ = DropStep::kEmptyLog;
   StartCore();
+  if (drop_ != DropStep::kNone) ReportView();
   return absl::OkStatus();
 }
 
 void Group::StartCore() {
   if (phase_ == Phase::kFailed) return;
+  if (drop_ != DropStep::kNone) return ContinueDrop();
   std::optional<LogWrite> missing = MissingWrite(*store_, options_, delivered_, state_installed_);
   if (missing.has_value()) {
-    return io_->Write(*std::move(missing), [this](const absl::Status& status) {
-      CHECK(executor_->IsCurrent());
-      if (status.ok()) return StartCore();
-      if (!absl::IsResourceExhausted(status)) return Fail(status);
-      phase_ = Phase::kHalted;
-      Restart();
-    });
+    return io_->Write(*std::move(missing),
+                      [this](const absl::Status& status) { OnStartStep(status); });
   }
   log_.Load(*store_, options_.shard);
   core_from_ = delivered_.index;
@@ -163,6 +174,14 @@ void Group::StartCore() {
   clock_.SetLeading(core_->role() == raft::Role::kLeader);
   leadership_.Stop(absl::UnavailableError("this replica does not lead the shard"));
   Process();
+}
+
+void Group::OnStartStep(const absl::Status& status) {
+  CHECK(executor_->IsCurrent());
+  if (status.ok() || phase_ == Phase::kFailed) return StartCore();
+  if (!absl::IsResourceExhausted(status)) return Fail(status);
+  phase_ = Phase::kHalted;
+  Restart();
 }
 
 // --- A failed write.

@@ -14,7 +14,11 @@ LogIndex LogRetention::LastNeedless(LogIndex flushed, const raft::Core& core) co
   if (parts_.configuration->IsAlone()) return flushed;
   const LogIndex cut =
       std::min(flushed, parts_.store->LastBehind(options_.shard, options_.keep_bytes));
-  const LogIndex least = parts_.store->LastBehind(options_.shard, options_.catch_up_bytes);
+  uint64_t catch_up_bytes = options_.catch_up_bytes;
+  if (const std::atomic<uint64_t>* raised = options_.raised_catch_up_bytes) {
+    catch_up_bytes = std::max(catch_up_bytes, raised->load(std::memory_order_relaxed));
+  }
+  const LogIndex least = parts_.store->LastBehind(options_.shard, catch_up_bytes);
   return parts_.peers->LimitCut(cut, least, core.GetStatus());
 }
 

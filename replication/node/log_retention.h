@@ -8,6 +8,7 @@
 #ifndef HOLDFAST_REPLICATION_NODE_LOG_RETENTION_H_
 #define HOLDFAST_REPLICATION_NODE_LOG_RETENTION_H_
 
+#include <atomic>
 #include <cstdint>
 
 #include "base/types.h"
@@ -28,6 +29,7 @@ class LogRetention {
     uint64_t tail_bytes_max = 0;
     uint64_t keep_bytes = 0;
     uint64_t catch_up_bytes = 0;
+    const std::atomic<uint64_t>* raised_catch_up_bytes = nullptr;
   };
   struct Parts {
     const LogStore* store = nullptr;

@@ -5,6 +5,7 @@
 namespace holdfast {
 
 void LogWrite::AddTo(ShardId shard, LogBatch* batch) const {
+  if (tombstone.has_value()) AddTombstone(shard, *tombstone, batch);
   if (reset.has_value()) batch->Reset(shard, reset->index, reset->term);
   for (const raft::Entry& entry : entries) {
     const std::string_view data =

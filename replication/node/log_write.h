@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/types.h"
+#include "replication/node/tombstone.h"
 #include "replication/raft/types.h"
 #include "storage/log_store.h"
 
@@ -15,6 +16,7 @@ namespace holdfast {
 
 // Records for a log, in the order of its members. Thread-safety: a value.
 struct LogWrite {
+  std::optional<Tombstone> tombstone = std::nullopt;
   // All entries are dropped; the log goes on after the snapshot that ends here.
   std::optional<raft::EntryId> reset = std::nullopt;
   std::vector<raft::Entry> entries = {};
@@ -26,12 +28,12 @@ struct LogWrite {
   // No later write is stored before it, not even one of another shard.
   bool is_barrier = false;
 
-  bool empty() const {
-    return !reset.has_value() && entries.empty() && !hard_state.has_value() && !compact.has_value();
+  bool adds_nothing() const {
+    return !tombstone.has_value() && !reset.has_value() && entries.empty() &&
+           !hard_state.has_value();
   }
-  bool only_frees_space() const {
-    return compact.has_value() && !reset.has_value() && entries.empty() && !hard_state.has_value();
-  }
+  bool empty() const { return !compact.has_value() && adds_nothing(); }
+  bool only_frees_space() const { return compact.has_value() && adds_nothing(); }
   uint64_t size_bytes() const {
     uint64_t size = 0;
     for (const raft::Entry& entry : entries) size += entry.size_bytes();

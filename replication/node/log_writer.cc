@@ -56,7 +56,7 @@ void LogWriter::EndHere() {
 
 void LogWriter::Write(ShardId shard, LogWrite write, Done done) {
   Item item = {Item::Kind::kWrite, shard, std::move(write), std::move(done)};
-  item.lags = options_.sync_interval > absl::ZeroDuration() &&
+  item.lags = options_.sync_interval > absl::ZeroDuration() && !item.write.tombstone.has_value() &&
               (options_.may_lag == nullptr || options_.may_lag(item.write));
   if (!item.lags && !item.write.only_frees_space()) item.sync = item.write.sync;
   Push(std::move(item));

@@ -63,12 +63,12 @@ void PeerSender::SendSnapshot(raft::Message message, raft::Core* core) {
 void PeerSender::PinState(absl::AnyInvocable<void(const absl::Status&) &&> done) {
   CHECK(NeedsState());
   pinning_ = true;
-  parts_.machine->Pin([this, done = std::move(done)](
+  parts_.machine->Pin([this, clears = clears_, done = std::move(done)](
                           absl::StatusOr<std::shared_ptr<const PinnedState>> state) mutable {
     CHECK(parts_.executor->IsCurrent());
     pinning_ = false;
     parts_.log->OfferSnapshot(std::nullopt);
-    if (state.ok()) std::move(done)(Offer(*std::move(state)));
+    if (state.ok() && clears == clears_) std::move(done)(Offer(*std::move(state)));
   });
 }
 
@@ -95,18 +95,38 @@ void PeerSender::ExpireState(int64_t now) {
 
 LogIndex PeerSender::LimitCut(LogIndex cut, LogIndex least, const raft::Status& status) {
   const std::vector<ReplicaId> before = std::exchange(catching_up_, {});
+  const std::map<ReplicaId, LogIndex> stalled = std::exchange(stalled_, {});
   LogIndex limit = cut;
   for (const auto& [peer, progress] : status.progress) {
+    if (const auto it = stalled.find(peer); it != stalled.end() && progress.match < it->second) {
+      stalled_.insert(*it);
+    }
     const bool receives = progress.state == raft::ProgressState::kSnapshot;
     if (!receives && std::find(before.begin(), before.end(), peer) == before.end()) continue;
     LogIndex has = receives ? progress.pending_snapshot : progress.match;
     // A snapshot has been delivered, but perhaps not acknowledged yet.
     if (progress.state == raft::ProgressState::kProbe) has = Previous(progress.next);
+    if (has < std::min(least, cut)) stalled_[peer] = status.hard_state.commit;
     if (has < least || Next(has) < parts_.log->First() || (!receives && has >= cut)) continue;
     catching_up_.push_back(peer);
     limit = std::min(limit, has);
   }
   return limit;
+}
+
+bool PeerSender::HasStalled(const raft::Status& status) const {
+  return std::ranges::any_of(status.progress, [this](const auto& follower) {
+    const auto it = stalled_.find(follower.first);
+    return it != stalled_.end() && follower.second.match < it->second;
+  });
+}
+
+void PeerSender::Clear() {
+  ReleaseState();
+  ++clears_;
+  catching_up_.clear();
+  stalled_.clear();
+  eager_.clear();
 }
 
 void PeerSender::ReleaseState() {

@@ -13,6 +13,7 @@
 #define HOLDFAST_REPLICATION_NODE_PEER_SENDER_H_
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -65,6 +66,12 @@ class PeerSender {
   // snapshot that it is receiving. Otherwise, under load, it would need one snapshot after another.
   // A follower counts until it has passed `cut`, or needs entries at or before `least`.
   LogIndex LimitCut(LogIndex cut, LogIndex least, const raft::Status& status);
+  // Whether LimitCut gave up on a follower, which has not reached the commit index of then since.
+  bool HasStalled(const raft::Status& status) const;
+
+  // The replica is dropped: releases the state, also one that is being pinned, and forgets the
+  // followers.
+  void Clear();
 
  private:
   void MarkUrgency(raft::Message* message) const;
@@ -80,7 +87,9 @@ class PeerSender {
   int64_t expires_micros_ = 0;
   bool pinning_ = false;
   uint64_t pins_made_ = 0;
-  std::vector<ReplicaId> catching_up_;  // as of the last LimitCut
+  std::vector<ReplicaId> catching_up_;     // as of the last LimitCut
+  std::map<ReplicaId, LogIndex> stalled_;  // members, and the entry with which they have recovered
+  uint64_t clears_ = 0;
   bool wants_commits_ = false;
   std::vector<ReplicaId> eager_;  // the followers that want commits at once
 };

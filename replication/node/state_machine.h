@@ -95,6 +95,10 @@ class StateMachine {
   // applied any more; the next delivered one follows the snapshot. The mark `installing` is gone
   // with the first flush after it, which may not begin before `done` has returned.
   // An error is final: the replica ends.
+  //
+  // An empty `snapshot`, with `staged` nullptr, stands for the state before the first entry: the
+  // replica is dropped. All that waits for entries is answered, and the state's space is given
+  // back. After RESOURCE_EXHAUSTED (a full disk), this call is repeated.
   virtual void Install(const raft::SnapshotDescriptor& snapshot,
                        std::shared_ptr<StagedState> staged,
                        absl::AnyInvocable<void(const absl::Status&) &&> done) = 0;

@@ -87,6 +87,11 @@ const Configuration& Core::configuration() const {
   return impl_->consensus.replica().tracker.configuration();
 }
 bool Core::committed_in_term() const { return impl_->consensus.replica().CommittedInTerm(); }
+bool Core::has_pending_change() const {
+  const auto& leadership = impl_->consensus.leadership();
+  return leadership.has_value() &&
+         leadership->pending_config() > impl_->consensus.replica().log.applied();
+}
 
 void Core::SetRandomizedElectionTicks(uint32_t ticks) {
   impl_->consensus.replica().timer.SetWait(ticks);

@@ -46,6 +46,9 @@
 //     then they need its vote. (So a leader is best removed after it has handed over.) One change
 //     does not replace all voters: those who are new have no configuration until a leader tells
 //     them what is committed, and cannot begin an election if it ends before.
+// 12. A removed replica may drop its log and return under the same id, if it keeps its term and
+//     vote, and gives the last entry that it had as Options::tombstone. While its log is behind
+//     that entry, it does not campaign. It never votes for a candidate that is behind it.
 //
 // With Options::write_mode kTogether the caller instead handles each Ready wholly (write, send,
 // apply) before the next one, and calls Advance() in place of Step-to-itself, OnWritten, OnApplied.
@@ -138,6 +141,8 @@ class Core {
     HardState hard_state;
     LogIndex applied;
     Configuration configuration;
+    // The last entry of a log that this replica has dropped (duty 12). 0: there was none.
+    EntryId tombstone;
 
     WriteMode write_mode = WriteMode::kApart;
     bool pre_vote = true;
@@ -227,6 +232,8 @@ class Core {
   const Configuration& configuration() const;
   // Whether an entry of the own term is committed: reads are answered from then on.
   bool committed_in_term() const;
+  // Whether this replica leads, and its log may hold a configuration change that is not applied.
+  bool has_pending_change() const;
   // CHECKs what must hold at any time (LogCabin's RaftConsensusInvariants and ours). For tests.
   void CheckInvariants() const;
 

@@ -17,10 +17,18 @@ void AddCommit(const RaftLog& log, Message* refusal) {
   if (log.TermAt(refusal->commit, &refusal->log_term) != LogRead::kOk) refusal->commit = {};
 }
 
+// Others may count on every entry that this replica had before it dropped its log. Without them, it
+// could help a long-removed replica to a majority of an old configuration.
+bool IsBehindTombstone(EntryId last, const ReplicaState& replica) {
+  return last < replica.options.tombstone && !MutantIs(Mutant::kTombstoneForgotten);
+}
+
 }  // namespace
 
 bool IsPromotable(const ReplicaState& replica) {
-  return replica.IsVoter() && replica.log.unstable().snapshot() == nullptr;
+  if (!replica.IsVoter() || replica.log.unstable().snapshot() != nullptr) return false;
+  return replica.options.tombstone == EntryId() ||
+         !IsBehindTombstone(replica.log.LastId(), replica);
 }
 
 // Without such a change, the log has at most one change that does not count yet. The majorities of
@@ -87,7 +95,8 @@ void AnswerVoteRequest(const Message& request, ReplicaState* replica) {
   if (MutantIs(Mutant::kSecondVoteForTransferee)) may_vote |= request.transfer;
   const EntryId last = replica->log.LastId();
   const EntryId candidate_last{.term = request.log_term, .index = request.index};
-  const bool granted = may_vote && candidate_last >= last;
+  const bool granted =
+      may_vote && candidate_last >= last && !IsBehindTombstone(candidate_last, *replica);
   replica->Trace(LogLevel::kInfo, replica->id(), " [logterm: ", last.term, ", index: ", last.index,
                  ", vote: ", replica->vote, granted ? "] cast a vote for " : "] refused a vote to ",
                  request.from, " [logterm: ", request.log_term, ", index: ", request.index,

@@ -44,7 +44,10 @@ bool HandleAppend(Message message, ReplicaState* replica) {
 }
 
 void HandleHeartbeat(const Message& message, ReplicaState* replica) {
-  replica->log.CommitTo(message.commit);
+  // The leader may count on an acknowledgement from before this replica dropped its log.
+  const bool was_dropped =
+      message.commit > replica->log.last() && message.commit <= replica->options.tombstone.index;
+  if (!was_dropped) replica->log.CommitTo(message.commit);
   Message response = replica->MessageTo(message.from, MessageType::kHeartbeatResponse);
   response.context = message.context;
   replica->Send(std::move(response));

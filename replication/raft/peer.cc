@@ -94,6 +94,11 @@ bool Peer::OnRefused(LogIndex refused, LogIndex hint) {
   return true;
 }
 
+void Peer::DoubtMatch() {
+  if (progress.state == ProgressState::kReplicate) BecomeProbe();
+  progress.match = LogIndex();
+}
+
 Progress Peer::Shown(const Inflights::Limits& limits) const {
   Progress shown = progress;
   shown.inflight_messages = static_cast<uint32_t>(inflights.count());

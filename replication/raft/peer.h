@@ -53,6 +53,8 @@ struct Peer {
   bool OnStored(LogIndex index);
   // The peer refused the append after `refused` and may agree up to `hint`. False: stale news.
   bool OnRefused(LogIndex refused, LogIndex hint);
+  // Forgets the match, and probes there. If the peer does have that entry, nothing is sent twice.
+  void DoubtMatch();
 
   Progress Shown(const Inflights::Limits& limits) const;
 };

@@ -79,6 +79,8 @@ void HandleAppendRefused(const Message& response, Peer* peer, ReplicaState* repl
     // later terms that are here.
     next_try = replica->log.AgreementGuess(response.reject_hint, response.log_term).index;
   }
+  // The match may be from a late acknowledgement of a log that the learner has dropped since.
+  if (peer->progress.learner && response.reject_hint < peer->progress.match) peer->DoubtMatch();
   if (!peer->OnRefused(response.index, next_try)) return;
   if (peer->progress.state == ProgressState::kReplicate) peer->BecomeProbe();
   SendAppend(WhenEmpty::kSend, peer, replica);

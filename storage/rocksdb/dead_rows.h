@@ -37,6 +37,7 @@ class DeadRows {
 
   // Deletes in `stored` (keys as they are stored) what Drop has found left over.
   void AddDeletes(StateBatch* stored);
+  bool has_left_over() const { return !left_over_.empty(); }
   // Takes the prefixes that nothing is left of out of `map`.
   void ForgetGone(PrefixMap* map) const;
 

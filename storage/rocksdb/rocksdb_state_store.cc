@@ -128,7 +128,7 @@ absl::Status RocksDbStateStore::Health() const {
 }
 
 absl::Status RocksDbStateStore::Flush(const StateBatch& batch) {
-  return batch.empty() ? Health() : FlushOnto(nullptr, batch);
+  return batch.empty() && !dead_rows_.has_left_over() ? Health() : FlushOnto(nullptr, batch);
 }
 
 absl::Status RocksDbStateStore::FlushOnto(StagedFiles* staged, const StateBatch& batch) {

@@ -113,14 +113,17 @@ void TestMachine::Install(const raft::SnapshotDescriptor& snapshot,
                           absl::AnyInvocable<void(const absl::Status&) &&> done) {
   ++installs_;
   told_.push_back(absl::StrCat("install ", snapshot.index.value()));
-  state_.applied = {.position = {snapshot.term, snapshot.index},
-                    .configuration = raft::EncodeConfiguration(snapshot.configuration),
-                    .installing = true};
-  state_.commands = static_cast<const TestStagedState&>(*staged).commands();
+  state_ = TestState();
+  if (!snapshot.empty()) {
+    state_.applied = {.position = {snapshot.term, snapshot.index},
+                      .configuration = raft::EncodeConfiguration(snapshot.configuration),
+                      .installing = true};
+    state_.commands = static_cast<const TestStagedState&>(*staged).commands();
+  }
   delivered_ = snapshot.index;
   executor_->RunAt(executor_->MonotonicMicros() + 1000, [this, done = std::move(done)]() mutable {
-    *durable_ = state_;
-    std::move(done)(absl::OkStatus());
+    if (install_result_.ok()) *durable_ = state_;
+    std::move(done)(install_result_);
   });
 }
 

@@ -56,6 +56,7 @@ class TestMachine final : public StateMachine {
   bool leading() const { return leading_; }
   absl::Status stopped() const { return stopped_; }
   void set_apply_micros(int64_t micros) { apply_micros_ = micros; }
+  void set_install_result(absl::Status result) { install_result_ = std::move(result); }
 
   void OnAppended(absl::Span<const raft::Entry> entries) override;
   void OnCommitted(absl::Span<const raft::Entry> entries) override;
@@ -79,6 +80,7 @@ class TestMachine final : public StateMachine {
   LogIndex delivered_;
   bool leading_ = false;
   absl::Status stopped_;
+  absl::Status install_result_;
   int64_t apply_micros_ = 0;
   uint64_t installs_ = 0;  // entries delivered before the last one are not applied
 };

@@ -2,6 +2,8 @@
 
 #include <pthread.h>
 
+#include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "absl/synchronization/blocking_counter.h"
@@ -31,6 +33,7 @@ Flusher::Flusher(const Options& options, uint64_t seed, StateStore* store, const
       on_fatal_(std::move(on_fatal)),
       random_(seed) {
   DrawNextFlush();
+  told_flushes_ = store_->Stats().flushes;
   thread_ = std::thread([this] { Run(); });
   pthread_setname_np(thread_.native_handle(), "flusher");
 }
@@ -77,6 +80,26 @@ void Flusher::RunBetween(Task task) {
   wake_.Signal();
 }
 
+void Flusher::RunDrop(ShardId shard, StateTransfer::DropTask task) {
+  absl::MutexLock lock(&mutex_);
+  drops_.emplace_back(shard, std::move(task));
+  wake_.Signal();
+}
+
+void Flusher::RunDrops(std::vector<Shard::Frozen>* frozen) {
+  std::vector<std::pair<ShardId, StateTransfer::DropTask>> drops;
+  {
+    absl::MutexLock lock(&mutex_);
+    drops.swap(drops_);
+  }
+  for (auto& drop : drops) {
+    if (!std::move(drop.second)()) continue;
+    std::erase_if(*frozen, [&drop](const Shard::Frozen& one) {
+      return one.generation->shard() == drop.first;
+    });
+  }
+}
+
 void Flusher::RunTasks() {
   std::vector<Task> tasks;
   {
@@ -84,20 +107,28 @@ void Flusher::RunTasks() {
     tasks.swap(tasks_);
   }
   for (Task& task : tasks) std::move(task)();
+  std::vector<Shard::Frozen> none;
+  RunDrops(&none);
 }
 
-bool Flusher::LogIsLong() const { return log_->Usage().retained_bytes >= options_.log_bytes; }
+// A flush does not shorten what is kept for a replica that catches up, so the log must grow first.
+bool Flusher::LogIsLong() {
+  const uint64_t bytes = log_->Usage().retained_bytes;
+  kept_log_bytes_ = std::min(kept_log_bytes_, bytes);
+  return bytes >= options_.log_bytes && bytes - kept_log_bytes_ >= options_.log_bytes / 4;
+}
 
 bool Flusher::WaitForReason() {
   for (;;) {
     {
       absl::MutexLock lock(&mutex_);
-      const bool wanted = requested_.load() || !tasks_.empty();
+      const bool wanted = requested_.load() || !tasks_.empty() || !drops_.empty();
       if (!stopping_ && !wanted) wake_.WaitWithTimeout(&mutex_, kCheckEvery);
       if (stopping_) return false;
-      if (requested_.load() || !tasks_.empty()) return true;
+      if (requested_.load() || !tasks_.empty() || !drops_.empty()) return true;
     }
-    if (MonotonicTime::Now() >= due_at_ || LogIsLong()) return true;
+    if (std::exchange(is_tidying_, false) || MonotonicTime::Now() >= due_at_ || LogIsLong())
+      return true;
     store_->Reclaim();
   }
 }
@@ -114,8 +145,10 @@ void Flusher::Run() {
   while (WaitForReason()) {
     RunTasks();
     WaitForStore();
+    const uint64_t log_bytes = log_->Usage().retained_bytes;
     const absl::Status status = FlushOnce();
     if (!status.ok()) return Fail(status);
+    kept_log_bytes_ = log_bytes;
     // What is being flushed counts as unflushed, so requests made meanwhile say nothing. A shard
     // that notes something now either finds no request, or its bytes are found here.
     requested_.exchange(false);
@@ -140,14 +173,25 @@ std::vector<Shard::Frozen> Flusher::FreezeAll() {
   return all;
 }
 
-absl::Status Flusher::FlushWhenThereIsRoom(const StateBatch& batch) {
+absl::Status Flusher::FlushWhenThereIsRoom(std::vector<Shard::Frozen> frozen) {
+  std::optional<StateBatch> batch;
   bool was_full = false;
   for (;;) {
-    absl::Status status = store_->Flush(batch);
+    if (!batch.has_value()) {
+      batch.emplace();
+      for (const Shard::Frozen& one : frozen) AddToBatch(*one.generation, one.applied, &*batch);
+    }
+    absl::Status status = store_->Flush(*batch);
     const bool full = absl::IsResourceExhausted(status) && store_->Stats().health.ok();
     if (full != was_full) on_disk_full_(full ? status : absl::OkStatus());
     if (!full) return status;
     was_full = true;
+    // Drops are what makes room.
+    const size_t shards = frozen.size();
+    RunDrops(&frozen);
+    if (frozen.size() != shards) batch.reset();
+    TellStoreChange();
+    store_->Reclaim();
     absl::MutexLock lock(&mutex_);
     if (!stopping_) wake_.WaitWithTimeout(&mutex_, kFullDiskCheckEvery);
     if (stopping_) return status;
@@ -156,23 +200,43 @@ absl::Status Flusher::FlushWhenThereIsRoom(const StateBatch& batch) {
 
 absl::Status Flusher::FlushOnce() {
   std::vector<Shard::Frozen> frozen = FreezeAll();
-  if (frozen.empty()) return absl::OkStatus();
-  {
-    StateBatch batch;
-    for (const Shard::Frozen& one : frozen) AddToBatch(*one.generation, one.applied, &batch);
-    // The state must never be ahead of the log.
-    RETURN_IF_ERROR(log_writer_->SyncReported());
-    RETURN_IF_ERROR(FlushWhenThereIsRoom(batch));
-  }
-  frozen.clear();
+  if (frozen.empty()) return Tidy();
+  // The state must never be ahead of the log.
+  RETURN_IF_ERROR(log_writer_->SyncReported());
+  RETURN_IF_ERROR(FlushWhenThereIsRoom(std::move(frozen)));
   TellShards();
   store_->Reclaim();
   return absl::OkStatus();
 }
 
+absl::Status Flusher::Tidy() {
+  // On a full disk, the next flush tries again.
+  absl::Status status = store_->Flush(StateBatch());
+  if (!status.ok() && !store_->Stats().health.ok()) return status;
+  is_tidying_ = store_->Stats().flushes != told_flushes_;
+  // A long log may have been kept for a replica that has caught up since.
+  if (is_tidying_ || log_->Usage().retained_bytes >= options_.log_bytes) TellShards();
+  store_->Reclaim();
+  return absl::OkStatus();
+}
+
+void Flusher::TellStoreChange() {
+  const uint64_t flushes = store_->Stats().flushes;
+  if (std::exchange(told_flushes_, flushes) == flushes) return;
+  absl::BlockingCounter left(static_cast<int>(shards_.size()));
+  for (const ShardOnLoop& on_loop : shards_) {
+    on_loop.loop->Post([&left, shard = on_loop.shard] {
+      shard->StoreChanged();
+      left.DecrementCount();
+    });
+  }
+  left.Wait();
+}
+
 // Shards that had nothing to flush hear of it, too: if an idle shard kept its old snapshot of the
 // store, the deleted rows of all others would stay on the disk.
 void Flusher::TellShards() {
+  told_flushes_ = store_->Stats().flushes;
   std::vector<std::shared_ptr<const Generation>> retired(shards_.size());
   absl::BlockingCounter left(static_cast<int>(shards_.size()));
   for (size_t i = 0; i < shards_.size(); ++i) {

@@ -22,6 +22,7 @@
 #include <functional>
 #include <memory>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
@@ -33,6 +34,7 @@
 #include "base/prng.h"
 #include "replication/node/log_writer.h"
 #include "server/engine/shard/shard.h"
+#include "server/engine/shard/state_transfer.h"
 #include "storage/log_store.h"
 #include "storage/state_store.h"
 
@@ -70,6 +72,9 @@ class Flusher {
   void FlushSoon();
   // Runs `task` on the thread, between two flushes. Dropped if the thread has ended.
   void RunBetween(Task task);
+  // The same for a task that empties a shard's rows. It also runs while a flush waits for room, and
+  // if it succeeds, that flush leaves the shard out.
+  void RunDrop(ShardId shard, StateTransfer::DropTask task);
   enum class LastFlush : uint8_t { kSkip, kDo };
   // Ends a flush that is under way, does a last one if asked to, joins the thread. The loops must
   // still run.
@@ -83,13 +88,19 @@ class Flusher {
   // Waits for a reason to flush; false when it is time to end.
   bool WaitForReason();
   void RunTasks();
-  bool LogIsLong() const;
+  // Takes the shards that were dropped out of `frozen`.
+  void RunDrops(std::vector<Shard::Frozen>* frozen);
+  // Lets the store give back the space of replaced rows, although no shard has anything to flush.
+  absl::Status Tidy();
+  bool LogIsLong();
   void WaitForStore();
   // Freezes and flushes. RESOURCE_EXHAUSTED: the disk was full until it was time to end; what is
   // frozen stays so, and no other flush may follow.
   absl::Status FlushOnce();
-  absl::Status FlushWhenThereIsRoom(const StateBatch& batch);
+  absl::Status FlushWhenThereIsRoom(std::vector<Shard::Frozen> frozen);
   void TellShards();
+  // Makes all shards release the store's older snapshots, if it has changed since they were told.
+  void TellStoreChange();
   void Fail(const absl::Status& status);
   std::vector<Shard::Frozen> FreezeAll();
 
@@ -108,9 +119,13 @@ class Flusher {
   absl::CondVar wake_ ABSL_GUARDED_BY(mutex_);
   bool stopping_ ABSL_GUARDED_BY(mutex_) = false;
   std::vector<Task> tasks_ ABSL_GUARDED_BY(mutex_);
+  std::vector<std::pair<ShardId, StateTransfer::DropTask>> drops_ ABSL_GUARDED_BY(mutex_);
   Prng random_;  // what follows: the thread's
   MonotonicTime due_at_;
-  bool failed_ = false;  // then of Stop
+  uint64_t kept_log_bytes_ = 0;  // the least that the log has held since the last flush
+  uint64_t told_flushes_ = 0;    // StateStats::flushes when the shards were last told
+  bool is_tidying_ = false;      // the store may have more rows to delete at the next check
+  bool failed_ = false;          // then of Stop
 
   std::thread thread_;  // last: starts when the rest is made
 };

@@ -81,6 +81,13 @@ class Applier {
   // damaged. REQUIRES: stopped.
   absl::Status Restart(AppliedRow applied);
   bool stopped() const { return stopped_; }
+  // The replica is dropped. REQUIRES: stopped.
+  void Vacate() {
+    mark_ = StateMark();
+    ++vacancies_;
+  }
+  // Counts the drops. A read that spans one has seen the empty state, which says nothing.
+  uint64_t vacancies() const { return vacancies_; }
 
   // The last entry with a MarkStateCommand that was applied here, and the machine's hash after it:
   // every replica has the same. Index 0: none was since the start.
@@ -160,6 +167,7 @@ class Applier {
   bool refilling_ = false;  // rows ahead of need
   size_t prefetching_ = 0;  // fetches for entries that are not pushed yet
   uint64_t run_ = 0;  // how often it was stopped: what was fetched for an earlier run is dropped
+  uint64_t vacancies_ = 0;
   bool refills_backlog_ = false;
   bool stopped_ = true;
   bool failed_ = false;

@@ -116,7 +116,8 @@ Shard::Shard(const Options& options, Parts parts)
                  .store = parts_.store,
                  .pins = parts_.pins,
                  .between_flushes = parts_.between_flushes,
-                 .flush_soon = parts_.flush_soon}) {}
+                 .flush_soon = parts_.flush_soon,
+                 .run_drop = parts_.run_drop}) {}
 
 void Shard::Attach(ReplicatedLog* log, CommandSource* source) {
   log_ = log;
@@ -471,14 +472,40 @@ absl::StatusOr<std::shared_ptr<StagedState>> Shard::Stage(const raft::SnapshotDe
 void Shard::Install(const raft::SnapshotDescriptor& snapshot, std::shared_ptr<StagedState> staged,
                     absl::AnyInvocable<void(const absl::Status&) &&> done) {
   CHECK(parts_.executor->IsCurrent());
-  CHECK(!leading() && !applier_.stopped());
+  CHECK(!leading() && (!applier_.stopped() || snapshot.empty()));
   applier_.Stop();
   flush_.ResumeFreeze();  // which finds nothing to freeze
+  if (snapshot.empty()) {
+    EndWaitsOfDropped();
+    return transfer_.Vacate([this, done = std::move(done)](absl::Status status) mutable {
+      if (status.ok()) {
+        EndWaitsOfDropped();
+        applier_.Vacate();
+        overlay_.Reset();  // also what was frozen for a flush that waits for room
+        status = UseInstalledState();
+      }
+      std::move(done)(status);
+    });
+  }
   transfer_.Install(snapshot, std::move(staged),
                     [this, done = std::move(done)](absl::Status status) mutable {
                       if (status.ok()) status = UseInstalledState();
                       std::move(done)(status);
                     });
+}
+
+void Shard::EndWaitsOfDropped() {
+  const absl::Status why = absl::UnavailableError("this node has no replica of the shard any more");
+  leadership_.End(why);
+  Refuse(proposer_.TakeInFlight(LogIndex()),
+         absl::UnknownError(absl::StrCat("the outcome is unknown: ", why.message())));
+  GiveBack(source_, proposer_.TakePending(), why);
+  for (WaiterPtr& waiter : waiting_.table()->TakeAllForGrant()) {
+    GiveBack(source_, std::move(waiter), why);
+  }
+  waiting_.OfferToAll();
+  job_waits_.OnLeader(ReplicaId());
+  barriers_.Stop(why);
 }
 
 absl::Status Shard::UseInstalledState() {

@@ -111,7 +111,8 @@ class Shard final : public StateMachine {
     // This node was judged lost; the others are to be told of `holders->lost()`. May be empty.
     std::function<void()> on_lost = nullptr;
     Paces* paces = nullptr;
-    Executor* large_reader = nullptr;  // for large payloads; may be `reader`
+    Executor* large_reader = nullptr;           // for large payloads; may be `reader`
+    StateTransfer::RunDrop run_drop = nullptr;  // may be empty: then drops run between flushes
   };
 
   using Frozen = ShardFlush::Frozen;
@@ -166,6 +167,8 @@ class Shard final : public StateMachine {
   // A flush of the node has ended, and what this shard had frozen for it, if anything, is in the
   // store. Returns what should be freed on another thread; may be nullptr.
   std::shared_ptr<const Generation> Flushed();
+  // The store has changed outside a flush. Releases its old snapshot, which keeps dropped rows.
+  void StoreChanged() { flush_.OthersFlushed(); }
 
   // --- StateMachine.
   void OnAppended(absl::Span<const raft::Entry> entries) override;
@@ -201,6 +204,8 @@ class Shard final : public StateMachine {
   void AnswerReserve(WaiterPtr waiter, ExecuteResult result);
   // The store has another replica's rows in the place of this shard's.
   absl::Status UseInstalledState();
+  // Answers all that waits for entries, which a dropped replica will not get.
+  void EndWaitsOfDropped();
 
   const Options options_;
   const Parts parts_;

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
 #include "base/status_macros.h"
+#include "server/engine/codec/row_keys.h"
 #include "server/engine/shard/snapshot/chunk_codec.h"
 #include "server/engine/shard/snapshot/snapshot_stager.h"
 
@@ -56,6 +57,14 @@ absl::Status CheckStaged(const SnapshotStager& stager, const raft::SnapshotDescr
       absl::StrCat("the received state does not match entry ", snapshot.index.value()));
 }
 
+absl::Status InstallNoRows(StateStore* store, ShardId shard) {
+  const KeyRange range = ShardRange(shard);
+  ASSIGN_OR_RETURN(const std::unique_ptr<StateStaging> staging,
+                   store->Stage(range.begin, range.end));
+  RETURN_IF_ERROR(staging->Finish());
+  return staging->Install(StateBatch());
+}
+
 }  // namespace
 
 void StateTransfer::Pin(LogIndex flushed, PinDone done) {
@@ -96,6 +105,19 @@ void StateTransfer::Install(const raft::SnapshotDescriptor& snapshot,
     staged.reset();
     parts_.executor->Post([status, done = std::move(done)]() mutable { std::move(done)(status); });
   });
+}
+
+void StateTransfer::Vacate(absl::AnyInvocable<void(absl::Status) &&> done) {
+  members_changed_ = LogIndex();
+  auto drop = [this, done = std::move(done)]() mutable {
+    absl::Status status = InstallNoRows(parts_.store, parts_.shard);
+    if (absl::IsResourceExhausted(status) && !parts_.store->Stats().health.ok()) {
+      status = absl::InternalError(status.message());  // room would not help any more
+    }
+    parts_.executor->Post([status, done = std::move(done)]() mutable { std::move(done)(status); });
+    return status.ok();
+  };
+  parts_.run_drop ? parts_.run_drop(std::move(drop)) : parts_.between_flushes(std::move(drop));
 }
 
 }  // namespace holdfast

@@ -25,6 +25,10 @@ namespace holdfast {
 
 class StateTransfer {
  public:
+  // Empties the shard's rows in the store, and says whether it did.
+  using DropTask = absl::AnyInvocable<bool() &&>;
+  // As Flusher::RunDrop for this shard.
+  using RunDrop = std::function<void(DropTask)>;
   struct Parts {
     ShardId shard;
     Executor* executor = nullptr;
@@ -34,6 +38,7 @@ class StateTransfer {
     // Runs a task that writes to the store, on a thread on which no flush runs meanwhile.
     std::function<void(Task)> between_flushes;
     std::function<void()> flush_soon;
+    RunDrop run_drop = nullptr;  // may be empty: then drops run between flushes
   };
   using PinDone = absl::AnyInvocable<void(absl::StatusOr<std::shared_ptr<const PinnedState>>) &&>;
 
@@ -49,6 +54,8 @@ class StateTransfer {
   // Replaces the shard's rows in the store by `staged`, then calls `done` on the loop.
   void Install(const raft::SnapshotDescriptor& snapshot, std::shared_ptr<StagedState> staged,
                absl::AnyInvocable<void(absl::Status) &&> done);
+  // The same with no rows. RESOURCE_EXHAUSTED: the disk is full, and the old rows are still there.
+  void Vacate(absl::AnyInvocable<void(absl::Status) &&> done);
 
  private:
   const Parts parts_;

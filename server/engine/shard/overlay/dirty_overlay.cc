@@ -144,7 +144,7 @@ DirtyOverlay::Released DirtyOverlay::Release() {
 }
 
 void DirtyOverlay::Reset() {
-  CHECK(frozen_ == nullptr);
+  frozen_ = nullptr;
   active_ = std::make_unique<Generation>(shard_, shards_, backing_);
   ++releases_;
 }

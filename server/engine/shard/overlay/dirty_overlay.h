@@ -103,7 +103,7 @@ class DirtyOverlay final : public ChangeSink {
   // REQUIRES: has_frozen().
   Released Release();
   // The durable rows were replaced by others: nothing of this differs from them any more. What was
-  // fetched before is out of date, as after Release(). REQUIRES: !has_frozen().
+  // fetched before is out of date, as after Release(). What is frozen must not be flushed.
   void Reset();
   // How often Release() or Reset() was called: tells whether rows fetched earlier may be out of
   // date (cold_reader.h).
