@@ -76,14 +76,14 @@ void TokenStore::Poll() {
 }
 
 void TokenStore::Sync(Done done) {
-  Ask({.prefix = kTokenSection, .limit = 0},
-      [this, done = std::move(done), asked = MonotonicTime::Now()](const QueryResult& result) {
-        if (!result.status.ok()) return done(result.status);
-        Load([this, done, asked](const absl::Status& status) {
-          if (status.ok()) index_->freshness().ConfirmAsOf(asked);
-          done(status);
-        });
-      });
+  wants_sync_ = true;
+  Load([this, done = std::move(done), asked = MonotonicTime::Now()](const absl::Status& status) {
+    if (status.ok()) {
+      has_synced_ = true;
+      index_->freshness().ConfirmAsOf(asked);
+    }
+    done(status);
+  });
 }
 
 void TokenStore::Load(Done done) {
@@ -93,20 +93,22 @@ void TokenStore::Load(Done done) {
 
 void TokenStore::BeginLoad() {
   loading_.swap(queued_);
-  Ask({.prefix = kTokenSection, .limit = 0, .stale = true}, [this](const QueryResult& result) {
-    if (!result.status.ok() || result.catalog_stamp == stamp_) return EndLoad(result.status);
-    stamp_ = result.catalog_stamp;
-    LoadPage();
-  });
+  const bool is_stale = !std::exchange(wants_sync_, false);
+  Ask({.prefix = kTokenSection, .limit = 0, .stale = is_stale},
+      [this, is_stale](const QueryResult& result) {
+        if (!result.status.ok() || result.catalog_stamp == stamp_) return EndLoad(result.status);
+        stamp_ = result.catalog_stamp;
+        LoadPage(is_stale && !has_synced_);
+      });
 }
 
-void TokenStore::LoadPage() {
-  Ask({.prefix = kTokenSection, .after = rows_.empty() ? "" : rows_.back().key, .stale = true},
-      [this](QueryResult result) {
+void TokenStore::LoadPage(bool is_stale) {
+  Ask({.prefix = kTokenSection, .after = rows_.empty() ? "" : rows_.back().key, .stale = is_stale},
+      [this, is_stale](QueryResult result) {
         if (!result.status.ok() || result.catalog_stamp != stamp_) stamp_.reset();
         if (!result.status.ok()) return EndLoad(result.status);
         for (CatalogEntry& row : result.catalog) rows_.push_back(std::move(row));
-        if (result.more) return LoadPage();
+        if (result.more) return LoadPage(is_stale);
         Install();
         EndLoad(absl::OkStatus());
       });

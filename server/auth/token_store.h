@@ -5,8 +5,9 @@
 //   token/created            empty; written with the first token and never deleted
 //   token-use/NAME           the last use, as Unix seconds in decimal
 //
-// Rows always come from the local replica, one load at a time, so the copy never goes backwards.
-// A linearizable read before a load confirms that the replica is current.
+// One load runs at a time. A poll looks at any replica, which may lag, so it only triggers a
+// linearizable read, and the copy never goes backwards. Until the first such read has succeeded,
+// the rows of any replica will do.
 //
 // Thread-safety: loop-bound; callbacks run on the loop. Ownership: it outlives the engine's
 // threads.
@@ -72,7 +73,7 @@ class TokenStore {
   void Write(std::vector<CatalogWrite> writes, Written done);
   void Load(Done done);
   void BeginLoad();
-  void LoadPage();
+  void LoadPage(bool is_stale);
   void EndLoad(const absl::Status& status);
   void Install();
   void WriteUses();
@@ -85,6 +86,8 @@ class TokenStore {
   bool has_had_tokens_ = false;
   bool is_stopped_ = false;
   bool is_confirming_ = false;
+  bool wants_sync_ = false;  // one of queued_ does
+  bool has_synced_ = false;
   bool is_writing_uses_ = false;
 
   std::vector<Done> loading_;       // wait for the running load

@@ -1,11 +1,42 @@
-load("//tools/build:package.bzl", "holdfast_package")
+load("//tools/build:package.bzl", "holdfast_library", "holdfast_package")
 
 package(default_visibility = ["//visibility:public"])
 
-holdfast_package(
-    end_to_end = ["//tests/cluster/in_process:cluster_test"],
+DUTIES = [
+    "leader_duties",
+    "leader_placement",
+    "shard_mover",
+]
+
+# The simulator runs these.
+holdfast_library(
+    name = "leader_duties",
+    srcs = [name + ".cc" for name in DUTIES],
+    hdrs = [name + ".h" for name in DUTIES],
+    optimize = True,
     unit = "cluster",
     deps = [
+        "//base",
+        "//base:pure",
+        "//replication/node",
+        "//replication/raft",
+        "//server/cluster/members",
+        "//server/cluster/moves",
+        "//server/cluster/peers",
+        "//server/cluster/placement",
+        "//server/cluster/status",
+        "//server/engine/routing",
+        "//server/engine/shard",
+        "@absl",
+    ],
+)
+
+holdfast_package(
+    end_to_end = ["//tests/cluster/in_process:cluster_test"],
+    exclude = [name + ending for name in DUTIES for ending in [".cc", ".h"]],
+    unit = "cluster",
+    deps = [
+        ":leader_duties",
         "//base",
         "//base:monotonic_time",
         "//base:pure",
@@ -18,7 +49,9 @@ holdfast_package(
         "//rpc",
         "//server/api",
         "//server/cluster/members",
+        "//server/cluster/moves",
         "//server/cluster/peers",
+        "//server/cluster/placement",
         "//server/cluster/status",
         "//server/config",
         "//server/engine",

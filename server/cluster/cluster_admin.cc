@@ -21,7 +21,9 @@ void ClusterAdmin::Start(const std::string& address) {
 }
 
 void ClusterAdmin::Change(const MemberChange& change, Done done) {
-  Try(change, kTries, std::move(done));
+  MemberChange own = change;
+  own.is_placed = parts_.cluster->placement()->table()->is_placed();
+  Try(own, kTries, std::move(done));
 }
 
 absl::StatusOr<MembersView> ClusterAdmin::Next(const ClusterRecordRow& record,
@@ -62,6 +64,10 @@ void ClusterAdmin::Try(const MemberChange& change, int tries_left, Done done) {
     // What is there already is what was just read, linearizably.
     if (next->version == result.cluster_record.version) return std::move(done)(std::move(next));
     const std::string record = EncodeMembers(*next);
+    if (record.size() > kClusterRecordBytesMax) {
+      return std::move(done)(absl::FailedPreconditionError(
+          "the table of members would exceed 64 KiB: give the nodes shorter addresses"));
+    }
     const PutClusterRecordCommand put{.version = result.cluster_record.version, .record = record};
     parts_.engine->Execute(
         {.request = {}, .body = put},

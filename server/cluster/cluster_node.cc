@@ -34,6 +34,7 @@ ClusterNode::ClusterNode(Options options, NodeEngine* engine, Membership* member
       membership_(membership),
       in_use_(engine->loop_count()) {
   CHECK_GT(options_.snapshot_bytes_per_second, 0u);
+  MakePlacementAgent();
   for (size_t i = 0; i < engine->loop_count(); ++i) {
     LeaderDuties::Options duties = options_.duties;
     duties.loop = i;
@@ -54,13 +55,49 @@ ClusterNode::ClusterNode(Options options, NodeEngine* engine, Membership* member
 
 ClusterNode::~ClusterNode() { Stop(); }
 
+void ClusterNode::MakePlacementAgent() {
+  PlacementAgent::Options options = options_.placement;
+  options.self = engine_->options().node;
+  options.incarnation = engine_->options().incarnation;
+  PlacementAgent::Parts parts = options_.placement_parts;
+  for (uint32_t i = 0; i < engine_->options().shards; ++i) {
+    const ShardId shard(i);
+    parts.shards.push_back({.loop = engine_->loop(engine_->LoopIndexOf(shard)),
+                            .group = engine_->group(shard),
+                            .leader_client = engine_->leader_client(shard),
+                            .finder = engine_->leader_finder(shard)});
+  }
+  parts.membership = membership_;
+  parts.forwarder = this;
+  parts.on_heard = [this](NodeId node) {
+    for (size_t i = 0; i < peers_.size(); ++i) {
+      if (engine_->loop(i) == executor()) {
+        peers_[i]->Heard(node);
+      } else if (placement_->table()->is_placed()) {
+        engine_->loop(i)->Post([peers = peers_[i].get(), node] { peers->Heard(node); });
+      }
+    }
+  };
+  placement_ = std::make_unique<PlacementAgent>(std::move(options), std::move(parts));
+}
+
+void ClusterNode::OnPeerChange(size_t loop, const PeerChange& change) {
+  if (engine_->loop(loop) == executor()) {
+    if (change.kind == PeerChange::Kind::kUp) placement_->OnConnected(change.node);
+    if (change.kind == PeerChange::Kind::kDown) placement_->OnDisconnected(change.node);
+  }
+  if (options_.hooks.on_peer_change) options_.hooks.on_peer_change(loop, change);
+}
+
 PeerLoop::Parts ClusterNode::LoopParts(size_t index) {
   PeerLoop::Parts parts;
   parts.executor = engine_->loop(index);
   parts.peers = peers_[index].get();
-  if (options_.hooks.on_peer_change) {
-    parts.on_peer_change = [this, index](const PeerChange& change) {
-      options_.hooks.on_peer_change(index, change);
+  parts.on_peer_change = [this, index](const PeerChange& change) { OnPeerChange(index, change); };
+  if (parts.executor == executor()) {
+    parts.on_node_request = [this](NodeId from, std::shared_ptr<const std::string> request,
+                                   ForwardServer::Reply reply) {
+      placement_->Handle(from, std::move(request), std::move(reply));
     };
   }
   for (const ShardId shard : ShardsOf(index)) {
@@ -78,6 +115,7 @@ LeaderDuties::Parts ClusterNode::DutiesParts(size_t index) {
   parts.peers = peers_[index].get();
   parts.leaders = engine_->leaders();
   parts.disks = &full_disks_;
+  parts.placement = placement_.get();
   parts.in_use = &in_use_;
   parts.next_balance_micros = &next_balance_micros_;
   parts.on_left = options_.hooks.on_left;
@@ -125,6 +163,7 @@ TransportOptions ClusterNode::MakeTransportOptions() const {
 
 void ClusterNode::Start(const std::string& address) {
   transport_->Start(address);
+  placement_->Start(engine_->router());
   {
     absl::MutexLock lock(&audience_->mutex);
     audience_->node = this;
@@ -175,7 +214,7 @@ bool ClusterNode::LeaveLeadership(MonotonicTime deadline) {
 void ClusterNode::Stop() {
   {
     absl::MutexLock lock(&audience_->mutex);
-    audience_->node = nullptr;
+    if (std::exchange(audience_->node, nullptr) != nullptr) placement_->Stop();
   }
   transport_->Stop();
 }
@@ -194,6 +233,10 @@ void ClusterNode::Forward(ReplicaId to, ShardId shard, std::shared_ptr<const std
 }
 
 NodeId ClusterNode::NodeOf(ReplicaId replica) const { return membership_->Get()->NodeOf(replica); }
+
+ReplicaId ClusterNode::ReplicaOfNode(NodeId node) const {
+  return membership_->Get()->ReplicaOf(node);
+}
 
 void ClusterNode::OnClusterRecord(const ClusterRecordRow& record) {
   absl::StatusOr<MembersView> members = DecodeMembers(record.record);
@@ -253,8 +296,17 @@ std::string ClusterNode::QuorumLoss() const {
 
 void ClusterNode::TransferLeadership(ShardId shard, NodeId to) {
   const ReplicaId replica = membership_->Get()->ReplicaOf(to);
-  engine_->loop(engine_->LoopIndexOf(shard))->Post([group = engine_->group(shard), replica] {
-    group->TransferLeadership(replica);
+  engine_->loop(engine_->LoopIndexOf(shard))->Post([this, shard, replica] {
+    const LeaderClient& client = *engine_->leader_client(shard);
+    if (client.role().has_copy || client.shard()->leading()) {
+      return engine_->group(shard)->TransferLeadership(replica);
+    }
+    // As a follower would pass it on.
+    PeerMessage request;
+    request.message.type = raft::MessageType::kTransferLeader;
+    request.message.to = client.leader();
+    request.message.from = replica;
+    Send(shard, std::move(request), nullptr);
   });
 }
 

@@ -2,7 +2,7 @@
 //
 //   NodeEngine ◀──▶ PeerLoop, one for each loop ◀──▶ PeerTransport ◀──▶ the other nodes
 //       ▲                      ▲
-//       └── LeaderDuties ── Membership
+//       └── LeaderDuties ── Membership, PlacementAgent
 //
 // Order of use: NodeEngine, ClusterNode, NodeEngine::Start(this), a server with service(), Start,
 // ... LeaveLeadership, Stop, the server's end, NodeEngine::Stop.
@@ -35,6 +35,7 @@
 #include "server/cluster/members/member_reconciler.h"
 #include "server/cluster/members/membership.h"
 #include "server/cluster/members/replicas_in_use.h"
+#include "server/cluster/moves/placement_agent.h"
 #include "server/cluster/peers/peer_liveness.h"
 #include "server/cluster/peers/peer_loop.h"
 #include "server/cluster/status/quorum_reporter.h"
@@ -62,6 +63,9 @@ class ClusterNode final : public NodePeers {
     PeerLoop::Options loop;                         // incarnation and pace are filled in
     LeaderDuties::Options duties;                   // loop and self are filled in
     TransportOptions transport;                     // bounds and times; the rest is filled in
+    PlacementAgent::Options placement;              // self and incarnation are filled in
+    // Its ways to the disk and the log; the rest is filled in.
+    PlacementAgent::Parts placement_parts;
     PeerHooks hooks;
     // The table of members cannot be read: the node goes on with the one before. May be empty.
     std::function<void(const absl::Status&)> on_problem;
@@ -75,6 +79,7 @@ class ClusterNode final : public NodePeers {
   rpc::Service* service() { return transport_->service(); }
   // For forwarding and status. Thread-safe.
   PeerTransport* transport() { return transport_.get(); }
+  PlacementAgent* placement() const { return placement_.get(); }
   PeerLoop* loop(size_t index) { return loops_[index].get(); }
 
   // Dials the others, and listens to them, from now on. `address`: where they reach this node.
@@ -90,9 +95,11 @@ class ClusterNode final : public NodePeers {
   void Forward(ReplicaId to, ShardId shard, std::shared_ptr<const std::string> request,
                Done done) override;
   NodeId NodeOf(ReplicaId replica) const override;
+  ReplicaId ReplicaOfNode(NodeId node) const override;
   void OnClusterRecord(const ClusterRecordRow& record) override;
+  void OnOwnLeadership() override { placement_->OnLeadersChanged(); }
 
-  // How far this node's copies of all shards are, ascending; those that are starting are left out.
+  // How far this node's copies of shards are, ascending; those that are starting are left out.
   // `done` is called once, on a loop. Thread-safe.
   void AskReplicas(absl::AnyInvocable<void(std::vector<ReplicaProgress>) &&> done);
   // This node's clocks; the executor of shard 0. Thread-safe.
@@ -117,6 +124,8 @@ class ClusterNode final : public NodePeers {
     ClusterNode* node ABSL_GUARDED_BY(mutex) = nullptr;
   };
 
+  void MakePlacementAgent();
+  void OnPeerChange(size_t loop, const PeerChange& change);
   PeerLoop::Parts LoopParts(size_t index);
   LeaderDuties::Parts DutiesParts(size_t index);
   std::vector<ShardId> ShardsOf(size_t loop) const;
@@ -131,6 +140,7 @@ class ClusterNode final : public NodePeers {
   std::atomic<int64_t> next_balance_micros_{0};
   ReplicasInUse in_use_;
   FullDisks full_disks_;
+  std::unique_ptr<PlacementAgent> placement_;
   // One for each of the engine's loops.
   std::vector<std::unique_ptr<PeerLiveness>> peers_;
   std::vector<std::unique_ptr<PeerLoop>> loops_;

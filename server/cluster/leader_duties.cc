@@ -13,8 +13,9 @@ LeaderDuties::LeaderDuties(const Options& options, Parts parts)
     : options_(options),
       parts_(std::move(parts)),
       members_(std::make_shared<const MembersView>()),
-      quorums_(parts_.executor, parts_.peers, parts_.on_quorum),
+      quorums_(options.self, parts_.executor, parts_.peers, parts_.on_quorum),
       reconciler_(options.loop, parts_.in_use, parts_.on_left),
+      mover_(options.self),
       placement_(options.balance_after_micros, parts_.peers, parts_.disks,
                  parts_.next_balance_micros) {
   for (const auto& [shard, of_shard] : parts_.shards) groups_[shard] = of_shard.group;
@@ -33,13 +34,31 @@ void LeaderDuties::Run() {
   const int64_t now = parts_.executor->MonotonicMicros();
   parts_.executor->RunAt(now + options_.balance_every_micros, [this] { Run(); });
   parts_.peers->Tick(now);
+  table_ = parts_.placement->table();
+  mover_.Observe(*table_, *parts_.placement->facts());
   for (const auto& [shard, parts] : parts_.shards) RunFor(shard, parts, now);
-  reconciler_.ReportLeft(groups_, *members_, now);
+  if (!table_->is_placed()) return reconciler_.ReportLeft(groups_, *members_, now);
+  for (const auto& [node, member] : members_->members) {
+    if (node != options_.self) parts_.peers->Expect(node);  // it pings
+  }
+  ReportEmptied(now);
+}
+
+// The leader of shard 0 reports for the whole cluster.
+void LeaderDuties::ReportEmptied(int64_t now) {
+  constexpr int64_t kReportsApartMicros = 1'000'000;
+  const auto first = groups_.find(ShardId(0));
+  if (first == groups_.end() || !first->second->leading() || !parts_.on_left) return;
+  if (now < next_report_micros_ || mover_.is_outdated()) return;
+  next_report_micros_ = now + kReportsApartMicros;
+  for (const ClusterMember& member : EmptiedMembers(*table_, *members_)) parts_.on_left(member);
 }
 
 void LeaderDuties::RunFor(ShardId shard, const ShardParts& parts, int64_t now) {
   const NodeId leader = parts_.leaders->NodeOf(shard);
-  quorums_.Observe(shard, parts.group, parts.leader_client, leader != NodeId(), *members_, now);
+  const PlacementRow* const row = table_->is_placed() ? &table_->rows[shard.value()] : nullptr;
+  quorums_.Observe(shard, parts.group, parts.leader_client, leader != NodeId(), *members_, row,
+                   now);
   if (!parts.group->leading()) {
     if (leader != NodeId() && leader != options_.self) parts_.peers->Expect(leader);
     placement_.Forget(shard);
@@ -49,12 +68,17 @@ void LeaderDuties::RunFor(ShardId shard, const ShardParts& parts, int64_t now) {
   const std::optional<raft::Status> status = parts.group->GetStatus();
   if (status.has_value()) ExpectFollowers(*status);
   ExpireDeadNodes(shard, parts.shard);
-  if (!status.has_value()) return;
+  if (!status.has_value() || mover_.is_outdated()) return;
+  if (row != nullptr) {
+    const bool is_moving = mover_.Move(shard, parts.group, *status, *row, *members_, now);
+    if (is_moving && !parts_.disks->IsFull(options_.self)) return;
+    return placement_.Balance(shard, parts.group, *status, *members_, row->leader, now);
+  }
   std::set<NodeId> up = parts_.peers->ConnectedNodes();
   up.insert(options_.self);
   // A group whose members change keeps its leader.
   if (reconciler_.Reconcile(shard, parts.group, *status, *members_, up, now)) return;
-  placement_.Balance(shard, parts.group, *status, *members_, now);
+  placement_.Balance(shard, parts.group, *status, *members_, std::nullopt, now);
 }
 
 void LeaderDuties::ExpectFollowers(const raft::Status& status) {

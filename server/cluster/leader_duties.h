@@ -5,6 +5,7 @@
 //                         │ leads here
 //                         ├─────────▶ Shard::ExpireDeadNodes    which nodes are dead?
 //                         ├─────────▶ MemberReconciler          which nodes are members?
+//                         ├─────────▶ ShardMover                the same, if the shard is placed
 //                         └─────────▶ LeaderPlacement           which node should lead?
 //
 // Thread-safety: loop-bound, except for the constructor. Ownership: what Parts points to outlives
@@ -17,6 +18,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <memory>
 
 #include "base/executor.h"
 #include "base/types.h"
@@ -27,7 +29,9 @@
 #include "server/cluster/members/member_reconciler.h"
 #include "server/cluster/members/membership.h"
 #include "server/cluster/members/replicas_in_use.h"
+#include "server/cluster/moves/placement_agent.h"
 #include "server/cluster/peers/peer_liveness.h"
+#include "server/cluster/shard_mover.h"
 #include "server/cluster/status/quorum_reporter.h"
 #include "server/engine/routing/leader_client.h"
 #include "server/engine/routing/leader_table.h"
@@ -59,6 +63,7 @@ class LeaderDuties {
     // Of the node.
     const LeaderTable* leaders = nullptr;
     const FullDisks* disks = nullptr;
+    const PlacementAgent* placement = nullptr;
     ReplicasInUse* in_use = nullptr;
     std::atomic<int64_t>* next_balance_micros = nullptr;  // see LeaderPlacement
     MemberReconciler::OnLeft on_left;
@@ -79,6 +84,7 @@ class LeaderDuties {
 
   void Run();
   void RunFor(ShardId shard, const ShardParts& parts, int64_t now);
+  void ReportEmptied(int64_t now);
   void ExpectFollowers(const raft::Status& status);
   void ExpireDeadNodes(ShardId id, Shard* shard);
 
@@ -86,10 +92,13 @@ class LeaderDuties {
   const Parts parts_;
   std::map<ShardId, const Group*> groups_;  // of parts_
   Membership::View members_;
+  std::shared_ptr<const PlacementTable> table_;  // of the present round
+  int64_t next_report_micros_ = 0;
   Phase phase_ = Phase::kIdle;
   std::map<ShardId, int64_t> listens_since_;  // shards that are led here; as PeerLiveness::now()
   QuorumReporter quorums_;
   MemberReconciler reconciler_;
+  ShardMover mover_;
   LeaderPlacement placement_;
 };
 

@@ -1,7 +1,7 @@
 #include "server/cluster/leader_placement.h"
 
 #include <optional>
-
+#include <utility>
 namespace holdfast {
 namespace {
 
@@ -45,15 +45,21 @@ bool LeaderPlacement::MoveToRoom(ShardId shard, Group* group, const raft::Status
 }
 
 void LeaderPlacement::Balance(ShardId shard, Group* group, const raft::Status& status,
-                              const MembersView& members, int64_t now_micros) {
+                              const MembersView& members, std::optional<NodeId> planned,
+                              int64_t now_micros) {
   const int64_t since = leads_since_.try_emplace(shard, now_micros).first->second;
   if (status.transferee != ReplicaId()) return;
   const bool is_full = disks_->IsFull(members.NodeOf(status.id));
   if (is_full && MoveToRoom(shard, group, status, members, now_micros)) return;
   int64_t free_from = next_balance_micros_->load(std::memory_order_relaxed);
   if (now_micros - since < balance_after_micros_ || now_micros < free_from) return;
-  const ReplicaId preferred =
-      PreferredLeader(shard, Candidates(status, members, balance_after_micros_, now_micros));
+  std::vector<Candidate> candidates =
+      Candidates(status, members, balance_after_micros_, now_micros);
+  if (planned.has_value()) {
+    std::erase_if(candidates,
+                  [&planned](const Candidate& one) { return one.node != *planned || one.full; });
+  }
+  const ReplicaId preferred = PreferredLeader(shard, std::move(candidates));
   if (preferred == ReplicaId() || preferred == status.id) return;
   // Another loop of the node may have moved a leader meanwhile.
   if (!next_balance_micros_->compare_exchange_strong(free_from, now_micros + kBalanceApartMicros)) {

@@ -11,6 +11,7 @@
 #include <atomic>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <vector>
 
 #include "base/types.h"
@@ -36,8 +37,9 @@ class LeaderPlacement {
 
   // Hands the shard to the node whose turn it is, if it is another's, and without delay if this
   // node's disk is nearly full. `status`: of `group`, which leads. Times are monotonic.
+  // `planned`: the leader in the shard's placement row, if it has one.
   void Balance(ShardId shard, Group* group, const raft::Status& status, const MembersView& members,
-               int64_t now_micros);
+               std::optional<NodeId> planned, int64_t now_micros);
   // This node does not lead the shard.
   void Forget(ShardId shard) { leads_since_.erase(shard); }
 

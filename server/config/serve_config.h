@@ -32,6 +32,9 @@ struct ServeConfig {
   std::string listen = "127.0.0.1:7400";     // port 0: any free one
   bool listen_is_explicit = false;           // or is the default
   std::string advertise;                     // HOST:PORT for the other nodes; "": as listened on
+  std::string advertise_client;              // HOST:PORT for clients' direct calls; "": no hints
+  std::string zone;                          // "": none
+  std::string replicas = "all";              // of a new cluster: all, 3 or 5
   std::vector<InitialNode> initial_cluster;  // ascending, this node among them; or empty
   std::vector<std::string> join;             // HOST:PORT of members; or empty
   // HOST:PORT, unix:PATH; empty: not served
@@ -49,6 +52,7 @@ struct ServeConfig {
   uint64_t disk_free_bytes_min = 0;     // 0: derived from the disk's size
   uint64_t hot_jobs_max = 400'000;
   uint64_t snapshot_bytes_per_second = 64 << 20;  // [64 KiB, 64 GiB]
+  uint64_t log_bytes_per_second = 0;              // 0: no limit
   uint32_t loops = 0;                             // 0: one a core, at most 8
   std::string log_level = "info";                 // debug, info, warning, error
   std::string log_format = "text";                // text, json

@@ -147,6 +147,24 @@ absl::Status CheckAdvertise(const std::string& text) {
                                 : Wrong(text, "is not HOST:PORT, e.g. 10.0.0.1:7400");
 }
 
+absl::Status CheckClientAddress(const std::string& text) {
+  RETURN_IF_ERROR(CheckAdvertise(text));
+  // It travels in a header.
+  const bool is_plain = text.size() <= 255 && std::ranges::all_of(text, absl::ascii_isgraph);
+  return is_plain && !IsForAnyInterface(text)
+             ? absl::OkStatus()
+             : Wrong(text, "is no address that a client can dial, e.g. 10.0.0.1:7400");
+}
+
+absl::Status CheckZone(const std::string& text) {
+  const auto is_plain = [](char c) {
+    return absl::ascii_isalnum(c) || c == '-' || c == '_' || c == '.';
+  };
+  return text.size() <= 63 && std::ranges::all_of(text, is_plain)
+             ? absl::OkStatus()
+             : Wrong(text, "is not a zone: use at most 63 letters, digits, '-', '_' and '.'");
+}
+
 absl::Status CheckOptionalListener(const std::string& text) {
   const bool is_socket = text.starts_with("unix:") && text.size() > 5;
   if (is_socket || text == "none" || IsHostAndPort(text, 0)) return absl::OkStatus();
@@ -220,6 +238,11 @@ std::vector<ServeSetting> Identity() {
           std::move(node_id)};
 }
 
+ServeSetting AddedLater(ServeSetting setting) {
+  setting.was_in_first_version = false;
+  return setting;
+}
+
 std::vector<ServeSetting> Addresses() {
   ServeSetting listen = Text("listen", "HOST:PORT", &ServeConfig::listen, CheckListen,
                              "Address for gRPC. Port 0 takes a free port. A node of "
@@ -275,6 +298,13 @@ std::vector<ServeSetting> Addresses() {
           Text("advertise", "HOST:PORT", &ServeConfig::advertise, CheckAdvertise,
                "Address at which the other nodes reach this one. Default: the address on which it "
                "listens"),
+          AddedLater(Text("advertise-client", "HOST:PORT", &ServeConfig::advertise_client,
+                          CheckClientAddress,
+                          "Address at which clients reach this node's gRPC port. The libraries "
+                          "then go straight to it for the queues that it leads")),
+          AddedLater(Text("zone", "NAME", &ServeConfig::zone, CheckZone,
+                          "The node's rack or availability zone. With fewer replicas than nodes, "
+                          "each shard is spread over the zones")),
           std::move(initial_cluster),
           std::move(join),
           std::move(beanstalk),
@@ -290,6 +320,9 @@ std::vector<ServeSetting> Storage() {
               "shards", &ServeConfig::shards, {0, 4096},
               "Number of shards, which is fixed at the first start. 0: 16, or the number in the "
               "data directory"),
+          OneWordOf("replicas", "all|3|5", &ServeConfig::replicas,
+                    "How many nodes keep each shard of a new cluster. holdfast cluster set changes "
+                    "it later"),
           {.name = "sync",
            .form = "always|interval:MS",
            .help = "When to acknowledge a change. always: when it is on stable storage. "
@@ -332,6 +365,9 @@ std::vector<ServeSetting> Limits() {
           "Number of jobs whose records stay in memory. The others are read when they are needed"),
       Size("snapshot-bytes-per-second", &ServeConfig::snapshot_bytes_per_second,
            {64 << 10, 64 * kGiB}, "How fast to send the state to a node that is far behind"),
+      AddedLater(Size(
+          "log-bytes-per-second", &ServeConfig::log_bytes_per_second, {0, 64 * kGiB},
+          "Slows the log down to this rate, to imitate a slow disk in benchmarks. 0: no limit")),
       NumberSetting("loops", &ServeConfig::loops, {0, 256},
                     "Number of threads that run shards. 0: one for each core, at most 8"),
       std::move(log_level)};

@@ -1,7 +1,13 @@
 #include "server/daemon/disk_watch.h"
 
+#include <algorithm>
+#include <iterator>
+#include <map>
+#include <memory>
 #include <optional>
+#include <vector>
 
+#include "absl/strings/str_cat.h"
 #include "base/disk_full.h"
 #include "base/disk_space.h"
 #include "base/logging.h"
@@ -23,9 +29,11 @@ void DiskWatch::Look() {
   if (space.has_value()) {
     reserve_.Judge(*space);
     free_bytes_ = space->free_bytes;
+    disk_bytes_ = space->bytes;
   }
   if (space.has_value() && reserve_.verdict() != before) LogVerdict(before, space->free_bytes);
   Decide();
+  if (parts_.placement->table()->is_placed()) return;
   if (NeedsReports() || reserve_.verdict() != before) {
     next_ask_micros_ = NowMicros() + kAskForDisksMicros;
     parts_.monitor->Ask([](const ClusterMonitor::Reports&) {});
@@ -76,7 +84,10 @@ void DiskWatch::Decide() {
   const bool is_full = reserve_.is_full() || flush_is_blocked_;
   parts_.disks->Observe(parts_.engine->options().node,
                         is_full ? FullDisks::Room::kNone : FullDisks::Room::kEnough, NowMicros());
-  std::string shortage = parts_.disks->Shortage(*parts_.membership->Get(), NowMicros());
+  const std::shared_ptr<const PlacementTable> table = parts_.placement->table();
+  std::string shortage = JudgeShards(*table);
+  if (!table->is_placed())
+    shortage = parts_.disks->Shortage(*parts_.membership->Get(), NowMicros());
   if (shortage.empty() && !shortage_.empty()) {
     LogEvent(Severity::kInfo, "disk_recovered", "enough disks have room for new jobs again");
   } else if (!shortage.empty() && shortage_.empty()) {
@@ -84,15 +95,49 @@ void DiskWatch::Decide() {
              "new jobs are refused, because " + shortage + ". Workers can continue");
   }
   shortage_ = std::move(shortage);
+  const bool all_lack_room = !shortage_.empty() && !table->is_placed();
   refuses_alone_ = shortage_.empty() && (is_exhausted || flush_is_blocked_);
 
   EnqueueGate* const gate = parts_.engine->enqueue_gate();
   gate->Set(EnqueueGate::Keeper::kReserve,
-            is_exhausted || (reserve_.is_full() && !shortage_.empty())
+            is_exhausted || (reserve_.is_full() && all_lack_room)
                 ? DiskFullError("this node's disk is nearly full: " + reserve_.text())
                 : absl::OkStatus());
   gate->Set(EnqueueGate::Keeper::kOtherNodes,
-            shortage_.empty() ? absl::OkStatus() : DiskFullError(shortage_));
+            all_lack_room ? DiskFullError(shortage_) : absl::OkStatus());
+}
+
+std::string DiskWatch::JudgeShards(const PlacementTable& table) const {
+  std::map<ShardId, absl::Status> reasons;
+  std::string first;
+  if (table.is_placed()) {
+    const std::shared_ptr<const ClusterFacts> facts = parts_.placement->facts();
+    for (const auto& [node, heard] : *facts) {
+      if (node == parts_.engine->options().node || !heard.is_up || !heard.was_heard) continue;
+      parts_.disks->Observe(
+          node, heard.disk.is_full() ? FullDisks::Room::kNone : FullDisks::Room::kEnough,
+          NowMicros());
+    }
+  }
+  for (uint32_t shard = 0; shard < table.rows.size(); ++shard) {
+    // The former voters commit until a move has ended.
+    const PlacementRow& row = table.rows[shard];
+    std::vector<NodeId> voters = row.outgoing;
+    std::ranges::set_difference(row.voters, row.incoming, std::back_inserter(voters));
+    const std::string why = parts_.disks->Shortage(voters, NowMicros());
+    if (why.empty()) continue;
+    const std::string text = absl::StrCat("shard ", shard, " has no room: ", why);
+    if (first.empty()) first = text;
+    reasons.emplace(ShardId(shard), DiskFullError(text));
+  }
+  parts_.engine->enqueue_gate()->SetShards(std::move(reasons));
+  return first;
+}
+
+DiskFacts DiskWatch::Facts() const {
+  const uint64_t reserve_bytes = FullBelowBytes();
+  const absl::MutexLock lock(&mutex_);
+  return {.bytes = disk_bytes_, .free_bytes = free_bytes_, .reserve_bytes = reserve_bytes};
 }
 
 void DiskWatch::LogVerdict(DiskReserve::Verdict before, uint64_t free_bytes) const {

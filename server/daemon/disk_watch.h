@@ -6,6 +6,7 @@
 //   exhausted     yes                 hands over its shards, refuses new jobs, and is not ready
 //   any           no                  refuses new jobs, and stays ready for the workers
 //
+// In a placed cluster, each shard has its own quorum, and the pings tell of the other disks.
 // DiskReserve judges this disk, FullDisks the quorum, and LeaderPlacement moves the shards.
 //
 // Thread-safety: thread-safe. Ownership: what Parts points to outlives it.
@@ -23,6 +24,7 @@
 #include "server/cluster/data_dir/disk_reserve.h"
 #include "server/cluster/members/full_disks.h"
 #include "server/cluster/members/membership.h"
+#include "server/cluster/moves/placement_agent.h"
 #include "server/cluster/status/cluster_monitor.h"
 #include "server/engine/node/node_engine.h"
 
@@ -37,6 +39,7 @@ class DiskWatch {
     const Membership* membership = nullptr;
     FullDisks* disks = nullptr;
     ClusterMonitor* monitor = nullptr;
+    const PlacementAgent* placement = nullptr;
   };
 
   explicit DiskWatch(Parts parts) : parts_(std::move(parts)), reserve_(parts_.free_bytes_min) {}
@@ -50,12 +53,15 @@ class DiskWatch {
 
   // See DiskReserve::full_below_bytes.
   uint64_t FullBelowBytes() const;
+  DiskFacts Facts() const;
   // Whether this node refuses jobs that the other nodes accept.
   bool RefusesAlone() const;
 
  private:
   // Tells FullDisks about this node, and opens or closes the gate.
   void Decide() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  // Closes the gate for the shards that lack room, and returns why for the first of them.
+  std::string JudgeShards(const PlacementTable& table) const;
   void LogVerdict(DiskReserve::Verdict before, uint64_t free_bytes) const
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Whether the monitor's usual pace is too slow now.
@@ -66,6 +72,7 @@ class DiskWatch {
   mutable absl::Mutex mutex_;
   DiskReserve reserve_ ABSL_GUARDED_BY(mutex_);
   uint64_t free_bytes_ ABSL_GUARDED_BY(mutex_) = 0;  // at the last look
+  uint64_t disk_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
   bool flush_is_blocked_ ABSL_GUARDED_BY(mutex_) = false;
   bool others_are_scarce_ ABSL_GUARDED_BY(mutex_) = false;
   bool refuses_alone_ ABSL_GUARDED_BY(mutex_) = false;

@@ -40,6 +40,7 @@
 #include "server/daemon/serve_http.h"
 #include "server/daemon/serve_node.h"
 #include "server/daemon/serve_notify.h"
+#include "server/daemon/serve_placement.h"
 #include "server/daemon/serve_ports.h"
 #include "server/daemon/serve_push.h"
 #include "server/daemon/serve_security.h"
@@ -194,7 +195,8 @@ void CompareStates(const ClusterMonitor::Reports& reports, StopReasons* reasons,
   if (others.empty()) return;
   const size_t members = node->membership->Get()->members.size();
   node->reporter->Tell([=, others = std::move(others)](const peer::v1::NodeReport& own) {
-    const std::string difference = DifferenceFromMajority(own.status(), others, members);
+    const std::string difference =
+        DifferenceFromMajority(own.status(), others, members, *node->cluster->placement()->table());
     if (difference.empty()) return;
     reasons->Fail(absl::DataLossError(
         absl::StrCat("this node's data differs from what the majority has: ", difference,
@@ -233,8 +235,9 @@ std::unique_ptr<NodeReporter> MakeReporter(ServedNode* node) {
       node->cluster.get(), node->membership.get());
 }
 
-void ConnectToOthers(const ServeConfig& config, StopReasons* reasons, ServedNode* node) {
+absl::Status ConnectToOthers(const ServeConfig& config, StopReasons* reasons, ServedNode* node) {
   ClusterNode::Options options;
+  RETURN_IF_ERROR(PreparePlacement(config, node, &options));
   options.snapshot_bytes_per_second = config.snapshot_bytes_per_second;
   options.transport.names = node->names.get();
   if (node->is_new_alone) {
@@ -259,6 +262,10 @@ void ConnectToOthers(const ServeConfig& config, StopReasons* reasons, ServedNode
   options.on_problem = [](const absl::Status& status) { spdlog::error("{}", status.ToString()); };
   node->cluster =
       std::make_unique<ClusterNode>(std::move(options), node->engine.get(), node->membership.get());
+  return absl::OkStatus();
+}
+
+void WatchOthers(const ServeConfig& config, StopReasons* reasons, ServedNode* node) {
   const Identity& identity = node->data->identity();
   node->reporter = MakeReporter(node);
   node->monitor = std::make_unique<ClusterMonitor>(
@@ -271,7 +278,8 @@ void ConnectToOthers(const ServeConfig& config, StopReasons* reasons, ServedNode
                                     CompareStates(reports, reasons, node);
                                     node->disk_watch->OnRound(reports);
                                     MeasureMembers(reports, node);
-                                  }},
+                                  },
+                              .routine_nodes = [node] { return NodesToWatch(*node); }},
       node->cluster->executor(), node->membership.get());
   node->disk_watch =
       std::make_unique<DiskWatch>(DiskWatch::Parts{.data_path = node->data->path(),
@@ -279,7 +287,8 @@ void ConnectToOthers(const ServeConfig& config, StopReasons* reasons, ServedNode
                                                    .engine = node->engine.get(),
                                                    .membership = node->membership.get(),
                                                    .disks = node->cluster->full_disks(),
-                                                   .monitor = node->monitor.get()});
+                                                   .monitor = node->monitor.get(),
+                                                   .placement = node->cluster->placement()});
   node->clients = std::make_unique<ClientCounts>(
       ClientCounts::Options{
           .cluster_id = identity.cluster.cluster_id,
@@ -356,7 +365,8 @@ absl::Status StartServing(const ServeConfig& config, StopReasons* reasons, Serve
   node->engine = std::make_unique<NodeEngine>(
       engine, node->log.get(), node->state.get(),
       [reasons](const absl::Status& status) { reasons->Fail(status); });
-  ConnectToOthers(config, reasons, node);
+  RETURN_IF_ERROR(ConnectToOthers(config, reasons, node));
+  WatchOthers(config, reasons, node);
   RETURN_IF_ERROR(node->engine->Start(node->cluster.get()));
   node->disk_watch->Look();  // before the first job or report
   ServeCluster(config, node);

@@ -159,6 +159,7 @@ absl::Status OpenDataDir(const ServeConfig& config, StopReasons* reasons, Served
                                       .shards = config.shards,
                                       .cluster = is_alone ? Cluster::kAlone : Cluster::kSetLater}));
   const Identity& identity = node->data->identity();
+  node->founds_cluster = node->is_new_alone || (!identity.has_cluster() && config.join.empty());
   if (!identity.has_cluster() && !config.join.empty()) {
     RETURN_IF_ERROR(JoinCluster(config, reasons, node));
   } else if (!identity.has_cluster()) {

@@ -52,7 +52,8 @@ struct ServedNode {
   std::unique_ptr<AddressBook> names;  // of the other nodes
   std::unique_ptr<DataDir> data;
   std::unique_ptr<ClockKeeper> clock;
-  bool is_new_alone = false;  // this start made the data directory, and a cluster of this node
+  bool is_new_alone = false;    // this start made the data directory, and a cluster of this node
+  bool founds_cluster = false;  // this start made the cluster, alone or with others
   std::unique_ptr<TimedLogStore> log;
   std::unique_ptr<StateStore> state;
   std::unique_ptr<NodeEngine> engine;

@@ -25,13 +25,18 @@ bool FullDisks::IsFull(NodeId node) const {
 }
 
 std::string FullDisks::Shortage(const MembersView& members, int64_t now_micros) const {
-  size_t voters = 0;
+  std::vector<NodeId> voters;
+  for (const auto& [node, member] : members.members) {
+    if (member.state == MemberState::kVoter && member.disk != DiskId()) voters.push_back(node);
+  }
+  return Shortage(voters, now_micros);
+}
+
+std::string FullDisks::Shortage(const std::vector<NodeId>& voters, int64_t now_micros) const {
   std::vector<uint64_t> full;
   std::vector<uint64_t> silent;
   const absl::MutexLock lock(&mutex_);
-  for (const auto& [node, member] : members.members) {
-    if (member.state != MemberState::kVoter || member.disk == DiskId()) continue;
-    ++voters;
+  for (const NodeId node : voters) {
     const auto report = reports_.find(node);
     const bool has_reported = report != reports_.end();
     if (has_reported && report->second.room == Room::kNone) {
@@ -40,7 +45,7 @@ std::string FullDisks::Shortage(const MembersView& members, int64_t now_micros) 
       silent.push_back(node.value());
     }
   }
-  if (full.empty() || 2 * (full.size() + silent.size()) < voters) return "";
+  if (full.empty() || 2 * (full.size() + silent.size()) < voters.size()) return "";
   std::string text =
       full.size() == 1
           ? absl::StrCat("the disk of node ", full.front(), " is nearly full")

@@ -1,7 +1,7 @@
 // Which members have a nearly full disk, and whether the others still leave room for new jobs.
 //
-// Every replica stores every job, so it does not matter which node receives a job or leads its
-// shard. The cluster accepts jobs while a quorum has room. Without one, new jobs would use up the
+// Every replica stores every job of its shard, so it does not matter which node receives a job or
+// leads. A shard accepts jobs while a quorum has room. Without one, new jobs would use up the
 // reserve of a node that each commit needs, and then not even a delete could commit.
 //
 // Bounds: one row for each member. Thread-safety: thread-safe. Times are monotonic.
@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <vector>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
@@ -36,6 +37,8 @@ class FullDisks {
   // Why the cluster must refuse new jobs, such as "the disks of nodes 1, 2 are nearly full". Empty
   // if no voter is full, or if more than half of the voters have recently reported room.
   std::string Shortage(const MembersView& members, int64_t now_micros) const;
+  // The same for one shard with these voters.
+  std::string Shortage(const std::vector<NodeId>& voters, int64_t now_micros) const;
 
  private:
   struct LastReport {

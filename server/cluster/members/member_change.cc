@@ -15,6 +15,9 @@ namespace {
 
 using Kind = MemberChange::Kind;
 
+// Older builds refuse a larger table.
+constexpr size_t kEarlyMembersMax = 64;
+
 std::string NameOfNode(NodeId node) { return absl::StrCat("node ", node.value()); }
 
 absl::Status RefuseChange(const std::string& why) { return absl::FailedPreconditionError(why); }
@@ -32,7 +35,9 @@ absl::Status CheckNewAddress(const MembersView& now, const MemberChange& change)
 }
 
 // That those who vote without `node` can go on without it.
-absl::Status CheckMajorityWithout(const MembersView& now, NodeId node, const std::set<NodeId>& up) {
+absl::Status CheckMajorityWithout(const MembersView& now, const MemberChange& change,
+                                  const std::set<NodeId>& up) {
+  const NodeId node = change.node;
   std::vector<uint64_t> voters;
   std::vector<uint64_t> down;
   for (const auto& [other, member] : now.members) {
@@ -46,7 +51,8 @@ absl::Status CheckMajorityWithout(const MembersView& now, NodeId node, const std
                      " is the only voter, and the cluster would be lost without it. Add "
                      "another node first (holdfast cluster add)"));
   }
-  if (2 * (voters.size() - down.size()) > voters.size()) return absl::OkStatus();
+  if (change.is_placed || 2 * (voters.size() - down.size()) > voters.size())
+    return absl::OkStatus();
   return RefuseChange(
       absl::StrCat("without ", NameOfNode(node), " the voting members are ",
                    absl::StrJoin(voters, ", "), ", of which ", absl::StrJoin(down, ", "),
@@ -100,9 +106,10 @@ class Changer {
   absl::Status Add() {
     RETURN_IF_ERROR(CheckNewAddress(next_, change_));
     if (member_ == nullptr) {
-      if (next_.members.size() >= kMembersMax) {
+      const size_t limit = next_.level < kLevelOfPlacement ? kEarlyMembersMax : kMembersMax;
+      if (next_.members.size() >= limit) {
         return RefuseChange(
-            absl::StrCat("the cluster has ", kMembersMax, " members, which is the limit"));
+            absl::StrCat("the cluster has ", limit, " members, which is the limit"));
       }
       next_.members[change_.node] = {
           .node = change_.node, .disk = {}, .address = change_.address, .state = change_.as};
@@ -123,7 +130,7 @@ class Changer {
       return absl::OkStatus();
     }
     if (member_->state == MemberState::kVoter) {
-      RETURN_IF_ERROR(CheckMajorityWithout(next_, change_.node, up_));
+      RETURN_IF_ERROR(CheckMajorityWithout(next_, change_, up_));
     }
     member_->state = MemberState::kLeaving;
     return absl::OkStatus();
@@ -144,7 +151,7 @@ class Changer {
                        "node first. To remove the node permanently, use holdfast cluster remove"));
     }
     if (member_->state == MemberState::kVoter) {
-      RETURN_IF_ERROR(CheckMajorityWithout(next_, change_.node, up_));
+      RETURN_IF_ERROR(CheckMajorityWithout(next_, change_, up_));
     }
     member_->disk = DiskId();
     return absl::OkStatus();

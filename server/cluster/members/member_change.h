@@ -35,6 +35,9 @@ struct MemberChange {
   DiskId disk = {};                      // kJoin, kForget
   MemberState as = MemberState::kVoter;  // kAdd: kVoter or kLearner
   FeatureLevel level = kFirstLevel;      // kLevel; kJoin: the highest that the node supports
+  // The shards have placement rows. Then a majority of all members means nothing, and each shard's
+  // leader waits until its own step is safe.
+  bool is_placed = false;
 };
 
 // The table after the change: of the next version, or equal to `now` if it is there already.

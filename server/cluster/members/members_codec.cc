@@ -104,7 +104,7 @@ absl::StatusOr<MembersView> DecodeMembers(std::string_view text) {
     }
     view.level = FeatureLevel(static_cast<uint32_t>(*level));
   }
-  if (members->size() > kMembersMax) return damaged("more than 64 members");
+  if (members->size() > kMembersMax) return damaged("more than 256 members");
   for (const json& object : *members) {
     std::optional<ClusterMember> member = ReadMember(object);
     if (!member.has_value()) return damaged("a member has unknown or missing fields");

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "server/engine/routing/forward/request_kind.h"
 
 namespace holdfast {
 namespace {
@@ -136,11 +137,13 @@ void PeerLoop::OnForward(NodeId from, ShardId shard, std::shared_ptr<const std::
   // Before the command runs: a node that returns after a long silence may ask for a job before it
   // sends any message, and must not be declared dead with its new lease.
   parts_.peers->Heard(from);
-  parts_.shards.at(shard).forwards->Handle(
-      std::move(request),
-      [reply = std::move(reply)](std::shared_ptr<const std::string> answer) mutable {
-        reply.Answer(std::move(answer));
-      });
+  auto answer = [reply = std::move(reply)](std::shared_ptr<const std::string> bytes) mutable {
+    reply.Answer(std::move(bytes));
+  };
+  if (parts_.on_node_request && IsNodeRequest(*request)) {
+    return parts_.on_node_request(from, std::move(request), std::move(answer));
+  }
+  parts_.shards.at(shard).forwards->Handle(std::move(request), std::move(answer));
 }
 
 void PeerLoop::OnSnapshotPart(NodeId from, SnapshotPart part, std::shared_ptr<void> credit) {

@@ -53,6 +53,9 @@ class PeerLoop final : public PeerHandler {
     PeerLiveness* peers = nullptr;         // of this loop; told of all that is heard
     // Called on the loop for each change of a connection, in order. May be empty.
     std::function<void(const PeerChange& change)> on_peer_change;
+    // Takes the requests that are for the node and not for a shard. Only at the loop of shard 0.
+    std::function<void(NodeId, std::shared_ptr<const std::string>, ForwardServer::Reply)>
+        on_node_request;
   };
 
   PeerLoop(const Options& options, Parts parts);

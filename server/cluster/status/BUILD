@@ -18,6 +18,7 @@ holdfast_package(
         "//server/cluster/data_dir",
         "//server/cluster/members",
         "//server/cluster/peers",
+        "//server/cluster/placement",
         "//server/engine",
         "//server/engine/routing",
         "//server/engine/shard",

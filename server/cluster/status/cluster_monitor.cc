@@ -49,6 +49,7 @@ void ClusterMonitor::Remove() {
 void ClusterMonitor::Ask(Done done) {
   executor_->Post([this, done = std::move(done)]() mutable {
     if (stopped_) return std::move(done)({});
+    if (is_partial_) return waiting_for_all_.push_back(std::move(done));
     waiting_.push_back(std::move(done));
     if (waiting_.size() == 1) BeginRound();
   });
@@ -63,14 +64,18 @@ void ClusterMonitor::Tick() {
   executor_->RunAt(executor_->MonotonicMicros() + options_.every_micros, [this] { Tick(); });
   if (!waiting_.empty()) return;
   waiting_.push_back([](const Reports&) {});
-  BeginRound();
+  BeginRound(options_.routine_nodes ? options_.routine_nodes() : std::nullopt);
 }
 
-void ClusterMonitor::BeginRound() {
+void ClusterMonitor::BeginRound(const std::optional<std::set<NodeId>>& only) {
   const Membership::View view = membership_->Get();
   PeerPlaces places = view->Places();
   places.erase(options_.self);
   std::erase_if(lines_, [&](const auto& line) { return !places.contains(line.first); });
+  is_partial_ = only.has_value();
+  if (only.has_value()) {
+    std::erase_if(places, [&only](const auto& place) { return !only->contains(place.first); });
+  }
   unanswered_ = places.size();
   if (places.empty()) return EndRound();
   for (const auto& [node, place] : places) Send(node, place, view->version);
@@ -124,6 +129,8 @@ void ClusterMonitor::EndRound() {
     }
   }
   if (options_.on_round) options_.on_round(reports);
+  is_partial_ = false;
+  for (Done& done : std::exchange(waiting_for_all_, {})) Ask(std::move(done));
   // They may ask again.
   for (Done& done : std::exchange(waiting_, {})) std::move(done)(reports);
 }

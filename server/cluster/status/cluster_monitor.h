@@ -24,6 +24,8 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -63,6 +65,8 @@ class ClusterMonitor {
     std::function<void(NodeId node, const ClockOffset& clock, ClockWatch::Change change)> on_clock;
     // After each round, on the executor. May be empty.
     std::function<void(const Reports&)> on_round = nullptr;
+    // Whom a round asks that nobody waits for. Empty, or nullopt: all.
+    std::function<std::optional<std::set<NodeId>>()> routine_nodes = nullptr;
   };
   using Done = absl::AnyInvocable<void(const Reports&) &&>;
 
@@ -93,7 +97,7 @@ class ClusterMonitor {
     grpc::Status status;
   };
   void Tick();
-  void BeginRound();
+  void BeginRound(const std::optional<std::set<NodeId>>& only = std::nullopt);
   void Send(NodeId node, const PeerPlace& place, uint64_t members_version);
   void OnAnswer(Call* call);
   void EndRound();
@@ -113,6 +117,8 @@ class ClusterMonitor {
   std::vector<std::unique_ptr<Call>> calls_;  // of the round under way
   size_t unanswered_ = 0;                     // of them
   std::vector<Done> waiting_;                 // not empty: a round is under way
+  bool is_partial_ = false;                   // that round leaves out some members
+  std::vector<Done> waiting_for_all_;         // came during a partial round
   ClockWatch clocks_;
 
   absl::Mutex mutex_;

@@ -1,6 +1,7 @@
 #include "server/cluster/status/quorum_reporter.h"
 
 #include <algorithm>
+#include <iterator>
 #include <optional>
 
 #include "absl/status/status.h"
@@ -15,26 +16,42 @@ constexpr int64_t kSilentAfterMicros = 3'000'000;
 
 }  // namespace
 
-QuorumWatch::View QuorumReporter::Look(const Group& group, const MembersView& members) const {
-  QuorumWatch::View view = {.has_leader = false, .voters = 0, .unreached = {}};
-  const std::optional<raft::Status> status = group.GetStatus();
-  if (!status.has_value()) return view;
-  view.voters = status->configuration.voters.size();
-  for (const ReplicaId voter : status->configuration.voters) {
-    const NodeId node = members.NodeOf(voter);
+QuorumWatch::View QuorumReporter::LookAt(const std::vector<NodeId>& voters) const {
+  QuorumWatch::View view = {.has_leader = false, .voters = voters.size(), .unreached = {}};
+  for (const NodeId node : voters) {
     const bool is_heard =
         peers_->IsConnected(node) && peers_->SilentFor(node, 0) < kSilentAfterMicros;
-    if (voter != status->id && !is_heard) view.unreached.push_back(node);
+    if (node != self_ && !is_heard) view.unreached.push_back(node);
   }
   std::sort(view.unreached.begin(), view.unreached.end());
   return view;
 }
 
+QuorumWatch::View QuorumReporter::Look(const Group& group, const MembersView& members) const {
+  std::vector<NodeId> voters;
+  if (const std::optional<raft::Status> status = group.GetStatus()) {
+    for (const ReplicaId voter : status->configuration.voters) {
+      voters.push_back(voter == status->id ? self_ : members.NodeOf(voter));
+    }
+  }
+  return LookAt(voters);
+}
+
+// During a move, either the old or the new voters may be able to elect a leader.
+QuorumWatch::View QuorumReporter::Look(const PlacementRow& row) const {
+  QuorumWatch::View view = LookAt(row.voters);
+  if (!row.is_open() || 2 * view.unreached.size() < view.voters) return view;
+  std::vector<NodeId> former = row.outgoing;
+  std::ranges::set_difference(row.voters, row.incoming, std::back_inserter(former));
+  return LookAt(former);
+}
+
 void QuorumReporter::Observe(ShardId shard, Group* group, LeaderClient* leader_client,
-                             bool has_leader, const MembersView& members, int64_t now_micros) {
+                             bool has_leader, const MembersView& members, const PlacementRow* row,
+                             int64_t now_micros) {
   if (has_leader && !watches_.contains(shard)) return;
   QuorumWatch::View view = {.has_leader = true, .voters = 0, .unreached = {}};
-  if (!has_leader) view = Look(*group, members);
+  if (!has_leader) view = row != nullptr ? Look(*row) : Look(*group, members);
   QuorumWatch& watch = watches_[shard];
   const QuorumWatch::Change change = watch.Observe(view, now_micros);
   leader_client->SetObstacle(watch.loss());

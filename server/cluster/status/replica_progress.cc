@@ -7,7 +7,7 @@ namespace holdfast {
 
 std::optional<ReplicaProgress> ProgressOf(ShardId id, const Group& group, const Shard& shard) {
   const std::optional<raft::Status> status = group.GetStatus();
-  if (!status.has_value()) return std::nullopt;
+  if (!status.has_value() || group.is_vacant()) return std::nullopt;
   const std::vector<ReplicaId>& voters = status->configuration.voters;
   const AppliedRow& applied = shard.applied();
   return ReplicaProgress{

@@ -29,7 +29,7 @@ struct ReplicaProgress {
   Applier::StateMark mark;
 };
 
-// nullopt while the group is starting.
+// nullopt while the group is starting, and if the replica is vacant.
 std::optional<ReplicaProgress> ProgressOf(ShardId id, const Group& group, const Shard& shard);
 
 }  // namespace holdfast

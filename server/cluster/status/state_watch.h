@@ -15,14 +15,16 @@
 #include <vector>
 
 #include "proto/holdfast/v1/admin.pb.h"
+#include "server/cluster/placement/placement_table.h"
 
 namespace holdfast {
 
 // What is wrong with the node's own copies, for an operator; "": nothing is known to be. A copy is
-// wrong if more than half of all `members` have another state, and the same one, after an entry
-// that this node has a state of.
+// wrong if more than half of the nodes that keep its shard have another state, and the same one,
+// after an entry that this node has a state of.
 std::string DifferenceFromMajority(const v1::NodeStatus& own,
-                                   const std::vector<v1::NodeStatus>& others, size_t members);
+                                   const std::vector<v1::NodeStatus>& others, size_t members,
+                                   const PlacementTable& table = {});
 
 }  // namespace holdfast
 

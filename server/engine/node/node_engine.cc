@@ -146,6 +146,11 @@ void NodeEngine::MakeShard(uint32_t shard) {
                           .shard = shards_.back().get(),
                           .holders = &holders_,
                           .forwarder = this}));
+  finders_.push_back(
+      std::make_unique<LeaderFinder>([this, shard](const LeaderFinder::Leader& leader) {
+        leader_clients_[shard]->OnLeader(leader.replica);
+        leaders_.Set(ShardId(shard), {leader.term, leader.node});
+      }));
   shards_.back()->Attach(groups_.back()->group(), leader_clients_.back().get());
   forward_servers_.push_back(std::make_unique<ForwardServer>(
       ForwardServer::Options{.gate = &enqueue_gate_}, LoopOf(shard), shards_.back().get()));
@@ -159,15 +164,20 @@ void NodeEngine::Forward(ReplicaId to, ShardId shard, std::shared_ptr<const std:
   });
 }
 
+ReplicaId NodeEngine::ReplicaOfNode(NodeId node) const {
+  return peers_ == nullptr ? ReplicaId() : peers_->ReplicaOfNode(node);
+}
+
 void NodeEngine::OnView(uint32_t shard, const GroupView& view) {
-  leader_clients_[shard]->OnLeader(view.leader);
   NodeId node;
   if (view.leader == ReplicaOf(options_.node, options_.disk)) {
     node = options_.node;
   } else if (view.leader != ReplicaId() && peers_ != nullptr) {
     node = peers_->NodeOf(view.leader);
   }
-  leaders_.Set(ShardId(shard), {view.term, node});
+  const bool was_own = finders_[shard]->leader().node == options_.node;
+  finders_[shard]->OnOwnView({.term = view.term, .node = node, .replica = view.leader});
+  if (peers_ != nullptr && (was_own || node == options_.node)) peers_->OnOwnLeadership();
   if (view.leading || view.has_others) Started(shard);
 }
 
@@ -283,7 +293,10 @@ void NodeEngine::CatchUp(std::function<void(const absl::Status&)> done) {
     done(all);
   };
   for (uint32_t i = 0; i < options_.shards; ++i) {
-    LoopOf(i)->Post([this, i, caught_up] { shards_[i]->barriers()->AfterBarrier(caught_up); });
+    LoopOf(i)->Post([this, i, caught_up] {
+      if (!leader_clients_[i]->role().has_copy) return caught_up(absl::OkStatus());
+      shards_[i]->barriers()->AfterBarrier(caught_up);
+    });
   }
 }
 
@@ -346,6 +359,7 @@ void NodeEngine::Stop(Flusher::LastFlush last) {
   readers_.clear();
   large_readers_.clear();
   forward_servers_.clear();
+  finders_.clear();
   leader_clients_.clear();
   shards_.clear();
   router_.reset();  // last: what was dropped above gives its permits back

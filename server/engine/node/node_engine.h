@@ -35,6 +35,7 @@
 #include "server/engine/node/system_clocks.h"
 #include "server/engine/routing/forward/forward_server.h"
 #include "server/engine/routing/leader_client.h"
+#include "server/engine/routing/leader_finder.h"
 #include "server/engine/routing/leader_table.h"
 #include "server/engine/routing/router.h"
 #include "server/engine/shard/holder_registry.h"
@@ -102,8 +103,8 @@ class NodeEngine final : private Forwarder {
   // Errors: DATA_LOSS, UNAVAILABLE, RESOURCE_EXHAUSTED of the stores; DEADLINE_EXCEEDED.
   absl::Status Start(NodePeers* peers = nullptr);
 
-  // Calls `done` once, on one of the loops, when every replica here has applied all that was
-  // committed before; with an error if one cannot learn how much that is.
+  // Calls `done` once, on one of the loops, when every replica that is kept here has applied all
+  // that was committed before; with an error if one cannot learn how much that is.
   void CatchUp(std::function<void(const absl::Status&)> done);
 
   // Asks for a flush. One that is under way may absorb the request. Any thread, before Stop.
@@ -139,6 +140,7 @@ class NodeEngine final : private Forwarder {
   Group* group(ShardId shard) const { return groups_[shard.value()]->group(); }
   Shard* shard(ShardId shard) const { return shards_[shard.value()].get(); }
   LeaderClient* leader_client(ShardId shard) const { return leader_clients_[shard.value()].get(); }
+  LeaderFinder* leader_finder(ShardId shard) const { return finders_[shard.value()].get(); }
   // For what other nodes pass on.
   ForwardServer* forward_server(ShardId shard) const {
     return forward_servers_[shard.value()].get();
@@ -163,6 +165,7 @@ class NodeEngine final : private Forwarder {
   void Started(uint32_t shard);
   void Forward(ReplicaId to, ShardId shard, std::shared_ptr<const std::string> request,
                Forwarder::Done done) override;
+  ReplicaId ReplicaOfNode(NodeId node) const override;
   absl::Status RecoverShards();
   void RecoverShard(uint32_t shard);
   void AnnounceLoss(uint32_t shard);
@@ -190,6 +193,7 @@ class NodeEngine final : private Forwarder {
   std::vector<std::unique_ptr<EventLoop>> loops_;
   std::vector<std::unique_ptr<Shard>> shards_;
   std::vector<std::unique_ptr<LeaderClient>> leader_clients_;
+  std::vector<std::unique_ptr<LeaderFinder>> finders_;
   std::vector<std::unique_ptr<ForwardServer>> forward_servers_;
   std::vector<std::unique_ptr<NodeGroupIo>> groups_;
   std::unique_ptr<Router> router_;

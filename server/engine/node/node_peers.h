@@ -27,6 +27,8 @@ class NodePeers : public Forwarder {
   // The cluster's record as this node's replica of shard 0 has it, at the start and when it is
   // another one. On that shard's loop, before anything that reflects it is answered.
   virtual void OnClusterRecord(const ClusterRecordRow& record) = 0;
+  // This node may have begun or ceased to lead a shard.
+  virtual void OnOwnLeadership() = 0;
 };
 
 }  // namespace holdfast

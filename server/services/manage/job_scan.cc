@@ -50,8 +50,6 @@ JobScan ScanJobs(BlockingEngine* engine, JobListQuery query, JobMatcher matcher,
       scan.page.last = query.after = key;
       ++scan.scanned;
     }
-    // The first page waited for this replica to catch up, and the bound hides anything later.
-    query.stale = true;
   } while (scan.page.more && scan.scanned < scan_limit && bytes < kScanBytesMax);
   return scan;
 }

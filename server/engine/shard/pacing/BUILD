@@ -6,6 +6,7 @@ holdfast_package(
     optimize = True,
     unit = "shard",
     deps = [
+        "//base:pure",
         "//queue",
         "//replication",
         "//server/engine",

@@ -1,0 +1,95 @@
+#include "server/daemon/serve_placement.h"
+
+#include <spdlog/spdlog.h>
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "base/status_macros.h"
+#include "server/cluster/placement/placement_codec.h"
+
+namespace holdfast {
+namespace {
+
+// In a cluster of up to this size, every node asks every other for its report.
+constexpr size_t kAllWatchedMax = 16;
+
+uint32_t ReplicasOfFlag(const ServeConfig& config) {
+  return config.replicas == "all" ? kAllReplicas : config.replicas == "3" ? 3 : 5;
+}
+
+// A founder keeps its flag, in case it stops before the cluster has agreed on a table.
+absl::StatusOr<PlacementTable> StoredPlacement(const ServeConfig& config, const ServedNode& node) {
+  ASSIGN_OR_RETURN(const std::string bytes, node.data->ReadPlacement());
+  if (!bytes.empty()) {
+    absl::StatusOr<PlacementTable> table = DecodePlacement(bytes);
+    if (table.ok() && table->is_placed() &&
+        table->rows.size() != node.data->identity().cluster.shards) {
+      table = absl::DataLossError("it has another number of shards");
+    }
+    if (table.ok()) return table;
+    return absl::Status(table.status().code(),
+                        absl::StrCat(node.data->path(), "/placement: ", table.status().message()));
+  }
+  PlacementTable wish;
+  if (node.founds_cluster && ReplicasOfFlag(config) != kAllReplicas) {
+    wish.settings.replicas = ReplicasOfFlag(config);
+    RETURN_IF_ERROR(node.data->WritePlacement(EncodePlacement(wish)));
+  }
+  return wish;
+}
+
+}  // namespace
+
+absl::Status PreparePlacement(const ServeConfig& config, ServedNode* node,
+                              ClusterNode::Options* options) {
+  PlacementAgent::Options& agent = options->placement;
+  agent.zone = config.zone;
+  agent.client_address = config.advertise_client;
+  ASSIGN_OR_RETURN(agent.stored, StoredPlacement(config, *node));
+  const uint32_t wanted = ReplicasOfFlag(config);
+  const bool has_just_joined = !config.join.empty() && agent.stored.version == 0;
+  if (wanted != kAllReplicas && wanted != agent.stored.settings.replicas && !has_just_joined) {
+    spdlog::warn(
+        "--replicas {0} is only for a new cluster. To change this one: holdfast cluster set "
+        "--replicas {0}",
+        wanted);
+  }
+  PlacementAgent::Parts& parts = options->placement_parts;
+  parts.save = [node](std::string bytes, PlacementAgent::Saved saved) {
+    node->engine->ReaderOf(ShardId(0))
+        ->Post([node, bytes = std::move(bytes), saved = std::move(saved)]() mutable {
+          // Older builds would take a vacant replica for a lost one.
+          absl::Status status = node->data->RaiseLevel(kLevelOfPlacement);
+          if (status.ok()) status = node->data->WritePlacement(bytes);
+          std::move(saved)(status);
+        });
+  };
+  parts.disk = [node] { return node->disk_watch->Facts(); };
+  return absl::OkStatus();
+}
+
+std::optional<std::set<NodeId>> NodesToWatch(const ServedNode& node) {
+  const std::shared_ptr<const PlacementTable> table = node.cluster->placement()->table();
+  const NodeId self = node.data->identity().node;
+  if (!table->is_placed() || node.membership->Get()->members.size() <= kAllWatchedMax ||
+      node.engine->leaders()->NodeOf(ShardId(0)) == self) {
+    return std::nullopt;
+  }
+  std::set<NodeId> nodes;
+  for (const PlacementRow& row : table->rows) {
+    if (row.Names(self)) nodes.insert(row.voters.begin(), row.voters.end());
+  }
+  // Somebody must tell a node without shards that it was removed.
+  if (nodes.empty()) return std::nullopt;
+  return nodes;
+}
+
+}  // namespace holdfast

@@ -1,0 +1,27 @@
+// Connects a served node's placement to its flags, its data directory and its log.
+
+#ifndef HOLDFAST_SERVER_DAEMON_SERVE_PLACEMENT_H_
+#define HOLDFAST_SERVER_DAEMON_SERVE_PLACEMENT_H_
+
+#include <optional>
+#include <set>
+
+#include "absl/status/status.h"
+#include "base/types.h"
+#include "server/cluster/cluster_node.h"
+#include "server/config/serve_config.h"
+#include "server/daemon/serve_node.h"
+
+namespace holdfast {
+
+// Fills in the options of the node's PlacementAgent. Errors: the stored table cannot be read.
+// REQUIRES: the node has its data directory and its engine.
+absl::Status PreparePlacement(const ServeConfig& config, ServedNode* node,
+                              ClusterNode::Options* options);
+
+// The nodes whose reports this one needs all the time. nullopt: all.
+std::optional<std::set<NodeId>> NodesToWatch(const ServedNode& node);
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_SERVER_DAEMON_SERVE_PLACEMENT_H_
