@@ -29,7 +29,7 @@ void DiskWatch::Look() {
   if (space.has_value()) {
     reserve_.Judge(*space);
     free_bytes_ = space->free_bytes;
-    disk_bytes_ = space->bytes;
+    disk_bytes_ = space->total_bytes;
   }
   if (space.has_value() && reserve_.verdict() != before) LogVerdict(before, space->free_bytes);
   Decide();

@@ -23,6 +23,7 @@
 #include "server/cluster/data_dir/disk_reserve.h"
 #include "server/config/address.h"
 #include "server/daemon/serve_iron.h"
+#include "server/daemon/serve_placement.h"
 #include "server/daemon/serve_push.h"
 #include "server/frontend/console/console.h"
 #include "server/frontend/json/http_auth.h"
@@ -232,6 +233,7 @@ void MeasureMembers(const ClusterMonitor::Reports& reports, ServedNode* node) {
   }
   node->reporter->Tell([node, round = std::move(round)](const peer::v1::NodeReport& own) mutable {
     round[NodeId(own.node_id())] = {.answered = true, .status = own.status()};
+    for (auto& [member, report] : round) report.shards = ShardsKeptBy(member, *node);
     node->member_metrics.Observe(round, MonotonicTime::Now());
   });
 }

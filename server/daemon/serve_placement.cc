@@ -2,6 +2,7 @@
 
 #include <spdlog/spdlog.h>
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -74,6 +75,23 @@ absl::Status PreparePlacement(const ServeConfig& config, ServedNode* node,
   };
   parts.disk = [node] { return node->disk_watch->Facts(); };
   return absl::OkStatus();
+}
+
+std::optional<std::set<uint32_t>> ShardsKeptBy(NodeId member, const ServedNode& node) {
+  const std::shared_ptr<const PlacementTable> table = node.cluster->placement()->table();
+  const Membership::View members = node.membership->Get();
+  const ClusterMember* const found = members->Find(member);
+  if (!table->is_placed() || (found != nullptr && found->state == MemberState::kLearner)) {
+    return std::nullopt;
+  }
+  std::set<uint32_t> shards;
+  for (uint32_t shard = 0; shard < table->rows.size(); ++shard) {
+    const PlacementRow& row = table->rows[shard];
+    if (row.HasVoter(member) && !std::ranges::binary_search(row.incoming, member)) {
+      shards.insert(shard);
+    }
+  }
+  return shards;
 }
 
 std::optional<std::set<NodeId>> NodesToWatch(const ServedNode& node) {

@@ -3,6 +3,7 @@
 #ifndef HOLDFAST_SERVER_DAEMON_SERVE_PLACEMENT_H_
 #define HOLDFAST_SERVER_DAEMON_SERVE_PLACEMENT_H_
 
+#include <cstdint>
 #include <optional>
 #include <set>
 
@@ -18,6 +19,9 @@ namespace holdfast {
 // REQUIRES: the node has its data directory and its engine.
 absl::Status PreparePlacement(const ServeConfig& config, ServedNode* node,
                               ClusterNode::Options* options);
+
+// The shards of which the member must have a complete replica. nullopt: all.
+std::optional<std::set<uint32_t>> ShardsKeptBy(NodeId member, const ServedNode& node);
 
 // The nodes whose reports this one needs all the time. nullopt: all.
 std::optional<std::set<NodeId>> NodesToWatch(const ServedNode& node);

@@ -21,8 +21,13 @@ namespace {
 constexpr absl::Duration kRoundsApart = absl::Seconds(3);
 
 // A shard that the member does not report counts in full.
-uint64_t EntriesBehind(std::map<uint32_t, uint64_t> committed, const v1::NodeStatus& status) {
-  for (const v1::ReplicaStatus& replica : status.replicas()) {
+uint64_t EntriesBehind(std::map<uint32_t, uint64_t> committed,
+                       const MemberMetrics::Report& report) {
+  if (const auto& shards = report.shards; shards.has_value()) {
+    std::erase_if(committed,
+                  [&shards](const auto& shard) { return !shards->contains(shard.first); });
+  }
+  for (const v1::ReplicaStatus& replica : report.status.replicas()) {
     uint64_t& missing = committed[replica.shard()];
     missing -= std::min(missing, replica.applied_index());
   }
@@ -53,7 +58,7 @@ void MemberMetrics::Observe(const Round& round, MonotonicTime now) {
   std::map<NodeId, Member> before = std::exchange(members_, {});
   for (const auto& [node, report] : round) {
     const uint64_t old_lag = before[node].lag_entries;
-    const uint64_t lag = report.answered ? EntriesBehind(committed_, report.status) : old_lag;
+    const uint64_t lag = report.answered ? EntriesBehind(committed_, report) : old_lag;
     if ((lag > 0) != (old_lag > 0)) LogLag(node, lag);
     members_[node] = {.up = report.answered,
                       .lag_entries = lag,
@@ -62,6 +67,7 @@ void MemberMetrics::Observe(const Round& round, MonotonicTime now) {
                       .disk_reserve_bytes = report.status.disk_reserve_bytes(),
                       .clock_offset_micros = report.clock_offset_micros};
   }
+  committed_.clear();  // a forced recovery may set a shard back
   for (const auto& member : round) {
     for (const v1::ReplicaStatus& replica : member.second.status.replicas()) {
       uint64_t& committed = committed_[replica.shard()];

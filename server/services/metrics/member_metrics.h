@@ -11,6 +11,8 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
+#include <set>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
@@ -29,6 +31,8 @@ class MemberMetrics {
     bool answered = false;
     v1::NodeStatus status;
     int64_t clock_offset_micros = 0;
+    // The shards of which it must have a complete replica. nullopt: all.
+    std::optional<std::set<uint32_t>> shards = std::nullopt;
   };
   // Of all members, including this node.
   using Round = std::map<NodeId, Report>;
