@@ -21,7 +21,8 @@ push::v1::UpdatePushRequest SavedPushRequest(const std::string& queue,
   push::v1::UpdatePushRequest request;
   request.set_queue(queue);
   request.mutable_update_mask()->add_paths("*");
-  FillPushSettings(settings, LogTime(static_cast<uint64_t>(absl::ToUnixMicros(absl::Now()))),
+  FillPushSettings(settings,
+                   LogTime::FromMicros(static_cast<uint64_t>(absl::ToUnixMicros(absl::Now()))),
                    LogDuration(), request.mutable_settings());
   const auto& secrets = request.settings().secrets();
   if (!secrets.empty()) request.set_secret(secrets.rbegin()->secret());

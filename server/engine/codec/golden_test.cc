@@ -520,7 +520,7 @@ Lines PushLines() {
        .ack_time = LogDuration::Micros(2),
        .timeout = LogDuration::Micros(3),
        .concurrency = 4,
-       .secrets = {{"key", LogTime(5)}},
+       .secrets = {{"key", LogTime::FromMicros(5)}},
        .iron_project = "p",
        .iron_queue = "mail",
        .error_queue = "p.errors"});

@@ -37,7 +37,8 @@ PushSettings AnyPushSettings(RandomValues* random) {
     for (PushHeader& header : subscriber.headers) header = {text(), text()};
   }
   settings.secrets.resize(prng.Below(kPushSecretsMax + 1));
-  for (PushSecret& secret : settings.secrets) secret = {text(), LogTime(random->Number())};
+  for (PushSecret& secret : settings.secrets)
+    secret = {text(), LogTime::FromMicros(random->Number())};
   return settings;
 }
 

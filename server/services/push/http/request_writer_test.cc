@@ -21,7 +21,7 @@ class PushHeadTest : public testing::Test {
     PushAttempt attempt = {.settings = std::make_shared<PushSettings>(settings_),
                            .queue = "orders",
                            .tries = 2,
-                           .now = LogTime(7)};
+                           .now = LogTime::FromMicros(7)};
     attempt.job.id = JobId(17);
     attempt.job.token = LeaseToken(3);
     const PushUrl url = ParsePushUrl(settings_.subscribers[0].url).value();
@@ -35,7 +35,8 @@ class PushHeadTest : public testing::Test {
 
 TEST_F(PushHeadTest, HasASignatureForEachSecretThatHasNotExpired) {
   settings_.ack_later = true;
-  settings_.secrets = {{"new"}, {"old", LogTime(8)}, {"expired", LogTime(7)}};
+  settings_.secrets = {
+      {"new"}, {"old", LogTime::FromMicros(8)}, {"expired", LogTime::FromMicros(7)}};
   payload_.group = "a b";
   payload_.attributes = {{"traceparent", "00-1"}, {"other", "x"}, {"push-header.X", "y"}};
   const std::string signatures =
