@@ -29,13 +29,30 @@ constexpr uint64_t kWindow = 4000;
 LeaderClient::LeaderClient(const Options& options, const Parts& parts)
     : options_(options),
       parts_(parts),
-      return_path_([this](const Command& command) { SubmitReturn(command); }) {}
+      return_path_([this](const Command& command) { SubmitReturn(command); }),
+      reader_({.shard = options.shard, .self = options.self},
+              {.executor = parts.executor, .shard = parts.shard, .forwarder = parts.forwarder}),
+      watcher_({.shard = options.shard,
+                .node = parts.holders->node(),
+                .waiters_max = options.reserves_max},
+               {.executor = parts.executor, .forwarder = parts.forwarder}),
+      facts_(options.shard, {.executor = parts.executor,
+                             .forwarder = parts.forwarder,
+                             .holders = parts.holders,
+                             .on_lost = parts.on_lost}),
+      notifier_(options.shard, parts.executor, parts.forwarder) {}
+
+FeatureLevel LeaderClient::level() const {
+  const FeatureLevel own = parts_.shard->machine().level();
+  return role_.is_placed && !parts_.shard->leading() ? std::max(own, facts_.level()) : own;
+}
 
 // --- Commands.
 
 void LeaderClient::Submit(Submission submission) {
   CHECK(parts_.executor->IsCurrent());
-  FitToLevel(parts_.shard->machine().level(), &submission.command);
+  // A leader of an older version might not decode it. That of a placed shard fits it itself.
+  if (!role_.is_placed) FitToLevel(parts_.shard->machine().level(), &submission.command);
   submission.ticket = ++calls_made_;
   if (parts_.shard->leading() && calls_.empty()) return parts_.shard->Submit(std::move(submission));
   Begin(std::move(submission));
@@ -72,12 +89,14 @@ void LeaderClient::Keep(Submission submission) {
 
 void LeaderClient::OnLeader(ReplicaId leader) {
   CHECK(parts_.executor->IsCurrent());
-  parts_.shard->job_waits()->OnLeader(leader);
+  reader_.OnLeader(leader);
+  const bool was_remote = IsRemote();
   if (std::exchange(leader_, leader) != leader) {
     chains_ = Chains::kUsed;
     interrupted_ = true;
     paused_ = false;
   }
+  FollowLeader(was_remote);
   if (leader == ReplicaId()) return;
   opening_ = false;
   // What another one was asked may have been executed, or may yet be.
@@ -94,6 +113,7 @@ void LeaderClient::OnLeader(ReplicaId leader) {
 void LeaderClient::SetObstacle(const std::string& why) {
   CHECK(parts_.executor->IsCurrent());
   obstacle_ = why;
+  reader_.SetObstacle(why);
   if (why.empty() || leader_ != ReplicaId()) return;
   std::vector<uint64_t> refused;
   for (const auto& [number, call] : calls_) {
@@ -106,9 +126,34 @@ void LeaderClient::SetObstacle(const std::string& why) {
   }
 }
 
-void LeaderClient::SetRole(const ShardRole& role) { role_ = role; }
+void LeaderClient::SetRole(const ShardRole& role) {
+  const bool was_remote = IsRemote();
+  role_ = role;
+  if (role.is_placed) parts_.holders->ExpectRepeats();
+  reader_.SetRole(role);
+  FollowLeader(was_remote);
+}
 
-void LeaderClient::OnLeading() { OnLeader(options_.self); }
+// After a change of the leader or the role. A waiter moves by an offer: it asks the leader again,
+// and then waits in the right place. A former leader's watches end the same way.
+void LeaderClient::FollowLeader(bool was_remote) {
+  const ReplicaId remote = IsRemote() && !stopped_ ? leader_ : ReplicaId();
+  if (was_remote && !IsRemote()) watcher_.OfferToAll();
+  if (!was_remote && IsRemote()) parts_.shard->EndOffers();
+  watcher_.OnLeader(remote);
+  facts_.OnLeader(remote);
+}
+
+void LeaderClient::OnLeading() {
+  // A ping may have named the leader of a later term already, and would not do so again.
+  if (IsRemote() && leader_ != ReplicaId()) return;
+  OnLeader(options_.self);
+}
+
+void LeaderClient::OnLeaseEnded(const EndedLease& lease) {
+  if (!role_.is_placed || lease.holder.none() || parts_.forwarder == nullptr) return;
+  notifier_.Add(lease, parts_.shard->machine().LostIncarnation(lease.holder.node));
+}
 
 void LeaderClient::Pump() {
   // From the shard's callbacks it may be called while it runs.
@@ -133,7 +178,7 @@ void LeaderClient::PumpLater() {
 bool LeaderClient::MaySend() {
   if (leader_ == ReplicaId() || paused_) return false;
   // What this node proposed as the leader is older, and may yet come back.
-  if (!parts_.shard->leading() && parts_.shard->HasTicketInFlight()) {
+  if ((!parts_.shard->leading() || IsRemote()) && parts_.shard->HasTicketInFlight()) {
     PumpLater();
     return false;
   }
@@ -193,7 +238,9 @@ bool LeaderClient::Send(Calls::iterator it) {
   ++in_flight_;
   call->is_sent = true;
   call->sent_to = leader_;
-  SendTo(EncodeForwardRequest(call->maybe_executed, call->command, identity, NextLink()),
+  if (!here && call->attempt == 0) forwarded_.store(forwarded() + 1, std::memory_order_relaxed);
+  const NodeId asker = role_.is_placed ? parts_.holders->node() : NodeId();
+  SendTo(EncodeForwardRequest(call->maybe_executed, call->command, identity, NextLink(), asker),
          [this, number, attempt = ++call->attempt](ExecuteResult result) {
            Answered(number, attempt, std::move(result));
          });
@@ -260,18 +307,25 @@ void LeaderClient::SendTo(std::string request, ExecuteDone done) {
   }
   parts_.forwarder->Forward(
       leader_, options_.shard, std::make_shared<const std::string>(std::move(request)),
-      [done = std::move(done)](Forwarder::Result result,
-                               std::shared_ptr<const std::string> bytes) mutable {
+      [this, done = std::move(done)](Forwarder::Result result,
+                                     std::shared_ptr<const std::string> bytes) mutable {
         if (result == Forwarder::Result::kNotSent) {
           return std::move(done)(FailedResult(absl::UnavailableError("not sent")));
         }
         if (result == Forwarder::Result::kUnknown) {
           return std::move(done)(FailedResult(absl::UnknownError("the connection broke")));
         }
-        absl::StatusOr<ExecuteResult> reply = DecodeForwardReply(std::move(bytes));
-        std::move(done)(reply.ok() ? *std::move(reply)
-                                   : FailedResult(absl::UnknownError(reply.status().message())));
+        std::move(done)(ReadReply(std::move(bytes)));
       });
+}
+
+ExecuteResult LeaderClient::ReadReply(std::shared_ptr<const std::string> bytes) {
+  ShardFacts facts;
+  absl::StatusOr<ExecuteResult> reply = DecodeForwardReply(std::move(bytes), &facts);
+  if (!reply.ok()) return FailedResult(absl::UnknownError(reply.status().message()));
+  // A refusal may come from a vacant replica.
+  if (facts.level != FeatureLevel() && reply->status.ok()) facts_.Learn(facts);
+  return *std::move(reply);
 }
 
 void LeaderClient::Answered(uint64_t number, uint64_t attempt, ExecuteResult result) {
@@ -336,7 +390,7 @@ void LeaderClient::Finish(Calls::iterator it, ExecuteResult result) {
   unsent_.erase(it->first);
   calls_.erase(it);
   LeaveSession(&call);
-  // The reply of another node does not tell it.
+  // The reply of another node tells it only in a placed cluster.
   if (result.status.ok() && result.now == LogTime()) result.now = parts_.shard->TimeNow();
   std::move(call.done)(std::move(result));
   Pump();
@@ -381,11 +435,21 @@ void LeaderClient::WatchDeadlines() {
   });
 }
 
+void LeaderClient::Drain() {
+  draining_ = true;
+  reader_.Drain();
+  watcher_.Drain();
+}
+
 void LeaderClient::Stop() {
   CHECK(parts_.executor->IsCurrent());
   stopped_ = true;
   draining_ = true;
   leader_ = ReplicaId();
+  reader_.Stop();
+  watcher_.Stop();
+  facts_.OnLeader(ReplicaId());
+  notifier_.Stop();
   for (const ReserveId id : std::exchange(returned_, {})) {
     FinishReserve(id, FailedResult(absl::UnavailableError("the node is stopping")));
   }
@@ -448,6 +512,7 @@ void LeaderClient::SubmitReturn(const Command& command) {
 
 void LeaderClient::Reserved(ReserveId id, ExecuteResult result) {
   const Waiter& waiter = *reserves_.find(id)->second;
+  if (role_.is_placed) watcher_.Tried(waiter.request.queues, result.outcome);
   // A repeated request may have asked for fewer the second time.
   const bool may_be_other = waiter.request.request.has_digest();
   if (result.outcome.grants.size() > waiter.request.max && !may_be_other) {
@@ -464,13 +529,15 @@ void LeaderClient::Reserved(ReserveId id, ExecuteResult result) {
                      waiter.deadline_micros > parts_.executor->MonotonicMicros();
   const bool nothing = result.status.ok() && result.outcome.code == OutcomeCode::kNothingReady;
   if (result.status.ok() && result.outcome.code == OutcomeCode::kHolderGone) {
-    // If that is since this node was judged lost, this replica knows it when it has come so far.
+    // If this node was judged lost, the reply has said so, or this replica will when it gets there.
+    if (role_.is_placed) return ReserveAnew(id, std::move(result));
     const LogIndex as_of = result.as_of;
     return parts_.shard->barriers()->AfterApplied(
         as_of,
         [this, id, result = std::move(result)]() mutable { ReserveAnew(id, std::move(result)); });
   }
   if (!nothing || !waits) return FinishReserve(id, std::move(result));
+  if (role_.is_placed) return WaitForOffer(id);
   // Before this replica has come as far as the leader was, it may still see jobs that are gone.
   parts_.shard->barriers()->AfterApplied(result.as_of, [this, id] { WaitForOffer(id); });
 }
@@ -499,10 +566,17 @@ void LeaderClient::WaitForOffer(ReserveId id) {
   offer->deadline_micros = waiter.deadline_micros;
   offer->offer_only = true;
   offer->done = [this, id](ExecuteResult result) { OfferCame(id, std::move(result)); };
-  parts_.shard->Reserve(std::move(offer));
+  WaitForOffer(std::move(offer));
 }
 
-void LeaderClient::WaitForOffer(WaiterPtr waiter) { parts_.shard->Reserve(std::move(waiter)); }
+void LeaderClient::WaitForOffer(WaiterPtr waiter) {
+  if (IsRemote()) return watcher_.Park(std::move(waiter));
+  parts_.shard->Reserve(std::move(waiter));
+}
+
+size_t LeaderClient::WaitersFor(std::string_view queue) {
+  return parts_.shard->WaitersFor(queue) + watcher_.WaitersFor(queue);
+}
 
 void LeaderClient::OfferCame(ReserveId id, ExecuteResult result) {
   const bool offer = result.status.ok() && result.outcome.code == OutcomeCode::kOk;
@@ -514,6 +588,7 @@ void LeaderClient::OfferCame(ReserveId id, ExecuteResult result) {
 void LeaderClient::CancelReserve(ReserveId id) {
   CHECK(parts_.executor->IsCurrent());
   if (const auto it = reserves_.find(id); it != reserves_.end()) it->second->cancelled = true;
+  if (IsRemote() && watcher_.Cancel(id)) return;
   parts_.shard->CancelReserve(id);
 }
 

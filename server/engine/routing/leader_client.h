@@ -17,8 +17,12 @@
 // an answer; then the client goes on from the oldest. Those in flight cannot overtake it: the local
 // shard gives them back too, and another leader finds them out of turn (forward/forward_chains.h).
 //
-// Only commands travel. A reserve that finds nothing waits at the local replica, which learns of
-// every job, for an offer; then it asks the leader again.
+// A reserve that finds nothing waits on this node for an offer; then it asks the leader again. The
+// offer comes from the local replica, which learns of every job.
+//
+// In a placed cluster the local replica may be vacant or behind, and counts only while it leads.
+// Offers then come from QueueWatcher, the shard's level and this node's loss from LeaderFacts, and
+// ended leases from the leader's LeaseNotifier.
 //
 // Bounds: Options. What waits is further bounded by its permits (Admission).
 // Thread-safety: loop-bound with its shard. Ownership: Parts outlive it.
@@ -28,9 +32,11 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "absl/container/btree_set.h"
@@ -42,6 +48,10 @@
 #include "server/engine/hand_out.h"
 #include "server/engine/routing/forward/forward_codec.h"
 #include "server/engine/routing/forward/forwarder.h"
+#include "server/engine/routing/leader_facts.h"
+#include "server/engine/routing/lease_notifier.h"
+#include "server/engine/routing/queue_watcher.h"
+#include "server/engine/routing/shard_reader.h"
 #include "server/engine/routing/shard_role.h"
 #include "server/engine/shard/command_source.h"
 #include "server/engine/shard/holder_registry.h"
@@ -63,8 +73,9 @@ class LeaderClient final : public CommandSource {
   struct Parts {
     Executor* executor = nullptr;
     Shard* shard = nullptr;
-    const HolderRegistry* holders = nullptr;
-    Forwarder* forwarder = nullptr;  // nullptr: there are no other nodes
+    HolderRegistry* holders = nullptr;
+    Forwarder* forwarder = nullptr;           // nullptr: there are no other nodes
+    std::function<void()> on_lost = nullptr;  // as Shard::Parts::on_lost
   };
 
   LeaderClient(const Options& options, const Parts& parts);
@@ -72,7 +83,10 @@ class LeaderClient final : public CommandSource {
   Shard* shard() const { return parts_.shard; }
   ReplicaId leader() const { return leader_; }
   // The shard's feature level, as far as this node knows.
-  FeatureLevel level() const { return parts_.shard->machine().level(); }
+  FeatureLevel level() const;
+  ShardReader* reader() { return &reader_; }
+  // How many reserves of this node wait for the queue. At the leader, a watch counts as one.
+  size_t WaitersFor(std::string_view queue);
 
   // What this node has of the shard. Told when it changes.
   void SetRole(const ShardRole& role);
@@ -85,7 +99,7 @@ class LeaderClient final : public CommandSource {
   void WaitForOffer(WaiterPtr waiter);
   void CancelReserve(ReserveId id);
   // Reserves do not wait any more. Tell the shard, too.
-  void Drain() { draining_ = true; }
+  void Drain();
   // The node ends: answers everything, what is not known with UNKNOWN. Before the shard's Stop.
   void Stop();
 
@@ -99,12 +113,15 @@ class LeaderClient final : public CommandSource {
 
   // Whether a command of SubmitReturn has no outcome yet. From any thread.
   bool is_returning() const { return returns_in_flight_ > 0; }
+  // How many commands have gone to another node, without their repeats. From any thread.
+  uint64_t forwarded() const { return forwarded_.load(std::memory_order_relaxed); }
 
   // --- CommandSource.
   void SubmitReturn(const Command& command) override;
   void OnLeading() override;
   void Return(Submission submission) override;
   void Return(WaiterPtr waiter) override;
+  void OnLeaseEnded(const EndedLease& lease) override;
 
  private:
   // Numbered as they come. A call keeps its number when the shard gives it back.
@@ -122,6 +139,10 @@ class LeaderClient final : public CommandSource {
   };
   using Calls = std::map<uint64_t, Call>;
 
+  // Whether reserves wait for offers in watcher_, and not in the shard.
+  bool IsRemote() const { return role_.is_placed && leader_ != options_.self; }
+  void FollowLeader(bool was_remote);
+
   void Begin(Submission submission);
   void Keep(Submission submission);
   void Pump();
@@ -130,6 +151,7 @@ class LeaderClient final : public CommandSource {
   ChainLink NextLink();
   bool Send(Calls::iterator it);
   void SendTo(std::string request, ExecuteDone done);
+  ExecuteResult ReadReply(std::shared_ptr<const std::string> bytes);
   bool IsInSession(const Call& call) const;
   bool Identify(Call* call);
   void OpenSession();
@@ -190,6 +212,12 @@ class LeaderClient final : public CommandSource {
   std::vector<ReserveId> returned_;  // of reserves_; to be tried with the next Pump()
   ReturnPath return_path_;           // for the jobs of cancelled reserves
   std::atomic<int> returns_in_flight_{0};
+  std::atomic<uint64_t> forwarded_{0};
+
+  ShardReader reader_;
+  QueueWatcher watcher_;
+  LeaderFacts facts_;
+  LeaseNotifier notifier_;
 };
 
 // A leader client and the executor that it is bound to.

@@ -52,6 +52,18 @@ void HolderRegistry::Close(const Holder& holder) {
   listener->ended = nullptr;
 }
 
+bool HolderRegistry::HasOpenHolders() {
+  absl::MutexLock lock(&mutex_);
+  return !listeners_.empty();
+}
+
+bool HolderRegistry::IsRepeat(const EndedLease& lease) {
+  const std::pair<JobId, LeaseToken> end(lease.job, lease.token);
+  if (older_ends_.contains(end) || !recent_ends_.insert(end).second) return true;
+  if (recent_ends_.size() == kEndsRemembered) older_ends_ = std::exchange(recent_ends_, {});
+  return false;
+}
+
 void HolderRegistry::Notify(const EndedLease& lease) {
   if (!IsOfThisRun(lease.holder)) return;
   std::shared_ptr<Listener> listener;
@@ -59,6 +71,7 @@ void HolderRegistry::Notify(const EndedLease& lease) {
     absl::MutexLock lock(&mutex_);
     const auto it = listeners_.find(lease.holder.n);
     if (it == listeners_.end()) return;
+    if (expects_repeats_.load(std::memory_order_relaxed) && IsRepeat(lease)) return;
     listener = it->second;
   }
   absl::MutexLock lock(&listener->mutex);

@@ -14,12 +14,15 @@
 #define HOLDFAST_SERVER_ENGINE_SHARD_HOLDER_REGISTRY_H_
 
 #include <atomic>
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <thread>
+#include <utility>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/container/flat_hash_map.h"
+#include "absl/container/flat_hash_set.h"
 #include "absl/synchronization/mutex.h"
 #include "base/types.h"
 #include "server/engine/engine.h"
@@ -28,6 +31,8 @@ namespace holdfast {
 
 class HolderRegistry {
  public:
+  static constexpr size_t kEndsRemembered = 50'000;
+
   // `start`: of the node, from 1, another one at each.
   HolderRegistry(NodeId node, uint64_t start)
       : node_(node),
@@ -40,6 +45,12 @@ class HolderRegistry {
   void Close(const Holder& holder);
   // Does nothing for a holder that is closed or another node's.
   void Notify(const EndedLease& lease);
+  // From now on, the end of a lease may be reported twice: by a replica here and by the leader.
+  // Notify drops a repeat that comes within kEndsRemembered other ends.
+  void ExpectRepeats() { expects_repeats_.store(true, std::memory_order_relaxed); }
+
+  NodeId node() const { return node_; }
+  bool HasOpenHolders();
 
   // The node's incarnations up to this one are lost, as the log says. True if its holders were of
   // one of them: from now on they are of a later one.
@@ -56,6 +67,9 @@ class HolderRegistry {
     bool closed ABSL_GUARDED_BY(mutex) = false;
     std::atomic<std::thread::id> caller{};  // the thread in which `ended` runs
   };
+  using Ends = absl::flat_hash_set<std::pair<JobId, LeaseToken>>;
+
+  bool IsRepeat(const EndedLease& lease) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   bool IsOfThisRun(const Holder& holder) const {
     if (holder.node != node_) return false;
     return holder.incarnation >= kNeverLost ? holder.incarnation == outliving_
@@ -66,7 +80,10 @@ class HolderRegistry {
   const uint64_t first_;
   const uint64_t outliving_;
   std::atomic<uint64_t> incarnation_;  // only rises
+  std::atomic<bool> expects_repeats_{false};
   absl::Mutex mutex_;
+  Ends recent_ends_ ABSL_GUARDED_BY(mutex_);
+  Ends older_ends_ ABSL_GUARDED_BY(mutex_);
   uint64_t last_ ABSL_GUARDED_BY(mutex_) = 0;
   absl::flat_hash_map<uint64_t, std::shared_ptr<Listener>> listeners_ ABSL_GUARDED_BY(mutex_);
 };

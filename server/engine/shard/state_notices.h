@@ -10,12 +10,21 @@
 #include <functional>
 #include <utility>
 
+#include "base/mutant.h"
 #include "base/types.h"
 #include "queue/machine.h"
 #include "queue/records.h"
 #include "server/engine/shard/holder_registry.h"
 
 namespace holdfast {
+
+// Another node reports that a shard has judged this node's incarnations up to this one lost.
+// `on_lost` may be empty.
+inline void HearOfOwnLoss(HolderRegistry* holders, uint64_t incarnation,
+                          const std::function<void()>& on_lost) {
+  if (MutantIs(Mutant::kOwnLossUnheard)) return;
+  if (holders->Lose(incarnation) && on_lost) on_lost();
+}
 
 class StateNotices {
  public:

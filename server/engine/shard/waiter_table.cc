@@ -11,6 +11,7 @@ void WaiterTable::Park(WaiterPtr waiter) {
   CHECK(!waiter->parked);
   if (waiter->turn == 0) waiter->turn = ++turns_;
   waiter->parked = true;
+  if (waiter->from_peer && waiter->offer_only) ++watches_;
   for (const std::string& queue : waiter->request.queues) {
     ListsOf(*waiter)[queue].insert({waiter->turn, waiter->id});
   }
@@ -38,7 +39,15 @@ WaiterPtr WaiterTable::Take(absl::flat_hash_map<ReserveId, WaiterPtr>::iterator 
     if (list->second.empty()) lists.erase(list);
   }
   waiter->parked = false;
+  if (waiter->from_peer && waiter->offer_only) --watches_;
   return waiter;
+}
+
+bool WaiterTable::IsOfferNext(std::string_view queue) const {
+  const auto offers = for_offers_.find(queue);
+  if (offers == for_offers_.end()) return false;
+  const auto grants = for_grants_.find(queue);
+  return grants == for_grants_.end() || *offers->second.begin() < *grants->second.begin();
 }
 
 WaiterPtr WaiterTable::TakeFirst(const Lists& lists, std::string_view queue) {

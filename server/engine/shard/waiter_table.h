@@ -36,7 +36,7 @@ struct Waiter {
   bool cancelled = false;
   // Offer instead of grant: `done` is called with kOk and no grants once something is ready.
   bool offer_only = false;
-  // Another node's: as Submission::from_peer.
+  // Another node's: as Submission::from_peer. With offer_only, it is that node's watch.
   bool from_peer = false;
 
   // The table's own: where it stands in each of its queues' lists, and its age there.
@@ -51,8 +51,16 @@ class WaiterTable {
   void Park(WaiterPtr waiter);
 
   // Takes out the queue's longest waiter of that kind; nullptr if there is none.
-  WaiterPtr TakeForGrant(std::string_view queue) { return TakeFirst(for_grants_, queue); }
+  // While the table has watches, a grant must also be next in turn: a reserve of this node would
+  // otherwise always be faster than the other nodes.
+  WaiterPtr TakeForGrant(std::string_view queue) {
+    return watches_ > 0 && IsOfferNext(queue) ? nullptr : TakeFirst(for_grants_, queue);
+  }
   WaiterPtr TakeForOffer(std::string_view queue) { return TakeFirst(for_offers_, queue); }
+  // The same, of either kind.
+  WaiterPtr TakeNext(std::string_view queue) {
+    return TakeFirst(IsOfferNext(queue) ? for_offers_ : for_grants_, queue);
+  }
   // That one by its id; nullptr if it is not parked.
   WaiterPtr Remove(ReserveId id);
   // One whose deadline has come; nullptr if there is none.
@@ -69,6 +77,7 @@ class WaiterTable {
   // How many of this client wait. 0 for no client.
   size_t CountFor(ClientKey client) const;
   size_t size() const { return waiters_.size(); }
+  bool has_watches() const { return watches_ > 0; }
 
  private:
   struct Deadline {
@@ -84,6 +93,7 @@ class WaiterTable {
   using Lists = absl::flat_hash_map<std::string, absl::btree_set<Turn>, StringHash, StringEqual>;
 
   Lists& ListsOf(const Waiter& waiter) { return waiter.offer_only ? for_offers_ : for_grants_; }
+  bool IsOfferNext(std::string_view queue) const;
   std::vector<WaiterPtr> TakeAll(bool offer_only);
   WaiterPtr TakeFirst(const Lists& lists, std::string_view queue);
   WaiterPtr Take(absl::flat_hash_map<ReserveId, WaiterPtr>::iterator it);
@@ -94,6 +104,7 @@ class WaiterTable {
   Lists for_offers_;
   absl::btree_set<Deadline> deadlines_;
   uint64_t turns_ = 0;
+  size_t watches_ = 0;
 };
 
 }  // namespace holdfast

@@ -76,6 +76,11 @@ void WaitingReserves::Wake(Machine* machine, Proposer* proposer, int64_t now_mic
   if (table_.size() == 0) return;
   for (const std::string& queue : queues) {
     uint64_t jobs = AvailableJobs(*machine, queue, log_now);
+    if (table_.has_watches()) {
+      proposer_ = proposer;
+      WakeInTurn(queue, {.jobs = jobs, .spare = 0}, now_micros);
+      continue;
+    }
     MakeOffers(queue, {.jobs = jobs, .spare = kSpareOffers}, now_micros);
     while (jobs > 0) {
       WaiterPtr waiter = table_.TakeForGrant(queue);
@@ -97,11 +102,35 @@ void WaitingReserves::MakeOffers(const std::string& queue, Offers offers, int64_
   offer_again_micros_ = std::min(offer_again_micros_, now_micros + kOfferAgainMicros);
 }
 
+// Wakes as many as want the jobs, and `spare` more.
+void WaitingReserves::WakeInTurn(const std::string& queue, Offers offers, int64_t now_micros) {
+  if (offers.jobs == 0) return;
+  bool has_offered = false;
+  for (Offers left = offers; left.jobs > 0 || left.spare > 0;) {
+    WaiterPtr waiter = table_.TakeNext(queue);
+    if (waiter == nullptr) break;
+    if (left.jobs == 0) --left.spare;
+    left.jobs -= std::min<uint64_t>(left.jobs, waiter->request.max);
+    if (waiter->offer_only) {
+      has_offered = true;
+      std::move(waiter->done)(ExecuteResult());
+    } else {
+      proposer_->Try(std::move(waiter));
+    }
+  }
+  if (!has_offered) return;
+  to_repeat_in_turn_[queue] = offers.spare;
+  offer_again_micros_ = std::min(offer_again_micros_, now_micros + kOfferAgainMicros);
+}
+
 void WaitingReserves::OfferAgain(const Machine& machine, int64_t now_micros) {
   if (now_micros < offer_again_micros_) return;
   offer_again_micros_ = INT64_MAX;
   for (const auto& [queue, spare] : std::exchange(to_repeat_, {})) {
     MakeOffers(queue, {.jobs = AvailableJobs(machine, queue), .spare = 2 * spare}, now_micros);
+  }
+  for (const auto& [queue, spare] : std::exchange(to_repeat_in_turn_, {})) {
+    WakeInTurn(queue, {.jobs = AvailableJobs(machine, queue), .spare = 2 * spare + 1}, now_micros);
   }
 }
 

@@ -7,6 +7,9 @@
 // on. A reserve that was proposed here does so by its outcome. An offer has no outcome here: while
 // its jobs are still available, it is repeated to other reserves every kOfferAgainMicros.
 //
+// In a placed cluster the other nodes keep watches at the leader, which are waiters for an offer.
+// Watches and the leader's own reserves take turns, in order of arrival.
+//
 // Bounds: waiters_max reserves, shared between queues as fair_share.h says.
 // Thread-safety: loop-bound with its shard. Pure: time is given.
 
@@ -41,6 +44,8 @@ class WaitingReserves {
   // Whether this reserve wants to wait, and new ones still may.
   bool MayWait(const Waiter& waiter) const;
   bool HasRoom() const { return table_.size() < waiters_max_; }
+  // RESOURCE_EXHAUSTED: the table is full, or the waiter's queue or client has had its share.
+  absl::Status CheckRoom(const Waiter& waiter) const;
   // Answers RESOURCE_EXHAUSTED if there is no room for it.
   void Park(WaiterPtr waiter);
   // False: this reserve does not wait here.
@@ -74,14 +79,15 @@ class WaitingReserves {
     uint64_t jobs = 0;
     size_t spare = 0;
   };
-  // RESOURCE_EXHAUSTED: the table is full, or the waiter's queue or client has had its share.
-  absl::Status CheckRoom(const Waiter& waiter) const;
   void MakeOffers(const std::string& queue, Offers offers, int64_t now_micros);
+  void WakeInTurn(const std::string& queue, Offers offers, int64_t now_micros);
 
   const size_t waiters_max_;
   WaiterTable table_;
-  std::set<std::string> passed_on_;          // queues for the next Wake
-  std::map<std::string, size_t> to_repeat_;  // by queue: the spare offers of its last round
+  std::set<std::string> passed_on_;                  // queues for the next Wake
+  std::map<std::string, size_t> to_repeat_;          // by queue: the spare offers of its last round
+  std::map<std::string, size_t> to_repeat_in_turn_;  // the same for WakeInTurn
+  Proposer* proposer_ = nullptr;                     // of the Wake that began those rounds
   int64_t offer_again_micros_ = INT64_MAX;
   bool closed_ = false;
 };

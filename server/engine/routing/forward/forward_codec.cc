@@ -20,10 +20,11 @@ using field_codec::ReadFlags;
 
 constexpr uint8_t kVersion = 1;
 constexpr uint8_t kChainedVersion = 2;  // of requests only
+constexpr uint8_t kPlacedVersion = 3;
 enum RequestFlag : uint8_t { kRepeated = 1 };
 // Of the longest identity that may be added to a command.
 constexpr size_t kIdentityBytesMax = 3 * field_codec::kVarintBytesMax;
-constexpr size_t kLinkBytesMax = 3 * field_codec::kVarintBytesMax;
+constexpr size_t kLinkBytesMax = 4 * field_codec::kVarintBytesMax;  // with the asker
 
 // The statuses that an Engine answers (engine.h), by their numbers in google.rpc.Code.
 bool IsEngineStatus(uint8_t code) {
@@ -46,17 +47,33 @@ bool ReadChainLink(ByteReader* in, ChainLink* link) {
          Read(in, &link->position);
 }
 
+// A request that is in no chain has a link of zeros.
+bool ReadAskerAndLink(ByteReader* in, NodeId* asker, ChainLink* link) {
+  return field_codec::ReadEach(in, asker, &link->sender, &link->chain, &link->position) &&
+         *asker != NodeId() && (link->chain != 0 || (link->sender == 0 && link->position == 0));
+}
+
+bool ReadReplyVersion(ByteReader* in, LogTime* now, ShardFacts* facts) {
+  uint8_t version = 0;
+  if (!in->Fixed8(&version)) return false;
+  if (version != kPlacedVersion) return version == kVersion;
+  uint8_t level = 0;
+  if (!in->Fixed8(&level) || level == 0) return false;
+  facts->level = FeatureLevel(level);
+  return Read(in, &facts->lost_incarnation) && facts->lost_incarnation < kNeverLost &&
+         Read(in, now);
+}
+
 bool ReadReply(ByteReader* in, const std::shared_ptr<const std::string>& owner,
                ExecuteResult* result) {
-  uint8_t version = 0;
   uint8_t code = 0;
   std::string_view message;
   uint64_t retry_micros = 0;
   std::string_view outcome;
   uint64_t payloads = 0;
-  if (!in->Fixed8(&version) || version != kVersion || !in->Fixed8(&code) || !IsEngineStatus(code) ||
-      !in->Bytes(&message) || !Read(in, &retry_micros) || retry_micros > INT64_MAX ||
-      !Read(in, &result->as_of) || !in->Bytes(&outcome)) {
+  if (!in->Fixed8(&code) || !IsEngineStatus(code) || !in->Bytes(&message) ||
+      !Read(in, &retry_micros) || retry_micros > INT64_MAX || !Read(in, &result->as_of) ||
+      !in->Bytes(&outcome)) {
     return false;
   }
   result->status = absl::Status(static_cast<absl::StatusCode>(code),
@@ -78,12 +95,16 @@ bool ReadReply(ByteReader* in, const std::shared_ptr<const std::string>& owner,
 }  // namespace
 
 std::string EncodeForwardRequest(bool repeated, std::string_view command,
-                                 const RequestIdentity& session, const ChainLink& link) {
+                                 const RequestIdentity& session, const ChainLink& link,
+                                 NodeId asker) {
   std::string bytes;
   bytes.reserve(2 + kLinkBytesMax + kIdentityBytesMax + command.size());
-  PutFixed8(&bytes, link.chain == 0 ? kVersion : kChainedVersion);
+  const bool is_placed = asker != NodeId();
+  const uint8_t unplaced_version = link.chain == 0 ? kVersion : kChainedVersion;
+  PutFixed8(&bytes, is_placed ? kPlacedVersion : unplaced_version);
   PutFixed8(&bytes, repeated ? kRepeated : 0);
-  if (link.chain != 0) {
+  if (is_placed) Put(&bytes, asker);
+  if (is_placed || link.chain != 0) {
     Put(&bytes, link.sender);
     Put(&bytes, link.chain);
     Put(&bytes, link.position);
@@ -101,14 +122,19 @@ absl::StatusOr<ForwardRequest> DecodeForwardRequest(std::string_view bytes) {
   uint8_t version = 0;
   uint8_t flags = 0;
   ChainLink link;
-  if (!in.Fixed8(&version) || !ReadFlags(&in, kRepeated, &flags) ||
-      (version == kChainedVersion ? !ReadChainLink(&in, &link) : version != kVersion)) {
+  NodeId asker;
+  const bool is_valid =
+      in.Fixed8(&version) && ReadFlags(&in, kRepeated, &flags) &&
+      (version == kVersion || (version == kChainedVersion && ReadChainLink(&in, &link)) ||
+       (version == kPlacedVersion && ReadAskerAndLink(&in, &asker, &link)));
+  if (!is_valid) {
     return absl::DataLossError(
-        absl::StrCat("a forwarded request of ", bytes.size(), " bytes is not of version 1 or 2"));
+        absl::StrCat("a forwarded request of ", bytes.size(), " bytes is not of version 1 to 3"));
   }
   return ForwardRequest{.repeated = (flags & kRepeated) != 0,
                         .command = bytes.substr(bytes.size() - in.remaining()),
-                        .link = link};
+                        .link = link,
+                        .asker = asker};
 }
 
 // Those nodes are released, so their words never change.
@@ -116,19 +142,25 @@ bool IsRefusalOfChains(const absl::Status& status) {
   return absl::IsInvalidArgument(status) && absl::EndsWith(status.message(), "is not of version 1");
 }
 
-std::string EncodeForwardReply(const ExecuteResult& result) {
+std::string EncodeForwardReply(const ExecuteResult& result, const ShardFacts& facts) {
   auto code = static_cast<uint8_t>(result.status.code());
   if (!IsEngineStatus(code)) code = static_cast<uint8_t>(absl::StatusCode::kUnknown);
   CHECK_EQ(result.payloads.size(), result.outcome.grants.size());
   std::string outcome;
   AppendOutcome(&outcome, result.outcome);
-  size_t size = 64 + result.status.message().size() + outcome.size();
+  size_t size = 80 + result.status.message().size() + outcome.size();
   for (const PayloadRef& payload : result.payloads) {
     size += field_codec::kVarintBytesMax + payload.bytes.size();
   }
   std::string bytes;
   bytes.reserve(size);
-  PutFixed8(&bytes, kVersion);
+  if (facts.level == FeatureLevel()) {
+    PutFixed8(&bytes, kVersion);
+  } else {
+    PutFixed8(&bytes, kPlacedVersion);
+    PutFixed8(&bytes, static_cast<uint8_t>(facts.level.value()));
+    field_codec::PutEach(&bytes, facts.lost_incarnation, result.now);
+  }
   PutFixed8(&bytes, code);
   PutBytes(&bytes, std::string(result.status.message()));
   Put(&bytes, static_cast<uint64_t>(absl::ToInt64Microseconds(result.retry_after)));
@@ -139,14 +171,17 @@ std::string EncodeForwardReply(const ExecuteResult& result) {
   return bytes;
 }
 
-absl::StatusOr<ExecuteResult> DecodeForwardReply(std::shared_ptr<const std::string> bytes) {
+absl::StatusOr<ExecuteResult> DecodeForwardReply(std::shared_ptr<const std::string> bytes,
+                                                 ShardFacts* facts) {
   absl::StatusOr<ExecuteResult> result(absl::in_place);
   ByteReader in(*bytes);
-  if (!ReadReply(&in, bytes, &*result)) {
+  ShardFacts told;
+  if (!ReadReplyVersion(&in, &result->now, &told) || !ReadReply(&in, bytes, &*result)) {
     return absl::DataLossError(absl::StrCat("a reply of ", bytes->size(),
                                             " bytes: malformed at byte ",
                                             bytes->size() - in.remaining()));
   }
+  if (facts != nullptr) *facts = told;
   return result;
 }
 

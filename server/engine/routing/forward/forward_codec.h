@@ -14,7 +14,9 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "base/types.h"
 #include "queue/command.h"
+#include "queue/feature_level.h"
 #include "server/engine/engine.h"
 
 namespace holdfast {
@@ -31,22 +33,33 @@ struct ForwardRequest {
   bool repeated = false;
   std::string_view command;  // server/engine/codec/command_codec, in the bytes that were decoded
   ChainLink link = {};
+  // Set in a placed cluster: the reply is to have ShardFacts for this node. Then the command may be
+  // empty, to ask for nothing else.
+  NodeId asker = {};
+};
+
+// What a replica would tell the asker, if it had one.
+struct ShardFacts {
+  FeatureLevel level = {};        // 0: the reply has no facts
+  uint64_t lost_incarnation = 0;  // of the asker
 };
 
 // `session`: that of the sender; used if it has one and the command no identity of its own.
 std::string EncodeForwardRequest(bool repeated, std::string_view command,
-                                 const RequestIdentity& session, const ChainLink& link = {});
+                                 const RequestIdentity& session, const ChainLink& link = {},
+                                 NodeId asker = {});
 // DataLoss if the bytes are not a request of a known version. The command is not looked at.
 absl::StatusOr<ForwardRequest> DecodeForwardRequest(std::string_view bytes);
 // Whether this is how a node that knows no chains refuses a request with a link.
 bool IsRefusalOfChains(const absl::Status& status);
 
 // A status that no Engine answers (engine.h) is told as UNKNOWN. REQUIRES: as many payloads as
-// grants.
-std::string EncodeForwardReply(const ExecuteResult& result);
+// grants. Only a reply with facts carries `result.now`.
+std::string EncodeForwardReply(const ExecuteResult& result, const ShardFacts& facts = {});
 // The payloads point into `bytes`, which they keep. DataLoss if the bytes are not exactly one
-// reply of this version.
-absl::StatusOr<ExecuteResult> DecodeForwardReply(std::shared_ptr<const std::string> bytes);
+// reply of a known version. `facts` may be nullptr.
+absl::StatusOr<ExecuteResult> DecodeForwardReply(std::shared_ptr<const std::string> bytes,
+                                                 ShardFacts* facts = nullptr);
 
 }  // namespace holdfast
 

@@ -12,7 +12,10 @@
 #include "server/engine/codec/command_codec.h"
 #include "server/engine/codec/payload_codec.h"
 #include "server/engine/failed_result.h"
+#include "server/engine/routing/forward/request_kind.h"
+#include "server/engine/routing/forward/watch_codec.h"
 #include "server/engine/shard/offer.h"
+#include "server/engine/shard/state_notices.h"
 
 namespace holdfast {
 namespace {
@@ -48,11 +51,15 @@ bool AreWhole(const DecodedCommand& decoded) {
 
 void ForwardServer::Handle(std::shared_ptr<const std::string> request, Reply reply) {
   CHECK(loop_->IsCurrent());
+  if (IsRequestOfKind(*request, RequestKind::kQuery, RequestKind::kNotices)) {
+    return HandleOther(request, std::move(reply));
+  }
   const absl::StatusOr<ForwardRequest> decoded = DecodeForwardRequest(*request);
   if (!decoded.ok()) {
     return Answer(FailedResult(absl::InvalidArgumentError(decoded.status().message())),
                   std::move(reply));
   }
+  if (decoded->asker != NodeId()) return HandlePlaced(*decoded, std::move(reply));
   Execute(*decoded,
           [this, link = decoded->link, reply = std::move(reply)](ExecuteResult result) mutable {
             // Only a failed read of payloads comes from another thread, and its command was
@@ -60,6 +67,52 @@ void ForwardServer::Handle(std::shared_ptr<const std::string> request, Reply rep
             if (!result.status.ok() && loop_->IsCurrent()) chains_.Failed(link, result.status);
             Answer(std::move(result), std::move(reply));
           });
+}
+
+void ForwardServer::HandleOther(const std::shared_ptr<const std::string>& request, Reply reply) {
+  if (IsRequestOfKind(*request, RequestKind::kQuery, RequestKind::kCancelWait)) {
+    return reads_.Handle(request, std::move(reply));
+  }
+  if (IsRequestOfKind(*request, RequestKind::kWatch, RequestKind::kCancelWatch)) {
+    return watches_.Handle(*request, std::move(reply));
+  }
+  HearNotice(*request);
+  std::move(reply)(
+      std::make_shared<const std::string>(1, static_cast<char>(RequestKind::kNotices)));
+}
+
+void ForwardServer::HearNotice(std::string_view bytes) {
+  const absl::StatusOr<LeaseNotice> notice = DecodeLeaseNotice(bytes);
+  HolderRegistry* const holders = options_.holders;
+  if (!notice.ok() || holders == nullptr || notice->node != holders->node()) return;
+  // First, so that a holder replaces its jobs under the new incarnation.
+  HearOfOwnLoss(holders, notice->lost_incarnation, options_.on_lost);
+  holders->ExpectRepeats();
+  for (const EndedLease& lease : notice->leases) holders->Notify(lease);
+}
+
+void ForwardServer::HandlePlaced(const ForwardRequest& request, Reply reply) {
+  ExecuteDone done = [this, link = request.link, asker = request.asker,
+                      facts = FactsFor(request.asker),
+                      reply = std::move(reply)](ExecuteResult result) mutable {
+    // An answer with payloads from the store comes on a reader's thread, and has its log time.
+    if (loop_->IsCurrent()) {
+      facts = FactsFor(asker);
+      if (!result.status.ok()) {
+        chains_.Failed(link, result.status);
+      } else if (result.now == LogTime()) {
+        result.now = shard_->TimeNow();
+      }
+    }
+    Answer(std::move(result), std::move(reply), facts);
+  };
+  if (request.command.empty() && shard_->leading()) return std::move(done)(ExecuteResult());
+  Execute(request, std::move(done));
+}
+
+ShardFacts ForwardServer::FactsFor(NodeId asker) const {
+  const Machine& machine = shard_->machine();
+  return {.level = machine.level(), .lost_incarnation = machine.LostIncarnation(asker)};
 }
 
 void ForwardServer::Execute(const ForwardRequest& request, ExecuteDone done) {
@@ -85,7 +138,7 @@ void ForwardServer::Execute(const ForwardRequest& request, ExecuteDone done) {
   const bool has_follow_up =
       enqueue != nullptr && enqueue->batch && enqueue->batch->has_follow_up();
   if (options_.gate != nullptr && (added_jobs > 0 || has_follow_up)) {
-    if (absl::Status full = options_.gate->Check(); !full.ok()) {
+    if (absl::Status full = options_.gate->Check(options_.shard); !full.ok()) {
       return std::move(done)(FailedResult(std::move(full)));
     }
   }
@@ -109,7 +162,7 @@ void ForwardServer::Execute(const ForwardRequest& request, ExecuteDone done) {
   shard_->Submit(std::move(submission));
 }
 
-void ForwardServer::Answer(ExecuteResult result, Reply reply) {
+void ForwardServer::Answer(ExecuteResult result, Reply reply, const ShardFacts& facts) {
   std::vector<Grant>& grants = result.outcome.grants;
   size_t bytes = 0;
   for (size_t i = 0; i < grants.size(); ++i) {
@@ -120,7 +173,7 @@ void ForwardServer::Answer(ExecuteResult result, Reply reply) {
     result.payloads.resize(i);
   }
   // If it is lost, who asked asks again under the same identity, and is given the same jobs.
-  std::move(reply)(std::make_shared<const std::string>(EncodeForwardReply(result)));
+  std::move(reply)(std::make_shared<const std::string>(EncodeForwardReply(result, facts)));
 }
 
 void ForwardServer::SubmitReturn(const Command& command) {
