@@ -80,14 +80,13 @@ void MultiReserve::Ask() {
   prospects_.assign(parts_.size(), Prospect());
   for (size_t i = 0; i < parts_.size(); ++i) {
     parts_[i].at.loop->Post([self = shared_from_this(), i] {
-      Shard* const shard = self->parts_[i].at.leader_client->shard();
-      shard->queries()->AskOffer(
-          self->parts_[i].queues, self->request_.max,
-          [self, i, shard](absl::StatusOr<Offer> offer) {
-            const bool remembers = shard->machine().Remembers(self->request_.request);
-            self->OnHome([i, remembers, offer = std::move(offer)](MultiReserve* on_home) mutable {
-              on_home->status_.Update(offer.status());
-              if (offer.ok()) on_home->prospects_[i] = {*std::move(offer), remembers};
+      const Part& part = self->parts_[i];
+      part.at.leader_client->reader()->AskProspect(
+          {.queues = part.queues, .max = self->request_.max, .request = self->request_.request},
+          [self, i](absl::StatusOr<Prospect> prospect) {
+            self->OnHome([i, prospect = std::move(prospect)](MultiReserve* on_home) mutable {
+              on_home->status_.Update(prospect.status());
+              if (prospect.ok()) on_home->prospects_[i] = *std::move(prospect);
               if (--on_home->left_ == 0) on_home->Asked();
             });
           });
@@ -153,7 +152,7 @@ void MultiReserve::WaitForOffers() {
   for (const Part& part : parts_) {
     ReserveRequest request = request_;
     request.queues = part.queues;
-    part.at.loop->Post([self = shared_from_this(), shard = part.at.leader_client->shard(), round,
+    part.at.loop->Post([self = shared_from_this(), to = part.at.leader_client, round,
                         request = std::move(request)]() mutable {
       WaiterPtr waiter =
           MakeWaiter(self->id_, std::move(request), self->deadline_micros_,
@@ -163,7 +162,7 @@ void MultiReserve::WaitForOffers() {
                        });
                      });
       waiter->offer_only = true;
-      shard->Reserve(std::move(waiter));
+      to->WaitForOffer(std::move(waiter));
     });
   }
 }

@@ -28,6 +28,7 @@
 
 #include "server/engine/engine.h"
 #include "server/engine/routing/leader_client.h"
+#include "server/engine/shard/shard_queries.h"
 
 namespace holdfast {
 
@@ -48,12 +49,6 @@ class MultiReserve : public std::enable_shared_from_this<MultiReserve> {
   void Cancel();
 
  private:
-  // What a shard says before it is asked for leases.
-  struct Prospect {
-    Offer offer;
-    bool remembers = false;  // what this request was answered
-  };
-
   template <class Step>
   void OnHome(Step step);
   void Ask();

@@ -134,8 +134,9 @@ void Router::Submit(uint32_t shard, std::string command, ExecuteDone done, Clien
 
 void Router::Enqueue(std::string_view queue, EnqueueEncoder command, ExecuteDone done,
                      ClientKey client) {
+  const uint32_t shard = ShardOfQueue(queue);
   // A batch can be closed on a full disk.
-  if (absl::Status full = gate_->Check(); !full.ok() && command.brings_jobs()) {
+  if (absl::Status full = gate_->Check(ShardId(shard)); !full.ok() && command.brings_jobs()) {
     return std::move(done)(FailedResult(full));
   }
   Submission submission;
@@ -143,14 +144,16 @@ void Router::Enqueue(std::string_view queue, EnqueueEncoder command, ExecuteDone
   submission.queue = std::string(queue);
   submission.command = std::move(command).Finish();
   submission.done = std::move(done);
-  Send(ShardOfQueue(queue), std::move(submission), client);
+  Send(shard, std::move(submission), client);
 }
 
 void Router::SubmitAdding(uint32_t shard, const Command& command, std::string_view queue,
                           ExecuteDone done, ClientKey client) {
   Submission submission;
   if (const uint32_t jobs = JobsAddedBy(command.body).count; jobs > 0) {
-    if (absl::Status full = gate_->Check(); !full.ok()) return std::move(done)(FailedResult(full));
+    if (absl::Status full = gate_->Check(ShardId(shard)); !full.ok()) {
+      return std::move(done)(FailedResult(full));
+    }
     submission.jobs = jobs;
   }
   submission.queue = std::string(queue);
@@ -208,13 +211,25 @@ void Router::ToShardsOf(const Command& command, const Body& body, Refs Body::*re
       std::move(done), client);
 }
 
+template <class Body>
+bool Router::IsAnyShardFull(const Body& body) const {
+  const auto is_full = [this](const LeaseRef& lease) {
+    return !gate_->Check(ShardId(ShardOf(lease))).ok();
+  };
+  if constexpr (kTraitsOf<Body>.route == CommandRoute::kByHeld) {
+    return is_full(body.held);
+  } else {
+    return std::any_of(body.leases.begin(), body.leases.end(), is_full);
+  }
+}
+
 void Router::Execute(const Command& command, ExecuteDone done, ClientKey client) {
   const RequestIdentity& request = command.request;
   std::visit(
       [&](const auto& body) {
         using Body = std::decay_t<decltype(body)>;
         if constexpr (requires { HasLongNote(body); }) {
-          if (HasLongNote(body) && !gate_->Check().ok()) {
+          if (HasLongNote(body) && IsAnyShardFull(body)) {
             return Execute(
                 {.request = request, .body = WithoutLongNotes(body), .scope = command.scope},
                 std::move(done), client);
@@ -379,10 +394,9 @@ void Router::Ask(Query query, QueryDone done) {
   } else {
     return AskAllShards(query, 0, std::move(done));
   }
-  shards_[shard].loop->Post([to = shards_[shard].leader_client->shard(), query = std::move(query),
-                             done = std::move(done)]() mutable {
-    to->queries()->Ask(std::move(query), std::move(done));
-  });
+  shards_[shard].loop->Post(
+      [to = shards_[shard].leader_client->reader(), query = std::move(query),
+       done = std::move(done)]() mutable { to->Ask(std::move(query), std::move(done)); });
 }
 
 WaitId Router::WaitForJob(JobWait wait, QueryDone done) {
@@ -399,16 +413,17 @@ WaitId Router::WaitForJob(JobWait wait, QueryDone done) {
   wait.wait = std::clamp(wait.wait, absl::ZeroDuration(), kWaitMax);
   const uint32_t shard = ShardOf(wait.job);
   const WaitId id(++waits_ * shards_.size() + shard);
-  shards_[shard].loop->Post([to = shards_[shard].leader_client->shard(), id, wait = std::move(wait),
-                             share = *queue_share, leave = std::move(leave)]() mutable {
-    to->job_waits()->Add(id, std::move(wait), share, std::move(leave));
+  shards_[shard].loop->Post([to = shards_[shard].leader_client->reader(), id,
+                             wait = std::move(wait), share = *queue_share,
+                             leave = std::move(leave)]() mutable {
+    to->AddWait(id, std::move(wait), share, std::move(leave));
   });
   return id;
 }
 
 void Router::CancelWait(WaitId id) {
   const LeaderClientOnLoop& at = shards_[id.value() % shards_.size()];
-  at.loop->Post([to = at.leader_client->shard(), id] { to->job_waits()->Cancel(id); });
+  at.loop->Post([to = at.leader_client->reader(), id] { to->CancelWait(id); });
 }
 
 void Router::AskAllShards(const Query& query, uint32_t limit, QueryDone done) {
@@ -428,8 +443,8 @@ void Router::AskAllShards(const Query& query, uint32_t limit, QueryDone done) {
     lists->left = shards_.size();
   }
   for (const LeaderClientOnLoop& at : shards_) {
-    at.loop->Post([this, to = at.leader_client->shard(), query, limit, lists] {
-      to->queries()->Ask(query, [this, query, lists, limit](QueryResult part) {
+    at.loop->Post([this, to = at.leader_client->reader(), query, limit, lists] {
+      to->Ask(query, [this, query, lists, limit](QueryResult part) {
         absl::MutexLock lock(&lists->mutex);
         QueryResult& all = lists->result;
         all.status.Update(part.status);
@@ -510,9 +525,9 @@ void Router::ReleaseLeases(uint32_t shard, Holder holder, LeasesAtClose leases, 
   };
   if (leases == LeasesAtClose::kRelease) return close(HolderEnd::kOrderly);
   loop->Post([close, leases, to = shards_[shard].leader_client] {
-    // Every later leader has the level that this replica has. One that has yet to apply it
+    // Every later leader has the level that this node knows. One that has yet to apply it
     // refuses the command, which is then tried again.
-    const FeatureLevel level = to->shard()->machine().level();
+    const FeatureLevel level = to->level();
     if (leases == LeasesAtClose::kLose) {
       close(level >= kLevelOfLosses ? HolderEnd::kLost : HolderEnd::kOrderly);
     } else if (level >= kLevelOfLeftHolders) {

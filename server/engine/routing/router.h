@@ -76,6 +76,9 @@ class Router final : public Engine {
   // Submits a command that can add jobs. If they are all for one `queue`, it counts as an enqueue.
   void SubmitAdding(uint32_t shard, const Command& command, std::string_view queue,
                     ExecuteDone done, ClientKey client);
+  // Whether a shard of the command's leases refuses new jobs.
+  template <class Body>
+  bool IsAnyShardFull(const Body& body) const;
   void ToAllShards(const Command& command, ExecuteDone done, ClientKey client);
   // Notes that `holder` asks `shard` for leases. Returns `done`, extended to end leases that are
   // granted after the holder has closed.

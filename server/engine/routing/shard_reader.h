@@ -1,20 +1,32 @@
 // One shard's queries and waits for jobs, whether or not this node has a replica of the shard.
 //
-// Thread-safety: loop-bound with its shard. Ownership: Parts outlive it.
+//                                       linearizable queries, waits   stale queries
+//   not placed, or this node leads      the local replica             the local replica
+//   placed, with a complete replica     the leader                    the local replica
+//   placed, without one                 the leader                    any complete replica
+//
+// Waits and unanswered remote queries move when the role or the leader changes. In a placed
+// cluster, a stale query may therefore see less than an earlier linearizable one.
+//
+// Thread-safety: loop-bound with its shard; `done` may also be called on a reader's thread.
+// Ownership: Parts outlive it, and it outlives the tasks that it has posted.
 
 #ifndef HOLDFAST_SERVER_ENGINE_ROUTING_SHARD_READER_H_
 #define HOLDFAST_SERVER_ENGINE_ROUTING_SHARD_READER_H_
 
 #include <cstddef>
 #include <string>
-#include <utility>
 
 #include "base/executor.h"
 #include "base/types.h"
 #include "server/engine/engine.h"
 #include "server/engine/routing/forward/forwarder.h"
+#include "server/engine/routing/read_route.h"
+#include "server/engine/routing/remote_reads.h"
+#include "server/engine/routing/remote_waits.h"
 #include "server/engine/routing/shard_role.h"
 #include "server/engine/shard/shard.h"
+#include "server/engine/shard/shard_queries.h"
 
 namespace holdfast {
 
@@ -30,26 +42,33 @@ class ShardReader {
     Forwarder* forwarder = nullptr;  // nullptr: there are no other nodes
   };
 
-  ShardReader(const Options& options, const Parts& parts) : options_(options), parts_(parts) {}
+  ShardReader(const Options& options, const Parts& parts);
 
-  void Ask(Query query, QueryDone done) {
-    parts_.shard->queries()->Ask(std::move(query), std::move(done));
-  }
-  void AddWait(WaitId id, JobWait wait, size_t queue_share, QueryDone done) {
-    parts_.shard->job_waits()->Add(id, std::move(wait), queue_share, std::move(done));
-  }
-  void CancelWait(WaitId id) { parts_.shard->job_waits()->Cancel(id); }
+  // As those of ShardQueries. Errors: also those of RemoteReads. A ReplicasQuery is always local,
+  // and lists nothing for a vacant replica.
+  void Ask(Query query, QueryDone done);
+  void AskProspect(ProspectQuery query, ProspectDone done);
+
+  // As JobWaits::Add and Cancel.
+  void AddWait(WaitId id, JobWait wait, size_t queue_share, QueryDone done);
+  void CancelWait(WaitId id);
 
   // As those of LeaderClient.
-  void OnLeader(ReplicaId leader) { parts_.shard->job_waits()->OnLeader(leader); }
-  void SetRole(const ShardRole&) {}
-  void SetObstacle(const std::string&) {}
-  void Drain() {}
-  void Stop() {}
+  void OnLeader(ReplicaId leader);
+  void SetRole(const ShardRole& role);
+  void SetObstacle(const std::string& why);
+  void Drain() { waits_.Drain(); }
+  void Stop();
 
  private:
-  const Options options_;
-  const Parts parts_;
+  void AskOwnReplica(QueryDone done);
+  void FollowRoute();
+
+  Shard* const shard_;
+  ReadRoute route_;
+  RemoteReads reads_;
+  RemoteWaits waits_;
+  bool are_waits_local_ = true;
 };
 
 }  // namespace holdfast

@@ -16,6 +16,9 @@
 namespace holdfast {
 namespace {
 
+// The router's ids stay below it.
+constexpr WaitId kFirstPeerWait(uint64_t{1} << 63);
+
 bool EndsJobWait(const JobWait& wait, const JobView& view) {
   if (view.job.ending != Ending::kNone || view.job.state == JobState::kBuried) return true;
   return wait.known_progress.has_value() && view.note.has_value() && view.note->is_progress() &&
@@ -26,22 +29,71 @@ absl::Status WaitEndedByStop() { return absl::UnavailableError("the node is stop
 
 }  // namespace
 
+absl::Status QueueHasTooManyWaits(std::string_view queue, size_t waits) {
+  return absl::ResourceExhaustedError(
+      absl::StrCat(waits, " calls are waiting for jobs of queue ", std::string(queue),
+                   "; the remaining room is kept for other queues"));
+}
+
 void JobWaits::Add(WaitId id, JobWait wait, size_t queue_share, QueryDone done) {
+  Resume(
+      {.id = id, .request = std::move(wait), .queue_share = queue_share, .done = std::move(done)});
+}
+
+void JobWaits::Resume(MovingWait wait) {
+  if (draining_ && wait.request.wait > absl::ZeroDuration()) {
+    return std::move(wait.done)(FailedQuery(WaitEndedByStop()));
+  }
+  if (!wait.queue.empty()) ++by_queue_[wait.queue];
+  Begin(std::move(wait), nullptr);
+}
+
+WaitId JobWaits::AddForPeer(MovingWait wait, OnSeen on_seen) {
+  const WaitId id(kFirstPeerWait.value() + stays_);
+  wait.id = id;
+  Begin(std::move(wait), std::move(on_seen));
+  return id;
+}
+
+void JobWaits::Begin(MovingWait wait, OnSeen on_seen) {
   CHECK(parts_.executor->IsCurrent());
-  const bool lasts = wait.wait > absl::ZeroDuration();
-  if (draining_ && lasts) return std::move(done)(FailedQuery(WaitEndedByStop()));
+  const WaitId id = wait.id;
+  const uint64_t stay = ++stays_;
+  const bool lasts = wait.request.wait > absl::ZeroDuration();
+  const Ending ending = wait.queue.empty() ? Ending::kPurged : Ending::kUnknown;
   if (waits_.empty()) Listen(true);
   const int64_t deadline =
-      parts_.executor->MonotonicMicros() + absl::ToInt64Microseconds(wait.wait);
-  by_job_.emplace(wait.job, id);
+      parts_.executor->MonotonicMicros() + absl::ToInt64Microseconds(wait.request.wait);
+  by_job_.emplace(wait.request.job, id);
   if (lasts) by_deadline_.emplace(deadline, id);
-  waits_.emplace(id, Wait{.request = std::move(wait),
-                          .done = std::move(done),
+  waits_.emplace(id, Wait{.request = std::move(wait.request),
+                          .done = std::move(wait.done),
+                          .on_seen = std::move(on_seen),
+                          .stay = stay,
                           .deadline_micros = deadline,
-                          .queue_share = queue_share,
+                          .queue_share = wait.queue_share,
+                          .queue = std::move(wait.queue),
+                          .ending = ending,
                           .is_late = !lasts});
   SetTimer();
-  parts_.barriers->AfterBarrier([this, id](const absl::Status& status) { Confirmed(id, status); });
+  parts_.barriers->AfterBarrier(
+      [this, id, stay](const absl::Status& status) { Confirmed(id, stay, status); });
+}
+
+std::vector<MovingWait> JobWaits::TakeOwn() {
+  std::vector<MovingWait> taken;
+  const int64_t now = parts_.executor->MonotonicMicros();
+  while (!waits_.empty() && waits_.begin()->first < kFirstPeerWait) {
+    const WaitId id = waits_.begin()->first;
+    Wait wait = Remove(waits_.begin());
+    wait.request.wait = absl::Microseconds(std::max<int64_t>(wait.deadline_micros - now, 0));
+    taken.push_back({.id = id,
+                     .request = std::move(wait.request),
+                     .queue_share = wait.queue_share,
+                     .queue = std::move(wait.queue),
+                     .done = std::move(wait.done)});
+  }
+  return taken;
 }
 
 void JobWaits::Cancel(WaitId id) {
@@ -49,12 +101,17 @@ void JobWaits::Cancel(WaitId id) {
   Fail(id, absl::CancelledError("the wait was cancelled"));
 }
 
-void JobWaits::Confirmed(WaitId id, const absl::Status& status) {
-  if (!status.ok()) return Fail(id, status);
+JobWaits::Wait* JobWaits::Find(WaitId id, uint64_t stay) {
   const auto it = waits_.find(id);
-  if (it == waits_.end()) return;
-  it->second.phase = Phase::kIdle;
-  Wake(id, &it->second);
+  return it != waits_.end() && it->second.stay == stay ? &it->second : nullptr;
+}
+
+void JobWaits::Confirmed(WaitId id, uint64_t stay, const absl::Status& status) {
+  Wait* const wait = Find(id, stay);
+  if (wait == nullptr) return;
+  if (!status.ok()) return Fail(id, status);
+  wait->phase = Phase::kIdle;
+  Wake(id, wait);
 }
 
 // --- What wakes a wait.
@@ -121,8 +178,9 @@ void JobWaits::SetTimer() {
 void JobWaits::OnTimer() {
   const int64_t now = parts_.executor->MonotonicMicros();
   if (now >= give_up_micros_) {
-    FailLasting(absl::UnavailableError(
-        "this node knows no leader of the job's shard, so it may miss the job's end"));
+    FailLasting(WaitId(UINT64_MAX),
+                absl::UnavailableError(
+                    "this node knows no leader of the job's shard, so it may miss the job's end"));
   }
   while (!by_deadline_.empty() && by_deadline_.begin()->first <= now) {
     const WaitId id = by_deadline_.begin()->second;
@@ -158,7 +216,7 @@ void JobWaits::StartReads() {
     const WaitId id = due_.front();
     due_.pop_front();
     const auto it = waits_.find(id);
-    if (it == waits_.end()) continue;
+    if (it == waits_.end() || it->second.phase != Phase::kDue) continue;
     Wait& wait = it->second;
     // A snapshot is being installed, and its end wakes all waits.
     if (parts_.applier->stopped() && !wait.is_late) {
@@ -174,30 +232,31 @@ void JobWaits::StartReads() {
                             .with_finished = true,
                             .with_note = true,
                             .with_payload = false};
-    parts_.queries->Ask(query, [this, id](QueryResult result) {
-      if (parts_.executor->IsCurrent()) return OnRead(id, std::move(result));
-      parts_.executor->Post(
-          [this, id, result = std::move(result)]() mutable { OnRead(id, std::move(result)); });
+    parts_.queries->Ask(query, [this, id, stay = wait.stay](QueryResult result) {
+      if (parts_.executor->IsCurrent()) return OnRead(id, stay, std::move(result));
+      parts_.executor->Post([this, id, stay, result = std::move(result)]() mutable {
+        OnRead(id, stay, std::move(result));
+      });
     });
   }
 }
 
-void JobWaits::OnRead(WaitId id, QueryResult result) {
+void JobWaits::OnRead(WaitId id, uint64_t stay, QueryResult result) {
   --reads_;
   ScheduleReads();
   const auto it = waits_.find(id);
-  if (it == waits_.end()) return;
+  if (it == waits_.end() || it->second.stay != stay) return;
   // The read may have seen the first part of an entry.
   TakeNews();
   Wait& wait = it->second;
-  if (std::optional<QueryResult> answer = Judge(&wait, std::move(result))) {
+  if (std::optional<QueryResult> answer = Judge(id, &wait, std::move(result))) {
     return Answer(it, *std::move(answer));
   }
   wait.phase = Phase::kIdle;
   if (std::exchange(wait.is_outdated, false)) Wake(id, &wait);
 }
 
-std::optional<QueryResult> JobWaits::Judge(Wait* wait, QueryResult result) {
+std::optional<QueryResult> JobWaits::Judge(WaitId id, Wait* wait, QueryResult result) {
   if (!result.status.ok()) return result;
   if (result.jobs.empty()) {
     if (wait->is_outdated) return std::nullopt;
@@ -220,7 +279,7 @@ std::optional<QueryResult> JobWaits::Judge(Wait* wait, QueryResult result) {
   }
   if (wait->is_late || EndsJobWait(wait->request, view)) return result;
   if (wait->queue.empty()) {
-    if (const absl::Status room = EnterQueue(wait, view.queue); !room.ok())
+    if (const absl::Status room = EnterQueue(id, wait, view.queue); !room.ok())
       return FailedQuery(room);
   }
   // The job has outlasted any snapshot.
@@ -228,42 +287,58 @@ std::optional<QueryResult> JobWaits::Judge(Wait* wait, QueryResult result) {
   return std::nullopt;
 }
 
-absl::Status JobWaits::EnterQueue(Wait* wait, const std::string& queue) {
-  const auto counted = by_queue_.find(queue);
-  if (counted != by_queue_.end() && counted->second >= wait->queue_share) {
-    return absl::ResourceExhaustedError(
-        absl::StrCat(counted->second, " calls are waiting for jobs of queue ", queue,
-                     "; the remaining room is kept for other queues"));
-  }
-  ++by_queue_[queue];
+absl::Status JobWaits::EnterQueue(WaitId id, Wait* wait, const std::string& queue) {
   wait->queue = queue;
+  // Another node counts its waits itself.
+  if (id >= kFirstPeerWait) {
+    std::move(wait->on_seen)(queue);
+    return absl::OkStatus();
+  }
+  const size_t others = by_queue_[queue]++;
+  if (others > 0 && others >= wait->queue_share) return QueueHasTooManyWaits(queue, others);
   return absl::OkStatus();
 }
 
 // --- Answering.
 
-void JobWaits::Answer(Waits::iterator it, QueryResult result) {
-  QueryDone done = std::move(it->second.done);
-  by_job_.erase({it->second.request.job, it->first});
-  by_deadline_.erase({it->second.deadline_micros, it->first});
-  const auto counted = by_queue_.find(it->second.queue);
+JobWaits::Wait JobWaits::Remove(Waits::iterator it) {
+  const WaitId id = it->first;
+  Wait wait = std::move(it->second);
+  by_job_.erase({wait.request.job, id});
+  by_deadline_.erase({wait.deadline_micros, id});
+  const auto counted = id < kFirstPeerWait ? by_queue_.find(wait.queue) : by_queue_.end();
   if (counted != by_queue_.end() && --counted->second == 0) by_queue_.erase(counted);
   waits_.erase(it);
   if (waits_.empty()) Listen(false);
-  std::move(done)(std::move(result));
+  return wait;
+}
+
+void JobWaits::Answer(Waits::iterator it, QueryResult result) {
+  Remove(it).done(std::move(result));
 }
 
 void JobWaits::Fail(WaitId id, const absl::Status& why) {
   if (const auto it = waits_.find(id); it != waits_.end()) Answer(it, FailedQuery(why));
 }
 
-void JobWaits::FailLasting(const absl::Status& why) {
-  for (const auto& [deadline, id] : std::exchange(by_deadline_, {})) Fail(id, why);
+void JobWaits::FailLasting(WaitId end, const absl::Status& why) {
+  std::vector<WaitId> failed;
+  for (const auto& [deadline, id] : by_deadline_) {
+    if (id < end) failed.push_back(id);
+  }
+  for (const WaitId id : failed) Fail(id, why);
+}
+
+void JobWaits::FailAll(const absl::Status& why) {
+  std::vector<WaitId> failed;
+  failed.reserve(waits_.size());
+  for (const auto& [id, wait] : waits_) failed.push_back(id);
+  for (const WaitId id : failed) Fail(id, why);
 }
 
 void JobWaits::Drain() {
   draining_ = true;
-  FailLasting(WaitEndedByStop());
+  FailLasting(kFirstPeerWait, WaitEndedByStop());
 }
 
 // Later waits fail at their barrier.

@@ -8,7 +8,10 @@
 // the later ones see a later state of the same replica. Only the answer about a job that has left
 // without a record comes from the news.
 //
-// Bounds: kReadsMax reads at a time, and the loop gets a turn between them. The router bounds the
+// In a placed cluster a wait follows the shard's leader. It may miss news on the way, so a job that
+// it has seen and that is gone afterwards ends as Ending::kUnknown.
+//
+// Bounds: kReadsMax reads at a time, and the loop gets a turn between them. The callers bound the
 // number of waits. An idle wait costs no time.
 // Thread-safety: loop-bound with its shard. Ownership: all pointers outlive it, and it outlives the
 // tasks that it has posted.
@@ -22,9 +25,12 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
+#include <vector>
 
 #include "absl/container/btree_set.h"
+#include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "base/executor.h"
 #include "base/types.h"
@@ -37,6 +43,18 @@
 #include "server/engine/shard/shard_queries.h"
 
 namespace holdfast {
+
+// A wait on its way to a replica.
+struct MovingWait {
+  WaitId id = {};
+  JobWait request = {};  // with the time that is left
+  size_t queue_share = 0;
+  std::string queue = {};  // of the job; empty until a read has found that the job goes on
+  QueryDone done = nullptr;
+};
+
+// The error for a wait whose queue already has `waits`, which is its share.
+absl::Status QueueHasTooManyWaits(std::string_view queue, size_t waits);
 
 class JobWaits {
  public:
@@ -62,6 +80,16 @@ class JobWaits {
   void Add(WaitId id, JobWait wait, size_t queue_share, QueryDone done);
   void Cancel(WaitId id);
 
+  // As Add, for a wait that may have been at another replica before.
+  void Resume(MovingWait wait);
+  // Removes this node's own waits without answering them.
+  std::vector<MovingWait> TakeOwn();
+
+  // As Resume, for a wait of another node. Ignores its id and share, and returns an id for Cancel.
+  // `on_seen` gets the job's queue if the wait learns it here. The wait outlasts Drain.
+  using OnSeen = absl::AnyInvocable<void(const std::string& queue) &&>;
+  WaitId AddForPeer(MovingWait wait, OnSeen on_seen);
+
   // An entry was applied. May answer waits before it returns.
   void Applied() {
     if (!waits_.empty()) ReadNews();
@@ -70,7 +98,10 @@ class JobWaits {
   void Installed();
   // The shard's leader, as far as this node knows. ReplicaId(): none.
   void OnLeader(ReplicaId leader);
-  // Ends all waits with UNAVAILABLE, now and from now on. Those of no duration are still answered.
+  // Ends the waits that there are. New ones may follow.
+  void FailAll(const absl::Status& why);
+  // Ends this node's waits with UNAVAILABLE, now and from now on. Those of no duration are still
+  // answered.
   void Drain();
   // The same for all waits.
   void Stop();
@@ -82,6 +113,8 @@ class JobWaits {
   struct Wait {
     JobWait request = {};
     QueryDone done = nullptr;
+    OnSeen on_seen = nullptr;
+    uint64_t stay = 0;  // tells this one from an earlier stay of the same wait here
     int64_t deadline_micros = 0;
     size_t queue_share = 0;
     std::string queue = {};  // empty until a read has found that the job goes on
@@ -95,21 +128,25 @@ class JobWaits {
   };
   using Waits = std::map<WaitId, Wait>;
 
-  void Confirmed(WaitId id, const absl::Status& status);
+  void Begin(MovingWait wait, OnSeen on_seen);
+  // nullptr: that stay has ended.
+  Wait* Find(WaitId id, uint64_t stay);
+  void Confirmed(WaitId id, uint64_t stay, const absl::Status& status);
   void ReadNews();
   void TakeNews();
   void Wake(WaitId id, Wait* wait);
   void ScheduleReads();
   void StartReads();
-  void OnRead(WaitId id, QueryResult result);
+  void OnRead(WaitId id, uint64_t stay, QueryResult result);
   // nullopt: the wait goes on.
-  std::optional<QueryResult> Judge(Wait* wait, QueryResult result);
+  std::optional<QueryResult> Judge(WaitId id, Wait* wait, QueryResult result);
   // Counts the wait for its queue, unless that has used up its share.
-  absl::Status EnterQueue(Wait* wait, const std::string& queue);
+  absl::Status EnterQueue(WaitId id, Wait* wait, const std::string& queue);
+  Wait Remove(Waits::iterator it);
   void Answer(Waits::iterator it, QueryResult result);
   void Fail(WaitId id, const absl::Status& why);
-  // Ends the waits that have a duration.
-  void FailLasting(const absl::Status& why);
+  // Ends the waits that have a duration and an id below `end`.
+  void FailLasting(WaitId end, const absl::Status& why);
   void Listen(bool on);
   void SetTimer();
   void OnTimer();
@@ -117,11 +154,12 @@ class JobWaits {
   const Parts parts_;
   ReplicatedLog* log_ = nullptr;
   Waits waits_;
-  std::map<std::string, size_t> by_queue_;  // none is 0
+  std::map<std::string, size_t> by_queue_;  // own waits; none is 0
   absl::btree_set<std::pair<JobId, WaitId>> by_job_;
   absl::btree_set<std::pair<int64_t, WaitId>> by_deadline_;  // those that are not late
   std::deque<WaitId> due_;                                   // may name waits that have ended
   absl::btree_set<int64_t> timers_;                          // that have not fired
+  uint64_t stays_ = 0;
   size_t reads_ = 0;
   bool reads_scheduled_ = false;
   bool draining_ = false;

@@ -114,15 +114,21 @@ void ShardQueries::Ask(Query query, QueryDone done) {
       });
 }
 
-void ShardQueries::AskOffer(std::vector<std::string> queues, uint32_t max, OfferDone done) {
+void ShardQueries::AskProspect(ProspectQuery query, ProspectDone done) {
   CHECK(parts_.executor->IsCurrent());
-  if (parts_.leadership->leading())
-    return LoadOffer(std::move(queues), max, kLoadsForTurnMax, std::move(done));
+  OfferDone answer = [this, request = query.request,
+                      done = std::move(done)](absl::StatusOr<Offer> offer) mutable {
+    if (!offer.ok()) return std::move(done)(offer.status());
+    std::move(done)(Prospect{*std::move(offer), machine_->Remembers(request)});
+  };
+  if (parts_.leadership->leading()) {
+    return LoadOffer(std::move(query.queues), query.max, kLoadsForTurnMax, std::move(answer));
+  }
   // This replica may be behind: it may see jobs that are gone, and miss new ones.
-  parts_.barriers->AfterBarrier([this, queues = std::move(queues), max,
-                                 done = std::move(done)](const absl::Status& status) mutable {
-    if (!status.ok()) return std::move(done)(status);
-    LoadOffer(std::move(queues), max, kLoadsForTurnMax, std::move(done));
+  parts_.barriers->AfterBarrier([this, query = std::move(query),
+                                 answer = std::move(answer)](const absl::Status& status) mutable {
+    if (!status.ok()) return std::move(answer)(status);
+    LoadOffer(std::move(query.queues), query.max, kLoadsForTurnMax, std::move(answer));
   });
 }
 

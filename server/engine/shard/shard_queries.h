@@ -12,8 +12,11 @@
 #include <string>
 #include <vector>
 
+#include "absl/functional/any_invocable.h"
+#include "absl/status/statusor.h"
 #include "base/executor.h"
 #include "base/types.h"
+#include "queue/command.h"
 #include "queue/machine.h"
 #include "server/engine/engine.h"
 #include "server/engine/shard/applier.h"
@@ -25,6 +28,18 @@
 #include "server/engine/shard/shard_lists.h"
 
 namespace holdfast {
+
+// What a reserve asks a shard before it asks for leases.
+struct ProspectQuery {
+  std::vector<std::string> queues = {};  // 1..1000
+  uint32_t max = 1;                      // heads; [1, 1000]
+  RequestIdentity request = {};
+};
+struct Prospect {
+  Offer offer = {};
+  bool remembers = false;  // the outcome of the request
+};
+using ProspectDone = absl::AnyInvocable<void(absl::StatusOr<Prospect>) &&>;
 
 class ShardQueries {
  public:
@@ -53,8 +68,8 @@ class ShardQueries {
 
   // Linearizable, unless the query may be stale. Errors: of ApplyBarriers::AfterBarrier.
   void Ask(Query query, QueryDone done);
-  // What could be reserved now; at most `max` heads. Never waits for a job.
-  void AskOffer(std::vector<std::string> queues, uint32_t max, OfferDone done);
+  // What could be reserved now. Never waits for a job. A leader answers without a read barrier.
+  void AskProspect(ProspectQuery query, ProspectDone done);
   // Answers a reserve that nothing is ready, once it is certain that this replica still leads.
   void AnswerNothingReady(ExecuteDone done);
 

@@ -1,0 +1,351 @@
+// The fields of each struct that read_codec.h carries, in their order on the wire.
+//
+// One function serves the writer and the reader. It names the members in a structured binding, so
+// it stops compiling when the struct gets another one. Then see FORMAT.md, "Changing it".
+
+#ifndef HOLDFAST_SERVER_ENGINE_ROUTING_FORWARD_READ_FIELDS_H_
+#define HOLDFAST_SERVER_ENGINE_ROUTING_FORWARD_READ_FIELDS_H_
+
+#include <cstdint>
+#include <type_traits>
+
+#include "queue/batch_record.h"
+#include "queue/command.h"
+#include "queue/failure_record.h"
+#include "queue/group_record.h"
+#include "queue/job.h"
+#include "queue/job_note.h"
+#include "queue/push.h"
+#include "queue/queue_options.h"
+#include "queue/records.h"
+#include "queue/totals.h"
+#include "server/engine/engine.h"
+#include "server/engine/routing/forward/read_codec.h"
+#include "server/engine/shard/offer.h"
+#include "server/engine/shard/shard_queries.h"
+
+namespace holdfast::read_fields {
+
+// Const for the writer.
+template <class Value, class Struct>
+concept Is = std::is_same_v<std::remove_const_t<Value>, Struct>;
+
+inline bool IsPageLimit(uint32_t limit) { return limit >= 1 && limit <= kReadItemsMax; }
+
+// --- Queries.
+
+void Fields(auto& io, Is<JobQuery> auto& value) {
+  auto& [job, stale, failures_max, with_finished, with_note, with_payload] = value;
+  io(job, stale, failures_max, with_finished, with_note, with_payload);
+}
+
+void Fields(auto& io, Is<SetKey> auto& value) {
+  auto& [key, id] = value;
+  io(key, id);
+}
+
+void Fields(auto& io, Is<JobListQuery> auto& value) {
+  auto& [queue, state, after, limit, payload_bytes_max, stale, failures_max, order, group, in_turn,
+         finished, with_notes] = value;
+  io(queue, state, after, limit, payload_bytes_max, stale, failures_max, order, group, in_turn,
+     finished, with_notes);
+  io.Require(IsPageLimit(limit) && (!finished || (state == JobState::kBuried && group.empty())));
+}
+
+void Fields(auto& io, Is<QueueQuery> auto& value) {
+  auto& [queue, stale] = value;
+  io(queue, stale);
+}
+
+void Fields(auto& io, Is<QueueListQuery> auto& value) {
+  auto& [after, prefix, limit, stale] = value;
+  io(after, prefix, limit, stale);
+  io.Require(IsPageLimit(limit));
+}
+
+void Fields(auto& io, Is<TotalsQuery> auto& value) {
+  auto& [stale] = value;
+  io(stale);
+}
+
+void Fields(auto&, Is<ReplicasQuery> auto&) { static_assert(std::is_empty_v<ReplicasQuery>); }
+
+void Fields(auto& io, Is<ClusterRecordQuery> auto& value) {
+  auto& [stale] = value;
+  io(stale);
+}
+
+void Fields(auto& io, Is<CatalogQuery> auto& value) {
+  auto& [prefix, after, limit, stale] = value;
+  io(prefix, after, limit, stale);
+  io.Require(limit == 0 || IsPageLimit(limit));
+}
+
+void Fields(auto& io, Is<ScheduleQuery> auto& value) {
+  auto& [queue, name, stale] = value;
+  io(queue, name, stale);
+}
+
+void Fields(auto& io, Is<ScheduleKey> auto& value) {
+  auto& [queue, name] = value;
+  io(queue, name);
+}
+
+void Fields(auto& io, Is<ScheduleListQuery> auto& value) {
+  auto& [queue, after, limit, stale] = value;
+  io(queue, after, limit, stale);
+  io.Require(IsPageLimit(limit));
+}
+
+void Fields(auto& io, Is<GroupListQuery> auto& value) {
+  auto& [queue, name, prefix, after, only_waiting, limit, stale] = value;
+  io(queue, name, prefix, after, only_waiting, limit, stale);
+  io.Require(IsPageLimit(limit));
+}
+
+void Fields(auto& io, Is<BatchListQuery> auto& value) {
+  auto& [queue, name, after_queue, after_name, only_running, limit, stale] = value;
+  io(queue, name, after_queue, after_name, only_running, limit, stale);
+  io.Require(IsPageLimit(limit));
+}
+
+void Fields(auto& io, Is<LaneListQuery> auto& value) {
+  auto& [source, limit, stale] = value;
+  io(source, limit, stale);
+  io.Require(IsPageLimit(limit));
+}
+
+// --- Jobs.
+
+void Fields(auto& io, Is<Holder> auto& value) {
+  auto& [node, incarnation, n] = value;
+  io(node, incarnation, n);
+}
+
+void Fields(auto& io, Is<FailureTally> auto& value) {
+  auto& [count, text_bytes] = value;
+  io(count, text_bytes);
+}
+
+void Fields(auto& io, Is<Job> auto& value) {
+  auto& [id, queue, state, buried_reason, last_try, key_scope, priority, epoch, losses, due,
+         created, expires, lease, delay, token, attempts, failures, reserves, timeouts, releases,
+         buries, kicks, payload_size_bytes, payload_digest, holder, current_lease, failure_records,
+         travel, is_letter, charged, group, batch, keep_seconds, ending, note_bytes, first_started,
+         started] = value;
+  // No reference can bind to these two bit-fields.
+  uint32_t keep = keep_seconds;
+  Ending end = ending;
+  io(id, queue, state, buried_reason, last_try, key_scope, priority, epoch, losses, due, created,
+     expires, lease, delay, token, attempts, failures, reserves, timeouts, releases, buries, kicks,
+     payload_size_bytes, payload_digest, holder, current_lease, failure_records, travel, is_letter,
+     charged, group, batch, keep, end, note_bytes, first_started, started);
+  constexpr uint32_t kKeepBits = (1 << 24) - 1;
+  io.Require(keep <= kKeepBits);
+  if constexpr (!std::is_const_v<std::remove_reference_t<decltype(value)>>) {
+    value.keep_seconds = keep & kKeepBits;
+    value.ending = end;
+  }
+}
+
+void Fields(auto& io, Is<FailureRecord> auto& value) {
+  auto& [number, cause, time, attempt, node, type, message, stack, worker] = value;
+  io(number, cause, time, attempt, node, type, message, stack, worker);
+  io.Require(value.text().fits());
+}
+
+void Fields(auto& io, Is<JobNote> auto& value) {
+  auto& [time, millionths, result, text, worker, target, group, batch, successor, statuses] = value;
+  io(time, millionths, result, text, worker, target, group, batch, successor, statuses);
+  io.Require(millionths <= kNoFraction);
+}
+
+void Fields(auto& io, Is<JobView> auto& value) {
+  auto& [job, queue, payload, failures, group, batch, note, keeps_record] = value;
+  io(job, queue, payload, failures, group, batch, note, keeps_record);
+  io.Require(failures.size() <= kFailureSlots);
+}
+
+// --- Queues.
+
+void Fields(auto& io, Is<RetryPolicy> auto& value) {
+  auto& [max_attempts, backoff_min, backoff_max, multiplier_percent] = value;
+  io(max_attempts, backoff_min, backoff_max, multiplier_percent);
+}
+
+void Fields(auto& io, Is<RateBucket> auto& value) {
+  auto& [level, time, wake] = value;
+  io(level, time, wake);
+}
+
+void Fields(auto& io, Is<GroupTotals> auto& value) {
+  auto& [groups, turns, wakes, hash, ready, offered, waiting, last_turn, plain_turn, held_until,
+         review, unreviewed, purged, resumed] = value;
+  io(groups, turns, wakes, hash, ready, offered, waiting, last_turn, plain_turn, held_until, review,
+     unreviewed, purged, resumed);
+}
+
+void Fields(auto& io, Is<LaneState> auto& value) {
+  auto& [waiting_since, arrived, refusal] = value;
+  io(waiting_since, arrived, refusal);
+}
+
+void Fields(auto& io, Is<PushRow> auto& value) {
+  auto& [version, settings, hash] = value;
+  io(version, settings, hash);
+}
+
+void Fields(auto& io, Is<HistoryTotals> auto& value) {
+  auto& [jobs, bytes] = value;
+  io(jobs, bytes);
+}
+
+void Fields(auto& io, Is<QueueRecord> auto& value) {
+  auto& [id, name, options, has_options, created, paused_until, pause, idle_since, deadline, epochs,
+         counts, urgent, ttl_count, dedup_count, bytes, hash_by_state, total_enqueued,
+         total_deleted, total_timeouts, total_pauses, total_failed, total_buried, held_until,
+         bucket, schedule_bytes, paused_since, pause_reason, groups, lane, push, finished] = value;
+  io(id, name, options, has_options, created, paused_until, pause, idle_since, deadline, epochs,
+     counts, urgent, ttl_count, dedup_count, bytes, hash_by_state, total_enqueued, total_deleted,
+     total_timeouts, total_pauses, total_failed, total_buried, held_until, bucket, schedule_bytes,
+     paused_since, pause_reason, groups, lane, push, finished);
+  io.Require(options.max_rate.valid() && options.group_max_rate.valid());
+}
+
+// --- The rest of a result.
+
+void Fields(auto& io, Is<ShardTotals> auto& value) {
+  auto& [jobs_by_state, urgent_jobs, enqueued, timeouts, queues, hot_jobs, garbage_jobs, holders,
+         requests, sessions, parcels, parcel_bytes, outbox_traffic, running_batches,
+         finished_jobs] = value;
+  io(jobs_by_state, urgent_jobs, enqueued, timeouts, queues, hot_jobs, garbage_jobs, holders,
+     requests, sessions, parcels, parcel_bytes, outbox_traffic, running_batches, finished_jobs);
+}
+
+void Fields(auto& io, Is<ReplicaView> auto& value) {
+  auto& [shard, leading, applied, state_hash] = value;
+  io(shard, leading, applied, state_hash);
+}
+
+void Fields(auto& io, Is<ClusterRecordRow> auto& value) {
+  auto& [version, record] = value;
+  io(version, record);
+}
+
+void Fields(auto& io, Is<ScheduleRow> auto& value) {
+  auto& [version, spec, next, shift, last_tick, last_job, runs, missed, skipped] = value;
+  io(version, spec, next, shift, last_tick, last_job, runs, missed, skipped);
+}
+
+void Fields(auto& io, Is<ScheduleView> auto& value) {
+  auto& [key, row] = value;
+  io(key, row);
+}
+
+void Fields(auto& io, Is<CatalogEntry> auto& value) {
+  auto& [key, version, text] = value;
+  io(key, version, text);
+}
+
+void Fields(auto& io, Is<JobGroupView> auto& value) {
+  auto& [name, counts, wait, wait_end, holding_job, next_job, next_created] = value;
+  io(name, counts, wait, wait_end, holding_job, next_job, next_created);
+}
+
+void Fields(auto& io, Is<BatchCounts> auto& value) {
+  auto& [total, done, failed, cancelled] = value;
+  io(total, done, failed, cancelled);
+}
+
+void Fields(auto& io, Is<BatchRow> auto& value) {
+  auto& [queue, name, state, cancel_requested, counts, arriving, created, ended, keep, on_success,
+         on_end] = value;
+  io(queue, name, state, cancel_requested, counts, arriving, created, ended, keep, on_success,
+     on_end);
+}
+
+void Fields(auto& io, Is<LaneView> auto& value) {
+  auto& [target, source, parcels, bytes, state, waited] = value;
+  io(target, source, parcels, bytes, state, waited);
+}
+
+// The status is in the head of the reply.
+void Fields(auto& io, Is<QueryResult> auto& value) {
+  auto& [status, code, jobs, queues, more, last, totals, replicas, cluster_record, default_retry,
+         defaults_differ, now, last_job, applied_time, schedules, catalog, catalog_stamp, groups,
+         last_group, batches, lanes, last_departure] = value;
+  io(code, jobs, queues, more, last, totals, replicas, cluster_record, default_retry,
+     defaults_differ, now, last_job, applied_time, schedules, catalog, catalog_stamp, groups,
+     last_group, batches, lanes, last_departure);
+}
+
+// --- Prospects.
+
+void Fields(auto& io, Is<RequestIdentity> auto& value) {
+  auto& [session, sequence, floor, digest_high, digest_low, lifetime] = value;
+  io(session, sequence, floor, digest_high, digest_low, lifetime);
+}
+
+void Fields(auto& io, Is<ProspectQuery> auto& value) {
+  auto& [queues, max, request] = value;
+  io(queues, max, request);
+  io.Require(!queues.empty() && queues.size() <= kQueuesPerReserveMax && max >= 1 &&
+             max <= kItemsPerCommandMax);
+}
+
+void Fields(auto& io, Is<Offer::Head> auto& value) {
+  auto& [priority, created, job, payload_size_bytes] = value;
+  io(priority, created, job, payload_size_bytes);
+}
+
+void Fields(auto& io, Is<Offer> auto& value) {
+  auto& [heads] = value;
+  io(heads);
+}
+
+void Fields(auto& io, Is<Prospect> auto& value) {
+  auto& [offer, remembers] = value;
+  io(offer, remembers);
+}
+
+// --- Waits.
+
+void Fields(auto& io, Is<JobWait> auto& value) {
+  auto& [job, wait, known_progress, scope, client] = value;
+  io(job, wait, known_progress, scope, client);
+}
+
+void Fields(auto& io, Is<WaitSession> auto& value) {
+  auto& [asker, number] = value;
+  io(asker, number);
+}
+
+void Fields(auto& io, Is<PeerWait> auto& value) {
+  auto& [id, request, queue] = value;
+  io(id, request, queue);
+}
+
+void Fields(auto& io, Is<AddWaits> auto& value) {
+  auto& [session, waits] = value;
+  io(session, waits);
+}
+
+void Fields(auto& io, Is<CancelWaits> auto& value) {
+  auto& [session, ids] = value;
+  io(session, ids);
+}
+
+void Fields(auto& io, Is<WaitNews> auto& value) {
+  auto& [id, kind, text] = value;
+  io(id, kind, text);
+}
+
+void Fields(auto& io, Is<WaitReply> auto& value) {
+  auto& [session, news] = value;
+  io(session, news);
+  io.Require(session != 0);
+}
+
+}  // namespace holdfast::read_fields
+
+#endif  // HOLDFAST_SERVER_ENGINE_ROUTING_FORWARD_READ_FIELDS_H_
