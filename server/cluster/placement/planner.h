@@ -11,6 +11,7 @@
 #ifndef HOLDFAST_SERVER_CLUSTER_PLACEMENT_PLANNER_H_
 #define HOLDFAST_SERVER_CLUSTER_PLACEMENT_PLANNER_H_
 
+#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <string>
@@ -22,6 +23,17 @@
 #include "server/cluster/placement/placement_table.h"
 
 namespace holdfast {
+
+inline constexpr uint32_t kReceivesPerNode = 1;
+inline constexpr uint32_t kSendsPerNode = 2;
+// Shards leave a disk with fewer reserves free, and a move leaves its target at least the second
+// number. The gap keeps shards from moving back and forth.
+inline constexpr uint64_t kReservesOfRelief = 3;
+inline constexpr uint64_t kReservesOfTarget = 6;
+// A move is cancelled if its target is down for so long before it votes.
+inline constexpr int64_t kCancelAfterMicros = 60'000'000;
+// Balancing waits until all voters have been up for so long.
+inline constexpr int64_t kSteadyAfterMicros = 10'000'000;
 
 // What the planner and its relatives decide by.
 struct PlacementCase {
@@ -38,6 +50,11 @@ PlacementTable PlanPlacement(const PlacementCase& now);
 // For each shard that is moving or ought to move, a sentence that says what it waits for.
 std::map<ShardId, std::string> ExplainWaits(const PlacementCase& now);
 
+// How many voters each shard should have: the setting, or as many voting members as there are.
+// Shard 0 gets five if five nodes stay, unless three would survive the loss of a zone and five not.
+// Empty without rows.
+std::vector<size_t> VotersWanted(const PlacementCase& now);
+
 struct ForecastMove {
   ShardId shard = {};
   MoveCause cause = MoveCause::kNone;
@@ -48,8 +65,10 @@ struct ForecastMove {
 struct PlacementForecast {
   std::vector<ForecastMove> moves = {};  // in the order in which they would begin
   PlacementTable table = {};             // in the end
+  bool is_complete = true;               // false: it ends early, after about 20,000 moves
 };
-// What the planner would do if every move succeeded and nothing else changed.
+// What the planner would do if every move succeeded and nothing else changed. The real moves
+// may differ in detail, since they depend on which nodes are busy.
 PlacementForecast ForecastPlacement(const PlacementCase& now);
 
 // Closed rows for a cluster whose replicas are yet to be made, as by a restore. `nodes` are its

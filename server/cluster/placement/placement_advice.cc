@@ -1,0 +1,199 @@
+#include "server/cluster/placement/placement_advice.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <map>
+
+#include "absl/strings/str_cat.h"
+#include "server/cluster/placement/placement_draft.h"
+#include "server/cluster/placement/placement_words.h"
+
+namespace holdfast {
+namespace {
+
+using AdviceLines = std::vector<std::string>;
+
+// The voters that the shard has, or should have if no leader tells. Some may be no members.
+std::vector<NodeId> PresentVotersOf(const PlacementDraft& draft, ShardId shard) {
+  if (draft.shard(shard).report != nullptr) return draft.shard(shard).report->voters;
+  if (draft.table().is_placed()) {
+    return NodesWith(draft.row(shard).voters, draft.row(shard).outgoing);
+  }
+  std::vector<NodeId> voters;
+  for (const DraftNode& node : draft.nodes().all()) {
+    if (node.is_voter) voters.push_back(node.id);
+  }
+  return voters;
+}
+
+bool IsUpForAdvice(const PlacementDraft& draft, NodeId id) {
+  return draft.nodes().Has(id) && draft.nodes()[id].is_up;
+}
+
+size_t CountUpToDate(const PlacementDraft& draft, const ReplicaFacts& leader,
+                     const std::vector<NodeId>& voters, NodeId except) {
+  return static_cast<size_t>(std::ranges::count_if(voters, [&](NodeId id) {
+    return id != except && IsUpForAdvice(draft, id) && HasNode(leader.caught_up, id);
+  }));
+}
+
+ShardSafety JudgeOneShard(const PlacementDraft& draft, ShardId shard) {
+  const ReplicaFacts* const leader = draft.shard(shard).report;
+  if (leader == nullptr) return ShardSafety::kUnreachable;
+  const std::vector<NodeId>& voters = leader->voters;
+  const size_t quorum = voters.size() / 2 + 1;
+  const auto up =
+      std::ranges::count_if(voters, [&](NodeId id) { return IsUpForAdvice(draft, id); });
+  if (static_cast<size_t>(up) < quorum) return ShardSafety::kUnreachable;
+  const size_t healthy = CountUpToDate(draft, *leader, voters, NodeId());
+  if (healthy == voters.size()) return ShardSafety::kSafe;
+  return healthy > quorum ? ShardSafety::kDegraded : ShardSafety::kEndangered;
+}
+
+// REQUIRES: the shard has a leader.
+bool MajorityNeedsNode(const PlacementDraft& draft, ShardId shard, NodeId node) {
+  const ReplicaFacts& leader = *draft.shard(shard).report;
+  const auto needs = [&](const std::vector<NodeId>& voters) {
+    return HasNode(voters, node) && 2 * CountUpToDate(draft, leader, voters, node) <= voters.size();
+  };
+  if (needs(leader.voters)) return true;
+  if (!draft.table().is_placed() || !(leader.is_joint || leader.is_changing)) return false;
+  // A joint change needs majorities of the old and of the new voters.
+  const PlacementRow& row = draft.row(shard);
+  return needs(row.voters) ||
+         needs(NodesWith(NodesWithout(row.voters, row.incoming), row.outgoing));
+}
+
+void WarnOfOutages(const PlacementDraft& draft, AdviceLines* lines) {
+  if (!draft.table().is_placed()) return;
+  for (const DraftZone& zone : draft.nodes().zones()) {
+    if (!zone.is_down || zone.keepers == 0) continue;
+    lines->push_back(absl::StrCat("all of zone ", zone.name, " is down. Its replicas are rebuilt ",
+                                  "only if you remove its nodes (holdfast cluster remove)"));
+  }
+}
+
+void WarnOfZoneMajorities(const PlacementDraft& draft, AdviceLines* lines) {
+  const DraftNodes& nodes = draft.nodes();
+  std::map<std::string, std::vector<ShardId>> by_zone;
+  for (const ShardId shard : draft.AllShards()) {
+    const std::vector<NodeId> voters =
+        draft.table().is_placed() ? draft.row(shard).voters : PresentVotersOf(draft, shard);
+    if (voters.size() < 2) continue;
+    std::map<size_t, size_t> counts;
+    for (const NodeId id : voters) {
+      if (nodes.Has(id)) ++counts[nodes[id].zone];
+    }
+    for (const auto& [zone, count] : counts) {
+      if (count > 1 && 2 * count >= voters.size())
+        by_zone[nodes.zones()[zone].name].push_back(shard);
+    }
+  }
+  for (const auto& [zone, shards] : by_zone) {
+    lines->push_back(absl::StrCat(ShardsInWords(shards), " would lose ",
+                                  OneOrMany(shards.size(), "its", "their"), " majority with zone ",
+                                  zone, ". To survive the loss of a zone, spread the nodes evenly ",
+                                  "over three zones"));
+  }
+}
+
+template <class Matches>
+std::vector<NodeId> VotersForAdvice(const PlacementDraft& draft, const Matches& matches) {
+  std::vector<NodeId> found;
+  for (const DraftNode& node : draft.nodes().all()) {
+    if (node.is_voter && matches(node)) found.push_back(node.id);
+  }
+  return found;
+}
+
+void WarnOfMissingZones(const PlacementDraft& draft, AdviceLines* lines) {
+  const auto has_zone = [&](const DraftNode& node) {
+    return !draft.nodes().zones()[node.zone].name.empty();
+  };
+  const std::vector<NodeId> without =
+      VotersForAdvice(draft, [&](const DraftNode& node) { return node.is_up && !has_zone(node); });
+  if (without.empty() || VotersForAdvice(draft, has_zone).empty()) return;
+  lines->push_back(absl::StrCat(NodesInWords(without), OneOrMany(without.size(), " has", " have"),
+                                " no zone, though other nodes do. A node without one counts as a ",
+                                "separate zone. Start all nodes with --zone"));
+}
+
+void WarnOfSizes(const PlacementDraft& draft, AdviceLines* lines) {
+  const uint32_t replicas = draft.table().settings.replicas;
+  const size_t voters = draft.nodes().voters();
+  if (voters < replicas) {
+    lines->push_back(absl::StrCat(
+        "each shard should have ", replicas, " replicas, but the cluster ", "has only ", voters,
+        OneOrMany(voters, " voter", " voters"), ". Add nodes (holdfast cluster add)"));
+  }
+  const std::vector<NodeId> low = VotersForAdvice(draft, [](const DraftNode& node) {
+    return node.is_up && node.keeps() && !node.HasRoomFor(0);
+  });
+  if (!low.empty()) {
+    lines->push_back(absl::StrCat("no shard can move to ", NodesInWords(low), ": less than ",
+                                  kReservesOfTarget, " disk reserves are free there"));
+  }
+  const size_t shards = draft.AllShards().size();
+  if (shards < voters) {
+    lines->push_back(absl::StrCat("the cluster has ", voters, " voters but only ", shards,
+                                  OneOrMany(shards, " shard", " shards"), ", so some nodes lead ",
+                                  "none. Four to eight shards per node spread the load best"));
+  }
+}
+
+void WarnOfOverriddenPins(const PlacementDraft& draft, AdviceLines* lines) {
+  if (!draft.table().is_placed()) return;
+  const auto is_unfit = [&](NodeId id) {
+    return !draft.nodes().Has(id) || !draft.nodes()[id].keeps();
+  };
+  std::vector<ShardId> shards = draft.AllShards();
+  std::erase_if(shards,
+                [&](ShardId s) { return std::ranges::none_of(draft.row(s).pinned, is_unfit); });
+  if (shards.empty()) return;
+  lines->push_back(absl::StrCat(ShardsInWords(shards), OneOrMany(shards.size(), " is", " are"),
+                                " pinned to a node that is lost, drained or removed, so another ",
+                                "node stands in. Change the pin (holdfast cluster place)"));
+}
+
+}  // namespace
+
+std::vector<ShardSafety> JudgeShards(const PlacementCase& now) {
+  const PlacementDraft draft(now, PlacementDraft::Mode::kPlan);
+  std::vector<ShardSafety> verdicts;
+  for (const ShardId shard : draft.AllShards()) verdicts.push_back(JudgeOneShard(draft, shard));
+  return verdicts;
+}
+
+std::string StopObstacle(const PlacementCase& now, NodeId node) {
+  const PlacementDraft draft(now, PlacementDraft::Mode::kPlan);
+  if (!IsUpForAdvice(draft, node)) return "";
+  std::vector<ShardId> needing;
+  std::vector<ShardId> leaderless;
+  for (const ShardId shard : draft.AllShards()) {
+    if (draft.shard(shard).report == nullptr) {
+      if (HasNode(PresentVotersOf(draft, shard), node)) leaderless.push_back(shard);
+    } else if (MajorityNeedsNode(draft, shard, node)) {
+      needing.push_back(shard);
+    }
+  }
+  if (!needing.empty()) {
+    return absl::StrCat(ShardsInWords(needing), " would lose ",
+                        OneOrMany(needing.size(), "its", "their"), " majority");
+  }
+  if (leaderless.empty()) return "";
+  return absl::StrCat(ShardsInWords(leaderless), OneOrMany(leaderless.size(), " has", " have"),
+                      " no leader, and may need this node to elect one");
+}
+
+std::vector<std::string> PlacementWarnings(const PlacementCase& now) {
+  const PlacementDraft draft(now, PlacementDraft::Mode::kPlan);
+  AdviceLines lines;
+  WarnOfOutages(draft, &lines);
+  WarnOfZoneMajorities(draft, &lines);
+  WarnOfMissingZones(draft, &lines);
+  if (now.table.settings.replicas != kAllReplicas) WarnOfSizes(draft, &lines);
+  WarnOfOverriddenPins(draft, &lines);
+  return lines;
+}
+
+}  // namespace holdfast
