@@ -23,27 +23,28 @@ ShardReader::ShardReader(const Options& options, const Parts& parts)
       waits_(parts.executor, parts.forwarder, &route_) {}
 
 void ShardReader::Ask(Query query, QueryDone done) {
+  ShardQueries* const local = shard_->queries();
+  if (!route_.role.is_placed) return local->Ask(std::move(query), std::move(done));
+  if (std::holds_alternative<ReplicasQuery>(query)) return AskOwnReplica(std::move(done));
   const bool stale = std::visit([](const auto& asked) { return asked.stale; }, query);
   const Freshness freshness = stale ? Freshness::kStale : Freshness::kLinearizable;
-  if (route_.IsLocal(freshness)) return shard_->queries()->Ask(std::move(query), std::move(done));
-  if (std::holds_alternative<ReplicasQuery>(query)) return AskOwnReplica(std::move(done));
+  if (route_.IsLocal(freshness)) return local->AskUnlessVacant(std::move(query), std::move(done));
   std::string request = EncodeReadRequest(query);
   reads_.Ask(std::move(request), freshness,
-             [this, query = std::move(query),
+             [local, query = std::move(query),
               done = std::move(done)](const RemoteReadReply& reply) mutable {
                if (!reply.ok()) return std::move(done)(FailedQuery(reply.status()));
-               if (*reply == nullptr)
-                 return shard_->queries()->Ask(std::move(query), std::move(done));
-               std::move(done)(DecodeQueryReply(query, *reply));
+               if (*reply != nullptr) return std::move(done)(DecodeQueryReply(query, *reply));
+               local->AskUnlessVacant(std::move(query), std::move(done));
              });
 }
 
 // A replica that is filled or dropped must not fail the list of the others.
 void ShardReader::AskOwnReplica(QueryDone done) {
-  if (shard_->applied().index == LogIndex()) return std::move(done)(QueryResult());
-  shard_->queries()->Ask(ReplicasQuery(), [done = std::move(done)](QueryResult result) mutable {
-    std::move(done)(result.status.ok() ? std::move(result) : QueryResult());
-  });
+  shard_->queries()->AskUnlessVacant(
+      ReplicasQuery(), [done = std::move(done)](QueryResult result) mutable {
+        std::move(done)(result.status.ok() ? std::move(result) : QueryResult());
+      });
 }
 
 void ShardReader::AskProspect(ProspectQuery query, ProspectDone done) {

@@ -114,6 +114,18 @@ void ShardQueries::Ask(Query query, QueryDone done) {
       });
 }
 
+void ShardQueries::AskUnlessVacant(Query query, QueryDone done) {
+  Ask(std::move(query), [this, vacancies = parts_.applier->vacancies(),
+                         done = std::move(done)](QueryResult result) mutable {
+    // Another thread only adds stored rows to jobs that the replica had.
+    if (parts_.executor->IsCurrent() && (parts_.applier->vacancies() != vacancies ||
+                                         parts_.applier->applied().index == LogIndex())) {
+      result = Failure(absl::UnavailableError("the node has no replica of the shard"));
+    }
+    std::move(done)(std::move(result));
+  });
+}
+
 void ShardQueries::AskProspect(ProspectQuery query, ProspectDone done) {
   CHECK(parts_.executor->IsCurrent());
   OfferDone answer = [this, request = query.request,

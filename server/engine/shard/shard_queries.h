@@ -68,6 +68,8 @@ class ShardQueries {
 
   // Linearizable, unless the query may be stale. Errors: of ApplyBarriers::AfterBarrier.
   void Ask(Query query, QueryDone done);
+  // As Ask, for a placed cluster: UNAVAILABLE if the replica is vacant, or is dropped meanwhile.
+  void AskUnlessVacant(Query query, QueryDone done);
   // What could be reserved now. Never waits for a job. A leader answers without a read barrier.
   void AskProspect(ProspectQuery query, ProspectDone done);
   // Answers a reserve that nothing is ready, once it is certain that this replica still leads.

@@ -32,3 +32,16 @@ holdfast_fuzz_test(
         "//server/engine/codec",
     ],
 )
+
+holdfast_fuzz_test(
+    name = "read_codec_fuzz",
+    srcs = ["read_codec_fuzz.cc"],
+    corpus = "testdata/corpus/read",
+    deps = [
+        ":forward",
+        "//base:pure",
+        "//server/engine",
+        "//server/engine/shard",
+        "@absl",
+    ],
+)

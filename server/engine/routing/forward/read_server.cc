@@ -7,7 +7,6 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
-#include "base/types.h"
 #include "server/engine/routing/forward/read_codec.h"
 
 namespace holdfast {
@@ -47,8 +46,7 @@ void ReadServer::Handle(const std::shared_ptr<const std::string>& request, Reply
 
 // A leader is complete, even if this node's table does not say so yet.
 bool ReadServer::IsComplete() const {
-  if (shard_->leading()) return true;
-  return shard_->applied().index != LogIndex() && (has_copy_ == nullptr || has_copy_());
+  return shard_->leading() || has_copy_ == nullptr || has_copy_();
 }
 
 void ReadServer::Answer(Query query, Reply reply) {
@@ -58,14 +56,10 @@ void ReadServer::Answer(Query query, Reply reply) {
   if (auto* list = std::get_if<JobListQuery>(&query)) {
     list->payload_bytes_max = std::min(list->payload_bytes_max, kPagePayloadBytesMax);
   }
-  shard_->queries()->Ask(std::move(query),
-                         [this, reply = std::move(reply)](const QueryResult& result) mutable {
-                           // The replica may have been dropped meanwhile. Other threads read from a
-                           // snapshot.
-                           if (loop_->IsCurrent() && !IsComplete())
-                             return RefuseRead(kReadNeedsCopy, std::move(reply));
-                           SendReadReply(EncodeQueryReply(result), std::move(reply));
-                         });
+  shard_->queries()->AskUnlessVacant(std::move(query),
+                                     [reply = std::move(reply)](const QueryResult& result) mutable {
+                                       SendReadReply(EncodeQueryReply(result), std::move(reply));
+                                     });
 }
 
 // Without the barrier, a deposed leader could deny a job or a request id that the asker knows of.
@@ -73,7 +67,7 @@ void ReadServer::Answer(ProspectQuery query, Reply reply) {
   if (!shard_->leading()) return RefuseRead(kReadNeedsLeader, std::move(reply));
   ProspectDone done = [this,
                        reply = std::move(reply)](const absl::StatusOr<Prospect>& prospect) mutable {
-    if (!IsComplete()) return RefuseRead(kReadNeedsCopy, std::move(reply));
+    if (!shard_->leading()) return RefuseRead(kReadNeedsLeader, std::move(reply));
     SendReadReply(
         prospect.ok() ? EncodeProspectReply(*prospect) : EncodeReadFailure(prospect.status()),
         std::move(reply));
