@@ -16,6 +16,7 @@ import { findView } from './views/find.js';
 import { jobView } from './views/job.js';
 import { loginView, readSession, sessionButton } from './views/login.js';
 import { overviewView } from './views/overview.js';
+import { placementView } from './views/placement.js';
 import { queueView } from './views/queue.js';
 import { queuesView } from './views/queues.js';
 import { schedulesView, scheduleView } from './views/schedules.js';
@@ -45,6 +46,7 @@ const VIEWS = [
   { name: 'find', draw: findView, parent: 'queues' },
   { name: 'schedule', draw: scheduleView, parent: 'schedules' },
   { name: 'batch', draw: batchView, parent: 'batches' },
+  { name: 'placement', draw: placementView, parent: 'cluster' },
   { name: 'login', draw: loginView, parent: 'overview' },
 ];
 const SECTIONS = VIEWS.filter(({ parent }) => !parent).map(({ name }) => name);

@@ -37,6 +37,24 @@ groups:
         annotations:
           summary: "Node {{ $labels.member }} is not keeping up."
 
+      - alert: HoldfastShardsEndangered
+        expr: max by (job) (max_over_time(holdfast_placement_shards{safety="endangered"}[1m])) > 0
+        for: 30m
+        labels: {severity: critical}
+        annotations:
+          summary: "One more failure would stop {{ $value }} shards of {{ $labels.job }}."
+
+      - alert: HoldfastMoveStalled
+        expr: |
+          max by (job) (holdfast_placement_stalled_moves) > 0
+          or max by (job) (
+            holdfast_placement_moves > 0
+            and holdfast_placement_version == holdfast_placement_version offset 30m)
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "A shard of {{ $labels.job }} does not finish its move."
+
       - alert: HoldfastFrequentElections
         expr: max by (job) (increase(holdfast_elections_total[10m]) / holdfast_shards) > 5
         for: 10m

@@ -50,6 +50,35 @@ tests:
         eval_time: 45m
         exp_samples: [{labels: '{member="bad"}', value: 1}]
 
+  # The node that leads shard 0 exports these, and it may change.
+  - interval: 1m
+    input_series:
+      - {series: 'holdfast_placement_shards{job="holdfast-bad",instance="1",safety="endangered"}', values: '4x25 stale'}
+      - {series: 'holdfast_placement_shards{job="holdfast-bad",instance="2",safety="endangered"}', values: '_x26 4x34'}
+      - {series: 'holdfast_placement_shards{job="holdfast-good",instance="1",safety="endangered"}', values: '0x30 4x30'}
+      - {series: 'holdfast_placement_shards{job="holdfast-good",instance="1",safety="degraded"}', values: '1x60'}
+    promql_expr_test:
+      - expr: sum by (job) (ALERTS{alertname="HoldfastShardsEndangered",alertstate="firing"})
+        eval_time: 45m
+        exp_samples: [{labels: '{job="holdfast-bad"}', value: 1}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'holdfast_placement_stalled_moves{job="holdfast-bad"}', values: '0x30 1x30'}
+      - {series: 'holdfast_placement_stalled_moves{job="holdfast-good"}', values: '0x42 1x5'}
+      - {series: 'holdfast_placement_moves{job="holdfast-bad-stuck"}', values: '1x60'}
+      - {series: 'holdfast_placement_version{job="holdfast-bad-stuck"}', values: '7x60'}
+      - {series: 'holdfast_placement_moves{job="holdfast-good"}', values: '1x60'}
+      - {series: 'holdfast_placement_version{job="holdfast-good"}', values: '7+1x60'}
+      - {series: 'holdfast_placement_moves{job="holdfast-good-idle"}', values: '0x60'}
+      - {series: 'holdfast_placement_version{job="holdfast-good-idle"}', values: '7x60'}
+    promql_expr_test:
+      - expr: sum by (job) (ALERTS{alertname="HoldfastMoveStalled",alertstate="firing"})
+        eval_time: 45m
+        exp_samples:
+          - {labels: '{job="holdfast-bad"}', value: 1}
+          - {labels: '{job="holdfast-bad-stuck"}', value: 1}
+
   - interval: 1m
     input_series:
       - {series: 'holdfast_elections_total{job="holdfast-bad"}', values: '0+16x60'}

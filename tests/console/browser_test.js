@@ -596,6 +596,7 @@ async function markupStaysTextOnAPhone() {
     ['schedule', { queue, name: queue }, ['body', 'group']],
     ['tasks', {}, ['filter', 'group']],
     ['cluster', {}, []],
+    ['placement', {}, []],
   ];
   await page.setViewportSize(PHONE);
   for (const [view, params, fields] of views) {

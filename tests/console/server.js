@@ -11,6 +11,7 @@ const CLOCK_TICK_MS = 10;
 export class Server extends Node {
   url = '';
   token = '';
+  id = 1;
 
   /** @param {string[]} flags */
   async start(...flags) {
@@ -120,18 +121,19 @@ export class Server extends Node {
 }
 
 /**
- * Starts a cluster with one shard, and returns its nodes with the leader first.
+ * Starts a cluster, and returns its nodes with the leader of shard 0 first.
  * @param {number} size
+ * @param {(index: number) => string[]} flagsOf
  */
-export async function startServers(size) {
+export async function startServers(size, flagsOf = () => ['--shards=1']) {
   const addresses = await Promise.all(Array.from({ length: size }, reserveAddress));
   const members = addresses.map((address, i) => `${i + 1}=${address}`).join(',');
   const servers = await Promise.all(
     addresses.map((address, i) =>
-      Object.assign(new Server(), { address }).start(
+      Object.assign(new Server(), { address, id: i + 1 }).start(
         `--node-id=${i + 1}`,
         `--initial-cluster=${members}`,
-        '--shards=1',
+        ...flagsOf(i),
       ),
     ),
   );

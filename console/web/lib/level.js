@@ -4,6 +4,7 @@ import { call, ignoring } from './api.js';
 
 export const LEVEL_OF_OUTBOX = 6;
 export const LEVEL_OF_HISTORY = 6;
+export const LEVEL_OF_PLACEMENT = 6;
 
 // A level never falls, and a token that may not read it would be refused again.
 let level = 0;

@@ -1,9 +1,11 @@
 import { call } from '../lib/api.js';
 import { h } from '../lib/dom.js';
 import { bytes, number, seconds, span, words } from '../lib/format.js';
+import { LEVEL_OF_PLACEMENT } from '../lib/level.js';
 import { live } from '../lib/live.js';
+import { href } from '../lib/route.js';
 import { time } from '../lib/time.js';
-import { badge, banner, heading, note, subheading } from '../parts/elements.js';
+import { badge, banner, heading, link, note, subheading } from '../parts/elements.js';
 import { table } from '../parts/table.js';
 
 /** @import { Tone } from '../parts/elements.js' */
@@ -12,8 +14,8 @@ import { table } from '../parts/table.js';
 /** @type {Record<string, Tone>} */
 const TONES = { SHARD_HEALTH_OK: 'good', SHARD_HEALTH_DEGRADED: 'warning' };
 
-/** @param {Api.NodeStatus} status */
-function disk({ disk_bytes, disk_free_bytes }) {
+/** @param {{disk_bytes: string, disk_free_bytes: string}} node */
+export function disk({ disk_bytes, disk_free_bytes }) {
   const used = 1 - Number(disk_free_bytes) / Math.max(1, Number(disk_bytes));
   return [
     h('meter', { value: used, low: 0.8, high: 0.9, optimum: 0, 'aria-label': 'Disk used' }),
@@ -26,9 +28,9 @@ const MEMBER_COLUMNS = [
   {
     title: 'Node',
     kind: 'text',
-    cell: ({ node_id, address, state }) => [
+    cell: ({ node_id, address, state, status }) => [
       `Node ${node_id}`,
-      note(words(state), address && ` · ${address}`),
+      note(words(state), address && ` · ${address}`, status?.zone && ` · ${status.zone}`),
     ],
   },
   {
@@ -76,6 +78,7 @@ export function clusterView() {
         note(
           `${cluster.cluster_id} · feature level ${cluster.feature_level} · as node ${cluster.node_id} sees it`,
         ),
+        cluster.feature_level >= LEVEL_OF_PLACEMENT && link(href('placement'), 'Placement'),
       ),
       table(MEMBER_COLUMNS, cluster.members, {
         key: ({ node_id }) => node_id,

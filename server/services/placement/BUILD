@@ -5,10 +5,12 @@ package(default_visibility = ["//visibility:public"])
 holdfast_package(
     unit = "cold",
     deps = [
+        "//base:metrics_text",
         "//base:pure",
         "//proto/holdfast/placement/v1:placement",
         "//rpc",
         "//server/api",
+        "//server/cluster/members",
         "//server/cluster/moves",
         "//server/cluster/placement",
         "//server/net",

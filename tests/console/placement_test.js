@@ -1,0 +1,69 @@
+// The placement view of a four-node cluster with zones.
+
+import assert from 'node:assert/strict';
+import { after, describe, it } from 'node:test';
+import { launch, PHONE, Visitor } from './browser.js';
+import { waitUntil } from '../harness/harness.mjs';
+import { startServers } from './server.js';
+
+const ZONES = ['east', 'north', 'west', 'west'];
+
+const [servers, browser] = await Promise.all([
+  startServers(ZONES.length, (i) => [`--zone=${ZONES[i]}`, '--shards=2']),
+  launch(),
+]);
+servers.sort((a, b) => a.id - b.id);
+const placement = () => servers[0].call('Placement/GetPlacement', {});
+const settled = () => waitUntil(async () => (await placement()).settled);
+
+async function operatorPlacesShards() {
+  const user = await Visitor.arrive(browser, servers[0].url);
+  const { page } = user;
+  const node = (/** @type {number} */ id) => user.row(`Node ${id}voter`);
+  await settled();
+  await user.open('cluster');
+  await user.click('Placement');
+  await user.sees('Every node keeps every shard');
+  await user.sees('Zone west');
+
+  await user.click('Edit placement');
+  await user.field('Replicas of each shard').selectOption('3');
+  await user.click('Preview');
+  await user.sees('survives one failure per shard');
+  assert.equal(await user.copy('Copy command'), 'holdfast cluster set --replicas 3');
+  assert.equal((await placement()).placed, false, 'a preview changes nothing');
+  await user.confirm('Change the placement');
+  await user.sees('3 replicas');
+  await settled();
+
+  await user.click('Pin', user.row('Shard 1'));
+  await user.fill({ Nodes: '1, <img src=x>' });
+  await user.click('Preview');
+  await user.sees('"1, <img src=x>" is not a list of node ids', page.getByRole('alert'));
+  await user.fill({ Nodes: '1, 2, 3' });
+  await user.click('Preview');
+  await user.confirm('Pin shard 1');
+  await user.sees('pinned to 1, 2, 3');
+  await user.click('Unpin');
+  await user.confirm('Unpin shard 1');
+  await settled();
+
+  await user.click('Drain', node(4));
+  await user.sees(/moves? would copy about/);
+  await user.confirm('Drain node 4');
+  await user.sees('drained', node(4));
+
+  await servers[1].kill();
+  await user.sees('Shards at risk');
+  await user.sees('endangered');
+  await user.sees(/majority/, node(3));
+  await page.setViewportSize(PHONE);
+  assert(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth));
+  assert.deepEqual(user.errors, []);
+}
+
+describe('the placement view', () => {
+  after(() => Promise.all([browser.close(), ...servers.map((server) => server.kill())]));
+
+  it('previews and changes settings, pins and drains, and shows a risk', operatorPlacesShards);
+});
