@@ -1,7 +1,9 @@
 #include "server/cluster/cluster_service.h"
 
+#include <atomic>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
@@ -48,6 +50,28 @@ Failure FailureOfChange(const absl::Status& status) {
   return failure;
 }
 
+// Fills an empty `shards` with all that the node keeps. FAILED_PRECONDITION: it keeps none, or not
+// one of those given.
+absl::Status ChooseShardsToLead(const PlacementTable& table, uint32_t count, NodeId node,
+                                std::vector<ShardId>* shards) {
+  const auto keeps = [&](uint32_t shard) {
+    return shard >= table.rows.size() || table.rows[shard].HasVoter(node);
+  };
+  for (const ShardId shard : *shards) {
+    if (keeps(shard.value())) continue;
+    return absl::FailedPreconditionError(
+        absl::StrCat("node ", node.value(), " does not vote in shard ", shard.value(),
+                     ", so it cannot lead it; holdfast cluster place moves a shard"));
+  }
+  if (!shards->empty()) return absl::OkStatus();
+  for (uint32_t shard = 0; shard < count; ++shard) {
+    if (keeps(shard)) shards->push_back(ShardId(shard));
+  }
+  if (!shards->empty()) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      absl::StrCat("node ", node.value(), " votes in no shard, so it cannot lead"));
+}
+
 void RefuseCall(rpc::Call* call, const FieldError& error) {
   call->Finish(FailureOf(error).ToGrpc());
 }
@@ -74,6 +98,7 @@ void ClusterService::Fill(const MembersView& members, v1::ClusterView* out) cons
   out->set_node_id(self.node.value());
   out->set_version(members.version);
   out->set_feature_level(members.level.value());
+  out->set_replicas(parts_.placement->table()->settings.replicas);
   for (const auto& [node, member] : members.members) {
     v1::Member* const told = out->add_members();
     told->set_node_id(node.value());
@@ -110,17 +135,41 @@ void ClusterService::Change(rpc::Call* call, const MemberChange& change,
   });
 }
 
+// A GetCluster in progress. Reports and survey may each take a second, so both are asked at once.
+struct ClusterService::Inquiry {
+  rpc::Call* call = nullptr;
+  v1::ClusterView* response = nullptr;
+  peer::v1::NodeReport own;
+  ClusterMonitor::Reports others;
+  absl::StatusOr<PlacementAgent::Survey> survey;  // an error below kLevelOfPlacement
+  std::atomic<int> missing = 2;
+};
+
 void ClusterService::GetCluster(rpc::Call* call, const v1::GetClusterRequest*,
                                 v1::ClusterView* response) {
-  parts_.reporter->Tell([this, call, response](peer::v1::NodeReport report) {
-    parts_.monitor->Ask(
-        [this, call, response, own = std::move(report)](const ClusterMonitor::Reports& others) {
-          Fill(*parts_.admin->membership().Get(), response);
-          FillStatus(own, others, parts_.admin->cluster().QuorumLoss(),
-                     parts_.engine->clock().AheadOfWallMicros(), response);
-          call->Finish(grpc::Status::OK);
-        });
+  const auto inquiry = std::make_shared<Inquiry>();
+  inquiry->call = call;
+  inquiry->response = response;
+  parts_.placement->Ask([this, inquiry](absl::StatusOr<PlacementAgent::Survey> survey) {
+    inquiry->survey = std::move(survey);
+    if (--inquiry->missing == 0) Answer(*inquiry);
   });
+  parts_.reporter->Tell([this, inquiry](peer::v1::NodeReport report) {
+    inquiry->own = std::move(report);
+    parts_.monitor->Ask([this, inquiry](const ClusterMonitor::Reports& others) {
+      inquiry->others = others;
+      if (--inquiry->missing == 0) Answer(*inquiry);
+    });
+  });
+}
+
+void ClusterService::Answer(const Inquiry& inquiry) const {
+  Fill(*parts_.admin->membership().Get(), inquiry.response);
+  FillStatus(inquiry.own, inquiry.others, parts_.admin->cluster().QuorumLoss(),
+             parts_.engine->clock().AheadOfWallMicros(), *parts_.placement->table(),
+             inquiry.response);
+  if (inquiry.survey.ok()) FillAdvice(inquiry.survey->AsCase(), inquiry.response);
+  inquiry.call->Finish(grpc::Status::OK);
 }
 
 void ClusterService::AddMember(rpc::Call* call, const v1::AddMemberRequest* request,
@@ -188,10 +237,9 @@ void ClusterService::TransferLeadership(rpc::Call* call,
     }
     shards.push_back(ShardId(shard));
   }
-  if (shards.empty()) {
-    for (uint32_t shard = 0; shard < count; ++shard) shards.push_back(ShardId(shard));
-  }
-  const absl::Status status = parts_.admin->Transfer(shards, NodeId(request->node_id()));
+  const NodeId node(request->node_id());
+  absl::Status status = ChooseShardsToLead(*parts_.placement->table(), count, node, &shards);
+  if (status.ok()) status = parts_.admin->Transfer(shards, node);
   if (!status.ok()) {
     call->Finish(FailureOf(status).ToGrpc());
     return;

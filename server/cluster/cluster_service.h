@@ -10,6 +10,7 @@
 #include "server/cluster/cluster_admin.h"
 #include "server/cluster/feature_upgrade.h"
 #include "server/cluster/members/membership.h"
+#include "server/cluster/moves/placement_agent.h"
 #include "server/cluster/node_report.h"
 #include "server/cluster/status/cluster_monitor.h"
 #include "server/engine/node/node_engine.h"
@@ -24,6 +25,7 @@ class ClusterService final : public rpc::Service {
     NodeReporter* reporter = nullptr;
     ClusterMonitor* monitor = nullptr;
     FeatureUpgrade* upgrade = nullptr;
+    PlacementAgent* placement = nullptr;
   };
   explicit ClusterService(const Parts& parts);
 
@@ -37,6 +39,9 @@ class ClusterService final : public rpc::Service {
   void TransferLeadership(rpc::Call*, const v1::TransferLeadershipRequest*, v1::ClusterView*);
 
  private:
+  struct Inquiry;
+
+  void Answer(const Inquiry& inquiry) const;
   void Change(rpc::Call* call, const MemberChange& change, v1::ClusterView* response);
   void Fill(const MembersView& members, v1::ClusterView* out) const;
 

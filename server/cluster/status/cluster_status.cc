@@ -13,6 +13,7 @@
 #include "absl/strings/str_format.h"
 #include "google/protobuf/util/time_util.h"
 #include "server/cluster/data_dir/disk_reserve.h"
+#include "server/cluster/placement/placement_advice.h"
 
 namespace holdfast {
 namespace {
@@ -66,24 +67,49 @@ std::vector<bool> Follow(const std::vector<v1::ShardStatus>& shards, v1::Member*
   return keeps_up;
 }
 
-void FillShards(v1::ClusterView* view) {
+// For each member, and each shard, whether the member's copy is as it should be.
+using CopiesInStep = std::map<NodeId, std::vector<bool>>;
+
+// A move takes no voter away before the new one votes. So the shard is whole if its former voters
+// are, unless it is to have more than those.
+bool IsRowInStep(const PlacementRow& row, size_t shard, const CopiesInStep& copies) {
+  const auto is_in_step = [&](NodeId node) {
+    const auto found = copies.find(node);
+    return found != copies.end() && found->second[shard];
+  };
+  if (std::ranges::all_of(row.voters, is_in_step)) return true;
+  const auto stays_in_step = [&](NodeId node) {
+    return is_in_step(node) || std::ranges::binary_search(row.incoming, node);
+  };
+  return row.outgoing.size() >= row.incoming.size() &&
+         std::ranges::all_of(row.outgoing, is_in_step) &&
+         std::ranges::all_of(row.voters, stays_in_step);
+}
+
+void FillShards(const PlacementTable& table, v1::ClusterView* view) {
   std::vector<v1::ShardStatus> shards = Lead(*view);
-  for (v1::ShardStatus& shard : shards) {
-    shard.set_health(shard.leader() == 0 ? v1::SHARD_HEALTH_NO_LEADER : v1::SHARD_HEALTH_OK);
-  }
+  const bool has_rows = table.rows.size() == shards.size();
+  CopiesInStep copies;
+  std::vector<bool> is_whole(shards.size(), true);
   for (v1::Member& member : *view->mutable_members()) {
-    std::vector<bool> keeps_up(shards.size());
-    if (member.has_status()) keeps_up = Follow(shards, &member);
-    if (member.state() == v1::MEMBER_STATE_LEAVING) continue;
-    for (size_t i = 0; i < shards.size(); ++i) {
-      if (!keeps_up[i] && shards[i].leader() != 0) {
-        shards[i].set_health(v1::SHARD_HEALTH_DEGRADED);
-      }
+    std::vector<bool>& keeps_up = copies[NodeId(member.node_id())];
+    keeps_up = member.has_status() ? Follow(shards, &member) : std::vector<bool>(shards.size());
+    const bool keeps_all = has_rows ? member.state() == v1::MEMBER_STATE_LEARNER
+                                    : member.state() != v1::MEMBER_STATE_LEAVING;
+    for (size_t i = 0; keeps_all && i < shards.size(); ++i) {
+      if (!keeps_up[i]) is_whole[i] = false;
     }
   }
   for (size_t i = 0; i < shards.size(); ++i) {
-    shards[i].set_shard(static_cast<uint32_t>(i));
-    *view->add_shards() = std::move(shards[i]);
+    v1::ShardStatus& shard = shards[i];
+    shard.set_shard(static_cast<uint32_t>(i));
+    if (has_rows) {
+      for (const NodeId node : table.rows[i].voters) shard.add_nodes(node.value());
+      if (!IsRowInStep(table.rows[i], i, copies)) is_whole[i] = false;
+    }
+    shard.set_health(is_whole[i] ? v1::SHARD_HEALTH_OK : v1::SHARD_HEALTH_DEGRADED);
+    if (shard.leader() == 0) shard.set_health(v1::SHARD_HEALTH_NO_LEADER);
+    *view->add_shards() = std::move(shard);
   }
 }
 
@@ -98,7 +124,8 @@ void WarnOfClocks(const std::map<NodeId, ClockOffset>& clocks, v1::ClusterView* 
 }  // namespace
 
 void FillStatus(const peer::v1::NodeReport& own, const ClusterMonitor::Reports& others,
-                const std::string& quorum_loss, int64_t time_ahead_micros, v1::ClusterView* view) {
+                const std::string& quorum_loss, int64_t time_ahead_micros,
+                const PlacementTable& table, v1::ClusterView* view) {
   std::map<NodeId, ClockOffset> clocks;
   for (v1::Member& member : *view->mutable_members()) {
     const NodeId node(member.node_id());
@@ -111,7 +138,7 @@ void FillStatus(const peer::v1::NodeReport& own, const ClusterMonitor::Reports& 
     if (!member.has_status()) continue;
     clocks[node] = heard == others.end() ? ClockOffset() : heard->second.clock;
   }
-  FillShards(view);
+  FillShards(table, view);
   if (!quorum_loss.empty()) view->add_warnings(quorum_loss);
   WarnOfClocks(clocks, view);
   if (std::abs(time_ahead_micros) > kWallClockOffMicros) {
@@ -122,6 +149,17 @@ void FillStatus(const peer::v1::NodeReport& own, const ClusterMonitor::Reports& 
     std::string warning = DiskWarning(member, *view);
     if (!warning.empty()) view->add_warnings(std::move(warning));
   }
+}
+
+void FillAdvice(const PlacementCase& now, v1::ClusterView* view) {
+  for (v1::Member& member : *view->mutable_members()) {
+    const NodeId node(member.node_id());
+    if (now.members.Find(node) == nullptr) continue;
+    member.set_stop_obstacle(StopObstacle(now, node));
+    member.set_can_stop(member.stop_obstacle().empty());
+  }
+  if (!now.table.is_placed()) return;
+  for (std::string& warning : PlacementWarnings(now)) view->add_warnings(std::move(warning));
 }
 
 std::string ClockText(NodeId node, const ClockOffset& clock) {

@@ -45,7 +45,7 @@ class ClusterStatusTest : public ::testing::Test {
     Heard(node) = {.status = absl::DeadlineExceededError(why), .report = {}, .clock = {}};
   }
   const v1::ClusterView& Fill() {
-    FillStatus(own_, others_, quorum_loss_, time_ahead_micros_, &view_);
+    FillStatus(own_, others_, quorum_loss_, time_ahead_micros_, table_, &view_);
     return view_;
   }
   std::vector<v1::ShardHealth> Health() {
@@ -59,6 +59,7 @@ class ClusterStatusTest : public ::testing::Test {
   ClusterMonitor::Reports others_;
   std::string quorum_loss_;
   int64_t time_ahead_micros_ = 0;
+  PlacementTable table_;
 };
 
 using Healths = std::vector<v1::ShardHealth>;
@@ -83,6 +84,27 @@ TEST_F(ClusterStatusTest, AReplicaThatIsFarBehindDegradesItsShard) {
   EXPECT_EQ(view_.members(2).status().replicas(1).lag(), 1001u);
   EXPECT_EQ(view_.members(2).status().replicas(0).lag(), 1000u);
   EXPECT_EQ(view_.members(1).status().replicas(1).lag(), 0u);
+}
+
+TEST_F(ClusterStatusTest, APlacedShardIsJudgedByTheNodesOfItsRow) {
+  table_.rows = {{.voters = {NodeId(1), NodeId(2)}}, {.voters = {NodeId(2), NodeId(3)}}};
+  Lose(3, "no answer");
+  EXPECT_EQ(Health(), (Healths{kOk, kDegraded}));
+  EXPECT_EQ(view_.shards(1).nodes(1), 3u);
+}
+
+TEST_F(ClusterStatusTest, ANewcomerThatCatchesUpDegradesAShardOnlyIfItLacksAVoter) {
+  const PlacementRow growing = {.voters = {NodeId(1), NodeId(2), NodeId(3)},
+                                .cause = MoveCause::kRepair,
+                                .incoming = {NodeId(3)}};
+  const PlacementRow swapping = {.voters = {NodeId(1), NodeId(3)},
+                                 .cause = MoveCause::kBalance,
+                                 .incoming = {NodeId(3)},
+                                 .outgoing = {NodeId(2)}};
+  table_.rows = {swapping, growing};
+  Replica(3, 0)->set_votes(false);
+  Replica(3, 1)->set_votes(false);
+  EXPECT_EQ(Health(), (Healths{kOk, kDegraded}));
 }
 
 // The two are not of one moment.
