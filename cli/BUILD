@@ -27,7 +27,6 @@ holdfast_package(
         "health_command.h",
         "history_output.h",
         "task_commands.h",
-        "wait_command.h",
     ],
     unit = "cold",
     deps = [

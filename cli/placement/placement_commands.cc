@@ -20,6 +20,7 @@
 #include "base/printable.h"
 #include "base/quantity.h"
 #include "cli/placement/placement_output.h"
+#include "cli/wait_command.h"
 #include "client/duration.h"
 #include "proto/holdfast/placement/v1/placement.pb.h"
 
@@ -70,7 +71,7 @@ std::optional<plv1::PlacementView> AwaitPlacement(CliContext* context,
     const absl::Duration waited = MonotonicTime::Now() - start;
     if (waited >= arguments.wait_timeout.value_or(absl::InfiniteDuration())) {
       std::fputs("holdfast: the wait timed out; holdfast cluster placement shows why\n", stderr);
-      context->SetExit(kExitNothing);
+      context->SetExit(kExitJobPending);
       return view;
     }
     if (std::string progress = PlacementProgressText(*view); progress != shown) {
@@ -206,7 +207,7 @@ void AddPlacementCommands(CLI::App* app, CliContext* context) {
     CLI::App* const command = cluster->add_subcommand(name, help);
     CLI::Option* const wait = command->add_flag("--wait", arguments->waits, wait_help);
     AddDuration(command, "--wait-timeout", &arguments->wait_timeout,
-                "Stop waiting after this long, with exit code 3; default: no limit")
+                "Stop waiting after this long, with exit code 10; default: no limit")
         ->needs(wait);
     return command->callback([context, arguments, run] { run(context, *arguments); });
   };

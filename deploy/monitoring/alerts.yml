@@ -112,6 +112,7 @@ groups:
           max by (job, queue) (holdfast_queue_oldest_ready_age_seconds) > 120
           unless on (job, queue) holdfast_queue_jobs{state="reserved"} > 0
           unless on (job, queue) rate(holdfast_queue_handed_out_total[2m]) > 0
+          unless on (job, queue) rate(holdfast_queue_done_total[2m]) > 0
           unless on (job, queue) holdfast_queue_waiting_workers > 0
           unless on (job, queue)
             holdfast_queue_oldest_ready_age_seconds < holdfast_queue_alert_age_seconds

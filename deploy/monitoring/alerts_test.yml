@@ -160,6 +160,8 @@ tests:
     input_series:
       - {series: 'holdfast_queue_oldest_ready_age_seconds{queue="bad"}', values: '0+60x60'}
       - {series: 'holdfast_queue_oldest_ready_age_seconds{queue="good"}', values: '0+60x60'}
+      - {series: 'holdfast_queue_oldest_ready_age_seconds{queue="good-elsewhere"}', values: '0+60x60'}
+      - {series: 'holdfast_queue_done_total{queue="good-elsewhere"}', values: '0+5x60'}
       - {series: 'holdfast_queue_handed_out_total{queue="bad"}', values: '5x60'}
       - {series: 'holdfast_queue_handed_out_total{queue="good"}', values: '0+5x60'}
     promql_expr_test:

@@ -42,6 +42,7 @@ holdfast_package(
         "//server/services/manage",
         "//server/services/metrics",
         "//server/services/outbox",
+        "//server/services/placement",
         "//server/services/push",
         "//server/services/push/http",
         "//server/services/push/rpc",

@@ -217,7 +217,7 @@ void WatchDisk(ServedNode* node) {
   });
 }
 
-std::unique_ptr<NodeReporter> MakeReporter(ServedNode* node) {
+std::unique_ptr<NodeReporter> MakeReporter(const ServeConfig& config, ServedNode* node) {
   const Identity& identity = node->data->identity();
   return std::make_unique<NodeReporter>(
       NodeReporter::Options{
@@ -231,7 +231,8 @@ std::unique_ptr<NodeReporter> MakeReporter(ServedNode* node) {
           .prepare = [data =
                           node->data.get()](FeatureLevel level) { return data->RaiseLevel(level); },
           .warnings = [node] { return SecurityWarnings(*node); },
-          .slow_sync_ms = [node] { return node->log->RecentSlowSyncMillis(); }},
+          .slow_sync_ms = [node] { return node->log->RecentSlowSyncMillis(); },
+          .zone = config.zone},
       node->cluster.get(), node->membership.get());
 }
 
@@ -267,7 +268,7 @@ absl::Status ConnectToOthers(const ServeConfig& config, StopReasons* reasons, Se
 
 void WatchOthers(const ServeConfig& config, StopReasons* reasons, ServedNode* node) {
   const Identity& identity = node->data->identity();
-  node->reporter = MakeReporter(node);
+  node->reporter = MakeReporter(config, node);
   node->monitor = std::make_unique<ClusterMonitor>(
       ClusterMonitor::Options{.cluster_id = identity.cluster.cluster_id,
                               .self = identity.node,
@@ -318,12 +319,13 @@ void ServeCluster(const ServeConfig& config, ServedNode* node) {
                             .prepare = [data = node->data.get()](FeatureLevel level) {
                               return data->RaiseLevel(level);
                             }});
-  node->service =
-      std::make_unique<ClusterService>(ClusterService::Parts{.admin = node->admin.get(),
-                                                             .engine = node->engine.get(),
-                                                             .reporter = node->reporter.get(),
-                                                             .monitor = node->monitor.get(),
-                                                             .upgrade = node->upgrade.get()});
+  node->service = std::make_unique<ClusterService>(
+      ClusterService::Parts{.admin = node->admin.get(),
+                            .engine = node->engine.get(),
+                            .reporter = node->reporter.get(),
+                            .monitor = node->monitor.get(),
+                            .upgrade = node->upgrade.get(),
+                            .placement = node->cluster->placement()});
   node->backups = std::make_unique<BackupService>(
       BackupService::Parts{.engine = node->engine.get(),
                            .store = node->state.get(),

@@ -61,6 +61,8 @@ void WriteNodeMetrics(const ServedNode& node, MetricsText* text) {
   text->Gauge("holdfast_connections_max", "Limit on connections.")
       .Value(node.descriptors.connections_max);
   node.member_metrics.WriteMetrics(text);
+  node.placement_metrics.WriteMetrics(*node.cluster->placement()->table(), *node.membership->Get(),
+                                      identity.node, identity.cluster.shards, text);
   node.tls->WriteMetrics(text);
   node.auth->WriteMetrics(text);
 }
@@ -80,6 +82,16 @@ void WriteDiskMetrics(const ServedNode& node, uint64_t free_bytes_min, MetricsTe
       .Value(disk->free_bytes);
   text->Gauge("holdfast_disk_reserve_bytes", "With less free space, the disk is nearly full.")
       .Value(DiskReserve::BytesFor(free_bytes_min, disk->total_bytes));
+}
+
+void MeasurePlacement(ServedNode* node) {
+  PlacementAgent* const agent = node->cluster->placement();
+  const bool plans = node->engine->leaders()->NodeOf(ShardId(0)) == node->data->identity().node;
+  if (!plans || !agent->table()->is_placed()) return node->placement_metrics.Forget();
+  agent->Ask([node](const absl::StatusOr<PlacementAgent::Survey>& survey) {
+    if (!survey.ok()) return node->placement_metrics.Forget();
+    node->placement_metrics.Observe(survey->AsCase());
+  });
 }
 
 auth::HostGuard HostGuardOf(const ServeConfig& config, const std::string& address) {
@@ -225,6 +237,7 @@ void StopHttp(ServedNode* node, MonotonicTime deadline) {
 }
 
 void MeasureMembers(const ClusterMonitor::Reports& reports, ServedNode* node) {
+  MeasurePlacement(node);
   MemberMetrics::Round round;
   for (const auto& [other, heard] : reports) {
     round[other] = {.answered = heard.status.ok(),

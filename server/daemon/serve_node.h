@@ -37,6 +37,7 @@
 #include "server/services/metrics/metrics_collector.h"
 #include "server/services/metrics/timed_log_store.h"
 #include "server/services/outbox/outbox_works.h"
+#include "server/services/placement/placement_metrics.h"
 #include "server/services/push/http/http_push_sender.h"
 #include "server/services/push/pusher.h"
 #include "server/services/schedule/recurring_jobs.h"
@@ -59,6 +60,7 @@ struct ServedNode {
   std::unique_ptr<NodeEngine> engine;
   std::unique_ptr<MeteredEngine> metered;  // the engine as the frontends see it
   MemberMetrics member_metrics;
+  PlacementMetrics placement_metrics;
   std::unique_ptr<Membership> membership;
   std::unique_ptr<ClusterNode> cluster;
   std::unique_ptr<ClusterAdmin> admin;
@@ -76,6 +78,7 @@ struct ServedNode {
   std::unique_ptr<RecurringJobs> schedules;
   std::vector<std::unique_ptr<OutboxWorks>> outboxes;  // by shard
   std::unique_ptr<rpc::Service> push_service;
+  std::unique_ptr<rpc::Service> placement_service;
   std::unique_ptr<Manager> manager;
   std::unique_ptr<GrpcServer> grpc;
   std::unique_ptr<BeanstalkServer> beanstalk;  // may be nullptr

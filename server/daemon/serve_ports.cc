@@ -11,6 +11,7 @@
 #include "server/daemon/serve_http.h"
 #include "server/daemon/serve_push.h"
 #include "server/daemon/serve_security.h"
+#include "server/services/placement/placement_service.h"
 #include "server/services/push/rpc/push_service.h"
 
 namespace holdfast {
@@ -30,6 +31,7 @@ absl::Status StartServices(const ServeConfig& config, ServedNode* node) {
     node->outboxes.back()->Start();
   }
   node->push_service = MakePushService(node->metered.get());
+  node->placement_service = MakePlacementService(node->cluster->placement());
   node->manager = std::make_unique<Manager>(Manager::Options{.node = node->engine.get(),
                                                              .collector = node->collector.get(),
                                                              .workers = &node->workers,
@@ -51,6 +53,7 @@ absl::StatusOr<std::string> OpenGrpcPort(const ServeConfig& config, ServedNode* 
                    node->reporter.get(),      node->backups.get(),   node->auth->service(),
                    node->schedules->service()};
   grpc.services.push_back(node->push_service.get());
+  grpc.services.push_back(node->placement_service.get());
   for (rpc::Service* const service : node->manager->services()) grpc.services.push_back(service);
   for (size_t i = 0; i < node->engine->loop_count(); ++i)
     grpc.loops.push_back(node->engine->loop(i));
