@@ -164,6 +164,16 @@ holdfast_python_test(
     tags = ["no-tsan"],
 )
 
+holdfast_python_test(
+    name = "placement_commands_test",
+    size = "large",
+    srcs = ["//tests/harness:python"],
+    args = ["$(rootpath //server:holdfast)"],
+    data = ["//server:holdfast"],
+    main = "placement_commands_test.py",
+    tags = ["no-tsan"],
+)
+
 # What the page shows, as a reader would run it.
 holdfast_python_test(
     name = "clients_page_test",
