@@ -63,5 +63,16 @@ TEST(ClusterHealth, NamesAMemberThatIsMissing) {
   ExpectHealth(view, 6, "the cluster serves, but a member is behind in 1 of 2 shards");
 }
 
+TEST(ClusterHealth, BlamesOnlySomeShardsIfAPlacedClusterLacksMostNodes) {
+  v1::ClusterView view = View();
+  for (v1::ShardStatus& shard : *view.mutable_shards()) shard.add_nodes(1);
+  Lose(&view, 1);
+  Lose(&view, 2);
+  view.mutable_shards(1)->set_health(v1::SHARD_HEALTH_NO_LEADER);
+  ExpectHealth(
+      view, 5,
+      "1 of 2 shards have no leader (nodes 2, 3 are missing), so their queues do not serve");
+}
+
 }  // namespace
 }  // namespace holdfast

@@ -1,5 +1,8 @@
 #include "cli/cluster_output.h"
 
+#include <algorithm>
+#include <string>
+
 #include "gtest/gtest.h"
 
 namespace holdfast {
@@ -174,6 +177,31 @@ TEST(ClusterZoneReleases, EachReleaseIsShownWithItsNodesIfTheyDiffer) {
   view.mutable_members(1)->mutable_status()->set_time_zone_release("2025b");
   EXPECT_NE(ClusterText(view).find("\ntime zones: 2025b on node 2; 2026f on node 1\nwarning: the"),
             std::string::npos);
+}
+
+TEST(ClusterOutput, AHundredPlacedNodesWithTheSameTroubleTakeFewLines) {
+  v1::ClusterView view = View();
+  view.set_feature_level(6);
+  view.set_replicas(3);
+  view.mutable_shards(0)->add_nodes(1);
+  v1::Member up = view.members(0);
+  up.mutable_status()->set_zone("east");
+  up.mutable_status()->add_warnings("plaintext");
+  up.set_stop_obstacle("shard 0 would lose its majority");
+  const v1::Member down = view.members(1);
+  view.clear_members();
+  for (uint64_t node = 1; node <= 100; ++node) {
+    v1::Member* const member = view.add_members();
+    *member = node <= 60 ? up : down;
+    member->set_node_id(node);
+  }
+  const std::string text = ClusterText(view);
+  EXPECT_LT(std::ranges::count(text, '\n'), 130) << text;
+  for (const char* const part : {"2 shards with 3 replicas", "UP   ZONE  SHARDS", "yes  east  2 ",
+                                 "16 and 44 more: plaintext\n", "16 and 44 more cannot stop now",
+                                 "92 and 8 more: no answer either"}) {
+    EXPECT_NE(text.find(part), std::string::npos) << part << " is not in\n" << text;
+  }
 }
 
 }  // namespace

@@ -255,9 +255,17 @@ std::string PlacementProgressText(const plv1::PlacementView& view) {
   if (moving > 0) parts.push_back(absl::StrCat(moving, " moving"));
   if (waiting > 0) parts.push_back(absl::StrCat(waiting, " waiting to move"));
   if (unsafe > 0) parts.push_back(absl::StrCat(unsafe, " not safe"));
-  if (parts.empty()) return "not settled: the nodes are taking up a change";
-  return absl::StrCat("not settled: of ", view.shards_size(), " shards, ",
-                      absl::StrJoin(parts, ", "));
+  if (!parts.empty()) {
+    return absl::StrCat("not settled: of ", view.shards_size(), " shards, ",
+                        absl::StrJoin(parts, ", "));
+  }
+  for (const plv1::NodePlacement& node : view.nodes()) {
+    const bool leaves = node.state() == v1::MEMBER_STATE_LEAVING;
+    if (!leaves && node.joined()) continue;
+    return absl::StrCat("not settled: node ", node.node_id(), " has not ",
+                        leaves ? "left" : "joined", " yet");
+  }
+  return "not settled: the nodes are taking up a change";
 }
 
 std::string PlacementOutcomeText(const plv1::PlacementOutcome& outcome) {

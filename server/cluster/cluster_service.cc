@@ -152,13 +152,13 @@ void ClusterService::GetCluster(rpc::Call* call, const v1::GetClusterRequest*,
   inquiry->response = response;
   parts_.placement->Ask([this, inquiry](absl::StatusOr<PlacementAgent::Survey> survey) {
     inquiry->survey = std::move(survey);
-    if (--inquiry->missing == 0) Answer(*inquiry);
+    if (--inquiry->missing == 0) parts_.reporter->Post([this, inquiry] { Answer(*inquiry); });
   });
   parts_.reporter->Tell([this, inquiry](peer::v1::NodeReport report) {
     inquiry->own = std::move(report);
     parts_.monitor->Ask([this, inquiry](const ClusterMonitor::Reports& others) {
       inquiry->others = others;
-      if (--inquiry->missing == 0) Answer(*inquiry);
+      if (--inquiry->missing == 0) parts_.reporter->Post([this, inquiry] { Answer(*inquiry); });
     });
   });
 }

@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <functional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
@@ -50,6 +51,8 @@ class NodeReporter final : public rpc::Service {
   // `done` is called once, on an engine thread, with a report without members. Never blocks.
   using Done = absl::AnyInvocable<void(peer::v1::NodeReport) &&>;
   void Tell(Done done);
+  // Runs a slow task on the reporter's thread, where it holds up no shard.
+  void Post(Executor::Task task) { loop_.Post(std::move(task)); }
   // Waits for the callbacks in Options to return. Later requests are dropped.
   void Stop() { loop_.Stop(); }
 

@@ -13,6 +13,8 @@ from tests.harness.wait import PATIENCE_S, wait_until
 BINARY = sys.argv.pop(1)
 WAIT = ("--wait", "--wait-timeout", PATIENCE_S)
 SHARDS = 4
+# A move needs six reserves free.
+SETTINGS = {"listen_http": "127.0.0.1:0", "min_free_bytes": "64MiB"}
 
 
 class PlacementCommandsTest(unittest.TestCase):
@@ -43,14 +45,14 @@ class PlacementCommandsTest(unittest.TestCase):
         self.assertEqual(node.ask("cluster", "placement")["version"], before["version"])
 
     def test_an_operator_grows_drains_pins_and_stops_nodes(self):
-        cluster = self.enterContext(Cluster(BINARY, 3, shards=SHARDS, listen_http="127.0.0.1:0"))
+        cluster = self.enterContext(Cluster(BINARY, 3, shards=SHARDS, **SETTINGS))
         first = cluster[0]
         for queue in range(8):
             first.cli("enqueue", f"q{queue}", "body")
         address = ports.reserve_address()
         self.assertIn("cluster set --replicas 3", first.cli("cluster", "add", 4, address).stdout)
         fourth = self.enterContext(Node(BINARY, node_id=4, listen=address, join=first.address,
-                                        zone="far", listen_http="127.0.0.1:0"))
+                                        zone="far", **SETTINGS))
         first.cli("cluster", "placement", *WAIT)
 
         dry = fourth.cli("cluster", "set", "--replicas", 3, "--dry-run").stdout

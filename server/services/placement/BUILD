@@ -4,6 +4,7 @@ package(default_visibility = ["//visibility:public"])
 
 holdfast_package(
     end_to_end = ["//tests/cluster:placement_commands_test"],
+    test_deps = ["//queue"],
     unit = "cold",
     deps = [
         "//base:metrics_text",

@@ -149,7 +149,9 @@ bool IsPlacementSettled(const PlacementCase& now, const plv1::PlacementView& vie
     }
   }
   for (const plv1::NodePlacement& node : view.nodes()) {
-    if (node.state() == v1::MEMBER_STATE_LEAVING) return false;
+    if (node.state() == v1::MEMBER_STATE_LEAVING || !node.joined()) return false;
+    // The planner enters a new node when it first hears from it.
+    if (view.placed() && !now.table.nodes.contains(NodeId(node.node_id()))) return false;
     const NodeFacts* const facts = LiveFactsOf(now, NodeId(node.node_id()));
     if (facts == nullptr) continue;
     if (node.copies() != node.replicas()) return false;
@@ -194,10 +196,16 @@ void FillPlacementOutcome(const PlacementCase& now, const PlacementChange& chang
                           plv1::PlacementOutcome* outcome) {
   FillPlacementView(now, outcome->mutable_placement());
   const PlacementForecast forecast = ForecastPlacement(now);
-  for (const ForecastMove& move : forecast.moves) {
-    FillShardMove(move, outcome->add_moves());
-    outcome->set_bytes(outcome->bytes() + move.bytes);
+  // The forecast takes the moves in progress as done.
+  for (const plv1::ShardPlacement& shard : outcome->placement().shards()) {
+    const plv1::ShardMove& move = shard.move();
+    if (move.from_nodes_size() + move.to_nodes_size() > 0) *outcome->add_moves() = move;
   }
+  for (const ForecastMove& move : forecast.moves) FillShardMove(move, outcome->add_moves());
+  for (const plv1::ShardMove& move : outcome->moves()) {
+    outcome->set_bytes(outcome->bytes() + move.bytes());
+  }
+  if (!forecast.is_complete) outcome->add_warnings("more moves will follow than can be listed");
   if (std::string warning = FewerReplicasWarning(now, change); !warning.empty()) {
     outcome->add_warnings(std::move(warning));
   }
