@@ -52,7 +52,7 @@ class NodeReporter final : public rpc::Service {
   using Done = absl::AnyInvocable<void(peer::v1::NodeReport) &&>;
   void Tell(Done done);
   // Runs a slow task on the reporter's thread, where it holds up no shard.
-  void Post(Executor::Task task) { loop_.Post(std::move(task)); }
+  void Post(Task task) { loop_.Post(std::move(task)); }
   // Waits for the callbacks in Options to return. Later requests are dropped.
   void Stop() { loop_.Stop(); }
 
