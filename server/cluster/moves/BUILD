@@ -1,9 +1,14 @@
+load("//tools/build:fuzz.bzl", "holdfast_fuzz_test")
 load("//tools/build:package.bzl", "holdfast_package")
 
 package(default_visibility = ["//visibility:public"])
 
 holdfast_package(
     optimize = True,
+    test_deps = [
+        "//base/testing",
+        "//server/engine/routing/testing",
+    ],
     unit = "cluster",
     deps = [
         "//base",
@@ -19,5 +24,15 @@ holdfast_package(
         "//server/engine/routing/forward",
         "//server/engine/shard",
         "@absl",
+    ],
+)
+
+holdfast_fuzz_test(
+    name = "ping_codec_fuzz",
+    srcs = ["ping_codec_fuzz.cc"],
+    corpus = "testdata/ping_corpus",
+    deps = [
+        ":moves",
+        "//base:pure",
     ],
 )

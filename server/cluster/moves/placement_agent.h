@@ -4,7 +4,7 @@
 //     │  └──▶ a newer table ──stored──▶ each shard's role; replicas that are dropped
 //     └─────▶ reports ──▶ the planner, if this node leads shard 0 ──▶ the catalog
 //
-// It does nothing below kLevelOfPlacement, or while the node is the only member.
+// It begins nothing below kLevelOfPlacement, or while the node is the only member and has no table.
 //
 // Thread-safety: loop-bound to the loop of shard 0, unless a method says otherwise.
 // Ownership: Parts outlive it, and it outlives the tasks that it has posted.
@@ -26,6 +26,7 @@
 #include "base/types.h"
 #include "replication/node/group.h"
 #include "server/cluster/members/membership.h"
+#include "server/cluster/moves/local_replica.h"
 #include "server/cluster/placement/cluster_facts.h"
 #include "server/cluster/placement/placement_change.h"
 #include "server/cluster/placement/placement_table.h"
@@ -40,16 +41,11 @@ class PlacementAgent {
   struct Options {
     NodeId self = {};
     uint64_t incarnation = 0;
-    std::string zone = {};
-    std::string client_address = {};
-    PlacementTable stored = {};  // as the data directory has it
+    std::string zone = {};            // at most kZoneBytesMax
+    std::string client_address = {};  // at most kClientAddressBytesMax
+    PlacementTable stored = {};       // as the data directory has it: no rows, or one per shard
   };
-  struct ShardParts {
-    Executor* loop = nullptr;
-    Group* group = nullptr;
-    LeaderClient* leader_client = nullptr;
-    LeaderFinder* finder = nullptr;
-  };
+  using ShardParts = PlacedShardParts;
   using Saved = absl::AnyInvocable<void(const absl::Status&) &&>;
   struct Parts {
     std::vector<ShardParts> shards = {};  // all, in order
@@ -60,6 +56,12 @@ class PlacementAgent {
     // Stores an encoded table durably, and then calls back on any thread. One call at a time.
     std::function<void(std::string, Saved)> save = nullptr;
     std::function<DiskFacts()> disk = nullptr;
+
+    // For logs and checkers. Each may be empty.
+    std::function<void(const PlacementTable&)> on_adopted = nullptr;  // it is stored and followed
+    std::function<void(ShardId)> on_drop = nullptr;  // on the shard's loop, after Group::Drop
+    // A table could not be stored, read or written. Repeats are left out for a minute.
+    std::function<void(const absl::Status&)> on_problem = nullptr;
   };
   // The cluster at one moment.
   struct Survey {
@@ -84,6 +86,7 @@ class PlacementAgent {
 
   // --- From the transport.
   using Reply = absl::AnyInvocable<void(std::shared_ptr<const std::string>) &&>;
+  // The reply is never nullptr. It is empty for a malformed request, before Start and after Stop.
   // REQUIRES: IsNodeRequest(*request).
   void Handle(NodeId from, std::shared_ptr<const std::string> request, Reply reply);
   void OnConnected(NodeId node);
@@ -94,13 +97,15 @@ class PlacementAgent {
   // --- From any thread. Callbacks run on the loop.
   // The table that this node has stored and follows. Never nullptr.
   std::shared_ptr<const PlacementTable> table() const;
-  // As of the last pings, without replicas. Never nullptr.
+  // As of the last pings, without replicas. Never nullptr. This node's version in it is no later
+  // than that of a table() called afterwards.
   std::shared_ptr<const ClusterFacts> facts() const;
   // Asks all members for their replicas, and waits up to a second. It also works for a lone node.
-  // Errors: FAILED_PRECONDITION below kLevelOfPlacement.
+  // Errors: FAILED_PRECONDITION below kLevelOfPlacement; RESOURCE_EXHAUSTED while 256 calls wait.
   void Ask(Surveyed done);
   // Reads the table from shard 0, changes it, and writes it back if nobody else has meanwhile. The
-  // survey has the changed table. Errors: of ChangedPlacement and of the engine; ABORTED.
+  // survey has the changed table. Errors: of Ask, ChangedPlacement and the engine; ABORTED if
+  // others came first in eight attempts.
   void Change(PlacementChange change, Effect effect, Surveyed done);
 
  private:
