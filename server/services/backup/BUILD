@@ -3,12 +3,22 @@ load("//tools/build:package.bzl", "holdfast_library", "holdfast_package")
 
 package(default_visibility = ["//visibility:public"])
 
+_CUT_SOURCES = [
+    "backup_cut.cc",
+    "cut_search.cc",
+    "store_pin.cc",
+]
+
+_CUT_HEADERS = [
+    "backup_cut.h",
+    "cut_search.h",
+    "store_pin.h",
+    "stored_row.h",
+]
+
 holdfast_package(
     end_to_end = ["//tests/backup:files_test"],
-    exclude = [
-        "backup_cut.cc",
-        "backup_cut.h",
-    ],
+    exclude = _CUT_SOURCES + _CUT_HEADERS,
     test_deps = [
         "//base/testing",
         "//server/engine/testing:sample_shard",
@@ -18,6 +28,7 @@ holdfast_package(
     deps = [
         ":backup_cut",
         "//base",
+        "//base:grpc",
         "//base:private_files",
         "//base:pure",
         "//proto/holdfast/backup/v1:backup",
@@ -28,9 +39,12 @@ holdfast_package(
         "//server/api",
         "//server/cluster/data_dir",
         "//server/cluster/members",
+        "//server/cluster/peers",
+        "//server/cluster/placement",
         "//server/engine",
         "//server/engine/codec",
         "//server/engine/node",
+        "//server/engine/routing",
         "//server/engine/shard/overlay",
         "//server/engine/shard/snapshot",
         "//server/net",
@@ -38,6 +52,8 @@ holdfast_package(
         "//storage/log",
         "//storage/rocksdb",
         "@absl",
+        "@grpc//:grpc++",
+        "@nlohmann_json//:json",
         "@spdlog",
     ],
 )
@@ -45,8 +61,8 @@ holdfast_package(
 # Separate, so that the simulator can run it without gRPC.
 holdfast_library(
     name = "backup_cut",
-    srcs = ["backup_cut.cc"],
-    hdrs = ["backup_cut.h"],
+    srcs = _CUT_SOURCES,
+    hdrs = _CUT_HEADERS,
     unit = "cold",
     deps = [
         "//base",

@@ -7,6 +7,8 @@
 #include "base/version.h"
 #include "server/api/failure.h"
 #include "server/cluster/data_dir/disk_reserve.h"
+#include "server/services/backup/backup_dialer.h"
+#include "server/services/backup/backup_sources.h"
 
 namespace holdfast {
 namespace {
@@ -16,8 +18,14 @@ constexpr int64_t kExpireBackupsMicros = 1'000'000;
 void FindBackupPosition(NodeEngine* engine, ShardId id, BackupCut::Freshness freshness,
                         BackupCut::PositionDone done) {
   Executor* const loop = engine->loop(engine->LoopIndexOf(id));
-  loop->Post([shard = engine->shard(id), freshness, done = std::move(done)] {
-    if (freshness == BackupCut::Freshness::kStale) return done(shard->applied().index);
+  loop->Post([engine, id, freshness, done = std::move(done)] {
+    Shard* const shard = engine->shard(id);
+    const ShardRole& role = engine->leader_client(id)->role();
+    if (role.is_placed && engine->group(id)->is_vacant()) return done(LogIndex());
+    if (freshness == BackupCut::Freshness::kStale) {
+      return done(role.has_copy || !role.is_placed ? shard->applied().index : LogIndex());
+    }
+    // A replica that passes a barrier is complete, even if it is coming or going.
     shard->barriers()->AfterBarrier([shard, done](const absl::Status& status) {
       if (!status.ok()) return done(status);
       done(shard->applied().index);
@@ -25,7 +33,27 @@ void FindBackupPosition(NodeEngine* engine, ShardId id, BackupCut::Freshness fre
   });
 }
 
-BackupSessions::Parts SessionParts(const BackupService::Parts& node, const Executor* loop) {
+ClusterCut::Sources FindBackupSources(const BackupService::Parts& node) {
+  const std::shared_ptr<const PlacementTable> table = node.table();
+  const Membership::View members = node.membership->Get();
+  const std::set<NodeId> up = node.nodes_up();
+  // The rows may have gone since the backup began. Then every member has every shard.
+  PlacementRow everywhere;
+  for (const auto& [id, member] : members->members) everywhere.voters.push_back(id);
+  ClusterCut::Sources sources;
+  for (const ShardId shard : FirstShards(node.engine->options().shards)) {
+    sources.push_back(
+        BackupSourcesOf({.row = table->is_placed() ? table->rows[shard.value()] : everywhere,
+                         .members = *members,
+                         .up = up,
+                         .self = node.engine->options().node,
+                         .leader = node.engine->leaders()->NodeOf(shard)}));
+  }
+  return sources;
+}
+
+BackupSessions::Parts SessionParts(const BackupService::Parts& node, const Executor* loop,
+                                   BackupPeers* peers) {
   BackupSessions::Parts parts;
   parts.cut.clocks = loop;
   parts.cut.engine = node.engine->router();
@@ -48,14 +76,81 @@ BackupSessions::Parts SessionParts(const BackupService::Parts& node, const Execu
            space->free_bytes >=
                DiskReserve::BytesFor(node.disk_free_bytes_min, space->total_bytes) / 2;
   };
+  parts.is_placed = [table = node.table] { return table != nullptr && table()->is_placed(); };
+  parts.peers = peers;
+  parts.sources = [node] { return FindBackupSources(node); };
   return parts;
 }
 
 }  // namespace
 
+// Both ends of NodeBackup. Calls to this node do not leave the process.
+class BackupService::Shares final : public rpc::Service, public BackupPeers {
+ public:
+  Shares(BackupService* owner, const Parts& parts)
+      : Service("holdfast.backup.v1.NodeBackup", rpc::Audience::kNodes),
+        owner_(owner),
+        self_(parts.engine->options().node),
+        cluster_id_(parts.engine->options().cluster_id),
+        dialer_(cluster_id_, parts.membership, parts.names) {
+    Serve("PinShare", &Shares::PinShare);
+    Serve("ReadShare", &Shares::ReadShare);
+    Serve("HoldShare", &Shares::HoldShare);
+  }
+
+  void Pin(NodeId node, backup::v1::PinShareRequest request,
+           Done<backup::v1::PinShareResponse> done) override {
+    if (node != self_) return dialer_.Pin(node, std::move(request), std::move(done));
+    owner_->loop_.Post([this, request, done] { done(sessions().PinShare(request)); });
+  }
+  void Read(NodeId node, backup::v1::ReadShareRequest request,
+            Done<backup::v1::ReadBackupResponse> done) override {
+    if (node != self_) return dialer_.Read(node, std::move(request), std::move(done));
+    owner_->loop_.Post([this, request, done] { done(sessions().ReadShare(request)); });
+  }
+  void Hold(NodeId node, backup::v1::HoldShareRequest request) override {
+    if (node != self_) return dialer_.Hold(node, std::move(request));
+    owner_->loop_.Post([this, request] { sessions().HoldShare(request); });
+  }
+
+ private:
+  BackupSessions& sessions() { return owner_->sessions_; }
+
+  void RunFor(const std::string& cluster_id, rpc::Call* call, std::function<void()> work) {
+    if (cluster_id == cluster_id_) return owner_->Run(call, std::move(work));
+    call->Finish(
+        FailureOf(absl::FailedPreconditionError("the node belongs to another cluster")).ToGrpc());
+  }
+  void PinShare(rpc::Call* call, const backup::v1::PinShareRequest* request,
+                backup::v1::PinShareResponse* response) {
+    RunFor(request->cluster_id(), call, [this, call, request, response] {
+      owner_->Finish(call, sessions().PinShare(*request), response);
+    });
+  }
+  void ReadShare(rpc::Call* call, const backup::v1::ReadShareRequest* request,
+                 backup::v1::ReadBackupResponse* response) {
+    RunFor(request->cluster_id(), call, [this, call, request, response] {
+      owner_->Finish(call, sessions().ReadShare(*request), response);
+    });
+  }
+  void HoldShare(rpc::Call* call, const backup::v1::HoldShareRequest* request,
+                 backup::v1::HoldShareResponse*) {
+    RunFor(request->cluster_id(), call, [this, call, request] {
+      sessions().HoldShare(*request);
+      owner_->Finish(call, absl::OkStatus());
+    });
+  }
+
+  BackupService* const owner_;
+  const NodeId self_;
+  const std::string cluster_id_;
+  BackupDialer dialer_;
+};
+
 BackupService::BackupService(const Parts& parts)
     : Service("holdfast.backup.v1.Backup", rpc::Audience::kOperators),
-      sessions_(SessionParts(parts, &loop_)) {
+      shares_(std::make_unique<Shares>(this, parts)),
+      sessions_(SessionParts(parts, &loop_, shares_.get())) {
   Serve("BeginBackup", &BackupService::BeginBackup);
   Serve("ReadBackup", &BackupService::ReadBackup);
   Serve("EndBackup", &BackupService::EndBackup);
@@ -64,38 +159,51 @@ BackupService::BackupService(const Parts& parts)
 
 BackupService::~BackupService() { loop_.Stop(); }
 
+rpc::Service* BackupService::node_service() { return shares_.get(); }
+
 void BackupService::KeepExpiring() {
   sessions_.Expire();
   loop_.RunAt(loop_.MonotonicMicros() + kExpireBackupsMicros, [this] { KeepExpiring(); });
 }
 
-void BackupService::Run(rpc::Call* call, std::function<absl::Status()> work) {
-  const auto finish = [this, call](const absl::Status& status) {
-    --calls_;
-    call->Finish(status.ok() ? grpc::Status::OK : FailureOf(status).ToGrpc());
-  };
+void BackupService::Run(rpc::Call* call, std::function<void()> work) {
   if (++calls_ > kCallsMax) {
-    finish(absl::ResourceExhaustedError("too many backup calls are waiting"));
-  } else {
-    loop_.Post([finish, work = std::move(work)] { finish(work()); });
+    return Finish(call, absl::ResourceExhaustedError("too many backup calls are waiting"));
   }
+  loop_.Post(std::move(work));
+}
+
+void BackupService::Finish(rpc::Call* call, const absl::Status& status) {
+  --calls_;
+  call->Finish(status.ok() ? grpc::Status::OK : FailureOf(status).ToGrpc());
+}
+
+template <class Response>
+void BackupService::Finish(rpc::Call* call, absl::StatusOr<Response> answer, Response* response) {
+  if (answer.ok()) response->Swap(&*answer);
+  Finish(call, answer.status());
 }
 
 void BackupService::BeginBackup(rpc::Call* call, const backup::v1::BeginBackupRequest* request,
                                 backup::v1::BeginBackupResponse* response) {
-  Run(call, [this, request, response] { return sessions_.Begin(*request, response); });
+  Run(call, [this, call, request, response] { Finish(call, sessions_.Begin(*request, response)); });
 }
 
 void BackupService::ReadBackup(rpc::Call* call, const backup::v1::ReadBackupRequest* request,
                                backup::v1::ReadBackupResponse* response) {
-  Run(call, [this, request, response] { return sessions_.Read(*request, response); });
+  Run(call, [this, call, request, response] {
+    sessions_.Read(*request,
+                   [this, call, response](absl::StatusOr<backup::v1::ReadBackupResponse> chunk) {
+                     Finish(call, std::move(chunk), response);
+                   });
+  });
 }
 
 void BackupService::EndBackup(rpc::Call* call, const backup::v1::EndBackupRequest* request,
                               backup::v1::EndBackupResponse*) {
-  Run(call, [this, request] {
+  Run(call, [this, call, request] {
     sessions_.End(request->backup_id());
-    return absl::OkStatus();
+    Finish(call, absl::OkStatus());
   });
 }
 

@@ -1,7 +1,7 @@
-// The gRPC service of backup.proto. It reads on its own thread, so a backup holds up neither the
-// shards' loops nor their readers.
+// The gRPC services of backup.proto. They read on their own thread, so a backup holds up neither
+// the shards' loops nor their readers. That thread never waits for another node.
 //
-// Bounds: kCallsMax calls wait for the thread; more are refused with RESOURCE_EXHAUSTED.
+// Bounds: kCallsMax calls are unanswered; more are refused with RESOURCE_EXHAUSTED.
 // Thread-safety: thread-safe. Ownership: what Parts points to outlives it. The gRPC server must
 // stop before the engine does.
 
@@ -11,18 +11,24 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <memory>
+#include <set>
 #include <string>
 
 #include "absl/status/status.h"
+#include "base/types.h"
 #include "proto/holdfast/backup/v1/backup.pb.h"
 #include "rpc/service.h"
 #include "server/cluster/members/membership.h"
+#include "server/cluster/placement/placement_table.h"
 #include "server/engine/node/node_engine.h"
 #include "server/net/event_loop.h"
 #include "server/services/backup/backup_sessions.h"
 #include "storage/state_store.h"
 
 namespace holdfast {
+
+class AddressBook;
 
 class BackupService final : public rpc::Service {
  public:
@@ -35,9 +41,16 @@ class BackupService final : public rpc::Service {
     std::string data_path;
     // As for DiskReserve. With less than half of the reserve free, the node ends its backups.
     uint64_t disk_free_bytes_min = 0;
+    AddressBook* names = nullptr;
+    // Both are called on the service's thread. Empty: the cluster is never placed.
+    std::function<std::shared_ptr<const PlacementTable>()> table = nullptr;
+    std::function<std::set<NodeId>()> nodes_up = nullptr;  // with this node
   };
   explicit BackupService(const Parts& parts);
   ~BackupService() override;
+
+  // NodeBackup, for the other members.
+  rpc::Service* node_service();
 
   void BeginBackup(rpc::Call* call, const backup::v1::BeginBackupRequest* request,
                    backup::v1::BeginBackupResponse* response);
@@ -47,12 +60,18 @@ class BackupService final : public rpc::Service {
                  backup::v1::EndBackupResponse* response);
 
  private:
-  // Runs `work` on the thread, and finishes the call with its status.
-  void Run(rpc::Call* call, std::function<absl::Status()> work);
+  class Shares;
+
+  // Runs `work` on the thread. It must call Finish, then or later.
+  void Run(rpc::Call* call, std::function<void()> work);
+  void Finish(rpc::Call* call, const absl::Status& status);
+  template <class Response>
+  void Finish(rpc::Call* call, absl::StatusOr<Response> answer, Response* response);
   void KeepExpiring();
 
   std::atomic<int> calls_{0};
   EventLoop loop_{"backup"};
+  const std::unique_ptr<Shares> shares_;
   BackupSessions sessions_;  // bound to the loop
 };
 

@@ -79,9 +79,10 @@ class Sessions : public testing::Test {
     request.set_backup_id(1);
     request.set_shard(shard.value());
     request.set_chunk(chunk);
-    backup::v1::ReadBackupResponse response;
-    RETURN_IF_ERROR(sessions_.Read(request, &response));
-    return response.chunk();
+    absl::StatusOr<backup::v1::ReadBackupResponse> response;
+    sessions_.Read(request, [&](auto answer) { response = std::move(answer); });
+    RETURN_IF_ERROR(response.status());
+    return response->chunk();
   }
   OutcomeCode Deliver() { return shard_.Apply(DeliverCommand{.shipment = ++shipments_}).code; }
   // Begins a backup, which then waits for a flush.
@@ -144,7 +145,7 @@ TEST_F(Sessions, AbandonedBackupEndsItsPause) {
 
 TEST_F(Sessions, PauseGrowsIfATryOutlastsIt) {
   BeginWithParcel();
-  Pass(BackupCut::kFirstPause.micros());
+  Pass(CutSearch::kFirstPause.micros());
   shard_.Apply(PutOutboxCommand{.pause = LogDuration()});
   Deliver();
   EXPECT_FALSE(FlushAndBegin().value());
@@ -156,7 +157,7 @@ TEST_F(Sessions, PauseGrowsIfATryOutlastsIt) {
 TEST_F(Sessions, BackupFailsIfOthersKeepEndingItsPause) {
   BeginWithParcel();
   absl::StatusOr<bool> ready = false;
-  for (int i = 0; i < BackupCut::kTriesMax && ready.ok(); ++i) {
+  for (int i = 0; i < CutSearch::kTriesMax && ready.ok(); ++i) {
     shard_.Apply(PutOutboxCommand{.pause = LogDuration()});
     Deliver();
     ready = FlushAndBegin();
