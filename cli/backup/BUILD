@@ -17,6 +17,8 @@ holdfast_package(
         "//proto/holdfast/v1",
         "//queue",
         "//server/api",
+        "//server/cluster/placement",
+        "//server/config",
         "//server/engine/codec",
         "//server/services/backup",
         "//server/services/outbox",

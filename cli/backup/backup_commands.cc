@@ -27,6 +27,7 @@
 #include "cli/backup/backup_output.h"
 #include "cli/backup/push_restorer.h"
 #include "cli/backup/queue_restorer.h"
+#include "cli/backup/restored_founders.h"
 #include "cli/context.h"
 #include "cli/progress.h"
 #include "client/endpoint_list.h"
@@ -49,6 +50,7 @@ struct BackupArguments {
   std::string data_dir;
   uint64_t node_id = 1;
   uint32_t generation = 1;
+  FounderFlags founders;
   std::vector<std::string> queues;
   bool resume_pushing = false;
 
@@ -159,28 +161,51 @@ absl::Status ShowBackup(const BackupArguments& arguments, CliContext* context) {
   return absl::OkStatus();
 }
 
+std::string StepsAfterRestore(const BackupArguments& arguments, const NodeRestoreOptions& options,
+                              const RestoredNode& node) {
+  const std::string serve = absl::StrCat("holdfast serve --data-dir ", Printable(arguments.data_dir),
+                                         " --node-id ", arguments.node_id);
+  if (options.founders.empty()) {
+    return absl::StrCat(
+        "Restored as the new cluster ", node.cluster_id, ".\nStart it: ", serve,
+        " (without --initial-cluster).\n",
+        "Add other nodes on empty directories: holdfast cluster add, then holdfast serve --join.\n");
+  }
+  const std::string& zone = options.founders.at(options.node).zone;
+  return absl::StrCat("Restored ", node.shards.size(), " of ", node.trailer.shards_size(),
+                      " shards for node ", arguments.node_id, " (", node.origin, ").\n",
+                      "Restore the other nodes with the same flags, and start all of them:\n",
+                      serve, " --initial-cluster ", Printable(arguments.founders.initial_cluster),
+                      zone.empty() ? "" : " --zone ", zone, "\n");
+}
+
 absl::Status RestoreCluster(const BackupArguments& arguments, CliContext* context) {
+  NodeRestoreOptions options = {.data_dir = arguments.data_dir,
+                                .node = NodeId(arguments.node_id),
+                                .generation = arguments.generation,
+                                .pushes = arguments.pushes()};
+  ASSIGN_OR_RETURN(options.founders, ParseFounders(arguments.founders, options.node));
+  const std::string& replicas = arguments.founders.replicas;
+  if (replicas != "all") options.replicas = replicas == "3" ? 3 : 5;
   ASSIGN_OR_RETURN(BackupReader reader, BackupReader::Open(arguments.path));
-  const NodeRestoreOptions options = {.data_dir = arguments.data_dir,
-                                      .node = NodeId(arguments.node_id),
-                                      .generation = arguments.generation,
-                                      .pushes = arguments.pushes()};
   const auto run = [&](const BackupProgress& show) { return RestoreNode(options, &reader, show); };
   ASSIGN_OR_RETURN(const RestoredNode node, WithProgress("bytes restored", run));
   WarnIfNoCut(reader.header());
   nlohmann::json json = BackupJson(reader.header(), node.trailer, node.on_their_way);
-  json["restored_cluster_id"] = node.cluster_id;
+  if (options.founders.empty()) {
+    json["restored_cluster_id"] = node.cluster_id;
+  } else {
+    json["origin"] = node.origin;
+    json["restored_shards"] = nlohmann::json::array();
+    for (const ShardId shard : node.shards) json["restored_shards"].push_back(shard.value());
+  }
   if (!node.paused_queues.empty()) json["paused_queues"] = node.paused_queues;
   WarnOfPausedPushes(node.paused_queues);
   PrintBackupResult(
       *context, json,
       absl::StrCat(
-          BackupText(reader.header(), node.trailer, node.on_their_way),
-          "\nRestored as the new cluster ", node.cluster_id,
-          ".\nStart it: holdfast serve --data-dir ", Printable(arguments.data_dir), " --node-id ",
-          arguments.node_id, " (without --initial-cluster).\n",
-          "Add other nodes on empty directories: holdfast cluster add, then holdfast serve "
-          "--join.\n",
+          BackupText(reader.header(), node.trailer, node.on_their_way), "\n",
+          StepsAfterRestore(arguments, options, node),
           "Then take a new backup. To replace this cluster from an older one, use --generation ",
           arguments.generation + 1, ".\n"));
   return absl::OkStatus();
@@ -301,6 +326,20 @@ void AddRestoreFlags(CLI::App* restore, BackupArguments* arguments) {
                    "Advance ids and tokens by this times 2^32: 2 for a backup's second restore")
       ->capture_default_str()
       ->check(CLI::Range(1u, 1000u))
+      ->needs(data_dir);
+  restore
+      ->add_option("--initial-cluster", arguments->founders.initial_cluster,
+                   "Restore as one of these nodes: 1=HOST:PORT,2=HOST:PORT,... Run it on each")
+      ->needs(data_dir);
+  restore
+      ->add_option("--replicas", arguments->founders.replicas,
+                   "Keep each shard on 3 or 5 of those nodes, and restore only this node's share")
+      ->capture_default_str()
+      ->check(CLI::IsMember({"3", "5", "all"}))
+      ->needs(data_dir);
+  restore
+      ->add_option("--zones", arguments->founders.zones,
+                   "The zones over which --replicas spreads each shard: 1=a,2=b,...")
       ->needs(data_dir);
   restore
       ->add_option("--queue", arguments->queues,

@@ -4,6 +4,30 @@
 #include <iostream>
 
 namespace holdfast {
+namespace {
+
+void AddShardRecoveryFlags(CLI::App* app, RecoverConfig* config) {
+  CLI::Option* const shard =
+      app->add_option_function<uint32_t>(
+             "--shard", [config](uint32_t number) { config->shard = number; },
+             "Recover only this shard, from this node's copy. The node stays in its cluster")
+          ->check(CLI::Range(0u, 4095u));
+  CLI::Option* const backup =
+      app->add_option("--backup", config->backup,
+                      "Take the shard from a backup: a directory, a file, or - for standard input")
+          ->type_name("PATH")
+          ->check([](const std::string& path) { return path.empty() ? "it is empty" : ""; })
+          ->needs(shard);
+  app->add_flag("--empty", config->from_nothing, "Give up all that the shard had")
+      ->needs(shard)
+      ->excludes(backup);
+  app->add_option("--generation", config->generation,
+                  "The number of this recovery of the shard; default: the next that this node knows")
+      ->check(CLI::Range(1u, 1000u))
+      ->needs(shard);
+}
+
+}  // namespace
 
 ParsedRecover ParseRecover(int argc, const char* const* argv) {
   RecoverConfig config;
@@ -13,7 +37,8 @@ ParsedRecover ParseRecover(int argc, const char* const* argv) {
   CLI::App app(
       "Recovers from the permanent loss of a majority: makes a surviving node the only member of\n"
       "a new cluster, with the jobs that it has. Stop the node first. Jobs that only the lost\n"
-      "nodes had are lost. To choose the best survivor, run this with --dry-run on each.",
+      "nodes had are lost. To choose the best survivor, run this with --dry-run on each.\n"
+      "With --shard, it recovers one shard of a cluster that has a number of replicas.",
       "holdfast cluster recover");
   app.add_option("--data-dir", config.data_dir, "Where the node keeps its data")
       ->envname("HOLDFAST_DATA_DIR")
@@ -22,6 +47,7 @@ ParsedRecover ParseRecover(int argc, const char* const* argv) {
       "--dry-run", dry_run, "Show how complete the node's copies are, and change nothing");
   app.add_flag("--unsafe", unsafe, "Recover, and give up what only the lost nodes had")
       ->excludes(show);
+  AddShardRecoveryFlags(&app, &config);
   app.add_option("--format", format, "text or json")
       ->check(CLI::IsMember({"text", "json"}))
       ->capture_default_str();

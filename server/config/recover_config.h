@@ -17,6 +17,14 @@ struct RecoverConfig {
     kShow,     // only says what is there
     kRecover,  // and makes the node the only member
   } action = Action::kShow;
+
+  // Set: only this shard is recovered, and the node stays in its cluster.
+  std::optional<uint32_t> shard;
+  // The shard continues from the node's replica, unless one of these two is set.
+  std::string backup;
+  bool from_nothing = false;
+  uint32_t generation = 0;  // that the shard begins; 0: the next one
+
   enum class Format : uint8_t { kText, kJson } format = Format::kText;
 };
 

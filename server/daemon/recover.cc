@@ -5,9 +5,12 @@
 #include <algorithm>
 #include <cinttypes>
 #include <cstdio>
+#include <filesystem>
 #include <memory>
 #include <nlohmann/json.hpp>
+#include <optional>
 #include <string>
+#include <system_error>
 #include <utility>
 #include <vector>
 
@@ -15,6 +18,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/time/time.h"
+#include "base/errno_status.h"
 #include "base/printable.h"
 #include "base/status_macros.h"
 #include "replication/node/group.h"
@@ -24,8 +28,11 @@
 #include "server/cluster/members/members_codec.h"
 #include "server/cluster/members/membership.h"
 #include "server/cluster/members/recovery.h"
+#include "server/cluster/placement/placement_codec.h"
 #include "server/daemon/clock_keeper.h"
 #include "server/engine/node/node_engine.h"
+#include "server/services/backup/backup_reader.h"
+#include "server/services/backup/shard_recovery.h"
 #include "storage/log/segment_log_store.h"
 #include "storage/posix_file_system.h"
 #include "storage/rocksdb/rocksdb_state_store.h"
@@ -37,6 +44,7 @@ namespace {
 struct StoppedNode {
   std::unique_ptr<DataDir> data;
   MembersView members;
+  std::string placement;  // as it is stored
   std::unique_ptr<LogStore> log;
   std::unique_ptr<StateStore> state;
   std::vector<CopyPosition> positions;
@@ -49,6 +57,7 @@ absl::StatusOr<StoppedNode> Open(const std::string& path) {
   StoppedNode node;
   ASSIGN_OR_RETURN(node.data, DataDir::OpenForRepair(path));
   ASSIGN_OR_RETURN(node.members, KnownMembers(*node.data));
+  ASSIGN_OR_RETURN(node.placement, node.data->ReadPlacement());
   ASSIGN_OR_RETURN(node.log, SegmentLogStore::Open(&PosixFileSystem(), node.data->log_path(), {}));
   RocksDbStateStoreOptions state;
   state.directory = node.data->state_path();
@@ -133,7 +142,8 @@ absl::Status CheckCopies(const StoppedNode& node) {
     if (position.last != LogIndex()) continue;
     return absl::FailedPreconditionError(
         absl::StrCat("this node has no copy of shard ", position.shard.value(),
-                     ", so its jobs would be lost. Recover from another node"));
+                     ", so its jobs would be lost. ",
+   node.placement.empty() ? "Recover from another node" : "The shards are placed on some of the nodes: recover each one that has lost its majority with --shard, or restore a backup"));
   }
   return absl::OkStatus();
 }
@@ -158,6 +168,17 @@ NodeEngine::Options RecoveryEngineOptions(const Identity& identity) {
   return options;
 }
 
+void EndRecoveryAtOnce(const absl::Status& status) {
+  std::fprintf(stderr, "cannot continue: %s\n", Printable(status.ToString()).c_str());
+  _exit(1);  // a crash is always safe
+}
+
+absl::Status RemoveForRecovery(const std::string& path) {
+  std::error_code error;
+  std::filesystem::remove_all(path, error);
+  return error ? ErrnoStatus(error.value(), "remove " + path) : absl::OkStatus();
+}
+
 absl::Status MakeAlone(StoppedNode* node) {
   RETURN_IF_ERROR(CheckCopies(*node));
   const ClusterMember self = Self(*node);
@@ -173,10 +194,9 @@ absl::Status MakeAlone(StoppedNode* node) {
   engine.clock = clock.clock();
   ASSIGN_OR_RETURN(
       const MembersView members,
-      GoOnAlone(engine, self, node->log.get(), node->state.get(), [](const absl::Status& status) {
-        std::fprintf(stderr, "cannot continue: %s\n", Printable(status.ToString()).c_str());
-        _exit(1);  // a crash is always safe
-      }));
+      GoOnAlone(engine, self, node->log.get(), node->state.get(), EndRecoveryAtOnce));
+  // The next write syncs the directory.
+  RETURN_IF_ERROR(RemoveForRecovery(node->data->path() + "/placement"));
   RETURN_IF_ERROR(node->data->WriteMembers(EncodeMembers(members)));
   return node->data->EndRecovery();
 }
@@ -194,9 +214,95 @@ std::string WhatNext(const StoppedNode& node, const std::string& path) {
       "The new cluster refuses the data directories of the old cluster's other nodes.\n");
 }
 
+// --- One shard.
+
+absl::StatusOr<RecoveredShard> RecoverInScratch(const ShardRecovery& recovery, StoppedNode* node,
+                                                const std::string& folder) {
+  RETURN_IF_ERROR(RemoveForRecovery(folder));
+  RETURN_IF_ERROR(PosixFileSystem().CreateDirectory(folder));
+  ASSIGN_OR_RETURN(const std::unique_ptr<LogStore> log,
+                   SegmentLogStore::Open(&PosixFileSystem(), folder + "/log", {}));
+  ASSIGN_OR_RETURN(const std::unique_ptr<StateStore> state,
+                   OpenRocksDbStateStore({.directory = folder + "/state"}));
+  return RecoverOneShard(recovery, {node->log.get(), node->state.get()}, {log.get(), state.get()});
+}
+
+absl::StatusOr<RecoveredShard> RecoverShardOf(const RecoverConfig& config, ShardId shard,
+                                              StoppedNode* node) {
+  if (node->identity().recovery.has_value()) {
+    return absl::FailedPreconditionError(
+        "a recovery of the whole cluster was interrupted: run it again, without --shard");
+  }
+  ShardRecovery recovery = {.shard = shard,
+                            .generation = config.generation,
+                            .engine = RecoveryEngineOptions(node->identity()),
+                            .on_fatal = EndRecoveryAtOnce,
+                            .members = node->members};
+  if (!node->placement.empty()) {
+    ASSIGN_OR_RETURN(recovery.table, DecodePlacement(node->placement));
+  }
+  std::optional<BackupReader> backup;
+  if (!config.backup.empty()) {
+    ASSIGN_OR_RETURN(BackupReader reader, BackupReader::Open(config.backup));
+    recovery.backup = &backup.emplace(std::move(reader));
+    recovery.source = ShardRecovery::Source::kBackup;
+  }
+  if (config.from_nothing) recovery.source = ShardRecovery::Source::kNothing;
+  ClockKeeper clock(node->data.get());
+  recovery.engine.clock = clock.clock();
+  const std::string folder = node->data->path() + "/recovering";
+  absl::StatusOr<RecoveredShard> recovered = RecoverInScratch(recovery, node, folder);
+  const absl::Status removed = RemoveForRecovery(folder);
+  if (recovered.ok() && !removed.ok()) return removed;
+  return recovered;
+}
+
+std::string WhatNextForShard(const RecoverConfig& config, ShardId shard,
+                             const RecoveredShard& recovered) {
+  constexpr char kStart[] =
+      "Start this node as before. The cluster then copies the shard to other nodes.\n"
+      "Recover this shard on no other node, and remove the lost ones: holdfast cluster remove.\n";
+  if (recovered.was_done) {
+    return absl::StrCat("Nothing to do: this node has generation ", recovered.generation,
+                        " of shard ", shard.value(), ". To recover it once more, add --generation ",
+                        recovered.generation + 1, ".\n", kStart);
+  }
+  const char* lost = "the changes that only the lost replicas had";
+  if (!config.backup.empty()) lost = "all changes since the backup";
+  if (config.from_nothing) lost = "all its jobs, queues and schedules";
+  return absl::StrCat(
+      "This node is the only voter of shard ", shard.value(), ", in generation ",
+      recovered.generation, ".\nThe shard has lost ", lost, ", even if they were acknowledged.\n",
+      config.from_nothing ? "" : "Its leases have ended, and deleted jobs may run again.\n",
+      "Jobs that were on their way to or from it may be missing, or arrive twice.\n",
+      shard == ShardId(0) ? "That includes tokens: create the missing ones, and revoke again.\n"
+                          : "",
+      kStart);
+}
+
+absl::Status RunForShard(const RecoverConfig& config, ShardId shard, StoppedNode* node) {
+  if (shard.value() >= node->positions.size()) {
+    return absl::InvalidArgumentError(absl::StrCat("there is no shard ", shard.value(),
+                                                   ": the cluster has 0 to ",
+                                                   node->positions.size() - 1));
+  }
+  node->positions = {node->positions[shard.value()]};
+  const bool json = config.format == RecoverConfig::Format::kJson;
+  if (!json) PrintText(*node);
+  nlohmann::json told = RecoveryJson(*node);
+  if (config.action == RecoverConfig::Action::kRecover) {
+    ASSIGN_OR_RETURN(const RecoveredShard recovered, RecoverShardOf(config, shard, node));
+    if (!json) std::printf("%s", WhatNextForShard(config, shard, recovered).c_str());
+    told["recovered_generation"] = recovered.generation;
+  }
+  if (json) std::printf("%s\n", PrintableJson(told.dump(2)).c_str());
+  return absl::OkStatus();
+}
+
 absl::Status Run(const RecoverConfig& config) {
   const bool json = config.format == RecoverConfig::Format::kJson;
   ASSIGN_OR_RETURN(StoppedNode node, Open(config.data_dir));
+  if (config.shard.has_value()) return RunForShard(config, ShardId(*config.shard), &node);
   if (!json) PrintText(node);
   nlohmann::json told = json ? RecoveryJson(node) : nlohmann::json();
   if (config.action == RecoverConfig::Action::kRecover) {

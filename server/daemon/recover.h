@@ -8,6 +8,8 @@
 //
 // Killed in between it is to be run again: until then the directory is refused by `serve`. The
 // members of the old cluster are refused afterwards, by its id.
+//
+// With --shard, the node stays in its cluster: server/services/backup/shard_recovery.h.
 
 #ifndef HOLDFAST_SERVER_DAEMON_RECOVER_H_
 #define HOLDFAST_SERVER_DAEMON_RECOVER_H_

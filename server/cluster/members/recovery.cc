@@ -13,6 +13,7 @@
 #include "absl/synchronization/notification.h"
 #include "base/status_macros.h"
 #include "replication/node/group.h"
+#include "replication/node/tombstone.h"
 #include "replication/raft/config_changer.h"
 #include "replication/raft/configuration.h"
 #include "server/cluster/members/members_codec.h"
@@ -26,6 +27,8 @@ namespace {
 constexpr uint64_t kReadBytesMax = 1 << 20;
 // Entries behind the flushed one that are looked at for a time.
 constexpr uint64_t kLookBackMax = 100;
+// kPlacementSection. Its package depends on this one.
+constexpr char kSectionOfPlacement[] = "placement/";
 
 absl::StatusOr<raft::Configuration> ConfigurationOf(ShardId shard, const AppliedRow& applied) {
   auto configuration = raft::DecodeConfiguration(applied.configuration);
@@ -83,6 +86,15 @@ absl::StatusOr<CopyPosition> PositionOf(ShardId shard, const LogStore& log,
                         .time = {},
                         .configuration = {}};
   ASSIGN_OR_RETURN(const std::optional<AppliedRow> applied, ReadApplied(state, shard));
+  // The next start finishes an interrupted drop.
+  const std::optional<Tombstone> tombstone = ReadTombstone(log, shard);
+  if (tombstone.has_value() && tombstone->is_dropping &&
+      (!applied.has_value() ||
+       raft::EntryId{.term = applied->term, .index = applied->index} <= tombstone->last)) {
+    position.term = Term();
+    position.last = position.committed = LogIndex();
+    return position;
+  }
   if (applied.has_value()) {
     ASSIGN_OR_RETURN(position.configuration, ConfigurationOf(shard, *applied));
     position.flushed = applied->index;
@@ -156,21 +168,52 @@ absl::Status LogConfigurations(NodeEngine* engine) {
   return error.Get();
 }
 
-absl::StatusOr<ClusterRecordRow> ReadRecord(Engine* engine) {
+absl::StatusOr<QueryResult> AskAlone(Engine* engine, Query query) {
   QueryResult result;
   absl::Notification done;
-  engine->Ask(ClusterRecordQuery(), [&](QueryResult answer) {
+  engine->Ask(std::move(query), [&](QueryResult answer) {
     result = std::move(answer);
     done.Notify();
   });
   done.WaitForNotification();
   RETURN_IF_ERROR(result.status);
-  return result.cluster_record;
+  return result;
+}
+
+absl::Status ExecuteAlone(Engine* engine, CommandBody body) {
+  absl::Status status;
+  absl::Notification done;
+  engine->Execute(
+      {.request = {}, .body = std::move(body)},
+      [&](const ExecuteResult& result) {
+        status = result.status;
+        if (status.ok() && result.outcome.code != OutcomeCode::kOk) {
+          status = absl::InternalError("the cluster's records changed in the meantime");
+        }
+        done.Notify();
+      },
+      kNoClient);
+  done.WaitForNotification();
+  return status;
+}
+
+absl::Status ForgetPlacement(Engine* engine) {
+  // Each round deletes rows, and nobody adds any.
+  for (;;) {
+    ASSIGN_OR_RETURN(
+        const QueryResult page,
+        AskAlone(engine, CatalogQuery{.prefix = kSectionOfPlacement, .limit = kCatalogWritesMax}));
+    if (page.catalog.empty()) return absl::OkStatus();
+    PutCatalogCommand put;
+    for (const CatalogEntry& row : page.catalog) put.writes.push_back({.key = row.key});
+    RETURN_IF_ERROR(ExecuteAlone(engine, std::move(put)));
+  }
 }
 
 absl::StatusOr<MembersView> LogMembers(Engine* engine, const ClusterMember& self,
                                        FeatureLevel level) {
-  ASSIGN_OR_RETURN(const ClusterRecordRow record, ReadRecord(engine));
+  ASSIGN_OR_RETURN(const QueryResult result, AskAlone(engine, ClusterRecordQuery()));
+  const ClusterRecordRow& record = result.cluster_record;
   MembersView members = ViewOf({self});
   members.version = record.version;
   members.level = level;
@@ -181,20 +224,7 @@ absl::StatusOr<MembersView> LogMembers(Engine* engine, const ClusterMember& self
   }
   ++members.version;
   const std::string text = EncodeMembers(members);
-  absl::Status status;
-  absl::Notification done;
-  engine->Execute(
-      {.request = {}, .body = PutClusterRecordCommand{.version = record.version, .record = text}},
-      [&](const ExecuteResult& result) {
-        status = result.status;
-        if (status.ok() && result.outcome.code != OutcomeCode::kOk) {
-          status = absl::InternalError("the members changed in the meantime");
-        }
-        done.Notify();
-      },
-      kNoClient);
-  done.WaitForNotification();
-  RETURN_IF_ERROR(status);
+  RETURN_IF_ERROR(ExecuteAlone(engine, PutClusterRecordCommand{.version = record.version, .record = text}));
   return members;
 }
 
@@ -238,9 +268,33 @@ absl::StatusOr<MembersView> GoOnAlone(NodeEngine::Options options, const Cluster
   RETURN_IF_ERROR(engine.Start());
   RETURN_IF_ERROR(LogConfigurations(&engine));
   ASSIGN_OR_RETURN(MembersView members, LogMembers(engine.router(), self, options.level));
+  RETURN_IF_ERROR(ForgetPlacement(engine.router()));
   engine.Stop(Flusher::LastFlush::kDo);
   RETURN_IF_ERROR(CheckFlushedAndCut(options, *state, log));
   return members;
+}
+
+absl::Status ApplyWholeLog(NodeEngine::Options options, ShardId shard, LogStore* log,
+                           StateStore* state, NodeEngine::OnFatal on_fatal) {
+  const LogIndex last = log->LastIndex(shard);
+  options.forced_alone = true;
+  options.initial_voters = {ReplicaOf(options.node, options.disk)};  // the other shards are new
+  NodeEngine engine(options, log, state, std::move(on_fatal));
+  RETURN_IF_ERROR(engine.Start());
+  absl::Status status;
+  absl::Notification done;
+  engine.CatchUp([&](const absl::Status& caught_up) {
+    status = caught_up;
+    done.Notify();
+  });
+  done.WaitForNotification();
+  RETURN_IF_ERROR(status);
+  engine.Stop(Flusher::LastFlush::kDo);
+  ASSIGN_OR_RETURN(const std::optional<AppliedRow> applied, ReadApplied(*state->Snapshot(), shard));
+  if (applied.has_value() && applied->index >= last) return absl::OkStatus();
+  return absl::InternalError(absl::StrCat("the log of shard ", shard.value(),
+                                          " was not written to the state store: make sure that the "
+                                          "disk has room, and run the command again"));
 }
 
 }  // namespace holdfast

@@ -5,7 +5,7 @@
 //   GoOnAlone    each shard: the log here counts as agreed on, to its end ─▶ applied
 //                ─▶ this node is the only voter, what other nodes' connections held is nobody's
 //                ─▶ in the state store ─▶ the log before it is cut
-//                shard 0: this node is the only member
+//                shard 0: this node is the only member, and the shards are not placed
 //
 // What the others agreed on without this node is lost, and what nobody ever agreed on, but is in
 // the log here, has happened. The log is cut since whoever joins later must begin with the state,
@@ -22,6 +22,7 @@
 #include <cstdint>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "base/types.h"
 #include "replication/raft/types.h"
@@ -56,6 +57,11 @@ absl::StatusOr<std::vector<CopyPosition>> Positions(uint32_t shards, const LogSt
 absl::StatusOr<MembersView> GoOnAlone(NodeEngine::Options options, const ClusterMember& self,
                                       LogStore* log, StateStore* state,
                                       NodeEngine::OnFatal on_fatal);
+
+// Applies one shard's log to its end, whether that was agreed on or not, and flushes it. The stores
+// are a scratch copy that has only this shard. Errors: as GoOnAlone.
+absl::Status ApplyWholeLog(NodeEngine::Options options, ShardId shard, LogStore* log,
+                           StateStore* state, NodeEngine::OnFatal on_fatal);
 
 }  // namespace holdfast
 

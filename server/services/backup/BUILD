@@ -41,6 +41,7 @@ holdfast_package(
         "//server/cluster/members",
         "//server/cluster/peers",
         "//server/cluster/placement",
+        "//server/config",
         "//server/engine",
         "//server/engine/codec",
         "//server/engine/node",

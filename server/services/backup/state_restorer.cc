@@ -12,6 +12,8 @@
 #include "queue/group_rules.h"
 #include "queue/machine.h"
 #include "queue/state_hash.h"
+#include "server/cluster/placement/placement_codec.h"
+#include "server/cluster/placement/placement_table.h"
 #include "server/engine/codec/group_codec.h"
 #include "server/engine/codec/row_keys.h"
 #include "server/engine/shard/overlay/cold_reader.h"
@@ -42,10 +44,14 @@ absl::StatusOr<SmallRow> SmallRowOf(ShardId shard, std::string_view key, std::st
 
 }  // namespace
 
+Term RestoredTerm(Term in_backup) {
+  return Term(std::max<uint64_t>(in_backup.value() % (uint64_t{1} << kGenerationShift), 1));
+}
+
 absl::Status StateRestorer::BeginShard(const ShardSnapshotDescriptor& descriptor) {
   shard_ = descriptor.shard;
   applied_.index = descriptor.index;
-  applied_.term = descriptor.term;
+  applied_.term = RestoredTerm(descriptor.term);
   applied_.configuration = options_.configuration;
   globals_ = GlobalsRow();  // a shard that has applied no command has no such row
   const KeyRange range = ShardRange(shard_);
@@ -59,7 +65,6 @@ absl::Status StateRestorer::OnQueue(const QueueRecord& queue) {
 }
 
 absl::Status StateRestorer::OnJob(const Job& job, const QueueRecord* queue) {
-  RETURN_IF_ERROR(census_.OnJob(job, queue));
   Job restored = job;
   if (job.state == JobState::kReserved) {
     // A purged job stays in its set until it is collected, but it loses its holder, too.
@@ -165,6 +170,11 @@ absl::Status StateRestorer::OnOtherRow(Table table, std::string_view key, std::s
       if (!std::get<RequestRow>(row).outcome.grants.empty()) return absl::OkStatus();
       break;
     }
+    case MetaKind::kCatalog: {
+      ASSIGN_OR_RETURN(const SmallRowKey parsed, ParseSmallRowKey(shard_, key));
+      if (std::get<CatalogKey>(parsed).key.starts_with(kPlacementSection)) return absl::OkStatus();
+      break;
+    }
     case MetaKind::kOutbox: {
       ASSIGN_OR_RETURN(SmallRow row, SmallRowOf(shard_, key, value));
       std::get<OutboxRow>(row).paused_until = LogTime();
@@ -190,6 +200,10 @@ absl::Status StateRestorer::AdvanceCounters() {
   }
   globals_.next_sequence += options_.advance;
   globals_.next_session += options_.advance;
+  // A shard that has never drawn a version may be below the level that stores it.
+  if (options_.cluster_record.has_value() && globals_.last_version > 0) {
+    globals_.last_version += options_.advance;
+  }
   changes_.Put(Table::kMeta, SmallRowKeyBytes(shard_, GlobalsKey()), EncodeSmallRow(globals_));
   return absl::OkStatus();
 }
@@ -208,6 +222,11 @@ void StateRestorer::PauseIfPushing(QueueRecord* queue) {
 
 absl::Status StateRestorer::EndShard() {
   RETURN_IF_ERROR(AdvanceCounters());
+  const std::optional<ClusterRecordRow>& record = options_.cluster_record;
+  if (shard_ == ShardId(0) && record.has_value() && record->version > 0) {
+    changes_.Put(Table::kMeta, SmallRowKeyBytes(shard_, ClusterRecordKey()),
+                 EncodeSmallRow(*record));
+  }
   for (auto& [id, queue] : queues_) {
     PauseIfPushing(&queue);
     changes_.Put(Table::kMeta, QueueRowKey(shard_, id), EncodeQueueRow(queue));

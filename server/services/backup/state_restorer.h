@@ -4,7 +4,9 @@
 //   reserved jobs                         ready, in their old place; no failure is counted
 //   their groups                          follow, and may get a turn; holds and rates stay
 //   holders, lost nodes, members,
-//   sessions, answers that granted jobs   dropped: they belong to the old cluster
+//   sessions, answers that granted jobs,
+//   the placement table                   dropped: they belong to the old cluster
+//   the term                              moved to generation 0 (placement_table.h)
 //   the outbox's pause                    ended. Its parcels and channels stay, so a shipment that
 //                                         was under way is repeated under its old number
 //   push queues with URLs                 paused, if the options say so. Statuses stay
@@ -20,6 +22,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -32,7 +35,6 @@
 #include "queue/records.h"
 #include "server/engine/codec/row_codec.h"
 #include "server/services/backup/backup_visitor.h"
-#include "server/services/backup/outbox_census.h"
 #include "server/services/backup/restored_push.h"
 #include "storage/state_store.h"
 
@@ -40,6 +42,9 @@ namespace holdfast {
 
 // More ids than a shard, and more tokens than a job, can have used since the backup.
 inline constexpr uint64_t kRestoreStep = uint64_t{1} << 32;
+
+// The term in which a restored shard continues.
+Term RestoredTerm(Term in_backup);
 
 // Errors of all methods: DATA_LOSS for a malformed row; OUT_OF_RANGE if the ids would run out;
 // those of the store. After an error, the store must not be used.
@@ -50,12 +55,14 @@ class StateRestorer final : public BackupVisitor {
     uint64_t advance = kRestoreStep;  // below kJobIdEnd
     std::string configuration = {};   // the replicas of each shard in the new cluster
     RestoredPushes pushes = RestoredPushes::kResume;
+    // Set if the shard stays in its cluster. Then the versions of catalog rows advance too, and
+    // shard 0 gets this record, unless its version is 0.
+    std::optional<ClusterRecordRow> cluster_record = std::nullopt;
   };
   StateRestorer(Options options, StateStore* store) : options_(std::move(options)), store_(store) {}
 
   absl::Status BeginShard(const ShardSnapshotDescriptor& descriptor) override;
   absl::Status OnQueue(const QueueRecord& queue) override;
-  absl::Status OnChannel(const ChannelRow& channel) override { return census_.OnChannel(channel); }
   absl::Status OnJob(const Job& job, const QueueRecord* queue) override;
   absl::Status OnPayload(JobId job, std::string_view payload) override;
   absl::Status OnOtherRow(Table table, std::string_view key, std::string_view value) override;
@@ -63,7 +70,6 @@ class StateRestorer final : public BackupVisitor {
 
   // After the last shard: stores the log positions and state hashes, which makes the shards usable.
   absl::Status Finish();
-  const OutboxCensus& census() const { return census_; }
   // The push queues that it has paused.
   const std::vector<std::string>& paused_queues() const { return paused_queues_; }
 
@@ -78,7 +84,6 @@ class StateRestorer final : public BackupVisitor {
   const Options options_;
   StateStore* const store_;
   StateBatch applied_rows_;  // of the finished shards
-  OutboxCensus census_;
   std::vector<std::string> paused_queues_;
 
   // Of the current shard. Staged rows must come in order, so the others wait in `changes_`.

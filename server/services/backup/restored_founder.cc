@@ -1,0 +1,134 @@
+#include "server/services/backup/restored_founder.h"
+
+#include <algorithm>
+#include <cerrno>
+#include <filesystem>
+#include <fstream>
+#include <memory>
+#include <nlohmann/json.hpp>
+#include <string_view>
+#include <system_error>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "base/errno_status.h"
+#include "base/status_macros.h"
+#include "replication/node/group.h"
+#include "replication/raft/configuration.h"
+#include "server/cluster/placement/placement_codec.h"
+#include "server/engine/codec/row_codec.h"
+#include "server/engine/codec/row_keys.h"
+#include "server/engine/shard/overlay/cold_reader.h"
+#include "server/services/backup/store_pin.h"
+#include "storage/posix_file_system.h"
+#include "storage/rocksdb/rocksdb_state_store.h"
+
+namespace holdfast {
+namespace {
+
+std::optional<RestoredFounder> RestoredFounderOf(const nlohmann::json& fields) {
+  const auto is_number = [](const nlohmann::json& value) { return value.is_number_unsigned(); };
+  if (!fields.is_object()) return std::nullopt;
+  const nlohmann::json nodes = fields.value("nodes", nlohmann::json());
+  const nlohmann::json shards = fields.value("shards", nlohmann::json());
+  const nlohmann::json level = fields.value("feature_level", nlohmann::json());
+  const nlohmann::json origin = fields.value("origin", nlohmann::json());
+  if (!nodes.is_array() || !std::all_of(nodes.begin(), nodes.end(), is_number) ||
+      !is_number(shards) || !is_number(level) || !origin.is_string()) {
+    return std::nullopt;
+  }
+  RestoredFounder founder = {.shards = shards.get<uint32_t>(),
+                             .level = FeatureLevel(level.get<uint32_t>()),
+                             .origin = origin.get<std::string>()};
+  for (const nlohmann::json& node : nodes) founder.nodes.emplace_back(node.get<uint64_t>());
+  if (founder.nodes.empty() || founder.level < kFirstLevel) return std::nullopt;
+  return founder;
+}
+
+absl::Status CheckRestoredStart(const RestoredFounder& founder, const ServeConfig& config) {
+  std::vector<NodeId> nodes;
+  for (const InitialNode& node : config.initial_cluster) nodes.emplace_back(node.node);
+  if (nodes != founder.nodes || !config.join.empty()) {
+    const auto append = [](std::string* out, NodeId node) { absl::StrAppend(out, node.value()); };
+    return absl::FailedPreconditionError(absl::StrCat(
+        config.data_dir, " was restored for the nodes ", absl::StrJoin(founder.nodes, ", ", append),
+        ": start it with the --initial-cluster of the restore, and without --join"));
+  }
+  if (config.shards == 0 || config.shards == founder.shards) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat(config.data_dir, " was restored with ",
+                                                    founder.shards,
+                                                    " shards: start it without --shards"));
+}
+
+std::string RestoredReplicasOf(ShardId shard, const PlacementTable& table,
+                               const InitialCluster& cluster) {
+  raft::Configuration configuration;
+  for (const InitialMember& member : cluster.members) {
+    if (table.is_placed() && !table.rows[shard.value()].HasVoter(member.node)) continue;
+    configuration.voters.push_back(ReplicaOf(member.node, member.disk));
+  }
+  std::ranges::sort(configuration.voters);
+  return raft::EncodeConfiguration(configuration);
+}
+
+absl::Status NameRestoredReplicas(const DataDir& data) {
+  const InitialCluster& cluster = data.identity().cluster;
+  ASSIGN_OR_RETURN(const std::string stored, data.ReadPlacement());
+  PlacementTable table;
+  if (!stored.empty()) {
+    ASSIGN_OR_RETURN(table, DecodePlacement(stored));
+  }
+  if (table.is_placed() && table.rows.size() != cluster.shards) {
+    return absl::DataLossError(absl::StrCat(data.path(), "/placement is of another cluster"));
+  }
+  ASSIGN_OR_RETURN(const std::unique_ptr<StateStore> store,
+                   OpenRocksDbStateStore({.directory = data.state_path()}));
+  StateBatch batch;
+  for (const ShardId shard : FirstShards(cluster.shards)) {
+    ASSIGN_OR_RETURN(std::optional<AppliedRow> applied, ReadApplied(*store->Snapshot(), shard));
+    if (!applied.has_value()) continue;
+    applied->configuration = RestoredReplicasOf(shard, table, cluster);
+    batch.Put(Table::kMeta, AppliedKey(shard), EncodeAppliedRow(*applied));
+  }
+  return batch.empty() ? absl::OkStatus() : store->Flush(batch);
+}
+
+}  // namespace
+
+absl::Status WriteRestoredFounder(const RestoredFounder& founder, const std::string& folder) {
+  nlohmann::json fields = {{"shards", founder.shards},
+                           {"feature_level", founder.level.value()},
+                           {"origin", founder.origin}};
+  for (const NodeId node : founder.nodes) fields["nodes"].push_back(node.value());
+  const std::string text = fields.dump(2) + "\n";
+  const std::string_view pieces[] = {text};
+  FileSystem& files = PosixFileSystem();
+  ASSIGN_OR_RETURN(const std::unique_ptr<File> file,
+                   files.Open(absl::StrCat(folder, "/", kRestoredFile), OpenMode::kCreate));
+  RETURN_IF_ERROR(file->Write(0, pieces));
+  RETURN_IF_ERROR(file->Sync());
+  return files.SyncDirectory(folder);
+}
+
+absl::StatusOr<std::optional<RestoredFounder>> ReadRestoredFounder(const ServeConfig& config) {
+  const std::string path = absl::StrCat(config.data_dir, "/", kRestoredFile);
+  std::error_code ignored;  // opening the data directory reports it
+  if (!std::filesystem::exists(path, ignored)) return std::nullopt;
+  std::ifstream in(path, std::ios::binary);
+  if (!in.is_open()) return ErrnoStatus(errno, "open " + path);
+  std::optional<RestoredFounder> founder =
+      RestoredFounderOf(nlohmann::json::parse(in, nullptr, /*allow_exceptions=*/false));
+  if (!founder.has_value()) {
+    return absl::DataLossError(path + " is damaged: empty the directory, and restore it again");
+  }
+  RETURN_IF_ERROR(CheckRestoredStart(*founder, config));
+  return founder;
+}
+
+absl::Status FinishRestoredFounder(const DataDir& data) {
+  RETURN_IF_ERROR(NameRestoredReplicas(data));
+  RETURN_IF_ERROR(PosixFileSystem().Remove(absl::StrCat(data.path(), "/", kRestoredFile)));
+  return PosixFileSystem().SyncDirectory(data.path());
+}
+
+}  // namespace holdfast
