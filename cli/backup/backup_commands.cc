@@ -163,13 +163,14 @@ absl::Status ShowBackup(const BackupArguments& arguments, CliContext* context) {
 
 std::string StepsAfterRestore(const BackupArguments& arguments, const NodeRestoreOptions& options,
                               const RestoredNode& node) {
-  const std::string serve = absl::StrCat("holdfast serve --data-dir ", Printable(arguments.data_dir),
-                                         " --node-id ", arguments.node_id);
+  const std::string serve =
+      absl::StrCat("holdfast serve --data-dir ", Printable(arguments.data_dir), " --node-id ",
+                   arguments.node_id);
   if (options.founders.empty()) {
-    return absl::StrCat(
-        "Restored as the new cluster ", node.cluster_id, ".\nStart it: ", serve,
-        " (without --initial-cluster).\n",
-        "Add other nodes on empty directories: holdfast cluster add, then holdfast serve --join.\n");
+    return absl::StrCat("Restored as the new cluster ", node.cluster_id, ".\nStart it: ", serve,
+                        " (without --initial-cluster).\n",
+                        "Add other nodes on empty directories: holdfast cluster add, then holdfast "
+                        "serve --join.\n");
   }
   const std::string& zone = options.founders.at(options.node).zone;
   return absl::StrCat("Restored ", node.shards.size(), " of ", node.trailer.shards_size(),

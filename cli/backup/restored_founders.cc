@@ -1,10 +1,12 @@
 #include "cli/backup/restored_founders.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
@@ -14,12 +16,19 @@
 namespace holdfast {
 namespace {
 
+bool IsFounderZone(const std::string& text) {
+  const auto is_plain = [](char c) {
+    return absl::ascii_isalnum(static_cast<unsigned char>(c)) || c == '-' || c == '_' || c == '.';
+  };
+  return !text.empty() && text.size() <= kZoneBytesMax && std::ranges::all_of(text, is_plain);
+}
+
 absl::Status AddFounderZones(const std::string& text, std::map<NodeId, PlacedNode>* founders) {
   const std::vector<std::string> parts = absl::StrSplit(text, ',');
   for (const std::string& part : parts) {
     const std::pair<std::string, std::string> pair = absl::StrSplit(part, absl::MaxSplits('=', 1));
     uint64_t node = 0;
-    if (!absl::SimpleAtoi(pair.first, &node) || !IS_ZONE(pair.second)) {
+    if (!absl::SimpleAtoi(pair.first, &node) || !IsFounderZone(pair.second)) {
       return absl::InvalidArgumentError(absl::StrCat(
           "--zones: '", part, "' is not NODE=ZONE, with a zone that serve --zone takes"));
     }

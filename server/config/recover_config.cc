@@ -21,8 +21,9 @@ void AddShardRecoveryFlags(CLI::App* app, RecoverConfig* config) {
   app->add_flag("--empty", config->from_nothing, "Give up all that the shard had")
       ->needs(shard)
       ->excludes(backup);
-  app->add_option("--generation", config->generation,
-                  "The number of this recovery of the shard; default: the next that this node knows")
+  app->add_option(
+         "--generation", config->generation,
+         "The number of this recovery of the shard; default: the next that this node knows")
       ->check(CLI::Range(1u, 1000u))
       ->needs(shard);
 }

@@ -140,10 +140,11 @@ bool IsAlone(const StoppedNode& node) {
 absl::Status CheckCopies(const StoppedNode& node) {
   for (const CopyPosition& position : node.positions) {
     if (position.last != LogIndex()) continue;
-    return absl::FailedPreconditionError(
-        absl::StrCat("this node has no copy of shard ", position.shard.value(),
-                     ", so its jobs would be lost. ",
-   node.placement.empty() ? "Recover from another node" : "The shards are placed on some of the nodes: recover each one that has lost its majority with --shard, or restore a backup"));
+    return absl::FailedPreconditionError(absl::StrCat(
+        "this node has no copy of shard ", position.shard.value(), ", so its jobs would be lost. ",
+        node.placement.empty() ? "Recover from another node"
+                               : "The shards are placed on some of the nodes: recover each one "
+                                 "that has lost its majority with --shard, or restore a backup"));
   }
   return absl::OkStatus();
 }
@@ -192,9 +193,8 @@ absl::Status MakeAlone(StoppedNode* node) {
   ClockKeeper clock(node->data.get());
   NodeEngine::Options engine = RecoveryEngineOptions(node->identity());
   engine.clock = clock.clock();
-  ASSIGN_OR_RETURN(
-      const MembersView members,
-      GoOnAlone(engine, self, node->log.get(), node->state.get(), EndRecoveryAtOnce));
+  ASSIGN_OR_RETURN(const MembersView members,
+                   GoOnAlone(engine, self, node->log.get(), node->state.get(), EndRecoveryAtOnce));
   // The next write syncs the directory.
   RETURN_IF_ERROR(RemoveForRecovery(node->data->path() + "/placement"));
   RETURN_IF_ERROR(node->data->WriteMembers(EncodeMembers(members)));

@@ -224,7 +224,8 @@ absl::StatusOr<MembersView> LogMembers(Engine* engine, const ClusterMember& self
   }
   ++members.version;
   const std::string text = EncodeMembers(members);
-  RETURN_IF_ERROR(ExecuteAlone(engine, PutClusterRecordCommand{.version = record.version, .record = text}));
+  RETURN_IF_ERROR(
+      ExecuteAlone(engine, PutClusterRecordCommand{.version = record.version, .record = text}));
   return members;
 }
 

@@ -22,6 +22,7 @@ holdfast_package(
     test_deps = [
         "//base/testing",
         "//server/engine/testing:sample_shard",
+        "//storage/memory_log",
         "//storage/memory_state",
     ],
     unit = "cold",

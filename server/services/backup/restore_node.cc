@@ -97,10 +97,10 @@ std::string RestoredOrigin(const NodeRestoreOptions& options, const backup::v1::
                            const PlacementTable& table) {
   const std::string settings =
       absl::StrCat(kVersion, " ", static_cast<int>(options.pushes), " ", EncodePlacement(table));
-  return absl::StrFormat(
-      "backup %016x, generation %d, replicas %s, settings %016x", header.backup_id(),
-      options.generation, table.is_placed() ? absl::StrCat(options.replicas) : std::string("all"),
-      RecordHash(0).Add(settings).Finish());
+  return absl::StrFormat("backup %016x, generation %d, replicas %s, settings %016x",
+                         header.backup_id(), options.generation,
+                         table.is_placed() ? absl::StrCat(options.replicas) : std::string("all"),
+                         RecordHash(0).Add(settings).Finish());
 }
 
 // Writes the identity and the other small files of a new cluster into `folder`.

@@ -46,7 +46,8 @@ struct RestoredNode {
 };
 
 // Durable when it returns. Errors: FAILED_PRECONDITION if the directory is in use or has other
-// contents than an interrupted restore, which stay untouched, or if the backup's feature level is too low for placement; those of the reader and the stores.
+// contents than an interrupted restore, which stay untouched, or if the backup's feature level is
+// too low for placement; those of the reader and the stores.
 absl::StatusOr<RestoredNode> RestoreNode(const NodeRestoreOptions& options, BackupReader* reader,
                                          const BackupProgress& progress);
 

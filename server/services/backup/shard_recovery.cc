@@ -253,9 +253,9 @@ absl::StatusOr<RecoveredShard> RecoverOneShard(const ShardRecovery& recovery,
   const uint32_t present = recovery.table.rows[recovery.shard.value()].generation;
   const uint32_t generation = recovery.generation != 0 ? recovery.generation : present + 1;
   if (generation <= present) {
-    return absl::FailedPreconditionError(
-        absl::StrCat("shard ", recovery.shard.value(), " has generation ", present,
-                     " already: --generation must be higher"));
+    return absl::FailedPreconditionError(absl::StrCat("shard ", recovery.shard.value(),
+                                                      " has generation ", present,
+                                                      " already: --generation must be higher"));
   }
   ASSIGN_OR_RETURN(const std::vector<CopyPosition> copies,
                    Positions(recovery.engine.shards, *node.log, *node.state));

@@ -9,10 +9,12 @@
 // node can start either way.
 //
 // Ids and tokens advance by at least kRestoreStep for each generation since the source's.
-// The outbox's channels need no repair: a target answers an old shipment with its last outcome, from
-// which the source learns the next number, and only parcels that this outcome names are removed.
+// The outbox's channels need no repair: a target answers an old shipment with its last outcome,
+// from which the source learns the next number, and only parcels that this outcome names are
+// removed.
 //
-// Bounds: the disk needs room for three copies of the shard. Thread-safety: functions without state.
+// Bounds: the disk needs room for three copies of the shard. Thread-safety: functions without
+// state.
 
 #ifndef HOLDFAST_SERVER_SERVICES_BACKUP_SHARD_RECOVERY_H_
 #define HOLDFAST_SERVER_SERVICES_BACKUP_SHARD_RECOVERY_H_
@@ -55,9 +57,9 @@ struct RecoveredShard {
   bool was_done = false;  // an earlier run had recovered it, so the shard stays as it is
 };
 
-// `scratch` is empty, and of no use afterwards. Errors: FAILED_PRECONDITION, with what to do, if the
-// cluster is not placed, the node is no voter, the source does not fit, or the generation is not new;
-// those of StateRestorer, the reader and the stores. REQUIRES: the shard exists.
+// `scratch` is empty, and of no use afterwards. Errors: FAILED_PRECONDITION, with what to do, if
+// the cluster is not placed, the node is no voter, the source does not fit, or the generation is
+// not new; those of StateRestorer, the reader and the stores. REQUIRES: the shard exists.
 absl::StatusOr<RecoveredShard> RecoverOneShard(const ShardRecovery& recovery,
                                                const RecoveryStores& node,
                                                const RecoveryStores& scratch);
