@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "queue/catalog.h"
 #include "queue/feature_level.h"
 #include "replication/node/group.h"
 #include "replication/raft/configuration.h"
