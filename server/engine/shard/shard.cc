@@ -316,9 +316,9 @@ void Shard::OnApplied(Applier::Applied applied) {
   job_waits_.Applied();
   for (const Machine::EndedLease& lease : machine_->TakeEndedLeases()) {
     parts_.holders->Notify(lease);
-    if (lease.holder.node != options_.node && leading() && source_ != nullptr) {
-      source_->OnLeaseEnded(lease);
-    }
+    if (lease.holder.node == options_.node || source_ == nullptr) continue;
+    // The entries that a former leader proposed are its to report, too.
+    if (leading() || proposer_.HasInFlight()) source_->OnLeaseEnded(lease);
   }
   leader_commands_.Applied(position);
   std::vector<Proposer::InFlight> lost;
@@ -504,7 +504,7 @@ void Shard::EndWaitsOfDropped() {
     GiveBack(source_, std::move(waiter), why);
   }
   waiting_.OfferToAll();
-  job_waits_.OnLeader(ReplicaId());
+  job_waits_.FailAll(why);
   barriers_.Stop(why);
 }
 

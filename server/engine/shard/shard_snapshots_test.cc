@@ -178,6 +178,67 @@ TEST(StateTransfer, AStateThatIsNotTheSnapshotsIsNotInstalled) {
   EXPECT_TRUE(absl::IsDataLoss(Install(to, **state, *std::move(incomplete))));
 }
 
+absl::Status Drop(TestNode& node) {
+  Answer<absl::Status> answer;
+  node.OnLoop([&] {
+    node.shard().Install({}, nullptr,
+                         [done = answer.Done()](const absl::Status& status) { done(status); });
+  });
+  return node.Await(answer);
+}
+
+TEST(Dropping, AnswersAllThatWaitsAndLeavesNothingInTheWayOfAReturn) {
+  TestNode node({});
+  node.Start();
+  const JobId job = node.Enqueued(node.Enqueue("mail", "stored"));
+  node.Flush();
+  const PinResult state = Pin(node);
+  ASSERT_TRUE(state.ok());
+  const uint64_t hash = node.shard().machine().StateHash();
+  EnqueueMany(node, "mail", 3);
+  ASSERT_EQ(node.BeginFlush(), TestNode::Freezing::kFrozen);  // and never flushed
+  Answer<QueryResult> wait;
+  Answer<ExecuteResult> offer;
+  bool is_past_barrier = false;
+  node.OnLoop([&] {
+    node.shard().job_waits()->Add(WaitId(1), {.job = job, .wait = absl::Hours(1)}, 10, wait.Done());
+    node.shard().barriers()->AfterApplied(LogIndex(1000), [&] { is_past_barrier = true; });
+    auto waiter = std::make_unique<Waiter>();
+    waiter->request.queues = {"other"};
+    waiter->request.wait = absl::Hours(1);
+    waiter->deadline_micros = INT64_MAX;
+    waiter->offer_only = true;
+    waiter->done = offer.Done();
+    node.shard().Reserve(std::move(waiter));
+  });
+  node.events().RunUntilIdle();
+  node.log().SetCommits(ScriptedLog::Commits::kByHand);
+  const Answer<ExecuteResult> in_flight = node.Enqueue("mail", "undecided");
+  node.events().RunUntilIdle();
+  StopLeading(node);
+  ASSERT_FALSE(wait.has_value() || offer.has_value() || in_flight.has_value());
+
+  node.disk().SetRule([](StateOperation operation, uint64_t) {
+    return operation == StateOperation::kFlush ? absl::ResourceExhaustedError("full")
+                                               : absl::OkStatus();
+  });
+  EXPECT_TRUE(absl::IsResourceExhausted(Drop(node)));
+  EXPECT_TRUE(absl::IsUnavailable(wait->status));
+  EXPECT_TRUE(offer->status.ok());
+  EXPECT_TRUE(absl::IsUnknown(in_flight->status));
+  EXPECT_TRUE(is_past_barrier);
+  node.disk().SetRule([](StateOperation, uint64_t) { return absl::OkStatus(); });
+  ASSERT_EQ(Drop(node), absl::OkStatus());
+  EXPECT_EQ(node.shard().applied(), AppliedRow());
+  EXPECT_EQ(node.shard().machine().FindQueue("mail"), nullptr);
+  EXPECT_EQ(node.overlay_bytes(), 0u);
+  EXPECT_TRUE(absl::IsUnavailable(Pin(node).status()));
+
+  ASSERT_EQ(Install(node, **state, CopyTo(node, **state)), absl::OkStatus());
+  EXPECT_EQ(node.shard().machine().StateHash(), hash);
+  EXPECT_TRUE(node.fatal().empty());
+}
+
 TEST(Prefetching, WhatAnEntryNeedsIsLoadedBeforeItIsCommitted) {
   TestNode::Options options;
   options.machine.window_jobs_max = 8;
