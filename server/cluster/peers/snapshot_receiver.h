@@ -46,6 +46,8 @@ class SnapshotReceiver {
     // A whole state, with the message that it was announced by.
     std::function<void(ShardId, PeerMessage, std::shared_ptr<StagedState>)> received;
     std::function<void(NodeId, ShardId, std::string)> answer;
+    // False: this node is not to have the shard, so its state is refused. Empty: always true.
+    std::function<bool(ShardId)> is_wanted = nullptr;
   };
   SnapshotReceiver(const Options& options, Parts parts)
       : options_(options), parts_(std::move(parts)) {}

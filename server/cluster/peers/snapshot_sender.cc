@@ -1,6 +1,5 @@
 #include "server/cluster/peers/snapshot_sender.h"
 
-#include <algorithm>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
@@ -81,10 +80,9 @@ void SnapshotSender::Pump(const Key& key, Transfer* transfer) {
   }
   transfer->reading = true;
   const int64_t now = Now();
-  free_from_micros_ = std::max(free_from_micros_, now);
-  const int64_t at = free_from_micros_;
-  free_from_micros_ +=
+  const auto length =
       static_cast<int64_t>(options_.chunk_bytes * 1'000'000 / options_.bytes_per_second);
+  const int64_t at = options_.pace->Take({.earliest_micros = now, .length_micros = length});
   if (at <= now) return Read(key, transfer);
   parts_.executor->RunAt(at, [this, key, id = transfer->id] {
     if (Transfer* const found = Find(key, id)) Read(key, found);

@@ -29,6 +29,7 @@
 #include "replication/node/state_machine.h"
 #include "replication/raft/core.h"
 #include "replication/transport/peer_types.h"
+#include "server/cluster/peers/snapshot_pace.h"
 #include "server/cluster/peers/snapshot_wire.h"
 
 namespace holdfast {
@@ -39,9 +40,10 @@ class SnapshotSender {
     uint64_t incarnation = 1;  // of this node: a state of an earlier one is another state
     uint64_t chunk_bytes = 256 << 10;
     uint32_t chunks_in_flight = 4;
-    uint64_t bytes_per_second = 64 << 20;  // of all states that this object sends; > 0
+    uint64_t bytes_per_second = 64 << 20;  // of all senders that share `pace`; > 0
     int64_t again_micros = 200'000;        // the pause before it begins again on a new stream
     int64_t patience_micros = 30'000'000;  // without progress a state is given up
+    std::shared_ptr<SnapshotPace> pace = std::make_shared<SnapshotPace>();  // one for the node
   };
   struct Parts {
     Executor* executor = nullptr;
@@ -95,7 +97,6 @@ class SnapshotSender {
   const Parts parts_;
   std::map<Key, Transfer> transfers_;
   uint64_t transfers_made_ = 0;
-  int64_t free_from_micros_ = 0;  // when the next chunk may be read
 };
 
 }  // namespace holdfast

@@ -120,7 +120,8 @@ class SnapshotTransferTest : public ::testing::Test {
                   received_.push_back(message.message.snapshot->index);
                 },
             .answer = [this](NodeId to, ShardId,
-                             std::string answer) { Answer(to, std::move(answer)); }});
+                             std::string answer) { Answer(to, std::move(answer)); },
+            .is_wanted = [this](ShardId) { return is_wanted_; }});
   }
   // `source`: of the snapshot, and so which state it is.
   void Begin(const std::string& source = "a") {
@@ -190,6 +191,7 @@ class SnapshotTransferTest : public ::testing::Test {
   SimulatedExecutor follower_{&events_};
   SimulatedExecutor follower_reader_{&events_};
   std::shared_ptr<NumberedState> state_;
+  bool is_wanted_ = true;
   std::optional<SnapshotSender> sender_;
   std::optional<SnapshotSender> rival_;
   std::optional<SnapshotReceiver> receiver_;
@@ -230,6 +232,29 @@ TEST_F(SnapshotTransferTest, IsNoFasterThanToldAndKeepsThePace) {
   EXPECT_TRUE(received_.empty());
   events_.RunFor(kSecond / 10);
   EXPECT_EQ(reports_, kInstalled);
+}
+
+TEST_F(SnapshotTransferTest, WaitsForWhatOtherSendersOfTheNodeHaveTaken) {
+  const SnapshotSender::Options options;
+  options.pace->Take(
+      {.earliest_micros = follower_.MonotonicMicros(), .length_micros = 2 * kSecond});
+  MakeSender(options);
+  Begin();
+  events_.RunFor(kSecond);
+  EXPECT_TRUE(received_.empty());
+  events_.RunFor(2 * kSecond);
+  EXPECT_EQ(reports_, kInstalled);
+}
+
+TEST_F(SnapshotTransferTest, EndsWhenTheReceiverIsNotToHaveTheShardAnyMore) {
+  MakeSender({.chunk_bytes = 1000, .bytes_per_second = 10'000});
+  Begin();
+  events_.RunFor(kSecond / 4);
+  ASSERT_FALSE(staged_.expired());
+  is_wanted_ = false;
+  events_.RunFor(kSecond / 4);
+  EXPECT_EQ(reports_, std::vector{Core::SnapshotResult::kFailed});
+  EXPECT_TRUE(staged_.expired());
 }
 
 TEST_F(SnapshotTransferTest, GoesOnWhereItStoppedWhenTheStreamBreaks) {
