@@ -144,6 +144,30 @@ TEST(SendQueue, IsFullByRecordsAndByBytesButTakesOneLargeRecordAlone) {
   EXPECT_FALSE(queue.Push(MakeRecord(1, "small")));
 }
 
+TEST(SendQueue, QueuesShareABudgetBeyondTheirOwnRoom) {
+  const SendQueue::Limits limits = {.budget = std::make_shared<SendBudget>(SendBudget::Limits{
+                                        .own_bytes = 2500, .shared_bytes_max = 10'000})};
+  const auto fill = [](SendQueue* queue) {
+    while (queue->Push(MakeRecord(0, "", {Bytes(1000, 'x')}))) {
+    }
+    return queue->records();
+  };
+  SendQueue healthy(limits, kShards);
+  size_t alone = 0;
+  {
+    SendQueue stuck(limits, kShards);
+    alone = fill(&stuck);
+    EXPECT_LE(stuck.bytes(), 12'500u);
+    EXPECT_GE(alone, 10u);
+    EXPECT_GE(fill(&healthy), 2u);
+    EXPECT_LE(healthy.records(), 3u);
+  }
+  EXPECT_EQ(fill(&healthy), alone);
+  Drain(&healthy);
+  SendQueue next(limits, kShards);
+  EXPECT_EQ(fill(&next), alone);
+}
+
 TEST(SendQueue, DropsTheOldestOfTheSameShardAndTag) {
   SendQueue queue({}, kShards);
   const auto push = [&](uint32_t shard, const char* header, uint64_t tag) {

@@ -11,14 +11,17 @@
 namespace holdfast {
 namespace {
 
-SendQueue::Limits ReplyLimits(const TransportOptions& options, StreamKind kind) {
+SendQueue::Limits ReplyLimits(const InboundEnvironment& environment, StreamKind kind) {
+  const TransportOptions& options = *environment.options;
   SendQueue::Limits limits;
+  limits.budget = environment.budget;
   limits.frame_bytes_max = options.frame_bytes_max;
   limits.piece_bytes_min = options.piece_bytes_min;
   // Replies are bounded by reading no more requests, since none may be lost.
   const bool forward = kind == StreamKind::kForward;
   limits.records_max = forward ? SIZE_MAX : options.forwards_max;
   limits.bytes_max = forward ? SIZE_MAX : options.snapshot_bytes_max;
+  limits.may_exceed_budget = forward;
   return limits;
 }
 
@@ -39,7 +42,7 @@ InboundStream::InboundStream(const InboundEnvironment& environment, StreamKind k
       call_(call),
       reader_({.shards = environment.options->self.shards,
                .record_bytes_max = environment.options->record_bytes_max}),
-      queue_(ReplyLimits(*environment.options, kind), environment.options->self.shards) {}
+      queue_(ReplyLimits(environment, kind), environment.options->self.shards) {}
 
 InboundStream* InboundStream::Start(const InboundEnvironment& environment, StreamKind kind,
                                     rpc::Call* call) {
@@ -162,7 +165,7 @@ void InboundStream::ReadOnLocked() {
   if (phase_ == Phase::kClosed || busy_reading_) return;
   if (pending_bytes_ > options.receive_bytes_max ||
       unanswered_ + queue_.records() >= options.forwards_max ||
-      queue_.bytes() > options.forward_bytes_max) {
+      queue_.bytes() > options.forward_bytes_max || queue_.is_over_budget()) {
     return;
   }
   busy_reading_ = true;

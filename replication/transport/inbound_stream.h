@@ -53,6 +53,7 @@ struct InboundEnvironment {
   Dispatcher* dispatcher = nullptr;
   std::shared_ptr<StreamCount> streams;
   std::weak_ptr<InboundOwner> owner;
+  std::shared_ptr<SendBudget> budget = nullptr;
 };
 
 class InboundStream final : private rpc::Observer,

@@ -77,6 +77,7 @@ struct LinkEnvironment {
   Dispatcher* dispatcher = nullptr;
   std::atomic<uint64_t>* dials = nullptr;  // given out so far
   std::shared_ptr<StreamCount> streams;
+  std::shared_ptr<SendBudget> budget = nullptr;
 };
 
 class OutboundLink final : public ClientStream::Listener,

@@ -20,8 +20,10 @@ constexpr StreamKind kAll[] = {StreamKind::kControl, StreamKind::kAppend, Stream
 
 constexpr size_t kFaultsToldMax = 8;
 
-SendQueue::Limits QueueLimits(const TransportOptions& options, StreamKind kind) {
+SendQueue::Limits QueueLimits(const LinkEnvironment& environment, StreamKind kind) {
+  const TransportOptions& options = *environment.options;
   SendQueue::Limits limits;
+  limits.budget = environment.budget;
   limits.frame_bytes_max = options.frame_bytes_max;
   limits.piece_bytes_min = options.piece_bytes_min;
   switch (kind) {
@@ -71,9 +73,8 @@ void Peer::MakeLinks() {
   for (const StreamKind kind : kAll) {
     const auto keep = kind == StreamKind::kSnapshot ? OutboundLink::Keep::kOnDemand
                                                     : OutboundLink::Keep::kAlwaysUp;
-    links_[At(kind)] =
-        std::make_shared<OutboundLink>(environment_, kind, node_, keep,
-                                       QueueLimits(*environment_.options, kind), weak_from_this());
+    links_[At(kind)] = std::make_shared<OutboundLink>(
+        environment_, kind, node_, keep, QueueLimits(environment_, kind), weak_from_this());
   }
 }
 

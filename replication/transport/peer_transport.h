@@ -129,9 +129,13 @@ struct TransportOptions {
   size_t control_bytes_max = 4 << 20;
   size_t append_messages_max = 16'384;
   size_t append_bytes_max = 64 << 20;
-  size_t forwards_max = 65'536;  // without a reply, in each direction
+  // Without a reply, in each direction. It has room for 65,536 commands beside a node's long polls.
+  size_t forwards_max = 400'000;
   size_t forward_bytes_max = 64 << 20;
   size_t snapshot_bytes_max = 4 << 20;
+  // Of the queues of all peers together, beyond queue_own_bytes in each (send_budget.h).
+  size_t queued_bytes_max = 512 << 20;
+  size_t queue_own_bytes = 256 << 10;
   // Of whole records in a frame; a record with more travels in pieces. At most 4 MiB.
   size_t frame_bytes_max = 1 << 20;
   size_t piece_bytes_min = 64 << 10;

@@ -66,12 +66,13 @@ bool SendQueue::Push(Record&& record) {
   const size_t bytes = record.size_bytes();
   if (records_ >= limits_.records_max) return false;
   if (bytes_ > 0 && bytes_ + bytes > limits_.bytes_max) return false;
+  if (bytes_ > 0 && !limits_.may_exceed_budget && !IsInBudget(bytes_ + bytes)) return false;
   Lane& lane = lanes_[record.shard.value()];
   if (lane.records.empty()) turns_.push_back(record.shard.value());
   const size_t part_bytes = record.part_bytes();
   lane.records.push_back({std::move(record), bytes, part_bytes});
   ++records_;
-  bytes_ += bytes;
+  SetBytes(bytes_ + bytes);
   return true;
 }
 
@@ -81,7 +82,7 @@ bool SendQueue::DropOldest(ShardId shard, uint64_t tag) {
   const bool front_begun = begun_.has_value() && begun_->lane == shard.value();
   for (size_t i = lane.begin + (front_begun ? 1 : 0); i < lane.records.size(); ++i) {
     if (lane.records[i].record.tag != tag) continue;
-    bytes_ -= lane.records[i].size_bytes;
+    SetBytes(bytes_ - lane.records[i].size_bytes);
     --records_;
     lane.records.erase(lane.records.begin() + static_cast<std::ptrdiff_t>(i));
     if (lane.begin == lane.records.size()) {
@@ -120,7 +121,7 @@ void SendQueue::PackWhole(FrameBuilder* builder) {
     if (front.part_bytes > limits_.frame_bytes_max) {
       if (!begun_) {
         begun_ = Begun{.lane = index, .rest = front.part_bytes};
-        bytes_ -= front.size_bytes;
+        SetBytes(bytes_ - front.size_bytes);
       }
       turns_.pop_front();
       turns_.push_back(index);
@@ -131,7 +132,7 @@ void SendQueue::PackWhole(FrameBuilder* builder) {
       return;
     }
     builder->AddWhole(front.record);
-    bytes_ -= front.size_bytes;
+    SetBytes(bytes_ - front.size_bytes);
     PopFront(index);
     turns_.pop_front();
     if (!lanes_[index].records.empty()) turns_.push_back(index);
@@ -190,7 +191,7 @@ std::vector<uint64_t> SendQueue::Clear() {
   turns_.clear();
   begun_.reset();
   records_ = 0;
-  bytes_ = 0;
+  SetBytes(0);
   return tags;
 }
 

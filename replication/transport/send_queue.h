@@ -8,7 +8,7 @@
 // Invariants: records of one shard leave in the order of Push; at most one record is in pieces at
 // a time.
 // Bounds: records_max, and bytes_max of records that are not begun; a record that is larger than
-// that is taken when nothing else waits.
+// that is taken when nothing else waits. The same holds for the node's SendBudget.
 // Thread-safety: thread-compatible. Ownership: owns the records; shares their parts.
 
 #ifndef HOLDFAST_REPLICATION_TRANSPORT_SEND_QUEUE_H_
@@ -17,12 +17,14 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "base/types.h"
 #include "replication/transport/record.h"
+#include "replication/transport/send_budget.h"
 
 namespace holdfast {
 
@@ -33,9 +35,14 @@ class SendQueue {
     size_t records_max = 16'384;
     size_t frame_bytes_max = 1 << 20;   // whole records to a frame; a record with more: in pieces
     size_t piece_bytes_min = 64 << 10;  // of a record in pieces in each frame, if it has as much
+    std::shared_ptr<SendBudget> budget = nullptr;  // nullptr: none
+    bool may_exceed_budget = false;                // the owner bounds the queue by is_over_budget()
   };
 
   SendQueue(const Limits& limits, uint32_t shards) : limits_(limits), lanes_(shards) {}
+  ~SendQueue() { SetBytes(0); }
+  SendQueue(const SendQueue&) = delete;
+  SendQueue& operator=(const SendQueue&) = delete;
 
   // False if it is full: `record` is unchanged. REQUIRES: record.shard < shards.
   bool Push(Record&& record);
@@ -52,6 +59,7 @@ class SendQueue {
   size_t records() const { return records_; }
   // Of the records that wait; one that is begun does not count any more.
   size_t bytes() const { return bytes_; }
+  bool is_over_budget() const { return !IsInBudget(bytes_); }
 
  private:
   struct Waiting {
@@ -74,6 +82,14 @@ class SendQueue {
   class FrameBuilder;
 
   const Waiting& Front(uint32_t lane) const { return lanes_[lane].records[lanes_[lane].begin]; }
+  bool IsInBudget(size_t bytes) const {
+    return limits_.budget == nullptr ||
+           limits_.budget->Allows({.from_bytes = bytes_, .to_bytes = bytes});
+  }
+  void SetBytes(size_t bytes) {
+    if (limits_.budget != nullptr) limits_.budget->Count({.from_bytes = bytes_, .to_bytes = bytes});
+    bytes_ = bytes;
+  }
   void PackWhole(FrameBuilder* builder);
   void PackPiece(FrameBuilder* builder);
   void PopFront(uint32_t lane);

@@ -51,8 +51,11 @@ void TransportCore::ForgetStreamsLocked(NodeId node, Changes* changes) {
 
 TransportCore::Changes TransportCore::TakePlaces(PeerPlaces places) {
   Changes changes;
-  const LinkEnvironment environment = {
-      .options = &options_, .dispatcher = &dispatcher_, .dials = &dials_, .streams = streams_};
+  const LinkEnvironment environment = {.options = &options_,
+                                       .dispatcher = &dispatcher_,
+                                       .dials = &dials_,
+                                       .streams = streams_,
+                                       .budget = budget_};
   absl::MutexLock lock(&mutex_);
   CHECK(started_);
   if (stopping_) return changes;
@@ -139,7 +142,8 @@ void TransportCore::Accept(StreamKind kind, rpc::Call* call) {
   const InboundEnvironment environment = {.options = &options_,
                                           .dispatcher = &dispatcher_,
                                           .streams = streams_,
-                                          .owner = weak_from_this()};
+                                          .owner = weak_from_this(),
+                                          .budget = budget_};
   accepted_.insert(InboundStream::Start(environment, kind, call));
 }
 

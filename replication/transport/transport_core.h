@@ -25,6 +25,7 @@
 #include "replication/transport/inbound_stream.h"
 #include "replication/transport/peer.h"
 #include "replication/transport/peer_transport.h"
+#include "replication/transport/send_budget.h"
 #include "replication/transport/stream_count.h"
 #include "replication/transport/stream_kind.h"
 
@@ -76,6 +77,8 @@ class TransportCore final : public InboundOwner,
   Dispatcher dispatcher_;
   std::atomic<uint64_t> dials_ = 0;
   const std::shared_ptr<StreamCount> streams_ = std::make_shared<StreamCount>();
+  const std::shared_ptr<SendBudget> budget_ = std::make_shared<SendBudget>(SendBudget::Limits{
+      .own_bytes = options_.queue_own_bytes, .shared_bytes_max = options_.queued_bytes_max});
 
   absl::Mutex set_peers_mutex_;  // one SetPeers or Stop at a time
 
