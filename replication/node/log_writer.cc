@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <set>
 #include <utility>
 
 #include "absl/synchronization/notification.h"
@@ -11,9 +12,33 @@
 #include "base/status_macros.h"
 
 namespace holdfast {
+namespace {
+
+// Under a cap, a batch holds what this time allows. A writer that woke late may catch up as much.
+constexpr uint64_t kCappedBatchesPerSecond = 20;
+constexpr absl::Duration kCappedLookEvery = absl::Milliseconds(10);
+constexpr uint64_t kCappedHeaderBytes = 40;
+
+uint64_t CappedBatchBytes(const LogWriter::Options& options) {
+  if (options.bytes_per_second == 0) return options.batch_bytes_max;
+  return std::min(options.batch_bytes_max, options.bytes_per_second / kCappedBatchesPerSecond);
+}
+
+absl::Duration CappedTimeOf(const LogBatch& batch, uint64_t bytes_per_second) {
+  uint64_t bytes = 0;
+  for (const LogRecord& record : batch.records()) {
+    if (record.kind == LogRecord::Kind::kEntry) bytes += kCappedHeaderBytes + record.payload_bytes;
+  }
+  return absl::Seconds(static_cast<double>(bytes) / static_cast<double>(bytes_per_second));
+}
+
+}  // namespace
 
 LogWriter::LogWriter(LogStore* store, const Options& options, FatalHandler on_fatal)
-    : store_(store), options_(options), on_fatal_(std::move(on_fatal)) {
+    : store_(store),
+      options_(options),
+      on_fatal_(std::move(on_fatal)),
+      turns_(CappedBatchBytes(options)) {
   if (options.thread == Thread::kCallers) {
     CHECK(options_.sync_interval == absl::ZeroDuration());
     return;
@@ -37,7 +62,7 @@ bool LogWriter::BeginHere(Item* item) {
   absl::MutexLock lock(&mutex_);
   CHECK(!stopping_);
   const bool here = !writing_ && items_.empty() && item->kind == Item::Kind::kWrite &&
-                    item->write.size_bytes() <= bytes_max;
+                    item->write.size_bytes() <= bytes_max && options_.bytes_per_second == 0;
   if (here) {
     writing_ = true;
     return true;
@@ -160,14 +185,29 @@ void LogWriter::Fail(const absl::Status& status) {
   on_fatal_(status);
 }
 
+void LogWriter::Choose(const std::vector<Item>& items) {
+  choice_.clear();
+  for (const Item& item : items) {
+    choice_.push_back({item.shard, item.write.size_bytes()});
+    if (item.write.is_barrier) break;
+  }
+  if (options_.bytes_per_second == 0) return turns_.Choose(&choice_);
+  absl::MutexLock lock(&mutex_);
+  const absl::Duration left = capped_until_ - MonotonicTime::Now();
+  if (left <= absl::ZeroDuration() || stopping_) return turns_.Choose(&choice_);
+  std::set<ShardId> waiting;
+  bool any = false;
+  for (size_t i = 0; i < choice_.size(); ++i) {
+    if (!items[i].write.entries.empty()) waiting.insert(items[i].shard);
+    choice_[i].chosen = !waiting.contains(items[i].shard);
+    any |= choice_[i].chosen;
+  }
+  if (!any) wake_.WaitWithTimeout(&mutex_, std::min(left, kCappedLookEvery));
+}
+
 void LogWriter::WriteAll(std::vector<Item>* items) {
   for (;;) {
-    choice_.clear();
-    for (const Item& item : *items) {
-      choice_.push_back({item.shard, item.write.size_bytes()});
-      if (item.write.is_barrier) break;
-    }
-    turns_.Choose(&choice_);
+    Choose(*items);
     std::vector<Item> later;
     size_t chosen = 0;
     for (size_t i = 0; i < items->size(); ++i) {
@@ -209,6 +249,11 @@ absl::Status LogWriter::WriteBatch(SyncMode sync, bool lags) {
   RETURN_IF_ERROR(store_->Write(batch_, sync));
   end_ = LogEnd::kOpen;
   written_ = MonotonicTime::Now();
+  if (options_.bytes_per_second != 0) {
+    capped_until_ =
+        std::max(capped_until_, written_ + absl::Seconds(-1) / kCappedBatchesPerSecond) +
+        CappedTimeOf(batch_, options_.bytes_per_second);
+  }
   if (sync == SyncMode::kNow) {
     unsynced_since_ = MonotonicTime::InfiniteFuture();
   } else if (lags) {

@@ -66,6 +66,9 @@ class LogWriter {
     // After this long it is sealed again, which gives spare space back.
     absl::Duration shrink_after = absl::Seconds(10);
     uint64_t batch_bytes_max = 8 << 20;
+    // kOwn: caps the rate of entries, with their headers, to stand for a slow disk in benchmarks.
+    // Other writes wait only for earlier ones of their shard. 0: no cap.
+    uint64_t bytes_per_second = 0;
   };
   using Done = absl::AnyInvocable<void(const absl::Status&) &&>;
   using FatalHandler = std::function<void(const absl::Status&)>;
@@ -116,6 +119,9 @@ class LogWriter {
   MonotonicTime DutyAt() const;
   // Writes and removes `items`, and those that arrive while some are left.
   void WriteAll(std::vector<Item>* items);
+  // Marks in choice_ which of `items` to write next. Under a cap it may wait instead, and mark
+  // none.
+  void Choose(const std::vector<Item>& items);
   // One store write of `items`, in order; reports them.
   void WriteSome(absl::Span<Item> items);
   // Adds `item` to batch_, or says why it may not be written.
@@ -136,7 +142,8 @@ class LogWriter {
   bool writing_ ABSL_GUARDED_BY(mutex_) = true;  // somebody; at first the thread
 
   // Of whoever is writing; while nobody is, of who holds the mutex.
-  WriteTurns turns_{options_.batch_bytes_max};
+  WriteTurns turns_;
+  MonotonicTime capped_until_ = MonotonicTime::Now();  // entries wait until then
   std::vector<WriteTurns::Write> choice_;
   LogBatch batch_;
   absl::Status fatal_;

@@ -221,6 +221,20 @@ TEST_F(LogWriterTest, SmallWritesPassLargeOnesOfOtherShardsOnly) {
   EXPECT_EQ(store_.writes(), (std::vector<size_t>{1, 1, 1, 1}));
 }
 
+TEST_F(LogWriterTest, UnderACapEntriesWaitButOtherShardsVotesDoNot) {
+  Start({.bytes_per_second = 1});
+  Append(kA, 100'000);  // more than a day's worth
+  reports_.Await(1);
+  Append(kA);
+  for (const ShardId shard : {kA, kB}) {
+    writer_->Write(shard, {.hard_state = raft::HardState{Term(2), ReplicaId(1), LogIndex()}},
+                   reports_.Next(shard == kA ? "vote A" : "vote B"));
+  }
+  EXPECT_EQ(reports_.Await(2), (Strings{"A1 OK", "vote B OK"}));
+  writer_->Stop();
+  EXPECT_EQ(reports_.Await(4), (Strings{"A1 OK", "vote B OK", "A2 OK", "vote A OK"}));
+}
+
 TEST_F(LogWriterTest, NoWritePassesABarrier) {
   Start({});
   store_.Hold();
