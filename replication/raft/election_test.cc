@@ -31,6 +31,16 @@ TEST(Election, FollowerThatHearsNothingCampaigns) {
   EXPECT_EQ(lone.core().term(), Term(1));
 }
 
+TEST(Election, ReplicaBehindItsTombstoneDoesNotCampaign) {
+  for (const uint64_t index : {2, 3}) {
+    LoneCore lone(kThree, {1, 1}, [index](Core::Options* o) {
+      o->tombstone = {Term(1), LogIndex(index)};
+    });
+    lone.Tick(20);
+    EXPECT_EQ(lone.core().role(), index == 2 ? Role::kCandidate : Role::kFollower);
+  }
+}
+
 TEST(Election, TimeoutsAreSpreadOverOneToTwoTimesTheElectionTicks) {
   std::set<int> seen;
   for (uint64_t seed = 0; seed < 200; ++seed) {

@@ -202,6 +202,24 @@ TEST_P(LogStoreContract, ResetContinuesAfterTheSnapshot) {
   });
 }
 
+TEST_P(LogStoreContract, ADroppedLogGivesItsSpaceBackAndBeginsAgain) {
+  for (uint64_t i = 1; i <= 100; ++i) Append(kA, 1, i, std::string(1000, 'x'));
+  const ShardId tombstone(kA.value() | uint32_t{1} << 31);
+  const HardState buried = {Term(1), ReplicaId(2), LogIndex(100)};
+  LogBatch batch;
+  batch.SetHardState(tombstone, buried);
+  batch.Reset(kA, LogIndex(), Term());
+  ASSERT_TRUE(log().Write(batch, SyncMode::kNow).ok());
+  ASSERT_TRUE(log().Seal().ok() && log().Seal().ok());
+  EXPECT_LT(log().Usage().file_bytes, 50'000u);
+  NowAndReopened([&] { EXPECT_EQ(log().Describe(kA), ShardLog()); });
+  Append(kA, 2, 1, "again");
+  NowAndReopened([&] {
+    EXPECT_EQ(Read(kA, 1, 2).at(0).payload, "again");
+    EXPECT_EQ(log().HardStateOf(tombstone), buried);
+  });
+}
+
 TEST_P(LogStoreContract, SaysWhatLiesBehindTheLastBytesOfAllShards) {
   constexpr uint64_t kKeep = 32 << 10;
   EXPECT_EQ(log().LastBehind(kA, 0), LogIndex());

@@ -124,6 +124,8 @@ class InteractionEnv {
   Error LogReads(const Args& args);
   void Start(Replica* replica);
   void Restart(Replica* replica);
+  // Restarts the replica with nothing but its term, its vote and a tombstone.
+  void DropLog(Replica* replica);
 
   // --- request_commands.cc: what is asked of a replica.
   Error RunRequest(const Command& command, bool* known);

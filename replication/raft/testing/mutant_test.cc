@@ -61,6 +61,7 @@ constexpr Case kCases[] = {
     {Mutant::kStickinessForever, "stickiness_ends"},
     {Mutant::kProbeOneByOne, "probe_hint_of_follower"},
     {Mutant::kAppendUnbounded, "flow_window_by_count"},
+    {Mutant::kTombstoneForgotten, "tombstone_refuses_votes"},
 };
 
 INSTANTIATE_TEST_SUITE_P(Core, ScriptMutant, testing::ValuesIn(kCases), [](const auto& info) {

@@ -117,6 +117,12 @@ InteractionEnv::Error InteractionEnv::RunSetup(const Command& command, bool* kno
   if (command.name == "compact") return Compact(command.args);
   if (command.name == "log-reads") return LogReads(command.args);
   if (command.name == "_breakpoint") return std::nullopt;
+  if (command.name == "drop-log") {
+    return OnEach(command.args, "dropping its log", [this](Replica* replica) -> Error {
+      DropLog(replica);
+      return std::nullopt;
+    });
+  }
   if (command.name == "restart") {
     return OnEach(command.args, "restarting", [this, &command](Replica* replica) -> Error {
       if (const CommandArg* const commit = command.Find("commit")) {
@@ -179,6 +185,17 @@ void InteractionEnv::Restart(Replica* replica) {
   TakeInFlight(
       [&](const Envelope& envelope) { return envelope.to == replica->id() && envelope.local(); });
   Start(replica);
+}
+
+void InteractionEnv::DropLog(Replica* replica) {
+  EntryId last = {.term = {}, .index = replica->log->Last()};
+  replica->log->TermAt(last.index, &last.term);
+  replica->options.tombstone = std::max(replica->options.tombstone, last);
+  const HardState kept = replica->log->hard_state();
+  replica->log = std::make_unique<MemoryLog>(SnapshotDescriptor());
+  replica->log->SetHardState({.term = kept.term, .vote = kept.vote, .commit = {}});
+  replica->core = nullptr;
+  Restart(replica);
 }
 
 InteractionEnv::Error InteractionEnv::LogLevel(const Args& args) {
