@@ -5,6 +5,7 @@ package(default_visibility = ["//visibility:public"])
 
 holdfast_package(
     optimize = True,
+    test_deps = ["//server/cluster/placement/testing"],
     unit = "cluster",
     deps = [
         "//base",

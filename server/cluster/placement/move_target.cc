@@ -66,6 +66,8 @@ class TargetSearch {
   }
 
  private:
+  using TargetRank = std::tuple<bool, uint32_t, bool, size_t, bool>;  // the lower, the better
+
   // Whether the move would serve its purpose, and worsen no higher priority.
   bool Serves(const DraftNode& node) const {
     if (move_.cause == MoveCause::kPin) return HasNode(row_.pinned, node.id);
@@ -73,17 +75,13 @@ class TargetSearch {
     return move_.cause != MoveCause::kDisk || in_zone_[node.zone] <= beside_source_;
   }
 
-  auto Rank(const DraftNode& node) const {
+  TargetRank Rank(const DraftNode& node) const {
     const bool is_busy = !draft_.CanReceive(node, move_.cause);
     const bool hurries =
         move_.cause == MoveCause::kRepair || draft_.table().settings.replicas == kAllReplicas;
     const bool is_held_up = is_busy && (hurries || node.running.receives == 0);
     return std::tuple(!HasNode(row_.pinned, node.id), in_zone_[node.zone], is_held_up, node.load(),
                       is_busy);
-  }
-
-  auto TieRank(const DraftNode& node) const {
-    return std::tuple(draft_.Crowding(move_.shard, node.id), PlacementLot(move_.shard, node.id));
   }
 
   void Consider(DraftNode* node) {
@@ -96,14 +94,18 @@ class TargetSearch {
       if (draft_.explains()) cramped_.push_back(node->id);
       return;
     }
-    if (best_ != nullptr) {
-      const auto order = Rank(*node) <=> Rank(*best_);
-      if (order > 0) return;
-      // The ties among busy nodes do not matter.
-      if (order == 0 && !draft_.CanReceive(*node, move_.cause)) return;
-      if (order == 0 && TieRank(*node) > TieRank(*best_)) return;
-    }
+    const TargetRank rank = Rank(*node);
+    if (best_ != nullptr && rank > best_rank_) return;
+    const bool ties = best_ != nullptr && rank == best_rank_;
+    // Crowding takes long to compute, and cannot beat 0.
+    const uint64_t lot = PlacementLot(move_.shard, node->id);
+    if (ties && best_tie_ < std::pair(0U, lot)) return;
+    const bool is_free = draft_.CanReceive(*node, move_.cause);
+    const std::pair tie(is_free ? draft_.Crowding(move_.shard, node->id) : 0U, lot);
+    if (ties && best_tie_ < tie) return;
     best_ = node;
+    best_rank_ = rank;
+    best_tie_ = tie;
   }
 
   // Only a repair gives up the spread over the zones because a node is down for a while.
@@ -144,6 +146,8 @@ class TargetSearch {
   std::vector<uint32_t> in_zone_;  // the voters that stay
   uint32_t beside_source_ = 0;     // those in the zone of the source
   DraftNode* best_ = nullptr;
+  TargetRank best_rank_;
+  std::pair<uint32_t, uint64_t> best_tie_;
   const DraftNode* down_ = nullptr;  // the best among the nodes that are down
   std::vector<NodeId> cramped_;
 };

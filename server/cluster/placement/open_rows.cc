@@ -61,10 +61,14 @@ void CancelIfHopeless(PlacementDraft* draft, ShardId shard, const ReplicaFacts& 
   const DraftNodes& nodes = draft->nodes();
   std::vector<NodeId> voters;
   size_t alive = 0;
+  const bool needs_repair =
+      std::ranges::any_of(row.voters, [&](NodeId id) { return nodes[id].is_lost; });
   for (const NodeId id : row.voters) {
     const DraftNode& node = nodes[id];
     if (!IsGoneForMove(node)) ++alive;
-    const bool is_unwanted = HasNode(row.incoming, id) && (node.drains || node.disk.is_full());
+    // A target that keeps restarting is never down for a minute, and must not delay a repair.
+    const bool is_unwanted = HasNode(row.incoming, id) &&
+                             (node.drains || node.disk.is_full() || (needs_repair && !node.is_up));
     const bool can_join = node.is_voter && !IsGoneForMove(node) && !is_unwanted;
     if (can_join || HasNode(leader.voters, id)) voters.push_back(id);
   }
@@ -150,30 +154,28 @@ std::string DescribeCopy(const DraftNode& target, ShardId shard, const Placement
 }  // namespace
 
 void AdoptRecoveries(PlacementDraft* draft) {
-  struct Recovered {
-    NodeId node;
-    const ReplicaFacts* report;
-    auto rank() const { return std::tuple(GenerationOf(report->applied_term), report->applied); }
+  const auto rank = [](const ReplicaFacts& report) {
+    return std::tuple(GenerationOf(report.applied_term), report.applied);
   };
-  std::map<ShardId, Recovered> best;
+  std::map<ShardId, const ReplicaFacts*> best;
   std::vector<PlacementRow>& rows = draft->table().rows;
   for (const DraftNode& node : draft->nodes().all()) {
     if (!node.is_up) continue;
     for (const ReplicaFacts& report : node.facts->replicas) {
       if (report.shard.value() >= rows.size()) continue;
       if (GenerationOf(report.applied_term) <= rows[report.shard.value()].generation) continue;
-      const Recovered found = {.node = node.id, .report = &report};
-      Recovered& kept = best.try_emplace(report.shard, found).first->second;
-      if (found.rank() > kept.rank()) kept = found;
+      const ReplicaFacts*& kept = best[report.shard];
+      if (kept == nullptr || rank(report) > rank(*kept)) kept = &report;
     }
   }
   for (const auto& [shard, recovered] : best) {
     PlacementRow& row = rows[shard.value()];
-    row.generation = GenerationOf(recovered.report->applied_term);
+    row.generation = GenerationOf(recovered->applied_term);
     row.closed_at = LogIndex();
     // A group of several voters was recovered before its row was made.
-    if (recovered.report->voters != std::vector{recovered.node}) continue;
-    draft->SetVoters(shard, {recovered.node}, MoveCause::kRepair);
+    const std::vector<NodeId>& voters = recovered->voters;
+    if (voters.size() != 1 || !draft->nodes().Has(voters.front())) continue;
+    draft->SetVoters(shard, voters, MoveCause::kRepair);
     row.incoming.clear();
   }
 }

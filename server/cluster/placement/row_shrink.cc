@@ -14,6 +14,7 @@ namespace holdfast {
 namespace {
 
 constexpr int kShrinkPassesMax = 8;
+constexpr size_t kShrinkTiesMax = 16;
 
 // Chooses the voters of many shards together.
 class RowShrinker {
@@ -69,9 +70,10 @@ class RowShrinker {
     std::vector<Option> options = {};
   };
 
-  auto Rank(const Option& option) const {
-    return std::tuple(option.flaws, in_zone_[nodes_[option.node].zone], option.is_low,
-                      loads_[option.node]);
+  // The lower, the better. One number, since it is compared millions of times.
+  uint64_t Rank(const Option& option) const {
+    return uint64_t{option.flaws} << 56 | uint64_t{in_zone_[nodes_[option.node].zone]} << 40 |
+           uint64_t{option.is_low} << 32 | loads_[option.node];
   }
 
   auto TieRank(ShardId shard, const Option& option) const {
@@ -93,13 +95,12 @@ class RowShrinker {
     std::ranges::fill(in_zone_, 0);
     for (const uint32_t node : kept_[job.shard.value()]) ++in_zone_[nodes_[node].zone];
     ties_.clear();
+    uint64_t lowest = UINT64_MAX;
     for (size_t i = 0; i < job.options.size(); ++i) {
       if (job.options[i].is_kept) continue;
-      if (!ties_.empty()) {
-        const auto order = Rank(job.options[i]) <=> Rank(job.options[ties_.front()]);
-        if (order > 0) continue;
-        if (order < 0) ties_.clear();
-      }
+      const uint64_t rank = Rank(job.options[i]);
+      if (rank > lowest) continue;
+      if (std::exchange(lowest, rank) != rank) ties_.clear();
       ties_.push_back(i);
     }
     // A sample of the ties is enough to avoid the neighbors.
@@ -107,7 +108,7 @@ class RowShrinker {
         PlacementLot(job.shard, NodeId(kept_[job.shard.value()].size())) % ties_.size();
     size_t best = ties_[first];
     auto best_rank = TieRank(job.shard, job.options[best]);
-    for (size_t i = 1; i < std::min<size_t>(ties_.size(), 16); ++i) {
+    for (size_t i = 1; i < std::min<size_t>(ties_.size(), kShrinkTiesMax); ++i) {
       const size_t other = ties_[(first + i) % ties_.size()];
       const auto rank = TieRank(job.shard, job.options[other]);
       if (rank < best_rank) std::tie(best, best_rank) = std::pair(other, rank);
