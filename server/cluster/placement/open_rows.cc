@@ -1,6 +1,7 @@
 #include "server/cluster/placement/open_rows.h"
 
 #include <algorithm>
+#include <iterator>
 #include <map>
 #include <tuple>
 #include <utility>
@@ -84,7 +85,8 @@ void CancelIfHopeless(PlacementDraft* draft, ShardId shard, const ReplicaFacts& 
       voters = NodesWith(voters, {id});
     }
   }
-  if (voters != row.voters && draft->CanWork(shard, voters)) {
+  const auto up = std::ranges::count_if(voters, [&](NodeId id) { return nodes[id].is_up; });
+  if (voters != row.voters && 2 * up > std::ssize(voters)) {
     draft->SetVoters(shard, std::move(voters), MoveCause::kCancel);
   }
 }

@@ -122,7 +122,11 @@ void ExpectModelRests(ModelCluster* model) {
 }
 
 TEST(PlannerAtRandom, KeepsItsRulesAndConverges) {
-  for (uint64_t seed = 1; seed <= kPlannerSeeds && !HasFailure(); ++seed) {
+  // With this seed, a move was never cancelled, because its other newcomers had not caught up.
+  std::vector<uint64_t> seeds = {1274};
+  for (uint64_t seed = 1; seed <= kPlannerSeeds; ++seed) seeds.push_back(seed);
+  for (const uint64_t seed : seeds) {
+    if (HasFailure()) return;
     SCOPED_TRACE("seed " + std::to_string(seed));
     Prng prng(seed);
     const std::string zones = std::vector{"-", "abc", "abc", "ab", "abcd", "aabc-"}[prng.Below(6)];

@@ -191,9 +191,8 @@ TEST(Planner, MoveWithoutAQuorumHoldsNoSlot) {
   ModelCluster model = SettledModel("-------", 32);
   const NodeId target = model.Join('-');
   const size_t shard = AwaitMove(&model);
-  ASSERT_NE(shard, 0);
-  model.Kill(model.groups[shard].voters[0]);
-  model.Kill(model.groups[shard].voters[1]);
+  const std::vector<NodeId> voters = model.groups[shard].voters;
+  for (size_t i = 0; i <= voters.size() / 2; ++i) model.Kill(voters[i]);
   model.Run(150);
   EXPECT_THAT(WaitOf(model, shard), HasSubstr("no leader"));
   EXPECT_GT(model.Replicas()[target], 1);
