@@ -22,34 +22,40 @@ void DeadRows::Published(const std::set<uint32_t>& dead, uint64_t sequence) {
   }
   std::erase_if(gone_, [&](uint32_t physical) { return !dead.contains(physical); });
   left_over_.clear();
+  spans_.clear();
 }
 
 void DeadRows::Drop(uint64_t oldest_in_use) {
+  const bool awaits_flush = has_left_over();
   std::erase_if(dead_since_, [&](const auto& entry) {
     const auto& [physical, sequence] = entry;
-    if (sequence > oldest_in_use || !left_over_.empty() || !DropPrefix(physical)) return false;
+    if (sequence > oldest_in_use) return false;
+    if (unlinked_.insert(physical).second) Unlink(physical);
+    if (awaits_flush || left_over_.size() >= kLeftOverMax || !NoteRows(physical)) return false;
     gone_.insert(physical);
     return true;
   });
 }
 
-bool DeadRows::DropPrefix(uint32_t physical) {
+void DeadRows::Unlink(uint32_t physical) {
   const std::string begin = PrefixBytes(physical);
   const std::string end = PrefixBytes(physical + 1);
   const rocksdb::Slice first(begin);
   const rocksdb::Slice after(end);
-  if (unlinked_.insert(physical).second) {
-    for (const Table table : kAllTables) {
-      // What stays, because it is just being merged or for an error, is left over.
-      rocksdb::DeleteFilesInRange(database_->db(), database_->family(table), &first, &after,
-                                  /*include_end=*/false)
-          .PermitUncheckedError();
-    }
-  }
   for (const Table table : kAllTables) {
-    if (!NoteRowsOf(table, begin, end)) return false;
+    // What stays, because it is just being merged or for an error, is left over.
+    rocksdb::DeleteFilesInRange(database_->db(), database_->family(table), &first, &after,
+                                /*include_end=*/false)
+        .PermitUncheckedError();
   }
-  return left_over_.empty();
+}
+
+bool DeadRows::NoteRows(uint32_t physical) {
+  const size_t before = left_over_.size();
+  for (const Table table : kAllTables) {
+    if (!NoteRowsOf(table, PrefixBytes(physical), PrefixBytes(physical + 1))) return false;
+  }
+  return left_over_.size() == before;
 }
 
 bool DeadRows::NoteRowsOf(Table table, const std::string& begin, const std::string& end) {
@@ -61,8 +67,13 @@ bool DeadRows::NoteRowsOf(Table table, const std::string& begin, const std::stri
   read.iterate_upper_bound = &upper;
   const std::unique_ptr<rocksdb::Iterator> it(
       database_->db()->NewIterator(read, database_->family(table)));
+  const size_t before = left_over_.size();
   for (it->Seek(lower); it->Valid() && left_over_.size() < kLeftOverMax; it->Next()) {
     left_over_.emplace_back(table, it->key().ToString());
+  }
+  if (left_over_.size() > before) {
+    spans_.push_back(
+        {.table = table, .first = left_over_[before].second, .last = left_over_.back().second});
   }
   return it->status().ok();
 }

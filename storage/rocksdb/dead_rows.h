@@ -37,13 +37,21 @@ class DeadRows {
 
   // Deletes in `stored` (keys as they are stored) what Drop has found left over.
   void AddDeletes(StateBatch* stored);
+  // The keys that AddDeletes deletes, as one range for each prefix and table.
+  struct Span {
+    Table table = Table::kMeta;
+    std::string first = {};
+    std::string last = {};  // Included.
+  };
+  const std::vector<Span>& left_over_spans() const { return spans_; }
   bool has_left_over() const { return !left_over_.empty(); }
   // Takes the prefixes that nothing is left of out of `map`.
   void ForgetGone(PrefixMap* map) const;
 
  private:
-  // Removes files, and notes some of the rows that are left. True: there are none.
-  bool DropPrefix(uint32_t physical);
+  void Unlink(uint32_t physical);
+  // Notes the rows that are left, as many as there is room for. True: there are none.
+  bool NoteRows(uint32_t physical);
   bool NoteRowsOf(Table table, const std::string& begin, const std::string& end);
 
   const std::shared_ptr<Database> database_;
@@ -53,6 +61,7 @@ class DeadRows {
   std::set<uint32_t> unlinked_;
   std::set<uint32_t> gone_;
   std::vector<std::pair<Table, std::string>> left_over_;
+  std::vector<Span> spans_;
 };
 
 }  // namespace holdfast

@@ -46,6 +46,14 @@ void Reclaimer::Flushed(const TableFiles& files,
   while (waiting_.size() > kWaitingMax) waiting_.pop_front();
 }
 
+void Reclaimer::Emptied(const DeadRows::Span& span) {
+  waiting_.push_back({.table = span.table,
+                      .first = span.first,
+                      .last = span.last,
+                      .visible_from = last_flush_,
+                      .is_mostly_dead = true});
+}
+
 uint64_t Reclaimer::OldestInUse() {
   for (;;) {
     CHECK(!in_use_.empty());  // The store itself has the last.

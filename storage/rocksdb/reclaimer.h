@@ -29,6 +29,7 @@
 #include "storage/rocksdb/batch_files.h"
 #include "storage/rocksdb/database.h"
 #include "storage/rocksdb/dead_payloads.h"
+#include "storage/rocksdb/dead_rows.h"
 #include "storage/rocksdb/rocksdb_snapshot.h"
 
 namespace holdfast {
@@ -47,6 +48,9 @@ class Reclaimer {
   // `files` have been added, and `current`, which shows them, is what readers get from now on.
   void Flushed(const TableFiles& files, const std::shared_ptr<const RocksDbSnapshot>& current);
 
+  // The last flush has deleted all rows of this range, however few they were.
+  void Emptied(const DeadRows::Span& span);
+
   // The sequence number of the oldest snapshot that a reader has or can get.
   uint64_t OldestInUse();
 
@@ -63,7 +67,7 @@ class Reclaimer {
     uint64_t puts = 0;
     uint64_t deletes = 0;
     uint64_t visible_from = 0;    // The first sequence number that shows it.
-    bool is_mostly_dead = false;  // Known from DeadPayloads; the counts are not set.
+    bool is_mostly_dead = false;  // From DeadPayloads or DeadRows; the counts are not set.
   };
 
   // A table file.

@@ -218,6 +218,7 @@ absl::Status RocksDbStateStore::Ingest(const TableFiles& files, const StagedFile
 void RocksDbStateStore::Publish(const TableFiles& files) {
   auto snapshot = std::make_shared<const RocksDbSnapshot>(database_, map_);
   reclaimer_.Flushed(files, snapshot);
+  for (const DeadRows::Span& span : dead_rows_.left_over_spans()) reclaimer_.Emptied(span);
   dead_rows_.Published(map_->dead(), snapshot->sequence());
   std::shared_ptr<const RocksDbSnapshot> old;  // Released without the lock.
   absl::MutexLock lock(&mutex_);

@@ -464,6 +464,40 @@ TEST(RocksDbStateStore, ReplacedRowsInSharedFilesGoWhenNoSnapshotShowsThem) {
   EXPECT_EQ(CountStored(path, "job", 0x80000000), 10u);
 }
 
+// An idle node that has dropped most of its small shards has no rows to flush.
+TEST(RocksDbStateStore, EmptiedShardsLeaveSharedFilesWithoutNewRows) {
+  ScratchDirectory directory;
+  auto store = Open(directory.path() + "/state");
+  ASSERT_TRUE(store.ok()) << store.status();
+  constexpr uint32_t kShards = 16;
+  Prng prng(3);
+  std::string bytes(1000, '\0');
+  for (uint64_t flush = 0; flush < 2; ++flush) {
+    StateBatch batch;
+    for (uint32_t shard = 0; shard < kShards; ++shard) {
+      for (uint64_t n = 100 * flush; n < 100 * (flush + 1); ++n) {
+        for (char& c : bytes) c = static_cast<char>(prng.Next());
+        batch.Put(Table::kPayload, Key(shard, n), bytes);
+      }
+    }
+    ASSERT_TRUE((*store)->Flush(batch).ok());
+  }
+  const uint64_t before = (*store)->Stats().disk_bytes;
+  for (uint32_t shard = 0; shard < kShards; ++shard) {
+    if (shard % 8 == 0) continue;
+    auto staging = (*store)->Stage(Shard(shard), Shard(shard + 1));
+    ASSERT_TRUE(staging.ok() && (*staging)->Finish().ok());
+    ASSERT_TRUE((*staging)->Install(StateBatch()).ok());
+  }
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(20);
+  while ((*store)->Stats().disk_bytes > before / 3 && std::chrono::steady_clock::now() < deadline) {
+    (*store)->Reclaim();
+    ASSERT_TRUE((*store)->Flush(StateBatch()).ok());
+  }
+  EXPECT_LE((*store)->Stats().disk_bytes, before / 3);
+  EXPECT_EQ(CountRows(**store, Table::kPayload), 400u);
+}
+
 TEST(RocksDbStateStore, AnUnknownFormatVersionIsRefused) {
   ScratchDirectory directory;
   const std::string path = directory.path() + "/state";
