@@ -149,7 +149,7 @@ LogPosition Group::applied() const {
 
 bool Group::is_changing() const {
   return installing_ || changed_at() > applied_ ||
-         (core_ != nullptr && core_->has_pending_change());
+         (core_ != nullptr && core_->GetStatus().has_pending_change);
 }
 
 void Group::CheckInvariants() const {

@@ -246,6 +246,17 @@ TEST_F(DropTest, ALateAcknowledgementOfTheDroppedLogDoesNotStopTheReturn) {
   EXPECT_EQ(leaver_->machine().state().commands, leader_->machine().state().commands);
 }
 
+TEST_F(DropTest, AnIdleLeaderRefillsALearnerThatDroppedItsLog) {
+  Change({{Kind::kAddLearner, leaver_->id()}});
+  cluster_.RunFor(kDropSecond);
+  BeginDrop();
+  cluster_.RunFor(kDropSecond);
+  ASSERT_TRUE(leaver_->machine().state().commands.empty());
+  Welcome();
+  cluster_.RunFor(kDropSecond);
+  EXPECT_EQ(leaver_->machine().state().commands, leader_->machine().state().commands);
+}
+
 TEST_F(DropTest, ARecoveredReplicaDoesNotAnswerAnEarlierGeneration) {
   const raft::Message request = MessageOf(raft::MessageType::kPreVote, *leader_, *leaver_);
   cluster_.Isolate(*leaver_);

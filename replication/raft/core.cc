@@ -64,7 +64,8 @@ Status Core::GetStatus() const {
                 .transferee = transferee(),
                 .configuration = replica.tracker.configuration(),
                 .progress = {}};
-  if (replica.role == Role::kLeader) {
+  if (const auto& leadership = impl_->consensus.leadership(); leadership.has_value()) {
+    status.has_pending_change = leadership->pending_config() > replica.log.applied();
     for (const Peer& peer : replica.tracker.peers()) {
       status.progress.emplace_back(peer.id, peer.Shown(replica.tracker.limits()));
     }
@@ -87,11 +88,6 @@ const Configuration& Core::configuration() const {
   return impl_->consensus.replica().tracker.configuration();
 }
 bool Core::committed_in_term() const { return impl_->consensus.replica().CommittedInTerm(); }
-bool Core::has_pending_change() const {
-  const auto& leadership = impl_->consensus.leadership();
-  return leadership.has_value() &&
-         leadership->pending_config() > impl_->consensus.replica().log.applied();
-}
 
 void Core::SetRandomizedElectionTicks(uint32_t ticks) {
   impl_->consensus.replica().timer.SetWait(ticks);

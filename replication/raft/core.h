@@ -122,6 +122,8 @@ struct Status {
   Configuration configuration;
   // Leader only: ascending by id, learners and itself included.
   std::vector<std::pair<ReplicaId, Progress>> progress;
+  // Leader only: its log may hold a configuration change that is not applied.
+  bool has_pending_change = false;
 };
 
 class Core {
@@ -232,8 +234,6 @@ class Core {
   const Configuration& configuration() const;
   // Whether an entry of the own term is committed: reads are answered from then on.
   bool committed_in_term() const;
-  // Whether this replica leads, and its log may hold a configuration change that is not applied.
-  bool has_pending_change() const;
   // CHECKs what must hold at any time (LogCabin's RaftConsensusInvariants and ours). For tests.
   void CheckInvariants() const;
 

@@ -47,7 +47,16 @@ void HandleHeartbeat(const Message& message, ReplicaState* replica) {
   // The leader may count on an acknowledgement from before this replica dropped its log.
   const bool was_dropped =
       message.commit > replica->log.last() && message.commit <= replica->options.tombstone.index;
-  if (!was_dropped) replica->log.CommitTo(message.commit);
+  if (was_dropped) {
+    // An idle leader would send no append, and so never find out.
+    Message refusal = replica->MessageTo(message.from, MessageType::kAppendResponse);
+    refusal.index = message.commit;
+    refusal.reject = true;
+    refusal.reject_hint = replica->log.last();
+    replica->Send(std::move(refusal));
+  } else {
+    replica->log.CommitTo(message.commit);
+  }
   Message response = replica->MessageTo(message.from, MessageType::kHeartbeatResponse);
   response.context = message.context;
   replica->Send(std::move(response));

@@ -190,7 +190,7 @@ absl::Status Flusher::FlushWhenThereIsRoom(std::vector<Shard::Frozen> frozen) {
     const size_t shards = frozen.size();
     RunDrops(&frozen);
     if (frozen.size() != shards) batch.reset();
-    TellStoreChange();
+    if (store_->Stats().flushes != told_flushes_) TellShards(Shard::Stored::kOnlyDrops);
     store_->Reclaim();
     absl::MutexLock lock(&mutex_);
     if (!stopping_) wake_.WaitWithTimeout(&mutex_, kFullDiskCheckEvery);
@@ -204,7 +204,7 @@ absl::Status Flusher::FlushOnce() {
   // The state must never be ahead of the log.
   RETURN_IF_ERROR(log_writer_->SyncReported());
   RETURN_IF_ERROR(FlushWhenThereIsRoom(std::move(frozen)));
-  TellShards();
+  TellShards(Shard::Stored::kAll);
   store_->Reclaim();
   return absl::OkStatus();
 }
@@ -215,33 +215,22 @@ absl::Status Flusher::Tidy() {
   if (!status.ok() && !store_->Stats().health.ok()) return status;
   is_tidying_ = store_->Stats().flushes != told_flushes_;
   // A long log may have been kept for a replica that has caught up since.
-  if (is_tidying_ || log_->Usage().retained_bytes >= options_.log_bytes) TellShards();
+  if (is_tidying_ || log_->Usage().retained_bytes >= options_.log_bytes) {
+    TellShards(Shard::Stored::kAll);
+  }
   store_->Reclaim();
   return absl::OkStatus();
 }
 
-void Flusher::TellStoreChange() {
-  const uint64_t flushes = store_->Stats().flushes;
-  if (std::exchange(told_flushes_, flushes) == flushes) return;
-  absl::BlockingCounter left(static_cast<int>(shards_.size()));
-  for (const ShardOnLoop& on_loop : shards_) {
-    on_loop.loop->Post([&left, shard = on_loop.shard] {
-      shard->StoreChanged();
-      left.DecrementCount();
-    });
-  }
-  left.Wait();
-}
-
 // Shards that had nothing to flush hear of it, too: if an idle shard kept its old snapshot of the
 // store, the deleted rows of all others would stay on the disk.
-void Flusher::TellShards() {
+void Flusher::TellShards(Shard::Stored stored) {
   told_flushes_ = store_->Stats().flushes;
   std::vector<std::shared_ptr<const Generation>> retired(shards_.size());
   absl::BlockingCounter left(static_cast<int>(shards_.size()));
   for (size_t i = 0; i < shards_.size(); ++i) {
-    shards_[i].loop->Post([&left, frees = &retired[i], shard = shards_[i].shard] {
-      *frees = shard->Flushed();
+    shards_[i].loop->Post([&left, stored, frees = &retired[i], shard = shards_[i].shard] {
+      *frees = shard->Flushed(stored);
       left.DecrementCount();
     });
   }

@@ -98,9 +98,7 @@ class Flusher {
   // frozen stays so, and no other flush may follow.
   absl::Status FlushOnce();
   absl::Status FlushWhenThereIsRoom(std::vector<Shard::Frozen> frozen);
-  void TellShards();
-  // Makes all shards release the store's older snapshots, if it has changed since they were told.
-  void TellStoreChange();
+  void TellShards(Shard::Stored stored);
   void Fail(const absl::Status& status);
   std::vector<Shard::Frozen> FreezeAll();
 

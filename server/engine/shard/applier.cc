@@ -281,6 +281,7 @@ void Applier::Finish() {
   applied_.term = current_->entry.term;
   applied_.state_hash = parts_.machine->StateHash();
   applied_.installing = false;
+  commands_applied_ += current_->outcomes.size();
   if (current_->marks_state) mark_ = {applied_.index, applied_.state_hash};
   if (current_->entry.type == EntryType::kConfiguration) {
     applied_.configuration = *current_->entry.data;

@@ -97,6 +97,9 @@ class Applier {
   };
   const StateMark& mark() const { return mark_; }
 
+  // Since the process started.
+  uint64_t commands_applied() const { return commands_applied_; }
+
   // The last entry applied, and the machine's hash there.
   const AppliedRow& applied() const { return applied_; }
   // Moves what has changed into the overlay. Before every FilterLoaded.
@@ -168,6 +171,7 @@ class Applier {
   size_t prefetching_ = 0;  // fetches for entries that are not pushed yet
   uint64_t run_ = 0;  // how often it was stopped: what was fetched for an earlier run is dropped
   uint64_t vacancies_ = 0;
+  uint64_t commands_applied_ = 0;
   bool refills_backlog_ = false;
   bool stopped_ = true;
   bool failed_ = false;

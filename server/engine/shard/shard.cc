@@ -453,8 +453,8 @@ void Shard::Stop() {
 
 // --- The store.
 
-std::shared_ptr<const Generation> Shard::Flushed() {
-  if (!overlay_.has_frozen()) {
+std::shared_ptr<const Generation> Shard::Flushed(Stored stored) {
+  if (!overlay_.has_frozen() || stored == Stored::kOnlyDrops) {
     flush_.OthersFlushed();
     return nullptr;
   }

@@ -166,9 +166,9 @@ class Shard final : public StateMachine {
   void Freeze(ShardFlush::FreezeDone done) { flush_.Freeze(std::move(done)); }
   // A flush of the node has ended, and what this shard had frozen for it, if anything, is in the
   // store. Returns what should be freed on another thread; may be nullptr.
-  std::shared_ptr<const Generation> Flushed();
-  // The store has changed outside a flush. Releases its old snapshot, which keeps dropped rows.
-  void StoreChanged() { flush_.OthersFlushed(); }
+  // kOnlyDrops: the flush still waits for room, but the store's old snapshot keeps dropped rows.
+  enum class Stored : uint8_t { kAll, kOnlyDrops };
+  std::shared_ptr<const Generation> Flushed(Stored stored = Stored::kAll);
 
   // --- StateMachine.
   void OnAppended(absl::Span<const raft::Entry> entries) override;
@@ -185,6 +185,7 @@ class Shard final : public StateMachine {
   // Whether a command of the source was proposed here, and the log has not decided it yet.
   bool HasTicketInFlight() const { return proposer_.HasTicketInFlight(); }
   const Machine& machine() const { return *machine_; }
+  const Applier& applier() const { return applier_; }
   const AppliedRow& applied() const { return applier_.applied(); }
   // The last state that replicas can be compared by.
   const Applier::StateMark& mark() const { return applier_.mark(); }
