@@ -16,6 +16,7 @@
 #include "server/engine/codec/row_keys.h"
 #include "server/engine/shard/snapshot/snapshot_pins.h"
 #include "server/engine/testing/sample_shard.h"
+#include "server/services/backup/outbox_census.h"
 #include "server/services/backup/shard_decoder.h"
 #include "storage/memory_state/memory_state_store.h"
 
