@@ -69,6 +69,25 @@ holdfast_python_test(
     tags = ["no-tsan"],
 )
 
+[holdfast_python_test(
+    name = name,
+    size = "large",
+    srcs = [
+        "lab.py",
+        "//tests/api/contract:helpers",
+    ],
+    args = [
+        "$(rootpath //server:holdfast)",
+        cases,
+    ],
+    data = ["//server:holdfast"],
+    main = "placed_test.py",
+    tags = ["no-tsan"],
+) for name, cases in [
+    ("shares_test", "Shares"),
+    ("shard_recovery_test", "Recovery"),
+]]
+
 holdfast_python_test(
     name = "push_test",
     size = "medium",
