@@ -178,7 +178,7 @@ void NodeEngine::OnView(uint32_t shard, const GroupView& view) {
   const bool was_own = finders_[shard]->leader().node == options_.node;
   finders_[shard]->OnOwnView({.term = view.term, .node = node, .replica = view.leader});
   if (peers_ != nullptr && (was_own || node == options_.node)) peers_->OnOwnLeadership();
-  if (view.leading || view.has_others || view.vacant) Started(shard);
+  if (view.leading || view.has_others) Started(shard);
 }
 
 void NodeEngine::Started(uint32_t shard) {
