@@ -43,8 +43,7 @@ ClusterNode::ClusterNode(Options options, NodeEngine* engine, Membership* member
     duties_.push_back(std::make_unique<LeaderDuties>(duties, DutiesParts(i)));
     PeerLoop::Options loop = options_.loop;
     loop.send.incarnation = engine->options().incarnation;
-    loop.send.bytes_per_second =
-        std::max<uint64_t>(options_.snapshot_bytes_per_second / engine->loop_count(), 1);
+    loop.send.bytes_per_second = options_.snapshot_bytes_per_second;  // the copies share one pace
     loops_.push_back(std::make_unique<PeerLoop>(loop, LoopParts(i)));
   }
   transport_ = std::make_unique<PeerTransport>(MakeTransportOptions());

@@ -33,7 +33,10 @@ void DiskWatch::Look() {
   }
   if (space.has_value() && reserve_.verdict() != before) LogVerdict(before, space->free_bytes);
   Decide();
-  if (parts_.placement->table()->is_placed()) return;
+  const bool is_placed = parts_.placement->table()->is_placed();
+  // A large shard on a busy node would otherwise never finish its move.
+  parts_.engine->RaiseCatchUpBytes(is_placed ? free_bytes_ / 4 : 0);
+  if (is_placed) return;
   if (NeedsReports() || reserve_.verdict() != before) {
     next_ask_micros_ = NowMicros() + kAskForDisksMicros;
     parts_.monitor->Ask([](const ClusterMonitor::Reports&) {});

@@ -99,6 +99,7 @@ NodeEngine::Options EngineOptions(const ServeConfig& config, const Identity& ide
       config.body_bytes_max + static_cast<uint32_t>(kAttributeBytesMax) + 4096;
   options.hot_jobs_max = config.hot_jobs_max;
   options.log.sync_interval = config.sync_interval;
+  options.log.bytes_per_second = config.log_bytes_per_second;
   options.flush.unflushed_bytes = config.unflushed_bytes;
   options.unflushed_bytes_max = 2 * config.unflushed_bytes;
   options.admission.bytes_max = static_cast<int64_t>(config.in_flight_bytes_max);

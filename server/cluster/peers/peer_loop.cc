@@ -33,20 +33,22 @@ SnapshotSender::Parts PeerLoop::SenderParts() {
 }
 
 SnapshotReceiver::Parts PeerLoop::ReceiverParts() {
-  return {.executor = parts_.executor,
-          .reader = [this](ShardId shard) { return parts_.shards.at(shard).reader; },
-          .stage =
-              [this](ShardId shard, const raft::SnapshotDescriptor& snapshot) {
-                return parts_.shards.at(shard).shard->Stage(snapshot);
-              },
-          .received =
-              [this](ShardId shard, PeerMessage message, std::shared_ptr<StagedState> staged) {
-                parts_.shards.at(shard).group->StepSnapshot(std::move(message), std::move(staged));
-              },
-          .answer =
-              [this](NodeId to, ShardId shard, std::string answer) {
-                transport_->AnswerSnapshot(to, shard, std::move(answer));
-              }};
+  return {
+      .executor = parts_.executor,
+      .reader = [this](ShardId shard) { return parts_.shards.at(shard).reader; },
+      .stage =
+          [this](ShardId shard, const raft::SnapshotDescriptor& snapshot) {
+            return parts_.shards.at(shard).shard->Stage(snapshot);
+          },
+      .received =
+          [this](ShardId shard, PeerMessage message, std::shared_ptr<StagedState> staged) {
+            parts_.shards.at(shard).group->StepSnapshot(std::move(message), std::move(staged));
+          },
+      .answer =
+          [this](NodeId to, ShardId shard, std::string answer) {
+            transport_->AnswerSnapshot(to, shard, std::move(answer));
+          },
+      .is_wanted = [this](ShardId shard) { return parts_.shards.at(shard).group->is_listening(); }};
 }
 
 void PeerLoop::SetMembers(Membership::View members) {

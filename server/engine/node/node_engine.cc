@@ -110,9 +110,9 @@ Shard::Parts NodeEngine::ShardParts(uint32_t shard) {
       if (peers_ != nullptr) peers_->OnClusterRecord(record);
     };
   }
-  // Another shard may be of the same opinion later, or not: for all of them it is the same run.
-  parts.on_lost = [this] {
-    for (uint32_t i = 0; i < options_.shards; ++i) LoopOf(i)->Post([this, i] { AnnounceLoss(i); });
+  parts.on_lost = [this] { AnnounceLossToAll(); };
+  parts.run_drop = [tell_flusher, shard](StateTransfer::DropTask task) {
+    tell_flusher([&](Flusher* flusher) { flusher->RunDrop(ShardId(shard), std::move(task)); });
   };
   parts.on_dirty = [tell_flusher] { tell_flusher([](Flusher* flusher) { flusher->Note(); }); };
   parts.flush_soon = [tell_flusher] {
@@ -123,29 +123,31 @@ Shard::Parts NodeEngine::ShardParts(uint32_t shard) {
 
 void NodeEngine::MakeShard(uint32_t shard) {
   shards_.push_back(std::make_unique<Shard>(ShardOptions(options_, shard), ShardParts(shard)));
+  Group::Options group = GroupOptions(options_, shard);
+  group.raised_catch_up_bytes = &catch_up_bytes_;
   groups_.push_back(std::make_unique<NodeGroupIo>(
-      GroupOptions(options_, shard),
-      NodeGroupIo::Parts{
-          .executor = LoopOf(shard),
-          .reader = ReaderOf(ShardId(shard)),
-          .clock = clock_,
-          .store = log_,
-          .writer = log_writer_.get(),
-          .machine = shards_.back().get(),
-          .on_fatal = [this](const absl::Status& status) { Fatal(status); },
-          .on_view = [this, shard](const GroupView& view) { OnView(shard, view); },
-          .send =
-              [this, shard](PeerMessage message, std::shared_ptr<const PinnedState> state) {
-                if (peers_ == nullptr) return;
-                peers_->Send(ShardId(shard), std::move(message), std::move(state));
-              }}));
+      group, NodeGroupIo::Parts{
+                 .executor = LoopOf(shard),
+                 .reader = ReaderOf(ShardId(shard)),
+                 .clock = clock_,
+                 .store = log_,
+                 .writer = log_writer_.get(),
+                 .machine = shards_.back().get(),
+                 .on_fatal = [this](const absl::Status& status) { Fatal(status); },
+                 .on_view = [this, shard](const GroupView& view) { OnView(shard, view); },
+                 .send =
+                     [this, shard](PeerMessage message, std::shared_ptr<const PinnedState> state) {
+                       if (peers_ == nullptr) return;
+                       peers_->Send(ShardId(shard), std::move(message), std::move(state));
+                     }}));
   leader_clients_.push_back(std::make_unique<LeaderClient>(
       LeaderClient::Options{.shard = ShardId(shard),
                             .self = ReplicaOf(options_.node, options_.disk)},
       LeaderClient::Parts{.executor = LoopOf(shard),
                           .shard = shards_.back().get(),
                           .holders = &holders_,
-                          .forwarder = this}));
+                          .forwarder = this,
+                          .on_lost = [this] { AnnounceLossToAll(); }}));
   finders_.push_back(
       std::make_unique<LeaderFinder>([this, shard](const LeaderFinder::Leader& leader) {
         leader_clients_[shard]->OnLeader(leader.replica);
@@ -153,7 +155,14 @@ void NodeEngine::MakeShard(uint32_t shard) {
       }));
   shards_.back()->Attach(groups_.back()->group(), leader_clients_.back().get());
   forward_servers_.push_back(std::make_unique<ForwardServer>(
-      ForwardServer::Options{.gate = &enqueue_gate_}, LoopOf(shard), shards_.back().get()));
+      ForwardServer::Options{
+          .gate = &enqueue_gate_,
+          .shard = ShardId(shard),
+          .holders = &holders_,
+          .on_lost = [this] { AnnounceLossToAll(); },
+          .has_copy = [client = leader_clients_.back().get()] { return client->role().has_copy; },
+          .watches = &served_watches_},
+      LoopOf(shard), shards_.back().get()));
 }
 
 void NodeEngine::Forward(ReplicaId to, ShardId shard, std::shared_ptr<const std::string> request,
@@ -256,6 +265,11 @@ void NodeEngine::RecoverShard(uint32_t shard) {
   if (options_.incarnation > 1 && peers_ != nullptr) AnnounceLoss(shard);
 }
 
+// Another shard may be of the same opinion later, or not: for all of them it is the same run.
+void NodeEngine::AnnounceLossToAll() {
+  for (uint32_t i = 0; i < options_.shards; ++i) LoopOf(i)->Post([this, i] { AnnounceLoss(i); });
+}
+
 // Whoever leads each shard has to know that what this node held before it started, or was judged
 // lost, is nobody's. (At its start, where it leads itself, the shard sees to it.)
 void NodeEngine::AnnounceLoss(uint32_t shard) {
@@ -294,7 +308,8 @@ void NodeEngine::CatchUp(std::function<void(const absl::Status&)> done) {
   };
   for (uint32_t i = 0; i < options_.shards; ++i) {
     LoopOf(i)->Post([this, i, caught_up] {
-      if (!leader_clients_[i]->role().has_copy) return caught_up(absl::OkStatus());
+      if (leader_clients_[i]->role().is_placed && !leader_clients_[i]->role().has_copy)
+        return caught_up(absl::OkStatus());
       shards_[i]->barriers()->AfterBarrier(caught_up);
     });
   }

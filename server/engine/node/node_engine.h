@@ -149,6 +149,10 @@ class NodeEngine final : private Forwarder {
   // The cluster's time. Thread-safe.
   const ClusterClock& clock() const { return *clock_; }
   Router* router() { return router_.get(); }
+  // As Group::Options::raised_catch_up_bytes. Thread-safe.
+  void RaiseCatchUpBytes(uint64_t bytes) {
+    catch_up_bytes_.store(bytes, std::memory_order_relaxed);
+  }
   EnqueueGate* enqueue_gate() { return &enqueue_gate_; }
   // Memory for what is not in the state store: with Backing::kNothing, for all there is. Roughly;
   // from any thread.
@@ -168,6 +172,7 @@ class NodeEngine final : private Forwarder {
   ReplicaId ReplicaOfNode(NodeId node) const override;
   absl::Status RecoverShards();
   void RecoverShard(uint32_t shard);
+  void AnnounceLossToAll();
   void AnnounceLoss(uint32_t shard);
   void Fatal(const absl::Status& status);
 
@@ -182,6 +187,8 @@ class NodeEngine final : private Forwarder {
   NodePeers* peers_ = nullptr;  // set before the shards start
   LeaderTable leaders_;
   std::atomic<uint64_t> overlay_bytes_{0};
+  std::atomic<uint64_t> catch_up_bytes_{0};
+  std::atomic<size_t> served_watches_{0};
   Shard::Paces paces_;
   std::atomic<Flusher*> running_flusher_{nullptr};
   HolderRegistry holders_;
