@@ -243,6 +243,19 @@ ServeSetting AddedLater(ServeSetting setting) {
   return setting;
 }
 
+ServeSetting ClientAddressSetting() {
+  return AddedLater(Text("advertise-client", "HOST:PORT", &ServeConfig::advertise_client,
+                         CheckClientAddress,
+                         "Address at which clients reach this node's gRPC port. The libraries "
+                         "then go straight to it for the queues that it leads"));
+}
+
+ServeSetting ZoneSetting() {
+  return AddedLater(Text("zone", "NAME", &ServeConfig::zone, CheckZone,
+                         "The node's rack or availability zone. With fewer replicas than nodes, "
+                         "each shard is spread over the zones"));
+}
+
 std::vector<ServeSetting> Addresses() {
   ServeSetting listen = Text("listen", "HOST:PORT", &ServeConfig::listen, CheckListen,
                              "Address for gRPC. Port 0 takes a free port. A node of "
@@ -298,13 +311,8 @@ std::vector<ServeSetting> Addresses() {
           Text("advertise", "HOST:PORT", &ServeConfig::advertise, CheckAdvertise,
                "Address at which the other nodes reach this one. Default: the address on which it "
                "listens"),
-          AddedLater(Text("advertise-client", "HOST:PORT", &ServeConfig::advertise_client,
-                          CheckClientAddress,
-                          "Address at which clients reach this node's gRPC port. The libraries "
-                          "then go straight to it for the queues that it leads")),
-          AddedLater(Text("zone", "NAME", &ServeConfig::zone, CheckZone,
-                          "The node's rack or availability zone. With fewer replicas than nodes, "
-                          "each shard is spread over the zones")),
+          ClientAddressSetting(),
+          ZoneSetting(),
           std::move(initial_cluster),
           std::move(join),
           std::move(beanstalk),
