@@ -34,8 +34,9 @@ void LeaderDuties::Run() {
   const int64_t now = parts_.executor->MonotonicMicros();
   parts_.executor->RunAt(now + options_.balance_every_micros, [this] { Run(); });
   parts_.peers->Tick(now);
+  const std::shared_ptr<const ClusterFacts> facts = parts_.placement->facts();  // before the table
   table_ = parts_.placement->table();
-  mover_.Observe(*table_, *parts_.placement->facts());
+  mover_.Observe(*table_, *facts);
   for (const auto& [shard, parts] : parts_.shards) RunFor(shard, parts, now);
   if (!table_->is_placed()) return reconciler_.ReportLeft(groups_, *members_, now);
   for (const auto& [node, member] : members_->members) {

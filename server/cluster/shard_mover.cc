@@ -27,6 +27,7 @@ void ShardMover::Observe(const PlacementTable& table, const ClusterFacts& facts)
 
 bool ShardMover::Move(ShardId shard, Group* group, const raft::Status& status,
                       const PlacementRow& row, const MembersView& members, int64_t now_micros) {
+  if (group->is_changing()) return true;
   const MoveStep step = NextMoveStep({.status = status,
                                       .row = row,
                                       .members = members,

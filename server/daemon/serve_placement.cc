@@ -13,6 +13,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "base/logging.h"
 #include "base/status_macros.h"
 #include "server/cluster/placement/placement_codec.h"
 
@@ -74,6 +75,14 @@ absl::Status PreparePlacement(const ServeConfig& config, ServedNode* node,
         });
   };
   parts.disk = [node] { return node->disk_watch->Facts(); };
+  parts.on_drop = [](ShardId shard) {
+    LogEvent(Severity::kInfo, "replica_dropped",
+             absl::StrCat("this node no longer keeps shard ", shard.value()),
+             {{"shard", uint64_t{shard.value()}}});
+  };
+  parts.on_problem = [](const absl::Status& status) {
+    spdlog::warn("the placement table: {}", std::string(status.message()));
+  };
   return absl::OkStatus();
 }
 

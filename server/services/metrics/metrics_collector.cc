@@ -214,7 +214,7 @@ void MetricsCollector::WriteEngineMetrics(MetricsText* text) const {
     const auto leader = engine.leaders()->Get(ShardId(shard));
     if (leader.node == engine.options().node) ++led;
     if (leader.node == NodeId()) ++leaderless;
-    terms += leader.term.value();
+    terms += leader.term.value() % (uint64_t{1} << Group::kGenerationShift);
   }
   text->Gauge("holdfast_shards", "Shards of the cluster.").Value(engine.options().shards);
   text->Gauge("holdfast_shards_led", "Shards that this node leads.").Value(led);
