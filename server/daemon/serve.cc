@@ -332,7 +332,10 @@ void ServeCluster(const ServeConfig& config, ServedNode* node) {
                            .store = node->state.get(),
                            .membership = node->membership.get(),
                            .data_path = node->data->path(),
-                           .disk_free_bytes_min = config.disk_free_bytes_min});
+                           .disk_free_bytes_min = config.disk_free_bytes_min,
+                           .names = node->names.get(),
+                           .table = [node] { return node->cluster->placement()->table(); },
+                           .nodes_up = [node] { return node->cluster->NodesUp(); }});
 }
 
 absl::Status OpenNodeStores(ServedNode* node) {

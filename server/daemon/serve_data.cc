@@ -3,6 +3,7 @@
 #include <spdlog/spdlog.h>
 
 #include <filesystem>
+#include <optional>
 #include <system_error>
 #include <vector>
 
@@ -20,6 +21,7 @@
 #include "server/cluster/peers/missing_disk.h"
 #include "server/config/address.h"
 #include "server/daemon/serve_notify.h"
+#include "server/services/backup/restored_founder.h"
 
 namespace holdfast {
 namespace {
@@ -153,6 +155,7 @@ absl::Status OpenDataDir(const ServeConfig& config, StopReasons* reasons, Served
     RETURN_IF_ERROR(CheckEmptyIsMeant(config, *node->tls, reasons));
     node->is_new_alone = BeginsAlone(config);
   }
+  ASSIGN_OR_RETURN(const std::optional<RestoredFounder> restored, ReadRestoredFounder(config));
   ASSIGN_OR_RETURN(
       node->data,
       DataDir::Open(config.data_dir, {.node = NodeId(config.node_id),
@@ -170,10 +173,13 @@ absl::Status OpenDataDir(const ServeConfig& config, StopReasons* reasons, Served
                    .shards = config.shards,
                    .pause = [reasons](absl::Duration pause) { return reasons->WaitFor(pause); },
                    .on_waiting = ReportWaitForNewCluster,
-                   .tls = node->tls->acceptor(kGrpcTls)},
+                   .tls = node->tls->acceptor(kGrpcTls),
+                   .origin = restored.has_value() ? restored->origin : "",
+                   .level_max = restored.has_value() ? restored->level : kNewestLevel},
                   node->data.get()));
     spdlog::info("this node belongs to cluster {}", identity.cluster.cluster_id);
   }
+  if (restored.has_value()) RETURN_IF_ERROR(FinishRestoredFounder(*node->data));
   ASSIGN_OR_RETURN(const MembersView members, KnownMembers(*node->data));
   RETURN_IF_ERROR(CheckInitialCluster(config, identity, members));
   RETURN_IF_ERROR(CheckStillMember(members, identity.node, identity.disk));

@@ -52,6 +52,7 @@ absl::StatusOr<std::string> OpenGrpcPort(const ServeConfig& config, ServedNode* 
   grpc.services = {node->cluster->service(),  node->bootstrap.get(), node->service.get(),
                    node->reporter.get(),      node->backups.get(),   node->auth->service(),
                    node->schedules->service()};
+  grpc.services.push_back(node->backups->node_service());
   grpc.services.push_back(node->push_service.get());
   grpc.services.push_back(node->placement_service.get());
   for (rpc::Service* const service : node->manager->services()) grpc.services.push_back(service);

@@ -140,13 +140,22 @@ absl::Status CheckCluster(const InitialCluster& cluster, NodeId from, const Iden
   return absl::OkStatus();
 }
 
+// What a new node says of the cluster that it wants.
+std::string WantedCluster(const std::vector<InitialNode>& nodes, const std::string& origin) {
+  const std::string text = InitialClusterText(nodes);
+  return origin.empty() ? text : absl::StrCat(text, " (restored from ", origin, ")");
+}
+
 // Whether a new node wants the cluster that this one wants.
 absl::Status CheckNew(const DescribeResponse& other, const std::string& nodes, uint32_t shards) {
   const std::string name = absl::StrCat("node ", other.node_id());
   if (other.initial_cluster() != nodes) {
-    return RefuseGreeting(absl::StrCat("this node has --initial-cluster ", nodes, ", but ", name,
-                                       " has ", other.initial_cluster(),
-                                       ": start all nodes with the same list"));
+    return RefuseGreeting(
+        absl::StrCat("this node has --initial-cluster ", nodes, ", but ", name, " has ",
+                     other.initial_cluster(), ": start all nodes with the same list",
+                     nodes.ends_with(')') || other.initial_cluster().ends_with(')')
+                         ? ", and restore all from one backup with the same flags"
+                         : ""));
   }
   if (other.shards() != shards) {
     return RefuseGreeting(absl::StrCat("this node was started with ", shards, " shards, but ", name,
@@ -172,14 +181,14 @@ absl::StatusOr<std::optional<InitialCluster>> Decide(
     cluster.level = LevelFrom(answer.cluster().feature_level());
     return cluster;
   }
-  const std::string nodes = InitialClusterText(options.nodes);
+  const std::string nodes = WantedCluster(options.nodes, options.origin);
   for (const auto& [node, answer] : answers) {
     RETURN_IF_ERROR(CheckNew(answer, nodes, self.cluster.shards));
   }
   const bool lowest = options.nodes.front().node == self.node.value();
   if (!lowest || answers.size() + 1 < options.nodes.size()) return std::nullopt;
   std::vector<InitialMember> members;
-  FeatureLevel level = kNewestLevel;
+  FeatureLevel level = options.level_max;
   for (const auto& [node, answer] : answers) {
     level = std::min(level, LevelFrom(answer.feature_level_max()));
   }
@@ -194,7 +203,7 @@ absl::StatusOr<std::optional<InitialCluster>> Decide(
 }  // namespace
 
 BootstrapService::BootstrapService(const Identity& identity, const std::vector<InitialNode>& nodes,
-                                   JoinFn join)
+                                   JoinFn join, const std::string& origin)
     : Service("holdfast.peer.v1.Bootstrap", rpc::Audience::kNodes), join_(std::move(join)) {
   Serve("Describe", &BootstrapService::Describe);
   Serve("Join", &BootstrapService::Join);
@@ -203,7 +212,7 @@ BootstrapService::BootstrapService(const Identity& identity, const std::vector<I
   self_.set_shards(identity.cluster.shards);
   self_.set_feature_level_max(kNewestLevel.value());
   if (!identity.has_cluster()) {
-    self_.set_initial_cluster(InitialClusterText(nodes));
+    self_.set_initial_cluster(WantedCluster(nodes, origin));
     return;
   }
   peer::v1::InitialCluster* const cluster = self_.mutable_cluster();
@@ -268,7 +277,7 @@ absl::Status Bootstrap(const BootstrapOptions& options, DataDir* data) {
   const Identity& self = data->identity();
   CHECK(!self.has_cluster());
   CHECK(!options.nodes.empty());
-  BootstrapService service(self, options.nodes);
+  BootstrapService service(self, options.nodes, nullptr, options.origin);
   ASSIGN_OR_RETURN(
       const std::unique_ptr<EarlyServer> server,
       EarlyServer::Start(options.listen, &service,

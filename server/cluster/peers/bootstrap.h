@@ -42,7 +42,7 @@ class BootstrapService final : public rpc::Service {
   using JoinFn = std::function<void(NodeId node, DiskId disk, const std::string& address,
                                     FeatureLevel level, JoinDone done)>;
   BootstrapService(const Identity& identity, const std::vector<InitialNode>& nodes,
-                   JoinFn join = nullptr);
+                   JoinFn join = nullptr, const std::string& origin = "");
 
   void Describe(rpc::Call* call, const peer::v1::DescribeRequest* request,
                 peer::v1::DescribeResponse* response);
@@ -66,6 +66,9 @@ struct BootstrapOptions {
   // Told now and then what is waited for.
   std::function<void(const std::string&)> on_waiting;
   TlsAcceptor* tls = nullptr;  // nullptr: plaintext
+  // What the node's data was restored from, which must be the same on all. Empty: it has none.
+  std::string origin = {};
+  FeatureLevel level_max = kNewestLevel;  // of the cluster; the same on all
 };
 
 // Gives the data directory its cluster; serves Bootstrap meanwhile. Blocks until then.
