@@ -146,7 +146,7 @@ void LeaderClient::FollowLeader(bool was_remote) {
 
 void LeaderClient::OnLeading() {
   // A ping may have named the leader of a later term already, and would not do so again.
-  if (IsRemote() && leader_ != ReplicaId()) return;
+  if (leader_ != options_.self && leader_ != ReplicaId()) return;
   OnLeader(options_.self);
 }
 

@@ -21,7 +21,7 @@ void TestNode::MakeShards() {
   std::vector<LeaderClientOnLoop> on_loops;
   for (uint32_t i = 0; i < options_.shards; ++i) {
     Shard::Options options{.shard = ShardId(i),
-                           .node = NodeId(1),
+                           .node = options_.node,
                            .incarnation = incarnation_,
                            .machine = options_.machine,
                            .proposer = options_.proposer,
@@ -51,12 +51,13 @@ void TestNode::MakeShards() {
         LeaderClient::Parts{.executor = loop_.get(),
                             .shard = shards_[i].get(),
                             .holders = holders_.get(),
-                            .forwarder = options_.forwarder}));
+                            .forwarder = options_.forwarder,
+                            .on_lost = options_.on_lost}));
     shards_[i]->Attach(logs_[i].get(), leader_clients_[i].get());
     on_loops.push_back({loop_.get(), leader_clients_[i].get()});
   }
   EngineInfo info;
-  info.node = NodeId(1);
+  info.node = options_.node;
   info.shards = options_.shards;
   router_ = std::make_unique<Router>(std::move(on_loops), holders_.get(), options_.admission, info,
                                      &enqueue_gate_);
@@ -67,7 +68,7 @@ absl::Status TestNode::StartFollowing() {
   ++incarnation_;
   overlay_bytes_ = 0;
   store_ = disk_.Open();
-  holders_ = std::make_unique<HolderRegistry>(NodeId(1), incarnation_);
+  holders_ = std::make_unique<HolderRegistry>(options_.node, incarnation_);
   loop_ = std::make_unique<SimulatedExecutor>(&events_);
   reader_ = std::make_unique<SimulatedExecutor>(&events_);
   large_reader_ = std::make_unique<SimulatedExecutor>(&events_);

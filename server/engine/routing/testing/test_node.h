@@ -80,6 +80,8 @@ class TestNode {
     ReplicaId self = ReplicaId(1);
     Forwarder* forwarder = nullptr;
     RetryPolicy new_default_retry = {};
+    NodeId node = NodeId(1);
+    std::function<void()> on_lost = nullptr;  // for the leader clients
   };
 
   explicit TestNode(const Options& options);
