@@ -331,7 +331,10 @@ TEST_F(LeaderClientTest, LeadingHereItNeedsNobody) {
   there_.OnLoop([&] { there_.log().StopLeading(absl::UnavailableError("another leads")); });
   Settle();
   here_.log().SetCommits(ScriptedLog::Commits::kAtOnce);
-  here_.OnLoop([&] { here_.log().Lead(); });
+  here_.OnLoop([&] {
+    here_.leader_client().OnLeader(ReplicaId(1));
+    here_.log().Lead();
+  });
   EXPECT_NE(here_.Enqueued(enqueue), JobId());
   EXPECT_EQ(Ready(here_), 1u);
   const auto plain = here_.Enqueue("mail", "y");
@@ -364,7 +367,10 @@ class LeaderOrderTest : public LeaderClientTest {
   }
   void LeadHere() {
     there_.OnLoop([&] { there_.log().StopLeading(absl::UnavailableError("another leads")); });
-    here_.OnLoop([&] { here_.log().Lead(); });
+    here_.OnLoop([&] {
+      here_.leader_client().OnLeader(ReplicaId(1));
+      here_.log().Lead();
+    });
     here_.events().RunUntilIdle();
   }
   void CarryOne(Wire::Request request) {

@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
 #include "queue/option_table.h"
+#include "server/engine/codec/command_codec.h"
 #include "server/engine/routing/forward/watch_server.h"
 #include "server/engine/routing/queue_watcher.h"
 #include "server/engine/routing/testing/placed_nodes.h"
@@ -40,6 +41,14 @@ class PlacedCommands : public testing::Test {
     nodes_.RunFor(kSettleMillis);
     ASSERT_EQ(answer->status, absl::OkStatus());
     ASSERT_EQ(answer->outcome.code, OutcomeCode::kOk);
+  }
+  void JudgeLost(uint64_t leader, const Holder& holder) {
+    TestNode& node = nodes_.node(leader);
+    Submission submission;
+    submission.command =
+        EncodeCommand({.request = {}, .body = NodeLostCommand{holder.node, holder.incarnation}});
+    node.OnLoop([&] { node.shard().Submit(std::move(submission)); });
+    nodes_.RunFor(kSettleMillis);
   }
   Holder OpenHolderAt(uint64_t n) {
     return nodes_.node(n).router().OpenHolder(
@@ -78,6 +87,17 @@ TEST_F(PlacedCommands, OneWatchWakesWaitersInOrderAndOnlyAsManyAsThereAreJobs) {
     EXPECT_TRUE(HasJob(reserves[i])) << i;
   }
   EXPECT_EQ(nodes_.node(2).leader_client().forwarded(), forwarded + 3);
+}
+
+TEST_F(PlacedCommands, AWaiterThatLosesARaceKeepsItsPlace) {
+  const std::vector<Reserving> reserves = {WaitAt(2), WaitAt(2)};
+  nodes_.node(1).Enqueue("mail", "x");
+  nodes_.RunFor(1);
+  const Reserving faster = nodes_.node(1).Reserve("mail", absl::ZeroDuration());
+  nodes_.RunFor(kSettleMillis);
+  ASSERT_TRUE(HasJob(faster));
+  EnqueueAt(1);
+  EXPECT_TRUE(HasJob(reserves[0]));
 }
 
 TEST_F(PlacedCommands, TheLeadersWorkersAndOtherNodesTakeTurns) {
@@ -257,7 +277,7 @@ TEST_F(PlacedCommands, AnIdleNodeLearnsOfItsLossWhenItReturns) {
   WaitAt(2, {"mail"}, holder);
   EnqueueAt(1);
   nodes_.CutOff(2);
-  ExecuteAt(1, NodeLostCommand{.node = NodeId(2), .incarnation = holder.incarnation});
+  JudgeLost(1, holder);
   nodes_.RunFor(2000);
   EXPECT_EQ(nodes_.losses(2), 0);
   nodes_.Reconnect(2);
@@ -271,7 +291,7 @@ TEST_F(PlacedCommands, ANodeWithHoldersAsksANewLeaderWhetherItIsLost) {
   const Holder holder = OpenHolderAt(2);
   nodes_.CutOff(2);
   nodes_.Lead(3);
-  ExecuteAt(3, NodeLostCommand{.node = NodeId(2), .incarnation = holder.incarnation});
+  JudgeLost(3, holder);
   nodes_.Reconnect(2);
   nodes_.RunFor(300);
   EXPECT_EQ(nodes_.losses(2), 1);
@@ -280,7 +300,7 @@ TEST_F(PlacedCommands, ANodeWithHoldersAsksANewLeaderWhetherItIsLost) {
 TEST_F(PlacedCommands, AReserveOfALostNodeContinuesUnderTheNextIncarnation) {
   const Holder holder = OpenHolderAt(2);
   const Reserving reserve = WaitAt(2, {"mail"}, holder);
-  ExecuteAt(1, NodeLostCommand{.node = NodeId(2), .incarnation = holder.incarnation});
+  JudgeLost(1, holder);
   EnqueueAt(1);
   ASSERT_TRUE(HasJob(reserve));
   EXPECT_EQ(reserve->outcome.grants[0].job.holder.incarnation, holder.incarnation + 1);

@@ -31,6 +31,8 @@ void QueueWatcher::Park(WaiterPtr waiter) {
     // No job can have such a queue, and the leader would refuse the whole request.
     if (queue.size() <= kQueueNameBytesMax) Want(queue, watches_[queue]);
   }
+  // Ids rise, so a reserve that was woken for nothing returns to its place.
+  waiter->turn = waiter->id.value();
   waiting_.table()->Park(std::move(waiter));
   SetDeadlineTimer();
 }
@@ -100,13 +102,21 @@ void QueueWatcher::Want(const std::string& queue, const Watch& watch) {
   FlushSoon();
 }
 
-void QueueWatcher::Rest(const std::string& queue) {
-  resting_.insert(queue);
-  if (std::exchange(is_rest_timer_set_, true)) return;
-  parts_.executor->RunAt(parts_.executor->MonotonicMicros() + kRestMicros, [this] {
+void QueueWatcher::EndRestsLater() {
+  if (resting_.empty() || std::exchange(is_rest_timer_set_, true)) return;
+  parts_.executor->RunAt(parts_.executor->MonotonicMicros() + kRestMicros / 2, [this] {
     is_rest_timer_set_ = false;
-    wanted_.merge(std::exchange(resting_, {}));
+    const int64_t now = parts_.executor->MonotonicMicros();
+    for (auto it = resting_.begin(); it != resting_.end();) {
+      if (it->second > now) {
+        ++it;
+      } else {
+        wanted_.insert(it->first);
+        it = resting_.erase(it);
+      }
+    }
     Flush();
+    EndRestsLater();
   });
 }
 
@@ -137,7 +147,8 @@ void QueueWatcher::Offered(const WatchedQueue& offer, uint64_t sequence) {
   it->second.is_armed = false;
   --armed_;
   it->second.misses = std::min(it->second.misses + 1, kMissesMax);
-  Rest(offer.queue);
+  resting_[offer.queue] = parts_.executor->MonotonicMicros() + kRestMicros;
+  EndRestsLater();
   WaiterTable* const table = waiting_.table();
   if (offer.jobs == 0) {
     const absl::Status why = absl::ResourceExhaustedError(

@@ -93,7 +93,7 @@ class QueueWatcher {
   void BeginEpoch();
   void Renew();
   void Forget();
-  void Rest(const std::string& queue);
+  void EndRestsLater();
   void DropLater(const std::string& queue);
   void SetDeadlineTimer();
 
@@ -105,8 +105,8 @@ class QueueWatcher {
   std::map<std::string, Watch> watches_;  // has every queue that has waiters
   // Queues of watches_.
   std::set<std::string> wanted_;
-  std::set<std::string> resting_;
-  std::set<std::string> left_;  // may have no waiters
+  std::map<std::string, int64_t> resting_;  // until when
+  std::set<std::string> left_;              // may have no waiters
   size_t armed_ = 0;
 
   uint64_t epoch_ = 0;
