@@ -20,7 +20,7 @@ std::optional<ReplicaProgress> ProgressOf(ShardId id, const Group& group, const 
       .last = group.last_index(),
       .level = shard.machine().level(),
       .state_hash = applied.state_hash,
-      .mark = shard.mark()};
+      .mark = shard.applier().mark()};
 }
 
 }  // namespace holdfast

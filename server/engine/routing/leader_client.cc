@@ -139,7 +139,7 @@ void LeaderClient::SetRole(const ShardRole& role) {
 void LeaderClient::FollowLeader(bool was_remote) {
   const ReplicaId remote = IsRemote() && !stopped_ ? leader_ : ReplicaId();
   if (was_remote && !IsRemote()) watcher_.OfferToAll();
-  if (!was_remote && IsRemote()) parts_.shard->EndOffers();
+  if (!was_remote && IsRemote()) parts_.shard->waiting()->OfferToAll();
   watcher_.OnLeader(remote);
   facts_.OnLeader(remote);
 }
@@ -575,7 +575,7 @@ void LeaderClient::WaitForOffer(WaiterPtr waiter) {
 }
 
 size_t LeaderClient::WaitersFor(std::string_view queue) {
-  return parts_.shard->WaitersFor(queue) + watcher_.WaitersFor(queue);
+  return parts_.shard->waiting()->table()->CountFor(queue) + watcher_.WaitersFor(queue);
 }
 
 void LeaderClient::OfferCame(ReserveId id, ExecuteResult result) {

@@ -146,9 +146,7 @@ class Shard final : public StateMachine {
 
   // --- On every replica.
   void CancelReserve(ReserveId id);
-  // Answers every `offer_only` waiter with an offer, whether or not there is a job for it.
-  void EndOffers() { waiting_.OfferToAll(); }
-  size_t WaitersFor(std::string_view queue) { return waiting_.table()->CountFor(queue); }
+  WaitingReserves* waiting() { return &waiting_; }
   ShardQueries* queries() { return &queries_; }
   JobWaits* job_waits() { return &job_waits_; }
   ApplyBarriers* barriers() { return &barriers_; }
@@ -187,8 +185,6 @@ class Shard final : public StateMachine {
   const Machine& machine() const { return *machine_; }
   const Applier& applier() const { return applier_; }
   const AppliedRow& applied() const { return applier_.applied(); }
-  // The last state that replicas can be compared by.
-  const Applier::StateMark& mark() const { return applier_.mark(); }
 
  private:
   void WaitForOffer(WaiterPtr waiter);

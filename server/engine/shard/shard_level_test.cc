@@ -67,18 +67,18 @@ TEST_F(ShardLevel, KeepsItsLevelThroughARestart) {
 TEST_F(ShardLevel, MarksItsStateBesideOtherCommandsOnly) {
   RaiseTo(FeatureLevel(2));
   node_.Enqueued(node_.Enqueue("mail", "x"));
-  const Applier::StateMark first = node_.shard().mark();
+  const Applier::StateMark first = node_.shard().applier().mark();
   EXPECT_EQ(first.index, node_.shard().applied().index);
   EXPECT_EQ(first.state_hash, node_.shard().machine().StateHash());
   node_.events().RunFor(120'000'000);
-  EXPECT_EQ(node_.shard().mark().index, first.index) << "an idle shard logs nothing";
+  EXPECT_EQ(node_.shard().applier().mark().index, first.index) << "an idle shard logs nothing";
   node_.Enqueued(node_.Enqueue("mail", "y"));
-  EXPECT_GT(node_.shard().mark().index, first.index);
+  EXPECT_GT(node_.shard().applier().mark().index, first.index);
 }
 
 TEST_F(ShardLevel, MarksNothingAtTheFirstLevel) {
   node_.Enqueued(node_.Enqueue("mail", "x"));
-  EXPECT_EQ(node_.shard().mark().index, LogIndex());
+  EXPECT_EQ(node_.shard().applier().mark().index, LogIndex());
 }
 
 class NewCluster : public ShardLevel {

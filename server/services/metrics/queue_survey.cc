@@ -77,7 +77,7 @@ QueueSurvey::Slice QueueSurvey::ReadSlice(Shard* shard, const std::string& after
     sample.id = queue.id;
     sample.jobs = std::to_array(queue.counts);
     sample.bytes = queue.bytes;
-    sample.waiting_workers = shard->WaitersFor(queue.name);
+    sample.waiting_workers = shard->waiting()->table()->CountFor(queue.name);
     sample.groups = queue.groups->groups;
     sample.waiting_groups = WaitingGroups(*queue.groups);
     sample.stopped_groups = queue.groups->waiting[static_cast<size_t>(GroupWait::kBuried)];
