@@ -110,7 +110,7 @@ void LocalReplica::AddAmounts(ReplicaFacts* facts) {
   }
   const int64_t micros = now - counted_at_micros_.value_or(now);
   if (!counted_at_micros_.has_value() || micros >= kCommandRateMicros) {
-    const uint64_t commands = shard.applied().index.value();
+    const uint64_t commands = shard.applier().commands_applied();
     const uint64_t added = commands - std::min(commands, commands_);
     commands_per_second_ = micros == 0 ? 0 : added * 1'000'000 / static_cast<uint64_t>(micros);
     commands_ = commands;
