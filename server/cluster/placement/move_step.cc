@@ -31,6 +31,8 @@ class GroupMover {
   MoveStep Next() const {
     const raft::Configuration& configuration = now_.status.configuration;
     if (now_.status.transferee != ReplicaId()) return {};
+    // After a forced recovery, the group waits until its row has the new generation.
+    if (GenerationOf(now_.status.hard_state.term) != now_.row.generation) return {};
     if (!configuration.voters_outgoing.empty()) {
       return configuration.auto_leave ? MoveStep() : LeaveJoint();
     }

@@ -75,6 +75,14 @@ TEST_F(MoveStepTest, LeaderThatMayHaveAnOldRowDoesNothing) {
   EXPECT_EQ(Next(), "wait");
 }
 
+TEST_F(MoveStepTest, RecoveredLeaderWaitsForARowOfItsGeneration) {
+  Want({1, 2, 4});
+  status_.hard_state.term = Term(uint64_t{1} << kGenerationShift);
+  EXPECT_EQ(Next(), "wait");
+  row_.generation = 1;
+  EXPECT_EQ(Next(), "change learn 4");
+}
+
 TEST_F(MoveStepTest, NeedsAHealthyMajorityOfTheNewVoters) {
   Join(&status_.configuration.voters, 4);
   Join(&status_.configuration.voters, 5);
