@@ -54,5 +54,6 @@ holdfast_python_test(
 ) for name, nodes, server in [
     ("one_node_test", "1", "builtin"),
     ("three_nodes_test", "3", "builtin"),
+    ("placed_test", "placed", "builtin"),
     ("library_server_test", "3", "library"),
 ]]

@@ -4,6 +4,7 @@ import re
 
 from tests.api.contract.contract import Contract, promise
 from tests.api.contract.nodes import Nodes
+from tests.api.contract.stubs import v1
 from tests.harness.ports import reserve_address
 
 
@@ -30,15 +31,16 @@ class Admin(Contract):
     @promise(
         "ListReplicas", "two replicas that have applied the same entry must have the same hash"
     )
-    @promise("ListReplicasResponse.replicas", "One for each shard, in ascending order of shards.")
+    @promise("ListReplicasResponse.replicas", "One for each shard that the node keeps, in ascending")
     def test_replicas_that_applied_the_same_are_equal(self) -> None:
-        shards = self.call("GetNodeInfo").shards
+        shards = self.call("GetCluster").shards
         hashes: dict[tuple[int, int], int] = {}
         for _ in range(10):
             self.enqueue()
-            for _ in self.nodes.nodes:
-                replicas = self.call("ListReplicas").replicas
-                self.assertEqual([replica.shard for replica in replicas], list(range(shards)))
+            for number, node in enumerate(self.nodes.nodes, 1):
+                replicas = node.stubs[1].ListReplicas(v1.ListReplicasRequest()).replicas
+                kept = [each.shard for each in shards if number in each.nodes or not each.nodes]
+                self.assertEqual([replica.shard for replica in replicas], kept)
                 for replica in replicas:
                     applied = (replica.shard, replica.applied_index)
                     self.assertEqual(

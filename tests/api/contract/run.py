@@ -3,6 +3,8 @@
     run.py texts                  only that the .proto files still say what the tests quote
     run.py HOLDFAST NODES [NAME]  the tests, or those with NAME in theirs, on one node or several
 
+NODES is a number, or "placed": four nodes with three replicas, of which the first keeps no shard.
+
 Prints where each promise is made. Exit status 0: all are kept.
 """
 
@@ -111,7 +113,11 @@ def main() -> int:
     from tests.api.contract.nodes import Nodes  # pylint: disable=import-outside-toplevel
 
     tests = [test for test in load() if not name or name[0] in test.id()]
-    with Nodes(binary, int(count)) as nodes:
+    is_placed = count == "placed"
+    with Nodes(binary, 4, "--replicas=3") if is_placed else Nodes(binary, int(count)) as nodes:
+        if is_placed:
+            nodes[0].cli("cluster", "placement", "--wait")
+            nodes[0].cli("cluster", "drain", 1, "--wait")
         Contract.nodes, Contract.binary = nodes, binary
         failed = check_all(tests, run=True)
         ended = [node for node in nodes.nodes if not node.running()]
