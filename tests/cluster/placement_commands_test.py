@@ -60,8 +60,8 @@ class PlacementCommandsTest(unittest.TestCase):
         self.assertIn("nothing was changed", dry)
         self.assertFalse(first.ask("cluster", "placement")["placed"])
         view = fourth.ask("cluster", "set", "--replicas", 3, *WAIT)["placement"]
-        self.assertEqual([len(shard["voters"]) for shard in view["shards"]], [4, 3, 3, 3])
-        self.assertEqual(sum(node["copies"] for node in view["nodes"]), 13)
+        self.assertEqual([len(shard["voters"]) for shard in view["shards"]], [3] * SHARDS)
+        self.assertEqual(sum(node["copies"] for node in view["nodes"]), 3 * SHARDS)
         self.assertRegex(first.cli("cluster", "placement").stdout, r"\nfar +4 +voter +yes ")
         self.assertIn("any one node can stop", first.cli("cluster", "status").stdout)
 

@@ -196,14 +196,9 @@ void FillPlacementOutcome(const PlacementCase& now, const PlacementChange& chang
                           plv1::PlacementOutcome* outcome) {
   FillPlacementView(now, outcome->mutable_placement());
   const PlacementForecast forecast = ForecastPlacement(now);
-  // The forecast takes the moves in progress as done.
-  for (const plv1::ShardPlacement& shard : outcome->placement().shards()) {
-    const plv1::ShardMove& move = shard.move();
-    if (move.from_nodes_size() + move.to_nodes_size() > 0) *outcome->add_moves() = move;
-  }
-  for (const ForecastMove& move : forecast.moves) FillShardMove(move, outcome->add_moves());
-  for (const plv1::ShardMove& move : outcome->moves()) {
-    outcome->set_bytes(outcome->bytes() + move.bytes());
+  for (const ForecastMove& move : forecast.moves) {
+    FillShardMove(move, outcome->add_moves());
+    outcome->set_bytes(outcome->bytes() + move.bytes);
   }
   if (!forecast.is_complete) outcome->add_warnings("more moves will follow than can be listed");
   if (std::string warning = FewerReplicasWarning(now, change); !warning.empty()) {
