@@ -38,8 +38,9 @@ class ReadCluster final : public Forwarder {
       CHECK(member.node->StartFollowing().ok());
       member.server = std::make_unique<ReadServer>(&node(id).loop(), &node(id).shard(),
                                                    [&member] { return member.has_copy; });
-      if (id != 1) Lead(id);
     }
+    Lead(2);
+    Lead(3);
     SetRole({.is_placed = true, .has_copy = false, .others = {NodeId(2), NodeId(3)}});
     Follow(2);
   }
@@ -60,6 +61,8 @@ class ReadCluster final : public Forwarder {
   void Lead(uint64_t id) {
     node(id).OnLoop([&] { node(id).log().Lead(); });
     node(id).events().RunUntilIdle();
+    // Unlike a group, the scripted log refuses read barriers until it leads.
+    node(id).OnLoop([&] { node(id).leader_client().OnLeader(ReplicaId(id)); });
     node(id).OnLoop([&] { node(id).shard().RaiseTo(kNewestLevel); });
     Settle();
   }
