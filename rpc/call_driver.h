@@ -23,6 +23,7 @@
 
 #include "rpc/call.h"
 #include "rpc/method_table.h"
+#include "rpc/response_headers.h"
 
 namespace holdfast::rpc {
 
@@ -66,6 +67,11 @@ class CallDriver final : public Call {
   void OnWritten();
   // The wire's last event.
   void OnClosed(Delivery delivery);
+  // For the wire, when it sends the first message.
+  ResponseHeaders HeadersToSend() const {
+    const auto& headers_of = table_->options().headers_of;
+    return headers_of == nullptr ? ResponseHeaders() : headers_of(*this, request_);
+  }
 
   std::string_view Metadata(std::string_view name) const override { return wire_->Metadata(name); }
   void Finish(grpc::Status status) override;

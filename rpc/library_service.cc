@@ -119,7 +119,17 @@ class LibraryWire final : public grpc::ServerGenericBidiReactor, public Wire {
     if (!finished_) End(status, nullptr);
   }
 
+  void AddHeaders() {
+    const ResponseHeaders headers = driver_.HeadersToSend();
+    if (headers.empty()) return;
+    absl::MutexLock lock(&mutex_);
+    if (context_ == nullptr) return;
+    for (const auto& [name, value] : headers)
+      context_->AddInitialMetadata(std::string(name), value);
+  }
+
   const grpc::ByteBuffer* Buffer(const std::string& encoded) {
+    if (!std::exchange(has_written_, true)) AddHeaders();
     const grpc::Slice slice(encoded);
     write_ = grpc::ByteBuffer(&slice, 1);
     writing_ = true;
@@ -176,6 +186,7 @@ class LibraryWire final : public grpc::ServerGenericBidiReactor, public Wire {
   Input input_ = Input::kPending;
   bool reading_ = false;
   bool writing_ = false;
+  bool has_written_ = false;
   bool finished_ = false;
   CallDriver::Delivery delivery_ = CallDriver::Delivery::kSent;
   CallDriver driver_;

@@ -17,6 +17,7 @@
 #include "rpc/call.h"
 #include "rpc/guard.h"
 #include "rpc/request_budget.h"
+#include "rpc/response_headers.h"
 #include "rpc/service.h"
 
 namespace holdfast::rpc {
@@ -34,6 +35,9 @@ class MethodTable {
     grpc::Status beyond_limit = {grpc::StatusCode::UNAVAILABLE, "Too many connections."};
     grpc::Status closed = {grpc::StatusCode::UNAVAILABLE, "The node is about to stop."};
     grpc::Status overloaded = {grpc::StatusCode::RESOURCE_EXHAUSTED, "The node is overloaded."};
+    // Gives the headers that go out with the first response message of a gRPC call, at most
+    // kResponseHeadersMax. `request`: of a unary call, or nullptr. May be empty.
+    std::function<ResponseHeaders(const Call&, const Message* request)> headers_of = nullptr;
   };
 
   explicit MethodTable(Options options);

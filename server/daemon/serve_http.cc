@@ -60,6 +60,12 @@ void WriteNodeMetrics(const ServedNode& node, MetricsText* text) {
       .Value(node.connections->CountOpen());
   text->Gauge("holdfast_connections_max", "Limit on connections.")
       .Value(node.descriptors.connections_max);
+  uint64_t forwarded = 0;
+  for (uint32_t shard = 0; shard < identity.cluster.shards; ++shard) {
+    forwarded += node.engine->leader_client(ShardId(shard))->forwarded();
+  }
+  text->Counter("holdfast_forwarded_commands_total", "Commands sent to a leader on another node.")
+      .Value(forwarded);
   node.member_metrics.WriteMetrics(text);
   node.placement_metrics.WriteMetrics(*node.cluster->placement()->table(), *node.membership->Get(),
                                       identity.node, identity.cluster.shards, text);

@@ -15,6 +15,24 @@
 #include "server/services/push/rpc/push_service.h"
 
 namespace holdfast {
+namespace {
+
+// Empty: this node leads the shard, or clients should not go to its leader.
+std::string ClientAddressOfLeader(const ServedNode& node, ShardId shard) {
+  const NodeId leader = node.engine->leaders()->NodeOf(shard);
+  if (leader == NodeId() || leader == node.engine->options().node) return "";
+  const Membership::View members = node.membership->Get();
+  const ClusterMember* const member = members->Find(leader);
+  if (member == nullptr || member->state == MemberState::kLeaving) return "";
+  const std::shared_ptr<const PlacementTable> table = node.cluster->placement()->table();
+  const auto placed = table->nodes.find(leader);
+  if (placed != table->nodes.end() && placed->second.drains) return "";
+  const std::shared_ptr<const ClusterFacts> facts = node.cluster->placement()->facts();
+  const auto heard = facts->find(leader);
+  return heard != facts->end() && heard->second.is_up ? heard->second.client_address : "";
+}
+
+}  // namespace
 
 absl::Status StartServices(const ServeConfig& config, ServedNode* node) {
   node->metered = std::make_unique<MeteredEngine>(node->engine->router());
@@ -63,6 +81,12 @@ absl::StatusOr<std::string> OpenGrpcPort(const ServeConfig& config, ServedNode* 
   grpc.guard = node->auth->guard();
   grpc.workers = &node->workers;
   grpc.inspector = node->manager->inspector();
+  if (!config.advertise_client.empty()) {
+    grpc.leaders = {
+        .cluster_id = identity.cluster.cluster_id,
+        .shards = identity.cluster.shards,
+        .address_of = [node](ShardId shard) { return ClientAddressOfLeader(*node, shard); }};
+  }
   grpc.connections = node->connections.get();
   grpc.body_bytes_max = config.body_bytes_max;
   grpc.sync = config.sync_interval == absl::ZeroDuration()

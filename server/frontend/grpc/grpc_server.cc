@@ -43,6 +43,12 @@ rpc::MethodTable::Options TableOptions(const GrpcServerOptions& options, const R
                      options.connections->Text(), ". Use another node or fewer connections");
     table.beyond_limit = FailureOf(absl::UnavailableError(why)).ToGrpc();
   }
+  if (options.leaders.address_of != nullptr) {
+    table.headers_of = [leaders = options.leaders](const rpc::Call& call,
+                                                   const rpc::Message* request) {
+      return LeaderHint(call, request, leaders);
+    };
+  }
   return table;
 }
 

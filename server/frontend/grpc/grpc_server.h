@@ -32,6 +32,7 @@
 #include "server/net/tls.h"
 #include "server/services/jobs/admin_service.h"
 #include "server/services/jobs/call_registry.h"
+#include "server/services/jobs/leader_hints.h"
 #include "server/services/jobs/service.h"
 
 namespace holdfast {
@@ -60,6 +61,8 @@ struct GrpcServerOptions {
   rpc::Guard* guard = nullptr;
   WorkerRegistry* workers = nullptr;
   Inspector* inspector = nullptr;
+  // Without its `address_of`, responses name no leaders.
+  LeaderDirectory leaders = {};
 };
 
 class GrpcServer {

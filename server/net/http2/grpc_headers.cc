@@ -128,12 +128,15 @@ std::string_view GrpcRequestHeaders::Metadata(std::string_view name) const {
 }
 
 void SubmitGrpcHeaders(nghttp2_session* session, int32_t stream, std::string_view http_status,
-                       const grpc::Status* status) {
-  std::array<nghttp2_nv, 6> fields;
+                       const grpc::Status* status, const rpc::ResponseHeaders& more) {
+  std::array<nghttp2_nv, 6 + rpc::kResponseHeadersMax> fields;
   size_t count = 0;
   if (!http_status.empty()) {
     fields[count++] = HeaderField(":status", http_status);
     fields[count++] = HeaderField("content-type", kGrpcContentType);
+    for (size_t i = 0; i < more.size() && i < rpc::kResponseHeadersMax; ++i) {
+      fields[count++] = HeaderField(more[i].name, more[i].value);
+    }
   }
   std::string code;
   std::string message;

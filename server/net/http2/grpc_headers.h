@@ -13,6 +13,7 @@
 #include <string_view>
 
 #include "rpc/method_table.h"
+#include "rpc/response_headers.h"
 
 struct nghttp2_session;
 
@@ -51,9 +52,9 @@ class GrpcRequestHeaders {
 };
 
 // Queues one HEADERS frame. It has the response's headers unless `http_status` is empty. It has the
-// trailers, and ends the stream, unless `status` is nullptr.
+// trailers, and ends the stream, unless `status` is nullptr. `more` follows the response's headers.
 void SubmitGrpcHeaders(nghttp2_session* session, int32_t stream, std::string_view http_status,
-                       const grpc::Status* status);
+                       const grpc::Status* status, const rpc::ResponseHeaders& more = {});
 
 }  // namespace holdfast
 

@@ -162,7 +162,8 @@ void Http2Call::Write(std::string encoded) {
   output_taken_ = 0;
   has_output_ = true;
   if (!std::exchange(headers_submitted_, true)) {
-    SubmitGrpcHeaders(session_->frames(), stream_, headers_.http_status(), nullptr);
+    SubmitGrpcHeaders(session_->frames(), stream_, headers_.http_status(), nullptr,
+                      driver_.HeadersToSend());
   }
   session_->SubmitData(stream_);
 }
