@@ -23,6 +23,7 @@ holdfast_fuzz_test(
     corpus = "testdata/placement_corpus",
     deps = [
         ":placement",
+        "//base",
         "//base:pure",
     ],
 )
