@@ -1,5 +1,7 @@
 // Replicas that are moved away, dropped, and brought back.
 
+#include <atomic>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <vector>
@@ -115,13 +117,16 @@ class DropTest : public ::testing::Test {
 // Its leader cuts the log at each flush, so newcomers get snapshots.
 class ShortLogDropTest : public DropTest {
  protected:
-  ShortLogDropTest() : DropTest(ShortLog()) {}
+  ShortLogDropTest() : DropTest(ShortLog()) { raised_bytes_ = 0; }
   static GroupCluster::Options ShortLog() {
     GroupCluster::Options options{.nodes = 3};
     options.group.keep_bytes = 0;
     options.group.catch_up_bytes = 0;
+    options.group.raised_catch_up_bytes = &raised_bytes_;
     return options;
   }
+
+  static inline std::atomic<uint64_t> raised_bytes_ = 0;
 };
 
 TEST_F(DropTest, ADroppedFounderStaysEmptyAndSilentUntilItIsWelcome) {
@@ -308,10 +313,13 @@ TEST_F(ShortLogDropTest, ACatchUpThatLosesItsEntriesIsStalledUntilItSucceeds) {
   Change({{Kind::kAddLearner, newcomer.id()}});
   Flush(leader_);
   ASSERT_TRUE(cluster_.Await([&] { return !newcomer.machine().told().empty(); }));
-  EXPECT_FALSE(leader_->group().is_stalled());
   cluster_.Isolate(newcomer);
   ASSERT_TRUE(leader_->Propose("b").ok());
   cluster_.RunFor(3000);
+  raised_bytes_ = 1 << 20;
+  Flush(leader_);
+  EXPECT_FALSE(leader_->group().is_stalled());
+  raised_bytes_ = 0;
   Flush(leader_);
   EXPECT_TRUE(leader_->group().is_stalled());
   cluster_.Heal();

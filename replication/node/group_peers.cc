@@ -78,7 +78,7 @@ void Group::Step(PeerMessage message) {
   const Message& said = message.message;
   if (phase_ != Phase::kRunning || said.to != options_.self || said.from == options_.self) return;
   if (!is_listening() || !IsPeerMessage(said.type) || !IsSound(said)) return;
-  if (IsOfEarlierGeneration(said, delivered_.term, configuration_.get())) return;
+  if (IsOfEarlierGeneration(said, core_->term(), configuration_.get())) return;
   peers_.Hear(said);
   // A leader tells a replica no more than what that replica has acknowledged, perhaps before a
   // drop.

@@ -496,7 +496,6 @@ void Shard::Install(const raft::SnapshotDescriptor& snapshot, std::shared_ptr<St
 
 void Shard::EndWaitsOfDropped() {
   const absl::Status why = absl::UnavailableError("this node has no replica of the shard any more");
-  leadership_.End(why);
   Refuse(proposer_.TakeInFlight(LogIndex()),
          absl::UnknownError(absl::StrCat("the outcome is unknown: ", why.message())));
   GiveBack(source_, proposer_.TakePending(), why);
