@@ -31,7 +31,7 @@ class Admin(Contract):
     @promise(
         "ListReplicas", "two replicas that have applied the same entry must have the same hash"
     )
-    @promise("ListReplicasResponse.replicas", "One for each shard that the node keeps, in ascending")
+    @promise("ListReplicasResponse.replicas", "One for each shard that the node keeps")
     def test_replicas_that_applied_the_same_are_equal(self) -> None:
         shards = self.call("GetCluster").shards
         hashes: dict[tuple[int, int], int] = {}
