@@ -18,11 +18,33 @@ constexpr absl::Duration kPauseMax = absl::Milliseconds(400);
 // Until the next node is tried, if there is one.
 constexpr absl::Duration kConnectWithin = absl::Seconds(3);
 constexpr absl::Duration kGiveBackWithin = absl::Seconds(2);
+// Until a leader that a node has named is given up, or a third of the timeout if that is less.
+constexpr absl::Duration kLeaderAnswersWithin = absl::Seconds(5);
 // People are told of a node that made them wait for so long.
 constexpr absl::Duration kWorthANotice = absl::Seconds(1);
 
 ChannelOptions ChannelOptionsOf(const Client::Options& options) {
   return {.message_bytes_max = options.message_bytes_max, .credentials = options.credentials};
+}
+
+// A token in plaintext goes only where the user has sent it.
+bool FollowsLeaders(const Client::Options& options) {
+  const ClientCredentials& credentials = options.credentials;
+  const bool has_token = !credentials.token.empty() || credentials.token_source != nullptr;
+  return options.follow_leaders && (UsesTls(credentials) || !has_token);
+}
+
+// A node that has too much to do is not helped by asking the others, who ask it.
+// A full disk may be this node's problem alone.
+bool IsBusyNode(const absl::Status& status) {
+  return absl::IsResourceExhausted(status) && DetailsOf(status).reason != "DISK_FULL";
+}
+
+// Whether another node might not give this error.
+bool IsFaultOfNode(const absl::Status& status) {
+  return (IsPassing(status) && !IsBusyNode(status)) || absl::IsDeadlineExceeded(status) ||
+         absl::IsUnauthenticated(status) || absl::IsUnimplemented(status) ||
+         absl::IsInternal(status);
 }
 
 }  // namespace
@@ -43,7 +65,9 @@ Client::Client(const Options& options, const absl::StatusOr<std::vector<std::str
     : options_(options),
       status_(endpoints.ok() ? CheckCredentials(options.credentials) : endpoints.status()),
       endpoints_(endpoints.ok() ? *endpoints : std::vector<std::string>{""}),
-      nodes_(endpoints_, ChannelOptionsOf(options)) {}
+      nodes_(endpoints_, ChannelOptionsOf(options)),
+      routes_(FollowsLeaders(options) ? std::make_unique<Routes>(ChannelOptionsOf(options))
+                                      : nullptr) {}
 
 absl::StatusOr<v1::NodeInfo> Client::GetNodeInfo() {
   v1::NodeInfo info;
@@ -51,7 +75,8 @@ absl::StatusOr<v1::NodeInfo> Client::GetNodeInfo() {
       Retry(MonotonicTime::Now() + options_.timeout, Repeat::kAlways,
             [&](const Node& node, grpc::ClientContext* context) {
               return node.admin()->GetNodeInfo(context, v1::GetNodeInfoRequest(), &info);
-            });
+            },
+            {});
   if (!status.ok()) return status;
   return info;
 }
@@ -97,10 +122,41 @@ absl::Status Client::Try(const Node& node, MonotonicTime deadline, Repeat repeat
   return FromGrpc(attempt(node, &context));
 }
 
-absl::Status Client::Retry(MonotonicTime deadline, Repeat repeat, const Attempt& attempt) {
+std::optional<absl::Status> Client::TryLeader(MonotonicTime deadline, const Attempt& attempt,
+                                              const Routing& routing) {
+  if (routing.key == nullptr || routes_->shards() == 0) return std::nullopt;
+  const std::shared_ptr<Node> leader = routes_->Find(routing.key(routes_->shards()));
+  if (leader == nullptr) return std::nullopt;
+  const absl::Duration patience = std::min(kLeaderAnswersWithin, options_.timeout / 3);
+  grpc::ClientContext context;
+  context.set_deadline(
+      GrpcDeadline(std::min(deadline, MonotonicTime::Now() + routing.wait + patience)));
+  absl::Status status = FromGrpc(attempt(*leader, &context));
+  if (IsFaultOfNode(status)) routes_->Avoid(*leader);
+  return status;
+}
+
+absl::Status Client::Retry(MonotonicTime deadline, Repeat repeat, const Attempt& plain_attempt,
+                           const Routing& routing) {
   if (!status_.ok()) return status_;
+  const Attempt attempt = [&](const Node& node, grpc::ClientContext* context) {
+    grpc::Status status = plain_attempt(node, context);
+    if (!status.ok() || routing.key == nullptr) return status;
+    if (const auto hint = ReadHint(*context)) routes_->Learn(routing.key(hint->shards), *hint);
+    return status;
+  };
   absl::Duration pause = kPauseMin;
   absl::Status answer;  // what came of the last attempt that reached a node
+  // Routed requests can always be repeated.
+  if (const std::optional<absl::Status> direct = TryLeader(deadline, attempt, routing)) {
+    answer = *direct;
+    if (!IsFaultOfNode(answer) && !IsPassing(answer)) return answer;
+    if (!IsFaultOfNode(answer)) {
+      const absl::Duration wait = std::max(pause, DetailsOf(answer).retry_after);
+      if (MonotonicTime::Now() + wait >= deadline) return answer;
+      absl::Notification().WaitForNotificationWithTimeout(wait);
+    }
+  }
   for (size_t tries = 1;; ++tries) {
     const Node& node = *nodes_.current();
     const MonotonicTime begin = MonotonicTime::Now();
@@ -109,9 +165,7 @@ absl::Status Client::Retry(MonotonicTime deadline, Repeat repeat, const Attempt&
     if (sent) answer = status;
     const bool passing = IsPassing(status);
     if (!passing && !absl::IsDeadlineExceeded(status)) return status;
-    // A node that has too much to do is not helped by asking the others, who ask it.
-    // A full disk may be this node's problem alone.
-    const bool stay = absl::IsResourceExhausted(status) && DetailsOf(status).reason != "DISK_FULL";
+    const bool stay = IsBusyNode(status);
     const Node& next = stay ? node : *nodes_.MoveFrom(&node);
     const bool may_repeat = repeat == Repeat::kAlways || !sent || NothingWasDone(status);
     if (!passing || !may_repeat) return status;

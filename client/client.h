@@ -10,6 +10,9 @@
 // cluster remembers it for as long as a retry may come. Methods without that field do no harm when
 // they are repeated.
 //
+// Leaders. If the nodes advertise their addresses, enqueues, reserves and settlements go straight
+// to the leader of their queue (routes.h). After a failure there, they use the endpoints again.
+//
 // Thread-safety: thread-safe.
 
 #ifndef HOLDFAST_CLIENT_CLIENT_H_
@@ -36,6 +39,7 @@
 #include "client/job_handle.h"
 #include "client/job_result.h"
 #include "client/nodes.h"
+#include "client/routes.h"
 #include "client/status.h"
 #include "grpcpp/grpcpp.h"
 #include "proto/holdfast/v1/admin.grpc.pb.h"
@@ -68,6 +72,9 @@ class Client {
     // Adds attributes, such as a W3C traceparent, to the jobs of every kind of Enqueue. Runs on
     // the caller's thread. May be empty.
     std::function<void(std::map<std::string, std::string>*)> inject = nullptr;
+    // False: connect only to `endpoint`, even if nodes name the leader of a queue. A client with a
+    // token and without TLS never follows them.
+    bool follow_leaders = true;
   };
   explicit Client(const Options& options);
 
@@ -142,6 +149,8 @@ class Client {
   v1::Holdfast::Stub* stub();
   // The nodes one by one, for streams that move from one to another.
   Nodes* nodes() { return &nodes_; }
+  // The leaders that nodes have named. nullptr: this client does not follow them.
+  Routes* routes() { return routes_.get(); }
   const Options& options() const { return options_; }
   // Calls on_notice: `node` failed with `why` and `next`, perhaps the same, is tried.
   void Notice(const Node& node, const absl::Status& why, const Node& next) const;
@@ -149,6 +158,11 @@ class Client {
  private:
   enum class Repeat : uint8_t { kAlways, kIfNothingWasDone };
   using Attempt = std::function<grpc::Status(const Node&, grpc::ClientContext*)>;
+  struct Routing {
+    // Gives the request's key for a number of shards. Empty: it is not routed.
+    std::function<std::string(uint32_t)> key = nullptr;
+    absl::Duration wait = absl::ZeroDuration();  // that the request allows the server
+  };
 
   Client(const Options& options, const absl::StatusOr<std::vector<std::string>>& endpoints);
   std::vector<absl::StatusOr<EnqueuedJob>> EnqueueSpecs(const std::string& queue,
@@ -167,8 +181,14 @@ class Client {
       }
       if (request->request_id().empty()) repeat = Repeat::kIfNothingWasDone;
     }
+    Routing routing;
     if constexpr (requires { request->wait(); }) {
-      timeout += FromProto(request->wait());
+      routing.wait = FromProto(request->wait());
+      timeout += routing.wait;
+    }
+    if constexpr (requires { RouteKeyOf(*request, 1); }) {
+      if (routes_ != nullptr)
+        routing.key = [request](uint32_t shards) { return RouteKeyOf(*request, shards); };
     }
     const MonotonicTime deadline = MonotonicTime::Now() + timeout;
     Response response;
@@ -186,7 +206,7 @@ class Client {
       }
       return answer;
     };
-    const absl::Status status = Retry(deadline, repeat, attempt);
+    const absl::Status status = Retry(deadline, repeat, attempt, routing);
     if (status.ok()) return response;
     if constexpr (requires { request->set_give_back(true); }) {
       // What the lost answer leased would otherwise stay leased until it expires.
@@ -215,7 +235,11 @@ class Client {
     if constexpr (std::is_same_v<Request, v1::KickRequest>) return request.max_jobs() <= 1000;
     return true;
   }
-  absl::Status Retry(MonotonicTime deadline, Repeat repeat, const Attempt& attempt);
+  absl::Status Retry(MonotonicTime deadline, Repeat repeat, const Attempt& plain_attempt,
+                     const Routing& routing);
+  // One attempt at the leader, if one is known. nullopt: none is.
+  std::optional<absl::Status> TryLeader(MonotonicTime deadline, const Attempt& attempt,
+                                        const Routing& routing);
   // One short attempt, of which nobody waits for the result.
   void GiveBack(const Attempt& attempt);
   // `sent`: whether the node may have got it.
@@ -226,6 +250,7 @@ class Client {
   const absl::Status status_;
   const std::vector<std::string> endpoints_;
   Nodes nodes_;
+  const std::unique_ptr<Routes> routes_;
   absl::once_flag stub_once_;
   std::unique_ptr<v1::Holdfast::Stub> stub_;  // of several nodes
 };

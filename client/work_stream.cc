@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/leader_hint.h"
 #include "client/status.h"
 
 namespace holdfast {
@@ -34,6 +35,7 @@ std::shared_ptr<WorkStream> WorkStream::Open(v1::Holdfast::Stub* stub,
   stream->self_ = stream;
   {
     absl::MutexLock lock(&stream->mutex_);
+    if (subscribe.queues_size() == 1) AskForHint(subscribe.queues(0), stream->context_.get());
     stub->async()->Work(stream->context_.get(), stream.get());
     *stream->next_.mutable_subscribe() = subscribe;
     stream->Flush();
@@ -77,6 +79,11 @@ void WorkStream::Close() {
 void WorkStream::Cancel() {
   absl::MutexLock lock(&mutex_);
   if (context_ != nullptr) context_->TryCancel();
+}
+
+bool WorkStream::HasHint() {
+  absl::MutexLock lock(&mutex_);
+  return ReadHint(*context_).has_value();
 }
 
 void WorkStream::Flush() {

@@ -34,6 +34,8 @@ class WorkStream final : public grpc::ClientBidiReactor<v1::WorkRequest, v1::Wor
   // Sends what waits, then half-closes: the server answers what is open and ends the stream.
   void Close();
   void Cancel();
+  // Whether the node names leaders, and the stream has one queue. REQUIRES: called by on_response.
+  bool HasHint();
 
   void OnReadDone(bool ok) override;
   void OnWriteDone(bool ok) override;

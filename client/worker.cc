@@ -57,6 +57,7 @@ absl::Status Worker::Run() {
       ReplaceThreads();
       if (MayConnect(now)) Connect(now);
       LookAfterLink(now);
+      FollowLeader(now);
       if (stop_.load()) settlements_.ReturnBlocked(now - kStopWaitsForOutbox);
       settlements_.SendDue(now, stream());
       const absl::Duration until_touch = TouchLeases(now) - now;
@@ -68,6 +69,7 @@ absl::Status Worker::Run() {
     while (serving_ > 0) changed_.Wait(&mutex_);
     ReplaceThreads();
   }
+  probe_.reset();
   EndStreams();
   ReturnLate();
   absl::MutexLock lock(&mutex_);
@@ -117,6 +119,7 @@ void Worker::OnResponse(uint64_t number, const v1::WorkResponse& response) {
   absl::MutexLock lock(&mutex_);
   const MonotonicTime now = MonotonicTime::Now();
   Link& link = links_.at(number);
+  if (!link.answered) link.has_hints = link.stream->HasHint();
   link.answered = true;
   if (number == in_use_) {
     failures_in_a_row_ = 0;
@@ -133,6 +136,8 @@ void Worker::OnResponse(uint64_t number, const v1::WorkResponse& response) {
     const auto running = running_.find(KeyOf(cancelled.lease()));
     if (running != running_.end()) running->second.item->Cancel();
   }
+  // No job follows on the old stream, so the new one keeps their order and their number.
+  if (response.pushing_stopped() && link.follows && !stop_.load()) MoveFrom(number, &link);
   if (response.has_drain()) {
     MoveFrom(number, &link);
     // The only node keeps the stream for the running jobs.

@@ -12,6 +12,8 @@
 // leases still hold. A handler that throws or ends its thread has failed the job, and the reason is
 // kept with the job. It stops gracefully: no new jobs, then the running ones to their end.
 //
+// A worker of one queue moves its stream to the queue's leader, if the nodes name it.
+//
 //   running ──job_timeout──▶ cancelled ──timeout_grace──▶ stuck: the job fails, and a new thread
 //                            (fails when it returns)      takes the handler's place
 //
@@ -41,6 +43,7 @@
 #include "absl/time/time.h"
 #include "base/monotonic_time.h"
 #include "client/client.h"
+#include "client/leader_hint.h"
 #include "client/settlements.h"
 #include "client/verdict.h"
 #include "client/work_stream.h"
@@ -141,6 +144,7 @@ class Worker {
   // A Work stream and the node at its other end.
   struct Link {
     Node* node = nullptr;
+    std::shared_ptr<Node> leader;  // the same node, if a hint has named it
     std::shared_ptr<WorkStream> stream;
     MonotonicTime opened;
     size_t reported_stuck = 0;  // handlers
@@ -148,6 +152,8 @@ class Worker {
     bool stopped_pushing = false;  // was asked to
     bool given_up = false;         // did not answer the subscription
     bool suspected = false;        // left because it did not answer a touch in time
+    bool has_hints = false;        // its node names leaders
+    bool follows = false;          // stops pushing, in order to move to the leader
   };
   // Everything below runs under mutex_.
   bool MayConnect(MonotonicTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
@@ -155,6 +161,8 @@ class Worker {
   // Ends the stream in use if it should have answered by now; lets no more jobs come if stopping.
   // Reports the stuck handlers if their number has changed.
   void LookAfterLink(MonotonicTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  // While jobs come, asks once a second who leads the only queue, and begins to move there.
+  void FollowLeader(MonotonicTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // The stream in use; nullptr: none.
   WorkStream* stream() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   bool ShouldEnd(MonotonicTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
@@ -176,7 +184,7 @@ class Worker {
   void Take(const v1::SettlementResult& result, MonotonicTime now)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Leaves the stream to its results, and the next node is connected to at once. The only node is
-  // not left.
+  // left only for a leader.
   void MoveFrom(uint64_t number, Link* link) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // A touch is due again, and the one before is not answered.
   void SuspectLink(MonotonicTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
@@ -227,6 +235,10 @@ class Worker {
   absl::Status thread_error_ ABSL_GUARDED_BY(mutex_);  // unlike failure_, after a graceful stop
   MonotonicTime unreachable_since_ ABSL_GUARDED_BY(mutex_) = MonotonicTime::InfiniteFuture();
   MonotonicTime next_connect_ ABSL_GUARDED_BY(mutex_);
+  // Only Run's thread uses these three.
+  std::unique_ptr<HintProbe> probe_;
+  MonotonicTime next_probe_;
+  uint64_t taken_at_probe_ = UINT64_MAX;
   MonotonicTime last_job_ ABSL_GUARDED_BY(mutex_);
   MonotonicTime connected_since_ ABSL_GUARDED_BY(mutex_) = MonotonicTime::InfiniteFuture();
 };

@@ -16,6 +16,7 @@ constexpr absl::Duration kAnswerWithin = absl::Seconds(5);
 // Between two nodes that are left because they do not answer touches; all are slow without a
 // leader.
 constexpr absl::Duration kStayAtLeast = absl::Seconds(2);
+constexpr absl::Duration kAskForLeaderEvery = absl::Seconds(1);
 constexpr absl::Duration kEndWithin = absl::Seconds(5);
 
 bool IsLasting(const absl::Status& status) {
@@ -59,7 +60,10 @@ void Worker::Connect(MonotonicTime now) {
   if (options_.lease > absl::ZeroDuration()) *subscribe.mutable_lease() = ToProto(options_.lease);
   const uint64_t number = ++links_made_;
   Link& link = links_[number];
-  link.node = client_->nodes()->current();
+  Routes* const routes = client_->routes();
+  if (routes != nullptr && options_.queues.size() == 1)
+    link.leader = routes->Find(options_.queues[0]);
+  link.node = link.leader != nullptr ? link.leader.get() : client_->nodes()->current();
   link.opened = now;
   link.stream = WorkStream::Open(
       link.node->holdfast(), subscribe,
@@ -96,6 +100,28 @@ void Worker::LookAfterLink(MonotonicTime now) {
   }
 }
 
+void Worker::FollowLeader(MonotonicTime now) {
+  Routes* const routes = client_->routes();
+  const auto found = links_.find(in_use_);
+  if (routes == nullptr || found == links_.end()) return;
+  Link& link = found->second;
+  if (!link.has_hints || link.follows || stop_.load()) return;
+  const std::string& queue = options_.queues.front();
+  if (probe_ != nullptr && probe_->is_done()) {
+    if (const std::optional<HintOfLeader> hint = probe_->hint()) routes->Learn(queue, *hint);
+    probe_.reset();
+  }
+  const std::shared_ptr<Node> leader = routes->Find(queue);
+  if (leader != nullptr && leader->endpoint() != link.node->endpoint()) {
+    link.follows = true;
+    link.stream->StopPushing();
+  } else if (probe_ == nullptr && now >= next_probe_ && taken_ != taken_at_probe_) {
+    probe_ = std::make_unique<HintProbe>(*link.node, queue);
+    next_probe_ = now + kAskForLeaderEvery;
+    taken_at_probe_ = taken_;
+  }
+}
+
 absl::Status Worker::Leave(uint64_t number, const absl::Status& status) {
   const Link& link = links_.at(number);
   settlements_.StreamEnded(link.stream.get());
@@ -106,6 +132,11 @@ absl::Status Worker::Leave(uint64_t number, const absl::Status& status) {
   }
   in_use_ = 0;
   connected_since_ = MonotonicTime::InfiniteFuture();
+  if (link.leader != nullptr) {
+    // The configured endpoints decide whether the error counts.
+    if (!ending_) client_->routes()->Avoid(*link.leader);
+    return absl::OkStatus();
+  }
   // The server ends a stream when its token expires. The next stream may have a fresh one.
   const bool token_expired = link.answered && absl::IsUnauthenticated(status);
   if (IsLasting(status) && !token_expired) failure_ = status;
@@ -138,8 +169,12 @@ void Worker::OnStreamEnded(uint64_t number, const absl::Status& status) {
 
 void Worker::MoveFrom(uint64_t number, Link* link) {
   Nodes* const nodes = client_->nodes();
-  if (number != in_use_ || nodes->size() == 1) return;
-  nodes->MoveFrom(link->node);
+  if (number != in_use_) return;
+  if (!link->follows) {
+    if (link->leader == nullptr && nodes->size() == 1) return;
+    if (link->leader != nullptr) client_->routes()->Avoid(*link->leader);
+    nodes->MoveFrom(link->node);
+  }
   in_use_ = 0;
   next_connect_ = MonotonicTime();
   link->stream->Close();
@@ -148,7 +183,7 @@ void Worker::MoveFrom(uint64_t number, Link* link) {
 void Worker::SuspectLink(MonotonicTime now) {
   const auto link = links_.find(in_use_);
   if (link == links_.end() || now - link->second.opened < kStayAtLeast) return;
-  if (client_->nodes()->size() == 1) return;
+  if (client_->nodes()->size() == 1 && link->second.leader == nullptr) return;
   // The connection may be found dead only after the leases have ended.
   link->second.suspected = true;
   settlements_.StreamEnded(link->second.stream.get());
