@@ -8,6 +8,7 @@
 #include <variant>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
 #include "google/protobuf/util/time_util.h"
 #include "server/cluster/placement/placement_advice.h"
 
@@ -176,6 +177,17 @@ std::string FewerReplicasWarning(const PlacementCase& now, const PlacementChange
   return "";
 }
 
+std::string HeldUpDrainWarning(const PlacementTable& end, const PlacementChange& change) {
+  const auto* const drain = std::get_if<DrainChange>(&change);
+  if (drain == nullptr || !drain->drains) return "";
+  const auto left = std::ranges::count_if(
+      end.rows, [drain](const PlacementRow& row) { return row.HasVoter(drain->node); });
+  if (left == 0) return "";
+  return absl::StrCat(left, left == 1 ? " shard" : " shards", " cannot leave node ",
+                      drain->node.value(),
+                      " yet. During the drain, holdfast cluster placement says why");
+}
+
 }  // namespace
 
 void FillPlacementView(const PlacementCase& now, plv1::PlacementView* view) {
@@ -201,8 +213,9 @@ void FillPlacementOutcome(const PlacementCase& now, const PlacementChange& chang
     outcome->set_bytes(outcome->bytes() + move.bytes);
   }
   if (!forecast.is_complete) outcome->add_warnings("more moves will follow than can be listed");
-  if (std::string warning = FewerReplicasWarning(now, change); !warning.empty()) {
-    outcome->add_warnings(std::move(warning));
+  for (const std::string& warning :
+       {FewerReplicasWarning(now, change), HeldUpDrainWarning(forecast.table, change)}) {
+    if (!warning.empty()) outcome->add_warnings(warning);
   }
   const PlacementCase after = {forecast.table, now.members, now.facts, now.shards};
   for (std::string& warning : PlacementWarnings(after)) outcome->add_warnings(std::move(warning));

@@ -1,6 +1,7 @@
 #include "server/services/placement/placement_view.h"
 
 #include <cstdint>
+#include <string>
 #include <vector>
 
 #include "gtest/gtest.h"
@@ -99,6 +100,16 @@ TEST_F(PlacementViewTest, ARepeatedDrainListsTheMovesInProgressToo) {
   EXPECT_EQ(again.moves_size(), first.moves_size());
   EXPECT_GT(first.bytes(), kShardBytes);
   EXPECT_EQ(again.bytes(), first.bytes());
+}
+
+TEST_F(PlacementViewTest, ADrainThatMustWaitForANodeSaysSo) {
+  const DrainChange drain = {.node = NodeId(4)};
+  table_.nodes[drain.node].drains = true;
+  facts_[NodeId(1)].is_up = false;
+  plv1::PlacementOutcome outcome;
+  FillPlacementOutcome(Now(), drain, &outcome);
+  ASSERT_GT(outcome.warnings_size(), 0);
+  EXPECT_NE(outcome.warnings(0).find("cannot leave node 4 yet"), std::string::npos);
 }
 
 }  // namespace
