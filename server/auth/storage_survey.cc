@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <iterator>
 #include <utility>
 
 #include "server/auth/queue_lister.h"
@@ -12,13 +13,26 @@ void StorageSurvey::Start(std::vector<std::shared_ptr<Caller>> callers) {
   if (callers.empty()) return;
   callers_ = std::move(callers);
   started_ = MonotonicTime::Now();
+  rest_min_ =
+      std::clamp(absl::Milliseconds(10) * remote_shards_ * static_cast<int64_t>(callers_.size()),
+                 absl::Milliseconds(500), absl::Seconds(30));
+  CountRemoteShards();
   SurveyNextCaller();
+}
+
+void StorageSurvey::CountRemoteShards() {
+  if (is_stopped_ || started_ < next_count_) return;
+  next_count_ = started_ + absl::Seconds(30);
+  engine_->Ask(ReplicasQuery(), [this, shards = engine_->Info().shards](const QueryResult& result) {
+    if (!result.status.ok()) return;
+    loop_->Post([this, remote = shards - std::ssize(result.replicas)] { remote_shards_ = remote; });
+  });
 }
 
 void StorageSurvey::SurveyNextCaller() {
   if (callers_.empty()) {
     const MonotonicTime now = MonotonicTime::Now();
-    next_round_ = now + std::max(absl::Milliseconds(500), 9 * (now - started_));
+    next_round_ = now + std::max(rest_min_, 9 * (now - started_));
     return;
   }
   found_ = {};

@@ -2,15 +2,18 @@
 // for its storage limits.
 //
 // Bounds: one query at a time. It rests nine times as long as a round took, and at least 0.5 s.
+// In a placed cluster it also rests 10 ms for each identity and remote shard, up to 30 s.
 // Thread-safety: loop-bound. Ownership: it outlives the engine's threads.
 
 #ifndef HOLDFAST_SERVER_AUTH_STORAGE_SURVEY_H_
 #define HOLDFAST_SERVER_AUTH_STORAGE_SURVEY_H_
 
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <vector>
 
+#include "absl/time/time.h"
 #include "base/executor.h"
 #include "base/monotonic_time.h"
 #include "server/auth/caller.h"
@@ -28,6 +31,7 @@ class StorageSurvey {
   void Stop() { is_stopped_ = true; }
 
  private:
+  void CountRemoteShards();
   void SurveyNextCaller();
   void AddOutbox();
   void AddPage(const std::string& after);
@@ -38,6 +42,9 @@ class StorageSurvey {
   StoredAmount found_;
   MonotonicTime started_;
   MonotonicTime next_round_;
+  MonotonicTime next_count_;
+  int64_t remote_shards_ = 0;  // those of which this node has no replica
+  absl::Duration rest_min_;
   bool is_stopped_ = false;
 };
 
