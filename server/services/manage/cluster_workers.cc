@@ -271,6 +271,13 @@ std::vector<manage::v1::Worker> ClusterWorkers::Stuck() {
   return stuck;
 }
 
+std::vector<manage::v1::Worker> ClusterWorkers::StuckHere() const {
+  Request question;
+  question.mutable_list()->set_limit(0);
+  const Response answer = AnswerLocally(question);
+  return {answer.list().workers().begin(), answer.list().workers().end()};
+}
+
 void ClusterWorkers::NameHolders(rpc::Call* call, std::vector<Inspector::HeldJob> jobs) {
   lane_.Run(call, [this, call, jobs = std::move(jobs)] {
     Request question;

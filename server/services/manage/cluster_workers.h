@@ -46,6 +46,8 @@ class ClusterWorkers final : public rpc::Service {
   // The stuck workers of the nodes that answer. Blocks until all have answered or timed out.
   // REQUIRES: Stop has not been called.
   std::vector<manage::v1::Worker> Stuck();
+  // Those of this node.
+  std::vector<manage::v1::Worker> StuckHere() const;
   // Waits for the rounds in flight, and refuses later calls.
   void Stop();
 

@@ -1,9 +1,11 @@
 #include "server/services/manage/manager.h"
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <random>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -19,10 +21,12 @@
 #include "server/cluster/members/membership.h"
 #include "server/engine/node/node_engine.h"
 #include "server/services/manage/call_lane.h"
+#include "server/services/manage/cluster_queues.h"
 #include "server/services/manage/cluster_workers.h"
 #include "server/services/manage/failure_groups.h"
 #include "server/services/manage/inspector.h"
 #include "server/services/manage/job_scan.h"
+#include "server/services/manage/node_queues.h"
 #include "server/services/manage/overview.h"
 #include "server/services/manage/problem_finder.h"
 #include "server/services/manage/task_batch.h"
@@ -30,6 +34,7 @@
 #include "server/services/manage/task_store.h"
 #include "server/services/manage/wall_time.h"
 #include "server/services/metrics/metrics_collector.h"
+#include "server/services/metrics/shard_answers.h"
 
 namespace holdfast {
 namespace {
@@ -90,6 +95,7 @@ class ManageService final : public rpc::Service, public Inspector {
  public:
   explicit ManageService(const Manager::Options& options)
       : Service("holdfast.manage.v1.Manage", rpc::Audience::kClients),
+        node_(options.node),
         collector_(options.collector),
         membership_(options.membership),
         engine_(options.node->router()),
@@ -98,6 +104,17 @@ class ManageService final : public rpc::Service, public Inspector {
                   .workers = options.workers,
                   .membership = options.membership,
                   .names = options.names}),
+        node_queues_({.cluster_id = options.node->options().cluster_id,
+                      .self = options.node->options().node,
+                      .collector = options.collector,
+                      .membership = options.membership,
+                      .names = options.names}),
+        cluster_queues_({.self = options.node->options().node,
+                         .leaders = options.node->leaders(),
+                         .ask =
+                             [this](const ClusterQueues::Requests& requests) {
+                               return node_queues_.Ask(requests);
+                             }}),
         runner_(&engine_, [node = options.node] {
           return node->leaders()->NodeOf(ShardId(0)) == node->options().node;
         }) {
@@ -111,12 +128,13 @@ class ManageService final : public rpc::Service, public Inspector {
     Serve("CancelTask", &ManageService::CancelTask);
   }
 
-  rpc::Service* node_service() { return &workers_; }
+  std::vector<rpc::Service*> services() { return {this, &workers_, &node_queues_}; }
 
   void Start() {
     runner_.Start();
     collector_->CountAlso([this] {
-      const ProblemFinder::Problems found = finder_.Find(kScrapeWaitsForFinder);
+      ProblemFinder& finder = collector_->Latest().is_placed() ? own_finder_ : finder_;
+      const ProblemFinder::Problems found = finder.Find(kScrapeWaitsForFinder);
       std::vector<ProblemKind> kinds;
       kinds.reserve(found->size());
       for (const FoundProblem& problem : *found) kinds.push_back(problem.kind);
@@ -127,9 +145,10 @@ class ManageService final : public rpc::Service, public Inspector {
   void Stop() {
     if (std::exchange(stopped_, true)) return;
     engine_.Cancel();
+    node_queues_.Stop();
     for (CallLane* const lane : {&view_lane_, &scan_lane_, &task_lane_}) lane->Stop();
     collector_->CountAlso(nullptr);
-    finder_.Stop();
+    for (ProblemFinder* const finder : {&finder_, &placed_finder_, &own_finder_}) finder->Stop();
     runner_.Stop();
     workers_.Stop();
   }
@@ -171,8 +190,24 @@ class ManageService final : public rpc::Service, public Inspector {
   // A node without a survey must not report that all is well.
   Result Look(MonitorSnapshot* snapshot) {
     *snapshot = collector_->Look();
-    if (snapshot->trends->time != MonotonicTime()) return std::nullopt;
-    return FailureOf(absl::UnavailableError("The node has not sampled its queues yet."));
+    if (snapshot->trends->time == MonotonicTime()) {
+      return FailureOf(absl::UnavailableError("The node has not sampled its queues yet."));
+    }
+    if (snapshot->is_placed()) cluster_queues_.Complete(MonotonicTime::Now(), snapshot);
+    return std::nullopt;
+  }
+
+  ProblemFinder::Shards ShardsToSearch(std::function<std::vector<ShardId>()> list) {
+    return {.list = std::move(list),
+            .ask = [this](std::span<const ShardId> shards, const Query& query) {
+              return AskEachShard(node_, shards, query);
+            }};
+  }
+
+  std::vector<ShardId> AllShards() const {
+    std::vector<ShardId> shards(node_->options().shards);
+    for (uint32_t shard = 0; shard < shards.size(); ++shard) shards[shard] = ShardId(shard);
+    return shards;
   }
 
   void GetOverview(rpc::Call* call, const manage::v1::GetOverviewRequest* request,
@@ -184,7 +219,11 @@ class ManageService final : public rpc::Service, public Inspector {
         return FailureOf(*violation);
       MonitorSnapshot snapshot;
       if (auto failure = Look(&snapshot)) return failure;
-      const ProblemFinder::Problems found = finder_.Find(kOverviewWaitsForFinder);
+      if (snapshot.is_placed() && request->with_history()) {
+        snapshot.history = cluster_queues_.HistoryOf(request->queue(), MonotonicTime::Now());
+      }
+      ProblemFinder& finder = snapshot.is_placed() ? placed_finder_ : finder_;
+      const ProblemFinder::Problems found = finder.Find(kOverviewWaitsForFinder);
       overviews_.Fill(auth::CallerOf(call), snapshot, *found, *request, response);
       return std::nullopt;
     });
@@ -290,6 +329,7 @@ class ManageService final : public rpc::Service, public Inspector {
     });
   }
 
+  NodeEngine* const node_;
   MetricsCollector* const collector_;
   const Membership* const membership_;
   BlockingEngine engine_;
@@ -297,7 +337,14 @@ class ManageService final : public rpc::Service, public Inspector {
   FailureGroups failures_{&engine_};  // on scan_lane_
   TaskStore tasks_{&engine_};
   ClusterWorkers workers_;
+  NodeQueues node_queues_;
+  ClusterQueues cluster_queues_;
   ProblemFinder finder_{&engine_, [this] { return workers_.Stuck(); }};
+  // In a placed cluster the overview searches everywhere, and a scrape only this node.
+  ProblemFinder placed_finder_{ShardsToSearch([this] { return AllShards(); }),
+                               [this] { return workers_.Stuck(); }};
+  ProblemFinder own_finder_{ShardsToSearch([this] { return collector_->Latest().OwnShards(); }),
+                            [this] { return workers_.StuckHere(); }};
   TaskRunner runner_;
   CallLane view_lane_{"overview"};
   CallLane scan_lane_{"scans"};
@@ -308,9 +355,7 @@ class ManageService final : public rpc::Service, public Inspector {
 Manager::Manager(const Options& options) : service_(std::make_unique<ManageService>(options)) {}
 Manager::~Manager() { Stop(); }
 
-std::vector<rpc::Service*> Manager::services() {
-  return {service_.get(), service_->node_service()};
-}
+std::vector<rpc::Service*> Manager::services() { return service_->services(); }
 Inspector* Manager::inspector() { return service_.get(); }
 void Manager::Start() { service_->Start(); }
 void Manager::Stop() { service_->Stop(); }

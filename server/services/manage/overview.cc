@@ -24,14 +24,27 @@
 namespace holdfast {
 namespace {
 
-constexpr size_t kSparklinePoints = 30;
 constexpr size_t kRankingsMax = 16;
 
-void FillRates(const QueueTrends& trends, const QueueTotals& recent, v1::QueueActivity* out) {
-  out->set_enqueued_per_minute(trends.PerMinute(recent.enqueued));
-  out->set_deleted_per_minute(trends.PerMinute(recent.deleted));
-  out->set_done_per_minute(trends.PerMinute(recent.done));
-  out->set_failed_per_minute(trends.PerMinute(recent.failures()));
+void AddRates(const QueueTrend& queue, v1::QueueActivity* out) {
+  const QueueTotals recent = queue.recent();
+  out->set_enqueued_per_minute(out->enqueued_per_minute() + queue.PerMinute(recent.enqueued));
+  out->set_deleted_per_minute(out->deleted_per_minute() + queue.PerMinute(recent.deleted));
+  out->set_done_per_minute(out->done_per_minute() + queue.PerMinute(recent.done));
+  out->set_failed_per_minute(out->failed_per_minute() + queue.PerMinute(recent.failures()));
+}
+
+void FillSampledCounts(const QueueSample& sample, v1::QueueCounts* counts) {
+  counts->set_ready(sample.count(JobState::kReady));
+  counts->set_delayed(sample.count(JobState::kDelayed));
+  counts->set_reserved(sample.count(JobState::kReserved));
+  counts->set_buried(sample.count(JobState::kBuried));
+  counts->set_bytes(sample.bytes);
+  counts->set_finished(sample.finished_jobs);
+  counts->set_finished_bytes(sample.finished_bytes);
+  counts->set_groups(sample.groups);
+  counts->set_waiting_groups(sample.waiting_groups);
+  counts->set_stopped_groups(sample.stopped_groups);
 }
 
 manage::v1::Problem* AddProblem(ProblemKind kind, MonotonicTime since, std::string message,
@@ -80,29 +93,19 @@ manage::v1::Overview SummarizeQueues(const auth::Caller& caller, const QueueTren
                                      std::span<const QueueTrend> queues) {
   manage::v1::Overview out;
   QueueSample sum;
-  QueueTotals recent;
+  v1::QueueActivity* const activity = out.mutable_activity();
   std::map<ProblemKind, std::vector<ProblemOfQueue>> by_kind;
   for (const QueueTrend& queue : queues) {
     if (!caller.May(auth::Permission::kInspect, queue.sample.name)) continue;
     out.set_queues(out.queues() + 1);
     sum.Include(queue.sample);
-    recent = recent + queue.recent();
+    AddRates(queue, activity);
     for (const QueueProblem& problem : queue.problems)
       by_kind[problem.kind].emplace_back(&problem, &queue);
   }
   v1::QueueCounts* const counts = out.mutable_counts();
-  counts->set_ready(sum.count(JobState::kReady));
-  counts->set_delayed(sum.count(JobState::kDelayed));
-  counts->set_reserved(sum.count(JobState::kReserved));
-  counts->set_buried(sum.count(JobState::kBuried));
-  counts->set_bytes(sum.bytes);
-  counts->set_finished(sum.finished_jobs);
-  counts->set_finished_bytes(sum.finished_bytes);
-  counts->set_groups(sum.groups);
-  counts->set_waiting_groups(sum.waiting_groups);
-  counts->set_stopped_groups(sum.stopped_groups);
+  FillSampledCounts(sum, counts);
   if (counts->ready() > 0) FillSpan(sum.oldest_ready, counts->mutable_oldest_ready_age());
-  FillRates(trends, recent, out.mutable_activity());
   AddQueueProblems(trends, std::move(by_kind), &out);
   return out;
 }
@@ -169,6 +172,10 @@ void FillHistory(std::span<const HistoryPoint> points, manage::v1::History* out)
 std::array<uint64_t, 3> RankKey(const QueueTrend& queue, v1::QueueOrder order) {
   const uint64_t ready = queue.sample.count(JobState::kReady);
   const uint64_t buried = queue.sample.count(JobState::kBuried);
+  // In a placed cluster, the queues' recent totals cover different spans.
+  const auto rate = [&queue](uint64_t count) {
+    return static_cast<uint64_t>(queue.PerMinute(count) * 1000);
+  };
   switch (order) {
     case v1::QUEUE_ORDER_TROUBLE:
       return {queue.problems.empty()
@@ -182,9 +189,9 @@ std::array<uint64_t, 3> RankKey(const QueueTrend& queue, v1::QueueOrder order) {
     case v1::QUEUE_ORDER_BURIED:
       return {buried};
     case v1::QUEUE_ORDER_FAILURES:
-      return {queue.recent().failures()};
+      return {rate(queue.recent().failures())};
     case v1::QUEUE_ORDER_THROUGHPUT:
-      return {queue.recent().enqueued + queue.recent().deleted};
+      return {rate(queue.recent().enqueued + queue.recent().deleted)};
     default:
       return {};
   }
@@ -216,7 +223,7 @@ void FillActivity(const MonitorSnapshot& snapshot, const QueueTrend& queue, v1::
   if (out->counts().ready() > 0)
     FillSpan(queue.sample.oldest_ready, out->mutable_counts()->mutable_oldest_ready_age());
   v1::QueueActivity* const activity = out->mutable_activity();
-  FillRates(*snapshot.trends, queue.recent(), activity);
+  AddRates(queue, activity);
   for (const QueueProblem& problem : queue.problems)
     activity->add_problems(TypeOfProblem(problem.kind).name);
   const std::span<const HistoryPoint> points = snapshot.history->Of(queue.sample.name);
@@ -322,10 +329,16 @@ std::optional<Failure> Overviews::Rank(const auth::Caller& caller, const Monitor
   const LogDuration shift = engine_->wall_shift();
   for (size_t i = 0; i < results.size(); ++i) {
     const QueryResult& result = results[i];
-    if (!result.status.ok()) return FailureOf(result.status);
-    if (result.queues.empty()) continue;  // It was deleted after the survey.
+    if (!result.status.ok() && !snapshot.is_placed()) return FailureOf(result.status);
+    if (result.status.ok() && result.queues.empty()) continue;  // It was deleted after the survey.
     v1::Queue* const queue = out->add_queues();
-    FillQueue(result.queues.front(), result.default_retry, result.now, shift, queue);
+    if (result.status.ok()) {
+      FillQueue(result.queues.front(), result.default_retry, result.now, shift, queue);
+    } else {
+      // A shard that is down must not hide the queues of the others.
+      queue->set_name(ranking[i]->sample.name);
+      FillSampledCounts(ranking[i]->sample, queue->mutable_counts());
+    }
     FillActivity(snapshot, *ranking[i], queue);
   }
   return std::nullopt;

@@ -32,7 +32,8 @@ class Overviews {
   void Fill(const auth::Caller& caller, const MonitorSnapshot& snapshot,
             std::span<const FoundProblem> found, const manage::v1::GetOverviewRequest& request,
             manage::v1::Overview* out);
-  // The snapshot selects the queues. Their counts and options come from this node's replicas.
+  // The snapshot selects the queues. Their counts and options come from stale reads. In a placed
+  // cluster, a queue whose shard does not answer has only its name, last counts and activity.
   std::optional<Failure> Rank(const auth::Caller& caller, const MonitorSnapshot& snapshot,
                               const v1::ListQueuesRequest& request, v1::ListQueuesResponse* out);
 

@@ -1,8 +1,11 @@
 #include "server/services/manage/problem_finder.h"
 
 #include <algorithm>
+#include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -95,10 +98,11 @@ void ProblemFinder::Search() {
   std::vector<FoundProblem> found;
   for (const manage::v1::Worker& worker : stuck_workers_())
     found.push_back(ProblemOfStuckWorker(worker));
-  for (const LaneView& lane : engine_->Ask(LaneListQuery{.stale = true}).lanes) {
+  std::vector<ShardId> answering;
+  for (const LaneView& lane : ReadLanes(&answering)) {
     if (lane.waited > kOutboxIsStuckAfter) found.push_back(ProblemOfStuckLane(lane));
   }
-  ReadSchedulesIfDue();
+  ReadSchedulesIfDue(answering);
   found.insert(found.end(), schedules_.begin(), schedules_.end());
   absl::MutexLock lock(&mutex_);
   found_ = std::make_shared<std::vector<FoundProblem>>(std::move(found));
@@ -106,7 +110,44 @@ void ProblemFinder::Search() {
   is_idle_ = true;
 }
 
-void ProblemFinder::ReadSchedulesIfDue() {
+bool ProblemFinder::IsStopped() {
+  absl::MutexLock lock(&mutex_);
+  return stopped_;
+}
+
+std::vector<LaneView> ProblemFinder::ReadLanes(std::vector<ShardId>* answering) {
+  const LaneListQuery query = {.stale = true};
+  if (engine_ != nullptr) return engine_->Ask(query).lanes;
+  const std::vector<ShardId> shards = shards_.list();
+  const std::vector<QueryResult> results = shards_.ask(shards, query);
+  std::vector<LaneView> lanes;
+  for (size_t i = 0; i < results.size(); ++i) {
+    if (results[i].status.ok()) answering->push_back(shards[i]);
+    lanes.insert(lanes.end(), results[i].lanes.begin(), results[i].lanes.end());
+  }
+  std::ranges::sort(lanes, std::greater(), &LaneView::waited);
+  lanes.resize(std::min<size_t>(lanes.size(), query.limit));
+  return lanes;
+}
+
+std::vector<DoubtfulSchedule> ProblemFinder::ReadSchedules(std::span<const ShardId> shards) {
+  if (engine_ != nullptr) {
+    return FindDoubtfulSchedules([this](Query query) { return engine_->Ask(std::move(query)); });
+  }
+  std::vector<DoubtfulSchedule> found;
+  for (const ShardId& shard : shards) {
+    if (found.size() == kDoubtfulSchedulesMax || IsStopped()) break;
+    const auto ask = [&](const Query& query) {
+      return std::move(shards_.ask({&shard, 1}, query).front());
+    };
+    for (DoubtfulSchedule& schedule : FindDoubtfulSchedules(ask)) {
+      if (found.size() < kDoubtfulSchedulesMax) found.push_back(std::move(schedule));
+    }
+  }
+  return found;
+}
+
+void ProblemFinder::ReadSchedulesIfDue(std::span<const ShardId> shards) {
   const MonotonicTime begin = MonotonicTime::Now();
   if (begin < next_read_) return;
   // No new schedule can be doubtful, so they all share the time at which this node noticed one.
@@ -114,8 +155,7 @@ void ProblemFinder::ReadSchedulesIfDue() {
   FillWallTime(begin, &since);
   if (!schedules_.empty()) since = schedules_.front().since;
   schedules_.clear();
-  for (DoubtfulSchedule& schedule :
-       FindDoubtfulSchedules([this](Query query) { return engine_->Ask(std::move(query)); })) {
+  for (DoubtfulSchedule& schedule : ReadSchedules(shards)) {
     schedules_.push_back({.kind = ProblemKind::kScheduleDoubtful,
                           .queues = {schedule.key.queue},
                           .message = std::move(schedule.message),

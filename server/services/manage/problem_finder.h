@@ -14,6 +14,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -28,6 +29,8 @@
 #include "server/services/metrics/problem.h"
 
 namespace holdfast {
+
+struct DoubtfulSchedule;
 
 struct FoundProblem {
   ProblemKind kind = ProblemKind::kWorkerStuck;
@@ -44,8 +47,17 @@ class ProblemFinder {
   using Problems = std::shared_ptr<const std::vector<FoundProblem>>;
   using StuckWorkers = std::function<std::vector<manage::v1::Worker>()>;  // may block
 
+  // For a placed cluster: the shards to search, one by one, so that a shard that is down hides only
+  // its own problems.
+  struct Shards {
+    std::function<std::vector<ShardId>()> list = nullptr;
+    std::function<std::vector<QueryResult>(std::span<const ShardId>, const Query&)> ask = nullptr;
+  };
+
   ProblemFinder(BlockingEngine* engine, StuckWorkers stuck_workers)
       : engine_(engine), stuck_workers_(std::move(stuck_workers)) {}
+  ProblemFinder(Shards shards, StuckWorkers stuck_workers)
+      : shards_(std::move(shards)), stuck_workers_(std::move(stuck_workers)) {}
   ~ProblemFinder() { Stop(); }
 
   // Starts a search if one is due. Returns the previous result if the search takes longer than
@@ -56,9 +68,14 @@ class ProblemFinder {
 
  private:
   void Search();
-  void ReadSchedulesIfDue();
+  // `answering`: receives the shards that answer.
+  std::vector<LaneView> ReadLanes(std::vector<ShardId>* answering);
+  std::vector<DoubtfulSchedule> ReadSchedules(std::span<const ShardId> shards);
+  void ReadSchedulesIfDue(std::span<const ShardId> shards);
+  bool IsStopped();
 
-  BlockingEngine* const engine_;
+  BlockingEngine* const engine_ = nullptr;  // nullptr: shards_ answers
+  const Shards shards_ = {};
   const StuckWorkers stuck_workers_;
 
   // On the loop.

@@ -17,6 +17,7 @@ holdfast_package(
         "//server/cluster/status",
         "//server/engine",
         "//server/engine/node",
+        "//server/engine/routing",
         "//server/net",
         "//server/services/push",
         "//storage",

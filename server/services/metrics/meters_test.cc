@@ -115,7 +115,7 @@ TEST_F(Trends, RatesExcludeTheTimeBeforeTheFirstSurvey) {
     queue_.totals.enqueued += 100;
     After(10);
   }
-  EXPECT_DOUBLE_EQ(trends_.PerMinute(trends_.queues[0].recent().enqueued), 600);
+  EXPECT_DOUBLE_EQ(trends_.queues[0].PerMinute(trends_.queues[0].recent().enqueued), 600);
   queue_ = Flowing("q", 7, QueueId(2));  // deleted and created again
   After(10);
   EXPECT_EQ(trends_.all.sample.totals.enqueued, 2007u);

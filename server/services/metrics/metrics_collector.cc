@@ -1,5 +1,6 @@
 #include "server/services/metrics/metrics_collector.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -102,11 +103,12 @@ void MetricsCollector::AnswerScrapes() {
       .Micros(absl::ToInt64Microseconds(MonotonicTime::Now() - surveyed_at_));
   queues_->WriteMetrics(&text);
   WatchNodes(scraped_at_);
-  WriteProblemMetrics(Latest(), OtherProblems(), &text);
+  const MonitorSnapshot snapshot = Latest();
+  WriteProblemMetrics(snapshot, OtherProblems(), &text);
   options_.requests->WriteMetrics(&text);
   options_.log->WriteMetrics(&text);
   WriteEngineMetrics(&text);
-  WriteOutboxMetrics(options_.engine->router(), &text);
+  WriteOutboxMetrics(options_.engine, snapshot, &text);
   WritePushMetrics(options_.pushers(), options_.queues_listed_max, &text);
   options_.write_more(&text);
   WriteProcessMetrics(&text);
@@ -119,7 +121,7 @@ MonitorSnapshot MetricsCollector::Latest() {
   return snapshot_;
 }
 
-MonitorSnapshot MetricsCollector::Look() {
+MonitorSnapshot MetricsCollector::Look(absl::Duration patience) {
   const auto done = std::make_shared<absl::Notification>();
   loop_.Post([this, done] {
     const MonotonicTime now = MonotonicTime::Now();
@@ -127,28 +129,36 @@ MonitorSnapshot MetricsCollector::Look() {
     WatchNodes(now);
     done->Notify();
   });
-  done->WaitForNotificationWithTimeout(absl::Seconds(5));
+  done->WaitForNotificationWithTimeout(patience);
   return Latest();
 }
 
 void MetricsCollector::SurveyIfDue(size_t queues_max) {
   if (MonotonicTime::Now() < next_survey_) return;
-  std::optional<std::vector<QueueSample>> queues = survey_.Run(queues_max);
+  std::optional<QueueSurvey::Result> found = survey_.Run(queues_max);
   const auto count =
-      static_cast<int64_t>(queues.has_value() ? queues->size() : kIdleSurveyQueuesMax);
+      static_cast<int64_t>(found.has_value() ? found->queues.size() : kIdleSurveyQueuesMax);
   next_idle_survey_ = MonotonicTime::Now() + QueueHistory::kStep + kIdleRestPerQueue * count;
-  if (!queues.has_value()) return;
+  if (!found.has_value()) return;
+  std::vector<QueueSample>& queues = found->queues;
   surveyed_at_ = MonotonicTime::Now();
   next_survey_ = surveyed_at_ + kSurveyRestPerQueue * count;
-  NoteDownSubscribers(options_.pushers(), &*queues);
+  NoteDownSubscribers(options_.pushers(), &queues);
   has_alert_ages_ = false;
-  for (QueueSample& queue : *queues) {
+  for (QueueSample& queue : queues) {
     if (queue.alert_age == LogDuration()) queue.alert_age = options_.alert_age;
     has_alert_ages_ |= queue.alert_age > LogDuration();
   }
-  if (queues_.has_value()) queues_->Update(*queues, options_.requests->TakeHandOuts());
+  if (queues_.has_value()) queues_->Update(queues, options_.requests->TakeHandOuts());
   MonitorSnapshot next = Latest();
-  next.trends = std::make_shared<QueueTrends>(next.trends->Next(*std::move(queues), surveyed_at_));
+  const std::shared_ptr<const QueueTrends> before = next.trends;
+  next.trends =
+      std::make_shared<QueueTrends>(before->Next(std::move(queues), surveyed_at_, found->shards));
+  next.roles = nullptr;
+  if (!found->roles.empty()) {
+    next.roles = std::make_shared<std::vector<ShardRole>>(std::move(found->roles));
+    warnings_.ForgetMoved(*before, *next.trends);
+  }
   if (next.history->IsDue(surveyed_at_)) {
     next.history = std::make_shared<QueueHistory>(next.history->Next(*next.trends));
   }
@@ -205,16 +215,18 @@ void MetricsCollector::Watch() {
   loop_.RunAt(loop_.MonotonicMicros() + kWatchEveryMicros, [this] { Watch(); });
 }
 
-void MetricsCollector::WriteEngineMetrics(MetricsText* text) const {
+void MetricsCollector::WriteEngineMetrics(MetricsText* text) {
   NodeEngine& engine = *options_.engine;
   uint64_t led = 0;
   uint64_t leaderless = 0;
   uint64_t terms = 0;
+  terms_.resize(engine.options().shards);
   for (uint32_t shard = 0; shard < engine.options().shards; ++shard) {
     const auto leader = engine.leaders()->Get(ShardId(shard));
     if (leader.node == engine.options().node) ++led;
     if (leader.node == NodeId()) ++leaderless;
-    terms += leader.term.value() % (uint64_t{1} << Group::kGenerationShift);
+    terms_[shard] = std::max(terms_[shard], leader.term);
+    terms += terms_[shard].value() % (uint64_t{1} << Group::kGenerationShift);
   }
   text->Gauge("holdfast_shards", "Shards of the cluster.").Value(engine.options().shards);
   text->Gauge("holdfast_shards_led", "Shards that this node leads.").Value(led);

@@ -7,6 +7,8 @@
 // While nobody asks and no alert age is set, it surveys every 10 s plus 1 ms for each queue, for
 // the history and the warnings. Above 100,000 queues, it skips those surveys.
 //
+// In a placed cluster it covers only this node's complete replicas, and asks no other node.
+//
 // Bounds: 64 scrapes wait at a time, and share one result.
 // Thread-safety: Stop from one thread; the rest is thread-safe.
 // Ownership: what Options points to runs until Stop has returned.
@@ -24,6 +26,7 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
+#include "absl/time/time.h"
 #include "base/metrics_text.h"
 #include "base/monotonic_time.h"
 #include "server/engine/node/node_engine.h"
@@ -58,8 +61,9 @@ class MetricsCollector {
 
   // Calls `done` on the collector's thread, unless that stops first. False: too many scrapes wait.
   bool Scrape(Done done);
-  // Blocks for up to 5 s if a survey is due, so it must not run on a loop of the engine.
-  MonitorSnapshot Look();
+  // Blocks for up to `patience` if a survey is due, so it must not run on a loop of the engine.
+  MonitorSnapshot Look(absl::Duration patience = absl::Seconds(5));
+  MonitorSnapshot Latest();
   // Each scrape adds the problems that `source` returns to holdfast_problems. Waits until the
   // previous source is no longer in use. nullptr: none.
   void CountAlso(std::function<std::vector<ProblemKind>()> source);
@@ -70,10 +74,9 @@ class MetricsCollector {
   void AnswerScrapes();
   std::vector<ProblemKind> OtherProblems();
   void SurveyIfDue(size_t queues_max = SIZE_MAX);
-  MonitorSnapshot Latest();
   void WatchNodes(MonotonicTime now);
   void Watch();
-  void WriteEngineMetrics(MetricsText* text) const;
+  void WriteEngineMetrics(MetricsText* text);
 
   const Options options_;
   absl::Mutex mutex_;
@@ -87,6 +90,7 @@ class MetricsCollector {
   QueueSurvey survey_;
   std::optional<QueueMetrics> queues_;  // nullopt: nobody scrapes
   QueueWarnings warnings_;
+  std::vector<Term> terms_;      // the highest seen, by shard: a dropped replica forgets its term
   bool has_alert_ages_ = false;  // in the last survey
   MonotonicTime next_idle_survey_;
   MonotonicTime scraped_at_;

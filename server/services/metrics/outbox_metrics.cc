@@ -1,49 +1,44 @@
 #include "server/services/metrics/outbox_metrics.h"
 
-#include <memory>
-#include <optional>
-#include <utility>
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <vector>
 
-#include "absl/synchronization/notification.h"
-#include "absl/time/time.h"
 #include "base/metrics_text.h"
 #include "base/types.h"
 #include "server/engine/engine.h"
+#include "server/services/metrics/shard_answers.h"
 
 namespace holdfast {
-namespace {
 
-constexpr absl::Duration kOutboxQueryPatience = absl::Seconds(2);
-
-std::optional<QueryResult> AskAboutOutbox(Engine* engine, Query query) {
-  // Shared, because the engine may answer after the wait has ended.
-  const auto answer = std::make_shared<std::pair<QueryResult, absl::Notification>>();
-  engine->Ask(std::move(query), [answer](QueryResult result) {
-    answer->first = std::move(result);
-    answer->second.Notify();
-  });
-  if (!answer->second.WaitForNotificationWithTimeout(kOutboxQueryPatience) ||
-      !answer->first.status.ok()) {
-    return std::nullopt;
+void WriteOutboxMetrics(NodeEngine* node, const MonitorSnapshot& snapshot, MetricsText* text) {
+  if (snapshot.trends->time == MonotonicTime()) return;  // The node's shards are not known yet.
+  std::vector<ShardId> shards = snapshot.OwnShards();
+  if (!snapshot.is_placed()) {
+    for (uint32_t shard = 0; shard < node->options().shards; ++shard) shards.emplace_back(shard);
   }
-  return std::move(answer->first);
-}
-
-}  // namespace
-
-void WriteOutboxMetrics(Engine* engine, MetricsText* text) {
-  const std::optional<QueryResult> all = AskAboutOutbox(engine, TotalsQuery{.stale = true});
-  if (!all.has_value()) return;
-  text->Gauge("holdfast_batches_running", "Batches that have not ended.")
-      .Value(all->totals.running_batches);
-  text->Gauge("holdfast_outbox_jobs", "Jobs on their way to a queue.").Value(all->totals.parcels);
-  text->Gauge("holdfast_outbox_bytes", "Size of those jobs.").Value(all->totals.parcel_bytes);
+  const std::vector<QueryResult> results = AskEachShard(node, shards, TotalsQuery{.stale = true});
+  uint64_t batches = 0;
+  uint64_t parcels = 0;
+  uint64_t bytes = 0;
+  std::vector<ShardId> sending;
+  for (size_t i = 0; i < results.size(); ++i) {
+    if (!results[i].status.ok()) return;
+    const ShardTotals& totals = results[i].totals;
+    batches += totals.running_batches;
+    parcels += totals.parcels;
+    bytes += totals.parcel_bytes;
+    if (totals.parcels > 0) sending.push_back(shards[i]);
+  }
+  text->Gauge("holdfast_batches_running", "Batches that have not ended.").Value(batches);
+  text->Gauge("holdfast_outbox_jobs", "Jobs on their way to a queue.").Value(parcels);
+  text->Gauge("holdfast_outbox_bytes", "Size of those jobs.").Value(bytes);
   LogDuration longest;
-  if (all->totals.parcels > 0) {
-    const std::optional<QueryResult> first =
-        AskAboutOutbox(engine, LaneListQuery{.limit = 1, .stale = true});
-    if (!first.has_value()) return;
-    if (!first->lanes.empty()) longest = first->lanes.front().waited;
+  for (const QueryResult& first :
+       AskEachShard(node, sending, LaneListQuery{.limit = 1, .stale = true})) {
+    if (!first.status.ok()) return;
+    if (!first.lanes.empty()) longest = std::max(longest, first.lanes.front().waited);
   }
   text->Gauge("holdfast_outbox_longest_wait_seconds",
               "The longest time for which jobs from one queue to another have made no progress.")

@@ -20,8 +20,8 @@ std::vector<QueueMetrics::Ranked> QueueMetrics::Rank(const std::vector<QueueSamp
   std::vector<Ranked> ranked;
   ranked.reserve(queues.size());
   for (const QueueSample& queue : queues) {
-    // The first update only sets the baseline: a restart must not look like a burst of jobs.
-    QueueTotals before = series_.empty() ? queue.totals : QueueTotals();
+    // A restart or a new replica must not look like a burst of jobs, so it only sets the baseline.
+    QueueTotals before = series_.empty() || queue.has_moved_here ? queue.totals : QueueTotals();
     const auto known = previous_.find(queue.name);
     if (known != previous_.end() && known->second.id == queue.id) before = known->second.totals;
     const QueueTotals growth = queue.totals - before;
@@ -70,7 +70,8 @@ void QueueMetrics::WriteMetrics(MetricsText* text) const {
   all.reserve(series_.size());
   for (const auto& [name, series] : series_) all.emplace_back(MetricLabel("queue", name), &series);
 
-  text->Gauge("holdfast_queues", "Queues that exist, listed or not.").Value(previous_.size());
+  text->Gauge("holdfast_queues", "Queues in this node's replicas, listed or not.")
+      .Value(previous_.size());
   text->Gauge("holdfast_queue_jobs", "Jobs by state.");
   for (const auto& [label, queue] : all) {
     for (size_t state = 0; state < std::size(kStateLabels); ++state) {

@@ -28,7 +28,7 @@ class QueueMetrics {
  public:
   explicit QueueMetrics(size_t listed_max) : listed_max_(listed_max) {}
 
-  // `queues`: all that exist. `hand_outs`: since the last update.
+  // `queues`: all that the node has. `hand_outs`: since the last update.
   void Update(const std::vector<QueueSample>& queues, const HandOutsByQueue& hand_outs);
   void WriteMetrics(MetricsText* text) const;
 

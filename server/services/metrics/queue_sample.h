@@ -41,6 +41,10 @@ struct QueueTotals {
 struct QueueSample {
   std::string name;
   QueueId id;  // changes when a queue is deleted and created again
+  ShardId shard;
+  bool has_moved_here = false;  // the node's previous survey did not cover its shard
+  // False in a placed cluster unless this node leads the shard, because workers wait at the leader.
+  bool sees_workers = true;
   std::array<uint64_t, kJobStates> jobs = {};
   uint64_t bytes = 0;
   uint64_t waiting_workers = 0;

@@ -65,19 +65,28 @@ void QueueSurvey::ReadAge(const Machine& machine, const QueueRecord& queue, LogT
   if (has_groups) survey({.key = kGroupedReadyKeys, .id = 0});
 }
 
-QueueSurvey::Slice QueueSurvey::ReadSlice(Shard* shard, const std::string& after) {
+QueueSurvey::Slice QueueSurvey::ReadSlice(NodeEngine* engine, ShardId id,
+                                          const std::string& after) {
+  Shard* const shard = engine->shard(id);
+  LeaderClient* const client = engine->leader_client(id);
+  const bool leads = engine->leaders()->NodeOf(id) == engine->options().node;
+  Slice slice = {.now = {}, .rows = {}, .role = client->role()};
+  slice.is_covered = !slice.role.is_placed || slice.role.has_copy || leads;
+  if (!slice.is_covered) return slice;
+  slice.now = shard->TimeNow();
   const Machine& machine = shard->machine();
   const HistoryQueries histories(machine);
-  Slice slice = {.now = shard->TimeNow(), .rows = {}};
   for (std::string& name : machine.ListQueues(after, kQueuesPerSlice)) {
     const QueueRecord& queue = *machine.FindQueue(name);
     Row& row = slice.rows.emplace_back();
     QueueSample& sample = row.sample;
     sample.name = std::move(name);
     sample.id = queue.id;
+    sample.shard = id;
+    sample.sees_workers = leads || !slice.role.is_placed;
     sample.jobs = std::to_array(queue.counts);
     sample.bytes = queue.bytes;
-    sample.waiting_workers = shard->waiting()->table()->CountFor(queue.name);
+    sample.waiting_workers = client->WaitersFor(queue.name);
     sample.groups = queue.groups->groups;
     sample.waiting_groups = WaitingGroups(*queue.groups);
     sample.stopped_groups = queue.groups->waiting[static_cast<size_t>(GroupWait::kBuried)];
@@ -147,29 +156,41 @@ void QueueSurvey::CompleteAge(LogTime now, Row* row, Memory* next) {
   Note({*row->came_back, since}, now, row);
 }
 
-std::optional<std::vector<QueueSample>> QueueSurvey::Run(size_t queues_max) {
-  std::vector<QueueSample> queues;
+std::optional<QueueSurvey::Result> QueueSurvey::Run(size_t queues_max) {
+  Result result;
+  std::vector<QueueSample>& queues = result.queues;
   Memory next;
   reads_left_ = kColdReadsMax;
   for (uint32_t i = 0; i < engine_->options().shards; ++i) {
-    Executor* const loop = engine_->loop(engine_->LoopIndexOf(ShardId(i)));
+    const ShardId shard(i);
+    const size_t first = queues.size();
     for (std::string after;; after = queues.back().name) {
       if (cancelled_ || queues.size() > queues_max) return std::nullopt;
       const auto slice = std::make_shared<Awaited<Slice>>();
-      loop->Post([slice, after, shard = engine_->shard(ShardId(i))] {
-        slice->value = ReadSlice(shard, after);
+      engine_->loop(engine_->LoopIndexOf(shard))->Post([slice, after, shard, engine = engine_] {
+        slice->value = ReadSlice(engine, shard, after);
         slice->done.Notify();
       });
       if (!slice->done.WaitForNotificationWithTimeout(kSurveyPatience)) return std::nullopt;
       for (Row& row : slice->value.rows) {
         CompleteAge(slice->value.now, &row, &next);
+        row.sample.has_moved_here = !memory_.covered.empty() && !memory_.covered[i];
         queues.push_back(std::move(row.sample));
       }
-      if (slice->value.rows.size() < kQueuesPerSlice) break;
+      if (slice->value.rows.size() == kQueuesPerSlice) continue;
+      next.covered.push_back(slice->value.is_covered);
+      result.roles.push_back(std::move(slice->value.role));
+      break;
     }
+    // The replica may have been dropped between two slices.
+    next.covered.back() ? result.shards.push_back(shard) : queues.resize(first);
+  }
+  if (std::ranges::none_of(result.roles, &ShardRole::is_placed)) {
+    result.shards.clear();
+    result.roles.clear();
   }
   memory_ = std::move(next);
-  return queues;
+  return result;
 }
 
 }  // namespace holdfast

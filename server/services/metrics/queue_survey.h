@@ -1,5 +1,5 @@
 // Reads all queues from this node's replicas, without a quorum and in short slices, so that
-// commands run in between.
+// commands run in between. In a placed cluster it leaves out vacant and incomplete replicas.
 //
 // No index orders ready jobs by age. The survey looks at the first jobs of a queue's most urgent
 // priorities, and counts a job that came back from the first survey that saw it.
@@ -22,16 +22,24 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "server/engine/node/node_engine.h"
+#include "server/engine/routing/shard_role.h"
 #include "server/services/metrics/queue_sample.h"
 
 namespace holdfast {
 
 class QueueSurvey {
  public:
+  struct Result {
+    std::vector<QueueSample> queues = {};
+    // Both are empty unless the cluster is placed.
+    std::vector<ShardId> shards = {};   // those that it covers
+    std::vector<ShardRole> roles = {};  // of all shards
+  };
+
   explicit QueueSurvey(NodeEngine* engine) : engine_(engine) {}
 
   // nullopt: a shard did not answer within 2 s, there are too many queues, or Cancel was called.
-  std::optional<std::vector<QueueSample>> Run(size_t queues_max);
+  std::optional<Result> Run(size_t queues_max);
   // Makes Run return soon, now and from now on.
   void Cancel() { cancelled_ = true; }
 
@@ -50,15 +58,18 @@ class QueueSurvey {
   struct Slice {
     LogTime now;
     std::vector<Row> rows;
+    ShardRole role;
+    bool is_covered = false;
   };
   // What one survey leaves for the next.
   struct Memory {
     absl::flat_hash_map<Stay, LogTime> first_seen;
     absl::flat_hash_map<uint64_t, Sighting> cold_heads;
+    std::vector<bool> covered;  // by shard
   };
 
   // These two run on the shard's loop.
-  static Slice ReadSlice(Shard* shard, const std::string& after);
+  static Slice ReadSlice(NodeEngine* engine, ShardId id, const std::string& after);
   static void ReadAge(const Machine& machine, const QueueRecord& queue, LogTime now, Row* row);
   static void Note(const Sighting& job, LogTime now, Row* row);
   void CompleteAge(LogTime now, Row* row, Memory* next);

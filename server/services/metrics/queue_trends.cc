@@ -2,7 +2,9 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <map>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -57,8 +59,8 @@ std::vector<QueueProblem> JudgeQueue(const QueueTrend& queue, MonotonicTime now)
   const absl::Duration patience = sample.alert_age > LogDuration() ? limit : kUnattendedAfter;
   rule(ProblemKind::kSubscriberDown, !sample.down_subscribers.empty(),
        now - TrendSpan(sample.down_for));
-  rule(ProblemKind::kQueueNoWorkers, idle > patience + TrendSpan(sample.token_interval),
-       now - idle);
+  rule(ProblemKind::kQueueNoWorkers,
+       sample.sees_workers && idle > patience + TrendSpan(sample.token_interval), now - idle);
   rule(ProblemKind::kQueueGroupsStopped, sample.stopped_groups > 0, now);
   // A late queue recovers at half of its limit, so that the warning does not flap.
   const bool was_late = queue.Find(ProblemKind::kQueueLate) != nullptr;
@@ -81,7 +83,8 @@ std::vector<QueueProblem> JudgeQueue(const QueueTrend& queue, MonotonicTime now)
 }
 
 // The state to compare with when a queue is seen for the first time. Only a queue that was created
-// since the last survey counts from zero: a restart must not look like a burst of jobs.
+// since the last survey counts from zero: a restart or a new replica must not look like a burst of
+// jobs.
 QueueTrend FirstTrend(const QueueSample& sample, MonotonicTime last_survey, MonotonicTime now) {
   QueueTrend queue;
   queue.attended = queue.rise_began = queue.peaked = now;
@@ -89,11 +92,35 @@ QueueTrend FirstTrend(const QueueSample& sample, MonotonicTime last_survey, Mono
   if (TrendSpan(sample.age) > now - last_survey + absl::Seconds(5)) {
     queue.sample.totals = queue.older = queue.newer = sample.totals;
     queue.sample.times = sample.times;
+    queue.counted_from = now;
   } else {
     queue.attended = last_survey;
   }
   return queue;
 }
+
+// Sums up queues. The totals and times go on from an earlier sum, and so never fall.
+class RunningQueueSum {
+ public:
+  explicit RunningQueueSum(const QueueSample& before)
+      : times_(TimesSince(nullptr, before.times.get())) {
+    sum_.totals = before.totals;
+  }
+  void Add(const QueueSample& before, const QueueSample& now) {
+    sum_.Include(now);
+    sum_.totals = sum_.totals + (now.totals - before.totals);
+    if (now.times != nullptr) times_ += TimesSince(before.times.get(), now.times.get());
+  }
+  QueueSample Finish() const {
+    QueueSample sum = sum_;
+    sum.times = std::make_shared<JobTimes>(times_);
+    return sum;
+  }
+
+ private:
+  QueueSample sum_;
+  JobTimes times_;
+};
 
 std::string JobCountText(uint64_t jobs, const char* state) {
   return absl::StrCat(jobs, " ", state, jobs == 1 ? " job" : " jobs");
@@ -134,15 +161,19 @@ const QueueProblem* QueueTrend::Find(ProblemKind kind) const {
   return nullptr;
 }
 
-QueueTrends QueueTrends::Next(std::vector<QueueSample> samples, MonotonicTime now) const {
+QueueTrends QueueTrends::Next(std::vector<QueueSample> samples, MonotonicTime now,
+                              std::span<const ShardId> placed_shards) const {
   const bool is_first = time == MonotonicTime();
   const bool marks = !is_first && now - newer_mark >= kRateWindow;
   QueueTrends next;
   next.time = now;
   next.older_mark = is_first ? now : marks ? newer_mark : older_mark;
   next.newer_mark = is_first || marks ? now : newer_mark;
-  next.all.sample.totals = all.sample.totals;
-  JobTimes all_times = TimesSince(nullptr, all.sample.times.get());
+  RunningQueueSum sum(all.sample);
+  std::map<ShardId, RunningQueueSum> shard_sums;
+  for (const ShardId shard : placed_shards) {
+    shard_sums.emplace(shard, shards.contains(shard) ? shards.at(shard) : QueueSample());
+  }
   QueueTotals recent;
   // The samples come as one sorted run for each shard, which suits a merge sort.
   std::vector<QueueSample*> by_name;
@@ -159,8 +190,9 @@ QueueTrends QueueTrends::Next(std::vector<QueueSample> samples, MonotonicTime no
     QueueTrend& queue = next.queues.emplace_back(
         is_known ? *known : FirstTrend(*sample, is_first ? now : time, now));
     const QueueTotals growth = sample->totals - queue.sample.totals;
-    if (sample->times != nullptr) {
-      all_times += TimesSince(queue.sample.times.get(), sample->times.get());
+    sum.Add(queue.sample, *sample);
+    if (const auto own = shard_sums.find(sample->shard); own != shard_sums.end()) {
+      own->second.Add(queue.sample, *sample);
     }
     if (growth.buried > 0) queue.last_burial = now;
     if (growth.deleted + growth.failed + growth.buried > 0 || sample->paused || sample->held ||
@@ -172,11 +204,12 @@ QueueTrends QueueTrends::Next(std::vector<QueueSample> samples, MonotonicTime no
     queue.sample = std::move(*sample);
     FollowRise(now, &queue);
     queue.problems = JudgeQueue(queue, now);
-    next.all.sample.Include(queue.sample);
-    next.all.sample.totals = next.all.sample.totals + growth;
+    queue.recent_minutes = absl::ToDoubleMinutes(
+        std::max(now - std::max(next.older_mark, queue.counted_from), kRateWindow));
     recent = recent + queue.recent();
   }
-  next.all.sample.times = std::make_shared<JobTimes>(all_times);
+  next.all.sample = sum.Finish();
+  for (const auto& [shard, own] : shard_sums) next.shards[shard] = own.Finish();
   next.all.older = next.all.sample.totals - recent;
   return next;
 }
@@ -186,11 +219,6 @@ const QueueTrend* QueueTrends::Find(std::string_view name) const {
       std::partition_point(queues.begin(), queues.end(),
                            [name](const QueueTrend& queue) { return queue.sample.name < name; });
   return found != queues.end() && found->sample.name == name ? &*found : nullptr;
-}
-
-double QueueTrends::PerMinute(uint64_t count) const {
-  return static_cast<double>(count) /
-         absl::ToDoubleMinutes(std::max(time - older_mark, kRateWindow));
 }
 
 std::string QueueTrends::Describe(const QueueTrend& queue, ProblemKind kind) const {
@@ -219,8 +247,8 @@ std::string QueueTrends::Describe(const QueueTrend& queue, ProblemKind kind) con
       return absl::StrCat(name, " has ", JobCountText(sample.count(JobState::kBuried), "buried"));
     case ProblemKind::kQueueGrowing:
       return absl::StrFormat("%s has grown from %d to %s: %.0f arrive and %.0f finish per minute",
-                             name, queue.rise_from, ready, PerMinute(recent.enqueued),
-                             PerMinute(recent.deleted));
+                             name, queue.rise_from, ready, queue.PerMinute(recent.enqueued),
+                             queue.PerMinute(recent.deleted));
     case ProblemKind::kQueuePaused:
       return absl::StrCat(name, " is paused with ", ready,
                           sample.pause_reason.empty() ? "" : " (" + sample.pause_reason + ")");

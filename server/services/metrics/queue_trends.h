@@ -7,6 +7,8 @@
 #define HOLDFAST_SERVER_SERVICES_METRICS_QUEUE_TRENDS_H_
 
 #include <cstdint>
+#include <map>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -22,6 +24,8 @@ struct QueueTrend {
   // The totals at the two marks of QueueTrends.
   QueueTotals older;
   QueueTotals newer;
+  MonotonicTime counted_from;  // the totals are not known for earlier times
+  double recent_minutes = 1;   // the span of recent(); at least 1
   // When a worker last held or settled a job, or could not have taken one.
   MonotonicTime attended;
   MonotonicTime last_burial = MonotonicTime::InfinitePast();
@@ -33,6 +37,8 @@ struct QueueTrend {
   std::vector<QueueProblem> problems;  // the worst first
 
   QueueTotals recent() const { return sample.totals - older; }
+  // Converts a count of recent().
+  double PerMinute(uint64_t count) const { return static_cast<double>(count) / recent_minutes; }
   // nullptr: it does not have this problem.
   const QueueProblem* Find(ProblemKind kind) const;
 };
@@ -45,13 +51,14 @@ struct QueueTrends {
   std::vector<QueueTrend> queues;  // by name
   // The sum of all queues. Its totals count from the first survey, and never fall.
   QueueTrend all;
+  // In a placed cluster: such a sum for each shard that the survey covered.
+  std::map<ShardId, QueueSample> shards;
 
-  // The trends after one more survey. `samples`: all queues that exist.
-  QueueTrends Next(std::vector<QueueSample> samples, MonotonicTime now) const;
+  // The trends after one more survey. `samples`: all queues that the node has.
+  QueueTrends Next(std::vector<QueueSample> samples, MonotonicTime now,
+                   std::span<const ShardId> placed_shards = {}) const;
   // nullptr: the survey did not see it.
   const QueueTrend* Find(std::string_view name) const;
-  // Converts a count of QueueTrend::recent.
-  double PerMinute(uint64_t count) const;
   // A sentence without a full stop.
   std::string Describe(const QueueTrend& queue, ProblemKind kind) const;
 };

@@ -63,6 +63,18 @@ void UpdateWarnings(const QueueTrends& trends, ProblemKind kind,
 
 }  // namespace
 
+void QueueWarnings::ForgetMoved(const QueueTrends& before, const QueueTrends& now) {
+  for (auto& open : warned_) {
+    std::erase_if(open.second, [&](const std::string& name) {
+      if (const QueueTrend* const queue = now.Find(name)) {
+        return open.first == ProblemKind::kQueueNoWorkers && !queue->sample.sees_workers;
+      }
+      const QueueTrend* const old = before.Find(name);
+      return old != nullptr && !now.shards.contains(old->sample.shard);
+    });
+  }
+}
+
 void QueueWarnings::Observe(const QueueTrends& trends) {
   std::map<ProblemKind, std::vector<const QueueTrend*>> affected;
   for (const auto& open : warned_) affected.try_emplace(open.first);

@@ -18,6 +18,8 @@ namespace holdfast {
 class QueueWarnings {
  public:
   void Observe(const QueueTrends& trends);
+  // Forgets the warnings that are now up to other nodes, so that no recovery is logged for them.
+  void ForgetMoved(const QueueTrends& before, const QueueTrends& now);
 
  private:
   std::map<ProblemKind, std::set<std::string>> warned_;  // the names of the queues

@@ -9,7 +9,10 @@ filegroup(
 
 holdfast_proto_library(
     name = "manage",
-    srcs = ["manage.proto"],
+    srcs = [
+        "manage.proto",
+        "node_queues.proto",
+    ],
     root = "proto",
     unit = "cold_proto",
     deps = ["//proto/holdfast/v1"],
