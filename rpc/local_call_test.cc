@@ -1,19 +1,23 @@
 // The rules that the table and the driver apply to every call, through the simplest transport.
 
-#include "rpc/local_call.h"
-
 #include <google/protobuf/wrappers.pb.h>
 
 #include <cstddef>
+#include <functional>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "base/testing/simulated_executor.h"
 #include "gtest/gtest.h"
 #include "proto/grpc/health.pb.h"
+#include "rpc/call.h"
+#include "rpc/call_driver.h"
 #include "rpc/health_service.h"
+#include "rpc/method_table.h"
+#include "rpc/request_budget.h"
 
 namespace holdfast::rpc {
 namespace {
@@ -21,6 +25,58 @@ namespace {
 using google::protobuf::BytesValue;
 
 constexpr size_t kLocalBytesMax = 2000;
+
+struct LocalRequest {
+  const Method* method = nullptr;  // unary
+  std::shared_ptr<Connection> connection;
+  std::string authorization;
+  // Writes the request. It runs only if the guard admits the call, and an error ends the call.
+  std::function<grpc::Status(std::string* encoded)> encode;
+  // Called once, on the loop. It is destroyed when the handler has finished, which is later if the
+  // call is aborted. The loop must run until then.
+  std::function<void(const grpc::Status&, const std::string& response)> done;
+};
+
+struct LocalWire final : Wire {
+  LocalWire(const MethodTable* table, Executor* loop, LocalRequest local)
+      : request(std::move(local)),
+        share(table->budget()),
+        driver(table, loop, request.connection, this) {}
+
+  std::string_view Metadata(std::string_view name) const override {
+    return name == "authorization" ? request.authorization : std::string_view();
+  }
+  Input Read(Received* message) override {
+    if (request.encode == nullptr) return Input::kPending;  // the abort is on its way
+    if (const grpc::Status status = std::exchange(request.encode, nullptr)(&encoded);
+        !status.ok()) {
+      driver.Abort(status);
+      return Input::kPending;
+    }
+    *message = {encoded, encoded.size()};
+    return Input::kMessage;
+  }
+  void Release() override { std::string().swap(encoded); }
+  bool Hold(size_t extra_bytes) override { return share.Add(extra_bytes); }
+  void Write(std::string) override {}
+  void End(const grpc::Status& status, std::string* response) override {
+    request.done(status, response == nullptr ? std::string() : std::move(*response));
+    driver.OnClosed(CallDriver::Delivery::kSent);
+  }
+  void Break(const grpc::Status& status) override { End(status, nullptr); }
+
+  LocalRequest request;
+  std::string encoded;
+  RequestBudget::Share share;
+  CallDriver driver;
+};
+
+// The result is for Call::Abort, which cancels the call.
+std::weak_ptr<Call> StartLocalCall(const MethodTable* table, Executor* loop, LocalRequest request) {
+  const auto wire = std::make_shared<LocalWire>(table, loop, std::move(request));
+  wire->driver.Start(wire->request.method, wire);
+  return std::shared_ptr<Call>(wire, &wire->driver);
+}
 
 // A request that has exactly this size when it is encoded. REQUIRES: 131 to 16,000 bytes.
 std::string RequestOfSize(size_t bytes) {
