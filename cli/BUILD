@@ -43,6 +43,7 @@ holdfast_package(
         "//proto/holdfast/push/v1:push",
         "//proto/holdfast/v1",
         "//queue",
+        "//server/config",
         "//server/frontend/beanstalk/binlog",
         "//server/services/push/http:rules",
         "//server/services/push/settings:secret",

@@ -192,10 +192,16 @@ void AppendOption(std::string* out, const v1::Queue& queue, const Row& option) {
 
 }  // namespace
 
+std::string ErrorText(const std::string& type, const std::string& message) {
+  // A failed push has the type "HTTP 500" and the message "HTTP 500 from NAME: ...".
+  if (type.empty() || message.starts_with(type + " from ")) return message;
+  return message.empty() ? type : absl::StrCat(type, ": ", message);
+}
+
 std::string FailureSummary(const v1::FailureRecord& record) {
   std::string text = CauseText(record.cause());
-  if (!record.type().empty()) absl::StrAppend(&text, ": ", record.type());
-  if (!record.message().empty()) absl::StrAppend(&text, ": ", record.message());
+  const std::string error = ErrorText(record.type(), record.message());
+  if (!error.empty()) absl::StrAppend(&text, ": ", error);
   return Printable(text);
 }
 

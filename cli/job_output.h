@@ -22,6 +22,8 @@ std::string BatchText(const v1::Batch& batch);
 nlohmann::json QueueJson(const v1::Queue& queue);
 // Several lines, each "name: value", without the body.
 std::string JobText(const v1::Job& job);
+// "TYPE: MESSAGE", or the one that says it all.
+std::string ErrorText(const std::string& type, const std::string& message);
 // One printable line, without its end: "failed: TimeoutError: no answer".
 std::string FailureSummary(const v1::FailureRecord& record);
 // The body and a line end. A terminal gets it without what it would obey, and so that no line can

@@ -119,10 +119,9 @@ void ShowFailures(CliContext* context, const MonitorArguments& arguments) {
          {"last_time", TimeText(group.last_time())},
          {"example_job_id", group.example_job_id()},
          {"filter", {{"error_group", filter.error_group()}, {"bound", filter.bound()}}}});
-    const char* const colon = group.type().empty() || group.pattern().empty() ? "" : ": ";
     rows.push_back({absl::StrCat(group.jobs()), Printable(group.queue()), StateText(group.state()),
                     Printable(filter.error_group()), TimeText(group.last_time()),
-                    CellOrDash(group.type() + colon + group.pattern())});
+                    CellOrDash(ErrorText(group.type(), group.pattern()))});
   }
   PrintMonitorList(context, list, rows, "no failed jobs\n");
   if (!response->next_page_token().empty()) {

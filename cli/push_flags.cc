@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdio>
 #include <iterator>
 #include <string_view>
 
@@ -15,6 +16,7 @@
 #include "cli/credential_flags.h"
 #include "client/duration.h"
 #include "queue/command.h"
+#include "server/config/push_allow.h"
 #include "server/services/push/http/push_header_rules.h"
 #include "server/services/push/http/push_url.h"
 #include "server/services/push/settings/push_secret.h"
@@ -102,6 +104,16 @@ void SetSubscriberHeader(const PushHeaderFlag& header, push::v1::Subscriber* sub
         absl::EqualsIgnoreCase(each->first, header.first) ? headers.erase(each) : std::next(each);
   }
   if (!header.second.empty()) headers[header.first] = header.second;
+}
+
+// HOST[:PORT] if it is plain without DNS that a node refuses the URL by default. Otherwise empty.
+std::string PrivateHostOf(const std::string& text) {
+  const absl::StatusOr<PushUrl> url = ParsePushUrl(text);
+  if (!url.ok()) return "";
+  const std::optional<PushAddress> address = PushAddress::Parse(url->host);
+  const bool is_private = address.has_value() ? !PushAllowList().Check(*address, url->port).ok()
+                                              : url->host == "localhost";
+  return is_private ? url->authority : "";
 }
 
 absl::Status NamingAnOldNode(const absl::Status& status) {
@@ -233,6 +245,8 @@ absl::Status PushFlags::MergeSubscribers(const push::v1::GetPushResponse& curren
       for (const push::v1::Subscriber& old : current.settings().subscribers()) {
         if (old.url() == subscriber.url() && old.queue() == subscriber.queue()) subscriber = old;
       }
+      const bool is_new = subscriber.name().empty();
+      if (is_new && private_host_.empty()) private_host_ = PrivateHostOf(subscriber.url());
     }
   }
   request_.mutable_update_mask()->add_paths("subscribers");
@@ -292,6 +306,12 @@ bool PushFlags::Apply(CliContext* context) {
   if (!response.has_value()) return false;
   if (turns_on_ && request_.secret().empty() && !response->settings().secrets().empty()) {
     new_secret_ = response->settings().secrets(0).secret();
+  }
+  if (!private_host_.empty()) {
+    std::fprintf(stderr,
+                 "holdfast: %s is not a public address, so nodes push there only if their "
+                 "--push-allow lists it\n",
+                 private_host_.c_str());
   }
   return true;
 }

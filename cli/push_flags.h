@@ -65,6 +65,7 @@ class PushFlags {
   std::vector<std::pair<std::string, std::string>> headers_;
   push::v1::UpdatePushRequest request_;
   std::string new_secret_;
+  std::string private_host_;  // of a new subscriber that only --push-allow makes reachable
 };
 
 }  // namespace holdfast

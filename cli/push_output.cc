@@ -4,17 +4,12 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "absl/time/time.h"
 #include "base/printable.h"
+#include "cli/span_text.h"
 #include "cli/values.h"
-#include "client/duration.h"
 
 namespace holdfast {
 namespace {
-
-std::string PushSpanText(const google::protobuf::Duration& span) {
-  return absl::FormatDuration(FromProto(span));
-}
 
 std::string PushModeWord(const push::v1::PushSettings& settings) {
   return EnumWord(PushMode_Name(settings.mode()), "PUSH_MODE_");
@@ -49,7 +44,7 @@ void AppendSubscriberLines(std::string* out, const push::v1::Subscriber& subscri
 nlohmann::json PushSettingsJson(const push::v1::PushSettings& settings) {
   nlohmann::json out = {
       {"subscribers", nlohmann::json::array()}, {"mode", PushModeWord(settings)},
-      {"ack_later", settings.ack_later()},      {"timeout", PushSpanText(settings.timeout())},
+      {"ack_later", settings.ack_later()},      {"timeout", SpanText(settings.timeout())},
       {"concurrency", settings.concurrency()},  {"secrets", PushSecretsJson(settings.secrets())}};
   for (const push::v1::Subscriber& subscriber : settings.subscribers()) {
     nlohmann::json each = {{"name", subscriber.name()}};
@@ -58,7 +53,7 @@ nlohmann::json PushSettingsJson(const push::v1::PushSettings& settings) {
     for (const auto& [name, value] : subscriber.headers()) each["headers"][name] = value;
     out["subscribers"].push_back(std::move(each));
   }
-  if (settings.has_ack_time()) out["ack_time"] = PushSpanText(settings.ack_time());
+  if (settings.has_ack_time()) out["ack_time"] = SpanText(settings.ack_time());
   if (!settings.error_queue().empty()) out["error_queue"] = settings.error_queue();
   return out;
 }
@@ -94,12 +89,12 @@ std::string PushSettingsText(const push::v1::PushSettings& settings) {
   AppendPushLine(&out, "push", PushModeWord(settings));
   if (settings.subscribers().empty()) AppendPushLine(&out, "subscriber", "none, so the jobs wait");
   for (const push::v1::Subscriber& each : settings.subscribers()) AppendSubscriberLines(&out, each);
-  AppendPushLine(&out, "push timeout", PushSpanText(settings.timeout()));
+  AppendPushLine(&out, "push timeout", SpanText(settings.timeout()));
   AppendPushLine(&out, "push concurrency", absl::StrCat(settings.concurrency()));
   if (settings.ack_later()) {
-    AppendPushLine(&out, "push ack later",
-                   "within " + (settings.has_ack_time() ? PushSpanText(settings.ack_time())
-                                                        : "the job's lease"));
+    AppendPushLine(
+        &out, "push ack later",
+        "within " + (settings.has_ack_time() ? SpanText(settings.ack_time()) : "the job's lease"));
   }
   AppendPushLine(&out, "error queue", settings.error_queue());
   return out + PushSecretsText(settings.secrets());

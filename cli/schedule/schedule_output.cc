@@ -4,18 +4,13 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "absl/time/time.h"
 #include "base/printable.h"
 #include "base/utf8.h"
+#include "cli/span_text.h"
 #include "cli/values.h"
-#include "client/duration.h"
 
 namespace holdfast {
 namespace {
-
-std::string ScheduleSpanText(const google::protobuf::Duration& span) {
-  return absl::FormatDuration(FromProto(span));
-}
 
 std::string MissedTicksText(const schedule::v1::Schedule& schedule) {
   return EnumWord(MissedTicks_Name(schedule.missed()), "MISSED_TICKS_");
@@ -23,7 +18,7 @@ std::string MissedTicksText(const schedule::v1::Schedule& schedule) {
 
 std::string TimingText(const schedule::v1::Timing& timing) {
   if (timing.has_every()) {
-    return absl::StrCat("every ", ScheduleSpanText(timing.every()),
+    return absl::StrCat("every ", SpanText(timing.every()),
                         TimeText(timing.start_time()).empty() ? "" : " from ",
                         TimeText(timing.start_time()));
   }
@@ -38,18 +33,18 @@ nlohmann::json ScheduledJobJson(const v1::JobSpec& job) {
     out["body_base64"] = absl::Base64Escape(job.body());
   }
   for (const auto& [name, value] : job.attributes()) out["attributes"][name] = value;
-  if (job.has_delay()) out["delay"] = ScheduleSpanText(job.delay());
-  if (job.has_lease()) out["lease"] = ScheduleSpanText(job.lease());
-  if (job.has_ttl()) out["ttl"] = ScheduleSpanText(job.ttl());
-  if (job.has_keep_finished()) out["keep_finished"] = ScheduleSpanText(job.keep_finished());
-  if (job.has_max_delay()) out["max_delay"] = ScheduleSpanText(job.max_delay());
+  if (job.has_delay()) out["delay"] = SpanText(job.delay());
+  if (job.has_lease()) out["lease"] = SpanText(job.lease());
+  if (job.has_ttl()) out["ttl"] = SpanText(job.ttl());
+  if (job.has_keep_finished()) out["keep_finished"] = SpanText(job.keep_finished());
+  if (job.has_max_delay()) out["max_delay"] = SpanText(job.max_delay());
   if (!job.group().empty()) out["group"] = job.group();
   if (job.buried()) out["buried"] = true;
   if (job.dedup_key().empty()) return out;
   out["dedup_key"] = job.dedup_key();
   out["dedup_scope"] = EnumWord(DedupScope_Name(job.dedup_scope()), "DEDUP_SCOPE_");
   out["on_repeat"] = EnumWord(OnRepeat_Name(job.on_repeat()), "ON_REPEAT_");
-  if (job.has_dedup_window()) out["dedup_window"] = ScheduleSpanText(job.dedup_window());
+  if (job.has_dedup_window()) out["dedup_window"] = SpanText(job.dedup_window());
   return out;
 }
 
@@ -59,7 +54,7 @@ nlohmann::json ScheduleJson(const schedule::v1::Schedule& schedule) {
   nlohmann::json out = {{"queue", schedule.queue()},
                         {"name", schedule.name()},
                         {"missed", MissedTicksText(schedule)},
-                        {"grace", ScheduleSpanText(schedule.grace())},
+                        {"grace", SpanText(schedule.grace())},
                         {"no_overlap", schedule.no_overlap()},
                         {"paused", schedule.paused()},
                         {"run_count", schedule.run_count()},
@@ -67,7 +62,7 @@ nlohmann::json ScheduleJson(const schedule::v1::Schedule& schedule) {
                         {"skipped_count", schedule.skipped_count()}};
   const schedule::v1::Timing& timing = schedule.timing();
   if (timing.has_every()) {
-    out["timing"]["every"] = ScheduleSpanText(timing.every());
+    out["timing"]["every"] = SpanText(timing.every());
     if (timing.has_start_time()) out["timing"]["start_time"] = TimeText(timing.start_time());
   } else {
     out["timing"] = {{"cron", timing.cron()}, {"time_zone", timing.time_zone()}};
@@ -96,7 +91,7 @@ std::string ScheduleText(const schedule::v1::Schedule& schedule,
       {"queue:", Printable(schedule.queue())},
       {"timing:", TimingText(schedule.timing())},
       {"missed:", absl::StrCat("run ", MissedTicksText(schedule), " if over ",
-                               ScheduleSpanText(schedule.grace()), " late")},
+                               SpanText(schedule.grace()), " late")},
       {"overlap:", schedule.no_overlap() ? "skipped" : "allowed"}};
   if (schedule.has_job()) {
     const nlohmann::json job = ScheduledJobJson(schedule.job());
