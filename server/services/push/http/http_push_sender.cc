@@ -8,6 +8,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "base/log_limit.h"
 #include "queue/job_note.h"
 #include "server/engine/codec/payload_codec.h"
 #include "server/services/push/http/answer_reader.h"
@@ -35,7 +36,11 @@ class HttpPushSender::Worker {
         writer_({.cluster_id = std::move(options.cluster_id), .base_url = std::move(base_url)}),
         trust_(std::move(options.more_roots)),
         resolver_(loop, std::move(options.make_names)),
-        pool_({.loop = loop, .resolver = &resolver_, .trust = &trust_, .allowed = &allowed_},
+        pool_({.loop = loop,
+               .resolver = &resolver_,
+               .trust = &trust_,
+               .allowed = &allowed_,
+               .refusals = &refusals_},
               options.places, options.connections_max) {
     sigset_t signals;
     sigemptyset(&signals);
@@ -70,6 +75,7 @@ class HttpPushSender::Worker {
  private:
   EventLoop* const loop_;
   const PushAllowList allowed_;
+  LogLimit refusals_;
   PushRequestWriter writer_;
   PushTrust trust_;
   PushResolver resolver_;

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "base/check.h"
+#include "base/logging.h"
 
 namespace holdfast {
 namespace {
@@ -68,8 +69,12 @@ void PushConnection::OnResolved(PushResolver::Addresses addresses) {
     if (status.ok()) addresses_.push_back(address);
     refusal.Update(status);
   }
-  if (addresses_.empty()) return End({.text = absl::StrCat("not sent: ", refusal.message())});
-  TryNextAddress();
+  if (!addresses_.empty()) return TryNextAddress();
+  if (parts_.refusals->Count() > 0) {
+    LogEvent(Severity::kWarning, "push_refused",
+             absl::StrCat("pushes to ", url_.authority, " are not sent: ", refusal.message()));
+  }
+  End({.text = absl::StrCat("not sent: ", refusal.message())});
 }
 
 void PushConnection::TryNextAddress() {

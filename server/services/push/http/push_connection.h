@@ -22,6 +22,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/log_limit.h"
 #include "base/types.h"
 #include "server/config/push_allow.h"
 #include "server/net/event_loop.h"
@@ -52,6 +53,7 @@ class PushConnection final : public std::enable_shared_from_this<PushConnection>
     PushResolver* resolver = nullptr;
     PushTrust* trust = nullptr;
     const PushAllowList* allowed = nullptr;
+    LogLimit* refusals = nullptr;  // of the allow list
   };
   // The connection calls these before it answers a request.
   struct Hooks {

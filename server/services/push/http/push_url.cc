@@ -6,11 +6,14 @@
 #include <algorithm>
 #include <charconv>
 #include <system_error>
+#include <utility>
 
 #include "absl/status/status.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
 #include "base/status_macros.h"
+#include "base/utf8.h"
 
 namespace holdfast {
 namespace {
@@ -18,6 +21,27 @@ namespace {
 constexpr size_t kUrlHostBytesMax = 253;
 constexpr size_t kUrlLabelBytesMax = 63;
 constexpr std::string_view kUrlTargetSigns = "-._~!$&'()*+,;=:@/?%[]|";
+
+// Spaces and marks without a glyph, which come along when a URL is copied from a page or a chat.
+constexpr std::pair<char32_t, char32_t> kInvisibleInUrls[] = {
+    {0x80, 0xA0},     {0xAD, 0xAD},     {0x61C, 0x61C},   {0x1680, 0x1680}, {0x180E, 0x180E},
+    {0x2000, 0x200F}, {0x2028, 0x202F}, {0x205F, 0x206F}, {0x3000, 0x3000}, {0xFEFF, 0xFEFF}};
+
+absl::Status CheckUrlIsVisible(std::string_view text) {
+  for (size_t at = 0; at < text.size(); ++at) {
+    const auto byte = static_cast<unsigned char>(text[at]);
+    if (absl::ascii_iscntrl(byte)) return absl::InvalidArgumentError("has a control character");
+    if (byte < 0x80) continue;
+    const Utf8Character character = FirstCharacter(text.substr(at));
+    for (const auto& [first, last] : kInvisibleInUrls) {
+      if (character.bytes == 0 || character.code < first || character.code > last) continue;
+      return absl::InvalidArgumentError(absl::StrFormat(
+          "has the invisible character U+%04X at byte %d. Remove it, or percent-encode it",
+          static_cast<uint32_t>(character.code), at + 1));
+    }
+  }
+  return absl::OkStatus();
+}
 
 std::string DecodedUserInfo(std::string_view text) {
   std::string decoded;
@@ -108,9 +132,7 @@ absl::StatusOr<PushUrl> ParsePushUrl(std::string_view text) {
   }
   text.remove_prefix(std::min(text.find_first_not_of(" \t\r\n"), text.size()));
   text = text.substr(0, text.find_last_not_of(" \t\r\n") + 1);
-  if (std::ranges::any_of(text, [](unsigned char c) { return absl::ascii_iscntrl(c); })) {
-    return absl::InvalidArgumentError("has a control character");
-  }
+  RETURN_IF_ERROR(CheckUrlIsVisible(text));
   const size_t colon = text.find("://");
   const std::string scheme = absl::AsciiStrToLower(std::string(text.substr(0, colon)));
   if (colon == std::string_view::npos || (scheme != "http" && scheme != "https")) {
@@ -142,7 +164,7 @@ std::string PushUrlWithoutSecrets(std::string_view text) {
                       url->target.substr(0, url->target.find('?')));
 }
 
-std::string PercentEncodedExcept(std::string_view text, std::string_view kept) {
+std::string PercentEncodedExcept(std::string_view text, std::string_view kept, char mark) {
   constexpr std::string_view kDigits = "0123456789ABCDEF";
   std::string encoded;
   encoded.reserve(text.size());
@@ -151,7 +173,7 @@ std::string PercentEncodedExcept(std::string_view text, std::string_view kept) {
     if (absl::ascii_isalnum(byte) || kept.find(c) != std::string_view::npos) {
       encoded.push_back(c);
     } else {
-      encoded += {'%', kDigits[byte >> 4], kDigits[byte & 15]};
+      encoded += {mark, kDigits[byte >> 4], kDigits[byte & 15]};
     }
   }
   return encoded;

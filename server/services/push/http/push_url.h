@@ -28,16 +28,18 @@ struct PushUrl {
 };
 
 // Accepts http and https URLs. It drops blanks around the URL and a fragment, and percent-encodes
-// spaces and non-ASCII bytes in the target. An IP address must have its usual form, so that
-// 2130706433 or 0x7f.1 never reach a resolver.
+// spaces and non-ASCII bytes in the target. It refuses invisible characters, such as a no-break
+// space. An IP address must have its usual form, so that 2130706433 or 0x7f.1 never reach a
+// resolver.
 // Errors: INVALID_ARGUMENT. The message continues "the URL ", and has no part of `text`.
 absl::StatusOr<PushUrl> ParsePushUrl(std::string_view text);
 
 // The URL without its credentials and query, which may be secret. Empty if `text` is malformed.
 std::string PushUrlWithoutSecrets(std::string_view text);
 
-// Writes each byte as %XX, except letters, digits and those in `kept`.
-std::string PercentEncodedExcept(std::string_view text, std::string_view kept);
+// Writes each byte as `mark` and two hexadecimal digits, except letters, digits and those in
+// `kept`.
+std::string PercentEncodedExcept(std::string_view text, std::string_view kept, char mark = '%');
 
 }  // namespace holdfast
 

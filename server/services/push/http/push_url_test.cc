@@ -28,6 +28,18 @@ TEST(PushUrl, PartsAreNormalized) {
   EXPECT_EQ(PushUrlWithoutSecrets("https://me:secret@a:8/b?token=secret"), "https://a:8/b");
 }
 
+TEST(PushUrl, PastedInvisibleCharactersAreNamed) {
+  const std::pair<const char*, const char*> cases[] = {{"http://a/b\u00a0", "U+00A0 at byte 11"},
+                                                       {"\ufeffhttp://a", "U+FEFF at byte 1"},
+                                                       {"http://a/?b=\u200b1", "U+200B at byte 13"},
+                                                       {"http://me:\u202f@a", "U+202F at byte 11"}};
+  for (const auto& [text, words] : cases) {
+    EXPECT_THAT(ParsePushUrl(text).status().ToString(), testing::HasSubstr(words));
+  }
+  // The second byte of this letter is that of a no-break space.
+  EXPECT_EQ(ParsePushUrl("http://a/\u00e0%C2%A0").value().target, "/%C3%A0%C2%A0");
+}
+
 TEST(PushUrl, OddSpellingsAreRefusedWithoutShowingSecrets) {
   for (const char* host : {"",
                            "2130706433",

@@ -91,12 +91,20 @@ Violation ReadPushAckLater(const PushMessage& message, PushSettings* out) {
   return nullptr;
 }
 
+// CheckSpan would show the value in seconds and nanoseconds.
+Violation ReadPushSpan(const char* field, const google::protobuf::Duration& span,
+                       const SpanRange& range, LogDuration* out) {
+  if (CheckSpan(field, span, range, out) == nullptr) return nullptr;
+  return PushSpanViolation(field, range);
+}
+
 Violation ReadPushAckTime(const PushMessage& message, PushSettings* out) {
-  return CheckSpan("ack_time", message.ack_time(), kPushAckTimeRange, &out->ack_time);
+  return ReadPushSpan("ack_time", message.ack_time(), kPushAckTimeRange, &out->ack_time);
 }
 
 Violation ReadPushTimeout(const PushMessage& message, PushSettings* out) {
-  Violation violation = CheckSpan("timeout", message.timeout(), kPushTimeoutRange, &out->timeout);
+  Violation violation =
+      ReadPushSpan("timeout", message.timeout(), kPushTimeoutRange, &out->timeout);
   if (out->timeout == LogDuration()) out->timeout = PushSettings().timeout;
   return violation;
 }

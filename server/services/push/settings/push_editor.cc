@@ -31,11 +31,7 @@ Violation CheckPushSpan(const char* field, LogDuration span, const SpanRange& ra
   if ((span >= range.min && span <= range.max) || (range.zero_is_unset && span == LogDuration())) {
     return nullptr;
   }
-  const auto text = [](LogDuration each) {
-    return absl::FormatDuration(absl::Microseconds(each.micros()));
-  };
-  return MakeViolation(
-      field, absl::StrCat(text(span), " is outside of ", text(range.min), "..", text(range.max)));
+  return PushSpanViolation(field, range);
 }
 
 Violation CheckPushTarget(const char* field, const std::string& target, std::string_view own) {
@@ -209,6 +205,17 @@ class QueueEditor : public std::enable_shared_from_this<QueueEditor> {
 };
 
 }  // namespace
+
+Violation PushSpanViolation(const char* field, const SpanRange& range) {
+  const auto text = [](LogDuration end) {
+    return end.micros() % kDay.micros() == 0
+               ? absl::StrCat(end.micros() / kDay.micros(), "d")
+               : absl::FormatDuration(absl::Microseconds(end.micros()));
+  };
+  return MakeViolation(field,
+                       absl::StrCat("must be from ", text(range.min), " to ", text(range.max),
+                                    range.zero_is_unset ? ", or 0 for the default" : ""));
+}
 
 Violation CheckPushSettings(const PushSettings& settings, std::string_view queue) {
   if (auto violation = CheckPushSubscribers(settings, queue)) return violation;

@@ -27,6 +27,9 @@ inline constexpr SpanRange kPushTimeoutRange = {LogDuration::Micros(10'000),
                                                 LogDuration::Seconds(3600)};
 inline constexpr uint32_t kPushConcurrencyMax = 1000;
 
+// Says that a duration is outside of `range`.
+Violation PushSpanViolation(const char* field, const SpanRange& range);
+
 // `queue`: the one that has the settings. Fields are named as in holdfast.push.v1.PushSettings.
 // A violation never quotes a URL, a header's value or a secret.
 Violation CheckPushSettings(const PushSettings& settings, std::string_view queue);
