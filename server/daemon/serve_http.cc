@@ -174,16 +174,18 @@ std::vector<HttpRoute> RoutesOf(ServedNode* node,
         return HttpCancel();
       });
   using Kind = HttpRoute::Kind;
-  return {
+  std::vector<HttpRoute> routes = {
       {Kind::kMonitoring, "/healthz", health},
       {Kind::kMonitoring, "/readyz", readiness},
       {Kind::kMonitoring, "/metrics", HostGuarded(may_scrape, GuardedHandler(gatekeeper, metrics))},
       {Kind::kPrefix, std::string(kOpenApiPath), openapi},
       {Kind::kPrefix, "/v1" + std::string(kOpenApiPath), openapi},
       {Kind::kPrefix, std::string(kApiPathPrefix), HostGuarded(is_own, api)},
-      {Kind::kPrefix, std::string(kLoginPathPrefix), HostGuarded(is_own, LoginHandler(gatekeeper))},
-      IronRoute(node, is_own),
-      {Kind::kPrefix, "/", console}};
+      {Kind::kPrefix, std::string(kLoginPathPrefix),
+       HostGuarded(is_own, LoginHandler(gatekeeper))}};
+  for (HttpRoute& route : IronRoutes(node, is_own)) routes.push_back(std::move(route));
+  routes.push_back({Kind::kPrefix, "/", console});
+  return routes;
 }
 
 // Several nodes may run on one machine without --listen-http.

@@ -6,7 +6,8 @@
 
 namespace holdfast {
 
-HttpRoute IronRoute(ServedNode* node, std::function<bool(const HttpRequest&)> is_own_host) {
+std::vector<HttpRoute> IronRoutes(ServedNode* node,
+                                  std::function<bool(const HttpRequest&)> is_own_host) {
   HttpRoute route;
   route.kind = HttpRoute::Kind::kPrefix;
   route.path = iron::kPathPrefix;
@@ -18,7 +19,9 @@ HttpRoute IronRoute(ServedNode* node, std::function<bool(const HttpRequest&)> is
        .is_draining = [node] { return node->grpc->is_draining(); },
        .count_replicas = [node] { return node->membership->Get()->members.size(); }});
   route.error = &iron::ErrorReply;
-  return route;
+  std::vector<HttpRoute> routes = {route};
+  for (const char* const prefix : iron::kOldPathPrefixes) routes.emplace_back(route).path = prefix;
+  return routes;
 }
 
 }  // namespace holdfast

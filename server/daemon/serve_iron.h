@@ -6,6 +6,7 @@
 #define HOLDFAST_SERVER_DAEMON_SERVE_IRON_H_
 
 #include <functional>
+#include <vector>
 
 #include "server/daemon/serve_node.h"
 #include "server/net/http/http_message.h"
@@ -14,7 +15,8 @@
 namespace holdfast {
 
 // `is_own_host`: whether a request's Host is a name of this node. REQUIRES: the gRPC port is open.
-HttpRoute IronRoute(ServedNode* node, std::function<bool(const HttpRequest&)> is_own_host);
+std::vector<HttpRoute> IronRoutes(ServedNode* node,
+                                  std::function<bool(const HttpRequest&)> is_own_host);
 
 }  // namespace holdfast
 

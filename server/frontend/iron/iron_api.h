@@ -23,6 +23,8 @@ class Gatekeeper;
 namespace holdfast::iron {
 
 inline constexpr char kPathPrefix[] = "/3/";
+// These get an error that the clients of those versions can read.
+inline constexpr const char* kOldPathPrefixes[] = {"/1/", "/2/"};
 
 struct ApiOptions {
   Engine* engine = nullptr;
@@ -34,7 +36,7 @@ struct ApiOptions {
   std::function<size_t()> count_replicas = nullptr;
 };
 
-// Serves the paths that begin with kPathPrefix.
+// Serves the paths that begin with one of these prefixes.
 HttpHandler ApiHandler(ApiOptions options);
 // An error of the HTTP layer, in the form that IronMQ's clients read.
 HttpResponse ErrorReply(int status, std::string_view message);

@@ -16,6 +16,16 @@ using Kind = JsonToken::Kind;
 
 constexpr size_t kShownKeyBytesMax = 64;
 
+// Python and JavaScript may write a whole number as 30.0 or 3e1.
+std::optional<double> WholeNumberIn(std::string_view text) {
+  double number = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+  if (error != std::errc() || end != text.data() + text.size() || number != std::floor(number)) {
+    return std::nullopt;
+  }
+  return number;
+}
+
 }  // namespace
 
 JsonBody::JsonBody(std::string_view text) {
@@ -129,23 +139,20 @@ std::optional<std::string_view> JsonField::TextOrNumber() const {
   return Text();
 }
 
-std::optional<int64_t> JsonField::Integer(int64_t min, int64_t max) const {
-  if (!Is(Kind::kNumber, "a number")) return std::nullopt;
-  const std::string_view text = body_->values_[place_].text;
-  // Python and JavaScript may write a whole number as 30.0 or 3e1.
-  double number = 0;
-  const std::errc error = std::from_chars(text.data(), text.data() + text.size(), number).ec;
-  if (error == std::errc() && number == std::floor(number) && number >= static_cast<double>(min) &&
-      number <= static_cast<double>(max)) {
-    return static_cast<int64_t>(number);
+std::optional<int64_t> JsonField::Integer(int64_t min, int64_t max, const char* range) const {
+  if (kind() != Kind::kString && !Is(Kind::kNumber, "a number")) return std::nullopt;
+  const std::optional<double> number = WholeNumberIn(body_->values_[place_].text);
+  if (number && *number >= static_cast<double>(min) && *number <= static_cast<double>(max)) {
+    return static_cast<int64_t>(*number);
   }
-  Refuse(absl::StrCat("must be a whole number from ", min, " to ", max));
+  Refuse(range != nullptr ? absl::StrCat("must be ", range)
+                          : absl::StrCat("must be a whole number from ", min, " to ", max));
   return std::nullopt;
 }
 
 std::optional<int64_t> JsonField::NonZero(int64_t min, int64_t max) const {
-  if (kind() == Kind::kNumber &&
-      body_->values_[place_].text.find_first_not_of("0.") == std::string_view::npos) {
+  if ((kind() == Kind::kNumber || kind() == Kind::kString) &&
+      WholeNumberIn(body_->values_[place_].text) == 0.0) {
     return std::nullopt;
   }
   return Integer(min, max);

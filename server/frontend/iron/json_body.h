@@ -2,6 +2,7 @@
 //
 //   - An empty body is an empty object. So is an empty list, which is how PHP writes one.
 //   - null counts as absent, unknown keys are ignored, and keys match in any case.
+//   - A number may be in a string, as when a program passes on an environment variable.
 //
 // It is one flat list of values, whose strings point into the text unless they have escapes. A
 // field with a wrong value reads as absent, and the body remembers the first such error:
@@ -48,7 +49,8 @@ class JsonField {
   std::optional<std::string_view> Text() const;
   // A string, or a number as it was written.
   std::optional<std::string_view> TextOrNumber() const;
-  std::optional<int64_t> Integer(int64_t min, int64_t max) const;
+  // `range`: what an error says after "must be", if not the two bounds.
+  std::optional<int64_t> Integer(int64_t min, int64_t max, const char* range = nullptr) const;
   // The same, but 0 counts as absent.
   std::optional<int64_t> NonZero(int64_t min, int64_t max) const;
   bool Flag() const;

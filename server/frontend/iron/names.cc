@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/utf8.h"
 #include "queue/command.h"
+#include "server/services/push/http/push_url.h"
 #include "server/services/push/iron_words.h"
 
 namespace holdfast::iron {
@@ -19,19 +20,6 @@ namespace {
 
 constexpr std::string_view kSignsOfNames = "-+/;._()";
 constexpr std::string_view kSignsOfProjects = "-+/;_()";
-
-void AppendEscaped(std::string_view text, std::string_view kept, std::string* out) {
-  constexpr std::string_view kDigits = "0123456789ABCDEF";
-  for (const char c : text) {
-    const auto byte = static_cast<unsigned char>(c);
-    const bool is_leading_minus = c == '-' && out->empty();
-    if (absl::ascii_isalnum(byte) || (kept.find(c) != kept.npos && !is_leading_minus)) {
-      out->push_back(c);
-    } else {
-      out->append({'$', kDigits[byte >> 4], kDigits[byte & 15]});
-    }
-  }
-}
 
 std::optional<std::string> Unescaped(std::string_view text, char mark) {
   std::string plain;
@@ -50,11 +38,9 @@ std::optional<std::string> Unescaped(std::string_view text, char mark) {
 }  // namespace
 
 std::string JoinedName(std::string_view project, std::string_view name) {
-  std::string joined;
-  joined.reserve(project.size() + 1 + name.size());
-  AppendEscaped(project, kSignsOfProjects, &joined);
-  joined.push_back('.');
-  AppendEscaped(name, kSignsOfNames, &joined);
+  std::string joined = absl::StrCat(PercentEncodedExcept(project, kSignsOfProjects, '$'), ".",
+                                    PercentEncodedExcept(name, kSignsOfNames, '$'));
+  if (joined.starts_with('-')) joined.replace(0, 1, "$2D");
   return joined;
 }
 

@@ -118,8 +118,9 @@ void ReadPush(const JsonField& push, const NameContext& context, QueueChange* ch
   change->retries_delay =
       push["retries_delay"].NonZero(kRetriesDelaySecondsMin, kTimeoutSecondsMax);
   change->error_queue = ReadOtherQueue(push["error_queue"], context.project);
+  static_assert(kRateJobsMax == 1'000'000);
   const JsonField rate = push["rate_limit"];
-  change->rate_limit = rate.Integer(-1, kRateJobsMax);
+  change->rate_limit = rate.Integer(-1, kRateJobsMax, "-1, or a whole number from 1 to 1000000");
   if (change->rate_limit == 0) rate.Refuse("cannot be 0. To stop pushes, run holdfast pause");
 }
 
@@ -143,6 +144,13 @@ absl::StatusOr<QueueChange> ParseQueueChange(std::string_view json, const NameCo
   }
   if (!change.subscribers && !queue["subscribers"].Items(JsonBody::kValuesMax).empty()) {
     queue["subscribers"].Refuse("is from version 2. Use queue.push.subscribers");
+  }
+  // The same goes for settings without the object around them.
+  for (const char* const key : {"type", "message_timeout", "message_expiration", "dead_letter",
+                                "push", "push_type", "subscribers"}) {
+    if (const JsonField stray = body.root()[key]; stray.is_present() && !queue[key].is_named()) {
+      stray.Refuse(R"(is in the wrong place. Settings go into {"queue": {...}})");
+    }
   }
   RETURN_IF_ERROR(body.status());
   return change;

@@ -60,7 +60,7 @@ std::string ExcessOfBytes(size_t bytes, size_t max) {
 }
 
 LogDuration SecondsIn(const JsonField& field, int64_t max) {
-  return LogDuration::Seconds(field.NonZero(1, max).value_or(0));
+  return LogDuration::Seconds(field.Integer(0, max).value_or(0));
 }
 
 void AddMessage(const JsonField& message, size_t body_bytes_max, EnqueueEncoder* command) {
@@ -156,7 +156,8 @@ absl::StatusOr<ReserveBody> ParseReserve(std::string_view json) {
   JsonBody body(json);
   const JsonField root = body.root();
   // ironium always asks for 60 seconds.
-  const int64_t wait = root["wait"].Integer(0, INT32_MAX).value_or(0);
+  const int64_t wait =
+      root["wait"].Integer(0, INT32_MAX, "a whole number from 0 to 30").value_or(0);
   const ReserveBody parsed = {
       .count = static_cast<uint32_t>(root["n"].NonZero(1, kMessagesMax).value_or(1)),
       .timeout = SecondsIn(root["timeout"], kTimeoutSecondsMax),

@@ -70,6 +70,10 @@ absl::Status ReadResource(std::string_view rest, Target* target) {
 absl::StatusOr<Target> ParseTarget(std::string_view method, std::string_view path) {
   // A DELETE with an empty message id must not clear the queue.
   if (path.ends_with('/') && method != "DELETE") path.remove_suffix(1);
+  if (path.starts_with("/1/") || path.starts_with("/2/")) {
+    return absl::NotFoundError(
+        "Holdfast serves only version 3 of IronMQ's API. Use a client for it, with api_version 3");
+  }
   if (!path.starts_with('/') || TakeSegment(&path) != "3" || TakeSegment(&path) != "projects") {
     return NoSuchPath();
   }
@@ -102,8 +106,7 @@ absl::StatusOr<std::optional<uint32_t>> QueryCount(std::string_view query, const
   uint32_t count = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), count);
   if (!text.empty() && (error != std::errc() || end != text.data() + text.size())) {
-    return absl::InvalidArgumentError(
-        absl::StrCat(name, " must be a whole number from 0 to ", UINT32_MAX));
+    return absl::InvalidArgumentError(absl::StrCat(name, " must be a whole number from 1 to 100"));
   }
   return count == 0 ? std::optional<uint32_t>() : count;
 }

@@ -208,6 +208,10 @@ size_t HttpParser::Parse(std::string_view bytes) {
              (error == http::error::need_more && bytes.size() - used > kHeaderBytesMax)) {
     Refuse(431, absl::StrCat("The header has more than ", kHeaderBytesMax, " bytes."));
   } else if (error != http::error::need_more) {
+    // The path decides the form of the error, even if the rest of its line is malformed.
+    if (const size_t begin = bytes.find(" /", used); request_.path.empty() && begin != bytes.npos) {
+      request_.path = bytes.substr(begin + 1, bytes.find_first_of(" \r\n", begin + 1) - begin - 1);
+    }
     Refuse(400, absl::StrCat("The request is malformed: ", error.message(),
                              ". This port serves HTTP/1.1."));
   }

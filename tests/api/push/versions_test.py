@@ -39,8 +39,7 @@ class TwoVersions(unittest.TestCase):
             self.assertFalse(new.ask("push", "show", "q")["pushes"])
             for method, path in (("PUT", "/q"), ("POST", "/new/webhook")):
                 status, text = api.send(method, path, {}).said
-                # An old leader cannot read the command.
-                self.assertIn(status, (409,) if leader == 1 else (400, 409), text)
+                self.assertEqual(status, 409, text)
                 self.assertRegex(text, TOO_LOW)
         self.assertIn("upgrade", new.cli("--endpoint", old.address, *subscribe, codes=[1]).stderr)
 
