@@ -234,7 +234,10 @@ void Consensus::CountVote(ReplicaId from, Peer::Vote vote) {
     case VoteResult::kWon:
       if (replica_.role == Role::kPreCandidate) {
         RunCampaign(CampaignKind::kElection);
-      } else {
+      } else if (const Peer* self = replica_.tracker.Find(replica_.id());
+                 self != nullptr && self->vote == Peer::Vote::kGranted) {
+        // Even if the others are a majority: a crash before its term is durable would let this
+        // replica win the same term again, and log other entries at the same positions.
         replica_.BecomeLeader();
         leadership_.emplace(&replica_);
         BroadcastAppend(WhenEmpty::kSend, &replica_);
