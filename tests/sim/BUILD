@@ -1,4 +1,4 @@
-load("//tools/build:package.bzl", "holdfast_package")
+load("//tools/build:package.bzl", "holdfast_library", "holdfast_package")
 load("//tools/build:python.bzl", "holdfast_python_test")
 
 package(
@@ -6,8 +6,39 @@ package(
     default_visibility = ["//visibility:public"],
 )
 
+RUNS_HDRS = [
+    "child_process.h",
+    "ledger.h",
+    "log_image.h",
+    "raft_checker.h",
+    "run_result.h",
+    "seed_pool.h",
+]
+
+RUNS_SRCS = [
+    "child_process.cc",
+    "raft_checker.cc",
+    "run_result.cc",
+    "seed_pool.cc",
+]
+
+# What the profiles here share with those of scale/.
+holdfast_library(
+    name = "runs",
+    srcs = RUNS_SRCS,
+    hdrs = RUNS_HDRS,
+    optimize = True,
+    deps = [
+        "//base",
+        "//base:pure",
+        "//replication/raft",
+        "@absl",
+    ],
+)
+
 holdfast_package(
     name = "library",
+    exclude = RUNS_SRCS + RUNS_HDRS,
     optimize = True,
     spare_units = 1,
     test_options = {
@@ -17,6 +48,7 @@ holdfast_package(
         },
     },
     deps = [
+        ":runs",
         "//base",
         "//base:pure",
         "//base/testing",
@@ -51,7 +83,9 @@ cc_binary(
     srcs = ["sim_main.cc"],
     deps = [
         ":library",
+        ":runs",
         "//base/testing",
+        "//tests/sim/scale",
         "@cli11",
     ],
 )

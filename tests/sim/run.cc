@@ -1,7 +1,6 @@
 #include "tests/sim/run.h"
 
 #include "base/check.h"
-#include "tests/sim/child_process.h"
 #include "tests/sim/core_run.h"
 #include "tests/sim/engine_run.h"
 #include "tests/sim/profile.h"
@@ -19,18 +18,11 @@ RunResult Run(const Schedule& schedule, std::FILE* trace) {
 }
 
 RunResult RunApart(const Schedule& schedule, std::FILE* trace) {
-  ChildProcess child([&schedule, trace](const ChildProcess::Report& report) {
-    ChildProcess::BeforeRun();
-    const RunResult result = Run(schedule, trace);
-    if (trace != nullptr) std::fflush(trace);
-    report(RunRecord::Of(schedule.seed, result));
-  });
-  const std::optional<RunRecord> record = child.Read();
-  if (record.has_value()) return record->ToResult();
-  RunResult result;
-  result.violation = child.HowItEnded();
-  if (!result.violation.has_value()) result.violation = Violation{"crash", "it ended early"};
-  return result;
+  return RunInChild([&schedule, trace] { return Run(schedule, trace); }, trace);
+}
+
+SeedRun RunOf(const Profile& profile) {
+  return [&profile](uint64_t seed) { return Run(DrawSchedule(profile, seed), nullptr); };
 }
 
 }  // namespace holdfast::sim

@@ -5,18 +5,21 @@
 
 #include <cstdio>
 
+#include "tests/sim/profile.h"
 #include "tests/sim/run_result.h"
 #include "tests/sim/schedule.h"
+#include "tests/sim/seed_pool.h"
 
 namespace holdfast::sim {
 
 // In this process: what ends it (a failed CHECK) ends the caller.
 RunResult Run(const Schedule& schedule, std::FILE* trace);
 
-// In a child process: one that ends, or does not end, is a violation like others, of the rules
-// "crash" and "endless", with the last that it wrote to stderr. Nothing else is of the run's
-// making. REQUIRES: the caller has one thread.
+// The same with RunInChild.
 RunResult RunApart(const Schedule& schedule, std::FILE* trace);
+
+// `profile` outlives the result.
+SeedRun RunOf(const Profile& profile);
 
 }  // namespace holdfast::sim
 

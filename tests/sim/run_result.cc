@@ -79,6 +79,15 @@ constexpr Column kColumns[] = {
     {"conflicts over statuses", &RunStats::status_conflicts},
     {"statuses read", &RunStats::statuses_read},
     {"graceful stops", &RunStats::graceful_stops},
+    {"placement tables", &RunStats::tables},
+    {"replicas moved", &RunStats::replica_moves},
+    {"moves cancelled", &RunStats::cancelled_moves},
+    {"replicas dropped", &RunStats::drops},
+    {"replicas returned", &RunStats::returns},
+    {"crashes at a chosen step", &RunStats::trapped_crashes},
+    {"nodes declared lost", &RunStats::lost_nodes},
+    {"calls in calm", &RunStats::calm_calls},
+    {"ended leases heard", &RunStats::lease_notices},
 };
 
 std::string WithCommas(uint64_t n) {

@@ -80,6 +80,15 @@ struct RunStats {
   uint64_t status_conflicts = 0;
   uint64_t statuses_read = 0;
   uint64_t graceful_stops = 0;
+  uint64_t tables = 0;
+  uint64_t replica_moves = 0;
+  uint64_t cancelled_moves = 0;
+  uint64_t drops = 0;
+  uint64_t returns = 0;
+  uint64_t trapped_crashes = 0;
+  uint64_t lost_nodes = 0;
+  uint64_t calm_calls = 0;
+  uint64_t lease_notices = 0;
   uint64_t heal_micros = 0;      // the sum, and the longest, of the time from healing to progress
   uint64_t heal_micros_max = 0;  // of one run
 

@@ -9,7 +9,6 @@
 
 #include "base/check.h"
 #include "tests/sim/child_process.h"
-#include "tests/sim/run.h"
 
 namespace holdfast::sim {
 namespace {
@@ -17,8 +16,8 @@ namespace {
 // One process that runs every `stride`-th seed from `next` on.
 class Worker {
  public:
-  Worker(const Profile& profile, uint64_t next, uint64_t last, uint64_t stride)
-      : profile_(profile), next_(next), last_(last), stride_(stride) {
+  Worker(const SeedRun& run, uint64_t next, uint64_t last, uint64_t stride)
+      : run_(run), next_(next), last_(last), stride_(stride) {
     Begin();
   }
 
@@ -52,12 +51,12 @@ class Worker {
     child_ = std::make_unique<ChildProcess>([this](const ChildProcess::Report& report) {
       for (uint64_t seed = next_; seed <= last_; seed += stride_) {
         ChildProcess::BeforeRun();
-        report(RunRecord::Of(seed, Run(DrawSchedule(profile_, seed), nullptr)));
+        report(RunRecord::Of(seed, run_(seed)));
       }
     });
   }
 
-  const Profile& profile_;
+  const SeedRun& run_;
   uint64_t next_;
   const uint64_t last_;
   const uint64_t stride_;
@@ -78,11 +77,26 @@ bool ParseSeeds(const char* text, SeedRange* seeds) {
   return *end == '\0' && seeds->first <= seeds->last;
 }
 
-void RunSeeds(const Profile& profile, SeedRange seeds, unsigned jobs,
+RunResult RunInChild(const std::function<RunResult()>& run, std::FILE* trace) {
+  ChildProcess child([&run, trace](const ChildProcess::Report& report) {
+    ChildProcess::BeforeRun();
+    const RunResult result = run();
+    if (trace != nullptr) std::fflush(trace);
+    report(RunRecord::Of(0, result));
+  });
+  const std::optional<RunRecord> record = child.Read();
+  if (record.has_value()) return record->ToResult();
+  RunResult result;
+  result.violation = child.HowItEnded();
+  if (!result.violation.has_value()) result.violation = Violation{"crash", "it ended early"};
+  return result;
+}
+
+void RunSeeds(const SeedRun& run, SeedRange seeds, unsigned jobs,
               const std::function<bool(uint64_t seed, const RunResult& result)>& on_run) {
   std::vector<std::unique_ptr<Worker>> workers;
   for (unsigned i = 0; i < jobs; ++i) {
-    workers.push_back(std::make_unique<Worker>(profile, seeds.first + i, seeds.last, jobs));
+    workers.push_back(std::make_unique<Worker>(run, seeds.first + i, seeds.last, jobs));
   }
   while (true) {
     std::vector<pollfd> waits;

@@ -6,15 +6,19 @@
 #include <chrono>
 #include <cinttypes>
 #include <cstdio>
+#include <functional>
 #include <iostream>
 #include <map>
 #include <string>
 #include <thread>
+#include <vector>
 
 #include "CLI/CLI.hpp"
 #include "base/testing/choose_mutant.h"
 #include "tests/sim/profile.h"
 #include "tests/sim/run.h"
+#include "tests/sim/scale/hundred_run.h"
+#include "tests/sim/scale/placement_run.h"
 #include "tests/sim/seed_pool.h"
 #include "tests/sim/shrink.h"
 
@@ -33,9 +37,18 @@ struct Arguments {
   bool all = false;
 };
 
-void PrintViolation(const Schedule& schedule, const Violation& violation) {
-  std::printf("VIOLATION profile=%s seed=%" PRIu64 " rule=\"%s\" %s\n", schedule.profile.c_str(),
-              schedule.seed, violation.rule.c_str(), violation.what.c_str());
+// A profile of either kind: with a Schedule, or of scale/.
+struct Choice {
+  std::string name;
+  std::string what;
+  std::function<RunResult(uint64_t seed, std::FILE* trace)> run;
+  std::function<void(uint64_t seed, const Violation&)> shrink = nullptr;
+  bool is_in_all = true;
+};
+
+void PrintViolation(const std::string& profile, uint64_t seed, const Violation& violation) {
+  std::printf("VIOLATION profile=%s seed=%" PRIu64 " rule=\"%s\" %s\n", profile.c_str(), seed,
+              violation.rule.c_str(), violation.what.c_str());
   std::fflush(stdout);
 }
 
@@ -52,48 +65,80 @@ void ShrinkAndReplay(const Schedule& schedule, const Violation& violation) {
               small.actions.size(), Describe(small).c_str());
   std::fflush(stdout);
   const RunResult result = RunApart(small, stdout);
-  if (result.violation.has_value()) PrintViolation(small, *result.violation);
+  if (result.violation.has_value()) PrintViolation(small.profile, small.seed, *result.violation);
 }
 
-int RunProfile(const Profile& profile, SeedRange seeds, const Arguments& arguments) {
+void ShrinkAndReplayPlacement(uint64_t seed, const Violation& violation) {
+  const scale::Plan plan = scale::DrawPlan(seed);
+  const scale::Plan small = scale::Shrink(plan, violation);
+  std::printf("shrunk from %zu acts to %zu:\n\n", plan.acts.size(), small.acts.size());
+  const RunResult result = RunInChild([&] { return scale::RunPlacement(small, stdout); }, stdout);
+  if (result.violation.has_value()) PrintViolation("placement", seed, *result.violation);
+}
+
+std::vector<Choice> Choices() {
+  std::vector<Choice> choices;
+  for (const Profile& profile : Profiles()) {
+    const auto run = [&profile](uint64_t seed, std::FILE* trace) {
+      const Schedule schedule = DrawSchedule(profile, seed);
+      if (trace != nullptr) std::fprintf(trace, "%s\n", Describe(schedule).c_str());
+      return Run(schedule, trace);
+    };
+    const auto shrink = [&profile](uint64_t seed, const Violation& violation) {
+      ShrinkAndReplay(DrawSchedule(profile, seed), violation);
+    };
+    choices.push_back({std::string(profile.name), std::string(profile.what), run, shrink});
+  }
+  const auto placement = [](uint64_t seed, std::FILE* trace) {
+    return scale::RunPlacement(scale::DrawPlan(seed), trace);
+  };
+  choices.push_back({"placement", "shards move between 5 to 12 nodes, under faults", placement,
+                     ShrinkAndReplayPlacement});
+  choices.push_back({.name = "hundred",
+                     .what = "100 nodes and 512 shards; slow, so `all` leaves it out",
+                     .run = scale::RunHundred,
+                     .is_in_all = false});
+  return choices;
+}
+
+int RunProfile(const Choice& profile, SeedRange seeds, const Arguments& arguments) {
   const auto begin = std::chrono::steady_clock::now();
   RunStats stats;
   uint64_t hashes = 0;
   std::map<uint64_t, Violation> violations;
-  RunSeeds(profile, seeds, arguments.jobs, [&](uint64_t seed, const RunResult& result) {
+  const SeedRun run = [&profile](uint64_t seed) { return profile.run(seed, nullptr); };
+  RunSeeds(run, seeds, arguments.jobs, [&](uint64_t seed, const RunResult& result) {
     stats.Add(result.stats);
     hashes += result.hash * (2 * seed + 1);
     if (!result.violation.has_value()) return true;
     violations[seed] = *result.violation;
-    PrintViolation(DrawSchedule(profile, seed), *result.violation);
+    PrintViolation(profile.name, seed, *result.violation);
     return arguments.all;
   });
   const std::chrono::duration<double> seconds = std::chrono::steady_clock::now() - begin;
   std::printf("%s: seeds %" PRIu64 "..%" PRIu64
               ": %zu violations; %s; %.1f runs/s; hash %016" PRIx64 "\n",
-              std::string(profile.name).c_str(), seeds.first, seeds.last, violations.size(),
+              profile.name.c_str(), seeds.first, seeds.last, violations.size(),
               Describe(stats).c_str(), static_cast<double>(stats.runs) / seconds.count(), hashes);
   if (violations.empty()) return 0;
-  if (arguments.shrink) {
+  if (arguments.shrink && profile.shrink) {
     const auto& [seed, violation] = *violations.begin();
-    ShrinkAndReplay(DrawSchedule(profile, seed), violation);
+    profile.shrink(seed, violation);
   }
   return 1;
 }
 
-int TraceOne(const Profile& profile, uint64_t seed) {
-  const Schedule schedule = DrawSchedule(profile, seed);
-  std::printf("%s\n", Describe(schedule).c_str());
-  const RunResult result = RunApart(schedule, stdout);
+int TraceOne(const Choice& profile, uint64_t seed) {
+  const RunResult result = RunInChild([&] { return profile.run(seed, stdout); }, stdout);
   if (!result.violation.has_value()) return 0;
-  PrintViolation(schedule, *result.violation);
+  PrintViolation(profile.name, seed, *result.violation);
   return 1;
 }
 
 std::string ProfileHelp() {
   std::string text = "all, or one of:";
-  for (const Profile& profile : Profiles()) {
-    text += "\n  " + std::string(profile.name) + ": " + std::string(profile.what);
+  for (const Choice& profile : Choices()) {
+    text += "\n  " + profile.name + ": " + profile.what;
   }
   return text;
 }
@@ -118,8 +163,9 @@ int Main(int argc, char** argv) {
   if (!ChooseMutant(arguments.mutant)) return 2;
   int status = 0;
   bool found = false;
-  for (const Profile& profile : Profiles()) {
-    if (arguments.profile != "all" && arguments.profile != profile.name) continue;
+  for (const Choice& profile : Choices()) {
+    if (arguments.profile == "all" ? !profile.is_in_all : arguments.profile != profile.name)
+      continue;
     found = true;
     status = std::max(status, arguments.trace ? TraceOne(profile, seeds.first)
                                               : RunProfile(profile, seeds, arguments));

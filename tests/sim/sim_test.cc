@@ -10,6 +10,7 @@
 
 #include "gtest/gtest.h"
 #include "tests/sim/profile.h"
+#include "tests/sim/run.h"
 #include "tests/sim/run_result.h"
 #include "tests/sim/seed_pool.h"
 
@@ -77,7 +78,7 @@ TEST_P(Sim, NoPromiseIsBroken) {
   const Profile& profile = GetParam();
   const SeedRange seeds = SeedsToRun(profile);
   RunStats stats;
-  RunSeeds(profile, seeds, kJobs, [&](uint64_t seed, const RunResult& result) {
+  RunSeeds(RunOf(profile), seeds, kJobs, [&](uint64_t seed, const RunResult& result) {
     stats.Add(result.stats);
     if (!result.violation.has_value()) return true;
     ADD_FAILURE() << "tools/sim --profile " << profile.name << " --seeds " << seed
@@ -128,10 +129,11 @@ TEST(SimFound, StaysMended) {
   for (const Found& found : kFound) {
     const Profile* const profile = FindProfile(found.profile);
     ASSERT_NE(profile, nullptr) << found.profile;
-    RunSeeds(*profile, {found.seed, found.seed}, 1, [&](uint64_t seed, const RunResult& result) {
-      EXPECT_FALSE(result.violation.has_value()) << found.profile << " " << seed;
-      return true;
-    });
+    RunSeeds(RunOf(*profile), {found.seed, found.seed}, 1,
+             [&](uint64_t seed, const RunResult& result) {
+               EXPECT_FALSE(result.violation.has_value()) << found.profile << " " << seed;
+               return true;
+             });
   }
 }
 

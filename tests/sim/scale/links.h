@@ -1,0 +1,108 @@
+// The connections between the nodes, as PeerTransport has them: each node dials each other one.
+//
+// A stream delivers in order and at most once. Across a cut, data waits, and the connection breaks
+// if the cut lasts. Only Raft messages are also lost, reordered and repeated one by one.
+//
+// Thread-safety: thread-compatible. Ownership: the cluster owns it.
+
+#ifndef HOLDFAST_TESTS_SIM_SCALE_LINKS_H_
+#define HOLDFAST_TESTS_SIM_SCALE_LINKS_H_
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <utility>
+#include <vector>
+
+#include "base/executor.h"
+#include "base/prng.h"
+#include "base/types.h"
+#include "replication/transport/peer_types.h"
+
+namespace holdfast::sim::scale {
+
+class Cluster;
+
+enum class Stream : uint8_t { kRaft, kForward, kReplies, kSnapshot, kSnapshotAnswers };
+
+// One connection in its lifetime.
+struct Connection {
+  NodeId from = {};  // has dialed
+  NodeId to = {};
+  uint64_t number = 0;  // 0: there is none
+};
+
+class Links {
+ public:
+  // Until when each kind of bad weather lasts.
+  struct Weather {
+    int64_t loss_until = 0;
+    int64_t delay_until = 0;
+    int64_t echo_until = 0;
+  };
+
+  explicit Links(Cluster* cluster);
+
+  Connection Find(NodeId from, NodeId to) const;
+  // Runs `arrive` on the receiver's loop of `shard`, unless the connection breaks first. Replies
+  // and answers travel towards the node that has dialed.
+  void Carry(const Connection& connection, Stream stream, ShardId shard, Task arrive);
+  // All messages are for shards of one loop. False: there is no connection.
+  bool SendRaft(NodeId from, NodeId to, std::vector<PeerEnvelope> messages);
+  // The node's replica begins again. If messages echo, some of its former life now arrive.
+  void Haunt(NodeId node, ShardId shard);
+
+  // The node has started, or knows other members: it dials and hangs up to match them.
+  void Redial(NodeId node);
+  enum class Exit : uint8_t { kNoticed, kSilent };
+  void OnExit(NodeId node, Exit exit);
+  // Nothing passes between the two for `span`.
+  void Cut(NodeId one, NodeId other, int64_t span);
+  void Break(NodeId from, NodeId to);
+  Weather& weather() { return weather_; }
+
+  // Whether the two could talk at all times from `since` on.
+  bool WereConnected(NodeId one, NodeId other, int64_t since) const;
+  // Frames that the node has sent.
+  uint64_t sent(NodeId node) const { return sent_[node.value()]; }
+
+ private:
+  struct Link {
+    uint64_t number = 0;
+    bool is_dialing = false;
+    bool is_orphan = false;  // the other end is gone, and has not said so
+    bool is_doomed = false;  // a timeout is running
+    int64_t cut_until = 0;
+    int64_t sound_since = 0;
+    std::array<int64_t, 5> busy_until = {};  // by Stream
+  };
+  struct Past {
+    NodeId from;
+    PeerEnvelope envelope;
+  };
+
+  Link& At(NodeId from, NodeId to) { return links_[from.value() * width_ + to.value()]; }
+  const Link& At(NodeId from, NodeId to) const {
+    return links_[from.value() * width_ + to.value()];
+  }
+  void Dial(NodeId from, NodeId to, int64_t pause);
+  bool Greet(NodeId from, NodeId to);
+  void TimeOut(const Connection& connection, int64_t span);
+  void Remember(NodeId from, NodeId to, const PeerEnvelope& envelope);
+  void DeliverLate(NodeId to, Past past, int64_t span);
+
+  Cluster* const cluster_;
+  const size_t width_;
+  Prng random_;
+  std::vector<Link> links_;
+  std::vector<uint64_t> sent_;
+  uint64_t connections_ = 0;
+  Weather weather_;
+  // A sample of what was sent to each replica.
+  std::map<std::pair<NodeId, ShardId>, std::vector<Past>> past_;
+};
+
+}  // namespace holdfast::sim::scale
+
+#endif  // HOLDFAST_TESTS_SIM_SCALE_LINKS_H_

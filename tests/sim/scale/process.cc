@@ -1,0 +1,298 @@
+#include "tests/sim/scale/process.h"
+
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "server/cluster/members/members_codec.h"
+#include "server/cluster/placement/placement_codec.h"
+#include "server/engine/shard/overlay/flush_batch.h"
+#include "tests/sim/scale/cluster.h"
+#include "tests/sim/scale/replica.h"
+
+namespace holdfast::sim::scale {
+
+Process::Process(Cluster* cluster, Node* node, uint64_t incarnation)
+    : cluster_(cluster),
+      node_(node),
+      incarnation_(incarnation),
+      random_(cluster->shape().seed * 1'000'003 + node->id().value() * 1009 + incarnation),
+      reader_(&cluster->world(), random_.Next(), 200),
+      disk_(&cluster->world(), 0, 0),
+      clocks_(&reader_),
+      shared_{.clock = ClusterClock(&clocks_, node->disk().clock),
+              .holders = HolderRegistry(node->id(), incarnation),
+              .pins = SnapshotPins({.seed = random_.Next()}),
+              .leaders = LeaderTable(cluster->shape().shards)},
+      membership_(node->disk().members),
+      members_(membership_.Get()),
+      in_use_(cluster->shape().loops) {
+  const Shape& shape = cluster->shape();
+  for (uint32_t i = 0; i < shape.loops; ++i) {
+    loops_.push_back(std::make_unique<Loop>(&cluster->world(), 0, 0));
+    ports_.push_back(std::make_unique<Port>(cluster, this, loops_.back().get()));
+  }
+  std::vector<LeaderClientOnLoop> clients;
+  const int64_t tick_phase = DrawUpTo(random_, Replica::kTick - 1);
+  for (uint32_t i = 0; i < shape.shards; ++i) {
+    replicas_.push_back(std::make_unique<Replica>(cluster, this, ShardId(i), tick_phase));
+    clients.push_back({&LoopOf(ShardId(i)), &replicas_.back()->client()});
+  }
+  MakeAgent();
+  for (size_t i = 0; i < loops_.size(); ++i) MakeDuties(i);
+  EngineInfo info;
+  info.node = id();
+  info.shards = shape.shards;
+  router_ = std::make_unique<Router>(std::move(clients), &shared_.holders, Admission::Limits(),
+                                     info, &shared_.gate);
+  router_->SetServing(true);
+  for (const auto& replica : replicas_) {
+    LoopOf(replica->id()).Post([kept = replica.get()] { kept->Start(); });
+  }
+  disk_.Post([this] {
+    membership_.Observe([this](const Membership::View& view) { OnMembers(view); });
+    agent_->Start(router_.get());
+    FlushAgain();
+  });
+}
+
+Process::~Process() = default;
+
+void Process::Crash() {
+  for (const auto& loop : loops_) loop->End();
+  reader_.End();
+  disk_.End();
+  if (cluster_->world().now() >= node_->ailments().full_until) {
+    for (uint64_t kept = random_.Below(writes_.size() + 1); kept > 0; --kept) {
+      at(writes_.front().shard).Store(writes_.front().write).IgnoreError();
+      writes_.pop_front();
+    }
+  }
+  cluster_->world().stats().lost_writes += writes_.size();
+  node_->disk().clock = shared_.clock.ToSave();
+}
+
+// --- The wiring.
+
+Shard::Parts Process::ShardParts(ShardId shard) {
+  Shard::Parts parts;
+  parts.executor = &LoopOf(shard);
+  parts.reader = parts.large_reader = &reader_;
+  parts.store = &node_->disk().state;
+  parts.holders = &shared_.holders;
+  parts.overlay_bytes = &shared_.overlay_bytes;
+  parts.pins = &shared_.pins;
+  parts.paces = &shared_.paces;
+  parts.between_flushes = [this](Task task) {
+    between_flushes_.push_back(std::move(task));
+    FlushSoon();
+  };
+  parts.on_fatal = [this, shard](const absl::Status& status) { at(shard).OnFatal(status); };
+  parts.on_dirty = [this] { is_dirty_ = true; };
+  parts.flush_soon = [this] { FlushSoon(); };
+  parts.on_lost = [this] { OnLost(); };
+  if (shard == ShardId(0)) {
+    parts.on_cluster_record = [this](const ClusterRecordRow& row) {
+      Learn(DecodeMembers(row.record).value());
+    };
+  }
+  return parts;
+}
+
+void Process::OnLost() {
+  for (const auto& replica : replicas_) {
+    LoopOf(replica->id()).Post([kept = replica.get()] { kept->AnnounceLoss(); });
+  }
+}
+
+void Process::MakeAgent() {
+  PlacementAgent::Parts parts;
+  for (const auto& replica : replicas_) {
+    parts.shards.push_back({.loop = &LoopOf(replica->id()),
+                            .group = &replica->group(),
+                            .leader_client = &replica->client(),
+                            .finder = &replica->finder()});
+  }
+  parts.membership = &membership_;
+  parts.forwarder = this;
+  parts.on_heard = [this](NodeId peer) {
+    ports_[0]->liveness()->Heard(peer);
+    if (loops_.size() == 1 || !agent_->table()->is_placed()) return;
+    loops_[1]->Post([this, peer] { ports_[1]->liveness()->Heard(peer); });
+  };
+  parts.save = [this](std::string bytes, PlacementAgent::Saved saved) {
+    Save(std::move(bytes), std::move(saved));
+  };
+  parts.disk = [this] { return LookAtDisk(); };
+  agent_ = std::make_unique<PlacementAgent>(PlacementAgent::Options{.self = id(),
+                                                                    .incarnation = incarnation_,
+                                                                    .zone = node_->zone(),
+                                                                    .stored = node_->disk().table},
+                                            std::move(parts));
+}
+
+void Process::MakeDuties(size_t loop) {
+  LeaderDuties::Parts parts;
+  parts.executor = loops_[loop].get();
+  parts.peers = ports_[loop]->liveness();
+  parts.leaders = &shared_.leaders;
+  parts.disks = &full_disks_;
+  parts.in_use = &in_use_;
+  parts.next_balance_micros = &next_balance_micros_;
+  parts.placement = agent_.get();
+  parts.on_left = [this](const ClusterMember& member) {
+    cluster_->ChangeMembers(
+        this, {.kind = MemberChange::Kind::kForget, .node = member.node, .disk = member.disk},
+        [](const absl::StatusOr<MembersView>&) {});
+  };
+  for (size_t i = loop; i < replicas_.size(); i += loops_.size()) {
+    Replica& replica = *replicas_[i];
+    parts.shards[replica.id()] = {&replica.group(), &replica.shard(), &replica.client()};
+  }
+  duties_.push_back(std::make_unique<LeaderDuties>(
+      LeaderDuties::Options{.loop = loop, .self = id(), .lost_after_micros = kLostAfter},
+      std::move(parts)));
+}
+
+void Process::Learn(const MembersView& members) {
+  if (members.version > members_->version) membership_.Update(members);
+}
+
+void Process::OnMembers(const Membership::View& view) {
+  members_ = view;
+  cluster_->OnMembers(*view);
+  for (size_t i = 0; i < loops_.size(); ++i) {
+    loops_[i]->Post([this, i, view] {
+      ports_[i]->SetMembers(view);
+      duties_[i]->SetMembers(view);
+    });
+  }
+  cluster_->links().Redial(id());
+  reader_.Post([this, view] {
+    node_->disk().members = *view;
+    if (CheckStillMember(*view, id(), node_->disk().id).ok()) return;
+    cluster_->world().After(0, [node = node_] { node->Crash(Links::Exit::kNoticed); });
+  });
+}
+
+void Process::OnPeerChange(NodeId peer, PeerChange::Kind kind) {
+  const Connection connection = cluster_->links().Find(id(), peer);
+  for (size_t i = 0; i < loops_.size(); ++i) {
+    loops_[i]->Post([this, i, connection, is_up = kind == PeerChange::Kind::kUp] {
+      is_up ? ports_[i]->OnConnected(connection) : ports_[i]->OnDisconnected(connection.to);
+      if (i > 0) return;
+      is_up ? agent_->OnConnected(connection.to) : agent_->OnDisconnected(connection.to);
+    });
+  }
+}
+
+void Process::Forward(ReplicaId to, ShardId shard, std::shared_ptr<const std::string> request,
+                      Done done) {
+  PortOf(shard).Forward(members_->NodeOf(to), shard, std::move(request), std::move(done));
+}
+
+void Process::Pause(int64_t span) {
+  for (const auto& loop : loops_) loop->Stall(span);
+  reader_.Stall(span);
+  disk_.Stall(span);
+}
+
+// --- The disk.
+
+void Process::OnDisk(int64_t span, Task task) {
+  if (cluster_->world().now() < node_->ailments().slow_until) span += 600 * kMillisecond;
+  disk_.PostAfter(1 + DrawUpTo(random_, span), std::move(task));
+}
+
+DiskFacts Process::LookAtDisk() {
+  constexpr uint64_t kReserve = 1 << 30;
+  const Node::Ailments& ailments = node_->ailments();
+  const int64_t now = cluster_->world().now();
+  const uint64_t reserves = now < ailments.full_until ? 0 : now < ailments.scarce_until ? 2 : 50;
+  const DiskFacts own = {100 * kReserve, reserves * kReserve, kReserve};
+  // As DiskWatch, which lets leaders avoid full nodes.
+  full_disks_.Observe(id(), own.is_full() ? FullDisks::Room::kNone : FullDisks::Room::kEnough, now);
+  return own;
+}
+
+void Process::Save(std::string bytes, PlacementAgent::Saved saved) {
+  PlacementTable table = DecodePlacement(bytes).value();
+  cluster_->tables().OnSeen(table);
+  cluster_->OnStep(Step::kSave, id());
+  OnDisk(cluster_->shape().save_max,
+         [this, table = std::move(table), saved = std::move(saved)]() mutable {
+           if (cluster_->world().now() < node_->ailments().full_until) {
+             return std::move(saved)(absl::ResourceExhaustedError("the disk is full"));
+           }
+           cluster_->OnStored(node_, std::move(table));
+           OnDisk(cluster_->shape().write_max,
+                  [saved = std::move(saved)]() mutable { std::move(saved)(absl::OkStatus()); });
+         });
+}
+
+void Process::Write(ShardId shard, std::optional<LogWrite> write, GroupIo::Done done) {
+  if (writes_.empty()) OnDisk(cluster_->shape().write_max, [this] { EndWrites(); });
+  writes_.push_back({shard, std::move(write), std::move(done)});
+}
+
+void Process::EndWrites() {
+  for (; !writes_.empty(); writes_.pop_front()) {
+    QueuedWrite& queued = writes_.front();
+    LoopOf(queued.shard)
+        .Post([status = at(queued.shard).Store(queued.write),
+               done = std::move(queued.done)]() mutable { std::move(done)(status); });
+  }
+}
+
+void Process::FlushAgain() {
+  OnDisk(2 * cluster_->shape().flush_every, [this] {
+    if (is_dirty_) FlushSoon();
+    FlushAgain();
+  });
+}
+
+void Process::FlushSoon() {
+  wants_flush_ = true;
+  if (!std::exchange(is_flushing_, true)) {
+    OnDisk(cluster_->shape().write_max, [this] { BeginFlush(); });
+  }
+}
+
+void Process::BeginFlush() {
+  for (Task& task : std::exchange(between_flushes_, {})) std::move(task)();
+  wants_flush_ = !between_flushes_.empty();
+  is_dirty_ = false;
+  flush_waits_for_ = replicas_.size();
+  for (const auto& replica : replicas_) {
+    LoopOf(replica->id()).Post([this, shard = &replica->shard()] {
+      shard->Freeze([this](Shard::Frozen frozen) {
+        if (frozen.generation != nullptr) frozen_.push_back(std::move(frozen));
+        if (--flush_waits_for_ == 0) OnDisk(cluster_->shape().write_max, [this] { EndFlush(); });
+      });
+    });
+  }
+}
+
+void Process::EndFlush() {
+  const auto end = [this] {
+    is_flushing_ = false;
+    if (wants_flush_) FlushSoon();
+  };
+  if (frozen_.empty()) return end();
+  {
+    StateBatch batch;
+    for (const Shard::Frozen& one : frozen_) AddToBatch(*one.generation, one.applied, &batch);
+    CHECK(node_->disk().state.Flush(batch).ok());
+  }
+  frozen_.clear();
+  flush_waits_for_ = replicas_.size();
+  for (const auto& replica : replicas_) {
+    LoopOf(replica->id()).Post([this, end, shard = &replica->shard()] {
+      shard->Flushed();
+      if (--flush_waits_for_ == 0) end();
+    });
+  }
+}
+
+}  // namespace holdfast::sim::scale

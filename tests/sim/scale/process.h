@@ -1,0 +1,142 @@
+// One run of the daemon on a node, wired as NodeEngine and ClusterNode wire it.
+//
+//   Router ─▶ a Replica for each shard ─▶ Port ─▶ Links
+//                  ▲          ▲
+//        LeaderDuties ◀── PlacementAgent ◀── Membership
+//
+// It stands in for the threads of the log writer and the flusher.
+//
+// Thread-safety: thread-compatible. Ownership: its node owns it.
+
+#ifndef HOLDFAST_TESTS_SIM_SCALE_PROCESS_H_
+#define HOLDFAST_TESTS_SIM_SCALE_PROCESS_H_
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/prng.h"
+#include "base/types.h"
+#include "replication/node/cluster_clock.h"
+#include "replication/node/group_io.h"
+#include "replication/node/testing/simulated_clocks.h"
+#include "server/cluster/leader_duties.h"
+#include "server/cluster/members/full_disks.h"
+#include "server/cluster/members/membership.h"
+#include "server/cluster/members/replicas_in_use.h"
+#include "server/cluster/moves/placement_agent.h"
+#include "server/engine/routing/leader_table.h"
+#include "server/engine/routing/router.h"
+#include "server/engine/shard/shard.h"
+#include "tests/sim/scale/node.h"
+#include "tests/sim/scale/port.h"
+#include "tests/sim/scale/world.h"
+
+namespace holdfast::sim::scale {
+
+class Replica;
+
+class Process final : public Forwarder {
+ public:
+  // What the shards share.
+  struct Shared {
+    ClusterClock clock;
+    HolderRegistry holders;
+    SnapshotPins pins;
+    LeaderTable leaders;
+    std::atomic<uint64_t> overlay_bytes = 0;
+    std::atomic<size_t> watches = 0;
+    Shard::Paces paces = {};
+    EnqueueGate gate = {};
+  };
+
+  Process(Cluster* cluster, Node* node, uint64_t incarnation);
+  ~Process() override;
+  // Before it is destroyed.
+  void Crash();
+
+  NodeId id() const { return node_->id(); }
+  uint64_t incarnation() const { return incarnation_; }
+  Node& node() const { return *node_; }
+  Shared& shared() { return shared_; }
+  Engine& engine() { return *router_; }
+  PlacementAgent& agent() { return *agent_; }
+  const MembersView& members() const { return *members_; }
+  Replica& at(ShardId shard) const { return *replicas_[shard.value()]; }
+  const std::vector<std::unique_ptr<Replica>>& replicas() const { return replicas_; }
+  Loop& LoopOf(ShardId shard) { return *loops_[shard.value() % loops_.size()]; }
+  Port& PortOf(ShardId shard) { return *ports_[shard.value() % ports_.size()]; }
+  Loop& reader() { return reader_; }
+  Shard::Parts ShardParts(ShardId shard);
+
+  // Follows `members` if they are newer.
+  void Learn(const MembersView& members);
+  // A shard has declared this node lost.
+  void OnLost();
+  void OnPeerChange(NodeId peer, PeerChange::Kind kind);
+  // The whole process runs nothing for `span`.
+  void Pause(int64_t span);
+  // nullopt: GroupIo::Resume.
+  void Write(ShardId shard, std::optional<LogWrite> write, GroupIo::Done done);
+
+  void Forward(ReplicaId to, ShardId shard, std::shared_ptr<const std::string> request,
+               Done done) override;
+  ReplicaId ReplicaOfNode(NodeId node) const override { return members_->ReplicaOf(node); }
+
+ private:
+  struct QueuedWrite {
+    ShardId shard;
+    std::optional<LogWrite> write;
+    GroupIo::Done done;
+  };
+
+  void MakeAgent();
+  void MakeDuties(size_t loop);
+  void OnMembers(const Membership::View& view);
+  void Save(std::string bytes, PlacementAgent::Saved saved);
+  DiskFacts LookAtDisk();
+  // Runs `task` as the disk's, after a time of up to `span`, or longer if the disk is slow.
+  void OnDisk(int64_t span, Task task);
+  void EndWrites();
+  void FlushAgain();
+  void FlushSoon();
+  void BeginFlush();
+  void EndFlush();
+
+  Cluster* const cluster_;
+  Node* const node_;
+  const uint64_t incarnation_;
+  Prng random_;
+  std::vector<std::unique_ptr<Loop>> loops_;
+  Loop reader_;
+  Loop disk_;
+  SimulatedClocks clocks_;
+  Shared shared_;
+  Membership membership_;
+  Membership::View members_;
+  FullDisks full_disks_;
+  ReplicasInUse in_use_;
+  std::atomic<int64_t> next_balance_micros_ = 0;
+  std::unique_ptr<Router> router_;  // outlives all that may hold its permits
+  std::vector<std::unique_ptr<Replica>> replicas_;
+  std::vector<std::unique_ptr<Port>> ports_;
+  std::unique_ptr<PlacementAgent> agent_;
+  std::vector<std::unique_ptr<LeaderDuties>> duties_;
+
+  std::deque<QueuedWrite> writes_;
+  bool is_dirty_ = false;
+  bool wants_flush_ = false;
+  bool is_flushing_ = false;
+  size_t flush_waits_for_ = 0;  // shards
+  std::vector<Shard::Frozen> frozen_;
+  std::vector<Task> between_flushes_;
+};
+
+}  // namespace holdfast::sim::scale
+
+#endif  // HOLDFAST_TESTS_SIM_SCALE_PROCESS_H_

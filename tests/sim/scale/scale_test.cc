@@ -1,0 +1,53 @@
+// The profiles of many nodes: no promise is broken, and the faults that they are for have happened.
+//
+// HOLDFAST_SEEDS=A..B chooses the seeds of `placement`.
+
+#include <gtest/gtest.h>
+
+#include <cstdint>
+#include <cstdio>
+#include <cstdlib>
+
+#include "tests/sim/run_result.h"
+#include "tests/sim/scale/placement_run.h"
+#include "tests/sim/scale/plan.h"
+#include "tests/sim/seed_pool.h"
+
+namespace holdfast::sim::scale {
+namespace {
+
+RunStats RunPlacementSeeds(SeedRange seeds) {
+  RunStats stats;
+  const SeedRun run = [](uint64_t seed) { return RunPlacement(DrawPlan(seed), nullptr); };
+  RunSeeds(run, seeds, 2, [&stats](uint64_t seed, const RunResult& result) {
+    stats.Add(result.stats);
+    if (!result.violation.has_value()) return true;
+    ADD_FAILURE() << "tools/sim --profile placement --seeds " << seed
+                  << " --shrink: " << result.violation->rule << ": " << result.violation->what;
+    return false;
+  });
+  EXPECT_EQ(stats.runs, seeds.last - seeds.first + 1);
+  return stats;
+}
+
+TEST(Placement, NoPromiseIsBroken) {
+  SeedRange seeds = {1, 60};
+  const char* const text = std::getenv("HOLDFAST_SEEDS");
+  if (text != nullptr && *text != '\0') {
+    ASSERT_TRUE(ParseSeeds(text, &seeds)) << text;
+  }
+  const RunStats stats = RunPlacementSeeds(seeds);
+  std::printf("%s\n", Describe(stats).c_str());
+  for (const uint64_t common :
+       {stats.acknowledged, stats.reads, stats.answered_waits, stats.completes, stats.calm_calls,
+        stats.lease_notices, stats.replica_moves, stats.drops, stats.crashes}) {
+    EXPECT_GT(common, stats.runs);
+  }
+  for (const uint64_t rare : {stats.returns, stats.trapped_crashes, stats.lost_nodes,
+                              stats.snapshots, stats.wiped_disks, stats.failed_writes}) {
+    EXPECT_GT(rare, 0u);
+  }
+}
+
+}  // namespace
+}  // namespace holdfast::sim::scale
