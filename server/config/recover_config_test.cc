@@ -34,6 +34,19 @@ TEST(RecoverFlags, SayWhatIsDoneWhere) {
   EXPECT_EQ(done.config->format, RecoverConfig::Format::kText);
 }
 
+TEST(RecoverFlags, OneShardHasOneSource) {
+  EXPECT_FALSE(Parse({"--unsafe"}).config.value().shard.has_value());
+  const RecoverConfig config = Parse({"--unsafe", "--shard", "0", "--backup", "b"}).config.value();
+  EXPECT_EQ(config.shard, 0u);
+  EXPECT_EQ(config.backup, "b");
+  // Without --shard, these would recover the whole cluster.
+  EXPECT_EQ(Parse({"--unsafe", "--empty"}).exit_code, 2);
+  EXPECT_EQ(Parse({"--unsafe", "--backup", "b"}).exit_code, 2);
+  EXPECT_EQ(Parse({"--unsafe", "--shard", ""}).exit_code, 2);
+  EXPECT_EQ(Parse({"--unsafe", "--shard", "1", "--backup", ""}).exit_code, 2);
+  EXPECT_EQ(Parse({"--unsafe", "--shard", "1", "--backup", "b", "--empty"}).exit_code, 2);
+}
+
 TEST(RecoverFlags, HelpIsNoError) {
   EXPECT_EQ(Parse({"--help"}).exit_code, 0);
   EXPECT_FALSE(Parse({"--help"}).config.has_value());
