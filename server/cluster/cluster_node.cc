@@ -93,6 +93,10 @@ PeerLoop::Parts ClusterNode::LoopParts(size_t index) {
   parts.executor = engine_->loop(index);
   parts.peers = peers_[index].get();
   parts.on_peer_change = [this, index](const PeerChange& change) { OnPeerChange(index, change); };
+  // A move must not use up the reserve, which the shards that are here need.
+  parts.lacks_room = [this] {
+    return full_disks_.IsFull(engine_->options().node) && placement_->table()->is_placed();
+  };
   if (parts.executor == executor()) {
     parts.on_node_request = [this](NodeId from, std::shared_ptr<const std::string> request,
                                    ForwardServer::Reply reply) {

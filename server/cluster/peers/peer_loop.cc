@@ -33,22 +33,26 @@ SnapshotSender::Parts PeerLoop::SenderParts() {
 }
 
 SnapshotReceiver::Parts PeerLoop::ReceiverParts() {
-  return {
-      .executor = parts_.executor,
-      .reader = [this](ShardId shard) { return parts_.shards.at(shard).reader; },
-      .stage =
-          [this](ShardId shard, const raft::SnapshotDescriptor& snapshot) {
-            return parts_.shards.at(shard).shard->Stage(snapshot);
-          },
-      .received =
-          [this](ShardId shard, PeerMessage message, std::shared_ptr<StagedState> staged) {
-            parts_.shards.at(shard).group->StepSnapshot(std::move(message), std::move(staged));
-          },
-      .answer =
-          [this](NodeId to, ShardId shard, std::string answer) {
-            transport_->AnswerSnapshot(to, shard, std::move(answer));
-          },
-      .is_wanted = [this](ShardId shard) { return parts_.shards.at(shard).group->is_listening(); }};
+  return {.executor = parts_.executor,
+          .reader = [this](ShardId shard) { return parts_.shards.at(shard).reader; },
+          .stage =
+              [this](ShardId shard, const raft::SnapshotDescriptor& snapshot) {
+                return parts_.shards.at(shard).shard->Stage(snapshot);
+              },
+          .received =
+              [this](ShardId shard, PeerMessage message, std::shared_ptr<StagedState> staged) {
+                parts_.shards.at(shard).group->StepSnapshot(std::move(message), std::move(staged));
+              },
+          .answer =
+              [this](NodeId to, ShardId shard, std::string answer) {
+                transport_->AnswerSnapshot(to, shard, std::move(answer));
+              },
+          .is_wanted =
+              [this](ShardId shard) {
+                const Group& group = *parts_.shards.at(shard).group;
+                if (group.is_vacant() && parts_.lacks_room && parts_.lacks_room()) return false;
+                return group.is_listening();
+              }};
 }
 
 void PeerLoop::SetMembers(Membership::View members) {

@@ -56,6 +56,8 @@ class PeerLoop final : public PeerHandler {
     // Takes the requests that are for the node and not for a shard. Only at the loop of shard 0.
     std::function<void(NodeId, std::shared_ptr<const std::string>, ForwardServer::Reply)>
         on_node_request;
+    // While it is true, a vacant replica refuses the state of its shard. May be empty.
+    std::function<bool()> lacks_room = nullptr;
   };
 
   PeerLoop(const Options& options, Parts parts);

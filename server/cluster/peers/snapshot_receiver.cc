@@ -18,7 +18,8 @@ void SnapshotReceiver::OnPart(NodeId from, SnapshotPart part, std::shared_ptr<vo
   if (!header.ok()) return;  // the sender loses patience
   if (parts_.is_wanted && !parts_.is_wanted(part.shard)) {
     receptions_.erase(part.shard);
-    return Refuse(from, part.shard, header->transfer, "this node is not to have the shard");
+    return Refuse(from, part.shard, header->transfer,
+                  "this node is not to have the shard, or has no room for it");
   }
   if (header->kind == SnapshotPartHeader::Kind::kBegin) {
     return Begin(from, part.shard, *std::move(header));
