@@ -69,7 +69,12 @@ void LeaderDuties::RunFor(ShardId shard, const ShardParts& parts, int64_t now) {
   const std::optional<raft::Status> status = parts.group->GetStatus();
   if (status.has_value()) ExpectFollowers(*status);
   ExpireDeadNodes(shard, parts.shard);
-  if (!status.has_value() || mover_.is_outdated()) return;
+  if (!status.has_value()) return;
+  if (mover_.is_outdated()) {
+    // A full disk may be why the later table is not stored.
+    if (!parts_.disks->IsFull(options_.self)) return;
+    return placement_.Balance(shard, parts.group, *status, *members_, NodeId(), now);
+  }
   if (row != nullptr) {
     const bool is_moving = mover_.Move(shard, parts.group, *status, *row, *members_, now);
     if (is_moving && !parts_.disks->IsFull(options_.self)) return;
