@@ -38,7 +38,8 @@ std::string DifferenceFromMajority(const v1::NodeStatus& own,
       const PlacementRow& row = table.rows[replica.shard()];
       // A forced recovery gives entries of the same number another content.
       if (row.is_open() || GenerationOf(Term(replica.term())) != row.generation) continue;
-      keepers = row.voters.size();
+      // One learner does not outvote a lone voter.
+      keepers = std::max<size_t>(row.voters.size(), 2);
     }
     for (const auto& [index, hash] : StatesOf(replica)) {
       std::map<uint64_t, size_t> votes;

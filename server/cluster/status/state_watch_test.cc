@@ -49,6 +49,12 @@ TEST(StateWatch, NothingIsConcludedWithoutAMajority) {
   EXPECT_EQ(DifferenceFromMajority(own, {one, disagrees}, 3), "") << "all differ";
 }
 
+TEST(StateWatch, OneLearnerDoesNotOutvoteALoneVoter) {
+  PlacementTable table;
+  table.rows.assign(4, {.voters = {NodeId(1)}});
+  EXPECT_EQ(DifferenceFromMajority(Node({10, 0xa}), {Node({10, 0xb})}, 2, table), "");
+}
+
 TEST(StateWatch, BuildsThatTellNoStatesAreLeftOut) {
   const v1::NodeStatus own = Node({10, 0xa});
   const v1::NodeStatus silent = Node({10, 0});
