@@ -1,17 +1,44 @@
 #include "server/cluster/cluster_admin.h"
 
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <iterator>
+#include <set>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "base/status_macros.h"
 #include "server/cluster/members/members_codec.h"
+#include "server/cluster/placement/placement_table.h"
+#include "server/cluster/placement/placement_words.h"
 #include "server/config/address.h"
 
 namespace holdfast {
 namespace {
 
 constexpr int kTries = 5;
+
+// The cluster refuses a replaced disk for good, so no shard's majority may depend on it.
+absl::Status CheckShardsSpareDisk(const PlacementTable& table, NodeId node,
+                                  const std::set<NodeId>& up) {
+  std::vector<ShardId> needing;
+  for (uint32_t shard = 0; shard < table.rows.size(); ++shard) {
+    // The former voters commit until a move has ended.
+    const PlacementRow& row = table.rows[shard];
+    std::vector<NodeId> voters = row.outgoing;
+    std::ranges::set_difference(row.voters, row.incoming, std::back_inserter(voters));
+    if (std::ranges::find(voters, node) == voters.end()) continue;
+    const auto left = std::ranges::count_if(voters, [&](NodeId id) { return up.contains(id); });
+    if (2 * static_cast<size_t>(left) <= voters.size()) needing.emplace_back(shard);
+  }
+  if (needing.empty()) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat(
+      "without the disk of ", NodeInWords(node), ", ", ShardsInWords(needing),
+      " would have no majority. Start the other nodes first. If their disks are lost too, run "
+      "holdfast cluster recover --unsafe --shard"));
+}
 
 }  // namespace
 
@@ -51,7 +78,11 @@ absl::StatusOr<MembersView> ClusterAdmin::Next(const ClusterRecordRow& record,
         absl::StrCat("other nodes cannot reach this one at ", me->second.address,
                      ": restart it with --advertise HOST:PORT, then add them"));
   }
-  ASSIGN_OR_RETURN(MembersView next, Changed(now, change, parts_.cluster->NodesUp()));
+  const std::set<NodeId> up = parts_.cluster->NodesUp();
+  ASSIGN_OR_RETURN(MembersView next, Changed(now, change, up));
+  if (change.kind == MemberChange::Kind::kReplace && now.ReplicaOf(change.node) != ReplicaId()) {
+    RETURN_IF_ERROR(CheckShardsSpareDisk(*parts_.cluster->placement()->table(), change.node, up));
+  }
   return next;
 }
 
