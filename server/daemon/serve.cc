@@ -8,6 +8,8 @@
 #include <functional>
 #include <memory>
 #include <nlohmann/json.hpp>
+#include <optional>
+#include <set>
 #include <string>
 #include <thread>
 #include <utility>
@@ -397,20 +399,31 @@ absl::Status StartServing(const ServeConfig& config, StopReasons* reasons, Serve
   return node->data->WritePorts(ports.dump() + "\n");
 }
 
-// Health says that the node serves when it has heard of each shard's leader and has caught up: else
-// who restarts the nodes in turn leaves the next majority with a copy that is behind. The second
-// time it catches up with what came during the first.
-void WatchReadiness(ServedNode* node, int caught_up = 0) {
-  const LeaderTable& leaders = *node->engine->leaders();
-  bool all_led = true;
+// Of all shards that the node keeps, and of most shards. So a shard that has lost its majority does
+// not keep the other nodes of a placed cluster out of service.
+bool KnowsEnoughLeaders(const ServedNode& node) {
+  const LeaderTable& leaders = *node.engine->leaders();
+  const std::optional<std::set<uint32_t>> kept = ShardsKeptBy(node.data->identity().node, node);
+  uint32_t led = 0;
   for (uint32_t shard = 0; shard < leaders.shards(); ++shard) {
-    if (leaders.NodeOf(ShardId(shard)) == NodeId()) all_led = false;
+    if (leaders.NodeOf(ShardId(shard)) != NodeId()) {
+      ++led;
+    } else if (!kept.has_value() || kept->contains(shard)) {
+      return false;
+    }
   }
+  return 2 * led > leaders.shards();
+}
+
+// Health says that the node serves when it has heard of the leaders and has caught up: else who
+// restarts the nodes in turn leaves the next majority with a copy that is behind. The second time
+// it catches up with what came during the first.
+void WatchReadiness(ServedNode* node, int caught_up = 0) {
   const auto look_again = [node] {
     Executor* const loop = node->engine->first_loop();
     loop->RunAt(loop->MonotonicMicros() + kLookForLeadersMicros, [node] { WatchReadiness(node); });
   };
-  if (!all_led || !node->auth->IsReady()) return look_again();
+  if (!KnowsEnoughLeaders(*node) || !node->auth->IsReady()) return look_again();
   if (caught_up == 2) return node->grpc->SetReady();
   node->engine->CatchUp([node, caught_up, look_again](const absl::Status& status) {
     node->engine->first_loop()->Post([node, caught_up, look_again, ok = status.ok()] {
