@@ -356,8 +356,10 @@ TEST_F(PusherTest, JobsThatWaitForAReceiverLeaveTheRateToAnother) {
   options_.max_rate = {.jobs = 10, .burst = 1, .period = Seconds(1)};
   Configure();
   PutMany(200);
-  // The rate needs 20 s. Only b's probes take further tokens.
-  Run(23 * kSecond);
+  // The rate needs 20 s. Only b's probes take further tokens, and a refund gains none.
+  Run(19 * kSecond);
+  EXPECT_LT(SentTo("a"), 200u);
+  Run(4 * kSecond);
   EXPECT_EQ(SentTo("a"), 200u);
   is_down = false;
   Run(90 * kSecond);
