@@ -6,7 +6,7 @@ import os
 import threading
 import unittest
 
-from tests.api.http.http_node import JSON
+from tests.api.http.http_node import JSON, read_response
 from tests.api.push.push_node import Node, encoded
 from tests.api.push.receiver import OK, Receiver
 from tests.harness.process import ProcessFailed
@@ -188,23 +188,42 @@ class Crossings(unittest.TestCase):
         self.assertTrue(results[0]["value"] == encoded(b"r" * RESULT_BYTES_MAX))
         self.assertEqual(results[1]["format"], "RESULT_FORMAT_LOST")
 
-    def test_revocation_ends_acknowledgements_but_not_pushes(self):
+    def test_revocation_ends_polls_edits_and_acknowledgements_but_not_pushes(self):
         node, receiver = self.node, Receiver(self, lambda _: (202, {}, b""))
         admin = {"HOLDFAST_TOKEN":
                  node.cli("token", "create", "admin", "--data-dir", node.data).stdout.strip()}
         wait_until(lambda: node.cli("token", "list", env=admin), ignore=ProcessFailed)
-        token = node.cli("token", "create", "owner", "--allow", "manage:own,work:own,inspect:own",
-                         env=admin).stdout.strip()
+        token = node.cli("token", "create", "owner", "--allow",
+                         "manage:own*,work:own*,inspect:own*", env=admin).stdout.strip()
 
         def status_of(method, **fields):
             return node.request("POST", f"/v1/Push/{method}", json.dumps(fields).encode(),
                                 JSON | {"Authorization": f"Bearer {token}"})[0]
 
+        def request_of(method, **fields):
+            body = json.dumps(fields)
+            return (f"POST /v1/{method} HTTP/1.1\r\nHost: localhost\r\n"
+                    f"Authorization: Bearer {token}\r\nContent-Type: application/json\r\n"
+                    f"Content-Length: {len(body)}\r\n\r\n{body}").encode()
+
         settings = {"subscribers": [{"url": receiver.url()}], "ack_later": True,
                     "ack_time": "600s", "timeout": "600s"}
         wait_until(lambda: status_of("UpdatePush", queue="own", settings=settings) == 200)
+        node.enqueue("own.polled", buried=True)
+        poll = node.send(request_of("Holdfast/Reserve", queues=["own.polled"], wait="600s"))
+        node.await_metric('holdfast_queue_waiting_workers{queue="own.polled"}', 1)
+        # This edit begins before the revocation, on a connection that has logged in.
+        editor = node.send(request_of("Push/GetPush", queue="own"))
+        self.assertEqual(read_response(editor)[0], 200)
+        edit = request_of("Push/UpdatePush", queue="own",
+                          settings={"subscribers": [{"queue": "own.other"}]})
+        editor.sendall(edit[:-1])
         node.cli("token", "revoke", "owner", env=admin)
-        wait_until(lambda: status_of("GetPush", queue="own") == 401)
+        self.assertEqual(read_response(poll)[0], 401)
+        editor.sendall(edit[-1:])
+        self.assertEqual(read_response(editor)[0], 401)
+        job = node.enqueue("own.polled")
+        self.assertEqual(node.call("Peek", job_id=job)["job"]["attempts"], 0)
         node.enqueue("own")
         ack = receiver.wait_for(1)[0].headers["Holdfast-Ack"]
         self.assertEqual((status_of("AckPush", ack=ack), status_of("DeletePush", queue="own")),

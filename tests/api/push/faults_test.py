@@ -16,6 +16,7 @@ from tests.harness.wait import PATIENCE_S
 FAILURE = (500, {}, b"")
 ACCEPTED = (202, {}, b"")
 DAY_S = 86_400
+LOG_BYTES_MAX = 4 << 20  # The rest of a segment is unused in these tests.
 
 
 def header(name, receiver):
@@ -28,6 +29,15 @@ def lead(node, number):
         node.cli("cluster", "transfer", number, codes=range(256))
         return (node.ask("cluster", "status", codes=range(256)) or {}).get("leaders") == [number]
     node.wait_until(leads)
+
+
+def is_in_log(node, text):
+    """Whether the node has received the text in a log entry."""
+    for path in (node.data / "log").iterdir():
+        with path.open("rb") as segment:
+            if text.encode() in segment.read(LOG_BYTES_MAX):
+                return True
+    return False
 
 
 class Faults(unittest.TestCase):
@@ -76,7 +86,10 @@ class Faults(unittest.TestCase):
         second.cli("push", "ack", *header("Holdfast-Ack", later))
         second.wait_empty("later")
 
-        second.cli("enqueue", "slow", "x", "--count", 20)
+        second.cli("enqueue", "slow", "after the snapshot", "--count", 20)
+        # So it has the settings from a snapshot.
+        self.assertEqual((is_in_log(second, slow.url()), is_in_log(second, "after the snapshot")),
+                         (False, True))
         slow.wait_for(4)
         lead(first, 1)
         slow.wait_for(5)  # The new leader pushes while the old one waits for its answers.
@@ -102,6 +115,12 @@ class Faults(unittest.TestCase):
                          (encoded(b"short"), "JOB_OUTCOME_DONE", "RESULT_FORMAT_LOST"))
         self.assertEqual(len(echo.pushes), 2)
 
+        # The operator can still send the backlog elsewhere, and replace a secret.
+        node.subscribe("q", {"name": "other", "url": Receiver(self).url()})
+        node.push("RotatePushSecret", queue="q")
+        shown = node.push("GetPush", queue="q")["settings"]
+        self.assertEqual((shown["subscribers"][0]["name"], len(shown["secrets"])), ("other", 2))
+
     def begin_waits(self, node, name, seconds):
         """Begins a retry delay, a hold and an ack time. Returns their receivers by queue."""
         receivers, length = {}, f"{seconds}s"
@@ -118,24 +137,41 @@ class Faults(unittest.TestCase):
             receiver.wait_for(1)
         return receivers
 
-    def test_clock_steps_move_the_timestamp_but_no_delay_hold_or_ack_time(self):
+    def test_clock_steps_move_the_timestamp_but_no_delay_hold_ack_time_or_secret(self):
         clock = SteppedClock(self.enterContext(temporary_folder()))
         node, signed = Node(self, shards=1, env=clock.env).wait_ready(), Receiver(self)
         node.subscribe("signed", signed.url())
         long = self.begin_waits(node, "long", 3600)
+        node.push("RotatePushSecret", queue="signed", keep_old="3600s")
 
-        def signed_offset_days():
+        def signed_header(name):
             count = len(signed.pushes)
             node.enqueue("signed")
-            stamp = int(signed.wait_for(count + 1)[-1].headers["webhook-timestamp"])
-            return round((stamp - time.time()) / DAY_S)
+            return signed.wait_for(count + 1)[-1].headers[name]
+
+        def signed_offset_days():
+            return round((int(signed_header("webhook-timestamp")) - time.time()) / DAY_S)
+
+        def count_secrets(queue):
+            return len(node.push("GetPush", queue=queue)["settings"]["secrets"])
 
         for days in (3, -3):
             short = self.begin_waits(node, f"short{days}", 1)
+            rotated = f"short{days}.ack"
+            begin_s = time.monotonic()
+            node.push("RotatePushSecret", queue=rotated, keep_old="1s")
             clock.set(days * DAY_S)
             node.wait_until(lambda days=days: signed_offset_days() == days)
+            self.assertEqual((signed_header("webhook-signature").count("v1,"),
+                              count_secrets("signed")), (2, 2))
+            node.wait_until(lambda rotated=rotated: count_secrets(rotated) == 1)
+            self.assertGreater(time.monotonic() - begin_s, 0.99)
+            short[rotated].wait_for(2)
+            node.enqueue(rotated)
+            self.assertEqual(
+                short[rotated].wait_for(3)[2].headers["webhook-signature"].count("v1,"), 1)
             for queue, receiver in short.items():
-                first, second = receiver.wait_for(2)
+                first, second = receiver.wait_for(2)[:2]
                 self.assertGreater(second.time_s - first.time_s, 0.99, queue)
         self.assertEqual([len(receiver.pushes) for receiver in long.values()], [1, 1, 1])
         node.push("AckPush", ack=long["long.ack"].pushes[0].headers["Holdfast-Ack"])

@@ -1,6 +1,8 @@
 """Real nodes push to receivers that the test starts on loopback, and to nothing else."""
 
 import collections
+import concurrent.futures
+import contextlib
 import importlib
 import json
 import os
@@ -20,6 +22,7 @@ from tests.harness.cluster import member_settings
 from tests.harness.process import Process, run, temporary_folder
 from tests.harness.wait import PATIENCE_S, wait_until
 
+EDITS_MAX = 100_000
 PACKAGES = os.path.abspath("tests/pypi/installed")
 sys.path.insert(0, PACKAGES)
 standardwebhooks = importlib.import_module("standardwebhooks")
@@ -199,6 +202,12 @@ class Operator(unittest.TestCase):
                    "--push-allow does not list")
         self.assertEqual(node.outcomes("q"), [refusal] * 3)
         self.assertIn("push", node.threads())
+        self.assertIn("--push-allow", node.events("push_refused")[0]["message"])
+        self.assertNotIn("No answer: No answer", node.cli("failures").stdout +
+                         node.cli("peek", "q", "--state=buried").stdout)
+        for is_new in (True, False):
+            hint = node.cli("queue", "set", "typed", "--push", receiver.url()).stderr
+            self.assertEqual("--push-allow" in hint, is_new, hint)
 
         node.subscribe("down", {"name": "app", "url": receiver.url()}, attempts=1000)
         node.enqueue("down")
@@ -228,12 +237,19 @@ class Operator(unittest.TestCase):
         node = Node(self).wait_ready()
         receiver = Receiver(self, lambda _: release.wait(PATIENCE_S) and OK)
         node.subscribe("q", receiver.url(), attempts=1)
-        node.enqueue("q")
+        key = {"dedup_key": "k", "dedup_scope": "DEDUP_SCOPE_WAITING"}
+        job = node.enqueue("q", **key)
         receiver.wait_for(1)
+        node.cli("pause", "q")
         node.stop()
         release.set()
-        node.start().wait_ready().wait_empty("q")
-        self.assertEqual(len(receiver.pushes), 2)
+        node.start().wait_ready()
+        node.wait_until(lambda: node.counts("q") == {"ready": 1})
+        # The receiver may have begun the work, so the key stays spent.
+        self.assertNotEqual(node.enqueue("q", **key), job)
+        node.cli("resume", "q")
+        node.wait_empty("q")
+        self.assertEqual(sum(push.headers["Holdfast-Job-Id"] == job for push in receiver.pushes), 2)
 
 
 class ThreeNodes(unittest.TestCase):
@@ -273,11 +289,54 @@ class ThreeNodes(unittest.TestCase):
         leader.start().wait_ready()
 
         leader, other = hold_pushes()
-        leader.kill()
-        release.set()
-        # The others would otherwise wait 10 s before they take its jobs.
-        leader.start()
+        other.call("Enqueue", queue="polled", jobs=[{"buried": True}])
+        poll = other.begin_reserve("polled")
+        with self.editing(other):
+            leader.kill()
+            release.set()
+            # The others would otherwise wait 10 s before they take its jobs.
+            leader.start()
         self.assertLessEqual(count_repeats(other), 4)
+        other.enqueue("polled", b"after")
+        status, body = http_node.read_response(poll)
+        self.assertIn(status, (200, 500, 503))
+        job, = (json.loads(body) if status == 200 else
+                other.call("Reserve", queues=["polled"], wait="100s"))["jobs"]
+        self.assertEqual((job["body"], job["attempts"]), (encoded(b"after"), 1))
+
+    @contextlib.contextmanager
+    def editing(self, node):
+        """Changes push settings before, during and after the block. Each change is whole, and its
+        answer tells the truth."""
+        answers, ends = [], threading.Event()
+
+        def edit():
+            while not ends.is_set() and len(answers) < EDITS_MAX:
+                number = len(answers) + 1
+                settings = {"subscribers": [{"queue": f"q{number}"}], "ack_time": f"{number}s"}
+                body = json.dumps({"queue": "edited", "settings": settings}).encode()
+                status = node.request("POST", "/v1/Push/UpdatePush", body, http_node.JSON)[0]
+                stored = wait_until(lambda: node.push("GetPush", queue="edited"),
+                                    ignore=AssertionError)["settings"]
+                now = int(stored["subscribers"][0]["queue"][1:])
+                self.assertEqual(stored["ack_time"], f"{now}s")
+                self.assertIn((status, now == number),
+                              [(200, True), (503, False), (500, True), (500, False)])
+                answers.append(status)
+
+        secret = node.subscribe("edited", {"queue": "q0"}, ack_time="1s")
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            editor = pool.submit(edit)
+            try:
+                wait_until(lambda: editor.done() or 200 in answers)
+                yield
+                count = len(answers)
+                wait_until(lambda: editor.done() or 200 in answers[count + 1:])
+            finally:
+                ends.set()
+            editor.result()
+        shown = node.push("GetPush", queue="edited", show_secrets=True)["settings"]
+        self.assertEqual(shown["secrets"][0]["secret"], secret)
 
 
 if __name__ == "__main__":

@@ -104,10 +104,16 @@ class Queues(OwnProject):
                                       ("push_headers", {"A": ""}),
                                       ("push_headers", {"iron-message-id": "1"})]],
                 ("POST", "/q/reservations", {"n": 101}, "n must"),
-                ("POST", "/q/reservations", {"n": "1"}, "n must"),
+                ("POST", "/q/reservations", {"n": "1x"}, "n must be a whole number from 1 to 100"),
+                *[("POST", "/q/reservations", {"timeout": text}, "from 0 to 86400")
+                  for text in ("", "nan", "inf", "1.5", "86401")],
+                ("GET", "/q/messages?n=x", None, "from 1 to 100"),
+                ("PUT", "/q", {"message_timeout": 5}, "message_timeout is in the wrong place"),
+                ("PATCH", "/q", {"queue": {}, "push": {}}, "push is in the wrong place"),
+                ("PUT", "/q", {"queue": {"push": {"rate_limit": -2}}}, "-1, or a whole number"),
                 ("DELETE", "/q/messages", {"id": "1"}, "ids is required"),
                 ("DELETE", "/q/messages", {"reservation_id": "1"}, "ids is required"),
-                ("POST", "/q/reservations", {"wait": -1}, "wait must"),
+                ("POST", "/q/reservations", {"wait": -1}, "from 0 to 30"),
                 ("GET", "/q/messages?n=101", None, "n must"),
                 ("DELETE", "/q/messages", {"ids": ["1"] * 101}, "more than 100")]:
             status, text = self.api.send(method, path, body).said
@@ -317,6 +323,26 @@ class WireRules(OwnProject):
         self.api.ok("DELETE", "/q/messages",
                     {"ids": [ids[2], int(ids[3]), {"id": ids[4], **unset}]})
         self.assertEqual(self.api.info("q")["size"], 1)
+
+    def test_numbers_in_strings(self) -> None:
+        queue = self.api.create("q", message_timeout="45", message_expiration="0")
+        self.assertEqual((queue["message_timeout"], queue["message_expiration"]), (45, 604800))
+        self.api.post("q", "later", delay="3600")
+        self.api.post("q", *"abc", delay="0")
+        messages = self.api.reserve("q", n="2", timeout="60", wait="1")
+        self.assertEqual([each["body"] for each in messages], ["a", "b"])
+
+    def test_old_versions_and_malformed_paths_get_a_msg(self) -> None:
+        for path, status, cause in [("/1/projects/p/queues", 404, "version 3"),
+                                    ("/2/projects/p/queues", 404, "version 3"),
+                                    ("/3/projects/p%zz/queues", 400, "%25"),
+                                    ("/3/projects/p/queues/100% full", 400, "malformed")]:
+            with socket.create_connection(split_address(self.api.address), PATIENCE_S) as tcp:
+                tcp.sendall(f"GET {path} HTTP/1.1\r\nHost: localhost\r\n\r\n".encode())
+                with http.client.HTTPResponse(tcp) as response:
+                    response.begin()
+                    self.assertEqual(response.status, status, path)
+                    self.assertIn(cause, json.load(response)["msg"])
 
     def test_keep_alive_expect_and_escaped_names(self) -> None:
         with contextlib.closing(http.client.HTTPConnection(self.api.address)) as connection:

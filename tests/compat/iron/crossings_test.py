@@ -9,7 +9,7 @@ import time
 import unittest
 from typing import Any
 
-from tests.compat.iron.iron_node import HOLDFAST, SETTINGS, Api, finish, main, receiving
+from tests.compat.iron.iron_node import HOLDFAST, ID_OFFSET, SETTINGS, Api, finish, main, receiving
 from tests.harness.clock import SteppedClock
 from tests.harness.cluster import Cluster
 from tests.harness.node import Node
@@ -72,6 +72,51 @@ class OneNode(unittest.TestCase):
             self.assertEqual(self.api.settle("q", message).status, 200)
         self.assertEqual(bodies(self.api.reserve("q", n=9, delete=True)), ["c", "d"])
         self.assertEqual(self.api.reserve("q"), [])
+
+    def test_groups_keep_their_order_and_their_holds(self) -> None:
+        self.node.cli("queue", "set", "p.groups", "--group-ordered")
+        for body in ("a1", "a2", "b1", "b2"):
+            self.node.cli("enqueue", "p.groups", body, "--group", body[0])
+        lease = self.node.ask("reserve", "p.groups")["lease"]
+        self.node.cli("release", lease, "--hold-group=1h")
+        for expected in ("b1", "b2"):
+            message, = self.api.reserve("groups", n=9, timeout=3600)
+            self.assertEqual(message["body"], expected)
+            # A touch changes the lease, and must not open the group.
+            message |= self.api.settle("groups", message, "touch", timeout=3600).json
+            self.assertEqual(self.api.reserve("groups"), [])
+            self.assertEqual(self.api.settle("groups", message).status, 200)
+        poll = begin_poll(self.api, "groups")
+        self.node.cli("resume", "p.groups")
+        self.assertEqual(bodies(finish(poll).json["messages"]), ["a1"])
+
+    def test_a_dedup_key_lasts_until_a_delete_a_pop_or_a_clear(self) -> None:
+        def enqueue() -> int:
+            return int(self.node.cli("enqueue", "p.keys", "x", "--dedup-key=k",
+                                     "--dedup-scope=done").stdout)
+        jobs = [enqueue()]
+        self.api.settle("keys", self.api.take("keys"), "release")
+        message = self.api.take("keys", timeout=3600)
+        self.assertEqual(enqueue(), jobs[0])
+        self.api.settle("keys", message)
+        jobs.append(enqueue())
+        self.assertEqual(int(self.api.take("keys", delete=True)["id"]) - ID_OFFSET, jobs[1])
+        jobs.append(enqueue())
+        self.api.ok("DELETE", "/keys/messages", {})
+        self.assertEqual((len({*jobs, enqueue()}), self.api.info("keys")["size"]), (4, 1))
+
+    def test_a_bulk_move_serves_a_long_poll_and_leaves_reservations(self) -> None:
+        moved = self.api.post("from", "reserved", "moved")[1]
+        reserved, = self.api.reserve("from", timeout=3600)
+        self.api.create("to")
+        poll = begin_poll(self.api, "to")
+        self.node.cli("jobs", "move", "--queue=p.from", "--state=ready", "--to=p.to", "--yes")
+        message, = finish(poll).json.get("messages") or [self.api.take("to")]
+        self.assertEqual((message["body"], message["reserved_count"]), ("moved", 1))
+        self.assertEqual(self.api.send("DELETE", f"/from/messages/{moved}").status, 404)
+        self.assertEqual((self.api.settle("from", reserved).status,
+                          self.api.settle("to", message).status), (200, 200))
+        self.assertEqual([self.api.info(queue)["size"] for queue in ("from", "to")], [0, 0])
 
     def test_the_largest_body_fits_although_json_makes_it_six_times_as_long(self) -> None:
         body = "\x01" * (1 << 20)
@@ -157,6 +202,31 @@ class Faults(unittest.TestCase):
         self.assertEqual(api.info("q"), saved[0])
         self.assertEqual(bodies(api.reserve("q", n=100)), bodies(messages))
         self.assertEqual(api.settle("q", newer).status, 404)
+
+    def test_messages_that_are_not_in_memory_and_a_node_without_spare_connections(self) -> None:
+        node, sent = self.start(shards=1, max_hot_jobs=1000), list(map(str, range(2000)))
+        ids = Api(node).post("q", *sent[:1000]) + Api(node).post("q", *sent[1000:])
+        api = Api(node.restart().wait_ready())
+        self.assertEqual(api.ok("GET", f"/q/messages/{ids[-1]}")["message"]["body"], sent[-1])
+        api.ok("DELETE", "/q/messages", {"ids": ids[-100:]})
+        self.assertEqual(bodies(api.ok("GET", "/q/messages?n=100")["messages"]), sent[:100])
+        taken: list[str] = []
+        while api.info("q")["size"] > 0:
+            taken += bodies(api.reserve("q", n=100, wait=WAIT_S_MAX, delete=True))
+        self.assertEqual(taken, sent[:-100])
+
+        node.settings["max_connections"] = 1
+        api = Api(node.restart())
+        wait_until(lambda: api.send("GET", "/q").status == 200)
+
+        def is_refused() -> bool:
+            # The poll is refused itself if the previous connection still has the only place.
+            with contextlib.closing(begin_poll(api, "q")):
+                reply = api.send("GET", "/q")
+                return reply.status == 503 and "--max-connections" in reply.json["msg"]
+        wait_until(is_refused)
+        wait_until(lambda: api.send("POST", "/q/webhook", b"x").status == 201)
+        self.assertEqual(api.take("q")["reserved_count"], 1)
 
     def test_clock_steps_end_no_reservation_delay_or_expiration(self) -> None:
         clock = SteppedClock(self.folder)

@@ -49,6 +49,13 @@ class PushQueues(unittest.TestCase):
             self.api.ok(method, "/q/subscribers", {"subscribers": given, "headers": {}})
             self.assertEqual(self.api.info("q")["push"]["subscribers"], expected)
 
+    def test_messages_wait_for_the_first_subscriber(self) -> None:
+        self.assertEqual(self.api.create("q", type="unicast")["push"]["subscribers"], [])
+        self.api.post("q", "early")
+        self.api.ok("POST", "/q/subscribers", {"subscribers": [
+            {"name": "a", "url": f"{self.receiver.url}/200/first"}]})
+        self.assertEqual(self.receiver.first("/200/first").body, "early")
+
     def test_refusals(self) -> None:
         good = {"subscribers": [self.subscriber("a")]}
         self.api.create("pull")
@@ -73,6 +80,7 @@ class PushQueues(unittest.TestCase):
                 ("push", {"alerts": [{}]}, 400, "alerts"),
                 ("push", {"push": {"subscribers": [self.subscriber("a", headers={"A": "\n"})]}},
                  400, "headers"),
+                ("push", to(f"{self.receiver.url}/200\u00a0"), 400, "U+00A0"),
                 ("push", to("ironmq:///push"), 400, "another queue"),
                 ("push", to(f"ironworker://p:password@{receiver}/code"), 400, "ironworker://"),
                 ("push", to(f"ironmq://p:password@{receiver}/q"), 400, "another host")]:
