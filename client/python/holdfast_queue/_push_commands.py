@@ -156,6 +156,7 @@ class PushCommands(ScheduleCommands):
         """Turns pushing on, or sets the given settings and leaves the others. 0 is the default.
 
         A repeat changes nothing, so call it at every start. The result has the secrets.
+        Like `holdfast queue set`, it creates a missing queue, so a mistyped name is no error.
         subscribers: replaces all of them. A string is a URL.
         timeout, concurrency: of the requests to one subscriber. secret: replaces all secrets.
         expected_version: fails with the code ABORTED unless the settings have this version.
