@@ -56,6 +56,7 @@ Client& CliContext::client() {
     Client::Options options;
     options.endpoint = endpoint_;
     options.timeout = *ParseDuration(timeout_);
+    options.follow_leaders = false;  // a short command would open a second connection for nothing
     options.on_notice = [](const std::string& text) {
       std::fprintf(stderr, "holdfast: %s\n", Printable(text).c_str());
     };
