@@ -189,9 +189,12 @@ void ClusterNode::SetMembers(const Membership::View& view) {
 }
 
 bool ClusterNode::OthersLead() const {
+  const std::shared_ptr<const PlacementTable> table = placement_->table();
   for (uint32_t shard = 0; shard < engine_->options().shards; ++shard) {
     const NodeId leader = engine_->leaders()->NodeOf(ShardId(shard));
-    if (leader == NodeId() || leader == engine_->options().node) return false;
+    const NodeId self = engine_->options().node;
+    const bool is_kept = !table->is_placed() || table->rows[shard].Names(self);
+    if (leader == self || (leader == NodeId() && is_kept)) return false;
   }
   return true;
 }

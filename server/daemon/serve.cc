@@ -131,14 +131,16 @@ void LogPeerChange(size_t loop, const PeerChange& change) {
   }
 }
 
-void LogQuorum(const QuorumReport& report) {
+void LogQuorum(const QuorumReport& report, const PlacementTable& table) {
   if (report.change == QuorumWatch::Change::kBack) {
     return LogEvent(
         Severity::kInfo, "quorum_recovered",
         absl::StrCat("the quorum is back after ", report.lasted_micros / 1'000'000, " s"));
   }
   LogEvent(Severity::kError, "quorum_lost",
-           QuorumText(report) + ". Until enough of them are back, this node cannot serve clients");
+           QuorumText(report) + ". Until enough of them are back, " +
+               (table.is_placed() ? "shard 0 cannot serve its queues or the tokens"
+                                  : "this node cannot serve clients"));
 }
 
 void LogClockChange(NodeId node, const ClockOffset& clock, ClockWatch::Change change) {
@@ -262,7 +264,9 @@ absl::Status ConnectToOthers(const ServeConfig& config, StopReasons* reasons, Se
         {.kind = MemberChange::Kind::kForget, .node = member.node, .disk = member.disk},
         [](const absl::StatusOr<MembersView>&) {});
   };
-  options.hooks.on_quorum = LogQuorum;
+  options.hooks.on_quorum = [node](const QuorumReport& report) {
+    LogQuorum(report, *node->cluster->placement()->table());
+  };
   options.on_problem = [](const absl::Status& status) { spdlog::error("{}", status.ToString()); };
   node->cluster =
       std::make_unique<ClusterNode>(std::move(options), node->engine.get(), node->membership.get());

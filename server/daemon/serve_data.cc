@@ -92,6 +92,11 @@ bool BeginsAlone(const ServeConfig& config) {
   return config.initial_cluster.size() <= 1 && config.join.empty();
 }
 
+// The founders must agree on it, or it would take effect when one of them first leads shard 0.
+std::string ReplicasWish(const ServeConfig& config) {
+  return config.replicas == "all" ? "" : "with --replicas " + config.replicas;
+}
+
 bool HoldsNode(const std::string& data_dir) {
   std::error_code error;
   return std::filesystem::exists(data_dir + "/identity.json", error) || error;
@@ -174,7 +179,8 @@ absl::Status OpenDataDir(const ServeConfig& config, StopReasons* reasons, Served
                    .pause = [reasons](absl::Duration pause) { return reasons->WaitFor(pause); },
                    .on_waiting = ReportWaitForNewCluster,
                    .tls = node->tls->acceptor(kGrpcTls),
-                   .origin = restored.has_value() ? restored->origin : "",
+                   .origin = restored.has_value() ? "restored from " + restored->origin
+                                                  : ReplicasWish(config),
                    .level_max = restored.has_value() ? restored->level : kNewestLevel},
                   node->data.get()));
     spdlog::info("this node belongs to cluster {}", identity.cluster.cluster_id);

@@ -33,11 +33,24 @@
 namespace holdfast {
 namespace {
 
+// If only shard 0 is lost, a load balancer must not drop all nodes of a placed cluster.
+bool ServesOtherShards(const ServedNode& node) {
+  if (!node.cluster->placement()->table()->is_placed()) return false;
+  const LeaderTable& leaders = *node.engine->leaders();
+  uint32_t led = 0;
+  for (uint32_t shard = 0; shard < leaders.shards(); ++shard) {
+    if (leaders.NodeOf(ShardId(shard)) != NodeId()) ++led;
+  }
+  return 2 * led > leaders.shards();
+}
+
 // "": the node is ready.
 std::string WhyNotReady(const ServedNode& node) {
   const v1::NodeInfo info = node.grpc->Info();
   if (info.draining()) return "the node is stopping";
-  if (std::string loss = node.cluster->QuorumLoss(); !loss.empty()) return loss;
+  if (std::string loss = node.cluster->QuorumLoss(); !loss.empty() && !ServesOtherShards(node)) {
+    return loss;
+  }
   if (node.disk_watch->RefusesAlone()) return "the disk is full, but other nodes accept jobs";
   return info.ready() ? "" : "the node is looking for leaders or catching up";
 }

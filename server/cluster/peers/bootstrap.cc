@@ -143,7 +143,7 @@ absl::Status CheckCluster(const InitialCluster& cluster, NodeId from, const Iden
 // What a new node says of the cluster that it wants.
 std::string WantedCluster(const std::vector<InitialNode>& nodes, const std::string& origin) {
   const std::string text = InitialClusterText(nodes);
-  return origin.empty() ? text : absl::StrCat(text, " (restored from ", origin, ")");
+  return origin.empty() ? text : absl::StrCat(text, " (", origin, ")");
 }
 
 // Whether a new node wants the cluster that this one wants.

@@ -66,7 +66,7 @@ struct BootstrapOptions {
   // Told now and then what is waited for.
   std::function<void(const std::string&)> on_waiting;
   TlsAcceptor* tls = nullptr;  // nullptr: plaintext
-  // What the node's data was restored from, which must be the same on all. Empty: it has none.
+  // What else must be the same on all, such as the backup that they were restored from.
   std::string origin = {};
   FeatureLevel level_max = kNewestLevel;  // of the cluster; the same on all
 };
