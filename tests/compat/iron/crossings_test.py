@@ -77,7 +77,7 @@ class OneNode(unittest.TestCase):
         self.node.cli("queue", "set", "p.groups", "--group-ordered")
         for body in ("a1", "a2", "b1", "b2"):
             self.node.cli("enqueue", "p.groups", body, "--group", body[0])
-        lease = self.node.ask("reserve", "p.groups")["lease"]
+        lease = self.node.ask("reserve", "p.groups")[0]["lease"]
         self.node.cli("release", lease, "--hold-group=1h")
         for expected in ("b1", "b2"):
             message, = self.api.reserve("groups", n=9, timeout=3600)
@@ -93,7 +93,7 @@ class OneNode(unittest.TestCase):
     def test_a_dedup_key_lasts_until_a_delete_a_pop_or_a_clear(self) -> None:
         def enqueue() -> int:
             return int(self.node.cli("enqueue", "p.keys", "x", "--dedup-key=k",
-                                     "--dedup-scope=done").stdout)
+                                     "--dedup-scope=done").stdout.split()[0])
         jobs = [enqueue()]
         self.api.settle("keys", self.api.take("keys"), "release")
         message = self.api.take("keys", timeout=3600)
