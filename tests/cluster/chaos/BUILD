@@ -21,6 +21,7 @@ holdfast_package(
         "//client",
         "//proto/holdfast/auth/v1:auth",
         "//proto/holdfast/manage/v1:manage",
+        "//proto/holdfast/placement/v1:placement",
         "//proto/holdfast/push/v1:push",
         "//proto/holdfast/schedule/v1:schedule",
         "//proto/holdfast/v1",

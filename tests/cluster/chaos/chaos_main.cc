@@ -14,6 +14,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
 #include "tests/cluster/chaos/chaos_run.h"
+#include "tests/cluster/chaos/cluster.h"
 #include "tests/cluster/chaos/faults.h"
 #include "tests/cluster/chaos/sandbox.h"
 #include "tests/support/process.h"
@@ -39,6 +40,9 @@ void AddFlags(CLI::App* app, ChaosOptions* options) {
       ->excludes(control, profile);
   app->add_option("--nodes", options->nodes, "of a cluster")->check(CLI::Range(3, 9));
   app->add_option("--shards", options->shards, "of a cluster")->check(CLI::Range(1, 64));
+  app->add_option("--replicas", options->replicas, "of each shard, in three zones; default all")
+      ->check(CLI::IsMember({3, 5}))
+      ->excludes(control);
   holdfast::testing::ClientCounts& clients = options->clients;
   app->add_option("--producers", clients.producers, "clients that enqueue");
   app->add_option("--workers", clients.workers, "clients that reserve and delete");
@@ -52,6 +56,13 @@ void AddFlags(CLI::App* app, ChaosOptions* options) {
 
 // Empty: the flags fit together.
 std::string ConflictIn(const ChaosOptions& options) {
+  if (options.replicas > 0 && options.nodes < 2 * holdfast::testing::Cluster::kZones) {
+    return "--replicas needs at least 6 nodes, so that a drain leaves every zone a node";
+  }
+  for (const std::string& kind : options.kinds) {
+    if (options.replicas > 0 || (kind != "move" && kind != "drain" && kind != "zone")) continue;
+    return "--profile " + kind + " needs --replicas";
+  }
   if (!options.one_attempt && options.rolling_restarts == 0) {
     return options.preload.empty() ? "--preload is required" : "";
   }

@@ -24,6 +24,7 @@
 #include "tests/cluster/chaos/library_workers.h"
 #include "tests/cluster/chaos/push_load.h"
 #include "tests/cluster/chaos/result_load.h"
+#include "tests/cluster/chaos/shard_placer.h"
 #include "tests/cluster/chaos/travel_load.h"
 #include "tests/cluster/connection.h"
 #include "tests/cluster/workload.h"
@@ -33,6 +34,10 @@ namespace {
 
 constexpr absl::Duration kHealWithin = absl::Seconds(60);
 constexpr absl::Duration kDrainWithin = absl::Seconds(120);
+
+bool WantsKind(const ChaosOptions& options, const std::string& kind) {
+  return options.kinds.empty() || std::ranges::count(options.kinds, kind) > 0;
+}
 
 // The life of one cluster.
 class Life {
@@ -55,6 +60,8 @@ class Life {
   absl::StatusOr<Verdict> Run() {
     begin_ = absl::Now();
     ASSIGN_OR_RETURN(cluster_, Cluster::Start(cluster_options_));
+    // At first, all nodes have all shards.
+    if (cluster_->placed()) RETURN_IF_ERROR(cluster_->placer()->AwaitSettled().status());
     RETURN_IF_ERROR(BecomeHealthy());
     // A cluster whose syncs are ignored loses tokens and schedules, too.
     if (!options_.control) RETURN_IF_ERROR(StartFeatures());
@@ -198,6 +205,7 @@ class Life {
     // The clients connect meanwhile.
     RETURN_IF_ERROR(cluster_->Rest(absl::Seconds(1)));
     for (int i = 0; i < options_.rolling_restarts; ++i) {
+      RETURN_IF_ERROR(BeginMove());
       Begin("rolling restart");
       RETURN_IF_ERROR(cluster_->RestartInTurn(cluster_->All(), kHealWithin));
     }
@@ -216,14 +224,33 @@ class Life {
       deck.pop_back();
       RETURN_IF_ERROR(Inject(fault));
     } while (options_.length == absl::ZeroDuration() ? !deck.empty() : absl::Now() < end_);
-    if (options_.control || !(options_.kinds.empty() || Wanted("bitflip"))) return absl::OkStatus();
+    if (options_.control || !WantsKind(options_, "bitflip")) return absl::OkStatus();
+    RETURN_IF_ERROR(BeginMove());
     Begin("bit flips");
     ASSIGN_OR_RETURN(verdict_.damaged, FlipBits(cluster_.get(), &random_));
     return absl::OkStatus();
   }
 
-  bool Wanted(const std::string& kind) const {
-    return std::find(options_.kinds.begin(), options_.kinds.end(), kind) != options_.kinds.end();
+  // Sets a shard in motion, so that the next fault hits a move at a random step.
+  absl::Status BeginMove() {
+    if (!cluster_->placed() || !WantsKind(options_, "move")) return absl::OkStatus();
+    ShardPlacer* const placer = cluster_->placer();
+    RETURN_IF_ERROR(placer->PinElsewhere(&random_).status());
+    ASSIGN_OR_RETURN(const bool is_moving, placer->AwaitAnyMove());
+    if (is_moving) ++verdict_.faults_during_moves;
+    return cluster_->Rest(absl::Milliseconds(static_cast<int64_t>(random_.Below(400))));
+  }
+
+  // Removes the damaged nodes, whose shards the others must then rebuild.
+  absl::Status SettlePlacement() {
+    ShardPlacer* const placer = cluster_->placer();
+    RETURN_IF_ERROR(placer->UnpinAll());
+    for (int node = 0; node < cluster_->size(); ++node) {
+      if (!cluster_->Retired(node)) continue;
+      cluster_->Kill({node});
+      RETURN_IF_ERROR(cluster_->ChangeMember("remove", node, {}, placer->patience()));
+    }
+    return placer->AwaitSettled().status();
   }
 
   void Begin(const std::string& fault) {
@@ -237,6 +264,7 @@ class Life {
     // After a time of calm.
     RETURN_IF_ERROR(
         cluster_->Rest(absl::Milliseconds(static_cast<int64_t>(random_.Between(500, 2000)))));
+    RETURN_IF_ERROR(BeginMove());
     Begin(fault.name);
     absl::Status status = fault.run(cluster_.get(), &random_);
     if (status.ok() && fault.token == Fault::Token::kRevoked) status = features_->RevokeToken();
@@ -252,6 +280,7 @@ class Life {
     RETURN_IF_ERROR(SampleCounts(&shared_, connection->stub()));
     RETURN_IF_ERROR(Drain(&shared_, connection->stub(), kDrainWithin));
     RETURN_IF_ERROR(SampleCounts(&shared_, connection->stub()));
+    if (cluster_->placed()) RETURN_IF_ERROR(SettlePlacement());
     return options_.control ? absl::OkStatus() : cluster_->AwaitEqualReplicas(kHealWithin);
   }
 
@@ -269,6 +298,8 @@ class Life {
     verdict.deleted = shared_.deleted.load();
     verdict.writes_cut = cluster_->writes_cut();
     verdict.states_compared = cluster_->states_compared();
+    verdict.moves_completed = cluster_->placer()->moves_completed();
+    verdict.moves_back = cluster_->placer()->moves_back();
     for (const std::vector<Violation>& found :
          {CheckAllWithoutClockSteps(shared_.history), cluster_->violations(),
           verdict.durations.Violations()}) {
@@ -322,6 +353,7 @@ absl::StatusOr<Verdict> RunChaos(const ChaosOptions& given) {
   Verdict all;
   all.seed = options.seed;
   all.nodes = options.nodes;
+  all.replicas = options.replicas;
   all.one_attempt = options.one_attempt;
   ASSIGN_OR_RETURN(const auto push_arguments, ArgumentsForPushLoad(options.binary));
   const absl::Time end = absl::Now() + options.length;
@@ -334,6 +366,7 @@ absl::StatusOr<Verdict> RunChaos(const ChaosOptions& given) {
     cluster.network = options.network;
     cluster.nodes = options.nodes;
     cluster.shards = options.shards;
+    cluster.replicas = options.replicas;
     cluster.clock_library = options.clock_library;
     cluster.fault_length_max = options.fault_length_max;
     cluster.syncs = options.control ? Syncs::kIgnored : Syncs::kKept;
@@ -347,6 +380,10 @@ absl::StatusOr<Verdict> RunChaos(const ChaosOptions& given) {
     all.Add(verdict);
     if (verdict.violations.empty()) std::filesystem::remove_all(cluster.directory);
   } while (absl::Now() < end);
+  const bool must_move = WantsKind(options, "move") || WantsKind(options, "drain");
+  if (options.replicas > 0 && must_move && all.moves_completed == 0) {
+    all.violations.push_back({"shards move", "no move was completed, so the run proves nothing"});
+  }
   return all;
 }
 

@@ -24,6 +24,9 @@ struct ChaosOptions {
   uint64_t seed = 1;
   int nodes = 3;
   int shards = 8;
+  // Of each shard; 0: all nodes. If `kinds` allows "move", a move begins before each fault.
+  // REQUIRES: 0, or two nodes for each of Cluster::kZones and no `control`.
+  int replicas = 0;
   ClientCounts clients;
   std::vector<std::string> kinds;  // of faults (faults.h); empty: all
   // The end of the run: this long, and the fault under way; zero: when each fault has come once.

@@ -89,6 +89,19 @@ TEST_F(ChaosTest, StopsTransfersAndRevocationsStrandAndChargeNoJob) {
   ExpectEveryFeatureChecked(verdict);
 }
 
+TEST_F(ChaosTest, MovesAndLostZonesLoseNothingAcknowledged) {
+  options_.nodes = 6;
+  options_.replicas = 3;
+  options_.shards = 4;
+  options_.clients = {1, 1, 1, 1, 1};
+  options_.kinds = {"move", "zone"};
+  options_.length = absl::Seconds(15);
+  const Verdict verdict = Run();
+  EXPECT_TRUE(verdict.violations.empty()) << verdict.BrokenRules();
+  EXPECT_GT(verdict.deleted, 0u);
+  EXPECT_GT(verdict.states_compared, 0u);
+}
+
 // The control: were syncs not needed for the tests above to pass, they would prove nothing.
 TEST_F(ChaosTest, WithSyncsIgnoredLossesAreFound) {
   options_.control = true;

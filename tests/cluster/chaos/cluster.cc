@@ -20,6 +20,7 @@
 #include "absl/time/clock.h"
 #include "base/check.h"
 #include "base/status_macros.h"
+#include "tests/cluster/chaos/shard_placer.h"
 #include "tests/cluster/connection.h"
 #include "tests/cluster/workload.h"
 #include "tests/harness/server_process.h"
@@ -43,7 +44,11 @@ std::string End(const std::string& text) {
 }  // namespace
 
 Cluster::Cluster(const ClusterOptions& options, std::unique_ptr<Network> network)
-    : options_(options), binary_(options.binary), network_(std::move(network)) {
+    : options_(options),
+      binary_(options.binary),
+      network_(std::move(network)),
+      placer_(std::make_unique<ShardPlacer>(this)),
+      placed_(options.replicas > 0) {
   nodes_.resize(static_cast<size_t>(options.nodes));
   for (int i = 0; i < options.nodes; ++i) {
     nodes_[static_cast<size_t>(i)].directory = absl::StrCat(options.directory, "/node", i);
@@ -175,6 +180,13 @@ std::vector<std::string> Cluster::ArgumentsOf(int node) const {
     arguments.insert(arguments.end(), {"--join", AddressOf(All()[All()[0] == node ? 1 : 0])});
   } else {
     arguments.insert(arguments.end(), {"--initial-cluster", InitialCluster(Addresses())});
+    if (options_.replicas > 0) {
+      arguments.insert(arguments.end(), {"--replicas", absl::StrCat(options_.replicas)});
+    }
+  }
+  if (options_.replicas > 0) {
+    arguments.insert(arguments.end(), {"--zone", absl::StrCat("zone", ZoneOf(node)),
+                                       "--advertise-client", AddressOf(node)});
   }
   arguments.insert(arguments.end(), options_.arguments.begin(), options_.arguments.end());
   return arguments;

@@ -29,6 +29,8 @@
 
 namespace holdfast::testing {
 
+class ShardPlacer;
+
 struct ClusterOptions {
   std::string binary;                  // `holdfast`
   std::string preload;                 // libpowercut.so; empty: nobody's power can be cut
@@ -37,6 +39,9 @@ struct ClusterOptions {
   NetworkKind network = NetworkKind::kNamespaces;
   int nodes = 3;
   int shards = 8;
+  // Of each shard. The nodes then have zones, and advertise their addresses to clients.
+  // 0: every node keeps every shard.
+  int replicas = 0;
   Syncs syncs = Syncs::kKept;
   absl::Duration fault_length_max = absl::Seconds(4);  // about
   // The last node's disk is a file system of this size in memory, and its power is never cut: it is
@@ -51,6 +56,8 @@ struct ClusterOptions {
 // Thread-safety: thread-compatible; addresses and size from any thread.
 class Cluster {
  public:
+  static constexpr int kZones = 3;
+
   // With all nodes started. Errors: INTERNAL.
   static absl::StatusOr<std::unique_ptr<Cluster>> Start(const ClusterOptions& options);
   ~Cluster();
@@ -66,6 +73,10 @@ class Cluster {
   // The small disk's node.
   std::optional<int> small_node() const;
   Timeline* timeline() { return &timeline_; }
+  // Whether the cluster has a number of replicas.
+  bool placed() const { return placed_; }
+  ShardPlacer* placer() { return placer_.get(); }
+  static int ZoneOf(int node) { return node % kZones; }
 
   // Some distinct nodes, in a random order. A retired node is none of them.
   std::vector<int> Some(int count, Prng* random) const;
@@ -105,14 +116,19 @@ class Cluster {
                             const std::vector<std::string>& arguments, absl::Duration timeout);
   // Until the others know it as a member no more. REQUIRES: it is retired.
   absl::Status AwaitForgotten(int node, absl::Duration timeout);
-  // Makes it lead every shard once, which only who votes there can. DEADLINE_EXCEEDED names the
+  // `holdfast cluster transfer`. Does nothing if the node votes in no shard.
+  absl::Status Transfer(int node, absl::Duration timeout);
+  // Makes it lead each of its shards once, which only a voter can. DEADLINE_EXCEEDED names the
   // shards that it has not led, with each node's view of them and the end of each node's log.
   absl::Status AwaitVotes(int node, absl::Duration timeout);
   // Until a client of beanstalkd's protocol gets a job done there.
   absl::Status AwaitServes(int node, absl::Duration timeout);
 
-  // `holdfast cluster upgrade`: every member supports the newest feature level.
-  absl::Status RaiseLevel();
+  // `holdfast cluster ARGUMENTS`, once, at any node that runs. FAILED_PRECONDITION with what it
+  // said.
+  absl::Status RunCommand(const std::vector<std::string>& arguments);
+  // `holdfast cluster set --replicas`. Errors: as RunCommand.
+  absl::Status SetReplicas(int replicas);
 
   // --- To nodes that are stopped.
   // What nodes are started with from now on.
@@ -135,9 +151,14 @@ class Cluster {
   // Until all nodes that are not retired serve and each shard is led by one of them.
   // DEADLINE_EXCEEDED with what is missing.
   absl::Status AwaitHealthy(absl::Duration timeout);
-  // Until all replicas have applied the same. DEADLINE_EXCEEDED when they do not get there;
-  // what they are is judged by violations().
+  // Until each shard is on its voters and nowhere else, and all its replicas have applied the same.
+  // DEADLINE_EXCEEDED when they do not get there; what they are is judged by violations().
   absl::Status AwaitEqualReplicas(absl::Duration timeout);
+  // Asks once. UNAVAILABLE unless exactly `nodes` have a replica of the shard.
+  absl::Status RequireShardOn(uint32_t shard, const std::set<int>& nodes);
+  // Tries until it is OK. DEADLINE_EXCEEDED: `what`, and what it said last. Other errors: as Rest.
+  absl::Status Retry(const std::string& what, absl::Duration timeout,
+                     const std::function<absl::Status()>& attempt);
   // The node that leads most shards, as the nodes tell.
   absl::StatusOr<int> Leader();
 
@@ -173,13 +194,14 @@ class Cluster {
   std::string Explain(const std::set<uint32_t>& shards);
   // What the node's process is started with.
   std::map<std::string, std::string> EnvironmentOf(const Node& node) const;
+  // Counts nodes, also in a placed cluster. So workers must not idle even while a fault takes a
+  // minority of the nodes and the majority of some shard. All such faults are short.
   bool HasMajority() const;
   void NoteMajority();
   // Asks all nodes that are not retired; UNAVAILABLE when one does not answer.
   absl::StatusOr<Replicas> AskReplicas();
-  // Tries until it is OK. DEADLINE_EXCEEDED: `what`, and what it said last.
-  absl::Status Retry(const std::string& what, absl::Duration timeout,
-                     const std::function<absl::Status()>& attempt);
+  // The shards in which the node is to vote.
+  absl::StatusOr<std::set<uint32_t>> AskShardsOf(int node);
   // Asks until `check` is content. DEADLINE_EXCEEDED: `what`, and what it said last.
   absl::Status Await(const std::string& what, absl::Duration timeout,
                      const std::function<absl::Status(const Replicas&)>& check);
@@ -188,6 +210,8 @@ class Cluster {
   const ClusterOptions options_;
   std::string binary_;  // what nodes are started with
   const std::unique_ptr<Network> network_;
+  const std::unique_ptr<ShardPlacer> placer_;
+  bool placed_;
   std::vector<Node> nodes_;
   std::set<int> retired_;
   std::set<std::pair<int, int>> cuts_;  // from, to

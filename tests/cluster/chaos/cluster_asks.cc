@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <map>
 #include <set>
 #include <utility>
 
@@ -12,6 +13,7 @@
 #include "tests/cluster/beanstalk_calls.h"
 #include "tests/cluster/chaos/cluster.h"
 #include "tests/cluster/chaos/node_view.h"
+#include "tests/cluster/chaos/shard_placer.h"
 #include "tests/cluster/connection.h"
 
 namespace holdfast::testing {
@@ -31,6 +33,43 @@ absl::StatusOr<Response> Ask(const Cluster& cluster, int node, Call call) {
   const grpc::Status status = call(connection.get(), &context, &response);
   if (status.ok()) return response;
   return absl::UnavailableError(absl::StrCat("node ", node + 1, " says: ", status.error_message()));
+}
+
+// The last applied entry of each replica of the shard, by node.
+std::map<int, uint64_t> AppliedByNode(const std::map<int, v1::ListReplicasResponse>& all,
+                                      uint32_t shard) {
+  std::map<int, uint64_t> applied;
+  for (const auto& [node, replicas] : all) {
+    for (const v1::Replica& replica : replicas.replicas()) {
+      if (replica.shard() == shard) applied[node] = replica.applied_index();
+    }
+  }
+  return applied;
+}
+
+absl::Status RequireReplicasOn(const std::map<int, uint64_t>& applied, uint32_t shard,
+                               const std::set<int>& nodes) {
+  for (const int node : nodes) {
+    if (applied.contains(node)) continue;
+    return absl::UnavailableError(absl::StrCat("node ", node + 1, " lacks shard ", shard));
+  }
+  for (const auto& [node, index] : applied) {
+    if (nodes.contains(node)) continue;
+    return absl::UnavailableError(
+        absl::StrCat("node ", node + 1, " keeps a stray replica of shard ", shard));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status RequireOneEntry(const std::map<int, uint64_t>& applied, uint32_t shard) {
+  for (const auto& [node, here] : applied) {
+    const auto& [first_node, there] = *applied.begin();
+    if (here == there) continue;
+    return absl::UnavailableError(absl::StrCat("shard ", shard, ": node ", node + 1,
+                                               " is at entry ", here, ", node ", first_node + 1,
+                                               " at ", there));
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace
@@ -73,15 +112,46 @@ absl::Status Cluster::ChangeMember(const std::string& command, int node,
   });
 }
 
-absl::Status Cluster::RaiseLevel() {
+absl::Status Cluster::RunCommand(const std::vector<std::string>& arguments) {
+  std::vector<std::string> addresses;
+  for (const int node : All()) {
+    if (Running(node)) addresses.push_back(AddressOf(node));
+  }
   ProcessOptions options;
-  options.command = {binary_, "cluster", "--endpoint", AddressOf(All()[0]), "upgrade"};
+  options.command = {binary_, "cluster", "--endpoint", absl::StrJoin(addresses, ",")};
+  options.command.insert(options.command.end(), arguments.begin(), arguments.end());
   options.log_path = absl::StrCat(options_.directory, "/log-cluster");
   ASSIGN_OR_RETURN(const std::unique_ptr<Process> process, Process::Start(options));
   ASSIGN_OR_RETURN(const Exit exit, process->Wait(kCommandTimeout));
   if (!exit.signalled && exit.code == 0) return absl::OkStatus();
-  return absl::FailedPreconditionError(
-      absl::StrCat("cluster upgrade ended with ", exit.ToString(), ": ", process->Log()));
+  return absl::FailedPreconditionError(absl::StrCat("cluster ", absl::StrJoin(arguments, " "),
+                                                    " ended with ", exit.ToString(), ": ",
+                                                    process->Log()));
+}
+
+absl::Status Cluster::SetReplicas(int replicas) {
+  RETURN_IF_ERROR(RunCommand({"set", "--replicas", absl::StrCat(replicas)}));
+  placed_ = true;
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::set<uint32_t>> Cluster::AskShardsOf(int node) {
+  if (placed_) {
+    ASSIGN_OR_RETURN(const PlacementView view, placer_->Look(All()));
+    return ShardsOf(view, node);
+  }
+  std::set<uint32_t> shards;
+  for (int shard = 0; shard < options_.shards; ++shard) shards.insert(static_cast<uint32_t>(shard));
+  return shards;
+}
+
+absl::Status Cluster::Transfer(int node, absl::Duration timeout) {
+  if (!placed_) return ChangeMember("transfer", node, {}, timeout);
+  // Its last shard may move away meanwhile.
+  return Retry("cluster transfer", timeout, [&]() -> absl::Status {
+    ASSIGN_OR_RETURN(const std::set<uint32_t> shards, AskShardsOf(node));
+    return shards.empty() ? absl::OkStatus() : RunCommand({"transfer", absl::StrCat(node + 1)});
+  });
 }
 
 absl::StatusOr<v1::ClusterView> Cluster::AskMembers(int node) {
@@ -105,20 +175,22 @@ absl::Status Cluster::AwaitForgotten(int node, absl::Duration timeout) {
 
 absl::Status Cluster::AwaitVotes(int node, absl::Duration timeout) {
   RETURN_IF_ERROR(AwaitHealthy(timeout));
+  if (placed_) RETURN_IF_ERROR(placer_->AwaitSettled().status());
+  std::set<uint32_t> led;
   std::set<uint32_t> not_led;
-  for (int shard = 0; shard < options_.shards; ++shard)
-    not_led.insert(static_cast<uint32_t>(shard));
   absl::Time transfer_at = absl::InfinitePast();
   const std::string what = absl::StrCat("node ", node + 1, " joined and does not vote");
   const absl::Status status = Retry(what, timeout, [&]() -> absl::Status {
     if (absl::Now() >= transfer_at) {
-      RETURN_IF_ERROR(ChangeMember("transfer", node, {}, timeout));
+      RETURN_IF_ERROR(Transfer(node, timeout));
       transfer_at = absl::Now() + absl::Seconds(3);  // they are spread again meanwhile
     }
     ASSIGN_OR_RETURN(const Replicas all, AskReplicas());
     for (const v1::Replica& replica : all.at(node).replicas()) {
-      if (replica.leading()) not_led.erase(replica.shard());
+      if (replica.leading()) led.insert(replica.shard());
     }
+    ASSIGN_OR_RETURN(not_led, AskShardsOf(node));
+    for (const uint32_t shard : led) not_led.erase(shard);
     if (not_led.empty()) return absl::OkStatus();
     return absl::UnavailableError(
         absl::StrCat("it has not led shard ", absl::StrJoin(not_led, ", ")));
@@ -224,21 +296,29 @@ absl::Status Cluster::AwaitHealthy(absl::Duration timeout) {
   });
 }
 
+absl::Status Cluster::RequireShardOn(uint32_t shard, const std::set<int>& nodes) {
+  ASSIGN_OR_RETURN(const Replicas all, AskReplicas());
+  return RequireReplicasOn(AppliedByNode(all, shard), shard, nodes);
+}
+
 absl::Status Cluster::AwaitEqualReplicas(absl::Duration timeout) {
-  return Await("the replicas do not get to one entry", timeout, [](const Replicas& all) {
-    const auto& [first_node, first] = *all.begin();
-    for (const auto& [node, replicas] : all) {
-      for (int shard = 0; shard < replicas.replicas_size(); ++shard) {
-        const uint64_t here = replicas.replicas(shard).applied_index();
-        const uint64_t there = first.replicas(shard).applied_index();
-        if (here == there) continue;
-        return absl::UnavailableError(absl::StrCat("shard ", shard, ": node ", node + 1,
-                                                   " is at entry ", here, ", node ", first_node + 1,
-                                                   " at ", there));
-      }
+  const std::vector<int> everyone = All();
+  const auto check = [&](const Replicas& all) -> absl::Status {
+    PlacementView view;
+    if (placed_) {
+      ASSIGN_OR_RETURN(view, placer_->Look(everyone));
+    }
+    for (int number = 0; number < options_.shards; ++number) {
+      const auto shard = static_cast<uint32_t>(number);
+      const std::set<int> voters =
+          placed_ ? VotersOf(view.shards(number)) : std::set<int>(everyone.begin(), everyone.end());
+      const std::map<int, uint64_t> applied = AppliedByNode(all, shard);
+      RETURN_IF_ERROR(RequireReplicasOn(applied, shard, voters));
+      RETURN_IF_ERROR(RequireOneEntry(applied, shard));
     }
     return absl::OkStatus();
-  });
+  };
+  return Await("the replicas do not get to one entry", timeout, check);
 }
 
 absl::StatusOr<int> Cluster::Leader() {

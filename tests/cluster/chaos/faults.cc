@@ -10,6 +10,8 @@
 #include "base/status_macros.h"
 #include "base/testing/flip_bit.h"
 #include "tests/cluster/chaos/clock_steps.h"
+#include "tests/cluster/chaos/placement_faults.h"
+#include "tests/cluster/chaos/shard_placer.h"
 #include "tests/cluster/file_damage.h"
 
 namespace holdfast::testing {
@@ -19,12 +21,6 @@ using Nodes = std::vector<int>;
 
 // A change of the members, until it is done.
 constexpr absl::Duration kChangeWithin = absl::Seconds(60);
-
-// How long a fault lasts.
-absl::Duration SomeTime(const Cluster& cluster, Prng* random) {
-  const int64_t longest = absl::ToInt64Milliseconds(cluster.options().fault_length_max);
-  return absl::Milliseconds(static_cast<int64_t>(random->Between(300, longest)));
-}
 
 int Majority(const Cluster& cluster) { return cluster.size() - cluster.minority(); }
 
@@ -154,7 +150,7 @@ absl::Status StopOne(Cluster* cluster, Prng* random) {
 // Each node in turn is asked to lead all shards.
 absl::Status TransferInTurn(Cluster* cluster, Prng* random) {
   for (const int node : cluster->Some(cluster->size(), random)) {
-    RETURN_IF_ERROR(cluster->ChangeMember("transfer", node, {}, kChangeWithin));
+    RETURN_IF_ERROR(cluster->Transfer(node, kChangeWithin));
     RETURN_IF_ERROR(cluster->Rest(absl::Milliseconds(300)));
   }
   return absl::OkStatus();
@@ -163,7 +159,7 @@ absl::Status TransferInTurn(Cluster* cluster, Prng* random) {
 // The node stops while it takes over all shards, or soon after.
 absl::Status TransferAndStop(Cluster* cluster, Prng* random) {
   const int node = cluster->Some(1, random)[0];
-  RETURN_IF_ERROR(cluster->ChangeMember("transfer", node, {}, kChangeWithin));
+  RETURN_IF_ERROR(cluster->Transfer(node, kChangeWithin));
   RETURN_IF_ERROR(cluster->Rest(absl::Milliseconds(static_cast<int64_t>(random->Below(300)))));
   return cluster->Stop(node);
 }
@@ -266,6 +262,7 @@ absl::Status MaybeLosePower(Cluster* cluster, Prng* random, int node) {
 // the others have.
 absl::Status ReplaceDisk(Cluster* cluster, Prng* random) {
   const int node = cluster->Some(1, random)[0];
+  if (cluster->placed()) RETURN_IF_ERROR(cluster->placer()->AwaitDispensable({node}));
   cluster->Kill({node});
   cluster->LoseDisk(node);
   RETURN_IF_ERROR(cluster->Rest(SomeTime(*cluster, random)));
@@ -281,7 +278,8 @@ absl::Status RemoveAndAdd(Cluster* cluster, Prng* random) {
   const int node = cluster->Some(1, random)[0];
   cluster->Retire(node);
   RETURN_IF_ERROR(cluster->ChangeMember("remove", node, {}, kChangeWithin));
-  RETURN_IF_ERROR(cluster->AwaitForgotten(node, kChangeWithin));
+  RETURN_IF_ERROR(cluster->AwaitForgotten(
+      node, cluster->placed() ? cluster->placer()->patience() : kChangeWithin));
   RETURN_IF_ERROR(cluster->Rest(SomeTime(*cluster, random)));
   cluster->Kill({node});
   cluster->LoseDisk(node);
@@ -304,7 +302,17 @@ std::string FlipOne(const std::string& directory, const DamageTargets& targets, 
   return absl::StrCat(file.path, " byte ", offset);
 }
 
+Fault IfPlaced(Fault fault) {
+  fault.needs_placement = true;
+  return fault;
+}
+
 }  // namespace
+
+absl::Duration SomeTime(const Cluster& cluster, Prng* random) {
+  const int64_t longest = absl::ToInt64Milliseconds(cluster.options().fault_length_max);
+  return absl::Milliseconds(static_cast<int64_t>(random->Between(300, longest)));
+}
 
 const std::vector<Fault>& AllFaults() {
   using Needs = Fault::Needs;
@@ -342,6 +350,14 @@ const std::vector<Fault>& AllFaults() {
       {"disk", "disk not mounted", Needs::kNothing, DiskNotMounted},
       {"disk", "disk full", Needs::kSmallDisk, DiskFull},
       {"disk", "disk full at start", Needs::kSmallDisk, DiskFullAtStart},
+      IfPlaced({"move", "move and return", Needs::kNothing, MoveAndReturn}),
+      IfPlaced({"power", "power cut of a move's nodes", Needs::kPreload, CutPowerDuringMove}),
+      IfPlaced({"drain", "drain and undo", Needs::kNothing, DrainAndUndo}),
+      IfPlaced({"kill", "kill one during a drain", Needs::kNothing, KillDuringDrain}),
+      IfPlaced({"kill", "kill one until it is repaired", Needs::kNothing, KillUntilRepaired}),
+      IfPlaced({"zone", "kill a zone", Needs::kNothing, KillZone}),
+      IfPlaced({"zone", "power cut of a zone", Needs::kPreload, CutPowerOfZone}),
+      IfPlaced({"zone", "cut off a zone", Needs::kNamespaces, CutOffZone}),
   };
   return *kFaults;
 }
@@ -352,7 +368,9 @@ std::vector<std::string> FaultKinds() {
   return {kinds.begin(), kinds.end()};
 }
 
-std::vector<std::string> GentleFaultKinds() { return {"restart", "stop", "transfer", "revoke"}; }
+std::vector<std::string> GentleFaultKinds() {
+  return {"restart", "stop", "transfer", "revoke", "move", "drain"};
+}
 
 std::vector<Fault> FaultsFor(const std::vector<std::string>& kinds, const ClusterOptions& options) {
   const bool loopback = options.network == NetworkKind::kLoopback;
@@ -361,7 +379,9 @@ std::vector<Fault> FaultsFor(const std::vector<std::string>& kinds, const Cluste
     if (!kinds.empty() && std::find(kinds.begin(), kinds.end(), fault.kind) == kinds.end()) {
       continue;
     }
-    if (fault.kind == "power" && options.preload.empty()) continue;
+    if (fault.needs_placement && options.replicas == 0) continue;
+    const bool cuts_power = fault.kind == "power" || fault.needs == Fault::Needs::kPreload;
+    if (cuts_power && options.preload.empty()) continue;
     if (fault.needs == Fault::Needs::kNamespaces && loopback) continue;
     if (fault.needs == Fault::Needs::kClocks && options.clock_library.empty()) continue;
     if (fault.needs == Fault::Needs::kSmallDisk && options.small_disk_bytes == 0) continue;
@@ -374,6 +394,7 @@ std::vector<std::string> FaultsLost(const ClusterOptions& options) {
   std::vector<std::string> names;
   if (options.network == NetworkKind::kNamespaces) return names;
   for (const Fault& fault : AllFaults()) {
+    if (fault.needs_placement && options.replicas == 0) continue;
     if (fault.needs != Fault::Needs::kNothing && fault.needs != Fault::Needs::kPreload)
       names.push_back(fault.name);
   }
@@ -381,7 +402,10 @@ std::vector<std::string> FaultsLost(const ClusterOptions& options) {
 }
 
 absl::StatusOr<std::vector<std::string>> FlipBits(Cluster* cluster, Prng* random) {
-  const Nodes nodes = cluster->Some(cluster->minority(), random);
+  Nodes nodes = cluster->Some(cluster->minority(), random);
+  if (cluster->placed()) {
+    ASSIGN_OR_RETURN(nodes, AwaitSpareZone(cluster, random));
+  }
   std::vector<DamageTargets> targets;
   // Only what is known to be synced can be told from a torn tail: what was written some time ago.
   for (const int node : nodes) targets.push_back(DamageTargetsIn(cluster->DataDirectory(node)));

@@ -11,6 +11,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/time/time.h"
 #include "base/prng.h"
 #include "tests/cluster/chaos/cluster.h"
 
@@ -27,7 +28,11 @@ struct Fault {
   absl::Status (*run)(Cluster* cluster, Prng* random) = nullptr;
   // kRevoked: after `run` and before the cluster is healed, the workers' token is revoked.
   Token token = Token::kKept;
+  bool needs_placement = false;
 };
+
+// How long a fault lasts.
+absl::Duration SomeTime(const Cluster& cluster, Prng* random);
 
 // All of them, in a fixed order.
 const std::vector<Fault>& AllFaults();
@@ -44,7 +49,8 @@ std::vector<Fault> FaultsFor(const std::vector<std::string>& kinds, const Cluste
 std::vector<std::string> FaultsLost(const ClusterOptions& options);
 
 // The last fault of a cluster: a minority's files are damaged where they were synced, and those
-// nodes are retired: they find it and end, or serve what is right. Tells what became of each.
+// nodes are retired: they find it and end, or serve what is right. Tells what became of each. In a
+// placed cluster, the minority is a zone.
 absl::StatusOr<std::vector<std::string>> FlipBits(Cluster* cluster, Prng* random);
 
 }  // namespace holdfast::testing

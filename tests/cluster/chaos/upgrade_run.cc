@@ -3,7 +3,9 @@
 #include <functional>
 #include <iostream>
 #include <memory>
+#include <set>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
@@ -15,6 +17,7 @@
 #include "tests/cluster/chaos/cluster.h"
 #include "tests/cluster/chaos/duration_probes.h"
 #include "tests/cluster/chaos/sandbox.h"
+#include "tests/cluster/chaos/shard_placer.h"
 #include "tests/cluster/connection.h"
 #include "tests/cluster/workload.h"
 
@@ -24,6 +27,7 @@ namespace {
 constexpr absl::Duration kReadyWithin = absl::Seconds(60);
 constexpr absl::Duration kDrainWithin = absl::Seconds(120);
 constexpr absl::Duration kEndsWithin = absl::Seconds(20);
+constexpr int kReplicas = 3;
 
 class UpgradeRun {
  public:
@@ -59,7 +63,7 @@ class UpgradeRun {
   absl::Status Steps() {
     const std::string& older = options_.old_binary;
     const std::string& newer = options_.new_binary;
-    const auto load = [this] { return cluster_->Rest(options_.load); };
+    const auto load = [this] { return Load(); };
     const auto roll_to = [this](const std::string& binary) {
       return [this, &binary]() -> absl::Status {
         cluster_->UseBinary(binary);
@@ -79,11 +83,65 @@ class UpgradeRun {
     RETURN_IF_ERROR(Step("rolling downgrade", roll_to(older)));
     RETURN_IF_ERROR(Step("old build again", load));
     RETURN_IF_ERROR(Step("rolling upgrade again", roll_to(newer)));
-    RETURN_IF_ERROR(Step("holdfast cluster upgrade", [this] { return cluster_->RaiseLevel(); }));
+    if (CanPlace()) RequirePlacementRefused();
+    RETURN_IF_ERROR(
+        Step("holdfast cluster upgrade", [this] { return cluster_->RunCommand({"upgrade"}); }));
     DurationProbes probes(cluster_->Addresses());
     RETURN_IF_ERROR(Step("new build, new level", load));
+    if (CanPlace()) {
+      RETURN_IF_ERROR(RequireNoPlacement());
+      RETURN_IF_ERROR(Step("cluster set --replicas 3", [this] { return Place(); }));
+      RETURN_IF_ERROR(Step("three replicas", load));
+    }
     verdict_.durations = probes.Stop();
+    if (!CanPlace()) return absl::OkStatus();
+    return Step("rolling restart", [this] {
+      RETURN_IF_ERROR(cluster_->RestartInTurn(cluster_->All(), kReadyWithin));
+      return cluster_->placer()->AwaitSettled().status();
+    });
+  }
+
+  bool CanPlace() const { return options_.nodes > kReplicas; }
+
+  // Lets the clients work. Until the cluster is placed, no node may give up a shard meanwhile.
+  absl::Status Load() {
+    if (!CanPlace() || cluster_->placed()) return cluster_->Rest(options_.load);
+    const std::vector<int> all = cluster_->All();
+    const int shards = cluster_->options().shards;
+    for (int shard = 0; shard < shards; ++shard) {
+      RETURN_IF_ERROR(cluster_->Rest(options_.load / shards));
+      // Retry covers a node that is slow to answer. A dropped replica would not come back.
+      RETURN_IF_ERROR(cluster_->Retry("not every node has every shard", kEndsWithin, [&] {
+        return cluster_->RequireShardOn(static_cast<uint32_t>(shard), {all.begin(), all.end()});
+      }));
+    }
     return absl::OkStatus();
+  }
+
+  void RequirePlacementRefused() {
+    const absl::Status status = cluster_->SetReplicas(kReplicas);
+    if (absl::StrContains(status.message(), "cluster upgrade")) return;
+    verdict_.violations.push_back(
+        {"the old level refuses a number of replicas, and says what to do", status.ToString()});
+  }
+
+  absl::Status RequireNoPlacement() {
+    const auto any = [](const PlacementView&) { return absl::OkStatus(); };
+    ASSIGN_OR_RETURN(const PlacementView view, cluster_->placer()->Await("no node answers", any));
+    bool is_untouched = !view.placed() && view.settings().replicas() == 0;
+    for (const auto& node : view.nodes()) {
+      if (static_cast<int>(node.copies()) != view.shards_size()) is_untouched = false;
+    }
+    if (!is_untouched) {
+      verdict_.violations.push_back(
+          {"nothing moves until the operator asks", view.ShortDebugString()});
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status Place() {
+    RETURN_IF_ERROR(cluster_->SetReplicas(kReplicas));
+    return cluster_->placer()->AwaitSettled().status();
   }
 
   absl::Status Step(const std::string& name, const std::function<absl::Status()>& run) {

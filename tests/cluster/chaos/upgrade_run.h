@@ -3,6 +3,10 @@
 //
 //   old ─load─ rolling upgrade ─load─ rolling downgrade ─load─ rolling upgrade ─ cluster upgrade
 //   ─load─
+//
+// A cluster of more than three nodes must keep every shard on every node until then. It goes on:
+//
+//   cluster set --replicas 3 ─load─ rolling restart
 
 #ifndef HOLDFAST_TESTS_CLUSTER_CHAOS_UPGRADE_RUN_H_
 #define HOLDFAST_TESTS_CLUSTER_CHAOS_UPGRADE_RUN_H_

@@ -129,6 +129,9 @@ void Verdict::Add(const Verdict& other) {
   deleted += other.deleted;
   writes_cut += other.writes_cut;
   states_compared += other.states_compared;
+  moves_completed += other.moves_completed;
+  moves_back += other.moves_back;
+  faults_during_moves += other.faults_during_moves;
   gaps.TakeLonger(other.gaps);
   idle.TakeLonger(other.idle);
   durations.Add(other.durations);
@@ -147,6 +150,12 @@ std::string Verdict::Table() const {
   row("faults injected", injected);
   for (const auto& [name, count] : faults) row("  " + name, count);
   for (const std::string& story : damaged) row("  bit flips", story);
+  if (replicas > 0) {
+    row("replicas of a shard", replicas);
+    row("faults that began during a move", faults_during_moves);
+    row("moves of shards completed", moves_completed);
+    row("  back to a former node", moves_back);
+  }
   if (!one_attempt) AppendHistoryRows(*this, &table);
   for (const auto& [name, count] : checked) row(name, count);
   int told = 0;

@@ -19,6 +19,7 @@ namespace holdfast::testing {
 struct Verdict {
   uint64_t seed = 0;
   int nodes = 0;
+  int replicas = 0;          // 0: all nodes
   bool one_attempt = false;  // see ChaosOptions
   int clusters = 0;          // one after the other
   absl::Duration length;
@@ -32,8 +33,11 @@ struct Verdict {
   uint64_t repeated = 0;              // requests sent again, elsewhere
   uint64_t enqueued = 0;              // jobs
   uint64_t deleted = 0;
-  uint64_t writes_cut = 0;       // unsynced, taken away by power cuts
-  uint64_t states_compared = 0;  // hashes of replicas at the same entry
+  uint64_t writes_cut = 0;           // unsynced, taken away by power cuts
+  uint64_t states_compared = 0;      // hashes of replicas at the same entry
+  uint64_t moves_completed = 0;      // of shards, at least
+  uint64_t moves_back = 0;           // of these, to a node that had kept the shard before
+  uint64_t faults_during_moves = 0;  // a move was in progress just before they began
   Timeline::Gaps gaps;
   Timeline::Gaps idle;  // longest pauses of a worker beside ready jobs
   DurationErrors durations;
