@@ -94,6 +94,8 @@ int main(int argc, char** argv) {
     std::cerr << conflict << "\n";
     return 2;
   }
+  // The target of a move must keep six disk reserves of 128 MiB free.
+  if (options.replicas > 0) options.small_disk_bytes = 1280 << 20;
   options.length = absl::Minutes(minutes);
   options.cluster_length = absl::Minutes(cluster_minutes);
   if (const absl::Status entered = holdfast::testing::EnterSandbox(); !entered.ok()) {
