@@ -165,6 +165,20 @@ holdfast_python_test(
 )
 
 holdfast_python_test(
+    name = "placed_calls_test",
+    size = "medium",
+    srcs = [
+        "//tests/api/http:node",
+        "//tests/api/manage:managed_node.py",
+        "//tests/api/push:receiver.py",
+    ],
+    args = ["$(rootpath //server:holdfast)"],
+    data = ["//server:holdfast"],
+    main = "placed_calls_test.py",
+    tags = ["no-tsan"],
+)
+
+holdfast_python_test(
     name = "placement_commands_test",
     size = "large",
     srcs = ["//tests/harness:python"],

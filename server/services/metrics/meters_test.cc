@@ -72,6 +72,12 @@ TEST(QueueMetrics, OtherQueuesCountOnlyWhatHappenedWhileTheyWereNotListed) {
   // Deleted and created again.
   metrics.Update({Flowing("a", 2, QueueId(2)), Flowing("b", 1200)}, {});
   EXPECT_THAT(TextOf(metrics), HasSubstr("enqueued_total{queue=\"*\"} 18\n"));
+
+  // A shard has moved to this node.
+  QueueSample moved = Flowing("c", 50);
+  moved.has_moved_here = true;
+  metrics.Update({moved, Flowing("b", 1300)}, {});
+  EXPECT_THAT(TextOf(metrics), HasSubstr("enqueued_total{queue=\"*\"} 18\n"));
 }
 
 TEST(MemberMetrics, MemberLagsOnlyIfItLacksWhatThePreviousRoundHadCommitted) {
@@ -119,6 +125,15 @@ TEST_F(Trends, RatesExcludeTheTimeBeforeTheFirstSurvey) {
   queue_ = Flowing("q", 7, QueueId(2));  // deleted and created again
   After(10);
   EXPECT_EQ(trends_.all.sample.totals.enqueued, 2007u);
+}
+
+TEST_F(Trends, OnlyANodeThatSeesTheWorkersMissesThem) {
+  Jobs(JobState::kReady) = 1;
+  queue_.oldest_ready = LogDuration::Seconds(60);
+  queue_.sees_workers = false;
+  EXPECT_EQ(After(60), "");
+  queue_.sees_workers = true;
+  EXPECT_EQ(After(1), "queue_no_workers");
 }
 
 TEST_F(Trends, PushQueueBlamesItsSubscribers) {

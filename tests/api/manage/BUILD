@@ -1,5 +1,7 @@
 load("//tools/build:python.bzl", "holdfast_python_test")
 
+exports_files(["managed_node.py"])
+
 [holdfast_python_test(
     name = name,
     size = "medium",

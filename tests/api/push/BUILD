@@ -1,5 +1,7 @@
 load("//tools/build:python.bzl", "holdfast_python_test")
 
+exports_files(["receiver.py"])
+
 # versions_test.py needs a released binary, so tools/upgrade-test runs it.
 [holdfast_python_test(
     name = name,
