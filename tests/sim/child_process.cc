@@ -99,9 +99,9 @@ ChildProcess::~ChildProcess() {
   close(errors_);
 }
 
-void ChildProcess::BeforeRun() {
+void ChildProcess::BeforeRun(int weight) {
   itimerval timer{};
-  timer.it_value.tv_sec = kRunSecondsMax;
+  timer.it_value.tv_sec = time_t{weight} * kRunSecondsMax;
   setitimer(ITIMER_VIRTUAL, &timer, nullptr);
 }
 

@@ -42,7 +42,8 @@ class ChildProcess {
   ChildProcess(const ChildProcess&) = delete;
   ChildProcess& operator=(const ChildProcess&) = delete;
 
-  static void BeforeRun();
+  // `weight`: how many times as long as an ordinary run it may take.
+  static void BeforeRun(int weight = 1);
 
   // For poll(): there is a record, or the end.
   int descriptor() const { return records_; }

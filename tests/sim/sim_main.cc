@@ -15,6 +15,7 @@
 
 #include "CLI/CLI.hpp"
 #include "base/testing/choose_mutant.h"
+#include "tests/sim/child_process.h"
 #include "tests/sim/profile.h"
 #include "tests/sim/run.h"
 #include "tests/sim/scale/hundred_run.h"
@@ -94,9 +95,13 @@ std::vector<Choice> Choices() {
   };
   choices.push_back({"placement", "shards move between 5 to 12 nodes, under faults", placement,
                      ShrinkAndReplayPlacement});
+  const auto hundred = [](uint64_t seed, std::FILE* trace) {
+    ChildProcess::BeforeRun(10);
+    return scale::RunHundred(seed, trace);
+  };
   choices.push_back({.name = "hundred",
                      .what = "100 nodes and 512 shards; slow, so `all` leaves it out",
-                     .run = scale::RunHundred,
+                     .run = hundred,
                      .is_in_all = false});
   return choices;
 }

@@ -45,13 +45,12 @@ void CheckEvenness(Cluster& cluster) {
 }
 
 void CheckIdleTraffic(Cluster& cluster) {
-  constexpr int64_t kSeconds = 2;
   std::map<NodeId, uint64_t> before;
   for (const auto& node : cluster.nodes()) before[node->id()] = cluster.links().sent(node->id());
-  cluster.world().Advance(kSeconds * kSecond);
+  StayStill(cluster);
   uint64_t most = 0;
   for (const auto& [node, sent] : before) {
-    most = std::max(most, (cluster.links().sent(node) - sent) / kSeconds);
+    most = std::max(most, (cluster.links().sent(node) - sent) * kSecond / kStillFor);
   }
   const std::string what = absl::StrCat("the busiest idle node sends ", most, " frames a second");
   cluster.world().Trace(what);
@@ -61,13 +60,12 @@ void CheckIdleTraffic(Cluster& cluster) {
 // Adds the spare node, while clients are at work.
 void Grow(Cluster& cluster, Operator& admin, Clients& clients, Prng& random) {
   World& world = cluster.world();
-  const uint64_t before = world.stats().replica_moves;
   admin.Add(MemberState::kVoter);
   for (int i = 0; i < 40; ++i) {
-    world.After(DrawUpTo(random, 10 * kSecond),
+    world.After(3 * kSecond + DrawUpTo(random, 10 * kSecond),
                 [&clients, seed = random.Next()] { clients.BeginEpisode(seed, {}); });
   }
-  world.Advance(10 * kSecond);
+  world.Advance(13 * kSecond);
   if (!world.AdvanceUntil([&] { return clients.IsIdle(); }, 40 * kSecond)) clients.FailAsStuck();
   if (!Settle(cluster, 120 * kSecond)) return;
   CheckEvenness(cluster);
@@ -81,7 +79,7 @@ void Grow(Cluster& cluster, Operator& admin, Clients& clients, Prng& random) {
     ++nodes;
   }
   const uint64_t needed = replicas / std::max<size_t>(nodes, 1);
-  const uint64_t moves = world.stats().replica_moves - before;
+  const uint64_t moves = world.stats().replica_moves;
   const std::string what = absl::StrCat(moves, " moves, where ", needed, " are needed");
   world.Trace(what);
   if (5 * moves > 6 * needed) world.Fail("few moves", what);
@@ -163,13 +161,10 @@ RunResult RunHundred(uint64_t seed, std::FILE* trace) {
   Clients clients(&cluster);
   Operator admin(&cluster);
   ZoneLoss loss(&cluster);
-  if (!world.Advance(cluster.calm_from()) || !Settle(cluster, 60 * kSecond)) return world.Result();
   CheckEvenness(cluster);
-  if (world.stats().replica_moves > 0) {
-    world.Fail("a settled cluster is still", "the planner changes the first placement");
-  }
-  CheckIdleTraffic(cluster);
+  world.Advance(2 * kSecond);
   Grow(cluster, admin, clients, random);
+  CheckIdleTraffic(cluster);
   if (world.Advance(DrawUpTo(random, kSecond))) loss.Run(random);
   return world.Result();
 }

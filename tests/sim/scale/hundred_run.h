@@ -1,4 +1,4 @@
-// The `hundred` profile: 100 nodes and 512 shards idle, gain a node, and lose a zone.
+// The `hundred` profile: 100 nodes and 512 shards gain a node, idle, and lose a zone.
 //
 //   replicas are even        within a zone, the nodes' counts differ by at most one
 //   idle nodes are quiet     each sends at most 300 frames a second

@@ -10,6 +10,17 @@
 
 namespace holdfast::sim::scale {
 
+namespace {
+
+constexpr uint64_t kNodeIdEnd = 1000;
+
+}  // namespace
+
+NodeId NodeOfReplica(const MembersView& members, ReplicaId replica) {
+  const NodeId node(replica.value() % kNodeIdEnd);
+  return members.ReplicaOf(node) == replica ? node : NodeId();
+}
+
 Node::Node(Cluster* cluster, NodeId id)
     : cluster_(cluster),
       id_(id),
@@ -24,9 +35,9 @@ Node::~Node() = default;
 void Node::ReplaceDisk() {
   CHECK(process_ == nullptr);
   disk_ = std::make_unique<Disk>();
-  // Traces show the replica's id, so it names the node.
-  disk_->id = DiskId(1000 * disks_++ + id_.value());
+  disk_->id = DiskId(kNodeIdEnd * disks_++ + id_.value());
   replica_ = ReplicaOf(id_, disk_->id);
+  CHECK_EQ(replica_.value() % kNodeIdEnd, id_.value());
 }
 
 bool Node::is_founder() const { return disks_ == 1 && id_.value() <= cluster_->shape().founders; }

@@ -105,7 +105,7 @@ SnapshotReceiver::Parts Port::ReceiverParts() {
 
 void Port::Send(ShardId shard, PeerMessage message, std::shared_ptr<const PinnedState> state) {
   const ReplicaId replica = message.message.to;
-  const NodeId to = members_->NodeOf(replica);
+  const NodeId to = NodeOfReplica(*members_, replica);
   if (state != nullptr && to != NodeId()) {
     return sender_.Start(to, shard, std::move(message), std::move(state), &process_->reader());
   }
@@ -150,7 +150,7 @@ void Port::OnMessages(NodeId from, std::vector<PeerEnvelope> messages) {
     const MessageType type = envelope.message.type;
     const bool is_passed_on =
         type == MessageType::kTransferLeader || type == MessageType::kReadIndex;
-    if (!is_passed_on && members_->NodeOf(envelope.message.from) != from) continue;
+    if (!is_passed_on && NodeOfReplica(*members_, envelope.message.from) != from) continue;
     process_->at(envelope.shard).Step({std::move(envelope.message), envelope.wall_micros});
   }
 }

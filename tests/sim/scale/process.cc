@@ -189,7 +189,7 @@ void Process::OnPeerChange(NodeId peer, PeerChange::Kind kind) {
 
 void Process::Forward(ReplicaId to, ShardId shard, std::shared_ptr<const std::string> request,
                       Done done) {
-  PortOf(shard).Forward(members_->NodeOf(to), shard, std::move(request), std::move(done));
+  PortOf(shard).Forward(NodeOfReplica(*members_, to), shard, std::move(request), std::move(done));
 }
 
 void Process::Pause(int64_t span) {

@@ -92,7 +92,7 @@ void Replica::AnnounceLoss() {
 
 void Replica::OnView(const GroupView& view) {
   if (std::exchange(has_entries_, !view.vacant) && view.vacant) judge_->OnDrop(*this);
-  const NodeId node = process_->members().NodeOf(view.leader);
+  const NodeId node = NodeOfReplica(process_->members(), view.leader);
   const bool was_own = finder_.leader().node == process_->id();
   finder_.OnOwnView({.term = view.term, .node = node, .replica = view.leader});
   if (was_own || node == process_->id()) process_->agent().OnLeadersChanged();

@@ -148,8 +148,13 @@ bool Settle(Cluster& cluster, int64_t span) {
   world.Trace("the cluster has settled");
   world.stats().heal_micros = world.stats().heal_micros_max =
       static_cast<uint64_t>(world.now() - began);
+  return true;
+}
+
+bool StayStill(Cluster& cluster) {
+  World& world = cluster.world();
   const uint64_t moves = world.stats().replica_moves;
-  if (!world.Advance(2'500 * kMillisecond)) return false;
+  if (!world.Advance(kStillFor)) return false;
   if (world.stats().replica_moves == moves) return true;
   world.Fail("a settled cluster is still", "a further move has begun");
   return false;

@@ -4,7 +4,7 @@
 //                                 that stay, and are spread over the zones. Each group is as its
 //                                 row says, its replicas agree, and all others are gone from the
 //                                 disks. Every node has the newest table. Nobody is leaving
-//   a settled cluster is still    its table does not change any more
+//   a settled cluster is still    no further move begins
 //   damaged replicas are noticed  by the daemon's comparison of the nodes' reports
 //
 // Thread-safety: functions without state.
@@ -22,9 +22,12 @@ namespace holdfast::sim::scale {
 // The first reason why the cluster has not settled. Empty: it has.
 std::string WhyUnsettled(Cluster& cluster);
 
-// Runs the world until the cluster has settled, for up to `span`, and a little longer. False: a
-// rule is broken.
+// Runs the world until the cluster has settled, for up to `span`. False: a rule is broken.
 bool Settle(Cluster& cluster, int64_t span);
+
+// Runs the world for kStillFor. False: a rule is broken. REQUIRES: the cluster has settled.
+inline constexpr int64_t kStillFor = 2 * kSecond;
+bool StayStill(Cluster& cluster);
 
 // REQUIRES: the cluster has settled.
 void CheckDamageIsNoticed(Cluster& cluster);
