@@ -90,7 +90,10 @@ SnapshotReceiver::Parts Port::ReceiverParts() {
   parts.received = [this](ShardId shard, PeerMessage message, std::shared_ptr<StagedState> staged) {
     process_->at(shard).group().StepSnapshot(std::move(message), std::move(staged));
   };
-  parts.is_wanted = [this](ShardId shard) { return process_->at(shard).group().is_listening(); };
+  parts.is_wanted = [this](ShardId shard) {
+    const Group& group = process_->at(shard).group();
+    return group.is_listening() && !(group.is_vacant() && process_->LacksRoom());
+  };
   parts.answer = [this](NodeId to, ShardId shard, std::string answer) {
     const Connection connection = cluster_->links().Find(to, process_->id());
     cluster_->links().Carry(connection, Stream::kSnapshotAnswers, shard,

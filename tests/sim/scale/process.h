@@ -73,6 +73,8 @@ class Process final : public Forwarder {
   Port& PortOf(ShardId shard) { return *ports_[shard.value() % ports_.size()]; }
   Loop& reader() { return reader_; }
   Shard::Parts ShardParts(ShardId shard);
+  // As PeerLoop::Parts::lacks_room.
+  bool LacksRoom() const { return full_disks_.IsFull(id()) && agent_->table()->is_placed(); }
 
   // Follows `members` if they are newer.
   void Learn(const MembersView& members);
