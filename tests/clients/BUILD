@@ -5,6 +5,7 @@ filegroup(
     srcs = [
         "cluster.py",
         "conformance.py",
+        "direct.py",
         "endings.py",
         "pages.py",
         "programs.py",
@@ -76,6 +77,15 @@ holdfast_python_test(
     args = ["$(rootpath //server:holdfast)"],
     data = ["//server:holdfast"],
     main = "commands_test.py",
+)
+
+holdfast_python_test(
+    name = "hints_test",
+    size = "medium",
+    srcs = ["//tests/harness:python"],
+    args = ["$(rootpath //server:holdfast)"],
+    data = ["//server:holdfast"],
+    main = "hints_test.py",
 )
 
 cc_binary(

@@ -4,7 +4,7 @@ import pathlib
 import subprocess
 import sys
 
-from tests.clients import conformance, endings, pages
+from tests.clients import conformance, direct, endings, pages
 from tests.clients.cluster import Cluster
 
 
@@ -24,6 +24,7 @@ def main(holdfast: str, library_test: str, program: str) -> None:
             "TOKEN": cluster.environment["HOLDFAST_TOKEN"],
         }
         subprocess.run([library_test], env=environment, check=True, timeout=120)
+    direct.check(holdfast, [program])
     endings.check(holdfast, {"cpp": [program]})
     conformance.check(holdfast, {"cpp": [program]}, short="--long" not in sys.argv)
 

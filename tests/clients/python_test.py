@@ -19,7 +19,7 @@ import tempfile
 import tomllib
 import zipfile
 
-from tests.clients import conformance, pages, starters
+from tests.clients import conformance, direct, pages, starters
 from tests.clients.cluster import Cluster
 
 ROOT = pathlib.Path.cwd()
@@ -136,6 +136,7 @@ def check_package(holdfast, python, folder):
     run_tests(holdfast, python, folder)
     starters.check_starter(holdfast, "python", python, folder / "my starter")
     starters.check_secure(holdfast, [python, PACKAGE / "examples/secure.py"])
+    direct.check(holdfast, [python, TESTS / "conformance.py"])
     check_stubs(python, folder)
     check_first_program(holdfast, python, folder)
     install_from_git(python, folder)

@@ -2,14 +2,14 @@
 
 import { Batch } from './batch';
 import { BatchCommands, type BatchOptions, toBatchSpec } from './batch_commands';
+import { CLIENT_OPTIONS, type ClientOptions } from './client_options';
 import { type Codec, PLAIN_JSON, toCodec } from './codec';
-import { Credentials, type TlsOptions, type Token } from './credentials';
-import { type Span, fromDuration, toDuration, toMs } from './duration';
+import { Credentials } from './credentials';
+import { fromDuration, toDuration, toMs } from './duration';
 import { type Endpoint, parseEndpoints } from './endpoints';
 import { describeError } from './error_text';
 import { type HoldfastError, closedError } from './errors';
-import { type HoldfastEvent, type Report, guarded } from './events';
-import { CLIENT_HINTS } from './foreign_options';
+import { type Report, guarded } from './events';
 import type { JobSpec } from './generated/holdfast/v1/job';
 import { KEEP_MS } from './history_commands';
 import { encodeItem, toItems } from './item';
@@ -17,10 +17,9 @@ import { ENQUEUE_OPTIONS, type EnqueueOptions, refuseJobName } from './job_spec'
 import { Leases } from './leases';
 import type { LoopSetup } from './loop_setup';
 import { Nodes, type Service } from './nodes';
-import { OptionNames } from './options';
 import { LATE_MS, Polls } from './polls';
 import { type EnqueueResult, Producer, type ProducerLimits } from './producer';
-import { optional, tagOf, toFunction, toText, wholeNumber } from './values';
+import { optional, tagOf, toFlag, toFunction, toText, wholeNumber } from './values';
 import {
   ENQUEUE_AND_WAIT_OPTIONS,
   type EnqueueAndWaitOptions,
@@ -31,25 +30,6 @@ import {
 import { WorkLoop } from './work_loop';
 import type { Worker } from './worker';
 
-export interface ClientOptions {
-  /** How long each call may take, including retries. By default 15 s. */
-  timeout?: Span;
-  /** `true`, or certificates. By default connections are not encrypted. */
-  tls?: boolean | TlsOptions;
-  /** Sent with each call as a bearer token. A function is called before each call. */
-  token?: Token | undefined;
-  /** How many jobs may be unanswered before `enqueue` waits. By default 10,000. */
-  maxBufferedJobs?: number;
-  /** The same in bytes. By default 64 MiB. */
-  maxBufferedBytes?: number;
-  /** Encodes and decodes the data of jobs, such as `TypedJson`. By default plain JSON. */
-  codec?: Codec;
-  /** Adds attributes to each job, such as the context of a trace. */
-  inject?: (attributes: Record<string, string>) => void;
-  /** By default problems are written to standard error. */
-  onEvent?: (event: HoldfastEvent) => void;
-}
-
 /** A job that is checked and ready to be sent. */
 interface Prepared {
   spec: JobSpec;
@@ -57,11 +37,6 @@ interface Prepared {
 }
 
 const KEEP_MS_MAX = 90 * 86_400_000;
-const OPTIONS = new OptionNames<ClientOptions>(
-  'Client',
-  ['timeout', 'tls', 'token', 'maxBufferedJobs', 'maxBufferedBytes', 'codec', 'inject', 'onEvent'],
-  CLIENT_HINTS,
-);
 
 /** Create one per process. It connects when it is first used. */
 export class Client extends BatchCommands {
@@ -76,6 +51,7 @@ export class Client extends BatchCommands {
   private readonly endpoints: Endpoint[];
   private readonly credentials: Credentials;
   private readonly timeoutMs: number;
+  private readonly followLeaders: boolean;
   private readonly limits: ProducerLimits;
   private readonly workers = new Set<Worker<never>>();
   private cluster: Service | undefined;
@@ -89,11 +65,12 @@ export class Client extends BatchCommands {
   constructor(endpoints: string | string[] = '127.0.0.1:7400', given: ClientOptions = {}) {
     super();
     this.endpoints = parseEndpoints(endpoints);
-    const options = OPTIONS.read(given);
+    const options = CLIENT_OPTIONS.read(given);
     this.codec = optional(toCodec, options.codec, 'codec') ?? PLAIN_JSON;
     this.inject = optional(toFunction, options.inject, 'inject');
     this.credentials = new Credentials(options.tls, options.token);
     this.timeoutMs = toMs(options.timeout ?? '15s', 'timeout');
+    this.followLeaders = toFlag(options.followLeaders ?? true, 'followLeaders');
     const { maxBufferedJobs = 10_000, maxBufferedBytes = 64 << 20 } = options;
     this.limits = {
       jobsMax: wholeNumber(maxBufferedJobs, 'maxBufferedJobs', 1, 1e7),
@@ -232,7 +209,10 @@ export class Client extends BatchCommands {
 
   /** @internal */
   protected open(): Service {
-    return new Nodes(this.endpoints, this.credentials, this.timeoutMs, this.report);
+    const { followLeaders } = this;
+    return new Nodes(this.endpoints, this.credentials, this.timeoutMs, this.report, {
+      followLeaders,
+    });
   }
 
   /** @internal */

@@ -5,9 +5,13 @@
 //      └── pause ──┴── ended, silent
 //
 // The next node is connected to at once; after all were tried there is a pause of 50 ms to 1 s.
+//
+// The stream of a single queue moves to the leader that a node names. It stops pushing first, so
+// the next one keeps the order and the number of the jobs.
 
 import type { HoldfastError } from './errors';
 import type { Report } from './events';
+import type { Follower } from './follower';
 import type { WorkRequest, WorkResponse } from './generated/holdfast/v1/work';
 import type { Nodes } from './nodes';
 import { type StreamOwner, WorkStream } from './work_stream';
@@ -50,6 +54,7 @@ export class Connection implements StreamOwner {
     private readonly nodes: Nodes,
     private readonly conversation: Conversation,
     private readonly report: Report,
+    private readonly follower: Follower | undefined,
   ) {}
 
   /** The stream in use, once its node has answered. */
@@ -60,10 +65,12 @@ export class Connection implements StreamOwner {
   connect(): void {
     this.timer = undefined;
     if (this.closed || this.inUse !== undefined) return;
-    const stream = new WorkStream(this.nodes.current, this);
+    const stream = new WorkStream(this.follower?.leader ?? this.nodes.current, this);
     this.inUse = stream;
     this.ticks = 0;
-    stream.open().catch((error: unknown) => this.ended(stream, error as HoldfastError));
+    stream
+      .open(this.follower?.queue)
+      .catch((error: unknown) => this.ended(stream, error as HoldfastError));
   }
 
   /** Handlers that end in the same turn share a message, and their next jobs share a sync. */
@@ -82,7 +89,8 @@ export class Connection implements StreamOwner {
     if (stream === undefined) return;
     this.ticks += 1;
     const unanswered = !stream.answered && this.ticks > ANSWER_TICKS;
-    const late = this.nodes.size > 1 && this.conversation.isLate(stream);
+    this.follower?.tick(stream);
+    const late = this.nodes.canLeave(stream.node) && this.conversation.isLate(stream);
     if (unanswered || late) stream.cancel();
     else stream.flush();
   }
@@ -118,7 +126,9 @@ export class Connection implements StreamOwner {
       this.report({ kind: 'connected', message: `${name} sends jobs`, node: name });
     }
     this.conversation.received(stream, response);
-    if (response.drain !== undefined && stream === this.inUse) this.moveFrom(stream);
+    if (stream !== this.inUse || this.closed) return;
+    if (response.drain !== undefined) this.moveFrom(stream);
+    else if (stream.follows && response.pushingStopped) this.retire(stream);
   }
 
   ended(stream: WorkStream, error: HoldfastError | undefined): void {
@@ -129,7 +139,9 @@ export class Connection implements StreamOwner {
       this.nodes.moveFrom(stream.node);
       // The server ends a stream when its token expires. The next stream may have a fresh one.
       const expired = stream.answered && error?.code === 'UNAUTHENTICATED';
-      if (error && FINAL_CODES.has(error.code) && !expired) this.conversation.refused(error);
+      // After an error at a named leader, the configured endpoints decide whether it counts.
+      if (stream.node.isHinted) this.connect();
+      else if (error && FINAL_CODES.has(error.code) && !expired) this.conversation.refused(error);
       else if (!this.closed) this.connectAgain(stream, error);
     }
     if (this.inUse === undefined && this.retired.size === 0) this.emptied?.();
@@ -150,11 +162,15 @@ export class Connection implements StreamOwner {
 
   /** The node is about to stop. The only node keeps the stream for the jobs in hand. */
   private moveFrom(stream: WorkStream): void {
-    if (this.nodes.size === 1 || this.closed) return;
+    if (!this.nodes.canLeave(stream.node)) return;
     const { name } = stream.node;
     const next = this.nodes.moveFrom(stream.node);
     const message = `${name} is about to stop; moving to ${next.name}`;
     this.report({ kind: 'drain', message, node: name });
+    this.retire(stream);
+  }
+
+  private retire(stream: WorkStream): void {
     this.inUse = undefined;
     this.retired.add(stream);
     this.connect();

@@ -50,6 +50,11 @@ export class Credentials {
     this.tls = { ca: toPem(ca, 'ca'), cert: toPem(cert, 'cert'), key: toPem(key, 'key') };
   }
 
+  /** A token would go over connections that are not encrypted. */
+  get exposesToken(): boolean {
+    return this.tls === undefined && Boolean(this.token);
+  }
+
   /** The token is asked for again and again. */
   get changes(): boolean {
     return typeof this.token === 'function';

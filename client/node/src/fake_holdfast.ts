@@ -1,6 +1,7 @@
 // A Holdfast in memory, for the tests of programs that use this library.
 
-import { Client, type ClientOptions } from './client';
+import { Client } from './client';
+import type { ClientOptions } from './client_options';
 import { sendFollowUps } from './completion';
 import { type Span, toDuration, toMs } from './duration';
 import { LeaseLost } from './errors';

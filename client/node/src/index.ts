@@ -2,7 +2,8 @@
 
 export type { Batch } from './batch';
 export type { BatchOptions } from './batch_commands';
-export { Client, type ClientOptions } from './client';
+export { Client } from './client';
+export type { ClientOptions } from './client_options';
 export { type Codec, TypedJson } from './codec';
 export type { TlsOptions, Token } from './credentials';
 export type { Span } from './duration';

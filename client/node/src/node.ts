@@ -1,13 +1,7 @@
 // One node of the cluster: its channel, its calls and its streams.
 
-import { isIP } from 'node:net';
-import { checkServerIdentity } from 'node:tls';
-import {
-  Client as Channel,
-  type ClientDuplexStream,
-  type ServiceError,
-  credentials,
-} from '@grpc/grpc-js';
+import type { Client as Channel, ClientDuplexStream, Metadata, ServiceError } from '@grpc/grpc-js';
+import { openChannel } from './channel';
 import { describe } from './duration';
 import { type Endpoint, toText } from './endpoints';
 import { EnqueueStream, IDLE_MS } from './enqueue_stream';
@@ -18,8 +12,11 @@ import { type EnqueueRequest, EnqueueStreamResponse } from './generated/holdfast
 import { HoldfastDefinition } from './generated/holdfast/v1/holdfast';
 import type { WorkRequest, WorkResponse } from './generated/holdfast/v1/work';
 import type { Credentials } from './credentials';
+import { keyOf } from './hints';
+import { NodeHints } from './node_hints';
 import { newOptionIn, refuseIfOld } from './old_servers';
 import { within } from './patience';
+import type { Routes } from './routes';
 import {
   type Caller,
   type Codec,
@@ -45,22 +42,14 @@ export type WorkCall = ClientDuplexStream<WorkRequest, WorkResponse>;
 /** After so many failures in a row the host's name is looked up again. */
 const FAILURES_MAX = 3;
 
-const OPTIONS = {
-  // The server allows one ping in 5 s. A silent node is found within 13 s.
-  'grpc.keepalive_time_ms': 8_000,
-  'grpc.keepalive_timeout_ms': 5_000,
-  'grpc.keepalive_permit_without_calls': 1,
-  'grpc.initial_reconnect_backoff_ms': 50,
-  'grpc.max_reconnect_backoff_ms': 1_000,
-  'grpc.max_receive_message_length': 128 << 20,
-  'grpc.max_send_message_length': 128 << 20,
-  // This library repeats calls itself, with request ids.
-  'grpc.enable_retries': 0,
-  'grpc.enable_channelz': 0,
-  'grpc.enable_http_proxy': 0,
-  'grpc.service_config_disable_resolution': 1,
-  'grpc.use_local_subchannel_pool': 1,
-};
+interface NodeOptions {
+  /** A lane has none, because its thousands of calls fail together. */
+  failuresMax?: number;
+  /** Gets the hints in its responses. */
+  routes?: Routes | undefined;
+  /** Another node has named it as a leader. */
+  isHinted?: boolean;
+}
 
 const WITH_REQUEST_ID: ReadonlySet<string> = new Set(
   Object.entries(METHODS)
@@ -80,20 +69,11 @@ function pathOf(method: keyof Methods): string {
   return `/${service.fullName}/${METHODS[method].name}`;
 }
 
-function openChannel(endpoint: Endpoint, { tls }: Credentials): Channel {
-  const target = `dns:${toText(endpoint)}`;
-  if (tls === undefined) return new Channel(target, credentials.createInsecure(), OPTIONS);
-  const secure = credentials.createSsl(tls.ca, tls.key, tls.cert, {
-    checkServerIdentity: (_name, certificate) => checkServerIdentity(endpoint.host, certificate),
-  });
-  // gRPC would send an address as the server's name, which TLS forbids. The certificate is still
-  // checked against the address.
-  const name = isIP(endpoint.host) ? { 'grpc.ssl_target_name_override': 'holdfast.invalid' } : {};
-  return new Channel(target, secure, { ...OPTIONS, ...name });
-}
-
 export class Node {
   readonly name: string;
+  readonly isHinted: boolean;
+  readonly hints: NodeHints;
+  private readonly failuresMax: number;
   private channel: Channel | undefined;
   private failures = 0;
   private readonly lanes: Node[] = [];
@@ -102,18 +82,22 @@ export class Node {
   /** It is known to be newer than version 0.1.0. */
   private isNew = false;
 
-  /** `failuresMax`: a lane has none, because its thousands of calls fail together. */
   constructor(
     readonly endpoint: Endpoint,
     private readonly credentials: Credentials,
-    private readonly failuresMax = FAILURES_MAX,
+    { failuresMax = FAILURES_MAX, routes, isHinted = false }: NodeOptions,
   ) {
+    this.failuresMax = failuresMax;
+    this.hints = new NodeHints(routes, credentials, () => this.open().getChannel());
+    this.isHinted = isHinted;
     this.name = toText(endpoint);
   }
 
   /** The same node over another connection, for long polls. */
   lane(number: number): Node {
-    return (this.lanes[number] ??= new Node(this.endpoint, this.credentials, Infinity));
+    return (this.lanes[number] ??= new Node(this.endpoint, this.credentials, {
+      failuresMax: Infinity,
+    }));
   }
 
   /** One attempt. `timeoutMs`: until it is given up. Rejects with a HoldfastError. */
@@ -162,17 +146,18 @@ export class Node {
     });
   }
 
-  /** Opens a Work stream, without a deadline. */
-  async work(): Promise<WorkCall> {
+  /** Opens a Work stream, without a deadline. `queue`: whose leader it follows. */
+  async work(queue?: string): Promise<WorkCall> {
     const { requestType, responseType } = HoldfastDefinition.methods.work;
-    const metadata = toMetadata(await this.credentials.authorization());
-    return this.open().makeBidiStreamRequest(
+    const metadata = toMetadata(await this.credentials.authorization(), queue);
+    const call = this.open().makeBidiStreamRequest(
       pathOf('work'),
       (request: WorkRequest) => toBytes(requestType, request),
       (bytes: Buffer) => responseType.decode(bytes),
       metadata,
       {},
     );
+    return call.on('metadata', (headers: Metadata) => this.hints.heard(headers, () => queue));
   }
 
   /** Counts a failure: of a stream by its owner, of a call by itself. */
@@ -185,6 +170,7 @@ export class Node {
   }
 
   close(): void {
+    this.hints.close();
     for (const node of [this, ...Object.values(this.lanes)]) node.reset();
   }
 
@@ -195,39 +181,53 @@ export class Node {
     authorization: string | undefined,
     caller: Caller<ResponseOf<M>>,
   ): () => void {
-    if (method === 'enqueue' && this.enqueues?.takes(request as EnqueueRequest)) {
-      return this.enqueues.send(request as EnqueueRequest, caller as Caller<unknown>);
+    const enqueue = method === 'enqueue' ? (request as EnqueueRequest) : undefined;
+    if (enqueue && this.enqueues?.takes(enqueue) && !this.hints.isDue(enqueue.queue ?? '')) {
+      return this.enqueues.send(enqueue, caller as Caller<unknown>);
     }
     const { requestType, responseType } = METHODS[method];
     const bytes = toBytes(requestType as unknown as Codec<RequestOf<M>>, request);
     const channel = this.open();
     let answered = false;
     const listener = {
+      headers: (headers: Metadata) =>
+        this.hints.heard(headers, (shards) => keyOf(method, request, shards)),
       message: (response: ResponseOf<M>) => {
         answered = true;
         caller.answered(response);
-        if (method === 'enqueue' && channel === this.channel) this.enqueued(authorization);
+        if (enqueue && channel === this.channel) this.enqueued(authorization, enqueue.queue);
       },
       ended: (end: Ending) => {
         if (!answered) caller.failed(fromServiceError(toServiceError(end)));
       },
     };
     const codec = responseType as unknown as Codec<ResponseOf<M>>;
-    const rpc = startRpc(channel.getChannel(), pathOf(method), authorization, codec, listener);
+    const rpc = startRpc(
+      channel.getChannel(),
+      pathOf(method),
+      toMetadata(authorization),
+      codec,
+      listener,
+    );
     rpc.send(bytes);
     rpc.halfClose();
     return () => rpc.cancel();
   }
 
   /** Opens a stream if more enqueues are likely. A token that changes needs a call each time. */
-  private enqueued(authorization: string | undefined): void {
+  private enqueued(authorization: string | undefined, queue: string | undefined): void {
     const before = this.lastEnqueue;
     this.lastEnqueue = performance.now();
     if (this.lastEnqueue - before > IDLE_MS || this.credentials.changes) return;
     if (this.enqueues?.over === false) return;
     const channel = this.open().getChannel();
-    this.enqueues = new EnqueueStream((listener) =>
-      startRpc(channel, pathOf('enqueueStream'), authorization, EnqueueStreamResponse, listener),
+    const metadata = toMetadata(authorization, queue);
+    this.enqueues = new EnqueueStream((stream) =>
+      startRpc(channel, pathOf('enqueueStream'), metadata, EnqueueStreamResponse, {
+        headers: (headers) => this.hints.heard(headers, () => queue),
+        message: (message) => stream.message(message),
+        ended: (end) => stream.ended(end),
+      }),
     );
   }
 

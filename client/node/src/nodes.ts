@@ -8,7 +8,9 @@ import { describe, toDuration } from './duration';
 import type { Endpoint } from './endpoints';
 import { HoldfastError, REPEATED, Unavailable, closedError, lacksRoom } from './errors';
 import type { Report } from './events';
+import { keyOf } from './hints';
 import { Node, type RequestOf, type ResponseOf, type UnaryMethod, takesRequestId } from './node';
+import { Routes } from './routes';
 
 export interface CallOptions {
   /** All attempts together. By default the client's. */
@@ -37,6 +39,8 @@ const ATTEMPT_MS_MIN = 5_000;
 const BLOCKED_MS = 2_000;
 const PAUSE_MS_MIN = 50;
 const PAUSE_MS_MAX = 1_000;
+/** If a leader that a node has named gives one of these, the configured endpoints decide. */
+const DOUBTFUL_CODES = new Set(['UNAUTHENTICATED', 'UNIMPLEMENTED', 'INTERNAL']);
 
 function shuffled<T>(items: readonly T[]): T[] {
   const result = [...items];
@@ -52,6 +56,19 @@ function wasNotSent(error: HoldfastError): boolean {
   return /^(No connection established|Name resolution failed)/.test(error.message);
 }
 
+/**
+ * Asking the others does not help a node that has too much to do: they would ask it. A full disk
+ * may be this node's problem alone.
+ */
+function isBusy(error: HoldfastError): boolean {
+  return error.code === 'RESOURCE_EXHAUSTED' && error.reason !== 'DISK_FULL';
+}
+
+function isFaultOfNode(error: HoldfastError): boolean {
+  const passes = error.retryable && REPEATED.has(error.reason) && !isBusy(error);
+  return passes || DOUBTFUL_CODES.has(error.code);
+}
+
 /** How long a request id is remembered: longer than any attempt can still be under way. */
 function lifetimeMs(timeoutMs: number): number {
   return Math.min(2 * timeoutMs + 30_000, 300_000);
@@ -59,6 +76,8 @@ function lifetimeMs(timeoutMs: number): number {
 
 export class Nodes implements Service {
   readonly size: number;
+  /** The leaders that nodes have named. Undefined: this client does not follow them. */
+  readonly routes: Routes | undefined;
   private readonly nodes: Node[];
   private at = 0;
   private closed = false;
@@ -68,9 +87,16 @@ export class Nodes implements Service {
     credentials: Credentials,
     private readonly timeoutMs: number,
     private readonly report: Report,
+    { followLeaders }: { followLeaders: boolean },
   ) {
+    const connect = (endpoint: Endpoint, isHinted: boolean): Node =>
+      new Node(endpoint, credentials, { routes: this.routes, isHinted });
+    // A token in plaintext goes only where the user has sent it.
+    if (followLeaders && !credentials.exposesToken) {
+      this.routes = new Routes((endpoint) => connect(endpoint, true));
+    }
     // Clients that were given the same list spread over the nodes.
-    this.nodes = shuffled(endpoints).map((endpoint) => new Node(endpoint, credentials));
+    this.nodes = shuffled(endpoints).map((endpoint) => connect(endpoint, false));
     this.size = this.nodes.length;
   }
 
@@ -78,8 +104,13 @@ export class Nodes implements Service {
     return this.nodes[this.at] as Node;
   }
 
+  canLeave(node: Node): boolean {
+    return node.isHinted || this.size > 1;
+  }
+
   /** Puts the next node to use if `node` is still in use. Returns the one in use. */
   moveFrom(node: Node): Node {
+    if (node.isHinted) this.routes?.avoid(node);
     if (this.current === node) this.at = (this.at + 1) % this.size;
     return this.current;
   }
@@ -99,19 +130,26 @@ export class Nodes implements Service {
         }
       : request;
     let neverSent = true;
-    for (let tries = 1; ; ++tries) {
+    let leader = this.leaderFor(method, request, timeoutMs + waitMs);
+    for (let tries = 1; ;) {
       if (this.closed) throw closedError('the client');
-      const node = this.current;
+      const node = leader ?? this.current;
       try {
         const left = Math.max(1, deadline - performance.now());
+        const limit = node.isHinted ? Math.min(ATTEMPT_MS_MIN, timeoutMs / 3) + waitMs : attemptMs;
         return await node.call(
           method,
           identified,
-          this.size > 1 ? Math.min(attemptMs, left) : left,
+          this.canLeave(node) ? Math.min(limit, left) : left,
         );
       } catch (error) {
         if (!(error instanceof HoldfastError)) throw error;
         neverSent &&= error.outcomeKnown || wasNotSent(error);
+        if (leader !== undefined && isFaultOfNode(error)) {
+          this.moveFrom(leader);
+          leader = undefined;
+          continue;
+        }
         if (!error.retryable || !REPEATED.has(error.reason)) throw error;
         // Another node may have room on its disk.
         if (!waitForRoom && neverSent && lacksRoom(error) && error.reason !== 'DISK_FULL')
@@ -121,7 +159,7 @@ export class Nodes implements Service {
           // without one can always be repeated.
           deadline = performance.now() + timeoutMs;
         }
-        const waited = await this.beforeNextTry(node, error, tries, deadline);
+        const waited = await this.beforeNextTry(node, error, tries++, deadline);
         if (!waited) throw this.gaveUp(method, timeoutMs, error, neverSent);
       }
     }
@@ -130,6 +168,12 @@ export class Nodes implements Service {
   close(): void {
     this.closed = true;
     for (const node of this.nodes) node.close();
+    this.routes?.close();
+  }
+
+  private leaderFor(method: UnaryMethod, request: object, busyMs: number): Node | undefined {
+    if (!this.routes?.shards) return undefined;
+    return this.routes.find(keyOf(method, request, this.routes.shards), busyMs);
   }
 
   /** Moves on, and pauses once all nodes were asked. False: the deadline is too near. */
@@ -139,9 +183,7 @@ export class Nodes implements Service {
     tries: number,
     deadline: number,
   ): Promise<boolean> {
-    // Asking the others does not help a node that has too much to do: they would ask it.
-    // A full disk may be this node's problem alone.
-    const stay = error.code === 'RESOURCE_EXHAUSTED' && error.reason !== 'DISK_FULL';
+    const stay = isBusy(error);
     const next = stay ? node : this.moveFrom(node);
     if (tries === 1) {
       const message = `${node.name} does not answer (${error.message}); trying ${next.name}`;

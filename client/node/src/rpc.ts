@@ -10,6 +10,7 @@ export interface Codec<T> {
 }
 
 export interface Listener<T> {
+  headers?(headers: Metadata): void;
   message(message: T): void;
   /** Once, and last. Its code is OK if the node has ended the call without an error. */
   ended(end: Ending): void;
@@ -42,17 +43,17 @@ export function toServiceError({ code, details, metadata }: Ending): ServiceErro
   });
 }
 
-/** Starts a call without a deadline. `authorization`: the value of that header. */
+/** Starts a call without a deadline. */
 export function startRpc<T>(
   channel: ChannelInterface,
   path: string,
-  authorization: string | undefined,
-  codec: Codec<T>,
+  metadata: Metadata,
+  codec: Pick<Codec<T>, 'decode'>,
   listener: Listener<T>,
 ): Rpc {
   const call = channel.createCall(path, Infinity, null, null, undefined);
-  call.start(toMetadata(authorization), {
-    onReceiveMetadata: () => undefined,
+  call.start(metadata, {
+    onReceiveMetadata: (headers) => listener.headers?.(headers),
     onReceiveMessage: (bytes: Buffer) => {
       let message: T;
       try {
@@ -73,8 +74,10 @@ export function startRpc<T>(
   };
 }
 
-export function toMetadata(authorization: string | undefined): Metadata {
+/** `authorization`: the value of that header. `queue`: asks for its hint in the response. */
+export function toMetadata(authorization: string | undefined, queue = ''): Metadata {
   const metadata = new Metadata();
   if (authorization !== undefined) metadata.set('authorization', authorization);
+  if (/^[!-~]{1,200}$/.test(queue)) metadata.set('holdfast-queue', queue);
   return metadata;
 }

@@ -7,6 +7,7 @@ import { sendFollowUps } from './completion';
 import { Connection, type Conversation } from './connection';
 import { type HoldfastError, LeaseLost } from './errors';
 import type { Report } from './events';
+import { followerOf } from './follower';
 import type { WorkRequest, WorkResponse } from './generated/holdfast/v1/work';
 import type { Job as JobMessage, WorkResult } from './generated/holdfast/v1/job';
 import { runHandler } from './handler';
@@ -62,7 +63,7 @@ export class WorkLoop implements Conversation {
     const onLost = (held: HeldJob, why: string): void => this.lost(held, why);
     this.holder = { leases, owner: leases.newOwner(), encoder: options.encoder, onLost };
     this.watchForBlocks('keep');
-    this.connection = new Connection(nodes, this, options.report);
+    this.connection = new Connection(nodes, this, options.report, followerOf(nodes, options));
     this.arrivals = new Arrivals(nodes, (job, remainingMs) => this.accept(job, remainingMs));
     // Keeps the process alive, also while there is no server.
     this.ticker = setInterval(() => this.tick(), TICK_MS);
@@ -109,7 +110,7 @@ export class WorkLoop implements Conversation {
       return { subscribe: subscribeMessage(this.options, credits), health };
     }
     const settlements = this.settlements.take(stream);
-    const stopPushing = stopping && !stream.askedToStop;
+    const stopPushing = (stopping || stream.follows) && !stream.askedToStop;
     stream.askedToStop ||= stopPushing;
     if (settlements.length === 0 && credits === 0 && !stopPushing && !health) return undefined;
     return { settlements, addCredits: credits, stopPushing, health };

@@ -24,6 +24,10 @@ export class WorkStream {
   askedToStop = false;
   /** The node says that no more jobs follow. */
   pushingStopped = false;
+  /** It stops pushing, in order to move to the leader. */
+  follows = false;
+  /** Jobs have come since the leader was last asked for. */
+  isBusy = false;
   private call: WorkCall | undefined;
   private writing = false;
   private closing = false;
@@ -34,8 +38,9 @@ export class WorkStream {
     private readonly owner: StreamOwner,
   ) {}
 
-  async open(): Promise<void> {
-    const call = await this.node.work();
+  /** `queue`: whose leader it follows. */
+  async open(queue?: string): Promise<void> {
+    const call = await this.node.work(queue);
     if (this.over) {
       call.on('error', () => undefined);
       call.cancel();
@@ -83,6 +88,7 @@ export class WorkStream {
     this.answered = true;
     this.node.succeeded();
     this.credits -= response.jobs?.length ?? 0;
+    if (response.jobs?.length) this.isBusy = true;
     if (response.pushingStopped) this.pushingStopped = true;
     this.owner.received(this, response);
   }

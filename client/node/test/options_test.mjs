@@ -186,7 +186,7 @@ const OPTIONS = [
   ...rows('Client', 'maxBufferedJobs maxBufferedBytes', isWhole, client),
   ...rows('Client', 'inject onEvent', isFunction, client),
   ...rows('Client', 'token', (v) => typeof v === 'string' || isFunction(v), client),
-  ...rows('Client', 'tls', isFlag, client),
+  ...rows('Client', 'tls followLeaders', isFlag, client),
   ...rows('Client', 'codec', never, client),
   ...rows('tls', 'ca cert key', never, (tls) => client({ tls })),
 ];

@@ -18,15 +18,31 @@ from ._errors import HoldfastError, QueueFull, Unavailable, closed, from_grpc, l
 from ._nodes import Node, Nodes
 from ._old_servers import PROBE, new_option_in, refusal_of
 from ._protocol import METHODS
+from ._routes import ROUTED, key_of, read_hint
 
 _PAUSE_MIN_S = 0.05
 _PAUSE_MAX_S = 0.4
 _ATTEMPT_S = 5.0
+# If a leader that a node has named gives one of these, the configured endpoints decide.
+_DOUBTFUL_CODES = ("UNAUTHENTICATED", "UNIMPLEMENTED", "INTERNAL", "CANCELLED")
 
 
 def request_id_lifetime(timeout: float) -> float:
     """For how long the cluster must remember an id: twice the retries, and half a minute."""
     return min(max(2 * timeout + 30, 30), 300)
+
+
+def _is_busy(error: HoldfastError) -> bool:
+    """A node that has too much to do is not helped by asking the others, who ask it.
+
+    A full disk may be this node's problem alone.
+    """
+    return error.code == "RESOURCE_EXHAUSTED" and error.reason != "DISK_FULL"
+
+
+def _is_fault_of_node(error: HoldfastError) -> bool:
+    passes = error.retryable and not isinstance(error, QueueFull) and not _is_busy(error)
+    return passes or error.code in _DOUBTFUL_CODES
 
 
 class Calls:
@@ -74,20 +90,23 @@ class Calls:
         deadline = time.monotonic() + timeout
         share = attempt_timeout or min(timeout / 3, _ATTEMPT_S)
         pause, tries, maybe_done = _PAUSE_MIN_S, 0, False
+        leader = self._leader_for(name, request, timeout)
         while True:
-            tries += 1
-            node = self.nodes.current
+            node = leader or self.nodes.current
             left = deadline - time.monotonic()
-            limit = min(left, share) if len(self.nodes) > 1 and repeatable else left
+            limit = min(left, share) if self.nodes.can_leave(node) and repeatable else left
             error = self._attempt(node, method, request, max(limit, 0.001))
             if not isinstance(error, HoldfastError):
                 return error
             maybe_done = maybe_done or not error.outcome_known
+            if leader is not None and _is_fault_of_node(error):
+                self.nodes.move_from(leader, silent=error.code == "DEADLINE_EXCEEDED")
+                leader = None
+                continue
             if not error.retryable or isinstance(error, QueueFull) or not repeatable:
                 raise error
-            # A node that has too much to do is not helped by asking the others, who ask it.
-            # A full disk may be this node's problem alone.
-            stay = error.code == "RESOURCE_EXHAUSTED" and error.reason != "DISK_FULL"
+            tries += 1
+            stay = _is_busy(error)
             if not stay:
                 self.nodes.move_from(node, silent=error.code == "DEADLINE_EXCEEDED")
             if not wait_for_room and not maybe_done and lacks_room(error):
@@ -103,6 +122,21 @@ class Calls:
             if self._closed.wait(wait):
                 raise closed()
 
+    def _leader_for(self, name: str, request: Any, timeout: float) -> Node | None:
+        routes = self.nodes.routes
+        if routes is None or not routes.shards or name not in ROUTED:
+            return None
+        return routes.find(key_of(name, request, routes.shards), timeout)
+
+    def _send(self, node: Node, method: Any, request: Any, timeout: float) -> Any:
+        routes = self.nodes.routes
+        if routes is None or method.name not in ROUTED:
+            return node.method(method)(request, timeout=timeout, metadata=node.metadata)
+        answer, call = node.method(method).with_call(request, timeout, node.metadata)
+        if hint := read_hint(call.initial_metadata()):
+            routes.learn(key_of(method.name, request, hint.shards), hint)
+        return answer
+
     def _attempt(self, node: Node, method: Any, request: Any, timeout: float) -> Any:
         if not node.is_new and (option := new_option_in(method.name, request)):
             deadline = time.monotonic() + timeout
@@ -110,7 +144,7 @@ class Calls:
                 return refusal
             node.is_new, timeout = True, max(deadline - time.monotonic(), 0.001)
         try:
-            answer = node.method(method)(request, timeout=timeout, metadata=node.metadata)
+            answer = self._send(node, method, request, timeout)
         except grpc.RpcError as error:
             failure = from_grpc(error)
             if failure.outcome_known:
@@ -118,6 +152,10 @@ class Calls:
             else:
                 node.failed()
             return failure
+        except HoldfastError as error:
+            if not node.is_hinted:
+                raise
+            return error  # Its connection may have been closed meanwhile.
         except ValueError:  # gRPC's way to say that the channel was closed meanwhile
             if self._closed.is_set():
                 raise closed() from None

@@ -60,6 +60,8 @@ class Client(BatchCommands):
     token: an access token, or a function that returns one for each call.
     on_event: called with an Event when a node does not answer; see Event.
     codec: an object with encode(value) and decode(body), such as TypedJson(); default: plain JSON.
+    follow_leaders: whether to call the leader of a queue directly if the nodes name it. A client
+    with a token and without TLS never does.
     """
 
     def __init__(
@@ -71,12 +73,14 @@ class Client(BatchCommands):
         token: str | Callable[[], str] = "",
         on_event: Listener | None = None,
         codec: Codec | None = None,
+        follow_leaders: bool = True,
     ) -> None:
         _checks.plain_function(on_event, "on_event")
         self.codec = check_codec(codec)
         self.endpoints = parse_endpoints(endpoints)
         self.timeout = seconds(timeout, "timeout")
         self._options = ChannelOptions(tls=tls_credentials(tls), token=token or "")
+        self._follow_leaders = _checks.flag(follow_leaders, "follow_leaders")
         self._on_event = on_event
         self._connect()
         _clients.add(self)
@@ -87,7 +91,7 @@ class Client(BatchCommands):
         self._closed = False
         self._holders = 0
         self._workers: set[Any] = set()  # those that have started and not closed
-        self._nodes = Nodes(self.endpoints, self._options)
+        self._nodes = Nodes(self.endpoints, self._options, self._follow_leaders)
         self._calls = Calls(self._nodes, self._tell_retry)
         self._producer = Producer(self._calls)
         self._pacer = Pacer(functools.partial(touch_with_progress, self._calls))

@@ -3,6 +3,9 @@
 connect ──answer──▶ in use ──broken──▶ pause ──▶ connect at the next node
                       │ the node is about to stop, or silent
                       └─▶ the next stream opens at another node before this one ends
+
+The stream of a single queue moves to the leader that a node names. It stops pushing first, so the
+next one keeps the order and the number of the jobs.
 """
 
 from __future__ import annotations
@@ -20,6 +23,7 @@ from ._events import Event
 from ._link import Link
 from ._nodes import Node, Nodes
 from ._protocol import METHODS
+from ._routes import Routes, ask, asking_for_hint
 
 _PAUSE_MIN_S = 0.05
 _PAUSE_MAX_S = 1.0
@@ -29,6 +33,8 @@ _STAY_S = 2.0
 _QUIET_S = 3.0
 _PROBE_S = 3.0
 _STOP_S = 2.0  # for the server to confirm that no more jobs follow
+_FOLLOW_S = 0.25
+_ASK_LEADER_S = 1.0  # at most so often, and only while jobs come
 
 
 class Receiver(Protocol):
@@ -66,6 +72,12 @@ class Feed:
         self._stopping = threading.Event()
         self._quiet = threading.Event()  # no more jobs follow
         self._failures = 0
+        self._taken = 0  # responses with jobs
+        self._follows = False  # whether the thread that follows the leader has started
+        # A stream whose end releases the running jobs stays where it is.
+        moves = close_on_drain and len(subscribe["queues"]) == 1
+        self._routes = nodes.routes if moves else None
+        self._queue: str = subscribe["queues"][0] if moves else ""
         nodes.on_silent(self._leave_silent)
 
     @property
@@ -77,7 +89,10 @@ class Feed:
     def start(self) -> None:
         self._start_link()
         if len(self._nodes) > 1:
-            threading.Thread(target=self._watch, name="holdfast-watch", daemon=True).start()
+            self._start_watch()
+
+    def _start_watch(self) -> None:
+        threading.Thread(target=self._watch, name="holdfast-watch", daemon=True).start()
 
     def _start_link(self) -> None:
         threading.Thread(target=self._run, name="holdfast-work", daemon=True).start()
@@ -122,8 +137,8 @@ class Feed:
 
     def _run(self) -> None:
         while not self._stopping.is_set():
-            node = self._nodes.current
-            link = Link(node)
+            leader = self._routes.find(self._queue) if self._routes else None
+            link = Link(leader or self._nodes.current, asking_for_hint(self._queue))
             with self._lock:
                 if self._stopping.is_set():
                     return
@@ -143,6 +158,9 @@ class Feed:
                 self._quiet.set()
             if self._stopping.is_set():
                 return
+            if leader is not None:  # The configured endpoints decide whether the error counts.
+                self._nodes.move_from(leader)
+                continue
             # The server ends a stream when its token expires. The next one may have a fresh token.
             expired = link.answered and error.code == "UNAUTHENTICATED"
             if error.code in LASTING_CODES and not expired:
@@ -170,13 +188,17 @@ class Feed:
             link.answered = True
             message = f"{link.node.endpoint} sends jobs"
             self._receiver.tell(Event("connected", message, node=link.node.endpoint))
+            self._begin_to_follow(link)
         with self._lock:
             if response.jobs:
+                self._taken += 1
                 link.credits -= len(response.jobs)
                 self._receiver.take(list(response.jobs))
         for cancelled in response.cancelled:
             self._receiver.lease_ended(cancelled.lease.job_id, cancelled.lease.token)
-        if response.pushing_stopped:
+        if response.pushing_stopped and link.follows and self._replace(link):
+            link.close()
+        elif response.pushing_stopped:
             self._quiet.set()
         if response.HasField("drain"):
             message = f"{link.node.endpoint} is about to stop"
@@ -187,12 +209,46 @@ class Feed:
     def _replace(self, link: Link) -> bool:
         """Connects to another node, if there is one, while `link` goes on to its end."""
         with self._lock:
-            if self._link is not link or len(self._nodes) == 1 or self._stopping.is_set():
+            if self._link is not link or self._stopping.is_set():
                 return False
-            self._nodes.move_from(link.node)
+            if not link.follows:
+                if not self._nodes.can_leave(link.node):
+                    return False
+                self._nodes.move_from(link.node)
             self._link = None
             self._start_link()
             return True
+
+    def _begin_to_follow(self, link: Link) -> None:
+        routes, hint = self._routes, link.hint
+        if routes is None or hint is None:
+            return
+        routes.learn(self._queue, hint)
+        with self._lock:
+            already, self._follows = self._follows, True
+        if already:
+            return
+        threading.Thread(
+            target=self._follow, args=(routes,), name="holdfast-follow", daemon=True
+        ).start()
+        if len(self._nodes) == 1:
+            self._start_watch()
+
+    def _follow(self, routes: Routes) -> None:
+        taken, ask_at = 0, time.monotonic() + _ASK_LEADER_S
+        while not self._stopping.wait(_FOLLOW_S):
+            link = self._link
+            if link is None or not link.answered or link.follows:
+                continue
+            routes.keep(link.node)
+            leader = routes.find(self._queue)
+            if leader is not None and leader.endpoint != link.node.endpoint:
+                link.follows = True
+                link.stop_pushing()
+            elif taken != self._taken and time.monotonic() >= ask_at:
+                taken, ask_at = self._taken, time.monotonic() + _ASK_LEADER_S
+                if hint := ask(link.node, self._queue):
+                    routes.learn(self._queue, hint)
 
     def _watch(self) -> None:
         probe = METHODS["GetNodeInfo"]

@@ -12,6 +12,7 @@ import grpc
 from ._errors import HoldfastError, from_grpc
 from ._nodes import Node
 from ._protocol import DISCONNECT_EXPIRE, METHODS, messages
+from ._routes import Hint, read_hint
 
 # A node answers a subscription at once; it needs this long only if nobody is there.
 _ANSWER_S = 5.0
@@ -23,8 +24,10 @@ class Link:
     Leases outlive the stream, so a broken connection hands no running job to another worker.
     """
 
-    def __init__(self, node: Node) -> None:
+    def __init__(self, node: Node, metadata: tuple[tuple[str, str], ...] = ()) -> None:
         self.node = node
+        self.follows = False  # It stops pushing, in order to move to the leader.
+        self._metadata = metadata
         self.credits = 0  # unused ones; its owner keeps count
         self.health = (0, False)  # as last reported; a new stream counts as healthy
         self.answered = False  # the server has taken the subscription
@@ -40,6 +43,11 @@ class Link:
     def age(self) -> float:
         return time.monotonic() - self._opened
 
+    @property
+    def hint(self) -> Hint | None:
+        """As of the subscription. Only for a link that has had a response."""
+        return read_hint(self._call.initial_metadata())
+
     def read(self, subscribe: dict[str, Any], on_response: Callable[[Any], None]) -> HoldfastError:
         """Subscribes and reports every response, until the stream ends. Returns why it did."""
         first = messages.Subscribe(**{"on_disconnect": DISCONNECT_EXPIRE, **subscribe})
@@ -51,7 +59,7 @@ class Link:
                     return HoldfastError("cancelled", code="CANCELLED", retryable=True)
                 self._call = self.node.method(METHODS["Work"], stream=True)(
                     self._requests_to_send(messages.WorkRequest(subscribe=first)),
-                    metadata=self.node.metadata,
+                    metadata=self.node.metadata + self._metadata,
                 )
             impatience.start()
             for response in self._call:

@@ -13,6 +13,7 @@ from typing import Any, Callable
 from ._channel import ChannelOptions, open_channel
 from ._errors import closed
 from ._protocol import Method
+from ._routes import Routes
 
 # A name may lead elsewhere by now, so the channel is made anew.
 _FAILURES_MAX = 20
@@ -21,8 +22,9 @@ _FAILURES_MAX = 20
 class Node:
     """One node. Thread-safe. Connects when it is first used."""
 
-    def __init__(self, endpoint: str, options: ChannelOptions) -> None:
+    def __init__(self, endpoint: str, options: ChannelOptions, is_hinted: bool = False) -> None:
         self.endpoint = endpoint
+        self.is_hinted = is_hinted  # Another node has named it as a leader.
         self.is_new = False  # It is known to be newer than version 0.1.0.
         self._options = options
         self._lock = threading.Lock()
@@ -87,9 +89,13 @@ class Node:
 
 
 class Nodes:
-    """Thread-safe."""
+    """Thread-safe. routes: the leaders that nodes have named, or None if it ignores them."""
 
-    def __init__(self, endpoints: list[str], options: ChannelOptions) -> None:
+    def __init__(self, endpoints: list[str], options: ChannelOptions, follow_leaders: bool) -> None:
+        self.routes: Routes | None = None
+        # A token in plaintext goes only where the user has sent it.
+        if follow_leaders and (options.tls or not options.token):
+            self.routes = Routes(lambda address: Node(address, options, is_hinted=True))
         self._nodes = [Node(endpoint, options) for endpoint in endpoints]
         random.shuffle(self._nodes)
         self._at = 0
@@ -103,15 +109,20 @@ class Nodes:
     def current(self) -> Node:
         return self._nodes[self._at]
 
+    def can_leave(self, node: Node) -> bool:
+        return node.is_hinted or len(self._nodes) > 1
+
     def move_from(self, node: Node, silent: bool = False) -> Node:
         """Puts the next one to use, if `node` still is. Returns the one in use then.
 
         silent: it has not answered in time, so whoever listens on a stream of it may wait in vain.
         """
+        if node.is_hinted and self.routes is not None:
+            self.routes.avoid(node)
         with self._lock:
             if self._nodes[self._at] is node:
                 self._at = (self._at + 1) % len(self._nodes)
-            listeners = list(self._listeners) if silent and len(self._nodes) > 1 else []
+            listeners = list(self._listeners) if silent and self.can_leave(node) else []
         for listener in listeners:
             listener(node)
         return self.current
@@ -128,3 +139,5 @@ class Nodes:
     def close(self) -> None:
         for node in self._nodes:
             node.close()
+        if self.routes is not None:
+            self.routes.close()

@@ -1,0 +1,49 @@
+// The options of a Client.
+
+import type { Codec } from './codec';
+import type { TlsOptions, Token } from './credentials';
+import type { Span } from './duration';
+import type { HoldfastEvent } from './events';
+import { CLIENT_HINTS } from './foreign_options';
+import { OptionNames } from './options';
+
+export interface ClientOptions {
+  /** How long each call may take, including retries. By default 15 s. */
+  timeout?: Span;
+  /** `true`, or certificates. By default connections are not encrypted. */
+  tls?: boolean | TlsOptions;
+  /** Sent with each call as a bearer token. A function is called before each call. */
+  token?: Token | undefined;
+  /**
+   * Whether to call the leader of a queue directly if the nodes name it. By default true. A client
+   * with a token and without TLS never does.
+   */
+  followLeaders?: boolean;
+  /** How many jobs may be unanswered before `enqueue` waits. By default 10,000. */
+  maxBufferedJobs?: number;
+  /** The same in bytes. By default 64 MiB. */
+  maxBufferedBytes?: number;
+  /** Encodes and decodes the data of jobs, such as `TypedJson`. By default plain JSON. */
+  codec?: Codec;
+  /** Adds attributes to each job, such as the context of a trace. */
+  inject?: (attributes: Record<string, string>) => void;
+  /** By default problems are written to standard error. */
+  onEvent?: (event: HoldfastEvent) => void;
+}
+
+/** @internal */
+export const CLIENT_OPTIONS = new OptionNames<ClientOptions>(
+  'Client',
+  [
+    'timeout',
+    'tls',
+    'token',
+    'followLeaders',
+    'maxBufferedJobs',
+    'maxBufferedBytes',
+    'codec',
+    'inject',
+    'onEvent',
+  ],
+  CLIENT_HINTS,
+);

@@ -1,0 +1,86 @@
+// Gets the hints of one node: from its responses, and by asking.
+
+import type { ChannelInterface, Metadata } from '@grpc/grpc-js';
+import type { Credentials } from './credentials';
+import { type Hint, readHint } from './hints';
+import { within } from './patience';
+import type { Routes } from './routes';
+import { startRpc, toMetadata } from './rpc';
+
+const ASK_MS = 5_000;
+/** A stream carries no hints, so each queue sends one enqueue in this time as a call. */
+const RECHECK_MS = 1_000;
+const NODE_INFO = '/holdfast.v1.Admin/GetNodeInfo';
+/** Only the headers of its response matter. */
+const UNREAD = { decode: () => undefined };
+
+export class NodeHints {
+  /** One of the node's responses has had a hint. */
+  areGiven = false;
+  /** Queues that have had their call since `recheckAt` last moved. */
+  private readonly checked = new Set<string>();
+  private recheckAt = 0;
+  /** Cancels the open calls of `ask`, which would keep the process alive. */
+  private readonly asking = new Set<() => void>();
+  private closed = false;
+
+  /** `routes`: undefined if the client ignores hints. */
+  constructor(
+    private readonly routes: Routes | undefined,
+    private readonly credentials: Credentials,
+    private readonly channel: () => ChannelInterface,
+  ) {}
+
+  heard(headers: Metadata, key: (shards: number) => string | undefined): void {
+    const hint = this.routes && readHint(headers);
+    if (hint === undefined) return;
+    this.areGiven = true;
+    this.routes?.learn(key(hint.shards), hint);
+  }
+
+  /** Whether this enqueue should be a call, whose response can have a hint. */
+  isDue(queue: string): boolean {
+    if (!this.areGiven) return false;
+    if (performance.now() >= this.recheckAt) {
+      this.recheckAt = performance.now() + RECHECK_MS;
+      this.checked.clear();
+    }
+    if (this.checked.has(queue)) return false;
+    this.checked.add(queue);
+    return true;
+  }
+
+  /** Undefined: the node does not answer within 5 s, or gives no hints. Never rejects. */
+  async ask(queue: string): Promise<Hint | undefined> {
+    try {
+      const metadata = toMetadata(await this.credentials.authorization(), queue);
+      return this.closed ? undefined : await this.send(metadata);
+    } catch {
+      return undefined;
+    }
+  }
+
+  close(): void {
+    this.closed = true;
+    for (const cancel of this.asking) cancel();
+  }
+
+  private send(metadata: Metadata): Promise<Hint | undefined> {
+    return new Promise((resolve) => {
+      const cancel = (): void => rpc.cancel();
+      const rpc = startRpc(this.channel(), NODE_INFO, metadata, UNREAD, {
+        headers: (headers) => resolve(readHint(headers)),
+        message: () => undefined,
+        ended: () => {
+          this.asking.delete(cancel);
+          stopWaiting();
+          resolve(undefined);
+        },
+      });
+      const stopWaiting = within(ASK_MS, cancel);
+      this.asking.add(cancel);
+      rpc.send(Buffer.alloc(0));
+      rpc.halfClose();
+    });
+  }
+}

@@ -1,0 +1,137 @@
+"""Checks that a library goes straight to the leader: direct.py HOLDFAST PROGRAM...
+
+The programs of the conformance suite know only node 1, which keeps no replica of their queue.
+Nodes 2 and 3 advertise their own addresses. Node 4 advertises that of another cluster.
+"""
+
+import collections
+import contextlib
+import itertools
+import re
+import sys
+import urllib.request
+
+from tests.clients.programs import Program
+from tests.harness import ports
+from tests.harness.cluster import Cluster
+from tests.harness.node import Node
+from tests.harness.wait import PATIENCE_S, wait_until
+
+SHARDS, SHARD = 2, 1
+WAIT = ("--wait", "--wait-timeout", PATIENCE_S)
+ROUND = 60  # jobs. Each takes three commands: an enqueue, a reserve and a delete
+LONG_MS = 2500  # of a job that runs while its worker moves
+
+
+class AdvertisingNode(Node):
+    def __init__(self, binary, *flags, wrong=None, **settings):
+        address = wrong if settings.get("node_id") == 4 else settings["listen"]
+        super().__init__(binary, *flags, advertise_client=address, **settings)
+
+
+class Traffic:
+    """A producer and a worker."""
+
+    def __init__(self, command, nodes, queue):
+        self.nodes = list(nodes)
+        self.producer = Program(command, "enqueue", nodes[0].address, queue, None)
+        self.worker = Program(command, "work", nodes[0].address, queue, None)
+        self.sent = 0
+
+    def close(self):
+        self.producer.kill()
+        self.worker.kill()
+
+    def send(self, ms=0):
+        """Returns when the job has started, so that no two jobs share a command."""
+        n, self.sent = self.sent, self.sent + 1
+        self.producer.write({"n": n, "kind": "ok", "ms": ms})
+        wait_until(lambda: n in numbers(self.worker, "start"), f"job {n} to start", pause_s=0.002)
+
+    def forwarded_in_round(self):
+        before = sum(map(forwarded, self.nodes))
+        for _ in range(ROUND):
+            self.send()
+        return sum(map(forwarded, self.nodes)) - before
+
+    def await_direct(self):
+        wait_until(lambda: self.forwarded_in_round() < 0.01 * 3 * ROUND, "direct calls")
+
+    def finish(self):
+        """Every job was added once, and ran once to its end."""
+        self.producer.end_of_input()
+        assert self.producer.end(PATIENCE_S) == 0
+        self.worker.ask_to_stop()
+        assert self.worker.end(PATIENCE_S) == 0
+        once = collections.Counter(range(self.sent))
+        assert numbers(self.producer, "added") == once
+        assert numbers(self.worker, "start") == once
+        assert numbers(self.worker, "done") == once
+
+
+def numbers(program, event):
+    return collections.Counter(one["n"] for one in list(program.events) if one["event"] == event)
+
+
+def forwarded(node):
+    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+    with opener.open(f"http://{node.ports()['http']}/metrics", timeout=PATIENCE_S) as response:
+        text = response.read().decode()
+    return int(re.search(r"^holdfast_forwarded_commands_total (\d+)$", text, re.M)[1])
+
+
+def queue_in_shard(node):
+    for name in (f"direct-{n}" for n in itertools.count()):
+        if int(node.cli("enqueue", name, "x").stdout) % SHARDS == SHARD:
+            node.cli("purge", name)
+            return name
+    raise AssertionError
+
+
+def check(holdfast, command):
+    with contextlib.ExitStack() as stack:
+        stranger = stack.enter_context(
+            AdvertisingNode(holdfast, listen=ports.reserve_address(), shards=SHARDS))
+        cluster = stack.enter_context(Cluster(
+            holdfast, 4, node_class=AdvertisingNode, wrong=stranger.address, shards=SHARDS,
+            replicas=3, listen_http="127.0.0.1:0", min_free_bytes="64MiB"))
+        first = cluster[0]
+        first.cli("cluster", "placement", *WAIT)
+        first.cli("cluster", "set", "--balance", "off")
+        first.cli("cluster", "place", SHARD, "2,3,4", *WAIT)
+        queue = queue_in_shard(first)
+
+        def lead(node):
+            first.cli("cluster", "transfer", node, "--shard", SHARD)
+
+        def start():
+            return stack.enter_context(contextlib.closing(Traffic(command, cluster, queue)))
+
+        lead(2)
+        traffic = start()
+        traffic.await_direct()
+        lead(3)
+        traffic.send(LONG_MS)
+        traffic.await_direct()
+
+        # Another cluster answers at the address, and then nobody does.
+        lead(4)
+        wait_until(lambda: traffic.forwarded_in_round() >= 2 * ROUND, "forwarded calls")
+        traffic.finish()
+        assert queue not in stranger.cli("queue", "list").stdout
+        stranger.kill()
+        traffic = start()
+        assert traffic.forwarded_in_round() >= 2 * ROUND
+
+        lead(2)
+        traffic.await_direct()
+        traffic.nodes.remove(cluster[1])
+        cluster[1].stop()
+        traffic.forwarded_in_round()
+        traffic.finish()
+        counts = first.ask("queue", "get", queue)["counts"]
+        assert (counts["ready"], counts["reserved"], counts["total_timeouts"]) == (0, 0, 0), counts
+
+
+if __name__ == "__main__":
+    check(sys.argv[1], sys.argv[2:])
