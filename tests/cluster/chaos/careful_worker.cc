@@ -173,8 +173,12 @@ void DeleteLeases(PatientClient* client, v1::DeleteRequest request) {
 
 void RunCarefulWorker(const CarefulWorkerOptions& options, PatientClient* client,
                       const StopSignal& stop, ObservationLog* log) {
+  bool has_failed = false;
   while (!stop.WaitFor(absl::Milliseconds(100))) {
-    const auto connection = Connection::Open(options.address, absl::Milliseconds(400));
+    // On a busy machine, many short attempts would keep each other from ever succeeding.
+    const absl::Duration patience = has_failed ? absl::Seconds(3) : absl::Milliseconds(400);
+    const auto connection = Connection::Open(options.address, patience);
+    has_failed = !connection.ok();
     if (connection.ok()) CarefulStream(options, client, log).Run((*connection)->stub(), stop);
   }
 }
