@@ -103,6 +103,7 @@ void CoreNode::Start() {
       .hard_state = hard_state,
       .applied = machine_.ledger.applied().index,
       .configuration = machine_.configuration,
+      .tombstone = {},
       .write_mode = setup.write_apart ? Core::WriteMode::kApart : Core::WriteMode::kTogether,
       .pre_vote = setup.pre_vote,
       .check_quorum = setup.check_quorum,

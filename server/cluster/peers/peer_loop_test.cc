@@ -39,7 +39,8 @@ class PeerLoopTest : public testing::Test {
                  {.executor = &executor_,
                   .shards = {{kShard, {.forwards = &forwards_}}},
                   .peers = &peers_,
-                  .on_peer_change = nullptr}};
+                  .on_peer_change = nullptr,
+                  .on_node_request = nullptr}};
 };
 
 // A node that came back after a long silence was given a job and declared dead at once, because

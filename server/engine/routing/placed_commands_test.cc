@@ -164,7 +164,8 @@ TEST_F(PlacedCommands, WaitersFollowTheLeader) {
     ReserveRequest request;
     request.queues = {"mail"};
     request.wait = absl::Hours(1);
-    request.request = {.digest_high = n, .digest_low = n, .lifetime = LogDuration::Seconds(60)};
+    request.request = {
+        .session = {}, .digest_high = n, .digest_low = n, .lifetime = LogDuration::Seconds(60)};
     reserves.push_back(nodes_.node(n).Reserve(std::move(request)));
   }
   nodes_.RunFor(20);
@@ -228,6 +229,7 @@ TEST_F(PlacedCommands, WatchesEndWithTheirWaitersOrTheirNode) {
 
 TEST_F(PlacedCommands, ManyQueuesShareARequestAndTheLimitRefusesMore) {
   std::vector<std::string> queues;
+  queues.reserve(800);
   for (int i = 0; i < 800; ++i) queues.push_back(absl::StrCat("q", i));
   const Reserving many = WaitAt(2, queues);
   EXPECT_EQ(nodes_.watches(1), 800u);

@@ -47,6 +47,7 @@ std::optional<RestoredFounder> RestoredFounderOf(const nlohmann::json& fields) {
 
 absl::Status CheckRestoredStart(const RestoredFounder& founder, const ServeConfig& config) {
   std::vector<NodeId> nodes;
+  nodes.reserve(config.initial_cluster.size());
   for (const InitialNode& node : config.initial_cluster) nodes.emplace_back(node.node);
   if (nodes != founder.nodes || !config.join.empty()) {
     const auto append = [](std::string* out, NodeId node) { absl::StrAppend(out, node.value()); };
