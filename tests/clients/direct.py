@@ -1,7 +1,6 @@
 """Checks that a library goes straight to the leader: direct.py HOLDFAST PROGRAM...
 
-The programs of the conformance suite know only node 1, which keeps no replica of their queue.
-Nodes 2 and 3 advertise their own addresses. Node 4 advertises that of another cluster.
+It runs the programs of the conformance suite, and gives them the address of only one node.
 """
 
 import collections
@@ -25,12 +24,12 @@ LONG_MS = 2500  # of a job that runs while its worker moves
 
 class AdvertisingNode(Node):
     def __init__(self, binary, *flags, wrong=None, **settings):
-        address = wrong if settings.get("node_id") == 4 else settings["listen"]
-        super().__init__(binary, *flags, advertise_client=address, **settings)
+        super().__init__(binary, *flags, advertise_client=wrong or settings["listen"],
+                         listen_http="127.0.0.1:0", min_free_bytes="64MiB", **settings)
 
 
 class Traffic:
-    """A producer and a worker."""
+    """A producer and a worker that know only the first of `nodes`."""
 
     def __init__(self, command, nodes, queue):
         self.nodes = list(nodes)
@@ -88,49 +87,61 @@ def queue_in_shard(node):
     raise AssertionError
 
 
-def check(holdfast, command):
-    with contextlib.ExitStack() as stack:
-        stranger = stack.enter_context(
-            AdvertisingNode(holdfast, listen=ports.reserve_address(), shards=SHARDS))
-        cluster = stack.enter_context(Cluster(
-            holdfast, 4, node_class=AdvertisingNode, wrong=stranger.address, shards=SHARDS,
-            replicas=3, listen_http="127.0.0.1:0", min_free_bytes="64MiB"))
+def check_following(holdfast, command):
+    with Cluster(holdfast, 4, node_class=AdvertisingNode, shards=SHARDS, replicas=3) as cluster:
         first = cluster[0]
         first.cli("cluster", "placement", *WAIT)
-        first.cli("cluster", "set", "--balance", "off")
-        first.cli("cluster", "place", SHARD, "2,3,4", *WAIT)
         queue = queue_in_shard(first)
 
-        def lead(node):
-            first.cli("cluster", "transfer", node, "--shard", SHARD)
+        def leader():
+            return first.ask("cluster", "placement")["shards"][SHARD]["leader"]
 
-        def start():
-            return stack.enter_context(contextlib.closing(Traffic(command, cluster, queue)))
+        def keep_away_from(node):
+            others = ",".join(str(other) for other in range(1, 5) if other != node)
+            first.cli("cluster", "place", SHARD, others, *WAIT)
 
-        lead(2)
-        traffic = start()
-        traffic.await_direct()
-        lead(3)
-        traffic.send(LONG_MS)
-        traffic.await_direct()
+        keep_away_from(1)
+        with contextlib.closing(Traffic(command, cluster, queue)) as traffic:
+            traffic.await_direct()
+            old = wait_until(leader)
+            traffic.send(LONG_MS)
+            keep_away_from(old)
+            traffic.await_direct()
 
-        # Another cluster answers at the address, and then nobody does.
-        lead(4)
-        wait_until(lambda: traffic.forwarded_in_round() >= 2 * ROUND, "forwarded calls")
-        traffic.finish()
-        assert queue not in stranger.cli("queue", "list").stdout
-        stranger.kill()
-        traffic = start()
-        assert traffic.forwarded_in_round() >= 2 * ROUND
-
-        lead(2)
-        traffic.await_direct()
-        traffic.nodes.remove(cluster[1])
-        cluster[1].stop()
-        traffic.forwarded_in_round()
-        traffic.finish()
+            # The node that the programs have followed stops.
+            keep_away_from(1)
+            traffic.await_direct()
+            followed = cluster[wait_until(leader) - 1]
+            traffic.nodes.remove(followed)
+            followed.stop()
+            traffic.forwarded_in_round()
+            traffic.finish()
         counts = first.ask("queue", "get", queue)["counts"]
         assert (counts["ready"], counts["reserved"], counts["total_timeouts"]) == (0, 0, 0), counts
+
+
+def check_wrong_address(holdfast, command):
+    """Another cluster answers at the advertised address, and then nobody does."""
+    with (AdvertisingNode(holdfast, listen=ports.reserve_address()) as stranger,
+          Cluster(holdfast, node_class=AdvertisingNode, wrong=stranger.address,
+                  shards=1) as cluster):
+        # Node 1 is the preferred leader.
+        cluster[0].cli("cluster", "transfer", 1)
+
+        def run():
+            with contextlib.closing(Traffic(command, cluster.nodes[::-1], "astray")) as traffic:
+                assert traffic.forwarded_in_round() >= ROUND
+                traffic.finish()
+
+        run()
+        assert "astray" not in stranger.cli("queue", "list").stdout
+        stranger.kill()
+        run()
+
+
+def check(holdfast, command):
+    check_following(holdfast, command)
+    check_wrong_address(holdfast, command)
 
 
 if __name__ == "__main__":

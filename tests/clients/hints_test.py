@@ -43,26 +43,37 @@ class HintsTest(unittest.TestCase):
     def test_both_servers_name_only_another_leader_that_advertises(self):
         cluster = self.enterContext(Cluster(BINARY, 3, node_class=MixedNode, shards=1))
         first, second, third = cluster
-        for asked, leading in ((first, second), (second, first)):
-            first.cli("cluster", "transfer", leading.settings["node_id"])
-            wait_until(lambda a=asked, b=leading: leader(a, NODE_INFO, b"", FOR_QUEUE) == b.address)
-            hint = headers(asked, JOBS + "Enqueue", ENQUEUE)
-            self.assertEqual(hint["holdfast-leader"], leading.address)
-            self.assertEqual(hint["holdfast-shards"], "1")
-            own = headers(leading, NODE_INFO, b"", FOR_QUEUE)
-            self.assertEqual(own["holdfast-leader"], "none")
-            self.assertEqual(own["holdfast-cluster"], hint["holdfast-cluster"])
-            self.assertEqual(leader(asked, JOBS + "Delete", DELETE), leading.address)
-            self.assertEqual(leader(asked, JOBS + "Work", SUBSCRIBE, FOR_QUEUE), leading.address)
-            self.assertEqual(leader(asked, JOBS + "EnqueueStream", b"", FOR_QUEUE), leading.address)
-            self.assertIsNone(leader(asked, NODE_INFO))
-            self.assertIsNone(leader(asked, "/grpc.health.v1.Health/Check", b"", FOR_QUEUE))
-            self.assertIsNone(leader(leading, JOBS + "Enqueue", ENQUEUE))
-            self.assertIsNone(leader(third, JOBS + "Enqueue", ENQUEUE, FOR_QUEUE))
+        self.while_leading(second, self.check_named, first, second, third)
+        self.while_leading(first, self.check_named, second, first, third)
+        self.while_leading(third, self.check_not_named, second)
 
-        first.cli("cluster", "transfer", 3)
-        wait_until(lambda: leader(second, NODE_INFO, b"", FOR_QUEUE) == "none")
-        self.assertIsNone(leader(second, JOBS + "Enqueue", ENQUEUE))
+    def while_leading(self, node, check, *arguments):
+        """Tries again, because the cluster moves a leader back after a few seconds."""
+        def attempt():
+            node.cli("cluster", "transfer", node.settings["node_id"])
+            check(*arguments)
+            return True
+        wait_until(attempt, ignore=AssertionError)
+
+    def check_named(self, asked, leading, silent):
+        hint = headers(asked, JOBS + "Enqueue", ENQUEUE)
+        self.assertEqual(hint.get("holdfast-leader"), leading.address)
+        self.assertEqual(hint["holdfast-shards"], "1")
+        own = headers(leading, NODE_INFO, b"", FOR_QUEUE)
+        self.assertEqual(own["holdfast-leader"], "none")
+        self.assertEqual(own["holdfast-cluster"], hint["holdfast-cluster"])
+        self.assertEqual(leader(asked, NODE_INFO, b"", FOR_QUEUE), leading.address)
+        self.assertEqual(leader(asked, JOBS + "Delete", DELETE), leading.address)
+        self.assertEqual(leader(asked, JOBS + "Work", SUBSCRIBE, FOR_QUEUE), leading.address)
+        self.assertEqual(leader(asked, JOBS + "EnqueueStream", b"", FOR_QUEUE), leading.address)
+        self.assertIsNone(leader(asked, NODE_INFO))
+        self.assertIsNone(leader(asked, "/grpc.health.v1.Health/Check", b"", FOR_QUEUE))
+        self.assertIsNone(leader(leading, JOBS + "Enqueue", ENQUEUE))
+        self.assertIsNone(leader(silent, JOBS + "Enqueue", ENQUEUE, FOR_QUEUE))
+
+    def check_not_named(self, asked):
+        self.assertEqual(leader(asked, NODE_INFO, b"", FOR_QUEUE), "none")
+        self.assertIsNone(leader(asked, JOBS + "Enqueue", ENQUEUE))
 
 
 if __name__ == "__main__":
