@@ -105,7 +105,7 @@ class PlacedCallsTest(unittest.TestCase):
         self.assertEqual(self.ranking(page_size=2), expected[:2])
         # A node that has all shards counts each queue once.
         for node in self.node, self.others[0]:
-            wait_until(lambda: node.manage("GetOverview")["counts"]["ready"] == str(JOBS))
+            wait_until(lambda at=node: at.manage("GetOverview")["counts"]["ready"] == str(JOBS))
         self.node.call("PauseQueue", queue="load0", reason="repairs")
         wait_until(lambda: "Queue 'load0' is paused with 1 ready job (repairs)." in
                    [problem["message"] for problem in self.problems()])

@@ -37,7 +37,7 @@ PROGRAMS = {
     "crash": ("tests/cluster/crash_main.cc", {"--binary", "--preload"}),
     "fuzz": ("tests/fuzz/fuzz_main.cc", {"--binary", "--descriptors"}),
     "sim": ("tests/sim/sim_main.cc", set()),
-    "upgrade-test": ("tests/cluster/chaos/upgrade_main.cc", {"--old", "--new", "--nodes"}),
+    "upgrade-test": ("tests/cluster/chaos/upgrade_main.cc", {"--old", "--new"}),
 }
 
 
