@@ -75,8 +75,9 @@ void ModelCluster::SetFreeReserves(NodeId node, double reserves) {
 
 absl::Status ModelCluster::Change(const PlacementChange& change) {
   absl::StatusOr<PlacementTable> next = ChangedPlacement(now(), change);
-  if (next.ok()) table = *std::move(next);
-  return next.status();
+  if (!next.ok()) return next.status();
+  table = *std::move(next);
+  return absl::OkStatus();
 }
 
 bool ModelCluster::HasQuorum(const std::vector<NodeId>& voters) const {
