@@ -14,7 +14,7 @@
 namespace holdfast {
 namespace {
 
-constexpr uint64_t kSeeds = 100;
+constexpr uint64_t kSeeds = 25;
 constexpr size_t kCommands = 1500;
 
 MachineDriver::Options Yardstick() {

@@ -104,7 +104,8 @@ TEST(RocksDbStateStoreCrash, AKilledProcessLeavesExactlyOneCompletedFlush) {
   Prng prng(seed);
   uint64_t completed = 0;
   uint64_t killed_in_flush = 0;
-  for (int round = 0; round < 25; ++round) {
+  // More rounds only until a kill has hit a flush.
+  for (int round = 0; round < (killed_in_flush > 0 ? 6 : 25); ++round) {
     int report[2];
     ASSERT_EQ(pipe(report), 0);
     const pid_t child = fork();

@@ -175,6 +175,7 @@ TEST_F(Damage, AFlippedBitIsRefusedByNameOrHarmless) {
   Prng prng(11);
   std::map<Kind, int> refused;
   std::map<Kind, int> harmless;
+  uint64_t in_tables = 0;
   for (const std::string& name : names_) {
     const uint64_t size = fs::file_size(original_ / name);
     if (size == 0) continue;
@@ -188,6 +189,8 @@ TEST_F(Damage, AFlippedBitIsRefusedByNameOrHarmless) {
     while (offsets.size() < std::min<uint64_t>(wanted, size)) offsets.insert(prng.Below(size));
     for (const uint64_t offset : offsets) {
       const auto bit = static_cast<unsigned>(prng.Below(8));
+      // Tables are many, and table_damage_test tries each of their parts.
+      if (kind == Kind::kTable && in_tables++ % 3 != 0) continue;
       SCOPED_TRACE(testing::Message() << name << " offset " << offset << " bit " << bit);
       Copy();
       FlipBit(copy_ / name, offset, bit);

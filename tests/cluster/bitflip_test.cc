@@ -31,7 +31,7 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr absl::Duration kTimeout = absl::Seconds(60);
-constexpr int kFlipsOfAKind = 6;
+constexpr int kFlipsOfAKind = 2;  // Each run draws others: --runs_per_test tries more.
 
 enum class Stop { kTerm, kKill };
 

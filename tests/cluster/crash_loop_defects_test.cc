@@ -4,6 +4,7 @@
 #include <iostream>
 #include <string>
 
+#include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
 #include "tests/cluster/crash_loop.h"
@@ -18,6 +19,7 @@ struct Case {
   CrashMode mode;
   const char* rule;  // empty: nothing is wrong
   int rounds = 5;
+  int tries = 1;  // loops, until one finds the defect
 };
 
 const Case kCases[] = {
@@ -26,7 +28,7 @@ const Case kCases[] = {
     {"no-sync", CrashMode::kPowerCut, "nothing acknowledged is lost"},
     {"no-directory-sync", CrashMode::kPowerCut, "nothing acknowledged is lost"},
     {"forget-deletes", CrashMode::kKill, "a delete is final"},
-    {"forget-requests", CrashMode::kKill, "an enqueue is done once", 40},
+    {"forget-requests", CrashMode::kKill, "an enqueue is done once", 5, 10},
     {"forget-leases", CrashMode::kKill, "leases do not overlap"},
     {"reuse-tokens", CrashMode::kKill, "leases do not overlap"},
     {"accept-stale", CrashMode::kKill, "a stale token never succeeds", 12},
@@ -36,20 +38,28 @@ const Case kCases[] = {
 
 class CrashLoopDefects : public ::testing::TestWithParam<Case> {};
 
-TEST_P(CrashLoopDefects, AreFoundByTheRuleTheyBreak) {
+absl::StatusOr<CrashLoopReport> LoopWithDefect(const Case& test, int attempt) {
   const TemporaryDirectory directory;
   CrashLoopOptions options;
   options.binary = BuiltFile("tests/cluster/reference_server");
   options.preload = BuiltFile("tests/support/powercut/libpowercut.so");
   options.directory = directory.path();
-  options.server_arguments = {"--defect", GetParam().defect};
-  options.mode = GetParam().mode;
-  options.rounds = GetParam().rounds;
+  options.server_arguments = {"--defect", test.defect};
+  options.mode = test.mode;
+  options.rounds = test.rounds;
   options.round_max = absl::Milliseconds(800);
-  // With this seed the first round ends with a cut that keeps nothing unsynced.
-  options.seed = 3;
+  // With seed 3 the first round ends with a cut that keeps nothing unsynced.
+  options.seed = 3 + static_cast<uint64_t>(attempt);
+  return RunCrashLoop(options);
+}
+
+TEST_P(CrashLoopDefects, AreFoundByTheRuleTheyBreak) {
   std::cout << GetParam().defect << std::endl;
-  const auto report = RunCrashLoop(options);
+  absl::StatusOr<CrashLoopReport> report = LoopWithDefect(GetParam(), 0);
+  for (int attempt = 1; attempt < GetParam().tries; ++attempt) {
+    if (!report.ok() || report->CountOf(GetParam().rule) > 0) break;
+    report = LoopWithDefect(GetParam(), attempt);
+  }
   ASSERT_TRUE(report.ok()) << report.status();
   std::cout << report->Summary() << std::endl;
   EXPECT_GT(report->enqueued, 0u);

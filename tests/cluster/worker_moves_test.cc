@@ -70,7 +70,7 @@ class Diary {
 
 class WorkerMovesTest : public ::testing::Test {
  protected:
-  // Begins a worker at node 0. Each job takes `work`.
+  // Begins a worker at node 0. Each job takes `work`, except one with the body "quick".
   void Start(uint32_t parallel, absl::Duration work) {
     worker_ = std::make_unique<Worker>(
         &client_,
@@ -81,7 +81,8 @@ class WorkerMovesTest : public ::testing::Test {
                 [this](const absl::Status& status) { diary_.Hear(std::string(status.message())); }},
         [this, work](const WorkItem& item) {
           diary_.Begin(item.job().body());
-          absl::Notification().WaitForNotificationWithTimeout(work);
+          if (item.job().body() != "quick")
+            absl::Notification().WaitForNotificationWithTimeout(work);
           return Verdict::Done();
         });
     thread_ = std::thread([this] { result_ = worker_->Run(); });
@@ -134,10 +135,10 @@ TEST_F(WorkerMovesTest, WhenItsNodeFallsSilentAndKeepsShortLeases) {
   Enqueue("long", absl::Seconds(8));
   ASSERT_TRUE(diary_.AwaitJobs(1));
   cluster_.Pause(0);
-  Enqueue("next");
+  Enqueue("quick");
   EXPECT_TRUE(diary_.AwaitJobs(2));
   End();
-  EXPECT_EQ(diary_.begun(), (std::map<std::string, int>{{"long", 1}, {"next", 1}}));
+  EXPECT_EQ(diary_.begun(), (std::map<std::string, int>{{"long", 1}, {"quick", 1}}));
   EXPECT_EQ(worker_->counts().done, 2u);
 }
 

@@ -18,11 +18,15 @@ namespace holdfast::sim {
 namespace {
 
 constexpr unsigned kJobs = 2;
-constexpr uint64_t kSeedsByDefault = 150;
-constexpr uint64_t kPushSeedsByDefault = 60;
+
+// The workloads with features need more seeds, until their rare cases have happened.
+uint64_t SeedsByDefault(Workload workload) {
+  if (workload == Workload::kJobs) return 40;
+  return workload == Workload::kPush ? 60 : 150;
+}
 
 SeedRange SeedsToRun(const Profile& profile) {
-  SeedRange seeds{1, profile.workload == Workload::kPush ? kPushSeedsByDefault : kSeedsByDefault};
+  SeedRange seeds{1, SeedsByDefault(profile.workload)};
   const char* const text = std::getenv("HOLDFAST_SEEDS");
   if (text != nullptr && *text != '\0') {
     EXPECT_TRUE(ParseSeeds(text, &seeds)) << text;

@@ -1,11 +1,14 @@
 // Any command that can be decoded may be in the log, whatever its values: another node's program
 // may have a defect, or check less. The machine refuses or applies it, and stays whole.
+//
+// HOLDFAST_SEEDS=A..B chooses the seeds.
 
 #include <string>
 #include <variant>
 
 #include "gtest/gtest.h"
 #include "queue/testing/machine_driver.h"
+#include "queue/testing/random_commands.h"
 #include "server/engine/codec/command_codec.h"
 #include "server/engine/testing/neighbourhood.h"
 #include "server/engine/testing/random_values.h"
@@ -32,8 +35,10 @@ MachineDriver::Options DriverOptions(uint64_t seed) {
 
 TEST(AnyCommand, LeavesTheMachineWhole) {
   constexpr int kRounds = 400;
+  constexpr uint64_t kSeeds = 40;
+  const auto [first, last] = SeedRange(kSeeds);
   uint64_t granted = 0;
-  for (uint64_t seed = 1; seed <= 40; ++seed) {
+  for (uint64_t seed = first; seed <= last; ++seed) {
     SCOPED_TRACE(seed);
     RandomValues values(seed);
     Prng& prng = values.prng();
@@ -53,6 +58,7 @@ TEST(AnyCommand, LeavesTheMachineWhole) {
       granted += machine.Apply(any.command, now).grants.size();
     }
   }
+  if (last - first + 1 < kSeeds) return;
   EXPECT_GT(granted, 1000u) << "the commands must find what others have left";
 }
 

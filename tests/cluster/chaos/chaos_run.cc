@@ -48,6 +48,9 @@ class Life {
         end_(end),
         random_(*random),
         faults_(FaultsFor(options.kinds, cluster)) {
+    for (const std::string& name : options.left_out) {
+      std::erase_if(faults_, [&](const Fault& fault) { return fault.name == name; });
+    }
     if (options.control) {
       std::erase_if(faults_, [](const Fault& fault) { return fault.name != "power cut of all"; });
     }

@@ -28,7 +28,8 @@ struct ChaosOptions {
   // REQUIRES: 0, or two nodes for each of Cluster::kZones and no `control`.
   int replicas = 0;
   ClientCounts clients;
-  std::vector<std::string> kinds;  // of faults (faults.h); empty: all
+  std::vector<std::string> kinds;     // of faults (faults.h); empty: all
+  std::vector<std::string> left_out;  // names of faults
   // The end of the run: this long, and the fault under way; zero: when each fault has come once.
   absl::Duration length;
   // About, but for silences, which last longer than workers may take to notice them.

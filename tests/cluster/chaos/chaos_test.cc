@@ -61,6 +61,11 @@ class ChaosTest : public ::testing::Test {
 };
 
 TEST_F(ChaosTest, EachFaultOnceLosesNothingAcknowledged) {
+  options_.left_out = {// The tests below have these.
+                       "kill one", "kill a majority", "kill all", "disk not mounted", "stop one",
+                       "transfers", "rolling restart",
+                       // These are part of other faults. Of three nodes, a half is one.
+                       "pause one", "ring", "clock step", "cut in halves"};
   const Verdict verdict = Run();
   ExpectPromisesKept(verdict);
   ExpectEveryFeatureChecked(verdict);
