@@ -78,6 +78,22 @@ bool IsCommand(CLI::App& app, const std::string& name) {
                      [&name](const CLI::App* command) { return command->check_name(name); });
 }
 
+// Checks the command at `name`, and its subcommand if it needs one. CLI11 would not name the word.
+absl::Status CheckCommandExists(CLI::App& app, int name, int argc, const char* const* argv) {
+  if (name == argc) return absl::OkStatus();
+  if (!IsCommand(app, argv[name])) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("there is no command '", Printable(argv[name]), "'; see holdfast help"));
+  }
+  CLI::App& group = *app.get_subcommand(std::string(argv[name]));
+  if (group.get_require_subcommand_min() == 0 || name + 1 == argc) return absl::OkStatus();
+  const char* const word = argv[name + 1];
+  if (word[0] == '-' || IsCommand(group, word)) return absl::OkStatus();
+  return absl::InvalidArgumentError(absl::StrCat("there is no command '", argv[name], " ",
+                                                 Printable(word), "'; see holdfast ", argv[name],
+                                                 " --help"));
+}
+
 // `holdfast work QUEUE... -- COMMAND...`: cuts the command off, which is not ours to parse.
 int CutCommand(int argc, const char* const* argv, CliContext* context) {
   const int name = CommandAt(argc, argv);
@@ -90,18 +106,25 @@ int CutCommand(int argc, const char* const* argv, CliContext* context) {
   return argc;
 }
 
+bool IsDurationWithUnit(const std::string& word) {
+  return !ParseNumber(word).ok() && ParseDuration(word).ok();
+}
+
 // The arguments for CLI11, which wants the last one first. `enqueue --wait` is a flag, so that it
 // can stand before the queue or the body. Its time limit is the next word if that starts with a
-// digit.
+// digit. After the --wait of `cluster`, a time limit needs a unit, because a number is a node.
 std::vector<std::string> WordsToParse(int argc, const char* const* argv) {
   const int name = CommandAt(argc, argv);
   bool joins = name < argc && std::strcmp(argv[name], "enqueue") == 0;
+  const bool is_cluster = name < argc && std::strcmp(argv[name], "cluster") == 0;
   std::vector<std::string> words;
   for (int i = 1; i < argc; ++i) {
     std::string& word = words.emplace_back(argv[i]);
     joins &= word != "--";
     if (joins && word == "--wait" && i + 1 < argc && absl::ascii_isdigit(argv[i + 1][0])) {
       absl::StrAppend(&word, "=", argv[++i]);
+    } else if (is_cluster && word == "--wait" && i + 1 < argc && IsDurationWithUnit(argv[i + 1])) {
+      words.emplace_back("--wait-timeout");
     }
   }
   std::reverse(words.begin(), words.end());
@@ -134,10 +157,9 @@ int RunCli(int argc, const char* const* argv, AddCommands add_more) {
   AddVersion(&app, &context);
   if (add_more != nullptr) add_more(&app, &context);
   RefuseOctalNumbers(&app);
-  const int name = CommandAt(argc, argv);
-  if (name < argc && !IsCommand(app, argv[name])) {
-    context.Misuse(absl::InvalidArgumentError(
-        absl::StrCat("there is no command '", Printable(argv[name]), "'; see holdfast help")));
+  const absl::Status exists = CheckCommandExists(app, CommandAt(argc, argv), argc, argv);
+  if (!exists.ok()) {
+    context.Misuse(exists);
     return context.exit_code();
   }
   try {

@@ -4,10 +4,12 @@
 #include <string>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
 #include "absl/synchronization/notification.h"
 #include "cli/cluster_health.h"
 #include "cli/cluster_output.h"
 #include "cli/context.h"
+#include "cli/node_argument.h"
 #include "queue/feature_level.h"
 
 namespace holdfast {
@@ -43,14 +45,33 @@ void SuggestPlacement(const v1::ClusterView& view) {
       "over the nodes, run holdfast cluster set --replicas 3");
 }
 
+// With a number of replicas, a removal goes on after the command, and may have to wait.
+void ExplainRemoval(const v1::ClusterView& view, uint64_t node) {
+  if (view.replicas() == 0) return;
+  const auto& members = view.members();
+  if (std::ranges::count(members, node, &v1::Member::node_id) == 0) {
+    std::puts(absl::StrCat("node ", node, " is not a member now").c_str());
+    return;
+  }
+  std::puts(absl::StrCat("node ", node, " leaves once its shards have moved. ",
+                         "holdfast cluster placement shows the progress, and what they wait for")
+                .c_str());
+  const int64_t voters = std::ranges::count_if(members, [](const v1::Member& member) {
+    return member.state() == v1::MEMBER_STATE_VOTER && member.disk_id() != 0;
+  });
+  if (voters >= int64_t{view.replicas()}) return;
+  std::puts(absl::StrCat("warning: each shard should have ", view.replicas(),
+                         " replicas, but will have only ", voters,
+                         ". Add a node (holdfast cluster add)")
+                .c_str());
+}
+
 // A subcommand about one node.
 template <class Run>
 CLI::App* AddOnNode(CLI::App* cluster, const char* name, const char* help,
                     const std::shared_ptr<ClusterArguments>& arguments, Run run) {
   CLI::App* const command = cluster->add_subcommand(name, help);
-  command->add_option("NODE", arguments->node, "The node's id")
-      ->required()
-      ->check(CLI::Range(uint64_t{1}, uint64_t{INT64_MAX}));
+  AddNodeArgument(command, &arguments->node);
   command->callback([arguments, run] { run(*arguments); });
   return command;
 }
@@ -94,7 +115,10 @@ void AddChanges(CLI::App* cluster, CliContext* context) {
             std::make_shared<ClusterArguments>(), [context](const ClusterArguments& arguments) {
               v1::RemoveMemberRequest request;
               request.set_node_id(arguments.node);
-              CallAndPrint(context, &v1::Cluster::Stub::RemoveMember, request);
+              const auto view = context->Call(&v1::Cluster::Stub::RemoveMember, request);
+              if (!view.has_value()) return;
+              PrintView(context, *view);
+              if (!context->json()) ExplainRemoval(*view, arguments.node);
             });
 
   auto replace = std::make_shared<ClusterArguments>();

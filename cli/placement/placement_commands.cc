@@ -19,6 +19,7 @@
 #include "base/monotonic_time.h"
 #include "base/printable.h"
 #include "base/quantity.h"
+#include "cli/node_argument.h"
 #include "cli/placement/placement_output.h"
 #include "cli/wait_command.h"
 #include "client/duration.h"
@@ -28,6 +29,9 @@ namespace holdfast {
 namespace {
 
 namespace plv1 = placement::v1;
+
+// A wait that makes no progress for this long prints its reasons.
+constexpr absl::Duration kExplainPlacementAfter = absl::Seconds(5);
 
 struct PlacementArguments {
   uint64_t node = 0;
@@ -64,6 +68,7 @@ std::optional<plv1::PlacementView> AwaitPlacement(CliContext* context,
                                                   const PlacementGoal& is_reached) {
   const MonotonicTime start = MonotonicTime::Now();
   std::string shown;
+  absl::Duration explain_at = absl::InfiniteDuration();
   for (;;) {
     auto view =
         CallPlacement<plv1::PlacementView>(context, "GetPlacement", plv1::GetPlacementRequest());
@@ -77,6 +82,11 @@ std::optional<plv1::PlacementView> AwaitPlacement(CliContext* context,
     if (std::string progress = PlacementProgressText(*view); progress != shown) {
       shown = std::move(progress);
       if (!context->json() && !view->settled()) std::fprintf(stderr, "%s\n", shown.c_str());
+      explain_at = waited + kExplainPlacementAfter;
+    } else if (waited >= explain_at &&
+               std::ranges::none_of(view->shards(), &plv1::ShardPlacement::has_move)) {
+      if (!context->json()) std::fputs(ShardTroublesText(*view).c_str(), stderr);
+      explain_at = absl::InfiniteDuration();
     }
     // Each call makes the node ask all others, so long waits ask less often.
     absl::Notification().WaitForNotificationWithTimeout(
@@ -155,6 +165,10 @@ void RunDrainNode(CliContext* context, const PlacementArguments& arguments) {
   ChangePlacement(context, arguments, "DrainNode", request, [&](const plv1::PlacementView& view) {
     return arguments.undo ? view.settled() : IsDrainOver(view, arguments.node);
   });
+  // The line before says "not settled" if a member is down.
+  if (arguments.waits && !arguments.undo && !context->json() && context->exit_code() == kExitOk) {
+    std::puts(absl::StrCat("node ", arguments.node, " is empty").c_str());
+  }
 }
 
 void RunPinShard(CliContext* context, const PlacementArguments& arguments) {
@@ -232,11 +246,7 @@ void AddPlacementCommands(CLI::App* app, CliContext* context) {
               "How long a node may be down before its replicas are rebuilt elsewhere");
   set->add_option("--balance", arguments->balance, "Whether to even out replicas and leaders")
       ->check(CLI::IsMember({"on", "off"}));
-  for (CLI::App* const command : {drain, can_stop}) {
-    command->add_option("NODE", arguments->node, "The node's id")
-        ->required()
-        ->check(CLI::Range(uint64_t{1}, uint64_t{INT64_MAX}));
-  }
+  for (CLI::App* const command : {drain, can_stop}) AddNodeArgument(command, &arguments->node);
   drain->add_flag("--undo", arguments->undo, "End the drain, so that the node gets shards again");
   place->add_option("SHARD", arguments->shard, "The shard's number")->required();
   place

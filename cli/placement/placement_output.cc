@@ -168,24 +168,6 @@ std::string UnsafeShardText(plv1::Safety safety) {
   return "endangered, because one more failure would cost the majority";
 }
 
-std::string ShardTroublesText(const plv1::PlacementView& view) {
-  std::map<std::string, std::vector<uint32_t>> unsafe;
-  std::map<std::string, std::vector<uint32_t>> waiting;
-  std::map<std::string, std::vector<uint32_t>> pinned;
-  for (const plv1::ShardPlacement& shard : view.shards()) {
-    if (shard.safety() != plv1::SAFETY_SAFE) {
-      unsafe[UnsafeShardText(shard.safety())].push_back(shard.shard());
-    }
-    if (!shard.has_move() && !shard.wait().empty()) {
-      waiting[Printable(shard.wait())].push_back(shard.shard());
-    }
-    if (!shard.pinned().empty()) {
-      pinned["pinned to nodes " + PlacedIdsText(shard.pinned())].push_back(shard.shard());
-    }
-  }
-  return ShardLinesText(unsafe) + ShardLinesText(waiting) + ShardLinesText(pinned);
-}
-
 std::string PlacementWarningsText(const google::protobuf::RepeatedPtrField<std::string>& warnings) {
   std::string text;
   for (const std::string& each : warnings)
@@ -221,6 +203,24 @@ nlohmann::json PlacementOutcomeJson(const plv1::PlacementOutcome& outcome) {
           {"bytes", outcome.bytes()},
           {"warnings", PlacedListJson(outcome.warnings())},
           {"placement", PlacementJson(outcome.placement())}};
+}
+
+std::string ShardTroublesText(const plv1::PlacementView& view) {
+  std::map<std::string, std::vector<uint32_t>> unsafe;
+  std::map<std::string, std::vector<uint32_t>> waiting;
+  std::map<std::string, std::vector<uint32_t>> pinned;
+  for (const plv1::ShardPlacement& shard : view.shards()) {
+    if (shard.safety() != plv1::SAFETY_SAFE) {
+      unsafe[UnsafeShardText(shard.safety())].push_back(shard.shard());
+    }
+    if (!shard.has_move() && !shard.wait().empty()) {
+      waiting[Printable(shard.wait())].push_back(shard.shard());
+    }
+    if (!shard.pinned().empty()) {
+      pinned["pinned to nodes " + PlacedIdsText(shard.pinned())].push_back(shard.shard());
+    }
+  }
+  return ShardLinesText(unsafe) + ShardLinesText(waiting) + ShardLinesText(pinned);
 }
 
 std::string PlacementText(const plv1::PlacementView& view) {

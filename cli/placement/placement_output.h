@@ -18,6 +18,8 @@ nlohmann::json PlacementOutcomeJson(const placement::v1::PlacementOutcome& outco
 // The settings, a table of the nodes by zone, the moves, the waits, unsafe shards and warnings.
 // Shards with the same trouble share a line.
 std::string PlacementText(const placement::v1::PlacementView& view);
+// Its lines about shards that are not safe, wait to move or are pinned.
+std::string ShardTroublesText(const placement::v1::PlacementView& view);
 // A table of all shards.
 std::string PlacedShardsText(const placement::v1::PlacementView& view);
 // Whether it is settled, or how many shards are left, on one line without its newline.
