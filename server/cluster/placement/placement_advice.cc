@@ -4,7 +4,9 @@
 #include <cstddef>
 #include <map>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "server/cluster/placement/placement_draft.h"
 #include "server/cluster/placement/placement_words.h"
 
@@ -118,6 +120,19 @@ void WarnOfMissingZones(const PlacementDraft& draft, AdviceLines* lines) {
                                 "separate zone. Start all nodes with --zone"));
 }
 
+// One rack under two spellings can get two replicas of a shard, and no other warning shows that.
+void WarnOfSimilarZones(const PlacementDraft& draft, AdviceLines* lines) {
+  std::map<std::string, std::string> spellings;
+  for (const DraftZone& zone : draft.nodes().zones()) {
+    if (zone.name.empty()) continue;
+    const auto [first, is_new] = spellings.emplace(
+        absl::StrReplaceAll(absl::AsciiStrToLower(zone.name), {{"_", "-"}, {".", "-"}}), zone.name);
+    if (is_new) continue;
+    lines->push_back(absl::StrCat("zones ", first->second, " and ", zone.name, " count as two. If ",
+                                  "they are one, restart its nodes with the same --zone"));
+  }
+}
+
 void WarnOfSizes(const PlacementDraft& draft, AdviceLines* lines) {
   const uint32_t replicas = draft.table().settings.replicas;
   const size_t voters = draft.nodes().voters();
@@ -191,6 +206,7 @@ std::vector<std::string> PlacementWarnings(const PlacementCase& now) {
   WarnOfOutages(draft, &lines);
   WarnOfZoneMajorities(draft, &lines);
   WarnOfMissingZones(draft, &lines);
+  WarnOfSimilarZones(draft, &lines);
   if (now.table.settings.replicas != kAllReplicas) WarnOfSizes(draft, &lines);
   WarnOfOverriddenPins(draft, &lines);
   return lines;

@@ -42,6 +42,8 @@ TEST(PlacementAdvice, WarnsOnlyOfWeakLayouts) {
   using ::testing::HasSubstr;
   EXPECT_THAT(PlacementWarnings(ModelCluster("-----", 2).now()), ::testing::IsEmpty());
   EXPECT_THAT(PlacementWarnings(ModelCluster("aabbc", 2).now()), ::testing::IsEmpty());
+  EXPECT_THAT(PlacementWarnings(ModelCluster("abcA", 2).now()),
+              ::testing::ElementsAre(HasSubstr("zones a and A count as two")));
   ModelCluster model("aa-", 2);
   model.table.settings.replicas = 5;
   ASSERT_TRUE(model.Settle());
