@@ -102,6 +102,7 @@ TEST(ServeOptions, WrongValuesEndWithTheUsageCode) {
            {"--sync", "sometimes"},
            {"--max-body-bytes", "12"},
            {"--advertise", "host:0"},
+           {"--advertise-client", "http://host:1"},
            {"--initial-cluster", "2=a:1,3=b:2"},
            {"--initial-cluster", "1=a:1,1=b:2"},
            {"--initial-cluster", "1=a:1,2=a:1"},

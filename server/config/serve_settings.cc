@@ -149,6 +149,9 @@ absl::Status CheckAdvertise(const std::string& text) {
 
 absl::Status CheckClientAddress(const std::string& text) {
   RETURN_IF_ERROR(CheckAdvertise(text));
+  if (text.find('/') != std::string::npos) {
+    return Wrong(text, "is not HOST:PORT, e.g. 10.0.0.1:7400");
+  }
   // It travels in a header.
   const bool is_plain = text.size() <= 255 && std::ranges::all_of(text, absl::ascii_isgraph);
   return is_plain && !IsForAnyInterface(text)

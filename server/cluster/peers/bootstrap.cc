@@ -150,12 +150,12 @@ std::string WantedCluster(const std::vector<InitialNode>& nodes, const std::stri
 absl::Status CheckNew(const DescribeResponse& other, const std::string& nodes, uint32_t shards) {
   const std::string name = absl::StrCat("node ", other.node_id());
   if (other.initial_cluster() != nodes) {
-    return RefuseGreeting(
-        absl::StrCat("this node has --initial-cluster ", nodes, ", but ", name, " has ",
-                     other.initial_cluster(), ": start all nodes with the same list",
-                     nodes.ends_with(')') || other.initial_cluster().ends_with(')')
-                         ? ", and restore all from one backup with the same flags"
-                         : ""));
+    return RefuseGreeting(absl::StrCat(
+        "this node has --initial-cluster ", nodes, ", but ", name, " has ", other.initial_cluster(),
+        ": start all nodes with the same list",
+        nodes.ends_with(')') || other.initial_cluster().ends_with(')')
+            ? " and --replicas. If you use a backup, restore all from that one with the same flags"
+            : ""));
   }
   if (other.shards() != shards) {
     return RefuseGreeting(absl::StrCat("this node was started with ", shards, " shards, but ", name,
