@@ -113,15 +113,14 @@ void DraftNodes::CountVoters() {
     if (node.is_voter) ++voters_;
     if (node.is_voter && !node.drains) ++by_zone[node.zone];
   }
-  size_t staying = 0;
   size_t two_of_each = 0;
   size_t zones = 0;
   for (const size_t count : by_zone) {
-    staying += count;
+    staying_ += count;
     two_of_each += std::min<size_t>(count, 2);
     if (count > 0) ++zones;
   }
-  suits_five_ = (zones < 3 ? staying : two_of_each) >= 5;
+  suits_five_ = (zones < 3 ? staying_ : two_of_each) >= 5;
 }
 
 const DraftNode* DraftNodes::Absent() const {

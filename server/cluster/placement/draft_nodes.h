@@ -75,6 +75,7 @@ class DraftNodes {
   const DraftNode& operator[](NodeId node) const { return nodes_[IndexOf(node)]; }
 
   size_t voters() const { return voters_; }
+  size_t staying() const { return staying_; }  // the voters that do not drain
   // Whether five voters exist, and survive the loss of a zone if three would.
   bool suits_five() const { return suits_five_; }
   // A voter that is down and expected back. nullptr: none.
@@ -92,6 +93,7 @@ class DraftNodes {
   absl::flat_hash_map<NodeId, size_t> index_;
   std::vector<DraftZone> zones_;
   size_t voters_ = 0;
+  size_t staying_ = 0;
   bool suits_five_ = false;
 };
 

@@ -46,7 +46,12 @@ size_t PlacementDraft::Goal(ShardId shard) const {
   const size_t voters = std::max<size_t>(nodes_.voters(), 1);
   if (table_.settings.replicas == kAllReplicas) return voters;
   if (!row(shard).pinned.empty()) return std::min(row(shard).pinned.size(), voters);
-  if (shard == ShardId(0) && nodes_.suits_five()) return 5;
+  if (shard == ShardId(0)) {
+    if (nodes_.suits_five()) return 5;
+    // Three would suit the zones better, but the one that is down might be among them.
+    const bool has_five = row(shard).voters.size() >= 5 && nodes_.staying() >= 5;
+    if (has_five && nodes_.Absent() != nullptr) return 5;
+  }
   return std::min<size_t>(table_.settings.replicas, voters);
 }
 

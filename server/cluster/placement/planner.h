@@ -52,7 +52,7 @@ std::map<ShardId, std::string> ExplainWaits(const PlacementCase& now);
 
 // How many voters each shard should have: the setting, or as many voting members as there are.
 // Shard 0 gets five if five nodes stay, unless three would survive the loss of a zone and five not.
-// Empty without rows.
+// Even then it keeps its five while a member is down. Empty without rows.
 std::vector<size_t> VotersWanted(const PlacementCase& now);
 
 struct ForecastMove {

@@ -250,6 +250,39 @@ TEST(Planner, BalancingWaitsForMembersThatAreDownOrJustBack) {
   EXPECT_EQ(model.copies, 1);
 }
 
+// Shard 0 is on `voters`. Then node 2 goes down, and nodes 4 and 6 are drained.
+ModelCluster DrainedWithOneDown(const std::string& zones, const std::vector<NodeId>& voters) {
+  ModelCluster model = SettledModel(zones, 2);
+  model.table.settings.repair_after_micros = 10'000'000'000;
+  EXPECT_TRUE(model.Change(PinChange{ShardId(0), voters}).ok());
+  EXPECT_TRUE(model.Settle());
+  EXPECT_TRUE(model.Change(PinChange{ShardId(0), {}}).ok());
+  model.Kill(NodeId(2));
+  EXPECT_TRUE(model.Change(DrainChange{NodeId(4)}).ok());
+  EXPECT_TRUE(model.Change(DrainChange{NodeId(6)}).ok());
+  EXPECT_TRUE(model.Settle());
+  return model;
+}
+
+TEST(Planner, DrainsTakeNoVoterAwayWhileAMemberIsDown) {
+  const std::vector five = {NodeId(1), NodeId(2), NodeId(4), NodeId(5), NodeId(6)};
+  ModelCluster seven = DrainedWithOneDown("aaabbcc", five);
+  EXPECT_EQ(seven.groups[0].voters,
+            (std::vector{NodeId(1), NodeId(2), NodeId(3), NodeId(5), NodeId(7)}));
+
+  ModelCluster six = DrainedWithOneDown("------", five);
+  EXPECT_EQ(six.groups[0].voters, five);
+  EXPECT_EQ(WaitOf(six, 0), "it sheds no replicas while node 2 is down");
+
+  for (ModelCluster* const model : {&seven, &six}) {
+    model->Revive(NodeId(2));
+    ASSERT_TRUE(model->Settle());
+    EXPECT_EQ(model->groups[0].voters.size(), 3);
+    EXPECT_EQ(model->Replicas()[NodeId(4)] + model->Replicas()[NodeId(6)], 0);
+    EXPECT_THAT(model->faults, IsEmpty());
+  }
+}
+
 TEST(Planner, FullDiskShedsJustEnoughAndGetsNothingBack) {
   ModelCluster model = SettledModel("aabbcc", 32);
   model.SetFreeReserves(NodeId(1), 2.55);

@@ -16,6 +16,11 @@ namespace {
 constexpr int kShrinkPassesMax = 8;
 constexpr size_t kShrinkTiesMax = 16;
 
+// Whether the node helps its shards while another is down. A drain can wait for that one.
+bool StandsInForAbsent(const DraftNode& node) {
+  return node.keeps() || (node.is_voter && node.is_up);
+}
+
 // Chooses the voters of many shards together.
 class RowShrinker {
  public:
@@ -36,7 +41,8 @@ class RowShrinker {
       const DraftNode& node = nodes_[index];
       --loads_[index];
       const bool has_copy = report == nullptr || HasNode(report->voters, id);
-      const int flaws = (node.keeps() ? 0 : 8) + (node.is_up ? 0 : 4) + (has_copy ? 0 : 2) +
+      const int flaws = (StandsInForAbsent(node) ? 0 : 16) + (node.keeps() ? 0 : 8) +
+                        (node.is_up ? 0 : 4) + (has_copy ? 0 : 2) +
                         (HasNode(row.pinned, id) ? 0 : 1);
       job.options.push_back({.node = static_cast<uint32_t>(index),
                              .flaws = static_cast<uint8_t>(flaws),
@@ -184,7 +190,10 @@ void ShrinkRows(PlacementDraft* draft) {
     const std::vector<NodeId>& voters = draft->row(shard).voters;
     size_t count = draft->Goal(shard);
     if (absent != nullptr || gathers) {
-      const auto keeps = [&](NodeId id) { return draft->nodes()[id].keeps(); };
+      const auto keeps = [&](NodeId id) {
+        const DraftNode& node = draft->nodes()[id];
+        return absent != nullptr ? StandsInForAbsent(node) : node.keeps();
+      };
       count = std::max(count, static_cast<size_t>(std::ranges::count_if(voters, keeps)));
     }
     if (!draft->forecasts() && draft->shard(shard).report == nullptr) {

@@ -10,7 +10,7 @@
 namespace holdfast {
 
 // Keeps the voters that give the best spread over the zones and the most even counts. While a
-// member is down, it removes only nodes that must be emptied.
+// member is down, it removes only nodes that are leaving, lost, or both drained and down.
 void ShrinkRows(PlacementDraft* draft);
 
 }  // namespace holdfast
