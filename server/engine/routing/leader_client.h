@@ -91,6 +91,8 @@ class LeaderClient final : public CommandSource {
   // What this node has of the shard. Told when it changes.
   void SetRole(const ShardRole& role);
   const ShardRole& role() const { return role_; }
+  // Whether reserves wait for offers in the QueueWatcher, and not in the shard.
+  bool IsRemote() const { return role_.is_placed && leader_ != options_.self; }
 
   void Submit(Submission submission);
   void Reserve(WaiterPtr waiter);
@@ -139,8 +141,6 @@ class LeaderClient final : public CommandSource {
   };
   using Calls = std::map<uint64_t, Call>;
 
-  // Whether reserves wait for offers in watcher_, and not in the shard.
-  bool IsRemote() const { return role_.is_placed && leader_ != options_.self; }
   void FollowLeader(bool was_remote);
 
   void Begin(Submission submission);

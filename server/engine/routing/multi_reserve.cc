@@ -77,31 +77,51 @@ void MultiReserve::Cancel() {
 void MultiReserve::Ask() {
   left_ = parts_.size();
   status_ = absl::OkStatus();
+  passed_over_ = 0;
+  why_passed_over_ = absl::OkStatus();
   prospects_.assign(parts_.size(), Prospect());
   for (size_t i = 0; i < parts_.size(); ++i) {
     parts_[i].at.loop->Post([self = shared_from_this(), i] {
       const Part& part = self->parts_[i];
+      const bool is_remote = part.at.leader_client->IsRemote();
       part.at.leader_client->reader()->AskProspect(
           {.queues = part.queues, .max = self->request_.max, .request = self->request_.request},
-          [self, i](absl::StatusOr<Prospect> prospect) {
-            self->OnHome([i, prospect = std::move(prospect)](MultiReserve* on_home) mutable {
-              on_home->status_.Update(prospect.status());
-              if (prospect.ok()) on_home->prospects_[i] = *std::move(prospect);
-              if (--on_home->left_ == 0) on_home->Asked();
-            });
+          [self, i, is_remote](absl::StatusOr<Prospect> prospect) {
+            self->OnHome(
+                [i, is_remote, prospect = std::move(prospect)](MultiReserve* on_home) mutable {
+                  on_home->ProspectCame(i, is_remote, std::move(prospect));
+                });
           });
     });
   }
 }
 
+// Only a remote shard is passed over. A local replica that cannot answer could still offer its
+// jobs, and the reserve would go round in circles.
+void MultiReserve::ProspectCame(size_t part, bool is_remote, absl::StatusOr<Prospect> prospect) {
+  if (prospect.ok()) {
+    prospects_[part] = *std::move(prospect);
+  } else if (is_remote && absl::IsUnavailable(prospect.status()) &&
+             !request_.request.has_digest()) {
+    ++passed_over_;
+    why_passed_over_.Update(prospect.status());
+  } else {
+    status_.Update(prospect.status());
+  }
+  if (--left_ == 0) Asked();
+}
+
 void MultiReserve::Asked() {
   if (cancelled_) return Finish(NothingReady());
   if (!status_.ok()) return Finish(FailedResult(status_));
+  if (passed_over_ == parts_.size()) return Finish(FailedResult(why_passed_over_));
   const std::vector<uint32_t> shares = Shares();
   const bool any = std::any_of(shares.begin(), shares.end(), [](uint32_t n) { return n > 0; });
   if (any) return Reserve(shares);
   if (request_.give_back) return Finish(NothingReady());
-  if (home_->MonotonicMicros() >= deadline_micros_) return Finish(NothingReady());
+  if (home_->MonotonicMicros() >= deadline_micros_) {
+    return Finish(passed_over_ == 0 ? NothingReady() : FailedResult(why_passed_over_));
+  }
   if (parts_.size() == 1) return ReserveFromOne();
   WaitForOffers();
 }

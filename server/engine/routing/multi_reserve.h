@@ -10,6 +10,10 @@
 // Waiting at several shards is for offers, not leases, so no attempt is burnt on a grant that
 // nobody takes. With one shard the reserve goes there at once, and waits there.
 //
+// In a placed cluster, a shard that is unavailable is passed over, and watched for its return. If
+// the others have no job in time, the reserve fails, since that shard may have one. A reserve with
+// a request id fails at once, since that shard may remember the id.
+//
 // Order over shards: smallest priority, then the earliest enqueue. Each shard's jobs keep their own
 // order, by priority and id. Times of enqueues are log times, so those of different shards are as
 // exact as the clocks of their leaders.
@@ -26,6 +30,8 @@
 #include <string>
 #include <vector>
 
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "server/engine/engine.h"
 #include "server/engine/routing/leader_client.h"
 #include "server/engine/shard/shard_queries.h"
@@ -52,6 +58,7 @@ class MultiReserve : public std::enable_shared_from_this<MultiReserve> {
   template <class Step>
   void OnHome(Step step);
   void Ask();
+  void ProspectCame(size_t part, bool is_remote, absl::StatusOr<Prospect> prospect);
   void Asked();
   // How many jobs to ask each part for; all 0 if there is nothing to be had.
   std::vector<uint32_t> Shares() const;
@@ -87,6 +94,8 @@ class MultiReserve : public std::enable_shared_from_this<MultiReserve> {
   // Of the present step.
   size_t left_ = 0;                     // answers that are still to come
   absl::Status status_;                 // the first failure to ask
+  size_t passed_over_ = 0;              // failures to ask that the reserve can do without
+  absl::Status why_passed_over_;        // the first of those, which status_ leaves out
   ExecuteResult refusal_;               // the first refusal to wait or to confirm
   std::vector<Prospect> prospects_;     // by part
   std::vector<ExecuteResult> answers_;  // by part

@@ -63,8 +63,60 @@ class ReserveInSteps : public testing::Test {
     return requests;
   }
 
+  // The shard is placed, and has lost its quorum.
+  void StopShard(uint32_t shard) {
+    node_.OnLoop([&] {
+      node_.log(shard).StopLeading(absl::UnavailableError("deposed"));
+      node_.leader_client(shard).OnLeader(ReplicaId());
+      node_.leader_client(shard).SetRole({.is_placed = true, .has_copy = false});
+      node_.leader_client(shard).SetObstacle("2 of 3 are down");
+    });
+  }
+  ReserveRequest WaitingAt(const std::vector<uint32_t>& shards) {
+    ReserveRequest request = From(shards, 10);
+    request.wait = absl::Seconds(5);
+    return request;
+  }
+
   TestNode node_;
 };
+
+TEST_F(ReserveInSteps, ServesTheOtherShardsWhileOneIsStopped) {
+  const JobId stranded = Put(0);
+  const JobId ready = Put(1);
+  StopShard(0);
+  EXPECT_EQ(JobsOf(node_.Await(node_.Reserve(From({0, 1}, 10)))), std::vector{ready});
+
+  const auto waiting = node_.Reserve(WaitingAt({0, 1}));
+  const JobId later = Put(1);
+  EXPECT_EQ(JobsOf(node_.Await(waiting)), std::vector{later});
+
+  const auto until_back = node_.Reserve(WaitingAt({0, 1}));
+  node_.events().RunFor(kSecond);
+  node_.OnLoop([&] { node_.log(0).Lead(); });
+  EXPECT_EQ(JobsOf(node_.Await(until_back)), std::vector{stranded});
+}
+
+TEST_F(ReserveInSteps, ClaimsNothingAboutAStoppedShard) {
+  StopShard(0);
+  StopShard(2);
+  const absl::Status stopped =
+      absl::UnavailableError("could not read from shard 0: 2 of 3 are down");
+  EXPECT_EQ(node_.Await(node_.Reserve(WaitingAt({0, 2}))).status, stopped);
+  EXPECT_EQ(node_.Await(node_.Reserve(From({0, 1}, 1))).status, stopped);
+
+  const auto waiting = node_.Reserve(WaitingAt({0, 1}));
+  node_.events().RunFor(4 * kSecond);
+  EXPECT_FALSE(waiting.has_value());
+  node_.events().RunFor(2 * kSecond);
+  EXPECT_EQ(waiting->status, stopped);
+
+  // The stopped shard may have given jobs to an earlier call with this id.
+  Put(1);
+  ReserveRequest repeatable = From({0, 1}, 1);
+  repeatable.request.digest_high = 1;
+  EXPECT_EQ(node_.Await(node_.Reserve(repeatable)).status, stopped);
+}
 
 // They came shard by shard.
 TEST_F(ReserveInSteps, AnswersInOrderOverAllShards) {
