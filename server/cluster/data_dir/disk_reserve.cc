@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 
 namespace holdfast {
@@ -16,7 +17,21 @@ std::string Text(uint64_t free_bytes, uint64_t reserve) {
                       reserve / kMiB, " MiB (--min-free-bytes)");
 }
 
-bool QuorumHasRoom(const v1::ClusterView& view) {
+bool MostOfShardHaveRoom(const v1::ShardStatus& shard, const v1::ClusterView& view) {
+  const auto with_room = absl::c_count_if(view.members(), [&](const v1::Member& member) {
+    return absl::c_linear_search(shard.nodes(), member.node_id()) && member.has_status() &&
+           !IsDiskFull(member.status());
+  });
+  return 2 * with_room > shard.nodes_size();
+}
+
+// Whether each shard of the node has a majority of voters with room.
+bool QuorumHasRoom(uint64_t node, const v1::ClusterView& view) {
+  if (view.shards_size() > 0 && view.shards(0).nodes_size() > 0) {
+    return absl::c_all_of(view.shards(), [&](const v1::ShardStatus& shard) {
+      return !absl::c_linear_search(shard.nodes(), node) || MostOfShardHaveRoom(shard, view);
+    });
+  }
   int voters = 0;
   int with_room = 0;
   for (const v1::Member& member : view.members()) {
@@ -63,8 +78,9 @@ std::string DiskWarning(const v1::Member& member, const v1::ClusterView& view) {
   if (!IsDiskScarce(status)) return "";
   const char* what = " will soon refuse new jobs: ";
   if (IsDiskFull(status)) {
-    what = QuorumHasRoom(view) ? " has a nearly full disk, and leaves its shards to the others: "
-                               : " refuses new jobs: ";
+    what = QuorumHasRoom(member.node_id(), view)
+               ? " has a nearly full disk, and leaves its shards to the others: "
+               : " refuses new jobs: ";
   } else if (view.members_size() > 2) {
     what = " is running out of disk space: ";
   }

@@ -47,7 +47,7 @@ class DiskReserve {
 };
 
 // A warning about a member whose disk is nearly full or soon will be; "": neither. `view` has the
-// statuses of all members, which decide whether jobs are refused.
+// statuses of all members and shards, which decide whether jobs are refused.
 std::string DiskWarning(const v1::Member& member, const v1::ClusterView& view);
 
 // Whether the member is below its reserve.

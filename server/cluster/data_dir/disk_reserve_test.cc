@@ -43,6 +43,25 @@ TEST(DiskReserveTest, AMemberIsNamedBeforeAndAfterItRefuses) {
   EXPECT_TRUE(DiskWarning(member, {}).starts_with("node 3 refuses new jobs: 50 MiB"));
 }
 
+TEST(DiskReserveTest, OnlyTheVotersOfItsShardsStandInForAFullMember) {
+  v1::ClusterView view;
+  for (uint64_t node = 1; node <= 7; ++node) {
+    v1::Member* const member = view.add_members();
+    member->set_node_id(node);
+    member->set_disk_id(node);
+    member->set_state(v1::MEMBER_STATE_VOTER);
+    member->mutable_status()->set_disk_reserve_bytes(100 * kMiB);
+    member->mutable_status()->set_disk_free_bytes(node <= 3 ? 0 : kDisk);
+  }
+  EXPECT_TRUE(DiskWarning(view.members(0), view).starts_with("node 1 has a nearly full disk"));
+  v1::ShardStatus* const lacking = view.add_shards();
+  for (const uint64_t node : {1, 2, 4}) lacking->add_nodes(node);
+  v1::ShardStatus* const roomy = view.add_shards();
+  for (const uint64_t node : {3, 5, 6}) roomy->add_nodes(node);
+  EXPECT_TRUE(DiskWarning(view.members(0), view).starts_with("node 1 refuses new jobs"));
+  EXPECT_TRUE(DiskWarning(view.members(2), view).starts_with("node 3 has a nearly full disk"));
+}
+
 TEST(DiskReserveTest, TheReportedReserveIncludesTheMargin) {
   DiskReserve reserve(100 * kMiB);
   for (const uint64_t free : {200, 105, 99, 105, 10, 109, 110, 100}) {
