@@ -75,16 +75,17 @@ void LeaderDuties::RunFor(ShardId shard, const ShardParts& parts, int64_t now) {
     if (!parts_.disks->IsFull(options_.self)) return;
     return placement_.Balance(shard, parts.group, *status, *members_, NodeId(), now);
   }
+  const std::optional<NodeId> planned = table_->LeaderForBalance(shard);
   if (row != nullptr) {
     const bool is_moving = mover_.Move(shard, parts.group, *status, *row, *members_, now);
     if (is_moving && !parts_.disks->IsFull(options_.self)) return;
-    return placement_.Balance(shard, parts.group, *status, *members_, row->leader, now);
+    return placement_.Balance(shard, parts.group, *status, *members_, planned, now);
   }
   std::set<NodeId> up = parts_.peers->ConnectedNodes();
   up.insert(options_.self);
   // A group whose members change keeps its leader.
   if (reconciler_.Reconcile(shard, parts.group, *status, *members_, up, now)) return;
-  placement_.Balance(shard, parts.group, *status, *members_, std::nullopt, now);
+  placement_.Balance(shard, parts.group, *status, *members_, planned, now);
 }
 
 void LeaderDuties::ExpectFollowers(const raft::Status& status) {

@@ -37,7 +37,7 @@ class LeaderPlacement {
 
   // Hands the shard to the node whose turn it is, if it is another's, and without delay if this
   // node's disk is nearly full. `status`: of `group`, which leads. Times are monotonic.
-  // `planned`: the leader in the shard's placement row, if it has one.
+  // `planned`: as PlacementTable::LeaderForBalance.
   void Balance(ShardId shard, Group* group, const raft::Status& status, const MembersView& members,
                std::optional<NodeId> planned, int64_t now_micros);
   // This node does not lead the shard.

@@ -16,6 +16,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -86,6 +87,12 @@ struct PlacementTable {
   std::vector<PlacementRow> rows = {};
 
   bool is_placed() const { return !rows.empty(); }
+  // Whom the shard's leader hands over to for balance. 0: nobody. nullopt: the members take turns.
+  std::optional<NodeId> LeaderForBalance(ShardId shard) const {
+    if (!settings.balances) return NodeId();
+    if (!is_placed()) return std::nullopt;
+    return rows[shard.value()].leader;
+  }
   bool operator==(const PlacementTable&) const = default;
 };
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -352,6 +353,16 @@ TEST(Planner, ForecastMatchesWhatHappens) {
   EXPECT_NEAR(static_cast<double>(forecast.moves.size()), static_cast<double>(model.copies), 2);
   EXPECT_EQ(forecast.moves.back().bytes, 100);
   EXPECT_THAT(ForecastPlacement(model.now()).moves, IsEmpty());
+}
+
+TEST(PlacementTable, NoLeaderMovesForBalanceWhileThatIsOff) {
+  PlacementTable unplaced;
+  PlacementTable placed = {.rows = {{.voters = {NodeId(7)}, .leader = NodeId(7)}}};
+  EXPECT_EQ(unplaced.LeaderForBalance(ShardId(0)), std::nullopt);
+  EXPECT_EQ(placed.LeaderForBalance(ShardId(0)), NodeId(7));
+  unplaced.settings.balances = placed.settings.balances = false;
+  EXPECT_EQ(unplaced.LeaderForBalance(ShardId(0)), NodeId());
+  EXPECT_EQ(placed.LeaderForBalance(ShardId(0)), NodeId());
 }
 
 TEST(Planner, FirstPlacementWorksWithFewerNodesThanReplicas) {
