@@ -77,9 +77,6 @@ ReplicaId ReplicaOf(NodeId node, DiskId disk);
 
 class Group final : public ReplicatedLog {
  public:
-  // The bits of a term from this one on count the group's forced recoveries.
-  static constexpr int kGenerationShift = 40;
-
   struct Options {
     ShardId shard;
     ReplicaId self;

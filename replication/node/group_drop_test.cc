@@ -10,6 +10,7 @@
 #include "gtest/gtest.h"
 #include "replication/node/testing/group_cluster.h"
 #include "replication/node/tombstone.h"
+#include "replication/raft/generation.h"
 
 namespace holdfast {
 namespace {
@@ -267,8 +268,7 @@ TEST_F(DropTest, ARecoveredReplicaDoesNotAnswerAnEarlierGeneration) {
   cluster_.Isolate(*leaver_);
   Flush(leaver_);
   leaver_->Crash();
-  leaver_->durable().applied.position = {Term(uint64_t{1} << Group::kGenerationShift),
-                                         LogIndex(99)};
+  leaver_->durable().applied.position = {Term(uint64_t{1} << kGenerationShift), LogIndex(99)};
   leaver_->durable().applied.installing = true;
   leaver_->Start(founders_);
   cluster_.RunFor(1000);

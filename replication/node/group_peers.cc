@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "replication/node/group.h"
 #include "replication/raft/config_changer.h"
+#include "replication/raft/generation.h"
 
 namespace holdfast {
 namespace {
@@ -65,10 +66,10 @@ bool IsSound(const Message& said) {
 // Replicas from before a forced recovery must not learn the new term from an answer. If they are a
 // majority of their configuration, they could elect a leader above the recovered one.
 bool IsOfEarlierGeneration(const Message& said, Term own, const raft::Configuration& members) {
-  const uint64_t generation = own.value() >> Group::kGenerationShift;
+  const uint32_t generation = GenerationOf(own);
   if (generation == 0) return false;
   if (said.term == Term()) return !raft::IsMember(members, said.from);
-  return said.term.value() >> Group::kGenerationShift < generation;
+  return GenerationOf(said.term) < generation;
 }
 
 }  // namespace

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <iterator>
 #include <set>
 #include <utility>
 #include <vector>
@@ -25,10 +24,7 @@ absl::Status CheckShardsSpareDisk(const PlacementTable& table, NodeId node,
                                   const std::set<NodeId>& up) {
   std::vector<ShardId> needing;
   for (uint32_t shard = 0; shard < table.rows.size(); ++shard) {
-    // The former voters commit until a move has ended.
-    const PlacementRow& row = table.rows[shard];
-    std::vector<NodeId> voters = row.outgoing;
-    std::ranges::set_difference(row.voters, row.incoming, std::back_inserter(voters));
+    const std::vector<NodeId> voters = table.rows[shard].FormerVoters();
     if (std::ranges::find(voters, node) == voters.end()) continue;
     const auto left = std::ranges::count_if(voters, [&](NodeId id) { return up.contains(id); });
     if (2 * static_cast<size_t>(left) <= voters.size()) needing.emplace_back(shard);

@@ -7,8 +7,6 @@
 namespace holdfast {
 namespace {
 
-static_assert(kGenerationShift == Group::kGenerationShift);
-
 // A shard accepts nothing during a hand-over, so one that has failed is not repeated at once.
 constexpr int64_t kSameStepApartMicros = 1'000'000;
 

@@ -1,7 +1,5 @@
 #include "server/daemon/disk_watch.h"
 
-#include <algorithm>
-#include <iterator>
 #include <map>
 #include <memory>
 #include <optional>
@@ -123,10 +121,7 @@ std::string DiskWatch::JudgeShards(const PlacementTable& table) const {
     }
   }
   for (uint32_t shard = 0; shard < table.rows.size(); ++shard) {
-    // The former voters commit until a move has ended.
-    const PlacementRow& row = table.rows[shard];
-    std::vector<NodeId> voters = row.outgoing;
-    std::ranges::set_difference(row.voters, row.incoming, std::back_inserter(voters));
+    const std::vector<NodeId> voters = table.rows[shard].FormerVoters();
     const std::string why = parts_.disks->Shortage(voters, NowMicros());
     if (why.empty()) continue;
     const std::string text = absl::StrCat("shard ", shard, " has no room: ", why);

@@ -106,8 +106,7 @@ bool LacksQuorumToMove(const PlacementDraft& draft, ShardId shard) {
     const ReplicaFacts* const report = draft.nodes()[id].Replica(shard);
     return report != nullptr && report->is_joint;
   };
-  const std::vector<NodeId> former =
-      NodesWith(NodesWithout(row.voters, row.incoming), row.outgoing);
+  const std::vector<NodeId> former = row.FormerVoters();
   return lacks(former) || (lacks(row.voters) && (std::ranges::any_of(former, is_joint) ||
                                                  std::ranges::any_of(row.incoming, is_missing)));
 }

@@ -15,12 +15,14 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <iterator>
 #include <map>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "base/types.h"
+#include "replication/raft/generation.h"
 
 namespace holdfast {
 
@@ -60,12 +62,21 @@ struct PlacementRow {
   // When the row last closed, the shard had its voters as of this entry. Replicas that have applied
   // less say nothing about a later move.
   LogIndex closed_at = {};
-  uint32_t generation = 0;  // forced recoveries of this shard: see GenerationOf
+  // Forced recoveries of this shard. A replica is dropped if its last applied entry is of an
+  // earlier generation.
+  uint32_t generation = 0;
 
   bool is_open() const { return cause != MoveCause::kNone; }
   bool HasVoter(NodeId node) const { return std::ranges::binary_search(voters, node); }
   bool Names(NodeId node) const {
     return HasVoter(node) || std::ranges::binary_search(outgoing, node);
+  }
+  // The voters before the row opened, ascending. They commit until the move has ended.
+  std::vector<NodeId> FormerVoters() const {
+    std::vector<NodeId> former = outgoing;
+    std::ranges::set_difference(voters, incoming, std::back_inserter(former));
+    std::ranges::sort(former);
+    return former;
   }
   bool operator==(const PlacementRow&) const = default;
 };
@@ -95,13 +106,6 @@ struct PlacementTable {
   }
   bool operator==(const PlacementTable&) const = default;
 };
-
-// A forced recovery of one shard continues in the first term of the next generation. A replica's
-// generation is that of its last applied entry, and it is dropped if its row has a later one.
-inline constexpr int kGenerationShift = 40;
-inline uint32_t GenerationOf(Term term) {
-  return static_cast<uint32_t>(term.value() >> kGenerationShift);
-}
 
 }  // namespace holdfast
 

@@ -355,6 +355,13 @@ TEST(Planner, ForecastMatchesWhatHappens) {
   EXPECT_THAT(ForecastPlacement(model.now()).moves, IsEmpty());
 }
 
+TEST(PlacementTable, FormerVotersAreThoseBeforeTheMove) {
+  const PlacementRow row = {.voters = {NodeId(1), NodeId(2), NodeId(4)},
+                            .incoming = {NodeId(2)},
+                            .outgoing = {NodeId(3)}};
+  EXPECT_EQ(row.FormerVoters(), (std::vector{NodeId(1), NodeId(3), NodeId(4)}));
+}
+
 TEST(PlacementTable, NoLeaderMovesForBalanceWhileThatIsOff) {
   PlacementTable unplaced;
   PlacementTable placed = {.rows = {{.voters = {NodeId(7)}, .leader = NodeId(7)}}};

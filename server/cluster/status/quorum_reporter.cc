@@ -1,7 +1,6 @@
 #include "server/cluster/status/quorum_reporter.h"
 
 #include <algorithm>
-#include <iterator>
 #include <optional>
 
 #include "absl/status/status.h"
@@ -41,9 +40,7 @@ QuorumWatch::View QuorumReporter::Look(const Group& group, const MembersView& me
 QuorumWatch::View QuorumReporter::Look(const PlacementRow& row) const {
   QuorumWatch::View view = LookAt(row.voters);
   if (!row.is_open() || 2 * view.unreached.size() < view.voters) return view;
-  std::vector<NodeId> former = row.outgoing;
-  std::ranges::set_difference(row.voters, row.incoming, std::back_inserter(former));
-  return LookAt(former);
+  return LookAt(row.FormerVoters());
 }
 
 void QuorumReporter::Observe(ShardId shard, Group* group, LeaderClient* leader_client,

@@ -16,6 +16,7 @@
 #include "absl/time/time.h"
 #include "base/logging.h"
 #include "base/monotonic_time.h"
+#include "replication/raft/generation.h"
 #include "server/services/metrics/outbox_metrics.h"
 #include "server/services/metrics/process_metrics.h"
 #include "server/services/metrics/push_metrics.h"
@@ -226,7 +227,7 @@ void MetricsCollector::WriteEngineMetrics(MetricsText* text) {
     if (leader.node == engine.options().node) ++led;
     if (leader.node == NodeId()) ++leaderless;
     terms_[shard] = std::max(terms_[shard], leader.term);
-    terms += terms_[shard].value() % (uint64_t{1} << Group::kGenerationShift);
+    terms += terms_[shard].value() % (uint64_t{1} << kGenerationShift);
   }
   text->Gauge("holdfast_shards", "Shards of the cluster.").Value(engine.options().shards);
   text->Gauge("holdfast_shards_led", "Shards that this node leads.").Value(led);
