@@ -1,13 +1,13 @@
 #include "server/cluster/moves/local_replica.h"
 
 #include <algorithm>
-#include <string>
 #include <tuple>
 
 #include "replication/raft/config_changer.h"
 #include "replication/raft/configuration.h"
 #include "server/cluster/members/leader_balancer.h"
 #include "server/cluster/moves/replica_role.h"
+#include "server/engine/shard/replica_size.h"
 #include "server/engine/shard/shard.h"
 
 namespace holdfast {
@@ -103,10 +103,9 @@ void LocalReplica::AddAmounts(ReplicaFacts* facts) {
   const Shard& shard = *parts_.leader_client->shard();
   const int64_t now = parts_.loop->MonotonicMicros();
   if (now >= next_sum_micros_) {
-    const std::vector<std::string> queues = shard.machine().ListQueues("", SIZE_MAX);
-    bytes_ = 0;
-    for (const std::string& queue : queues) bytes_ += shard.machine().FindQueue(queue)->bytes;
-    next_sum_micros_ = now + static_cast<int64_t>(queues.size()) * kSumPauseMicrosPerQueue;
+    bytes_ = EstimateReplicaBytes(shard.machine());
+    const uint64_t queues = shard.machine().totals().queues;
+    next_sum_micros_ = now + static_cast<int64_t>(queues) * kSumPauseMicrosPerQueue;
   }
   const int64_t micros = now - counted_at_micros_.value_or(now);
   if (!counted_at_micros_.has_value() || micros >= kCommandRateMicros) {

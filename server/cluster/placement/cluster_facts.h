@@ -31,7 +31,7 @@ struct ReplicaFacts {
   std::vector<NodeId> caught_up = {};
   // Of a leader: the log grows faster than a new replica takes it in.
   bool is_stalled = false;
-  uint64_t bytes = 0;                // of its jobs
+  uint64_t bytes = 0;                // about what a copy takes on a disk
   uint64_t commands_per_second = 0;  // lately
 
   bool operator==(const ReplicaFacts&) const = default;
