@@ -91,7 +91,7 @@ void DraftNodes::AssignZones(const PlacementCase& now) {
     if (node.is_voter && !name.empty()) zones_[node.zone].is_down = true;
   }
   for (const DraftNode& node : nodes_) {
-    if (node.is_voter && node.is_up) zones_[node.zone].is_down = false;
+    if ((node.is_voter || node.is_leaving) && node.is_up) zones_[node.zone].is_down = false;
   }
 }
 

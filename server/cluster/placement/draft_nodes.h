@@ -56,7 +56,7 @@ struct DraftNode {
 struct DraftZone {
   std::string name = {};
   size_t keepers = 0;    // nodes where replicas may stay
-  bool is_down = false;  // it has a name and voters, and all of them are down
+  bool is_down = false;  // it has a name and voters, and no voter or leaving node is up
 };
 
 // The members, and all other nodes that a row names. Ascending.

@@ -236,6 +236,15 @@ TEST(Planner, RepairWaitsForItsTimeAndForALostZone) {
   EXPECT_EQ(model.Replicas()[NodeId(2)], 16);
 }
 
+TEST(Planner, ZoneIsNotDownWhileALeavingNodeOfItIsUp) {
+  ModelCluster model = SettledModel("aabbcc", 8);
+  model.Kill(NodeId(2));
+  model.Remove(NodeId(1));
+  model.Run(300);
+  // Shard 0 may find no fifth node.
+  EXPECT_LE(model.Replicas()[NodeId(1)], 1);
+}
+
 TEST(Planner, BalancingWaitsForMembersThatAreDownOrJustBack) {
   ModelCluster model = SettledModel("aabbcc", 16);
   model.Kill(NodeId(1));
