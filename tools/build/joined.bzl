@@ -41,10 +41,17 @@ def join(ctx, names, places, headers):
     )
     return outputs
 
+def _unit_count(sources):
+    return (len(sources) + _FILES_IN_A_UNIT - 1) // _FILES_IN_A_UNIT
+
+def places_of(sources):
+    """Returns the `places` of `join` for the sources of one library."""
+    return {file: hash(file.basename) % _unit_count(sources) for file in sources}
+
 def _joined_sources_impl(ctx):
-    count = (len(ctx.files.srcs) + _FILES_IN_A_UNIT - 1) // _FILES_IN_A_UNIT
-    names = ["%s_%d.cc" % (ctx.label.name, i) for i in range(count + ctx.attr.spare_units)]
-    places = {file: hash(file.basename) % count for file in ctx.files.srcs}
+    count = _unit_count(ctx.files.srcs) + ctx.attr.spare_units
+    names = ["%s_%d.cc" % (ctx.label.name, i) for i in range(count)]
+    places = places_of(ctx.files.srcs)
     return [
         DefaultInfo(files = depset(join(ctx, names, places, ctx.files.hdrs))),
         JoinedInfo(sources = ctx.files.srcs, unit = ctx.attr.unit),

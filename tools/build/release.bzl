@@ -9,7 +9,7 @@ load(":joined.bzl", "JOINER", "JoinedInfo", "join")
 
 # The sources of a unit should include much the same libraries, and have some 10,000 lines: gcc
 # compiles those in about a minute, with under 3 GB of memory.
-_HOT = ["machine", "log", "shard", "api", "cluster", "daemon", "proto"]
+_HOT = ["machine", "log", "shard", "api", "cluster", "services", "daemon", "proto"]
 
 # .bazelrc optimizes these less, so no code on the path of a job may be in them. They are linked
 # last, because the linker keeps the first copy of a template.

@@ -33,6 +33,15 @@ class ClangTidy(unittest.TestCase):
     def test_a_header_is_checked_without_a_source(self):
         self.assertIn("defects.h:6", self.check(_HEADER))
 
+    def test_a_defect_in_a_joined_source_is_named_by_its_own_file_and_line(self):
+        joined = pathlib.Path(os.environ["TEST_TMPDIR"], "joined.cc")
+        joined.write_text("".join(f'#line 1 "{part}"\n' + pathlib.Path(part).read_text()
+                                  for part in ("tools/lint/testdata/clean.cc", _SOURCE)))
+        found = self.check(joined, _HEADER)
+        self.assertIn("defects.cc:9:18: error: 'text' used after it was moved", found)
+        self.assertIn("defects.h:6:3", found)
+        self.assertNotIn("joined.cc", found)
+
     def test_a_source_without_defects_passes(self):
         self.assertEqual(self.check("tools/lint/testdata/clean.cc"), "")
 

@@ -6,7 +6,7 @@ holdfast_package(
     end_to_end = ["//tests/api/http:listener_test"],
     local_defines = ["BOOST_DISABLE_ASSERTS"],
     test_deps = ["//base:pure"],
-    unit = "daemon",
+    unit = "services",
     deps = [
         "//base",
         "//base:monotonic_time",

@@ -5,7 +5,7 @@ package(default_visibility = ["//visibility:public"])
 
 holdfast_package(
     end_to_end = ["//tests/api/tls:ports_test"],
-    unit = "daemon",
+    unit = "services",
     deps = [
         "//base",
         "//base:logging",

@@ -4,7 +4,7 @@ package(default_visibility = ["//visibility:public"])
 
 # The simulator runs this package, so it must not depend on gRPC.
 holdfast_package(
-    unit = "daemon",
+    unit = "services",
     deps = [
         "//base",
         "//base:pure",

@@ -5,7 +5,7 @@ package(default_visibility = ["//visibility:public"])
 # The simulator runs this package, so it must not depend on gRPC.
 holdfast_package(
     test_deps = ["//server/engine/routing/testing"],
-    unit = "daemon",
+    unit = "services",
     deps = [
         "//base",
         "//base:pure",

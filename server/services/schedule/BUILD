@@ -22,7 +22,7 @@ holdfast_package(
         ":zone_data",
         "//server/engine/codec",
     ],
-    unit = "daemon",
+    unit = "services",
     deps = [
         ":ticking",
         "//base",
@@ -66,7 +66,7 @@ holdfast_library(
         "time_zones.h",
         "timetable.h",
     ],
-    unit = "daemon",
+    unit = "services",
     deps = [
         ":zone_data",
         "//base",

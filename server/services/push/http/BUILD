@@ -12,7 +12,7 @@ holdfast_package(
         "push_url.h",
     ],
     local_defines = ["BOOST_DISABLE_ASSERTS"],
-    unit = "daemon",
+    unit = "services",
     deps = [
         ":rules",
         "//base",
@@ -43,7 +43,7 @@ holdfast_library(
         "push_header_rules.h",
         "push_url.h",
     ],
-    unit = "daemon",
+    unit = "services",
     deps = [
         "//base",
         "@absl",

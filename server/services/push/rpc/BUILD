@@ -4,7 +4,7 @@ package(default_visibility = ["//visibility:public"])
 
 holdfast_package(
     end_to_end = ["//tests/api/features:push_settings_test"],
-    unit = "daemon",
+    unit = "services",
     deps = [
         "//base",
         "//base:pure",

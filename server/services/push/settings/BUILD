@@ -8,7 +8,7 @@ holdfast_package(
         "push_secret.h",
     ],
     test_deps = ["//server/engine/testing:fake_engine"],
-    unit = "daemon",
+    unit = "services",
     deps = [
         ":secret",
         "//base:pure",
@@ -26,7 +26,7 @@ holdfast_library(
     name = "secret",
     srcs = ["push_secret.cc"],
     hdrs = ["push_secret.h"],
-    unit = "daemon",
+    unit = "services",
     deps = [
         "//base:pure",
         "//server/engine/codec",
