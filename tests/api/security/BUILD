@@ -28,6 +28,7 @@ load("//tools/build:python.bzl", "holdfast_python_test")
     "history_test",
     "identities_test",
     "matrix_test",
+    "placed_test",
     "push_test",
     "revocation_test",
     "tenants_test",
