@@ -1,6 +1,6 @@
 // The Node client's part in the conformance suite of tests/clients, which describes it.
 //
-//   node conformance.mjs enqueue|work|fake ENDPOINTS QUEUE
+//   node conformance.mjs enqueue|work|cycle|fake ENDPOINTS QUEUE
 
 import assert from 'node:assert/strict';
 import { createInterface } from 'node:readline';
@@ -43,6 +43,16 @@ async function enqueue(client, queue) {
   }
 }
 
+async function cycle(client) {
+  for await (const line of createInterface({ input: process.stdin })) {
+    const data = JSON.parse(line);
+    await client.enqueue(data.queue, data);
+    const [job] = await client.reserve(data.queue);
+    await client.delete(job);
+    say('done', { n: job.data.n });
+  }
+}
+
 async function simulate(fake, queue) {
   await fake.updateQueue(queue, {
     retryPolicy: { maxAttempts: 8, backoffMin: 100, backoffMax: '1s' },
@@ -73,6 +83,8 @@ if (role === 'fake') {
   await simulate(new FakeHoldfast(), queue);
 } else if (role === 'enqueue') {
   await enqueue(client, queue);
+} else if (role === 'cycle') {
+  await cycle(client);
 } else {
   const worker = new Worker(client, queue, handle, { concurrency: 8 });
   process.once('SIGTERM', () => worker.close());

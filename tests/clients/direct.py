@@ -1,11 +1,14 @@
 """Checks that a library goes straight to the leader: direct.py HOLDFAST PROGRAM...
 
 It runs the programs of the conformance suite, and gives them the address of only one node.
+With HOLDFAST_DIRECT_CALLS=N, it instead counts how many of a new client's N calls are forwarded.
 """
 
 import collections
 import contextlib
 import itertools
+import math
+import os
 import re
 import sys
 import urllib.request
@@ -20,6 +23,7 @@ SHARDS, SHARD = 2, 1
 WAIT = ("--wait", "--wait-timeout", PATIENCE_S)
 ROUND = 60  # jobs. Each takes three commands: an enqueue, a reserve and a delete
 LONG_MS = 2500  # of a job that runs while its worker moves
+MEASURED_NODES, MEASURED_SHARDS, MEASURED_QUEUES = 6, 16, 64
 
 
 class AdvertisingNode(Node):
@@ -139,7 +143,36 @@ def check_wrong_address(holdfast, command):
         run()
 
 
+def measure(holdfast, command, calls):
+    """One new client enqueues, reserves and deletes a job in each of many queues in turn."""
+    jobs = math.ceil(calls / 3)
+    with (Cluster(holdfast, MEASURED_NODES, node_class=AdvertisingNode, shards=MEASURED_SHARDS,
+                  replicas=3) as cluster, contextlib.ExitStack() as stack):
+        first = cluster[0]
+        first.cli("cluster", "placement", *WAIT)
+        # Each new leader costs further forwarded calls, so the leaders must stay where they are.
+        first.cli("cluster", "set", "--balance", "off")
+        wait_until(lambda: all(shard["preferred_leader"] in (0, shard["leader"])
+                               for shard in first.ask("cluster", "placement")["shards"]))
+        before = sum(map(forwarded, cluster))
+        program = Program(command, "cycle", first.address, "none", None)
+        stack.callback(program.kill)
+        for rounds, begin in enumerate(range(0, jobs, MEASURED_QUEUES), 1):
+            end = min(begin + MEASURED_QUEUES, jobs)
+            for n in range(begin, end):
+                program.write({"n": n, "queue": f"many-{n % MEASURED_QUEUES}"})
+            wait_until(lambda end=end: len(program.events) == end or not program.running())
+            assert numbers(program, "done") == collections.Counter(range(end))
+            if rounds.bit_count() == 1 or end == jobs:
+                count = sum(map(forwarded, cluster)) - before
+                print(f"{count} of {3 * end} calls forwarded: {count / (3 * end):.2%}", flush=True)
+    assert count < 0.01 * 3 * jobs, "1 % or more of the calls were forwarded"
+
+
 def check(holdfast, command):
+    if calls := os.environ.get("HOLDFAST_DIRECT_CALLS"):
+        measure(holdfast, command, int(calls))
+        return
     check_following(holdfast, command)
     check_wrong_address(holdfast, command)
 

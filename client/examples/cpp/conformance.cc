@@ -8,6 +8,7 @@
 #include <exception>
 #include <iostream>
 #include <new>
+#include <optional>
 #include <stdexcept>
 #include <string>
 
@@ -63,12 +64,26 @@ holdfast::Verdict Handle(const holdfast::WorkItem& item) {
   return holdfast::Verdict::Done();
 }
 
+int Cycle(holdfast::Client& client) {
+  for (std::string task; std::getline(std::cin, task);) {
+    const std::string queue = Field(task, "queue");
+    if (!client.Enqueue(queue, task).ok()) return 1;
+    auto reserved = client.Reserve(queue);
+    if (!reserved.ok()) return 1;
+    std::optional<holdfast::JobHandle>& job = *reserved;
+    if (!job.has_value() || !job->Delete().ok()) return 1;
+    Say("done", task);
+  }
+  return 0;
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
   if (argc != 4) return 2;
   holdfast::Client client({.endpoint = argv[2], .timeout = absl::Seconds(60)});
   const std::string role = argv[1];
+  if (role == "cycle") return Cycle(client);
   if (role == "unique") {
     const auto job = client.EnqueueWithResult(argv[3], "", {.dedup_key = "key"});
     if (!job.ok()) return 1;

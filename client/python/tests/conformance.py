@@ -1,6 +1,6 @@
 """The Python client's part in the conformance suite of tests/clients, which describes it.
 
-conformance.py enqueue|work|fake ENDPOINTS QUEUE
+conformance.py enqueue|work|cycle|fake ENDPOINTS QUEUE
 """
 
 from __future__ import annotations
@@ -36,6 +36,14 @@ def enqueue(client: Client, queue: str, lines: Iterable[str]) -> None:
         future = client.submit(queue, data, timeout=60)
         future.add_done_callback(lambda future, n=data["n"]: added(n, future))
     client.flush(60)
+
+
+def cycle(client: Client, lines: Iterable[str]) -> None:
+    for data in map(json.loads, lines):
+        client.enqueue(data["queue"], data)
+        (job,) = client.reserve(data["queue"])
+        client.delete(job)
+        say("done", n=job.data["n"])
 
 
 def handle(job: Job) -> None:
@@ -86,6 +94,8 @@ def main() -> None:
             simulate(FakeHoldfast(), queue)
         elif role == "enqueue":
             enqueue(client, queue, sys.stdin)
+        elif role == "cycle":
+            cycle(client, sys.stdin)
         else:
             worker = Worker(client, concurrency=8, on_event=report)
             worker.job(queue)(handle)
