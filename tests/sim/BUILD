@@ -1,3 +1,4 @@
+load("//tools/build:joined.bzl", "joined_sources")
 load("//tools/build:package.bzl", "holdfast_library", "holdfast_package")
 load("//tools/build:python.bzl", "holdfast_python_test")
 
@@ -78,9 +79,14 @@ holdfast_package(
     ],
 )
 
+# The linker keeps the first copy of each template, so the main file must be optimized too.
 cc_binary(
     name = "sim",
-    srcs = ["sim_main.cc"],
+    srcs = joined_sources(
+        "sim",
+        ["sim_main.cc"],
+        optimize = True,
+    ),
     deps = [
         ":library",
         ":runs",
