@@ -49,16 +49,20 @@ void ClusterAdmin::Change(const MemberChange& change, Done done) {
   Try(own, kTries, std::move(done));
 }
 
-absl::StatusOr<MembersView> ClusterAdmin::Next(const ClusterRecordRow& record,
-                                               const MemberChange& change) const {
+absl::StatusOr<MembersView> ClusterAdmin::Present(const ClusterRecordRow& record) const {
+  const Membership::View known = parts_.membership->Get();
+  // Until the first change the members are those of the start.
+  MembersView recorded = *known;
+  recorded.version = 0;
+  if (record.version > 0) {
+    ASSIGN_OR_RETURN(recorded, DecodeMembers(record.record));
+  }
+  return MembersToChange(recorded, *known, parts_.cluster->GenerationOfFirstShard());
+}
+
+absl::StatusOr<MembersView> ClusterAdmin::Next(MembersView now, const MemberChange& change) const {
   absl::MutexLock lock(&mutex_);
   if (address_.empty()) return absl::UnavailableError("the node is starting");
-  // Until the first change the members are those of the start.
-  MembersView now = *parts_.membership->Get();
-  if (record.version > 0) {
-    ASSIGN_OR_RETURN(now, DecodeMembers(record.record));
-  }
-  now.version = record.version;
   const NodeId self = parts_.engine->Info().node;
   const auto me = now.members.find(self);
   const bool invites = change.kind == MemberChange::Kind::kAdd;
@@ -86,10 +90,13 @@ void ClusterAdmin::Try(const MemberChange& change, int tries_left, Done done) {
   parts_.engine->Ask(ClusterRecordQuery(), [this, change, tries_left,
                                             done = std::move(done)](QueryResult result) mutable {
     if (!result.status.ok()) return std::move(done)(result.status);
-    absl::StatusOr<MembersView> next = Next(result.cluster_record, change);
+    const absl::StatusOr<MembersView> now = Present(result.cluster_record);
+    if (!now.ok()) return std::move(done)(now.status());
+    absl::StatusOr<MembersView> next = Next(*now, change);
     if (!next.ok()) return std::move(done)(next.status());
     // What is there already is what was just read, linearizably.
-    if (next->version == result.cluster_record.version) return std::move(done)(std::move(next));
+    if (next->version == now->version) return std::move(done)(std::move(next));
+    next->version = VersionPastLostMembers(next->version, parts_.cluster->GenerationOfFirstShard());
     const std::string record = EncodeMembers(*next);
     if (record.size() > kClusterRecordBytesMax) {
       return std::move(done)(absl::FailedPreconditionError(

@@ -51,8 +51,8 @@ class ClusterAdmin {
 
  private:
   void Try(const MemberChange& change, int tries_left, Done done);
-  absl::StatusOr<MembersView> Next(const ClusterRecordRow& record,
-                                   const MemberChange& change) const;
+  absl::StatusOr<MembersView> Present(const ClusterRecordRow& record) const;
+  absl::StatusOr<MembersView> Next(MembersView now, const MemberChange& change) const;
 
   const Parts parts_;
   mutable absl::Mutex mutex_;

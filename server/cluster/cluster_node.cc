@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "replication/node/group.h"
 #include "server/cluster/members/members_codec.h"
+#include "server/cluster/moves/table_holder.h"
 
 namespace holdfast {
 namespace {
@@ -242,6 +243,12 @@ NodeId ClusterNode::NodeOf(ReplicaId replica) const { return membership_->Get()-
 
 ReplicaId ClusterNode::ReplicaOfNode(NodeId node) const {
   return membership_->Get()->ReplicaOf(node);
+}
+
+uint32_t ClusterNode::GenerationOfFirstShard() const {
+  // The table learns of a recovery some seconds after the shard has a leader.
+  return std::max(GenerationOf(engine_->leaders()->Get(ShardId(0)).term),
+                  RecoveriesKnownTo(*placement_->table()));
 }
 
 void ClusterNode::OnClusterRecord(const ClusterRecordRow& record) {

@@ -114,6 +114,8 @@ class ClusterNode final : public NodePeers {
   std::vector<PeerStatus> PeersStatus() const { return transport_->Status(); }
   // Why there is no quorum, as QuorumText says it; "": there is one. Thread-safe.
   std::string QuorumLoss() const;
+  // The forced recoveries of shard 0, as far as this node knows. Thread-safe.
+  uint32_t GenerationOfFirstShard() const;
   // Whoever leads the shard hands over to the node, if it can. Thread-safe.
   void TransferLeadership(ShardId shard, NodeId to);
 

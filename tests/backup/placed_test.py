@@ -252,6 +252,8 @@ class Recovery(Case):
         for lost in (2, 3):
             first.cli("cluster", "remove", lost)
         wait_until(lambda: len(first.ask("cluster", "placement")["nodes"]) == 1)
+        # No table of members that was lost with shard 0 can have this version.
+        self.assertGreaterEqual(first.ask("cluster", "status", codes=range(11))["version"], STEP)
         self.assertEqual(bodies(first, queues[3]), [b"new"])
 
         # Node 2 has every shard, so it can become a new cluster. So can a backup.

@@ -1,5 +1,6 @@
 #include "server/cluster/members/member_change.h"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -220,6 +221,15 @@ absl::StatusOr<MembersView> Changed(const MembersView& now, const MemberChange& 
   RETURN_IF_ERROR(Changer(&next, change, up).Apply());
   if (next != now) ++next.version;
   return next;
+}
+
+const MembersView& MembersToChange(const MembersView& recorded, const MembersView& known,
+                                   uint32_t generation) {
+  return generation > 0 && known.version > recorded.version ? known : recorded;
+}
+
+uint64_t VersionPastLostMembers(uint64_t version, uint32_t generation) {
+  return std::max(version, uint64_t{generation} << 32);
 }
 
 }  // namespace holdfast

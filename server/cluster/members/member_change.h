@@ -6,6 +6,7 @@
 #ifndef HOLDFAST_SERVER_CLUSTER_MEMBERS_MEMBER_CHANGE_H_
 #define HOLDFAST_SERVER_CLUSTER_MEMBERS_MEMBER_CHANGE_H_
 
+#include <cstdint>
 #include <set>
 #include <string>
 
@@ -46,6 +47,13 @@ struct MemberChange {
 // is none.
 absl::StatusOr<MembersView> Changed(const MembersView& now, const MemberChange& change,
                                     const std::set<NodeId>& up);
+
+// A forced recovery of shard 0 may lose changes that some nodes still have. `generation` counts
+// such recoveries. A change begins with the later of the recorded table and the one that this node
+// knows, and its version passes all that were given before the recovery.
+const MembersView& MembersToChange(const MembersView& recorded, const MembersView& known,
+                                   uint32_t generation);
+uint64_t VersionPastLostMembers(uint64_t version, uint32_t generation);
 
 }  // namespace holdfast
 

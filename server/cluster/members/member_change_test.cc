@@ -126,5 +126,20 @@ TEST(MemberChange, ALearnerIsPromoted) {
   EXPECT_EQ(votes.Find(NodeId(4))->state, MemberState::kVoter);
 }
 
+// The change got the version of a lost one, so the nodes that had that one ignored it.
+TEST(MemberChange, ChangeAfterARecoveryKeepsKnownChangesAndPassesLostOnes) {
+  const MembersView recorded = Three();
+  const MembersView known = Must(recorded, {.kind = Kind::kRemove, .node = NodeId(3)});
+  EXPECT_EQ(MembersToChange(recorded, known, 0), recorded);
+  EXPECT_EQ(MembersToChange(recorded, known, 1), known);
+  EXPECT_EQ(MembersToChange(known, recorded, 1), known);
+
+  EXPECT_EQ(VersionPastLostMembers(6, 0), 6u);
+  const uint64_t first = VersionPastLostMembers(6, 1);
+  EXPECT_GT(first, 1'000'000'000u);
+  EXPECT_EQ(VersionPastLostMembers(first + 1, 1), first + 1);
+  EXPECT_GT(VersionPastLostMembers(first + 1, 2), first + 1'000'000'000);
+}
+
 }  // namespace
 }  // namespace holdfast

@@ -16,6 +16,12 @@ constexpr int64_t kFetchTablesTimeoutMicros = 2'000'000;
 
 }  // namespace
 
+bool MayHaveOtherTable(const Pinger::Said& peer, const PlacementTable& own) {
+  if (own.version == 0 || peer.placement_version != own.version || peer.leads.empty()) return false;
+  const LedShard& first = peer.leads.front();
+  return first.shard == ShardId(0) && GenerationOf(first.term) > RecoveriesKnownTo(own);
+}
+
 TablesRequest TableExchange::Versions() const {
   return {.placement_version = parts_.holder->latest()->version,
           .members_version = parts_.membership->Get()->version};
@@ -24,7 +30,8 @@ TablesRequest TableExchange::Versions() const {
 bool TableExchange::IsAhead(NodeId node, const TablesRequest& own) const {
   const Pinger::Said* const said = parts_.pinger->SaidBy(node);
   return said != nullptr && (said->placement_version > own.placement_version ||
-                             said->members_version > own.members_version);
+                             said->members_version > own.members_version ||
+                             MayHaveOtherTable(*said, *parts_.holder->latest()));
 }
 
 bool TableExchange::IsBehind() const {
@@ -35,14 +42,16 @@ bool TableExchange::IsBehind() const {
 
 void TableExchange::Consider(NodeId node) {
   if (is_fetching_ || is_paused_ || stopped_) return;
-  const TablesRequest own = Versions();
+  TablesRequest own = Versions();
   if (!IsAhead(node, own)) return;
+  const Pinger::Said& said = *parts_.pinger->SaidBy(node);
+  // A peer sends only tables that are later than those of the request.
+  if (MayHaveOtherTable(said, *parts_.holder->latest())) --own.placement_version;
   is_fetching_ = true;
   asked_ = node;
   asked_at_micros_ = parts_.loop->MonotonicMicros();
   parts_.forwarder->Forward(
-      parts_.pinger->SaidBy(node)->replica, ShardId(0),
-      std::make_shared<const std::string>(EncodeTablesRequest(own)),
+      said.replica, ShardId(0), std::make_shared<const std::string>(EncodeTablesRequest(own)),
       [this, number = ++requests_](Forwarder::Result,
                                    const std::shared_ptr<const std::string>& reply) {
         if (stopped_) return;

@@ -24,6 +24,10 @@
 
 namespace holdfast {
 
+// Whether the peer may have another table with the version of `own`: it leads shard 0 after a
+// forced recovery that `own` does not know of.
+bool MayHaveOtherTable(const Pinger::Said& peer, const PlacementTable& own);
+
 class TableExchange {
  public:
   struct Parts {

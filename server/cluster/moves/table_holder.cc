@@ -27,7 +27,10 @@ absl::Status TableHolder::Offer(const PlacementTable& table) {
         absl::StrCat("version ", table.version, " of the placement table has ", table.rows.size(),
                      " rows, but the cluster has ", shards_, " shards"));
   }
-  if (table.version <= latest_->version) return absl::OkStatus();
+  if (std::pair(table.version, RecoveriesKnownTo(table)) <=
+      std::pair(latest_->version, RecoveriesKnownTo(*latest_))) {
+    return absl::OkStatus();
+  }
   latest_ = std::make_shared<const PlacementTable>(table);
   if (!is_saving_) Save();
   return absl::OkStatus();

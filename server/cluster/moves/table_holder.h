@@ -26,6 +26,12 @@
 
 namespace holdfast {
 
+// The forced recoveries of shard 0 that the table knows of. Such a recovery may lose tables, whose
+// versions are then given again.
+inline uint32_t RecoveriesKnownTo(const PlacementTable& table) {
+  return table.is_placed() ? table.rows.front().generation : 0;
+}
+
 class TableHolder {
  public:
   using Table = std::shared_ptr<const PlacementTable>;
@@ -40,8 +46,8 @@ class TableHolder {
 
   TableHolder(PlacementTable stored, uint32_t shards, Parts parts);
 
-  // Ignores a table that is no later than latest(). Errors: FAILED_PRECONDITION if it has another
-  // number of rows than there are shards.
+  // Ignores a table that is no later than latest(), by its version and then by RecoveriesKnownTo.
+  // Errors: FAILED_PRECONDITION if it has another number of rows than there are shards.
   absl::Status Offer(const PlacementTable& table);
   // Runs `done` once latest() is adopted, or a save has failed. That may be at once.
   void AfterSave(Task done);

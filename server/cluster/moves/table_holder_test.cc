@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/testing/simulated_executor.h"
 #include "gtest/gtest.h"
+#include "server/cluster/moves/table_exchange.h"
 
 namespace holdfast {
 namespace {
@@ -56,6 +57,28 @@ TEST_F(TableHolderTest, FullDiskFollowsATableButDoesNotAdoptIt) {
   EXPECT_EQ(EndSave(absl::ResourceExhaustedError("full")), "follow 2;problem;save 2;");
   EXPECT_EQ(holder_.adopted()->version, 1);
   EXPECT_EQ(EndSave(absl::OkStatus()), "adopt 2;");
+}
+
+// A node that was down during a recovery of shard 0 kept a lost table with the present version.
+TEST_F(TableHolderTest, TableFromAfterARecoveryReplacesALostOneOfItsVersion) {
+  const PlacementRow row = {.voters = {NodeId(1)}};
+  const PlacementTable lost = {.version = 2, .rows = {row, row}};
+  PlacementTable present = lost;
+  present.rows[0].generation = 1;
+  const auto offer = [this](const PlacementTable& table) {
+    loop_.Run([&] { EXPECT_TRUE(holder_.Offer(table).ok()); });
+  };
+  Pinger::Said leader = {.placement_version = 2, .leads = {{ShardId(0), Term(7)}}};
+  offer(lost);
+  EndSave(absl::OkStatus());
+  EXPECT_FALSE(MayHaveOtherTable(leader, *holder_.latest()));
+  leader.leads[0].term = Term(uint64_t{1} << kGenerationShift);
+  EXPECT_TRUE(MayHaveOtherTable(leader, *holder_.latest()));
+  offer(present);
+  offer(lost);
+  EndSave(absl::OkStatus());
+  EXPECT_EQ(*holder_.adopted(), present);
+  EXPECT_FALSE(MayHaveOtherTable(leader, *holder_.latest()));
 }
 
 TEST_F(TableHolderTest, RefusesRowsForAnotherNumberOfShards) {

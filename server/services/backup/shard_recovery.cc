@@ -133,7 +133,9 @@ class ShardRecoverer {
 };
 
 StateRestorer ShardRecoverer::MakeRestorer(uint32_t from, ClusterRecordRow record) const {
-  if (recovery_.members.version > record.version) {
+  // After an earlier recovery, the table's version is above the record's.
+  const absl::StatusOr<MembersView> recorded = DecodeMembers(record.record);
+  if (recovery_.members.version > (recorded.ok() ? recorded->version : record.version)) {
     record = {.version = recovery_.members.version, .record = EncodeMembers(recovery_.members)};
   }
   return StateRestorer({.shards = recovery_.engine.shards,
