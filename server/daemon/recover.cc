@@ -24,6 +24,7 @@
 #include "replication/node/group.h"
 #include "replication/raft/config_changer.h"
 #include "server/cluster/data_dir/data_dir.h"
+#include "server/cluster/data_dir/restoring.h"
 #include "server/cluster/members/known_members.h"
 #include "server/cluster/members/members_codec.h"
 #include "server/cluster/members/membership.h"
@@ -250,7 +251,7 @@ absl::StatusOr<RecoveredShard> RecoverShardOf(const RecoverConfig& config, Shard
   if (config.from_nothing) recovery.source = ShardRecovery::Source::kNothing;
   ClockKeeper clock(node->data.get());
   recovery.engine.clock = clock.clock();
-  const std::string folder = node->data->path() + "/recovering";
+  const std::string folder = absl::StrCat(node->data->path(), "/", kRecoveringFolder);
   absl::StatusOr<RecoveredShard> recovered = RecoverInScratch(recovery, node, folder);
   const absl::Status removed = RemoveForRecovery(folder);
   if (recovered.ok() && !removed.ok()) return removed;

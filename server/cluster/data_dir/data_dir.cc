@@ -10,9 +10,11 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <filesystem>
 #include <fstream>
 #include <nlohmann/json.hpp>
 #include <sstream>
+#include <system_error>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -269,6 +271,8 @@ absl::StatusOr<std::unique_ptr<DataDir>> DataDir::Open(const std::string& path,
     spdlog::warn("other users may be able to read the jobs: {}", std::string(status.message()));
   }
   RETURN_IF_ERROR(dir->LoadOrCreate(wanted));
+  std::error_code ignored;  // the files only take room, and the next start tries again
+  std::filesystem::remove_all(absl::StrCat(path, "/", kRecoveringFolder), ignored);
   return dir;
 }
 

@@ -49,6 +49,20 @@ TEST(DataDirectory, FirstStartDrawsAnIdentityThatLaterStartsKeep) {
   EXPECT_EQ((*dir)->identity().incarnation, 2u);
 }
 
+TEST(DataDirectory, StartRemovesTheFilesOfAnInterruptedShardRecovery) {
+  const std::string path = NewPath();
+  const std::string folder = path + "/recovering";
+  {
+    const auto dir = DataDir::Open(path, {});
+    ASSERT_EQ(mkdir(folder.c_str(), 0700), 0);
+    WriteFile(folder + "/rows", "scratch");
+    EXPECT_FALSE(DataDir::Open(path, {}).ok());
+    EXPECT_EQ(ReadFile(folder + "/rows"), "scratch");
+  }
+  ASSERT_TRUE(DataDir::Open(path, {}).ok());
+  EXPECT_NE(access(folder.c_str(), F_OK), 0);
+}
+
 TEST(DataDirectory, SecondProcessIsLockedOut) {
   const std::string path = NewPath();
   const auto dir = DataDir::Open(path, {});

@@ -14,6 +14,7 @@
 #include "queue/feature_level.h"
 #include "queue/records.h"
 #include "replication/node/group.h"
+#include "replication/raft/config_changer.h"
 #include "replication/raft/configuration.h"
 #include "server/cluster/members/members_codec.h"
 #include "server/cluster/members/recovery.h"
@@ -53,6 +54,19 @@ absl::Status CheckShardRecovery(const ShardRecovery& recovery) {
   return absl::FailedPreconditionError(absl::StrCat(
       "the backup is of cluster ", header.cluster_id(), ", not of ", self.cluster_id,
       ". Recover with --empty, then add its jobs with holdfast backup restore --queue"));
+}
+
+// A move's target may replay the log from its first entry. Until it reaches the entry that adds it,
+// it lacks changes that were acknowledged before the move began.
+bool IsHalfFilled(const ShardRecovery& recovery, const CopyPosition& copy) {
+  const PlacementRow& row = recovery.table.rows[recovery.shard.value()];
+  const NodeEngine::Options& self = recovery.engine;
+  const std::vector<NodeId>& targets =
+      row.cause == MoveCause::kCancel ? row.outgoing : row.incoming;
+  if (!std::ranges::binary_search(targets, self.node)) return false;
+  // An old part of the log may name this disk, if it had the shard before.
+  return copy.last < row.closed_at ||
+         !raft::IsMember(copy.configuration, ReplicaOf(self.node, self.disk));
 }
 
 // Replaces the shard's rows in `to`, and applies `last` on top of them, in one step.
@@ -149,6 +163,11 @@ absl::Status ShardRecoverer::FromReplica(const CopyPosition& copy) {
     return absl::FailedPreconditionError(
         absl::StrCat("this node has no copy of shard ", shard_.value(),
                      ". Recover on a node that has one, or add --backup PATH or --empty"));
+  }
+  if (IsHalfFilled(recovery_, copy)) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("a move has copied only a part of shard ", shard_.value(),
+                     " to this node. Recover on another node, or add --backup PATH or --empty"));
   }
   const std::shared_ptr<const StateSnapshot> rows = node_.state->Snapshot();
   ASSIGN_OR_RETURN(const std::optional<AppliedRow> stored, ReadApplied(*rows, shard_));

@@ -101,6 +101,23 @@ TEST_F(OneShardRecovery, MissingShardBeginsEmptyOnlyIfAsked) {
   shard.machine().CheckInvariants();
 }
 
+TEST_F(OneShardRecovery, TargetOfAMoveMustHaveAllThatCameBeforeTheMove) {
+  const std::optional<AppliedRow> before = Applied(0);
+  PlacementRow& row = recovery_.table.rows[0];
+  row = {.voters = {NodeId(1)}, .cause = MoveCause::kRepair, .incoming = {NodeId(1)}};
+  const auto use_disk = [this](DiskId disk) {
+    recovery_.engine.disk = recovery_.members.members[NodeId(1)].disk = disk;
+  };
+  use_disk(DiskId(9));  // which the copy does not name yet
+  EXPECT_TRUE(absl::IsFailedPrecondition(Recover().status()));
+  use_disk(DiskId(7));
+  row.closed_at = Next(log_.LastIndex(ShardId(0)));
+  EXPECT_TRUE(absl::IsFailedPrecondition(Recover().status()));
+  EXPECT_EQ(Applied(0), before);
+  row.closed_at = log_.LastIndex(ShardId(0));
+  EXPECT_EQ(Recover().status(), absl::OkStatus());
+}
+
 TEST_F(OneShardRecovery, NeedsAPlacedClusterAVoterAndANewGeneration) {
   const ShardRecovery good = recovery_;
   recovery_.table.rows.clear();
