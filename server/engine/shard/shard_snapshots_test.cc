@@ -178,6 +178,32 @@ TEST(StateTransfer, AStateThatIsNotTheSnapshotsIsNotInstalled) {
   EXPECT_TRUE(absl::IsDataLoss(Install(to, **state, *std::move(incomplete))));
 }
 
+// A full disk used to end the node.
+TEST(StateTransfer, InstallationWaitsForRoom) {
+  TestNode from({});
+  from.Start();
+  EnqueueMany(from, "mail", 5);
+  from.Flush();
+  const PinResult state = Pin(from);
+  ASSERT_TRUE(state.ok());
+  TestNode to({});
+  to.Start();
+  StopLeading(to);
+  const std::shared_ptr<StagedState> staged = CopyTo(to, **state);
+  to.disk().SetRule([](StateOperation operation, uint64_t) {
+    return operation == StateOperation::kFlush ? absl::ResourceExhaustedError("full")
+                                               : absl::OkStatus();
+  });
+  Answer<absl::Status> answer;
+  to.OnLoop([&] { to.shard().Install(DescriptorOf(**state), staged, answer.Done()); });
+  to.events().RunFor(2'500'000);
+  ASSERT_FALSE(answer.has_value());
+  to.disk().SetRule([](StateOperation, uint64_t) { return absl::OkStatus(); });
+  to.events().RunFor(2'000'000);
+  ASSERT_EQ(to.Await(answer), absl::OkStatus());
+  EXPECT_EQ(to.shard().machine().StateHash(), from.shard().machine().StateHash());
+}
+
 absl::Status Drop(TestNode& node) {
   Answer<absl::Status> answer;
   node.OnLoop([&] {

@@ -15,6 +15,8 @@
 namespace holdfast {
 namespace {
 
+constexpr int64_t kInstallAgainMicros = 1'000'000;
+
 class PinnedShard final : public PinnedState {
  public:
   explicit PinnedShard(std::shared_ptr<const PinnedSnapshot> pin)
@@ -102,6 +104,15 @@ void StateTransfer::Install(const raft::SnapshotDescriptor& snapshot,
     SnapshotStager* const stager = static_cast<StagedShard&>(*staged).stager();
     absl::Status status = CheckStaged(*stager, snapshot);
     if (status.ok()) status = stager->Install();
+    if (absl::IsResourceExhausted(status) && parts_.store->Stats().health.ok()) {
+      // Raft has accepted the snapshot, so it is too late to refuse it.
+      auto again = [this, snapshot, staged = std::move(staged), done = std::move(done)]() mutable {
+        Install(snapshot, std::move(staged), std::move(done));
+      };
+      return parts_.executor->Post([loop = parts_.executor, again = std::move(again)]() mutable {
+        loop->RunAt(loop->MonotonicMicros() + kInstallAgainMicros, std::move(again));
+      });
+    }
     staged.reset();
     parts_.executor->Post([status, done = std::move(done)]() mutable { std::move(done)(status); });
   });

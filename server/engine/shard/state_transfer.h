@@ -51,7 +51,8 @@ class StateTransfer {
   void Pin(LogIndex flushed, PinDone done);
   // As StateMachine::Stage.
   absl::StatusOr<std::shared_ptr<StagedState>> Stage() const;
-  // Replaces the shard's rows in the store by `staged`, then calls `done` on the loop.
+  // Replaces the shard's rows in the store by `staged`, then calls `done` on the loop. On a full
+  // disk, it tries again every second, unless the store has failed.
   void Install(const raft::SnapshotDescriptor& snapshot, std::shared_ptr<StagedState> staged,
                absl::AnyInvocable<void(absl::Status) &&> done);
   // The same with no rows. RESOURCE_EXHAUSTED: the disk is full, and the old rows are still there.
