@@ -141,8 +141,8 @@ struct ClusterService::Inquiry {
   v1::ClusterView* response = nullptr;
   peer::v1::NodeReport own;
   ClusterMonitor::Reports others;
-  absl::StatusOr<PlacementAgent::Survey> survey;  // an error below kLevelOfPlacement
-  std::atomic<int> missing = 2;
+  absl::StatusOr<PlacementAgent::Survey> survey;  // an error if none was taken
+  std::atomic<int> missing = 1;
 };
 
 void ClusterService::GetCluster(rpc::Call* call, const v1::GetClusterRequest*,
@@ -150,10 +150,14 @@ void ClusterService::GetCluster(rpc::Call* call, const v1::GetClusterRequest*,
   const auto inquiry = std::make_shared<Inquiry>();
   inquiry->call = call;
   inquiry->response = response;
-  parts_.placement->Ask([this, inquiry](absl::StatusOr<PlacementAgent::Survey> survey) {
-    inquiry->survey = std::move(survey);
-    if (--inquiry->missing == 0) parts_.reporter->Post([this, inquiry] { Answer(*inquiry); });
-  });
+  const std::shared_ptr<const PlacementTable> table = parts_.placement->table();
+  if (table->is_placed() || table->settings.replicas != kAllReplicas) {
+    ++inquiry->missing;
+    parts_.placement->Ask([this, inquiry](absl::StatusOr<PlacementAgent::Survey> survey) {
+      inquiry->survey = std::move(survey);
+      if (--inquiry->missing == 0) parts_.reporter->Post([this, inquiry] { Answer(*inquiry); });
+    });
+  }
   parts_.reporter->Tell([this, inquiry](peer::v1::NodeReport report) {
     inquiry->own = std::move(report);
     parts_.monitor->Ask([this, inquiry](const ClusterMonitor::Reports& others) {

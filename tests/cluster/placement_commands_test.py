@@ -55,6 +55,9 @@ class PlacementCommandsTest(unittest.TestCase):
                                         zone="far", **SETTINGS))
         first.cli("cluster", "placement", *WAIT)
 
+        # Without a number of replicas, the status takes no survey.
+        self.assertNotRegex(first.cli("cluster", "status", codes=range(11)).stdout,
+                            "can stop|cannot stop")
         dry = fourth.cli("cluster", "set", "--replicas", 3, "--dry-run").stdout
         self.assertIn("survives one failure per shard", dry)
         self.assertIn("nothing was changed", dry)

@@ -7,7 +7,9 @@
 #define HOLDFAST_SERVER_SERVICES_MANAGE_BLOCKING_ENGINE_H_
 
 #include <atomic>
+#include <functional>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "server/engine/engine.h"
@@ -16,7 +18,11 @@ namespace holdfast {
 
 class BlockingEngine {
  public:
-  explicit BlockingEngine(Engine* engine) : engine_(engine) {}
+  explicit BlockingEngine(Engine* engine, std::function<bool()> is_placed = nullptr)
+      : engine_(engine), is_placed_(std::move(is_placed)) {}
+
+  // Whether another node may answer a query. If not, a stale query sees all that earlier ones saw.
+  bool is_placed() const { return is_placed_ != nullptr && is_placed_(); }
 
   QueryResult Ask(Query query);
   // Runs the queries concurrently. One result for each, in order.
@@ -30,6 +36,7 @@ class BlockingEngine {
 
  private:
   Engine* const engine_;
+  const std::function<bool()> is_placed_;
   std::atomic<bool> cancelled_{false};
 };
 

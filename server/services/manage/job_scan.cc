@@ -31,6 +31,8 @@ JobScan ScanJobs(BlockingEngine* engine, JobListQuery query, JobMatcher matcher,
   }
   JobScan scan;
   uint64_t bytes = 0;
+  const bool may_be_stale = query.stale;
+  const bool began_here = !engine->is_placed();
   do {
     query.limit = std::min(kScanPageJobs, scan_limit - scan.scanned);
     scan.page = engine->Ask(query);
@@ -50,6 +52,9 @@ JobScan ScanJobs(BlockingEngine* engine, JobListQuery query, JobMatcher matcher,
       scan.page.last = query.after = key;
       ++scan.scanned;
     }
+    // The first page waited for this replica to catch up, and the bound hides anything later. In a
+    // placed cluster, the leader answered it, and other replicas may be behind.
+    query.stale = may_be_stale || (began_here && !engine->is_placed());
   } while (scan.page.more && scan.scanned < scan_limit && bytes < kScanBytesMax);
   return scan;
 }

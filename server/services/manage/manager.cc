@@ -98,7 +98,7 @@ class ManageService final : public rpc::Service, public Inspector {
         node_(options.node),
         collector_(options.collector),
         membership_(options.membership),
-        engine_(options.node->router()),
+        engine_(options.node->router(), options.is_placed),
         workers_({.cluster_id = options.node->options().cluster_id,
                   .self = options.node->options().node,
                   .workers = options.workers,

@@ -6,6 +6,7 @@
 #ifndef HOLDFAST_SERVER_SERVICES_MANAGE_MANAGER_H_
 #define HOLDFAST_SERVER_SERVICES_MANAGE_MANAGER_H_
 
+#include <functional>
 #include <memory>
 #include <vector>
 
@@ -31,6 +32,7 @@ class Manager {
     const WorkerRegistry* workers = nullptr;
     const Membership* membership = nullptr;
     AddressBook* names = nullptr;
+    std::function<bool()> is_placed = nullptr;  // called on any thread; empty: never
   };
   explicit Manager(const Options& options);
   ~Manager();
