@@ -22,6 +22,8 @@ void WriteOutboxMetrics(NodeEngine* node, const MonitorSnapshot& snapshot, Metri
   uint64_t batches = 0;
   uint64_t parcels = 0;
   uint64_t bytes = 0;
+  uint64_t led_batches = 0;
+  uint64_t led_parcels = 0;
   std::vector<ShardId> sending;
   for (size_t i = 0; i < results.size(); ++i) {
     if (!results[i].status.ok()) return;
@@ -30,10 +32,17 @@ void WriteOutboxMetrics(NodeEngine* node, const MonitorSnapshot& snapshot, Metri
     parcels += totals.parcels;
     bytes += totals.parcel_bytes;
     if (totals.parcels > 0) sending.push_back(shards[i]);
+    if (node->leaders()->NodeOf(shards[i]) != node->options().node) continue;
+    led_batches += totals.running_batches;
+    led_parcels += totals.parcels;
   }
   text->Gauge("holdfast_batches_running", "Batches that have not ended.").Value(batches);
   text->Gauge("holdfast_outbox_jobs", "Jobs on their way to a queue.").Value(parcels);
   text->Gauge("holdfast_outbox_bytes", "Size of those jobs.").Value(bytes);
+  text->Gauge("holdfast_batches_running_led", "Running batches in the shards that this node leads.")
+      .Value(led_batches);
+  text->Gauge("holdfast_outbox_jobs_led", "Jobs on their way from the shards that this node leads.")
+      .Value(led_parcels);
   LogDuration longest;
   for (const QueryResult& first :
        AskEachShard(node, sending, LaneListQuery{.limit = 1, .stale = true})) {

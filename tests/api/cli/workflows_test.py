@@ -52,6 +52,7 @@ class WorkflowsTest(unittest.TestCase):
         self.assertEqual(self.ask("peek", "rows")["batch"], "b 1")
         self.assertRegex(self.cli("batch", "list").stdout, r"rows +b 1 +closed +2 +2 +0")
         self.node.await_metric("holdfast_batches_running", 1)
+        self.node.await_metric("holdfast_batches_running_led", 1)
         member = json.dumps({"queue": "rows", "body": "3", "join_batch": True})
         script = ('echo "$HOLDFAST_JOB_BATCH$HOLDFAST_ENDED_BATCH"; [ "$(cat)" != 2 ] || '
                   f"echo '{member}' >> \"$HOLDFAST_FOLLOW_UPS\"")

@@ -26,6 +26,7 @@ class MovesTest(unittest.TestCase):
         task = self.block_move(node, "full")
         self.assertEqual((node.jobs("q"), node.task(task)["warning"]), ([], ""))
         node.await_metric("holdfast_outbox_jobs", 6)
+        node.await_metric("holdfast_outbox_jobs_led", 6)
         wait_until(lambda: node.metrics()["holdfast_outbox_longest_wait_seconds"] > 0)
         self.assertGreater(node.metrics()["holdfast_outbox_bytes"], 0)
         for target in "a", "b", "c", "d":
