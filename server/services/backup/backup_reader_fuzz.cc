@@ -1,10 +1,11 @@
 // Reads the input as a backup's stream: once as it is, and once with correct checksums, because
-// otherwise no mutation would reach the decoders behind them.
+// otherwise no mutation would reach the decoders behind them. Also reads it as restored.json.
 
 #include <cstddef>
 #include <cstdint>
 #include <cstdio>
 #include <cstring>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -13,6 +14,7 @@
 #include "base/crc32c.h"
 #include "server/services/backup/backup_format.h"
 #include "server/services/backup/backup_reader.h"
+#include "server/services/backup/restored_founder.h"
 
 namespace holdfast {
 namespace {
@@ -46,6 +48,13 @@ void ReadStream(std::string bytes) {
   CHECK(std::string(status.message()).starts_with("input "));
 }
 
+void ReadAsRestoredFile(std::string_view text) {
+  const std::optional<RestoredFounder> founder = DecodeRestoredFounder(text);
+  if (!founder.has_value()) return;
+  CHECK(!founder->nodes.empty());
+  CHECK(DecodeRestoredFounder(EncodeRestoredFounder(*founder)) == founder);
+}
+
 }  // namespace
 }  // namespace holdfast
 
@@ -53,5 +62,6 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const std::string_view input(reinterpret_cast<const char*>(data), size);
   holdfast::ReadStream(std::string(input));
   holdfast::ReadStream(holdfast::WithCorrectChecksums(input));
+  holdfast::ReadAsRestoredFile(input);
   return 0;
 }

@@ -6,6 +6,7 @@
 #include <fstream>
 #include <memory>
 #include <nlohmann/json.hpp>
+#include <sstream>
 #include <string_view>
 #include <system_error>
 
@@ -25,25 +26,6 @@
 
 namespace holdfast {
 namespace {
-
-std::optional<RestoredFounder> RestoredFounderOf(const nlohmann::json& fields) {
-  const auto is_number = [](const nlohmann::json& value) { return value.is_number_unsigned(); };
-  if (!fields.is_object()) return std::nullopt;
-  const nlohmann::json nodes = fields.value("nodes", nlohmann::json());
-  const nlohmann::json shards = fields.value("shards", nlohmann::json());
-  const nlohmann::json level = fields.value("feature_level", nlohmann::json());
-  const nlohmann::json origin = fields.value("origin", nlohmann::json());
-  if (!nodes.is_array() || !std::all_of(nodes.begin(), nodes.end(), is_number) ||
-      !is_number(shards) || !is_number(level) || !origin.is_string()) {
-    return std::nullopt;
-  }
-  RestoredFounder founder = {.shards = shards.get<uint32_t>(),
-                             .level = FeatureLevel(level.get<uint32_t>()),
-                             .origin = origin.get<std::string>()};
-  for (const nlohmann::json& node : nodes) founder.nodes.emplace_back(node.get<uint64_t>());
-  if (founder.nodes.empty() || founder.level < kFirstLevel) return std::nullopt;
-  return founder;
-}
 
 absl::Status CheckRestoredStart(const RestoredFounder& founder, const ServeConfig& config) {
   std::vector<NodeId> nodes;
@@ -96,12 +78,44 @@ absl::Status NameRestoredReplicas(const DataDir& data) {
 
 }  // namespace
 
-absl::Status WriteRestoredFounder(const RestoredFounder& founder, const std::string& folder) {
+std::string EncodeRestoredFounder(const RestoredFounder& founder) {
   nlohmann::json fields = {{"shards", founder.shards},
                            {"feature_level", founder.level.value()},
                            {"origin", founder.origin}};
   for (const NodeId node : founder.nodes) fields["nodes"].push_back(node.value());
-  const std::string text = fields.dump(2) + "\n";
+  return fields.dump(2) + "\n";
+}
+
+std::optional<RestoredFounder> DecodeRestoredFounder(std::string_view text) {
+  const nlohmann::json fields = nlohmann::json::parse(text, nullptr, /*allow_exceptions=*/false);
+  const auto is_number = [](const nlohmann::json& value) { return value.is_number_unsigned(); };
+  const auto is_small = [&](const nlohmann::json& value) {
+    return is_number(value) && value.get<uint64_t>() <= UINT32_MAX;
+  };
+  // Copying a value recurses, so a deeply nested one would overflow the stack.
+  const auto field = [&fields](const char* name) -> const nlohmann::json& {
+    const auto found = fields.find(name);
+    return found == fields.end() ? fields : *found;  // an object, which fits no field
+  };
+  if (!fields.is_object()) return std::nullopt;
+  const nlohmann::json& nodes = field("nodes");
+  const nlohmann::json& shards = field("shards");
+  const nlohmann::json& level = field("feature_level");
+  const nlohmann::json& origin = field("origin");
+  if (!nodes.is_array() || !std::all_of(nodes.begin(), nodes.end(), is_number) ||
+      !is_small(shards) || !is_small(level) || !origin.is_string()) {
+    return std::nullopt;
+  }
+  RestoredFounder founder = {.shards = shards.get<uint32_t>(),
+                             .level = FeatureLevel(level.get<uint32_t>()),
+                             .origin = origin.get<std::string>()};
+  for (const nlohmann::json& node : nodes) founder.nodes.emplace_back(node.get<uint64_t>());
+  if (founder.nodes.empty() || founder.level < kFirstLevel) return std::nullopt;
+  return founder;
+}
+
+absl::Status WriteRestoredFounder(const RestoredFounder& founder, const std::string& folder) {
+  const std::string text = EncodeRestoredFounder(founder);
   const std::string_view pieces[] = {text};
   FileSystem& files = PosixFileSystem();
   ASSIGN_OR_RETURN(const std::unique_ptr<File> file,
@@ -117,8 +131,9 @@ absl::StatusOr<std::optional<RestoredFounder>> ReadRestoredFounder(const ServeCo
   if (!std::filesystem::exists(path, ignored)) return std::nullopt;
   std::ifstream in(path, std::ios::binary);
   if (!in.is_open()) return ErrnoStatus(errno, "open " + path);
-  std::optional<RestoredFounder> founder =
-      RestoredFounderOf(nlohmann::json::parse(in, nullptr, /*allow_exceptions=*/false));
+  std::ostringstream text;
+  text << in.rdbuf();
+  std::optional<RestoredFounder> founder = DecodeRestoredFounder(text.str());
   if (!founder.has_value()) {
     return absl::DataLossError(path + " is damaged: empty the directory, and restore it again");
   }

@@ -15,6 +15,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -34,7 +35,13 @@ struct RestoredFounder {
   FeatureLevel level = kFirstLevel;
   // For people. Equal on two nodes only if they have restored the same backup in the same way.
   std::string origin = {};
+
+  bool operator==(const RestoredFounder&) const = default;
 };
+
+// The text of the file. nullopt: it is damaged.
+std::string EncodeRestoredFounder(const RestoredFounder& founder);
+std::optional<RestoredFounder> DecodeRestoredFounder(std::string_view text);
 
 // Durably. Errors: those of base/errno_status.h.
 absl::Status WriteRestoredFounder(const RestoredFounder& founder, const std::string& folder);

@@ -52,7 +52,9 @@ holdfast_fuzz_test(
     deps = [
         ":manage",
         "//base",
+        "//base:monotonic_time",
         "//base:pure",
+        "//proto/holdfast/manage/v1:manage",
         "//server/api",
         "@absl",
     ],

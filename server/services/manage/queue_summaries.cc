@@ -22,6 +22,11 @@ uint64_t SummaryAgeMs(MonotonicTime time, MonotonicTime now) {
   return static_cast<uint64_t>(std::max<int64_t>(absl::ToInt64Milliseconds(now - time), 0));
 }
 
+// Abseil would take an age above INT64_MAX for a negative one.
+MonotonicTime SummaryTime(uint64_t age_ms, MonotonicTime now) {
+  return now - absl::Milliseconds(static_cast<int64_t>(std::min<uint64_t>(age_ms, INT64_MAX)));
+}
+
 void FillSummaryTotals(const QueueTotals& totals, manage::v1::SummaryTotals* out) {
   out->set_enqueued(totals.enqueued);
   out->set_deleted(totals.deleted);
@@ -168,7 +173,7 @@ std::optional<QueueTrend> ReadQueueSummary(const manage::v1::QueueSummary& summa
     for (size_t kind = 0; kind < std::size(kProblemTypes); ++kind) {
       if (problem.kind() != kProblemTypes[kind].name) continue;
       queue.problems.push_back(
-          {static_cast<ProblemKind>(kind), now - absl::Milliseconds(problem.age_ms())});
+          {static_cast<ProblemKind>(kind), SummaryTime(problem.age_ms(), now)});
     }
   }
   return queue;
@@ -184,7 +189,7 @@ std::optional<std::vector<HistoryPoint>> ReadSummaryHistory(
       return std::nullopt;
     }
     HistoryPoint& point = points.emplace_back();
-    point.time = now - absl::Milliseconds(in.age_ms());
+    point.time = SummaryTime(in.age_ms(), now);
     std::ranges::copy(in.jobs(), point.jobs.begin());
     point.oldest_ready_seconds = in.oldest_ready_seconds();
     point.enqueued_per_second = in.enqueued_per_second();
