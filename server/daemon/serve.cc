@@ -408,15 +408,11 @@ absl::Status StartServing(const ServeConfig& config, StopReasons* reasons, Serve
 bool KnowsEnoughLeaders(const ServedNode& node) {
   const LeaderTable& leaders = *node.engine->leaders();
   const std::optional<std::set<uint32_t>> kept = ShardsKeptBy(node.data->identity().node, node);
-  uint32_t led = 0;
   for (uint32_t shard = 0; shard < leaders.shards(); ++shard) {
-    if (leaders.NodeOf(ShardId(shard)) != NodeId()) {
-      ++led;
-    } else if (!kept.has_value() || kept->contains(shard)) {
-      return false;
-    }
+    const bool is_kept = !kept.has_value() || kept->contains(shard);
+    if (is_kept && leaders.NodeOf(ShardId(shard)) == NodeId()) return false;
   }
-  return 2 * led > leaders.shards();
+  return MostShardsHaveLeaders(node);
 }
 
 // Health says that the node serves when it has heard of the leaders and has caught up: else who

@@ -35,13 +35,7 @@ namespace {
 
 // If only shard 0 is lost, a load balancer must not drop all nodes of a placed cluster.
 bool ServesOtherShards(const ServedNode& node) {
-  if (!node.cluster->placement()->table()->is_placed()) return false;
-  const LeaderTable& leaders = *node.engine->leaders();
-  uint32_t led = 0;
-  for (uint32_t shard = 0; shard < leaders.shards(); ++shard) {
-    if (leaders.NodeOf(ShardId(shard)) != NodeId()) ++led;
-  }
-  return 2 * led > leaders.shards();
+  return node.cluster->placement()->table()->is_placed() && MostShardsHaveLeaders(node);
 }
 
 // "": the node is ready.
