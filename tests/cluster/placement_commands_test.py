@@ -34,12 +34,17 @@ class PlacementCommandsTest(unittest.TestCase):
             (2, "--wait", "placement", "--wait-timeout", "1s"),
             (1, "repair_after", "set", "--repair-after", "0"),
             (1, "node 9", "drain", "9"),
+            (2, "'node-1' is not a node's id", "drain", "node-1"),
+            (2, "'0' is not a node's id", "remove", "0"),
+            (2, "no command 'cluster undrain'", "undrain", "1"),
             (1, "--replicas", "drain", "1"),
             (2, "1,4,7", "place", "1", "1,,x"),
             (1, "99", "place", "99", "1"),
             (2, "node 9 is not a member", "can-stop", "9"),
             (1, "node 1 cannot stop now", "can-stop", "1"),
             (10, "timed out", "can-stop", "1", "--wait", "--wait-timeout", "0"),
+            (10, "timed out", "can-stop", "1", "--wait", "1ms"),
+            (2, "node 9 is not a member", "can-stop", "--wait", "9"),
         ]:
             self.refused(node, code, text, *arguments)
         self.assertEqual(node.ask("cluster", "placement")["version"], before["version"])
@@ -89,6 +94,13 @@ class PlacementCommandsTest(unittest.TestCase):
         endangered = f'holdfast_placement_shards{{safety="endangered"}} {SHARDS}\n'
         wait_until(lambda: any(endangered in get(node, "/metrics") for node in (first, cluster[2])))
         self.assertIn("endangered", first.cli("cluster", "placement").stdout)
+        self.assertIn("node 4 is empty\n", first.cli("cluster", "drain", 4, *WAIT).stdout)
+
+        self.assertIn("node 9 is not a member now", first.cli("cluster", "remove", 9).stdout)
+        removal = first.cli("cluster", "remove", 2).stdout
+        self.assertIn("node 2 leaves once its shards have moved", removal)
+        self.assertNotIn("will have only", removal)
+        self.assertIn("will have only 2", first.cli("cluster", "remove", 4).stdout)
 
 
 def get(node, path):
