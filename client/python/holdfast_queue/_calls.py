@@ -15,6 +15,7 @@ import grpc
 
 from ._durations import to_proto
 from ._errors import HoldfastError, QueueFull, Unavailable, closed, from_grpc, lacks_room
+from ._grpc_use import using_grpc
 from ._nodes import Node, Nodes
 from ._old_servers import PROBE, new_option_in, refusal_of
 from ._protocol import METHODS
@@ -144,7 +145,8 @@ class Calls:
                 return refusal
             node.is_new, timeout = True, max(deadline - time.monotonic(), 0.001)
         try:
-            answer = self._send(node, method, request, timeout)
+            with using_grpc():
+                answer = self._send(node, method, request, timeout)
         except grpc.RpcError as error:
             failure = from_grpc(error)
             if failure.outcome_known:

@@ -3,6 +3,7 @@
     worker ──fork, before its threads start──▶ nursery ──fork, on request──▶ child, child, ...
 
 The nursery has one Python thread, so no child inherits a lock that a thread of the worker holds.
+gRPC is stopped for the first fork. If it hangs in a later one, the worker replaces the nursery.
 Each child has two connections to the worker. `jobs` carries jobs one way, and a greeting and
 then progress and outcomes the other.
 `life` ends in the nursery: a message on it kills the child, and the answer is the exit code.

@@ -20,6 +20,7 @@ import grpc
 
 from ._errors import LASTING_CODES, HoldfastError, from_grpc
 from ._events import Event
+from ._grpc_use import using_grpc
 from ._link import Link
 from ._nodes import Node, Nodes
 from ._protocol import METHODS
@@ -258,7 +259,8 @@ class Feed:
                 continue
             node = link.node
             try:
-                node.method(probe)(probe.request(), timeout=_PROBE_S, metadata=node.metadata)
+                with using_grpc():
+                    node.method(probe)(probe.request(), timeout=_PROBE_S, metadata=node.metadata)
             except grpc.RpcError as error:
                 if from_grpc(error).code == "DEADLINE_EXCEEDED":
                     self._nodes.move_from(node, silent=True)

@@ -10,6 +10,7 @@ from typing import Any, Callable
 import grpc
 
 from ._errors import HoldfastError, from_grpc
+from ._grpc_use import using_grpc
 from ._nodes import Node
 from ._protocol import DISCONNECT_EXPIRE, METHODS, messages
 from ._routes import Hint, read_hint
@@ -48,6 +49,7 @@ class Link:
         """As of the subscription. Only for a link that has had a response."""
         return read_hint(self._call.initial_metadata())
 
+    @using_grpc()
     def read(self, subscribe: dict[str, Any], on_response: Callable[[Any], None]) -> HoldfastError:
         """Subscribes and reports every response, until the stream ends. Returns why it did."""
         first = messages.Subscribe(**{"on_disconnect": DISCONNECT_EXPIRE, **subscribe})

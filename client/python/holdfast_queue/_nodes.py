@@ -12,6 +12,7 @@ from typing import Any, Callable
 
 from ._channel import ChannelOptions, open_channel
 from ._errors import closed
+from ._grpc_use import note_channel
 from ._protocol import Method
 from ._routes import Routes
 
@@ -44,12 +45,16 @@ class Node:
             return self._lanes[number]
 
     def method(self, method: Method, stream: bool = False) -> Any:
-        """The callable of gRPC, for unary calls or for streams in both directions."""
+        """The callable of gRPC, for unary calls or for streams in both directions.
+
+        Requires using_grpc() until the call has ended.
+        """
         with self._lock:
             if self._closed:
                 raise closed()
             if self._channel is None:
                 self._channel = open_channel(self.endpoint, self._options)
+                note_channel(self)
             call = self._calls.get(method.path)
             if call is None:
                 kind = self._channel.stream_stream if stream else self._channel.unary_unary
@@ -74,6 +79,11 @@ class Node:
             if self._failures < _FAILURES_MAX:
                 return
             self._failures = 0
+        self.disconnect()
+
+    def disconnect(self) -> None:
+        """Closes the channel. The next call opens a new one."""
+        with self._lock:
             channel, self._channel, self._calls = self._channel, None, {}
         if channel is not None:
             channel.close()
@@ -81,9 +91,7 @@ class Node:
     def close(self) -> None:
         with self._lock:
             self._closed = True
-            channel, self._channel, self._calls = self._channel, None, {}
-        if channel is not None:
-            channel.close()
+        self.disconnect()
         for lane in self._lanes.values():
             lane.close()
 

@@ -16,6 +16,7 @@ from typing import Any
 
 from ._durations import to_proto
 from ._errors import HoldfastError, Unavailable, closed, from_grpc
+from ._grpc_use import using_grpc
 from ._nodes import Node, Nodes
 from ._protocol import METHODS, messages
 from ._steps import Alarm, Step, Steps
@@ -132,19 +133,20 @@ class Polls:
             known_progress=wait.known_progress,
         )
         limit = min(length + _ANSWER_S * min(rounds + 1, 6) + self._crowd(), left + LATE_S)
-        try:
-            call = node.method(METHODS["WaitForJob"]).future(request, limit, metadata)
-        except ValueError:  # gRPC's way to say that the channel was closed meanwhile
-            raise closed() from None
-        try:
-            alarm = Alarm()
-            call.add_done_callback(alarm.ring)
-            yield from self._sleep(alarm, float("inf"))
-            if call.exception() is not None:
-                raise from_grpc(call)
-            return call.result().job
-        finally:
-            call.cancel()
+        with using_grpc():
+            try:
+                call = node.method(METHODS["WaitForJob"]).future(request, limit, metadata)
+            except ValueError:  # gRPC's way to say that the channel was closed meanwhile
+                raise closed() from None
+            try:
+                alarm = Alarm()
+                call.add_done_callback(alarm.ring)
+                yield from self._sleep(alarm, float("inf"))
+                if call.exception() is not None:
+                    raise from_grpc(call)
+                return call.result().job
+            finally:
+                call.cancel()
 
     def _sleep(self, alarm: Alarm, duration: float) -> Steps[None]:
         with self._lock:

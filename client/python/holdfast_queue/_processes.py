@@ -17,6 +17,7 @@ from typing import Any, Literal
 from ._children import CANCEL, Nursery, fork, serve_jobs
 from ._codecs import Codec
 from ._failures import attach_report
+from ._grpc_use import grpc_stopped, restart_grpc
 from ._handlers import Handlers
 from ._job import Job
 from ._protocol import messages
@@ -211,9 +212,11 @@ class Processes:
 
         def main() -> None:
             self._requests.close()
+            if was_stopped:
+                restart_grpc()
             Nursery(theirs, worker_pid, self._serve).run()
 
-        with theirs:
+        with theirs, grpc_stopped() as was_stopped:
             self._nursery_pid = fork(main)
 
     def _end_nursery(self) -> None:

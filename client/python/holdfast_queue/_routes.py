@@ -18,6 +18,7 @@ import grpc
 
 from ._endpoints import parse_endpoints
 from ._errors import HoldfastError
+from ._grpc_use import using_grpc
 from ._protocol import METHODS
 
 if TYPE_CHECKING:
@@ -63,7 +64,8 @@ def ask(node: Node, queue: str) -> Hint | None:
     probe = METHODS["GetNodeInfo"]
     try:
         metadata = node.metadata + asking_for_hint(queue)
-        info, call = node.method(probe).with_call(probe.request(), _ASK_S, metadata)
+        with using_grpc():
+            info, call = node.method(probe).with_call(probe.request(), _ASK_S, metadata)
     except (grpc.RpcError, HoldfastError, ValueError):  # ValueError: the channel is closed
         return None
     return None if info.draining else read_hint(call.initial_metadata())

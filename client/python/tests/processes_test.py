@@ -156,6 +156,39 @@ class ProcessesTest(NodeTest):
                 worker.close()
         self.assertIn("could not start", self.failure(job_id).message)
 
+    # gRPC's fork handlers raced with its threads, and could deadlock the worker in os.fork().
+    def test_grpc_is_stopped_for_the_fork_and_clients_go_on(self):
+        process = self.program("""
+            import contextlib, pathlib
+            def native_threads():
+                names = set()
+                for path in pathlib.Path("/proc/self/task").iterdir():
+                    with contextlib.suppress(OSError):
+                        names.add((path / "comm").read_text())
+                return names - {pathlib.Path("/proc/self/comm").read_text()}
+            other = Client(hf.endpoints)
+            hf.enqueue(QUEUE, 1), other.enqueue(QUEUE + ".other", 2)
+            assert native_threads()
+            sys.modules["holdfast_queue._grpc_use"]._THREADS_END_S = 30
+            at_forks = []
+            os.register_at_fork(before=lambda: at_forks.append(native_threads()))
+            worker = Worker(hf, processes=True)
+            worker.job(QUEUE)(lambda job: other.enqueue(QUEUE + ".next", 3))
+            with worker:
+                print(at_forks, other.reserve(QUEUE + ".next", wait=30)[0].data)
+        """)
+        self.assertEqual(process.wait(PATIENCE_S), 0, self.output())
+        self.assertIn("[set()] 3", self.output())
+
+    def test_the_fork_leaves_the_stream_of_another_worker_alone(self):
+        self.work(lambda job: None)
+        wait_until(lambda: self.events)
+        first, self.queue = self.queue, self.queue + "x"
+        self.work(lambda job: None, processes=True, on_event=None)
+        self.hf.enqueue(first, 0)
+        wait_until(self.kinds)
+        self.assertEqual([event.kind for event in self.events], ["connected", "done"])
+
     PROGRAM = """
         worker = Worker(hf, processes=True)
         @worker.job(QUEUE)
