@@ -1,13 +1,19 @@
-"""The worst requests of every method stay within the documented limit on buffers."""
+"""The worst requests of every method stay within the documented limit on buffers.
+
+Unknown fields and deep nesting meet the same parser in every method, so only some methods get
+them. With HOLDFAST_ALL_METHODS=1, all do.
+"""
 
 import contextlib
 import functools
 import http.client
+import os
 import pathlib
 import re
 import sys
 import unittest
 import zlib
+from typing import TypeVar
 
 from hyperframe import frame as frames
 
@@ -30,6 +36,18 @@ JSON_BYTES = 24 * MIB
 LOOPS = 2
 ULIMIT = ["sh", "-c", f'ulimit -v {2048 * 1024} && exec "$@"', "sh"]
 GZIP = {"grpc-encoding": "gzip"}
+ANY_METHOD = ("unknown fields", "deep nesting")  # how the names of such requests end
+
+Request = TypeVar("Request")
+
+
+def chosen(method: worst.Method, requests: list[tuple[str, Request]]) -> list[tuple[str, Request]]:
+    """Each service's first call and first stream get all requests. No method gets none."""
+    first = next(one for one in worst.methods()
+                 if (one.service, one.is_stream) == (method.service, method.is_stream))
+    if method == first or os.getenv("HOLDFAST_ALL_METHODS") == "1":
+        return requests
+    return [one for one in requests if not one[0].endswith(ANY_METHOD)] or requests[:1]
 
 
 class LimitedNodeTest(unittest.TestCase):
@@ -73,9 +91,9 @@ class BuiltinServerTest(LimitedNodeTest):
         wire = self.connect()
         for method in worst.methods():
             size = PROBE_BYTES if method.service.startswith("grpc.") else MESSAGE_BYTES
-            for name, flood in worst.encoded_requests(method.request, size):
-                if not name.startswith(self.kinds):
-                    continue
+            requests = [one for one in worst.encoded_requests(method.request, size)
+                        if one[0].startswith(self.kinds)]
+            for name, flood in chosen(method, requests):
                 stream = wire.open(method.path, framed(worst.gzipped(flood), 1), GZIP)
                 wire.send(frames.DataFrame(stream, flags=["END_STREAM"]))
                 reply = wire.replies[stream]
@@ -168,7 +186,7 @@ class JsonTest(LimitedNodeTest):
             if method.is_stream:
                 continue
             path = f"/v1/{method.service.rpartition('.')[2]}/{method.name}"
-            for name, body in worst.json_requests(method.request, JSON_BYTES):
+            for name, body in chosen(method, list(worst.json_requests(method.request, JSON_BYTES))):
                 status, text = self.post(path, body)
                 if "no such method" in text:
                     break
