@@ -11,6 +11,9 @@ from tests.clients.external.projects import build_and_run
 
 
 def main(holdfast: str, archive: str) -> None:
+    # pkg-config follows every path through Abseil's packages, which takes it over a second, and
+    # CMake calls it many times. This depth reaches every package.
+    os.environ["PKG_CONFIG_MAXIMUM_TRAVERSE_DEPTH"] = "8"
     with tempfile.TemporaryDirectory(dir=os.getenv("TEST_TMPDIR")) as name:
         folder, prefix = pathlib.Path(name), os.path.join(name, "prefix")
         shutil.unpack_archive(archive, prefix)
