@@ -317,6 +317,7 @@ void ClusterNode::TransferLeadership(ShardId shard, NodeId to) {
     // As a follower would pass it on.
     PeerMessage request;
     request.message.type = raft::MessageType::kTransferLeader;
+    request.message.term = engine_->leaders()->Get(shard).term;
     request.message.to = client.leader();
     request.message.from = replica;
     Send(shard, std::move(request), nullptr);

@@ -76,6 +76,10 @@ class PlacementCommandsTest(unittest.TestCase):
         view = first.ask("cluster", "place", 1, "3,1,2", *WAIT)["placement"]
         self.assertEqual(view["shards"][1]["voters"], [1, 2, 3])
         self.refused(first, 1, "does not vote in shard 1", "transfer", 4, "--shard", 1)
+        # A node without the shard passes a transfer on. The balancer makes one of them at most.
+        for leader in (1, 2, 3):
+            wait_until(lambda leader=leader: fourth.ask(
+                "cluster", "transfer", leader, "--shard", 1)["leaders"][1] == leader)
         first.cli("cluster", "place", 1, "any", *WAIT)
 
         moves = first.ask("cluster", "drain", 4, "--dry-run")["moves"]
