@@ -35,6 +35,7 @@ struct ServeConfig {
   std::string advertise_client;              // HOST:PORT for clients' direct calls; "": no hints
   std::string zone;                          // "": none
   std::string replicas = "all";              // of a new cluster: all, 3 or 5
+  bool replicas_is_explicit = false;         // or is the default
   std::vector<InitialNode> initial_cluster;  // ascending, this node among them; or empty
   std::vector<std::string> join;             // HOST:PORT of members; or empty
   // HOST:PORT, unix:PATH; empty: not served

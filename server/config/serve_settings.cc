@@ -326,14 +326,25 @@ std::vector<ServeSetting> Addresses() {
                     "project, without TLS")};
 }
 
+ServeSetting ReplicasSetting() {
+  ServeSetting replicas = OneWordOf(
+      "replicas", "all|3|5", &ServeConfig::replicas,
+      "How many nodes keep each shard of a new cluster. holdfast cluster set changes it later");
+  replicas.read = [read = replicas.read](const std::string& text,
+                                         ServeConfig* config) -> absl::Status {
+    RETURN_IF_ERROR(read(text, config));
+    config->replicas_is_explicit = true;
+    return absl::OkStatus();
+  };
+  return replicas;
+}
+
 std::vector<ServeSetting> Storage() {
   return {NumberSetting(
               "shards", &ServeConfig::shards, {0, 4096},
               "Number of shards, which is fixed at the first start. 0: 16, or the number in the "
               "data directory"),
-          OneWordOf("replicas", "all|3|5", &ServeConfig::replicas,
-                    "How many nodes keep each shard of a new cluster. holdfast cluster set changes "
-                    "it later"),
+          ReplicasSetting(),
           {.name = "sync",
            .form = "always|interval:MS",
            .help = "When to acknowledge a change. always: when it is on stable storage. "

@@ -317,7 +317,8 @@ void ServeCluster(const ServeConfig& config, ServedNode* node) {
       [admin = node->admin.get()](NodeId id, DiskId disk, const std::string& where,
                                   FeatureLevel level, BootstrapService::JoinDone done) {
         TakeIn(admin, id, disk, where, level, std::move(done));
-      });
+      },
+      /*origin=*/"", [node] { return node->cluster->placement()->table()->settings.replicas; });
   node->upgrade = std::make_unique<FeatureUpgrade>(
       FeatureUpgrade::Parts{.admin = node->admin.get(),
                             .monitor = node->monitor.get(),

@@ -58,7 +58,8 @@ absl::Status JoinCluster(const ServeConfig& config, StopReasons* reasons, Served
             .address = address,
             .shards = config.shards,
             .pause = [reasons](absl::Duration pause) { return reasons->WaitFor(pause); },
-            .on_waiting = ReportWaitToJoin},
+            .on_waiting = ReportWaitToJoin,
+            .on_replicas = [node](uint32_t replicas) { node->replicas_at_join = replicas; }},
            node->data.get()));
   spdlog::info("joined cluster {}", node->data->identity().cluster.cluster_id);
   return absl::OkStatus();

@@ -4,7 +4,9 @@
 #define HOLDFAST_SERVER_DAEMON_SERVE_NODE_H_
 
 #include <atomic>
+#include <cstdint>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "rpc/service.h"
@@ -55,6 +57,7 @@ struct ServedNode {
   std::unique_ptr<ClockKeeper> clock;
   bool is_new_alone = false;    // this start made the data directory, and a cluster of this node
   bool founds_cluster = false;  // this start made the cluster, alone or with others
+  std::optional<uint32_t> replicas_at_join;  // the cluster's setting, if this start joined it
   std::unique_ptr<TimedLogStore> log;
   std::unique_ptr<StateStore> state;
   std::unique_ptr<NodeEngine> engine;

@@ -56,13 +56,12 @@ absl::Status PreparePlacement(const ServeConfig& config, ServedNode* node,
   agent.zone = config.zone;
   agent.client_address = config.advertise_client;
   ASSIGN_OR_RETURN(agent.stored, StoredPlacement(config, *node));
-  const uint32_t wanted = ReplicasOfFlag(config);
-  const bool has_just_joined = !config.join.empty() && agent.stored.version == 0;
-  if (wanted != kAllReplicas && wanted != agent.stored.settings.replicas && !has_just_joined) {
+  const uint32_t replicas = node->replicas_at_join.value_or(agent.stored.settings.replicas);
+  if (config.replicas_is_explicit && ReplicasOfFlag(config) != replicas) {
     spdlog::warn(
-        "--replicas {0} is only for a new cluster. To change this one: holdfast cluster set "
-        "--replicas {0}",
-        wanted);
+        "--replicas {0} is only for a new cluster, and this one has {1}. To change it: "
+        "holdfast cluster set --replicas {0}",
+        config.replicas, replicas == kAllReplicas ? "all" : absl::StrCat(replicas));
   }
   PlacementAgent::Parts& parts = options->placement_parts;
   parts.save = [node](std::string bytes, PlacementAgent::Saved saved) {

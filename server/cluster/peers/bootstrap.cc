@@ -203,8 +203,11 @@ absl::StatusOr<std::optional<InitialCluster>> Decide(
 }  // namespace
 
 BootstrapService::BootstrapService(const Identity& identity, const std::vector<InitialNode>& nodes,
-                                   JoinFn join, const std::string& origin)
-    : Service("holdfast.peer.v1.Bootstrap", rpc::Audience::kNodes), join_(std::move(join)) {
+                                   JoinFn join, const std::string& origin,
+                                   std::function<uint32_t()> replicas)
+    : Service("holdfast.peer.v1.Bootstrap", rpc::Audience::kNodes),
+      join_(std::move(join)),
+      replicas_(std::move(replicas)) {
   Serve("Describe", &BootstrapService::Describe);
   Serve("Join", &BootstrapService::Join);
   self_.set_node_id(identity.node.value());
@@ -262,6 +265,12 @@ void BootstrapService::Join(rpc::Call* call, const peer::v1::JoinRequest* reques
         FailureOf(absl::UnavailableError("this node does not belong to a cluster yet")).ToGrpc());
     return;
   }
+  if (request->shards() != 0 && request->shards() != self_.cluster().shards()) {
+    const std::string why = absl::StrCat("it has ", self_.cluster().shards(), " shards, not ",
+                                         request->shards(), ": start this node without --shards");
+    return call->Finish(FailureOf(absl::FailedPreconditionError(why)).ToGrpc());
+  }
+  if (replicas_ != nullptr) response->set_replicas(replicas_());
   join_(NodeId(request->node_id()), DiskId(request->disk_id()), request->address(),
         LevelFrom(request->feature_level_max()),
         [this, call, response](absl::StatusOr<std::string> members) {

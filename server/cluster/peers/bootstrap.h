@@ -41,8 +41,10 @@ class BootstrapService final : public rpc::Service {
   // `level`: the highest feature level that the node supports.
   using JoinFn = std::function<void(NodeId node, DiskId disk, const std::string& address,
                                     FeatureLevel level, JoinDone done)>;
+  // `replicas`: how many nodes keep each shard now, for a node that joins. 0 or nullptr: all.
   BootstrapService(const Identity& identity, const std::vector<InitialNode>& nodes,
-                   JoinFn join = nullptr, const std::string& origin = "");
+                   JoinFn join = nullptr, const std::string& origin = "",
+                   std::function<uint32_t()> replicas = nullptr);
 
   void Describe(rpc::Call* call, const peer::v1::DescribeRequest* request,
                 peer::v1::DescribeResponse* response);
@@ -52,6 +54,7 @@ class BootstrapService final : public rpc::Service {
  private:
   peer::v1::DescribeResponse self_;
   const JoinFn join_;
+  const std::function<uint32_t()> replicas_;
 };
 
 class TlsAcceptor;

@@ -41,11 +41,13 @@ absl::Status TakeOver(const peer::v1::JoinResponse& response, const std::string&
     return absl::FailedPreconditionError(
         absl::StrCat(member, " does not say which cluster it belongs to"));
   }
+  // A member of an older version does not check this.
   if (options.shards != 0 && options.shards != response.shards()) {
     return absl::FailedPreconditionError(absl::StrCat("the cluster has ", response.shards(),
                                                       " shards, not ", options.shards,
                                                       ": start this node without --shards"));
   }
+  if (options.on_replicas != nullptr) options.on_replicas(response.replicas());
   // First: a node that is of a cluster has to know whom to listen to.
   RETURN_IF_ERROR(data->WriteMembers(response.members()));
   return data->SetCluster({.cluster_id = response.cluster_id(),
@@ -61,6 +63,7 @@ class Joiner {
     request_.set_node_id(self.node.value());
     request_.set_disk_id(self.disk.value());
     request_.set_address(options.address);
+    request_.set_shards(options.shards);
     request_.set_feature_level_max(kNewestLevel.value());
     for (const std::string& member : options.members) lines_.emplace_back(member, options.names);
   }

@@ -27,6 +27,8 @@ struct JoinOptions {
   std::function<bool(absl::Duration)> pause;
   // Told now and then what is waited for.
   std::function<void(const std::string&)> on_waiting;
+  // Told how many nodes keep each shard of the cluster that took this node. 0: all. May be empty.
+  std::function<void(uint32_t)> on_replicas = nullptr;
 };
 
 // Gives the data directory its cluster and the cluster's members. Blocks until then. Errors,

@@ -65,9 +65,10 @@ class JoinTest : public ::testing::Test {
     data_ = *std::move(data);
   }
 
-  absl::Status JoinThrough(std::vector<std::string> members) {
+  absl::Status JoinThrough(std::vector<std::string> members, uint32_t shards = 0) {
     return Join({.members = std::move(members),
                  .address = "127.0.0.1:7404",
+                 .shards = shards,
                  .pause = [](absl::Duration) { return false; },
                  .on_waiting = [](const std::string&) {}},
                 data_.get());
@@ -99,6 +100,15 @@ TEST_F(JoinTest, ARefusalEndsItWhenNobodyElseTakesTheNode) {
   EXPECT_NE(status.message().find(refuses.address()), std::string::npos) << status;
   EXPECT_NE(status.message().find("node 4 is no member"), std::string::npos) << status;
   EXPECT_FALSE(data_->identity().has_cluster());
+}
+
+TEST_F(JoinTest, AWrongNumberOfShardsIsRefusedBeforeTheNodeIsTakenIn) {
+  const Member member(Members());
+  const absl::Status status = JoinThrough({member.address()}, 8);
+  EXPECT_EQ(status.code(), absl::StatusCode::kFailedPrecondition);
+  EXPECT_NE(status.message().find("4 shards, not 8"), std::string::npos) << status;
+  EXPECT_EQ(member.asked(), 0);
+  EXPECT_TRUE(JoinThrough({member.address()}, 4).ok());
 }
 
 }  // namespace
