@@ -8,6 +8,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "base/printable.h"
 #include "base/quantity.h"
 #include "base/version.h"
@@ -131,6 +132,15 @@ std::vector<std::string> WordsToParse(int argc, const char* const* argv) {
   return words;
 }
 
+void HintAtServe(const CLI::ParseError& error) {
+  if (error.get_name() != "ExtrasError") return;
+  for (const absl::string_view word : absl::StrSplit(error.what(), absl::ByAnyChar(" ="))) {
+    if (word != "--zone") continue;
+    std::fputs("--zone is a setting of each node: start the node with holdfast serve --zone\n",
+               stderr);
+  }
+}
+
 }  // namespace
 
 int RunCli(int argc, const char* const* argv, AddCommands add_more) {
@@ -165,7 +175,9 @@ int RunCli(int argc, const char* const* argv, AddCommands add_more) {
   try {
     app.parse(WordsToParse(CutCommand(argc, argv, &context), argv));
   } catch (const CLI::ParseError& error) {
-    return app.exit(error) == 0 ? kExitOk : kExitUsage;
+    if (app.exit(error) == 0) return kExitOk;
+    HintAtServe(error);
+    return kExitUsage;
   }
   return context.exit_code();
 }

@@ -67,6 +67,15 @@ absl::Status CheckTogether(const ServeConfig& config) {
   return absl::OkStatus();
 }
 
+void HintAtClusterSet(const CLI::ParseError& error) {
+  if (error.get_name() != "ExtrasError") return;
+  for (const absl::string_view word : absl::StrSplit(error.what(), absl::ByAnyChar(" ="))) {
+    if (word != "--repair-after" && word != "--balance") continue;
+    std::cerr << word << " is a setting of the whole cluster: use holdfast cluster set " << word
+              << "\n";
+  }
+}
+
 }  // namespace
 
 absl::StatusOr<absl::Duration> ParseSync(const std::string& text) {
@@ -131,7 +140,9 @@ ParsedServe ParseServe(int argc, const char* const* argv,
   try {
     sources.ParseFlags(argc, argv);
   } catch (const CLI::ParseError& error) {
-    return {.config = std::nullopt, .exit_code = sources.Exit(error)};
+    const int exit_code = sources.Exit(error);
+    HintAtClusterSet(error);
+    return {.config = std::nullopt, .exit_code = exit_code};
   }
   absl::StatusOr<ServeConfig> config = sources.Read();
   absl::Status status = config.ok() ? CheckTogether(*config) : config.status();

@@ -1,6 +1,7 @@
 """The commands that show and steer placement, on real nodes and with an operator's mistakes."""
 
 import json
+import re
 import sys
 import unittest
 import urllib.request
@@ -8,6 +9,7 @@ import urllib.request
 from tests.harness import ports
 from tests.harness.cluster import Cluster
 from tests.harness.node import Node
+from tests.harness.process import run
 from tests.harness.wait import PATIENCE_S, wait_until
 
 BINARY = sys.argv.pop(1)
@@ -33,6 +35,7 @@ class PlacementCommandsTest(unittest.TestCase):
             (2, "--wait", "set", "--replicas", "3", "--dry-run", "--wait"),
             (2, "--wait", "placement", "--wait-timeout", "1s"),
             (1, "repair_after", "set", "--repair-after", "0"),
+            (2, "holdfast serve --zone", "add", "2", "127.0.0.1:1", "--zone", "a"),
             (1, "node 9", "drain", "9"),
             (2, "'node-1' is not a node's id", "drain", "node-1"),
             (2, "'0' is not a node's id", "remove", "0"),
@@ -48,6 +51,9 @@ class PlacementCommandsTest(unittest.TestCase):
         ]:
             self.refused(node, code, text, *arguments)
         self.assertEqual(node.ask("cluster", "placement")["version"], before["version"])
+        for flag, value in [("--repair-after", "1m"), ("--balance", "off")]:
+            done = run(BINARY, "serve", "--check", f"{flag}={value}", codes=[2])
+            self.assertIn(f"holdfast cluster set {flag}\n", done.stderr)
 
     def test_an_operator_grows_drains_pins_and_stops_nodes(self):
         cluster = self.enterContext(Cluster(BINARY, 3, shards=SHARDS, **SETTINGS))
@@ -57,7 +63,8 @@ class PlacementCommandsTest(unittest.TestCase):
         address = ports.reserve_address()
         self.assertIn("cluster set --replicas 3", first.cli("cluster", "add", 4, address).stdout)
         fourth = self.enterContext(Node(BINARY, node_id=4, listen=address, join=first.address,
-                                        zone="far", **SETTINGS))
+                                        zone="far", replicas=5, **SETTINGS))
+        self.assertEqual(replicas_warnings(fourth), [("all", "5")])
         first.cli("cluster", "placement", *WAIT)
 
         # Without a number of replicas, the status takes no survey.
@@ -105,6 +112,20 @@ class PlacementCommandsTest(unittest.TestCase):
         self.assertIn("node 2 leaves once its shards have moved", removal)
         self.assertNotIn("will have only", removal)
         self.assertIn("will have only 2", first.cli("cluster", "remove", 4).stdout)
+
+    def test_a_replicas_flag_that_differs_from_the_cluster_gets_one_warning(self):
+        node = self.enterContext(Node(BINARY, shards=1, replicas=3))
+        for replicas in (3, None, "all"):
+            self.assertEqual(replicas_warnings(node), [])
+            node.settings["replicas"] = replicas
+            node.restart().wait_ready()
+        self.assertEqual(replicas_warnings(node), [("3", "all")])
+
+
+def replicas_warnings(node):
+    """For each warning in the log: the cluster's setting, and the flag."""
+    return re.findall(r"this one has (\w+)\. .* holdfast cluster set --replicas (\w+)",
+                      node.log.read_text())
 
 
 def get(node, path):
