@@ -12,6 +12,7 @@
 #include "tests/cluster/chaos/clock_steps.h"
 #include "tests/cluster/chaos/placement_faults.h"
 #include "tests/cluster/chaos/shard_placer.h"
+#include "tests/cluster/connection.h"
 #include "tests/cluster/file_damage.h"
 
 namespace holdfast::testing {
@@ -247,6 +248,11 @@ absl::Status DiskFullAtStart(Cluster* cluster, Prng* random) {
   cluster->Kill({node});
   RETURN_IF_ERROR(cluster->Start(node));
   RETURN_IF_ERROR(cluster->Rest(SomeTime(*cluster, random)));
+  // It may end only while the disk is full, so its start must be over by then.
+  RETURN_IF_ERROR(cluster->Retry("it neither starts nor ends", kChangeWithin, [&] {
+    if (!cluster->Running(node)) return absl::OkStatus();
+    return Connection::Open(cluster->AddressOf(node), absl::Milliseconds(100)).status();
+  }));
   return cluster->EmptyDisk();
 }
 
