@@ -25,6 +25,14 @@ bool IsLasting(const absl::Status& status) {
          absl::IsUnauthenticated(status);
 }
 
+// The leader may also be the configured endpoint in use. If its host is silent, trying that next
+// would add kAnswerWithin to the pause.
+void LeaveHintedLeader(const Node& leader, Client* client) {
+  client->routes()->Avoid(leader);
+  const Node* const current = client->nodes()->current();
+  if (current->endpoint() == leader.endpoint()) client->nodes()->MoveFrom(current);
+}
+
 }  // namespace
 
 void Worker::EndStreams() {
@@ -134,7 +142,7 @@ absl::Status Worker::Leave(uint64_t number, const absl::Status& status) {
   connected_since_ = MonotonicTime::InfiniteFuture();
   if (link.leader != nullptr) {
     // The configured endpoints decide whether the error counts.
-    if (!ending_) client_->routes()->Avoid(*link.leader);
+    if (!ending_) LeaveHintedLeader(*link.leader, client_);
     return absl::OkStatus();
   }
   // The server ends a stream when its token expires. The next stream may have a fresh one.
@@ -172,7 +180,7 @@ void Worker::MoveFrom(uint64_t number, Link* link) {
   if (number != in_use_) return;
   if (!link->follows) {
     if (link->leader == nullptr && nodes->size() == 1) return;
-    if (link->leader != nullptr) client_->routes()->Avoid(*link->leader);
+    if (link->leader != nullptr) LeaveHintedLeader(*link->leader, client_);
     nodes->MoveFrom(link->node);
   }
   in_use_ = 0;
