@@ -35,7 +35,8 @@ bool HoldsNoData(const std::string& path) {
 DamageTargets DamageTargetsIn(const fs::path& directory) {
   DamageTargets targets;
   std::error_code gone;  // a file that a running server removes meanwhile
-  for (const auto& entry : fs::recursive_directory_iterator(directory, gone)) {
+  for (fs::recursive_directory_iterator at(directory, gone), end; at != end; at.increment(gone)) {
+    const fs::directory_entry& entry = *at;
     const std::string path = fs::relative(entry.path(), directory, gone).string();
     if (!entry.is_regular_file(gone) || HoldsNoData(path)) continue;
     const uint64_t bytes = ReadFile(entry.path()).find_last_not_of('\0') + 1;

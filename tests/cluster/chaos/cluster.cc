@@ -29,6 +29,7 @@ namespace holdfast::testing {
 namespace {
 
 constexpr absl::Duration kStopTimeout = absl::Seconds(40);
+constexpr absl::Duration kFailedNodeEndsWithin = absl::Seconds(3);
 constexpr absl::Duration kAskAgainAfter = absl::Milliseconds(50);
 
 void WaitALittle(absl::Duration duration) {
@@ -343,8 +344,15 @@ absl::Status Cluster::FillDisk() {
 absl::Status Cluster::EmptyDisk() {
   RETURN_IF_ERROR(Rest(absl::ZeroDuration()));
   disk_is_full_ = false;
-  const std::string path = nodes_[static_cast<size_t>(*small_node())].directory + "/ballast";
-  return unlink(path.c_str()) == 0 ? absl::OkStatus() : absl::ErrnoToStatus(errno, path);
+  const int node = *small_node();
+  const std::string path = nodes_[static_cast<size_t>(node)].directory + "/ballast";
+  if (unlink(path.c_str()) != 0) return absl::ErrnoToStatus(errno, path);
+  if (!Running(node)) return absl::OkStatus();
+  // A write may have failed a moment ago. Rest reports an end for any other reason.
+  const absl::StatusOr<Exit> exit = process(node)->Wait(kFailedNodeEndsWithin);
+  if (!exit.ok() || exit->signalled) return absl::OkStatus();
+  if (absl::StrContains(End(process(node)->Log()), "No space left")) Kill({node});
+  return absl::OkStatus();
 }
 
 absl::Status Cluster::Heal() {

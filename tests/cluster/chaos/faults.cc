@@ -107,8 +107,7 @@ absl::Status Mute(Cluster* cluster, Prng* random) {
 }
 
 // Each node reaches its two neighbours only; of three nodes, two do not reach each other.
-absl::Status Ring(Cluster* cluster, Prng* random) {
-  const Nodes ring = cluster->Some(cluster->size(), random);
+absl::Status CutToRing(Cluster* cluster, Prng* random, const Nodes& ring) {
   const size_t count = ring.size();
   if (count == 3) {
     RETURN_IF_ERROR(cluster->Part({ring[0]}, {ring[1]}));
@@ -124,6 +123,15 @@ absl::Status Ring(Cluster* cluster, Prng* random) {
   }
   RETURN_IF_ERROR(cluster->CutLinks(cuts));
   return cluster->Rest(SomeTime(*cluster, random));
+}
+absl::Status Ring(Cluster* cluster, Prng* random) {
+  return CutToRing(cluster, random, cluster->Some(cluster->size(), random));
+}
+// A revocation needs shard 0, which may find no leader in a random ring of a placed cluster.
+absl::Status RingForRevocation(Cluster* cluster, Prng* random) {
+  if (!cluster->placed()) return Ring(cluster, random);
+  ASSIGN_OR_RETURN(const Nodes ring, AwaitRingAroundFirstShard(cluster, random));
+  return CutToRing(cluster, random, ring);
 }
 
 // Everybody is heard by the next one only.
@@ -302,8 +310,10 @@ std::string FlipOne(const std::string& directory, const DamageTargets& targets, 
   const auto kind = std::next(targets.begin(), static_cast<int64_t>(random->Below(targets.size())));
   const DamageTarget& file = kind->second[random->Below(kind->second.size())];
   const std::string path = directory + "/" + file.path;
-  if (!std::filesystem::exists(path)) return file.path + " was gone";
-  const uint64_t offset = random->Below(file.bytes);
+  // A shorter file may have replaced it, as the placement table does when a move ends.
+  const uint64_t bytes = std::filesystem::exists(path) ? std::filesystem::file_size(path) : 0;
+  if (bytes == 0) return file.path + " was gone";
+  const uint64_t offset = random->Below(std::min(file.bytes, bytes));
   FlipBit(path, offset, static_cast<unsigned>(random->Below(8)));
   return absl::StrCat(file.path, " byte ", offset);
 }
@@ -346,7 +356,8 @@ const std::vector<Fault>& AllFaults() {
       {"stop", "transfer, then stop", Needs::kNothing, TransferAndStop},
       {"transfer", "transfers", Needs::kNothing, TransferInTurn},
       {"revoke", "revocation", Needs::kNothing, LeaveNodesAlone, Fault::Token::kRevoked},
-      {"partition", "ring, then revocation", Needs::kNamespaces, Ring, Fault::Token::kRevoked},
+      {"partition", "ring, then revocation", Needs::kNamespaces, RingForRevocation,
+       Fault::Token::kRevoked},
       {"clock", "clock step", Needs::kClocks, StepClock},
       {"clock", "clock step, then kill one", Needs::kClocks, StepClockAndKill},
       {"clock", "all clocks off by a day", Needs::kClocks, StepAllClocksByDay},

@@ -124,6 +124,23 @@ absl::StatusOr<std::vector<int>> AwaitSpareZone(Cluster* cluster, Prng* random) 
   return nodes;
 }
 
+absl::StatusOr<std::vector<int>> AwaitRingAroundFirstShard(Cluster* cluster, Prng* random) {
+  const auto is_at_rest = [](const PlacementView& view) {
+    const ShardPlacement& shard = view.shards(0);
+    if (!shard.has_move() && shard.wait().empty() && shard.leader() != 0) return absl::OkStatus();
+    return absl::UnavailableError("it moves, waits or has no leader");
+  };
+  ASSIGN_OR_RETURN(const PlacementView view,
+                   cluster->placer()->Await("shard 0 does not come to rest", is_at_rest));
+  const std::set<int> voters = VotersOf(view.shards(0));
+  const int leader = static_cast<int>(view.shards(0).leader()) - 1;
+  std::vector<int> ring = cluster->Some(cluster->size(), random);
+  std::erase(ring, leader);
+  std::stable_partition(ring.begin(), ring.end(), [&](int node) { return voters.contains(node); });
+  ring.insert(ring.begin() + std::ssize(voters) / 2, leader);
+  return ring;
+}
+
 absl::Status KillZone(Cluster* cluster, Prng* random) {
   ASSIGN_OR_RETURN(const std::vector<int> zone, AwaitSpareZone(cluster, random));
   cluster->Kill(zone);

@@ -32,6 +32,8 @@ absl::Status CutOffZone(Cluster* cluster, Prng* random);
 
 // Returns the nodes of a random zone, once every shard can do without them.
 absl::StatusOr<std::vector<int>> AwaitSpareZone(Cluster* cluster, Prng* random);
+// Returns all nodes, once shard 0 is at rest. Its voters come first, with its leader in the middle.
+absl::StatusOr<std::vector<int>> AwaitRingAroundFirstShard(Cluster* cluster, Prng* random);
 
 }  // namespace holdfast::testing
 

@@ -84,8 +84,7 @@ class UpgradeRun {
     RETURN_IF_ERROR(Step("old build again", load));
     RETURN_IF_ERROR(Step("rolling upgrade again", roll_to(newer)));
     if (CanPlace()) RequirePlacementRefused();
-    RETURN_IF_ERROR(
-        Step("holdfast cluster upgrade", [this] { return cluster_->RunCommand({"upgrade"}); }));
+    RETURN_IF_ERROR(Step("holdfast cluster upgrade", [this] { return RaiseLevel(); }));
     DurationProbes probes(cluster_->Addresses());
     RETURN_IF_ERROR(Step("new build, new level", load));
     if (CanPlace()) {
@@ -118,6 +117,12 @@ class UpgradeRun {
     return absl::OkStatus();
   }
 
+  // It is refused while a node does not answer, and the last one has only just restarted.
+  absl::Status RaiseLevel() {
+    return cluster_->Retry("the level does not rise", kEndsWithin,
+                           [this] { return cluster_->RunCommand({"upgrade"}); });
+  }
+
   void RequirePlacementRefused() {
     const absl::Status status = cluster_->SetReplicas(kReplicas);
     if (absl::StrContains(status.message(), "cluster upgrade")) return;
@@ -126,8 +131,15 @@ class UpgradeRun {
   }
 
   absl::Status RequireNoPlacement() {
-    const auto any = [](const PlacementView&) { return absl::OkStatus(); };
-    ASSIGN_OR_RETURN(const PlacementView view, cluster_->placer()->Await("no node answers", any));
+    // A node that answers the survey too late shows no copies.
+    const auto has_all_reports = [](const PlacementView& view) {
+      for (const auto& node : view.nodes()) {
+        if (node.copies() == 0) return absl::UnavailableError("a node reports no copies");
+      }
+      return absl::OkStatus();
+    };
+    ASSIGN_OR_RETURN(const PlacementView view,
+                     cluster_->placer()->Await("not every node answers", has_all_reports));
     bool is_untouched = !view.placed() && view.settings().replicas() == 0;
     for (const auto& node : view.nodes()) {
       if (static_cast<int>(node.copies()) != view.shards_size()) is_untouched = false;
