@@ -111,7 +111,9 @@ export class Nodes implements Service {
   /** Puts the next node to use if `node` is still in use. Returns the one in use. */
   moveFrom(node: Node): Node {
     if (node.isHinted) this.routes?.avoid(node);
-    if (this.current === node) this.at = (this.at + 1) % this.size;
+    // A leader that was named may also be the endpoint in use.
+    const isInUse = node.isHinted ? this.current.name === node.name : this.current === node;
+    if (isInUse) this.at = (this.at + 1) % this.size;
     return this.current;
   }
 

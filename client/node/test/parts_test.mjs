@@ -11,6 +11,18 @@ const { parseEndpoints, toText } = load('../dist/endpoints.js');
 const { waitMs } = load('../dist/backoff.js');
 const { Producer } = load('../dist/producer.js');
 const { HoldfastError, fromServiceError } = load('../dist/errors.js');
+const { Credentials } = load('../dist/credentials.js');
+const { Nodes } = load('../dist/nodes.js');
+
+test('a failed leader is also left as an endpoint', () => {
+  const endpoints = parseEndpoints('127.0.0.1:1,127.0.0.1:2');
+  const nodes = new Nodes(endpoints, new Credentials(), 1_000, () => {}, { followLeaders: false });
+  const first = nodes.current;
+  const leader = { isHinted: true, name: first.name };
+  const second = nodes.moveFrom(leader);
+  assert.notEqual(second, first);
+  assert.equal(nodes.moveFrom(leader), second);
+});
 
 test('a span is milliseconds or a text with units', () => {
   const cases = { '250ms': 250, '5s': 5_000, '1h30m': 5_400_000, '1.5s': 1_500, '7d': 604_800_000 };

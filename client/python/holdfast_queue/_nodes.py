@@ -128,7 +128,8 @@ class Nodes:
         if node.is_hinted and self.routes is not None:
             self.routes.avoid(node)
         with self._lock:
-            if self._nodes[self._at] is node:
+            # A leader that was named may also be the endpoint in use.
+            if self.current is node or (node.is_hinted and self.current.endpoint == node.endpoint):
                 self._at = (self._at + 1) % len(self._nodes)
             listeners = list(self._listeners) if silent and self.can_leave(node) else []
         for listener in listeners:

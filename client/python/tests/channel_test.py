@@ -10,6 +10,8 @@ from typing import Any
 import grpc
 
 from holdfast_queue import Client, HoldfastError
+from holdfast_queue._channel import ChannelOptions
+from holdfast_queue._nodes import Node, Nodes
 from holdfast_queue._protocol import METHODS, messages
 
 # Valid for this machine, for two days.
@@ -34,6 +36,17 @@ class Tokens(grpc.GenericRpcHandler):
         return grpc.unary_unary_rpc_method_handler(
             answer, method.request.FromString, method.response.SerializeToString
         )
+
+
+class NodesTest(unittest.TestCase):
+    def test_a_failed_leader_is_also_left_as_an_endpoint(self) -> None:
+        nodes = Nodes(["127.0.0.1:1", "127.0.0.1:2"], ChannelOptions(), follow_leaders=True)
+        self.addCleanup(nodes.close)
+        first = nodes.current
+        leader = Node(first.endpoint, ChannelOptions(), is_hinted=True)
+        second = nodes.move_from(leader)
+        self.assertIsNot(second, first)
+        self.assertIs(nodes.move_from(leader), second)
 
 
 class ChannelTest(unittest.TestCase):
