@@ -133,7 +133,7 @@ std::vector<std::string> WordsToParse(int argc, const char* const* argv) {
 }
 
 void HintAtServe(const CLI::ParseError& error) {
-  if (error.get_name() != "ExtrasError") return;
+  if (error.get_exit_code() != static_cast<int>(CLI::ExitCodes::ExtrasError)) return;
   for (const absl::string_view word : absl::StrSplit(error.what(), absl::ByAnyChar(" ="))) {
     if (word != "--zone") continue;
     std::fputs("--zone is a setting of each node: start the node with holdfast serve --zone\n",
