@@ -517,6 +517,8 @@ absl::Status Shard::UseInstalledState() {
       proposer_.TakeInFlight(LogIndex()),
       absl::UnknownError("the outcome is unknown: the shard's state was replaced in the meantime"));
   flush_.CountBytes();
+  // No entry announces the jobs that came with the state.
+  waiting_.OfferToAll();
   job_waits_.Installed();
   barriers_.Release();
   return absl::OkStatus();

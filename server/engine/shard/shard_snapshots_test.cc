@@ -59,6 +59,17 @@ void EnqueueMany(TestNode& node, const std::string& queue, int count) {
   for (int i = 0; i < count; ++i) node.Enqueued(node.Enqueue(queue, absl::StrCat("body ", i)));
 }
 
+// REQUIRES: on the loop.
+void WaitForAnOffer(TestNode& node, const std::string& queue, ExecuteDone done) {
+  auto waiter = std::make_unique<Waiter>();
+  waiter->request.queues = {queue};
+  waiter->request.wait = absl::Hours(1);
+  waiter->deadline_micros = INT64_MAX;
+  waiter->offer_only = true;
+  waiter->done = std::move(done);
+  node.shard().Reserve(std::move(waiter));
+}
+
 TEST(StateTransfer, NothingCanBePinnedBeforeTheFirstFlush) {
   TestNode node({});
   node.Start();
@@ -113,6 +124,26 @@ TEST(StateTransfer, APinThatNobodyReadsEndsWithAFlush) {
     node.Flush();
   }
   EXPECT_TRUE(absl::IsFailedPrecondition((*state)->Read("", 4096).status()));
+}
+
+TEST(StateTransfer, AWaitingReserveHearsOfJobsThatCameWithTheState) {
+  TestNode from({});
+  from.Start();
+  EnqueueMany(from, "mail", 1);
+  from.Flush();
+  const PinResult state = Pin(from);
+  ASSERT_TRUE(state.ok());
+
+  TestNode to({});
+  to.Start();
+  StopLeading(to);
+  Answer<ExecuteResult> offer;
+  to.OnLoop([&] { WaitForAnOffer(to, "mail", offer.Done()); });
+  to.events().RunUntilIdle();
+  ASSERT_FALSE(offer.has_value());
+  ASSERT_EQ(Install(to, **state, CopyTo(to, **state)), absl::OkStatus());
+  ASSERT_TRUE(offer.has_value());
+  EXPECT_EQ(offer->outcome.code, OutcomeCode::kOk);
 }
 
 TEST(StateTransfer, TheReceiverHasTheSendersStateInThePlaceOfItsOwnAndGoesOnFromIt) {
@@ -229,13 +260,7 @@ TEST(Dropping, AnswersAllThatWaitsAndLeavesNothingInTheWayOfAReturn) {
   node.OnLoop([&] {
     node.shard().job_waits()->Add(WaitId(1), {.job = job, .wait = absl::Hours(1)}, 10, wait.Done());
     node.shard().barriers()->AfterApplied(LogIndex(1000), [&] { is_past_barrier = true; });
-    auto waiter = std::make_unique<Waiter>();
-    waiter->request.queues = {"other"};
-    waiter->request.wait = absl::Hours(1);
-    waiter->deadline_micros = INT64_MAX;
-    waiter->offer_only = true;
-    waiter->done = offer.Done();
-    node.shard().Reserve(std::move(waiter));
+    WaitForAnOffer(node, "other", offer.Done());
   });
   node.events().RunUntilIdle();
   node.log().SetCommits(ScriptedLog::Commits::kByHand);
