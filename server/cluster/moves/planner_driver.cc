@@ -73,11 +73,8 @@ void PlannerDriver::Plan(const PlacementCatalog::Entry& read) {
   const ClusterFacts& facts = parts_.pinger->Facts();
   step_.Pause(kPlanPauseMicros + parts_.shards * kPlanPauseMicrosPerShard +
               static_cast<int64_t>(facts.size()) * kPlanPauseMicrosPerNode);
-  // The first table starts from a founder's wish, and needs the zones of all founders.
-  const bool is_first = read.table.version == 0;
-  const auto was_heard = [](const auto& node) { return node.second.was_heard; };
-  if (is_first && !std::ranges::all_of(facts, was_heard)) return;
-  const PlacementTable& table = is_first ? *own : read.table;
+  // The first table starts from a founder's wish.
+  const PlacementTable& table = read.table.version == 0 ? *own : read.table;
   PlacementTable next = PlanPlacement({table, *members, facts, parts_.shards});
   if (next.version != table.version) Write(read, std::move(next));
 }

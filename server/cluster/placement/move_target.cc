@@ -126,9 +126,10 @@ class TargetSearch {
       return "no other node can take it and keep its spread over the zones. Add a node";
     }
     for (const DraftNode& node : draft_.nodes().all()) {
-      if (!node.is_voter || !node.drains || row_.HasVoter(node.id)) continue;
-      return absl::StrCat("no other node can take it. Add a node, or undo the drain of ",
-                          NodeInWords(node.id));
+      if (!node.is_voter || node.keeps() || row_.HasVoter(node.id)) continue;
+      const std::string name = NodeInWords(node.id);
+      return absl::StrCat("no other node can take it. Add a node, or ",
+                          node.is_lost ? "bring back or remove " : "undo the drain of ", name);
     }
     return "no other node can take it. Add a node";
   }

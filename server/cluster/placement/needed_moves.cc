@@ -56,20 +56,23 @@ void BeginDrain(PlacementDraft* draft, ShardId shard) {
   }
 }
 
-void BeginGrowth(PlacementDraft* draft, ShardId shard) {
-  const PlacementRow& row = draft->row(shard);
+// Four voters survive no more than three, so a shard takes a fourth only if a fifth can follow.
+bool AwaitsTwoMoreNodes(const PlacementDraft& draft, ShardId shard) {
+  const PlacementRow& row = draft.row(shard);
   const size_t size = row.voters.size();
-  if (size >= draft->Goal(shard)) return;
-  // Four voters survive no more than three, so shard 0 takes a fourth only if a fifth can follow.
-  if (size == draft->table().settings.replicas) {
-    const auto can_join = [&](const DraftNode& node) {
-      return node.keeps() && node.is_up && !row.HasVoter(node.id) &&
-             node.HasRoomFor(draft->shard(shard).bytes);
-    };
-    if (std::ranges::count_if(draft->nodes().all(), can_join) < 2) {
-      draft->Wait(shard, [] { return "it gets five voters when two more nodes are up with room"; });
-      return;
-    }
+  if (size != draft.table().settings.replicas || size >= draft.Goal(shard)) return false;
+  const auto can_join = [&](const DraftNode& node) {
+    return node.keeps() && node.is_up && !row.HasVoter(node.id) &&
+           node.HasRoomFor(draft.shard(shard).bytes);
+  };
+  return std::ranges::count_if(draft.nodes().all(), can_join) < 2;
+}
+
+void BeginGrowth(PlacementDraft* draft, ShardId shard) {
+  if (draft->row(shard).voters.size() >= draft->Goal(shard)) return;
+  if (AwaitsTwoMoreNodes(*draft, shard)) {
+    draft->Wait(shard, [] { return "it gets five voters when two more nodes are up with room"; });
+    return;
   }
   TryNeededMove(draft, {.shard = shard, .cause = MoveCause::kResize});
 }
@@ -154,8 +157,9 @@ void RelieveDisk(PlacementDraft* draft, const DraftNode& node) {
 
 bool IsShardWhole(const PlacementDraft& draft, ShardId shard) {
   const auto is_unfit = [](const DraftNode& node) { return !node.is_up || !node.keeps(); };
-  return draft.row(shard).voters.size() == draft.Goal(shard) &&
-         FirstVoterThat(draft, shard, is_unfit) == NodeId();
+  const bool has_its_number =
+      draft.row(shard).voters.size() == draft.Goal(shard) || AwaitsTwoMoreNodes(draft, shard);
+  return has_its_number && FirstVoterThat(draft, shard, is_unfit) == NodeId();
 }
 
 void BeginNeededMoves(PlacementDraft* draft) {
@@ -172,7 +176,7 @@ void BeginNeededMoves(PlacementDraft* draft) {
   };
   BeginRepairs(draft, others);
   for_each_at_rest(others, BeginDrain);
-  for_each_at_rest(others, BeginGrowth);
+  for_each_at_rest(draft->AllShards(), BeginGrowth);
   if (draft->table().settings.replicas == kAllReplicas) return;
   for (const ShardId shard : others) {
     const NodeId down = FirstVoterThat(

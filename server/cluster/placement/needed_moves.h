@@ -13,8 +13,8 @@ namespace holdfast {
 // Begins, in this order: repairs, drains, growth, and moves for pins, zones and disks.
 void BeginNeededMoves(PlacementDraft* draft);
 
-// Whether the shard has its number of voters, and all are up and may stay. Only such a shard moves
-// for a pin, the zones, a disk or balance.
+// Whether the shard has as many voters as it can get now, and all are up and may stay. Only such a
+// shard moves for a pin, the zones, a disk or balance.
 bool IsShardWhole(const PlacementDraft& draft, ShardId shard);
 
 }  // namespace holdfast

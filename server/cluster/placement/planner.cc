@@ -34,11 +34,14 @@ std::vector<NodeId> JoinedMembersIn(const MembersView& members, MemberState stat
   return nodes;
 }
 
+// Founders start one after another, so their wish also waits for those that are down.
 std::vector<NodeId> UnheardVoters(const PlacementCase& now) {
+  const bool is_wish = now.table.version == 0;
   std::vector<NodeId> voters = JoinedMembersIn(now.members, MemberState::kVoter);
   std::erase_if(voters, [&](NodeId id) {
     const auto facts = now.facts.find(id);
-    return facts != now.facts.end() && (facts->second.was_heard || !facts->second.is_up);
+    if (facts == now.facts.end()) return false;
+    return facts->second.was_heard || (!facts->second.is_up && !is_wish);
   });
   return voters;
 }

@@ -68,6 +68,16 @@ TEST(Planner, NothingIsWrittenUntilAnOperatorAsks) {
   EXPECT_EQ(WaitOf(model, 1), "the planner has not heard from node 2");
 }
 
+TEST(Planner, WishOfTheFoundersNamesTheOneThatItWaitsFor) {
+  ModelCluster model("abcab", 8);
+  model.table.settings.replicas = 3;
+  model.facts[NodeId(2)] = {};
+  EXPECT_EQ(PlanPlacement(model.now()), model.table);
+  EXPECT_EQ(WaitOf(model, 1), "the planner has not heard from node 2");
+  model.Remove(NodeId(2));
+  EXPECT_TRUE(PlanPlacement(model.now()).is_placed());
+}
+
 TEST(Planner, ShrinksToAnEvenLayoutWithoutCopying) {
   for (const std::string zones : {"abcabcabc", "---------", "aaabbcd", "aabbb", "abcc", "aaaab"}) {
     SCOPED_TRACE(zones);
@@ -291,6 +301,29 @@ TEST(Planner, DrainsTakeNoVoterAwayWhileAMemberIsDown) {
     EXPECT_EQ(model->Replicas()[NodeId(4)] + model->Replicas()[NodeId(6)], 0);
     EXPECT_THAT(model->faults, IsEmpty());
   }
+}
+
+TEST(Planner, FirstShardSpreadsOverTheZonesWhileItCannotGetFiveVoters) {
+  ModelCluster model = SettledModel("abcab", 2);
+  model.Kill(NodeId(1));
+  ASSERT_TRUE(model.Change(DrainChange{NodeId(4)}).ok());
+  model.Run(1'000);
+  ASSERT_EQ(model.groups[0].voters, (std::vector{NodeId(2), NodeId(3), NodeId(5)}));
+  ASSERT_TRUE(model.Change(DrainChange{NodeId(4), false}).ok());
+  ASSERT_TRUE(model.Settle());
+  EXPECT_EQ(model.Clustering(model.groups[0].voters), 3);
+  EXPECT_EQ(WaitOf(model, 0), "it gets five voters when two more nodes are up with room");
+}
+
+TEST(Planner, RemovalThatWaitsForALostNodeNamesIt) {
+  ModelCluster model = SettledModel("abcabc", 2);
+  model.Kill(NodeId(3));
+  model.Run(1'000);
+  model.Remove(NodeId(1));
+  model.Run(60);
+  EXPECT_EQ(WaitOf(model, 0),
+            "it must leave node 1, but no other node can take it. Add a node, or bring back or "
+            "remove node 3");
 }
 
 TEST(Planner, FullDiskShedsJustEnoughAndGetsNothingBack) {
