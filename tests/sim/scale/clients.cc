@@ -269,7 +269,12 @@ void Clients::Settle(Episode* episode, const HeldLease& lease, std::optional<siz
     const auto done = [=, this](const ExecuteResult& result) {
       if (!calls_.End(call, result.status)) return;
       const OutcomeCode code = CodeOfFirst(result.outcome);
-      jobs_.OnSettled(lease, code, result.now);
+      // A reply from the leader of an unplaced shard has the time of this node's replica, which
+      // may be far behind.
+      const ShardId shard = ShardOfQueue(jobs_.story(lease.key).queue, cluster_->shape().shards);
+      Replica* const leader = cluster_->judge(shard).Leader();
+      const LogTime now = leader == nullptr ? result.now : leader->shard().TimeNow();
+      jobs_.OnSettled(lease, code, std::max(now, result.now));
       if (episode->random.Chance(1, 3)) world_.After(1, [=, this] { LookUp(episode, lease.key); });
       if (!follow_up.has_value()) return;
       ++world_.stats().completes;

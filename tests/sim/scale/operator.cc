@@ -64,6 +64,25 @@ void Operator::Change(const PlacementChange& change) {
       });
 }
 
+void Operator::MakeRoomForLeavers() {
+  world_.After(5 * kSecond, [this] { MakeRoomForLeavers(); });
+  const PlacementTable& table = cluster_->tables().table();
+  const size_t eligible = cluster_->EligibleNodes(table).size();
+  const auto leaves = [this](NodeId node) {
+    const ClusterMember* const member = cluster_->members().Find(node);
+    return member != nullptr && member->state == MemberState::kLeaving;
+  };
+  const auto is_stuck = [&](const PlacementRow& row) {
+    return row.voters.size() > eligible && std::ranges::any_of(row.voters, leaves);
+  };
+  if (std::ranges::none_of(table.rows, is_stuck)) return;
+  for (const auto& [node, placed] : table.nodes) {
+    if (placed.drains) Change(DrainChange{node, false});
+    if (is_idle() && cluster_->node(node).fate() == Node::Fate::kDead)
+      Remove(&cluster_->node(node));
+  }
+}
+
 void Operator::Bounce(Prng& random) {
   const PlacementTable& table = cluster_->tables().table();
   if (!table.is_placed()) return;

@@ -31,6 +31,8 @@ class Operator {
   void Remove(Node* node);
   // REQUIRES: the node is down, and has a new disk.
   void Replace(Node* node);
+  // From now on, undoes drains and removes the dead if too few nodes can take a leaver's shards.
+  void MakeRoomForLeavers();
   // Later steps of what has begun are left out, except for changes of the members.
   void Retire() { has_retired_ = true; }
 

@@ -30,8 +30,8 @@ void ReturnToWork(Cluster& cluster, Clients& clients) {
   }
 }
 
-// Repair waits for a zone that is wholly down, and the return to "all" for every member. Then the
-// operator must remove a dead node.
+// Repair waits for a zone that is wholly down. The founders' wish and the return to "all" wait for
+// every member. Then the operator must remove a dead node.
 void RemoveTheDead(Cluster& cluster, Operator& admin) {
   for (const auto& dead : cluster.nodes()) {
     if (dead->fate() != Node::Fate::kDead) continue;
@@ -39,7 +39,7 @@ void RemoveTheDead(Cluster& cluster, Operator& admin) {
       return cluster.node(node).zone() == dead->zone();
     };
     const PlacementTable& table = cluster.tables().table();
-    const bool can_be_repaired = (table.settings.replicas != kAllReplicas || !table.is_placed()) &&
+    const bool can_be_repaired = FollowsItsSetting(cluster) &&
                                  std::ranges::any_of(cluster.EligibleNodes(table), is_neighbour);
     if (!can_be_repaired || cluster.shape().seed % 2 == 0) admin.Remove(dead.get());
   }
@@ -73,8 +73,9 @@ RunResult RunPlacement(const Plan& plan, std::FILE* trace) {
     world.Fail("progress", "a change of the members is never made");
   } else if (!world.AdvanceUntil([&] { return clients.IsIdle(); }, 40 * kSecond)) {
     clients.FailAsStuck();
-  } else if (Settle(cluster, 150 * kSecond) && StayStill(cluster)) {
-    CheckDamageIsNoticed(cluster);
+  } else {
+    admin.MakeRoomForLeavers();
+    if (Settle(cluster, 150 * kSecond) && StayStill(cluster)) CheckDamageIsNoticed(cluster);
   }
   return world.Result();
 }

@@ -106,13 +106,16 @@ bool HasPlans(Cluster& cluster) {
 
 }  // namespace
 
+bool FollowsItsSetting(Cluster& cluster) {
+  const PlacementTable& table = cluster.tables().table();
+  if (table.version == 0 && cluster.shape().beginning == Beginning::kWished) return false;
+  return table.is_placed() == (table.settings.replicas != kAllReplicas);
+}
+
 std::string WhyUnsettled(Cluster& cluster) {
   const PlacementTable& table = cluster.tables().table();
   const std::vector<NodeId> eligible = cluster.EligibleNodes(table);
-  if (table.is_placed() != (table.settings.replicas != kAllReplicas) ||
-      (table.version == 0 && cluster.shape().beginning == Beginning::kWished)) {
-    return "the rows do not follow the setting";
-  }
+  if (!FollowsItsSetting(cluster)) return "the rows do not follow the setting";
   if (cluster.tables().catalog_version() != table.version) return "the catalog lacks the table";
   for (uint32_t shard = 0; shard < table.rows.size(); ++shard) {
     const std::string flaw = FlawOfRow(cluster, table.rows[shard], eligible);
@@ -136,10 +139,15 @@ std::string WhyUnsettled(Cluster& cluster) {
 bool Settle(Cluster& cluster, int64_t span) {
   World& world = cluster.world();
   const int64_t began = world.now();
+  // A node looks at its disk once a second, and its next ping tells the planner.
+  int64_t scarce_until = 0;
+  for (const auto& node : cluster.nodes()) {
+    scarce_until = std::max(scarce_until, node->ailments().scarce_until + 2 * kSecond);
+  }
   const auto is_settled = [&] {
     // The planner acts once a second.
-    return world.now() > cluster.tables().changed_at() + 1'200 * kMillisecond &&
-           WhyUnsettled(cluster).empty();
+    const int64_t quiet_since = std::max(cluster.tables().changed_at(), scarce_until);
+    return world.now() > quiet_since + 1'200 * kMillisecond && WhyUnsettled(cluster).empty();
   };
   if (!world.AdvanceUntil(is_settled, span)) {
     world.Fail("the cluster settles", WhyUnsettled(cluster));
