@@ -16,9 +16,10 @@ from typing import Any, Self
 from tests.api.contract.stubs import v1
 from tests.bench.cost_connections import BeanstalkConnection, GrpcConnection
 from tests.harness import ports
+from tests.harness.cluster import member_settings
 from tests.harness.node import Node
 from tests.harness.process import Process
-from tests.harness.wait import Failed
+from tests.harness.wait import Failed, wait_until
 
 QUEUE = "cost"
 _BODY = b"x" * 100
@@ -35,6 +36,21 @@ def _serve(binary: str, prefix: list[str], folder: pathlib.Path, port: str = "gr
     with Node(binary, prefix=prefix, folder=folder, loops=1, shards=2,
               listen_beanstalk=beanstalk) as node:
         yield node.pid, node.ports()[port]
+
+
+@contextlib.contextmanager
+def _member(binary: str, prefix: list[str], folder: pathlib.Path, counted: int) -> Started:
+    """Node `counted` of three. They have one shard, which the balancer gives to node 1."""
+    with contextlib.ExitStack() as stack:
+        nodes = [
+            stack.enter_context(contextlib.closing(Node(
+                binary, prefix=prefix if number == counted else [], folder=folder / str(number),
+                loops=1, shards=1, listen_beanstalk="none", **settings)))
+            for number, settings in enumerate(member_settings(3), 1)]
+        for node in nodes:
+            node.wait_ready()
+        wait_until(lambda: nodes[1].ask("cluster", "status", codes=range(256))["leaders"] == [1])
+        yield nodes[counted - 1].pid, nodes[counted - 1].address
 
 
 @contextlib.contextmanager
@@ -202,6 +218,7 @@ class Load:
                      contextlib.AbstractContextManager[tuple[int, str]]] = _serve
 
 
+_CYCLES = functools.partial(Cycles, connections=64, steps=5)
 _BEANSTALK_CYCLES = functools.partial(BeanstalkCycles, connections=64, steps=12)
 
 LOADS = {
@@ -209,12 +226,15 @@ LOADS = {
                      functools.partial(Producers, connections=1, steps=300)),
     "producers": Load("64 connections enqueue single jobs",
                       functools.partial(Producers, connections=64, steps=14)),
-    "cycles": Load("64 connections enqueue, reserve and delete single jobs",
-                   functools.partial(Cycles, connections=64, steps=5)),
+    "cycles": Load("64 connections enqueue, reserve and delete single jobs", _CYCLES),
     "streams": Load("8 streams enqueue 100 jobs in each message",
                     functools.partial(Streams, connections=8, steps=6)),
     "drain": Load("a Work stream takes and deletes 100 waiting jobs at a time",
                   functools.partial(Drain, steps=24)),
+    "cycles-leader": Load("the cycles at the leader of three nodes", _CYCLES,
+                          functools.partial(_member, counted=1)),
+    "cycles-follower": Load("the cycles at a follower, which forwards them", _CYCLES,
+                            functools.partial(_member, counted=3)),
     "beanstalkd": Load("64 connections put, reserve and delete in `holdfast beanstalkd`",
                        _BEANSTALK_CYCLES, _drop_in),
     "beanstalkd-pipelined": Load(
