@@ -127,9 +127,11 @@ class TargetSearch {
     }
     for (const DraftNode& node : draft_.nodes().all()) {
       if (!node.is_voter || node.keeps() || row_.HasVoter(node.id)) continue;
-      const std::string name = NodeInWords(node.id);
+      // With fewer members, a shard can do without a leaving node. That does not help a drain.
+      const bool may_shrink = move_.from != NodeId() && draft_.nodes()[move_.from].is_leaving;
+      const char* const for_lost = may_shrink ? "bring back or remove " : "bring back ";
       return absl::StrCat("no other node can take it. Add a node, or ",
-                          node.is_lost ? "bring back or remove " : "undo the drain of ", name);
+                          node.drains ? "undo the drain of " : for_lost, NodeInWords(node.id));
     }
     return "no other node can take it. Add a node";
   }
