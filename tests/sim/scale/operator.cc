@@ -72,14 +72,17 @@ void Operator::MakeRoomForLeavers() {
     const ClusterMember* const member = cluster_->members().Find(node);
     return member != nullptr && member->state == MemberState::kLeaving;
   };
-  const auto is_stuck = [&](const PlacementRow& row) {
-    return row.voters.size() > eligible && std::ranges::any_of(row.voters, leaves);
-  };
-  if (std::ranges::none_of(table.rows, is_stuck)) return;
+  size_t wanted = 0;
+  for (const PlacementRow& row : table.rows) {
+    if (row.voters.size() <= eligible || std::ranges::none_of(row.voters, leaves)) continue;
+    wanted = std::max<size_t>({wanted, table.settings.replicas, row.pinned.size()});
+  }
+  if (wanted == 0) return;
   for (const auto& [node, placed] : table.nodes) {
-    if (placed.drains) Change(DrainChange{node, false});
-    if (is_idle() && cluster_->node(node).fate() == Node::Fate::kDead)
-      Remove(&cluster_->node(node));
+    if (placed.drains && eligible < wanted) Change(DrainChange{node, false});
+  }
+  for (const auto& node : cluster_->nodes()) {
+    if (is_idle() && node->fate() == Node::Fate::kDead) Remove(node.get());
   }
 }
 

@@ -39,8 +39,11 @@ void RemoveTheDead(Cluster& cluster, Operator& admin) {
       return cluster.node(node).zone() == dead->zone();
     };
     const PlacementTable& table = cluster.tables().table();
-    const bool can_be_repaired = FollowsItsSetting(cluster) &&
-                                 std::ranges::any_of(cluster.EligibleNodes(table), is_neighbour);
+    const bool is_awaited = table.version == 0
+                                ? cluster.shape().beginning == Beginning::kWished
+                                : table.settings.replicas == kAllReplicas && table.is_placed();
+    const bool can_be_repaired =
+        !is_awaited && std::ranges::any_of(cluster.EligibleNodes(table), is_neighbour);
     if (!can_be_repaired || cluster.shape().seed % 2 == 0) admin.Remove(dead.get());
   }
 }

@@ -106,16 +106,13 @@ bool HasPlans(Cluster& cluster) {
 
 }  // namespace
 
-bool FollowsItsSetting(Cluster& cluster) {
-  const PlacementTable& table = cluster.tables().table();
-  if (table.version == 0 && cluster.shape().beginning == Beginning::kWished) return false;
-  return table.is_placed() == (table.settings.replicas != kAllReplicas);
-}
-
 std::string WhyUnsettled(Cluster& cluster) {
   const PlacementTable& table = cluster.tables().table();
   const std::vector<NodeId> eligible = cluster.EligibleNodes(table);
-  if (!FollowsItsSetting(cluster)) return "the rows do not follow the setting";
+  if (table.is_placed() != (table.settings.replicas != kAllReplicas) ||
+      (table.version == 0 && cluster.shape().beginning == Beginning::kWished)) {
+    return "the rows do not follow the setting";
+  }
   if (cluster.tables().catalog_version() != table.version) return "the catalog lacks the table";
   for (uint32_t shard = 0; shard < table.rows.size(); ++shard) {
     const std::string flaw = FlawOfRow(cluster, table.rows[shard], eligible);

@@ -19,9 +19,6 @@
 
 namespace holdfast::sim::scale {
 
-// Whether the table has rows exactly if a number of replicas is set or wished.
-bool FollowsItsSetting(Cluster& cluster);
-
 // The first reason why the cluster has not settled. Empty: it has.
 std::string WhyUnsettled(Cluster& cluster);
 
