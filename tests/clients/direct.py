@@ -150,10 +150,10 @@ def measure(holdfast, command, calls):
                   replicas=3) as cluster, contextlib.ExitStack() as stack):
         first = cluster[0]
         first.cli("cluster", "placement", *WAIT)
-        # Each new leader costs further forwarded calls, so the leaders must stay where they are.
-        first.cli("cluster", "set", "--balance", "off")
         wait_until(lambda: all(shard["preferred_leader"] in (0, shard["leader"])
                                for shard in first.ask("cluster", "placement")["shards"]))
+        # Each new leader costs further forwarded calls, so the leaders must stay where they are.
+        first.cli("cluster", "set", "--balance", "off")
         before = sum(map(forwarded, cluster))
         program = Program(command, "cycle", first.address, "none", None)
         stack.callback(program.kill)
