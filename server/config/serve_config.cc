@@ -68,7 +68,7 @@ absl::Status CheckTogether(const ServeConfig& config) {
 }
 
 void HintAtClusterSet(const CLI::ParseError& error) {
-  if (error.get_name() != "ExtrasError") return;
+  if (error.get_exit_code() != static_cast<int>(CLI::ExitCodes::ExtrasError)) return;
   for (const absl::string_view word : absl::StrSplit(error.what(), absl::ByAnyChar(" ="))) {
     if (word != "--repair-after" && word != "--balance") continue;
     std::cerr << word << " is a setting of the whole cluster: use holdfast cluster set " << word
