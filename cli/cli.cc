@@ -8,7 +8,6 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_split.h"
 #include "base/printable.h"
 #include "base/quantity.h"
 #include "base/version.h"
@@ -18,6 +17,7 @@
 #include "cli/health_command.h"
 #include "cli/init/init_command.h"
 #include "cli/task_commands.h"
+#include "server/config/unexpected_flag.h"
 
 namespace holdfast {
 namespace {
@@ -132,15 +132,6 @@ std::vector<std::string> WordsToParse(int argc, const char* const* argv) {
   return words;
 }
 
-void HintAtServe(const CLI::ParseError& error) {
-  if (error.get_exit_code() != static_cast<int>(CLI::ExitCodes::ExtrasError)) return;
-  for (const absl::string_view word : absl::StrSplit(error.what(), absl::ByAnyChar(" ="))) {
-    if (word != "--zone") continue;
-    std::fputs("--zone is a setting of each node: start the node with holdfast serve --zone\n",
-               stderr);
-  }
-}
-
 }  // namespace
 
 int RunCli(int argc, const char* const* argv, AddCommands add_more) {
@@ -176,7 +167,10 @@ int RunCli(int argc, const char* const* argv, AddCommands add_more) {
     app.parse(WordsToParse(CutCommand(argc, argv, &context), argv));
   } catch (const CLI::ParseError& error) {
     if (app.exit(error) == 0) return kExitOk;
-    HintAtServe(error);
+    if (IsUnexpectedFlag(error, "--zone")) {
+      std::fputs("--zone is a setting of each node: start the node with holdfast serve --zone\n",
+                 stderr);
+    }
     return kExitUsage;
   }
   return context.exit_code();

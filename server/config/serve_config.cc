@@ -18,6 +18,7 @@
 #include "server/config/address.h"
 #include "server/config/member_address.h"
 #include "server/config/serve_sources.h"
+#include "server/config/unexpected_flag.h"
 
 namespace holdfast {
 namespace {
@@ -68,10 +69,9 @@ absl::Status CheckTogether(const ServeConfig& config) {
 }
 
 void HintAtClusterSet(const CLI::ParseError& error) {
-  if (error.get_exit_code() != static_cast<int>(CLI::ExitCodes::ExtrasError)) return;
-  for (const absl::string_view word : absl::StrSplit(error.what(), absl::ByAnyChar(" ="))) {
-    if (word != "--repair-after" && word != "--balance") continue;
-    std::cerr << word << " is a setting of the whole cluster: use holdfast cluster set " << word
+  for (const char* flag : {"--repair-after", "--balance"}) {
+    if (!IsUnexpectedFlag(error, flag)) continue;
+    std::cerr << flag << " is a setting of the whole cluster: use holdfast cluster set " << flag
               << "\n";
   }
 }
