@@ -5,6 +5,17 @@ load(":server_test.bzl", "server_aware_test")
 
 _NOT_LIBRARY = ["*_test.cc", "*_fuzz.cc", "*_bench.cc", "*_main.cc"]
 
+# For sources that gcc compiles alone. It reports the unused bytes of a moved InlinedVector, and
+# fields that designated initializers leave at their defaults. Clang checks both kinds correctly.
+_FALSE_WARNINGS = select({
+    str(Label("//tools/build:joined")): [],
+    "//conditions:default": [
+        "-Wno-maybe-uninitialized",
+        "-Wno-missing-field-initializers",
+        "-Wno-uninitialized",
+    ],
+})
+
 def holdfast_library(
         name,
         srcs = [],
@@ -12,6 +23,7 @@ def holdfast_library(
         unit = "",
         optimize = False,
         spare_units = 0,
+        copts = [],
         **kwargs):
     """Declares a cc_library with joined sources, for files that cannot be in the package's library.
 
@@ -22,6 +34,7 @@ def holdfast_library(
       unit: its unit in the release binary: see release.bzl. Empty for test code.
       optimize: whether long tests spend their time in it. Test builds optimize only such code.
       spare_units: more joined files, for sources that use the same private name.
+      copts: as in cc_library.
       **kwargs: as in cc_library.
     """
     private = [file for file in srcs if file.endswith(".h")]
@@ -38,6 +51,7 @@ def holdfast_library(
             unit = unit,
         ),
         hdrs = hdrs,
+        copts = copts + _FALSE_WARNINGS,
         **kwargs
     )
 
@@ -80,7 +94,7 @@ def holdfast_package(
             name = "tests",
             testonly = True,
             srcs = private + joined_sources("tests", tests, testonly = True),
-            copts = copts,
+            copts = copts + _FALSE_WARNINGS,
             deps = depset(deps + test_deps + ["//tools/build:test_main", "@gtest"]).to_list(),
         )
     _declare_tests([file[:-len(".cc")] for file in tests], test_options)

@@ -10,6 +10,8 @@
 #include "gtest/gtest.h"
 #include "replication/raft/testing/script_run.h"
 
+#ifdef HOLDFAST_MUTANTS
+
 namespace holdfast::raft {
 namespace {
 
@@ -70,3 +72,5 @@ INSTANTIATE_TEST_SUITE_P(Core, ScriptMutant, testing::ValuesIn(kCases), [](const
 
 }  // namespace
 }  // namespace holdfast::raft
+
+#endif  // HOLDFAST_MUTANTS

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "gtest/gtest.h"
+#include "queue/machine.h"
 #include "server/engine/codec/entry_codec.h"
 #include "server/engine/shard/holder_registry.h"
 #include "server/engine/shard/pacing/admission.h"
