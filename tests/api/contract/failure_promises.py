@@ -63,4 +63,4 @@ class FailureRecords(Contract):
         expired, lost = self.peek(job_id).failure_records
         self.assertEqual(expired.cause, v1.FAILURE_CAUSE_LEASE_EXPIRED)
         self.assertEqual(lost.cause, v1.FAILURE_CAUSE_WORKER_LOST)
-        self.assertRegex(lost.message, "connection to node [1-3] broke")
+        self.assertRegex(lost.message, f"connection to node [1-{len(self.nodes.nodes)}] broke")
