@@ -1,74 +1,76 @@
-// One stream that this node dialed: gRPC's client side of a call, reduced to whole buffers.
+// The dialing side of gRPC streams, as the transport needs it. server/net/dial implements it.
 //
-// Thread-safety: thread-safe. Ownership: keeps itself until OnClosed has returned, and the listener
-// until then.
+// No method calls a listener before it returns, so the caller may hold a lock.
+// Thread-safety: thread-safe.
 
 #ifndef HOLDFAST_REPLICATION_TRANSPORT_CLIENT_STREAM_H_
 #define HOLDFAST_REPLICATION_TRANSPORT_CLIENT_STREAM_H_
 
-#include <grpcpp/channel.h>
-#include <grpcpp/client_context.h>
-#include <grpcpp/support/byte_buffer.h>
-#include <grpcpp/support/client_callback.h>
+#include <grpcpp/support/status.h>
 
+#include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <string>
+#include <string_view>
 
-#include "absl/base/thread_annotations.h"
-#include "absl/synchronization/mutex.h"
-#include "replication/transport/stream_count.h"
+#include "base/types.h"
+#include "replication/transport/record.h"
 
 namespace holdfast {
 
-class ClientStream final : public grpc::ClientBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer> {
+// One bidirectional stream. At most one read and one write may be in flight. Once the stream has
+// ended, its methods do nothing.
+class ClientStream {
  public:
-  // Called on threads of gRPC.
+  // OnRead and OnClosed come in order, from one thread. OnWritten may come from another one.
   class Listener {
    public:
     virtual ~Listener() = default;
-    // A message came. The next one comes after Read().
-    virtual void OnRead(ClientStream* stream, const grpc::ByteBuffer& buffer) = 0;
-    // What was last written has left; the next may be written.
+    // Answers Read. The bytes are valid until it returns.
+    virtual void OnRead(ClientStream* stream, std::string_view message) = 0;
+    // Answers Write. The message may still be lost if the connection breaks.
     virtual void OnWritten(ClientStream* stream) = 0;
-    // The last call.
+    // Follows the last message. UNAVAILABLE without details: the connection failed.
     virtual void OnClosed(ClientStream* stream, const grpc::Status& status) = 0;
   };
 
-  // Calls `method` on the channel, writes `first` and reads. `count` counts it until it is gone.
-  static std::shared_ptr<ClientStream> Dial(std::shared_ptr<grpc::Channel> channel,
-                                            const std::string& method, grpc::ByteBuffer first,
-                                            std::shared_ptr<Listener> listener,
-                                            std::shared_ptr<StreamCount> count);
+  virtual ~ClientStream() = default;
 
-  // Does nothing once the stream is broken or closed. REQUIRES: nothing is being written.
-  void Write(grpc::ByteBuffer buffer);
-  // REQUIRES: nothing is being read.
-  void Read();
-  // Hangs up; OnClosed follows.
-  void Close();
+  virtual void Write(OutFrame message) = 0;
+  virtual void Read() = 0;
+  // Cancels the stream, and releases the listener without OnClosed. A call of the listener that has
+  // begun on another thread may still finish.
+  virtual void Close() = 0;
+};
 
- private:
-  ClientStream(std::shared_ptr<grpc::Channel> channel, std::shared_ptr<Listener> listener,
-               std::shared_ptr<StreamCount> count);
+// One connection. It connects for its first stream, and closes after its last.
+class ClientConnection {
+ public:
+  virtual ~ClientConnection() = default;
 
-  void OnReadDone(bool ok) override;
-  void OnWriteDone(bool ok) override;
-  void OnDone(const grpc::Status& status) override;
-  // From now on nothing is started, so that gRPC can finish.
-  void EndLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  // Keeps the listener until the stream has ended. nullptr: the connection takes no more streams.
+  // The first call always succeeds.
+  virtual std::shared_ptr<ClientStream> Open(
+      std::string_view method, const std::shared_ptr<ClientStream::Listener>& listener) = 0;
+};
 
-  const std::shared_ptr<grpc::Channel> channel_;
-  const std::shared_ptr<Listener> listener_;
-  const std::shared_ptr<StreamCount> count_;
-  grpc::ClientContext context_;
-  std::shared_ptr<ClientStream> self_;  // until OnDone
+class Dialer {
+ public:
+  struct Options {
+    std::string target;     // HOST:PORT, with a number for the host
+    std::string authority;  // the address as it was configured, for proxies
+    NodeId node;            // with TLS, the other end must prove that it is this node
+    size_t message_bytes_max = 0;
+    // After this much silence, the connection is pinged.
+    int64_t keepalive_time_micros = 0;
+    // It fails if the ping, or any other byte, is not acknowledged within this time.
+    int64_t keepalive_timeout_micros = 0;
+  };
 
-  // Of the operation under way, so touched by one thread at a time.
-  grpc::ByteBuffer reading_;
-  grpc::ByteBuffer writing_;
+  virtual ~Dialer() = default;
 
-  absl::Mutex mutex_;
-  bool ended_ ABSL_GUARDED_BY(mutex_) = false;
+  virtual std::shared_ptr<ClientConnection> Dial(Options options) = 0;
 };
 
 }  // namespace holdfast

@@ -13,8 +13,8 @@
 
 #include "base/coding.h"
 #include "base/crc32c.h"
-#include "replication/transport/byte_buffer.h"
 #include "replication/transport/message_codec.h"
+#include "replication/transport/peer_frame.h"
 #include "replication/transport/send_queue.h"
 #include "replication/transport/testing/raw_peer.h"
 #include "replication/transport/testing/test_node.h"
@@ -193,14 +193,14 @@ class OneNode : public testing::Test {
   std::unique_ptr<RawPeer> Greeted(StreamKind kind, uint64_t epoch) {
     auto peer = std::make_unique<RawPeer>(node_.address(), kind);
     EXPECT_TRUE(peer->WriteFrame(HelloFrame(epoch)));
-    grpc::ByteBuffer answer;
+    std::string answer;
     EXPECT_TRUE(peer->Read(&answer));
     PeerFrame frame;
     EXPECT_EQ(ParseGreeting(answer, &frame), absl::OkStatus());
     EXPECT_EQ(frame.welcome().identity().node_id(), 1u);
     return peer;
   }
-  grpc::ByteBuffer HeartbeatFrame(uint64_t number) {
+  std::string HeartbeatFrame(uint64_t number) {
     PeerEnvelope envelope;
     envelope.shard = ShardId(1);
     envelope.message.type = raft::MessageType::kHeartbeat;
@@ -209,12 +209,12 @@ class OneNode : public testing::Test {
     envelope.message.commit = LogIndex(number);
     return FrameWith(EncodeEnvelope(envelope, dialer_.replica));
   }
-  static grpc::ByteBuffer FrameWith(Record record) {
+  static std::string FrameWith(Record record) {
     SendQueue queue({}, kTestShards);
     EXPECT_TRUE(queue.Push(std::move(record)));
     OutFrame frame;
     EXPECT_TRUE(queue.Next(&frame));
-    return ToByteBuffer(std::move(frame));
+    return EncodePeerFrame(frame);
   }
   static void ExpectRefused(const grpc::Status& status, peer::v1::RefusalReason reason,
                             const std::string& says) {
@@ -243,7 +243,7 @@ TEST_F(OneNode, RefusesWhatIsNoHello) {
   for (const std::string& bytes :
        {std::string("\xff\xff\xff"), std::string(), std::string(100'000, 'x')}) {
     RawPeer peer(node_.address(), StreamKind::kAppend);
-    peer.WriteBytes(bytes);
+    peer.Write(bytes);
     ExpectRefused(peer.Finish(), peer::v1::REFUSAL_REASON_MALFORMED, "");
   }
 }
@@ -283,20 +283,15 @@ TEST_F(OneNode, AStreamThatIsNotNewerIsRefusedEvenIfTheNewestIsGone) {
 
 TEST_F(OneNode, MalformedFramesEndTheStreamAndNothingOfThemIsUsed) {
   PeerFrame second_hello = HelloFrame(50);
-  const grpc::ByteBuffer good = HeartbeatFrame(1);
   Record request;
   request.kind = RecordKind::kForwardRequest;
   request.header = "\x01";
   request.parts.push_back(std::make_shared<const std::string>("request"));
   Record message_of_no_kind;
   message_of_no_kind.header = "\x7f\x01\x02";
-  const std::vector<std::pair<std::string, grpc::ByteBuffer>> cases = {
-      {"not a PeerFrame",
-       [] {
-         const grpc::Slice slice("\xff\xff");
-         return grpc::ByteBuffer(&slice, 1);
-       }()},
-      {"a second greeting", ToByteBuffer(second_hello)},
+  const std::vector<std::pair<std::string, std::string>> cases = {
+      {"not a PeerFrame", "\xff\xff"},
+      {"a second greeting", second_hello.SerializeAsString()},
       {"a record of another stream", FrameWith(request)},
       {"a Raft message that is none", FrameWith(message_of_no_kind)},
   };
@@ -319,21 +314,16 @@ TEST_F(OneNode, MalformedFramesEndTheStreamAndNothingOfThemIsUsed) {
   }
   OutFrame frame;
   ASSERT_TRUE(queue.Next(&frame));
-  ASSERT_TRUE(peer->Write(ToByteBuffer(std::move(frame))));
+  ASSERT_TRUE(peer->Write(EncodePeerFrame(frame)));
   ExpectRefused(peer->Finish(), peer::v1::REFUSAL_REASON_MALFORMED, "out of place");
   node_.With([](const TestNode::Told& told) { EXPECT_TRUE(told.messages.empty()); });
 }
 
 TEST_F(OneNode, ADamagedFrameEndsTheStream) {
   const auto peer = Greeted(StreamKind::kControl, 1);
-  std::vector<grpc::Slice> slices;
-  ASSERT_TRUE(HeartbeatFrame(1).Dump(&slices).ok());
-  std::string bytes;
-  for (const grpc::Slice& slice : slices) {
-    bytes.append(reinterpret_cast<const char*>(slice.begin()), slice.size());
-  }
+  std::string bytes = HeartbeatFrame(1);
   bytes.back() ^= 1;
-  ASSERT_TRUE(peer->WriteBytes(bytes));
+  ASSERT_TRUE(peer->Write(bytes));
   ExpectRefused(peer->Finish(), peer::v1::REFUSAL_REASON_MALFORMED, "damaged in transit");
 }
 

@@ -5,8 +5,8 @@
 #include "absl/strings/str_cat.h"
 #include "base/coding.h"
 #include "base/status_macros.h"
-#include "replication/transport/byte_buffer.h"
 #include "replication/transport/message_codec.h"
+#include "replication/transport/peer_frame.h"
 
 namespace holdfast {
 namespace {
@@ -146,10 +146,9 @@ void InboundStream::Greet(std::string_view bytes) {
 }
 
 void InboundStream::Receive(std::string_view bytes) {
-  ReceivedFrame frame;
+  const absl::StatusOr<std::string_view> frame = RecordsOfPeerFrame(bytes);
   std::vector<Record> records;
-  absl::Status status = frame.Parse(bytes);
-  if (status.ok()) status = reader_.Read(frame.records(), &records);
+  absl::Status status = frame.ok() ? reader_.Read({*frame}, &records) : frame.status();
   if (status.ok()) {
     const size_t size = SizeBytes(records);
     status = HandOn(std::move(records), size);

@@ -7,7 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
 #include "replication/transport/address_book.h"
-#include "replication/transport/byte_buffer.h"
+#include "replication/transport/peer_frame.h"
 
 namespace holdfast {
 namespace {
@@ -105,9 +105,18 @@ void OutboundLink::GreetLocked(const std::string& target) {
   incoming_ = std::make_shared<Incoming>(ReaderLimits(options));
   peer::v1::PeerFrame hello;
   *hello.mutable_hello() = MakeHello(options.self, to_, dial_.value());
+  // The stream counts until it has released its listener, which outlasts the last call of it.
+  environment_.streams->Add();
+  const std::shared_ptr<Listener> listener(
+      static_cast<Listener*>(this),
+      [self = shared_from_this(), streams = environment_.streams](Listener*) mutable {
+        self.reset();
+        streams->Remove();
+      });
   // What the stream reports waits for the lock, so it finds stream_ set.
-  stream_ = ClientStream::Dial(owner->ChannelFor(kind_, place_.address, target), MethodOf(kind_),
-                               ToByteBuffer(hello), shared_from_this(), environment_.streams);
+  stream_ = owner->OpenStream(kind_, place_.address, target, listener);
+  stream_->Write({.head = hello.SerializeAsString(), .body = {}});
+  stream_->Read();
   environment_.dispatcher->After(
       options.greeting_timeout_micros, [weak = weak_from_this(), dial = dial_, target] {
         const auto link = weak.lock();
@@ -190,7 +199,7 @@ void OutboundLink::EndWaitLocked() {
   if (keep_ == Keep::kAlwaysUp || wanted_) DialLocked();
 }
 
-void OutboundLink::OnRead(ClientStream* stream, const grpc::ByteBuffer& buffer) {
+void OutboundLink::OnRead(ClientStream* stream, std::string_view message) {
   Phase phase = Phase::kIdle;
   {
     absl::MutexLock lock(&mutex_);
@@ -198,15 +207,15 @@ void OutboundLink::OnRead(ClientStream* stream, const grpc::ByteBuffer& buffer) 
     phase = phase_;
   }
   if (phase == Phase::kGreeting) {
-    Welcomed(stream, buffer);
+    Welcomed(stream, message);
   } else {
-    Received(stream, buffer);
+    Received(stream, message);
   }
 }
 
-void OutboundLink::Welcomed(ClientStream* stream, const grpc::ByteBuffer& buffer) {
+void OutboundLink::Welcomed(ClientStream* stream, std::string_view message) {
   peer::v1::PeerFrame frame;
-  const absl::Status parsed = ParseGreeting(buffer, &frame);
+  const absl::Status parsed = ParseGreeting(message, &frame);
   DialNumber dial;
   std::optional<Refusal> refusal;
   {
@@ -231,7 +240,7 @@ void OutboundLink::Welcomed(ClientStream* stream, const grpc::ByteBuffer& buffer
   stream->Read();
 }
 
-void OutboundLink::Received(ClientStream* stream, const grpc::ByteBuffer& buffer) {
+void OutboundLink::Received(ClientStream* stream, std::string_view message) {
   std::shared_ptr<Incoming> incoming;
   DialNumber dial;
   {
@@ -240,10 +249,9 @@ void OutboundLink::Received(ClientStream* stream, const grpc::ByteBuffer& buffer
     incoming = incoming_;
     dial = dial_;
   }
-  ReceivedFrame frame;
+  const absl::StatusOr<std::string_view> frame = RecordsOfPeerFrame(message);
   std::vector<Record> records;
-  absl::Status status = frame.Parse(buffer);
-  if (status.ok()) status = incoming->reader.Read(frame.records(), &records);
+  absl::Status status = frame.ok() ? incoming->reader.Read({*frame}, &records) : frame.status();
   if (!status.ok()) return Break(dial, std::string(status.message()));
   Credit credit = TakeCredit(dial, SizeBytes(records));
   if (const auto owner = owner_.lock()) {
@@ -302,15 +310,11 @@ void OutboundLink::OnClosed(ClientStream* stream, const grpc::Status& status) {
   if (status.error_code() == grpc::StatusCode::FAILED_PRECONDITION) {
     return Break(dial, why, Fault::kRefused);
   }
-  // Its own words, or gRPC's: "failed to connect to all addresses; last error: ... : Connection
-  // refused".
   const bool is_own = ReasonOf(status) != peer::v1::REFUSAL_REASON_UNSPECIFIED;
   if (!greeting || is_own || status.error_code() != grpc::StatusCode::UNAVAILABLE) {
     return Break(dial, why);
   }
-  const size_t colon = why.rfind(": ");
-  Break(dial, absl::StrCat(target, ": ", colon == std::string::npos ? why : why.substr(colon + 2)),
-        Fault::kUnreached);
+  Break(dial, absl::StrCat(target, ": ", why), Fault::kUnreached);
 }
 
 void OutboundLink::OnWritten(ClientStream* stream) {
@@ -390,7 +394,7 @@ void OutboundLink::Flush(DialNumber dial) {
       room = true;
     }
   }
-  if (stream != nullptr) stream->Write(ToByteBuffer(std::move(frame)));
+  if (stream != nullptr) stream->Write(ToPeerFrame(std::move(frame)));
   if (!room) return;
   if (const auto owner = owner_.lock()) owner->OnLinkRoom(kind_, dial);
 }

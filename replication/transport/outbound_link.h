@@ -9,21 +9,20 @@
 // Invariants: the queue is empty but in kUp, so nothing that was meant for one connection goes
 // over the next; at most one frame is being written.
 // Bounds: those of its queue, and of TransportOptions for what is received.
-// Thread-safety: thread-safe. The owner is called (but for ChannelFor) without a lock of the link,
-// on threads of gRPC, of the caller, or of a loop; calls that belong to one dial may overtake one
+// Thread-safety: thread-safe. The owner is called (but for OpenStream) without a lock of the link,
+// on the thread of the caller or of a loop; calls that belong to one dial may overtake one
 // another, so they carry its number. Ownership: by shared_ptr; streams and timers keep it alive.
 // The owner may go first.
 
 #ifndef HOLDFAST_REPLICATION_TRANSPORT_OUTBOUND_LINK_H_
 #define HOLDFAST_REPLICATION_TRANSPORT_OUTBOUND_LINK_H_
 
-#include <grpcpp/channel.h>
-
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
@@ -58,10 +57,11 @@ struct LinkEnd {
 class LinkOwner {
  public:
   virtual ~LinkOwner() = default;
-  // A connection for a dial of the link to `target`, where the name in `address` leads. Called with
-  // the link's lock held: must not call it.
-  virtual std::shared_ptr<grpc::Channel> ChannelFor(StreamKind kind, const std::string& address,
-                                                    const std::string& target) = 0;
+  // A stream for a dial of the link to `target`, where the name in `address` leads. Called with the
+  // link's lock held: must not call it.
+  virtual std::shared_ptr<ClientStream> OpenStream(
+      StreamKind kind, const std::string& address, const std::string& target,
+      const std::shared_ptr<ClientStream::Listener>& listener) = 0;
   virtual void OnLinkUp(StreamKind kind, DialNumber dial, ReplicaId replica) = 0;
   virtual void OnLinkDown(StreamKind kind, const LinkEnd& end) = 0;
   // Records from the acceptor. `credit` is the room that they take. An error breaks the link.
@@ -127,7 +127,7 @@ class OutboundLink final : public ClientStream::Listener,
     bool stopped = false;      // reads on when pending_bytes has gone down; likewise
   };
 
-  void OnRead(ClientStream* stream, const grpc::ByteBuffer& buffer) override;
+  void OnRead(ClientStream* stream, std::string_view message) override;
   void OnWritten(ClientStream* stream) override;
   void OnClosed(ClientStream* stream, const grpc::Status& status) override;
 
@@ -146,8 +146,8 @@ class OutboundLink final : public ClientStream::Listener,
   // Sends what may wait, unless something has taken it along.
   void EndLinger(DialNumber dial);
   void EndWaitLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void Welcomed(ClientStream* stream, const grpc::ByteBuffer& buffer);
-  void Received(ClientStream* stream, const grpc::ByteBuffer& buffer);
+  void Welcomed(ClientStream* stream, std::string_view message);
+  void Received(ClientStream* stream, std::string_view message);
   Credit TakeCredit(DialNumber dial, size_t bytes);
   void ReturnCredit(DialNumber dial, size_t bytes);
   bool PushLocked(Record&& record) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);

@@ -324,7 +324,7 @@ TEST(Overload, StreamsThatDoNotGreetAreBoundedAndEnded) {
   // The first two are streams at the server only when it has seen them.
   for (int i = 0; i < 1000 && status.error_code() != grpc::StatusCode::RESOURCE_EXHAUSTED; ++i) {
     RawPeer more(node.address(), StreamKind::kControl);
-    more.WriteBytes("\xff");
+    more.Write("\xff");
     status = more.Finish();
   }
   EXPECT_EQ(ReasonOf(status), peer::v1::REFUSAL_REASON_TOO_MANY_STREAMS);
@@ -332,7 +332,7 @@ TEST(Overload, StreamsThatDoNotGreetAreBoundedAndEnded) {
   EXPECT_EQ(ReasonOf(first.Finish()), peer::v1::REFUSAL_REASON_TOO_SLOW);
   EXPECT_EQ(ReasonOf(second.Finish()), peer::v1::REFUSAL_REASON_TOO_SLOW);
   RawPeer third(node.address(), StreamKind::kControl);
-  third.WriteBytes("\xff");
+  third.Write("\xff");
   EXPECT_EQ(ReasonOf(third.Finish()), peer::v1::REFUSAL_REASON_MALFORMED);
 }
 

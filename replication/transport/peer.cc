@@ -178,9 +178,10 @@ SnapshotSend Peer::SendSnapshot(SnapshotPart part) {
   return records.empty() ? SnapshotSend::kQueued : SnapshotSend::kWait;
 }
 
-std::shared_ptr<grpc::Channel> Peer::ChannelFor(StreamKind kind, const std::string& address,
-                                                const std::string& target) {
-  return channels_.For(kind, address, target);
+std::shared_ptr<ClientStream> Peer::OpenStream(
+    StreamKind kind, const std::string& address, const std::string& target,
+    const std::shared_ptr<ClientStream::Listener>& listener) {
+  return channels_.Open(kind, address, target, listener);
 }
 
 bool Peer::AllUpLocked() const {

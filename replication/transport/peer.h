@@ -56,8 +56,9 @@ class Peer final : public LinkOwner, public std::enable_shared_from_this<Peer> {
   void MakeLinks();
   OutboundLink* link(StreamKind kind) const { return links_[static_cast<size_t>(kind)].get(); }
 
-  std::shared_ptr<grpc::Channel> ChannelFor(StreamKind kind, const std::string& address,
-                                            const std::string& target) override;
+  std::shared_ptr<ClientStream> OpenStream(
+      StreamKind kind, const std::string& address, const std::string& target,
+      const std::shared_ptr<ClientStream::Listener>& listener) override;
   void OnLinkUp(StreamKind kind, DialNumber dial, ReplicaId replica) override;
   void OnLinkDown(StreamKind kind, const LinkEnd& end) override;
   absl::Status OnLinkRecords(StreamKind kind, DialNumber dial, std::vector<Record> records,

@@ -56,6 +56,7 @@ class Hello;
 namespace holdfast {
 
 class AddressBook;
+class Dialer;
 class TransportCore;
 
 // Answers one forwarded request. Move-only; destroyed without an answer it tells the asker
@@ -115,8 +116,9 @@ struct TransportOptions {
   std::vector<TransportLoop> loops;   // not empty
   std::vector<size_t> loop_of_shard;  // for each shard an index into loops
   uint64_t seed = 0;                  // of the jitter
-  // Finds where the names in addresses lead. Outlives the transport. nullptr: gRPC does, and a name
-  // that it does not find within greeting_timeout_micros is never dialed.
+  // Opens the connections. Required. Its threads run until Stop has returned.
+  std::shared_ptr<Dialer> dialer;
+  // Finds where the names in addresses lead. Outlives the transport. nullptr: they have no names.
   AddressBook* names = nullptr;
 
   // A node of another cluster takes this one for one of its members; it was refused. Called from
@@ -186,7 +188,7 @@ class PeerTransport {
   void SetPeers(PeerPlaces peers);
   // Hangs up on everybody and ends all streams; requests without a reply are answered kUnknown.
   // When it returns nothing more is posted to any loop. Call it before the server's Shutdown.
-  // Blocks until gRPC has let go of all streams. Not on a loop or a thread of gRPC.
+  // Blocks until all streams are gone. Not on a loop or a thread of gRPC.
   void Stop();
 
   // Sends the messages, in order within a shard. Never blocks; may lose them. `to` need not be a

@@ -216,7 +216,8 @@ TEST_F(TwoNodes, ABrokenConnectionIsToldAtOnceAndMended) {
 }
 
 TEST_F(TwoNodes, APeerWithANewAddressIsDialedThere) {
-  const std::string moved = "ipv4:" + b_->address();  // The same place, written another way.
+  // The same place, written another way.
+  const std::string moved = "127.1" + b_->address().substr(b_->address().find(':'));
   a_->transport()->SetPeers({{b_->id(), {moved, b_->replica()}}});
   ASSERT_TRUE(a_->AwaitChange(b_->id(), PeerChange::Kind::kDown));
   ASSERT_TRUE(a_->AwaitUp(b_->id(), 2));

@@ -9,8 +9,6 @@
 #include <memory>
 #include <string>
 
-#include "base/types.h"
-
 namespace grpc {
 class Channel;
 class ChannelArguments;
@@ -22,9 +20,8 @@ class SecureDialer {
  public:
   virtual ~SecureDialer() = default;
 
-  // The channel connects only if the certificate at `target` names `node` of this cluster.
-  // NodeId(): any node of this cluster.
-  virtual std::shared_ptr<grpc::Channel> Dial(const std::string& target, NodeId node,
+  // The channel connects only if the certificate at `target` names a node of this cluster.
+  virtual std::shared_ptr<grpc::Channel> Dial(const std::string& target,
                                               grpc::ChannelArguments* arguments) const = 0;
   // Rises when the certificates change. A channel keeps those with which it was opened.
   virtual uint64_t generation() const = 0;

@@ -1,4 +1,4 @@
-// How many streams gRPC still holds, so that a stop can wait for the last.
+// How many streams are still in use, so that a stop can wait for the last.
 //
 // Thread-safety: thread-safe.
 

@@ -1,6 +1,6 @@
 // What passing messages between two nodes costs, over gRPC on loopback.
 //
-//   BM_Encode/N           one append with an entry of N bytes: record, frame and byte buffer, ours
+//   BM_Encode/N           one append with an entry of N bytes: record and frame, ours
 //   BM_EncodeProtobuf/N   the same bytes through a protobuf message, for comparison
 //   BM_Decode/N           the way back, to an entry
 //   BM_DecodeProtobuf/N
@@ -20,9 +20,9 @@
 #include "absl/synchronization/mutex.h"
 #include "base/check.h"
 #include "proto/holdfast/peer/v1/peer.pb.h"
-#include "replication/transport/byte_buffer.h"
 #include "replication/transport/frame_reader.h"
 #include "replication/transport/message_codec.h"
+#include "replication/transport/peer_frame.h"
 #include "replication/transport/send_queue.h"
 #include "replication/transport/testing/test_node.h"
 
@@ -56,7 +56,7 @@ OutFrame MakeFrame(const PeerEnvelope& envelope) {
 
 void BM_Encode(benchmark::State& state) {
   const PeerEnvelope envelope = MakeAppend(static_cast<size_t>(state.range(0)));
-  for (auto _ : state) benchmark::DoNotOptimize(ToByteBuffer(MakeFrame(envelope)));
+  for (auto _ : state) benchmark::DoNotOptimize(ToPeerFrame(MakeFrame(envelope)));
   state.SetBytesProcessed(state.iterations() * state.range(0));
 }
 
@@ -73,34 +73,26 @@ void BM_EncodeProtobuf(benchmark::State& state) {
     for (const ByteRange& range : frame.body) {
       records->append(*range.owner, range.begin, range.size);
     }
-    benchmark::DoNotOptimize(ToByteBuffer(message));
+    benchmark::DoNotOptimize(message.SerializeAsString());
   }
   state.SetBytesProcessed(state.iterations() * state.range(0));
 }
 
 void BM_Decode(benchmark::State& state) {
-  const grpc::ByteBuffer buffer =
-      ToByteBuffer(MakeFrame(MakeAppend(static_cast<size_t>(state.range(0)))));
+  const std::string bytes =
+      EncodePeerFrame(MakeFrame(MakeAppend(static_cast<size_t>(state.range(0)))));
   for (auto _ : state) {
-    ReceivedFrame frame;
     FrameReader reader({.shards = kTestShards, .record_bytes_max = 64 << 20});
     std::vector<Record> records;
-    CHECK(frame.Parse(buffer).ok());
-    CHECK(reader.Read(frame.records(), &records).ok());
+    CHECK(reader.Read({RecordsOfPeerFrame(bytes).value()}, &records).ok());
     benchmark::DoNotOptimize(DecodeEnvelope(std::move(records[0]), kSender));
   }
   state.SetBytesProcessed(state.iterations() * state.range(0));
 }
 
 void BM_DecodeProtobuf(benchmark::State& state) {
-  const grpc::ByteBuffer buffer =
-      ToByteBuffer(MakeFrame(MakeAppend(static_cast<size_t>(state.range(0)))));
-  std::vector<grpc::Slice> slices;
-  CHECK(buffer.Dump(&slices).ok());
-  std::string bytes;
-  for (const grpc::Slice& slice : slices) {
-    bytes.append(reinterpret_cast<const char*>(slice.begin()), slice.size());
-  }
+  const std::string bytes =
+      EncodePeerFrame(MakeFrame(MakeAppend(static_cast<size_t>(state.range(0)))));
   for (auto _ : state) {
     peer::v1::PeerFrame message;
     CHECK(message.ParseFromString(bytes));

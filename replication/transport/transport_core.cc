@@ -24,6 +24,7 @@ void CheckOptions(const TransportOptions& options) {
   CHECK_GT(options.self.shards, 0u);
   CHECK_EQ(options.loop_of_shard.size(), options.self.shards);
   CHECK(!options.loops.empty());
+  CHECK(options.dialer != nullptr);
   for (const size_t loop : options.loop_of_shard) CHECK_LT(loop, options.loops.size());
   CHECK_GT(options.frame_bytes_max, 0u);
   CHECK_LE(options.frame_bytes_max, size_t{4} << 20);

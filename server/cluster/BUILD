@@ -59,6 +59,7 @@ holdfast_package(
         "//server/engine/routing",
         "//server/engine/shard",
         "//server/net",
+        "//server/net/dial",
         "@absl",
         "@protobuf",
     ],

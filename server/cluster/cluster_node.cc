@@ -156,9 +156,12 @@ TransportOptions ClusterNode::MakeTransportOptions() const {
                   .incarnation = engine.incarnation,
                   .address = {}};
   options.seed = engine.disk.value() ^ engine.incarnation;
+  std::vector<EventLoop*> loops;
   for (size_t i = 0; i < loops_.size(); ++i) {
-    options.loops.push_back({.executor = engine_->loop(i), .handler = loops_[i].get()});
+    loops.push_back(engine_->loop(i));
+    options.loops.push_back({.executor = loops[i], .handler = loops_[i].get()});
   }
+  options.dialer = NewHttp2Dialer(std::move(loops), options_.new_tls_session);
   for (uint32_t shard = 0; shard < engine.shards; ++shard) {
     options.loop_of_shard.push_back(engine_->LoopIndexOf(ShardId(shard)));
   }

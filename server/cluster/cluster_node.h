@@ -42,6 +42,7 @@
 #include "server/cluster/status/replica_progress.h"
 #include "server/engine/node/node_engine.h"
 #include "server/engine/node/node_peers.h"
+#include "server/net/dial/http2_dialer.h"
 
 namespace holdfast {
 
@@ -63,6 +64,7 @@ class ClusterNode final : public NodePeers {
     PeerLoop::Options loop;                         // incarnation and pace are filled in
     LeaderDuties::Options duties;                   // loop and self are filled in
     TransportOptions transport;                     // bounds and times; the rest is filled in
+    NewTlsSession new_tls_session;                  // empty: it dials in plaintext
     PlacementAgent::Options placement;              // self and incarnation are filled in
     // Its ways to the disk and the log; the rest is filled in.
     PlacementAgent::Parts placement_parts;

@@ -246,6 +246,9 @@ absl::Status ConnectToOthers(const ServeConfig& config, StopReasons* reasons, Se
   RETURN_IF_ERROR(PreparePlacement(config, node, &options));
   options.snapshot_bytes_per_second = config.snapshot_bytes_per_second;
   options.transport.names = node->names.get();
+  if (node->tls->dialer() != nullptr) {
+    options.new_tls_session = [tls = node->tls.get()](NodeId to) { return tls->NewSessionTo(to); };
+  }
   if (node->is_new_alone) {
     options.transport.on_other_cluster = [reasons, node](const peer::v1::Hello& hello) {
       if (!node->has_others()) reasons->Fail(ExpectedElsewhere(hello, node->data->path()));

@@ -22,8 +22,9 @@ struct TlsPeer {
   int64_t expires_seconds = 0;
 };
 
-// The server's side of one TLS connection. It does no I/O: each method appends the bytes for the
-// peer to `wire`. Thread-safety: thread-compatible.
+// One side of a TLS connection. It does no I/O: each method appends the bytes for the peer to
+// `wire`. A client's side begins its handshake at the first Decrypt, which may get no bytes.
+// Thread-safety: thread-compatible.
 class TlsSession {
  public:
   struct Input {

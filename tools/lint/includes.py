@@ -33,6 +33,8 @@ _ARROWS = {
     "replication": ["base/", "storage/"],
     "replication/raft": ["base/pure"],
     "replication/transport": ["base/", "proto/", "replication/", "rpc/", "storage/"],
+    # The test node dials as a real one does.
+    "replication/transport/testing": ["base/", "proto/", "replication/", "rpc/", "server/net/"],
     "rpc": ["base/", "proto/grpc/"],
     "server/api": [*_CALLS, "queue/"],
     "server/auth": [*_CALLS, "queue/"],
@@ -49,6 +51,8 @@ _ARROWS = {
                              "server/services/push/iron_words.h",
                              "server/services/push/push_calls.h", "server/services/push/settings/"],
     "server/net": ["base/", "replication/transport/secure_dialer.h", "server/"],
+    "server/net/dial": ["base/", "replication/transport/client_stream.h",
+                        "replication/transport/record.h", "server/"],
     "server/net/http": ["base/", "rpc/", "server/"],
     "server/net/http2": _CALLS,
     "server/services": [*_CALLS, *_REPLICAS],

@@ -13,6 +13,8 @@ holdfast_package(
         "//replication/raft",
         "//replication/transport",
         "//rpc",
+        "//server/net",
+        "//server/net/dial",
         "@absl",
         "@grpc//:grpc++",
     ],

@@ -27,28 +27,28 @@ bool RawPeer::Next() {
   return queue_.Next(&tag, &ok) && ok;
 }
 
-bool RawPeer::Write(const grpc::ByteBuffer& buffer) {
-  stream_->Write(buffer, nullptr);
-  return Next();
-}
-
-bool RawPeer::WriteBytes(const std::string& bytes) {
+bool RawPeer::Write(const std::string& bytes) {
   const grpc::Slice slice(bytes);
-  return Write(grpc::ByteBuffer(&slice, 1));
+  stream_->Write(grpc::ByteBuffer(&slice, 1), nullptr);
+  return Next();
 }
 
 bool RawPeer::WriteFrame(const peer::v1::PeerFrame& frame) {
-  return WriteBytes(frame.SerializeAsString());
+  return Write(frame.SerializeAsString());
 }
 
-bool RawPeer::Read(grpc::ByteBuffer* buffer) {
-  stream_->Read(buffer, nullptr);
-  return Next();
+bool RawPeer::Read(std::string* bytes) {
+  grpc::ByteBuffer buffer;
+  grpc::Slice slice;
+  stream_->Read(&buffer, nullptr);
+  if (!Next() || !buffer.DumpToSingleSlice(&slice).ok()) return false;
+  bytes->assign(slice.begin(), slice.end());
+  return true;
 }
 
 grpc::Status RawPeer::Finish() {
-  grpc::ByteBuffer buffer;
-  while (Read(&buffer)) {
+  std::string bytes;
+  while (Read(&bytes)) {
   }
   grpc::Status status;
   stream_->Finish(&status, nullptr);

@@ -25,11 +25,10 @@ class RawPeer {
   ~RawPeer();
 
   // Whether it could be written.
-  bool Write(const grpc::ByteBuffer& buffer);
-  bool WriteBytes(const std::string& bytes);
+  bool Write(const std::string& bytes);
   bool WriteFrame(const peer::v1::PeerFrame& frame);
   // Whether a message came.
-  bool Read(grpc::ByteBuffer* buffer);
+  bool Read(std::string* bytes);
   // Reads until the stream has ended, and returns how.
   grpc::Status Finish();
 

@@ -9,6 +9,8 @@
 #include "replication/transport/record.h"
 #include "rpc/library_service.h"
 #include "rpc/method_table.h"
+#include "server/net/dial/http2_dialer.h"
+#include "server/net/event_loop.h"
 
 namespace holdfast {
 namespace {
@@ -118,6 +120,8 @@ TestNode::TestNode(TransportOptions options, PeerHandler* instead) : options_(st
     options_.loop_of_shard.push_back(shard % 2);
   }
   KeepLibrary();
+  dialing_ = std::make_unique<EventLoop>("dialing");
+  options_.dialer = NewHttp2Dialer({dialing_.get()});
   transport_ = std::make_unique<PeerTransport>(options_);
   int port = 0;
   grpc::ServerBuilder builder;

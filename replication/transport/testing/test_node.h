@@ -23,6 +23,8 @@
 
 namespace holdfast {
 
+class EventLoop;
+
 inline constexpr uint32_t kTestShards = 8;
 
 // The options of a node of the tests' cluster; its disk is 1000 + its id.
@@ -86,6 +88,7 @@ class TestNode {
   bool keep_credits_ ABSL_GUARDED_BY(mutex_) = false;
   std::vector<std::unique_ptr<Handler>> handlers_;
   std::vector<std::unique_ptr<ThreadExecutor>> loops_;
+  std::unique_ptr<EventLoop> dialing_;  // separate, because tests pause the other loops
   std::unique_ptr<PeerTransport> transport_;
   std::unique_ptr<Port> port_;
   std::string address_;

@@ -9,8 +9,8 @@
 #include "base/monotonic_time.h"
 #include "base/status_macros.h"
 #include "proto/holdfast/peer/v1/peer.pb.h"
-#include "replication/transport/byte_buffer.h"
 #include "replication/transport/greeting.h"
+#include "replication/transport/peer_frame.h"
 #include "rpc/service.h"
 #include "server/cluster/peers/early_server.h"
 

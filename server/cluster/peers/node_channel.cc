@@ -22,7 +22,7 @@ std::shared_ptr<grpc::Channel> MakeNodeChannel(const std::string& address,
   // A proxy on the way may go by the name.
   if (!target.empty()) arguments.SetString(GRPC_ARG_DEFAULT_AUTHORITY, address);
   const std::string& where = target.empty() ? address : target;
-  if (dialer != nullptr) return dialer->Dial(where, NodeId(), &arguments);
+  if (dialer != nullptr) return dialer->Dial(where, &arguments);
   return grpc::CreateCustomChannel(where, grpc::InsecureChannelCredentials(), arguments);
 }
 

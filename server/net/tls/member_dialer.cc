@@ -10,7 +10,6 @@
 #include <utility>
 #include <vector>
 
-#include "absl/strings/str_cat.h"
 #include "server/net/tls/node_name.h"
 
 namespace holdfast {
@@ -21,21 +20,17 @@ class MemberVerifier final : public grpc::experimental::ExternalCertificateVerif
  public:
   using Request = grpc::experimental::TlsCustomVerificationCheckRequest;
 
-  MemberVerifier(std::shared_ptr<const TlsContext> context, NodeId node)
-      : context_(std::move(context)), node_(node) {}
+  explicit MemberVerifier(std::shared_ptr<const TlsContext> context)
+      : context_(std::move(context)) {}
 
   bool Verify(Request* request, std::function<void(grpc::Status)> /*later*/,
               grpc::Status* status) override {
     std::vector<std::string> uris;
     for (const grpc::string_ref& uri : request->uri_names())
       uris.emplace_back(uri.data(), uri.size());
-    const NodeId named(context_->MemberNamedBy(uris));
-    if (named == NodeId()) {
+    if (context_->MemberNamedBy(uris) == 0) {
       *status = {grpc::StatusCode::UNAUTHENTICATED,
                  "its certificate names no node of cluster " + *context_->cluster};
-    } else if (node_ != NodeId() && named != node_) {
-      *status = {grpc::StatusCode::UNAUTHENTICATED,
-                 absl::StrCat("its certificate names node ", named.value())};
     }
     return true;  // `status` is final
   }
@@ -44,17 +39,16 @@ class MemberVerifier final : public grpc::experimental::ExternalCertificateVerif
 
  private:
   const std::shared_ptr<const TlsContext> context_;
-  const NodeId node_;
 };
 
 class MemberDialer final : public SecureDialer {
  public:
   explicit MemberDialer(const WatchedCertificate* certificate) : certificate_(certificate) {}
 
-  std::shared_ptr<grpc::Channel> Dial(const std::string& target, NodeId node,
+  std::shared_ptr<grpc::Channel> Dial(const std::string& target,
                                       grpc::ChannelArguments* arguments) const override {
     arguments->SetSslTargetNameOverride(kNodeServerName);
-    return grpc::CreateCustomChannel(target, CredentialsFor(node), *arguments);
+    return grpc::CreateCustomChannel(target, Credentials(), *arguments);
   }
 
   uint64_t generation() const override {
@@ -63,7 +57,7 @@ class MemberDialer final : public SecureDialer {
 
  private:
   // For nullptr, gRPC makes a channel on which every call fails.
-  std::shared_ptr<grpc::ChannelCredentials> CredentialsFor(NodeId node) const {
+  std::shared_ptr<grpc::ChannelCredentials> Credentials() const {
     namespace api = grpc::experimental;
     const auto context = certificate_ == nullptr ? nullptr : certificate_->context();
     if (context == nullptr || !context->cluster.ok()) return nullptr;
@@ -75,7 +69,7 @@ class MemberDialer final : public SecureDialer {
     options.watch_root_certs();
     options.watch_identity_key_cert_pairs();
     options.set_verify_server_certs(true);
-    options.set_certificate_verifier(MemberVerifier::Create<MemberVerifier>(context, node));
+    options.set_certificate_verifier(MemberVerifier::Create<MemberVerifier>(context));
     options.set_check_call_host(false);
     return api::TlsCredentials(options);
   }

@@ -13,6 +13,7 @@
 #include "base/status_macros.h"
 #include "server/net/tls/listener_tls.h"
 #include "server/net/tls/member_dialer.h"
+#include "server/net/tls/server_session.h"
 #include "server/net/tls/watched_certificate.h"
 
 namespace holdfast {
@@ -21,6 +22,15 @@ namespace {
 constexpr absl::Duration kPollCertificatesEvery = absl::Milliseconds(500);
 constexpr absl::Duration kWarnOfExpiryAhead = absl::Hours(30 * 24);
 constexpr absl::Duration kRepeatExpiryWarningsEvery = absl::Hours(24);
+
+absl::Status CheckMemberCertificate(const TlsContext* context) {
+  const absl::Status status = context == nullptr ? absl::NotFoundError("--peer-tls-cert is not set")
+                                                 : context->cluster.status();
+  if (status.ok()) return status;
+  return absl::FailedPreconditionError(absl::StrCat(
+      "with TLS, each node of a cluster needs a member certificate (holdfast cert create): ",
+      status.message()));
+}
 
 }  // namespace
 
@@ -66,12 +76,13 @@ TlsAcceptor* NodeTls::acceptor(TlsListener listener) const { return acceptors_[l
 
 absl::Status NodeTls::CheckFitForCluster() const {
   if (!is_on()) return absl::OkStatus();
-  const absl::Status status = member_ == nullptr ? absl::NotFoundError("--peer-tls-cert is not set")
-                                                 : member_->context()->cluster.status();
-  if (status.ok()) return status;
-  return absl::FailedPreconditionError(absl::StrCat(
-      "with TLS, each node of a cluster needs a member certificate (holdfast cert create): ",
-      status.message()));
+  return CheckMemberCertificate(member_ == nullptr ? nullptr : member_->context().get());
+}
+
+absl::StatusOr<std::unique_ptr<TlsSession>> NodeTls::NewSessionTo(NodeId node) const {
+  std::shared_ptr<const TlsContext> context = member_ == nullptr ? nullptr : member_->context();
+  RETURN_IF_ERROR(CheckMemberCertificate(context.get()));
+  return NewMemberSession(std::move(context), node);
 }
 
 void NodeTls::Watch() {

@@ -18,6 +18,7 @@
 #include "absl/synchronization/mutex.h"
 #include "absl/synchronization/notification.h"
 #include "absl/time/time.h"
+#include "base/types.h"
 #include "server/config/tls_config.h"
 #include "server/net/tls.h"
 
@@ -44,6 +45,8 @@ class NodeTls {
   // nullptr: plaintext.
   TlsAcceptor* acceptor(TlsListener listener) const;
   const SecureDialer* dialer() const { return dialer_.get(); }
+  // For a connection to that member. Errors: as CheckFitForCluster. REQUIRES: dialer() != nullptr.
+  absl::StatusOr<std::unique_ptr<TlsSession>> NewSessionTo(NodeId node) const;
 
   // Errors: FAILED_PRECONDITION if TLS is on, but the node has no usable member certificate.
   absl::Status CheckFitForCluster() const;

@@ -9,6 +9,7 @@
 #include <string>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "base/check.h"
 #include "server/net/tls/node_name.h"
 #include "server/net/tls/pem.h"
@@ -31,6 +32,15 @@ class OpenSslSession final : public TlsSession {
     AskForCertificate();
   }
 
+  // Makes this the client's side. REQUIRES: called before anything else.
+  void Dial(NodeId node) {
+    static constexpr unsigned char kOffer[] = {2, 'h', '2'};
+    dialed_ = node;
+    SSL_set_connect_state(ssl_.get());
+    CHECK_EQ(SSL_set_tlsext_host_name(ssl_.get(), kNodeServerName), 1);
+    CHECK_EQ(SSL_set_alpn_protos(ssl_.get(), kOffer, sizeof(kOffer)), 0);
+  }
+
   Input Decrypt(std::string_view received, std::string* wire) override {
     // Room for the new bytes and for the record that they complete.
     thread_local std::string plaintext;
@@ -42,6 +52,9 @@ class OpenSslSession final : public TlsSession {
     if (ERR_peek_error() != 0) ERR_clear_error();
     size_t size = 0;
     int error = SSL_ERROR_NONE;
+    if (dialed_ != NodeId() && SSL_in_before(ssl_.get()) == 1) {
+      error = SSL_get_error(ssl_.get(), SSL_do_handshake(ssl_.get()));
+    }
     while (error == SSL_ERROR_NONE && !received_.empty()) {
       size_t count = 0;
       const int result = SSL_read_ex(ssl_.get(), plaintext.data() + size, room - size, &count);
@@ -56,6 +69,11 @@ class OpenSslSession final : public TlsSession {
     }
     // Data implies a complete handshake, even if a key update has begun behind it.
     if (!peer_.has_value() && (size > 0 || SSL_is_init_finished(ssl_.get()) == 1)) NotePeer();
+    if (dialed_ != NodeId() && peer_.has_value() && NodeId(peer_->node_id) != dialed_) {
+      input.error = WrongNode(peer_->node_id);
+      peer_.reset();
+      return input;
+    }
     input.plaintext = {plaintext.data(), size};
     return input;
   }
@@ -142,6 +160,11 @@ class OpenSslSession final : public TlsSession {
     return verdict == X509_V_OK ? reason : reason + ": " + X509_verify_cert_error_string(verdict);
   }
 
+  std::string WrongNode(uint64_t named) const {
+    if (named != 0) return absl::StrCat("its certificate names node ", named);
+    return "its certificate names no node of cluster " + *options_.context->cluster;
+  }
+
   void NotePeer() {
     TlsPeer& peer = peer_.emplace();
     const X509* const certificate = SSL_get0_peer_certificate(ssl_.get());
@@ -158,6 +181,7 @@ class OpenSslSession final : public TlsSession {
 
   ServerSessionOptions options_;
   const OpenSslPtr<SSL> ssl_;
+  NodeId dialed_;  // 0: this is the server's side
   std::optional<TlsPeer> peer_;
   // The caller's buffers, during a call.
   std::string_view received_;
@@ -168,6 +192,18 @@ class OpenSslSession final : public TlsSession {
 
 std::unique_ptr<TlsSession> NewServerSession(ServerSessionOptions options) {
   return std::make_unique<OpenSslSession>(std::move(options));
+}
+
+std::unique_ptr<TlsSession> NewMemberSession(std::shared_ptr<const TlsContext> context,
+                                             NodeId node) {
+  CHECK(context->cluster.ok() && node != NodeId());
+  auto session =
+      std::make_unique<OpenSslSession>(ServerSessionOptions{.context = std::move(context),
+                                                            .node_context = nullptr,
+                                                            .protocol = "",
+                                                            .requires_certificate = true});
+  session->Dial(node);
+  return session;
 }
 
 void SetServerSessionCallbacks(SSL_CTX* ssl) {

@@ -11,6 +11,7 @@
 #include <memory>
 #include <string_view>
 
+#include "base/types.h"
 #include "server/net/tls.h"
 #include "server/net/tls/tls_context.h"
 
@@ -26,7 +27,12 @@ struct ServerSessionOptions {
 
 std::unique_ptr<TlsSession> NewServerSession(ServerSessionOptions options);
 
-// Prepares a new SSL_CTX for such sessions.
+// The side that dials `node`, with the member certificate of `context`. The handshake fails unless
+// the other side's certificate names that node.
+std::unique_ptr<TlsSession> NewMemberSession(std::shared_ptr<const TlsContext> context,
+                                             NodeId node);
+
+// Prepares a new SSL_CTX for these sessions.
 void SetServerSessionCallbacks(SSL_CTX* ssl);
 
 }  // namespace holdfast

@@ -19,8 +19,8 @@ namespace {
 // list would not fit.
 constexpr size_t kAnnouncedAuthoritiesMax = 16;
 
-OpenSslPtr<SSL_CTX> NewServerSslContext() {
-  OpenSslPtr<SSL_CTX> owner(SSL_CTX_new(TLS_server_method()));
+OpenSslPtr<SSL_CTX> NewSslContext() {
+  OpenSslPtr<SSL_CTX> owner(SSL_CTX_new(TLS_method()));
   SSL_CTX* const ssl = owner.get();
   CHECK(ssl != nullptr);
   SSL_CTX_set_min_proto_version(ssl, TLS1_2_VERSION);
@@ -135,7 +135,7 @@ absl::StatusOr<std::string> ClusterOfCertificate(const TlsContext::Source& sourc
 absl::StatusOr<std::shared_ptr<const TlsContext>> TlsContext::Make(const Source& source,
                                                                    uint64_t node_id) {
   const auto context = std::make_shared<TlsContext>();
-  context->ssl = NewServerSslContext();
+  context->ssl = NewSslContext();
   RETURN_IF_ERROR(UseCertificateAndKey(source, context.get()));
   if (source.client_ca.has_value())
     RETURN_IF_ERROR(TrustAuthorities(*source.client_ca, context.get()));
