@@ -315,3 +315,9 @@ grpc_event __wrap_grpc_completion_queue_pluck(grpc_completion_queue* queue, void
 }
 
 }  // extern "C"
+
+// A reference count orders the destruction of a stream after its last callback. Debian's copy of
+// that template has no instrumentation, so ThreadSanitizer does not see the count.
+extern "C" const char* __tsan_default_suppressions() {  // NOLINT(bugprone-reserved-identifier)
+  return "race:ServerCallbackReaderWriterImpl::~ServerCallbackReaderWriterImpl\n";
+}
