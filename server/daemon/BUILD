@@ -36,6 +36,7 @@ holdfast_package(
         "//server/frontend/iron",
         "//server/frontend/json",
         "//server/net",
+        "//server/net/blocks",
         "//server/net/http",
         "//server/net/tls",
         "//server/services/backup",

@@ -38,6 +38,7 @@
 #include "server/engine/codec/payload_codec.h"
 #include "server/engine/node/node_engine.h"
 #include "server/frontend/beanstalk/beanstalk_server.h"
+#include "server/net/blocks/block_cache.h"
 #include "server/net/connection_limit.h"
 #include "server/net/descriptors.h"
 #include "server/net/listener.h"
@@ -165,6 +166,7 @@ absl::Status StartEngine(NodeEngine::Options engine, Node* node) {
         spdlog::shutdown();
         _exit(1);  // nothing of a failed disk's state is worth an orderly end
       });
+  ReuseBlocksOn(node->engine->first_loop());
   return node->engine->Start();
 }
 

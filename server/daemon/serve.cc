@@ -52,6 +52,7 @@
 #include "server/engine/node/node_engine.h"
 #include "server/frontend/beanstalk/beanstalk_server.h"
 #include "server/frontend/grpc/grpc_server.h"
+#include "server/net/blocks/block_cache.h"
 #include "server/net/listener.h"
 #include "server/services/schedule/time_zones.h"
 #include "storage/log/segment_log_store.h"
@@ -381,6 +382,7 @@ absl::Status StartServing(const ServeConfig& config, StopReasons* reasons, Serve
   node->engine = std::make_unique<NodeEngine>(
       engine, node->log.get(), node->state.get(),
       [reasons](const absl::Status& status) { reasons->Fail(status); });
+  for (size_t i = 0; i < node->engine->loop_count(); ++i) ReuseBlocksOn(node->engine->loop(i));
   RETURN_IF_ERROR(ConnectToOthers(config, reasons, node));
   WatchOthers(config, reasons, node);
   RETURN_IF_ERROR(node->engine->Start(node->cluster.get()));

@@ -18,7 +18,7 @@ Counts = dict[str, Parts]
 
 _ALLOCATOR = re.compile(
     r"(__libc_|__GI___libc_)?(malloc|calloc|realloc|memalign|posix_memalign|aligned_alloc)(@.*)?"
-    r"|_mid_memalign.*|operator new(\[\])?\(.*")
+    r"|_mid_memalign.*|operator new(\[\])?\(.*|holdfast::TakeBlock\(.*")
 _FUNCTION = re.compile(r"(c?fn)=(?:\((\d+)\) ?)?(.*)")
 _SYSTEM_CALL = re.compile(r"^\d+ +(\w+)\(", re.MULTILINE)
 

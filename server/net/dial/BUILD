@@ -14,6 +14,7 @@ holdfast_package(
         "//base:pure",
         "//replication/transport",
         "//server/net",
+        "//server/net/blocks",
         "//server/net/http2",
         "@absl",
         "@grpc//:grpc++",

@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
 #include "base/coding.h"
+#include "server/net/blocks/block_cache.h"
 
 namespace holdfast {
 namespace {
@@ -161,7 +162,8 @@ struct ClientSession::Callbacks {
     CHECK_EQ(nghttp2_option_new(&options), 0);
     nghttp2_option_set_no_auto_window_update(options, 1);
     nghttp2_session* frames = nullptr;
-    CHECK_EQ(nghttp2_session_client_new2(&frames, callbacks, self, options), 0);
+    auto memory = BlockAllocator<nghttp2_mem>();
+    CHECK_EQ(nghttp2_session_client_new3(&frames, callbacks, self, options, &memory), 0);
     nghttp2_option_del(options);
     nghttp2_session_callbacks_del(callbacks);
     return frames;

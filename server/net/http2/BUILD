@@ -21,6 +21,7 @@ holdfast_package(
         "//base:pure",
         "//rpc",
         "//server/net",
+        "//server/net/blocks",
         "@absl",
         "@nghttp2",
         "@spdlog",

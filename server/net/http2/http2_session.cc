@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "server/net/blocks/block_cache.h"
 #include "server/net/http2/grpc_headers.h"
 #include "server/net/http2/http2_call.h"
 
@@ -136,7 +137,8 @@ struct Http2Session::Callbacks {
     nghttp2_option_set_no_rfc9113_leading_and_trailing_ws_validation(options, 1);
     nghttp2_option_set_stream_reset_rate_limit(options, kHttp2ResetBurst, kHttp2ResetsPerSecond);
     nghttp2_session* frames = nullptr;
-    CHECK_EQ(nghttp2_session_server_new2(&frames, callbacks, self, options), 0);
+    auto memory = BlockAllocator<nghttp2_mem>();
+    CHECK_EQ(nghttp2_session_server_new3(&frames, callbacks, self, options, &memory), 0);
     nghttp2_option_del(options);
     nghttp2_session_callbacks_del(callbacks);
     return frames;
