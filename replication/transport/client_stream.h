@@ -38,6 +38,9 @@ class ClientStream {
   virtual ~ClientStream() = default;
 
   virtual void Write(OutFrame message) = 0;
+  // The thread that called Write may be busy with other work. This lets the calling thread send the
+  // message instead.
+  virtual void Hurry() = 0;
   virtual void Read() = 0;
   // Cancels the stream, and releases the listener without OnClosed. A call of the listener that has
   // begun on another thread may still finish.

@@ -353,6 +353,8 @@ OutboundLink::Queued OutboundLink::Queue(std::vector<Record>* records, When when
   }
   records->resize(left);
   if (left > 0) room_wanted_ = true;
+  // One busy loop must not hold back the Raft messages of the others. Forwards gain by waiting.
+  if (writing_ && kind_ != StreamKind::kForward) stream_->Hurry();
   if (writing_ || queue_.empty()) return {dial_, false};
   // Two that may wait have found one another.
   if (when == When::kSoon && !std::exchange(lingers_, true)) {

@@ -4,6 +4,7 @@
 #include <grpcpp/security/credentials.h>
 #include <grpcpp/support/channel_arguments.h>
 
+#include "base/spare_poller.h"
 #include "base/status_macros.h"
 
 namespace holdfast {
@@ -11,6 +12,7 @@ namespace holdfast {
 std::shared_ptr<grpc::Channel> MakeNodeChannel(const std::string& address,
                                                const std::string& target,
                                                const SecureDialer* dialer) {
+  KeepGrpcCallbackThreads();  // a callback or a loop may release the last channel
   grpc::ChannelArguments arguments;
   arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
   arguments.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, 500);

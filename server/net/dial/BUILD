@@ -8,6 +8,7 @@ holdfast_package(
         "//replication/transport:peer_transport_test",
         "//tests/api/tls:cluster_test",
     ],
+    test_deps = ["//server/net/tls"],
     unit = "api",
     deps = [
         "//base",

@@ -20,6 +20,7 @@ namespace {
 // It reopens as data arrives, so one stalled stream never blocks another.
 constexpr int32_t kDialedConnectionWindowBytes = 32 << 20;
 constexpr size_t kFrameHeaderBytes = 9;
+constexpr size_t kGoAwayTextBytesMax = 200;
 
 std::string_view ViewOf(const uint8_t* bytes, size_t size) {
   return {reinterpret_cast<const char*>(bytes), size};
@@ -86,6 +87,12 @@ struct ClientSession::Callbacks {
 
   static int OnFrame(nghttp2_session*, const nghttp2_frame* frame, void* user) {
     auto* const self = static_cast<ClientSession*>(user);
+    if (frame->hd.type == NGHTTP2_GOAWAY && frame->goaway.error_code != NGHTTP2_NO_ERROR) {
+      const std::string_view why = ViewOf(frame->goaway.opaque_data, frame->goaway.opaque_data_len);
+      self->Fail(absl::StrCat(
+          "it closed the connection with ", nghttp2_http2_strerror(frame->goaway.error_code), " '",
+          absl::CHexEscape(std::string(why.substr(0, kGoAwayTextBytesMax))), "'"));
+    }
     Call* const call = self->Find(frame->hd.stream_id);
     if (call == nullptr || (frame->hd.type != NGHTTP2_HEADERS && frame->hd.type != NGHTTP2_DATA)) {
       return 0;
@@ -111,6 +118,7 @@ struct ClientSession::Callbacks {
   static int OnStreamClosed(nghttp2_session*, int32_t stream, uint32_t error, void* user) {
     auto* const self = static_cast<ClientSession*>(user);
     if (Call* const call = self->Find(stream)) {
+      call->is_closed = true;
       self->End(call,
                 Lost(absl::StrCat("the stream was reset (", nghttp2_http2_strerror(error), ")")));
     }
@@ -213,8 +221,9 @@ void ClientSession::Write(int32_t stream, OutFrame message) {
 void ClientSession::Read(int32_t stream) { calls_.at(stream).is_reading = true; }
 
 void ClientSession::Cancel(int32_t stream) {
-  CHECK_EQ(calls_.erase(stream), 1u);
-  nghttp2_submit_rst_stream(frames_, NGHTTP2_FLAG_NONE, stream, NGHTTP2_CANCEL);
+  const bool is_closed = calls_.at(stream).is_closed;
+  calls_.erase(stream);
+  if (!is_closed) nghttp2_submit_rst_stream(frames_, NGHTTP2_FLAG_NONE, stream, NGHTTP2_CANCEL);
 }
 
 void ClientSession::Ping() { nghttp2_submit_ping(frames_, NGHTTP2_FLAG_NONE, nullptr); }

@@ -88,6 +88,7 @@ class ClientSession {
     std::string grpc_message;
     std::string grpc_details;
     std::optional<grpc::Status> end;
+    bool is_closed = false;  // in HTTP/2, so it must not be reset
   };
 
   Call* Find(int32_t stream);

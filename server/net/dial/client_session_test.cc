@@ -180,6 +180,7 @@ TEST_F(ClientSessionTest, ResetEndsTheStream) {
   Accept();
   Hear({kReset, 0, stream_, Number(8)});
   EXPECT_THAT(End().error_message(), HasSubstr("reset (CANCEL)"));
+  EXPECT_EQ(Sent(kReset), "");
 }
 
 TEST_F(ClientSessionTest, GoAwayKeepsAcceptedStreamsAndEndsTheOthers) {
@@ -189,10 +190,19 @@ TEST_F(ClientSessionTest, GoAwayKeepsAcceptedStreamsAndEndsTheOthers) {
   Sent(kData);
   EXPECT_TRUE(session_.has_new_end());
   EXPECT_EQ(Next().stream, late);
+  std::string out;
+  session_.TakeOutput(SIZE_MAX, &out);
+  EXPECT_EQ(out, "");  // a reset of a stream that the server never saw would end the connection
   EXPECT_EQ(session_.Open("/s/M"), 0);
   session_.Read(stream_);
   HearData(Framed("still here"));
   EXPECT_EQ(Next().message, "still here");
+}
+
+TEST_F(ClientSessionTest, GoAwayWithAnErrorGivesItsReason) {
+  Accept();
+  Hear({kGoAway, 0, 0, Number(static_cast<size_t>(stream_)) + Number(11) + "too_many_pings\n"});
+  EXPECT_THAT(End().error_message(), HasSubstr("ENHANCE_YOUR_CALM 'too_many_pings\\n'"));
 }
 
 TEST_F(ClientSessionTest, AnswerInAnotherProtocolSaysWhatToCheck) {

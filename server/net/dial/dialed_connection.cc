@@ -23,6 +23,7 @@ class DialedConnection::Handle final : public ClientStream {
       : connection_(std::move(connection)), stream_(stream) {}
 
   void Write(OutFrame message) override { connection_->Write(stream_, std::move(message)); }
+  void Hurry() override { connection_->Hurry(stream_); }
   void Read() override { connection_->Read(stream_); }
   void Close() override { connection_->Cancel(stream_); }
 
@@ -58,6 +59,12 @@ void DialedConnection::Write(int32_t stream, OutFrame message) {
   if (!streams_.contains(stream)) return;
   session_.Write(stream, std::move(message));
   SendSoon();
+}
+
+void DialedConnection::Hurry(int32_t stream) {
+  absl::MutexLock lock(&mutex_);
+  // Without a sender, the output waits for the socket or for a window.
+  if (sender_ != nullptr && streams_.contains(stream)) SendSoon();
 }
 
 void DialedConnection::Read(int32_t stream) {

@@ -55,6 +55,7 @@ class DialedConnection final : public ClientConnection,
   };
 
   void Write(int32_t stream, OutFrame message);
+  void Hurry(int32_t stream);
   void Read(int32_t stream);
   void Cancel(int32_t stream);
 
