@@ -39,8 +39,9 @@ def _serve(binary: str, prefix: list[str], folder: pathlib.Path, port: str = "gr
 
 
 @contextlib.contextmanager
-def _member(binary: str, prefix: list[str], folder: pathlib.Path, counted: int) -> Started:
-    """Node `counted` of three. They have one shard, which the balancer gives to node 1."""
+def _member(binary: str, prefix: list[str], folder: pathlib.Path, counted: int,
+            called: int) -> Started:
+    """Counts one of three nodes. They have one shard, which the balancer gives to node 1."""
     with contextlib.ExitStack() as stack:
         nodes = [
             stack.enter_context(contextlib.closing(Node(
@@ -50,7 +51,7 @@ def _member(binary: str, prefix: list[str], folder: pathlib.Path, counted: int) 
         for node in nodes:
             node.wait_ready()
         wait_until(lambda: nodes[1].ask("cluster", "status", codes=range(256))["leaders"] == [1])
-        yield nodes[counted - 1].pid, nodes[counted - 1].address
+        yield nodes[counted - 1].pid, nodes[called - 1].address
 
 
 @contextlib.contextmanager
@@ -218,12 +219,12 @@ class Load:
                      contextlib.AbstractContextManager[tuple[int, str]]] = _serve
 
 
+_PRODUCER = functools.partial(Producers, connections=1, steps=300)
 _CYCLES = functools.partial(Cycles, connections=64, steps=5)
 _BEANSTALK_CYCLES = functools.partial(BeanstalkCycles, connections=64, steps=12)
 
 LOADS = {
-    "producer": Load("one connection enqueues single jobs",
-                     functools.partial(Producers, connections=1, steps=300)),
+    "producer": Load("one connection enqueues single jobs", _PRODUCER),
     "producers": Load("64 connections enqueue single jobs",
                       functools.partial(Producers, connections=64, steps=14)),
     "cycles": Load("64 connections enqueue, reserve and delete single jobs", _CYCLES),
@@ -231,10 +232,14 @@ LOADS = {
                     functools.partial(Streams, connections=8, steps=6)),
     "drain": Load("a Work stream takes and deletes 100 waiting jobs at a time",
                   functools.partial(Drain, steps=24)),
+    "producer-leader": Load("the one producer at the leader of three nodes", _PRODUCER,
+                            functools.partial(_member, counted=1, called=1)),
+    "producer-replica": Load("the same, counted at one of its followers", _PRODUCER,
+                             functools.partial(_member, counted=3, called=1)),
     "cycles-leader": Load("the cycles at the leader of three nodes", _CYCLES,
-                          functools.partial(_member, counted=1)),
+                          functools.partial(_member, counted=1, called=1)),
     "cycles-follower": Load("the cycles at a follower, which forwards them", _CYCLES,
-                            functools.partial(_member, counted=3)),
+                            functools.partial(_member, counted=3, called=3)),
     "beanstalkd": Load("64 connections put, reserve and delete in `holdfast beanstalkd`",
                        _BEANSTALK_CYCLES, _drop_in),
     "beanstalkd-pipelined": Load(
