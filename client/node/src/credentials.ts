@@ -36,12 +36,14 @@ function toHeader(token: unknown): string | undefined {
 export class Credentials {
   /** Undefined: connections are not encrypted. */
   readonly tls: { ca?: Buffer; cert?: Buffer; key?: Buffer } | undefined;
+  /** The result of `authorization`, unless the token `changes`. */
+  readonly fixed: string | undefined;
 
   constructor(
     tls: boolean | TlsOptions | undefined,
     private readonly token: Token | undefined,
   ) {
-    if (token !== undefined && typeof token !== 'function') toHeader(token);
+    if (token !== undefined && typeof token !== 'function') this.fixed = toHeader(token);
     // An empty text comes from an environment variable that is not set.
     if (tls === undefined || (tls as unknown) === '') return;
     if (typeof tls !== 'object' && !toFlag(tls, 'tls')) return;
@@ -62,8 +64,6 @@ export class Credentials {
 
   /** The value of the header of this name; undefined: none. */
   async authorization(): Promise<string | undefined> {
-    if (this.token === undefined) return undefined;
-    const token = typeof this.token === 'string' ? this.token : await this.token();
-    return toHeader(token);
+    return typeof this.token === 'function' ? toHeader(await this.token()) : this.fixed;
   }
 }

@@ -8,6 +8,12 @@ import { optional, show } from './values';
 /** Milliseconds, or a text such as `'250ms'`, `'5s'`, `'1h30m'` or `'7d'`. */
 export type Span = number | string;
 
+/**
+ * A timer with a longer time fires at once.
+ * @internal
+ */
+export const TIMER_MS_MAX = 2 ** 31 - 1;
+
 const UNITS: Readonly<Record<string, number>> = {
   ms: 1,
   s: 1_000,

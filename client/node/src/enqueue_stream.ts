@@ -27,10 +27,11 @@ export class EnqueueStream implements Listener<EnqueueStreamResponse> {
   private hasWindow = false;
   private caller: Caller<EnqueueResponse> | undefined;
   private idle: NodeJS.Timeout;
+  private answeredAt = -Infinity;
 
   constructor(start: (listener: Listener<EnqueueStreamResponse>) => Rpc) {
     this.rpc = start(this);
-    this.idle = setTimeout(() => this.close(), IDLE_MS);
+    this.idle = setTimeout(() => this.closeIfIdle(), IDLE_MS);
   }
 
   takes({ jobs = [], batch }: EnqueueRequest): boolean {
@@ -42,7 +43,6 @@ export class EnqueueStream implements Listener<EnqueueStreamResponse> {
   send(request: EnqueueRequest, caller: Caller<EnqueueResponse>): () => void {
     this.rpc.send(toBytes(EnqueueStreamRequest, request));
     this.caller = caller;
-    clearTimeout(this.idle);
     return () => {
       this.over = true;
       this.rpc.cancel();
@@ -56,6 +56,13 @@ export class EnqueueStream implements Listener<EnqueueStreamResponse> {
     if (this.caller === undefined) this.finish();
   }
 
+  /** The timer runs on while messages come and go, which is cheaper than a timer for each. */
+  private closeIfIdle(): void {
+    const idleMs = this.caller === undefined ? performance.now() - this.answeredAt : 0;
+    if (idleMs >= IDLE_MS) this.close();
+    else this.idle = setTimeout(() => this.closeIfIdle(), Math.ceil(IDLE_MS - idleMs));
+  }
+
   private finish(): void {
     clearTimeout(this.idle);
     this.rpc.halfClose();
@@ -67,8 +74,8 @@ export class EnqueueStream implements Listener<EnqueueStreamResponse> {
     const { caller } = this;
     if (answer === undefined || caller === undefined) return;
     this.caller = undefined;
+    this.answeredAt = performance.now();
     if (this.over) this.finish();
-    else this.idle = setTimeout(() => this.close(), IDLE_MS);
     if (answer.error === undefined) caller.answered(answer);
     else caller.failed(fromStatus(answer.error));
   }

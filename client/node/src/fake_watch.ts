@@ -7,7 +7,7 @@ import type { StoredJob } from './fake_records';
 import type { FakeService } from './fake_service';
 import type { FakeState } from './fake_state';
 import { type Job as JobMessage, JobState } from './generated/holdfast/v1/job';
-import { TIMER_MS_MAX } from './patience';
+import { TIMER_MS_MAX } from './duration';
 import type { Question, Watch } from './waits';
 
 /** @internal */

@@ -54,7 +54,8 @@ export function encodeItem(
   const [data, options] = unwrap(item, shared);
   const attributes = toAttributes(options.attributes);
   encoder.inject?.(attributes);
-  const spec = toJobSpec(data, { ...options, attributes }, encoder.codec);
+  // Not a spread: see `withId` in nodes.ts.
+  const spec = toJobSpec(data, Object.assign({}, options, { attributes }), encoder.codec);
   return { spec, timeout: options.timeout };
 }
 

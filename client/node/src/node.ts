@@ -2,6 +2,7 @@
 
 import type { Client as Channel, ClientDuplexStream, Metadata, ServiceError } from '@grpc/grpc-js';
 import { openChannel } from './channel';
+import { Deadlines } from './deadlines';
 import { describe } from './duration';
 import { type Endpoint, toText } from './endpoints';
 import { EnqueueStream, IDLE_MS } from './enqueue_stream';
@@ -15,7 +16,6 @@ import type { Credentials } from './credentials';
 import { keyOf } from './hints';
 import { NodeHints } from './node_hints';
 import { newOptionIn, refuseIfOld } from './old_servers';
-import { within } from './patience';
 import type { Routes } from './routes';
 import {
   type Caller,
@@ -77,6 +77,8 @@ export class Node {
   private channel: Channel | undefined;
   private failures = 0;
   private readonly lanes: Node[] = [];
+  /** For each open attempt, what gives it up. */
+  private readonly attempts = new Deadlines<() => void>((giveUp) => giveUp());
   private enqueues: EnqueueStream | undefined;
   private lastEnqueue = -Infinity;
   /** It is known to be newer than version 0.1.0. */
@@ -114,13 +116,16 @@ export class Node {
       this.isNew = true;
       timeoutMs = Math.max(1, deadline - performance.now());
     }
-    const authorization = await this.credentials.authorization();
+    const { credentials } = this;
+    const authorization = credentials.changes
+      ? await credentials.authorization()
+      : credentials.fixed;
     signal?.throwIfAborted();
-    return new Promise((resolve, reject) => {
+    return await new Promise((resolve, reject) => {
       let open = true;
       const end = (): void => {
         open = false;
-        stopWaiting();
+        this.attempts.delete(expire);
         signal?.removeEventListener('abort', abort);
       };
       const giveUp = (error: Error): void => {
@@ -129,6 +134,7 @@ export class Node {
         cancel();
       };
       const abort = (): void => giveUp(signal?.reason as Error);
+      const expire = (): void => giveUp(this.silent(timeoutMs));
       const cancel = this.start(method, request, authorization, {
         answered: (response) => {
           end();
@@ -142,7 +148,7 @@ export class Node {
       });
       signal?.addEventListener('abort', abort);
       // No deadline of gRPC's: it would pass while a handler blocks the event loop.
-      const stopWaiting = within(timeoutMs, () => giveUp(this.silent(timeoutMs)));
+      this.attempts.add(expire, performance.now() + timeoutMs);
     });
   }
 
@@ -238,6 +244,7 @@ export class Node {
     this.enqueues = undefined;
     this.channel?.close();
     this.channel = undefined;
+    this.attempts.tidy();
   }
 
   private silent(timeoutMs: number): HoldfastError {

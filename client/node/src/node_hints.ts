@@ -2,8 +2,8 @@
 
 import type { ChannelInterface, Metadata } from '@grpc/grpc-js';
 import type { Credentials } from './credentials';
+import { Deadlines } from './deadlines';
 import { type Hint, readHint } from './hints';
-import { within } from './patience';
 import type { Routes } from './routes';
 import { startRpc, toMetadata } from './rpc';
 
@@ -22,6 +22,7 @@ export class NodeHints {
   private recheckAt = 0;
   /** Cancels the open calls of `ask`, which would keep the process alive. */
   private readonly asking = new Set<() => void>();
+  private readonly deadlines = new Deadlines<() => void>((cancel) => cancel());
   private closed = false;
 
   /** `routes`: undefined if the client ignores hints. */
@@ -73,11 +74,11 @@ export class NodeHints {
         message: () => undefined,
         ended: () => {
           this.asking.delete(cancel);
-          stopWaiting();
+          this.deadlines.delete(cancel);
           resolve(undefined);
         },
       });
-      const stopWaiting = within(ASK_MS, cancel);
+      this.deadlines.add(cancel, performance.now() + ASK_MS);
       this.asking.add(cancel);
       rpc.send(Buffer.alloc(0));
       rpc.halfClose();

@@ -74,6 +74,12 @@ function lifetimeMs(timeoutMs: number): number {
   return Math.min(2 * timeoutMs + 30_000, 300_000);
 }
 
+/** A spread with further fields would give each copy a new shape in V8, which slows its readers. */
+function withId<T extends object>(request: T, requestId: string, timeoutMs: number): T {
+  const requestIdLifetime = toDuration(lifetimeMs(timeoutMs));
+  return Object.assign({}, request, { requestId, requestIdLifetime });
+}
+
 export class Nodes implements Service {
   readonly size: number;
   /** The leaders that nodes have named. Undefined: this client does not follow them. */
@@ -125,11 +131,7 @@ export class Nodes implements Service {
     let deadline = performance.now() + timeoutMs + waitMs;
     const attemptMs = Math.max(ATTEMPT_MS_MIN, timeoutMs / 3) + waitMs;
     const identified = takesRequestId(method)
-      ? {
-          ...request,
-          requestId: requestId ?? randomUUID(),
-          requestIdLifetime: toDuration(lifetimeMs(timeoutMs + waitMs)),
-        }
+      ? withId(request, requestId ?? randomUUID(), timeoutMs + waitMs)
       : request;
     let neverSent = true;
     let leader = this.leaderFor(method, request, timeoutMs + waitMs);

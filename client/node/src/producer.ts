@@ -6,6 +6,7 @@
 // Bounds: 10,000 jobs and 64 MiB between entering the buffer and the answer. Beyond them `add`
 // waits. A job's timeout runs from the call of `add` to the end.
 
+import { Deadlines } from './deadlines';
 import { describe } from './duration';
 import { HoldfastError, Unavailable, closedError, fromStatus } from './errors';
 import type {
@@ -16,7 +17,6 @@ import type {
 import type { JobSpec } from './generated/holdfast/v1/job';
 import { sizeOf } from './job_spec';
 import type { CallOptions } from './nodes';
-import { within } from './patience';
 
 export interface EnqueueResult {
   /** Of the new job, or of the earlier one if this is a duplicate. */
@@ -66,9 +66,7 @@ export class Producer {
   private closed = false;
   private idle: (() => void)[] = [];
   /** Every job without an answer. */
-  private readonly unsettled = new Set<Pending>();
-  private stopWaiting: (() => void) | undefined;
-  private nextDeadline = Infinity;
+  private readonly unsettled = new Deadlines<Pending>((job) => this.expire(job));
 
   constructor(
     private readonly enqueue: EnqueueCall,
@@ -81,12 +79,20 @@ export class Producer {
     return new Promise((resolve, reject) => {
       const deadline = performance.now() + timeoutMs;
       const bytes = sizeOf(spec);
-      const state = { timeoutMs, deadline, sent: false, settled: false };
-      const job = { queue, spec, bytes, ...state, resolve, reject };
-      this.unsettled.add(job);
+      const job: Pending = {
+        queue,
+        spec,
+        bytes,
+        timeoutMs,
+        deadline,
+        sent: false,
+        settled: false,
+        resolve,
+        reject,
+      };
+      this.unsettled.add(job, deadline);
       this.waiting.push(job);
       this.admit();
-      this.wake(deadline);
     });
   }
 
@@ -94,6 +100,7 @@ export class Producer {
   async close(): Promise<void> {
     this.closed = true;
     if (this.unsettled.size > 0) await new Promise<void>((resolve) => this.idle.push(resolve));
+    this.unsettled.tidy();
   }
 
   private hasRoomFor(job: Pending): boolean {
@@ -123,7 +130,7 @@ export class Producer {
     if (this.sending.has(job.queue)) return;
     this.sending.add(job.queue);
     // Jobs that are added in the same turn of the event loop share the first message.
-    queueMicrotask(() => void this.send(job.queue));
+    void Promise.resolve().then(() => void this.send(job.queue));
   }
 
   /** Sends what the queue's buffer has, message by message, until it is empty. */
@@ -177,57 +184,37 @@ export class Producer {
     const field = error instanceof HoldfastError ? error.field : undefined;
     const index = /^jobs\[(\d+)\]/.exec(field ?? '')?.[1];
     const invalid = index === undefined ? batch : batch.slice(Number(index), Number(index) + 1);
-    for (const job of invalid) this.settle(job, () => job.reject(error as HoldfastError));
+    for (const job of invalid) this.refuse(job, error as HoldfastError);
     return batch.filter((job) => !invalid.includes(job));
   }
 
   private answer(job: Pending, result: ResultMessage | undefined): void {
-    this.settle(job, () => {
-      if (result === undefined) job.reject(fromStatus({ message: 'the answer has no result' }));
-      else if (result.error !== undefined) job.reject(fromStatus(result.error));
-      else job.resolve({ id: Number(result.jobId), duplicate: result.deduplicated ?? false });
-    });
+    if (result === undefined) this.refuse(job, fromStatus({ message: 'the answer has no result' }));
+    else if (result.error !== undefined) this.refuse(job, fromStatus(result.error));
+    else {
+      job.resolve({ id: Number(result.jobId), duplicate: result.deduplicated ?? false });
+      this.settled(job);
+    }
   }
 
-  private settle(job: Pending, tell: () => void): void {
-    if (job.settled) return;
+  private refuse(job: Pending, error: HoldfastError): void {
+    job.reject(error);
+    this.settled(job);
+  }
+
+  /** A job can be settled twice, by its deadline and by a late answer. The first one counts. */
+  private settled(job: Pending): void {
     job.settled = true;
     this.unsettled.delete(job);
-    tell();
     if (this.unsettled.size > 0) return;
-    this.stopWaiting?.();
-    this.nextDeadline = Infinity;
     for (const resolve of this.idle.splice(0)) resolve();
   }
 
-  /** Gives up the jobs whose time is over. One that was sent may still be added. */
-  private expire(): void {
-    this.nextDeadline = Infinity;
-    const now = performance.now();
-    let next = Infinity;
-    for (const job of this.unsettled) {
-      if (job.deadline > now) {
-        next = Math.min(next, job.deadline);
-        continue;
-      }
-      const message = `the job was not acknowledged within ${describe(job.timeoutMs)}`;
-      const reason = job.sent ? 'OUTCOME_UNKNOWN' : 'NODE_UNAVAILABLE';
-      const options = {
-        reason,
-        code: 'DEADLINE_EXCEEDED',
-        retryable: true,
-        outcomeKnown: !job.sent,
-      };
-      this.settle(job, () => job.reject(new Unavailable(message, options)));
-    }
-    if (next < Infinity) this.wake(next);
-  }
-
-  /** Has `expire` called at the deadline, unless it will be earlier. */
-  private wake(deadline: number): void {
-    if (deadline >= this.nextDeadline) return;
-    this.stopWaiting?.();
-    this.nextDeadline = deadline;
-    this.stopWaiting = within(deadline - performance.now(), () => this.expire());
+  /** A job that was sent may still be added. */
+  private expire(job: Pending): void {
+    const message = `the job was not acknowledged within ${describe(job.timeoutMs)}`;
+    const reason = job.sent ? 'OUTCOME_UNKNOWN' : 'NODE_UNAVAILABLE';
+    const options = { reason, code: 'DEADLINE_EXCEEDED', retryable: true, outcomeKnown: !job.sent };
+    this.refuse(job, new Unavailable(message, options));
   }
 }

@@ -1,11 +1,12 @@
 // Calls on the channel of grpc-js itself. Its client adds interceptors, an emitter and a stack trace
 // to each call, and hands over an answer only after the trailers.
 
+import { BinaryWriter } from '@bufbuild/protobuf/wire';
 import { type ChannelInterface, Metadata, type ServiceError, status } from '@grpc/grpc-js';
 import type { HoldfastError } from './errors';
 
 export interface Codec<T> {
-  encode(message: T): { finish(): Uint8Array };
+  encode(message: T, writer?: BinaryWriter): { finish(): Uint8Array };
   decode(bytes: Uint8Array): T;
 }
 
@@ -30,8 +31,17 @@ export interface Rpc {
   cancel(): void;
 }
 
+/** A writer keeps its buffer, so one that has written more than this is dropped. */
+const SPARE_BYTES_MAX = 64 << 10;
+/** To allocate and grow a buffer costs more than to encode a small message. */
+let spareWriter: BinaryWriter | undefined;
+
 export function toBytes<T>(codec: Codec<T>, message: T): Buffer {
-  const bytes = codec.encode(message).finish();
+  const writer = spareWriter ?? new BinaryWriter();
+  // If `encode` throws, the writer holds half a message.
+  spareWriter = undefined;
+  const bytes = codec.encode(message, writer).finish();
+  if (bytes.length <= SPARE_BYTES_MAX) spareWriter = writer;
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
 

@@ -5,10 +5,9 @@
 // An abandoned handler cannot be stopped. Its job fails and its slot is free again.
 
 import { setTimeout as pause } from 'node:timers/promises';
-import { describe } from './duration';
+import { TIMER_MS_MAX, describe } from './duration';
 import type { Report } from './events';
 import type { HeldJob } from './held_job';
-import { TIMER_MS_MAX } from './patience';
 
 /** @internal */
 export interface Limits {

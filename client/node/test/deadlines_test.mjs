@@ -1,0 +1,131 @@
+// What the calls share to save CPU time: timers and the buffer of the encoder. The tests move the
+// clock themselves.
+
+import assert from 'node:assert/strict';
+import { createRequire } from 'node:module';
+import { test } from 'node:test';
+
+const load = createRequire(import.meta.url);
+const { Deadlines } = load('../dist/deadlines.js');
+const { EnqueueStream, IDLE_MS } = load('../dist/enqueue_stream.js');
+const { EnqueueRequest } = load('../dist/generated/holdfast/v1/enqueue.js');
+const { toBytes } = load('../dist/rpc.js');
+
+/** Runs `body` with a clock that starts at 0. `body` must not be asynchronous. */
+function withClock(t, body) {
+  const timers = new Set();
+  let [now, created] = [0, 0];
+  t.mock.method(performance, 'now', () => now);
+  t.mock.method(globalThis, 'clearTimeout', (timer) => timers.delete(timer));
+  t.mock.method(globalThis, 'setTimeout', (run, ms) => {
+    const timer = { run, due: now + ms, holds: true };
+    timer.ref = () => Object.assign(timer, { holds: true });
+    timer.unref = () => Object.assign(timer, { holds: false });
+    timers.add(timer);
+    created += 1;
+    return timer;
+  });
+  const block = (ms) => {
+    now += ms;
+    for (const timer of [...timers]) if (timer.due <= now && timers.delete(timer)) timer.run();
+  };
+  const pass = (ms) => {
+    for (let i = 0; i < ms; ++i) block(1);
+  };
+  const holds = () => [...timers].some((timer) => timer.holds);
+  try {
+    body({ timers, block, pass, holds, created: () => created });
+  } finally {
+    t.mock.restoreAll();
+  }
+}
+
+function record() {
+  const expired = [];
+  const deadlines = new Deadlines(({ name }) => expired.push([name, performance.now()]));
+  return { expired, deadlines };
+}
+
+test('each item is given up at its own deadline, unless it is deleted', (t) => {
+  withClock(t, ({ pass }) => {
+    const { expired, deadlines } = record();
+    const [late, deleted] = [{ name: 'late' }, { name: 'deleted' }];
+    deadlines.add(late, 2_500);
+    deadlines.add(deleted, 50);
+    deadlines.add({ name: 'early' }, 100);
+    deadlines.add({ name: 'distant' }, 2 ** 40);
+    assert.equal(deadlines.delete(deleted), true);
+    pass(5_000);
+    assert.deepEqual(expired, [
+      ['early', 100],
+      ['late', 2_500],
+    ]);
+    assert.equal(deadlines.delete(late), false);
+  });
+});
+
+test('answers share a timer, which holds the process only while something waits', (t) => {
+  withClock(t, ({ timers, pass, holds, created }) => {
+    const { deadlines } = record();
+    for (let i = 0; i < 100; ++i) {
+      const item = {};
+      deadlines.add(item, performance.now() + 15_000);
+      deadlines.tidy();
+      assert.equal(holds(), true);
+      pass(1);
+      deadlines.delete(item);
+      assert.equal(holds(), false);
+    }
+    assert.equal(created(), 1);
+    pass(1_000);
+    assert.equal(timers.size, 0);
+  });
+});
+
+test('a deadline that passes while the event loop is blocked is extended once', (t) => {
+  withClock(t, ({ block, pass }) => {
+    const { expired, deadlines } = record();
+    deadlines.add({ name: 'blocked' }, 100);
+    block(500);
+    deadlines.add({ name: 'after' }, 600);
+    pass(200);
+    block(2_000);
+    assert.deepEqual(expired, [
+      ['after', 600],
+      ['blocked', 2_700],
+    ]);
+  });
+});
+
+test('a stream closes after it has been idle, but not during a slow answer', (t) => {
+  withClock(t, ({ pass }) => {
+    const rpc = { send() {}, halfClose() {}, cancel() {} };
+    const stream = new EnqueueStream(() => rpc);
+    stream.message({ window: {} });
+    for (const answerMs of [1, 3 * IDLE_MS + 7, 1]) {
+      pass(IDLE_MS - 1);
+      assert.equal(stream.takes({}), true);
+      stream.send({}, { answered() {} });
+      pass(answerMs);
+      stream.message({ acknowledgements: [{}] });
+    }
+    pass(IDLE_MS);
+    assert.equal(stream.over, true);
+  });
+});
+
+test('a message is not changed by later ones, or by one that cannot be encoded', () => {
+  const requests = [10, 100_000, 20, 5].map((size) => ({
+    queue: 'q',
+    jobs: [{ body: Buffer.alloc(size, size) }],
+  }));
+  const encoded = requests.map((request) => {
+    const first = toBytes(EnqueueRequest, request);
+    assert.throws(() => toBytes(EnqueueRequest, { queue: 'q', jobs: [{ priority: -1 }] }));
+    return [first, toBytes(EnqueueRequest, request), toBytes(EnqueueRequest, { queue: 'other' })];
+  });
+  requests.forEach((request, i) => {
+    const expected = Buffer.from(EnqueueRequest.encode(request).finish());
+    assert.deepEqual(encoded[i].slice(0, 2), [expected, expected]);
+  });
+});
