@@ -5,15 +5,16 @@ Each call has a request id, so a repeat answers what the first attempt did.
 
 from __future__ import annotations
 
+import os
 import random
 import threading
 import time
-import uuid
 from typing import Any, Callable
 
 import grpc
 
 from ._durations import to_proto
+from ._enqueue_stream import EnqueueStream
 from ._errors import HoldfastError, QueueFull, Unavailable, closed, from_grpc, lacks_room
 from ._grpc_use import using_grpc
 from ._nodes import Node, Nodes
@@ -31,6 +32,10 @@ _DOUBTFUL_CODES = ("UNAUTHENTICATED", "UNIMPLEMENTED", "INTERNAL", "CANCELLED")
 def request_id_lifetime(timeout: float) -> float:
     """For how long the cluster must remember an id: twice the retries, and half a minute."""
     return min(max(2 * timeout + 30, 30), 300)
+
+
+def new_request_id() -> str:
+    return os.urandom(16).hex()
 
 
 def _is_busy(error: HoldfastError) -> bool:
@@ -74,23 +79,25 @@ class Calls:
         attempt_timeout: float | None = None,
         *,
         wait_for_room: bool = True,
+        maybe_done: bool = False,
     ) -> Any:
         """Answers the response, or raises a HoldfastError after `timeout` seconds at the latest.
 
         attempt_timeout: how long a node may take before the next one is asked. It grows with each
         round; default: a third of the whole, 5 s at most.
         wait_for_room: False leaves it to the caller to repeat a call that a limit has refused.
+        maybe_done: an earlier attempt with this request id may have been executed.
         """
         method = METHODS[name]
         if method.takes_request_id and not request.request_id:
-            request.request_id = uuid.uuid4().hex
+            request.request_id = new_request_id()
             if hasattr(request, "request_id_lifetime"):
                 lifetime = to_proto(request_id_lifetime(timeout))
                 request.MergeFrom(method.request(request_id_lifetime=lifetime))
         repeatable = method.repeatable
         deadline = time.monotonic() + timeout
         share = attempt_timeout or min(timeout / 3, _ATTEMPT_S)
-        pause, tries, maybe_done = _PAUSE_MIN_S, 0, False
+        pause, tries = _PAUSE_MIN_S, 0
         leader = self._leader_for(name, request, timeout)
         while True:
             node = leader or self.nodes.current
@@ -122,6 +129,13 @@ class Calls:
             self._on_retry(node, error)
             if self._closed.wait(wait):
                 raise closed()
+
+    def stream_for(self, request: Any, timeout: float) -> EnqueueStream | None:
+        """An open stream to the node that would get this enqueue. Only for one thread at a time."""
+        node = self._leader_for("Enqueue", request, timeout) or self.nodes.current
+        if not node.is_new and new_option_in("Enqueue", request):
+            return None
+        return node.shortcut.stream_for(request.queue)
 
     def _leader_for(self, name: str, request: Any, timeout: float) -> Node | None:
         routes = self.nodes.routes
@@ -163,6 +177,8 @@ class Calls:
                 raise closed() from None
             return Unavailable("the channel was closed", code="CANCELLED", retryable=True)
         node.answered()
+        if method.name == "Enqueue":
+            node.shortcut.answered(request.queue)
         return answer
 
     @staticmethod

@@ -52,6 +52,13 @@ def tls_credentials(tls: Any) -> Any:
     return grpc.ssl_channel_credentials(pems.get("ca"), pems.get("key"), pems.get("cert"))
 
 
+def only_ca(tls: Any) -> bytes | None:
+    """The certificates of a `tls` that has nothing else. Requires that tls_credentials takes it."""
+    if not isinstance(tls, Mapping) or set(tls) != {"ca"}:
+        return None
+    return tls["ca"].encode() if isinstance(tls["ca"], str) else bytes(tls["ca"])
+
+
 def _bearer(token: str) -> tuple[tuple[str, str], ...]:
     """Tokens often come from files, with a line break. gRPC's error would print the token."""
     token = token.lstrip("\ufeff").strip()
@@ -62,11 +69,15 @@ def _bearer(token: str) -> tuple[tuple[str, str], ...]:
 
 @dataclass(frozen=True)
 class ChannelOptions:
-    """tls: True takes the system's certificates. token: sent as `authorization: Bearer`."""
+    """tls: True takes the system's certificates. token: sent as `authorization: Bearer`.
+
+    ca: set if `tls` only trusts these certificates, and has none of its own.
+    """
 
     tls: bool | grpc.ChannelCredentials = False
     token: str | Callable[[], str] = field(default="", repr=False)
     extra: tuple[tuple[str, Any], ...] = ()
+    ca: bytes | None = field(default=None, repr=False)
 
     def __post_init__(self) -> None:
         if callable(self.token):

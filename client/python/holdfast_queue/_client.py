@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Any, Callable
 from . import _checks, _green, _specs, _steps
 from ._batch_commands import BatchCommands
 from ._calls import Calls
-from ._channel import ChannelOptions, tls_credentials
+from ._channel import ChannelOptions, only_ca, tls_credentials
 from ._codecs import Codec, check_codec
 from ._durations import Duration, from_proto, seconds, to_proto
 from ._endpoints import parse_endpoints
@@ -79,7 +79,7 @@ class Client(BatchCommands):
         self.codec = check_codec(codec)
         self.endpoints = parse_endpoints(endpoints)
         self.timeout = seconds(timeout, "timeout")
-        self._options = ChannelOptions(tls=tls_credentials(tls), token=token or "")
+        self._options = ChannelOptions(tls=tls_credentials(tls), token=token or "", ca=only_ca(tls))
         self._follow_leaders = _checks.flag(follow_leaders, "follow_leaders")
         self._on_event = on_event
         self._connect()
@@ -156,9 +156,12 @@ class Client(BatchCommands):
         return self._add(queue, self._spec(data, options), self._limit(timeout))
 
     def _add(self, queue: str, spec: Any, limit: float) -> EnqueueResult:
-        future = self._submit(queue, spec, limit)
+        self._follow_gevent()
+        added = self._producer.add(_checks.text(queue, "queue"), spec, limit)
+        if isinstance(added, EnqueueResult):
+            return added
         try:
-            return future.outcome(min(limit + 1, threading.TIMEOUT_MAX))
+            return added.outcome(min(limit + 1, threading.TIMEOUT_MAX))
         except FutureTimeout:
             raise Unavailable(
                 f"the job was not acknowledged within {limit:g} s", retryable=True

@@ -158,7 +158,10 @@ def add_history_hint(error: HoldfastError, with_finished: bool = True) -> None:
     )
 
 
-def closed() -> HoldfastError:
+def closed(outcome_known: bool = True) -> HoldfastError:
     return HoldfastError(
-        "the client is closed", reason="CALL_CANCELLED", code="CANCELLED", outcome_known=True
+        "the client is closed",
+        reason="CALL_CANCELLED",
+        code="CANCELLED",
+        outcome_known=outcome_known,
     )

@@ -52,6 +52,9 @@ class _Direct:
             future.set_exception(error)
         return future
 
+    def add(self, queue: str, spec: Any, timeout: float) -> Submitted:
+        return self.submit(queue, spec, timeout)
+
     def flush(self, timeout: float) -> bool:
         return True
 

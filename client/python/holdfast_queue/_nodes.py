@@ -15,6 +15,7 @@ from ._errors import closed
 from ._grpc_use import note_channel
 from ._protocol import Method
 from ._routes import Routes
+from ._shortcut import Shortcut
 
 # A name may lead elsewhere by now, so the channel is made anew.
 _FAILURES_MAX = 20
@@ -27,6 +28,7 @@ class Node:
         self.endpoint = endpoint
         self.is_hinted = is_hinted  # Another node has named it as a leader.
         self.is_new = False  # It is known to be newer than version 0.1.0.
+        self.shortcut = Shortcut(endpoint, options)
         self._options = options
         self._lock = threading.Lock()
         self._channel: Any = None
@@ -83,6 +85,7 @@ class Node:
 
     def disconnect(self) -> None:
         """Closes the channel. The next call opens a new one."""
+        self.shortcut.disconnect()
         with self._lock:
             channel, self._channel, self._calls = self._channel, None, {}
         if channel is not None:

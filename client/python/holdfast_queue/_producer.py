@@ -2,10 +2,14 @@
 
 So a lone job leaves at once, and a flood travels in messages of up to a thousand jobs. What waits
 is bounded: beyond that, `submit` waits too.
+
+Threads of the producer make the calls. Only a caller that waits for a lone job may try it on a
+stream first. If that brings no result, a thread repeats the job with the same request id.
 """
 
 from __future__ import annotations
 
+import math
 import threading
 import time
 from collections import deque
@@ -13,7 +17,8 @@ from concurrent.futures import Future, InvalidStateError
 from dataclasses import dataclass
 from typing import Any
 
-from ._calls import Calls
+from ._calls import Calls, new_request_id, request_id_lifetime
+from ._enqueue_stream import STREAM_BYTES_MAX, StreamBroken
 from ._errors import HoldfastError, Unavailable, closed, from_status
 from ._protocol import messages
 from ._specs import EnqueueResult
@@ -24,6 +29,9 @@ MESSAGE_JOBS_MAX = 1000
 MESSAGE_BYTES_MAX = 900 << 10  # proxies commonly allow 1 MiB
 _SENDERS_MAX = 4
 _IDLE_S = 10.0
+# A stream knows no failover, so it gets at most this, and at most a tenth of the timeout.
+_STREAM_PATIENCE_S = 0.5
+_STREAM_TIMEOUT_MIN_S = 0.5  # With less, a stream would often be given up for one slow sync.
 
 
 class Submitted(Future):  # type: ignore[type-arg]
@@ -36,11 +44,25 @@ class Submitted(Future):  # type: ignore[type-arg]
 
 
 @dataclass
+class _Trial:
+    """The attempt to add a job on a stream."""
+
+    thread: int
+    request: Any = None  # an EnqueueStreamRequest; None: there was no attempt
+    maybe_done: bool = True
+
+
+@dataclass
 class _Waiting:
     spec: Any
     size: int
     deadline: float
     id: Submitted
+    trial: _Trial | None = None  # With one, it travels alone: its request id stands for one job.
+
+    @property
+    def maybe_done(self) -> bool:
+        return self.trial is not None and self.trial.maybe_done
 
 
 def _settle(future: Future[int], job_id: int, error: BaseException | None = None) -> None:
@@ -65,7 +87,36 @@ class Producer:
         self._bytes = 0
         self._senders = 0
         self._idle = 0
+        self._flushing = 0  # threads that wait in `flush`
         self._closed = False
+        self._trial: _Trial | None = None  # the one in progress
+
+    def add(self, queue: str, spec: Any, timeout: float) -> EnqueueResult | Submitted:
+        """Like submit, for a caller that waits anyway. It may block, and return the result.
+
+        A job on the stream holds back no other, because a signal's handler may interrupt this
+        thread and wait for one.
+        """
+        size = spec.ByteSize()
+        trial, deadline = _Trial(threading.get_ident()), time.monotonic() + timeout
+        result: EnqueueResult | Submitted | None = None
+        try:
+            with self._changed:
+                # It must not overtake a job that was submitted before.
+                if self._jobs == 0 and self._trial is None and not self._closed:
+                    self._trial = trial
+            if self._trial is trial and size <= STREAM_BYTES_MAX:
+                result = self._try_stream(trial, queue, spec, timeout)
+        finally:
+            # The job is also repeated if an exception such as KeyboardInterrupt ends the wait.
+            with self._changed:
+                if result is None and trial.request is not None:
+                    result = self._repeat(queue, _Waiting(spec, size, deadline, Submitted(), trial))
+                if self._trial is trial:
+                    self._trial = None
+                    if self._flushing:
+                        self._changed.notify_all()
+        return result or self.submit(queue, spec, timeout)
 
     def submit(self, queue: str, spec: Any, timeout: float, wait: bool = True) -> Submitted:
         """Returns the future id of the job. Waits for room, `timeout` seconds at most.
@@ -91,16 +142,23 @@ class Producer:
             if self._closed:
                 raise closed()
             job = _Waiting(spec, size, deadline, Submitted())
-            self._queues.setdefault(queue, deque()).append(job)
-            self._jobs += 1
-            self._bytes += size
-            self._wake_sender(queue)
+            self._append(queue, job)
         return job.id
 
     def flush(self, timeout: float) -> bool:
         """Waits until everything is answered. Returns whether that is so."""
+
+        def is_answered() -> bool:
+            # A signal's handler cannot wait for the job that it has interrupted.
+            trial = self._trial
+            return self._jobs == 0 and (trial is None or trial.thread == threading.get_ident())
+
         with self._changed:
-            return self._changed.wait_for(lambda: self._jobs == 0, timeout)
+            self._flushing += 1
+            try:
+                return self._changed.wait_for(is_answered, timeout)
+            finally:
+                self._flushing -= 1
 
     def close(self) -> None:
         """Refuses new jobs, and those that have not been sent."""
@@ -111,7 +169,47 @@ class Producer:
             self._forget(left)
             self._changed.notify_all()
         for job in left:
-            _settle(job.id, 0, closed())
+            _settle(job.id, 0, closed(outcome_known=not job.maybe_done))
+
+    def _try_stream(
+        self, trial: _Trial, queue: str, spec: Any, timeout: float
+    ) -> EnqueueResult | None:
+        request = messages.EnqueueStreamRequest(queue=queue, jobs=[spec])
+        stream = self._calls.stream_for(request, timeout)
+        if stream is None or timeout < _STREAM_TIMEOUT_MIN_S:
+            return None
+        request.request_id = new_request_id()
+        request.request_id_lifetime.seconds = math.ceil(request_id_lifetime(timeout))
+        trial.request = request
+        try:
+            answer = stream.exchange(request, min(timeout / 10, _STREAM_PATIENCE_S))
+        except StreamBroken:
+            return None
+        if answer is None:
+            trial.maybe_done = False
+        elif answer.HasField("error"):
+            # The call knows which errors to retry, and where.
+            trial.maybe_done = not from_status(answer.error).outcome_known
+        elif len(answer.results) == 1:
+            trial.request = None
+            result = answer.results[0]
+            if result.HasField("error"):
+                raise from_status(result.error)
+            return EnqueueResult(result.job_id, result.deduplicated)
+        return None
+
+    def _repeat(self, queue: str, job: _Waiting) -> Submitted:
+        if self._closed:
+            _settle(job.id, 0, closed(outcome_known=not job.maybe_done))
+        else:
+            self._append(queue, job)
+        return job.id
+
+    def _append(self, queue: str, job: _Waiting) -> None:
+        self._queues.setdefault(queue, deque()).append(job)
+        self._jobs += 1
+        self._bytes += job.size
+        self._wake_sender(queue)
 
     def _is_full(self, size: int) -> bool:
         return self._jobs >= JOBS_MAX or (self._jobs > 0 and self._bytes + size > BYTES_MAX)
@@ -133,6 +231,8 @@ class Producer:
         batch = [jobs.popleft()]
         size = batch[0].size
         while jobs and len(batch) < MESSAGE_JOBS_MAX and size + jobs[0].size < MESSAGE_BYTES_MAX:
+            if batch[0].trial or jobs[0].trial:
+                break
             batch.append(jobs.popleft())
             size += batch[-1].size
         if jobs:
@@ -166,9 +266,15 @@ class Producer:
     def _send(self, queue: str, batch: list[_Waiting]) -> None:
         request = messages.EnqueueRequest(queue=queue, jobs=[job.spec for job in batch])
         timeout = max(max(job.deadline for job in batch) - time.monotonic(), 0.05)
+        trial, maybe_done = batch[0].trial, batch[0].maybe_done
+        if trial is not None:
+            request.request_id = trial.request.request_id
+            request.request_id_lifetime.CopyFrom(trial.request.request_id_lifetime)
         try:
-            results = self._calls.call("Enqueue", request, timeout).results
+            results = self._calls.call("Enqueue", request, timeout, maybe_done=maybe_done).results
         except HoldfastError as error:
+            if maybe_done and error.reason == "CALL_CANCELLED":
+                error.outcome_known = False
             if len(batch) > 1 and error.outcome_known and not error.retryable:
                 # One bad job must not refuse the others.
                 for job in batch:

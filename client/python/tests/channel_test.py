@@ -1,18 +1,25 @@
-"""TLS and the token, against a server of gRPC's own that answers GetQueue."""
+"""TLS, the token and the stream of enqueues, against servers of gRPC's own."""
 
+import logging
 import pathlib
+import signal
 import subprocess
 import tempfile
+import threading
 import unittest
 from concurrent import futures
 from typing import Any
+from unittest import mock
 
 import grpc
+from node_case import PATIENCE_S, freeze_streams, open_stream, wait_until
 
 from holdfast_queue import Client, HoldfastError
 from holdfast_queue._channel import ChannelOptions
+from holdfast_queue._enqueue_stream import EnqueueStream
 from holdfast_queue._nodes import Node, Nodes
 from holdfast_queue._protocol import METHODS, messages
+from holdfast_queue._shortcut import ENQUEUES_MIN
 
 # Valid for this machine, for two days.
 MAKE_CERTIFICATE = [
@@ -38,6 +45,64 @@ class Tokens(grpc.GenericRpcHandler):
         )
 
 
+class Enqueues(grpc.GenericRpcHandler):
+    """Records the enqueues. Calls get the id 1, and messages on a stream the id 2."""
+
+    def __init__(self) -> None:
+        self.calls: list[Any] = []
+        self.streamed: list[Any] = []
+        self.tokens: list[Any] = []  # of the streams
+        self.ended = threading.Event()  # A stream has.
+        self.on_call = lambda context: None
+        self.on_message = lambda context: {}  # Returns what differs in the acknowledgement.
+
+    def service(self, details: Any) -> Any:
+        method = METHODS[details.method.rpartition("/")[2]]
+        codecs = (method.request.FromString, method.response.SerializeToString)
+        if method.name == "Enqueue":
+            return grpc.unary_unary_rpc_method_handler(self.call, *codecs)
+        if method.name == "EnqueueStream":
+            return grpc.stream_stream_rpc_method_handler(self.stream, *codecs)
+        return None
+
+    def call(self, request: Any, context: Any) -> Any:
+        self.calls.append(request)
+        self.on_call(context)
+        return messages.EnqueueResponse(results=[{"job_id": 1} for _ in request.jobs])
+
+    def stream(self, requests: Any, context: Any) -> Any:
+        self.tokens.append(dict(context.invocation_metadata()).get("authorization"))
+        context.add_callback(self.ended.set)
+        yield messages.EnqueueStreamResponse(window={"messages_max": 1, "bytes_max": 1})
+        for request in requests:
+            self.streamed.append(request)
+            usual = {"sequence": request.sequence, "results": [{"job_id": 2}]}
+            answer = {**usual, **self.on_message(context)}
+            yield messages.EnqueueStreamResponse(acknowledgements=[answer])
+
+
+def make_certificate() -> tuple[bytes, bytes]:
+    """Returns the key and the certificate."""
+    with tempfile.TemporaryDirectory() as name:
+        key, certificate = pathlib.Path(name, "key"), pathlib.Path(name, "certificate")
+        files = ["-keyout", str(key), "-out", str(certificate)]
+        subprocess.run([*MAKE_CERTIFICATE, *files], check=True, stderr=subprocess.DEVNULL)
+        return key.read_bytes(), certificate.read_bytes()
+
+
+def serve(test: unittest.TestCase, handler: Any, pair: Any = None) -> str:
+    """Returns the endpoint. pair: a key and a certificate for TLS."""
+    server = grpc.server(futures.ThreadPoolExecutor(8))
+    server.add_generic_rpc_handlers((handler,))
+    if pair is None:
+        port = server.add_insecure_port("127.0.0.1:0")
+    else:
+        port = server.add_secure_port("127.0.0.1:0", grpc.ssl_server_credentials([pair]))
+    server.start()
+    test.addCleanup(server.stop, 0)
+    return f"127.0.0.1:{port}"
+
+
 class NodesTest(unittest.TestCase):
     def test_a_failed_leader_is_also_left_as_an_endpoint(self) -> None:
         nodes = Nodes(["127.0.0.1:1", "127.0.0.1:2"], ChannelOptions(), follow_leaders=True)
@@ -51,18 +116,8 @@ class NodesTest(unittest.TestCase):
 
 class ChannelTest(unittest.TestCase):
     def setUp(self) -> None:
-        with tempfile.TemporaryDirectory() as name:
-            key, certificate = pathlib.Path(name, "key"), pathlib.Path(name, "certificate")
-            files = ["-keyout", str(key), "-out", str(certificate)]
-            subprocess.run([*MAKE_CERTIFICATE, *files], check=True, stderr=subprocess.DEVNULL)
-            self.certificate = certificate.read_bytes()
-            pair = (key.read_bytes(), self.certificate)
-        server = grpc.server(futures.ThreadPoolExecutor(2))
-        server.add_generic_rpc_handlers((Tokens(),))
-        port = server.add_secure_port("127.0.0.1:0", grpc.ssl_server_credentials([pair]))
-        server.start()
-        self.addCleanup(server.stop, 0)
-        self.endpoint = f"127.0.0.1:{port}"
+        key, self.certificate = make_certificate()
+        self.endpoint = serve(self, Tokens(), (key, self.certificate))
 
     def test_tls_and_token(self) -> None:
         tls = grpc.ssl_channel_credentials(self.certificate)
@@ -77,6 +132,204 @@ class ChannelTest(unittest.TestCase):
     def test_an_unknown_certificate_is_refused(self) -> None:
         with Client(self.endpoint, tls=True, timeout=0.5) as hf, self.assertRaises(HoldfastError):
             hf.get_queue("mail")
+
+
+class StreamTest(unittest.TestCase):
+    def setUp(self) -> None:
+        freeze_streams(self)
+        self.server = Enqueues()
+        self.endpoint = serve(self, self.server)
+        self.released = threading.Event()
+        self.addCleanup(self.released.set)
+
+    def client(self, **options: Any) -> Client:
+        hf = Client(self.endpoint, timeout=10 * PATIENCE_S, **options)
+        self.addCleanup(hf.close)
+        return hf
+
+    def streaming_client(self, **options: Any) -> Client:
+        hf = self.client(**options)
+        self.assertTrue(open_stream(hf, "q").is_open)
+        self.server.calls.clear()
+        return hf
+
+    def hold(self, _context: Any) -> dict[str, Any]:
+        self.released.wait(PATIENCE_S)
+        return {}
+
+    def interrupt(self, handler: Any) -> None:
+        """Runs a signal's handler while this thread waits for the stream's next answer."""
+        self.addCleanup(signal.signal, signal.SIGUSR1, signal.getsignal(signal.SIGUSR1))
+        caught, quiet, thread = threading.Event(), threading.Event(), threading.get_ident()
+        once = iter([handler])
+
+        def catch(*_: object) -> None:
+            first = next(once, None)
+            if first is not None:
+                caught.set()
+                quiet.wait(PATIENCE_S)
+                first()
+
+        def on_message(context: Any) -> dict[str, Any]:
+            # A signal just before the system call does not interrupt it.
+            wait_until(lambda: caught.is_set() or signal.pthread_kill(thread, signal.SIGUSR1))
+            quiet.set()
+            return self.hold(context)
+
+        signal.signal(signal.SIGUSR1, catch)
+        self.server.on_message = on_message
+
+    def assert_repeated(self) -> None:
+        (message,), (call,) = self.server.streamed, self.server.calls
+        self.assertTrue(message.request_id)
+        for field in ("request_id", "request_id_lifetime", "queue", "jobs"):
+            self.assertEqual(getattr(call, field), getattr(message, field))
+
+    def test_messages_go_on_beyond_the_first_window_of_http(self) -> None:
+        hf = self.streaming_client()
+        self.assertEqual({hf.enqueue("q", bytes(15_000)) for _ in range(20)}, {2})
+        self.assertEqual(len({message.request_id for message in self.server.streamed}), 20)
+
+    def test_other_enqueues_are_calls(self) -> None:
+        hf = self.streaming_client()
+        for name, add in {
+            "a large job": lambda: hf.enqueue("q", bytes(16 << 10)),
+            "the first job of a queue": lambda: hf.enqueue("other", 0),
+            "a submitted job": lambda: hf.submit("q", 0).result(),
+        }.items():
+            with self.subTest(name):
+                self.assertEqual(add(), 1)
+                hf.flush()
+        with self.assertRaises(HoldfastError) as caught:
+            hf.enqueue("q", 0, group="unknown to this server")
+        self.assertEqual(caught.exception.reason, "SERVER_TOO_OLD")
+        self.assertEqual(self.server.streamed, [])
+
+    def test_a_queue_asks_for_hints_again_with_a_call(self) -> None:
+        hf = self.streaming_client()
+        hf._nodes.current.shortcut._valid_until["q"] -= 20 * PATIENCE_S
+        self.assertEqual(hf.enqueue("q", 0), 1)
+        hf.flush()
+        self.assertEqual(hf.enqueue("q", 0), 2)
+
+    def test_a_token_function_opens_no_stream(self) -> None:
+        hf = self.client(token=lambda: "secret")
+        for _ in range(2 * ENQUEUES_MIN):
+            hf.enqueue("q", 0)
+            hf.flush()
+        self.assertIsNone(hf._nodes.current.shortcut._stream)
+
+    def test_without_h2_all_enqueues_are_calls(self) -> None:
+        hf = self.client()
+        with mock.patch.dict("sys.modules", {"h2.connection": None}):
+            self.assertTrue(open_stream(hf, "q").is_over)
+        self.assertEqual(hf.enqueue("q", 0), 1)
+
+    def test_a_job_does_not_overtake_a_submitted_one(self) -> None:
+        hf = self.streaming_client()
+        self.server.on_call = self.hold
+        hf.submit("q", 1)
+        later = hf._producer.add("q", hf._spec(2, {}), PATIENCE_S)
+        self.released.set()
+        self.assertEqual(later.result(), 1)
+        bodies = [job.body for call in self.server.calls for job in call.jobs]
+        self.assertEqual(bodies, [b"1", b"2"])
+
+    def test_a_job_without_a_result_is_repeated_with_its_request_id(self) -> None:
+        for name, on_message in {
+            "the stream ends": lambda context: context.abort(grpc.StatusCode.UNAVAILABLE, ""),
+            "the stream is reset": lambda context: context.cancel() or {},
+            "a refusal": lambda context: {"results": [], "error": {"code": 14}},
+            "another message's answer": lambda context: {"sequence": 99},
+            "no result": lambda context: {"results": []},
+            "too large": lambda context: {"error": {"message": "x" * (65 << 10)}},
+        }.items():
+            with self.subTest(name):
+                hf = self.streaming_client()
+                self.server.streamed.clear()
+                self.server.on_message = on_message
+                self.assertEqual(hf.enqueue("q", 0), 1)
+                self.assert_repeated()
+
+    def test_a_silent_stream_is_given_up(self) -> None:
+        hf = self.streaming_client()
+        self.server.on_message = self.hold
+        with mock.patch("holdfast_queue._producer._STREAM_PATIENCE_S", 0.01):
+            self.assertEqual(hf.enqueue("q", 0), 1)
+        self.assertTrue(self.server.ended.wait(PATIENCE_S))
+
+    def test_a_repeated_job_shares_no_message(self) -> None:
+        hf = self.streaming_client()
+
+        def on_message(context: Any) -> dict[str, Any]:
+            hf.submit("q", "in flight")
+            wait_until(lambda: self.server.calls)
+            hf.submit("q", "before")
+            return {"results": []}
+
+        self.server.on_call, self.server.on_message = self.hold, on_message
+        hf._producer.add("q", hf._spec("repeated", {}), 10 * PATIENCE_S)
+        hf.submit("q", "after")
+        self.released.set()
+        self.assertTrue(hf.flush())
+        self.assertEqual([len(call.jobs) for call in self.server.calls], [1, 1, 1, 1])
+        self.assertEqual(self.server.calls[2].request_id, self.server.streamed[0].request_id)
+
+    def test_flush_waits_for_the_job_and_close_does_not_deny_it(self) -> None:
+        hf = self.streaming_client()
+        self.server.on_message = lambda context: self.hold(context) or {"results": []}
+        with futures.ThreadPoolExecutor(1) as pool:
+            added = pool.submit(hf.enqueue, "q", 0)
+            wait_until(lambda: self.server.streamed)
+            self.assertFalse(hf.flush(0))
+            hf.close(0)
+            self.released.set()
+        self.assertEqual(added.exception().reason, "CALL_CANCELLED")
+        self.assertFalse(added.exception().outcome_known)
+        self.assertTrue(self.server.ended.wait(PATIENCE_S))
+
+    def test_a_signal_handler_can_enqueue_and_close(self) -> None:
+        hf, results = self.streaming_client(), []
+
+        def handler() -> None:
+            results.extend([hf.enqueue("q", 1), hf.flush()])
+            hf.close()
+            self.released.set()
+
+        self.interrupt(handler)
+        self.assertEqual((hf.enqueue("q", 0), results), (2, [1, True]))
+
+    def test_the_exception_of_a_signal_handler_reaches_the_caller(self) -> None:
+        def give_up() -> None:
+            raise TimeoutError("mine")
+
+        hf = self.streaming_client()
+        self.interrupt(give_up)
+        with self.assertRaisesRegex(TimeoutError, "mine"):
+            hf.enqueue("q", 0)
+        self.assertTrue(hf.flush())
+        self.assert_repeated()
+
+    def test_an_idle_stream_closes(self) -> None:
+        with mock.patch("holdfast_queue._enqueue_stream._IDLE_S", 0.01):
+            EnqueueStream(self.endpoint, ChannelOptions())
+            self.assertTrue(self.server.ended.wait(PATIENCE_S))
+
+    def test_a_stream_has_tls_and_the_token_and_does_not_log_it(self) -> None:
+        key, certificate = make_certificate()
+        self.endpoint = serve(self, self.server, (key, certificate))
+        with self.assertLogs(level=logging.DEBUG) as logs:
+            logging.debug("the start")
+            hf = self.streaming_client(tls={"ca": certificate.decode()}, token="secret")
+        self.assertEqual((hf.enqueue("q", 0), self.server.tokens), (2, ["Bearer secret"]))
+        self.assertNotIn("secret", str(logs.output))
+
+    def test_a_stream_refuses_an_unknown_certificate(self) -> None:
+        endpoint = serve(self, self.server, make_certificate())
+        options = ChannelOptions(tls=True, token="secret", ca=make_certificate()[1])
+        stream = EnqueueStream(endpoint, options)
+        wait_until(lambda: stream.is_over)
+        self.assertEqual(self.server.tokens, [])
 
 
 if __name__ == "__main__":

@@ -13,6 +13,7 @@ import tempfile
 import textwrap
 import time
 import unittest
+from unittest import mock
 
 from holdfast_queue import TemporaryNode, Worker
 
@@ -36,6 +37,31 @@ def is_running(pid):
         return state != "Z" or len(os.listdir(f"/proc/{pid}/task")) > 1
     except OSError:
         return False
+
+
+def freeze_streams(test):
+    """Until the test ends, no stream of enqueues is closed or passed over because of the time."""
+    for name in (
+        "_shortcut._RECHECK_S",
+        "_enqueue_stream._IDLE_S",
+        "_enqueue_stream._OPEN_S",
+        "_producer._STREAM_PATIENCE_S",
+    ):
+        patch = mock.patch(f"holdfast_queue.{name}", 10 * PATIENCE_S)
+        patch.start()
+        test.addCleanup(patch.stop)
+
+
+def open_stream(hf, queue):
+    """Enqueues until the queue's next job travels on a stream, and returns that stream."""
+
+    def enqueue():
+        hf.enqueue(queue, "first")
+        return hf.flush() and hf._nodes.current.shortcut._stream
+
+    stream = wait_until(enqueue, "a stream")
+    wait_until(lambda: stream.is_open or stream.is_over, "the opening")
+    return stream
 
 
 class NodeTest(unittest.TestCase):

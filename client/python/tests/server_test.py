@@ -1,6 +1,7 @@
 """Client and worker against real nodes: server_test.py HOLDFAST [TEST...]"""
 
 import asyncio
+import errno
 import os
 import subprocess
 import sys
@@ -9,6 +10,7 @@ import time
 import unittest
 from typing import Any, Callable
 
+from node_case import freeze_streams, open_stream
 from tests.clients.cluster import Cluster, free_ports
 
 from holdfast_queue import (
@@ -155,6 +157,51 @@ class ClientTest(ServerTest):
         )
         subprocess.run([sys.executable, "-c", code], check=True, timeout=PATIENCE_S)
         self.assertEqual(self.counts().ready, 2)
+
+
+class StreamTest(ServerTest):
+    def setUp(self) -> None:
+        super().setUp()
+        freeze_streams(self)
+        self.hf.timeout = 30 * PATIENCE_S
+        self.stream = open_stream(self.hf, self.queue)
+
+    def test_a_job_on_a_stream_has_the_results_and_errors_of_a_call(self) -> None:
+        first = self.hf.enqueue(self.queue, 0, dedup_key="k")
+        again = self.hf.enqueue_with_result(self.queue, 1, dedup_key="k")
+        self.assertEqual((again.id, again.duplicate), (first, True))
+        self.hf.update_queue(self.queue, max_jobs=1)
+        with self.assertRaises(QueueFull):
+            self.hf.enqueue(self.queue, 2)
+        with self.assertRaises(HoldfastError) as caught:
+            self.hf.enqueue(self.queue, 3, dedup_key="k" * 5000)
+        error = caught.exception
+        self.assertEqual((error.reason, error.outcome_known), ("INVALID_FIELD", True))
+        self.assertEqual((self.stream._sequence, self.stream.is_open), (4, True))
+
+    def test_a_job_is_added_once_if_its_answer_is_lost(self) -> None:
+        before, read = self.counts().ready, self.stream._next_response
+
+        def lose_answer(deadline: float) -> None:
+            read(deadline)
+            raise ConnectionResetError(errno.ECONNRESET, "reset")
+
+        self.stream._next_response = lose_answer
+        job_id = self.hf.enqueue(self.queue, "once")
+        self.assertEqual((self.hf.get_job(job_id).data, self.counts().ready), ("once", before + 1))
+        self.assertTrue(self.stream.is_over)
+
+    def test_another_process_does_not_use_the_stream(self) -> None:
+        self.stream._pid += 1
+        self.hf.enqueue(self.queue, 0)
+        self.assertEqual(self.stream._sequence, 0)
+
+    def test_enqueues_go_on_when_the_node_of_the_stream_dies(self) -> None:
+        with Cluster(HOLDFAST) as cluster, Client(cluster.endpoints, timeout=self.hf.timeout) as hf:
+            stream = open_stream(hf, "mail")
+            cluster.kill(cluster.endpoints.split(",").index(hf._nodes.current.endpoint))
+            self.assertEqual(hf.get_job(hf.enqueue("mail", "next")).data, "next")
+            self.assertEqual((stream._sequence, stream.is_over), (1, True))
 
 
 class WorkerTest(ServerTest):

@@ -1,0 +1,67 @@
+"""Decides when the enqueues for one node travel on an EnqueueStream instead of calls."""
+
+from __future__ import annotations
+
+import socket
+import time
+
+from . import _green
+from ._channel import ChannelOptions
+from ._enqueue_stream import EnqueueStream
+
+# So many enqueues within _RECHECK_S are worth a connection.
+ENQUEUES_MIN = 10
+# A stream carries no hints, so each queue sends one enqueue in this time as a call.
+_RECHECK_S = 1.0
+_REOPEN_S = 5.0
+_QUEUES_MAX = 1000
+
+
+def _has_plain_sockets() -> bool:
+    """A socket of gevent or eventlet belongs to one thread, and a plain one stops all greenlets."""
+    is_green = _green.uses_gevent() or _green.uses_eventlet()
+    return not is_green and socket.socket.__module__ == "socket"
+
+
+class Shortcut:
+    """Thread-safe, but only one thread at a time may call `stream_for`."""
+
+    def __init__(self, endpoint: str, options: ChannelOptions) -> None:
+        self._endpoint = endpoint
+        self._options = options
+        # Only gRPC can use its credentials and roots, and `ssl` reads a key only from a file.
+        has_means = not options.tls or options.ca is not None
+        self._is_possible = has_means and not callable(options.token)
+        self._valid_until: dict[str, float] = {}  # by queue
+        self._stream: EnqueueStream | None = None
+        self._count = 0
+        self._count_until = 0.0
+        self._next_open = 0.0
+
+    def answered(self, queue: str) -> None:
+        """The node has answered an Enqueue call."""
+        if self._is_possible:
+            if len(self._valid_until) >= _QUEUES_MAX:
+                self._valid_until.clear()
+            self._valid_until[queue] = time.monotonic() + _RECHECK_S
+
+    def stream_for(self, queue: str) -> EnqueueStream | None:
+        """None: make a call. It never waits for a stream to open."""
+        now = time.monotonic()
+        if now > self._valid_until.get(queue, 0.0):
+            return None
+        stream = self._stream
+        if stream is not None and not stream.is_over:
+            return stream if stream.is_open else None
+        if now > self._count_until:
+            self._count, self._count_until = 0, now + _RECHECK_S
+        self._count += 1
+        if self._count >= ENQUEUES_MIN and now >= self._next_open and _has_plain_sockets():
+            self._next_open = now + _REOPEN_S
+            self._stream = EnqueueStream(self._endpoint, self._options)
+        return None
+
+    def disconnect(self) -> None:
+        self._valid_until.clear()
+        if self._stream is not None:
+            self._stream.close()
