@@ -4,7 +4,7 @@ gRPC's library passes each call through its threads, which costs several times m
 The stream is only a shortcut: whatever goes wrong, the caller repeats the message as a call.
 
     opening ──window──▶ free ◀──▶ in use
-       └───────▶ over ◀──┴──────────┘      failed, closed, or idle for 5 to 10 s
+       └───────▶ over ◀──┴──────────┘      failed, closed, idle for 5 to 10 s, or 20 s old
 """
 
 from __future__ import annotations
@@ -28,6 +28,10 @@ from ._protocol import METHODS
 log = logging.getLogger("holdfast_queue")
 
 _IDLE_S = 5.0
+_IDLE_CHECKS_MAX = 4  # Then a busy stream closes too, ahead of its deadline.
+# Shorter than the lifetime of any request id. A node that wakes from a pause would otherwise
+# execute a message whose repeat is forgotten: unlike a call, it does so even after a reset.
+_DEADLINE_S = 25
 _METHOD = METHODS["EnqueueStream"]
 _PREFIX = struct.Struct(">BI")  # of a gRPC message: whether it is compressed, and its length
 # Of a job. Its message then fits into 16 KiB, the smallest frame that a server may ask for.
@@ -182,7 +186,9 @@ class EnqueueStream:
         try:
             self._open()
             sequence = 0
-            while not self._over.wait(_IDLE_S) and sequence != self._sequence:
+            for _ in range(_IDLE_CHECKS_MAX):
+                if self._over.wait(_IDLE_S) or sequence == self._sequence:
+                    break
                 sequence = self._sequence
         except Exception as error:  # The calls report what is wrong with the node.
             log.debug("could not open a stream to %s: %r", self._endpoint, error)
@@ -207,6 +213,7 @@ class EnqueueStream:
             (":path", _METHOD.path),
             ("content-type", "application/grpc"),
             ("te", "trailers"),
+            ("grpc-timeout", f"{_DEADLINE_S}S"),
         )
         self._http.send_headers(_STREAM_ID, headers + self._options.metadata)
         self._next_response(time.monotonic() + _OPEN_S)  # It has the window.

@@ -15,8 +15,9 @@ import grpc
 from node_case import PATIENCE_S, freeze_streams, open_stream, wait_until
 
 from holdfast_queue import Client, HoldfastError
+from holdfast_queue._calls import request_id_lifetime
 from holdfast_queue._channel import ChannelOptions
-from holdfast_queue._enqueue_stream import EnqueueStream
+from holdfast_queue._enqueue_stream import _DEADLINE_S, _IDLE_CHECKS_MAX, _IDLE_S, EnqueueStream
 from holdfast_queue._nodes import Node, Nodes
 from holdfast_queue._protocol import METHODS, messages
 from holdfast_queue._shortcut import ENQUEUES_MIN
@@ -314,6 +315,28 @@ class StreamTest(unittest.TestCase):
         with mock.patch("holdfast_queue._enqueue_stream._IDLE_S", 0.01):
             EnqueueStream(self.endpoint, ChannelOptions())
             self.assertTrue(self.server.ended.wait(PATIENCE_S))
+
+    def test_a_stream_has_a_deadline_before_any_request_id_is_forgotten(self) -> None:
+        """Without one, a node that woke from a long pause added a repeated job again."""
+        hf, left = self.streaming_client(), []
+        self.server.on_message = lambda context: left.append(context.time_remaining()) or {}
+        self.assertEqual(hf.enqueue("q", 0), 2)
+        self.assertLess(left[0], 20 * PATIENCE_S)  # freeze_streams has raised it
+        self.assertLess(_IDLE_CHECKS_MAX * _IDLE_S, _DEADLINE_S)
+        self.assertLess(_DEADLINE_S, request_id_lifetime(0))
+
+    def test_a_busy_stream_closes_before_its_deadline(self) -> None:
+        with mock.patch("threading.Thread"):
+            stream = EnqueueStream(self.endpoint, ChannelOptions())
+
+        def carry_a_job(_timeout: float) -> bool:
+            self.assertLess(stream._sequence, 100)
+            stream.exchange(messages.EnqueueStreamRequest(), PATIENCE_S)
+            return False
+
+        with mock.patch.object(stream._over, "wait", carry_a_job):
+            stream._keep()
+        self.assertEqual((len(self.server.streamed), stream.is_over), (_IDLE_CHECKS_MAX, True))
 
     def test_a_stream_has_tls_and_the_token_and_does_not_log_it(self) -> None:
         key, certificate = make_certificate()

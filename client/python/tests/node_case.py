@@ -43,6 +43,7 @@ def freeze_streams(test):
     """Until the test ends, no stream of enqueues is closed or passed over because of the time."""
     for name in (
         "_shortcut._RECHECK_S",
+        "_enqueue_stream._DEADLINE_S",
         "_enqueue_stream._IDLE_S",
         "_enqueue_stream._OPEN_S",
         "_producer._STREAM_PATIENCE_S",
