@@ -51,6 +51,16 @@ def _is_fault_of_node(error: HoldfastError) -> bool:
     return passes or error.code in _DOUBTFUL_CODES
 
 
+def _final(error: HoldfastError, maybe_done: bool) -> HoldfastError:
+    """Returns the error of the last attempt as that of the whole call.
+
+    Some errors come before any lookup of the request id, so they say nothing of earlier attempts.
+    """
+    if maybe_done and error.reason in ("CALL_CANCELLED", "NOT_AUTHENTICATED", "NOT_PERMITTED"):
+        error.outcome_known = False
+    return error
+
+
 class Calls:
     """Thread-safe."""
 
@@ -103,7 +113,10 @@ class Calls:
             node = leader or self.nodes.current
             left = deadline - time.monotonic()
             limit = min(left, share) if self.nodes.can_leave(node) and repeatable else left
-            error = self._attempt(node, method, request, max(limit, 0.001))
+            try:
+                error = self._attempt(node, method, request, max(limit, 0.001))
+            except HoldfastError as unsent:  # The client is closed, or has no token.
+                raise _final(unsent, maybe_done) from unsent.__cause__
             if not isinstance(error, HoldfastError):
                 return error
             maybe_done = maybe_done or not error.outcome_known
@@ -112,7 +125,7 @@ class Calls:
                 leader = None
                 continue
             if not error.retryable or isinstance(error, QueueFull) or not repeatable:
-                raise error
+                raise _final(error, maybe_done)
             tries += 1
             stay = _is_busy(error)
             if not stay:
@@ -128,7 +141,7 @@ class Calls:
                 raise self._given_up(name, timeout, error, maybe_done)
             self._on_retry(node, error)
             if self._closed.wait(wait):
-                raise closed()
+                raise closed(outcome_known=not maybe_done)
 
     def stream_for(self, request: Any, timeout: float) -> EnqueueStream | None:
         """An open stream to the node that would get this enqueue. Only for one thread at a time."""

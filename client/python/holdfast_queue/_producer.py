@@ -273,8 +273,6 @@ class Producer:
         try:
             results = self._calls.call("Enqueue", request, timeout, maybe_done=maybe_done).results
         except HoldfastError as error:
-            if maybe_done and error.reason == "CALL_CANCELLED":
-                error.outcome_known = False
             if len(batch) > 1 and error.outcome_known and not error.retryable:
                 # One bad job must not refuse the others.
                 for job in batch:

@@ -12,6 +12,7 @@ from typing import Any
 from unittest import mock
 
 import grpc
+from google.rpc import error_details_pb2, status_pb2
 from node_case import PATIENCE_S, freeze_streams, open_stream, wait_until
 
 from holdfast_queue import Client, HoldfastError
@@ -104,6 +105,14 @@ def serve(test: unittest.TestCase, handler: Any, pair: Any = None) -> str:
     return f"127.0.0.1:{port}"
 
 
+def refuse(context: Any, code: grpc.StatusCode, reason: str) -> None:
+    """Ends a call as Holdfast does."""
+    status = status_pb2.Status(code=code.value[0])
+    status.details.add().Pack(error_details_pb2.ErrorInfo(reason=reason, domain="holdfast"))
+    context.set_trailing_metadata([("grpc-status-details-bin", status.SerializeToString())])
+    context.abort(code, "")
+
+
 class NodesTest(unittest.TestCase):
     def test_a_failed_leader_is_also_left_as_an_endpoint(self) -> None:
         nodes = Nodes(["127.0.0.1:1", "127.0.0.1:2"], ChannelOptions(), follow_leaders=True)
@@ -133,6 +142,60 @@ class ChannelTest(unittest.TestCase):
     def test_an_unknown_certificate_is_refused(self) -> None:
         with Client(self.endpoint, tls=True, timeout=0.5) as hf, self.assertRaises(HoldfastError):
             hf.get_queue("mail")
+
+
+class OutcomeTest(unittest.TestCase):
+    """The last error of a call once denied that an earlier attempt may have been executed."""
+
+    def setUp(self) -> None:
+        self.server = Enqueues()
+        self.endpoint = serve(self, self.server)
+
+    def client(self, **options: Any) -> Client:
+        hf = Client(self.endpoint, timeout=10 * PATIENCE_S, **options)
+        self.addCleanup(hf.close)
+        return hf
+
+    def outcome(self, hf: Client) -> tuple[str, bool]:
+        error = hf.submit("q", 0).exception(PATIENCE_S)
+        return error.reason, error.outcome_known
+
+    def test_a_call_in_flight_may_have_run_when_the_client_closes(self) -> None:
+        hf = self.client()
+        self.server.on_call = lambda context: hf.close(0)
+        self.assertEqual(self.outcome(hf), ("CALL_CANCELLED", False))
+        with self.assertRaises(HoldfastError) as caught:
+            hf.get_queue("q")
+        self.assertTrue(caught.exception.outcome_known)
+
+    def test_a_refused_call_has_not_run_when_the_client_closes(self) -> None:
+        hf = self.client(on_event=lambda event: hf.close(0))
+        code = grpc.StatusCode.UNAVAILABLE
+        self.server.on_call = lambda context: refuse(context, code, "NODE_UNAVAILABLE")
+        self.assertEqual(self.outcome(hf), ("CALL_CANCELLED", True))
+
+    def test_a_token_function_that_fails_does_not_deny_an_earlier_attempt(self) -> None:
+        hf = self.client(token=["only once"].pop)
+        self.server.on_call = lambda context: context.abort(grpc.StatusCode.UNAVAILABLE, "")
+        self.assertEqual(self.outcome(hf), ("NOT_AUTHENTICATED", False))
+        self.assertEqual(self.outcome(hf), ("NOT_AUTHENTICATED", True))
+
+    def test_a_refused_token_does_not_deny_an_earlier_attempt(self) -> None:
+        for code, reason, is_known in (
+            (grpc.StatusCode.UNAUTHENTICATED, "NOT_AUTHENTICATED", False),
+            (grpc.StatusCode.PERMISSION_DENIED, "NOT_PERMITTED", False),
+            (grpc.StatusCode.INVALID_ARGUMENT, "INVALID_FIELD", True),
+        ):
+
+            def on_call(context: Any, code: Any = code, reason: str = reason) -> None:
+                if len(self.server.calls) == 1:
+                    context.abort(grpc.StatusCode.UNAVAILABLE, "")
+                refuse(context, code, reason)
+
+            with self.subTest(reason):
+                hf, self.server.calls, self.server.on_call = self.client(), [], on_call
+                self.assertEqual(self.outcome(hf), (reason, is_known))
+                self.assertEqual(self.outcome(hf), (reason, True))
 
 
 class StreamTest(unittest.TestCase):
