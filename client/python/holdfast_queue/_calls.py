@@ -143,9 +143,13 @@ class Calls:
             if self._closed.wait(wait):
                 raise closed(outcome_known=not maybe_done)
 
-    def stream_for(self, request: Any, timeout: float) -> EnqueueStream | None:
-        """An open stream to the node that would get this enqueue. Only for one thread at a time."""
-        node = self._leader_for("Enqueue", request, timeout) or self.nodes.current
+    def stream_for(self, request: Any) -> EnqueueStream | None:
+        """An open stream to the node that would get this enqueue. Only for one thread at a time.
+
+        It takes no lock that calls need, because a signal's handler may interrupt it and make one.
+        """
+        routes = self.nodes.routes
+        node = (routes and routes.peek(request.queue)) or self.nodes.current
         if not node.is_new and new_option_in("Enqueue", request):
             return None
         return node.shortcut.stream_for(request.queue)

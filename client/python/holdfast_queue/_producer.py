@@ -175,7 +175,7 @@ class Producer:
         self, trial: _Trial, queue: str, spec: Any, timeout: float
     ) -> EnqueueResult | None:
         request = messages.EnqueueStreamRequest(queue=queue, jobs=[spec])
-        stream = self._calls.stream_for(request, timeout)
+        stream = self._calls.stream_for(request)
         if stream is None or timeout < _STREAM_TIMEOUT_MIN_S:
             return None
         request.request_id = new_request_id()

@@ -111,6 +111,11 @@ class Routes:
         self.keep(leader.node, busy_s)
         return leader.node
 
+    def peek(self, key: str) -> Node | None:
+        """Like `find`, but it takes no lock, and neither keeps nor closes a connection."""
+        leader = self._leaders.get(self._addresses.get(key, ""))
+        return leader.node if leader is not None and leader.usable else None
+
     def keep(self, node: Node, busy_s: float = 0.0) -> None:
         """Keeps the connection of a result of `find` open."""
         with self._lock:

@@ -21,6 +21,7 @@ from holdfast_queue._channel import ChannelOptions
 from holdfast_queue._enqueue_stream import _DEADLINE_S, _IDLE_CHECKS_MAX, _IDLE_S, EnqueueStream
 from holdfast_queue._nodes import Node, Nodes
 from holdfast_queue._protocol import METHODS, messages
+from holdfast_queue._routes import Hint
 from holdfast_queue._shortcut import ENQUEUES_MIN
 
 # Valid for this machine, for two days.
@@ -362,6 +363,18 @@ class StreamTest(unittest.TestCase):
 
         self.interrupt(handler)
         self.assertEqual((hf.enqueue("q", 0), results), (2, [1, True]))
+
+    def test_a_job_finds_the_stream_of_its_leader_without_a_lock(self) -> None:
+        """A signal's handler that closed the client once waited forever for that lock."""
+        hf, leader = self.client(), Enqueues()
+        routes, hint = hf._nodes.routes, Hint(serve(self, leader), "cluster", 1)
+        with mock.patch("holdfast_queue._routes.ask", return_value=hint):
+            routes.learn("q", hint)
+            wait_until(lambda: routes.find("q"))
+        wait_until(lambda: hf.flush() and hf.enqueue("q", 0) == 2)
+        with mock.patch.object(routes, "_lock", None):
+            self.assertEqual(hf.enqueue("q", 0), 2)
+        self.assertEqual((len(leader.streamed), self.server.streamed), (2, []))
 
     def test_the_exception_of_a_signal_handler_reaches_the_caller(self) -> None:
         def give_up() -> None:
