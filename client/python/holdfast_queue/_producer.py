@@ -98,6 +98,7 @@ class Producer:
         thread and wait for one.
         """
         size = spec.ByteSize()
+        suits_stream = size <= STREAM_BYTES_MAX and timeout >= _STREAM_TIMEOUT_MIN_S
         trial, deadline = _Trial(threading.get_ident()), time.monotonic() + timeout
         result: EnqueueResult | Submitted | None = None
         try:
@@ -105,7 +106,7 @@ class Producer:
                 # It must not overtake a job that was submitted before.
                 if self._jobs == 0 and self._trial is None and not self._closed:
                     self._trial = trial
-            if self._trial is trial and size <= STREAM_BYTES_MAX:
+            if self._trial is trial and suits_stream:
                 result = self._try_stream(trial, queue, spec, timeout)
         finally:
             # The job is also repeated if an exception such as KeyboardInterrupt ends the wait.
@@ -176,7 +177,7 @@ class Producer:
     ) -> EnqueueResult | None:
         request = messages.EnqueueStreamRequest(queue=queue, jobs=[spec])
         stream = self._calls.stream_for(request)
-        if stream is None or timeout < _STREAM_TIMEOUT_MIN_S:
+        if stream is None:
             return None
         request.request_id = new_request_id()
         request.request_id_lifetime.seconds = math.ceil(request_id_lifetime(timeout))

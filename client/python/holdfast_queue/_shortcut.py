@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import signal
 import socket
 import time
 
@@ -17,8 +18,11 @@ _REOPEN_S = 5.0
 _QUEUES_MAX = 1000
 
 
-def _has_plain_sockets() -> bool:
-    """A socket of gevent or eventlet belongs to one thread, and a plain one stops all greenlets."""
+def _can_use_sockets() -> bool:
+    # A write to a broken connection would kill the process, and `ssl` takes no MSG_NOSIGNAL.
+    if hasattr(signal, "SIGPIPE") and signal.getsignal(signal.SIGPIPE) != signal.SIG_IGN:
+        return False
+    # A socket of gevent or eventlet belongs to one thread, and a plain one stops all greenlets.
     is_green = _green.uses_gevent() or _green.uses_eventlet()
     return not is_green and socket.socket.__module__ == "socket"
 
@@ -56,7 +60,7 @@ class Shortcut:
         if now > self._count_until:
             self._count, self._count_until = 0, now + _RECHECK_S
         self._count += 1
-        if self._count >= ENQUEUES_MIN and now >= self._next_open and _has_plain_sockets():
+        if self._count >= ENQUEUES_MIN and now >= self._next_open and _can_use_sockets():
             self._next_open = now + _REOPEN_S
             self._stream = EnqueueStream(self._endpoint, self._options)
         return None

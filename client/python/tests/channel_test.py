@@ -244,6 +244,12 @@ class StreamTest(unittest.TestCase):
         signal.signal(signal.SIGUSR1, catch)
         self.server.on_message = on_message
 
+    def assert_opens_no_stream(self, hf: Client) -> None:
+        for _ in range(2 * ENQUEUES_MIN):
+            hf.enqueue("q", 0)
+            hf.flush()
+        self.assertIsNone(hf._nodes.current.shortcut._stream)
+
     def assert_repeated(self) -> None:
         (message,), (call,) = self.server.streamed, self.server.calls
         self.assertTrue(message.request_id)
@@ -278,11 +284,16 @@ class StreamTest(unittest.TestCase):
         self.assertEqual(hf.enqueue("q", 0), 2)
 
     def test_a_token_function_opens_no_stream(self) -> None:
-        hf = self.client(token=lambda: "secret")
-        for _ in range(2 * ENQUEUES_MIN):
-            hf.enqueue("q", 0)
-            hf.flush()
-        self.assertIsNone(hf._nodes.current.shortcut._stream)
+        self.assert_opens_no_stream(self.client(token=lambda: "secret"))
+
+    def test_a_program_that_sigpipe_would_kill_opens_no_stream(self) -> None:
+        self.addCleanup(signal.signal, signal.SIGPIPE, signal.getsignal(signal.SIGPIPE))
+        signal.signal(signal.SIGPIPE, signal.SIG_DFL)
+        self.assert_opens_no_stream(self.client())
+
+    def test_a_short_timeout_opens_no_stream(self) -> None:
+        with mock.patch("holdfast_queue._producer._STREAM_TIMEOUT_MIN_S", 20 * PATIENCE_S):
+            self.assert_opens_no_stream(self.client())
 
     def test_without_h2_all_enqueues_are_calls(self) -> None:
         hf = self.client()
