@@ -3,7 +3,7 @@
 //
 //   none ──two enqueues in a row──▶ opening ──window──▶ free ◀──▶ in use
 //     ▲                                                  │
-//     └───────────────── idle, or ended ─────────────────┘
+//     └─────────────── idle, old or ended ───────────────┘
 
 import { Unavailable, fromStatus } from './errors';
 import {
@@ -17,6 +17,13 @@ import { type Caller, type Ending, type Listener, type Rpc, toBytes, toServiceEr
 
 /** An open stream keeps the process alive. */
 export const IDLE_MS = 250;
+/**
+ * Shorter than the lifetime of any request id. A node that wakes from a pause would otherwise
+ * execute a message whose repeat is forgotten: unlike a call, it does so even after a reset.
+ */
+export const DEADLINE_MS = 25_000;
+/** A busy stream closes at this age, ahead of its deadline. */
+const AGE_MS_MAX = 20_000;
 const END_MS = 1_000;
 const BYTES_MAX = 64 << 10;
 
@@ -28,6 +35,7 @@ export class EnqueueStream implements Listener<EnqueueStreamResponse> {
   private caller: Caller<EnqueueResponse> | undefined;
   private idle: NodeJS.Timeout;
   private answeredAt = -Infinity;
+  private readonly closeAt = performance.now() + AGE_MS_MAX;
 
   constructor(start: (listener: Listener<EnqueueStreamResponse>) => Rpc) {
     this.rpc = start(this);
@@ -75,6 +83,7 @@ export class EnqueueStream implements Listener<EnqueueStreamResponse> {
     if (answer === undefined || caller === undefined) return;
     this.caller = undefined;
     this.answeredAt = performance.now();
+    this.over ||= this.answeredAt >= this.closeAt;
     if (this.over) this.finish();
     if (answer.error === undefined) caller.answered(answer);
     else caller.failed(fromStatus(answer.error));

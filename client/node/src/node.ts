@@ -5,7 +5,7 @@ import { openChannel } from './channel';
 import { Deadlines } from './deadlines';
 import { describe } from './duration';
 import { type Endpoint, toText } from './endpoints';
-import { EnqueueStream, IDLE_MS } from './enqueue_stream';
+import { DEADLINE_MS, EnqueueStream, IDLE_MS } from './enqueue_stream';
 import { type HoldfastError, Unavailable, fromServiceError } from './errors';
 import { PushDefinition } from './generated/holdfast/push/v1/push';
 import { SchedulesDefinition } from './generated/holdfast/schedule/v1/schedule';
@@ -228,6 +228,8 @@ export class Node {
     if (this.enqueues?.over === false) return;
     const channel = this.open().getChannel();
     const metadata = toMetadata(authorization, queue);
+    // Only the node watches it: here it could pass while a handler blocks the event loop.
+    metadata.set('grpc-timeout', `${DEADLINE_MS}m`);
     this.enqueues = new EnqueueStream((stream) =>
       startRpc(channel, pathOf('enqueueStream'), metadata, EnqueueStreamResponse, {
         headers: (headers) => this.hints.heard(headers, () => queue),

@@ -7,7 +7,7 @@ import { test } from 'node:test';
 
 const load = createRequire(import.meta.url);
 const { Deadlines } = load('../dist/deadlines.js');
-const { EnqueueStream, IDLE_MS } = load('../dist/enqueue_stream.js');
+const { DEADLINE_MS, EnqueueStream, IDLE_MS } = load('../dist/enqueue_stream.js');
 const { EnqueueRequest } = load('../dist/generated/holdfast/v1/enqueue.js');
 const { toBytes } = load('../dist/rpc.js');
 
@@ -111,6 +111,21 @@ test('a stream closes after it has been idle, but not during a slow answer', (t)
     }
     pass(IDLE_MS);
     assert.equal(stream.over, true);
+  });
+});
+
+test('a busy stream closes before its deadline', (t) => {
+  withClock(t, ({ pass }) => {
+    const rpc = { send() {}, halfClose: t.mock.fn(), cancel() {} };
+    const stream = new EnqueueStream(() => rpc);
+    stream.message({ window: {} });
+    while (stream.takes({})) {
+      stream.send({}, { answered() {} });
+      pass(100);
+      stream.message({ acknowledgements: [{}] });
+      assert.ok(performance.now() < DEADLINE_MS);
+    }
+    assert.equal(rpc.halfClose.mock.callCount(), 1);
   });
 });
 
