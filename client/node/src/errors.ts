@@ -206,6 +206,7 @@ export function withHistoryHint(error: unknown, withFinished = true): unknown {
 }
 
 /** @internal */
-export function closedError(what: string): HoldfastError {
-  return new HoldfastError(`${what} is closed`, { reason: 'CLIENT_CLOSED', code: 'CANCELLED' });
+export function closedError(what: string, outcomeKnown = true): HoldfastError {
+  const facts = { reason: 'CLIENT_CLOSED', code: 'CANCELLED', outcomeKnown };
+  return new HoldfastError(`${what} is closed`, facts);
 }

@@ -69,6 +69,13 @@ function isFaultOfNode(error: HoldfastError): boolean {
   return passes || DOUBTFUL_CODES.has(error.code);
 }
 
+/** A node checks the token before the request id, so its refusal says nothing of earlier attempts. */
+function afterLostAnswer(error: HoldfastError): HoldfastError {
+  const { message, reason, code, cause } = error;
+  if (reason !== 'NOT_AUTHENTICATED' && reason !== 'NOT_PERMITTED') return error;
+  return new HoldfastError(message, { reason, code, cause, outcomeKnown: false });
+}
+
 /** How long a request id is remembered: longer than any attempt can still be under way. */
 function lifetimeMs(timeoutMs: number): number {
   return Math.min(2 * timeoutMs + 30_000, 300_000);
@@ -136,7 +143,7 @@ export class Nodes implements Service {
     let neverSent = true;
     let leader = this.leaderFor(method, request, timeoutMs + waitMs);
     for (let tries = 1; ;) {
-      if (this.closed) throw closedError('the client');
+      if (this.closed) throw closedError('the client', neverSent);
       const node = leader ?? this.current;
       try {
         const left = Math.max(1, deadline - performance.now());
@@ -154,7 +161,8 @@ export class Nodes implements Service {
           leader = undefined;
           continue;
         }
-        if (!error.retryable || !REPEATED.has(error.reason)) throw error;
+        if (!error.retryable || !REPEATED.has(error.reason))
+          throw neverSent ? error : afterLostAnswer(error);
         // Another node may have room on its disk.
         if (!waitForRoom && neverSent && lacksRoom(error) && error.reason !== 'DISK_FULL')
           throw error;

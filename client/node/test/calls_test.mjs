@@ -80,6 +80,24 @@ test('a stream has a deadline before any request id is forgotten', LIMIT, async 
   assert.equal(String(stream['grpc-timeout']), '25000m');
 });
 
+// The last error of a call once denied that an earlier attempt may have been executed.
+test('a closed client or a refused token does not deny an earlier attempt', LIMIT, async (t) => {
+  const lost = { reason: 'OUTCOME_UNKNOWN', retryable: true, outcomeKnown: false };
+  const refused = { reason: 'NODE_UNAVAILABLE', retryable: true, outcomeKnown: true };
+  for (const first of [lost, refused]) {
+    for (const reason of ['CLIENT_CLOSED', 'NOT_AUTHENTICATED', 'NOT_PERMITTED', 'INVALID_FIELD']) {
+      const hf = connect(t);
+      const errors = [first, { reason }];
+      t.mock.method(hf.service.current, 'call', async () => {
+        if (reason === 'CLIENT_CLOSED') await hf.close();
+        throw new HoldfastError('', errors.shift());
+      });
+      const outcomeKnown = first === refused || reason === 'INVALID_FIELD';
+      await assert.rejects(hf.updateQueue('q', { maxJobs: 1 }), { reason, outcomeKnown });
+    }
+  }
+});
+
 test('a stream does not keep a program from ending', LIMIT, async (t) => {
   const source = `const hf = new Client(endpoints);
     while (!hf.service.current.enqueues?.takes({})) await hf.enqueue('other');
