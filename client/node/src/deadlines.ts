@@ -19,6 +19,8 @@ export class Deadlines<T extends object> {
   /** Partial, because Jest's jsdom has numbers as timers. */
   private timer: Partial<NodeJS.Timeout> | undefined;
   private checkAt = Infinity;
+  /** The function that has set the timer. */
+  private setBy: unknown;
 
   /** `giveUp`: called once for each item that is still there at its deadline. */
   constructor(private readonly giveUp: (item: T) => void) {}
@@ -28,6 +30,12 @@ export class Deadlines<T extends object> {
   }
 
   add(item: T, deadline: number): void {
+    if (this.waiting.size === 0 && this.setBy !== setTimeout) {
+      // A user's test has turned fake timers on or off, so the timer may never fire. Only its own
+      // `clearTimeout` could clear it, and it does no harm if it fires.
+      this.timer = undefined;
+      this.checkAt = Infinity;
+    }
     this.waiting.set(item, deadline);
     if (deadline < this.checkAt) this.checkBy(deadline);
     else if (this.waiting.size === 1) this.timer?.ref?.();
@@ -55,6 +63,7 @@ export class Deadlines<T extends object> {
     this.stopTimer();
     const now = performance.now();
     this.checkAt = Math.min(deadline, now + CHECK_MS_MAX);
+    this.setBy = setTimeout;
     this.timer = setTimeout(() => this.check(), Math.max(1, Math.ceil(this.checkAt - now)));
   }
 

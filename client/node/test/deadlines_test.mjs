@@ -97,6 +97,21 @@ test('a deadline that passes while the event loop is blocked is extended once', 
   });
 });
 
+// The timer of a user's fake clock once stayed in use, and no deadline passed again.
+test('deadlines pass after a test has replaced the timers', (t) => {
+  const { expired, deadlines } = record();
+  withClock(t, () => {
+    const answered = {};
+    deadlines.add(answered, 15_000);
+    deadlines.delete(answered);
+  });
+  withClock(t, ({ pass }) => {
+    deadlines.add({ name: 'silent' }, 2_000);
+    pass(2_000);
+  });
+  assert.deepEqual(expired, [['silent', 2_000]]);
+});
+
 test('a stream closes after it has been idle, but not during a slow answer', (t) => {
   withClock(t, ({ pass }) => {
     const rpc = { send() {}, halfClose() {}, cancel() {} };
