@@ -63,6 +63,41 @@ test('a job is added once if its stream breaks before the answer', LIMIT, async 
   assert.equal((await hf.getQueue('once')).counts.totalEnqueued, runs);
 });
 
+// Without one, a node that woke from a long pause added a repeated job again.
+test('a stream has a deadline before any request id is forgotten', LIMIT, async (t) => {
+  const hf = connect(t);
+  const http2 = createRequire(import.meta.url)('node:http2');
+  const { connect: open } = http2;
+  const sent = [];
+  t.mock.method(http2, 'connect', (...parts) => {
+    const connection = open(...parts);
+    sent.push(t.mock.method(connection, 'request').mock);
+    return connection;
+  });
+  await onStream(t, hf, () => hf.enqueue('other'));
+  const headers = sent.flatMap(({ calls }) => calls.map((call) => call.arguments[0]));
+  const stream = headers.find((one) => one[':path'].endsWith('/EnqueueStream'));
+  assert.equal(String(stream['grpc-timeout']), '25000m');
+});
+
+// The last error of a call once denied that an earlier attempt may have been executed.
+test('a closed client or a refused token does not deny an earlier attempt', LIMIT, async (t) => {
+  const lost = { reason: 'OUTCOME_UNKNOWN', retryable: true, outcomeKnown: false };
+  const refused = { reason: 'NODE_UNAVAILABLE', retryable: true, outcomeKnown: true };
+  for (const first of [lost, refused]) {
+    for (const reason of ['CLIENT_CLOSED', 'NOT_AUTHENTICATED', 'NOT_PERMITTED', 'INVALID_FIELD']) {
+      const hf = connect(t);
+      const errors = [first, { reason }];
+      t.mock.method(hf.service.current, 'call', async () => {
+        if (reason === 'CLIENT_CLOSED') await hf.close();
+        throw new HoldfastError('', errors.shift());
+      });
+      const outcomeKnown = first === refused || reason === 'INVALID_FIELD';
+      await assert.rejects(hf.updateQueue('q', { maxJobs: 1 }), { reason, outcomeKnown });
+    }
+  }
+});
+
 test('a stream does not keep a program from ending', LIMIT, async (t) => {
   const source = `const hf = new Client(endpoints);
     while (!hf.service.current.enqueues?.takes({})) await hf.enqueue('other');

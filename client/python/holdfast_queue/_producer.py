@@ -98,6 +98,7 @@ class Producer:
         thread and wait for one.
         """
         size = spec.ByteSize()
+        suits_stream = size <= STREAM_BYTES_MAX and timeout >= _STREAM_TIMEOUT_MIN_S
         trial, deadline = _Trial(threading.get_ident()), time.monotonic() + timeout
         result: EnqueueResult | Submitted | None = None
         try:
@@ -105,7 +106,7 @@ class Producer:
                 # It must not overtake a job that was submitted before.
                 if self._jobs == 0 and self._trial is None and not self._closed:
                     self._trial = trial
-            if self._trial is trial and size <= STREAM_BYTES_MAX:
+            if self._trial is trial and suits_stream:
                 result = self._try_stream(trial, queue, spec, timeout)
         finally:
             # The job is also repeated if an exception such as KeyboardInterrupt ends the wait.
@@ -175,8 +176,8 @@ class Producer:
         self, trial: _Trial, queue: str, spec: Any, timeout: float
     ) -> EnqueueResult | None:
         request = messages.EnqueueStreamRequest(queue=queue, jobs=[spec])
-        stream = self._calls.stream_for(request, timeout)
-        if stream is None or timeout < _STREAM_TIMEOUT_MIN_S:
+        stream = self._calls.stream_for(request)
+        if stream is None:
             return None
         request.request_id = new_request_id()
         request.request_id_lifetime.seconds = math.ceil(request_id_lifetime(timeout))
@@ -273,8 +274,6 @@ class Producer:
         try:
             results = self._calls.call("Enqueue", request, timeout, maybe_done=maybe_done).results
         except HoldfastError as error:
-            if maybe_done and error.reason == "CALL_CANCELLED":
-                error.outcome_known = False
             if len(batch) > 1 and error.outcome_known and not error.retryable:
                 # One bad job must not refuse the others.
                 for job in batch:

@@ -12,13 +12,16 @@ from typing import Any
 from unittest import mock
 
 import grpc
+from google.rpc import error_details_pb2, status_pb2
 from node_case import PATIENCE_S, freeze_streams, open_stream, wait_until
 
 from holdfast_queue import Client, HoldfastError
+from holdfast_queue._calls import request_id_lifetime
 from holdfast_queue._channel import ChannelOptions
-from holdfast_queue._enqueue_stream import EnqueueStream
+from holdfast_queue._enqueue_stream import _DEADLINE_S, _IDLE_CHECKS_MAX, _IDLE_S, EnqueueStream
 from holdfast_queue._nodes import Node, Nodes
 from holdfast_queue._protocol import METHODS, messages
+from holdfast_queue._routes import Hint
 from holdfast_queue._shortcut import ENQUEUES_MIN
 
 # Valid for this machine, for two days.
@@ -103,6 +106,14 @@ def serve(test: unittest.TestCase, handler: Any, pair: Any = None) -> str:
     return f"127.0.0.1:{port}"
 
 
+def refuse(context: Any, code: grpc.StatusCode, reason: str) -> None:
+    """Ends a call as Holdfast does."""
+    status = status_pb2.Status(code=code.value[0])
+    status.details.add().Pack(error_details_pb2.ErrorInfo(reason=reason, domain="holdfast"))
+    context.set_trailing_metadata([("grpc-status-details-bin", status.SerializeToString())])
+    context.abort(code, "")
+
+
 class NodesTest(unittest.TestCase):
     def test_a_failed_leader_is_also_left_as_an_endpoint(self) -> None:
         nodes = Nodes(["127.0.0.1:1", "127.0.0.1:2"], ChannelOptions(), follow_leaders=True)
@@ -132,6 +143,60 @@ class ChannelTest(unittest.TestCase):
     def test_an_unknown_certificate_is_refused(self) -> None:
         with Client(self.endpoint, tls=True, timeout=0.5) as hf, self.assertRaises(HoldfastError):
             hf.get_queue("mail")
+
+
+class OutcomeTest(unittest.TestCase):
+    """The last error of a call once denied that an earlier attempt may have been executed."""
+
+    def setUp(self) -> None:
+        self.server = Enqueues()
+        self.endpoint = serve(self, self.server)
+
+    def client(self, **options: Any) -> Client:
+        hf = Client(self.endpoint, timeout=10 * PATIENCE_S, **options)
+        self.addCleanup(hf.close)
+        return hf
+
+    def outcome(self, hf: Client) -> tuple[str, bool]:
+        error = hf.submit("q", 0).exception(PATIENCE_S)
+        return error.reason, error.outcome_known
+
+    def test_a_call_in_flight_may_have_run_when_the_client_closes(self) -> None:
+        hf = self.client()
+        self.server.on_call = lambda context: hf.close(0)
+        self.assertEqual(self.outcome(hf), ("CALL_CANCELLED", False))
+        with self.assertRaises(HoldfastError) as caught:
+            hf.get_queue("q")
+        self.assertTrue(caught.exception.outcome_known)
+
+    def test_a_refused_call_has_not_run_when_the_client_closes(self) -> None:
+        hf = self.client(on_event=lambda event: hf.close(0))
+        code = grpc.StatusCode.UNAVAILABLE
+        self.server.on_call = lambda context: refuse(context, code, "NODE_UNAVAILABLE")
+        self.assertEqual(self.outcome(hf), ("CALL_CANCELLED", True))
+
+    def test_a_token_function_that_fails_does_not_deny_an_earlier_attempt(self) -> None:
+        hf = self.client(token=["only once"].pop)
+        self.server.on_call = lambda context: context.abort(grpc.StatusCode.UNAVAILABLE, "")
+        self.assertEqual(self.outcome(hf), ("NOT_AUTHENTICATED", False))
+        self.assertEqual(self.outcome(hf), ("NOT_AUTHENTICATED", True))
+
+    def test_a_refused_token_does_not_deny_an_earlier_attempt(self) -> None:
+        for code, reason, is_known in (
+            (grpc.StatusCode.UNAUTHENTICATED, "NOT_AUTHENTICATED", False),
+            (grpc.StatusCode.PERMISSION_DENIED, "NOT_PERMITTED", False),
+            (grpc.StatusCode.INVALID_ARGUMENT, "INVALID_FIELD", True),
+        ):
+
+            def on_call(context: Any, code: Any = code, reason: str = reason) -> None:
+                if len(self.server.calls) == 1:
+                    context.abort(grpc.StatusCode.UNAVAILABLE, "")
+                refuse(context, code, reason)
+
+            with self.subTest(reason):
+                hf, self.server.calls, self.server.on_call = self.client(), [], on_call
+                self.assertEqual(self.outcome(hf), (reason, is_known))
+                self.assertEqual(self.outcome(hf), (reason, True))
 
 
 class StreamTest(unittest.TestCase):
@@ -179,6 +244,12 @@ class StreamTest(unittest.TestCase):
         signal.signal(signal.SIGUSR1, catch)
         self.server.on_message = on_message
 
+    def assert_opens_no_stream(self, hf: Client) -> None:
+        for _ in range(2 * ENQUEUES_MIN):
+            hf.enqueue("q", 0)
+            hf.flush()
+        self.assertIsNone(hf._nodes.current.shortcut._stream)
+
     def assert_repeated(self) -> None:
         (message,), (call,) = self.server.streamed, self.server.calls
         self.assertTrue(message.request_id)
@@ -213,11 +284,16 @@ class StreamTest(unittest.TestCase):
         self.assertEqual(hf.enqueue("q", 0), 2)
 
     def test_a_token_function_opens_no_stream(self) -> None:
-        hf = self.client(token=lambda: "secret")
-        for _ in range(2 * ENQUEUES_MIN):
-            hf.enqueue("q", 0)
-            hf.flush()
-        self.assertIsNone(hf._nodes.current.shortcut._stream)
+        self.assert_opens_no_stream(self.client(token=lambda: "secret"))
+
+    def test_a_program_that_sigpipe_would_kill_opens_no_stream(self) -> None:
+        self.addCleanup(signal.signal, signal.SIGPIPE, signal.getsignal(signal.SIGPIPE))
+        signal.signal(signal.SIGPIPE, signal.SIG_DFL)
+        self.assert_opens_no_stream(self.client())
+
+    def test_a_short_timeout_opens_no_stream(self) -> None:
+        with mock.patch("holdfast_queue._producer._STREAM_TIMEOUT_MIN_S", 20 * PATIENCE_S):
+            self.assert_opens_no_stream(self.client())
 
     def test_without_h2_all_enqueues_are_calls(self) -> None:
         hf = self.client()
@@ -299,6 +375,18 @@ class StreamTest(unittest.TestCase):
         self.interrupt(handler)
         self.assertEqual((hf.enqueue("q", 0), results), (2, [1, True]))
 
+    def test_a_job_finds_the_stream_of_its_leader_without_a_lock(self) -> None:
+        """A signal's handler that closed the client once waited forever for that lock."""
+        hf, leader = self.client(), Enqueues()
+        routes, hint = hf._nodes.routes, Hint(serve(self, leader), "cluster", 1)
+        with mock.patch("holdfast_queue._routes.ask", return_value=hint):
+            routes.learn("q", hint)
+            wait_until(lambda: routes.find("q"))
+        wait_until(lambda: hf.flush() and hf.enqueue("q", 0) == 2)
+        with mock.patch.object(routes, "_lock", None):
+            self.assertEqual(hf.enqueue("q", 0), 2)
+        self.assertEqual((len(leader.streamed), self.server.streamed), (2, []))
+
     def test_the_exception_of_a_signal_handler_reaches_the_caller(self) -> None:
         def give_up() -> None:
             raise TimeoutError("mine")
@@ -314,6 +402,28 @@ class StreamTest(unittest.TestCase):
         with mock.patch("holdfast_queue._enqueue_stream._IDLE_S", 0.01):
             EnqueueStream(self.endpoint, ChannelOptions())
             self.assertTrue(self.server.ended.wait(PATIENCE_S))
+
+    def test_a_stream_has_a_deadline_before_any_request_id_is_forgotten(self) -> None:
+        """Without one, a node that woke from a long pause added a repeated job again."""
+        hf, left = self.streaming_client(), []
+        self.server.on_message = lambda context: left.append(context.time_remaining()) or {}
+        self.assertEqual(hf.enqueue("q", 0), 2)
+        self.assertLess(left[0], 20 * PATIENCE_S)  # freeze_streams has raised it
+        self.assertLess(_IDLE_CHECKS_MAX * _IDLE_S, _DEADLINE_S)
+        self.assertLess(_DEADLINE_S, request_id_lifetime(0))
+
+    def test_a_busy_stream_closes_before_its_deadline(self) -> None:
+        with mock.patch("threading.Thread"):
+            stream = EnqueueStream(self.endpoint, ChannelOptions())
+
+        def carry_a_job(_timeout: float) -> bool:
+            self.assertLess(stream._sequence, 100)
+            stream.exchange(messages.EnqueueStreamRequest(), PATIENCE_S)
+            return False
+
+        with mock.patch.object(stream._over, "wait", carry_a_job):
+            stream._keep()
+        self.assertEqual((len(self.server.streamed), stream.is_over), (_IDLE_CHECKS_MAX, True))
 
     def test_a_stream_has_tls_and_the_token_and_does_not_log_it(self) -> None:
         key, certificate = make_certificate()
