@@ -24,6 +24,7 @@ _FOREIGN = {
     "DeleteFilesInRanges", "EventEngine", "HdrHistogram", "LogCabin", "RaftConsensusInvariants",
     "CLI::ParseError", "SplitMix64", "io_uring", "omit-lockfile-registry-resolved",
     "strip-components", "cflags", "libs", "locked", "JobSpec.newBuilder", "Client::new",
+    "client_max_body_size",
     # The job queues in docs/coming-from.md.
     "AsyncResult", "acks_late", "apply_async", "autoretry_for", "max_retries", "rate_limit",
     "result_expires", "retry_backoff", "time_limit", "update_state",
