@@ -1,6 +1,9 @@
 #include "client/client.h"
 
+#include <unistd.h>
+
 #include <algorithm>
+#include <array>
 #include <random>
 
 #include "absl/strings/str_cat.h"
@@ -9,6 +12,7 @@
 #include "base/grpc_deadline.h"
 #include "client/endpoint_list.h"
 #include "client/hook.h"
+#include "client/shared_calls.h"
 
 namespace holdfast {
 namespace {
@@ -34,6 +38,12 @@ bool FollowsLeaders(const Client::Options& options) {
   return options.follow_leaders && (UsesTls(credentials) || !has_token);
 }
 
+// A token source may give each thread another token. A shared Reserve gets up to 3 MiB of bodies.
+bool SharesCalls(const Client::Options& options) {
+  return options.credentials.token_source == nullptr &&
+         (options.message_bytes_max < 0 || options.message_bytes_max >= (4 << 20));
+}
+
 // A node that has too much to do is not helped by asking the others, who ask it.
 // A full disk may be this node's problem alone.
 bool IsBusyNode(const absl::Status& status) {
@@ -50,8 +60,13 @@ bool IsFaultOfNode(const absl::Status& status) {
 }  // namespace
 
 std::string MakeRequestId() {
-  std::random_device random;
-  return absl::StrFormat("%08x%08x%08x%08x", random(), random(), random(), random());
+  std::array<uint32_t, 4> bits = {};
+  // In a virtual machine, a new random_device costs more than the rest of a call.
+  if (getentropy(bits.data(), sizeof(bits)) != 0) {
+    std::random_device random;
+    for (uint32_t& word : bits) word = random();
+  }
+  return absl::StrFormat("%08x%08x%08x%08x", bits[0], bits[1], bits[2], bits[3]);
 }
 
 absl::Duration RequestIdLifetime(absl::Duration timeout) {
@@ -67,7 +82,8 @@ Client::Client(const Options& options, const absl::StatusOr<std::vector<std::str
       endpoints_(endpoints.ok() ? *endpoints : std::vector<std::string>{""}),
       nodes_(endpoints_, ChannelOptionsOf(options)),
       routes_(FollowsLeaders(options) ? std::make_unique<Routes>(ChannelOptionsOf(options))
-                                      : nullptr) {}
+                                      : nullptr),
+      shared_(SharesCalls(options) ? std::make_shared<SharedCalls>(this) : nullptr) {}
 
 absl::StatusOr<v1::NodeInfo> Client::GetNodeInfo() {
   v1::NodeInfo info;

@@ -13,6 +13,9 @@
 // Leaders. If the nodes advertise their addresses, enqueues, reserves and settlements go straight
 // to the leader of their queue (routes.h). After a failure there, they use the endpoints again.
 //
+// Threads. If many threads enqueue, reserve or delete single jobs of one queue at the same time,
+// they share calls (shared_calls.h). So use one Client for all threads.
+//
 // Thread-safety: thread-safe.
 
 #ifndef HOLDFAST_CLIENT_CLIENT_H_
@@ -46,6 +49,8 @@
 #include "proto/holdfast/v1/holdfast.grpc.pb.h"
 
 namespace holdfast {
+
+class SharedCalls;
 
 // 128 random bits as text: a request_id that no one else uses.
 std::string MakeRequestId();
@@ -156,6 +161,9 @@ class Client {
   void Notice(const Node& node, const absl::Status& why, const Node& next) const;
 
  private:
+  friend class JobHandle;
+  friend class SharedCalls;
+
   enum class Repeat : uint8_t { kAlways, kIfNothingWasDone };
   using Attempt = std::function<grpc::Status(const Node&, grpc::ClientContext*)>;
   struct Routing {
@@ -251,6 +259,7 @@ class Client {
   const std::vector<std::string> endpoints_;
   Nodes nodes_;
   const std::unique_ptr<Routes> routes_;
+  const std::shared_ptr<SharedCalls> shared_;  // nullptr: each call travels alone
   absl::once_flag stub_once_;
   std::unique_ptr<v1::Holdfast::Stub> stub_;  // of several nodes
 };

@@ -10,6 +10,7 @@
 #include "client/client.h"
 #include "client/failure_reason.h"
 #include "client/hook.h"
+#include "client/shared_calls.h"
 
 namespace holdfast {
 namespace {
@@ -121,6 +122,9 @@ std::vector<absl::StatusOr<EnqueuedJob>> Client::EnqueueSpecs(const std::string&
     jobs[i] = text;
     return jobs;
   }
+  if (shared_ != nullptr && specs.size() == 1) {
+    if (auto job = shared_->Enqueue(queue, specs.front())) jobs.push_back(std::move(*job));
+  }
   while (jobs.size() < specs.size()) {
     v1::EnqueueRequest request;
     request.set_queue(queue);
@@ -136,12 +140,7 @@ std::vector<absl::StatusOr<EnqueuedJob>> Client::EnqueueSpecs(const std::string&
       jobs.resize(specs.size(), NotSentBecause(response.status()));
       break;
     }
-    for (const v1::EnqueueResult& result : response->results()) {
-      jobs.emplace_back(EnqueuedJob{.id = result.job_id(),
-                                    .duplicate = result.deduplicated(),
-                                    .replaced = result.replaced()});
-      if (result.has_error()) jobs.back() = FromRpcStatus(result.error());
-    }
+    for (const v1::EnqueueResult& each : response->results()) jobs.push_back(EnqueuedJobOf(each));
     jobs.resize(end, absl::InternalError("the answer has no result for this job"));
   }
   return jobs;
@@ -149,6 +148,13 @@ std::vector<absl::StatusOr<EnqueuedJob>> Client::EnqueueSpecs(const std::string&
 
 absl::StatusOr<std::optional<JobHandle>> Client::Reserve(const std::string& queue,
                                                          absl::Duration wait) {
+  if (shared_ != nullptr && wait == absl::ZeroDuration()) {
+    if (auto job = shared_->Reserve(queue)) {
+      if (!job->ok()) return job->status();
+      if (!(*job)->has_value()) return std::optional<JobHandle>();
+      return std::make_optional<JobHandle>(this, std::move(***job));
+    }
+  }
   v1::ReserveRequest request;
   request.add_queues(queue);
   *request.mutable_wait() = ToProto(wait);

@@ -6,6 +6,7 @@
 #include "client/duration.h"
 #include "client/failure_reason.h"
 #include "client/job_result.h"
+#include "client/shared_calls.h"
 #include "client/status.h"
 
 namespace holdfast {
@@ -68,6 +69,10 @@ absl::Status JobHandle::Settle(const Verdict& verdict) {
     return OnlyLeaseStatus(response);
   }
   if (action.has_delete_jobs()) {
+    // A shared call carries nothing but leases.
+    if (client->shared_ != nullptr && !WantsResult(job_)) {
+      if (const auto status = client->shared_->Delete(job_)) return *status;
+    }
     return OnlyLeaseStatus(client->Call(&v1::Holdfast::Stub::Delete, action.delete_jobs()));
   }
   if (action.has_bury_jobs()) {

@@ -1,0 +1,122 @@
+// Lets the threads that make the same kind of call at the same time share one call.
+//
+// A caller starts a round, which leaves at once while fewer than `alone_max` callers of its key are
+// in flight. Otherwise it gathers callers until that number drops, it is full, or `gather_max` has
+// passed. The first caller sends the round from its own thread, so there is no background thread.
+//
+// Invariant: a round leaves only after its last caller has joined it. So its call begins and ends
+// within the call of each of them.
+// Bounds: a key takes memory only while it has callers.
+// Thread-safety: thread-safe.
+
+#ifndef HOLDFAST_CLIENT_ROUNDS_H_
+#define HOLDFAST_CLIENT_ROUNDS_H_
+
+#include <cstddef>
+#include <future>
+#include <map>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/functional/function_ref.h"
+#include "absl/synchronization/mutex.h"
+#include "absl/time/time.h"
+#include "base/check.h"
+
+namespace holdfast {
+
+struct RoundLimits {
+  size_t alone_max = 4;
+  size_t items_max = 256;
+  absl::Duration gather_max = absl::Milliseconds(2);
+};
+
+template <class Item, class Result>
+class Rounds {
+ public:
+  // Returns one result for each item, in the same order.
+  using Send = absl::FunctionRef<std::vector<Result>(const std::vector<const Item*>&)>;
+
+  explicit Rounds(RoundLimits limits = {}) : limits_(limits) {}
+
+  // Blocks until a call with `item` has ended. All callers of a key must pass an equivalent `send`.
+  Result Run(const std::string& key, const Item& item, Send send) {
+    mutex_.Lock();
+    const auto place = lanes_.try_emplace(key).first;
+    Lane& lane = place->second;
+    if (lane.open != nullptr) return Join(&lane, item);
+
+    const auto round = std::make_shared<Round>();
+    round->items.push_back(&item);
+    std::promise<void> done;
+    ++lane.rounds;
+    if (lane.in_flight >= limits_.alone_max) {
+      round->done = done.get_future().share();
+      Gather(&lane, round);
+    }
+    lane.in_flight += round->items.size();
+    mutex_.Unlock();
+
+    round->results = send(round->items);
+    CHECK_EQ(round->results.size(), round->items.size());
+    {
+      const absl::MutexLock lock(&mutex_);
+      lane.in_flight -= round->items.size();
+      if (--lane.rounds == 0) lanes_.erase(place);
+    }
+    done.set_value();
+    return std::move(round->results.front());
+  }
+
+  // The callers of `key` whose round has not left yet.
+  size_t gathered(const std::string& key) const {
+    const absl::MutexLock lock(&mutex_);
+    const auto place = lanes_.find(key);
+    if (place == lanes_.end() || place->second.open == nullptr) return 0;
+    return place->second.open->items.size();
+  }
+
+ private:
+  struct Round {
+    std::vector<const Item*> items;  // on the stacks of their callers
+    std::vector<Result> results;
+    std::shared_future<void> done;
+  };
+  struct Lane {
+    std::shared_ptr<Round> open;  // nullptr: no round gathers callers
+    size_t rounds = 0;            // that gather or are in flight
+    size_t in_flight = 0;         // callers
+  };
+
+  void Gather(Lane* lane, const std::shared_ptr<Round>& round)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    lane->open = round;
+    const auto may_leave = [&] {
+      return lane->open != round || lane->in_flight < limits_.alone_max;
+    };
+    mutex_.AwaitWithTimeout(absl::Condition(&may_leave), limits_.gather_max);
+    if (lane->open == round) lane->open = nullptr;
+  }
+
+  Result Join(Lane* lane, const Item& item) ABSL_UNLOCK_FUNCTION(mutex_) {
+    const std::shared_ptr<Round> round = lane->open;
+    const size_t index = round->items.size();
+    round->items.push_back(&item);
+    if (round->items.size() >= limits_.items_max) lane->open = nullptr;
+    mutex_.Unlock();
+    // A future wakes all its waiters with one system call.
+    round->done.wait();
+    return std::move(round->results[index]);
+  }
+
+  const RoundLimits limits_;
+  mutable absl::Mutex mutex_;
+  std::map<std::string, Lane> lanes_ ABSL_GUARDED_BY(mutex_);
+};
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_CLIENT_ROUNDS_H_

@@ -1,0 +1,267 @@
+#include "client/shared_calls.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/synchronization/mutex.h"
+#include "absl/synchronization/notification.h"
+#include "client/client.h"
+#include "grpcpp/grpcpp.h"
+#include "gtest/gtest.h"
+
+namespace holdfast {
+namespace {
+
+// A job's id is the number in its body. It holds its first call until `release`.
+class NumberedJobs final : public v1::Holdfast::Service {
+ public:
+  grpc::Status Enqueue(grpc::ServerContext*, const v1::EnqueueRequest* request,
+                       v1::EnqueueResponse* response) override {
+    const size_t call = Admit(request->jobs_size());
+    if (call == lost_call) return {grpc::StatusCode::UNAVAILABLE, "Socket closed"};
+    for (const v1::JobSpec& job : request->jobs()) {
+      uint64_t id = 0;
+      if (job.body() == "full") {
+        response->add_results()->mutable_error()->set_code(grpc::StatusCode::RESOURCE_EXHAUSTED);
+      } else if (absl::SimpleAtoi(job.body(), &id)) {
+        response->add_results()->set_job_id(id);
+      } else {
+        return {grpc::StatusCode::INVALID_ARGUMENT, "bad job"};
+      }
+    }
+    return grpc::Status::OK;
+  }
+
+  grpc::Status Reserve(grpc::ServerContext*, const v1::ReserveRequest* request,
+                       v1::ReserveResponse* response) override {
+    const int wanted = std::max(static_cast<int>(request->max_jobs()), 1);
+    Admit(wanted);
+    const absl::MutexLock lock(&mutex_);
+    while (response->jobs_size() < std::min(wanted, jobs_per_answer) && leased_ < ready_jobs) {
+      v1::Job* const job = response->add_jobs();
+      job->set_id(++leased_);
+      job->mutable_lease()->set_job_id(leased_);
+    }
+    return grpc::Status::OK;
+  }
+
+  // Only the jobs with even ids exist.
+  grpc::Status Delete(grpc::ServerContext*, const v1::DeleteRequest* request,
+                      v1::DeleteResponse* response) override {
+    Admit(request->leases_size());
+    for (const v1::Lease& lease : request->leases()) {
+      auto* const result = response->add_results();
+      if (lease.job_id() % 2 == 1) result->mutable_error()->set_code(grpc::StatusCode::NOT_FOUND);
+    }
+    return grpc::Status::OK;
+  }
+
+  // The number of items in each call so far.
+  std::vector<int> sizes() const {
+    const absl::MutexLock lock(&mutex_);
+    return sizes_;
+  }
+
+  absl::Notification holds;
+  absl::Notification release;
+  size_t lost_call = 0;  // from 1
+  uint64_t ready_jobs = UINT64_MAX;
+  int jobs_per_answer = 1000;
+
+ private:
+  size_t Admit(int items) {
+    mutex_.Lock();
+    sizes_.push_back(items);
+    const size_t call = sizes_.size();
+    mutex_.Unlock();
+    if (call == 1) {
+      holds.Notify();
+      release.WaitForNotification();
+    }
+    return call;
+  }
+
+  mutable absl::Mutex mutex_;
+  std::vector<int> sizes_ ABSL_GUARDED_BY(mutex_);
+  uint64_t leased_ ABSL_GUARDED_BY(mutex_) = 0;
+};
+
+class SharedCallsTest : public testing::Test {
+ protected:
+  using Enqueued = std::optional<absl::StatusOr<EnqueuedJob>>;
+  using Reserved = std::optional<absl::StatusOr<std::optional<v1::Job>>>;
+
+  SharedCallsTest() {
+    grpc::ServerBuilder builder;
+    int port = 0;
+    builder.AddListeningPort("127.0.0.1:0", grpc::InsecureServerCredentials(), &port);
+    builder.RegisterService(&jobs_);
+    server_ = builder.BuildAndStart();
+    options_ = {.endpoint = absl::StrCat("127.0.0.1:", port), .timeout = absl::Minutes(2)};
+    client_ = std::make_unique<Client>(options_);
+    Limit({.alone_max = 1, .gather_max = absl::InfiniteDuration()});
+  }
+
+  void Limit(RoundLimits limits) { calls_ = std::make_unique<SharedCalls>(client_.get(), limits); }
+
+  // Runs call(0) alone. While the server holds it, the other callers gather in one round.
+  void RunBehindFirst(size_t callers, const std::function<void(size_t)>& call) {
+    std::vector<std::jthread> threads;
+    threads.emplace_back(call, 0);
+    jobs_.holds.WaitForNotification();
+    for (size_t i = 1; i < callers; ++i) threads.emplace_back(call, i);
+    while (calls_->gathered("q") < callers - 1) std::this_thread::yield();
+    jobs_.release.Notify();
+  }
+
+  Enqueued Enqueue(const std::string& body, const std::string& queue = "q") {
+    v1::JobSpec spec;
+    spec.set_body(body);
+    return calls_->Enqueue(queue, spec);
+  }
+
+  std::vector<Enqueued> EnqueueAll(const std::vector<std::string>& bodies) {
+    std::vector<Enqueued> results(bodies.size());
+    RunBehindFirst(bodies.size(), [&](size_t i) { results[i] = Enqueue(bodies[i]); });
+    return results;
+  }
+
+  // The ids of the jobs in order, where 0 is "none is ready" and -1 is "ask again".
+  std::multiset<int64_t> ReserveAll(size_t callers) {
+    std::vector<Reserved> results(callers);
+    RunBehindFirst(callers, [&](size_t i) { results[i] = calls_->Reserve("q"); });
+    std::multiset<int64_t> ids;
+    for (const Reserved& result : results) {
+      ids.insert(result.has_value() ? static_cast<int64_t>(result->value().value_or(v1::Job()).id())
+                                    : -1);
+    }
+    return ids;
+  }
+
+  NumberedJobs jobs_;
+  std::unique_ptr<grpc::Server> server_;
+  Client::Options options_;
+  std::unique_ptr<Client> client_;
+  std::unique_ptr<SharedCalls> calls_;
+};
+
+TEST_F(SharedCallsTest, EachEnqueueGetsItsOwnResult) {
+  const std::vector<Enqueued> results = EnqueueAll({"10", "11", "full", "13"});
+  EXPECT_EQ(jobs_.sizes(), (std::vector{1, 3}));
+  for (const size_t i : {0, 1, 3}) EXPECT_EQ(results[i].value().value().id, 10 + i);
+  EXPECT_TRUE(absl::IsResourceExhausted(results[2].value().status()));
+}
+
+TEST_F(SharedCallsTest, RefusedCallSendsEachCallerOnAlone) {
+  const std::vector<Enqueued> results = EnqueueAll({"bad", "11", "bad", "13"});
+  EXPECT_TRUE(absl::IsInvalidArgument(results[0].value().status()));
+  for (const size_t i : {1, 2, 3}) EXPECT_FALSE(results[i].has_value());
+}
+
+TEST_F(SharedCallsTest, RefusalAfterALostAnswerIsNotRepeatedAlone) {
+  jobs_.lost_call = 2;
+  const std::vector<Enqueued> results = EnqueueAll({"10", "11", "bad"});
+  EXPECT_EQ(jobs_.sizes(), (std::vector{1, 2, 2}));
+  for (const size_t i : {1, 2}) EXPECT_TRUE(absl::IsUnknown(results[i].value().status()));
+}
+
+TEST_F(SharedCallsTest, EachReserveGetsAnotherJob) {
+  EXPECT_EQ(ReserveAll(4), (std::multiset<int64_t>{1, 2, 3, 4}));
+  EXPECT_EQ(jobs_.sizes(), (std::vector{1, 3}));
+}
+
+TEST_F(SharedCallsTest, ShortAnswerDoesNotMeanAnEmptyQueue) {
+  jobs_.jobs_per_answer = 1;
+  EXPECT_EQ(ReserveAll(4), (std::multiset<int64_t>{-1, -1, 1, 2}));
+}
+
+TEST_F(SharedCallsTest, EmptyAnswerHoldsForAllCallers) {
+  jobs_.ready_jobs = 1;
+  EXPECT_EQ(ReserveAll(4), (std::multiset<int64_t>{0, 0, 0, 1}));
+}
+
+TEST_F(SharedCallsTest, EachDeleteGetsItsOwnResult) {
+  std::vector<std::optional<absl::Status>> results(5);
+  RunBehindFirst(results.size(), [&](size_t i) {
+    v1::Job job;
+    job.set_queue("q");
+    job.mutable_lease()->set_job_id(i);
+    results[i] = calls_->Delete(job);
+  });
+  EXPECT_EQ(jobs_.sizes(), (std::vector{1, 4}));
+  for (size_t i = 0; i < results.size(); ++i)
+    EXPECT_EQ(absl::IsNotFound(results[i].value()), i % 2 == 1) << i;
+}
+
+TEST_F(SharedCallsTest, HungCallDelaysNoOtherQueueAndNoFullRound) {
+  Limit({.alone_max = 1, .items_max = 2, .gather_max = absl::InfiniteDuration()});
+  const std::jthread hung([&] { EXPECT_EQ(Enqueue("1").value().value().id, 1u); });
+  jobs_.holds.WaitForNotification();
+  EXPECT_EQ(Enqueue("2", "other").value().value().id, 2u);
+  {
+    const std::jthread second([&] { EXPECT_EQ(Enqueue("3").value().value().id, 3u); });
+    EXPECT_EQ(Enqueue("4").value().value().id, 4u);
+  }
+  EXPECT_FALSE(Enqueue(std::string(SharedCalls::kJobBytesMax, '0')).has_value());
+  EXPECT_EQ(jobs_.sizes(), (std::vector{1, 1, 2}));
+  jobs_.release.Notify();
+}
+
+TEST_F(SharedCallsTest, RoundLeavesBehindAHungCall) {
+  Limit({.alone_max = 1});
+  const std::jthread hung([&] { EXPECT_EQ(Enqueue("1").value().value().id, 1u); });
+  jobs_.holds.WaitForNotification();
+  EXPECT_EQ(Enqueue("2").value().value().id, 2u);
+  jobs_.release.Notify();
+}
+
+// Through the public methods, where the rounds form by chance.
+TEST_F(SharedCallsTest, ThreadsOfAClientGetWhatTheyWouldGetAlone) {
+  constexpr uint64_t kThreads = 16;
+  constexpr uint64_t kJobs = 20;
+  jobs_.release.Notify();
+  jobs_.jobs_per_answer = 3;
+  std::vector<uint64_t> reserved(kThreads * kJobs);
+  const auto work = [&](uint64_t thread) {
+    for (uint64_t number = thread * kJobs; number < (thread + 1) * kJobs; ++number) {
+      const bool is_bad = number % 37 == 0;
+      const auto id = client_->Enqueue("q", is_bad ? "bad" : absl::StrCat(number));
+      EXPECT_EQ(absl::IsInvalidArgument(id.status()), is_bad);
+      EXPECT_EQ(id.value_or(number), number);
+      JobHandle job = client_->Reserve("q").value().value();
+      reserved[number] = job.id();
+      EXPECT_EQ(absl::IsNotFound(job.Delete()), job.id() % 2 == 1);
+    }
+  };
+  {
+    std::vector<std::jthread> threads;
+    for (uint64_t thread = 0; thread < kThreads; ++thread) threads.emplace_back(work, thread);
+  }
+  EXPECT_EQ(std::set(reserved.begin(), reserved.end()).size(), reserved.size());
+}
+
+TEST_F(SharedCallsTest, ClientWithATokenSourceSharesNoCall) {
+  constexpr int kThreads = 12;
+  options_.credentials.token_source = [] { return "token"; };
+  Client client(options_);
+  jobs_.release.Notify();
+  {
+    std::vector<std::jthread> threads;
+    for (int i = 0; i < kThreads; ++i)
+      threads.emplace_back([&] { EXPECT_TRUE(client.Enqueue("q", "1").ok()); });
+  }
+  EXPECT_EQ(jobs_.sizes(), std::vector(kThreads, 1));
+}
+
+}  // namespace
+}  // namespace holdfast
