@@ -16,13 +16,23 @@
 namespace holdfast {
 namespace {
 
-using Scenario = void (*)(BenchRun*);
+// Each caller of the library is a thread.
+constexpr uint32_t kLibraryCallersMax = 1000;
+
+struct Scenario {
+  void (*with_grpc)(BenchRun*) = nullptr;
+  void (*with_library)(BenchRun*) = nullptr;  // nullptr: the library has no such load
+};
 
 const std::map<std::string, Scenario>& Scenarios() {
   static const auto* const scenarios = new std::map<std::string, Scenario>{
-      {"ping", RunPing},       {"enqueue", RunEnqueue}, {"enqueue-stream", RunEnqueueStream},
-      {"consume", RunConsume}, {"cycle", RunCycle},     {"drain", RunDrain},
-      {"work", RunWork},
+      {"ping", {RunPing}},
+      {"enqueue", {RunEnqueue, RunLibraryEnqueue}},
+      {"enqueue-stream", {RunEnqueueStream}},
+      {"consume", {RunConsume, RunLibraryConsume}},
+      {"cycle", {RunCycle, RunLibraryCycle}},
+      {"drain", {RunDrain}},
+      {"work", {RunWork}},
   };
   return *scenarios;
 }
@@ -94,6 +104,41 @@ bool CompleteBenchOptions(const CredentialFlags& flags, BenchOptions* options) {
   return true;
 }
 
+// Why the C++ library cannot make this load. Empty: it can.
+std::string WhyNotLibrary(const CLI::App& app, const std::string& scenario,
+                          const BenchOptions& options) {
+  if (Scenarios().at(scenario).with_library == nullptr)
+    return "it runs only enqueue, consume and cycle";
+  if (app.count("--connections") > 0) return "it has one connection per node; omit --connections";
+  if (options.in_flight > kLibraryCallersMax)
+    return "each caller is a thread; set --in-flight to at most 1000";
+  return "";
+}
+
+void AddLoadFlags(CLI::App* app, BenchOptions* options, uint64_t* backlog) {
+  const auto add = [&](const char* flag, auto& value, const char* help, auto low, auto high) {
+    using T = std::decay_t<decltype(value)>;
+    app->add_option(flag, value, help)
+        ->capture_default_str()
+        ->check(CLI::Range(static_cast<T>(low), static_cast<T>(high)));
+  };
+  app->add_option("--queue", options->queue, "Queue, or prefix of the queues")
+      ->capture_default_str();
+  add("--queues", options->queues, "Number of queues", 1, 10'000'000);
+  add("--body-bytes", options->body_bytes, "Size of each body", 0, 64 << 20);
+  add("--jobs", options->jobs, "Stop after this many jobs; 0: no limit", 0, int64_t{1} << 40);
+  add("--seconds", options->seconds, "Stop after this many seconds; 0: no limit", 0, 1e6);
+  add("--in-flight", options->in_flight, "Concurrent unary calls or workers", 1, 100'000);
+  add("--connections", options->connections, "Connections for unary calls and for work", 1, 1000);
+  add("--streams", options->streams, "Concurrent streams, each on its own connection", 1, 1000);
+  add("--batch", options->batch, "Jobs per message or settlement", 1, 1000);
+  add("--window", options->window, "Unacknowledged messages per stream", 1, 10'000);
+  add("--credits", options->credits, "Leased jobs per stream", 1, 10'000);
+  add("--rate", options->rate,
+      "Total operations per second, with latency from the planned start; 0: no limit", 0, 1e9);
+  add("--backlog", *backlog, "Jobs to enqueue before the measurement", 0, int64_t{1} << 40);
+}
+
 }  // namespace
 
 int RunBenchCommand(int argc, const char* const* argv) {
@@ -101,6 +146,7 @@ int RunBenchCommand(int argc, const char* const* argv) {
   BenchOptions options;
   std::string scenario;
   std::string format = "text";
+  std::string client;
   uint64_t backlog = 0;
   CLI::App app(
       "Measures throughput and latency under load.\n"
@@ -123,26 +169,11 @@ int RunBenchCommand(int argc, const char* const* argv) {
         const auto parsed = ParseEndpoints(text);
         return parsed.ok() ? std::string() : Printable(std::string(parsed.status().message()));
       });
-  const auto add = [&](const char* flag, auto& value, const char* help, auto low, auto high) {
-    using T = std::decay_t<decltype(value)>;
-    app.add_option(flag, value, help)
-        ->capture_default_str()
-        ->check(CLI::Range(static_cast<T>(low), static_cast<T>(high)));
-  };
-  app.add_option("--queue", options.queue, "Queue, or prefix of the queues")->capture_default_str();
-  add("--queues", options.queues, "Number of queues", 1, 10'000'000);
-  add("--body-bytes", options.body_bytes, "Size of each body", 0, 64 << 20);
-  add("--jobs", options.jobs, "Stop after this many jobs; 0: no limit", 0, int64_t{1} << 40);
-  add("--seconds", options.seconds, "Stop after this many seconds; 0: no limit", 0, 1e6);
-  add("--in-flight", options.in_flight, "Concurrent unary calls or workers", 1, 100'000);
-  add("--connections", options.connections, "Connections for unary calls and for work", 1, 1000);
-  add("--streams", options.streams, "Concurrent streams, each on its own connection", 1, 1000);
-  add("--batch", options.batch, "Jobs per message or settlement", 1, 1000);
-  add("--window", options.window, "Unacknowledged messages per stream", 1, 10'000);
-  add("--credits", options.credits, "Leased jobs per stream", 1, 10'000);
-  add("--rate", options.rate,
-      "Total operations per second, with latency from the planned start; 0: no limit", 0, 1e9);
-  add("--backlog", backlog, "Jobs to enqueue before the measurement", 0, int64_t{1} << 40);
+  AddLoadFlags(&app, &options, &backlog);
+  app.add_option("--client", client,
+                 "library: the C++ library, whose threads share calls. grpc: one call for each "
+                 "job. Default: library for enqueue, consume and cycle without --connections")
+      ->check(CLI::IsMember({"library", "grpc"}));
   app.add_option("--format", format, "text or json")
       ->capture_default_str()
       ->check(CLI::IsMember({"text", "json"}));
@@ -154,9 +185,15 @@ int RunBenchCommand(int argc, const char* const* argv) {
     return app.exit(error) == 0 ? 0 : 2;
   }
   if (!CompleteBenchOptions(credentials, &options)) return 2;
+  const std::string why_not = WhyNotLibrary(app, scenario, options);
+  if (client == "library" && !why_not.empty()) {
+    std::fprintf(stderr, "holdfast bench: cannot use --client library: %s\n", why_not.c_str());
+    return 2;
+  }
+  const Scenario& runs = Scenarios().at(scenario);
   if (backlog > 0 && !Fill(options, backlog)) return 1;
   BenchRun run(options);
-  Scenarios().at(scenario)(&run);
+  (client != "grpc" && why_not.empty() ? runs.with_library : runs.with_grpc)(&run);
   const BenchRun::Report report = run.Finish();
   format == "json" ? PrintJson(scenario, report) : PrintText(scenario, report);
   return report.failures == 0 ? 0 : 1;

@@ -18,6 +18,11 @@ void RunEnqueue(BenchRun* run);
 void RunConsume(BenchRun* run);
 // Unary Enqueue, Reserve, Delete, `in_flight` at a time.
 void RunCycle(BenchRun* run);
+// The same three with the C++ library, which lets callers share calls. A caller ends when the
+// library has given up on the cluster.
+void RunLibraryEnqueue(BenchRun* run);
+void RunLibraryConsume(BenchRun* run);
+void RunLibraryCycle(BenchRun* run);
 // What cycle does, as workers do it: `in_flight` workers, each with an EnqueueStream and a Work
 // stream of one credit; each has one job of its own under way, which any of them deletes.
 void RunWork(BenchRun* run);

@@ -11,6 +11,8 @@ from tests.harness.wait import Failed
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 STEP_SECONDS_MAX = 900
 MIB = 1 << 20
+# Implies `--client grpc`, which older builds do not know.
+OWN_CALLS = ("--connections", 4)
 
 
 def build(*targets):
@@ -33,7 +35,12 @@ def client(binary, endpoint, *arguments, codes=(0,)):
 
 
 def bench(binary, endpoint, scenario, *arguments):
-    """What `holdfast bench` measured; Failed if anything went wrong in it."""
+    """What `holdfast bench` measured; Failed if anything went wrong in it.
+
+    Each job has its own calls, unless `arguments` choose a client.
+    """
+    if not {"--client", "--connections"} & set(arguments):
+        arguments = (*arguments, *OWN_CALLS)
     result = client(binary, endpoint, "bench", scenario, *arguments)
     if result["failures"]:
         raise Failed(f"bench {scenario}: {result['first_failure']}")

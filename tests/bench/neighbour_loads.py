@@ -13,7 +13,7 @@ import subprocess
 import time
 from collections.abc import Callable, Iterator
 
-from tests.bench.measured import MIB, Failed
+from tests.bench.measured import MIB, OWN_CALLS, Failed
 from tests.bench.neighbour_calls import CALLS_MAX, Calls, field, seconds
 from tests.bench.neighbour_nodes import PATIENCE_S, Nodes, put
 from tests.harness.wait import wait_until
@@ -68,7 +68,7 @@ def flood(nodes: Nodes, size: Size) -> Steps:
     """A producer keeps many gRPC enqueues in flight."""
     yield
     nodes.run("bench", "enqueue", "--queue", "load", "--in-flight", size(1000), "--seconds", 0,
-              "--jobs", size(200_000))
+              "--jobs", size(200_000), *OWN_CALLS)
     yield
     _purge(nodes)
 
@@ -179,7 +179,7 @@ def kick(nodes: Nodes, size: Size) -> Steps:
 def list_tubes(nodes: Nodes, size: Size) -> Steps:
     """Its queues keep their jobs, so memory and disk do not return."""
     nodes.run("bench", "enqueue", "--queues", size(100_000), "--jobs", size(100_000),
-              "--in-flight", 64, "--seconds", 0)
+              "--in-flight", 64, "--seconds", 0, *OWN_CALLS)
     yield
     nodes.connect().ask_all([b"list-tubes"] * 5)
 

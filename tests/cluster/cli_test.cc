@@ -200,13 +200,16 @@ TEST_F(Cli, EveryCommandIsDocumentedAndHasHelp) {
 
 // What each scenario leaves behind of 300 jobs, and that it counts what it did.
 TEST_F(Cli, BenchDoesWhatItSays) {
-  const std::pair<const char*, uint64_t> kReadyAfter[] = {
-      {"ping", 0},  {"enqueue", 300}, {"consume", 0}, {"enqueue-stream", 300},
-      {"drain", 0}, {"cycle", 0},     {"work", 0},
+  const std::tuple<const char*, const char*, uint64_t> kReadyAfter[] = {
+      {"ping", "grpc", 0},         {"enqueue", "grpc", 300},  {"consume", "grpc", 0},
+      {"enqueue", "library", 300}, {"consume", "library", 0}, {"enqueue-stream", "grpc", 300},
+      {"drain", "grpc", 0},        {"cycle", "grpc", 0},      {"cycle", "library", 0},
+      {"work", "grpc", 0},
   };
-  for (const auto& [scenario, ready] : kReadyAfter) {
-    const Said said = Run({"bench", scenario, "--jobs", "300", "--seconds", "0", "--batch", "10",
-                           "--format", "json"});
+  for (const auto& [scenario, client, ready] : kReadyAfter) {
+    SCOPED_TRACE(client);
+    const Said said = Run({"bench", scenario, "--client", client, "--jobs", "300", "--seconds", "0",
+                           "--batch", "10", "--format", "json"});
     const auto json = nlohmann::json::parse(said.text, nullptr, /*allow_exceptions=*/false);
     ASSERT_TRUE(json.is_object()) << scenario << ": " << said.text;
     EXPECT_EQ(json["failures"], 0) << scenario << ": " << json["first_failure"];
@@ -214,6 +217,12 @@ TEST_F(Cli, BenchDoesWhatItSays) {
     EXPECT_EQ(Count("bench", "ready"), ready) << scenario;
     EXPECT_EQ(Count("bench", "reserved"), 0u) << scenario;
   }
+}
+
+TEST_F(Cli, BenchSaysWhyTheLibraryCannotMakeALoad) {
+  ExpectSays(Run({"bench", "ping", "--client", "library"}), 2, "only enqueue, consume and cycle");
+  ExpectSays(Run({"bench", "cycle", "--client", "library", "--connections", "2"}), 2,
+             "omit --connections");
 }
 
 TEST_F(Cli, BenchWorkEndsWithItsServer) {
