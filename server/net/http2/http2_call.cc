@@ -84,6 +84,10 @@ void Http2Call::OnInputEnd() {
 }
 
 Http2Call::Input Http2Call::Read(rpc::Received* message) {
+  // After a pause of the process, input comes before the timer. The client has given up on it.
+  if (deadline_micros_ != kNoDeadline && headers_.method()->is_stream() &&
+      reader_.held_bytes() > 0 && driver_.loop()->MonotonicMicros() >= deadline_micros_)
+    Expire();
   if (failed_) return Input::kPending;
   const size_t bytes_max = session_->parts().table->MessageBytesMax(*headers_.method());
   const auto has_room = [this](size_t bytes) { return CountInputWith(bytes); };
@@ -250,7 +254,7 @@ void Http2Call::Expire() { Fail({grpc::StatusCode::DEADLINE_EXCEEDED, "Deadline 
 // Most calls end long before their deadline, and never need a timer.
 void Http2Call::WatchDeadline(int64_t now_micros) {
   if (deadline_micros_ - now_micros > Http2Session::kTickMicros) return;
-  session_->ExpireAt(stream_, std::exchange(deadline_micros_, kNoDeadline));
+  if (!std::exchange(has_timer_, true)) session_->ExpireAt(stream_, deadline_micros_);
 }
 
 void Http2Call::Tick(int64_t now_micros) {

@@ -71,9 +71,10 @@ class Http2Call final : private rpc::Wire {
   const std::shared_ptr<Http2Session> session_;
   const int32_t stream_;
   GrpcRequestHeaders headers_;
-  int64_t deadline_micros_ = kNoDeadline;  // until a timer takes over
-  size_t tick_bytes_ = 0;                  // in and out since the last tick
+  int64_t deadline_micros_ = kNoDeadline;
+  size_t tick_bytes_ = 0;  // in and out since the last tick
   int slow_ticks_ = 0;
+  bool has_timer_ = false;
   bool failed_ = false;
   bool closed_ = false;
 

@@ -96,7 +96,10 @@ class Http2Server::Connection final : public std::enable_shared_from_this<Connec
   size_t OnInput(std::string_view bytes) override {
     if (session_ == nullptr) OpenSession();
     silent_ticks_ = 0;
-    return session_->Receive(bytes) ? bytes.size() : 0;
+    const size_t taken = session_->ReceiveTurn(bytes);
+    if (taken > 0 && taken < bytes.size())
+      home_->loop->Post([self = shared_from_this()] { self->stream_.Resume(); });
+    return taken;
   }
   void OnSent() override {
     if (session_ != nullptr) session_->OnSent();

@@ -26,6 +26,9 @@ constexpr int kHttp2IdlePingsPerTickMax = 20;
 // A client may cancel all its calls at once.
 constexpr uint64_t kHttp2ResetBurst = 2 * kHttp2StreamsMax;
 constexpr uint64_t kHttp2ResetsPerSecond = 2000;
+constexpr size_t kHttp2SliceBytes = 2 << 10;
+// Without a tick for this long, the process was paused.
+constexpr int64_t kHttp2PausedMicros = 3 * Http2Session::kTickMicros;
 // Idle clients of gRPC's C core do not answer a ping promptly.
 constexpr int64_t kGoAwayPatienceMicros = 100'000;
 
@@ -50,6 +53,7 @@ struct Http2Session::Callbacks {
     // The client retries the streams after a GOAWAY, so they must not start while it is queued.
     if (!OpensCall(*frame) || self->failed_ || self->phase_ == Phase::kGoAwaySent) return 0;
     const int32_t stream = frame->hd.stream_id;
+    ++self->calls_ever_;
     self->calls_.emplace(stream, std::make_shared<Http2Call>(self->shared_from_this(), stream));
     return 0;
   }
@@ -151,7 +155,8 @@ Http2Session::Http2Session(Parts parts)
                 BufferPool::Account(&parts_.pools->responses),
                 BufferPool::Account(&parts_.pools->nodes),
                 BufferPool::Account(&parts_.pools->probes)},
-      frames_(Callbacks::NewSession(this)) {
+      frames_(Callbacks::NewSession(this)),
+      ticked_micros_(parts_.loop->MonotonicMicros()) {
   const nghttp2_settings_entry settings[] = {
       {NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, kHttp2StreamsMax},
       {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, kHttp2StreamWindowBytes},
@@ -177,6 +182,25 @@ bool Http2Session::Receive(std::string_view bytes) {
   }
   FlushSoon();
   return true;
+}
+
+size_t Http2Session::ReceiveTurn(std::string_view bytes) {
+  // After a pause, the bytes that cancel a call may follow it. The call must not run before them.
+  if (bytes.size() <= kHttp2SliceBytes ||
+      parts_.loop->MonotonicMicros() - ticked_micros_ > kHttp2PausedMicros)
+    return Receive(bytes) ? bytes.size() : 0;
+  const uint64_t calls_end = calls_ever_ + kCallsPerTurn;
+  size_t taken = 0;
+  size_t slice_bytes = kHttp2SliceBytes;
+  while (taken < bytes.size() && calls_ever_ < calls_end) {
+    const std::string_view slice = bytes.substr(taken, slice_bytes);
+    const uint64_t calls_before = calls_ever_;
+    if (!Receive(slice)) break;
+    taken += slice.size();
+    // Large messages need few slices.
+    slice_bytes = calls_ever_ == calls_before ? 4 * slice_bytes : kHttp2SliceBytes;
+  }
+  return taken;
 }
 
 void Http2Session::OnSent() {
@@ -221,13 +245,13 @@ void Http2Session::Flush() {
 
 void Http2Session::Tick() {
   idle_pings_ = 0;
+  ticked_micros_ = parts_.loop->MonotonicMicros();
   accounts_.requests.Tick();
   accounts_.responses.Tick();
   accounts_.nodes.Tick();
   accounts_.probes.Tick();
   if (calls_.empty()) return calls_.rehash(0);
-  const int64_t now_micros = parts_.loop->MonotonicMicros();
-  for (const auto& [stream, call] : calls_) call->Tick(now_micros);
+  for (const auto& [stream, call] : calls_) call->Tick(ticked_micros_);
 }
 
 void Http2Session::Ping() {

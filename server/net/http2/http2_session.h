@@ -28,6 +28,7 @@ class Http2Call;
 class Http2Session : public std::enable_shared_from_this<Http2Session> {
  public:
   static constexpr int64_t kTickMicros = 1'000'000;
+  static constexpr uint64_t kCallsPerTurn = 32;
 
   class Socket {
    public:
@@ -63,6 +64,10 @@ class Http2Session : public std::enable_shared_from_this<Http2Session> {
   // --- For the socket's owner.
   // False: nothing was taken, because the client must read first.
   bool Receive(std::string_view bytes);
+  // Receives bytes until about kCallsPerTurn calls have started, and returns their count. The owner
+  // offers the rest in a later turn, so that a connection with many calls cannot delay the others.
+  // 0: as false from Receive.
+  size_t ReceiveTurn(std::string_view bytes);
   // The socket has sent everything.
   void OnSent();
   // Call it every kTickMicros.
@@ -108,6 +113,8 @@ class Http2Session : public std::enable_shared_from_this<Http2Session> {
   // The last result of Find, which is asked for each header of a call.
   mutable std::pair<int32_t, Http2Call*> found_ = {};
   Phase phase_ = Phase::kOpen;
+  uint64_t calls_ever_ = 0;
+  int64_t ticked_micros_;
   int idle_pings_ = 0;  // since the last tick or data
   bool flush_posted_ = false;
   bool awaits_socket_ = false;

@@ -76,16 +76,21 @@ std::string WindowUpdate(uint32_t stream, size_t bytes) {
 
 std::string PingFrame(uint8_t flags = 0) { return Frame(NGHTTP2_PING, flags, 0, "12345678"); }
 
-// Echo answers at once. Hold keeps its call until the client gives up.
+// Echo answers at once. Hold keeps its call until the client gives up, and Count also reads it.
 class EchoService final : public rpc::Service, public rpc::Observer {
  public:
   EchoService() : Service("test", rpc::Audience::kClients) {
     Serve("Echo", &EchoService::Echo);
     Serve("Hold", &EchoService::Hold);
+    ServeStream("Count", [this](rpc::Call* call) {
+      Hold(call, nullptr, nullptr);
+      call->StartRead();
+    });
   }
 
   int calls = 0;
   int cancelled = 0;
+  int messages = 0;
 
  private:
   void Echo(rpc::Call* call, const BytesValue* request, BytesValue* response) {
@@ -96,6 +101,11 @@ class EchoService final : public rpc::Service, public rpc::Observer {
   void Hold(rpc::Call* call, const BytesValue*, BytesValue*) {
     held_ = call;
     call->Observe(this);
+  }
+  void OnRead(const rpc::Received* message) override {
+    if (message == nullptr || cancelled > 0) return;
+    ++messages;
+    held_->StartRead();
   }
   void OnCancel() override {
     ++cancelled;
@@ -216,6 +226,53 @@ TEST(Http2SessionTest, InterleavedCallsSurviveAnySplit) {
     ASSERT_EQ(open.peer.replies[3].data, GrpcMessage("second")) << piece;
     ASSERT_EQ(open.StatusOf(1) + open.StatusOf(3), "00") << piece;
   }
+}
+
+std::string ManyCalls(uint32_t count) {
+  std::string bytes;
+  for (uint32_t i = 0; i < count; ++i)
+    bytes += Headers(2 * i + 1) + Data(2 * i + 1, GrpcMessage("x"));
+  return bytes;
+}
+
+TEST(Http2SessionTest, TurnEndsAfterItsShareOfCalls) {
+  constexpr int kShare = Http2Session::kCallsPerTurn;
+  const std::string bytes = ManyCalls(10 * kShare);
+  OpenSession open;
+  for (size_t at = 0; at < bytes.size();) {
+    const int before = open.service.calls;
+    open.Run([&] { at += open.session->ReceiveTurn(std::string_view(bytes).substr(at)); });
+    ASSERT_GT(open.service.calls, before);
+    ASSERT_LE(open.service.calls, before + 2 * kShare);
+  }
+  EXPECT_EQ(open.service.calls, 10 * kShare);
+}
+
+TEST(Http2SessionTest, LargeMessageNeedsOneTurn) {
+  const std::string message = GrpcMessage(std::string(32'000, 'x'));
+  const std::string bytes =
+      Headers(1) + Data(1, message.substr(0, 16'384), 0) + Data(1, message.substr(16'384));
+  OpenSession open;
+  open.Run([&] { EXPECT_EQ(open.session->ReceiveTurn(bytes), bytes.size()); });
+  EXPECT_EQ(open.peer.replies[1].data, message);
+}
+
+TEST(Http2SessionTest, TurnAfterAPauseTakesAllInput) {
+  const std::string bytes = ManyCalls(5 * Http2Session::kCallsPerTurn);
+  OpenSession open;
+  open.events.RunFor(10 * Http2Session::kTickMicros);
+  open.Run([&] { EXPECT_EQ(open.session->ReceiveTurn(bytes), bytes.size()); });
+}
+
+// Without ticks there is no timer, as in a process that was paused.
+TEST(Http2SessionTest, StreamReadsNoMessageAfterItsDeadline) {
+  OpenSession open;
+  open.Send(Headers(1, {{":path", "/test/Count"}, {"grpc-timeout", "5S"}}) +
+            Data(1, GrpcMessage("early"), 0));
+  open.events.RunFor(6'000'000);
+  open.Send(Data(1, GrpcMessage("late"), 0));
+  EXPECT_EQ(open.service.messages, 1);
+  EXPECT_EQ(open.StatusOf(1), std::to_string(grpc::DEADLINE_EXCEEDED));
 }
 
 TEST(Http2SessionTest, BadCallFailsAloneAndNeverReachesItsHandler) {
