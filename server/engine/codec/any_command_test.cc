@@ -34,7 +34,7 @@ MachineDriver::Options DriverOptions(uint64_t seed) {
 }
 
 TEST(AnyCommand, LeavesTheMachineWhole) {
-  constexpr int kRounds = 400;
+  constexpr int kRounds = 500;
   constexpr uint64_t kSeeds = 40;
   const auto [first, last] = SeedRange(kSeeds);
   uint64_t granted = 0;
