@@ -49,7 +49,7 @@ struct ServeConfig {
   uint64_t in_flight_bytes_max = 128 << 20;    // [1 MiB, 64 GiB]
   uint64_t in_flight_commands_max = 100'000;
   uint32_t connections_max = 0;         // over all listeners; 0: derived from the descriptor limit
-  uint64_t unflushed_bytes = 24 << 20;  // [1 MiB, 4 GiB]; a flush begins at this
+  uint64_t unflushed_bytes = 12 << 20;  // [1 MiB, 4 GiB]; a flush begins at this
   uint64_t disk_free_bytes_min = 0;     // 0: derived from the disk's size
   uint64_t hot_jobs_max = 400'000;
   uint64_t snapshot_bytes_per_second = 64 << 20;  // [64 KiB, 64 GiB]

@@ -60,7 +60,7 @@ class NodeEngine final : private Forwarder {
     uint32_t readers = 2;  // [1, 64]
     uint32_t payload_size_bytes_max = 0;
     uint64_t hot_jobs_max = 400'000;          // in memory and flushed, over all shards
-    uint64_t unflushed_bytes_max = 48 << 20;  // beyond it nothing is proposed until a flush ends
+    uint64_t unflushed_bytes_max = 24 << 20;  // beyond it nothing is proposed until a flush ends
     // kNothing: all jobs are in memory, whatever the two bounds above say, and end with the engine;
     // the log holds next to nothing. REQUIRES: no other nodes, stores that are empty.
     Backing backing = Backing::kStore;
