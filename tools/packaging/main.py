@@ -63,12 +63,18 @@ def _parser(tool: str) -> argparse.ArgumentParser:
         parser.add_argument(
             "--no-library", action="store_true", help="skip the C++ library, as --binary does"
         )
-        parser.set_defaults(run=_install)
+        parser.set_defaults(run=_install, tune=False)
     else:
         parser.description = "Builds a Debian package, an archive and a container's filesystem."
         parser.add_argument("--out", type=_path, default=layout.ROOT / "dist", help="default: dist")
         parser.add_argument("--version", type=_version, help="default: the binary's version")
         parser.add_argument("--maintainer", default="Local build <root@localhost>")
+        parser.add_argument(
+            "--no-tune",
+            dest="tune",
+            action="store_false",
+            help="build once, without profile-guided optimization: quicker, but a slower server",
+        )
         parser.set_defaults(run=_package)
     return parser
 
@@ -78,7 +84,7 @@ def main(tool: str, arguments: list[str]) -> None:
     options = _parser(tool).parse_args(arguments)
     os.umask(0o022)
     try:
-        build = layout.ROOT / "tools/build/release_binary"
+        build = layout.ROOT / "tools/build" / ("tuned_binary" if options.tune else "release_binary")
         binary = options.binary or _path(subprocess.check_output([build], text=True).strip())
         options.run(binary, options)
     except (OSError, subprocess.SubprocessError) as error:
