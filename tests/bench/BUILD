@@ -10,6 +10,9 @@ holdfast_package(
     spare_units = 1,
     deps = [
         "//base",
+        "//base:monotonic_time",
+        "//base:pure",
+        "//cli/bench",
         "@absl",
     ],
 )
@@ -68,11 +71,10 @@ cc_binary(
     name = "light_client",
     srcs = ["light_client_main.cc"],
     deps = [
+        ":bench",
         "//base:monotonic_time",
         "//base:pure",
-        "//cli/bench",
         "//proto/holdfast/v1",
-        "@absl",
         "@nghttp2",
         "@openssl",
     ],

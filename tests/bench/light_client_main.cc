@@ -3,7 +3,8 @@
 // Makes unary gRPC calls on loopback with nghttp2, from one thread. It costs about as little as the
 // clients of Redis and NATS in peers_load, so it measures the server rather than gRPC's library.
 // Uses TLS if HOLDFAST_CA is set, and the token in HOLDFAST_TOKEN. Prints what `holdfast bench
-// --format json` prints. With GROUPS, the jobs go to that many groups in turn.
+// --format json` prints. With GROUPS, the jobs go to that many groups in turn. pacer.h describes
+// LOAD_RATE.
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -15,7 +16,6 @@
 
 #include <algorithm>
 #include <array>
-#include <cinttypes>
 #include <cstdint>
 #include <cstdio>
 #include <cstdlib>
@@ -23,17 +23,18 @@
 #include <string>
 #include <string_view>
 
-#include "absl/time/time.h"
 #include "base/check.h"
 #include "base/monotonic_time.h"
-#include "cli/bench/histogram.h"
 #include "proto/holdfast/v1/holdfast.pb.h"
+#include "tests/bench/pacer.h"
 
 namespace holdfast {
 namespace {
 
 constexpr size_t kPrefixBytes = 5;
 constexpr int32_t kWindowBytes = 16 << 20;
+
+class Caller;
 
 // What all connections share.
 struct Load {
@@ -45,7 +46,7 @@ struct Load {
   std::string authorization;
   v1::EnqueueRequest enqueue;
   v1::ReserveRequest reserve;
-  Histogram latency;
+  Pacer<Caller>* pacer = nullptr;
 };
 
 std::string_view TextOf(const uint8_t* bytes, size_t size) {
@@ -63,8 +64,8 @@ class Caller {
  public:
   Caller(Load* load, nghttp2_session* session) : load_(load), session_(session) {}
 
-  void BeginJob() {
-    began_ = MonotonicTime::Now();
+  void BeginJob(MonotonicTime start) {
+    began_ = start;
     if (load_->groups > 0) {
       const uint64_t group = load_->next_group++ % load_->groups;
       load_->enqueue.mutable_jobs(0)->set_group("tenant-" + std::to_string(group));
@@ -138,10 +139,7 @@ class Caller {
     EndJob();
   }
 
-  void EndJob() {
-    load_->latency.Record(absl::ToInt64Microseconds(MonotonicTime::Now() - began_));
-    BeginJob();
-  }
+  void EndJob() { load_->pacer->EndJob(this, began_); }
 
   Load* const load_;
   nghttp2_session* const session_;
@@ -205,8 +203,8 @@ class Connection {
 
   int fd() const { return fd_; }
 
-  void Start() {
-    for (Caller& caller : callers_) caller.BeginJob();
+  void Start(Pacer<Caller>* pacer) {
+    for (Caller& caller : callers_) pacer->Add(&caller);
     Send();
   }
 
@@ -221,7 +219,6 @@ class Connection {
     Send();
   }
 
- private:
   void Send() {
     output_.clear();
     const uint8_t* bytes = nullptr;
@@ -235,6 +232,7 @@ class Connection {
     CHECK_EQ(sent, std::ssize(output_));
   }
 
+ private:
   const int fd_ = socket(AF_INET, SOCK_STREAM, 0);
   nghttp2_session* const session_ = NewSession();
   SSL* tls_ = nullptr;
@@ -267,7 +265,8 @@ void Measure(char** arguments) {
   ReadCredentials(&load);
   const int count = std::clamp(std::atoi(arguments[3]), 1, 1000);
   const int callers = std::clamp(std::atoi(arguments[4]) / count, 1, 1000);
-  const int seconds = std::clamp(std::atoi(arguments[5]), 1, 600);
+  Pacer<Caller> pacer(std::clamp(std::atoi(arguments[5]), 1, 600));
+  load.pacer = &pacer;
   const int epoll = epoll_create1(0);
   std::deque<Connection> connections;
   for (int i = 0; i < count; ++i) {
@@ -275,20 +274,16 @@ void Measure(char** arguments) {
     epoll_event event = {.events = EPOLLIN, .data = {.ptr = &connection}};
     CHECK_EQ(epoll_ctl(epoll, EPOLL_CTL_ADD, connection.fd(), &event), 0);
   }
-  const MonotonicTime end = MonotonicTime::Now() + absl::Seconds(seconds);
-  for (Connection& connection : connections) connection.Start();
+  pacer.Begin();
+  for (Connection& connection : connections) connection.Start(&pacer);
   std::array<epoll_event, 64> events;
-  while (MonotonicTime::Now() < end) {
-    const int ready = epoll_wait(epoll, events.data(), events.size(), 10);
-    for (int i = 0; i < ready; ++i) {
-      static_cast<Connection*>(events[static_cast<size_t>(i)].data.ptr)->OnReadable();
-    }
+  while (!pacer.TimeIsUp()) {
+    for (const epoll_event& event : pacer.Wait(epoll, events))
+      static_cast<Connection*>(event.data.ptr)->OnReadable();
+    if (!pacer.BeginDueJobs()) continue;
+    for (Connection& connection : connections) connection.Send();
   }
-  const Histogram& latency = load.latency;
-  std::printf(R"({"jobs": %)" PRIu64 R"(, "jobs_per_second": %.1f, "failures": 0, )"
-              R"("latency_micros": {"p50": %)" PRIu64 R"(, "p99": %)" PRIu64 "}}\n",
-              latency.count(), static_cast<double>(latency.count()) / seconds,
-              latency.Percentile(0.5), latency.Percentile(0.99));
+  pacer.Print();
 }
 
 }  // namespace

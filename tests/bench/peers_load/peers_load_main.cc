@@ -1,7 +1,7 @@
 // peers_load redis|nats enqueue|cycle PORT CONNECTIONS IN_FLIGHT SECONDS
 //
-// Loads the stream "bench", whose consumer group is "workers", on loopback, and prints the jobs per
-// second. A cycle adds a job, takes one, and waits until its removal is confirmed.
+// Loads the stream "bench", whose consumer group is "workers", on loopback, and prints what
+// light_client prints. A cycle adds a job, takes one, and waits until its removal is confirmed.
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -11,15 +11,17 @@
 
 #include <algorithm>
 #include <array>
-#include <chrono>
 #include <cstdint>
 #include <cstdio>
 #include <cstdlib>
+#include <deque>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "base/check.h"
+#include "base/monotonic_time.h"
+#include "tests/bench/pacer.h"
 
 namespace holdfast {
 namespace {
@@ -32,11 +34,18 @@ struct PeerConnection {
   std::string output;
   bool cycles = false;
   bool awaits_delete = false;
-  uint64_t jobs = 0;
+  Pacer<PeerConnection>* pacer = nullptr;
+  std::deque<MonotonicTime> starts;  // of the jobs in flight
 
-  void CompleteJob() {
-    ++jobs;
+  void BeginJob(MonotonicTime start) {
+    starts.push_back(start);
     output += enqueue;
+  }
+  void CompleteJob() {
+    CHECK(!starts.empty());
+    const MonotonicTime start = starts.front();
+    starts.pop_front();
+    pacer->EndJob(this, start);
   }
 };
 
@@ -119,11 +128,11 @@ int ConnectTo(int port) {
   return fd;
 }
 
-double MeasurePeer(char** arguments) {
+void MeasurePeer(char** arguments) {
   const bool is_nats = std::string_view(arguments[1]) == "nats";
   const int connections = std::clamp(std::atoi(arguments[4]), 1, 1000);
   const int in_flight = std::clamp(std::atoi(arguments[5]) / connections, 1, 10'000);
-  const int seconds = std::clamp(std::atoi(arguments[6]), 1, 600);
+  Pacer<PeerConnection> pacer(std::clamp(std::atoi(arguments[6]), 1, 600));
   const std::string body = std::string(100, 'x') + "\r\n";
   const int epoll = epoll_create1(0);
   std::vector<PeerConnection> peers(static_cast<size_t>(connections));
@@ -133,18 +142,20 @@ double MeasurePeer(char** arguments) {
     peer.inbox = "in." + std::to_string(getpid()) + "." + std::to_string(peer.fd);
     peer.enqueue = (is_nats ? "PUB bench " + peer.inbox + " 100\r\n" : "XADD bench * b ") + body;
     if (is_nats) peer.output = "CONNECT {\"verbose\":false}\r\nSUB " + peer.inbox + " 1\r\n";
-    for (int i = 0; i < in_flight; ++i) peer.output += peer.enqueue;
+    peer.pacer = &pacer;
     epoll_event event = {.events = EPOLLIN, .data = {.ptr = &peer}};
     CHECK_EQ(epoll_ctl(epoll, EPOLL_CTL_ADD, peer.fd, &event), 0);
   }
-  const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(seconds);
-  for (PeerConnection& peer : peers) SendOutput(&peer);
+  pacer.Begin();
+  for (PeerConnection& peer : peers) {
+    for (int i = 0; i < in_flight; ++i) pacer.Add(&peer);
+    SendOutput(&peer);
+  }
   std::array<epoll_event, 64> events;
   std::array<char, 64 << 10> buffer;
-  while (std::chrono::steady_clock::now() < end) {
-    const int ready = epoll_wait(epoll, events.data(), events.size(), 10);
-    for (int i = 0; i < ready; ++i) {
-      auto* const peer = static_cast<PeerConnection*>(events[static_cast<size_t>(i)].data.ptr);
+  while (!pacer.TimeIsUp()) {
+    for (const epoll_event& event : pacer.Wait(epoll, events)) {
+      auto* const peer = static_cast<PeerConnection*>(event.data.ptr);
       const ssize_t size = read(peer->fd, buffer.data(), buffer.size());
       CHECK_GT(size, 0);
       std::string_view rest = peer->input.append(buffer.data(), static_cast<size_t>(size));
@@ -153,10 +164,10 @@ double MeasurePeer(char** arguments) {
       peer->input.erase(0, peer->input.size() - kept);
       SendOutput(peer);
     }
+    if (!pacer.BeginDueJobs()) continue;
+    for (PeerConnection& peer : peers) SendOutput(&peer);
   }
-  uint64_t jobs = 0;
-  for (const PeerConnection& peer : peers) jobs += peer.jobs;
-  return static_cast<double>(jobs) / seconds;
+  pacer.Print();
 }
 
 }  // namespace
@@ -168,6 +179,6 @@ int main(int argc, char** argv) {
                stderr);
     return 2;
   }
-  std::printf("%.1f\n", holdfast::MeasurePeer(argv));
+  holdfast::MeasurePeer(argv);
   return 0;
 }

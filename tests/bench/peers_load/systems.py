@@ -9,6 +9,7 @@ import pathlib
 import re
 import shutil
 import socket
+import statistics
 import time
 from collections.abc import Callable
 from typing import Any
@@ -31,6 +32,20 @@ class Load:
     scenario: str  # as in `holdfast bench`: cycle, enqueue or enqueue-stream
     connections: int
     in_flight: int  # jobs, over all connections
+    rate: float = 0  # jobs that are planned for each second; 0: as many as the system takes
+
+
+@dataclasses.dataclass(frozen=True)
+class Result:
+    rate: float
+    p50_ms: float = 0  # of a load with a rate
+    p99_ms: float = 0
+
+    @staticmethod
+    def of(report: dict[str, Any]) -> "Result":
+        """From what `holdfast bench --format json` prints."""
+        latency = report["latency_micros"]
+        return Result(report["jobs_per_second"], latency["p50"] / 1e3, latency["p99"] / 1e3)
 
 
 @dataclasses.dataclass
@@ -49,8 +64,8 @@ class Run:
         return process
 
 
-# Jobs per second. None: the system has no such load.
-Measure = Callable[[Load], float | None]
+# None: the system has no such load.
+Measure = Callable[[Load], Result | None]
 
 
 def _require(program: str | pathlib.Path) -> None:
@@ -58,24 +73,29 @@ def _require(program: str | pathlib.Path) -> None:
         raise Missing(f"{program} is not installed")
 
 
-def _peers_load(run: Run, protocol: str, port: int, load: Load) -> float:
-    return float(output(run.program("//tests/bench/peers_load:peers_load"), protocol,
-                        load.scenario.removesuffix("-stream"), port, load.connections,
-                        load.in_flight, run.seconds))
+def _peers_load(run: Run, protocol: str, port: int, load: Load) -> Result:
+    return Result.of(json.loads(output(
+        run.program("//tests/bench/peers_load:peers_load"), protocol,
+        load.scenario.removesuffix("-stream"), port, load.connections, load.in_flight, run.seconds,
+        environment={"LOAD_RATE": str(load.rate)})))
 
 
-def holdfast(server: str, run: Run) -> Measure:
+def holdfast(server: str, run: Run, client: str = "grpc") -> Measure:
     binary = run.program("old" if server == "old" else "//server:holdfast")
     with mock.patch.dict(os.environ, {} if server == "old" else {"HOLDFAST_GRPC_SERVER": server}):
         cluster = run.stack.enter_context(Cluster(binary, run.folder, run.nodes))
 
-    def measure(load: Load) -> float:
+    def measure(load: Load) -> Result | None:
         flags = ["--connections", load.connections, "--in-flight", load.in_flight]
-        if load.scenario == "enqueue-stream":
+        if client == "library":
+            if load.scenario == "enqueue-stream":
+                return None
+            flags = ["--client", client, "--in-flight", load.in_flight]
+        elif load.scenario == "enqueue-stream":
             flags = ["--streams", load.connections, "--batch", BATCH,
                      "--window", load.in_flight // load.connections // BATCH]
-        result = cluster.bench(cluster.leader(), load.scenario, "--seconds", run.seconds, *flags)
-        return float(result["jobs_per_second"])
+        return Result.of(cluster.bench(cluster.leader(), load.scenario, "--seconds", run.seconds,
+                                       "--rate", load.rate, *flags))
 
     return measure
 
@@ -85,13 +105,24 @@ def holdfast_light(run: Run) -> Measure:
     cluster = run.stack.enter_context(
         Cluster(run.program("//server:holdfast"), run.folder, run.nodes))
 
-    def measure(load: Load) -> float | None:
+    def measure(load: Load) -> Result | None:
         if load.scenario == "enqueue-stream":
             return None
-        return float(light_bench(program, cluster.addresses[cluster.leader()], load.scenario,
-                                 load.connections, load.in_flight, run.seconds)["jobs_per_second"])
+        return Result.of(light_bench(
+            program, cluster.addresses[cluster.leader()], load.scenario, load.connections,
+            load.in_flight, run.seconds, {"LOAD_RATE": str(load.rate)}))
 
     return measure
+
+
+def echo(run: Run) -> Measure:
+    if run.nodes > 1:
+        raise Missing("the echo server has no replicas")
+    port = reserve_port()
+    server = run.start(run.program("//tests/bench/peers_load:echo_server"), port,
+                       run.folder / "echo.log")
+    server.await_start(lambda: socket.create_connection(("127.0.0.1", port), 3)).close()
+    return functools.partial(_peers_load, run, "redis", port)
 
 
 def redis(run: Run) -> Measure:
@@ -144,7 +175,7 @@ def rabbit(run: Run) -> Measure:
     _require(rabbitmq.SERVER)
     peer = run.stack.enter_context(
         rabbitmq.RabbitMq(run.program("//tests/bench:amqp_load"), run.folder, run.nodes))
-    return lambda load: float(peer.measure(
+    return lambda load: None if load.rate else Result(peer.measure(
         "work" if load.scenario == "cycle" else "publish", "--connections", load.connections,
         "--outstanding", load.in_flight, "--seconds", run.seconds)["jobs_per_second"])
 
@@ -180,14 +211,21 @@ def postgres(run: Run) -> Measure:
     server.await_start(lambda: output(programs / "psql", *target, "-c", _SCHEMA))
     run.stack.callback(output, *user, programs / "pg_ctl", "-D", data, "-m", "immediate", "stop")
 
-    def measure(load: Load) -> float | None:
+    def measure(load: Load) -> Result | None:
         batches = load.scenario == "enqueue-stream"
         if load.connections != load.in_flight and not batches:
             return None
         (script := run.folder / "script.sql").write_text(_SCRIPTS[load.scenario] + "\n")
+        log = run.folder / f"{load.scenario}-times"
+        pace = ["-R", load.rate, "-l", "--log-prefix", log] if load.rate else []
         text = output(programs / "pgbench", *target, "-n", "-M", "prepared", "-f", script,
-                      "-c", load.connections, "-T", run.seconds, "postgres")
-        return float(re.findall(r"tps = ([\d.]+)", text)[0]) * (BATCH if batches else 1)
+                      "-c", load.connections, "-T", run.seconds, *pace, "postgres")
+        rate = float(re.findall(r"tps = ([\d.]+)", text)[0]) * (BATCH if batches else 1)
+        if not load.rate:
+            return Result(rate)
+        lines = next(run.folder.glob(f"{log.name}.*")).read_text().splitlines()
+        cuts = statistics.quantiles([int(line.split()[2]) / 1e3 for line in lines], n=100)
+        return Result(rate, cuts[49], cuts[98])
 
     return measure
 
@@ -195,10 +233,13 @@ def postgres(run: Run) -> Measure:
 _QUORUM = "fsync on a majority before each reply"
 # By column: how to start it, and its durability.
 SYSTEMS: dict[str, tuple[Callable[[Run], Measure], str]] = {
-    "builtin": (functools.partial(holdfast, "builtin"), f"Holdfast, {_QUORUM}"),
+    "library": (functools.partial(holdfast, "builtin", client="library"),
+                f"Holdfast, {_QUORUM}; its C++ library, always on one connection"),
     "light": (holdfast_light, "the same with a client as light as those of Redis and NATS"),
-    "library": (functools.partial(holdfast, "library"), "as builtin, with --grpc-server=library"),
-    "old": (functools.partial(holdfast, "old"), "as builtin, with the binary of --old"),
+    "stubs": (functools.partial(holdfast, "builtin"), "the same with gRPC's generated C++ stubs"),
+    "fallback": (functools.partial(holdfast, "library"), "as stubs, with --grpc-server=library"),
+    "old": (functools.partial(holdfast, "old"), "as stubs, with the binary of --old"),
+    "echo": (echo, "the limit for one thread: it only syncs each batch of requests, and answers"),
     "Redis": (redis, "a stream, fsync before each reply (appendfsync always)"),
     "NATS": (functools.partial(nats, ""), "JetStream, fsync every two minutes"),
     "NATS-sync": (functools.partial(nats, "sync_interval: always"), "JetStream, fsync per message"),
