@@ -12,7 +12,7 @@
 #include "base/grpc_deadline.h"
 #include "client/endpoint_list.h"
 #include "client/hook.h"
-#include "client/shared_calls.h"
+#include "client/joint_calls.h"
 
 namespace holdfast {
 namespace {
@@ -83,7 +83,7 @@ Client::Client(const Options& options, const absl::StatusOr<std::vector<std::str
       nodes_(endpoints_, ChannelOptionsOf(options)),
       routes_(FollowsLeaders(options) ? std::make_unique<Routes>(ChannelOptionsOf(options))
                                       : nullptr),
-      shared_(SharesCalls(options) ? std::make_shared<SharedCalls>(this) : nullptr) {}
+      joint_(SharesCalls(options) ? std::make_shared<JointCalls>(this) : nullptr) {}
 
 absl::StatusOr<v1::NodeInfo> Client::GetNodeInfo() {
   v1::NodeInfo info;

@@ -14,7 +14,7 @@
 // to the leader of their queue (routes.h). After a failure there, they use the endpoints again.
 //
 // Threads. If many threads enqueue, reserve or delete single jobs of one queue at the same time,
-// they share calls (shared_calls.h). So use one Client for all threads.
+// they share calls (joint_calls.h). So use one Client for all threads.
 //
 // Thread-safety: thread-safe.
 
@@ -50,7 +50,7 @@
 
 namespace holdfast {
 
-class SharedCalls;
+class JointCalls;
 
 // 128 random bits as text: a request_id that no one else uses.
 std::string MakeRequestId();
@@ -162,7 +162,7 @@ class Client {
 
  private:
   friend class JobHandle;
-  friend class SharedCalls;
+  friend class JointCalls;
 
   enum class Repeat : uint8_t { kAlways, kIfNothingWasDone };
   using Attempt = std::function<grpc::Status(const Node&, grpc::ClientContext*)>;
@@ -259,7 +259,7 @@ class Client {
   const std::vector<std::string> endpoints_;
   Nodes nodes_;
   const std::unique_ptr<Routes> routes_;
-  const std::shared_ptr<SharedCalls> shared_;  // nullptr: each call travels alone
+  const std::shared_ptr<JointCalls> joint_;  // nullptr: each call travels alone
   absl::once_flag stub_once_;
   std::unique_ptr<v1::Holdfast::Stub> stub_;  // of several nodes
 };

@@ -10,7 +10,7 @@
 #include "client/client.h"
 #include "client/failure_reason.h"
 #include "client/hook.h"
-#include "client/shared_calls.h"
+#include "client/joint_calls.h"
 
 namespace holdfast {
 namespace {
@@ -122,8 +122,8 @@ std::vector<absl::StatusOr<EnqueuedJob>> Client::EnqueueSpecs(const std::string&
     jobs[i] = text;
     return jobs;
   }
-  if (shared_ != nullptr && specs.size() == 1) {
-    if (auto job = shared_->Enqueue(queue, specs.front())) jobs.push_back(std::move(*job));
+  if (joint_ != nullptr && specs.size() == 1) {
+    if (auto job = joint_->Enqueue(queue, specs.front())) jobs.push_back(std::move(*job));
   }
   while (jobs.size() < specs.size()) {
     v1::EnqueueRequest request;
@@ -148,8 +148,8 @@ std::vector<absl::StatusOr<EnqueuedJob>> Client::EnqueueSpecs(const std::string&
 
 absl::StatusOr<std::optional<JobHandle>> Client::Reserve(const std::string& queue,
                                                          absl::Duration wait) {
-  if (shared_ != nullptr && wait == absl::ZeroDuration()) {
-    if (auto job = shared_->Reserve(queue)) {
+  if (joint_ != nullptr && wait == absl::ZeroDuration()) {
+    if (auto job = joint_->Reserve(queue)) {
       if (!job->ok()) return job->status();
       if (!(*job)->has_value()) return std::optional<JobHandle>();
       return std::make_optional<JobHandle>(this, std::move(***job));

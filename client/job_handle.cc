@@ -6,7 +6,7 @@
 #include "client/duration.h"
 #include "client/failure_reason.h"
 #include "client/job_result.h"
-#include "client/shared_calls.h"
+#include "client/joint_calls.h"
 #include "client/status.h"
 
 namespace holdfast {
@@ -70,8 +70,8 @@ absl::Status JobHandle::Settle(const Verdict& verdict) {
   }
   if (action.has_delete_jobs()) {
     // A shared call carries nothing but leases.
-    if (client->shared_ != nullptr && !WantsResult(job_)) {
-      if (const auto status = client->shared_->Delete(job_)) return *status;
+    if (client->joint_ != nullptr && !WantsResult(job_)) {
+      if (const auto status = client->joint_->Delete(job_)) return *status;
     }
     return OnlyLeaseStatus(client->Call(&v1::Holdfast::Stub::Delete, action.delete_jobs()));
   }

@@ -1,4 +1,4 @@
-#include "client/shared_calls.h"
+#include "client/joint_calls.h"
 
 #include <cstdint>
 #include <type_traits>
@@ -31,8 +31,8 @@ absl::StatusOr<EnqueuedJob> EnqueuedJobOf(const v1::EnqueueResult& result) {
 }
 
 template <class Response, class Request, class Method>
-std::optional<absl::StatusOr<Response>> SharedCalls::CallFor(size_t callers, Method method,
-                                                             Request request) {
+std::optional<absl::StatusOr<Response>> JointCalls::CallFor(size_t callers, Method method,
+                                                            Request request) {
   bool is_in_doubt = false;  // about an attempt before the last
   grpc::Status last;
   absl::StatusOr<Response> answer = client_->Invoke<Response>(
@@ -51,8 +51,8 @@ std::optional<absl::StatusOr<Response>> SharedCalls::CallFor(size_t callers, Met
                    answer.status().message()));
 }
 
-std::optional<absl::StatusOr<EnqueuedJob>> SharedCalls::Enqueue(const std::string& queue,
-                                                                const v1::JobSpec& spec) {
+std::optional<absl::StatusOr<EnqueuedJob>> JointCalls::Enqueue(const std::string& queue,
+                                                               const v1::JobSpec& spec) {
   if (spec.ByteSizeLong() > kJobBytesMax) return std::nullopt;
   return enqueues_.Run(queue, spec, [&](const std::vector<const v1::JobSpec*>& specs) {
     v1::EnqueueRequest request;
@@ -73,7 +73,7 @@ std::optional<absl::StatusOr<EnqueuedJob>> SharedCalls::Enqueue(const std::strin
   });
 }
 
-std::optional<absl::StatusOr<std::optional<v1::Job>>> SharedCalls::Reserve(
+std::optional<absl::StatusOr<std::optional<v1::Job>>> JointCalls::Reserve(
     const std::string& queue) {
   using Reserved = absl::StatusOr<std::optional<v1::Job>>;
   return reserves_.Run(queue, {}, [&](const std::vector<const std::monostate*>& callers) {
@@ -98,7 +98,7 @@ std::optional<absl::StatusOr<std::optional<v1::Job>>> SharedCalls::Reserve(
   });
 }
 
-std::optional<absl::Status> SharedCalls::Delete(const v1::Job& job) {
+std::optional<absl::Status> JointCalls::Delete(const v1::Job& job) {
   // By queue, so that the call has one shard and goes straight to its leader.
   return deletes_.Run(job.queue(), job.lease(), [&](const std::vector<const v1::Lease*>& leases) {
     v1::DeleteRequest request;

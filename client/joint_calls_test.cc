@@ -1,4 +1,4 @@
-#include "client/shared_calls.h"
+#include "client/joint_calls.h"
 
 #include <algorithm>
 #include <cstdint>
@@ -96,12 +96,12 @@ class NumberedJobs final : public v1::Holdfast::Service {
   uint64_t leased_ ABSL_GUARDED_BY(mutex_) = 0;
 };
 
-class SharedCallsTest : public testing::Test {
+class JointCallsTest : public testing::Test {
  protected:
   using Enqueued = std::optional<absl::StatusOr<EnqueuedJob>>;
   using Reserved = std::optional<absl::StatusOr<std::optional<v1::Job>>>;
 
-  SharedCallsTest() {
+  JointCallsTest() {
     grpc::ServerBuilder builder;
     int port = 0;
     builder.AddListeningPort("127.0.0.1:0", grpc::InsecureServerCredentials(), &port);
@@ -112,7 +112,7 @@ class SharedCallsTest : public testing::Test {
     Limit({.alone_max = 1, .gather_max = absl::InfiniteDuration()});
   }
 
-  void Limit(RoundLimits limits) { calls_ = std::make_unique<SharedCalls>(client_.get(), limits); }
+  void Limit(RoundLimits limits) { calls_ = std::make_unique<JointCalls>(client_.get(), limits); }
 
   // Runs call(0) alone. While the server holds it, the other callers gather in one round.
   void RunBehindFirst(size_t callers, const std::function<void(size_t)>& call) {
@@ -152,45 +152,45 @@ class SharedCallsTest : public testing::Test {
   std::unique_ptr<grpc::Server> server_;
   Client::Options options_;
   std::unique_ptr<Client> client_;
-  std::unique_ptr<SharedCalls> calls_;
+  std::unique_ptr<JointCalls> calls_;
 };
 
-TEST_F(SharedCallsTest, EachEnqueueGetsItsOwnResult) {
+TEST_F(JointCallsTest, EachEnqueueGetsItsOwnResult) {
   const std::vector<Enqueued> results = EnqueueAll({"10", "11", "full", "13"});
   EXPECT_EQ(jobs_.sizes(), (std::vector{1, 3}));
   for (const size_t i : {0, 1, 3}) EXPECT_EQ(results[i].value().value().id, 10 + i);
   EXPECT_TRUE(absl::IsResourceExhausted(results[2].value().status()));
 }
 
-TEST_F(SharedCallsTest, RefusedCallSendsEachCallerOnAlone) {
+TEST_F(JointCallsTest, RefusedCallSendsEachCallerOnAlone) {
   const std::vector<Enqueued> results = EnqueueAll({"bad", "11", "bad", "13"});
   EXPECT_TRUE(absl::IsInvalidArgument(results[0].value().status()));
   for (const size_t i : {1, 2, 3}) EXPECT_FALSE(results[i].has_value());
 }
 
-TEST_F(SharedCallsTest, RefusalAfterALostAnswerIsNotRepeatedAlone) {
+TEST_F(JointCallsTest, RefusalAfterALostAnswerIsNotRepeatedAlone) {
   jobs_.lost_call = 2;
   const std::vector<Enqueued> results = EnqueueAll({"10", "11", "bad"});
   EXPECT_EQ(jobs_.sizes(), (std::vector{1, 2, 2}));
   for (const size_t i : {1, 2}) EXPECT_TRUE(absl::IsUnknown(results[i].value().status()));
 }
 
-TEST_F(SharedCallsTest, EachReserveGetsAnotherJob) {
+TEST_F(JointCallsTest, EachReserveGetsAnotherJob) {
   EXPECT_EQ(ReserveAll(4), (std::multiset<int64_t>{1, 2, 3, 4}));
   EXPECT_EQ(jobs_.sizes(), (std::vector{1, 3}));
 }
 
-TEST_F(SharedCallsTest, ShortAnswerDoesNotMeanAnEmptyQueue) {
+TEST_F(JointCallsTest, ShortAnswerDoesNotMeanAnEmptyQueue) {
   jobs_.jobs_per_answer = 1;
   EXPECT_EQ(ReserveAll(4), (std::multiset<int64_t>{-1, -1, 1, 2}));
 }
 
-TEST_F(SharedCallsTest, EmptyAnswerHoldsForAllCallers) {
+TEST_F(JointCallsTest, EmptyAnswerHoldsForAllCallers) {
   jobs_.ready_jobs = 1;
   EXPECT_EQ(ReserveAll(4), (std::multiset<int64_t>{0, 0, 0, 1}));
 }
 
-TEST_F(SharedCallsTest, EachDeleteGetsItsOwnResult) {
+TEST_F(JointCallsTest, EachDeleteGetsItsOwnResult) {
   std::vector<std::optional<absl::Status>> results(5);
   RunBehindFirst(results.size(), [&](size_t i) {
     v1::Job job;
@@ -203,7 +203,7 @@ TEST_F(SharedCallsTest, EachDeleteGetsItsOwnResult) {
     EXPECT_EQ(absl::IsNotFound(results[i].value()), i % 2 == 1) << i;
 }
 
-TEST_F(SharedCallsTest, HungCallDelaysNoOtherQueueAndNoFullRound) {
+TEST_F(JointCallsTest, HungCallDelaysNoOtherQueueAndNoFullRound) {
   Limit({.alone_max = 1, .items_max = 2, .gather_max = absl::InfiniteDuration()});
   const std::jthread hung([&] { EXPECT_EQ(Enqueue("1").value().value().id, 1u); });
   jobs_.holds.WaitForNotification();
@@ -212,12 +212,12 @@ TEST_F(SharedCallsTest, HungCallDelaysNoOtherQueueAndNoFullRound) {
     const std::jthread second([&] { EXPECT_EQ(Enqueue("3").value().value().id, 3u); });
     EXPECT_EQ(Enqueue("4").value().value().id, 4u);
   }
-  EXPECT_FALSE(Enqueue(std::string(SharedCalls::kJobBytesMax, '0')).has_value());
+  EXPECT_FALSE(Enqueue(std::string(JointCalls::kJobBytesMax, '0')).has_value());
   EXPECT_EQ(jobs_.sizes(), (std::vector{1, 1, 2}));
   jobs_.release.Notify();
 }
 
-TEST_F(SharedCallsTest, RoundLeavesBehindAHungCall) {
+TEST_F(JointCallsTest, RoundLeavesBehindAHungCall) {
   Limit({.alone_max = 1});
   const std::jthread hung([&] { EXPECT_EQ(Enqueue("1").value().value().id, 1u); });
   jobs_.holds.WaitForNotification();
@@ -226,7 +226,7 @@ TEST_F(SharedCallsTest, RoundLeavesBehindAHungCall) {
 }
 
 // Through the public methods, where the rounds form by chance.
-TEST_F(SharedCallsTest, ThreadsOfAClientGetWhatTheyWouldGetAlone) {
+TEST_F(JointCallsTest, ThreadsOfAClientGetWhatTheyWouldGetAlone) {
   constexpr uint64_t kThreads = 16;
   constexpr uint64_t kJobs = 20;
   jobs_.release.Notify();
@@ -250,7 +250,7 @@ TEST_F(SharedCallsTest, ThreadsOfAClientGetWhatTheyWouldGetAlone) {
   EXPECT_EQ(std::set(reserved.begin(), reserved.end()).size(), reserved.size());
 }
 
-TEST_F(SharedCallsTest, ClientWithATokenSourceSharesNoCall) {
+TEST_F(JointCallsTest, ClientWithATokenSourceSharesNoCall) {
   constexpr int kThreads = 12;
   options_.credentials.token_source = [] { return "token"; };
   Client client(options_);

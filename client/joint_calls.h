@@ -6,8 +6,8 @@
 //
 // Thread-safety: thread-safe. Ownership: part of its client.
 
-#ifndef HOLDFAST_CLIENT_SHARED_CALLS_H_
-#define HOLDFAST_CLIENT_SHARED_CALLS_H_
+#ifndef HOLDFAST_CLIENT_JOINT_CALLS_H_
+#define HOLDFAST_CLIENT_JOINT_CALLS_H_
 
 #include <cstddef>
 #include <optional>
@@ -24,12 +24,12 @@ namespace holdfast {
 
 class Client;
 
-class SharedCalls {
+class JointCalls {
  public:
   // A full round of such jobs has 1 MiB.
   static constexpr size_t kJobBytesMax = 4 << 10;
 
-  explicit SharedCalls(Client* client, RoundLimits limits = {})
+  explicit JointCalls(Client* client, RoundLimits limits = {})
       : client_(client), enqueues_(limits), reserves_(limits), deletes_(limits) {}
 
   // The result nullopt means that nothing was done, and that the caller must make its own call.
@@ -60,4 +60,4 @@ absl::StatusOr<EnqueuedJob> EnqueuedJobOf(const v1::EnqueueResult& result);
 
 }  // namespace holdfast
 
-#endif  // HOLDFAST_CLIENT_SHARED_CALLS_H_
+#endif  // HOLDFAST_CLIENT_JOINT_CALLS_H_
