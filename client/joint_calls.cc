@@ -1,10 +1,12 @@
 #include "client/joint_calls.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <type_traits>
 #include <utility>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/client.h"
 #include "client/failure_reason.h"
@@ -18,6 +20,13 @@ bool RefusesContent(const absl::Status& status) {
   return absl::IsInvalidArgument(status) || absl::IsUnimplemented(status) ||
          absl::IsFailedPrecondition(status) || absl::IsOutOfRange(status) ||
          (absl::IsResourceExhausted(status) && !IsPassing(status));
+}
+
+// Whether every node refuses the request, so that no earlier attempt can have run. Of the rules for
+// fields, only the size of a body differs between nodes.
+bool IsInvalidEverywhere(const absl::Status& status) {
+  return DetailsOf(status).reason == "INVALID_FIELD" &&
+         !absl::StrContains(status.message(), "body");
 }
 
 absl::Status AnswerLacksResult() { return absl::InternalError("the answer has no result"); }
@@ -39,11 +48,17 @@ std::optional<absl::StatusOr<Response>> JointCalls::CallFor(size_t callers, Meth
       &request, [&](const Node& node, grpc::ClientContext* context, Response* response) {
         is_in_doubt |= !last.ok() && !NothingWasDone(FromGrpc(last));
         last = (node.holdfast()->*method)(context, request, response);
-        return last;
+        if (last.ok() || callers == 1 || is_in_doubt) return last;
+        // The jobs may fit one by one, but never together. This code ends the retries.
+        if (DetailsOf(FromGrpc(last)).reason != "IDENTITY_LIMIT") return last;
+        return grpc::Status(grpc::INVALID_ARGUMENT, last.error_message(), last.error_details());
       });
   if (callers == 1 || !RefusesContent(answer.status())) return answer;
   // Invoke gives back the jobs of a Reserve that is in doubt.
-  if (!is_in_doubt || std::is_same_v<Request, v1::ReserveRequest>) return std::nullopt;
+  if (std::is_same_v<Request, v1::ReserveRequest>) return std::nullopt;
+  // Without a reason, the error is not the server's, and the outcome is unknown.
+  if (DetailsOf(answer.status()).reason.empty()) return answer;
+  if (!is_in_doubt || IsInvalidEverywhere(answer.status())) return std::nullopt;
   // Calls with new request ids could do the work twice.
   return absl::UnknownError(
       absl::StrCat("the answer to a call that several threads shared was lost, and its retry was "
@@ -75,27 +90,44 @@ std::optional<absl::StatusOr<EnqueuedJob>> JointCalls::Enqueue(const std::string
 
 std::optional<absl::StatusOr<std::optional<v1::Job>>> JointCalls::Reserve(
     const std::string& queue) {
-  using Reserved = absl::StatusOr<std::optional<v1::Job>>;
+  if (has_seen_group_) return std::nullopt;
   return reserves_.Run(queue, {}, [&](const std::vector<const std::monostate*>& callers) {
-    v1::ReserveRequest request;
-    request.add_queues(queue);
-    request.set_max_jobs(static_cast<uint32_t>(callers.size()));
-    *request.mutable_worker() = DescribeThisWorker("");
-    auto answer = CallFor<v1::ReserveResponse>(callers.size(), &v1::Holdfast::Stub::Reserve,
-                                               std::move(request));
-    std::vector<std::optional<Reserved>> jobs;
-    if (answer.has_value() && !answer->ok()) {
-      jobs.resize(callers.size(), Reserved(answer->status()));
-    } else if (answer.has_value() && (*answer)->jobs().empty()) {
-      jobs.resize(callers.size(), Reserved(std::optional<v1::Job>()));
-    } else if (answer.has_value()) {
-      for (v1::Job& job : *(*answer)->mutable_jobs())
-        jobs.emplace_back(Reserved(std::make_optional(std::move(job))));
-    }
+    std::vector<std::optional<Reserved>> jobs = ReserveFor(callers.size(), queue);
     // An answer with fewer jobs may have reached its size limit, so the others must ask again.
     jobs.resize(callers.size());
     return jobs;
   });
+}
+
+std::vector<std::optional<JointCalls::Reserved>> JointCalls::ReserveFor(size_t callers,
+                                                                        const std::string& queue) {
+  const auto for_all = [callers](const Reserved& result) {
+    return std::vector<std::optional<Reserved>>(callers, result);
+  };
+  v1::ReserveRequest request;
+  request.add_queues(queue);
+  request.set_max_jobs(static_cast<uint32_t>(callers));
+  *request.mutable_worker() = DescribeThisWorker("");
+  request.set_request_id(MakeRequestId());
+  *request.mutable_request_id_lifetime() = ToProto(RequestIdLifetime(client_->options().timeout));
+  auto answer = CallFor<v1::ReserveResponse>(callers, &v1::Holdfast::Stub::Reserve, request);
+  if (!answer.has_value()) return {};
+  if (!answer->ok()) return for_all(answer->status());
+  auto& leased = *(*answer)->mutable_jobs();
+  if (leased.empty()) return for_all(std::optional<v1::Job>());
+
+  const auto grouped = std::count_if(leased.begin(), leased.end(),
+                                     [](const v1::Job& job) { return !job.group().empty(); });
+  if (grouped > 0) has_seen_group_ = true;
+  if (grouped > 1) {
+    request.set_give_back(true);
+    const auto given = client_->Call(&v1::Holdfast::Stub::Reserve, std::move(request));
+    if (given.ok()) return {};
+    return for_all(given.status());
+  }
+  std::vector<std::optional<Reserved>> jobs;
+  for (v1::Job& job : leased) jobs.emplace_back(Reserved(std::make_optional(std::move(job))));
+  return jobs;
 }
 
 std::optional<absl::Status> JointCalls::Delete(const v1::Job& job) {

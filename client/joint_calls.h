@@ -4,15 +4,20 @@
 // that a call of its own would have got. If the server refuses a shared call as a whole, one
 // caller may be the cause, so each of them repeats its part alone.
 //
+// A Reserve for several jobs may get a run: jobs of one group that one worker must do in order. So
+// reserves are shared only until the client sees its first job with a group.
+//
 // Thread-safety: thread-safe. Ownership: part of its client.
 
 #ifndef HOLDFAST_CLIENT_JOINT_CALLS_H_
 #define HOLDFAST_CLIENT_JOINT_CALLS_H_
 
+#include <atomic>
 #include <cstddef>
 #include <optional>
 #include <string>
 #include <variant>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -45,13 +50,18 @@ class JointCalls {
   }
 
  private:
+  using Reserved = absl::StatusOr<std::optional<v1::Job>>;
+
   // nullopt: the server refused the call of several `callers`, and no attempt was executed.
   template <class Response, class Request, class Method>
   std::optional<absl::StatusOr<Response>> CallFor(size_t callers, Method method, Request request);
 
+  std::vector<std::optional<Reserved>> ReserveFor(size_t callers, const std::string& queue);
+
   Client* const client_;
+  std::atomic<bool> has_seen_group_{false};
   Rounds<v1::JobSpec, std::optional<absl::StatusOr<EnqueuedJob>>> enqueues_;
-  Rounds<std::monostate, std::optional<absl::StatusOr<std::optional<v1::Job>>>> reserves_;
+  Rounds<std::monostate, std::optional<Reserved>> reserves_;
   Rounds<v1::Lease, std::optional<absl::Status>> deletes_;
 };
 

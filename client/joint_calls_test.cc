@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <new>
 #include <optional>
 #include <set>
 #include <string>
@@ -16,11 +17,24 @@
 #include "absl/synchronization/mutex.h"
 #include "absl/synchronization/notification.h"
 #include "client/client.h"
+#include "google/rpc/error_details.pb.h"
 #include "grpcpp/grpcpp.h"
 #include "gtest/gtest.h"
 
 namespace holdfast {
 namespace {
+
+grpc::Status RefusalOfJobs(grpc::StatusCode code, const std::string& reason,
+                           const std::string& message) {
+  google::rpc::Status details;
+  google::rpc::ErrorInfo info;
+  info.set_reason(reason);
+  details.add_details()->PackFrom(info);
+  google::rpc::RetryInfo retry;
+  retry.mutable_retry_delay()->set_nanos(1000);
+  details.add_details()->PackFrom(retry);
+  return {code, message, details.SerializeAsString()};
+}
 
 // A job's id is the number in its body. It holds its first call until `release`.
 class NumberedJobs final : public v1::Holdfast::Service {
@@ -29,6 +43,7 @@ class NumberedJobs final : public v1::Holdfast::Service {
                        v1::EnqueueResponse* response) override {
     const size_t call = Admit(request->jobs_size());
     if (call == lost_call) return {grpc::StatusCode::UNAVAILABLE, "Socket closed"};
+    if (request->jobs_size() > 1 && !refusal_of_many.ok()) return refusal_of_many;
     for (const v1::JobSpec& job : request->jobs()) {
       uint64_t id = 0;
       if (job.body() == "full") {
@@ -36,7 +51,7 @@ class NumberedJobs final : public v1::Holdfast::Service {
       } else if (absl::SimpleAtoi(job.body(), &id)) {
         response->add_results()->set_job_id(id);
       } else {
-        return {grpc::StatusCode::INVALID_ARGUMENT, "bad job"};
+        return RefusalOfJobs(grpc::INVALID_ARGUMENT, "INVALID_FIELD", job.body());
       }
     }
     return grpc::Status::OK;
@@ -47,9 +62,15 @@ class NumberedJobs final : public v1::Holdfast::Service {
     const int wanted = std::max(static_cast<int>(request->max_jobs()), 1);
     Admit(wanted);
     const absl::MutexLock lock(&mutex_);
+    if (request->give_back()) {
+      EXPECT_EQ(request->request_id(), last_reserve_);
+      return grpc::Status::OK;
+    }
+    last_reserve_ = request->request_id();
     while (response->jobs_size() < std::min(wanted, jobs_per_answer) && leased_ < ready_jobs) {
       v1::Job* const job = response->add_jobs();
       job->set_id(++leased_);
+      if (leased_ >= first_grouped_job) job->set_group("tenant");
       job->mutable_lease()->set_job_id(leased_);
     }
     return grpc::Status::OK;
@@ -76,7 +97,9 @@ class NumberedJobs final : public v1::Holdfast::Service {
   absl::Notification release;
   size_t lost_call = 0;  // from 1
   uint64_t ready_jobs = UINT64_MAX;
+  uint64_t first_grouped_job = UINT64_MAX;
   int jobs_per_answer = 1000;
+  grpc::Status refusal_of_many;
 
  private:
   size_t Admit(int items) {
@@ -93,6 +116,7 @@ class NumberedJobs final : public v1::Holdfast::Service {
 
   mutable absl::Mutex mutex_;
   std::vector<int> sizes_ ABSL_GUARDED_BY(mutex_);
+  std::string last_reserve_ ABSL_GUARDED_BY(mutex_);
   uint64_t leased_ ABSL_GUARDED_BY(mutex_) = 0;
 };
 
@@ -170,9 +194,47 @@ TEST_F(JointCallsTest, RefusedCallSendsEachCallerOnAlone) {
 
 TEST_F(JointCallsTest, RefusalAfterALostAnswerIsNotRepeatedAlone) {
   jobs_.lost_call = 2;
-  const std::vector<Enqueued> results = EnqueueAll({"10", "11", "bad"});
+  const std::vector<Enqueued> results = EnqueueAll({"10", "11", "body is too large here"});
   EXPECT_EQ(jobs_.sizes(), (std::vector{1, 2, 2}));
   for (const size_t i : {1, 2}) EXPECT_TRUE(absl::IsUnknown(results[i].value().status()));
+}
+
+TEST_F(JointCallsTest, JobThatNoNodeTakesFailsNobodyElseAfterALostAnswer) {
+  jobs_.lost_call = 2;
+  const std::vector<Enqueued> results = EnqueueAll({"10", "11", "bad"});
+  for (const size_t i : {1, 2}) EXPECT_FALSE(results[i].has_value());
+}
+
+TEST_F(JointCallsTest, RefusalByAProxyIsNotRepeatedAlone) {
+  jobs_.refusal_of_many = {grpc::RESOURCE_EXHAUSTED, "too much"};
+  const std::vector<Enqueued> results = EnqueueAll({"10", "11", "12"});
+  for (const size_t i : {1, 2}) EXPECT_TRUE(absl::IsResourceExhausted(results[i].value().status()));
+}
+
+TEST_F(JointCallsTest, JobsThatExceedALimitTogetherGoAloneAtOnce) {
+  jobs_.refusal_of_many = RefusalOfJobs(grpc::RESOURCE_EXHAUSTED, "IDENTITY_LIMIT", "too many");
+  const std::vector<Enqueued> results = EnqueueAll({"10", "11", "12"});
+  EXPECT_EQ(jobs_.sizes(), (std::vector{1, 2}));
+  for (const size_t i : {1, 2}) EXPECT_FALSE(results[i].has_value());
+}
+
+// Several threads would do the jobs of a run at the same time.
+TEST_F(JointCallsTest, JobsOfAGroupGoBackAndEndTheSharingOfReserves) {
+  jobs_.first_grouped_job = 2;
+  EXPECT_EQ(ReserveAll(4), (std::multiset<int64_t>{-1, -1, -1, 1}));
+  EXPECT_FALSE(calls_->Reserve("q").has_value());
+  EXPECT_EQ(jobs_.sizes(), (std::vector{1, 3, 3}));
+}
+
+TEST(Rounds, InterruptedSenderFailsTheOtherCallers) {
+  Rounds<int, absl::Status> rounds({.alone_max = 0, .items_max = 2, .gather_max = absl::Hours(1)});
+  const auto fail = [](const std::vector<const int*>&) -> std::vector<absl::Status> {
+    throw std::bad_alloc();
+  };
+  const std::jthread sender(
+      [&] { EXPECT_THROW(rounds.Run("q", 1, fail).IgnoreError(), std::bad_alloc); });
+  while (rounds.gathered("q") == 0) std::this_thread::yield();
+  EXPECT_TRUE(absl::IsUnknown(rounds.Run("q", 2, fail)));
 }
 
 TEST_F(JointCallsTest, EachReserveGetsAnotherJob) {

@@ -21,7 +21,9 @@
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
+#include "absl/cleanup/cleanup.h"
 #include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "base/check.h"
@@ -34,6 +36,7 @@ struct RoundLimits {
   absl::Duration gather_max = absl::Milliseconds(2);
 };
 
+// Result can be made from an absl::Status.
 template <class Item, class Result>
 class Rounds {
  public:
@@ -60,14 +63,17 @@ class Rounds {
     lane.in_flight += round->items.size();
     mutex_.Unlock();
 
+    // Also runs if the thread is cancelled or runs out of memory.
+    const absl::Cleanup end = [&] {
+      {
+        const absl::MutexLock lock(&mutex_);
+        lane.in_flight -= round->items.size();
+        if (--lane.rounds == 0) lanes_.erase(place);
+      }
+      done.set_value();
+    };
     round->results = send(round->items);
     CHECK_EQ(round->results.size(), round->items.size());
-    {
-      const absl::MutexLock lock(&mutex_);
-      lane.in_flight -= round->items.size();
-      if (--lane.rounds == 0) lanes_.erase(place);
-    }
-    done.set_value();
     return std::move(round->results.front());
   }
 
@@ -109,6 +115,8 @@ class Rounds {
     mutex_.Unlock();
     // A future wakes all its waiters with one system call.
     round->done.wait();
+    if (round->results.empty())
+      return Result(absl::UnknownError("the thread that sent this call was interrupted"));
     return std::move(round->results[index]);
   }
 

@@ -43,7 +43,8 @@ void RunLibraryCaller(Client* client, BenchRun* run, LibrarySteps steps) {
       run->Failed(grpc::Status(static_cast<grpc::StatusCode>(done.status().code()),
                                std::string(done.status().message())));
       // The library has retried for its whole timeout, and would do so for every further job.
-      if (IsPassing(done.status()) || absl::IsDeadlineExceeded(done.status())) return;
+      const bool is_lost = IsPassing(done.status()) && !absl::IsResourceExhausted(done.status());
+      if (is_lost || absl::IsDeadlineExceeded(done.status())) return;
     } else if (*done) {
       run->Succeeded(1, ticket->start);
     } else if (!steps.enqueues) {

@@ -7,6 +7,7 @@ release. A server writes its profile only when it stops normally.
 import contextlib
 import http.client
 import json
+import os
 import pathlib
 import socket
 import sys
@@ -89,6 +90,9 @@ def _other_protocols(binary: pathlib.Path, folder: pathlib.Path) -> None:
 
 
 def main(binary: pathlib.Path) -> None:
+    # The user's settings, certificates and tokens are for other nodes.
+    for name in [name for name in os.environ if name.startswith("HOLDFAST_")]:
+        del os.environ[name]
     with tempfile.TemporaryDirectory(prefix="holdfast-") as folder:
         for nodes in (1, 3):
             _grpc(binary, pathlib.Path(folder), nodes)

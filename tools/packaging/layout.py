@@ -48,7 +48,7 @@ def install(binary: pathlib.Path, folder: pathlib.Path, prefix: pathlib.Path) ->
     zsh = "vendor-completions" if prefix == pathlib.Path("/usr") else "site-functions"
     files[f"share/zsh/{zsh}/_holdfast"] = completion.zsh(commands).encode()
     for target, patterns in {
-        "share/doc/holdfast": ["*.md", "docs/**/*.md", "docs/*.json", "docs/images/*.png",
+        "share/doc/holdfast": ["*.md", "docs/**/*.md", "docs/*.json", "docs/images/*",
                                "deploy/monitoring/*.*"],
         "share/holdfast": ["proto/**/*.proto"],
     }.items():
