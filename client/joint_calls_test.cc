@@ -319,8 +319,10 @@ TEST_F(JointCallsTest, ClientWithATokenSourceSharesNoCall) {
   jobs_.release.Notify();
   {
     std::vector<std::jthread> threads;
-    for (int i = 0; i < kThreads; ++i)
+    threads.reserve(kThreads);
+    for (int i = 0; i < kThreads; ++i) {
       threads.emplace_back([&] { EXPECT_TRUE(client.Enqueue("q", "1").ok()); });
+    }
   }
   EXPECT_EQ(jobs_.sizes(), std::vector(kThreads, 1));
 }
