@@ -51,11 +51,14 @@ def _release_units_impl(ctx):
     for units in (_HOT, _COLD):
         places = {file: units.index(unit_of[file]) for file in sources if unit_of[file] in units}
         files += join(ctx, ["%s/%s.cc" % (ctx.label.name, unit) for unit in units], places, headers)
+
+    # The default order would reverse the libraries, which only lld accepts.
+    linker_inputs = depset(others, order = "topological")
     return [
         DefaultInfo(files = depset(files)),
         CcInfo(
             compilation_context = everything.compilation_context,
-            linking_context = cc_common.create_linking_context(linker_inputs = depset(others)),
+            linking_context = cc_common.create_linking_context(linker_inputs = linker_inputs),
         ),
     ]
 
