@@ -21,8 +21,9 @@ constexpr int64_t kSaveEveryMicros = 60'000'000;
 constexpr int64_t kCorrectedMicros = 1'000;
 constexpr int64_t kSteppedMicros = 1'000'000;
 // A new leader may begin behind the last one. If the next run did not know that, leases would end
-// early by as much.
-constexpr int64_t kFellBehindMicros = 50'000;
+// early by as much. And a late message sets a follower's estimate back until the next one comes.
+// If the next run continued from there, it could lead with a log time that is late by as much.
+constexpr int64_t kLogTimeMovedMicros = 50'000;
 
 std::optional<ClusterClock::Saved> Load(const DataDir& data) {
   const absl::StatusOr<std::string> text = data.ReadClock();
@@ -35,10 +36,11 @@ std::optional<ClusterClock::Saved> Load(const DataDir& data) {
   return std::nullopt;
 }
 
-bool AnyFellBehind(const ClusterClock::Saved& last, const ClusterClock::Saved& now) {
+bool AnyLogTimeMoved(const ClusterClock::Saved& last, const ClusterClock::Saved& now) {
   return std::any_of(now.log_times.begin(), now.log_times.end(), [&last](const auto& shard) {
     const auto before = last.log_times.find(shard.first);
-    return before == last.log_times.end() || before->second - shard.second >= kFellBehindMicros;
+    return before == last.log_times.end() ||
+           std::abs(before->second - shard.second) >= kLogTimeMovedMicros;
   });
 }
 
@@ -48,7 +50,7 @@ bool IsDue(const ClusterClock::Saved& last, const ClusterClock::Saved& now) {
       moved([](const auto& saved) { return saved.cluster_micros - saved.boot_micros; });
   const int64_t stepped =
       moved([](const auto& saved) { return saved.wall_micros - saved.boot_micros; });
-  return AnyFellBehind(last, now) || corrected >= kCorrectedMicros || stepped >= kSteppedMicros ||
+  return AnyLogTimeMoved(last, now) || corrected >= kCorrectedMicros || stepped >= kSteppedMicros ||
          now.boot_micros - last.boot_micros >= kSaveEveryMicros;
 }
 

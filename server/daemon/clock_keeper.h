@@ -4,8 +4,8 @@
 //                                                └─────────────▶ the node's log
 //
 // Bounds: writes the file once a minute, and when the cluster's time was corrected, the wall clock
-// has jumped, or a new leader's log time began later. So a reboot during which the wall clock was
-// set back loses a minute and the time that the machine was down.
+// has jumped, or a shard's log time has moved either way. So a reboot during which the wall clock
+// was set back loses a minute and the time that the machine was down.
 //
 // Thread-safety: Keep from one thread at a time; clock() from any thread.
 
