@@ -75,13 +75,27 @@ TEST_F(ClockKeeperTest, WritesOnceAMinuteAndWhenAClockWasSet) {
   std::atomic<int64_t>* log_time = keeper.clock()->LogTimeOffset(ShardId(3));
   *log_time = keeper.clock()->offset();
   EXPECT_TRUE(writes());
-  *log_time += kSecond;
-  EXPECT_FALSE(writes()) << "it may wait";
+  *log_time += kSecond / 100;
+  EXPECT_FALSE(writes());
   *log_time -= 2 * kSecond;
   EXPECT_TRUE(writes());
   keeper.clock()->Correct(keeper.clock()->offset() + kSecond);
   EXPECT_TRUE(writes());
   EXPECT_FALSE(writes());
+}
+
+TEST_F(ClockKeeperTest, RestartDoesNotContinueFromALateMessage) {
+  ClockKeeper first(data_.get(), &clocks_);
+  std::atomic<int64_t>* log_time = first.clock()->LogTimeOffset(ShardId(3));
+  const int64_t right = first.clock()->offset();
+  *log_time = right - 20 * kSecond;
+  first.Keep();
+  clocks_.Pass(kSecond);
+  *log_time = right;
+  first.Keep();
+
+  ClockKeeper next(data_.get(), &clocks_);
+  EXPECT_EQ(next.clock()->LogTimeOffset(ShardId(3))->load(), right);
 }
 
 TEST_F(ClockKeeperTest, ADamagedFileIsNotBelieved) {
