@@ -4,8 +4,7 @@ import pathlib
 import re
 import unittest
 
-# The columns that say what was measured. Each of the others is a system.
-_KEYS = ("scenario", "nodes")
+_TABLES = {"1": "one node", "3": "three nodes"}
 
 
 def section(path: str, heading: str) -> str:
@@ -13,18 +12,12 @@ def section(path: str, heading: str) -> str:
     return text.split(f"\n## {heading}\n")[1].split("\n## ")[0]
 
 
-def table(text: str) -> dict[tuple[str, ...], dict[str, str]]:
-    """The cells of a section's only table, by scenario and nodes, and then by system."""
+def rows(text: str, first_column: str) -> list[dict[str, str]]:
+    """The rows of the table that begins with this column. Each has its cells by column."""
+    [table] = (part for part in text.split("\n\n") if part.startswith(f"| {first_column} |"))
     header, _, *lines = ([cell.strip() for cell in line.split("|")[1:-1]]
-                         for line in text.splitlines() if line.startswith("|"))
-    rows = {}
-    for line in lines:
-        cells = dict(zip(header, line, strict=True))
-        key = tuple(cells.pop(name) for name in _KEYS)
-        if key in rows:
-            raise ValueError(f"the table has {key} twice")
-        rows[key] = cells
-    return rows
+                         for line in table.splitlines())
+    return [dict(zip(header, line, strict=True)) for line in lines]
 
 
 def fastest(cells: dict[str, str]) -> str:
@@ -33,14 +26,17 @@ def fastest(cells: dict[str, str]) -> str:
 
 class SpeedTest(unittest.TestCase):
     def setUp(self) -> None:
-        self.shown = table(section("README.md", "Speed"))
+        self.shown = {(row.pop("scenario"), row.pop("nodes")): row
+                      for row in rows(section("README.md", "Speed"), "scenario")}
 
     def test_each_cell_is_the_measured_one(self) -> None:
-        measured = table(section("docs/performance.md", "Beside other systems"))
-        for key, cells in self.shown.items():
-            self.assertIn(key, measured)
+        text = section("docs/performance.md", "Beside other systems")
+        for (scenario, nodes), cells in self.shown.items():
+            [measured] = (row for row in rows(text, _TABLES[nodes]) if scenario in row.values())
+            # The library has no streams of enqueues, so those use the generated code.
+            measured["Holdfast"] = measured["library"] or measured["stubs"]
             for system, cell in cells.items():
-                self.assertEqual(cell.strip("*"), measured[key][system], f"{system} in {key}")
+                self.assertEqual(cell.strip("*"), measured.get(system, ""), (system, scenario))
 
     def test_only_the_fastest_of_a_row_is_bold(self) -> None:
         for key, cells in self.shown.items():
