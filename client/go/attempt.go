@@ -1,0 +1,172 @@
+package holdfast
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	pb "holdfast.example/holdfast/api/holdfastv1"
+)
+
+// attempt takes one job from its arrival to its settlement, on one goroutine.
+type attempt struct {
+	w      *Worker
+	job    *RawJob
+	lease  *lease
+	ctx    context.Context // Ends when the lease is lost, or the worker cancels its handlers.
+	place  *place          // Nil for a job without a group.
+	ticket ticket
+}
+
+// startAttempt does not block. Jobs get their slots in the order of these calls.
+func startAttempt(w *Worker, message *pb.Job) {
+	ctx, cancel := context.WithCancelCause(w.working)
+	a := &attempt{w: w, ctx: ctx, lease: keepLease(w.settler, message, cancel)}
+	a.job = newRawJob(w.client, a.lease)
+	w.leases.Store(keyOf(message.Lease), a.lease)
+	w.slots.arrive()
+	var ahead *place
+	if a.place, ahead = w.runs.join(message); ahead == nil {
+		a.requestSlot()
+	}
+	go func() {
+		defer cancel(nil)
+		verdict := Snooze(0)
+		if a.awaitTurn(ahead) {
+			verdict = a.supervise()
+		}
+		w.slots.release(a.ticket)
+		a.finish(a.settle(verdict))
+	}()
+}
+
+func (a *attempt) requestSlot() {
+	a.ticket = a.w.slots.request()
+	if a.place != nil {
+		close(a.place.queued)
+	}
+}
+
+// awaitTurn returns false if the job must go back without running.
+func (a *attempt) awaitTurn(ahead *place) bool {
+	if ahead != nil {
+		if !a.place.follow(a.w.taking, ahead, a.w.queues) {
+			return false
+		}
+		a.requestSlot()
+	}
+	select {
+	case <-a.ticket:
+	case <-a.ctx.Done():
+	case <-a.w.taking.Done():
+	}
+	return a.ctx.Err() == nil && a.w.taking.Err() == nil
+}
+
+// supervise runs the handler on another goroutine, which may hang or end without returning.
+func (a *attempt) supervise() Verdict {
+	timeout := cmp.Or(a.w.options.QueueTimeouts[a.job.Queue], a.w.options.Timeout)
+	ctx, cancel := context.WithTimeoutCause(a.ctx, timeout, ErrJobTimeout)
+	defer cancel()
+	ended := make(chan error, 1)
+	go func() {
+		var err error = &PanicError{Value: "the handler did not return: it called runtime.Goexit"}
+		defer func() { ended <- err }()
+		err = a.w.handlers[a.job.Queue](ctx, a.job)
+	}()
+	var err error
+	select {
+	case err = <-ended:
+	case <-ctx.Done():
+		err = a.awaitCancelled(context.Cause(ctx), ended)
+	}
+	switch verdict := verdictOf(err); {
+	case ctx.Err() == nil || verdict.outcome == Buried || verdict.delay != nil:
+		return verdict
+	case errors.Is(context.Cause(ctx), ErrJobTimeout):
+		return Retry(fmt.Errorf("%w after %v", ErrJobTimeout, timeout))
+	default:
+		return Snooze(0)
+	}
+}
+
+// awaitCancelled returns the handler's error, or abandons the handler after its grace.
+func (a *attempt) awaitCancelled(cause error, ended <-chan error) error {
+	if errors.Is(cause, ErrStopping) {
+		return <-ended // The job stays leased, so that no second copy runs beside this one.
+	}
+	select {
+	case err := <-ended:
+		return err
+	case <-time.After(a.w.options.Grace):
+	}
+	a.warn("abandoned a handler that ignores its context", "cause", cause)
+	if total := a.w.slots.addAbandoned(1); total > max(abandonedMax, a.w.options.Concurrency) {
+		a.w.fail(fmt.Errorf("%w: %d handlers ignore their contexts", ErrStuck, total))
+	}
+	go func() {
+		<-ended
+		a.w.slots.addAbandoned(-1)
+	}()
+	return cause
+}
+
+// settle sends the verdict, and returns the one that has taken effect.
+func (a *attempt) settle(verdict Verdict) Verdict {
+	result, followUps := a.job.end()
+	if a.lease.lost.Load() {
+		return Verdict{outcome: Lost, cause: ErrLeaseLost}
+	}
+	if verdict.outcome == Done {
+		verdict = a.w.settler.complete(a.w.working, a.lease.job, a.encode(result), followUps)
+		if verdict.outcome == Done || verdict.outcome == Lost {
+			return verdict
+		}
+	}
+	if verdict.outcome == Failed {
+		verdict = applyBackoff(a.w, a.lease.job, verdict)
+	}
+	var report *pb.FailureReport
+	if verdict.outcome != Snoozed {
+		report = failureReport(verdict.cause, a.w.options.Name)
+		a.warn("job "+string(verdict.outcome),
+			"error", strings.TrimSpace(report.Message+"\n"+report.Stack))
+	}
+	if err := a.w.settler.giveBack(a.lease.job, verdict, report); err != nil {
+		return Verdict{outcome: Lost, cause: err}
+	}
+	return verdict
+}
+
+func (a *attempt) encode(result any) *pb.WorkResult {
+	// A later enqueue with the same dedup key may turn the record on.
+	if !a.lease.job.KeepsRecord && a.lease.job.DedupKey == "" {
+		return nil
+	}
+	return encodeResult(a.w.client.codec, result)
+}
+
+func (a *attempt) finish(verdict Verdict) {
+	defer a.w.slots.end(verdict.outcome)
+	a.lease.end()
+	a.w.leases.Delete(keyOf(a.lease.job.Lease))
+	a.w.runs.leave(a.place, verdict.outcome)
+	if verdict.outcome == Lost {
+		a.warn("lost a job, which may run again", "error", verdict.cause)
+	}
+	if notify := a.w.options.OnOutcome; notify != nil {
+		err := catch(func() error { notify(a.job, verdict.outcome, verdict.cause); return nil })
+		if err != nil {
+			a.warn("OnOutcome panicked", "error", err)
+		}
+	}
+}
+
+func (a *attempt) warn(message string, args ...any) {
+	job := a.lease.job
+	logger := a.w.client.log.With("queue", job.Queue, "job", job.Id, "attempt", job.Attempts)
+	logger.WarnContext(a.ctx, "holdfast: "+message, args...)
+}

@@ -1,0 +1,100 @@
+// Package holdfast is the Go client of Holdfast, a durable job queue.
+//
+// A [Client] adds jobs, and a [Worker] runs them. Both move to another node when one fails, and a
+// retry never adds a job twice. The guide is docs/go.md in Holdfast's repository.
+package holdfast
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	pb "holdfast.example/holdfast/api/holdfastv1"
+	"holdfast.example/holdfast/api/pushv1"
+	"holdfast.example/holdfast/api/schedulev1"
+	"holdfast.example/holdfast/internal/endpoint"
+	"holdfast.example/holdfast/internal/share"
+)
+
+// Client talks to one cluster. It is safe for concurrent use, so create one per process.
+type Client struct {
+	settings
+	cluster  *cluster
+	enqueues share.Calls[*pb.JobSpec, sharedResult]
+}
+
+// Connect returns a client for endpoints such as "node-1:7400,node-2:7400". It fails only for
+// invalid arguments, because connections open at their first use.
+func Connect(endpoints string, options ...ClientOption) (*Client, error) {
+	addresses, err := endpoint.ParseList(endpoints)
+	if err != nil {
+		return nil, invalid("endpoints", "are invalid: %w", err)
+	}
+	c := &Client{settings: settings{timeout: 15 * time.Second, codec: JSON{}, log: slog.Default()}}
+	for _, option := range options {
+		if err := option(&c.settings); err != nil {
+			return nil, err
+		}
+	}
+	if c.cluster, err = newCluster(addresses, &c.settings); err != nil {
+		return nil, err
+	}
+	c.enqueues.Send = c.sendShared
+	return c, nil
+}
+
+// MustConnect is like [Connect], but panics if an argument is invalid.
+func MustConnect(endpoints string, options ...ClientOption) *Client {
+	c, err := Connect(endpoints, options...)
+	if err != nil {
+		panic(err)
+	}
+	return c
+}
+
+// Close ends all calls and workers with [ErrClosed]. For a graceful stop, end the workers first.
+func (c *Client) Close() error {
+	c.cluster.close()
+	return nil
+}
+
+// API returns the calls for queues, jobs, groups and batches. See [Client.Invoke] for retries.
+func (c *Client) API() pb.HoldfastClient { return pb.NewHoldfastClient(c) }
+
+// Schedules returns the calls for recurring jobs.
+func (c *Client) Schedules() schedulev1.SchedulesClient { return schedulev1.NewSchedulesClient(c) }
+
+// Push returns the calls for queues that push their jobs to URLs.
+func (c *Client) Push() pushv1.PushClient { return pushv1.NewPushClient(c) }
+
+// Invoke implements [grpc.ClientConnInterface], so that generated clients get failover, leader
+// hints and the client's timeout. A request without a request id is copied and gets a new one.
+// Errors have the type [*Error].
+func (c *Client) Invoke(
+	ctx context.Context, method string, request, response any, options ...grpc.CallOption,
+) error {
+	message, ok := request.(proto.Message)
+	if !ok || !message.ProtoReflect().IsValid() {
+		return invalid("request", "is nil or not a protobuf message")
+	}
+	if r, ok := request.(identified); ok && r.GetRequestId() == "" {
+		message = proto.Clone(message)
+		setRequestID(message, c.idLifetime())
+	}
+	call := &call{method: method, request: message, response: response, options: options}
+	if r, ok := request.(interface{ GetWait() *durationpb.Duration }); ok {
+		call.wait = min(max(r.GetWait().AsDuration(), 0), 24*time.Hour)
+	}
+	return c.cluster.invoke(ctx, call)
+}
+
+// NewStream implements [grpc.ClientConnInterface]. The stream stays at one node, without retries.
+func (c *Client) NewStream(
+	ctx context.Context, kind *grpc.StreamDesc, method string, options ...grpc.CallOption,
+) (grpc.ClientStream, error) {
+	return c.cluster.pick("").conn.NewStream(ctx, kind, method, options...)
+}

@@ -1,0 +1,142 @@
+package holdfast
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"log/slog"
+	"os"
+	"strings"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+)
+
+// A ClientOption configures a [Client].
+type ClientOption func(*settings) error
+
+type settings struct {
+	timeout time.Duration
+	tls     *tls.Config
+	token   tokenSource
+	codec   Codec
+	log     *slog.Logger
+	noHints bool
+	hooks   []Hooks
+}
+
+// idLifetime is how long the cluster must remember a request id to recognize every retry.
+func (s *settings) idLifetime() time.Duration { return 2*s.timeout + 30*time.Second }
+
+// WithTimeout limits each call, including its retries. A call also ends with its context. The
+// default is 15 s. The maximum is 2 minutes, so that retries end before their id is forgotten.
+func WithTimeout(timeout time.Duration) ClientOption {
+	return func(s *settings) error {
+		if timeout < time.Millisecond || timeout > 2*time.Minute {
+			return invalid("timeout", "must be from 1ms to 2m, not %v", timeout)
+		}
+		s.timeout = timeout
+		return nil
+	}
+}
+
+// WithTLS turns TLS on, unless config is nil. An empty config trusts the system's authorities.
+func WithTLS(config *tls.Config) ClientOption {
+	return func(s *settings) error { s.tls = config.Clone(); return nil }
+}
+
+// WithCAFile turns TLS on, and trusts only the authorities in a PEM file. Put it after [WithTLS].
+func WithCAFile(path string) ClientOption {
+	return func(s *settings) error {
+		pem, err := os.ReadFile(path)
+		if err != nil {
+			return invalid("CA file", "cannot be read: %w", err)
+		}
+		s.tls = cmp.Or(s.tls, &tls.Config{})
+		s.tls.RootCAs = x509.NewCertPool()
+		if !s.tls.RootCAs.AppendCertsFromPEM(pem) {
+			return invalid("CA file", "%s has no PEM certificate", path)
+		}
+		return nil
+	}
+}
+
+// WithToken sends an access token, without the whitespace around it. An empty token means none.
+func WithToken(token string) ClientOption {
+	return func(s *settings) error {
+		clean, err := cleanToken(token)
+		s.token = nil
+		if clean != "" {
+			s.token = func(context.Context) (string, error) { return clean, nil }
+		}
+		return err
+	}
+}
+
+// WithTokenFunc gets the token for each call and stream from a function, for tokens that expire.
+// The function should cache its result. If it fails, the call is retried.
+func WithTokenFunc(token func(context.Context) (string, error)) ClientOption {
+	return func(s *settings) error { s.token = token; return nil }
+}
+
+// WithCodec sets the encoding of data and results. The default is [JSON].
+func WithCodec(codec Codec) ClientOption {
+	return func(s *settings) error {
+		if codec == nil {
+			return invalid("codec", "is nil")
+		}
+		s.codec = codec
+		return nil
+	}
+}
+
+// WithLogger sets the logger of the client and its workers. The default is [slog.Default].
+func WithLogger(logger *slog.Logger) ClientOption {
+	return func(s *settings) error { s.log = cmp.Or(logger, s.log); return nil }
+}
+
+// WithoutLeaderHints keeps all calls at the configured endpoints.
+func WithoutLeaderHints() ClientOption {
+	return func(s *settings) error { s.noHints = true; return nil }
+}
+
+// Hooks carry context, such as a trace, from producers to handlers. Either field may be nil.
+type Hooks struct {
+	// Enqueue returns an option for a new job. The caller's options override it.
+	Enqueue func(context.Context) JobOption
+	// Work surrounds the middleware of each worker of the client.
+	Work Middleware
+}
+
+// WithHooks adds hooks to the client.
+func WithHooks(hooks Hooks) ClientOption {
+	return func(s *settings) error { s.hooks = append(s.hooks, hooks); return nil }
+}
+
+// tokenSource implements gRPC's PerRPCCredentials.
+type tokenSource func(context.Context) (string, error)
+
+func (tokenSource) RequireTransportSecurity() bool { return false }
+
+func (get tokenSource) GetRequestMetadata(
+	ctx context.Context, _ ...string,
+) (map[string]string, error) {
+	token, err := get(ctx)
+	if err != nil {
+		return nil, status.Errorf(codes.Unavailable, "could not get a token: %v", err)
+	}
+	if token, err = cleanToken(token); err != nil {
+		return nil, status.Error(codes.Unauthenticated, err.Error())
+	}
+	return map[string]string{"authorization": "Bearer " + token}, nil
+}
+
+func cleanToken(token string) (string, error) {
+	token = strings.TrimSpace(token)
+	if strings.ContainsFunc(token, func(r rune) bool { return r <= ' ' || r > '~' }) {
+		return "", invalid("token", "must be printable ASCII without spaces")
+	}
+	return token, nil
+}

@@ -1,0 +1,165 @@
+package holdfast
+
+import (
+	"cmp"
+	"context"
+	mathrand "math/rand/v2"
+	"sync/atomic"
+	"time"
+
+	"google.golang.org/grpc/codes"
+
+	pb "holdfast.example/holdfast/api/holdfastv1"
+)
+
+const (
+	pauseMin   = 50 * time.Millisecond
+	pauseMax   = 400 * time.Millisecond
+	attemptMax = 5 * time.Second
+)
+
+// cluster chooses a node for each call, and retries at others. It is safe for concurrent use.
+type cluster struct {
+	*settings
+	nodes   []*node
+	current atomic.Int32 // An index into nodes.
+	routes  *routes
+	open    context.Context // Ends when the client closes.
+	cancel  context.CancelFunc
+}
+
+func newCluster(addresses []string, s *settings) (*cluster, error) {
+	c := &cluster{settings: s, routes: newRoutes(s)}
+	c.open, c.cancel = context.WithCancel(context.Background())
+	for _, i := range mathrand.Perm(len(addresses)) { // Spreads the clients over the nodes.
+		n, err := newNode(addresses[i], s)
+		if err != nil {
+			c.close()
+			return nil, invalid("endpoints", "are invalid: %w", err)
+		}
+		c.nodes = append(c.nodes, n)
+	}
+	return c, nil
+}
+
+func (c *cluster) close() {
+	c.cancel()
+	c.routes.close()
+	for _, n := range c.nodes {
+		n.close()
+	}
+}
+
+// pick returns the known leader for a route key, or else the current endpoint.
+func (c *cluster) pick(key string) *node {
+	return cmp.Or(c.routes.find(key), c.nodes[c.current.Load()])
+}
+
+func (c *cluster) canLeave(n *node) bool { return n.hinted || len(c.nodes) > 1 }
+
+// leave sends later calls elsewhere. Concurrent failures at one node move on only once.
+func (c *cluster) leave(n *node) {
+	if n.hinted {
+		c.routes.avoid(n)
+	} else if i := c.current.Load(); c.nodes[i] == n {
+		c.current.CompareAndSwap(i, (i+1)%int32(len(c.nodes)))
+	}
+}
+
+// invoke runs a call until it has an answer or its time is over. The error is an *Error.
+func (c *cluster) invoke(ctx context.Context, call *call) error {
+	ctx, cancel := context.WithTimeout(ctx, c.timeout+call.wait)
+	defer cancel()
+	failure := c.retry(ctx, call)
+	if failure == nil {
+		return nil
+	}
+	// An invalid request was invalid in every attempt.
+	refused := failure.Reason == "INVALID_FIELD" && failure.Field != "request_id"
+	failure.OutcomeUnknown = call.unsure && !refused
+	return failure
+}
+
+func (c *cluster) retry(ctx context.Context, call *call) (last *Error) {
+	deadline, _ := ctx.Deadline()
+	patience := cmp.Or(call.attempt, min(time.Until(deadline)/3, attemptMax))
+	key := routeKey(call.request, c.routes.shards.Load())
+	for tries := 1; ctx.Err() == nil; tries++ {
+		n := c.pick(key)
+		failure := c.attempt(ctx, n, call, patience)
+		if failure == nil {
+			return nil
+		}
+		call.unsure = call.unsure || failure.OutcomeUnknown
+		if c.open.Err() != nil {
+			return &Error{Code: codes.Canceled, Message: "the client is closed", cause: ErrClosed}
+		}
+		// If a hinted node refuses the client, the configured endpoints decide.
+		doubtful := n.hinted &&
+			(failure.Code == codes.Unauthenticated || failure.Code == codes.Unimplemented)
+		if !failure.transient && !doubtful {
+			return failure
+		}
+		if ctx.Err() != nil {
+			break
+		}
+		if last = failure; !failure.busy() {
+			c.leave(n)
+		}
+		if call.unsure && !call.repeatable() {
+			return failure
+		}
+		c.log.DebugContext(ctx, "holdfast: retrying", "node", n.address, "error", failure)
+		if failure.busy() || !n.hinted && tries%len(c.nodes) == 0 {
+			sleep(ctx, max(pause(tries/len(c.nodes)), failure.RetryAfter))
+			patience = min(2*patience, c.timeout) // The nodes may be slow rather than silent.
+		}
+	}
+	return interrupted(ctx, last)
+}
+
+func (c *cluster) attempt(ctx context.Context, n *node, call *call, patience time.Duration) *Error {
+	if c.canLeave(n) && call.repeatable() {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, patience+call.wait)
+		defer cancel()
+	}
+	if failure := checkVersion(ctx, n, call.request); failure != nil {
+		return failure
+	}
+	if call.stream && n.stream.try(ctx, n.conn, call) {
+		return nil
+	}
+	header, failure := n.send(ctx, call)
+	if failure != nil {
+		if failure.Reason == "" {
+			n.upToDate.Store(false) // The node may come back with an older version.
+		}
+		return failure
+	}
+	if hint := readHint(header); hint.address != "" {
+		c.routes.learn(routeKey(call.request, hint.shards), hint)
+	}
+	if call.stream {
+		n.stream.admit(call.request.(*pb.EnqueueRequest).Queue)
+	}
+	return nil
+}
+
+// pause returns the time to wait after some rounds of failures.
+func pause(rounds int) time.Duration {
+	return jitter(min(pauseMin<<min(max(rounds-1, 0), 10), pauseMax))
+}
+
+// jitter changes a duration by up to 25 %.
+func jitter(d time.Duration) time.Duration { return d*3/4 + mathrand.N(d/2+1) }
+
+// sleep returns false if ctx ends first.
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(d):
+		return true
+	}
+}

@@ -1,0 +1,112 @@
+package holdfast_test
+
+import (
+	"context"
+	"errors"
+	"net"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"holdfast.example/holdfast"
+	pb "holdfast.example/holdfast/api/holdfastv1"
+)
+
+// lossyProxy passes enqueues to a real node. It loses every other answer to a call, and every
+// answer on a stream. Like a server of version 0.1.0, it lacks WaitForJob.
+type lossyProxy struct {
+	pb.UnimplementedHoldfastServer
+	node            pb.HoldfastClient
+	calls, messages atomic.Int32
+	onLoss          func()
+}
+
+func (p *lossyProxy) Enqueue(
+	ctx context.Context, r *pb.EnqueueRequest,
+) (*pb.EnqueueResponse, error) {
+	response, err := p.node.Enqueue(ctx, r)
+	if p.calls.Add(1)%2 == 1 {
+		p.onLoss()
+		return nil, status.Error(codes.Unavailable, "connection reset")
+	}
+	return response, err
+}
+
+func (p *lossyProxy) EnqueueStream(stream pb.Holdfast_EnqueueStreamServer) error {
+	m, err := stream.Recv()
+	if err == nil {
+		request := &pb.EnqueueRequest{Queue: m.Queue, Jobs: m.Jobs, RequestId: m.RequestId}
+		_, err = p.node.Enqueue(context.Background(), request)
+		p.messages.Add(1)
+	}
+	<-stream.Context().Done()
+	return err
+}
+
+func behindProxy(f fixture, onLoss func()) (*holdfast.Client, *lossyProxy) {
+	proxy, server := &lossyProxy{node: f.hf.API(), onLoss: onLoss}, grpc.NewServer()
+	pb.RegisterHoldfastServer(server, proxy)
+	listener := must(net.Listen("tcp", "127.0.0.1:0"))
+	go server.Serve(listener)
+	client := holdfast.MustConnect(listener.Addr().String(), holdfast.WithTimeout(patience))
+	f.Cleanup(func() { client.Close(); server.Stop() })
+	return client, proxy
+}
+
+func TestLostAnswersAddNoJobTwice(t *testing.T) {
+	f := start(t)
+	client, proxy := behindProxy(f, func() {})
+	var added uint64
+	f.await(func() bool {
+		must(client.Enqueue(f.ctx, "q", 1))
+		added++
+		return proxy.messages.Load() > 0
+	})
+	equal(t, f.queue().Counts.Ready, added)
+}
+
+func TestCancelAfterALostAnswerLeavesTheOutcomeUnknown(t *testing.T) {
+	f := start(t)
+	ctx, cancel := context.WithCancel(f.ctx)
+	client, _ := behindProxy(f, cancel)
+	_, err := client.Enqueue(ctx, "q", 1)
+	is(t, err, context.Canceled)
+	is(t, err, holdfast.ErrOutcomeUnknown)
+}
+
+func TestOldServerGetsNoOptionThatItWouldIgnore(t *testing.T) {
+	f := start(t)
+	client, proxy := behindProxy(f, func() {})
+	_, err := client.Enqueue(f.ctx, "q", 1, holdfast.Group("g"))
+	equal(t, err.(*holdfast.Error).Reason, "SERVER_TOO_OLD")
+	equal(t, proxy.calls.Load(), 0)
+}
+
+func TestNodeThatNeverAnswersHoldsNothingUp(t *testing.T) {
+	f := start(t)
+	silent := must(net.Listen("tcp", "127.0.0.1:0"))
+	defer silent.Close()
+	f.hf = holdfast.MustConnect(silent.Addr().String(), holdfast.WithTimeout(time.Second/10), quiet)
+	t.Cleanup(func() { f.hf.Close() })
+	f.work(holdfast.WorkerOptions{}, func(context.Context, *intJob) error { return nil })
+	_, err := f.hf.Enqueue(f.ctx, "q", 1)
+	is(t, err, holdfast.ErrUnavailable)
+	equal(t, errors.Is(err, holdfast.ErrOutcomeUnknown), false)
+}
+
+func TestFailedTokenFunctionIsRetried(t *testing.T) {
+	f := start(t)
+	var calls atomic.Int32
+	client := f.node.Client(holdfast.WithTokenFunc(func(context.Context) (string, error) {
+		if calls.Add(1) == 1 {
+			return "", errors.New("the issuer is down")
+		}
+		return "two\nlines", nil
+	}))
+	_, err := client.Enqueue(f.ctx, "q", 1)
+	is(t, err, holdfast.ErrDenied, "ASCII")
+}

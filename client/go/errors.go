@@ -1,0 +1,160 @@
+package holdfast
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"google.golang.org/genproto/googleapis/rpc/errdetails"
+	statuspb "google.golang.org/genproto/googleapis/rpc/status"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+)
+
+// Classes of errors, for [errors.Is]. An error can belong to several.
+var (
+	// ErrInvalid means that an argument is wrong.
+	ErrInvalid = errors.New("holdfast: invalid argument")
+	// ErrTooLarge means that the job is larger than the server accepts.
+	ErrTooLarge = errors.New("holdfast: too large")
+	// ErrQueueFull means that the queue, or the outbox for it, has no room.
+	ErrQueueFull = errors.New("holdfast: queue full")
+	// ErrNotFound means that there is no such job, queue, batch or schedule.
+	ErrNotFound = errors.New("holdfast: not found")
+	// ErrDenied means that the token is invalid or lacks a permission.
+	ErrDenied = errors.New("holdfast: access denied")
+	// ErrUnavailable means that no node could answer the call in time.
+	ErrUnavailable = errors.New("holdfast: unavailable")
+	// ErrOutcomeUnknown means that the failed call may have been executed.
+	ErrOutcomeUnknown = errors.New("holdfast: outcome unknown")
+	// ErrLeaseLost means that the lease has ended, and another worker may have the job.
+	ErrLeaseLost = errors.New("holdfast: lease lost")
+	// ErrClosed means that the client is closed.
+	ErrClosed = errors.New("holdfast: client closed")
+)
+
+// Error describes a failed call, or one refused job of a call.
+type Error struct {
+	Code           codes.Code
+	Reason         string // A name in docs/errors-and-limits.md. Empty if no node answered.
+	Message        string
+	Field          string        // With INVALID_FIELD: the path of the field.
+	RetryAfter     time.Duration // The server's advice, or 0.
+	OutcomeUnknown bool          // True if any attempt of the call may have been executed.
+
+	transient bool // The same request may succeed later or at another node.
+	cause     error
+}
+
+// Error returns the message and the reason.
+func (e *Error) Error() string {
+	text := fmt.Sprintf("holdfast: %s (%s)", e.Message, cmp.Or(e.Reason, e.Code.String()))
+	if e.OutcomeUnknown {
+		text += "; the call may have been executed"
+	}
+	return text
+}
+
+// Unwrap returns the local cause, such as the error of a context or a codec.
+func (e *Error) Unwrap() error { return e.cause }
+
+// GRPCStatus makes the error work with gRPC's status package.
+func (e *Error) GRPCStatus() *status.Status { return status.New(e.Code, e.Message) }
+
+// Is reports whether the error belongs to a class such as [ErrQueueFull].
+func (e *Error) Is(class error) bool {
+	switch class {
+	case ErrInvalid:
+		return e.Code == codes.InvalidArgument
+	case ErrTooLarge:
+		return strings.HasSuffix(e.Field, "body") ||
+			e.Code == codes.ResourceExhausted && e.Reason == "" && !e.transient
+	case ErrQueueFull:
+		return strings.HasPrefix(e.Reason, "QUEUE_FULL_") || e.Reason == "OUTBOX_FULL"
+	case ErrNotFound:
+		return e.Code == codes.NotFound
+	case ErrDenied:
+		return e.Code == codes.Unauthenticated || e.Code == codes.PermissionDenied
+	case ErrUnavailable:
+		return e.transient
+	case ErrOutcomeUnknown:
+		return e.OutcomeUnknown
+	case ErrLeaseLost:
+		return e.Reason == "LEASE_INVALID"
+	}
+	return false
+}
+
+// ErrorOf converts the error of one item in a response to an [*Error]. It returns nil for nil.
+func ErrorOf(item *statuspb.Status) error {
+	if item == nil {
+		return nil
+	}
+	return fromStatus(status.FromProto(item))
+}
+
+func fromStatus(s *status.Status) *Error {
+	e := &Error{Code: s.Code(), Message: s.Message()}
+	for _, detail := range s.Details() {
+		switch detail := detail.(type) {
+		case *errdetails.ErrorInfo:
+			if detail.Domain == "holdfast" {
+				e.Reason, e.Field = detail.Reason, detail.Metadata["field"]
+			}
+		case *errdetails.RetryInfo:
+			e.RetryAfter = detail.RetryDelay.AsDuration()
+		}
+	}
+	switch e.Reason {
+	case "NODE_UNAVAILABLE", "OVERLOADED", "DISK_FULL", "REQUEST_TABLE_FULL", "IDENTITY_LIMIT":
+		e.transient = true
+	case "OUTCOME_UNKNOWN", "DATA_DAMAGED", "CALL_CANCELLED", "CALL_DEADLINE_EXCEEDED":
+		e.transient, e.OutcomeUnknown = true, true
+	case "INTERNAL_ERROR", "OUTCOME_FORGOTTEN":
+		e.OutcomeUnknown = true
+	case "": // From gRPC or a proxy, possibly after the server has done its work.
+		if strings.HasPrefix(e.Message, "grpc: error while marshaling") {
+			return invalid("request", "cannot be encoded: %s", e.Message)
+		}
+		if strings.Contains(e.Message, "RST_STREAM") { // Some resets get the code of a refusal.
+			e.Code = codes.Unavailable
+		}
+		e.transient, e.OutcomeUnknown = !e.lasting() && e.Code != codes.ResourceExhausted, true
+	}
+	return e
+}
+
+// lasting reports whether only a change of the program or its token can help.
+func (e *Error) lasting() bool {
+	return e.Is(ErrInvalid) || e.Is(ErrDenied) || e.Code == codes.Unimplemented
+}
+
+// busy reports an overload that other nodes would only forward. A full disk may be local.
+func (e *Error) busy() bool { return e.Code == codes.ResourceExhausted && e.Reason != "DISK_FULL" }
+
+func invalid(field, format string, args ...any) *Error {
+	cause := fmt.Errorf(format, args...)
+	return &Error{
+		Code: codes.InvalidArgument, Reason: "INVALID_FIELD", Field: field,
+		Message: field + " " + cause.Error(), cause: errors.Unwrap(cause),
+	}
+}
+
+// interrupted returns the error of a call whose context has ended. last may be nil.
+func interrupted(ctx context.Context, last *Error) *Error {
+	e := Error{Code: status.FromContextError(ctx.Err()).Code(), Message: ctx.Err().Error()}
+	if last != nil {
+		e.Code, e.Reason, e.RetryAfter = last.Code, last.Reason, last.RetryAfter
+		e.Message += "; last attempt: " + last.Message
+	}
+	e.cause, e.transient = ctx.Err(), errors.Is(ctx.Err(), context.DeadlineExceeded)
+	return &e
+}
+
+func wrongCount(got, want int) *Error {
+	message := fmt.Sprintf("the server sent %d results for %d items", got, want)
+	return &Error{Code: codes.Internal, Message: message, OutcomeUnknown: true}
+}

@@ -1,0 +1,149 @@
+package holdfast
+
+import (
+	"context"
+	"maps"
+	"runtime"
+	"slices"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/types/known/timestamppb"
+
+	pb "holdfast.example/holdfast/api/holdfastv1"
+)
+
+const (
+	watchInterval = 250 * time.Millisecond
+	hintInterval  = time.Second
+	quietMax      = 3 * time.Second // Then the node is probed, because keepalive takes 14 s.
+)
+
+var (
+	errSilent   = status.Error(codes.Unavailable, "the node does not answer")
+	errDraining = status.Error(codes.Unavailable, "the node is about to stop")
+)
+
+// feed keeps one Work stream open at a node that serves. It belongs to the goroutine in Worker.Run.
+type feed struct {
+	w         *Worker
+	cluster   *cluster
+	subscribe *pb.Subscribe
+	follows   string  // The queue whose leader the stream follows. Empty: none.
+	links     []*link // Those that may still be open.
+}
+
+func newFeed(w *Worker) *feed {
+	f := &feed{w: w, cluster: w.client.cluster, subscribe: &pb.Subscribe{
+		Queues: slices.Sorted(maps.Keys(w.handlers)),
+		Lease:  optionalDuration(w.options.Lease),
+		Worker: &pb.WorkerIdentity{
+			Name: w.options.Name, Version: "holdfast-go", StartTime: timestamppb.Now(),
+		},
+	}}
+	if w.options.ReleaseOnDisconnect { // Moving this stream would release the running jobs.
+		f.subscribe.OnDisconnect = pb.OnDisconnect_ON_DISCONNECT_RELEASE
+	} else if len(f.subscribe.Queues) == 1 {
+		f.follows = f.subscribe.Queues[0]
+	}
+	return f
+}
+
+// run returns when the worker stops and no more jobs follow, or with an error that lasts.
+func (f *feed) run() error {
+	for failures := 0; f.w.taking.Err() == nil; {
+		n := f.cluster.pick(f.follows)
+		l, err := openLink(f.w, n, f.subscribe, f.follows)
+		if err == nil {
+			if failures > 0 {
+				f.cluster.log.Info("holdfast: the worker is connected", "node", n.address)
+			}
+			f.links = append(slices.DeleteFunc(f.links, (*link).hasEnded), l)
+			failures, err = 0, f.serve(l)
+		}
+		if err == nil || f.w.taking.Err() != nil {
+			continue
+		}
+		// Only a refused subscription counts. An open stream also ends when its token expires, and
+		// the next one may have a fresh token.
+		failure := fromStatus(status.Convert(err))
+		failure.OutcomeUnknown = false
+		if failure.lasting() && l == nil && !n.hinted {
+			return failure
+		}
+		if failures++; failures == 1 {
+			f.cluster.log.Warn("holdfast: reconnecting", "node", n.address, "error", failure)
+		}
+		f.cluster.leave(n)
+		if nodes := len(f.cluster.nodes); l != nil || failures%nodes == 0 {
+			sleep(f.w.taking, max(pause(failures/nodes), failure.RetryAfter))
+		}
+	}
+	return nil
+}
+
+// serve asks for jobs until the stream must be replaced. Nil means that its node is not at fault.
+func (f *feed) serve(l *link) error {
+	f.w.node.Store(&l.node.address)
+	defer f.w.node.Store(nil)
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	moved := make(chan struct{})
+	go f.watch(ctx, l, moved)
+	for {
+		l.topUp()
+		select {
+		case <-f.w.slots.changed:
+			runtime.Gosched() // Lets other handlers end, so that their credits share a message.
+		case <-l.ctx.Done():
+			return context.Cause(l.ctx)
+		case <-l.draining:
+			if !f.w.options.ReleaseOnDisconnect {
+				l.close()
+			}
+			return errDraining
+		case <-moved:
+			l.stopPushing()
+			l.close()
+			return nil
+		case <-f.w.taking.Done():
+			l.stopPushing()
+			return nil
+		}
+	}
+}
+
+// watch ends the stream if its node falls silent, and closes moved if another node leads the queue.
+func (f *feed) watch(ctx context.Context, l *link, moved chan<- struct{}) {
+	heard, checked := l.messages.Load(), time.Now()
+	for sleep(ctx, watchInterval) {
+		if n := f.cluster.routes.find(f.follows); n != nil && n.address != l.node.address {
+			close(moved)
+			return
+		}
+		busy := l.messages.Load() != heard
+		if since := time.Since(checked); since < hintInterval || !busy && since < quietMax {
+			continue
+		}
+		heard, checked = l.messages.Load(), time.Now()
+		if busy && !l.hasHints || !busy && !f.cluster.canLeave(l.node) {
+			continue
+		}
+		header, err := l.node.probe(ctx, f.follows)
+		f.cluster.routes.learn(f.follows, readHint(header))
+		silent := status.Code(err) == codes.DeadlineExceeded && l.messages.Load() == heard
+		if silent && f.cluster.canLeave(l.node) {
+			l.cancel(errSilent)
+		}
+	}
+}
+
+func (f *feed) close() {
+	for _, l := range f.links {
+		l.close()
+	}
+	for _, l := range f.links {
+		sleep(l.ctx, watchInterval)
+	}
+}

@@ -1,0 +1,44 @@
+package holdfast_test
+
+import (
+	"context"
+	"errors"
+	"testing"
+
+	"holdfast.example/holdfast"
+	"holdfast.example/holdfast/holdfasttest"
+)
+
+// docs/go.md quotes this file.
+
+type Report struct{ Pages int }
+
+const reports = holdfast.Queue[Report]("reports")
+
+func render(ctx context.Context, job *holdfast.Job[Report]) error {
+	if job.Data.Pages < 1 {
+		return holdfast.Bury(errors.New("the report is empty"))
+	}
+	job.Progress(0.5, "rendering")
+	job.SetResult("report.pdf")
+	return job.FollowUp(ctx, "mail", map[string]string{"to": "anna"})
+}
+
+func TestReportIsRendered(t *testing.T) {
+	hf := holdfasttest.Start(t).Client()
+	worker := holdfast.NewWorker(hf, &holdfast.WorkerOptions{Concurrency: 4})
+	reports.Handle(worker, render)
+	holdfasttest.Work(t, worker)
+
+	file, err := holdfast.EnqueueAndWait[string](t.Context(), hf, "reports", Report{Pages: 3})
+	if file != "report.pdf" {
+		t.Errorf("got %q, %v", file, err)
+	}
+}
+
+func TestHandlerRunsWithoutANode(t *testing.T) {
+	equal(t, holdfast.OutcomeOf(render(t.Context(), holdfast.NewJob(Report{}))), holdfast.Buried)
+	job := holdfast.NewJob(Report{Pages: 1})
+	is(t, render(t.Context(), job), nil)
+	equal[any](t, job.Result(), "report.pdf")
+}

@@ -1,0 +1,130 @@
+// Package share lets concurrent callers share one call.
+package share
+
+import (
+	"context"
+	"errors"
+	"runtime"
+	"slices"
+	"sync"
+)
+
+// The limits of one call. Proxies commonly allow 1 MiB. A larger item is sent alone.
+const (
+	ItemsMax = 1000
+	BytesMax = 800 << 10
+)
+
+// The errors of a caller whose context has ended.
+var (
+	ErrUnsent   = errors.New("the item was not sent")
+	ErrInFlight = errors.New("the item is in flight")
+)
+
+// Calls keeps one call in flight per key. Items that arrive meanwhile go into the next call, so a
+// lone caller never waits. It holds one item per blocked caller, and is safe for concurrent use.
+type Calls[Item, Result any] struct {
+	// Send returns one result per item, within a bounded time.
+	Send func(ctx context.Context, key string, items []Item) []Result
+
+	mu      sync.Mutex
+	waiting map[string][]*caller[Item, Result] // A key is present while its call is in flight.
+}
+
+type caller[Item, Result any] struct {
+	item   Item
+	bytes  int
+	result chan Result
+}
+
+// Do sends an item of the given size. If ctx ends while the item depends on another caller's call,
+// Do returns ErrUnsent or ErrInFlight.
+func (c *Calls[Item, Result]) Do(
+	ctx context.Context, key string, item Item, bytes int,
+) (result Result, err error) {
+	if ctx.Err() != nil {
+		return result, ErrUnsent
+	}
+	me := c.join(key, item, bytes)
+	if me == nil {
+		defer func() {
+			if callers := c.next(key); callers != nil {
+				go c.drain(key, callers)
+			}
+		}()
+		return c.Send(ctx, key, []Item{item})[0], nil
+	}
+	select {
+	case result = <-me.result:
+		return result, nil
+	case <-ctx.Done():
+		return result, c.leave(key, me)
+	}
+}
+
+// join returns nil if no call is in flight. The caller must then send its item itself.
+func (c *Calls[Item, Result]) join(key string, item Item, bytes int) *caller[Item, Result] {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.waiting == nil {
+		c.waiting = map[string][]*caller[Item, Result]{}
+	}
+	others, busy := c.waiting[key]
+	if !busy {
+		c.waiting[key] = nil
+		return nil
+	}
+	me := &caller[Item, Result]{item, bytes, make(chan Result, 1)}
+	c.waiting[key] = append(others, me)
+	return me
+}
+
+func (c *Calls[Item, Result]) leave(key string, me *caller[Item, Result]) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	place := slices.Index(c.waiting[key], me)
+	if place < 0 {
+		return ErrInFlight
+	}
+	c.waiting[key] = slices.Delete(c.waiting[key], place, place+1)
+	return ErrUnsent
+}
+
+func (c *Calls[Item, Result]) next(key string) []*caller[Item, Result] {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	callers := c.waiting[key]
+	if len(callers) == 0 {
+		delete(c.waiting, key)
+		return nil
+	}
+	count := Fit(callers, func(one *caller[Item, Result]) int { return one.bytes })
+	c.waiting[key] = callers[count:]
+	return callers[:count]
+}
+
+func (c *Calls[Item, Result]) drain(key string, callers []*caller[Item, Result]) {
+	for ; callers != nil; callers = c.next(key) {
+		items := make([]Item, len(callers))
+		for i, one := range callers {
+			items[i] = one.item
+		}
+		// No caller's context applies, because one caller must not cancel the others.
+		for i, result := range c.Send(context.Background(), key, items) {
+			callers[i].result <- result
+		}
+		runtime.Gosched() // Lets those callers join the next call.
+	}
+}
+
+// Fit returns how many of the first items fit into one call. The first one always fits.
+func Fit[Item any](items []Item, bytes func(Item) int) int {
+	total := 0
+	for i, item := range items {
+		total += bytes(item)
+		if i == ItemsMax || (i > 0 && total > BytesMax) {
+			return i
+		}
+	}
+	return len(items)
+}

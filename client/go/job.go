@@ -1,0 +1,140 @@
+package holdfast
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	pb "holdfast.example/holdfast/api/holdfastv1"
+)
+
+const followUpsMax = 100
+
+// Job is one attempt of a job, with its decoded data.
+type Job[T any] struct {
+	*RawJob
+	Data T
+}
+
+// NewJob returns a first attempt that belongs to no worker, so that a test can call a handler.
+func NewJob[T any](data T) *Job[T] {
+	offline := &Client{settings: settings{codec: JSON{}}}
+	return &Job[T]{&RawJob{ID: 1, Attempt: 1, Token: 1, client: offline}, data}
+}
+
+// RawJob is the part of a [Job] that does not depend on the type of its data. Its methods are safe
+// for concurrent use.
+type RawJob struct {
+	ID         uint64
+	Queue      string
+	Body       []byte
+	Attributes map[string]string
+	Group      string // Empty: none.
+	Priority   uint32
+	Attempt    int    // Counts from 1.
+	Failures   int    // Of earlier attempts.
+	Token      uint64 // A fencing token: each later lease of the job has a larger one.
+	CreatedAt  time.Time
+	Batch      string        // The batch that waits for this job. Empty: none.
+	EndedBatch *pb.Batch     // The batch whose follow-up this job is, or nil.
+	Origin     *pb.JobOrigin // Where this dead letter came from, or nil.
+
+	client *Client
+	lease  *lease
+
+	mu        sync.Mutex
+	result    any
+	followUps []*pb.FollowUp
+	ended     bool
+}
+
+func newRawJob(c *Client, l *lease) *RawJob {
+	m := l.job
+	return &RawJob{
+		ID: m.Id, Queue: m.Queue, Body: m.Body, Attributes: m.Attributes, Group: m.Group,
+		Priority: m.Priority, Attempt: int(m.Attempts), Failures: int(m.Failures),
+		Token: m.Lease.GetToken(), CreatedAt: m.CreateTime.AsTime(),
+		Batch: m.Batch, EndedBatch: m.EndedBatch, Origin: m.Origin,
+		client: c, lease: l,
+	}
+}
+
+// SetResult sets the value that [Wait] returns if the job succeeds. The value is encoded after the
+// handler has returned. If that fails or gives more than 256 KiB, the job is still done, and its
+// record says why the result is lost.
+func (j *RawJob) SetResult(value any) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.result = value
+}
+
+// Result returns the value of the last SetResult, or nil.
+func (j *RawJob) Result() any {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.result
+}
+
+// Progress reports a fraction from 0 to 1 and a text of up to 1 KiB. Larger values are cut, and a
+// negative fraction or NaN means none. It does not block: the server gets the latest report about
+// once a second.
+func (j *RawJob) Progress(fraction float64, text string) {
+	progress := &pb.JobProgress{Text: cut(text, 1024)}
+	if fraction >= 0 {
+		progress.Fraction = proto.Float64(min(fraction, 1))
+	}
+	if j.lease != nil {
+		j.lease.report(progress)
+	}
+}
+
+// FollowUp names a job that is added exactly once if this attempt succeeds. It does not block. It
+// returns [ErrInvalid] for invalid data or options, beyond 100 follow-ups, and after the job's end.
+func (j *RawJob) FollowUp(ctx context.Context, queue string, data any, options ...JobOption) error {
+	return j.add(ctx, &pb.FollowUp{Queue: queue}, data, options)
+}
+
+// FollowUpInBatch is like FollowUp, but the new job joins this job's queue and batch.
+func (j *RawJob) FollowUpInBatch(ctx context.Context, data any, options ...JobOption) error {
+	return j.add(ctx, &pb.FollowUp{Queue: j.Queue, JoinBatch: true}, data, options)
+}
+
+func (j *RawJob) add(ctx context.Context, f *pb.FollowUp, data any, options []JobOption) error {
+	var err error
+	if f.Job, err = j.client.JobSpec(ctx, data, options...); err != nil {
+		return err
+	}
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if j.ended {
+		return invalid("follow_ups", "cannot be added after the job has ended")
+	}
+	if len(j.followUps) == followUpsMax {
+		return invalid("follow_ups", "are limited to %d for each job", followUpsMax)
+	}
+	j.followUps = append(j.followUps, f)
+	return nil
+}
+
+// checkpoint returns a function that drops the result and the follow-ups that are set from now on.
+func (j *RawJob) checkpoint() (rollBack func()) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	result, followUps := j.result, slices.Clip(j.followUps)
+	return func() {
+		j.mu.Lock()
+		defer j.mu.Unlock()
+		j.result, j.followUps = result, followUps
+	}
+}
+
+// end returns what the attempt has produced, and refuses further follow-ups.
+func (j *RawJob) end() (result any, followUps []*pb.FollowUp) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.ended = true
+	return j.result, j.followUps
+}

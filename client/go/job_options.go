@@ -1,0 +1,163 @@
+package holdfast
+
+import (
+	"context"
+	"time"
+	"unicode/utf8"
+
+	"google.golang.org/protobuf/types/known/durationpb"
+	"google.golang.org/protobuf/types/known/timestamppb"
+
+	pb "holdfast.example/holdfast/api/holdfastv1"
+)
+
+// A JobOption sets a property of a new job. An invalid value fails the call with [ErrInvalid].
+type JobOption func(*pb.JobSpec) error
+
+// NewJobSpec returns the message for a job, with data encoded by [JSON]. It needs no client.
+func NewJobSpec(data any, options ...JobOption) (*pb.JobSpec, error) {
+	return newJobSpec(JSON{}, data, options)
+}
+
+// JobSpec is like [NewJobSpec], with the client's codec and hooks.
+func (c *Client) JobSpec(ctx context.Context, data any, options ...JobOption) (*pb.JobSpec, error) {
+	for _, hooks := range c.hooks {
+		if hooks.Enqueue != nil {
+			options = append([]JobOption{hooks.Enqueue(ctx)}, options...)
+		}
+	}
+	return newJobSpec(c.codec, data, options)
+}
+
+func newJobSpec(codec Codec, data any, options []JobOption) (*pb.JobSpec, error) {
+	body, err := codec.Encode(data)
+	if err != nil {
+		return nil, invalid("data", "cannot be encoded: %w", err)
+	}
+	spec := &pb.JobSpec{Body: body}
+	for _, option := range options {
+		if option == nil {
+			continue
+		}
+		if err := option(spec); err != nil {
+			return nil, err
+		}
+	}
+	if spec.Delay != nil && spec.RunAt != nil {
+		return nil, invalid("delay", "and run_at exclude each other")
+	}
+	return spec, nil
+}
+
+// Delay sets how long the job waits before it is ready.
+func Delay(d time.Duration) JobOption {
+	return func(s *pb.JobSpec) error { return setDuration(&s.Delay, "delay", d) }
+}
+
+// RunAt sets when the job is ready, in place of [Delay]. A time in the past means now.
+func RunAt(t time.Time) JobOption {
+	return func(s *pb.JobSpec) error {
+		if s.RunAt = timestamppb.New(t); t.IsZero() || !s.RunAt.IsValid() {
+			return invalid("run_at", "is zero or out of range: %v", t)
+		}
+		return nil
+	}
+}
+
+// Priority orders the ready jobs of a queue. 0 is the most urgent, and the default is 1024.
+func Priority(priority uint32) JobOption {
+	return func(s *pb.JobSpec) error { s.Priority = &priority; return nil }
+}
+
+// Lease sets how long a worker may hold the job without a renewal. The default is the queue's.
+func Lease(d time.Duration) JobOption {
+	return func(s *pb.JobSpec) error { return setDuration(&s.Lease, "lease", d) }
+}
+
+// TTL sets how long the job is worth doing. The default is the queue's.
+func TTL(d time.Duration) JobOption {
+	return func(s *pb.JobSpec) error { return setDuration(&s.Ttl, "ttl", d) }
+}
+
+// Attribute adds a short text to the job. A job can have 32, with 16 KiB in total.
+func Attribute(key, value string) JobOption { return Attributes(map[string]string{key: value}) }
+
+// Attributes adds each pair as an [Attribute].
+func Attributes(pairs map[string]string) JobOption {
+	return func(s *pb.JobSpec) error {
+		for key, value := range pairs {
+			if !utf8.ValidString(key) || !utf8.ValidString(value) {
+				return invalid("attributes", "must be UTF-8, and the pair %.80q is not", key)
+			}
+			if s.Attributes == nil {
+				s.Attributes = make(map[string]string, len(pairs))
+			}
+			s.Attributes[key] = value
+		}
+		return nil
+	}
+}
+
+// Group puts the job in a group, such as a tenant. The groups of a queue take turns.
+func Group(name string) JobOption {
+	return func(s *pb.JobSpec) error { return setName(&s.Group, "group", name) }
+}
+
+// DedupKey makes further jobs with this key duplicates, which add nothing. By default, the key
+// counts for the queue's dedup window.
+func DedupKey(key string) JobOption {
+	return func(s *pb.JobSpec) error { return setName(&s.DedupKey, "dedup_key", key) }
+}
+
+// DedupWindow sets how long the [DedupKey] counts, even if the job is gone.
+func DedupWindow(d time.Duration) JobOption {
+	return func(s *pb.JobSpec) error { return setDuration(&s.DedupWindow, "dedup_window", d) }
+}
+
+// DedupWhileWaiting makes the [DedupKey] count until a worker gets the job.
+func DedupWhileWaiting() JobOption {
+	return func(s *pb.JobSpec) error { s.DedupScope = pb.DedupScope_DEDUP_SCOPE_WAITING; return nil }
+}
+
+// DedupUntilDone makes the [DedupKey] count until the job is finished or buried.
+func DedupUntilDone() JobOption {
+	return func(s *pb.JobSpec) error { s.DedupScope = pb.DedupScope_DEDUP_SCOPE_DONE; return nil }
+}
+
+// Replace makes the job replace a waiting one with the same [DedupKey].
+func Replace() JobOption {
+	return func(s *pb.JobSpec) error { s.OnRepeat = pb.OnRepeat_ON_REPEAT_REPLACE; return nil }
+}
+
+// MaxDelay limits how long [Replace] can postpone a job, counted from the first enqueue.
+func MaxDelay(d time.Duration) JobOption {
+	return func(s *pb.JobSpec) error { return setDuration(&s.MaxDelay, "max_delay", d) }
+}
+
+// KeepFinished keeps the job's record and result for at least this long after its end.
+func KeepFinished(d time.Duration) JobOption {
+	return func(s *pb.JobSpec) error { return setDuration(&s.KeepFinished, "keep_finished", d) }
+}
+
+func setDuration(field **durationpb.Duration, name string, d time.Duration) error {
+	if d < 0 {
+		return invalid(name, "must not be negative, but is %v", d)
+	}
+	*field = optionalDuration(d)
+	return nil
+}
+
+func optionalDuration(d time.Duration) *durationpb.Duration {
+	if d == 0 {
+		return nil
+	}
+	return durationpb.New(d)
+}
+
+func setName(field *string, name, value string) error {
+	if value == "" || !utf8.ValidString(value) {
+		return invalid(name, "must be UTF-8 and not empty, but is %.80q", value)
+	}
+	*field = value
+	return nil
+}

@@ -1,0 +1,108 @@
+package holdfast
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	pb "holdfast.example/holdfast/api/holdfastv1"
+)
+
+const (
+	progressInterval = time.Second
+	settleRetry      = 200 * time.Millisecond
+)
+
+type leaseKey struct{ job, token uint64 }
+
+func keyOf(l *pb.Lease) leaseKey { return leaseKey{l.GetJobId(), l.GetToken()} }
+
+// lease renews a job's lease whenever a third of it has passed, and sends the job's progress. It
+// is safe for concurrent use.
+type lease struct {
+	job     *pb.Job
+	settler *settler
+	cancel  context.CancelCauseFunc // Of the handler's context.
+	lost    atomic.Bool
+
+	mu        sync.Mutex
+	timer     *time.Timer
+	ended     bool
+	progress  *pb.JobProgress // The latest report, until it is sent.
+	reporting bool
+}
+
+func keepLease(s *settler, job *pb.Job, cancel context.CancelCauseFunc) *lease {
+	l := &lease{job: job, settler: s, cancel: cancel}
+	left := job.LeaseRemaining.AsDuration()
+	l.renewAfter(left/3, time.Now().Add(left))
+	return l
+}
+
+func (l *lease) renewAfter(wait time.Duration, expiry time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !l.ended {
+		l.timer = time.AfterFunc(wait, func() { l.renew(expiry) })
+	}
+}
+
+func (l *lease) renew(expiry time.Time) {
+	begin := time.Now()
+	switch left, err := l.settler.touch(l.job); {
+	case err == nil:
+		l.renewAfter(left/3-time.Since(begin), begin.Add(left))
+	case leaseEnded(err) || errors.Is(err, ErrClosed) || time.Now().After(expiry):
+		l.lose()
+	default:
+		l.renewAfter(settleRetry, expiry)
+	}
+}
+
+func leaseEnded(err error) bool {
+	return errors.Is(err, ErrLeaseLost) || errors.Is(err, ErrNotFound)
+}
+
+func (l *lease) lose() {
+	l.lost.Store(true)
+	l.cancel(ErrLeaseLost)
+	l.end()
+}
+
+func (l *lease) end() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.ended = true
+	l.timer.Stop()
+}
+
+func (l *lease) report(progress *pb.JobProgress) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.progress = progress
+	if !l.reporting {
+		l.reporting = true
+		go l.sendProgress(nil)
+	}
+}
+
+// sendProgress sends the latest report, or else the one that could not be sent last time.
+func (l *lease) sendProgress(unsent *pb.JobProgress) {
+	l.mu.Lock()
+	progress := cmp.Or(l.progress, unsent)
+	due := progress != nil && !l.ended
+	l.progress, l.reporting = nil, due
+	l.mu.Unlock()
+	if !due {
+		return
+	}
+	if err := l.settler.report(l.job, progress); leaseEnded(err) {
+		l.lose()
+	} else if err == nil {
+		progress = nil
+	}
+	time.AfterFunc(progressInterval, func() { l.sendProgress(progress) })
+}

@@ -1,0 +1,121 @@
+package holdfast
+
+import (
+	"context"
+	"io"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	pb "holdfast.example/holdfast/api/holdfastv1"
+)
+
+// linkPatience is how long a node may take to confirm that no more jobs follow.
+const linkPatience = 2 * time.Second
+
+// link is one Work stream. Its own goroutine reads it, and only the feed writes to it. Writes
+// ignore errors, because the reader gets the stream's status.
+type link struct {
+	w         *Worker
+	node      *node
+	stream    pb.Holdfast_WorkClient
+	ctx       context.Context // Ends with the stream. Its cause is the stream's error.
+	cancel    context.CancelCauseFunc
+	hasHints  bool
+	abandoned int          // As last reported.
+	credits   atomic.Int64 // Jobs that the node may still send.
+	messages  atomic.Uint64
+	draining  chan struct{}
+	stopped   chan struct{}
+}
+
+// openLink subscribes without credits, so that giving up on a slow node strands no job.
+func openLink(w *Worker, n *node, subscribe *pb.Subscribe, follows string) (*link, error) {
+	l := &link{w: w, node: n, draining: make(chan struct{}), stopped: make(chan struct{})}
+	l.ctx, l.cancel = context.WithCancelCause(askForHint(context.Background(), follows))
+	opening, cancel := context.WithTimeout(w.taking, attemptMax)
+	defer cancel()
+	defer context.AfterFunc(opening, func() { l.cancel(errSilent) })()
+
+	var first *pb.WorkResponse
+	var err error
+	if l.stream, err = pb.NewHoldfastClient(n.conn).Work(l.ctx); err == nil {
+		if err = l.stream.Send(&pb.WorkRequest{Subscribe: subscribe}); err == nil || err == io.EOF {
+			first, err = l.stream.Recv()
+		}
+	}
+	if err != nil {
+		l.cancel(err)
+		return nil, context.Cause(l.ctx)
+	}
+	header, _ := l.stream.Header()
+	h := readHint(header)
+	l.hasHints = h.shards > 0
+	w.client.cluster.routes.learn(follows, h)
+	go l.read(first)
+	return l, nil
+}
+
+func (l *link) read(response *pb.WorkResponse) {
+	drain := sync.OnceFunc(func() { close(l.draining) })
+	stop := sync.OnceFunc(func() { close(l.stopped) })
+	var err error
+	for ; err == nil; response, err = l.stream.Recv() {
+		l.messages.Add(1)
+		for _, job := range response.Jobs {
+			startAttempt(l.w, job)
+		}
+		l.credits.Add(-int64(len(response.Jobs)))
+		l.w.slots.signal()
+		for _, cancelled := range response.Cancelled {
+			if held, ok := l.w.leases.Load(keyOf(cancelled.Lease)); ok {
+				held.(*lease).lose()
+			}
+		}
+		if response.Drain != nil {
+			drain()
+		}
+		if response.PushingStopped {
+			stop()
+		}
+	}
+	l.cancel(err)
+}
+
+// topUp asks for as many jobs as fit, and reports a change of the worker's health.
+func (l *link) topUp() {
+	// In this order, a job that arrives meanwhile counts twice rather than not at all.
+	credits := l.credits.Load()
+	wanted, abandoned := l.w.slots.demand()
+	more := max(int64(wanted)-credits, 0)
+	if more == 0 && abandoned == l.abandoned || l.w.taking.Err() != nil {
+		return
+	}
+	request := &pb.WorkRequest{AddCredits: uint32(more)}
+	if abandoned != l.abandoned {
+		l.abandoned = abandoned
+		request.Health = &pb.WorkerHealth{
+			AbandonedHandlers: uint32(abandoned), Stuck: abandoned >= l.w.options.Concurrency,
+		}
+	}
+	l.credits.Add(more)
+	_ = l.stream.Send(request)
+}
+
+// stopPushing waits until no more jobs follow. The stream stays open.
+func (l *link) stopPushing() {
+	_ = l.stream.Send(&pb.WorkRequest{StopPushing: true})
+	select {
+	case <-l.stopped:
+	case <-l.ctx.Done():
+	case <-time.After(linkPatience):
+	}
+}
+
+// close half-closes the stream. The reader still takes the jobs that are in flight.
+func (l *link) close() {
+	_ = l.stream.CloseSend()
+	time.AfterFunc(attemptMax, func() { l.cancel(errSilent) })
+}
+
+func (l *link) hasEnded() bool { return l.ctx.Err() != nil }

@@ -1,0 +1,145 @@
+package holdfast
+
+import (
+	"context"
+	"net/url"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/backoff"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/keepalive"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/peer"
+	"google.golang.org/grpc/status"
+
+	pb "holdfast.example/holdfast/api/holdfastv1"
+)
+
+const (
+	messageBytesMax = 128 << 20
+	windowBytes     = 4 << 20
+	pollsPerLane    = 5000
+	lanesMax        = 20
+	probeTimeout    = 3 * time.Second
+)
+
+// node holds the connections to one address. It is safe for concurrent use.
+type node struct {
+	address  string
+	settings *settings
+	hinted   bool // Another node named this address. It is not a configured endpoint.
+	conn     *grpc.ClientConn
+	stream   enqueueStream
+	upToDate atomic.Bool // The node has passed checkVersion.
+
+	mu     sync.Mutex
+	lanes  []*lane
+	closed bool
+}
+
+// A lane is a connection for long polls, which would use up the calls of the main connection.
+type lane struct {
+	conn  *grpc.ClientConn
+	polls atomic.Int32
+}
+
+func newNode(address string, s *settings) (n *node, err error) {
+	n = &node{address: address, settings: s}
+	n.conn, err = n.dial()
+	return n, err
+}
+
+func (n *node) dial() (*grpc.ClientConn, error) {
+	security := insecure.NewCredentials()
+	if n.settings.tls != nil {
+		security = credentials.NewTLS(n.settings.tls)
+	}
+	pauses := backoff.Config{BaseDelay: pauseMin, MaxDelay: time.Second, Multiplier: 2, Jitter: 0.2}
+	options := []grpc.DialOption{
+		grpc.WithTransportCredentials(security),
+		grpc.WithNoProxy(),
+		grpc.WithDisableRetry(),
+		grpc.WithConnectParams(grpc.ConnectParams{Backoff: pauses, MinConnectTimeout: attemptMax}),
+		grpc.WithKeepaliveParams(keepalive.ClientParameters{
+			Time: 10 * time.Second, Timeout: 4 * time.Second, PermitWithoutStream: true,
+		}),
+		// With dynamic windows, gRPC would send a ping after nearly every response.
+		grpc.WithStaticStreamWindowSize(windowBytes),
+		grpc.WithStaticConnWindowSize(windowBytes),
+		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(messageBytesMax)),
+	}
+	if n.settings.token != nil {
+		options = append(options, grpc.WithPerRPCCredentials(n.settings.token))
+	}
+	// With passthrough, each new connection resolves the name again.
+	return grpc.NewClient("passthrough:///"+url.PathEscape(n.address), options...)
+}
+
+// enterLane counts one more poll in a lane that has room. It returns nil if there is none.
+func (n *node) enterLane() *lane {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	i := slices.IndexFunc(n.lanes, func(l *lane) bool { return l.polls.Load() < pollsPerLane })
+	if i < 0 {
+		if n.closed || len(n.lanes) == lanesMax {
+			return nil
+		}
+		conn, err := n.dial()
+		if err != nil {
+			return nil
+		}
+		i, n.lanes = len(n.lanes), append(n.lanes, &lane{conn: conn})
+	}
+	n.lanes[i].polls.Add(1)
+	return n.lanes[i]
+}
+
+// send makes one attempt of a call, and returns the headers of the response.
+func (n *node) send(ctx context.Context, call *call) (header metadata.MD, _ *Error) {
+	conn := n.conn
+	if call.wait > 0 {
+		lane := n.enterLane()
+		if lane == nil {
+			return nil, &Error{Code: codes.Unavailable, Message: "too many waits", transient: true}
+		}
+		defer lane.polls.Add(-1)
+		conn = lane.conn
+	}
+	var reached peer.Peer
+	options := append(slices.Clip(call.options), grpc.Header(&header), grpc.Peer(&reached))
+	if err := conn.Invoke(ctx, call.method, call.request, call.response, options...); err != nil {
+		failure := fromStatus(status.Convert(err))
+		// Without a peer, the request has not left this process.
+		failure.OutcomeUnknown = failure.OutcomeUnknown && reached.Addr != nil
+		return nil, failure
+	}
+	return header, nil
+}
+
+// probe checks that the node answers, and returns its leader hint for a queue.
+func (n *node) probe(ctx context.Context, queue string) (header metadata.MD, err error) {
+	ctx, cancel := context.WithTimeout(askForHint(ctx, queue), probeTimeout)
+	defer cancel()
+	admin := pb.NewAdminClient(n.conn)
+	info, err := admin.GetNodeInfo(ctx, &pb.GetNodeInfoRequest{}, grpc.Header(&header))
+	if err != nil || info.Draining {
+		return nil, err
+	}
+	return header, nil
+}
+
+func (n *node) close() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.closed = true
+	n.conn.Close()
+	for _, lane := range n.lanes {
+		lane.conn.Close()
+	}
+}

@@ -1,0 +1,186 @@
+package holdfast
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/protobuf/proto"
+
+	pb "holdfast.example/holdfast/api/holdfastv1"
+	"holdfast.example/holdfast/internal/share"
+)
+
+const (
+	settlePatience = time.Minute
+	// A node gets this share of a lease to answer, so that there is time to try the others.
+	triesPerLease = 6
+)
+
+// settler sends outcomes and renewals. Concurrent deletes for one queue share a call, and so do
+// renewals. These are unary calls, so they outlive the Work stream. It is safe for concurrent use.
+type settler struct {
+	cluster *cluster
+	worker  string
+	deletes share.Calls[doneJob, leaseAnswer]
+	touches share.Calls[*pb.Job, leaseAnswer]
+}
+
+type doneJob struct {
+	job    *pb.Job
+	result *pb.WorkResult
+}
+
+type leaseAnswer struct {
+	remaining time.Duration
+	err       error
+}
+
+type leaseResponse interface{ GetResults() []*pb.LeaseResult }
+
+func newSettler(c *cluster, worker string) *settler {
+	s := &settler{cluster: c, worker: worker}
+	s.deletes.Send = s.sendDeletes
+	s.touches.Send = func(ctx context.Context, _ string, jobs []*pb.Job) []leaseAnswer {
+		return s.sendTouch(ctx, nil, jobs...)
+	}
+	return s
+}
+
+func (s *settler) touch(job *pb.Job) (remaining time.Duration, err error) {
+	answer, err := s.touches.Do(context.Background(), job.Queue, job, 0)
+	return answer.remaining, cmp.Or(err, answer.err)
+}
+
+func (s *settler) report(job *pb.Job, progress *pb.JobProgress) error {
+	return s.sendTouch(context.Background(), progress, job)[0].err
+}
+
+// complete ends a job whose handler has succeeded. If its follow-ups are refused, or find no room
+// before ctx ends, it returns a Retry or a Snooze that the caller must still send.
+func (s *settler) complete(
+	ctx context.Context, job *pb.Job, result *pb.WorkResult, followUps []*pb.FollowUp,
+) Verdict {
+	for rounds := 1; ; rounds++ {
+		failure, failed := errors.AsType[*Error](s.sendDone(job, result, followUps))
+		switch {
+		case !failed:
+			return Skip()
+		case len(followUps) == 0 || leaseEnded(failure):
+			return Verdict{outcome: Lost, cause: failure}
+		case failure.Code == codes.ResourceExhausted && !failure.Is(ErrTooLarge):
+			if !sleep(ctx, max(pause(rounds), failure.RetryAfter)) {
+				return Snooze(0)
+			}
+		case failure.transient:
+			return Verdict{outcome: Lost, cause: failure}
+		default:
+			return Retry(fmt.Errorf("the server refused the job's follow-ups: %w", failure))
+		}
+	}
+}
+
+func (s *settler) sendDone(job *pb.Job, result *pb.WorkResult, followUps []*pb.FollowUp) error {
+	if len(followUps) == 0 {
+		done := doneJob{job, result}
+		// Do fails only when its context ends.
+		answer, _ := s.deletes.Do(context.Background(), job.Queue, done, len(result.GetValue()))
+		return answer.err
+	}
+	request := &pb.CompleteRequest{
+		Lease: job.Lease, FollowUps: followUps, Result: result, Worker: s.worker,
+	}
+	return s.settle(pb.Holdfast_Complete_FullMethodName, request, &pb.CompleteResponse{}, job)[0].err
+}
+
+// giveBack buries, fails or snoozes a job.
+func (s *settler) giveBack(job *pb.Job, verdict Verdict, report *pb.FailureReport) error {
+	if verdict.outcome == Buried {
+		request := &pb.BuryRequest{Leases: leasesOf(job), Failure: report}
+		return s.settle(pb.Holdfast_Bury_FullMethodName, request, &pb.BuryResponse{}, job)[0].err
+	}
+	request := &pb.ReleaseRequest{
+		Leases: leasesOf(job), Delay: verdict.delay, Failure: report,
+		HoldQueue: optionalDuration(verdict.holdQueue),
+		HoldGroup: optionalDuration(verdict.holdGroup),
+	}
+	if verdict.outcome == Failed {
+		request.Mode = pb.ReleaseMode_RELEASE_MODE_FAIL
+	}
+	return s.settle(pb.Holdfast_Release_FullMethodName, request, &pb.ReleaseResponse{}, job)[0].err
+}
+
+func (s *settler) sendDeletes(_ context.Context, _ string, done []doneJob) []leaseAnswer {
+	jobs, results := make([]*pb.Job, len(done)), make([]*pb.WorkResult, len(done))
+	request := &pb.DeleteRequest{Worker: s.worker}
+	for i, one := range done {
+		jobs[i], results[i] = one.job, cmp.Or(one.result, noResult)
+		if one.result != nil {
+			request.Results = results
+		}
+	}
+	request.Leases = leasesOf(jobs...)
+	return s.settle(pb.Holdfast_Delete_FullMethodName, request, &pb.DeleteResponse{}, jobs...)
+}
+
+func (s *settler) sendTouch(
+	ctx context.Context, progress *pb.JobProgress, jobs ...*pb.Job,
+) []leaseAnswer {
+	ctx, cancel := context.WithTimeout(ctx, triesPerLease*patienceFor(jobs))
+	defer cancel()
+	request := &pb.TouchRequest{Leases: leasesOf(jobs...), Progress: progress}
+	return s.send(ctx, pb.Holdfast_Touch_FullMethodName, request, &pb.TouchResponse{}, jobs)
+}
+
+// settle repeats a request with one id until each job has a definite answer, for up to a minute.
+func (s *settler) settle(
+	method string, request proto.Message, response leaseResponse, jobs ...*pb.Job,
+) []leaseAnswer {
+	ctx, cancel := context.WithTimeout(context.Background(), settlePatience)
+	defer cancel()
+	setRequestID(request, settlePatience)
+	open := func(answer leaseAnswer) bool { return errors.Is(answer.err, ErrUnavailable) }
+	for {
+		answers := s.send(ctx, method, request, response, jobs)
+		if !slices.ContainsFunc(answers, open) || !sleep(ctx, settleRetry) {
+			return answers
+		}
+	}
+}
+
+func (s *settler) send(
+	ctx context.Context, method string, request proto.Message, response leaseResponse, jobs []*pb.Job,
+) []leaseAnswer {
+	call := &call{method: method, request: request, response: response, attempt: patienceFor(jobs)}
+	err := s.cluster.invoke(ctx, call)
+	if got := len(response.GetResults()); err == nil && got != len(jobs) {
+		err = wrongCount(got, len(jobs))
+	}
+	answers := slices.Repeat([]leaseAnswer{{err: err}}, len(jobs))
+	if err == nil {
+		for i, result := range response.GetResults() {
+			answers[i] = leaseAnswer{result.LeaseRemaining.AsDuration(), ErrorOf(result.Error)}
+		}
+	}
+	return answers
+}
+
+func patienceFor(jobs []*pb.Job) time.Duration {
+	patience := probeTimeout
+	for _, job := range jobs {
+		patience = min(patience, job.LeaseDuration.AsDuration()/triesPerLease)
+	}
+	return max(patience, 250*time.Millisecond)
+}
+
+func leasesOf(jobs ...*pb.Job) []*pb.Lease {
+	leases := make([]*pb.Lease, len(jobs))
+	for i, job := range jobs {
+		leases[i] = job.Lease
+	}
+	return leases
+}

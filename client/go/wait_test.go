@@ -1,0 +1,49 @@
+package holdfast_test
+
+import (
+	"context"
+	"math"
+	"slices"
+	"testing"
+	"time"
+
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	"holdfast.example/holdfast"
+	pb "holdfast.example/holdfast/api/holdfastv1"
+)
+
+func TestResultsKeepTheirKindOrSayWhyTheyAreLost(t *testing.T) {
+	f := start(t)
+	kept := []any{nil, "", `"text"`, []byte{0, 255}, []any{1.5}}
+	values := append(slices.Clip(kept), math.NaN(), make([]byte, 257<<10))
+	options := holdfast.WorkerOptions{Timeout: holdfast.NoTimeout}
+	f.work(options, func(_ context.Context, job *intJob) error {
+		job.SetResult(values[job.Data])
+		return nil
+	})
+	for i, value := range values {
+		if result, err := holdfast.EnqueueAndWait[any](f.ctx, f.hf, "q", i); i < len(kept) {
+			equal(t, must(result, err), value)
+		} else {
+			is(t, err, holdfast.ErrResultLost, "could not be encoded")
+		}
+	}
+}
+
+func TestWaitEndsWithItsContextAndFollowsAReplacement(t *testing.T) {
+	f := start(t)
+	f.configure(&pb.Queue{KeepFinished: durationpb.New(time.Hour)})
+	first := f.add(1, holdfast.DedupKey("key"), holdfast.DedupWhileWaiting())
+	ctx, cancel := context.WithTimeout(f.ctx, 100*time.Millisecond)
+	defer cancel()
+	_, err := holdfast.Wait[int](ctx, f.hf, first, nil)
+	is(t, err, context.DeadlineExceeded)
+
+	f.add(2, holdfast.DedupKey("key"), holdfast.DedupWhileWaiting(), holdfast.Replace())
+	f.work(holdfast.WorkerOptions{}, func(_ context.Context, job *intJob) error {
+		job.SetResult(job.Data)
+		return nil
+	})
+	equal(t, must(holdfast.Wait[int](f.ctx, f.hf, first, nil)), 2)
+}

@@ -1,0 +1,132 @@
+package holdfast
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"os"
+	"os/signal"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+)
+
+const (
+	cancelGrace  = 3 * time.Second // How long a stopping worker waits for cancelled handlers.
+	abandonedMax = 10              // Or Concurrency, if that is more.
+)
+
+var (
+	// ErrJobTimeout is the cause of a handler's context when its time is over.
+	ErrJobTimeout = errors.New("holdfast: the job timed out")
+	// ErrStopping is the cause of a handler's context when the worker's StopTimeout is over.
+	ErrStopping = errors.New("holdfast: the worker is stopping")
+	// ErrStuck means that too many handlers ignore their contexts. Restart the process.
+	ErrStuck = errors.New("holdfast: the worker is stuck")
+)
+
+// Worker runs the jobs of some queues and renews their leases. Call [Handle] for each queue, and
+// then [Worker.Run] once.
+type Worker struct {
+	client   *Client
+	options  WorkerOptions
+	handlers map[string]rawHandler
+	started  atomic.Bool
+	slots    *slots
+	runs     runs
+	queues   *queueCache
+	settler  *settler
+	leases   sync.Map               // From leaseKey to *lease.
+	node     atomic.Pointer[string] // The address of the node that sends jobs, or nil.
+
+	// Run sets these.
+	taking  context.Context // Ends when the worker starts no more jobs.
+	working context.Context // The parent of the handlers' contexts.
+	stop    context.CancelFunc
+	failure atomic.Pointer[error]
+}
+
+// WorkerStatus describes a worker for a health check.
+type WorkerStatus struct {
+	Node      string             // The node that sends jobs. Empty: none.
+	Running   int                // Handlers that have a slot.
+	Abandoned int                // Handlers that still run after their Grace.
+	Stuck     bool               // At least Concurrency handlers are abandoned.
+	Outcomes  map[Outcome]uint64 // How many attempts have ended in each way.
+}
+
+// NewWorker returns a worker without handlers. options may be nil. [Worker.Run] checks them.
+func NewWorker(c *Client, options *WorkerOptions) *Worker {
+	o := cmp.Or(options, &WorkerOptions{}).withDefaults()
+	return &Worker{
+		client: c, options: o, handlers: map[string]rawHandler{},
+		slots:   newSlots(o.Concurrency, o.Prefetch),
+		queues:  &queueCache{client: c},
+		settler: newSettler(c.cluster, o.Name),
+	}
+}
+
+// Run works until ctx ends, and then stops gracefully and returns nil. It gives back the jobs that
+// have not started, waits up to StopTimeout for the others, cancels them, and waits 3 s more. A
+// handler that still runs keeps its lease until the client closes.
+//
+// Run reconnects after outages of any length. It returns an error only if a retry cannot help,
+// such as [ErrInvalid], [ErrDenied], [ErrClosed] or [ErrStuck]. Handlers see the values of ctx.
+func (w *Worker) Run(ctx context.Context) error {
+	if err := w.options.check(); err != nil {
+		return err
+	}
+	if len(w.handlers) == 0 || w.started.Swap(true) {
+		return invalid("worker", "needs a handler, and can run only once")
+	}
+	var cancel context.CancelCauseFunc
+	w.working, cancel = context.WithCancelCause(context.WithoutCancel(ctx))
+	w.taking, w.stop = context.WithCancel(ctx)
+	defer context.AfterFunc(w.client.cluster.open, func() {
+		w.fail(ErrClosed)
+		cancel(ErrStopping)
+	})()
+
+	feed := newFeed(w)
+	defer feed.close()
+	if err := feed.run(); err != nil {
+		w.fail(err)
+	}
+	w.slots.awaitIdle(w.options.StopTimeout)
+	cancel(ErrStopping)
+	if left := w.slots.awaitIdle(cancelGrace); left > 0 {
+		w.client.log.Warn("holdfast: the worker stops with unfinished jobs", "jobs", left)
+	}
+	if err := w.failure.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
+
+// Main calls [Worker.Run] until SIGTERM or SIGINT, for a program that is only a worker. A second
+// signal ends the process at once. If Run fails, Main logs the error and exits with status 1.
+func (w *Worker) Main() {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	context.AfterFunc(ctx, stop)
+	if err := w.Run(ctx); err != nil {
+		w.client.log.Error("holdfast: the worker has failed", "error", err)
+		os.Exit(1)
+	}
+}
+
+// Status may be called from any goroutine at any time.
+func (w *Worker) Status() WorkerStatus {
+	s := w.slots.status()
+	if address := w.node.Load(); address != nil {
+		s.Node = *address
+	}
+	return s
+}
+
+// fail stops the worker. Run returns the first such error.
+func (w *Worker) fail(err error) {
+	w.failure.CompareAndSwap(nil, &err)
+	w.stop()
+}

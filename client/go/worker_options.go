@@ -1,0 +1,84 @@
+package holdfast
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"math"
+	"os"
+	"time"
+)
+
+// NoTimeout lets a handler run without a time limit.
+const NoTimeout time.Duration = math.MaxInt64
+
+const heldJobsMax = 10_000
+
+// WorkerOptions configure a [Worker]. A zero field has its default.
+type WorkerOptions struct {
+	// Concurrency is how many handlers run at once. Default: 10.
+	Concurrency int
+	// Prefetch is how many more jobs the worker holds. Raise it for jobs under 5 ms. Together with
+	// Concurrency, it is at most 10,000.
+	Prefetch int
+	// Lease is how long a job stays with a worker that has died. Default: the job's own lease.
+	Lease time.Duration
+	// Timeout is how long a handler may run before its context ends and its job fails. Default: 1 h.
+	Timeout time.Duration
+	// QueueTimeouts overrides Timeout for some queues.
+	QueueTimeouts map[string]time.Duration
+	// Grace is how long a handler may go on after its timeout or the loss of its lease. Then the
+	// worker abandons it, and gives its slot to the next job. Default: 30 s.
+	Grace time.Duration
+	// StopTimeout is how long a stopping worker waits before it cancels handlers. Default: 25 s.
+	StopTimeout time.Duration
+	// MaxAttempts is the number of failures that buries a job, in queues without a retry policy.
+	// If neither it nor Backoff is set, the cluster's default policy applies. Otherwise, or if
+	// there is no such policy, the default is 25.
+	MaxAttempts int
+	// Backoff returns the wait after a job's nth failure, where MaxAttempts applies. Default: 2 s,
+	// doubling up to a day, ±25 %.
+	Backoff func(n int) time.Duration
+	// ReleaseOnDisconnect hands jobs out again as soon as the connection breaks, although their
+	// handlers may still run.
+	ReleaseOnDisconnect bool
+	// Name identifies the worker in the console and in records. Default: HOST:PID.
+	Name string
+	// Middleware surrounds each handler. The first one is the outermost.
+	Middleware []Middleware
+	// OnOutcome is called after each attempt, when the server has answered. Calls are concurrent.
+	OnOutcome func(job *RawJob, outcome Outcome, err error)
+}
+
+func (o WorkerOptions) withDefaults() WorkerOptions {
+	host, _ := os.Hostname()
+	o.Name = cut(cmp.Or(o.Name, fmt.Sprintf("%s:%d", host, os.Getpid())), 255)
+	o.Concurrency = cmp.Or(o.Concurrency, 10)
+	o.Timeout = cmp.Or(o.Timeout, time.Hour)
+	o.Grace = cmp.Or(o.Grace, 30*time.Second)
+	o.StopTimeout = cmp.Or(o.StopTimeout, 25*time.Second)
+	o.QueueTimeouts = maps.Clone(o.QueueTimeouts)
+	return o
+}
+
+func (o WorkerOptions) check() error {
+	if o.Concurrency < 0 || o.Prefetch < 0 || o.Concurrency > heldJobsMax-o.Prefetch {
+		return invalid("Concurrency", "and Prefetch must not be negative or exceed %d together, "+
+			"but are %d and %d", heldJobsMax, o.Concurrency, o.Prefetch)
+	}
+	if o.MaxAttempts < 0 {
+		return invalid("MaxAttempts", "must not be negative, but is %d", o.MaxAttempts)
+	}
+	durations := map[string]time.Duration{
+		"Lease": o.Lease, "Timeout": o.Timeout, "Grace": o.Grace, "StopTimeout": o.StopTimeout,
+	}
+	for queue, timeout := range o.QueueTimeouts {
+		durations[fmt.Sprintf("QueueTimeouts[%q]", queue)] = timeout
+	}
+	for name, d := range durations {
+		if d != 0 && d < time.Millisecond {
+			return invalid(name, "is %v, but must be at least 1ms; write 30 * time.Second", d)
+		}
+	}
+	return nil
+}
