@@ -1,0 +1,46 @@
+package io.holdfast;
+
+import io.grpc.CallCredentials;
+import io.grpc.Metadata;
+import io.grpc.Status;
+import java.util.concurrent.Executor;
+import java.util.function.Supplier;
+import java.util.regex.Pattern;
+
+/** Adds an access token to each call. The supplier may block, so it runs on an executor. */
+final class BearerToken extends CallCredentials {
+  private static final Metadata.Key<String> AUTHORIZATION = Node.header("authorization");
+  private static final Pattern PRINTABLE = Pattern.compile("[!-~]*");
+
+  private final Supplier<String> source;
+
+  BearerToken(Supplier<String> source) {
+    this.source = source;
+  }
+
+  /** Strips the line end that a token from a file has. The error never shows the token. */
+  static String clean(String token) {
+    String stripped = token == null ? "" : token.strip();
+    Checks.that(
+        PRINTABLE.matcher(stripped).matches(),
+        "the token has spaces or characters other than ASCII; pass only the token itself");
+    return stripped;
+  }
+
+  @Override
+  public void applyRequestMetadata(RequestInfo info, Executor executor, MetadataApplier applier) {
+    executor.execute(() -> {
+      var headers = new Metadata();
+      try {
+        String token = clean(source.get());
+        if (!token.isEmpty()) {
+          headers.put(AUTHORIZATION, "Bearer " + token);
+        }
+      } catch (RuntimeException error) {
+        applier.fail(Status.UNAVAILABLE.withDescription("could not get a token").withCause(error));
+        return;
+      }
+      applier.apply(headers);
+    });
+  }
+}

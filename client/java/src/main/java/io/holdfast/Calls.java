@@ -1,0 +1,173 @@
+package io.holdfast;
+
+import com.google.protobuf.Message;
+import io.grpc.Metadata;
+import io.grpc.MethodDescriptor;
+import io.grpc.Status;
+import io.holdfast.v1.ErrorReason;
+import io.holdfast.v1.HoldfastGrpc;
+import io.holdfast.v1.WaitForJobRequest;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Unary calls that survive the loss of a node, and never do their work twice. Thread-safe. */
+final class Calls {
+  private static final Logger LOG = LoggerFactory.getLogger(Client.class);
+  private static final Duration ATTEMPT_MAX = Duration.ofSeconds(5);
+  private static final Duration PAUSE_MIN = Duration.ofMillis(50);
+  private static final Duration PAUSE_MAX = Duration.ofMillis(400);
+
+  /**
+   * The limits of a call.
+   *
+   * @param total the time for all attempts, in addition to the request's own wait
+   * @param attempt how long a node may take before the next one is asked; doubles with each round
+   * @param lane see {@link Node}
+   */
+  record Limits(Duration total, Duration attempt, int lane) {
+    static Limits of(Duration total, int lane) {
+      return new Limits(total, Times.clamp(total.dividedBy(3), PAUSE_MIN, ATTEMPT_MAX), lane);
+    }
+  }
+
+  final Nodes nodes;
+  final Duration timeout;
+
+  private volatile boolean closed;
+
+  Calls(Nodes nodes, Duration timeout) {
+    this.nodes = nodes;
+    this.timeout = timeout;
+  }
+
+  <Q extends Message, R> CompletableFuture<R> call(MethodDescriptor<Q, R> method, Q request) {
+    return call(method, request, Limits.of(timeout, 0));
+  }
+
+  /** The future fails with a HoldfastException. Cancelling it prevents further attempts. */
+  <Q extends Message, R> CompletableFuture<R> call(
+      MethodDescriptor<Q, R> method, Q request, Limits limits) {
+    var call = new Call<>(method, Requests.withId(request, limits.total), limits);
+    call.attempt();
+    return call.result;
+  }
+
+  boolean isClosed() {
+    return closed;
+  }
+
+  void close() {
+    closed = true;
+    nodes.close();
+  }
+
+  /** WaitForJob is as new as the options. Without a job, it needs no permission and no leader. */
+  private static CompletableFuture<Void> requireNewOptions(Node node, Duration limit) {
+    var probe = WaitForJobRequest.getDefaultInstance();
+    return node.call(HoldfastGrpc.getWaitForJobMethod(), probe, 0, limit, new Metadata())
+        .handle((reply, thrown) -> {
+          HoldfastException error = thrown == null ? null : HoldfastException.of(thrown);
+          if (error == null || error.is(ErrorReason.INVALID_FIELD)) {
+            node.knowsNewOptions = true;
+            return null;
+          } else if (error.code() == Status.Code.UNIMPLEMENTED) {
+            throw new HoldfastException(error.code(), "SERVER_TOO_OLD",
+                node.address + " is too old for groups, batches, records and maxDelay; upgrade it");
+          }
+          throw error.withOutcomeKnown(true);
+        });
+  }
+
+  /** One call. Its attempts run one after another, so it needs no lock. */
+  private final class Call<Q extends Message, R> {
+    final CompletableFuture<R> result = new CompletableFuture<>();
+    private final MethodDescriptor<Q, R> method;
+    private final Q request;
+    private final Limits limits;
+    private final Deadline waitEnd;
+    private final Deadline deadline;
+    private final boolean repeatable;
+    private boolean maybeDone;
+    private int tries;
+    private int rounds;
+
+    Call(MethodDescriptor<Q, R> method, Q request, Limits limits) {
+      this.method = method;
+      this.request = request;
+      this.limits = limits;
+      repeatable = Requests.isRepeatable(method, request);
+      waitEnd = Deadline.after(Requests.waitOf(request));
+      deadline = waitEnd.plus(limits.total);
+    }
+
+    void attempt() {
+      if (closed || result.isDone()) {
+        fail(HoldfastException.closed());
+        return;
+      }
+      String key = nodes.routes.keyOf(request);
+      Node node = nodes.pick(key);
+      Q sent = tries == 0 ? request : Requests.with(request, "wait", Times.toProto(waitEnd.left()));
+      CompletableFuture<Void> checked =
+          node.knowsNewOptions || !Requests.hasNewOption(request)
+              ? CompletableFuture.completedFuture(null) : requireNewOptions(node, limitAt(node));
+      checked
+          .thenCompose(ok -> node.call(method, sent, limits.lane, limitAt(node), new Metadata()))
+          .whenComplete((reply, thrown) -> {
+            if (thrown == null) {
+              nodes.routes.learn(key, reply.headers());
+              result.complete(reply.message());
+            } else {
+              retry(node, HoldfastException.of(thrown));
+            }
+          });
+    }
+
+    private Duration limitAt(Node node) {
+      Duration share = Times.doubled(limits.attempt, rounds, limits.total).plus(waitEnd.left());
+      return repeatable && nodes.canLeave(node)
+          ? Times.clamp(share, Duration.ZERO, deadline.left()) : deadline.left();
+    }
+
+    private void retry(Node node, HoldfastException error) {
+      LOG.debug("{} failed at {}", method.getBareMethodName(), node.address, error);
+      maybeDone |= !error.outcomeKnown();
+      // Other nodes would only forward the call to the busy one. A full disk may be local, though.
+      boolean busy =
+          error.code() == Status.Code.RESOURCE_EXHAUSTED && !error.is(ErrorReason.DISK_FULL);
+      // The configured endpoints decide whether such an error from a named leader counts.
+      boolean doubtful = nodes.isHinted(node)
+          && (error.code() == Status.Code.UNAUTHENTICATED
+              || error.code() == Status.Code.UNIMPLEMENTED);
+      if (!error.retryable() && !doubtful || error.isQueueFull()) {
+        fail(error);
+        return;
+      }
+      if (!busy) {
+        nodes.leave(node);
+      }
+      Duration pause = Duration.ZERO;
+      if (++tries % nodes.size() == 0 || busy) {
+        Duration backoff = Times.jitter(Times.doubled(PAUSE_MIN, rounds++, PAUSE_MAX));
+        pause = Times.clamp(error.retryAfter(), backoff, Times.LONGEST);
+      }
+      if (pause.compareTo(deadline.left()) >= 0 || maybeDone && !repeatable) {
+        String prefix = method.getBareMethodName() + " failed, last at " + node.address + ": ";
+        fail(new HoldfastException(prefix, error));
+      } else {
+        Futures.pause(pause).thenRun(this::attempt);
+      }
+    }
+
+    /** Some errors come before the request id is looked up, so they say nothing of a repeat. */
+    private void fail(HoldfastException error) {
+      boolean early = error.retryable() && !error.isQueueFull()
+          || error.is(ErrorReason.CALL_CANCELLED)
+          || error.is(ErrorReason.NOT_AUTHENTICATED)
+          || error.is(ErrorReason.NOT_PERMITTED);
+      result.completeExceptionally(maybeDone && early ? error.withOutcomeKnown(false) : error);
+    }
+  }
+}

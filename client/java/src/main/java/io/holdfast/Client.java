@@ -1,0 +1,249 @@
+package io.holdfast;
+
+import com.google.protobuf.Descriptors.FieldDescriptor;
+import com.google.protobuf.Message;
+import io.grpc.MethodDescriptor;
+import io.grpc.Status;
+import io.holdfast.v1.DeleteJobsRequest;
+import io.holdfast.v1.ErrorReason;
+import io.holdfast.v1.GetQueueDefaultsRequest;
+import io.holdfast.v1.GetQueueRequest;
+import io.holdfast.v1.HoldfastGrpc;
+import io.holdfast.v1.JobProgress;
+import io.holdfast.v1.JobResult;
+import io.holdfast.v1.JobState;
+import io.holdfast.v1.JobView;
+import io.holdfast.v1.ListJobsRequest;
+import io.holdfast.v1.ListJobsResponse;
+import io.holdfast.v1.PeekRequest;
+import io.holdfast.v1.Queue;
+import io.holdfast.v1.QueueDefaults;
+import io.holdfast.v1.UpdateQueueRequest;
+import java.time.Duration;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.function.UnaryOperator;
+import java.util.stream.Stream;
+
+/**
+ * A connection to a cluster. Thread-safe: create one for the whole program.
+ *
+ * <p>A call moves to another node when one fails, and is repeated with the same request id until
+ * the timeout. Then it throws a {@link HoldfastException}, or its future fails with one. Data that
+ * cannot be encoded causes an IllegalArgumentException at once. Data can be a {@link NewJob}.
+ */
+public final class Client implements AutoCloseable {
+  private static final Duration KEEP_MIN = Duration.ofMinutes(5);
+  private static final Duration KEEP_MAX = Duration.ofDays(90);
+
+  final Calls calls;
+  final Payloads payloads;
+  final List<Middleware> middleware;
+  final Set<Worker> workers = ConcurrentHashMap.newKeySet();
+
+  private final Producer producer;
+  private final Waits waits;
+
+  Client(Calls calls, Codec codec, Instrumentation tracing) {
+    this.calls = calls;
+    payloads = new Payloads(codec, tracing == null ? Map::of : tracing::attributes);
+    middleware = tracing == null ? List.of() : List.of(tracing);
+    producer = new Producer(calls);
+    waits = new Waits(calls, payloads);
+  }
+
+  /** Starts to build a client for nodes such as "node-1:7400,node-2:7400". */
+  public static ClientBuilder builder(String endpoints) {
+    return new ClientBuilder(endpoints);
+  }
+
+  /**
+   * Starts to build a client from HOLDFAST_ENDPOINT, HOLDFAST_TOKEN and HOLDFAST_CA. The default
+   * endpoints are ports 7400 to 7402 of this machine.
+   */
+  public static ClientBuilder fromEnvironment() {
+    return ClientBuilder.from(System.getenv());
+  }
+
+  /** Adds a job, and returns when it is on stable storage. */
+  public Enqueued enqueue(String queue, Object data) {
+    return Futures.await(enqueueAsync(queue, data));
+  }
+
+  /**
+   * Adds a job. Jobs for one queue keep the order of the calls, and share messages. This blocks
+   * only while 10,000 jobs or 64 MiB are unanswered. Cancelling the future does not undo it.
+   */
+  public CompletableFuture<Enqueued> enqueueAsync(String queue, Object data) {
+    return producer.submit(queue, List.of(payloads.spec(data))).get(0);
+  }
+
+  /**
+   * Adds a job for each item, in order. If an item cannot be encoded, none is added.
+   *
+   * @throws BulkEnqueueException if some items have failed. The others are added
+   */
+  public List<Enqueued> enqueueAll(String queue, Iterable<?> items) {
+    return BulkEnqueueException.awaitAll(producer.submit(queue, payloads.specs(items)));
+  }
+
+  /** Blocks for {@link #enqueueForResult}. */
+  public <T> T enqueueAndWait(String queue, Object data, Class<T> type, Duration timeout) {
+    return Futures.await(enqueueForResult(queue, data, type, timeout));
+  }
+
+  /** Adds a job for {@link #result}. Its record lasts for the timeout, and at least 5 minutes. */
+  public <T> CompletableFuture<T> enqueueForResult(
+      String queue, Object data, Class<T> type, Duration timeout) {
+    Checks.present(type, "type");
+    Duration limit = Checks.timeout(timeout, "timeout");
+    NewJob job = NewJob.of(data);
+    Duration own = Times.fromProto(job.options().getKeepFinished());
+    Duration keep = Collections.max(List.of(own, Times.clamp(limit, KEEP_MIN, KEEP_MAX)));
+    var id = enqueueAsync(queue, job.keepFinished(keep)).thenApply(Enqueued::id);
+    return waits.start(id, type, limit, null);
+  }
+
+  /**
+   * Waits for what the job's handler returns, through retries and failovers, without a thread. The
+   * job or its queue needs keepFinished. The future fails with a {@link WaitException}.
+   */
+  public <T> CompletableFuture<T> result(long id, Class<T> type, Duration timeout) {
+    return result(id, type, timeout, null);
+  }
+
+  /** Waits for a result, and reports new progress. An exception in the listener ends the wait. */
+  public <T> CompletableFuture<T> result(
+      long id, Class<T> type, Duration timeout, Consumer<JobProgress> onProgress) {
+    return waits.start(CompletableFuture.completedFuture(id), Checks.present(type, "type"),
+        Checks.timeout(timeout, "timeout"), onProgress);
+  }
+
+  /** Names a batch of a queue. Its first add opens it. */
+  public Batch batch(String queue, String name) {
+    return new Batch(calls, payloads, queue, name);
+  }
+
+  /** Names a schedule of a queue, to define or control it. */
+  public RecurringJob schedule(String queue, String name) {
+    return new RecurringJob(this, queue, name);
+  }
+
+  /** Returns a job, or the record of a finished one. Fails with JOB_NOT_FOUND. */
+  public <T> Job<T> getJob(long id, Class<T> type) {
+    var request = PeekRequest.newBuilder().setJobId(id).setWithFinished(true).build();
+    return view(call(HoldfastGrpc.getPeekMethod(), request).getJob(), type);
+  }
+
+  /** Returns a queue's jobs in one state. The stream reads further pages as it needs them. */
+  public <T> Stream<Job<T>> listJobs(String queue, JobState state, Class<T> type) {
+    var request =
+        ListJobsRequest.newBuilder().setQueue(queue).setState(state).setView(JobView.JOB_VIEW_FULL);
+    return list(HoldfastGrpc.getListJobsMethod(), request.build(), ListJobsResponse::getJobsList)
+        .map(job -> view(job, type));
+  }
+
+  /** Gives typed access to a job from {@link #call}. It takes no progress or follow-ups. */
+  public <T> Job<T> view(io.holdfast.v1.Job message, Class<T> type) {
+    var job = new Job<>(message, type, payloads);
+    job.end();
+    return job;
+  }
+
+  /** Removes a job in any state and cancels its handler. Returns false if there is no such job. */
+  public boolean cancelJob(long id) {
+    var request = DeleteJobsRequest.newBuilder()
+        .addJobIds(id)
+        .setCancelReserved(true)
+        .setKeepFinished(Times.toProto(KEEP_MIN));
+    JobResult result = call(HoldfastGrpc.getDeleteJobsMethod(), request.build()).getResults(0);
+    if (result.hasError() && result.getError().getCode() != Status.Code.NOT_FOUND.value()) {
+      throw HoldfastException.from(result.getError());
+    }
+    return !result.hasError();
+  }
+
+  /** Returns a queue's options and counts. Fails with QUEUE_NOT_FOUND. */
+  public Queue getQueue(String name) {
+    var request = GetQueueRequest.newBuilder().setName(name).build();
+    return call(HoldfastGrpc.getGetQueueMethod(), request);
+  }
+
+  /**
+   * Passes a queue's current options to a function, and saves those that it changes. Creates the
+   * queue if it is missing. Needs the permissions inspect and manage.
+   */
+  public Queue updateQueue(String name, Consumer<Queue.Builder> change) {
+    Queue before = queueOrDefaults(name);
+    Queue.Builder after = before.toBuilder();
+    change.accept(after);
+    var request = UpdateQueueRequest.newBuilder().setQueue(Queue.newBuilder().setName(name));
+    for (FieldDescriptor field : Queue.getDescriptor().getFields()) {
+      if (!after.getField(field).equals(before.getField(field))) {
+        request.getUpdateMaskBuilder().addPaths(field.getName());
+        if (after.hasField(field)) {
+          request.getQueueBuilder().setField(field, after.getField(field));
+        }
+      }
+    }
+    return call(HoldfastGrpc.getUpdateQueueMethod(), request.build());
+  }
+
+  /** Blocks for {@link #callAsync}. */
+  public <Q extends Message, R> R call(MethodDescriptor<Q, R> method, Q request) {
+    return Futures.await(callAsync(method, request));
+  }
+
+  /**
+   * Makes any unary call of HoldfastGrpc, SchedulesGrpc, PushGrpc, AdminGrpc or ClusterGrpc, with
+   * failover and a request id. The errors of single items stay in the response.
+   */
+  public <Q extends Message, R> CompletableFuture<R> callAsync(
+      MethodDescriptor<Q, R> method, Q request) {
+    Checks.that(method.getType() == MethodDescriptor.MethodType.UNARY,
+        method.getBareMethodName() + " is a stream; use enqueueAsync or a Worker");
+    return calls.call(method, request);
+  }
+
+  /** Returns the items of all pages of a List call. The stream reads pages as it needs them. */
+  public <Q extends Message, R extends Message, T> Stream<T> list(
+      MethodDescriptor<Q, R> method, Q request, Function<R, List<T>> items) {
+    Checks.that(Requests.field(request, "page_token") != null,
+        method.getBareMethodName() + " has no pages; use call");
+    UnaryOperator<R> next = page -> {
+      Object token = page.getField(Requests.field(page, "next_page_token"));
+      return "".equals(token) ? null : call(method, Requests.with(request, "page_token", token));
+    };
+    return Stream.iterate(call(method, request), Objects::nonNull, next)
+        .flatMap(page -> items.apply(page).stream());
+  }
+
+  /** Closes the client's workers, waits up to the timeout for unanswered jobs, and disconnects. */
+  @Override
+  public void close() {
+    workers.forEach(Worker::stop);
+    workers.forEach(Worker::close);
+    producer.close();
+    calls.close();
+  }
+
+  private Queue queueOrDefaults(String name) {
+    try {
+      return getQueue(name);
+    } catch (HoldfastException error) {
+      if (!error.is(ErrorReason.QUEUE_NOT_FOUND)) {
+        throw error;
+      }
+      QueueDefaults defaults = call(
+          HoldfastGrpc.getGetQueueDefaultsMethod(), GetQueueDefaultsRequest.getDefaultInstance());
+      return Queue.newBuilder().setName(name).setRetryPolicy(defaults.getRetryPolicy()).build();
+    }
+  }
+}

@@ -1,0 +1,140 @@
+package io.holdfast;
+
+import com.google.protobuf.ByteString;
+import io.grpc.CallCredentials;
+import io.grpc.ChannelCredentials;
+import io.grpc.InsecureChannelCredentials;
+import io.grpc.TlsChannelCredentials;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Supplier;
+
+/** The settings of a {@link Client}. A wrong one causes an IllegalArgumentException. */
+public final class ClientBuilder {
+  private static final String LOCAL = "127.0.0.1:7400,127.0.0.1:7401,127.0.0.1:7402";
+  // The cluster remembers a request id for 5 minutes. A later repeat would add a job twice.
+  private static final long TIMEOUT_MAX_MS = 240_000;
+
+  private final List<String> endpoints;
+  private Duration timeout = Duration.ofSeconds(15);
+  private ChannelCredentials tls;
+  private CallCredentials token;
+  private boolean followLeaders = true;
+  private Codec codec;
+  private Instrumentation instrumentation;
+
+  ClientBuilder(String endpoints) {
+    this.endpoints = Endpoints.parse(endpoints);
+  }
+
+  static ClientBuilder from(Map<String, String> variables) {
+    String nodes = variables.getOrDefault("HOLDFAST_ENDPOINT", "");
+    String ca = variables.getOrDefault("HOLDFAST_CA", "").strip();
+    var builder = new ClientBuilder(nodes.isBlank() ? LOCAL : nodes);
+    builder.token(variables.get("HOLDFAST_TOKEN"));
+    return ca.isEmpty() ? builder : builder.tls(Path.of(ca));
+  }
+
+  /** Sets how long a call may take with its retries: 1 ms to 4 minutes, by default 15 s. */
+  public ClientBuilder timeout(Duration limit) {
+    Checks.range(Checks.timeout(limit, "timeout").toMillis(), 1, TIMEOUT_MAX_MS, "timeout in ms");
+    timeout = limit;
+    return this;
+  }
+
+  /** Turns TLS on, and trusts the JVM's certificate authorities. */
+  public ClientBuilder tls() {
+    return tls(TlsChannelCredentials.create());
+  }
+
+  /** Turns TLS on, and trusts the authorities in a PEM file. */
+  public ClientBuilder tls(Path ca) {
+    return tls(trusting(ca).build());
+  }
+
+  /** Turns TLS on with a client certificate. The files are PEM, and the key is in PKCS #8. */
+  public ClientBuilder tls(Path ca, Path certificate, Path key) {
+    var chain = pem(certificate, "CERTIFICATE");
+    try {
+      return tls(trusting(ca).keyManager(chain, pem(key, "PRIVATE KEY")).build());
+    } catch (IOException error) {
+      throw new UncheckedIOException(error);
+    }
+  }
+
+  /** Turns TLS on with gRPC's credentials, for key stores and certificates that change. */
+  public ClientBuilder tls(ChannelCredentials credentials) {
+    Checks.present(credentials, "credentials");
+    tls = credentials instanceof InsecureChannelCredentials ? null : credentials;
+    return this;
+  }
+
+  /** Sets the access token. Space around it is ignored, and null or "" means none. */
+  public ClientBuilder token(String text) {
+    String clean = BearerToken.clean(text);
+    token = clean.isEmpty() ? null : new BearerToken(() -> clean);
+    return this;
+  }
+
+  /** Gets the token for each attempt from a thread-safe function, which should cache it. */
+  public ClientBuilder tokenSource(Supplier<String> source) {
+    token = new BearerToken(Checks.present(source, "tokenSource"));
+    return this;
+  }
+
+  /** Sets whether to call a queue's leader directly if the nodes name it. The default is true. */
+  public ClientBuilder followLeaders(boolean follow) {
+    followLeaders = follow;
+    return this;
+  }
+
+  /** Sets how data and results are encoded. The default is {@link Codec#json()}. */
+  public ClientBuilder codec(Codec chosen) {
+    codec = Checks.present(chosen, "codec");
+    return this;
+  }
+
+  /** Instruments the client and its workers, for example with {@link Tracing}. */
+  public ClientBuilder instrument(Instrumentation chosen) {
+    instrumentation = Checks.present(chosen, "instrumentation");
+    return this;
+  }
+
+  /** Returns a client, which connects at its first call. */
+  public Client build() {
+    ChannelCredentials fixedTls = tls;
+    CallCredentials fixedToken = token;
+    var nodes = new Nodes(endpoints, address -> new Node(address, fixedTls, fixedToken));
+    // A token in plaintext goes only where the user has sent it.
+    if (!followLeaders || token != null && tls == null) {
+      nodes.routes.close();
+    }
+    Codec chosen = codec == null ? Codec.json() : codec;
+    return new Client(new Calls(nodes, timeout), chosen, instrumentation);
+  }
+
+  private static TlsChannelCredentials.Builder trusting(Path ca) {
+    try {
+      return TlsChannelCredentials.newBuilder().trustManager(pem(ca, "CERTIFICATE"));
+    } catch (IOException error) {
+      throw new UncheckedIOException(error);
+    }
+  }
+
+  private static InputStream pem(Path file, String label) {
+    try {
+      ByteString content = ByteString.copyFrom(Files.readAllBytes(file));
+      String start = "-----BEGIN " + label + "-----";
+      Checks.that(content.toStringUtf8().contains(start), file + " has no line " + start);
+      return content.newInput();
+    } catch (IOException error) {
+      throw new IllegalArgumentException("could not read a file for TLS: " + error, error);
+    }
+  }
+}

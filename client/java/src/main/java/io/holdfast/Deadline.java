@@ -1,0 +1,22 @@
+package io.holdfast;
+
+import java.time.Duration;
+
+/** A moment on the monotonic clock. */
+record Deadline(long nanoTime) {
+  static Deadline after(Duration span) {
+    return new Deadline(System.nanoTime() + span.toNanos());
+  }
+
+  Deadline plus(Duration span) {
+    return new Deadline(nanoTime + span.toNanos());
+  }
+
+  Duration left() {
+    return Duration.ofNanos(Math.max(nanoTime - System.nanoTime(), 0));
+  }
+
+  boolean passed() {
+    return nanoTime - System.nanoTime() <= 0;
+  }
+}

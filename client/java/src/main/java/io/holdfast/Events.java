@@ -1,0 +1,82 @@
+package io.holdfast;
+
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.ThreadFactory;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Logs and counts what happens in a worker, and passes it to the listener. Thread-safe. */
+final class Events {
+  private static final Logger LOG = LoggerFactory.getLogger(Worker.class);
+  private static final int BACKLOG_MAX = 10_000;
+
+  volatile boolean connected;
+
+  private final Map<Ending, Long> counts = new ConcurrentHashMap<>();
+  private final WorkerListener listener;
+  private final ThreadPoolExecutor thread;
+
+  /** The listener may be null. */
+  Events(WorkerListener listener, ThreadFactory threads) {
+    this.listener = listener;
+    thread = new ThreadPoolExecutor(1, 1, 0, TimeUnit.SECONDS,
+        new LinkedBlockingQueue<>(BACKLOG_MAX), threads, new ThreadPoolExecutor.DiscardPolicy());
+    Stream.of(Ending.values()).forEach(ending -> counts.put(ending, 0L));
+  }
+
+  Map<Ending, Long> counts() {
+    return Map.copyOf(counts);
+  }
+
+  void connected(String node) {
+    connected = true;
+    LOG.info("{} sends jobs", node);
+    tell(() -> listener.onConnected(node));
+  }
+
+  void disconnected(String node, HoldfastException error) {
+    connected = false;
+    LOG.warn("{} sends no jobs, so the worker reconnects: {}", node, error.getMessage());
+    tell(() -> listener.onDisconnected(node, error));
+  }
+
+  void stuck(Job<?> job) {
+    LOG.warn("the handler of {} has ignored its cancellation and is abandoned", job);
+    tell(() -> listener.onStuck(job));
+  }
+
+  void ended(Job<?> job, Outcome outcome) {
+    counts.merge(outcome.ending(), 1L, Long::sum);
+    if (outcome.ending() == Ending.LOST) {
+      LOG.warn(job + " was cancelled, or has lost its lease and may run again", outcome.error());
+    }
+    tell(() -> listener.onEnded(job, outcome.ending(), outcome.error()));
+  }
+
+  /** Gives the listener a second to catch up. */
+  void close() {
+    thread.shutdown();
+    try {
+      thread.awaitTermination(1, TimeUnit.SECONDS);
+    } catch (InterruptedException interrupted) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  private void tell(Runnable event) {
+    if (listener != null) {
+      thread.execute(() -> {
+        try {
+          event.run();
+        } catch (RuntimeException error) {
+          LOG.warn("the worker's listener failed", error);
+        }
+      });
+    }
+  }
+}

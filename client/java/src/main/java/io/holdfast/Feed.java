@@ -1,0 +1,274 @@
+package io.holdfast;
+
+import io.grpc.ClientCall;
+import io.grpc.Metadata;
+import io.grpc.Status;
+import io.holdfast.v1.HoldfastGrpc;
+import io.holdfast.v1.Lease;
+import io.holdfast.v1.OnDisconnect;
+import io.holdfast.v1.Subscribe;
+import io.holdfast.v1.WorkRequest;
+import io.holdfast.v1.WorkResponse;
+import io.holdfast.v1.WorkerHealth;
+import java.time.Duration;
+import java.util.HashSet;
+import java.util.Set;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Keeps a Work stream open at a node that serves, and asks for as many jobs as fit. Bound to the
+ * loop.
+ *
+ * <p>When a node drains or falls silent, the next stream opens before the old one ends. The stream
+ * of a single queue also moves to that queue's leader. It stops pushing first, to keep the order.
+ */
+final class Feed {
+  private static final Logger LOG = LoggerFactory.getLogger(Worker.class);
+  private static final Duration WATCH_INTERVAL = Duration.ofMillis(250);
+  private static final Duration QUIET = Duration.ofSeconds(3);
+  private static final Duration ASK_LEADER = Duration.ofSeconds(1);
+  private static final Duration LINGER = Duration.ofSeconds(30);
+
+  /** The worker, as its streams see it. */
+  interface Receiver {
+    /** Returns how many more jobs fit. */
+    int wanted();
+
+    WorkerHealth health();
+
+    void take(io.holdfast.v1.Job job);
+
+    /** Gives back a job that has come too late to be run safely. */
+    void refuse(io.holdfast.v1.Job job);
+
+    void leaseEnded(Lease lease);
+
+    /** Reports an error that no retry can fix. */
+    void fail(Throwable error);
+  }
+
+  private final Nodes nodes;
+  private final Loop loop;
+  private final Receiver receiver;
+  private final Events events;
+  private final Subscribe subscription;
+  private final boolean endReleasesJobs;
+  private final String routeKey;
+  private final Set<Link> links = new HashSet<>();
+  private Link current;
+  private int failures;
+  private boolean stopping;
+
+  Feed(Nodes nodes, Loop loop, Receiver receiver, Events events, Subscribe subscription) {
+    this.nodes = nodes;
+    this.loop = loop;
+    this.receiver = receiver;
+    this.events = events;
+    this.subscription = subscription;
+    endReleasesJobs = subscription.getOnDisconnect() == OnDisconnect.ON_DISCONNECT_RELEASE;
+    boolean moves = !endReleasesJobs && subscription.getQueuesCount() == 1;
+    routeKey = moves ? subscription.getQueues(0) : "";
+  }
+
+  void start() {
+    connect();
+    watch();
+  }
+
+  /** Grants credits for the jobs that fit by now, and reports a change of health. */
+  void topUp() {
+    if (current == null || !current.answered || current.stopAsked) {
+      return;
+    }
+    int more = Math.max(receiver.wanted() - current.credits, 0);
+    WorkerHealth health = receiver.health();
+    var request = WorkRequest.newBuilder().setAddCredits(more);
+    if (!health.equals(current.health)) {
+      request.setHealth(health);
+    }
+    if (more > 0 || request.hasHealth()) {
+      current.credits += more;
+      current.health = health;
+      current.call.sendMessage(request.build());
+    }
+  }
+
+  void stop() {
+    stopping = true;
+    links.forEach(Link::stopPushing);
+  }
+
+  /** Returns whether no more jobs can arrive. */
+  boolean isDry() {
+    return links.stream().allMatch(link -> link.credits <= 0);
+  }
+
+  void close() {
+    for (Link link : links) {
+      link.halfClose();
+      Futures.pause(QUIET).thenRun(() -> link.call.cancel("the worker has closed", null));
+    }
+  }
+
+  private void connect() {
+    current = null;
+    if (!stopping) {
+      current = new Link(nodes.pick(routeKey));
+      links.add(current);
+      current.call.start(current, Node.askingFor(routeKey));
+      current.call.request(1);
+      // Credits follow the answer, so a node that is given up before then holds no jobs for us.
+      current.call.sendMessage(WorkRequest.newBuilder().setSubscribe(subscription).build());
+    }
+  }
+
+  private void onResponse(Link link, WorkResponse response) {
+    link.quietAt = Deadline.after(QUIET);
+    if (!link.answered && link == current) {
+      link.answered = true;
+      failures = 0;
+      events.connected(link.node.address);
+    }
+    link.busy |= response.getJobsCount() > 0;
+    link.credits = response.getPushingStopped() ? 0 : link.credits - response.getJobsCount();
+    response.getJobsList().forEach(link.silent ? receiver::refuse : receiver::take);
+    response.getCancelledList().forEach(ended -> receiver.leaseEnded(ended.getLease()));
+    if (link == current && response.hasDrain() && nodes.canLeave(link.node)) {
+      LOG.info("{} is about to stop", link.node.address);
+      nodes.leave(link.node);
+      replace();
+    } else if (link == current && response.getPushingStopped()) {
+      replace();
+    }
+    topUp();
+    link.call.request(1);
+  }
+
+  private void onEnd(Link link, HoldfastException error) {
+    links.remove(link);
+    if (link != current || stopping) {
+      return;
+    }
+    current = null;
+    // The server ends a stream when its token expires. The next one may have a fresh token.
+    boolean expired = link.answered && error.code() == Status.Code.UNAUTHENTICATED;
+    if (error.isLasting() && !expired && !nodes.isHinted(link.node)) {
+      receiver.fail(error);
+      return;
+    }
+    leave(link, error);
+    Duration backoff = Times.jitter(
+        Times.doubled(Duration.ofMillis(25), failures / nodes.size(), Duration.ofSeconds(1)));
+    Duration pause = Times.clamp(error.retryAfter(), backoff, LINGER);
+    loop.after(failures % nodes.size() == 0 ? pause : Duration.ZERO, this::connect);
+  }
+
+  private void leave(Link link, HoldfastException error) {
+    if (failures++ == 0) {
+      events.disconnected(link.node.address, error);
+    }
+    nodes.leave(link.node);
+  }
+
+  private void replace() {
+    Link old = current;
+    connect();
+    old.stopPushing();
+    if (!endReleasesJobs || !old.answered) {
+      old.halfClose();
+      loop.after(LINGER, () -> old.call.cancel("the stream was replaced", null));
+    }
+  }
+
+  private void watch() {
+    if (stopping) {
+      return;
+    }
+    loop.after(WATCH_INTERVAL, this::watch);
+    Link link = current;
+    if (link == null || link.probing) {
+      return;
+    }
+    Node leader = nodes.routes.find(routeKey).orElse(link.node);
+    if (link.answered && !leader.address.equals(link.node.address)) {
+      link.stopPushing();
+    }
+    if (link.quietAt.passed() && nodes.canLeave(link.node)
+        || link.givesHints && link.busy && link.askAt.passed()) {
+      probe(link);
+    }
+  }
+
+  private void probe(Link link) {
+    link.probing = true;
+    link.busy = false;
+    loop.when(link.node.probe(routeKey), (reply, error) -> {
+      boolean quiet = link.quietAt.passed();
+      link.probing = false;
+      link.quietAt = Deadline.after(QUIET);
+      link.askAt = Deadline.after(ASK_LEADER);
+      if (error == null) {
+        nodes.routes.learn(routeKey, reply.headers());
+      } else if (quiet && link == current && error.code() == Status.Code.DEADLINE_EXCEEDED) {
+        link.silent = true;
+        leave(link, error);
+        replace();
+      }
+    });
+  }
+
+  /** One stream. gRPC calls its listener methods, which post to the loop. */
+  private final class Link extends ClientCall.Listener<WorkResponse> {
+    final Node node;
+    final ClientCall<WorkRequest, WorkResponse> call;
+    WorkerHealth health = WorkerHealth.getDefaultInstance();
+    Deadline quietAt = Deadline.after(QUIET);
+    Deadline askAt = Deadline.after(ASK_LEADER);
+    int credits;
+    boolean answered;
+    boolean givesHints;
+    boolean busy; // Jobs have arrived since the last probe.
+    boolean probing;
+    boolean silent;
+    boolean stopAsked;
+    private boolean halfClosed;
+
+    Link(Node node) {
+      this.node = node;
+      call = node.open(HoldfastGrpc.getWorkMethod(), 0, null);
+    }
+
+    void stopPushing() {
+      if (!stopAsked) {
+        stopAsked = true;
+        call.sendMessage(WorkRequest.newBuilder().setStopPushing(true).build());
+      }
+    }
+
+    void halfClose() {
+      if (!halfClosed) {
+        halfClosed = true;
+        call.halfClose();
+      }
+    }
+
+    @Override
+    public void onHeaders(Metadata headers) {
+      loop.execute(() -> {
+        givesHints = Routes.hasHint(headers);
+        nodes.routes.learn(routeKey, headers);
+      });
+    }
+
+    @Override
+    public void onMessage(WorkResponse response) {
+      loop.execute(() -> onResponse(this, response));
+    }
+
+    @Override
+    public void onClose(Status status, Metadata trailers) {
+      loop.execute(() -> onEnd(this, HoldfastException.from(status, trailers)));
+    }
+  }
+}

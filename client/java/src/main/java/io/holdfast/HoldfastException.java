@@ -1,0 +1,192 @@
+package io.holdfast;
+
+import com.google.protobuf.Any;
+import com.google.protobuf.InvalidProtocolBufferException;
+import com.google.rpc.BadRequest;
+import com.google.rpc.ErrorInfo;
+import com.google.rpc.RetryInfo;
+import io.grpc.Metadata;
+import io.grpc.Status;
+import io.grpc.protobuf.StatusProto;
+import io.holdfast.v1.ErrorReason;
+import java.time.Duration;
+import java.util.Set;
+
+/** A call that failed. The client has already retried what a retry can fix, until its timeout. */
+public class HoldfastException extends RuntimeException {
+  private static final long serialVersionUID = 1;
+  private static final Set<String> NOT_NOW =
+      Set.of("NODE_UNAVAILABLE", "OVERLOADED", "DISK_FULL", "REQUEST_TABLE_FULL", "IDENTITY_LIMIT");
+  private static final Set<String> FULL =
+      Set.of("QUEUE_FULL_JOBS", "QUEUE_FULL_BYTES", "OUTBOX_FULL");
+  private static final Set<String> UNSURE =
+      Set.of("OUTCOME_UNKNOWN", "DATA_DAMAGED", "CALL_CANCELLED", "CALL_DEADLINE_EXCEEDED");
+  private static final Set<Status.Code> LASTING =
+      Set.of(
+          Status.Code.INVALID_ARGUMENT,
+          Status.Code.UNAUTHENTICATED,
+          Status.Code.PERMISSION_DENIED,
+          Status.Code.UNIMPLEMENTED);
+
+  private final Status.Code code;
+  private String reason;
+  private boolean retryable;
+  private boolean outcomeKnown = true;
+  private Duration retryAfter = Duration.ZERO;
+  private String field = "";
+
+  HoldfastException(Status.Code code, String reason, String message) {
+    super(message);
+    this.code = code;
+    this.reason = reason;
+  }
+
+  /** Makes a copy with the current stack, and with a prefix before the message. */
+  HoldfastException(String prefix, HoldfastException original) {
+    super(prefix + original.text(), original.getCause());
+    code = original.code;
+    reason = original.reason;
+    retryable = original.retryable;
+    outcomeKnown = original.outcomeKnown;
+    retryAfter = original.retryAfter;
+    field = original.field;
+  }
+
+  /** Converts an error in a response, such as that of one job among several. */
+  public static HoldfastException from(com.google.rpc.Status status) {
+    Status.Code code = Status.fromCodeValue(status.getCode()).getCode();
+    var error = new HoldfastException(code, "", status.getMessage());
+    status.getDetailsList().forEach(error::read);
+    if (error.reason.isEmpty()) {
+      // It comes from gRPC or a proxy, perhaps after the server has done the work.
+      error.reason = "OUTCOME_UNKNOWN";
+      error.retryable =
+          status.getMessage().contains("RST_STREAM")
+              || !LASTING.contains(code) && code != Status.Code.RESOURCE_EXHAUSTED;
+    } else {
+      error.retryable =
+          NOT_NOW.contains(error.reason) || UNSURE.contains(error.reason) || error.isQueueFull();
+    }
+    error.outcomeKnown = !UNSURE.contains(error.reason)
+        && !error.is(ErrorReason.INTERNAL_ERROR)
+        && !error.is(ErrorReason.OUTCOME_FORGOTTEN);
+    return error;
+  }
+
+  static HoldfastException from(Status status, Metadata trailers) {
+    Throwable cause = status.getCause();
+    Status described = cause == null ? status
+        : status.withDescription(status.getDescription() + ": " + cause.getMessage());
+    HoldfastException error;
+    try {
+      error = from(StatusProto.fromStatusAndTrailers(described, trailers));
+    } catch (IllegalArgumentException malformedTrailers) {
+      error = from(StatusProto.fromStatusAndTrailers(described, null));
+    }
+    error.initCause(cause);
+    return error;
+  }
+
+  /** Returns the error with which a future has failed. */
+  static HoldfastException of(Throwable thrown) {
+    if (Futures.unwrap(thrown) instanceof HoldfastException error) {
+      return error;
+    }
+    var error = new HoldfastException(Status.Code.INTERNAL, "INTERNAL_ERROR", thrown.toString());
+    error.initCause(thrown);
+    return error.withOutcomeKnown(false);
+  }
+
+  static HoldfastException cancelled(String why) {
+    return new HoldfastException(Status.Code.CANCELLED, "CALL_CANCELLED", why);
+  }
+
+  static HoldfastException unavailable(String why) {
+    var error = new HoldfastException(Status.Code.UNAVAILABLE, "NODE_UNAVAILABLE", why);
+    error.retryable = true;
+    return error;
+  }
+
+  static HoldfastException closed() {
+    return cancelled("the client is closed");
+  }
+
+  private void read(Any detail) {
+    try {
+      if (detail.is(ErrorInfo.class)) {
+        ErrorInfo info = detail.unpack(ErrorInfo.class);
+        reason = info.getDomain().equals("holdfast") ? info.getReason() : reason;
+      } else if (detail.is(RetryInfo.class)) {
+        retryAfter = Times.fromProto(detail.unpack(RetryInfo.class).getRetryDelay());
+      } else if (detail.is(BadRequest.class)) {
+        var violations = detail.unpack(BadRequest.class).getFieldViolationsList();
+        field = violations.isEmpty() ? field : violations.get(0).getField();
+      }
+    } catch (InvalidProtocolBufferException malformed) {
+      addSuppressed(malformed);
+    }
+  }
+
+  /** Returns a name in docs/errors-and-limits.md, or one of the library's in docs/java.md. */
+  public String reason() {
+    return reason;
+  }
+
+  /** Returns whether the server gave this reason. */
+  public boolean is(ErrorReason expected) {
+    return reason.equals(expected.name());
+  }
+
+  /** Returns whether the queue, or the outbox for it, has no room until workers make some. */
+  public boolean isQueueFull() {
+    return FULL.contains(reason);
+  }
+
+  /** Returns the gRPC status code. */
+  public Status.Code code() {
+    return code;
+  }
+
+  /** Returns whether the same call may succeed later. */
+  public boolean retryable() {
+    return retryable;
+  }
+
+  /** Returns false if the call may have been executed in spite of this error. */
+  public boolean outcomeKnown() {
+    return outcomeKnown;
+  }
+
+  /** Returns how long to wait before a retry, or zero if the server does not say. */
+  public Duration retryAfter() {
+    return retryAfter;
+  }
+
+  /** Returns the path of the refused field for INVALID_FIELD, and otherwise "". */
+  public String field() {
+    return field;
+  }
+
+  @Override
+  public String getMessage() {
+    return text() + " (" + reason + ")";
+  }
+
+  HoldfastException withOutcomeKnown(boolean known) {
+    var copy = new HoldfastException("", this);
+    copy.outcomeKnown = known;
+    return copy;
+  }
+
+  boolean isLasting() {
+    return !retryable && LASTING.contains(code);
+  }
+
+  boolean isLeaseEnd() {
+    return is(ErrorReason.LEASE_INVALID) || is(ErrorReason.JOB_NOT_FOUND);
+  }
+
+  private String text() {
+    return super.getMessage();
+  }
+}

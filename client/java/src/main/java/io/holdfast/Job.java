@@ -1,0 +1,149 @@
+package io.holdfast;
+
+import com.fasterxml.jackson.core.type.TypeReference;
+import io.holdfast.v1.FollowUp;
+import io.holdfast.v1.JobProgress;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.atomic.AtomicReference;
+
+/** A job whose data has the type T. Thread-safe. */
+public final class Job<T> {
+  private static final int FOLLOW_UPS_MAX = 100;
+  private static final int FOLLOW_UP_BYTES_MAX = 15 << 20; // Every server takes 16 MiB.
+
+  /** The newest progress that has not been sent. */
+  final AtomicReference<JobProgress> unsentProgress = new AtomicReference<>();
+  /** Runs when unsentProgress is no longer null. */
+  volatile Runnable onProgress = () -> {};
+  volatile boolean cancelled;
+
+  private final io.holdfast.v1.Job message;
+  private final Class<T> type;
+  private final Payloads payloads;
+  private final List<FollowUp> followUps = new ArrayList<>();
+  private boolean ended;
+  private T data;
+
+  Job(io.holdfast.v1.Job message, Class<T> type, Payloads payloads) {
+    this.message = message;
+    this.type = type;
+    this.payloads = payloads;
+  }
+
+  /** Decodes the body at the first call. Throws IllegalArgumentException if it does not fit. */
+  public synchronized T data() {
+    if (data == null) {
+      data = payloads.decode(message.getBody(), type);
+    }
+    return data;
+  }
+
+  /** Decodes the body as a generic type, such as a list of records. */
+  public <D> D dataAs(TypeReference<D> generic) {
+    return payloads.decode(message.getBody(), generic.getType());
+  }
+
+  /** Returns the id, which stays the same in all attempts. */
+  public long id() {
+    return message.getId();
+  }
+
+  /** Returns the name of the job's queue. */
+  public String queue() {
+    return message.getQueue();
+  }
+
+  /** Returns how often the job has been handed out, which is 1 in the first attempt. */
+  public int attempt() {
+    return message.getAttempts();
+  }
+
+  /** Returns the fencing token, which rises with each hand-out. */
+  public long token() {
+    return message.getLease().getToken();
+  }
+
+  /** Returns the job's group, or "" if it has none. */
+  public String group() {
+    return message.getGroup();
+  }
+
+  /** Returns the attributes as an unmodifiable map. */
+  public Map<String, String> attributes() {
+    return message.getAttributesMap();
+  }
+
+  /** Returns all that the server has sent, such as the body, the origin and the ended batch. */
+  public io.holdfast.v1.Job info() {
+    return message;
+  }
+
+  /** Returns whether the work should stop. The handler's thread is also interrupted then. */
+  public boolean isCancelled() {
+    return cancelled;
+  }
+
+  /** Reports a fraction from 0 to 1. It does not block: the latest one is sent once a second. */
+  public void progress(double fraction, String text) {
+    Checks.that(fraction >= 0 && fraction <= 1, "fraction must be 0 to 1, not " + fraction);
+    report(JobProgress.newBuilder().setFraction(fraction), text);
+  }
+
+  /** Reports progress without a fraction. The server keeps 1 KiB of the text. */
+  public void progress(String text) {
+    report(JobProgress.newBuilder(), text);
+  }
+
+  /**
+   * Adds a job exactly once if this one succeeds, and not otherwise. It does not block.
+   *
+   * @throws IllegalArgumentException above 100 follow-ups or 15 MiB
+   * @throws IllegalStateException if the handler has ended
+   */
+  public void followUp(String queue, Object next) {
+    add(payloads.followUp(queue, next).build());
+  }
+
+  /** Adds a follow-up to this job's queue. This job's batch then waits for it, too. */
+  public void followUpInBatch(Object next) {
+    add(payloads.followUp(queue(), next).setJoinBatch(true).build());
+  }
+
+  @Override
+  public String toString() {
+    return "job " + id() + " of " + queue();
+  }
+
+  synchronized int followUpCount() {
+    return followUps.size();
+  }
+
+  synchronized void keepFollowUps(int count) {
+    followUps.subList(Math.min(count, followUps.size()), followUps.size()).clear();
+  }
+
+  /** Returns the follow-ups, and refuses further ones. */
+  synchronized List<FollowUp> end() {
+    ended = true;
+    return List.copyOf(followUps);
+  }
+
+  private synchronized void add(FollowUp followUp) {
+    if (ended) {
+      throw new IllegalStateException(this + " takes follow-ups only while its handler runs");
+    }
+    long bytes = followUps.stream().mapToLong(FollowUp::getSerializedSize).sum();
+    Checks.range(followUps.size() + 1, 1, FOLLOW_UPS_MAX, "the number of follow-ups");
+    Checks.that(followUps.isEmpty() || bytes + followUp.getSerializedSize() <= FOLLOW_UP_BYTES_MAX,
+        "the follow-ups of a job can have at most 15 MiB in all");
+    followUps.add(followUp);
+  }
+
+  private void report(JobProgress.Builder progress, String text) {
+    if (unsentProgress.getAndSet(progress.setText(Failures.cut(text)).build()) == null) {
+      onProgress.run();
+    }
+  }
+}

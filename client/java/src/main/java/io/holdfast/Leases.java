@@ -1,0 +1,137 @@
+package io.holdfast;
+
+import io.holdfast.v1.HoldfastGrpc;
+import io.holdfast.v1.JobProgress;
+import io.holdfast.v1.Lease;
+import io.holdfast.v1.LeaseResult;
+import io.holdfast.v1.TouchRequest;
+import java.time.Duration;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+
+/** Renews each lease when a third of it has passed, and sends progress. Bound to the loop. */
+final class Leases {
+  private static final Duration RETRY = Duration.ofMillis(200);
+  private static final Duration PROGRESS_INTERVAL = Duration.ofSeconds(1);
+
+  private static final class Held {
+    final Attempt attempt;
+    Deadline end;
+    Future<?> renewal;
+    boolean reporting;
+
+    Held(Attempt attempt) {
+      this.attempt = attempt;
+    }
+  }
+
+  private final Calls calls;
+  private final Loop loop;
+  private final Consumer<Attempt> onLost;
+  private final Map<Lease, Held> held = new HashMap<>();
+  private final Coalescer<Held> touches = new Coalescer<>(one -> one.attempt.lease(), this::touch);
+
+  Leases(Calls calls, Loop loop, Consumer<Attempt> onLost) {
+    this.calls = calls;
+    this.loop = loop;
+    this.onLost = onLost;
+  }
+
+  /** Returns how long a node may take, so that others can be asked before a lease ends. */
+  static Duration attemptLimit(Stream<Job<?>> jobs) {
+    Duration shortest = jobs.map(job -> Times.fromProto(job.info().getLeaseDuration()))
+        .min(Comparator.naturalOrder())
+        .orElseThrow();
+    return Times.clamp(shortest.dividedBy(6), Duration.ofMillis(500), Duration.ofSeconds(3));
+  }
+
+  void add(Attempt attempt) {
+    var one = new Held(attempt);
+    held.put(attempt.lease(), one);
+    attempt.job.onProgress = () -> loop.execute(() -> report(one));
+    granted(one, attempt.job.info().getLeaseRemaining());
+  }
+
+  boolean holds(Attempt attempt) {
+    return held.containsKey(attempt.lease());
+  }
+
+  void remove(Attempt attempt) {
+    Held one = held.remove(attempt.lease());
+    if (one != null) {
+      one.renewal.cancel(false);
+    }
+  }
+
+  void lose(Lease lease) {
+    Held one = held.get(lease);
+    if (one != null) {
+      remove(one.attempt);
+      onLost.accept(one.attempt);
+    }
+  }
+
+  private void granted(Held one, com.google.protobuf.Duration remaining) {
+    one.end = Deadline.after(Times.fromProto(remaining));
+    renewAfter(one, one.end.left().dividedBy(3));
+  }
+
+  private void renewAfter(Held one, Duration delay) {
+    one.renewal = loop.after(delay, () -> touches.add(one.attempt.job.queue(), List.of(one)));
+  }
+
+  /** Runs on any thread. */
+  private CompletableFuture<?> touch(String queue, List<Held> due) {
+    var request = TouchRequest.newBuilder();
+    due.forEach(one -> request.addLeases(one.attempt.lease()));
+    Duration limit = attemptLimit(due.stream().map(one -> one.attempt.job));
+    var limits = new Calls.Limits(limit.multipliedBy(6), limit, 0);
+    var call = calls.call(HoldfastGrpc.getTouchMethod(), request.build(), limits);
+    loop.when(call, (response, error) -> {
+      for (int i = 0; i < due.size(); i++) {
+        if (holds(due.get(i).attempt)) {
+          onTouched(due.get(i), error == null ? response.getResults(i) : null);
+        }
+      }
+    });
+    return call;
+  }
+
+  /** The result is null if the call has failed. */
+  private void onTouched(Held one, LeaseResult result) {
+    if (result != null && !result.hasError()) {
+      granted(one, result.getLeaseRemaining());
+    } else if (one.end.passed()
+        || result != null && HoldfastException.from(result.getError()).isLeaseEnd()) {
+      lose(one.attempt.lease());
+    } else {
+      renewAfter(one, RETRY);
+    }
+  }
+
+  private void report(Held one) {
+    AtomicReference<JobProgress> unsent = one.attempt.job.unsentProgress;
+    if (one.reporting || !holds(one.attempt) || unsent.get() == null) {
+      return;
+    }
+    one.reporting = true;
+    JobProgress progress = unsent.getAndSet(null);
+    var request = TouchRequest.newBuilder().addLeases(one.attempt.lease()).setProgress(progress);
+    loop.when(calls.call(HoldfastGrpc.getTouchMethod(), request.build()), (response, error) -> {
+      if (error != null || response.getResults(0).hasError()) {
+        unsent.compareAndSet(null, progress);
+      }
+      loop.after(PROGRESS_INTERVAL, () -> {
+        one.reporting = false;
+        report(one);
+      });
+    });
+  }
+}

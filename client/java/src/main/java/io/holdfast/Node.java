@@ -1,0 +1,153 @@
+package io.holdfast;
+
+import io.grpc.CallCredentials;
+import io.grpc.CallOptions;
+import io.grpc.ChannelCredentials;
+import io.grpc.ClientCall;
+import io.grpc.Context;
+import io.grpc.Grpc;
+import io.grpc.InsecureChannelCredentials;
+import io.grpc.ManagedChannel;
+import io.grpc.Metadata;
+import io.grpc.MethodDescriptor;
+import io.grpc.Status;
+import io.holdfast.v1.AdminGrpc;
+import io.holdfast.v1.GetNodeInfoRequest;
+import io.holdfast.v1.NodeInfo;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * The connections to one node. Thread-safe.
+ *
+ * <p>A server limits the calls of a connection. So ordinary calls use lane 0, and waits use the
+ * other lanes. Each lane connects at its first call.
+ */
+final class Node {
+  private static final Metadata.Key<String> QUEUE = header("holdfast-queue");
+
+  /** A response with its headers. */
+  record Reply<R>(R message, Metadata headers) {}
+
+  final String address;
+  /** Whether the node is known to be newer than version 0.1.0. */
+  volatile boolean knowsNewOptions;
+
+  private final ChannelCredentials tls;
+  private final CallOptions options;
+  private final Map<Integer, ManagedChannel> lanes = new HashMap<>();
+  private boolean closed;
+
+  Node(String address, ChannelCredentials tls, CallCredentials token) {
+    this.address = address;
+    this.tls = tls == null ? InsecureChannelCredentials.create() : tls;
+    options = CallOptions.DEFAULT.withCallCredentials(token);
+  }
+
+  static Metadata.Key<String> header(String name) {
+    return Metadata.Key.of(name, Metadata.ASCII_STRING_MARSHALLER);
+  }
+
+  /** Returns the headers that ask for a queue's leader. */
+  static Metadata askingFor(String queue) {
+    var headers = new Metadata();
+    if (queue.matches("[!-~]{1,200}")) {
+      headers.put(QUEUE, queue);
+    }
+    return headers;
+  }
+
+  /** Creates a call. A timeout of null means none. */
+  <Q, R> ClientCall<Q, R> open(MethodDescriptor<Q, R> method, int lane, Duration timeout) {
+    // If the caller serves a gRPC request, its cancellation must not hit calls that others share.
+    Context callers = Context.ROOT.attach();
+    try {
+      return channel(lane).newCall(
+          method,
+          timeout == null
+              ? options : options.withDeadlineAfter(timeout.toNanos(), TimeUnit.NANOSECONDS));
+    } finally {
+      Context.ROOT.detach(callers);
+    }
+  }
+
+  /** Makes one attempt. */
+  <Q, R> CompletableFuture<Reply<R>> call(
+      MethodDescriptor<Q, R> method, Q request, int lane, Duration timeout, Metadata headers) {
+    var listener = new ReplyListener<R>();
+    try {
+      ClientCall<Q, R> call = open(method, lane, timeout);
+      call.start(listener, headers);
+      call.request(2);
+      call.sendMessage(request);
+      call.halfClose();
+    } catch (RuntimeException error) {
+      listener.reply.completeExceptionally(error);
+    }
+    return listener.reply;
+  }
+
+  /** Asks whether the node is there, and who leads the queue. */
+  CompletableFuture<Reply<NodeInfo>> probe(String queue) {
+    var request = GetNodeInfoRequest.getDefaultInstance();
+    Duration timeout = Duration.ofSeconds(5);
+    return call(AdminGrpc.getGetNodeInfoMethod(), request, 0, timeout, askingFor(queue));
+  }
+
+  /** Without this, gRPC waits up to two minutes before it tries a node again. */
+  synchronized void reconnect() {
+    lanes.values().forEach(ManagedChannel::resetConnectBackoff);
+  }
+
+  synchronized void close() {
+    closed = true;
+    lanes.values().forEach(ManagedChannel::shutdownNow);
+  }
+
+  private synchronized ManagedChannel channel(int lane) {
+    ManagedChannel channel = lanes.computeIfAbsent(lane, unused -> connect());
+    return closed ? channel.shutdownNow() : channel;
+  }
+
+  private ManagedChannel connect() {
+    String escaped = address.replace("%", "%25").replace("[", "%5B").replace("]", "%5D");
+    return Grpc.newChannelBuilder("dns:///" + escaped, tls)
+        .executor(Futures.CALLBACKS)
+        .disableRetry()
+        .disableServiceConfigLookUp()
+        .proxyDetector(target -> null)
+        .keepAliveTime(10, TimeUnit.SECONDS)
+        .keepAliveTimeout(4, TimeUnit.SECONDS)
+        .idleTimeout(1, TimeUnit.MINUTES)
+        .maxInboundMessageSize(128 << 20)
+        .build();
+  }
+
+  private static final class ReplyListener<R> extends ClientCall.Listener<R> {
+    final CompletableFuture<Reply<R>> reply = new CompletableFuture<>();
+    private Metadata headers;
+    private R message;
+
+    @Override
+    public void onHeaders(Metadata received) {
+      headers = received;
+    }
+
+    @Override
+    public void onMessage(R received) {
+      message = received;
+    }
+
+    @Override
+    public void onClose(Status status, Metadata trailers) {
+      if (status.isOk() && message != null) {
+        reply.complete(new Reply<>(message, headers));
+      } else {
+        reply.completeExceptionally(HoldfastException.from(status, trailers));
+      }
+    }
+  }
+}

@@ -1,0 +1,54 @@
+package io.holdfast;
+
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Function;
+
+/** The configured nodes in random order, one of which is in use. Thread-safe. */
+final class Nodes {
+  final Routes routes;
+
+  private final List<Node> all = new ArrayList<>();
+  private final AtomicInteger current = new AtomicInteger();
+
+  Nodes(List<String> addresses, Function<String, Node> connect) {
+    addresses.forEach(address -> all.add(connect.apply(address)));
+    Collections.shuffle(all);
+    routes = new Routes(connect);
+  }
+
+  int size() {
+    return all.size();
+  }
+
+  /** Returns the leader for a key of {@link Routes} if it is known, or else the node in use. */
+  Node pick(String key) {
+    return routes.find(key).orElseGet(() -> all.get(current.get()));
+  }
+
+  boolean isHinted(Node node) {
+    return !all.contains(node);
+  }
+
+  boolean canLeave(Node node) {
+    return all.size() > 1 || isHinted(node);
+  }
+
+  /** Many calls may report the same node, but only the first one moves on. */
+  void leave(Node node) {
+    int index = all.indexOf(node);
+    if (index < 0) {
+      routes.avoid(node);
+    } else {
+      current.compareAndSet(index, (index + 1) % all.size());
+      node.reconnect();
+    }
+  }
+
+  void close() {
+    routes.close();
+    all.forEach(Node::close);
+  }
+}

@@ -1,0 +1,49 @@
+package io.holdfast;
+
+import io.holdfast.v1.FollowUp;
+import io.holdfast.v1.ReleaseMode;
+import io.holdfast.v1.ReleaseRequest;
+import io.holdfast.v1.WorkResult;
+import java.time.Duration;
+import java.util.List;
+
+/**
+ * What to tell the server about a job. The release has no lease yet, and holds the failure report.
+ * The error is what the handler threw, or null.
+ */
+record Outcome(
+    Ending ending,
+    ReleaseRequest release,
+    WorkResult result,
+    List<FollowUp> followUps,
+    Throwable error) {
+  static final Outcome RETURNED = plain(Ending.RETURNED, null);
+
+  static Outcome plain(Ending ending, Throwable error) {
+    return new Outcome(ending, ReleaseRequest.getDefaultInstance(), null, List.of(), error);
+  }
+
+  static Outcome done(WorkResult result, List<FollowUp> followUps) {
+    return new Outcome(Ending.DONE, ReleaseRequest.getDefaultInstance(), result, followUps, null);
+  }
+
+  /** Takes any exception but a skip, and logs it if it is a failure. */
+  static Outcome thrown(Job<?> job, Throwable error) {
+    Verdict verdict = error instanceof Verdict chosen ? chosen : Verdict.retry("");
+    ReleaseRequest.Builder release = verdict.release.toBuilder();
+    if (verdict.ending.isFailure()) {
+      Failures.log(job, error);
+      release.setMode(ReleaseMode.RELEASE_MODE_FAIL).setFailure(Failures.report(error));
+    }
+    return new Outcome(verdict.ending, release.build(), null, List.of(), error);
+  }
+
+  Outcome buried() {
+    return new Outcome(Ending.BURIED, release, result, followUps, error);
+  }
+
+  Outcome delayed(Duration delay) {
+    ReleaseRequest later = release.toBuilder().setDelay(Times.toProto(delay)).build();
+    return new Outcome(ending, later, result, followUps, error);
+  }
+}

@@ -1,0 +1,92 @@
+package io.holdfast;
+
+import com.google.protobuf.Descriptors.FieldDescriptor;
+import com.google.protobuf.Message;
+import holdfast.push.v1.RotatePushSecretRequest;
+import holdfast.schedule.v1.PutScheduleRequest;
+import io.grpc.MethodDescriptor;
+import io.holdfast.v1.ClusterGrpc;
+import io.holdfast.v1.CompleteRequest;
+import io.holdfast.v1.EnqueueRequest;
+import io.holdfast.v1.GetClusterRequest;
+import io.holdfast.v1.JobSpec;
+import io.holdfast.v1.KickRequest;
+import io.holdfast.v1.Lease;
+import io.holdfast.v1.ListJobsRequest;
+import java.time.Duration;
+import java.util.List;
+import java.util.UUID;
+import java.util.stream.Stream;
+
+/** Reads and sets the fields that many kinds of request share. */
+final class Requests {
+  private static final int KICKS_WITH_ID_MAX = 1000;
+
+  private Requests() {}
+
+  static FieldDescriptor field(Message message, String name) {
+    return message.getDescriptorForType().findFieldByName(name);
+  }
+
+  /** Returns a copy with the field set, or the request itself if it has no such field. */
+  @SuppressWarnings("unchecked") // A message's builder builds the same class.
+  static <Q extends Message> Q with(Q request, String name, Object value) {
+    FieldDescriptor field = field(request, name);
+    return field == null ? request : (Q) request.toBuilder().setField(field, value).build();
+  }
+
+  /** Adds a request id that outlives the retries, unless the caller has chosen one. */
+  static <Q extends Message> Q withId(Q request, Duration timeout) {
+    FieldDescriptor id = field(request, "request_id");
+    if (id == null || request.hasField(id) || isLargeKick(request)) {
+      return request;
+    }
+    Duration lifetime = Duration.ofSeconds(Math.min(2 * timeout.toSeconds() + 30, 300));
+    Q identified = with(request, "request_id", UUID.randomUUID().toString());
+    FieldDescriptor chosen = field(request, "request_id_lifetime");
+    return chosen == null || request.hasField(chosen)
+        ? identified : with(identified, chosen.getName(), Times.toProto(lifetime));
+  }
+
+  /** Returns whether a repeat is safe although the first attempt may have been executed. */
+  static boolean isRepeatable(MethodDescriptor<?, ?> method, Message request) {
+    if (ClusterGrpc.SERVICE_NAME.equals(method.getServiceName())) {
+      return request instanceof GetClusterRequest;
+    }
+    return !isLargeKick(request) && !(request instanceof RotatePushSecretRequest);
+  }
+
+  /** Returns how long the server may hold its answer back on purpose. */
+  static Duration waitOf(Message request) {
+    FieldDescriptor wait = field(request, "wait");
+    return wait != null && request.getField(wait) instanceof com.google.protobuf.Duration span
+        ? Times.clamp(Times.fromProto(span), Duration.ZERO, Times.LONGEST)
+        : Duration.ZERO;
+  }
+
+  static Stream<Lease> leases(Message request) {
+    if (request instanceof CompleteRequest complete) {
+      return Stream.of(complete.getLease());
+    }
+    FieldDescriptor leases = field(request, "leases");
+    return leases == null
+        ? Stream.empty() : ((List<?>) request.getField(leases)).stream().map(Lease.class::cast);
+  }
+
+  /** Returns whether a server of version 0.1.0 would silently ignore a part of the request. */
+  static boolean hasNewOption(Message request) {
+    if (request instanceof EnqueueRequest enqueue) {
+      return enqueue.hasBatch() || enqueue.getJobsList().stream().anyMatch(Requests::hasNewOption);
+    } else if (request instanceof PutScheduleRequest schedule) {
+      return hasNewOption(schedule.getJob());
+    } else if (request instanceof ListJobsRequest list) {
+      return !list.getFilter().getGroup().isEmpty();
+    }
+    return request instanceof JobSpec job
+        && (!job.getGroup().isEmpty() || job.hasKeepFinished() || job.hasMaxDelay());
+  }
+
+  private static boolean isLargeKick(Message request) {
+    return request instanceof KickRequest kick && kick.getMaxJobs() > KICKS_WITH_ID_MAX;
+  }
+}

@@ -1,0 +1,85 @@
+package io.holdfast;
+
+import io.holdfast.v1.ErrorReason;
+import io.holdfast.v1.GetQueueRequest;
+import io.holdfast.v1.HoldfastGrpc;
+import io.holdfast.v1.Queue;
+import io.holdfast.v1.RetryPolicy;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.IntFunction;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Applies the worker's retry settings in queues without a policy of their own. Thread-safe. */
+final class Retries {
+  private static final Logger LOG = LoggerFactory.getLogger(Worker.class);
+  private static final int DEFAULT_MAX_ATTEMPTS = 25;
+  private static final IntFunction<Duration> DEFAULT_BACKOFF = doubling(Duration.ofSeconds(2));
+  private static final Duration REMEMBER = Duration.ofMinutes(1);
+
+  private record Known(CompletableFuture<Boolean> serverDecides, Deadline until) {}
+
+  private final Calls calls;
+  private final boolean chosen;
+  private final int maxAttempts;
+  private final IntFunction<Duration> backoff;
+  private final Map<String, Known> queues = new HashMap<>();
+
+  /** If both settings are null, the cluster's default policy takes precedence over ours. */
+  Retries(Calls calls, Integer maxAttempts, IntFunction<Duration> backoff) {
+    this.calls = calls;
+    chosen = maxAttempts != null || backoff != null;
+    this.maxAttempts = Objects.requireNonNullElse(maxAttempts, DEFAULT_MAX_ATTEMPTS);
+    this.backoff = Objects.requireNonNullElse(backoff, DEFAULT_BACKOFF);
+  }
+
+  static IntFunction<Duration> doubling(Duration first) {
+    return failures -> Times.jitter(Times.doubled(first, failures - 1, Duration.ofDays(1)));
+  }
+
+  CompletableFuture<Outcome> apply(Job<?> job, Outcome failure) {
+    int failures = job.info().getFailures() + 1;
+    return serverDecides(job.queue()).exceptionally(unknown -> !chosen).thenApplyAsync(server -> {
+      if (!server && maxAttempts > 0 && failures >= maxAttempts) {
+        return failure.buried();
+      }
+      return server || failure.release().hasDelay() ? failure : failure.delayed(delay(failures));
+    }, Futures.CALLBACKS);
+  }
+
+  private Duration delay(int failures) {
+    try {
+      return Checks.timeout(backoff.apply(failures), "the result of backoff");
+    } catch (RuntimeException | Error error) {
+      LOG.warn("the backoff function failed, so the default backoff applies", error);
+      return DEFAULT_BACKOFF.apply(failures);
+    }
+  }
+
+  private synchronized CompletableFuture<Boolean> serverDecides(String queue) {
+    Known known = queues.get(queue);
+    if (known == null || known.until.passed() || known.serverDecides.isCompletedExceptionally()) {
+      var request = GetQueueRequest.newBuilder().setName(queue).build();
+      var answer = calls.call(HoldfastGrpc.getGetQueueMethod(), request).handle(this::hasPolicy);
+      known = new Known(answer, Deadline.after(REMEMBER));
+      queues.put(queue, known);
+    }
+    return known.serverDecides;
+  }
+
+  private boolean hasPolicy(Queue queue, Throwable error) {
+    if (error == null) {
+      RetryPolicy policy = queue.getRetryPolicy();
+      boolean waits = !Times.fromProto(policy.getBackoffMin()).isZero();
+      return (waits || policy.getMaxAttempts() != 0)
+          && !(chosen && queue.getRetryPolicyIsDefault());
+    } else if (HoldfastException.of(error).is(ErrorReason.NOT_PERMITTED)) {
+      return !chosen; // Our defaults must not override a policy that the token cannot see.
+    }
+    throw HoldfastException.of(error);
+  }
+}

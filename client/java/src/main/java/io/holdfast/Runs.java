@@ -1,0 +1,135 @@
+package io.holdfast;
+
+import io.holdfast.v1.ErrorReason;
+import io.holdfast.v1.GetQueueRequest;
+import io.holdfast.v1.HoldfastGrpc;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Consumer;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Keeps the order of a run: the jobs of one group that a queue with group_runs hands out together.
+ * There is one object for each queue, bound to the loop.
+ *
+ * <p>The jobs of a group stand in a line. The next one starts when the server has deleted the one
+ * before it. After any other ending, the rest of the run goes back. The queue's option is read when
+ * a second job joins a line, and the order is kept until it is known.
+ */
+final class Runs {
+  private static final Logger LOG = LoggerFactory.getLogger(Worker.class);
+  private static final Duration REMEMBER = Duration.ofSeconds(1);
+  private static final Duration REMEMBER_REFUSAL = Duration.ofMinutes(1);
+  // The jobs of a run have one hand-out time, which the node converts again for each message.
+  private static final Duration TOGETHER = Duration.ofMillis(1);
+  private static final int BROKEN_MAX = 1000;
+
+  private final Calls calls;
+  private final Loop loop;
+  private final Consumer<Attempt> start;
+  private final Consumer<Attempt> giveBack;
+  private final Map<String, List<Attempt>> lines = new HashMap<>();
+  // The hand-out time of a group's last broken run. A large run arrives in several messages.
+  private final Map<String, Instant> broken = new LinkedHashMap<>();
+  private boolean unordered;
+  private boolean asked;
+  private boolean warned;
+
+  Runs(Calls calls, Loop loop, Consumer<Attempt> start, Consumer<Attempt> giveBack) {
+    this.calls = calls;
+    this.loop = loop;
+    this.start = start;
+    this.giveBack = giveBack;
+  }
+
+  void add(Attempt attempt) {
+    String group = attempt.job.group();
+    if (group.isEmpty() || unordered) {
+      start.accept(attempt);
+    } else if (isInBrokenRun(attempt)) {
+      giveBack.accept(attempt);
+    } else if (lines.containsKey(group)) {
+      lines.get(group).add(attempt);
+      ask(attempt.job.queue());
+    } else {
+      lines.put(group, new ArrayList<>(List.of(attempt)));
+      start.accept(attempt);
+    }
+  }
+
+  /** Takes a job that is settled or lost out of its line. */
+  void end(Attempt attempt, Ending ending) {
+    String group = attempt.job.group();
+    List<Attempt> line = lines.getOrDefault(group, List.of());
+    int place = line.indexOf(attempt);
+    if (place < 0) {
+      return;
+    }
+    line.remove(place);
+    if (ending != Ending.DONE) {
+      broken.remove(group);
+      broken.put(group, handedOut(attempt));
+      if (broken.size() > BROKEN_MAX) {
+        broken.remove(broken.keySet().iterator().next());
+      }
+      List<Attempt> rest = line.stream().skip(place).filter(this::isInBrokenRun).toList();
+      line.removeAll(rest);
+      rest.forEach(giveBack);
+    }
+    if (line.isEmpty()) {
+      lines.remove(group);
+    } else if (place == 0) {
+      start.accept(line.get(0));
+    }
+  }
+
+  /** Ends all lines, and returns the jobs that waited in them. */
+  List<Attempt> clear() {
+    List<Attempt> waiting = lines.values().stream().flatMap(line -> line.stream().skip(1)).toList();
+    lines.clear();
+    return waiting;
+  }
+
+  private boolean isInBrokenRun(Attempt attempt) {
+    Instant run = broken.get(attempt.job.group());
+    return run != null && Duration.between(run, handedOut(attempt)).abs().compareTo(TOGETHER) <= 0;
+  }
+
+  private static Instant handedOut(Attempt attempt) {
+    return Times.fromProto(attempt.job.info().getLeaseExpireTime())
+        .minus(Times.fromProto(attempt.job.info().getLeaseRemaining()));
+  }
+
+  private void ask(String name) {
+    if (asked) {
+      return;
+    }
+    asked = true;
+    var request = GetQueueRequest.newBuilder().setName(name).build();
+    loop.when(calls.call(HoldfastGrpc.getGetQueueMethod(), request), (queue, error) -> {
+      boolean refused = error != null && error.is(ErrorReason.NOT_PERMITTED);
+      if (refused && !warned) {
+        warned = true;
+        LOG.warn("this worker runs one job of each group of {} at a time, because its token cannot "
+            + "see whether the queue has group_runs; give it the permission inspect", name);
+      }
+      unordered = error == null && !queue.getGroupRuns();
+      if (unordered) {
+        clear().forEach(start);
+      }
+      loop.after(refused ? REMEMBER_REFUSAL : REMEMBER, () -> {
+        asked = false;
+        unordered = false;
+        if (lines.values().stream().anyMatch(line -> line.size() > 1)) {
+          ask(name);
+        }
+      });
+    });
+  }
+}

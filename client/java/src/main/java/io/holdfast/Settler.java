@@ -1,0 +1,157 @@
+package io.holdfast;
+
+import com.google.protobuf.Message;
+import io.grpc.MethodDescriptor;
+import io.holdfast.v1.BuryRequest;
+import io.holdfast.v1.BuryResponse;
+import io.holdfast.v1.CompleteRequest;
+import io.holdfast.v1.CompleteResponse;
+import io.holdfast.v1.DeleteRequest;
+import io.holdfast.v1.DeleteResponse;
+import io.holdfast.v1.HoldfastGrpc;
+import io.holdfast.v1.JobState;
+import io.holdfast.v1.Lease;
+import io.holdfast.v1.LeaseResult;
+import io.holdfast.v1.ReleaseRequest;
+import io.holdfast.v1.ReleaseResponse;
+import io.holdfast.v1.WorkResult;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+
+/**
+ * Tells the server what became of jobs. Thread-safe. It makes unary calls, so a settlement does not
+ * depend on the stream that brought the job. Deletes share messages.
+ */
+final class Settler {
+  private static final Duration PATIENCE = Duration.ofMinutes(1);
+  private static final Duration PAUSE = Duration.ofMillis(500);
+
+  private record Deletion(Job<?> job, WorkResult result, CompletableFuture<LeaseResult> answer) {}
+
+  /** Once this is set, a job goes back instead of waiting for room for its follow-ups. */
+  volatile boolean hurried;
+
+  private final Calls calls;
+  private final Retries retries;
+  private final String worker;
+  private final Coalescer<Deletion> deletions = new Coalescer<>(Deletion::result, this::delete);
+
+  Settler(Calls calls, Retries retries, String worker) {
+    this.calls = calls;
+    this.retries = retries;
+    this.worker = worker;
+  }
+
+  /** Returns the outcome that the server has accepted, or fails with a HoldfastException. */
+  CompletableFuture<Outcome> settle(Job<?> job, Outcome outcome) {
+    if (outcome.ending() == Ending.FAILED) {
+      return retries.apply(job, outcome).thenCompose(decided -> giveUp(job, decided));
+    } else if (outcome.ending() != Ending.DONE) {
+      return giveUp(job, outcome);
+    } else if (!outcome.followUps().isEmpty()) {
+      var decided = new CompletableFuture<CompletableFuture<Outcome>>();
+      complete(job, outcome, decided);
+      return decided.thenCompose(Function.identity());
+    }
+    var deletion = new Deletion(job, outcome.result(), new CompletableFuture<>());
+    deletions.add(job.queue(), List.of(deletion));
+    return deletion.answer.thenApply(result -> accepted(result, outcome));
+  }
+
+  private CompletableFuture<?> delete(String queue, List<Deletion> all) {
+    var request = DeleteRequest.newBuilder().setWorker(worker);
+    all.forEach(one -> request.addLeases(one.job.info().getLease()));
+    if (all.stream().anyMatch(one -> one.result != Payloads.NO_RESULT)) {
+      all.forEach(one -> request.addResults(one.result));
+    }
+    var results = send(HoldfastGrpc.getDeleteMethod(), request.build(),
+        DeleteResponse::getResultsList, all.stream().map(Deletion::job));
+    return results
+        .thenAccept(list ->
+            IntStream.range(0, all.size()).forEach(i -> all.get(i).answer.complete(list.get(i))))
+        .exceptionally(error -> {
+          all.forEach(one -> one.answer.completeExceptionally(error));
+          return null;
+        });
+  }
+
+  /** Buries or releases a job. */
+  private CompletableFuture<Outcome> giveUp(Job<?> job, Outcome outcome) {
+    Lease lease = job.info().getLease();
+    ReleaseRequest.Builder release = outcome.release().toBuilder().addLeases(lease);
+    if (release.hasFailure()) {
+      release.getFailureBuilder().setWorker(worker);
+    }
+    CompletableFuture<List<LeaseResult>> results;
+    if (outcome.ending() == Ending.BURIED) {
+      var bury = BuryRequest.newBuilder().addLeases(lease).setFailure(release.getFailure());
+      results = send(HoldfastGrpc.getBuryMethod(), bury.build(),
+          BuryResponse::getResultsList, Stream.of(job));
+    } else {
+      results = send(HoldfastGrpc.getReleaseMethod(), release.build(),
+          ReleaseResponse::getResultsList, Stream.of(job));
+    }
+    return results.thenApply(list -> accepted(list.get(0), outcome));
+  }
+
+  /** Repeats while a limit refuses the follow-ups. Refusals are remembered, so each id is new. */
+  private void complete(
+      Job<?> job, Outcome outcome, CompletableFuture<CompletableFuture<Outcome>> decided) {
+    var request = CompleteRequest.newBuilder()
+        .setLease(job.info().getLease())
+        .addAllFollowUps(outcome.followUps())
+        .setWorker(worker);
+    if (outcome.result() != Payloads.NO_RESULT) {
+      request.setResult(outcome.result());
+    }
+    var sent = send(HoldfastGrpc.getCompleteMethod(), request.build(),
+            CompleteResponse::getResultsList, Stream.of(job))
+        .thenApply(list -> accepted(list.get(0), outcome));
+    sent.whenComplete((done, thrown) -> {
+      HoldfastException error = thrown == null ? null : HoldfastException.of(thrown);
+      if (error == null || error.isLeaseEnd() || error.retryable() && !error.outcomeKnown()) {
+        decided.complete(sent);
+      } else if (!error.retryable()) {
+        var refusal = new HoldfastException("the server refused the job's follow-ups: ", error);
+        decided.complete(settle(job, Outcome.thrown(job, refusal)));
+      } else if (hurried) {
+        decided.complete(settle(job, Outcome.RETURNED));
+      } else {
+        Futures.pause(Times.jitter(PAUSE)).thenRun(() -> complete(job, outcome, decided));
+      }
+    });
+  }
+
+  private <Q extends Message, R> CompletableFuture<List<LeaseResult>> send(
+      MethodDescriptor<Q, R> method, Q request, Function<R, List<LeaseResult>> results,
+      Stream<Job<?>> jobs) {
+    Q identified = Requests.withId(request, PATIENCE);
+    var limits = new Calls.Limits(PATIENCE, Leases.attemptLimit(jobs), 0);
+    return untilDefinite(
+        () -> calls.call(method, identified, limits).thenApply(results), Deadline.after(PATIENCE));
+  }
+
+  /** A call can succeed although the shard of some leases did not answer. */
+  private static CompletableFuture<List<LeaseResult>> untilDefinite(
+      Supplier<CompletableFuture<List<LeaseResult>>> call, Deadline deadline) {
+    return call.get().thenCompose(results -> {
+      boolean open = results.stream()
+          .anyMatch(one -> one.hasError() && HoldfastException.from(one.getError()).retryable());
+      return open && !deadline.passed()
+          ? Futures.pause(PAUSE).thenCompose(ok -> untilDefinite(call, deadline))
+          : CompletableFuture.completedFuture(results);
+    });
+  }
+
+  private static Outcome accepted(LeaseResult result, Outcome outcome) {
+    if (result.hasError()) {
+      throw HoldfastException.from(result.getError());
+    }
+    return result.getState() == JobState.JOB_STATE_BURIED ? outcome.buried() : outcome;
+  }
+}

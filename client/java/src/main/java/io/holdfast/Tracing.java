@@ -1,0 +1,79 @@
+package io.holdfast;
+
+import io.opentelemetry.api.OpenTelemetry;
+import io.opentelemetry.api.trace.Span;
+import io.opentelemetry.api.trace.SpanBuilder;
+import io.opentelemetry.api.trace.SpanKind;
+import io.opentelemetry.api.trace.StatusCode;
+import io.opentelemetry.api.trace.Tracer;
+import io.opentelemetry.context.Context;
+import io.opentelemetry.context.Scope;
+import io.opentelemetry.context.propagation.TextMapGetter;
+import io.opentelemetry.context.propagation.TextMapPropagator;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.concurrent.Callable;
+
+/**
+ * OpenTelemetry: a job carries its producer's context, and each handler runs in a span. Only this
+ * class needs opentelemetry-api. The first attempt continues the producer's trace, and a retry
+ * starts a new one with a link to it.
+ */
+public final class Tracing implements Instrumentation {
+  private static final TextMapGetter<Map<String, String>> GETTER = new TextMapGetter<>() {
+    @Override
+    public Iterable<String> keys(Map<String, String> attributes) {
+      return attributes.keySet();
+    }
+
+    @Override
+    public String get(Map<String, String> attributes, String key) {
+      return attributes.get(key);
+    }
+  };
+
+  private final Tracer tracer;
+  private final TextMapPropagator propagator;
+
+  /** Uses the tracer provider and the propagators of this instance. */
+  public Tracing(OpenTelemetry telemetry) {
+    tracer = telemetry.getTracer("io.holdfast");
+    propagator = telemetry.getPropagators().getTextMapPropagator();
+  }
+
+  @Override
+  public Map<String, String> attributes() {
+    var attributes = new HashMap<String, String>();
+    if (Span.current().getSpanContext().isValid()) {
+      propagator.inject(Context.current(), attributes, Map::put);
+    }
+    return attributes;
+  }
+
+  @Override
+  public Object around(Job<?> job, Callable<Object> next) throws Exception {
+    Context producer = propagator.extract(Context.root(), job.attributes(), GETTER);
+    SpanBuilder builder = tracer.spanBuilder("process " + job.queue())
+        .setSpanKind(SpanKind.CONSUMER)
+        .setAttribute("messaging.system", "holdfast")
+        .setAttribute("messaging.destination.name", job.queue())
+        .setAttribute("messaging.message.id", Long.toString(job.id()))
+        .setAttribute("holdfast.attempt", job.attempt());
+    if (job.attempt() == 1) {
+      builder.setParent(producer);
+    } else {
+      builder.setNoParent().addLink(Span.fromContext(producer).getSpanContext());
+    }
+    Span span = builder.startSpan();
+    try (Scope scope = producer.with(span).makeCurrent()) {
+      return next.call();
+    } catch (Exception | Error error) {
+      if (!(error instanceof Verdict verdict) || verdict.ending.isFailure()) {
+        span.recordException(error).setStatus(StatusCode.ERROR, Failures.message(error));
+      }
+      throw error;
+    } finally {
+      span.end();
+    }
+  }
+}

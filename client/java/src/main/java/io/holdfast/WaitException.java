@@ -1,0 +1,21 @@
+package io.holdfast;
+
+/**
+ * A wait has ended without a result. Besides the reasons of any call, there are JOB_FAILED,
+ * RESULT_LOST, NO_RECORD and WAIT_TIMEOUT. After the last one the job goes on.
+ */
+public final class WaitException extends HoldfastException {
+  private static final long serialVersionUID = 1;
+
+  private final io.holdfast.v1.Job job;
+
+  WaitException(io.holdfast.v1.Job job, HoldfastException error) {
+    super("job " + job.getId() + ": ", error);
+    this.job = job;
+  }
+
+  /** Returns the job as last seen, with its outcome and last failure. Its id is always set. */
+  public io.holdfast.v1.Job job() {
+    return job;
+  }
+}

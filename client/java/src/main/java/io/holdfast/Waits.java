@@ -1,0 +1,174 @@
+package io.holdfast;
+
+import io.grpc.Status;
+import io.holdfast.v1.ErrorReason;
+import io.holdfast.v1.HoldfastGrpc;
+import io.holdfast.v1.JobOutcome;
+import io.holdfast.v1.JobProgress;
+import io.holdfast.v1.JobState;
+import io.holdfast.v1.WaitForJobRequest;
+import io.holdfast.v1.WaitForJobResponse;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+
+/** Follows jobs to their end with long polls, which hold no thread. Thread-safe. */
+final class Waits {
+  private static final int WAITS_PER_LANE = 5000;
+  private static final int LANES = 20;
+  private static final Duration POLL = Duration.ofSeconds(30);
+  private static final Duration LATE = Duration.ofSeconds(2);
+
+  private final Calls calls;
+  private final Payloads payloads;
+  private final int[] waitsByLane = new int[1 + LANES];
+
+  Waits(Calls calls, Payloads payloads) {
+    this.calls = calls;
+    this.payloads = payloads;
+  }
+
+  /** Starts when the id is known. Cancelling the future ends the wait after its current poll. */
+  <T> CompletableFuture<T> start(
+      CompletableFuture<Long> id, Class<T> type, Duration timeout, Consumer<JobProgress> progress) {
+    var wait = new Wait<>(type, Deadline.after(timeout), progress);
+    id.thenAccept(wait::begin).exceptionally(error -> {
+      wait.result.completeExceptionally(Futures.unwrap(error));
+      return null;
+    });
+    return wait.result;
+  }
+
+  private synchronized int enterLane(io.holdfast.v1.Job job) {
+    for (int lane = 1; lane <= LANES; lane++) {
+      if (waitsByLane[lane] < WAITS_PER_LANE) {
+        waitsByLane[lane]++;
+        return lane;
+      }
+    }
+    throw new WaitException(job, new HoldfastException(Status.Code.RESOURCE_EXHAUSTED,
+        "OVERLOADED", "a client can have at most " + LANES * WAITS_PER_LANE + " waits"));
+  }
+
+  private synchronized void leaveLane(int lane) {
+    waitsByLane[lane]--;
+  }
+
+  /** One wait. Its polls run one after another, so it needs no lock. */
+  private final class Wait<T> {
+    final CompletableFuture<T> result = new CompletableFuture<>();
+    private final Class<T> type;
+    private final Deadline deadline;
+    private final Consumer<JobProgress> onProgress;
+    private io.holdfast.v1.Job job;
+    private long knownProgress;
+    private boolean seen;
+    private boolean answered;
+    private int lane;
+
+    Wait(Class<T> type, Deadline deadline, Consumer<JobProgress> onProgress) {
+      this.type = type;
+      this.deadline = deadline;
+      this.onProgress = onProgress;
+    }
+
+    void begin(long id) {
+      job = io.holdfast.v1.Job.newBuilder().setId(id).build();
+      lane = enterLane(job);
+      poll();
+    }
+
+    private void poll() {
+      // The first answer comes at once, and tells an unknown id from a job that ends meanwhile.
+      Duration longest = answered ? Times.jitter(POLL) : Duration.ZERO;
+      Duration length = Times.clamp(deadline.left(), Duration.ZERO, longest);
+      var request = WaitForJobRequest.newBuilder()
+          .setJobId(job.getId())
+          .setWait(Times.toProto(length))
+          .setUntilProgress(onProgress != null)
+          .setKnownProgress(knownProgress);
+      Duration patience = Times.clamp(deadline.left().minus(length), LATE, calls.timeout);
+      calls
+          .call(
+              HoldfastGrpc.getWaitForJobMethod(), request.build(), Calls.Limits.of(patience, lane))
+          .whenCompleteAsync(this::onAnswer, Futures.CALLBACKS);
+    }
+
+    private void onAnswer(WaitForJobResponse response, Throwable thrown) {
+      try {
+        if (thrown != null) {
+          onError(HoldfastException.of(thrown));
+        } else if (!result.isDone()) {
+          onJob(response.getJob());
+        }
+        if (!result.isDone() && deadline.passed()) {
+          throw new WaitException(job, new HoldfastException(
+              Status.Code.DEADLINE_EXCEEDED, "WAIT_TIMEOUT", "it has not ended in time"));
+        }
+      } catch (RuntimeException | Error error) {
+        result.completeExceptionally(error);
+      }
+      answered = thrown == null;
+      if (result.isDone()) {
+        leaveLane(lane);
+      } else if (answered) {
+        poll();
+      } else {
+        Futures.pause(Times.jitter(Duration.ofMillis(200))).thenRun(this::poll);
+      }
+    }
+
+    private void onError(HoldfastException error) {
+      if (seen && error.is(ErrorReason.JOB_NOT_FOUND)) {
+        throw noRecord();
+      }
+      // The server ends a call when its token expires. The next call may have a fresh one.
+      boolean expired = answered && error.code() == Status.Code.UNAUTHENTICATED;
+      if (!expired && !(seen && error.retryable())) {
+        throw new WaitException(job, error);
+      }
+    }
+
+    private void onJob(io.holdfast.v1.Job current) {
+      seen = true;
+      job = current;
+      if (job.getEnd().getSuccessorJobId() != 0) {
+        job = io.holdfast.v1.Job.newBuilder().setId(job.getEnd().getSuccessorJobId()).build();
+        knownProgress = 0;
+      } else if (job.hasEnd() || job.getState() == JobState.JOB_STATE_BURIED) {
+        result.complete(value());
+      } else if (onProgress != null
+          && job.hasProgress() && job.getProgress().getVersion() != knownProgress) {
+        knownProgress = job.getProgress().getVersion();
+        onProgress.accept(job.getProgress());
+      }
+    }
+
+    private T value() {
+      JobOutcome outcome = job.getEnd().getOutcome();
+      if (outcome != JobOutcome.JOB_OUTCOME_DONE && outcome != JobOutcome.JOB_OUTCOME_UNKNOWN) {
+        String how = job.hasEnd() ? "it ended with " + outcome : "it was buried";
+        String why = job.getFailureRecordsList().stream()
+            .map(record -> ": " + record.getType() + ": " + record.getMessage())
+            .reduce("", (older, newer) -> newer);
+        throw ended("JOB_FAILED", how + why);
+      }
+      if (!job.getEnd().hasExpireTime()) {
+        throw noRecord();
+      }
+      try {
+        return payloads.decodeResult(job.getEnd(), type);
+      } catch (RuntimeException error) {
+        throw ended("RESULT_LOST", "it is done, but has no usable result: " + error.getMessage());
+      }
+    }
+
+    private WaitException noRecord() {
+      return ended("NO_RECORD", "it has finished without a record; set keepFinished");
+    }
+
+    private WaitException ended(String reason, String message) {
+      return new WaitException(job, new HoldfastException(Status.Code.ABORTED, reason, message));
+    }
+  }
+}

@@ -1,0 +1,102 @@
+package io.holdfast;
+
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ThreadFactory;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Runs handlers for the jobs of some queues, and renews their leases. Thread-safe, and good for one
+ * start. It reconnects after every error that a retry can fix.
+ */
+public final class Worker implements AutoCloseable {
+  private static final Logger LOG = LoggerFactory.getLogger(Worker.class);
+
+  private final Client client;
+  private final Dispatcher dispatcher;
+  private final AtomicBoolean used = new AtomicBoolean();
+  private final ThreadLocal<Boolean> ownThread = new ThreadLocal<>();
+
+  Worker(Client client, WorkerBuilder.Settings settings, ThreadFactory threads) {
+    this.client = client;
+    dispatcher = new Dispatcher(client.calls, settings, task -> threads.newThread(() -> {
+      ownThread.set(true);
+      task.run();
+    }));
+  }
+
+  /** Starts to build a worker that uses this client. */
+  public static WorkerBuilder builder(Client client) {
+    return new WorkerBuilder(Checks.present(client, "client"));
+  }
+
+  /**
+   * Starts in the background, without a shutdown hook, and returns this worker.
+   *
+   * @throws IllegalStateException if it was started or stopped before, or its client is closed
+   */
+  public Worker start() {
+    if (used.getAndSet(true) || client.calls.isClosed()) {
+      throw new IllegalStateException("a worker can start only once, and needs an open client");
+    }
+    client.workers.add(this);
+    dispatcher.closed.whenComplete((ok, error) -> client.workers.remove(this));
+    dispatcher.loop.execute(dispatcher::start);
+    return this;
+  }
+
+  /**
+   * Starts, and blocks until the worker has closed. SIGTERM, Ctrl-C and an interrupt close it.
+   *
+   * @throws HoldfastException if a retry cannot help, as with a refused token or queue name
+   * @throws IllegalStateException if too many handlers are stuck
+   */
+  public void run() {
+    var hook = new Thread(this::close, "holdfast-shutdown");
+    Runtime.getRuntime().addShutdownHook(hook);
+    try {
+      Futures.await(start().closed());
+    } catch (HoldfastException error) {
+      if (!Thread.currentThread().isInterrupted()) {
+        throw error;
+      }
+      close();
+    } finally {
+      try {
+        Runtime.getRuntime().removeShutdownHook(hook);
+      } catch (IllegalStateException shuttingDown) {
+        LOG.debug("the worker has closed because the JVM shuts down");
+      }
+    }
+  }
+
+  /** Returns a future that ends when the worker has closed, with the errors of {@link #run}. */
+  public CompletableFuture<Void> closed() {
+    return dispatcher.closed.copy();
+  }
+
+  /** Returns the connection's state and the counts of jobs. */
+  public WorkerStatus status() {
+    return dispatcher.status();
+  }
+
+  /**
+   * Takes no more jobs, and gives back those that have not started. Handlers have until the stop
+   * timeout. Then they are cancelled, and have 3 s more. Returns {@link #closed()}.
+   */
+  public CompletableFuture<Void> stop() {
+    used.set(true);
+    dispatcher.loop.execute(dispatcher::stop);
+    return closed();
+  }
+
+  /** Stops, and waits until the worker has closed. In a handler or listener, it does not wait. */
+  @Override
+  public void close() {
+    CompletableFuture<Void> closed = stop();
+    if (ownThread.get() == null) {
+      closed.exceptionally(alreadyLogged -> null).join();
+    }
+  }
+}

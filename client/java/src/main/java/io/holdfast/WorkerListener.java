@@ -1,0 +1,19 @@
+package io.holdfast;
+
+/**
+ * Observes a worker, for metrics and alerts. One thread calls the methods in order. Exceptions are
+ * logged, and events are dropped while the listener is 10,000 behind.
+ */
+public interface WorkerListener {
+  /** A job has left the worker. The error is null if there was none. */
+  default void onEnded(Job<?> job, Ending ending, Throwable error) {}
+
+  /** A handler has ignored its cancellation, and the worker has abandoned it. */
+  default void onStuck(Job<?> job) {}
+
+  /** The node with this address sends jobs from now on. */
+  default void onConnected(String node) {}
+
+  /** A node has failed. The worker tries all nodes until one answers. */
+  default void onDisconnected(String node, HoldfastException error) {}
+}

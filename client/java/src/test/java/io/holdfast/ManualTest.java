@@ -1,0 +1,112 @@
+package io.holdfast;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import io.holdfast.v1.HoldfastGrpc;
+import io.holdfast.v1.PauseQueueRequest;
+import io.opentelemetry.api.OpenTelemetry;
+import io.opentelemetry.api.trace.Span;
+import io.opentelemetry.api.trace.StatusCode;
+import io.opentelemetry.context.Scope;
+import io.opentelemetry.sdk.testing.junit5.OpenTelemetryExtension;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
+
+/** Runs the examples of docs/java.md. tests/clients/java checks that the page quotes them. */
+class ManualTest extends WithNode {
+  @RegisterExtension
+  static final OpenTelemetryExtension TELEMETRY = OpenTelemetryExtension.create();
+
+  record Mail(String to) {}
+
+  record Report(String kind, int pages) {}
+
+  @Test
+  void addingJobs() {
+    var later = NewJob.of(new Mail("anna")).delay(Duration.ofHours(1)).dedupKey("welcome-17");
+    long id = hf.enqueue("welcome", later).id();
+    CompletableFuture<Enqueued> sent = hf.enqueueAsync("welcome", new Mail("ben"));
+    List<Enqueued> all = hf.enqueueAll("welcome", List.of(later, new Mail("cleo")));
+
+    assertEquals(new Enqueued(id, true), all.get(0));
+    assertEquals(new Mail("ben"), hf.getJob(sent.join().id(), Mail.class).data());
+  }
+
+  @Test
+  void verdictsAndResults() {
+    Worker worker = Worker.builder(hf).handleWithResult("reports", Report.class, job -> {
+      switch (job.data().kind()) {
+        case "unknown" -> throw Verdict.bury("nobody can make this report");
+        case "early" -> throw Verdict.snooze(Duration.ofMinutes(10));
+        case "busy" -> throw Verdict.retry("HTTP 429").holdGroup(Duration.ofSeconds(30));
+        default -> job.progress(0.5, "half done");
+      }
+      job.followUp("mail", new Mail("anna")); // added only if this job succeeds
+      return job.data().pages();
+    }).build().start();
+
+    var report = new Report("sales", 3);
+    int pages = hf.enqueueAndWait("reports", report, Integer.class, Duration.ofMinutes(1));
+
+    assertEquals(3, pages);
+    hf.enqueueAll(
+        "reports", Stream.of("unknown", "early", "busy").map(kind -> new Report(kind, 0)).toList());
+    await(() -> Stream.of(Ending.BURIED, Ending.RETURNED, Ending.FAILED)
+        .allMatch(ending -> worker.status().ended().get(ending) > 0));
+  }
+
+  @Test
+  void batchesSchedulesAndOtherCalls() {
+    Batch batch = hf.batch("resize", "album-7").onSuccess("mail", new Mail("anna"));
+    batch.addAll(List.of("a.jpg", "b.jpg"));
+    batch.seal();
+
+    hf.schedule("backups", "nightly").cron("0 3 * * *", "Europe/Berlin").put("all");
+    hf.updateQueue("resize", q -> q.getRetryPolicyBuilder().setMaxAttempts(5));
+
+    var pause = PauseQueueRequest.newBuilder().setQueue("resize").build();
+    hf.call(HoldfastGrpc.getPauseQueueMethod(), pause);
+
+    assertEquals(2, batch.info().getPending());
+    assertEquals("0 3 * * *", hf.schedule("backups", "nightly").info().getTiming().getCron());
+    assertTrue(hf.getQueue("resize").getPaused());
+  }
+
+  @Test
+  void firstAttemptContinuesTheTraceAndRetryLinksToIt() {
+    OpenTelemetry openTelemetry = TELEMETRY.getOpenTelemetry();
+    String endpoints = node.endpoint();
+    Span producer = openTelemetry.getTracer("test").spanBuilder("request").startSpan();
+    Client hf = Client.builder(endpoints).instrument(new Tracing(openTelemetry)).build();
+    try (hf; Scope scope = producer.makeCurrent()) {
+      Worker.builder(hf).handleWithResult(queue, String.class,
+          job -> job.attempt() == 1 ? Verdict.retry("once") : job.attributes().get("traceparent"))
+          .build().start();
+      String header = hf.enqueueAndWait(queue, "x", String.class, PATIENCE);
+      assertTrue(header.contains(producer.getSpanContext().getTraceId()), header);
+    }
+    var first = TELEMETRY.getSpans().get(0);
+    var retry = TELEMETRY.getSpans().get(1);
+    assertEquals("process " + queue, first.getName());
+    assertEquals(StatusCode.ERROR, first.getStatus().getStatusCode());
+    assertEquals(producer.getSpanContext().getSpanId(), first.getParentSpanId());
+    assertNotEquals(first.getTraceId(), retry.getTraceId());
+    assertEquals(first.getParentSpanId(), retry.getLinks().get(0).getSpanContext().getSpanId());
+  }
+
+  @Test
+  void temporaryNode() throws IOException {
+    try (var node = TemporaryNode.start()) {
+      Client hf = node.client();
+      hf.enqueue("mail", new Mail("anna"));
+      assertEquals(1, hf.getQueue("mail").getCounts().getReady());
+    }
+  }
+}
