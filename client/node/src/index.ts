@@ -28,6 +28,7 @@ export type { CompleteOptions, Lease, ReleaseOptions, ReserveOptions } from './j
 export type { JobInfo, JobOutcome, Progress } from './job_info';
 export type { EnqueueOptions } from './job_spec';
 export type { Middleware } from './middleware';
+export { Outbox, type OutboxJobOptions, type OutboxOptions, type PgClient } from './outbox';
 export type { EnqueueResult } from './producer';
 export type {
   PushInfo,
@@ -52,6 +53,7 @@ export {
   type TemporaryNodeOptions,
   startTemporaryNode,
 } from './temporary_node';
+export type { OpenTelemetryApi } from './tracing';
 export { Bury, Retry, type RetryOptions, Return, Skip } from './verdicts';
 export { JobFailed, ResultLost, WaitTimeout } from './wait_errors';
 export type { EnqueueAndWaitOptions, WaitForProgressOptions, WaitOptions } from './waits';

@@ -1,0 +1,90 @@
+package relay
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	"holdfast.example/holdfast"
+	"holdfast.example/holdfast/api/holdfastv1"
+)
+
+const callTimeout = 5 * time.Second
+
+// patienceFor is how long a call may take before other relays take its claim over.
+func patienceFor(rows []row) time.Duration {
+	if len(rows) == 0 {
+		return callTimeout
+	}
+	return callTimeout + time.Duration(rows[0].Size>>20)*time.Second
+}
+
+func (r *relay) enqueue(
+	ctx context.Context, c claim, rows []row,
+) ([]*holdfastv1.EnqueueResult, error) {
+	ctx, cancel := context.WithTimeout(ctx, patienceFor(rows))
+	defer cancel()
+	request := &holdfastv1.EnqueueRequest{
+		Queue:             c.Queue,
+		RequestId:         c.Series,
+		RequestSequence:   uint64(c.Sequence),
+		RequestIdLifetime: durationpb.New(seriesLifetime),
+	}
+	for _, row := range rows {
+		request.Jobs = append(request.Jobs, row.spec())
+	}
+	response, err := r.jobs.Enqueue(ctx, request)
+	return response.GetResults(), err
+}
+
+// send makes the call of a claim that this relay has opened. After an error, the claim stays open.
+func (r *relay) send(ctx context.Context, c claim, rows []row) (outcome, error) {
+	results, err := r.enqueue(ctx, c, rows)
+	if err != nil {
+		// Even a refusal says nothing about an earlier attempt, which may still be in flight.
+		return r.resolve(ctx, c, err)
+	}
+	o := executed(c, results)
+	if o.finished() > 0 ||
+		detailsOf(holdfast.ErrorOf(results[0].Error)).Reason != "QUEUE_FULL_BYTES" {
+		return o, nil
+	}
+	// A job that is too large even for the empty queue would block it forever.
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	queue, err := r.jobs.GetQueue(ctx, &holdfastv1.GetQueueRequest{Name: c.Queue})
+	if err != nil {
+		o.obstacle += fmt.Sprintf(" Could not check whether row %d can ever fit: %s",
+			rows[0].ID, describe(err))
+	} else if queue.MaxBytes > 0 && rows[0].payloadBytes() > queue.MaxBytes {
+		o.refuse(fmt.Sprintf("QUEUE_FULL_BYTES: the job alone exceeds the queue's max_bytes of %d",
+			queue.MaxBytes), rows[0].ID)
+	}
+	return o, nil
+}
+
+// resolve makes the outcome of an open claim final, with a call without jobs. cause is the error of
+// the call with jobs, if this relay made it. After an error, the claim stays open.
+func (r *relay) resolve(ctx context.Context, c claim, cause error) (outcome, error) {
+	results, err := r.enqueue(ctx, c, nil)
+	switch details := detailsOf(err); {
+	case len(results) > 0:
+		return executed(c, results), nil
+	case err == nil && c.Expired:
+		return unknown(c, "its claim is too old for the cluster to remember"), nil
+	case err == nil:
+		return notExecuted(c, cause), nil
+	case details.Reason == "TOO_MANY_QUEUES": // the remembered answer
+		return notExecuted(c, err), nil
+	case details.Reason == "OUTCOME_FORGOTTEN":
+		// Usually another relay has moved on, and then settle ignores this outcome.
+		return unknown(c, "the database was restored or copied during its call"), nil
+	case details.Field == "queue":
+		var o outcome
+		o.refuse(describe(err), c.RowIDs...)
+		return o, nil
+	}
+	return outcome{}, err
+}

@@ -1,0 +1,121 @@
+package relay
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgxpool"
+)
+
+// SQLAlchemy's URLs name a driver, as in postgresql+psycopg://.
+var driverScheme = regexp.MustCompile(`^postgres(ql)?\+\w+://`)
+
+// Errors of the parser can quote parts of a password, so this one replaces them.
+var errDatabase = errors.New("the database setting is neither a valid URL, such as " +
+	"postgres://USER:PASSWORD@HOST:PORT/NAME?sslmode=require, nor valid key=value pairs; " +
+	"in a URL, percent-encode the password's @ / ? # and %")
+
+func parseDatabase(text string) (*pgxpool.Config, error) {
+	text = driverScheme.ReplaceAllString(strings.TrimSpace(text), "postgres://")
+	if text == "" {
+		return nil, errors.New("no database is set; use DATABASE_URL or --database")
+	}
+	config, err := pgxpool.ParseConfig(text)
+	if file, ok := errors.AsType[*fs.PathError](err); ok {
+		return nil, fmt.Errorf("could not read a file of the database setting: %w", file)
+	}
+	if err != nil || isMisread(config.ConnConfig) {
+		return nil, errDatabase
+	}
+	if !strings.Contains(text, "pool_max_conns") {
+		config.MaxConns = 4
+	}
+	conn := config.ConnConfig
+	// This mode keeps no state in the session, so it works through PgBouncer.
+	conn.DefaultQueryExecMode = pgx.QueryExecModeExec
+	conn.ConnectTimeout = cmp.Or(conn.ConnectTimeout, 10*time.Second)
+	params := conn.RuntimeParams
+	params["client_encoding"] = "UTF8"
+	params["application_name"] = cmp.Or(params["application_name"], "holdfast-relay")
+	return config, nil
+}
+
+// isMisread reports whether part of a password may have landed in a field that errors show.
+func isMisread(config *pgx.ConnConfig) bool {
+	shown := config.Host + config.Database
+	for name, value := range config.RuntimeParams {
+		if name != "application_name" {
+			shown += name + value
+		}
+	}
+	for _, other := range config.Fallbacks {
+		shown += other.Host
+	}
+	return strings.Contains(shown, "@")
+}
+
+// isSetupError reports a wrong login, database, table or privilege.
+func isSetupError(err error) bool {
+	refusal, ok := errors.AsType[*pgconn.PgError](err)
+	if !ok {
+		return false
+	}
+	class := refusal.Code[:min(2, len(refusal.Code))]
+	return class == "28" || class == "3D" || class == "42"
+}
+
+func explain(err error) error {
+	if refusal, ok := errors.AsType[*pgconn.PgError](err); ok && refusal.Code == "42P01" {
+		return fmt.Errorf("%w; create the outbox table with `holdfast-relay migrate`", err)
+	}
+	return err
+}
+
+func connect(ctx context.Context, config Config) (*pgx.Conn, error) {
+	settings, err := parseDatabase(config.Database)
+	if err != nil {
+		return nil, err
+	}
+	return pgx.ConnectConfig(ctx, settings.ConnConfig)
+}
+
+// Migrate creates the outbox table unless it exists.
+func Migrate(ctx context.Context, config Config) error {
+	conn, err := connect(ctx, config)
+	if err != nil {
+		return err
+	}
+	defer conn.Close(ctx)
+	return config.Table.Create(ctx, conn)
+}
+
+// QueueStatus describes the rows of one queue in the outbox table.
+type QueueStatus struct {
+	Queue      string
+	Waiting    int64   // rows that have yet to reach the cluster
+	LagSeconds float64 // the age of the oldest of them
+	Refused    int64   // rows that are set aside
+	LastError  string  // why the queue waits, or empty
+}
+
+// Status returns the 1000 queues with the longest lag. It reads the whole table.
+func Status(ctx context.Context, config Config) ([]QueueStatus, error) {
+	conn, err := connect(ctx, config)
+	if err != nil {
+		return nil, err
+	}
+	defer conn.Close(ctx)
+	rows, _ := conn.Query(ctx, config.Table.Rewrite(`
+		SELECT queue, waiting, lag_seconds, refused, coalesce(last_error, '')
+		FROM holdfast_outbox_status ORDER BY lag_seconds DESC, queue LIMIT 1000`))
+	queues, err := pgx.CollectRows(rows, pgx.RowToStructByPos[QueueStatus])
+	return queues, explain(err)
+}

@@ -1,0 +1,109 @@
+package relay
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"holdfast.example/holdfast"
+	"holdfast.example/holdfast/api/holdfastv1"
+)
+
+// outcome is what finally happened to the rows of a claim. Rows that it does not list go on
+// waiting. The zero value means that the call was not executed and never will be.
+type outcome struct {
+	accepted  []int64
+	refused   []int64
+	reasons   []string // one for each refused row
+	obstacle  string   // why the other rows wait
+	newSeries bool
+}
+
+func (o *outcome) refuse(reason string, ids ...int64) {
+	for _, id := range ids {
+		o.refused, o.reasons = append(o.refused, id), append(o.reasons, reason)
+	}
+}
+
+func (o outcome) finished() int { return len(o.accepted) + len(o.refused) }
+
+func (o outcome) wait(c claim) time.Duration {
+	if o.finished() > 0 {
+		return 0
+	}
+	return c.backoff()
+}
+
+// nextRowsMax shrinks calls that fail. That makes runs of bad rows cheap, and lets a call fit
+// into a token's storage limit.
+func (o outcome) nextRowsMax(c claim) int {
+	if o.finished() == len(c.RowIDs) {
+		return min(2*c.RowsMax, callRowsMax)
+	}
+	return max(len(c.RowIDs)/4, len(o.accepted), 1)
+}
+
+func executed(c claim, results []*holdfastv1.EnqueueResult) outcome {
+	if len(results) != len(c.RowIDs) {
+		return unknown(c, "the cluster remembers another call under the claim's number")
+	}
+	var o outcome
+	for i, result := range results {
+		switch err := holdfast.ErrorOf(result.Error); {
+		case err == nil:
+			o.accepted = append(o.accepted, c.RowIDs[i])
+		case errors.Is(err, holdfast.ErrQueueFull):
+			o.obstacle = describe(err)
+		default:
+			o.refuse(describe(err), c.RowIDs[i])
+		}
+	}
+	return o
+}
+
+// notExecuted blames the row that the call's error names. cause is nil after a takeover.
+func notExecuted(c claim, cause error) outcome {
+	var o outcome
+	var index uint
+	field := detailsOf(cause).Field
+	if _, err := fmt.Sscanf(field, "jobs[%d]", &index); err == nil && index < uint(len(c.RowIDs)) {
+		o.refuse(strings.Replace(describe(cause), fmt.Sprintf("jobs[%d].", index), "", 1),
+			c.RowIDs[index])
+	} else if field == "request" && len(c.RowIDs) == 1 {
+		o.refuse(describe(cause), c.RowIDs...)
+	} else if cause != nil {
+		o.obstacle = describe(cause)
+	}
+	return o
+}
+
+// unknown leaves it to an operator to choose between a lost job and a duplicate.
+func unknown(c claim, why string) outcome {
+	o := outcome{newSeries: true}
+	o.refuse("OUTCOME_UNKNOWN: the job may have been enqueued, but "+why, c.RowIDs...)
+	return o
+}
+
+func detailsOf(err error) *holdfast.Error {
+	if details, ok := errors.AsType[*holdfast.Error](err); ok {
+		return details
+	}
+	return &holdfast.Error{}
+}
+
+// describe returns "REASON: message", as a text that a database of any encoding can store.
+func describe(err error) string {
+	text, details := err.Error(), detailsOf(err)
+	if details.Field == "request_id_lifetime" || details.Field == "jobs" {
+		text = "the server is too old for the relay; upgrade it"
+	} else if details.Reason != "" {
+		text = details.Reason + ": " + details.Message
+	}
+	return strings.Map(func(r rune) rune {
+		if r < ' ' || r > '~' {
+			return '?'
+		}
+		return r
+	}, text[:min(len(text), 1000)])
+}

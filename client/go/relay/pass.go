@@ -1,0 +1,133 @@
+package relay
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"holdfast.example/holdfast/api/holdfastv1"
+)
+
+const (
+	callRowsMax  = 1000
+	callBytesMax = 1 << 20
+)
+
+// pass moves the rows of a queue whose ids are in (after, last]. With that cursor, it never walks
+// over the dead rows that it leaves behind.
+//
+// Ids can commit out of order, so each pass starts at 0, and last is an id that a scan has seen.
+// A row up to last was inserted before that scan. Every transaction that must precede the row had
+// committed by then, so the cursor cannot skip one.
+type pass struct {
+	queue       string
+	after, last int64
+}
+
+func (p *pass) end() { p.after = p.last }
+
+// step takes the queue's claim through one cycle, and returns how long the queue should then wait.
+// Errors are those of the database.
+func (r *relay) step(ctx context.Context, p *pass) (time.Duration, error) {
+	c, err := r.claimOf(ctx, p.queue)
+	if err != nil || !c.Due {
+		p.end()
+		return 0, err
+	}
+	if c.RowIDs != nil {
+		p.end()
+		o, err := r.resolve(ctx, c, nil)
+		if err != nil {
+			return r.stall(ctx, c, err)
+		}
+		return r.record(ctx, p, c, o)
+	}
+	rows, err := r.read(ctx, p, c.RowsMax, callBytesMax)
+	if err != nil {
+		return 0, err
+	}
+	if len(rows) > 0 && rows[0].Size > callBytesMax {
+		return r.moveLarge(ctx, p, c, rows[0])
+	}
+	return r.move(ctx, p, c, rows)
+}
+
+// moveLarge reads a large row only if the cluster can take a message of its size.
+func (r *relay) moveLarge(ctx context.Context, p *pass, c claim, large row) (time.Duration, error) {
+	call, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	node, err := r.admin.GetNodeInfo(call, &holdfastv1.GetNodeInfoRequest{})
+	if err != nil {
+		return r.stall(ctx, c, err)
+	}
+	const besideBodyMax = 48 << 10 // A message has room for 64 KiB beside the largest body.
+	if large.Size > int64(node.BodyBytesMax)+besideBodyMax {
+		reason := fmt.Sprintf("INVALID_FIELD: the row has %d bytes, and a body can have at most %d",
+			large.Size, node.BodyBytesMax)
+		r.logRefusal(c.Queue, []int64{large.ID}, reason)
+		return 0, r.setAside(ctx, large.ID, reason)
+	}
+	r.largeRow.Lock()
+	defer r.largeRow.Unlock()
+	rows, err := r.read(ctx, p, 1, large.Size)
+	if err != nil || (len(rows) > 0 && rows[0].Size > large.Size) {
+		return 0, err
+	}
+	return r.move(ctx, p, c, rows)
+}
+
+func (r *relay) move(ctx context.Context, p *pass, idle claim, rows []row) (time.Duration, error) {
+	if len(rows) == 0 {
+		p.end()
+		return 0, nil
+	}
+	ids := make([]int64, len(rows))
+	for i, row := range rows {
+		ids[i] = row.ID
+	}
+	c, err := r.open(ctx, idle, ids, patienceFor(rows))
+	if c == nil {
+		p.end()
+		return 0, err
+	}
+	o, err := r.send(ctx, *c, rows)
+	if err != nil {
+		return r.stall(ctx, *c, err)
+	}
+	return r.record(ctx, p, *c, o)
+}
+
+func (r *relay) record(ctx context.Context, p *pass, c claim, o outcome) (time.Duration, error) {
+	if current, err := r.settle(ctx, c, o); !current {
+		p.end()
+		return 0, err
+	}
+	if len(o.refused) > 0 {
+		r.logRefusal(c.Queue, o.refused, o.reasons[0])
+	}
+	r.logObstacle(c, o.obstacle)
+	if o.finished() == len(c.RowIDs) {
+		p.after = max(p.after, c.RowIDs[len(c.RowIDs)-1])
+	} else if o.finished() == 0 {
+		p.end()
+	}
+	return o.wait(c), nil
+}
+
+func (r *relay) stall(ctx context.Context, c claim, cause error) (time.Duration, error) {
+	r.logObstacle(c, describe(cause))
+	return c.backoff(), r.postpone(ctx, c, describe(cause))
+}
+
+func (r *relay) logRefusal(queue string, ids []int64, reason string) {
+	r.log.Error("set rows aside", "queue", queue, "rows", len(ids), "first_id", ids[0],
+		"reason", reason)
+}
+
+// logObstacle skips short waits, which are normal for a queue with a limit. It repeats a lasting
+// obstacle about once a minute.
+func (r *relay) logObstacle(c claim, obstacle string) {
+	if obstacle != "" && c.Stalls%12 == 2 {
+		r.log.Warn("a queue's rows have to wait", "queue", c.Queue, "reason", obstacle)
+	}
+}

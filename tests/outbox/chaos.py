@@ -1,0 +1,169 @@
+"""Runs transactions while relays, leaders and PostgreSQL fail. Each commit must give one job."""
+
+import contextlib
+import multiprocessing
+import os
+import random
+import signal
+import statistics
+import time
+from concurrent.futures import ProcessPoolExecutor
+
+import psycopg
+from holdfast_queue import Client, Worker
+
+from tests.harness.cluster import Cluster
+from tests.harness.process import Process, run
+from tests.harness.wait import wait_until
+from tests.outbox import workload
+from tests.outbox.case import HOLDFAST, RELAY, postgres
+
+
+class Chaos(contextlib.ExitStack):
+    """Three nodes, three relays, a worker and the producers. Each fault is a context manager."""
+
+    def start(self):
+        seed = int(os.environ.get("HOLDFAST_SEED") or random.getrandbits(32))
+        print(f"seed {seed}", flush=True)
+        self.random = random.Random(seed)
+        self.url = postgres().create_database()
+        self.cluster = self.enter_context(Cluster(HOLDFAST, 3, shards=2))
+        env = {"DATABASE_URL": self.url, "HOLDFAST_ENDPOINT": self.cluster.endpoints}
+        run(RELAY, "migrate", env=env)
+        self.sql("CREATE TABLE orders (n integer)")
+        self.relays = [self.enter_context(Process([RELAY], env=env)) for _ in range(3)]
+        self.producers = self.enter_context(
+            ProcessPoolExecutor(workload.PRODUCERS, multiprocessing.get_context("spawn")))
+        self.hf = self.enter_context(Client(self.cluster.endpoints, timeout=120))
+        for queue in workload.QUEUES:
+            self.hf.update_queue(queue, default_lease="5s")
+        self.jobs, self.handled, self.begun = [], {}, 0
+        worker = Worker(self.hf, concurrency=64)
+        for queue in workload.QUEUES:
+            worker.job(queue)(self.handle)
+        worker.start()
+        self.faults = [self.kill_relays, self.freeze_relay, self.kill_leader, self.kill_postgres,
+                       self.take_over_early, self.stop_gracefully]
+
+    async def handle(self, job):
+        self.handled.setdefault(job.data, time.monotonic())
+        self.jobs.append((job.id, job.data))
+
+    def sql(self, statement):
+        with psycopg.connect(self.url) as connection:
+            cursor = connection.execute(statement)
+            return [row[0] for row in cursor] if cursor.description else []
+
+    def leader(self):
+        def find():
+            shards = self.cluster[0].ask("cluster", "placement")["shards"]
+            return self.random.choice(shards)["leader"]
+
+        return self.cluster[wait_until(find) - 1]
+
+    @contextlib.contextmanager
+    def kill_relays(self):
+        for relay in self.random.sample(self.relays, self.random.randint(1, 3)):
+            assert relay.running(), relay.log_tail()
+            relay.kill()
+            relay.start()
+        yield
+
+    @contextlib.contextmanager
+    def freeze_relay(self):
+        relay = self.random.choice(self.relays)
+        relay.signal(signal.SIGSTOP)
+        yield
+        self.drain()
+        relay.signal(signal.SIGCONT)
+
+    @contextlib.contextmanager
+    def kill_leader(self):
+        node = self.leader()
+        node.kill()
+        yield
+        node.start().wait_ready()
+
+    @contextlib.contextmanager
+    def kill_postgres(self):
+        postgres().kill()
+        postgres().start()
+        yield
+
+    @contextlib.contextmanager
+    def take_over_early(self):
+        """Lets relays take over claims whose calls are in flight."""
+        with psycopg.connect(self.url, autocommit=True) as connection:
+            for queue in self.random.choices(workload.QUEUES, k=300):
+                connection.execute(
+                    "UPDATE holdfast_outbox_claims SET wait_until = NULL WHERE queue = %s", [queue])
+        yield
+
+    @contextlib.contextmanager
+    def stop_gracefully(self):
+        relay = self.random.choice(self.relays)
+        relay.stop()
+        relay.start()
+        self.leader().restart().wait_ready()
+        yield
+
+    def drain(self):
+        wait_until(lambda: not self.sql("SELECT 1 FROM holdfast_outbox LIMIT 1"),
+                   "an empty outbox table", pause_s=0.2)
+
+    def round(self, count, fault, pause_s):
+        first, self.begun = self.begun, self.begun + count
+        shares = [self.producers.submit(workload.produce, self.url,
+                                        range(first + p, self.begun, workload.PRODUCERS), pause_s)
+                  for p in range(workload.PRODUCERS)]
+        moment = len(self.handled) + self.random.randint(1, count // 4)
+        wait_until(lambda: len(self.handled) >= moment, "jobs to arrive")
+        with fault():
+            times = {n: at for share in shares for n, at in share.result().items()}
+        self.drain()  # The next fault should meet relays that are at work.
+        return times
+
+    def has_jobs(self):
+        counts = [self.hf.get_queue(queue).counts for queue in workload.QUEUES]
+        return any(one.ready + one.reserved + one.delayed for one in counts)
+
+    def phase(self, title, count, faults=(contextlib.nullcontext,), pause_s=0):
+        """Runs `count` transactions, checks all jobs so far, and prints the figures."""
+        times = {}
+        for fault in faults:
+            times |= self.round(count // len(faults), fault, pause_s)
+        wait_until(lambda: not self.has_jobs(), "the worker to finish")
+        committed = set(self.sql("SELECT n FROM orders"))
+        found = workload.violations(committed, self.jobs)
+        assert not found, f"{len(found)} violations: {found[:20]}"
+        assert all(relay.running() for relay in self.relays)
+        lags_ms = [1000 * (self.handled[n] - at) for n, at in times.items() if n in committed]
+        assert 0.85 * count < len(lags_ms) <= 0.9 * count, f"{len(lags_ms)} commits"
+        rate = count / (max(self.handled.values()) - min(times.values()))
+        cuts = statistics.quantiles(lags_ms, n=100)
+        print(f"{title}: {count} transactions, {len(lags_ms)} commits and jobs, {rate:.0f} "
+              f"transactions/s; commit to handler: median {cuts[49]:.1f} ms, "
+              f"p99 {cuts[98]:.1f} ms, max {max(lags_ms):.0f} ms", flush=True)
+
+    def backlog(self, count):
+        self.sql("INSERT INTO holdfast_outbox (queue, body) "
+                 f"SELECT 'backlog', repeat('x', 100)::bytea FROM generate_series(1, {count})")
+        began = time.monotonic()
+        self.drain()
+        print(f"backlog: {count} rows, {count / (time.monotonic() - began):.0f} rows/s")
+        assert self.hf.get_queue("backlog").counts.ready == count
+
+
+def main():
+    with Chaos() as chaos:
+        chaos.start()
+        chaos.phase("light load", 400, pause_s=0.08)
+        chaos.phase("full load", 10_000)
+        faults = chaos.faults * 4 + [chaos.kill_relays]
+        chaos.random.shuffle(faults)
+        chaos.phase(f"full load with {len(faults)} faults", 100_000, faults)
+        chaos.backlog(100_000)
+
+
+if __name__ == "__main__":
+    main()

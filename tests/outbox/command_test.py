@@ -1,0 +1,51 @@
+"""The commands and settings of holdfast-relay."""
+
+from concurrent.futures import ThreadPoolExecutor
+
+from holdfast_queue.outbox import Outbox
+
+from tests.harness import ports
+from tests.outbox.case import Case, postgres
+
+
+class Command(Case):
+    def test_printed_schema_works_under_another_name(self):
+        self.db.execute('CREATE SCHEMA "user"')
+        self.db.execute(self.command("schema", "--table", "user.order").stdout)
+        self.relay("--table= user.order", "--poll=1h")
+        for n in range(3):
+            Outbox("user.order").enqueue(self.db, self.queue, n)
+            self.drain(table='"user"."order"')
+        self.assertEqual(self.data(), [0, 1, 2])
+
+    def test_migrations_can_run_at_once(self):
+        with ThreadPoolExecutor(4) as pool:
+            list(pool.map(lambda _: self.command("--table=jobs", "migrate"), range(4)))
+        self.assertEqual(self.column("SELECT count(*) FROM jobs_status"), [0])
+
+    def test_errors_name_the_cause_and_hide_the_password(self):
+        password = postgres().password
+        for arguments, code, text in [
+            (["--table=missing"], 1, "holdfast-relay migrate"),
+            (["--table=a;b"], 2, "SCHEMA.NAME"),
+            (["--poll=5"], 2, "unit"),
+            ([self.url], 2, "command"),
+            (["--database="], 1, "DATABASE_URL"),
+            (["--database", self.url + "x"], 1, "does not exist"),
+            (["--database", self.url.replace("@", "x@")], 1, "authentication failed"),
+            (["--database", self.url.replace("@", "%@")], 1, "percent-encode"),
+            (["--token-file=missing"], 1, "--token-file"),
+            (["--ca", __file__], 1, "PEM"),
+            (["--help"], 0, "--database"),
+        ]:
+            with self.subTest(text):
+                done = self.command(*arguments, codes=[code])
+                self.assertIn(text, done.stdout + done.stderr)
+                self.assertNotIn(password, done.stdout + done.stderr)
+
+    def test_relay_waits_for_its_database(self):
+        self.url = self.url.replace(f":{postgres().port}/", f":{ports.reserve_port()}/")
+        relay = self.relay("--log-format=json")
+        relay.wait_until(lambda: '"msg":"reading the outbox table failed' in relay.log_tail())
+        relay.stop()
+        self.assertNotIn(postgres().password, relay.log.read_text())

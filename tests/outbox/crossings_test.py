@@ -1,0 +1,113 @@
+"""The relay together with limits, permissions and connection pools."""
+
+import pathlib
+
+from holdfast_queue import Item
+
+from tests.clients.cluster import Cluster
+from tests.harness.node import Node
+from tests.harness.wait import wait_until
+from tests.outbox.case import HOLDFAST, postgres
+from tests.outbox.gate import GateCase
+
+LISTENERS = "FROM pg_stat_activity WHERE datname = current_database() AND query ^@ 'LISTEN'"
+
+
+class Crossings(GateCase):
+    def work(self, count):
+        done = []
+        for _ in range(count):
+            (job,) = self.hf.reserve(self.queue, wait=120)
+            done.append(job.data)
+            self.hf.delete(job)
+        return done
+
+    def test_full_queue_keeps_the_order_and_blocks_no_other(self):
+        self.hf.update_queue(self.queue, max_bytes=1000)
+        items = ["a" * 600, "b" * 600, "c", "d" * 900, "e"]
+        self.add(*items, group="one")
+        self.relay()
+        self.await_obstacle("QUEUE_FULL_BYTES")
+        self.add(1, queue=self.queue + ".other")
+        self.drain(left=4)
+        self.assertRegex(self.command("status").stdout, rf"{self.queue} +4 +\S+s +0 +QUEUE_FULL")
+        self.assertEqual(self.work(5), items)
+
+    def test_job_that_can_never_fit_is_set_aside(self):
+        self.hf.update_queue(self.queue, max_bytes=1000)
+        self.add(Item(b"x" * 1000, group="a"), b"x" * 1000, Item(1, group="b"))
+        self.relay()
+        self.drain()
+        self.assertEqual(self.data(), [1])
+        self.assertEqual([text[:16] for text in self.refusals()], ["QUEUE_FULL_BYTES"] * 2)
+
+    def test_full_disk_neither_repeats_nor_refuses_rows(self):
+        self.use_node(self.enterContext(Node(HOLDFAST, shards=1)))
+        self.add(1)
+        self.crash_after_call()
+        self.node.settings["min_free_bytes"] = "1000TiB"
+        self.node.restart().wait_ready()
+        self.add(2)
+        self.relay()
+        self.await_obstacle("DISK_FULL")
+        del self.node.settings["min_free_bytes"]
+        self.node.restart().wait_ready()
+        self.drain()
+        self.assertEqual(self.data(), [1, 2])
+
+    def test_rows_wait_for_a_permission_over_tls(self):
+        cluster = self.enterContext(Cluster(HOLDFAST, 1, tls=True, auth=True))
+        ca, admin = (cluster.environment[f"HOLDFAST_{name}"] for name in ("CA", "TOKEN"))
+        self.use_node(cluster[0], token=admin, tls={"ca": pathlib.Path(ca).read_bytes()})
+        token = cluster.folder / "token"
+        token.write_text(cluster.create_token("narrow", "enqueue:allowed") + "\r\n")
+        self.add(1)
+        self.add(2, queue="allowed")
+        self.relay("--ca", ca, "--token-file", token)
+        self.await_obstacle("permissions of")
+        self.drain(left=1)
+        cluster.ask("token", "revoke", "narrow")
+        self.await_obstacle("NOT_AUTHENTICATED")
+        token.write_text(cluster.create_token("wide", "enqueue:*"))
+        self.drain()
+        self.assertEqual((self.data(), self.data("allowed")), ([1], [2]))
+
+    def test_backlog_above_a_tokens_storage_limit_gets_through(self):
+        cluster = self.enterContext(Cluster(HOLDFAST, 1, auth=True))
+        self.use_node(cluster[0], token=cluster.environment["HOLDFAST_TOKEN"])
+        token = cluster.folder / "token"
+        token.write_text(cluster.create_token("small", "enqueue:*", "--max-stored-jobs", "7"))
+        self.add(*range(8))
+        self.relay("--token-file", token)
+        self.assertEqual(self.work(8), list(range(8)))
+
+    def test_notifications_wake_the_relay_also_after_a_lost_connection(self):
+        self.relay("--poll=1h")
+        for n in range(6):
+            if n == 3:
+                wait_until(lambda: self.column(f"SELECT pg_terminate_backend(pid) {LISTENERS}"))
+            self.add(n)
+            self.drain()
+        self.assertEqual(self.data(), list(range(6)))
+
+    def test_polls_find_rows_through_pgbouncer_and_without_the_trigger(self):
+        self.db.execute("DROP TRIGGER holdfast_outbox_wake ON holdfast_outbox")
+        self.url = self.enterContext(postgres().bouncer(self.url))
+        relays = [self.relay(), self.relay()]
+        for n in range(5):
+            self.add(n)
+            self.drain()
+        self.assertEqual(self.data(), list(range(5)))
+        self.assertNotIn("WARN", "".join(relay.log_tail() for relay in relays))
+
+    def test_locked_row_blocks_no_other_queue(self):
+        self.add(1)
+        locker = self.connect()
+        locker.execute("SELECT FROM holdfast_outbox FOR UPDATE")
+        self.relay()
+        wait_until(self.data)
+        self.add(2, queue=self.queue + ".other")
+        self.drain(left=1)
+        locker.rollback()
+        self.drain()
+        self.assertEqual(self.data(), [1])

@@ -1,0 +1,77 @@
+"""Stands between a relay and a node, so that a test decides when each Enqueue runs and returns."""
+
+import queue
+from concurrent.futures import Future, ThreadPoolExecutor
+
+import grpc
+from holdfast_queue._protocol import METHODS
+
+from tests.harness import ports
+from tests.harness.wait import PATIENCE_S
+from tests.outbox.case import Case
+
+ENQUEUE = METHODS["Enqueue"]
+
+
+class Gate:
+    """Holds every call until the gate opens. Then calls without a reply get the node's answer."""
+
+    def __init__(self, target):
+        self._calls = queue.Queue()
+        self._opened = Future()
+        self._replies = {}
+        self._channel = grpc.insecure_channel(target)
+        self.execute = self._channel.unary_unary(ENQUEUE.path, ENQUEUE.request.SerializeToString)
+        handler = grpc.unary_unary_rpc_method_handler(self._handle, ENQUEUE.request.FromString)
+        # The client library calls WaitForJob to see whether the server is new enough.
+        probe = grpc.unary_unary_rpc_method_handler(lambda *_: b"")
+        methods = {"Enqueue": handler, "WaitForJob": probe}
+        self._server = grpc.server(ThreadPoolExecutor(32), [
+            grpc.method_handlers_generic_handler("holdfast.v1.Holdfast", methods)])
+        self.address = f"{ports.HOST}:{self._server.add_insecure_port(ports.ANY_PORT)}"
+        self._server.start()
+
+    def next_request(self):
+        return self._calls.get(timeout=PATIENCE_S)
+
+    def reply(self, request, response):
+        self._replies[request.request_sequence] = response
+
+    def open(self):
+        self._opened.set_result(None)
+
+    def close(self):
+        self._server.stop(0).wait()
+        self._opened.cancel()
+        self._channel.close()
+
+    def _handle(self, request, context):
+        self._calls.put(request)
+        try:
+            self._opened.result()
+        except Exception:
+            return b""
+        try:
+            return self._replies.get(request.request_sequence) or self.execute(request)
+        except grpc.RpcError as error:
+            context.set_trailing_metadata(error.trailing_metadata())
+            return context.abort(error.code(), error.details())
+
+
+class GateCase(Case):
+    def hold_call(self):
+        """Starts a relay. Returns it, its gate and its first request, which has not run."""
+        gate = Gate(self.node.address)
+        self.addCleanup(gate.close)
+        relay = self.relay("--endpoint", gate.address)
+        return relay, gate, gate.next_request()
+
+    def crash_after_call(self):
+        """Leaves an open claim whose call the cluster has executed."""
+        relay, gate, request = self.hold_call()
+        gate.execute(request)
+        relay.kill()
+        self.end_patience()
+
+    def end_patience(self):
+        self.db.execute("UPDATE holdfast_outbox_claims SET wait_until = NULL")

@@ -1,0 +1,45 @@
+"""Runs the commands, the programs and the SQL of docs/transactions.md."""
+
+import sys
+
+from tests.clients import pages
+from tests.harness.process import Process, run
+from tests.outbox.case import SCRATCH, Case, node_project, postgres
+
+
+class Page(Case):
+    def as_role(self, role):
+        return self.env | {"DATABASE_URL": self.url.replace("//test:", f"//{role}:")}
+
+    def run_programs(self, page):
+        info, env = self.db.info, self.as_role("app")
+        database = {"ENGINE": "django.db.backends.postgresql", "NAME": info.dbname, "USER": "app",
+                    "HOST": info.host, "PORT": info.port, "PASSWORD": postgres().password}
+        (SCRATCH / "site_settings.py").write_text(f"DATABASES = {dict(default=database)}")
+        for program in pages.fenced(page, "python"):
+            run(sys.executable, "-c", program,
+                env=env | {"DJANGO_SETTINGS_MODULE": "site_settings"})
+        for language, file, command in [
+            ("js", node_project() / "page.mjs", ["node"]),
+            ("go", SCRATCH / "page.go", ["tools/go", "-C", "client/go", "run"]),
+        ]:
+            file.write_text(*pages.fenced(page, language))
+            run(*command, file, env=env)
+
+    def test_page(self):
+        page = pages.section("transactions")
+        _, migrate, relay = pages.commands(page)[0].splitlines()
+        self.use_database(postgres().create_database())
+        run("bash", "-c", migrate, env=self.env)
+        for role in ("app", "relay"):
+            self.db.execute(f"CREATE USER {role} PASSWORD '{postgres().password}'")
+        self.db.execute("CREATE TABLE users (name text); GRANT INSERT ON users TO app")
+        for statements in pages.fenced(page, "sql"):
+            self.db.execute(statements)
+        self.run_programs(page)
+        self.last_relay = self.enterContext(
+            Process(["bash", "-c", f"exec {relay}"], env=self.as_role("relay")))
+        self.drain()
+        self.last_relay.stop()
+        self.assertEqual(self.data("mail"), [{"to": "anna"}] * 6)
+        self.assertNotIn("WARN", self.last_relay.log_tail())
