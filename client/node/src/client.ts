@@ -19,6 +19,7 @@ import type { LoopSetup } from './loop_setup';
 import { Nodes, type Service } from './nodes';
 import { LATE_MS, Polls } from './polls';
 import { type EnqueueResult, Producer, type ProducerLimits } from './producer';
+import { type Tracing, toTracing } from './tracing';
 import { optional, tagOf, toFlag, toFunction, toText, wholeNumber } from './values';
 import {
   ENQUEUE_AND_WAIT_OPTIONS,
@@ -47,6 +48,8 @@ export class Client extends BatchCommands {
   /** @internal */
   readonly inject: ClientOptions['inject'];
   /** @internal */
+  readonly tracing: Tracing;
+  /** @internal */
   protected readonly waits: Waits;
   private readonly endpoints: Endpoint[];
   private readonly credentials: Credentials;
@@ -67,7 +70,8 @@ export class Client extends BatchCommands {
     this.endpoints = parseEndpoints(endpoints);
     const options = CLIENT_OPTIONS.read(given);
     this.codec = optional(toCodec, options.codec, 'codec') ?? PLAIN_JSON;
-    this.inject = optional(toFunction, options.inject, 'inject');
+    this.tracing = toTracing(options);
+    this.inject = this.tracing.inject;
     this.credentials = new Credentials(options.tls, options.token);
     this.timeoutMs = toMs(options.timeout ?? '15s', 'timeout');
     this.followLeaders = toFlag(options.followLeaders ?? true, 'followLeaders');

@@ -6,6 +6,7 @@ import type { Span } from './duration';
 import type { HoldfastEvent } from './events';
 import { CLIENT_HINTS } from './foreign_options';
 import { OptionNames } from './options';
+import type { OpenTelemetryApi } from './tracing';
 
 export interface ClientOptions {
   /** How long each call may take, including retries. By default 15 s. */
@@ -27,6 +28,8 @@ export interface ClientOptions {
   codec?: Codec;
   /** Adds attributes to each job, such as the context of a trace. */
   inject?: (attributes: Record<string, string>) => void;
+  /** The module `@opentelemetry/api`. Jobs then carry their trace, and workers continue it. */
+  openTelemetry?: OpenTelemetryApi | undefined;
   /** By default problems are written to standard error. */
   onEvent?: (event: HoldfastEvent) => void;
 }
@@ -43,6 +46,7 @@ export const CLIENT_OPTIONS = new OptionNames<ClientOptions>(
     'maxBufferedBytes',
     'codec',
     'inject',
+    'openTelemetry',
     'onEvent',
   ],
   CLIENT_HINTS,

@@ -24,7 +24,7 @@ export const JOB_HINTS: Hints = {
   startAfter: "use 'delay' or 'runAt'",
   'repeat repeatJobKey pattern cron every tz': 'call putSchedule',
   lifo: "use 'priority'",
-  telemetry: "use the client's 'inject'",
+  telemetry: "use the client's 'openTelemetry'",
   'parent failParentOnFailure continueParentOnFailure ignoreDependencyOnFailure': NONE,
   'removeDependencyOnFailure keepLogs stackTraceLimit sizeLimit timestamp prevMillis': NONE,
   db: NONE,
@@ -66,7 +66,7 @@ export const CLIENT_HINTS: Hints = {
   'user username password': "use 'token'",
   ssl: "use 'tls'",
   defaultJobOptions: 'call updateQueue',
-  telemetry: "use 'inject'",
+  telemetry: "use 'openTelemetry'",
   'prefix schema database db max application_name migrate supervise schedule': NONE,
   'streams skipMetasUpdate skipVersionCheck skipWaitingForReady': NONE,
 };

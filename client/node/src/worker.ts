@@ -120,7 +120,10 @@ function toSetup(
   const middleware = toList(options.middleware ?? [], 'middleware', toFunction<Middleware>);
   const onEvent = optional(toFunction, options.onEvent, 'onEvent');
   return {
-    handler: withMiddleware(toInnermost(handler, pool), middleware),
+    handler: withMiddleware(toInnermost(handler, pool), [
+      ...client.tracing.middleware,
+      ...middleware,
+    ]),
     pool,
     encoder: client,
     rules: toRules(client, options),

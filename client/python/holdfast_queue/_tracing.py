@@ -2,8 +2,12 @@
 
 from __future__ import annotations
 
+import contextlib
 import importlib
+from collections.abc import Iterator
 from typing import Any, Callable
+
+from ._outcomes import Return, Skip
 
 
 def _optional(name: str) -> Any:
@@ -13,6 +17,7 @@ def _optional(name: str) -> Any:
         return None
 
 
+_context = _optional("opentelemetry.context")
 _trace = _optional("opentelemetry.trace")
 _propagate = _optional("opentelemetry.propagate")
 
@@ -39,7 +44,8 @@ async def trace_jobs_async(job: Any, run: Callable[[], Any]) -> Any:
         return await run()
 
 
-def _span(job: Any) -> Any:
+@contextlib.contextmanager
+def _span(job: Any) -> Iterator[None]:
     if _trace is None:
         raise RuntimeError("trace_jobs needs the package opentelemetry-api")
     parent = _propagate.extract(dict(job.attributes))
@@ -59,4 +65,15 @@ def _span(job: Any) -> Any:
         attributes=attributes,
         links=[] if first or not origin.is_valid else [_trace.Link(origin)],
     )
-    return _trace.use_span(span, end_on_exit=True)
+    harmless = None
+    token = _context.attach(parent)  # for the producer's baggage
+    try:
+        with _trace.use_span(span, end_on_exit=True):
+            try:
+                yield
+            except (Return, Skip) as outcome:  # They must not mark the span as an error.
+                harmless = outcome
+    finally:
+        _context.detach(token)
+    if harmless is not None:
+        raise harmless
