@@ -14,7 +14,7 @@ filegroup(
             "*.py",
             "*.toml",
             "examples/*.py",
-            "holdfast_queue/*.py",
+            "holdfast_queue/**/*.py",
             "tests/*.py",
         ],
     ) + ["holdfast_queue/py.typed"],

@@ -1,0 +1,10 @@
+"""A backend for Django's Tasks framework. See docs/django.md.
+
+INSTALLED_APPS = [..., "holdfast_queue.django"]
+TASKS = {"default": {"BACKEND": "holdfast_queue.django.HoldfastBackend"}}
+"""
+
+from ._backend import HoldfastBackend
+from ._execution import current_job
+
+__all__ = ["HoldfastBackend", "current_job"]

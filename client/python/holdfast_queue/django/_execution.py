@@ -1,0 +1,114 @@
+"""Runs the task of one job, and sends the framework's signals."""
+
+from __future__ import annotations
+
+import contextlib
+import contextvars
+from typing import Any
+
+from django.db import close_old_connections, reset_queries
+from django.utils import timezone
+
+from .._codecs import PLAIN_JSON
+from .._errors import HoldfastError
+from .._failures import attach_report, describe_error, recorded_name
+from .._job import Job
+from .._outcomes import Bury, Retry, Return, Skip
+from .._results import LOST, encode_result
+from . import _receipts
+from ._backend import HoldfastBackend
+from ._framework import Status, base, normalize_json, signals
+from ._message import Message
+from ._task_results import apply_job, update
+
+_job: contextvars.ContextVar[Job | None] = contextvars.ContextVar("holdfast_job", default=None)
+
+
+def current_job() -> Job | None:
+    """The job of the running task, for `progress` and `cancelled`. None outside a worker."""
+    return _job.get()
+
+
+def run_job(backend: HoldfastBackend, worker_name: str, job: Job) -> Any:
+    """A Worker's handler. It treats database connections as Django does around a request."""
+    try:
+        message = Message.decode(job.body)
+    except ValueError as error:
+        raise Bury(f"the job is not a Django task: {error}") from error
+    # An unknown task is an ordinary failure: during a deploy, a newer worker may know it.
+    result = backend._describe(message, job.id)
+    has_receipt = message.in_outbox and backend.settings.database
+    reset_queries()
+    close_old_connections()
+    before = _job.set(job)
+    try:
+        if has_receipt:
+            _receipts.note_start(backend.settings, message.token, job.id)
+        _start(backend, result, job, recorded_name(worker_name))
+        return _attempt(backend, result, job)
+    finally:
+        _job.reset(before)
+        if has_receipt and result.is_finished:
+            _receipts.note_end(backend.settings, message.token)
+        close_old_connections()
+
+
+def _start(backend: HoldfastBackend, result: Any, job: Job, worker: str) -> None:
+    if job.attempt > 1:
+        with contextlib.suppress(HoldfastError):  # The token may lack the permission `inspect`.
+            apply_job(result, backend.client.get_job(job.id))
+    now = timezone.now()
+    earlier = (result.worker_ids + [""] * job.attempt)[: job.attempt - 1]
+    update(
+        result,
+        status=Status.RUNNING,
+        started_at=result.started_at or now,
+        last_attempted_at=now,
+        worker_ids=[*earlier, worker],
+    )
+    signals.task_started.send_robust(type(backend), task_result=result)
+
+
+def _call(result: Any) -> Any:
+    """An async task gets its own event loop, and its queries come back to this thread."""
+    context = [base.TaskContext(task_result=result)] if result.task.takes_context else []
+    with contextlib.suppress(Skip):
+        return result.task.call(*context, *result.args, **result.kwargs)
+    return None
+
+
+def _storable(returned: Any) -> Any:
+    value = normalize_json(returned)
+    encoded = encode_result(PLAIN_JSON, value)
+    if encoded["format"] == LOST:
+        raise ValueError(encoded["value"].decode())
+    return value
+
+
+def _attempt(backend: HoldfastBackend, result: Any, job: Job) -> Any:
+    is_last = 0 < backend.settings.max_attempts <= job.failures + 1
+    try:
+        returned = _call(result)
+        is_last = True  # The work is done, so a bad return value must not repeat it.
+        value = _storable(returned)
+    except Return:
+        raise
+    except BaseException as error:
+        path = f"{type(error).__module__}.{type(error).__qualname__}"
+        report = {**describe_error(error), "type": path}
+        if isinstance(error, Retry) or not (is_last or isinstance(error, Bury)):
+            attach_report(error, report)
+            raise
+        result.errors.append(base.TaskError(exception_class_path=path, traceback=report["stack"]))
+        _finish(backend, result, Status.FAILED)  # Receivers read sys.exc_info().
+        burial = Bury(report["message"])
+        attach_report(burial, report)
+        raise burial from error
+    update(result, _return_value=value)
+    _finish(backend, result, Status.SUCCESSFUL)
+    return value
+
+
+def _finish(backend: HoldfastBackend, result: Any, status: Any) -> None:
+    update(result, status=status, finished_at=timezone.now())
+    signals.task_finished.send_robust(type(backend), task_result=result)

@@ -1,0 +1,97 @@
+"""The body of a task's job, and the way back from it to the task."""
+
+from __future__ import annotations
+
+import importlib
+import inspect
+import json
+import secrets
+import sys
+from collections.abc import Iterable
+from dataclasses import dataclass
+from datetime import datetime, timezone
+from typing import Any
+
+from django.apps import apps
+from django.utils.timezone import is_naive, make_aware
+
+from ._framework import base, normalize_json
+
+_TYPES = {"str": str, "int": int, "bool": bool, "list[Any]": list, "dict[str, Any]": dict}
+
+
+class UnknownTask(LookupError):
+    """A job names something that this program does not declare as a task."""
+
+
+@dataclass(frozen=True)
+class Message:
+    """token: the random part of the result's id. Times are ISO 8601 with an offset, or empty."""
+
+    module: str
+    name: str
+    args: list[Any]
+    kwargs: dict[str, Any]
+    queue_name: str
+    priority: int
+    run_after: str
+    enqueued_at: str
+    token: str
+    in_outbox: bool
+
+    @classmethod
+    def create(cls, task: Any, args: Any, kwargs: Any, in_outbox: bool) -> Message:
+        after = task.run_after
+        if after is not None and is_naive(after):
+            after = make_aware(after)
+        return cls(
+            module=task.func.__module__,
+            name=task.func.__qualname__,
+            args=normalize_json(args),
+            kwargs=normalize_json(kwargs),
+            queue_name=task.queue_name,
+            priority=int(task.priority),
+            run_after="" if after is None else after.isoformat(),
+            enqueued_at=datetime.now(timezone.utc).isoformat(),
+            token=secrets.token_hex(16),
+            in_outbox=in_outbox,
+        )
+
+    @classmethod
+    def decode(cls, body: bytes) -> Message:
+        """Raises a ValueError for any other body. Ignores the fields of later versions."""
+        try:
+            fields = json.loads(body)
+        except RecursionError as error:
+            raise ValueError("it is nested too deeply") from error
+        for name, kind in cls.__annotations__.items():
+            if not isinstance(fields, dict) or not isinstance(fields.get(name), _TYPES[kind]):
+                raise ValueError(f"it has no valid field {name!r}")
+        return cls(**{name: fields[name] for name in cls.__annotations__})
+
+    def encode(self) -> bytes:
+        return json.dumps(vars(self), allow_nan=False, separators=(",", ":")).encode()
+
+    def result_id(self, job_id: int) -> str:
+        """A task in the outbox has no job id yet, so its token stands alone."""
+        return self.token if self.in_outbox else f"{job_id}-{self.token}"
+
+    def find_task(self, modules: Iterable[str]) -> Any:
+        """An import runs code, so it imports only the apps' `tasks` and what `modules` allows."""
+        allowed = (*modules, *(f"{app.name}.tasks" for app in apps.get_app_configs()))
+        found: Any = None
+        if self.module in sys.modules or any(
+            f"{self.module}.".startswith(f"{package}.") for package in allowed
+        ):
+            try:
+                found = importlib.import_module(self.module)
+            except ImportError as error:
+                raise UnknownTask(f"could not import {self.module}: {error}") from error
+        for part in self.name.split("."):
+            found = inspect.getattr_static(found, part, None)
+        if not issubclass(type(found), base.Task):
+            raise UnknownTask(
+                f"{self.module}.{self.name} is not a task. Declare it with @task, in the "
+                "module `tasks` of an app or in one that the option MODULES names"
+            )
+        return found

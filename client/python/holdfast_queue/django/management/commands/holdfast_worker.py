@@ -1,0 +1,90 @@
+"""manage.py holdfast_worker"""
+
+from __future__ import annotations
+
+import argparse
+import contextlib
+import functools
+import importlib
+from typing import Any
+
+from django.core.exceptions import ImproperlyConfigured
+from django.core.management.base import BaseCommand, CommandError
+from django.db import connections
+from django.utils.module_loading import autodiscover_modules, import_string
+
+from holdfast_queue import HoldfastError, Worker
+from holdfast_queue.django._backend import HoldfastBackend
+from holdfast_queue.django._execution import run_job
+from holdfast_queue.django._framework import task_backends
+
+_WORKER_OPTIONS = ("concurrency", "processes", "timeout", "stop_timeout", "lease", "name")
+
+
+def _duration(text: str) -> float | str:
+    with contextlib.suppress(ValueError):
+        return float(text)
+    return text
+
+
+def _queues(backend: HoldfastBackend, given: list[str]) -> list[str]:
+    names = {name.strip() for one in given for name in one.split(",")} - {""} or backend.queues
+    if not names:
+        raise CommandError("the backend's QUEUES is empty, so name the queues with --queue")
+    if backend.queues and (unknown := names - backend.queues):
+        raise CommandError(f"the backend's QUEUES does not have {', '.join(sorted(unknown))}")
+    return [backend.settings.queue(name) for name in sorted(names)]
+
+
+def _close_databases() -> None:
+    """Child processes must not share the connections that imports and checks have opened."""
+    for connection in connections.all(initialized_only=True):
+        connection.close()
+        if hasattr(connection, "close_pool"):
+            connection.close_pool()
+
+
+class Command(BaseCommand):
+    help = "Runs tasks until SIGTERM or Ctrl-C, and then waits for those that have started."
+
+    def add_arguments(self, parser: argparse.ArgumentParser) -> None:
+        add = parser.add_argument
+        add("--backend", default="default", help="an alias in the setting TASKS")
+        add("--queue", action="append", help="names, with commas; default: all in QUEUES")
+        add("--concurrency", type=int, default=10, help="tasks at once; default: 10")
+        add("--processes", action="store_true", help="run tasks in child processes")
+        add("--timeout", type=_duration, default="1h", help="for a task; default: 1h; 0: none")
+        add("--stop-timeout", type=_duration, default="25s", help="after SIGTERM; default: 25s")
+        add("--lease", type=_duration, help="how long a dead worker keeps its tasks")
+        add("--name", default="", help="the worker's name; default: HOST:PID")
+
+    def handle(self, *args: Any, **options: Any) -> None:
+        alias = options["backend"]
+        if alias not in task_backends or not isinstance(task_backends[alias], HoldfastBackend):
+            raise CommandError(f"TASKS[{alias!r}] is not a HoldfastBackend")
+        backend = task_backends[alias]
+        autodiscover_modules("tasks")
+        for module in backend.settings.modules:
+            importlib.import_module(module)
+        try:
+            worker = self._create_worker(backend, options)
+        except (ImportError, ImproperlyConfigured, TypeError, ValueError) as error:
+            raise CommandError(error) from error
+        if options["verbosity"] > 0:
+            self.stdout.write(f"Running the tasks of {', '.join(worker.handlers.queues)}")
+            self.stdout.flush()
+        _close_databases()
+        try:
+            worker.run()
+        except (HoldfastError, RuntimeError) as error:
+            raise CommandError(error) from error
+
+    def _create_worker(self, backend: HoldfastBackend, options: dict[str, Any]) -> Worker:
+        worker = Worker(
+            backend.client,
+            middleware=[import_string(path) for path in backend.settings.middleware],
+            **{name: options[name] for name in _WORKER_OPTIONS},
+        )
+        for queue in _queues(backend, options["queue"] or []):
+            worker.job(queue)(functools.partial(run_job, backend, options["name"]))
+        return worker

@@ -1,0 +1,19 @@
+"""Runs this folder's tests on a new node and a new PostgreSQL: main.py HOLDFAST [-k PATTERN]"""
+
+import contextlib
+import os
+import sys
+import unittest
+
+import django
+
+from tests.harness.node import Node
+from tests.outbox.postgres import Postgres
+
+if __name__ == "__main__":
+    with Node(sys.argv.pop(1), shards=1) as node, contextlib.closing(Postgres()) as postgres:
+        os.environ.update(DJANGO_SETTINGS_MODULE="settings", HOLDFAST_ENDPOINT=node.address,
+                          DATABASE_URL=postgres.create_database())
+        django.setup()
+        print("Django", django.__version__, flush=True)
+        unittest.main(None, argv=[*sys.argv, "backend_test", "outbox_test"])

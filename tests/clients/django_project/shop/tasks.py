@@ -1,0 +1,80 @@
+"""Tasks and receivers, which print what the tests cannot read from a result."""
+
+import asyncio
+import importlib
+import os
+import sys
+
+import django
+from asgiref.sync import sync_to_async
+from django.db import connection
+from django.dispatch import receiver
+from holdfast_queue import Bury, Retry, Return
+from holdfast_queue.django import current_job
+
+from tests.harness.wait import wait_until
+
+framework = importlib.import_module("django.tasks" if django.VERSION[0] >= 6 else "django_tasks")
+task, signals = framework.task, framework.signals
+
+
+class OutOfStock(Exception):
+    pass
+
+
+def say(*words):
+    os.write(1, (" ".join(map(str, words)) + "\n").encode())
+
+
+def announce(job, run):
+    say("middleware", job.queue)
+    return run()
+
+
+@receiver([signals.task_started, signals.task_finished])
+def report(sender, task_result, **kwargs):
+    say(task_result.id, task_result.status, sender.__name__, type(sys.exception()).__name__)
+    if task_result.args == ["break the receiver"]:
+        raise RuntimeError("the receiver is broken")
+
+
+@task
+def echo(value=None):
+    return value
+
+
+@task
+def session():
+    with connection.cursor() as cursor:
+        cursor.execute("SELECT pg_backend_pid()")
+        return cursor.fetchone()[0]
+
+
+@task(takes_context=True)
+async def async_session(context):
+    await asyncio.sleep(0)
+    return [context.task_result.id, current_job().queue, await sync_to_async(session.call)()]
+
+
+@task(takes_context=True)
+def fail(context, times):
+    if context.attempt <= times:
+        raise OutOfStock(f"attempt {context.attempt}")
+    return [context.attempt, len(context.task_result.errors)]
+
+
+@task
+def end(how):
+    errors = {"exit": SystemExit(0), "bury": Bury("no"), "retry": Retry(delay=0), "back": Return()}
+    if current_job().attempt > 1:
+        return "again"
+    if how == "crash":
+        os._exit(1)
+    if how in errors:
+        raise errors[how]
+    return {"set": {1}, "nan": float("nan"), "large": "x" * 300_000}[how]
+
+
+@task
+def wait_for(path):
+    wait_until(lambda: os.path.exists(path))
