@@ -1,18 +1,30 @@
 // The Node client's part in the conformance suite of tests/clients, which describes it.
 //
-//   node conformance.mjs enqueue|work|cycle|fake ENDPOINTS QUEUE
+//   node conformance.mjs ROLE ENDPOINTS QUEUE
 
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Client, FakeHoldfast, Worker } from 'holdfast';
+import { drive, say, serve } from './conformance_features.mjs';
 
 const SLOW_MS = 3_000; // longer than the suite's lease
 const EVENTS = { done: 'done', failed: 'failed', buried: 'failed', lease_lost: 'lost' };
 
-function say(event, facts) {
-  process.stdout.write(`${JSON.stringify({ event, ...facts })}\n`);
-}
+// The kinds of tests/clients/endings.py.
+const ENDINGS = {
+  hang: () => new Promise(() => {}),
+  give_up: (signal) => once(signal, 'abort').then(() => signal.throwIfAborted()),
+  caused: () => Promise.reject(new Error('outer', { cause: new Error('inner') })),
+  garbled: () => Promise.reject(new Error(`garbled \ud800${'x'.repeat(80 << 20)}`)),
+  overflow: () => ENDINGS.overflow(),
+  throw_object: () => Promise.reject({ why: 'no such user' }),
+  throw_nothing: () => Promise.reject(),
+  several: () => Promise.any(['first', 'second'].map((text) => Promise.reject(new Error(text)))),
+  future: () => ({ then: (_, reject) => setTimeout(reject, 1, new Error('later')) }),
+  *generator() {},
+};
 
 function report({ kind, message, job }) {
   if (job === undefined) console.error(kind, message);
@@ -24,8 +36,9 @@ function block(ms) {
   while (performance.now() < end);
 }
 
-async function handle({ data, attempt }) {
+async function handle({ data, attempt, signal }) {
   say('start', { n: data.n, attempt });
+  if (data.kind in ENDINGS) return ENDINGS[data.kind](signal);
   if (data.kind === 'slow') block(SLOW_MS);
   else await pause(data.ms);
   if (data.kind === 'poison' || (data.kind === 'fail_once' && attempt === 1)) {
@@ -85,8 +98,17 @@ if (role === 'fake') {
   await enqueue(client, queue);
 } else if (role === 'cycle') {
   await cycle(client);
+} else if (role === 'drive') {
+  await drive(client, queue, createInterface({ input: process.stdin }));
+} else if (role === 'unique') {
+  const { id, duplicate } = await client.enqueueWithResult(queue, '', { dedupKey: 'key' });
+  console.log(JSON.stringify({ id, duplicate }));
 } else {
-  const worker = new Worker(client, queue, handle, { concurrency: 8 });
+  const limits = role === 'hurry' ? { timeout: '2s', timeoutGrace: '500ms' } : {};
+  const worker =
+    role === 'serve'
+      ? serve(client, queue)
+      : new Worker(client, queue, handle, { concurrency: 8, ...limits });
   process.once('SIGTERM', () => worker.close());
   await worker.run();
 }

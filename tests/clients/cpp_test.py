@@ -4,7 +4,7 @@ import pathlib
 import subprocess
 import sys
 
-from tests.clients import conformance, direct, endings, pages
+from tests.clients import endings, library, pages
 from tests.clients.cluster import Cluster
 
 
@@ -24,9 +24,10 @@ def main(holdfast: str, library_test: str, program: str) -> None:
             "TOKEN": cluster.environment["HOLDFAST_TOKEN"],
         }
         subprocess.run([library_test], env=environment, check=True, timeout=120)
-    direct.check(holdfast, [program])
+    # This form is stricter than the libraries' part "endings".
     endings.check(holdfast, {"cpp": [program]})
-    conformance.check(holdfast, {"cpp": [program]}, short="--long" not in sys.argv)
+    parts = [part for part in library.PARTS if part != "endings"]
+    library.check(holdfast, "cpp", [program], "--long" in sys.argv, parts=parts)
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""Handlers that end badly or never, for the examples and the C++ library.
+"""Handlers that end badly or never.
 
 In every case, the job must stay with a record of what happened, and the worker must go on or say
 why it cannot. README.md describes the roles that the programs need.
@@ -20,6 +20,7 @@ from tests.clients.programs import Program
 
 PATIENCE_S = 60
 SLOTS = 8
+TIMEOUT = "(?i)timeout|timed out"
 
 # For each kind of job, a pattern for "TYPE: MESSAGE" of its failure record.
 EVERYWHERE = {"poison": "poison", "caused": "outer.*inner", "garbled": "garbled"}
@@ -41,6 +42,22 @@ FAILURES = {
         "overflow": "^java.lang.StackOverflowError",
         "no_memory": "^java.lang.OutOfMemoryError",
         "interrupt": "^java.lang.AssertionError",
+    },
+    "node": {
+        "overflow": "^RangeError",
+        "throw_object": "no such user",
+        "throw_nothing": "undefined",
+        "several": "first.*second",
+        "future": "later",
+        "generator": "generator",
+    },
+    "python": {
+        "exit_process": "^SystemExit",
+        "overflow": "^RecursionError",
+        "no_memory": "^MemoryError",
+        "several": "first.*second",
+        "future": "later",
+        "generator": "yield",
     },
     "ruby": {
         "exit_thread": "^ThreadExit",
@@ -81,9 +98,9 @@ class Trial:
             assert hopeful, f"{self.queue}: expected {expected}: {counts}\n{self.log()[-3000:]}"
             threading.Event().wait(0.2)
 
-    def expect_failure(self, job: int, pattern: str) -> None:
+    def expect_failure(self, job: int, pattern: str, with_stack: bool = False) -> None:
         record: dict[str, Any] = self.cluster.ask("peek", "--id", str(job))["failure_records"][0]
-        text = f"{record['type']}: {record['message']}"
+        text = f"{record['type']}: {record['message']}" + (record["stack"] if with_stack else "")
         assert re.search(pattern, text, re.DOTALL), f"{self.queue}: no {pattern!r} in {text!r}"
         assert re.search(rf"\b{self.worker.pid}\b", record["worker"]), (self.queue, record)
 
@@ -91,21 +108,25 @@ class Trial:
 Start = Callable[[str, str], contextlib.AbstractContextManager[Trial]]
 
 
+def survive(trial: Trial, patterns: Mapping[str, str], causes_in_stack: bool = False) -> None:
+    jobs = {kind: trial.add(kind) for kind in patterns}
+    trial.await_counts(buried=len(jobs), total_deleted=0)
+    for kind, job in jobs.items():
+        trial.expect_failure(job, patterns[kind], causes_in_stack and kind == "caused")
+    if "exit_thread" in patterns:  # Without new threads, these would use up the worker.
+        trial.add("exit_thread", SLOTS)
+    trial.add("ok")
+    trial.await_counts(total_deleted=1, ready=0, reserved=0)
+
+
 def check_failures(language: str, start: Start) -> None:
     patterns = EVERYWHERE | FAILURES[language]
     with start("work", "failures") as trial:
-        jobs = {kind: trial.add(kind) for kind in patterns}
-        trial.await_counts(buried=len(jobs), total_deleted=0)
-        for kind, job in jobs.items():
-            trial.expect_failure(job, patterns[kind])
-        if "exit_thread" in patterns:  # Without new threads, these would use up the worker.
-            trial.add("exit_thread", SLOTS)
-        trial.add("ok")
-        trial.await_counts(total_deleted=1, ready=0, reserved=0)
+        survive(trial, patterns)
         if language == "java":  # The shutdown hook must not wait for the handler that exits.
             trial.add("exit_process")
             assert trial.worker.end(PATIENCE_S) == 3, trial.log()
-            trial.await_counts(buried=len(jobs) + 1, total_deleted=1)
+            trial.await_counts(buried=len(patterns) + 1, total_deleted=1)
         else:
             trial.worker.ask_to_stop()
             assert trial.worker.end(PATIENCE_S) == 0, trial.log()
@@ -128,7 +149,7 @@ def check_timeouts(start: Start) -> None:
         trial.await_counts(buried=2 + SLOTS, total_deleted=1)
 
 
-def check_language(cluster: Cluster, language: str, command: Sequence[str]) -> None:
+def starter(cluster: Cluster, language: str, command: Sequence[str]) -> Start:
     @contextlib.contextmanager
     def start(role: str, name: str) -> Iterator[Trial]:
         queue = f"{name}-{language}"
@@ -140,14 +161,39 @@ def check_language(cluster: Cluster, language: str, command: Sequence[str]) -> N
             finally:
                 worker.end(0)
 
-    check_failures(language, start)
-    check_timeouts(start)
+    return start
+
+
+def check_unique(cluster: Cluster, language: str, command: Sequence[str]) -> None:
     queue = f"unique-{language}"
     first = cluster.ask("enqueue", queue, "", "--dedup-key", "key")[0]["id"]
     answer = subprocess.check_output(
         [*command, "unique", cluster.endpoints, queue], timeout=PATIENCE_S
     )
     assert json.loads(answer) == {"id": first, "duplicate": True}, (language, answer)
+
+
+def check_language(cluster: Cluster, language: str, command: Sequence[str]) -> None:
+    start = starter(cluster, language, command)
+    check_failures(language, start)
+    check_timeouts(start)
+    check_unique(cluster, language, command)
+
+
+def check_library(holdfast: str, language: str, command: Sequence[str],
+                  failures: Mapping[str, str] | None = None) -> None:
+    """Like check(), but a library has its own words and its own limit for stuck handlers."""
+    with Cluster(holdfast, nodes=1) as cluster:
+        start = starter(cluster, language, command)
+        with start("hurry", "timeouts") as hurried, start("work", "failures") as trial:
+            hangs = hurried.add("hang", SLOTS)
+            hurried.add("ok")
+            survive(trial, {**EVERYWHERE, **(failures or FAILURES[language])}, causes_in_stack=True)
+            trial.worker.ask_to_stop()
+            assert trial.worker.end(PATIENCE_S) == 0, trial.log()
+            hurried.await_counts(buried=SLOTS, total_deleted=1)
+            hurried.expect_failure(hangs, TIMEOUT)
+        check_unique(cluster, language, command)
 
 
 def check(holdfast: str, programs: Mapping[str, Sequence[str]]) -> None:

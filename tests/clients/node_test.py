@@ -14,7 +14,7 @@ import subprocess
 import sys
 import tempfile
 
-from tests.clients import conformance, direct, starters
+from tests.clients import library, starters
 
 PACKAGE = pathlib.Path("client", "node")
 # Where it really is: Bazel knows nothing of the installed packages.
@@ -59,8 +59,7 @@ def main(holdfast):
             run("npm", "test", "--silent", cwd=package, env=environment)
             starters.check_starter(holdfast, "node", "node", package / "my starter")
             starters.check_secure(holdfast, ["node", str(package / "examples/secure.mjs")])
-            direct.check(holdfast, ["node", package / "conformance.mjs"])
-        conformance.check(holdfast, {"node": ["node", package / "conformance.mjs"]}, short)
+        library.check(holdfast, "node", ["node", package / "conformance.mjs"], long=not short)
 
 
 if __name__ == "__main__":

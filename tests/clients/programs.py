@@ -13,7 +13,8 @@ class Program:
     def __init__(self, command, role, endpoints, queue, log):
         self.events = []  # with "at", in seconds; read them after end()
         self._process = subprocess.Popen([*command, role, endpoints, queue], stdin=subprocess.PIPE,
-                                         stdout=subprocess.PIPE, stderr=log, text=True)
+                                         stdout=subprocess.PIPE, stderr=log, encoding="utf-8")
+        self._was_asked_to_stop = False
         self.pid = self._process.pid
         self._reader = threading.Thread(target=self._read, daemon=True)
         self._reader.start()
@@ -35,7 +36,12 @@ class Program:
     def running(self):
         return self._process.poll() is None
 
+    def is_over(self):
+        """Whether `events` is complete."""
+        return not self._reader.is_alive()
+
     def ask_to_stop(self):
+        self._was_asked_to_stop = True
         self._process.send_signal(signal.SIGTERM)
 
     def end(self, timeout):
@@ -47,4 +53,7 @@ class Program:
             self._process.wait()
             code = None
         self._reader.join(5)
+        # A JVM reports SIGTERM even if its shutdown hooks have run to their end.
+        if code == 128 + signal.SIGTERM and self._was_asked_to_stop:
+            return 0
         return code

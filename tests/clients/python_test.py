@@ -19,7 +19,7 @@ import tempfile
 import tomllib
 import zipfile
 
-from tests.clients import conformance, direct, pages, starters
+from tests.clients import library, pages, starters
 from tests.clients.cluster import Cluster
 
 ROOT = pathlib.Path.cwd()
@@ -28,7 +28,9 @@ TESTS = PACKAGE / "tests"
 WITHOUT_NODE = ("parsing", "fake", "channel")
 # The slowest first. They spend most of their time waiting, so several run at once.
 WITH_NODE = ("handler_forms", "server", "hosts", "processes", "pages", "survival", "values",
-             "refusals", "commands", "groups", "workflows", "history", "push")
+             "refusals", "commands", "groups", "workflows", "history", "push", "tracing")
+TEST_PACKAGES = ("gevent", "gunicorn", "pytest", "opentelemetry-sdk")
+INSTALL = ("-m", "pip", "install", "--quiet", "--disable-pip-version-check")
 TESTS_AT_ONCE = 3
 TEST_TIMEOUT_S = 600
 
@@ -48,7 +50,7 @@ def copy_sources(folder):
 def build(python, folder):
     """Returns the wheel."""
     copy_sources(folder)
-    run(python, "-m", "pip", "install", "--quiet", "build", "setuptools>=61", "wheel")
+    run(python, *INSTALL, "build", "setuptools>=61", "wheel")
     # Without isolation there is less to download: protoc is here, so grpcio-tools is not needed.
     run(python, "-m", "build", "--no-isolation", "--skip-dependency-check",
         "--outdir", folder / "dist", folder / PACKAGE, stdout=subprocess.DEVNULL)
@@ -60,7 +62,7 @@ def check_contents(wheel):
     """Nothing but the package: no tests, examples or sources of the protocol."""
     names = {name for name in zipfile.ZipFile(wheel).namelist() if ".dist-info/" not in name}
     expected = {path.relative_to(PACKAGE).as_posix()
-                for path in (PACKAGE / "holdfast_queue").glob("*.py")}
+                for path in (PACKAGE / "holdfast_queue").rglob("*.py")}
     expected |= {"holdfast_queue/protocol.binpb", "holdfast_queue/py.typed"}
     if names != expected:
         raise SystemExit(f"the wheel has or lacks: {sorted(names ^ expected)}")
@@ -100,7 +102,7 @@ def install_from_git(python, folder):
     (programs / "git").symlink_to(shutil.which("git"))
     url = re.search(r'pip install "(git\+.*)"', pages.section("python", "Install"))[1]
     run(python, "-m", "pip", "uninstall", "--quiet", "--yes", "holdfast-queue")
-    run(python, "-m", "pip", "install", "--quiet", url.replace("/path/to/holdfast", str(clone)),
+    run(python, *INSTALL, url.replace("/path/to/holdfast", str(clone)),
         env={**os.environ, "PATH": str(programs)})
 
 
@@ -132,11 +134,9 @@ def run_tests(holdfast, python, folder):
 
 
 def check_package(holdfast, python, folder):
-    run(python, "-m", "pip", "install", "--quiet", "gevent", "gunicorn", "pytest")
     run_tests(holdfast, python, folder)
     starters.check_starter(holdfast, "python", python, folder / "my starter")
     starters.check_secure(holdfast, [python, PACKAGE / "examples/secure.py"])
-    direct.check(holdfast, [python, TESTS / "conformance.py"])
     check_stubs(python, folder)
     check_first_program(holdfast, python, folder)
     install_from_git(python, folder)
@@ -161,11 +161,10 @@ def main():
         wheel = build(python, folder)
         check_contents(wheel)
         pins = oldest_dependencies() if options.oldest else []
-        run(python, "-m", "pip", "install", "--quiet", wheel, *pins)
+        run(python, *INSTALL, wheel, *pins, *(() if options.long else TEST_PACKAGES))
         if not options.long:
             check_package(options.holdfast, python, folder)
-        program = {"python": [python, TESTS / "conformance.py"]}
-        conformance.check(options.holdfast, program, not options.long)
+        library.check(options.holdfast, "python", [python, TESTS / "conformance.py"], options.long)
 
 
 if __name__ == "__main__":

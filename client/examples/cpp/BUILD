@@ -8,9 +8,15 @@ exports_files([
 cc_binary(
     name = "conformance",
     testonly = True,
-    srcs = ["conformance.cc"],
+    srcs = [
+        "conformance.cc",
+        "conformance_features.cc",
+        "conformance_features.h",
+    ],
     deps = [
         "//client",
+        "//proto/holdfast/schedule/v1:schedule",
         "@absl",
+        "@nlohmann_json//:json",
     ],
 )

@@ -14,6 +14,7 @@
 
 #include "absl/synchronization/notification.h"
 #include "client/client.h"
+#include "client/examples/cpp/conformance_features.h"
 #include "client/worker.h"
 
 namespace {
@@ -84,6 +85,7 @@ int main(int argc, char** argv) {
   holdfast::Client client({.endpoint = argv[2], .timeout = absl::Seconds(60)});
   const std::string role = argv[1];
   if (role == "cycle") return Cycle(client);
+  if (role == "drive") return holdfast::conformance::Drive(client, argv[3]);
   if (role == "unique") {
     const auto job = client.EnqueueWithResult(argv[3], "", {.dedup_key = "key"});
     if (!job.ok()) return 1;
@@ -95,7 +97,12 @@ int main(int argc, char** argv) {
     holdfast::Worker::Options options = {.queues = {argv[3]}, .parallel = 8};
     if (role == "hurry") options.job_timeout = absl::Seconds(2);
     options.timeout_grace = absl::Milliseconds(500);
-    holdfast::Worker worker(&client, options, Handle);
+    const bool serves = role == "serve";
+    if (serves) {
+      options.parallel = 32;
+      options.middleware = holdfast::conformance::Surround;
+    }
+    holdfast::Worker worker(&client, options, serves ? holdfast::conformance::Serve : Handle);
     running_worker = &worker;
     std::signal(SIGTERM, [](int) { running_worker->Stop(); });
     const absl::Status status = worker.Run();

@@ -1,11 +1,12 @@
 """The Python client's part in the conformance suite of tests/clients, which describes it.
 
-conformance.py enqueue|work|cycle|fake ENDPOINTS QUEUE
+conformance.py ROLE ENDPOINTS QUEUE
 """
 
 from __future__ import annotations
 
 import contextlib
+import dataclasses
 import json
 import logging
 import sys
@@ -14,16 +15,36 @@ import time
 from collections.abc import Iterable
 from typing import Any
 
+from conformance_features import drive, say, serve
+
 from holdfast_queue import Client, Event, FakeHoldfast, Job, RetryPolicy, Unavailable, Worker
 
+TWO_ERRORS = [OSError("first"), OSError("second")]
 SLOW_S = 3.0  # longer than the suite's lease
 
-_output = threading.Lock()
+
+def throw(error: BaseException, cause: BaseException | None = None) -> None:
+    raise error from cause
 
 
-def say(event: str, **facts: Any) -> None:
-    with _output:
-        print(json.dumps({"event": event, **facts}), flush=True)
+async def fail_later(job: Job) -> None:
+    raise RuntimeError("later")
+
+
+# The kinds of tests/clients/endings.py.
+ENDINGS = {
+    "hang": lambda job: threading.Event().wait(),
+    "give_up": lambda job: job.cancelled.wait() and throw(InterruptedError()),
+    # A traceback quotes the next line, so it must not have the word that the suite looks for.
+    "caused": lambda job: throw(RuntimeError("outer"), KeyError("INNER".lower())),
+    "garbled": lambda job: throw(RuntimeError("garbled \ud800" + "x" * (80 << 20))),
+    "exit_process": lambda job: sys.exit(0),
+    "overflow": lambda job: ENDINGS[job.data["kind"]](job),
+    "no_memory": lambda job: bytes(1 << 60),
+    "several": lambda job: throw(ExceptionGroup("", TWO_ERRORS)),  # noqa: F821
+    "future": fail_later,
+    "generator": lambda job: (yield),
+}
 
 
 def enqueue(client: Client, queue: str, lines: Iterable[str]) -> None:
@@ -46,12 +67,15 @@ def cycle(client: Client, lines: Iterable[str]) -> None:
         say("done", n=job.data["n"])
 
 
-def handle(job: Job) -> None:
+def handle(job: Job) -> Any:
     say("start", n=job.data["n"], attempt=job.attempt)
     kind = job.data["kind"]
+    if kind in ENDINGS:
+        return ENDINGS[kind](job)
     time.sleep(SLOW_S if kind == "slow" else job.data["ms"] / 1000)
     if kind == "poison" or (kind == "fail_once" and job.attempt == 1):
         raise RuntimeError(f"{kind} in attempt {job.attempt}")
+    return None
 
 
 def report(event: Event) -> None:
@@ -89,15 +113,25 @@ def simulate(fake: FakeHoldfast, queue: str) -> None:
 def main() -> None:
     role, endpoints, queue = sys.argv[1:]
     logging.basicConfig(format=f"%(asctime)s {role}: %(message)s", level=logging.INFO)
-    with Client(endpoints, on_event=report) as client:
+    with Client(endpoints, timeout=60) as client:
         if role == "fake":
             simulate(FakeHoldfast(), queue)
         elif role == "enqueue":
             enqueue(client, queue, sys.stdin)
         elif role == "cycle":
             cycle(client, sys.stdin)
+        elif role == "serve":
+            serve(client, queue)
+        elif role == "drive":
+            drive(client, queue, sys.stdin)
+        elif role == "unique":
+            added = client.enqueue_with_result(queue, b"", dedup_key="key")
+            print(json.dumps({"id": added.id, "duplicate": added.duplicate}))
         else:
-            worker = Worker(client, concurrency=8, on_event=report)
+            timeout = 2 if role == "hurry" else 0
+            worker = Worker(client, concurrency=8, on_event=report, timeout=timeout)
+            if timeout:
+                worker.options = dataclasses.replace(worker.options, grace=0.5)
             worker.job(queue)(handle)
             worker.run()
 

@@ -1,0 +1,48 @@
+"""Runs the whole conformance suite on one library's program. CONTRACT.md describes the program."""
+
+import argparse
+import time
+from collections.abc import Mapping, Sequence
+
+from tests.clients import conformance, direct, endings, features, stage, values
+
+PARTS = ("features", "endings", "direct", "conformance")
+
+
+def check(holdfast: str, language: str, command: Sequence[str], long: bool = False,
+          failures: Mapping[str, str] | None = None, parts: Sequence[str] = PARTS) -> None:
+    """Raises an error or exits if the library fails.
+
+    long: 3,000 jobs and all kinds of trouble. failures: replaces endings.FAILURES[language].
+    """
+    def check_features() -> None:
+        with stage.running(holdfast, command) as running:
+            features.check(running)
+            values.check(running)
+
+    checks = {
+        "features": check_features,
+        "endings": lambda: endings.check_library(holdfast, language, command, failures),
+        "direct": lambda: direct.check(holdfast, command),
+        "conformance": lambda: conformance.check(holdfast, {language: command}, short=not long),
+    }
+    for part in parts:
+        begin = time.monotonic()
+        checks[part]()
+        print(f"{language}: {part} passed in {time.monotonic() - begin:.0f} s", flush=True)
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--long", action="store_true")
+    parser.add_argument("--only", choices=PARTS, action="append")
+    parser.add_argument("holdfast", help="the server's program")
+    parser.add_argument("language", choices=endings.FAILURES)
+    parser.add_argument("program", nargs=argparse.REMAINDER)
+    options = parser.parse_args()
+    check(options.holdfast, options.language, options.program, options.long,
+          parts=options.only or PARTS)
+
+
+if __name__ == "__main__":
+    main()
