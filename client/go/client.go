@@ -43,7 +43,7 @@ func Connect(endpoints string, options ...ClientOption) (*Client, error) {
 	if c.cluster, err = newCluster(addresses, &c.settings); err != nil {
 		return nil, err
 	}
-	c.enqueues.Send = c.sendShared
+	c.enqueues.Send, c.enqueues.Timeout = c.sendShared, c.timeout
 	return c, nil
 }
 

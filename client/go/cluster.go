@@ -68,7 +68,12 @@ func (c *cluster) leave(n *node) {
 
 // invoke runs a call until it has an answer or its time is over. The error is an *Error.
 func (c *cluster) invoke(ctx context.Context, call *call) error {
-	ctx, cancel := context.WithTimeout(ctx, c.timeout+call.wait)
+	deadline := time.Now().Add(c.timeout + call.wait)
+	// This comes before the new context, whose timer would wake another thread.
+	if call.stream && c.tryStream(ctx, call) {
+		return nil
+	}
+	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
 	failure := c.retry(ctx, call)
 	if failure == nil {
@@ -78,6 +83,13 @@ func (c *cluster) invoke(ctx context.Context, call *call) error {
 	refused := failure.Reason == "INVALID_FIELD" && failure.Field != "request_id"
 	failure.OutcomeUnknown = call.unsure && !refused
 	return failure
+}
+
+func (c *cluster) tryStream(ctx context.Context, call *call) bool {
+	n := c.pick(routeKey(call.request, 0))
+	understood := n.upToDate.Load() || newFeatureIn(call.request) == ""
+	return understood && ctx.Err() == nil && c.open.Err() == nil &&
+		n.stream.try(ctx, call, min(streamSilence, c.timeout/2))
 }
 
 func (c *cluster) retry(ctx context.Context, call *call) (last *Error) {
@@ -115,7 +127,7 @@ func (c *cluster) retry(ctx context.Context, call *call) (last *Error) {
 			patience = min(2*patience, c.timeout) // The nodes may be slow rather than silent.
 		}
 	}
-	return interrupted(ctx, last)
+	return interrupted(ctx.Err(), last)
 }
 
 func (c *cluster) attempt(ctx context.Context, n *node, call *call, patience time.Duration) *Error {
@@ -126,9 +138,6 @@ func (c *cluster) attempt(ctx context.Context, n *node, call *call, patience tim
 	}
 	if failure := checkVersion(ctx, n, call.request); failure != nil {
 		return failure
-	}
-	if call.stream && n.stream.try(ctx, n.conn, call) {
-		return nil
 	}
 	header, failure := n.send(ctx, call)
 	if failure != nil {
@@ -141,7 +150,7 @@ func (c *cluster) attempt(ctx context.Context, n *node, call *call, patience tim
 		c.routes.learn(routeKey(call.request, hint.shards), hint)
 	}
 	if call.stream {
-		n.stream.admit(call.request.(*pb.EnqueueRequest).Queue)
+		n.stream.admit(c.open, n, call.request.(*pb.EnqueueRequest).Queue)
 	}
 	return nil
 }

@@ -37,6 +37,7 @@ func (p *lossyProxy) Enqueue(
 }
 
 func (p *lossyProxy) EnqueueStream(stream pb.Holdfast_EnqueueStreamServer) error {
+	_ = stream.Send(&pb.EnqueueStreamResponse{Window: &pb.EnqueueWindow{}})
 	m, err := stream.Recv()
 	if err == nil {
 		request := &pb.EnqueueRequest{Queue: m.Queue, Jobs: m.Jobs, RequestId: m.RequestId}

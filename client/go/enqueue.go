@@ -1,11 +1,13 @@
 package holdfast
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/durationpb"
@@ -47,14 +49,15 @@ func (c *Client) Enqueue(
 	if err != nil {
 		return Enqueued{Err: err}, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, c.timeout)
-	defer cancel()
+	deadline := time.Now().Add(c.timeout)
 	result, err := c.enqueues.Do(ctx, queue, spec, proto.Size(spec))
 	if err != nil {
-		failure := interrupted(ctx, nil)
+		failure := interrupted(cmp.Or(ctx.Err(), context.DeadlineExceeded), nil)
 		failure.OutcomeUnknown = errors.Is(err, share.ErrInFlight)
 		result.Err = failure
 	} else if result.retryAlone {
+		ctx, cancel := context.WithDeadline(ctx, deadline)
+		defer cancel()
 		result = c.sendShared(ctx, queue, []*pb.JobSpec{spec})[0]
 	}
 	return result.Enqueued, result.Err

@@ -6,10 +6,10 @@ import (
 	"sync"
 	"time"
 
-	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 
 	pb "holdfast.example/holdfast/api/holdfastv1"
+	"holdfast.example/holdfast/internal/duplex"
 )
 
 const (
@@ -18,8 +18,9 @@ const (
 	streamDeadline = 25 * time.Second
 	streamAgeMax   = 20 * time.Second
 	streamSilence  = 500 * time.Millisecond
-	streamRest     = 5 * time.Second
+	streamRest     = 5 * time.Second // Between two attempts to open a stream.
 	streamBytesMax = 64 << 10
+	callsToOpen    = 10 // In a row, each within admitFor of the last.
 	admitFor       = time.Second
 )
 
@@ -29,13 +30,15 @@ const (
 type enqueueStream struct {
 	mu        sync.Mutex
 	admitted  map[string]time.Time // By queue: when the node last answered a call.
+	calls     int
+	lastCall  time.Time
 	restUntil time.Time
-	stream    pb.Holdfast_EnqueueStreamClient // Nil while none is open.
-	cancel    context.CancelFunc
+	stream    *duplex.Stream // Nil while none is open.
 }
 
 // admit lets a queue use the stream for a second. The next call then brings a new leader hint.
-func (s *enqueueStream) admit(queue string) {
+// When calls are frequent, it opens a stream in the background, which ends with ctx at the latest.
+func (s *enqueueStream) admit(ctx context.Context, n *node, queue string) {
 	if !s.mu.TryLock() {
 		return
 	}
@@ -43,30 +46,81 @@ func (s *enqueueStream) admit(queue string) {
 	if s.admitted == nil || len(s.admitted) >= routeKeysMax {
 		s.admitted = map[string]time.Time{}
 	}
-	s.admitted[queue] = time.Now()
+	now := time.Now()
+	if now.Sub(s.lastCall) > admitFor {
+		s.calls = 0
+	}
+	s.admitted[queue], s.lastCall, s.calls = now, now, s.calls+1
+	if s.stream == nil && s.calls >= callsToOpen && now.After(s.restUntil) {
+		s.restUntil = now.Add(streamRest)
+		go s.keepOpen(ctx, n)
+	}
+}
+
+func (s *enqueueStream) keepOpen(ctx context.Context, n *node) {
+	ctx, cancel := context.WithTimeout(ctx, streamAgeMax)
+	defer cancel()
+	stream, err := openEnqueueStream(ctx, n)
+	if err != nil {
+		n.settings.log.Debug("holdfast: no stream for enqueues", "node", n.address, "error", err)
+		return
+	}
+	s.swap(nil, stream)
+	<-ctx.Done()
+	s.swap(stream, nil)
+	stream.Close(streamSilence)
+}
+
+func (s *enqueueStream) swap(from, to *duplex.Stream) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.stream == from {
+		s.stream = to
+	}
+}
+
+func openEnqueueStream(ctx context.Context, n *node) (_ *duplex.Stream, err error) {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	target := duplex.Target{
+		Address: n.address, TLS: n.settings.tls,
+		Method: pb.Holdfast_EnqueueStream_FullMethodName, Lifetime: streamDeadline,
+	}
+	if n.settings.token != nil {
+		if target.Metadata, err = n.settings.token.GetRequestMetadata(ctx); err != nil {
+			return nil, err
+		}
+	}
+	stream, err := duplex.Open(ctx, target)
+	if err != nil {
+		return nil, err
+	}
+	// The first message proves that the stream's deadline is running at the node.
+	stream.SetTimeout(probeTimeout)
+	if err := stream.Receive(&pb.EnqueueStreamResponse{}); err != nil {
+		stream.Abort()
+		return nil, err
+	}
+	return stream, nil
 }
 
 // try reports whether it has filled in the call's response.
-func (s *enqueueStream) try(ctx context.Context, conn *grpc.ClientConn, call *call) bool {
+func (s *enqueueStream) try(ctx context.Context, call *call, patience time.Duration) bool {
 	if !s.mu.TryLock() {
 		return false
 	}
 	defer s.mu.Unlock()
-	request, now := call.request.(*pb.EnqueueRequest), time.Now()
-	if now.Sub(s.admitted[request.Queue]) > admitFor || now.Before(s.restUntil) ||
+	request := call.request.(*pb.EnqueueRequest)
+	if s.stream == nil || time.Since(s.admitted[request.Queue]) > admitFor ||
 		proto.Size(request) > streamBytesMax {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(ctx, streamSilence)
-	defer cancel()
-	if s.stream == nil && !s.open(ctx, conn) {
-		return false
-	}
-	defer context.AfterFunc(ctx, s.cancel)()
+	defer context.AfterFunc(ctx, s.stream.Abort)()
+	s.stream.SetTimeout(patience)
 	answer, err := s.exchange(request)
 	if err != nil {
-		s.cancel()
-		s.stream, s.restUntil, call.unsure = nil, now.Add(streamRest), true
+		s.stream.Abort()
+		s.stream, call.unsure = nil, true
 		return false
 	}
 	if answer.Error != nil {
@@ -78,41 +132,12 @@ func (s *enqueueStream) try(ctx context.Context, conn *grpc.ClientConn, call *ca
 	return true
 }
 
-func (s *enqueueStream) open(ctx context.Context, conn *grpc.ClientConn) bool {
-	life, cancel := context.WithTimeout(context.Background(), streamDeadline)
-	defer context.AfterFunc(ctx, cancel)()
-	stream, err := pb.NewHoldfastClient(conn).EnqueueStream(life)
-	if err != nil {
-		cancel()
-		return false
-	}
-	s.stream, s.cancel = stream, cancel
-	time.AfterFunc(streamAgeMax, func() {
-		defer cancel()
-		s.retire(stream)
-	})
-	return true
-}
-
-// retire ends a stream in good order, so that the server does not count an error.
-func (s *enqueueStream) retire(stream pb.Holdfast_EnqueueStreamClient) {
-	s.mu.Lock()
-	if s.stream == stream {
-		s.stream = nil
-	}
-	s.mu.Unlock()
-	for err := stream.CloseSend(); err == nil; {
-		_, err = stream.Recv()
-	}
-}
-
 func (s *enqueueStream) exchange(r *pb.EnqueueRequest) (*pb.EnqueueAcknowledgement, error) {
 	err := s.stream.Send(&pb.EnqueueStreamRequest{
 		Queue: r.Queue, Jobs: r.Jobs, RequestId: r.RequestId, RequestIdLifetime: r.RequestIdLifetime,
 	})
-	for err == nil {
-		var response *pb.EnqueueStreamResponse
-		if response, err = s.stream.Recv(); len(response.GetAcknowledgements()) > 0 {
+	for response := (&pb.EnqueueStreamResponse{}); err == nil; {
+		if err = s.stream.Receive(response); err == nil && len(response.Acknowledgements) > 0 {
 			return response.Acknowledgements[0], nil
 		}
 	}

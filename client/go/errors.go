@@ -144,13 +144,13 @@ func invalid(field, format string, args ...any) *Error {
 }
 
 // interrupted returns the error of a call whose context has ended. last may be nil.
-func interrupted(ctx context.Context, last *Error) *Error {
-	e := Error{Code: status.FromContextError(ctx.Err()).Code(), Message: ctx.Err().Error()}
+func interrupted(cause error, last *Error) *Error {
+	e := Error{Code: status.FromContextError(cause).Code(), Message: cause.Error()}
 	if last != nil {
 		e.Code, e.Reason, e.RetryAfter = last.Code, last.Reason, last.RetryAfter
 		e.Message += "; last attempt: " + last.Message
 	}
-	e.cause, e.transient = ctx.Err(), errors.Is(ctx.Err(), context.DeadlineExceeded)
+	e.cause, e.transient = cause, errors.Is(cause, context.DeadlineExceeded)
 	return &e
 }
 

@@ -7,6 +7,7 @@ import (
 	"runtime"
 	"slices"
 	"sync"
+	"time"
 )
 
 // The limits of one call. Proxies commonly allow 1 MiB. A larger item is sent alone.
@@ -26,6 +27,8 @@ var (
 type Calls[Item, Result any] struct {
 	// Send returns one result per item, within a bounded time.
 	Send func(ctx context.Context, key string, items []Item) []Result
+	// Timeout limits the wait for a shared call, as the caller's context does. 0: no limit.
+	Timeout time.Duration
 
 	mu      sync.Mutex
 	waiting map[string][]*caller[Item, Result] // A key is present while its call is in flight.
@@ -54,12 +57,17 @@ func (c *Calls[Item, Result]) Do(
 		}()
 		return c.Send(ctx, key, []Item{item})[0], nil
 	}
+	var over <-chan time.Time
+	if c.Timeout > 0 {
+		over = time.After(c.Timeout)
+	}
 	select {
 	case result = <-me.result:
 		return result, nil
 	case <-ctx.Done():
-		return result, c.leave(key, me)
+	case <-over:
 	}
+	return result, c.leave(key, me)
 }
 
 // join returns nil if no call is in flight. The caller must then send its item itself.
