@@ -17,8 +17,10 @@ bool GoesBefore(const Job& a, const Job& b) {
   return std::tie(a.priority, a.id) < std::tie(b.priority, b.id);
 }
 
+// A kick of a ready job whose ttl has passed buries it first, and only the count shows that.
 bool IsUnchanged(const Job& a, const Job& b) {
-  return std::tie(a.id, a.priority, a.state, a.due) == std::tie(b.id, b.priority, b.state, b.due);
+  return std::tie(a.id, a.priority, a.state, a.due, a.kicks) ==
+         std::tie(b.id, b.priority, b.state, b.due, b.kicks);
 }
 
 size_t CountInState(const std::vector<Job>& jobs, JobState state) {
