@@ -152,6 +152,8 @@ constexpr std::array kNames = std::to_array<std::string_view>({
     "OwnLossUnheard",
     "LivenessFromRaftAlone",
     "MajorityOfAllMembers",
+    "SeriesAnswersLateCall",
+    "SeriesSkipsEmptyCall",
 });
 static_assert(kNames.size() == static_cast<size_t>(Mutant::kCount));
 

@@ -169,6 +169,9 @@ enum class Mutant : uint8_t {
   kOwnLossUnheard,         // a node without a replica never learns that it was lost
   kLivenessFromRaftAlone,  // pings do not count as signs of life
   kMajorityOfAllMembers,   // a differing hash needs a majority of all members
+  // --- series of requests
+  kSeriesAnswersLateCall,  // a late call gets the answer to a later one
+  kSeriesSkipsEmptyCall,   // a call without jobs does not use up its number
   kCount,
 };
 

@@ -48,6 +48,7 @@ struct EnqueueArguments {
   bool raw = false;
   bool with_options = false;
   std::string request_id;
+  uint64_t request_sequence = 0;
   BatchFlags batch;
 };
 
@@ -114,6 +115,18 @@ void SayBatchIsOpen(const BatchFlags& batch) {
                ShellWord(batch.name).c_str());
 }
 
+void SetRequestId(const EnqueueArguments& arguments, uint64_t copies_sent,
+                  v1::EnqueueRequest* request) {
+  request->set_request_id(arguments.request_id);
+  // Under the same id, a batch would count as a repeat of the first one.
+  if (copies_sent > 0 && !arguments.request_id.empty()) {
+    absl::StrAppend(request->mutable_request_id(), "#", copies_sent);
+  }
+  if (arguments.request_sequence == 0) return;
+  request->set_request_sequence(arguments.request_sequence);
+  *request->mutable_request_id_lifetime() = ToProto(absl::Hours(30 * 24));
+}
+
 void EnqueueCopies(CliContext* context, const EnqueueArguments& arguments, v1::JobSpec spec) {
   if (arguments.body == "-") {
     absl::StatusOr<std::string> body = InputFile::StandardInput().ReadAll(kInputBytesMax);
@@ -137,11 +150,7 @@ void EnqueueCopies(CliContext* context, const EnqueueArguments& arguments, v1::J
   for (uint64_t left = arguments.count; left > 0;) {
     v1::EnqueueRequest request;
     request.set_queue(arguments.queue);
-    request.set_request_id(arguments.request_id);
-    // Under the same id, a batch would count as a repeat of the first one.
-    if (!arguments.request_id.empty() && left < arguments.count) {
-      absl::StrAppend(request.mutable_request_id(), "#", arguments.count - left);
-    }
+    SetRequestId(arguments, arguments.count - left, &request);
     const uint64_t now = std::min(left, batch);
     for (uint64_t i = 0; i < now; ++i) *request.add_jobs() = spec;
     if (has_batch) {
@@ -238,7 +247,7 @@ void EnqueueLines(CliContext* context, const EnqueueArguments& arguments, const 
 void EnqueueNoJobs(CliContext* context, const EnqueueArguments& arguments) {
   v1::EnqueueRequest request;
   request.set_queue(arguments.queue);
-  request.set_request_id(arguments.request_id);
+  SetRequestId(arguments, 0, &request);
   *request.mutable_batch() = arguments.batch.ToSpec();
   request.mutable_batch()->set_close(arguments.batch.close);
   if (EnqueueIntoBatch(context, request).has_value() && context->json())
@@ -357,6 +366,12 @@ void AddEnqueueCommand(CLI::App* app, CliContext* context) {
       ->excludes(raw, key);
   command->add_option("--request-id", arguments->request_id,
                       "Repeating the command with the same id within 5 minutes adds nothing");
+  command
+      ->add_option("--request-sequence", arguments->request_sequence,
+                   "For 30 days, only a higher number adds a job under this --request-id")
+      ->check(CLI::Range(uint64_t{1}, uint64_t{INT64_MAX}))
+      ->needs("--request-id")
+      ->excludes("--count");
   AddEnqueueWaitFlag(command, &arguments->wait);
   arguments->batch.AddTo(command);
   command->callback([context, arguments, command, body, key] {

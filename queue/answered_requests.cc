@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/mutant.h"
 #include "queue/request_share.h"
 
 namespace holdfast {
@@ -31,8 +32,19 @@ Outcome Refusal(OutcomeCode code) {
 std::optional<Outcome> AnsweredRequests::AnswerUnique(const RequestIdentity& request,
                                                       RequestShare share, LogTime now,
                                                       const Settings& settings) {
-  if (const Outcome* earlier = unique_.Find(DigestIn(request), now)) return Replay(*earlier);
+  if (const RequestRow* earlier = unique_.Find(DigestIn(request), now)) {
+    // The next request of a series replaces the earlier one, so it needs no room.
+    if (request.sequence > earlier->sequence) return std::nullopt;
+    if (request.sequence == earlier->sequence || MutantIs(Mutant::kSeriesAnswersLateCall)) {
+      return Replay(earlier->outcome);
+    }
+    return Refusal(OutcomeCode::kOutcomeForgotten);
+  }
   unique_.Collect(now, 2);
+  if (request.in_series() &&
+      (unique_.SizeOf(share) >= kSeriesInShareMax || unique_.series() >= kSeriesInShardMax)) {
+    return Refusal(OutcomeCode::kRequestTableFull);
+  }
   if (!unique_.Full(now, settings.requests_max)) return std::nullopt;
   if (share != RequestShare()) {
     unique_.Collect(now, kCollectedWhenFull);
@@ -65,7 +77,11 @@ void AnsweredRequests::KeepInSession(const RequestIdentity& request, const Outco
 
 void AnsweredRequests::KeepUnique(const RequestIdentity& request, RequestShare share,
                                   const Outcome& outcome, LogTime now) {
-  unique_.Remember(DigestIn(request), {outcome, share}, now, now + request.lifetime);
+  if (MutantIs(Mutant::kSeriesSkipsEmptyCall) && request.in_series() && outcome.items.empty()) {
+    return;
+  }
+  unique_.Remember(DigestIn(request), {outcome, share, request.sequence}, now,
+                   now + request.lifetime);
 }
 
 bool AnsweredRequests::HasAnswer(const RequestIdentity& request, LogTime now,
@@ -77,7 +93,9 @@ bool AnsweredRequests::HasAnswer(const RequestIdentity& request, LogTime now,
 }
 
 bool AnsweredRequests::Remembers(const RequestIdentity& request, LogTime now) const {
-  return request.has_digest() && unique_.Find(DigestIn(request), now) != nullptr;
+  if (!request.has_digest()) return false;
+  const RequestRow* const earlier = unique_.Find(DigestIn(request), now);
+  return earlier != nullptr && (!request.in_series() || request.sequence <= earlier->sequence);
 }
 
 size_t AnsweredRequests::Collect(LogTime now, size_t limit) {

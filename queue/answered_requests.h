@@ -1,7 +1,8 @@
 // Makes a repeated request harmless: it gets the answer that it got before.
 //
-// A request names a session and its number there, or carries an id that is unique by itself. The
-// answer "nothing is ready" is not kept, so such a request is tried again.
+// A request names a session and its number there, or carries an id that is unique by itself. That
+// id may name a series of requests. The answer "nothing is ready" is not kept, so such a request is
+// tried again.
 //
 // Thread-safety: thread-compatible.
 
@@ -43,7 +44,8 @@ class AnsweredRequests {
   // True if the request must not be carried out. Changes nothing, and may be false where Answer()
   // refuses for want of room.
   bool HasAnswer(const RequestIdentity& request, LogTime now, const Settings& settings) const;
-  // True if the answer to this unique id is kept. False for a session's requests.
+  // True if the answer to this unique id is kept, or a later one of its series. False for a
+  // session's requests.
   bool Remembers(const RequestIdentity& request, LogTime now) const;
 
   // Drops at most `limit` answers and sessions that have ended; returns how many.

@@ -40,6 +40,7 @@ bool IsValidQueueName(std::string_view name);
 ShardId ShardOfQueue(std::string_view queue, uint32_t shards);
 
 inline constexpr LogDuration kRequestLifetimeMax = LogDuration::Seconds(300);
+inline constexpr LogDuration kSeriesLifetimeMax = LogDuration::Seconds(int64_t{30} * 86'400);
 
 // Makes a repeated request answer what the first one answered, without doing it again.
 // At most one of the two ways is used.
@@ -50,13 +51,15 @@ struct RequestIdentity {
   uint64_t sequence = 0;
   uint64_t floor = 0;
   // A bare request id, as a 128-bit digest made by the frontend; remembered for `lifetime` of log
-  // time from its first execution. Both 0: none.
+  // time from its first execution. Both 0: none. With a `sequence`, the id names a series: only its
+  // highest number is remembered, and lower ones are refused with kOutcomeForgotten.
   uint64_t digest_high = 0;
   uint64_t digest_low = 0;
   LogDuration lifetime = kRequestLifetimeMax;
 
   bool has_session() const { return session != SessionId(); }
   bool has_digest() const { return (digest_high | digest_low) != 0; }
+  bool in_series() const { return sequence != 0 && has_digest() && !has_session(); }
 };
 
 // Ids are below it: whoever holds numbers as doubles holds them exactly.

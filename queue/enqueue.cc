@@ -153,12 +153,22 @@ void JoinBatch(BatchNode* batch, Job* job, MachineParts* machine) {
   }
 }
 
+bool IsQueueFull(OutcomeCode code) {
+  return code == OutcomeCode::kQueueFullJobs || code == OutcomeCode::kQueueFullBytes;
+}
+
 Outcome EnqueueAll(const EnqueueCommand& command, QueueState* queue, BatchNode* batch,
                    MachineParts* machine) {
   Outcome outcome;
   outcome.items.reserve(command.jobs.size());
   for (const JobSpec& spec : command.jobs) {
     outcome.items.push_back(EnqueueOne(queue, spec, machine, batch));
+    // A smaller job must not overtake the refused one.
+    if (machine->in_series && IsQueueFull(outcome.items.back().code)) {
+      const ItemOutcome refusal = outcome.items.back();
+      outcome.items.resize(command.jobs.size(), refusal);
+      break;
+    }
   }
   machine->lifecycle.NoteIdle(queue);
   Summarise(&outcome);
@@ -283,6 +293,8 @@ Outcome Execute(const EnqueueCommand& command, MachineParts* machine) {
     return Refused(OutcomeCode::kQueueNotFound);
   }
   if (command.batch.has_value()) return EnqueueInBatch(command, *command.batch, machine);
+  // It only uses up its number, so it must not bring a deleted queue back.
+  if (machine->in_series && command.jobs.empty()) return {};
   OutcomeCode code = OutcomeCode::kOk;
   QueueState* queue = FindOrCreateQueue(command.queue, machine, &code);
   return queue == nullptr ? Refused(code) : EnqueueAll(command, queue, nullptr, machine);

@@ -91,6 +91,8 @@ inline constexpr FeatureLevel kLevelOfPush(6);
 inline constexpr FeatureLevel kLevelOfConditions(6);
 // Shards can be kept on some of the nodes (server/cluster/placement).
 inline constexpr FeatureLevel kLevelOfPlacement(6);
+// A request id can name a series of numbered requests (RequestIdentity).
+inline constexpr FeatureLevel kLevelOfRequestSeries(6);
 
 }  // namespace holdfast
 

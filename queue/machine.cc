@@ -77,13 +77,14 @@ Needs Machine::NeedsOf(const Command& command, LogTime now) const {
 Outcome Machine::Apply(const Command& command, LogTime now) {
   parts_->globals.AdvanceTo(now);
   parts_->scope = command.scope;
+  parts_->in_series = command.request.in_series();
   if (MutantIs(Mutant::kCompleteRepeated) &&
       std::holds_alternative<CompleteCommand>(command.body)) {
     return ExecuteNew({.request = {}, .body = command.body}, RequestShare(), parts_.get());
   }
   // A repeat's jobs may not be loaded, but then its share is not used.
   const bool has_share = command.request.has_digest() && level() >= kLevelOfRequestShares;
-  const RequestShare share = has_share ? ShareOf(command.body, *parts_) : RequestShare();
+  const RequestShare share = has_share ? ShareOf(command, *parts_) : RequestShare();
   std::optional<Outcome> answer =
       parts_->answered.Answer(command.request, share, now, parts_->globals.settings());
   return answer.has_value() ? *std::move(answer) : ExecuteNew(command, share, parts_.get());

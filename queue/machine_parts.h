@@ -68,6 +68,7 @@ struct MachineParts {
   JobGroups groups;
   Lifecycle lifecycle;
   std::string_view scope;            // of the current command; valid only within Machine::Apply
+  bool in_series = false;            // the same
   std::vector<JobId> last_arrivals;  // see TravelQueries
 };
 

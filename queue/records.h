@@ -180,6 +180,7 @@ using RequestShare = StrongInt<struct RequestShareTag, uint64_t>;
 struct RequestRow {
   Outcome outcome;
   RequestShare share = {};
+  uint64_t sequence = 0;  // the highest number of a series; 0: a single request
 };
 struct SessionRow {
   LogDuration idle_limit;

@@ -18,9 +18,9 @@ Digest DigestOf(const RequestKey& key) { return Digest{key.digest_high, key.dige
 
 }  // namespace
 
-const Outcome* RequestMemory::Find(Digest digest, LogTime now) const {
+const RequestRow* RequestMemory::Find(Digest digest, LogTime now) const {
   const Entry* entry = FindEntry(digest);
-  return entry == nullptr || now >= entry->expires ? nullptr : &entry->row.outcome;
+  return entry == nullptr || now >= entry->expires ? nullptr : &entry->row;
 }
 
 const RequestMemory::Entry* RequestMemory::FindEntry(Digest digest) const {
@@ -35,9 +35,9 @@ const RequestRow* RequestMemory::FindRow(const RequestKey& key) const {
 }
 
 void RequestMemory::Remember(Digest digest, RequestRow row, LogTime now, LogTime expires) {
-  // An ended entry of the same id may still wait to be collected.
+  // The same id may have an earlier entry of its series, or an ended one that is not collected yet.
   if (const Entry* old = FindEntry(digest)) {
-    CHECK_GE(now, old->expires);
+    CHECK(now >= old->expires || row.sequence > old->row.sequence);
     Erase(KeyOf(old->expires, digest));
   }
   Restore(KeyOf(expires, digest), std::move(row));
@@ -52,6 +52,7 @@ void RequestMemory::Restore(const RequestKey& key, RequestRow row) {
   CHECK(inserted);
   order_.insert(order_.end(), key);
   ++share_sizes_[place->second->row.share];
+  if (place->second->row.sequence != 0) ++series_;
   hash_ += HashOf(key, place->second->row);
 }
 
@@ -84,6 +85,7 @@ void RequestMemory::Erase(const RequestKey& key) {
   Part& part = parts_[PartOf(digest)];
   const auto it = part.find(digest);
   CHECK(it != part.end());
+  if (it->second->row.sequence != 0) --series_;
   hash_ -= HashOf(key, it->second->row);
   const auto share = share_sizes_.find(it->second->row.share);
   if (--share->second == 0) share_sizes_.erase(share);

@@ -1,4 +1,4 @@
-// What bare request ids were answered, each for its lifetime (log time, 5 minutes at most).
+// What bare request ids were answered, each for its lifetime in log time.
 //
 // A full table refuses new requests; it never evicts, because a forgotten request could be done
 // twice.
@@ -37,9 +37,10 @@ class RequestMemory {
     }
   };
 
-  // The remembered outcome; nullptr if there is none.
-  const Outcome* Find(Digest digest, LogTime now) const;
-  // Remembers an outcome until `expires`. REQUIRES: Find(digest, now) == nullptr.
+  // The remembered answer; nullptr if there is none.
+  const RequestRow* Find(Digest digest, LogTime now) const;
+  // Remembers an outcome until `expires`.
+  // REQUIRES: Find(digest, now) is nullptr, or has a lower sequence.
   void Remember(Digest digest, RequestRow row, LogTime now, LogTime expires);
   void Restore(const RequestKey& key, RequestRow row);
   // Forgets at most `limit` ended entries; returns how many.
@@ -48,6 +49,8 @@ class RequestMemory {
   bool Full(LogTime now, uint64_t max) const;
 
   size_t size() const { return order_.size(); }
+  // The entries that are series.
+  size_t series() const { return series_; }
   // Entries of the share, including ended ones that are not collected yet.
   uint64_t SizeOf(RequestShare share) const;
   LogTime Earliest() const { return order_.empty() ? LogTime::Never() : order_.begin()->expires; }
@@ -76,6 +79,7 @@ class RequestMemory {
   absl::btree_set<RequestKey> order_;                        // one for each entry
   absl::flat_hash_map<RequestShare, uint64_t> share_sizes_;  // none is 0
   ChangedKeys<RequestKey> changed_;
+  size_t series_ = 0;
   uint64_t hash_ = 0;
 };
 

@@ -17,7 +17,7 @@ std::string_view QueueNameOfJob(JobId id, const MachineParts& machine) {
 
 }  // namespace
 
-RequestShare ShareOf(const CommandBody& command, const MachineParts& machine) {
+RequestShare ShareOf(const Command& command, const MachineParts& machine) {
   const auto first_queue = [&](const auto& body) -> std::string_view {
     if constexpr (requires { body.queue; }) {
       return body.queue;
@@ -35,7 +35,8 @@ RequestShare ShareOf(const CommandBody& command, const MachineParts& machine) {
     return {};
   };
   RecordHash hash(13);
-  hash.Add(std::visit(first_queue, command)).Add(command.index(), 0);
+  hash.Add(std::visit(first_queue, command.body))
+      .Add(command.body.index(), command.request.in_series() ? 1 : 0);
   // 35 bits take five bytes in a row. Shares that collide merely count together.
   return RequestShare(hash.Finish() >> 29 | 1);
 }

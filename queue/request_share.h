@@ -3,7 +3,8 @@
 // A *share* is one kind of command on one queue, so a queue's producers and its workers count
 // separately. Up to Settings::requests_max, the table takes every id. Beyond that it has a reserve
 // of half as many, and takes an id only if its share holds fewer ids than the reserve has left.
-// So the largest shares are refused first, and each leaves room for smaller ones.
+// So the largest shares are refused first, and each leaves room for smaller ones. A queue's series
+// are a separate share. Series last for days, so they may fill only a small part of the table.
 //
 // Pure.
 
@@ -19,10 +20,13 @@ namespace holdfast {
 
 struct MachineParts;  // machine_parts.h
 
+inline constexpr uint64_t kSeriesInShareMax = 1000;
+inline constexpr uint64_t kSeriesInShardMax = 100'000;
+
 // Never 0. A command that names several queues or jobs counts for the first. Commands without a
 // queue, or whose first job is gone, have one share for each kind.
 // REQUIRES: the jobs that the command names are loaded.
-RequestShare ShareOf(const CommandBody& command, const MachineParts& machine);
+RequestShare ShareOf(const Command& command, const MachineParts& machine);
 
 struct RequestCounts {
   uint64_t all = 0;

@@ -233,7 +233,7 @@ uint64_t HashOf(NodeId node, const NodeFloorRow& row) {
 uint64_t HashOf(const RequestKey& key, const RequestRow& row) {
   RecordHash hash(8);
   hash.Add(key.digest_high, key.digest_low).Add(Bits(key.expires), HashOf(row.outcome));
-  if (row.share != RequestShare()) hash.Add(row.share.value(), 0);
+  if (row.share != RequestShare()) hash.Add(row.share.value(), row.sequence);
   return hash.Finish();
 }
 

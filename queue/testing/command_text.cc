@@ -574,6 +574,7 @@ std::string CommandText(const Command& command) {
     identity =
         " request=" + std::to_string(request.digest_low) +
         WordIf(request.digest_high != 0, "request_high", std::to_string(request.digest_high)) +
+        WordIf(request.sequence != 0, "sequence", std::to_string(request.sequence)) +
         WordIf(request.lifetime != kRequestLifetimeMax, "lifetime", DurationText(request.lifetime));
   }
   identity += WordIf(!command.scope.empty(), "scope", std::string(command.scope));

@@ -294,6 +294,7 @@ Outcome Oracle::Apply(const Command& command, LogTime now, const Report* report)
   CHECK_GE(now, now_);
   now_ = now;
   scope_ = command.scope;
+  in_series_ = command.request.in_series();
   report_ = report;
   pushed_ = JobId();
   const std::vector<JobId> ready_before = ReadyJobs();

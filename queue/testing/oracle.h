@@ -115,6 +115,7 @@ class Oracle {
     LogTime expires;
     Outcome outcome;
     std::optional<Share> share;
+    uint64_t sequence = 0;
   };
   // Its batch waits for it until it is collected.
   struct PurgedMember {
@@ -264,6 +265,8 @@ class Oracle {
   bool ExceedsReserveBytes(const Outcome& so_far, const Job& next) const;
 
   ItemOutcome EnqueueOne(const JobSpec& spec, QueueRecord* queue);
+  // The next job of a command whose earlier jobs had `so_far`.
+  ItemOutcome EnqueueNext(const Outcome& so_far, const JobSpec& spec, QueueRecord* queue);
   // `replaced` may be nullptr.
   const Job& AddJob(JobId id, const JobSpec& spec, const Job* replaced, QueueRecord* queue);
   ItemOutcome ReleaseOne(const ReleaseCommand& command, const LeaseRef& lease);
@@ -315,6 +318,7 @@ class Oracle {
   const uint32_t shards_;
   LogTime now_;
   std::string_view scope_;
+  bool in_series_ = false;
   uint64_t last_version_ = 0;
   std::map<ScheduleKey, ScheduleRow> schedules_;
   std::map<std::string, CatalogRow, std::less<>> catalog_;

@@ -119,7 +119,7 @@ Outcome Oracle::EnqueueInBatch(const EnqueueCommand& command, const BatchChange&
   if (!change.on_end.empty()) batch.on_end = change.on_end;
   if (change.keep != LogDuration()) batch.keep = change.keep;
   for (const JobSpec& spec : command.jobs) {
-    JoinBatch(id, outcome.items.emplace_back(EnqueueOne(spec, queue)));
+    JoinBatch(id, outcome.items.emplace_back(EnqueueNext(outcome, spec, queue)));
   }
   outcome = Summed(std::move(outcome));
   if (change.close && outcome.code == OutcomeCode::kOk) batch.state = BatchState::kClosed;

@@ -19,6 +19,12 @@ bool Oracle::IsWellFormed(const JobSpec& spec) {
          (!spec.past.has_value() || spec.past->delay >= none);
 }
 
+ItemOutcome Oracle::EnqueueNext(const Outcome& so_far, const JobSpec& spec, QueueRecord* queue) {
+  const OutcomeCode last = so_far.items.empty() ? OutcomeCode::kOk : so_far.items.back().code;
+  const bool was_full = last == OutcomeCode::kQueueFullJobs || last == OutcomeCode::kQueueFullBytes;
+  return in_series_ && was_full ? Refused(JobId(), last) : EnqueueOne(spec, queue);
+}
+
 ItemOutcome Oracle::EnqueueOne(const JobSpec& spec, QueueRecord* queue) {
   if (!IsWellFormed(spec)) return Refused(JobId(), OutcomeCode::kInvalidArgument);
   CollectPurgedOwner(spec, queue->id);
@@ -110,6 +116,10 @@ const Job& Oracle::AddJob(JobId id, const JobSpec& spec, const Job* replaced, Qu
 }
 
 Outcome Oracle::Do(const EnqueueCommand& command) {
+  if (in_series_ && command.jobs.empty() && !command.batch.has_value() &&
+      command.existence != Existence::kRequire) {
+    return {};
+  }
   if (!IsValidQueueName(command.queue) || command.jobs.size() > kItemsPerCommandMax) {
     return Just(OutcomeCode::kInvalidArgument);
   }
@@ -120,7 +130,9 @@ Outcome Oracle::Do(const EnqueueCommand& command) {
   QueueRecord* queue = QueueOrNew(command.queue);
   if (queue == nullptr) return Just(OutcomeCode::kTooManyQueues);
   Outcome outcome;
-  for (const JobSpec& spec : command.jobs) outcome.items.push_back(EnqueueOne(spec, queue));
+  for (const JobSpec& spec : command.jobs) {
+    outcome.items.push_back(EnqueueNext(outcome, spec, queue));
+  }
   return Summed(std::move(outcome));
 }
 

@@ -54,7 +54,11 @@ Outcome Oracle::ApplySession(const Command& command) {
 Outcome Oracle::ApplyDigest(const Command& command) {
   const auto key = std::pair(command.request.digest_high, command.request.digest_low);
   const auto it = requests_.find(key);
-  if (it != requests_.end() && now_ < it->second.expires) {
+  const uint64_t sequence = command.request.sequence;
+  const bool is_known = it != requests_.end() && now_ < it->second.expires;
+  if (is_known && sequence < it->second.sequence)
+    return NotExecuted(OutcomeCode::kOutcomeForgotten);
+  if (is_known && sequence == it->second.sequence) {
     Outcome outcome = it->second.outcome;
     outcome.replayed = true;
     return outcome;
@@ -62,8 +66,9 @@ Outcome Oracle::ApplyDigest(const Command& command) {
   // One that is over makes room for another.
   const LogTime now = now_;
   std::erase_if(requests_, [now](const auto& entry) { return entry.second.expires <= now; });
-  const std::optional<Share> share = ShareOf(command.body);
-  if (requests_.size() >= settings_.requests_max) {
+  std::optional<Share> share = ShareOf(command.body);
+  if (share.has_value() && sequence != 0) share->second += " series";
+  if (!is_known && requests_.size() >= settings_.requests_max) {
     uint64_t own = 0;
     for (const auto& [digest, request] : requests_) own += request.share == share;
     if (!share.has_value() || requests_.size() + own >= settings_.requests_max * 3 / 2) {
@@ -72,7 +77,7 @@ Outcome Oracle::ApplyDigest(const Command& command) {
   }
   const Outcome outcome = Execute(command.body);
   if (outcome.code != OutcomeCode::kNothingReady) {
-    requests_[key] = Request{now_ + command.request.lifetime, outcome, share};
+    requests_[key] = Request{now_ + command.request.lifetime, outcome, share, sequence};
   }
   return outcome;
 }

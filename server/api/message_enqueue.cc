@@ -90,17 +90,21 @@ Violation CheckMaxDelay(const v1::JobSpec& job, LogDuration* out) {
 }
 
 // Request: EnqueueRequest or EnqueueStreamRequest.
+// `sequence`: the number of the request in its series, or 0.
 template <class Request>
-Violation Encode(const Request& request, size_t body_bytes_max,
+Violation Encode(uint64_t sequence, const Request& request, size_t body_bytes_max,
                  std::optional<EnqueueEncoder>* out) {
   const std::string& queue = request.queue();
   const auto& jobs = request.jobs();
   RequestIdentity identity;
   if (Violation violation = CheckQueueName("queue", queue)) return violation;
-  if (!jobs.empty() || !request.has_batch()) {
+  if (!jobs.empty() || (!request.has_batch() && sequence == 0)) {
     if (Violation violation = CheckItems("jobs", jobs.size())) return violation;
   }
-  if (Violation violation = ReadRequestIdentity("Enqueue", queue, request, &identity)) {
+  if (Violation violation = sequence == 0
+                                ? ReadRequestIdentity("Enqueue", queue, request, &identity)
+                                : CheckSeriesIdentity(queue, request.request_id(), sequence,
+                                                      request.request_id_lifetime(), &identity)) {
     return violation;
   }
   size_t bytes_hint = queue.size() + kJobBytesHint;
@@ -193,12 +197,12 @@ Violation EncodeFollowUp(const v1::FollowUp& follow_up, size_t body_bytes_max, s
 
 Violation EncodeEnqueue(const v1::EnqueueRequest& request, size_t body_bytes_max,
                         std::optional<EnqueueEncoder>* out) {
-  return Encode(request, body_bytes_max, out);
+  return Encode(request.request_sequence(), request, body_bytes_max, out);
 }
 
 Violation EncodeEnqueue(const v1::EnqueueStreamRequest& request, size_t body_bytes_max,
                         std::optional<EnqueueEncoder>* out) {
-  return Encode(request, body_bytes_max, out);
+  return Encode(0, request, body_bytes_max, out);
 }
 
 void FillEnqueueResults(const Outcome& outcome,

@@ -13,6 +13,9 @@ namespace {
 
 constexpr size_t kRequestIdBytesMax = 128;
 constexpr SpanRange kLifetimeRange = {LogDuration::Seconds(1), kRequestLifetimeMax, false};
+// Servers without series refuse these lifetimes. Otherwise they would ignore the sequence, and give
+// every call the answer to the first.
+constexpr SpanRange kSeriesLifetimeRange = {LogDuration::Seconds(301), kSeriesLifetimeMax, false};
 
 }  // namespace
 
@@ -43,6 +46,17 @@ Violation CheckRequestIdentity(std::string_view method, std::string_view queue,
     return MakeViolation("request_id_lifetime", "requires a request_id");
   }
   return CheckSpan("request_id_lifetime", *lifetime, kLifetimeRange, &out->lifetime);
+}
+
+Violation CheckSeriesIdentity(std::string_view queue, const std::string& request_id,
+                              uint64_t sequence, const google::protobuf::Duration& lifetime,
+                              RequestIdentity* out) {
+  if (request_id.empty()) return MakeViolation("request_sequence", "requires a request_id");
+  if (Violation violation = CheckRequestIdentity("Series", queue, request_id, nullptr, out)) {
+    return violation;
+  }
+  out->sequence = sequence;
+  return CheckSpan("request_id_lifetime", lifetime, kSeriesLifetimeRange, &out->lifetime);
 }
 
 }  // namespace holdfast

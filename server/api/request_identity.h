@@ -7,6 +7,7 @@
 
 #include <google/protobuf/duration.pb.h>
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -25,6 +26,11 @@ RequestIdentity MakeRequestIdentity(std::string_view method, std::string_view qu
 Violation CheckRequestIdentity(std::string_view method, std::string_view queue,
                                const std::string& request_id,
                                const google::protobuf::Duration* lifetime, RequestIdentity* out);
+
+// The same for one call of a series. REQUIRES: `sequence` > 0.
+Violation CheckSeriesIdentity(std::string_view queue, const std::string& request_id,
+                              uint64_t sequence, const google::protobuf::Duration& lifetime,
+                              RequestIdentity* out);
 
 // For any request with the fields request_id and request_id_lifetime.
 template <class Request>

@@ -1,5 +1,5 @@
-// The workloads for rate limits, unique keys, recurring jobs, stream order and groups. They start
-// at construction, use separate queues, and report violations to the checker.
+// The workloads for rate limits, unique keys, recurring jobs, stream order, series and groups. They
+// start at construction, use separate queues, and report violations to the checker.
 //
 // Thread-safety: thread-compatible.
 
@@ -14,6 +14,7 @@
 #include "tests/sim/order_workload.h"
 #include "tests/sim/patient_client.h"
 #include "tests/sim/rate_workload.h"
+#include "tests/sim/series_workload.h"
 #include "tests/sim/tick_workload.h"
 #include "tests/sim/unique_workload.h"
 
@@ -23,12 +24,14 @@ class FeatureWorkloads {
  public:
   FeatureWorkloads(uint64_t seed, PatientClient::Surroundings around)
       : order_(seed + 1, around),
+        series_(seed + (uint64_t{1} << 61), around),
         group_client_(seed + (uint64_t{1} << 62), around),
         client_(~seed, std::move(around)) {}
 
   // Begins the final checks. REQUIRES: the cluster has healed.
   void Finish() {
     order_.Finish();
+    series_.Finish();
     rates_.Finish();
     unique_.Finish();
     ticks_.Finish();
@@ -44,6 +47,7 @@ class FeatureWorkloads {
 
  private:
   OrderWorkload order_;
+  SeriesWorkload series_;
   PatientClient group_client_;
   PatientClient client_;
   RateWorkload rates_{&client_};

@@ -38,6 +38,7 @@ enum RequestFlag : uint8_t {
   kNeedsLevel = 8,      // the command's last byte is the feature level that it needs
   kHasScope = 16,       // Command::scope follows the identity
   kRequiresQueue = 32,  // of an enqueue
+  kInSeries = 64,
 };
 enum ChangeFlag : uint8_t {
   kSetsPriority = 1,
@@ -58,7 +59,8 @@ void PutHead(std::string* out, CommandKind kind, const RequestIdentity& request)
   PutEnum(out, kind);
   PutFixed8(out, static_cast<uint8_t>((request.has_session() ? kHasSession : 0) |
                                       (request.has_digest() ? kHasDigest : 0) |
-                                      (has_lifetime ? kHasLifetime : 0)));
+                                      (has_lifetime ? kHasLifetime : 0) |
+                                      (request.in_series() ? kInSeries : 0)));
   if (request.has_session()) {
     Put(out, request.session);
     Put(out, request.sequence);
@@ -68,6 +70,7 @@ void PutHead(std::string* out, CommandKind kind, const RequestIdentity& request)
     PutFixed64(out, request.digest_high);
     PutFixed64(out, request.digest_low);
   }
+  if (request.in_series()) Put(out, request.sequence);
   if (has_lifetime) Put(out, request.lifetime);
 }
 
@@ -81,7 +84,7 @@ void PutScope(std::string* head, std::string_view scope) {
 bool ReadHead(ByteReader* in, uint8_t* kind, Command* command) {
   RequestIdentity* const request = &command->request;
   uint8_t flags = 0;
-  constexpr uint8_t kFlags = kHasSession | kHasDigest | kHasLifetime | kNeedsLevel;
+  constexpr uint8_t kFlags = kHasSession | kHasDigest | kHasLifetime | kNeedsLevel | kInSeries;
   if (!in->Fixed8(kind)) return false;
   const bool is_enqueue = *kind == static_cast<uint8_t>(CommandKind::kEnqueue);
   if (!ReadFlags(in, kFlags | (is_enqueue ? kRequiresQueue : kHasScope), &flags)) return false;
@@ -97,9 +100,13 @@ bool ReadHead(ByteReader* in, uint8_t* kind, Command* command) {
       return false;
     }
   }
+  if ((flags & kInSeries) != 0 && !(Read(in, &request->sequence) && request->in_series())) {
+    return false;
+  }
   if ((flags & kHasLifetime) != 0) {
+    const LogDuration longest = request->in_series() ? kSeriesLifetimeMax : kRequestLifetimeMax;
     if (!request->has_digest() || !Read(in, &request->lifetime) ||
-        request->lifetime >= kRequestLifetimeMax) {
+        request->lifetime == kRequestLifetimeMax || request->lifetime > longest) {
       return false;
     }
   }
@@ -485,9 +492,10 @@ FeatureLevel LevelOf(const Body&) {
 }
 
 FeatureLevel LevelNeededBy(const Command& command) {
-  const FeatureLevel level = std::visit(
+  FeatureLevel level = std::visit(
       []<class Body>(const Body& body) { return std::max(kTraitsOf<Body>.level, LevelOf(body)); },
       command.body);
+  if (command.request.in_series()) level = std::max(level, kLevelOfRequestSeries);
   return command.scope.empty() ? level : std::max(level, kLevelOfScopes);
 }
 
@@ -597,6 +605,7 @@ EnqueueEncoder::EnqueueEncoder(const RequestIdentity& request, std::string_view 
   constexpr size_t kHeadBytesMax = 2 + 30 + 16 + 10 + 10 + 2;
   bytes_.reserve(kHeadBytesMax + queue.size() + bytes_hint);
   PutHead(&bytes_, CommandKind::kEnqueue, request);
+  if (request.in_series()) Needs(kLevelOfRequestSeries);
   PutBytes(&bytes_, queue);
   count_offset_ = bytes_.size();
   bytes_.append(2, '\0');

@@ -556,6 +556,15 @@ Lines PushLines() {
   };
 }
 
+Lines SeriesLines() {
+  const RequestIdentity request = {
+      .session = {}, .sequence = 300, .digest_low = 7, .lifetime = kSeriesLifetimeMax};
+  return {
+      {"command.enqueue_series", EncodeCommand({request, EnqueueCommand{"mail", {}}})},
+      {"row.request_series", EncodeSmallRow(RequestRow{Outcome(), RequestShare(301), 300})},
+  };
+}
+
 // Rows that only a shard of a higher level writes, by their names. All others must be readable by
 // the first release.
 const std::map<std::string, FeatureLevel>& RowLevels() {
@@ -567,6 +576,7 @@ const std::map<std::string, FeatureLevel>& RowLevels() {
                                               {"row.failure", kLevelOfFailureRecords},
                                               {"row.job_failed", kLevelOfFailureRecords},
                                               {"row.request_share", kLevelOfRequestShares},
+                                              {"row.request_series", kLevelOfRequestSeries},
                                               {"row.job_charged", kLevelOfExactReturns},
                                               {"row.holder_left", kLevelOfLeftHolders},
                                               {"payload.group", kLevelOfGroups},
@@ -602,7 +612,7 @@ std::map<std::string, std::string> ReadLines(const std::string& path) {
 TEST(Golden, StoredBytesOfEachLevelHaveNotChanged) {
   std::map<FeatureLevel, std::map<std::string, std::string>> made;
   for (Lines (*part)() : {&Payloads, &Commands, &Rows, &Keys, &FailuresAndShares, &Level5Commands,
-                          &Level6, &GroupCommands, &HistoryLines}) {
+                          &Level6, &GroupCommands, &HistoryLines, &SeriesLines}) {
     for (const auto& [name, bytes] : part()) made[LevelOfLine(name, bytes)][name] = Hex(bytes);
   }
   for (const auto& [name, bytes] : Level5Rows()) made[FeatureLevel(5)][name] = Hex(bytes);

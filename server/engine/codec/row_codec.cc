@@ -44,6 +44,8 @@ constexpr uint8_t kJobRowVersion7 = 7;
 constexpr uint8_t kJobRowVersion8 = 8;
 // A request with its share.
 constexpr uint8_t kRequestRowVersion2 = 2;
+// The newest request of a series.
+constexpr uint8_t kRequestRowVersion3 = 3;
 constexpr uint8_t kAppliedRowVersion2 = 2;
 // The globals of a shard with a default retry policy.
 constexpr uint8_t kGlobalsRowVersion2 = 2;
@@ -360,19 +362,24 @@ bool ReadRestAsOutcome(ByteReader* in, Outcome* outcome) {
   return true;
 }
 
+uint8_t RequestRowVersionOf(const RequestRow& row) {
+  if (row.sequence != 0) return kRequestRowVersion3;
+  return row.share != RequestShare() ? kRequestRowVersion2 : kRowVersion;
+}
 void PutRow(std::string* out, const RequestRow& row) {
-  if (row.share != RequestShare()) Put(out, row.share);
+  if (RequestRowVersionOf(row) >= kRequestRowVersion2) Put(out, row.share);
+  if (row.sequence != 0) Put(out, row.sequence);
   AppendOutcome(out, row.outcome);
 }
 absl::StatusOr<SmallRow> DecodeRequestRow(std::string_view value) {
   ByteReader in(value);
   RequestRow row;
   uint8_t version = 0;
-  bool ok = in.Fixed8(&version) && (version == kRowVersion || version == kRequestRowVersion2);
-  if (ok && version == kRequestRowVersion2)
-    ok = Read(&in, &row.share) && row.share != RequestShare();
-  if (!ok || !ReadRestAsOutcome(&in, &row.outcome)) {
-    return Malformed("request", value, in, kRequestRowVersion2);
+  bool ok = in.Fixed8(&version);
+  if (ok && version >= kRequestRowVersion2) ok = Read(&in, &row.share);
+  if (ok && version >= kRequestRowVersion3) ok = Read(&in, &row.sequence);
+  if (!ok || version != RequestRowVersionOf(row) || !ReadRestAsOutcome(&in, &row.outcome)) {
+    return Malformed("request", value, in, kRequestRowVersion3);
   }
   return SmallRow(std::move(row));
 }
@@ -691,9 +698,8 @@ std::string EncodeSmallRow(const SmallRow& row) {
   if (const auto* holder = std::get_if<HolderRow>(&row)) return EncodeHolderRow(*holder);
   if (const auto* globals = std::get_if<GlobalsRow>(&row)) return EncodeGlobalsRow(*globals);
   const auto* request = std::get_if<RequestRow>(&row);
-  const bool has_share = request != nullptr && request->share != RequestShare();
   std::string out;
-  PutFixed8(&out, has_share ? kRequestRowVersion2 : kRowVersion);
+  PutFixed8(&out, request != nullptr ? RequestRowVersionOf(*request) : kRowVersion);
   const auto put = [&out](const auto& alternative) {
     if constexpr (!std::is_same_v<std::decay_t<decltype(alternative)>, HolderRow>) {
       PutRow(&out, alternative);

@@ -295,7 +295,8 @@ SmallRow RandomValues::Row(int kind) {
     case 2:
       return NodeFloorRow{Number()};
     case 3:
-      return RequestRow{AnyOutcome(), RequestShare(prng_.Chance(1, 2) ? Number() : 0)};
+      return RequestRow{AnyOutcome(), RequestShare(prng_.Chance(1, 2) ? Number() : 0),
+                        prng_.Chance(1, 4) ? Number() : 0};
     case 4:
       return SessionRow{Duration(), Time(), Number()};
     case 5:
@@ -328,6 +329,10 @@ RequestIdentity RandomValues::Request() {
     case 1:
       request = {SessionId(), 0, 0, prng_.Next(), prng_.Next() | 1};
       if (prng_.Chance(1, 2)) request.lifetime = LogDuration::Micros(prng_.Between(0, 299'999'999));
+      if (request.digest_high % 8 == 0) {
+        request.sequence = request.digest_low;
+        request.lifetime = kSeriesLifetimeMax;
+      }
       return request;
     default:
       return request;

@@ -222,7 +222,7 @@ bool SameRow(const NodeFloorRow& a, const NodeFloorRow& b) {
   return a.lost_incarnation == b.lost_incarnation;
 }
 bool SameRow(const RequestRow& a, const RequestRow& b) {
-  return a.share == b.share && Same(a.outcome, b.outcome);
+  return a.share == b.share && a.sequence == b.sequence && Same(a.outcome, b.outcome);
 }
 bool SameRow(const SessionRow& a, const SessionRow& b) {
   return a.idle_limit == b.idle_limit && a.expires == b.expires && a.floor == b.floor;

@@ -17,7 +17,11 @@ void HoldfastService::Enqueue(rpc::Call* call, const v1::EnqueueRequest* request
   EngineOf(call)->Enqueue(
       request->queue(), *std::move(command),
       [call, request, response](ExecuteResult result) {
-        if (const auto failure = WholeFailure(result, static_cast<size_t>(request->jobs_size()))) {
+        // In a series, a call without jobs asks for the earlier answer, whatever its size.
+        const bool asks = request->jobs().empty() && request->request_sequence() != 0;
+        const size_t items =
+            asks ? result.outcome.items.size() : static_cast<size_t>(request->jobs_size());
+        if (const auto failure = WholeFailure(result, items)) {
           call->Finish(failure->ToGrpc());
           return;
         }

@@ -36,6 +36,7 @@ MODULES = (
     "wait_promises",
     "history_crossing_promises",
     "enqueue_promises",
+    "series_promises",
     "work_promises",
     "admin_promises",
 )
