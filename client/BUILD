@@ -30,3 +30,8 @@ holdfast_package(
     "status",
     "worker",
 ]]
+
+exports_files([
+    "go/go.mod",
+    "java/pom.xml",
+])

@@ -4,11 +4,15 @@
 #include <cstdio>
 #include <filesystem>
 #include <memory>
+#include <set>
 #include <string>
+#include <string_view>
 #include <system_error>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "base/printable.h"
 #include "cli/init/starters.h"
 
@@ -21,7 +25,10 @@ absl::Status StarterError(const std::string& path, int error) {
                                                     "; choose another folder with --dir"));
 }
 
-absl::Status CreateStarterFile(const std::string& path, const char* text) {
+absl::Status CreateStarterFile(const std::filesystem::path& path, const char* text) {
+  std::error_code failure;
+  std::filesystem::create_directories(path.parent_path(), failure);
+  if (failure) return StarterError(path.parent_path(), failure.value());
   std::FILE* const file = std::fopen(path.c_str(), "wx");
   if (file == nullptr) return StarterError(path, errno);
   const bool written = std::fputs(text, file) >= 0;
@@ -31,24 +38,26 @@ absl::Status CreateStarterFile(const std::string& path, const char* text) {
   return StarterError(path, error);
 }
 
-// Writes both files or neither.
-absl::Status WriteStarter(const StarterProject& starter, const std::filesystem::path& folder) {
-  std::error_code error;
-  std::filesystem::create_directories(folder, error);
-  if (error) return StarterError(folder, error.value());
-  const std::string producer = folder / absl::StrCat("producer", starter.extension);
-  const std::string worker = folder / absl::StrCat("worker", starter.extension);
-  if (absl::Status status = CreateStarterFile(producer, starter.producer); !status.ok()) {
-    return status;
-  }
-  if (absl::Status status = CreateStarterFile(worker, starter.worker); !status.ok()) {
-    std::remove(producer.c_str());
-    return status;
+// Writes all files or none.
+absl::Status WriteStarter(std::string_view language, const std::filesystem::path& folder) {
+  std::vector<std::string> written;
+  const char* next_steps = "";
+  for (const StarterFile& file : StarterFiles()) {
+    if (file.language != language) continue;
+    if (file.path == "NEXT_STEPS") {
+      next_steps = file.text;
+    } else if (absl::Status status = CreateStarterFile(folder / file.path, file.text);
+               status.ok()) {
+      written.push_back(folder / file.path);
+    } else {
+      for (const std::string& path : written) std::remove(path.c_str());
+      return status;
+    }
   }
   std::printf(
-      "Wrote %s and %s.\n\nStart a cluster with CLONE/tools/run, where CLONE is your clone of "
-      "Holdfast.\nThen run these commands next to the two files:\n\n%s",
-      Printable(producer).c_str(), Printable(worker).c_str(), starter.next_steps);
+      "Wrote %s.\n\nStart a cluster with CLONE/tools/run, where CLONE is your clone of "
+      "Holdfast.\nThen run these commands in the project's folder:\n\n%s",
+      Printable(absl::StrJoin(written, ", ")).c_str(), next_steps);
   return absl::OkStatus();
 }
 
@@ -60,15 +69,16 @@ void AddInitCommand(CLI::App* app, std::function<void(const absl::Status&)> fail
     std::string folder = ".";
   };
   const auto arguments = std::make_shared<Arguments>();
+  std::set<std::string> languages;
+  for (const StarterFile& file : StarterFiles()) languages.emplace(file.language);
   CLI::App* const command = app->add_subcommand("init", "Writes a producer and a worker");
-  command->add_option("language", arguments->language, "node or python")
+  command->add_option("language", arguments->language, "The language or framework")
       ->required()
-      ->check(CLI::IsMember({"node", "python"}));
-  command->add_option("--dir", arguments->folder, "Folder for the two files")
-      ->capture_default_str();
+      ->check(CLI::IsMember(languages));
+  command->add_option("--dir", arguments->folder, "Folder for the project")->capture_default_str();
   command->callback([arguments, fail = std::move(fail)] {
-    const StarterProject& starter = arguments->language == "node" ? kNodeStarter : kPythonStarter;
-    if (const absl::Status status = WriteStarter(starter, arguments->folder); !status.ok()) {
+    if (const absl::Status status = WriteStarter(arguments->language, arguments->folder);
+        !status.ok()) {
       fail(status);
     }
   });
