@@ -23,7 +23,7 @@ _FOREIGN = {
     # Other programs and libraries.
     "DeleteFilesInRanges", "EventEngine", "HdrHistogram", "LogCabin", "RaftConsensusInvariants",
     "CLI::ParseError", "SplitMix64", "io_uring", "omit-lockfile-registry-resolved",
-    "strip-components", "cflags", "libs", "locked", "JobSpec.newBuilder", "Client::new",
+    "strip-components", "cflags", "libs", "locked", "client/java/target", "Client::new",
     "client_max_body_size",
     # The job queues in docs/coming-from.md.
     "AsyncResult", "acks_late", "apply_async", "autoretry_for", "max_retries", "rate_limit",
@@ -65,6 +65,10 @@ _TYPE = re.compile(r"\b(?:class|struct|enum|namespace)\s+(?:class\s+)?(\w+)(?:\s
                    r"\s*(?::(?!:)([^{;]*))?\{")
 _PROTO_TYPE = re.compile(r"\b(?:message|enum|service)\s+(\w+)\s*()\{")
 _DECLARED = re.compile(r"\b(\w+)\s*(?:[(=;,{}\[)]|:(?!:)|ABSL_)")
+_JAVA_METHOD = re.compile(r"\b(?:public|static) [^(=;{]*?(\w+)\(")
+_GO_METHOD = re.compile(r"^func \(\w+ \*?(\w+)\S*\) (\w+)", re.MULTILINE)
+# Java gives these to every class, and to every message.
+_IMPLIED_MEMBERS = ("class", "newBuilder")
 
 
 def _body(code: str, begin: int) -> str:
@@ -85,6 +89,7 @@ class _Code:
         self._calls: set[str] = set()
         self._flags: set[str] = set()
         self._members: dict[str, set[str]] = {}
+        self._methods: set[tuple[str, str]] = set()  # of Go and Java, with their types
         self._bases: dict[str, set[str]] = {}
         self._paths = set(tree.folders())
         for path in tree.paths():
@@ -101,6 +106,11 @@ class _Code:
         elif path.endswith(".proto"):
             text = _COMMENT.sub("", text)
             self._add_types(text, _PROTO_TYPE)
+        elif path.endswith(".java"):
+            name = path.rpartition("/")[2].removesuffix(".java")
+            self._methods.update((name, method) for method in _JAVA_METHOD.findall(text))
+        elif path.endswith(".go"):
+            self._methods.update(_GO_METHOD.findall(text))
         self._words.update(re.findall(r"\w+", text))
         self._calls.update(re.findall(r"\b([A-Z]\w*)\s*\(", text))
         self._flags.update(re.findall(r"--([a-z][a-z0-9-]*)", text))
@@ -120,6 +130,8 @@ class _Code:
         """Whether a type declares the name or inherits it. Types of other libraries have all."""
         if not self.is_type(scope):
             return scope in self._words
+        if (scope, name) in self._methods or name in _IMPLIED_MEMBERS:
+            return True
         scopes = [scope]
         seen: set[str] = set()
         while scopes:

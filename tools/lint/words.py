@@ -42,6 +42,8 @@ def check(tree):
     """Returns the violations, one line each."""
     problems = []
     for path in tree.paths():
+        if path.endswith("_grpc.pb.go"):
+            continue  # gRPC generates its default server with one of the words
         patterns = list(_patterns(path))
         for number, line in enumerate(tree.lines(path), 1):
             for pattern, problem in patterns:
