@@ -197,10 +197,17 @@ class Engine:
             self._on_end(run.job, Bury(f"its {run.job.failures} attempts did not end"))
 
     def _launch(self, run: _Run) -> None:
-        timeout = self._handlers.of(run.job).timeout
-        if timeout:
-            run.timer = self._leases.call_later(timeout, lambda: self._interrupt(run, "timeout"))
-        self._runner.start(run.job, self._on_end)
+        if isinstance(self._runner, Processes):
+            self._runner.start(run.job, self._on_end, lambda: self._start_clock(run))
+        else:
+            self._start_clock(run)
+            self._runner.start(run.job, self._on_end)
+
+    def _start_clock(self, run: _Run) -> None:
+        limit = self._handlers.of(run.job).timeout
+        with self._changed:
+            if limit and not run.why:
+                run.timer = self._leases.call_later(limit, lambda: self._interrupt(run, "timeout"))
 
     def _interrupt(self, run: _Run, why: str) -> None:
         with self._changed:

@@ -120,7 +120,7 @@ def from_status(status: Any, has_details: bool = True) -> HoldfastError:
         reason=reason,
         code=code,
         retryable=retryable,
-        outcome_known=reason not in _UNKNOWN and reason != "INTERNAL_ERROR",
+        outcome_known=reason not in (*_UNKNOWN, "INTERNAL_ERROR", "OUTCOME_FORGOTTEN"),
         retry_after=retry_after,
         field=field,
     )

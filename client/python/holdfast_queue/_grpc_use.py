@@ -20,6 +20,7 @@ import grpc
 
 _CALLS_END_S = 0.2
 _THREADS_END_S = 1.0
+_SHUTDOWN_S = 10.0
 _CHECK_S = 0.005
 # How the names of gRPC's native threads begin.
 _THREAD_NAMES = ("grpc", "event_engine", "timer_manager", "default-exec", "resolver-exec")
@@ -69,7 +70,9 @@ def grpc_stopped() -> Iterator[bool]:
         if must_stop:
             for owner in list(_owners):
                 owner.disconnect()
-            _await(lambda: not _has_grpc_threads(), _THREADS_END_S)
+            _await(lambda: not any(_grpc_threads()), _THREADS_END_S)
+            # Idle threads serve the program's own channel. On a busy machine, others need longer.
+            _await(lambda: not _is_shutting_down(), _SHUTDOWN_S)
         yield must_stop
 
 
@@ -88,14 +91,19 @@ def _await(condition: Callable[[], bool], patience: float) -> None:
         time.sleep(_CHECK_S)
 
 
-def _has_grpc_threads() -> bool:
-    """gRPC may shut down in the background. Only Linux shows that."""
+def _is_shutting_down() -> bool:
+    return any(name == "grpc_shutdown" or state in "RD" for name, state in _grpc_threads())
+
+
+def _grpc_threads() -> Iterator[tuple[str, str]]:
+    """The name and the scheduler's state of each native thread. Only Linux shows them."""
     with contextlib.suppress(OSError):
         for thread in pathlib.Path("/proc/self/task").iterdir():
             with contextlib.suppress(OSError):
-                if (thread / "comm").read_text(errors="replace").startswith(_THREAD_NAMES):
-                    return True
-    return False
+                stat = (thread / "stat").read_text(errors="replace")
+                name, _, rest = stat.partition("(")[2].rpartition(") ")
+                if name.startswith(_THREAD_NAMES):
+                    yield name, rest[0]
 
 
 def _in_child() -> None:

@@ -12,7 +12,7 @@ import socket
 import threading
 import time
 from multiprocessing.connection import Connection, Pipe, wait
-from typing import Any, Literal
+from typing import Any, Callable, Literal
 
 from ._children import CANCEL, Nursery, fork, serve_jobs
 from ._codecs import Codec
@@ -142,9 +142,10 @@ class Processes:
         self._busy: dict[Job, _Child] = {}
         self._start_nursery()
 
-    def start(self, job: Job, on_end: OnEnd) -> None:
+    def start(self, job: Job, on_end: OnEnd, on_ready: Callable[[], None]) -> None:
+        """on_ready: called when the job has a child. Forks take turns, so that can take seconds."""
         try:
-            self._threads.start(lambda: self._run(job), lambda error: on_end(job, error))
+            self._threads.start(lambda: self._run(job, on_ready), lambda error: on_end(job, error))
         except RuntimeError as error:  # The system has no thread left.
             on_end(job, error)
 
@@ -165,8 +166,9 @@ class Processes:
                 self._idle.pop().kill()
             self._end_nursery()
 
-    def _run(self, job: Job) -> None:
+    def _run(self, job: Job, on_ready: Callable[[], None]) -> None:
         child = self._busy[job] = self._take()
+        on_ready()
         error = child.run(job)
         with self._lock:
             self._idle.append(self._busy.pop(job))

@@ -35,6 +35,22 @@ class ProcessesTest(NodeTest):
         self.assertTrue(worker.close())
         self.assertFalse(any(map(is_running, pids)))
 
+    def test_the_timeout_begins_when_the_job_has_a_child(self):
+        """On a busy machine, jobs timed out while they waited for their fork."""
+        take, was_cancelled = _processes.Processes._take, []
+
+        def slow_take(processes):
+            (run,) = worker._engine._running.values()
+            was_cancelled.append(run.job.cancelled.wait(0.5))
+            return take(processes)
+
+        with mock.patch.object(_processes.Processes, "_take", slow_take):
+            worker = self.work(
+                lambda job: job.cancelled.wait() / 0, processes=True, timeout=0.01, backoff="1h"
+            )
+            self.assertEqual(self.failure(self.hf.enqueue(self.queue, 0)).type, "JobTimeout")
+        self.assertEqual(was_cancelled, [False])
+
     def test_outcomes_and_exceptions_reach_the_server(self):
         class Local(Exception):
             lock = threading.Lock()
