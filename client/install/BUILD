@@ -6,6 +6,7 @@ cc_library(
     name = "client_and_messages",
     deps = [
         "//client",
+        "//client/tracing",
         "//proto/holdfast/push/v1:push",
         "//proto/holdfast/schedule/v1:schedule",
     ],

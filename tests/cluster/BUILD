@@ -38,6 +38,7 @@ holdfast_package(
             "tags": [
                 "exclusive",
                 "large",
+                "long",
             ],
         },
         "crash_loop_test": {

@@ -57,3 +57,14 @@ server_aware_test(
     ],
     tags = ["no-tsan"],
 )
+
+cc_binary(
+    name = "serve",
+    srcs = ["serve_main.cc"],
+    deps = [
+        "//server/config",
+        "//server/daemon",
+        "//server/net/tls",
+        "@absl",
+    ],
+)

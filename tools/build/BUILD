@@ -83,10 +83,20 @@ config_setting(
     define_values = {"given_server": "on"},
 )
 
+config_setting(
+    name = "given_commands",
+    define_values = {"given_server": "commands"},
+)
+
 tested_server(
     name = "tested_server",
     testonly = True,
+    data = select({
+        ":given_commands": ["@given_server//:holdfast"],
+        "//conditions:default": [],
+    }),
     program = select({
+        ":given_commands": "//tests/harness:serve",
         ":given_server": "@given_server//:holdfast",
         "//conditions:default": "//server:holdfast",
     }),

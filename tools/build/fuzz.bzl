@@ -23,6 +23,7 @@ def holdfast_fuzz_test(name, srcs, corpus, deps = [], **kwargs):
         srcs = srcs,
         args = [native.package_name() + "/" + corpus],
         data = kwargs.pop("data", []) + files,
+        tags = kwargs.pop("tags", []) + ["corpus"],
         deps = deps + select({
             "//tools/build:fuzz": ["//tools/build:libfuzzer"],
             "//conditions:default": ["//tools/build:fuzz_corpus_main"],

@@ -27,11 +27,15 @@ def server_aware_test(name, args = [], data = [], tags = [], **kwargs):
     native.sh_test(name = name, args = args, data = data, tags = tags, **kwargs)
 
 def _tested_server_impl(ctx):
-    return [DefaultInfo(runfiles = ctx.runfiles(symlinks = {_PATH: ctx.file.program}))]
+    runfiles = ctx.runfiles(ctx.files.data, symlinks = {_PATH: ctx.file.program})
+    return [DefaultInfo(runfiles = runfiles)]
 
 tested_server = rule(
     implementation = _tested_server_impl,
-    attrs = {"program": attr.label(allow_single_file = True, mandatory = True)},
+    attrs = {
+        "data": attr.label_list(allow_files = True),
+        "program": attr.label(allow_single_file = True, mandatory = True),
+    },
 )
 
 def _given_server_impl(ctx):

@@ -19,6 +19,7 @@ holdfast_python_test(
     ],
     main = "installed_test.py",
     tags = [
+        "long",
         "no-asan",
         "no-tsan",
     ],

@@ -21,6 +21,7 @@ precompiled_toolchain(
 
 precompiled_toolchain(
     name = "asan",
+    inputs = ["asan_ignorelist.txt"],
     variants = {"asan.pch": [
         "-fsanitize=address,undefined",
         "-fno-sanitize=vptr,function",

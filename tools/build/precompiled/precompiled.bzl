@@ -48,19 +48,20 @@ _host_files = rule(
     attrs = {"srcs": attr.label_list(allow_files = True, cfg = "host")},
 )
 
-def precompiled_toolchain(name, variants):
+def precompiled_toolchain(name, variants, inputs = []):
     """Declares a value for --crosstool_top.
 
     Args:
       name: the target.
       variants: the name of each precompiled file, and the options that its sources are compiled
         with. Clang refuses a file that was made with other options.
+      inputs: other files that the compiler reads.
     """
     for file, copts in variants.items():
         precompiled_header(name = file + "_rule", out = file, copts = copts, tags = ["manual"])
     _host_files(
         name = name + "_files",
-        srcs = variants.keys() + ["@local_config_cc//:compiler_deps"],
+        srcs = variants.keys() + inputs + ["@local_config_cc//:compiler_deps"],
         tags = ["manual"],
     )
     nothing = "@local_config_cc//:empty"
