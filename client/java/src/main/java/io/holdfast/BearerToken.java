@@ -36,7 +36,7 @@ final class BearerToken extends CallCredentials {
         if (!token.isEmpty()) {
           headers.put(AUTHORIZATION, "Bearer " + token);
         }
-      } catch (RuntimeException error) {
+      } catch (Throwable error) { // Without an answer, a stream would wait forever.
         applier.fail(Status.UNAVAILABLE.withDescription("could not get a token").withCause(error));
         return;
       }

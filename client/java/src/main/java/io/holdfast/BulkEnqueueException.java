@@ -17,7 +17,8 @@ public final class BulkEnqueueException extends HoldfastException {
       Map<Integer, Enqueued> added, Map<Integer, HoldfastException> errors) {
     super(
         errors.size() + " of " + (added.size() + errors.size()) + " items failed, the first with: ",
-        errors.values().iterator().next());
+        errors.values().iterator().next()
+            .withOutcomeKnown(errors.values().stream().allMatch(HoldfastException::outcomeKnown)));
     this.added = Collections.unmodifiableMap(added);
     this.errors = Collections.unmodifiableMap(errors);
   }

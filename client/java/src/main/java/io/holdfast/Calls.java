@@ -90,6 +90,7 @@ final class Calls {
     private final Deadline deadline;
     private final boolean repeatable;
     private boolean maybeDone;
+    private boolean tokenRefused;
     private int tries;
     private int rounds;
 
@@ -141,11 +142,14 @@ final class Calls {
       boolean doubtful = nodes.isHinted(node)
           && (error.code() == Status.Code.UNAUTHENTICATED
               || error.code() == Status.Code.UNIMPLEMENTED);
-      if (!error.retryable() && !doubtful || error.isQueueFull()) {
+      // The token may have expired during the attempt. The next one may get a fresh token.
+      boolean expired = !doubtful && !tokenRefused && error.is(ErrorReason.NOT_AUTHENTICATED);
+      tokenRefused |= expired;
+      if (!error.retryable() && !doubtful && !expired || error.isQueueFull()) {
         fail(error);
         return;
       }
-      if (!busy) {
+      if (!busy && !expired) {
         nodes.leave(node);
       }
       Duration pause = Duration.ZERO;
@@ -164,6 +168,7 @@ final class Calls {
     /** Some errors come before the request id is looked up, so they say nothing of a repeat. */
     private void fail(HoldfastException error) {
       boolean early = error.retryable() && !error.isQueueFull()
+          || error.code() == Status.Code.UNIMPLEMENTED
           || error.is(ErrorReason.CALL_CANCELLED)
           || error.is(ErrorReason.NOT_AUTHENTICATED)
           || error.is(ErrorReason.NOT_PERMITTED);

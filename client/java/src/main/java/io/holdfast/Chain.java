@@ -1,16 +1,23 @@
 package io.holdfast;
 
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.BaseStream;
 import java.util.stream.Stream;
 
 /** Runs a handler inside its middleware, by the rules of {@link Middleware#around}. */
 record Chain<T>(Job<T> job, ResultHandler<T> handler, List<Middleware> middleware) {
   private static final int NESTED_FUTURES_MAX = 100;
+  // These do nothing until someone subscribes. Reactor's Mono and Flux are publishers.
+  private static final Set<String> REACTIVE = Set.of(
+      "java.util.concurrent.Flow$Publisher",
+      "org.reactivestreams.Publisher",
+      "io.smallrye.mutiny.Uni");
 
   /** Returns the job's result. */
   Object run() throws Exception {
@@ -57,13 +64,20 @@ record Chain<T>(Job<T> job, ResultHandler<T> handler, List<Middleware> middlewar
       } else if (value instanceof Verdict verdict) {
         throw verdict;
       } else if (value instanceof Runnable || value instanceof Callable
-          || value instanceof Stream) {
+          || value instanceof BaseStream || value != null && isReactive(value.getClass())) {
         break;
       } else {
         return value;
       }
     }
     throw new IllegalStateException("the handler returned work that has not run: " + value);
+  }
+
+  private static boolean isReactive(Class<?> type) {
+    return type != null
+        && (REACTIVE.contains(type.getName()) || type.getName().startsWith("io.reactivex.")
+            || isReactive(type.getSuperclass())
+            || Stream.of(type.getInterfaces()).anyMatch(Chain::isReactive));
   }
 
   private static Object await(Future<?> future) throws InterruptedException, ExecutionException {

@@ -74,7 +74,7 @@ public final class Client implements AutoCloseable {
 
   /** Adds a job, and returns when it is on stable storage. */
   public Enqueued enqueue(String queue, Object data) {
-    return Futures.await(enqueueAsync(queue, data));
+    return Futures.await(submit(queue, data).direct());
   }
 
   /**
@@ -82,7 +82,7 @@ public final class Client implements AutoCloseable {
    * only while 10,000 jobs or 64 MiB are unanswered. Cancelling the future does not undo it.
    */
   public CompletableFuture<Enqueued> enqueueAsync(String queue, Object data) {
-    return producer.submit(queue, List.of(payloads.spec(data))).get(0);
+    return submit(queue, data).forCallbacks();
   }
 
   /**
@@ -91,7 +91,8 @@ public final class Client implements AutoCloseable {
    * @throws BulkEnqueueException if some items have failed. The others are added
    */
   public List<Enqueued> enqueueAll(String queue, Iterable<?> items) {
-    return BulkEnqueueException.awaitAll(producer.submit(queue, payloads.specs(items)));
+    List<Producer.Answer> answers = producer.submit(queue, payloads.specs(items));
+    return BulkEnqueueException.awaitAll(answers.stream().map(Producer.Answer::direct).toList());
   }
 
   /** Blocks for {@link #enqueueForResult}. */
@@ -107,8 +108,7 @@ public final class Client implements AutoCloseable {
     NewJob job = NewJob.of(data);
     Duration own = Times.fromProto(job.options().getKeepFinished());
     Duration keep = Collections.max(List.of(own, Times.clamp(limit, KEEP_MIN, KEEP_MAX)));
-    var id = enqueueAsync(queue, job.keepFinished(keep)).thenApply(Enqueued::id);
-    return waits.start(id, type, limit, null);
+    return waits.afterEnqueue(submit(queue, job.keepFinished(keep)).direct(), type, limit);
   }
 
   /**
@@ -122,8 +122,8 @@ public final class Client implements AutoCloseable {
   /** Waits for a result, and reports new progress. An exception in the listener ends the wait. */
   public <T> CompletableFuture<T> result(
       long id, Class<T> type, Duration timeout, Consumer<JobProgress> onProgress) {
-    return waits.start(CompletableFuture.completedFuture(id), Checks.present(type, "type"),
-        Checks.timeout(timeout, "timeout"), onProgress);
+    return waits.start(
+        id, Checks.present(type, "type"), Checks.timeout(timeout, "timeout"), onProgress);
   }
 
   /** Names a batch of a queue. Its first add opens it. */
@@ -225,13 +225,26 @@ public final class Client implements AutoCloseable {
         .flatMap(page -> items.apply(page).stream());
   }
 
-  /** Closes the client's workers, waits up to the timeout for unanswered jobs, and disconnects. */
+  /**
+   * Closes the client's workers, waits up to the timeout for unanswered jobs, and disconnects. In a
+   * handler or listener, it returns at once and does this in the background.
+   */
   @Override
   public void close() {
     workers.forEach(Worker::stop);
+    if (workers.stream().anyMatch(Worker::ownsThread)) {
+      var closer = new Thread(this::close, "holdfast-close");
+      closer.setDaemon(false);
+      closer.start();
+      return;
+    }
     workers.forEach(Worker::close);
     producer.close();
     calls.close();
+  }
+
+  private Producer.Answer submit(String queue, Object data) {
+    return producer.submit(queue, List.of(payloads.spec(data))).get(0);
   }
 
   private Queue queueOrDefaults(String name) {

@@ -14,7 +14,8 @@ public interface Codec {
 
   /**
    * Returns the default codec. It sends a byte[] unchanged and all else as JSON, with times in
-   * ISO 8601. It refuses NaN and infinities, and ignores properties that a class lacks.
+   * ISO 8601. It refuses NaN, infinities, and a number such as 1.5 or 1.0 for an integer. It
+   * ignores properties that a class lacks.
    */
   static Codec json() {
     return json(JsonCodec.defaultMapper());

@@ -9,6 +9,8 @@ import io.grpc.Metadata;
 import io.grpc.Status;
 import io.grpc.protobuf.StatusProto;
 import io.holdfast.v1.ErrorReason;
+import java.net.ConnectException;
+import java.net.UnknownHostException;
 import java.time.Duration;
 import java.util.Set;
 
@@ -82,6 +84,9 @@ public class HoldfastException extends RuntimeException {
       error = from(StatusProto.fromStatusAndTrailers(described, trailers));
     } catch (IllegalArgumentException malformedTrailers) {
       error = from(StatusProto.fromStatusAndTrailers(described, null));
+    }
+    if (cause instanceof ConnectException || cause instanceof UnknownHostException) {
+      error = unavailable(described.getDescription()); // Nothing was sent.
     }
     error.initCause(cause);
     return error;

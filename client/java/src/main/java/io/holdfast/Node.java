@@ -29,6 +29,10 @@ import java.util.concurrent.TimeUnit;
 final class Node {
   private static final Metadata.Key<String> QUEUE = header("holdfast-queue");
 
+  static {
+    GrpcProviders.restore();
+  }
+
   /** A response with its headers. */
   record Reply<R>(R message, Metadata headers) {}
 

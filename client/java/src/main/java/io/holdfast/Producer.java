@@ -12,17 +12,25 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 
 /** Adds the jobs of all callers in shared messages, and bounds what is unanswered. Thread-safe. */
 final class Producer {
   private static final int JOBS_MAX = 10_000;
   private static final long BYTES_MAX = 64 << 20;
 
-  private record Pending(JobSpec spec, Deadline sendBy, CompletableFuture<Enqueued> answer) {}
+  /** One answer in two futures. Users never see the direct one, so no callback can delay it. */
+  record Answer(CompletableFuture<Enqueued> direct, CompletableFuture<Enqueued> forCallbacks) {
+    Answer() {
+      this(new CompletableFuture<>(), new CompletableFuture<>());
+    }
+  }
+
+  private record Pending(JobSpec spec, Deadline sendBy, Answer answer) {}
 
   private final Calls calls;
   private final Coalescer<Pending> messages = new Coalescer<>(Pending::spec, this::sendInTime);
-  private final Set<CompletableFuture<Enqueued>> unanswered = ConcurrentHashMap.newKeySet();
+  private final Set<Answer> unanswered = ConcurrentHashMap.newKeySet();
   private int jobs;
   private long bytes;
   private boolean closed;
@@ -32,9 +40,9 @@ final class Producer {
   }
 
   /** Blocks while the buffer is full, at most for the client's timeout. */
-  List<CompletableFuture<Enqueued>> submit(String queue, List<JobSpec> specs) {
+  List<Answer> submit(String queue, List<JobSpec> specs) {
     Checks.present(queue, "queue");
-    var answers = new ArrayList<CompletableFuture<Enqueued>>();
+    var answers = new ArrayList<Answer>();
     var rest = new ArrayDeque<>(specs);
     try {
       while (!rest.isEmpty()) {
@@ -43,8 +51,9 @@ final class Producer {
         messages.add(queue, part);
       }
     } catch (HoldfastException unsent) {
+      CompletableFuture<Enqueued> failed = CompletableFuture.failedFuture(unsent);
       while (answers.size() < specs.size()) {
-        answers.add(CompletableFuture.failedFuture(unsent));
+        answers.add(new Answer(failed, failed));
       }
     }
     return answers;
@@ -56,7 +65,8 @@ final class Producer {
       closed = true;
       notifyAll();
     }
-    CompletableFuture.allOf(unanswered.toArray(CompletableFuture<?>[]::new))
+    var futures = unanswered.stream().flatMap(one -> Stream.of(one.direct, one.forCallbacks));
+    CompletableFuture.allOf(futures.toArray(CompletableFuture<?>[]::new))
         .exceptionally(callersError -> null)
         .completeOnTimeout(null, calls.timeout.toNanos(), TimeUnit.NANOSECONDS)
         .join();
@@ -79,7 +89,7 @@ final class Producer {
       throw HoldfastException.closed();
     }
     List<Pending> part =
-        specs.stream().map(spec -> new Pending(spec, deadline, new CompletableFuture<>())).toList();
+        specs.stream().map(spec -> new Pending(spec, deadline, new Answer())).toList();
     for (Pending one : part) {
       jobs++;
       bytes += one.spec.getSerializedSize();
@@ -135,14 +145,20 @@ final class Producer {
       part.forEach(one -> bytes -= one.spec.getSerializedSize());
       notifyAll();
     }
+    for (int i = 0; i < part.size(); i++) {
+      pass(results.get(i), part.get(i).answer.direct);
+    }
     // A caller's callback may enqueue and block, so the next message must not wait for it.
     Futures.CALLBACKS.execute(() -> {
       for (int i = 0; i < part.size(); i++) {
-        CompletableFuture<Enqueued> answer = part.get(i).answer;
-        results.get(i).handle((value, error) ->
-            error == null ? answer.complete(value) : answer.completeExceptionally(error));
-        unanswered.remove(answer);
+        pass(results.get(i), part.get(i).answer.forCallbacks);
+        unanswered.remove(part.get(i).answer);
       }
     });
+  }
+
+  private static void pass(CompletableFuture<Enqueued> from, CompletableFuture<Enqueued> to) {
+    from.handle((value, error) ->
+        error == null ? to.complete(value) : to.completeExceptionally(error));
   }
 }

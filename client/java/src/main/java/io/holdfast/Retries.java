@@ -54,7 +54,7 @@ final class Retries {
   private Duration delay(int failures) {
     try {
       return Checks.timeout(backoff.apply(failures), "the result of backoff");
-    } catch (RuntimeException | Error error) {
+    } catch (Throwable error) {
       LOG.warn("the backoff function failed, so the default backoff applies", error);
       return DEFAULT_BACKOFF.apply(failures);
     }

@@ -8,6 +8,7 @@ import io.holdfast.v1.CompleteRequest;
 import io.holdfast.v1.CompleteResponse;
 import io.holdfast.v1.DeleteRequest;
 import io.holdfast.v1.DeleteResponse;
+import io.holdfast.v1.ErrorReason;
 import io.holdfast.v1.HoldfastGrpc;
 import io.holdfast.v1.JobState;
 import io.holdfast.v1.Lease;
@@ -114,7 +115,8 @@ final class Settler {
         .thenApply(list -> accepted(list.get(0), outcome));
     sent.whenComplete((done, thrown) -> {
       HoldfastException error = thrown == null ? null : HoldfastException.of(thrown);
-      if (error == null || error.isLeaseEnd() || error.retryable() && !error.outcomeKnown()) {
+      if (error == null || error.isLeaseEnd() || error.is(ErrorReason.NOT_AUTHENTICATED)
+          || error.retryable() && !error.outcomeKnown()) {
         decided.complete(sent);
       } else if (!error.retryable()) {
         var refusal = new HoldfastException("the server refused the job's follow-ups: ", error);

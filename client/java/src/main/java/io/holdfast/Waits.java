@@ -28,14 +28,26 @@ final class Waits {
     this.payloads = payloads;
   }
 
-  /** Starts when the id is known. Cancelling the future ends the wait after its current poll. */
+  /** Cancelling the future ends the wait after its current poll. */
   <T> CompletableFuture<T> start(
-      CompletableFuture<Long> id, Class<T> type, Duration timeout, Consumer<JobProgress> progress) {
+      long id, Class<T> type, Duration timeout, Consumer<JobProgress> progress) {
     var wait = new Wait<>(type, Deadline.after(timeout), progress);
-    id.thenAccept(wait::begin).exceptionally(error -> {
+    return begin(wait, CompletableFuture.completedFuture(id));
+  }
+
+  /** This job is known to exist, so the wait also outlasts an outage before its first answer. */
+  <T> CompletableFuture<T> afterEnqueue(
+      CompletableFuture<Enqueued> added, Class<T> type, Duration timeout) {
+    var wait = new Wait<>(type, Deadline.after(timeout), null);
+    wait.seen = true;
+    return begin(wait, added.thenApply(Enqueued::id));
+  }
+
+  private <T> CompletableFuture<T> begin(Wait<T> wait, CompletableFuture<Long> id) {
+    id.thenAccept(wait::begin).exceptionallyAsync(error -> {
       wait.result.completeExceptionally(Futures.unwrap(error));
       return null;
-    });
+    }, Futures.CALLBACKS);
     return wait.result;
   }
 
@@ -105,7 +117,7 @@ final class Waits {
           throw new WaitException(job, new HoldfastException(
               Status.Code.DEADLINE_EXCEEDED, "WAIT_TIMEOUT", "it has not ended in time"));
         }
-      } catch (RuntimeException | Error error) {
+      } catch (Throwable error) {
         result.completeExceptionally(error);
       }
       answered = thrown == null;
@@ -122,9 +134,7 @@ final class Waits {
       if (seen && error.is(ErrorReason.JOB_NOT_FOUND)) {
         throw noRecord();
       }
-      // The server ends a call when its token expires. The next call may have a fresh one.
-      boolean expired = answered && error.code() == Status.Code.UNAUTHENTICATED;
-      if (!expired && !(seen && error.retryable())) {
+      if (!seen || !error.retryable()) {
         throw new WaitException(job, error);
       }
     }

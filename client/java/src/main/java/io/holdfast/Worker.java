@@ -95,8 +95,13 @@ public final class Worker implements AutoCloseable {
   @Override
   public void close() {
     CompletableFuture<Void> closed = stop();
-    if (ownThread.get() == null) {
+    if (!ownsThread()) {
       closed.exceptionally(alreadyLogged -> null).join();
     }
+  }
+
+  /** Returns whether the caller is one of this worker's handlers, or its listener. */
+  boolean ownsThread() {
+    return ownThread.get() != null;
   }
 }

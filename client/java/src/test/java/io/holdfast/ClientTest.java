@@ -138,6 +138,8 @@ class ClientTest extends WithNode {
       doomed.close();
       await(() -> !worker.status().connected());
       assertTrue(assertThrows(HoldfastException.class, () -> client.enqueue(queue, 1)).retryable());
+      await(
+          () -> assertThrows(HoldfastException.class, () -> client.getQueue(queue)).outcomeKnown());
     }
   }
 
@@ -162,11 +164,15 @@ class ClientTest extends WithNode {
   @Test
   void tokenSourceIsAskedAgainAfterItFails() {
     var asked = new AtomicInteger();
-    Supplier<String> source = () -> asked.incrementAndGet() == 1 ? "not a token" : "";
+    Supplier<String> source = () -> switch (asked.incrementAndGet()) {
+      case 1 -> "not a token";
+      case 2 -> throw new NoClassDefFoundError("a part of the login library");
+      default -> "";
+    };
     try (var client = Client.builder(node.endpoint()).tokenSource(source).build()) {
       client.enqueue(queue, 1);
     }
-    assertTrue(asked.get() > 1);
+    assertTrue(asked.get() > 2);
     assertEquals(1, counts().getReady());
   }
 

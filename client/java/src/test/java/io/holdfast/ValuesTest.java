@@ -104,6 +104,7 @@ class ValuesTest {
     refused("missing.pem", () -> ClientBuilder.from(Map.of("HOLDFAST_CA", "missing.pem")));
     var payloads = new Payloads(Codec.json(), Map::of);
     refused("NaN", () -> payloads.spec(Map.of("x", new double[] {Double.NaN})));
+    refused("1.5", () -> payloads.decode(ByteString.copyFromUtf8("1.5"), Long.class));
   }
 
   private static void refused(String name, Executable call) {

@@ -15,6 +15,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.SubmissionPublisher;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -45,12 +46,14 @@ class WorkerTest extends WithNode {
       case "fails" -> CompletableFuture.failedFuture(new IOException("later"));
       case "verdict" -> CompletableFuture.completedFuture(Verdict.bury("no use"));
       case "lazy" -> Stream.of(1);
+      case "reactive" -> new SubmissionPublisher<String>() {};
       default -> CompletableFuture.supplyAsync(() -> List.of(1));
     }).maxAttempts(1).build().start();
     assertEquals(List.of(1), call("good"));
     expectFailure("fails", "java.io.IOException: later");
     expectFailure("verdict", "no use");
     expectFailure("lazy", "has not run");
+    expectFailure("reactive", "has not run");
   }
 
   @Test
@@ -156,6 +159,15 @@ class WorkerTest extends WithNode {
     hf.enqueue(queue, "x");
     self.get().run();
     assertEquals(1, self.get().status().ended().get(Ending.DONE));
+  }
+
+  @Test
+  void handlerMayCloseItsClient() {
+    hf.enqueue(queue, "x");
+    Client own = node.client();
+    Worker.builder(own).handle(queue, String.class, job -> own.close()).build().run();
+    assertEquals(1, counts().getTotalDeleted());
+    await(own.calls::isClosed);
   }
 
   @Test

@@ -1,0 +1,146 @@
+package io.holdfast;
+
+import static io.holdfast.WithNode.PATIENCE;
+import static io.holdfast.WithNode.await;
+import static io.holdfast.WithNode.expectReason;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import io.grpc.Server;
+import io.grpc.Status;
+import io.grpc.netty.shaded.io.grpc.netty.NettyServerBuilder;
+import io.grpc.stub.StreamObserver;
+import io.holdfast.v1.EnqueueRequest;
+import io.holdfast.v1.EnqueueResponse;
+import io.holdfast.v1.HoldfastGrpc;
+import io.holdfast.v1.WaitForJobRequest;
+import io.holdfast.v1.WaitForJobResponse;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/** Enqueues at two scripted nodes, for orders of events that real ones cannot be told to have. */
+@Timeout(value = 180, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+class ProducerTest {
+  private static final NewJob GROUPED = NewJob.of(1).group("g");
+
+  private final List<Server> servers = new ArrayList<>();
+  private final AtomicInteger added = new AtomicInteger();
+  private final Queue<Status> lostAnswers = new ConcurrentLinkedQueue<>();
+  private final AtomicInteger goodWaits = new AtomicInteger();
+  private volatile Status otherWaits = Status.UNIMPLEMENTED;
+  private volatile CompletableFuture<Void> gate = CompletableFuture.completedFuture(null);
+  private Client hf;
+
+  @BeforeEach
+  void start() throws IOException {
+    var endpoints = new StringBuilder();
+    for (int i = 0; i < 2; i++) {
+      var builder = NettyServerBuilder.forAddress(new InetSocketAddress("127.0.0.1", 0));
+      servers.add(builder.addService(new ScriptedNode()).build().start());
+      endpoints.append(" 127.0.0.1:").append(servers.get(i).getPort());
+    }
+    hf = Client.builder(endpoints.toString()).timeout(PATIENCE).build();
+    hf.enqueue("q", "loads the classes, which can take longer than an attempt may");
+    added.set(0);
+  }
+
+  @AfterEach
+  void stop() {
+    hf.close();
+    servers.forEach(Server::shutdownNow);
+  }
+
+  @Test
+  void oldServerGetsOnlyTheJobsThatItUnderstands() {
+    var error = expectReason("SERVER_TOO_OLD", () -> hf.enqueueAll("q", List.of(1, GROUPED, 2)));
+    assertTrue(error.outcomeKnown());
+    assertEquals(2, added.get());
+  }
+
+  @Test
+  void failoverToOldServerDoublesNothing() {
+    goodWaits.set(1);
+    lostAnswers.add(Status.UNAVAILABLE);
+    var error = expectReason("SERVER_TOO_OLD", () -> hf.enqueueAll("q", List.of(1, GROUPED)));
+    assertEquals(2, added.get());
+    assertFalse(error.outcomeKnown());
+  }
+
+  @Test
+  void bulkOutcomeIsUnknownIfAnyItemsIs() {
+    lostAnswers.add(Status.RESOURCE_EXHAUSTED);
+    var error = expectReason("SERVER_TOO_OLD", () -> hf.enqueueAll("q", List.of(GROUPED, 1)));
+    assertFalse(error.outcomeKnown());
+  }
+
+  @Test
+  void outageAfterTheEnqueueDoesNotInviteRepeats() {
+    goodWaits.set(1);
+    otherWaits = Status.UNAVAILABLE;
+    expectReason("WAIT_TIMEOUT", () -> hf.enqueueAndWait("q", 1, String.class, Duration.ZERO));
+  }
+
+  @Test
+  void callbackDoesNotBlockOtherThreadsEnqueue() {
+    gate = new CompletableFuture<>();
+    hf.enqueueAsync("q", "makes the next two share a message");
+    var other = new CompletableFuture<Enqueued>();
+    var callback = hf.enqueueAsync("q", 1).thenRun(other::join);
+    openGateBehind(() -> other.complete(hf.enqueue("q", 2)));
+    await(callback::isDone);
+  }
+
+  @Test
+  void closeSendsJobsWhoseFuturesWereCancelled() {
+    gate = new CompletableFuture<>();
+    hf.enqueueAsync("q", 1).cancel(false);
+    hf.enqueueAsync("q", 2).cancel(false);
+    openGateBehind(hf::close);
+    await(() -> added.get() >= 2);
+  }
+
+  private void openGateBehind(Runnable blocking) {
+    Thread thread = Futures.daemons("caller").newThread(blocking);
+    thread.start();
+    await(() -> thread.getState() == Thread.State.WAITING || !thread.isAlive());
+    gate.complete(null);
+  }
+
+  private final class ScriptedNode extends HoldfastGrpc.HoldfastImplBase {
+    @Override
+    public void enqueue(EnqueueRequest request, StreamObserver<EnqueueResponse> answer) {
+      gate.join();
+      var response = EnqueueResponse.newBuilder();
+      request.getJobsList()
+          .forEach(job -> response.addResultsBuilder().setJobId(added.incrementAndGet()));
+      reply(answer, response.build(), lostAnswers.poll());
+    }
+
+    @Override
+    public void waitForJob(WaitForJobRequest request, StreamObserver<WaitForJobResponse> answer) {
+      Status error = goodWaits.getAndDecrement() > 0 ? null : otherWaits;
+      reply(answer, WaitForJobResponse.getDefaultInstance(), error);
+    }
+
+    private <R> void reply(StreamObserver<R> answer, R response, Status error) {
+      if (error == null) {
+        answer.onNext(response);
+        answer.onCompleted();
+      } else {
+        answer.onError(error.asException());
+      }
+    }
+  }
+}
