@@ -11,6 +11,9 @@ import (
 const (
 	callRowsMax  = 1000
 	callBytesMax = 1 << 20
+	// A relay that loses a race leaves the queue to the winner for this long. Otherwise all relays
+	// would read every row.
+	yieldTime = 500 * time.Millisecond
 )
 
 // pass moves the rows of a queue whose ids are in (after, last]. With that cursor, it never walks
@@ -32,7 +35,7 @@ func (r *relay) step(ctx context.Context, p *pass) (time.Duration, error) {
 	c, err := r.claimOf(ctx, p.queue)
 	if err != nil || !c.Due {
 		p.end()
-		return 0, err
+		return yieldTime, err
 	}
 	if c.RowIDs != nil {
 		p.end()
@@ -88,7 +91,7 @@ func (r *relay) move(ctx context.Context, p *pass, idle claim, rows []row) (time
 	c, err := r.open(ctx, idle, ids, patienceFor(rows))
 	if c == nil {
 		p.end()
-		return 0, err
+		return yieldTime, err
 	}
 	o, err := r.send(ctx, *c, rows)
 	if err != nil {

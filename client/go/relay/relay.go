@@ -126,8 +126,8 @@ func (r *relay) schedule(ctx, work context.Context, poll time.Duration) {
 			pause(ctx, retryPause)
 			continue
 		}
-		// Under a stream of notifications, scans take at most half of the time.
-		pause(ctx, min(time.Since(began), time.Second))
+		// Under a stream of notifications, this makes calls larger and spares a busy database.
+		pause(ctx, min(5*time.Millisecond+4*time.Since(began), 250*time.Millisecond))
 		select {
 		case <-r.wakeups:
 		case <-time.After(poll):
