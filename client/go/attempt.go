@@ -84,7 +84,7 @@ func (a *attempt) supervise() Verdict {
 		err = a.awaitCancelled(context.Cause(ctx), ended)
 	}
 	switch verdict := verdictOf(err); {
-	case ctx.Err() == nil || verdict.outcome == Buried || verdict.delay != nil:
+	case ctx.Err() == nil, verdict.outcome == Buried, verdict.outcome != Done && verdict.delay != nil:
 		return verdict
 	case errors.Is(context.Cause(ctx), ErrJobTimeout):
 		return Retry(fmt.Errorf("%w after %v", ErrJobTimeout, timeout))

@@ -62,12 +62,16 @@ func (c *Client) followUp(ctx context.Context, f *FollowUp) (*pb.FollowUp, error
 	return &pb.FollowUp{Queue: f.Queue, Job: spec}, err
 }
 
-// Add adds jobs to the batch, with the results of [Client.EnqueueMany].
+// Add adds jobs to the batch, with the results of [Client.EnqueueMany]. After Close it returns
+// [ErrInvalid].
 func (b *Batch) Add(
 	ctx context.Context, items []Item, options ...JobOption,
 ) (results []Enqueued, err error) {
 	b.mu.RLock()
 	defer b.mu.RUnlock()
+	if b.closed {
+		return nil, invalid("batch", "is closed")
+	}
 	specs, err := b.client.jobSpecs(ctx, items, options)
 	if err == nil {
 		results, err = b.client.sendInParts(ctx, b.queue, specs, &pb.BatchSpec{Name: b.name})

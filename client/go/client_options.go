@@ -76,7 +76,8 @@ func WithToken(token string) ClientOption {
 }
 
 // WithTokenFunc gets the token for each call and stream from a function, for tokens that expire.
-// The function should cache its result. If it fails, the call is retried.
+// The function should cache its result. If it fails, the call is retried. Callers share calls and
+// streams, so the token must not depend on the context's values: use one client per identity.
 func WithTokenFunc(token func(context.Context) (string, error)) ClientOption {
 	return func(s *settings) error { s.token = token; return nil }
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"strconv"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -77,6 +78,36 @@ func TestCancelAfterALostAnswerLeavesTheOutcomeUnknown(t *testing.T) {
 	_, err := client.Enqueue(ctx, "q", 1)
 	is(t, err, context.Canceled)
 	is(t, err, holdfast.ErrOutcomeUnknown)
+}
+
+func TestUnsentPartOfABulkEnqueueHasAKnownOutcome(t *testing.T) {
+	f := start(t)
+	ctx, cancel := context.WithCancel(f.ctx)
+	client, _ := behindProxy(f, cancel)
+	results, _ := holdfast.Queue[int]("q").EnqueueMany(ctx, client, make([]int, 1001))
+	is(t, results[999].Err, holdfast.ErrOutcomeUnknown)
+	is(t, results[1000].Err, context.Canceled, "not sent")
+	equal(t, errors.Is(results[1000].Err, holdfast.ErrOutcomeUnknown), false)
+}
+
+func TestCancelledCallersLeaveOthersTheirOwnAnswers(t *testing.T) {
+	f := start(t)
+	ids := map[uint64]int{}
+	for n := range 150 {
+		ids[f.add(n)] = n
+		if n > 100 { // By now the stream is open.
+			ctx, cancel := context.WithTimeout(f.ctx, time.Duration(150-n)*20*time.Microsecond)
+			_, _ = f.hf.Enqueue(ctx, "q", -1)
+			cancel()
+		}
+	}
+	equal(t, len(ids), 150)
+	for id, n := range ids {
+		target := &pb.PeekRequest_JobId{JobId: id}
+		request := &pb.PeekRequest{Target: target, View: pb.JobView_JOB_VIEW_FULL}
+		job := must(f.hf.API().Peek(f.ctx, request)).Job
+		equal(t, string(job.Body), strconv.Itoa(n))
+	}
 }
 
 func TestOldServerGetsNoOptionThatItWouldIgnore(t *testing.T) {

@@ -105,7 +105,9 @@ func (c *Client) sendInParts(
 		count := share.Fit(specs, func(spec *pb.JobSpec) int { return proto.Size(spec) })
 		part, err := c.send(ctx, queue, specs[:count], batch)
 		if err != nil {
-			part = slices.Repeat([]Enqueued{{Err: err}}, len(specs))
+			part = slices.Concat(
+				slices.Repeat([]Enqueued{{Err: err}}, count),
+				slices.Repeat([]Enqueued{{Err: unsent(err)}}, len(specs)-count))
 		}
 		results, specs = append(results, part...), specs[len(part):]
 	}
@@ -115,6 +117,14 @@ func (c *Client) sendInParts(
 		}
 	}
 	return results, nil
+}
+
+// unsent returns the error of a failed call for the jobs that would have followed it.
+func unsent(err error) error {
+	failure := *err.(*Error)
+	failure.Message = "not sent, because an earlier part failed: " + failure.Message
+	failure.OutcomeUnknown = false
+	return &failure
 }
 
 type sharedResult struct {

@@ -115,7 +115,14 @@ func (s *enqueueStream) try(ctx context.Context, call *call, patience time.Durat
 		proto.Size(request) > streamBytesMax {
 		return false
 	}
-	defer context.AfterFunc(ctx, s.stream.Abort)()
+	if ctx.Done() != nil {
+		stop := context.AfterFunc(ctx, s.stream.Abort)
+		defer func() {
+			if !stop() { // It is aborted, even if the answer came first.
+				s.stream = nil
+			}
+		}()
+	}
 	s.stream.SetTimeout(patience)
 	answer, err := s.exchange(request)
 	if err != nil {

@@ -67,6 +67,8 @@ func TestErrorsHaveTheirClasses(t *testing.T) {
 	is(t, err, holdfast.ErrInvalid, "exported")
 	_, err = f.hf.Enqueue(f.ctx, "q", 1, holdfast.RunAt(time.Time{}))
 	is(t, err, holdfast.ErrInvalid, "run_at")
+	_, err = f.hf.Enqueue(f.ctx, "q", 1, holdfast.TTL(3600))
+	is(t, err, holdfast.ErrInvalid, "ttl", "time.Second")
 	is(t, f.hf.CancelJob(f.ctx, 17), holdfast.ErrNotFound)
 	cancelled, cancel := context.WithCancel(f.ctx)
 	cancel()
@@ -95,6 +97,11 @@ func TestBatchStaysOpenAfterAFailedAdd(t *testing.T) {
 	_, err := batch.Add(f.ctx, holdfast.Items(1, 2))
 	is(t, err, holdfast.ErrQueueFull)
 	is(t, batch.Close(f.ctx), holdfast.ErrBatchIncomplete)
+
+	batch = must(f.hf.OpenBatch(f.ctx, "other", "b", holdfast.BatchOptions{}))
+	is(t, batch.Close(f.ctx), nil)
+	_, err = batch.Add(f.ctx, holdfast.Items(1))
+	is(t, err, holdfast.ErrInvalid, "closed")
 }
 
 func TestMaxAttemptsAloneKeepsTheBackoff(t *testing.T) {

@@ -53,8 +53,9 @@ func surround(inner rawHandler, middleware Middleware) rawHandler {
 		var begun, ended atomic.Int32
 		err := middleware(ctx, job, func(ctx context.Context) error {
 			begun.Add(1)
-			defer ended.Add(1)
-			return inner(ctx, job)
+			err := inner(ctx, job)
+			ended.Add(1) // Not deferred: a handler that ends its goroutine has not finished.
+			return err
 		})
 		if err == nil && ended.Load() < max(begun.Load(), 1) {
 			return errors.New("middleware returned nil without waiting for next; see holdfast.Skip")

@@ -71,12 +71,12 @@ func Priority(priority uint32) JobOption {
 
 // Lease sets how long a worker may hold the job without a renewal. The default is the queue's.
 func Lease(d time.Duration) JobOption {
-	return func(s *pb.JobSpec) error { return setDuration(&s.Lease, "lease", d) }
+	return func(s *pb.JobSpec) error { return setLifetime(&s.Lease, "lease", d) }
 }
 
 // TTL sets how long the job is worth doing. The default is the queue's.
 func TTL(d time.Duration) JobOption {
-	return func(s *pb.JobSpec) error { return setDuration(&s.Ttl, "ttl", d) }
+	return func(s *pb.JobSpec) error { return setLifetime(&s.Ttl, "ttl", d) }
 }
 
 // Attribute adds a short text to the job. A job can have 32, with 16 KiB in total.
@@ -111,7 +111,7 @@ func DedupKey(key string) JobOption {
 
 // DedupWindow sets how long the [DedupKey] counts, even if the job is gone.
 func DedupWindow(d time.Duration) JobOption {
-	return func(s *pb.JobSpec) error { return setDuration(&s.DedupWindow, "dedup_window", d) }
+	return func(s *pb.JobSpec) error { return setLifetime(&s.DedupWindow, "dedup_window", d) }
 }
 
 // DedupWhileWaiting makes the [DedupKey] count until a worker gets the job.
@@ -136,7 +136,15 @@ func MaxDelay(d time.Duration) JobOption {
 
 // KeepFinished keeps the job's record and result for at least this long after its end.
 func KeepFinished(d time.Duration) JobOption {
-	return func(s *pb.JobSpec) error { return setDuration(&s.KeepFinished, "keep_finished", d) }
+	return func(s *pb.JobSpec) error { return setLifetime(&s.KeepFinished, "keep_finished", d) }
+}
+
+// setLifetime refuses a number without a unit. TTL(3600) would let the job expire at once.
+func setLifetime(field **durationpb.Duration, name string, d time.Duration) error {
+	if d > 0 && d < time.Millisecond {
+		return invalid(name, "is %v, but must be at least 1ms; write 30 * time.Second", d)
+	}
+	return setDuration(field, name, d)
 }
 
 func setDuration(field **durationpb.Duration, name string, d time.Duration) error {

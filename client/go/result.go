@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"unicode/utf8"
 
 	pb "holdfast.example/holdfast/api/holdfastv1"
 )
@@ -31,6 +32,9 @@ func encodeResult(codec Codec, value any) *pb.WorkResult {
 		switch v := value.(type) {
 		case string:
 			format, codec, value = pb.ResultFormat_RESULT_FORMAT_TEXT, JSON{}, []byte(v)
+			if !utf8.ValidString(v) { // Other languages could not read it as text.
+				format = pb.ResultFormat_RESULT_FORMAT_BYTES
+			}
 		case []byte:
 			codec = JSON{}
 		default:
@@ -44,7 +48,7 @@ func encodeResult(codec Codec, value any) *pb.WorkResult {
 	}
 	if err != nil {
 		format = pb.ResultFormat_RESULT_FORMAT_LOST
-		body = []byte(cut("the result could not be encoded: "+err.Error(), 300))
+		body = []byte(cut("the result could not be encoded: "+fmt.Sprint(err), 300))
 	}
 	return &pb.WorkResult{Format: format, Value: body}
 }

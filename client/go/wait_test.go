@@ -31,6 +31,15 @@ func TestResultsKeepTheirKindOrSayWhyTheyAreLost(t *testing.T) {
 	}
 }
 
+func TestResultThatIsNotUTF8IsKeptAsBytes(t *testing.T) {
+	f := start(t)
+	f.work(holdfast.WorkerOptions{}, func(_ context.Context, job *intJob) error {
+		job.SetResult("\xff")
+		return nil
+	})
+	equal[any](t, must(holdfast.EnqueueAndWait[any](f.ctx, f.hf, "q", 1)), []byte{255})
+}
+
 func TestWaitEndsWithItsContextAndFollowsAReplacement(t *testing.T) {
 	f := start(t)
 	f.configure(&pb.Queue{KeepFinished: durationpb.New(time.Hour)})

@@ -3,6 +3,8 @@ package holdfast_test
 import (
 	"context"
 	"fmt"
+	"runtime"
+	"sync"
 	"testing"
 	"time"
 
@@ -27,6 +29,18 @@ func TestStopGivesUnfinishedJobsBackWithoutAFailure(t *testing.T) {
 	f.await(func() bool { return worker.Status().Outcomes[holdfast.Snoozed] == 3 })
 	equal(t, f.queue().Counts.Ready, 5)
 	equal(t, f.queue().Counts.TotalFailed, 0)
+}
+
+func TestNoVerdictCompletesAJobAfterItsTimeout(t *testing.T) {
+	f := start(t)
+	f.configure(&pb.Queue{RetryPolicy: &pb.RetryPolicy{MaxAttempts: 1}})
+	options := holdfast.WorkerOptions{Timeout: time.Millisecond}
+	f.work(options, func(ctx context.Context, _ *intJob) error {
+		<-ctx.Done()
+		return holdfast.Skip().After(0)
+	})
+	_, err := holdfast.EnqueueAndWait[any](f.ctx, f.hf, "q", 1)
+	is(t, err, holdfast.ErrJobFailed, "timed out")
 }
 
 func TestCancelledJobEndsItsHandlerAndItsWait(t *testing.T) {
@@ -95,13 +109,18 @@ func TestMiddlewareAndFollowUpsCannotLoseAJob(t *testing.T) {
 			return holdfast.Skip()
 		}
 		if job.Group != "forget" {
-			_ = next(ctx)
+			var inner sync.WaitGroup
+			inner.Go(func() { _ = next(ctx) })
+			inner.Wait()
 		}
 		return nil
 	}
 	options := holdfast.WorkerOptions{Middleware: []holdfast.Middleware{middleware}}
 	f.work(options, func(ctx context.Context, job *intJob) error {
 		is(t, job.FollowUp(ctx, "bad name", 1), nil)
+		if job.Group == "exit" {
+			runtime.Goexit()
+		}
 		if job.Group == "rescue" {
 			panic("this drops the follow-up")
 		}
@@ -114,6 +133,7 @@ func TestMiddlewareAndFollowUpsCannotLoseAJob(t *testing.T) {
 	is(t, run("skip"), nil)
 	is(t, run("rescue"), nil)
 	is(t, run("forget"), holdfast.ErrJobFailed, "without waiting for next")
+	is(t, run("exit"), holdfast.ErrJobFailed, "without waiting for next")
 	is(t, run("chain"), holdfast.ErrJobFailed, "refused the job's follow-ups")
 }
 

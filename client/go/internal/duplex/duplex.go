@@ -70,6 +70,7 @@ func Open(ctx context.Context, target Target) (*Stream, error) {
 	}
 	s.framer = http2.NewFramer(s.out, bufio.NewReader(conn))
 	s.framer.SetMaxReadFrameSize(frameBytesMax)
+	s.framer.SetReuseFrames()
 	_, err = s.out.WriteString(http2.ClientPreface)
 	err = errors.Join(err,
 		s.framer.WriteSettings(http2.Setting{ID: http2.SettingInitialWindowSize, Val: receiveWindow}),
@@ -197,4 +198,10 @@ func (s *Stream) Close(timeout time.Duration) {
 }
 
 // Abort closes the connection, which also ends a blocked call.
-func (s *Stream) Abort() { s.conn.Close() }
+func (s *Stream) Abort() {
+	conn := s.conn
+	if secure, ok := conn.(*tls.Conn); ok {
+		conn = secure.NetConn() // Closing TLS would wait up to 5 s for a node that does not read.
+	}
+	conn.Close()
+}
