@@ -49,7 +49,8 @@ export const WORKER_HINTS: Hints = {
   settings: "use 'backoff'",
   'useWorkerThreads workerForkOptions workerThreadsOptions': "use 'processes'",
   autorun: 'a worker starts when it is created',
-  'metrics telemetry': "use 'middleware' or 'onEvent'",
+  metrics: "use 'middleware' or 'onEvent'",
+  telemetry: "use the client's 'openTelemetry'",
   [RETENTION_NAMES]: RETENTION,
   'drainDelay pollingInterval pollingIntervalSeconds newJobCheckInterval newJobCheckIntervalSeconds':
     'the server pushes jobs, so a worker does not poll',

@@ -60,7 +60,7 @@ def _span(job: Any) -> Iterator[None]:
     origin = _trace.get_current_span(parent).get_span_context()
     span = tracer.start_span(
         f"process {job.queue}",
-        context=parent if first else None,
+        context=parent if first else _trace.set_span_in_context(_trace.INVALID_SPAN, parent),
         kind=_trace.SpanKind.CONSUMER,
         attributes=attributes,
         links=[] if first or not origin.is_valid else [_trace.Link(origin)],

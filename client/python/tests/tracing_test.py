@@ -30,6 +30,12 @@ async def handle_async(job):
     handle(job)
 
 
+def in_other_span(job, run):
+    """A retry must not join the trace that happens to be active."""
+    with trace.use_span(TRACER.start_span("never ends")):
+        return run()
+
+
 def rows_of(spans):
     names = {span.context.span_id: span.name for span in spans}
     for span in spans:
@@ -43,13 +49,13 @@ class TracingTest(NodeTest):
         exporter, provider = InMemorySpanExporter(), TracerProvider()
         provider.add_span_processor(SimpleSpanProcessor(exporter))
         trace.set_tracer_provider(provider)
-        for handler in (handle, handle_async):
+        for handler, outer in ((handle, [in_other_span]), (handle_async, [])):
             exporter.clear()
             token = context.attach(baggage.set_baggage("user", "anna"))
             with TRACER.start_as_current_span("request"):
                 self.hf.enqueue("first", {})
             context.detach(token)
-            worker = self.worker(middleware=[trace_jobs])
+            worker = self.worker(middleware=[*outer, trace_jobs])
             worker.job("first")(handler)
             worker.job("next")(handler)
             with worker:

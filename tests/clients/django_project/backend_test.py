@@ -9,6 +9,7 @@ from datetime import datetime, timedelta
 from unittest import mock
 
 from django.core import checks
+from django.core.cache import caches
 from django.core.management import CommandError, call_command
 from django.db import connection
 from django.test import override_settings
@@ -53,7 +54,7 @@ class TasksTest(WorkerTest):
         self.assertIsNotNone(failed.finished_at)
         self.assertEqual(self.signals_of(failed)[1], "FAILED HoldfastBackend OutOfStock")
         self.reach(tasks.end.enqueue("exit"), "FAILED")
-        for how in ("retry", "back"):
+        for how in ("retry", "back", "return retry", "return back"):
             self.assertEqual(self.reach(tasks.end.enqueue(how)).return_value, "again")
 
     def test_retries_in_child_processes(self):
@@ -82,6 +83,16 @@ class TasksTest(WorkerTest):
         gate.touch()
         self.assertEqual(self.worker.wait(), 0)
         self.assertEqual((job_of(running).outcome, job_of(elsewhere).state), ("done", "ready"))
+
+    def test_a_task_that_gives_up_at_a_deploy_stays_ready(self):
+        self.work("--queue", "own", "--stop-timeout", "0.01")
+        result = tasks.end.using(queue_name="own").enqueue("give up")
+        self.worker.wait_until(lambda: "waiting to be cancelled" in self.worker.log.read_text())
+        self.worker.stop()
+        job = job_of(result)
+        self.assertEqual((job.state, job.failures), ("ready", 0))
+        self.assertEqual(self.signals_of(result), ["RUNNING HoldfastBackend NoneType"])
+        client().cancel_job(job.id)
 
     def test_run_after_with_and_without_time_zones(self):
         moment = timezone.now() + timedelta(days=1)
@@ -133,6 +144,18 @@ class InputTest(WorkerTest):
             self.assertRaises(Missing, echo.get_result, wrong)
         for value in (float("nan"), {1}, datetime.now()):
             self.assertRaises((TypeError, ValueError), echo.enqueue, value)
+
+    def test_a_task_of_the_main_script_is_refused(self):
+        with (mock.patch.object(echo.func, "__module__", "__main__"),
+              mock.patch("__main__.echo", echo, create=True)):
+            self.assertRaisesRegex(framework.exceptions.TaskException, "__main__", echo.enqueue)
+
+    def test_children_inherit_no_connections(self):
+        connection.ensure_connection()
+        with (mock.patch.object(caches["default"], "close") as close,
+              mock.patch("holdfast_queue.Worker.run", side_effect=close.assert_called)):
+            call_command("holdfast_worker", processes=True, verbosity=0)
+        self.assertIsNone(connection.connection)
 
     def test_a_damaged_body_is_read_faithfully_or_refused(self):
         rng, body = random.Random(1), job_of(echo.enqueue(1)).body

@@ -2,6 +2,7 @@
 
 import os
 from datetime import timedelta
+from unittest import mock
 
 from django.core.management import call_command
 from django.db import transaction
@@ -28,6 +29,9 @@ class OutboxTest(WorkerTest):
             transaction.set_rollback(True)
         with transaction.atomic():
             kept = echo.enqueue("kept")
+            # A refused task must not undo the transaction.
+            with mock.patch("holdfast_queue.outbox.make_spec", side_effect=ValueError):
+                self.assertRaises(ValueError, echo.enqueue)
         self.assertRaises(Missing, undone.refresh)
         self.assertEqual(echo.get_result(kept.id), kept)
 

@@ -19,7 +19,7 @@ INSTALLED_APPS = ["holdfast_queue.django", "shop"]
 TIME_ZONE = "Asia/Tokyo"
 TASKS = {
     "default": backend(),
-    "patient": backend(QUEUE_PREFIX="patient.", MAX_ATTEMPTS=" 3\n", TOKEN=None, TIMEOUT="60",
+    "patient": backend(QUEUE_PREFIX="patient.", MAX_ATTEMPTS=" 3\n", TOKEN=None, TIMEOUT="60.5",
                        MIDDLEWARE=["shop.tasks.announce"]),
     "outbox": backend(QUEUE_PREFIX="outbox.", OUTBOX_DATABASE="default"),
 }

@@ -18,6 +18,7 @@ def main(holdfast: str, archive: str) -> None:
         folder, prefix = pathlib.Path(name), os.path.join(name, "prefix")
         shutil.unpack_archive(archive, prefix)
         assert os.path.exists(f"{prefix}/include/holdfast/proto/holdfast/push/v1/push.pb.h")
+        assert os.path.exists(f"{prefix}/include/holdfast/client/tracing/open_telemetry.h")
         (folder / "CMakeLists.txt").write_text(pages.fenced(pages.section("cpp"), "cmake")[0])
         build_and_run(holdfast, "Build with pkg-config", folder, "mail", PREFIX=prefix)
         build_and_run(holdfast, "Build with CMake", folder, "build/mail", PREFIX=prefix)

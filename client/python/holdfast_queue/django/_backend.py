@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import functools
 import re
 from collections.abc import Iterator
@@ -59,6 +60,8 @@ class HoldfastBackend(BaseTaskBackend):
         """
         self.validate_task(task)
         message = Message.create(task, args, kwargs, in_outbox=bool(self.settings.database))
+        if message.module == "__main__" and "__main__" not in self.settings.modules:
+            raise InvalidTask(f"workers cannot import __main__; move {message.name} to a module")
         try:
             message.find_task(self.settings.modules)
         except UnknownTask as error:
@@ -79,8 +82,11 @@ class HoldfastBackend(BaseTaskBackend):
         }
         if not message.in_outbox:
             return self.client.enqueue(queue, body, **options)
-        with transaction.atomic(using=settings.database, savepoint=False):
-            settings.outbox.enqueue(connections[settings.database], queue, body, **options)
+        connection = connections[settings.database]
+        # A nested block would cost a savepoint, or let a ValueError undo the caller's transaction.
+        is_alone = connection.get_autocommit()
+        with transaction.atomic(settings.database) if is_alone else contextlib.nullcontext():
+            settings.outbox.enqueue(connection, queue, body, **options)
             receipts(settings).create(token=message.token, body=body)
         return 0
 

@@ -13,7 +13,7 @@ from .._codecs import PLAIN_JSON
 from .._errors import HoldfastError
 from .._failures import attach_report, describe_error, recorded_name
 from .._job import Job
-from .._outcomes import Bury, Retry, Return, Skip
+from .._outcomes import Bury, Outcome, Return, Skip
 from .._results import LOST, encode_result
 from . import _receipts
 from ._backend import HoldfastBackend
@@ -73,7 +73,10 @@ def _call(result: Any) -> Any:
     """An async task gets its own event loop, and its queries come back to this thread."""
     context = [base.TaskContext(task_result=result)] if result.task.takes_context else []
     with contextlib.suppress(Skip):
-        return result.task.call(*context, *result.args, **result.kwargs)
+        returned = result.task.call(*context, *result.args, **result.kwargs)
+        if issubclass(returned if isinstance(returned, type) else type(returned), Outcome):
+            raise returned
+        return returned
     return None
 
 
@@ -85,18 +88,25 @@ def _storable(returned: Any) -> Any:
     return value
 
 
+def _is_final(error: BaseException, job: Job, attempts_max: int) -> bool:
+    if isinstance(error, Outcome):
+        return isinstance(error, Bury)
+    # A task that gives up at a deploy or at its timeout must get another attempt.
+    return not job.cancelled.is_set() and 0 < attempts_max <= job.failures + 1
+
+
 def _attempt(backend: HoldfastBackend, result: Any, job: Job) -> Any:
-    is_last = 0 < backend.settings.max_attempts <= job.failures + 1
+    is_done = False
     try:
         returned = _call(result)
-        is_last = True  # The work is done, so a bad return value must not repeat it.
+        is_done = True  # A bad return value must not repeat the work.
         value = _storable(returned)
     except Return:
         raise
     except BaseException as error:
         path = f"{type(error).__module__}.{type(error).__qualname__}"
         report = {**describe_error(error), "type": path}
-        if isinstance(error, Retry) or not (is_last or isinstance(error, Bury)):
+        if not (is_done or _is_final(error, job, backend.settings.max_attempts)):
             attach_report(error, report)
             raise
         result.errors.append(base.TaskError(exception_class_path=path, traceback=report["stack"]))

@@ -77,7 +77,9 @@ class Settings:
 
     def _number(self, name: str) -> Any:
         value = self._value(name)
-        return int(value) if isinstance(value, str) and value.isdecimal() else value
+        if isinstance(value, str) and value.replace(".", "", 1).isdecimal():
+            return float(value) if "." in value else int(value)
+        return value
 
     def _text(self, name: str) -> str:
         return _checks.text(self._value(name), name)

@@ -70,8 +70,14 @@ def end(how):
         return "again"
     if how == "crash":
         os._exit(1)
+    if how == "give up":
+        say("waiting to be cancelled")
+        current_job().cancelled.wait()
+        raise OutOfStock("cancelled")
     if how in errors:
         raise errors[how]
+    if how.startswith("return "):
+        return errors[how.removeprefix("return ")]
     return {"set": {1}, "nan": float("nan"), "large": "x" * 300_000}[how]
 
 

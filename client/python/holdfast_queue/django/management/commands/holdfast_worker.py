@@ -8,6 +8,7 @@ import functools
 import importlib
 from typing import Any
 
+from django.core.cache import caches
 from django.core.exceptions import ImproperlyConfigured
 from django.core.management.base import BaseCommand, CommandError
 from django.db import connections
@@ -36,8 +37,9 @@ def _queues(backend: HoldfastBackend, given: list[str]) -> list[str]:
     return [backend.settings.queue(name) for name in sorted(names)]
 
 
-def _close_databases() -> None:
+def _close_connections() -> None:
     """Child processes must not share the connections that imports and checks have opened."""
+    caches.close_all()
     for connection in connections.all(initialized_only=True):
         connection.close()
         if hasattr(connection, "close_pool"):
@@ -73,7 +75,7 @@ class Command(BaseCommand):
         if options["verbosity"] > 0:
             self.stdout.write(f"Running the tasks of {', '.join(worker.handlers.queues)}")
             self.stdout.flush()
-        _close_databases()
+        _close_connections()
         try:
             worker.run()
         except (HoldfastError, RuntimeError) as error:
