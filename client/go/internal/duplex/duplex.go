@@ -55,12 +55,7 @@ type Stream struct {
 
 // Open connects and starts the stream. ctx limits only the dial and the TLS handshake.
 func Open(ctx context.Context, target Target) (*Stream, error) {
-	dial := (&net.Dialer{}).DialContext
-	if config := target.TLS.Clone(); config != nil {
-		config.NextProtos = []string{"h2"}
-		dial = (&tls.Dialer{Config: config}).DialContext
-	}
-	conn, err := dial(ctx, "tcp", target.Address)
+	conn, err := target.dial(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -83,6 +78,25 @@ func Open(ctx context.Context, target Target) (*Stream, error) {
 		return nil, err
 	}
 	return s, nil
+}
+
+func (t Target) dial(ctx context.Context) (net.Conn, error) {
+	conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", t.Address)
+	if err != nil {
+		return nil, err
+	}
+	if conn = newSocket(conn.(*net.TCPConn)); t.TLS == nil {
+		return conn, nil
+	}
+	host, _, _ := net.SplitHostPort(t.Address)
+	config := t.TLS.Clone()
+	config.ServerName, config.NextProtos = cmp.Or(config.ServerName, host), []string{"h2"}
+	secure := tls.Client(conn, config)
+	if err := secure.HandshakeContext(ctx); err != nil {
+		conn.Close()
+		return nil, err
+	}
+	return secure, nil
 }
 
 func (t Target) headers() []byte {

@@ -1,0 +1,7 @@
+//go:build !linux
+
+package duplex
+
+import "net"
+
+func newSocket(conn *net.TCPConn) net.Conn { return conn }
