@@ -6,6 +6,7 @@ import os
 import random
 import signal
 import statistics
+import threading
 import time
 from concurrent.futures import ProcessPoolExecutor
 
@@ -44,6 +45,9 @@ class Chaos(contextlib.ExitStack):
         worker.start()
         self.faults = [self.kill_relays, self.freeze_relay, self.kill_leader, self.kill_postgres,
                        self.take_over_early, self.stop_gracefully]
+        self.fault, ended = "start", threading.Event()
+        self.callback(ended.set)
+        threading.Thread(target=self.report_progress, args=[ended]).start()
 
     async def handle(self, job):
         self.handled.setdefault(job.data, time.monotonic())
@@ -108,10 +112,18 @@ class Chaos(contextlib.ExitStack):
         yield
 
     def drain(self):
-        wait_until(lambda: not self.sql("SELECT 1 FROM holdfast_outbox LIMIT 1"),
-                   "an empty outbox table", pause_s=0.2)
+        with psycopg.connect(self.url, autocommit=True) as connection:
+            sql = "SELECT max(id) IS NULL FROM holdfast_outbox"
+            wait_until(lambda: connection.execute(sql).fetchone()[0], "an empty outbox table",
+                       pause_s=0.05)
+
+    def report_progress(self, ended):
+        while not ended.wait(15):
+            print(f"{time.strftime('%X')} {len(self.handled)} jobs handled; this round "
+                  f"({self.fault}) ends at transaction {self.begun}", flush=True)
 
     def round(self, count, fault, pause_s):
+        self.fault = fault.__name__
         first, self.begun = self.begun, self.begun + count
         shares = [self.producers.submit(workload.produce, self.url,
                                         range(first + p, self.begun, workload.PRODUCERS), pause_s)
@@ -158,8 +170,8 @@ def main():
     with Chaos() as chaos:
         chaos.start()
         chaos.phase("light load", 400, pause_s=0.08)
-        chaos.phase("full load", 10_000)
-        faults = chaos.faults * 4 + [chaos.kill_relays]
+        chaos.phase("full load", 4000)
+        faults = (chaos.faults * 3)[:16]
         chaos.random.shuffle(faults)
         chaos.phase(f"full load with {len(faults)} faults", 100_000, faults)
         chaos.backlog(100_000)

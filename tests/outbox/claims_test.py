@@ -5,6 +5,7 @@ import signal
 
 import grpc
 from holdfast_queue import Item
+from holdfast_queue.outbox import Outbox
 
 from tests.harness.clock import SteppedClock
 from tests.harness.node import Node
@@ -168,3 +169,23 @@ class Claims(GateCase):
         gate.open()
         self.drain()
         self.assertEqual([n for n in self.data() if n < 0], [-1, -2])
+
+    def test_transaction_with_rows_on_both_sides_of_a_call_keeps_its_order(self):
+        slow = self.connect()
+        self.db.execute("INSERT INTO holdfast_outbox_claims (queue, rows_max) VALUES (%s, 1)",
+                        [self.queue])
+        for n in (1, 2):
+            with slow.execute("SELECT"), slow.transaction():  # a savepoint
+                Outbox().enqueue(slow, self.queue, -n)
+            self.add(n)
+        _, gate, _ = self.hold_call()
+        slow.commit()
+        gate.open()
+        self.drain()
+        self.assertEqual([n for n in self.data() if n < 0], [-1, -2])
+
+    def test_rows_with_one_delay_become_ready_in_order(self):
+        self.add(*range(100), delay="1h")
+        self.db.execute("UPDATE holdfast_outbox SET created_at = now()")
+        delays = [job.delay.ToMicroseconds() for job in self.hold_call()[2].jobs]
+        self.assertEqual(delays, sorted(delays))

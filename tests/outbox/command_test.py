@@ -35,6 +35,8 @@ class Command(Case):
             (["--database", self.url.replace("@", "x@")], 1, "authentication failed"),
             (["--database", self.url.replace("@", "%@")], 1, "percent-encode"),
             (["--token-file=missing"], 1, "--token-file"),
+            (["--token-file", __file__], 1, "one token"),
+            (["--cert", __file__], 1, "together"),
             (["--ca", __file__], 1, "PEM"),
             (["--help"], 0, "--database"),
         ]:
@@ -49,3 +51,12 @@ class Command(Case):
         relay.wait_until(lambda: '"msg":"reading the outbox table failed' in relay.log_tail())
         relay.stop()
         self.assertNotIn(postgres().password, relay.log.read_text())
+
+    def test_urls_of_other_tools(self):
+        self.add(1)
+        for url in (f'"{self.url}"', f"jdbc:{self.url}?currentSchema=public&gssencmode=disable",
+                    self.url + "?schema=public&pgbouncer=true&connection_limit=1&keepalives=1"):
+            self.assertIn(self.queue, self.command("status", "--database", url).stdout)
+        self.db.execute('CREATE SCHEMA "Shop"')
+        self.command("migrate", "--database", self.url + "?schema=Shop")
+        self.assertEqual(self.column('SELECT count(*) FROM "Shop".holdfast_outbox'), [0])

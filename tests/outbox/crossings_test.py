@@ -41,6 +41,19 @@ class Crossings(GateCase):
         self.assertEqual(self.data(), [1])
         self.assertEqual([text[:16] for text in self.refusals()], ["QUEUE_FULL_BYTES"] * 2)
 
+    def test_job_that_fits_exactly_waits_for_room(self):
+        self.hf.update_queue(self.queue, max_bytes=1000)
+        self.add(1)
+        self.add(Item("a" * 785, dedup_key="a"), Item("b" * 786, dedup_key="b"), group="one",
+                 attributes={"k": "v" * 200})
+        self.relay()
+        wait_until(lambda: self.refusals() or self.column(
+            "SELECT 1 FROM holdfast_outbox_claims WHERE stalls > 0"))
+        self.assertEqual(self.refusals(), [])
+        self.assertEqual(self.work(2), [1, "a" * 785])
+        self.drain()
+        self.assertRegex(*self.refusals(), "^QUEUE_FULL_BYTES")
+
     def test_full_disk_neither_repeats_nor_refuses_rows(self):
         self.use_node(self.enterContext(Node(HOLDFAST, shards=1)))
         self.add(1)
@@ -63,7 +76,9 @@ class Crossings(GateCase):
         token.write_text(cluster.create_token("narrow", "enqueue:allowed") + "\r\n")
         self.add(1)
         self.add(2, queue="allowed")
-        self.relay("--ca", ca, "--token-file", token)
+        marked = cluster.folder / "marked.pem"
+        marked.write_text(pathlib.Path(ca).read_text(), encoding="utf-8-sig", newline="\r\n")
+        self.relay("--ca", marked, "--token-file", token)
         self.await_obstacle("permissions of")
         self.drain(left=1)
         cluster.ask("token", "revoke", "narrow")
@@ -80,6 +95,29 @@ class Crossings(GateCase):
         self.add(*range(8))
         self.relay("--token-file", token)
         self.assertEqual(self.work(8), list(range(8)))
+
+    def test_jobs_that_a_token_can_never_store_are_set_aside(self):
+        cluster = self.enterContext(Cluster(HOLDFAST, 1, auth=True))
+        self.use_node(cluster[0], token=cluster.environment["HOLDFAST_TOKEN"])
+        token = cluster.folder / "token"
+        token.write_text(cluster.create_token("small", "enqueue:*", "--max-stored-bytes", "5000"))
+        self.add(b"x" * (2 << 20), b"x" * 4990, group="a")
+        self.add(1, group="b")
+        self.relay("--token-file", token)
+        self.drain()
+        self.assertEqual(self.data(), [1])
+        self.assertRegex(self.refusals()[1], "^IDENTITY_LIMIT")
+
+    def test_relay_leaves_connections_that_are_read_only(self):
+        self.db.execute("ALTER DATABASE postgres SET default_transaction_read_only = on")
+        try:
+            self.url += "?pool_max_conns=1"
+            self.add(1)
+            relay = self.relay()
+            relay.wait_until(lambda: "read-only" in relay.log_tail())
+        finally:
+            self.db.execute("ALTER DATABASE postgres RESET ALL")
+        self.drain()
 
     def test_notifications_wake_the_relay_also_after_a_lost_connection(self):
         self.relay("--poll=1h")

@@ -153,6 +153,8 @@ class Drivers(GateCase):
                         {"priority": -1}, {"dedup_key": "\ud800"}):
             with self.assertRaises((TypeError, ValueError)):
                 Outbox().enqueue(connection, self.queue, 1, **options)
+        for queue in ("", "mail:high", "a" * 201):
+            self.assertRaisesRegex(ValueError, "queue", Outbox().enqueue, connection, queue, 1)
         self.assertRaisesRegex(ValueError, "table", Outbox, 'a"; --')
         self.write(connection)
         connection.commit()

@@ -3,7 +3,7 @@
 import datetime
 
 from holdfast_queue import Item
-from psycopg.errors import CheckViolation
+from psycopg.errors import CharacterNotInRepertoire, CheckViolation
 
 from tests.harness.wait import wait_until
 from tests.outbox.case import Case, postgres
@@ -22,7 +22,8 @@ class Rows(Case):
         for n, (column, value) in enumerate(wrong):
             self.insert(column, value, body="-1")
             self.add(n)
-        self.add(1, 2, queue="no 'such' näme")
+        self.add(1, 2, queue="odd")
+        self.db.execute("UPDATE holdfast_outbox SET queue = 'no ''such'' näme' WHERE queue = 'odd'")
         relay = self.relay()
         self.drain()
         self.assertEqual(self.data(), list(range(len(wrong))))
@@ -105,3 +106,17 @@ class Rows(Case):
         self.relay()
         self.drain()
         self.assertEqual([(job.data, job.group) for job in self.jobs()], [("日本", "zoë")])
+
+    def test_database_without_an_encoding_refuses_text_that_is_not_utf8(self):
+        self.use_database(postgres().create_database("ENCODING SQL_ASCII TEMPLATE template0"))
+        self.command("migrate")
+        self.assertRaises(CharacterNotInRepertoire, self.insert, "group_name", r"e'zo\xeb'")
+        self.insert("group_name", r"e'zo\xc3\xab'")
+
+    def test_expired_row_does_not_absorb_a_fresh_one(self):
+        for n in (1, 2):
+            self.add(n, ttl="1h", dedup_key="a", dedup_scope="waiting")
+        self.db.execute("UPDATE holdfast_outbox SET created_at = '2020-01-01' WHERE id = 1")
+        self.relay()
+        self.drain()
+        self.assertEqual((self.data(), self.refusals()), ([2], []))

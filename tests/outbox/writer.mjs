@@ -18,6 +18,7 @@ for (const end of ['ROLLBACK', 'COMMIT']) {
   await assert.rejects(outbox.enqueue(client, queue, 1, { dealy: 1 }), /delay/);
   await assert.rejects(outbox.enqueue(client, queue, 1, { group: 'a\0' }), TypeError);
   await assert.rejects(outbox.enqueueMany(client, queue, [1, 2n]), /item 1/);
+  await assert.rejects(outbox.enqueue(client, 'mail:high', 1), /queue/);
   await injecting.enqueue(client, queue, odd, {
     priority: 0,
     delay: '1h',

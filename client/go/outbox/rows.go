@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 	"unicode/utf8"
 
@@ -23,14 +24,20 @@ const (
 		` FROM json_populate_recordset(NULL::holdfast_outbox, $1::text::json)`
 )
 
+var queueName = regexp.MustCompile(`^[\w+/;.$()][-\w+/;.$()]{0,199}$`)
+
 func toRows(queue string, specs []*holdfastv1.JobSpec) (string, error) {
+	if !queueName.MatchString(queue) {
+		return "", fmt.Errorf("queue %.40q must have "+
+			"1 to 200 of A-Z a-z 0-9 - + / ; . $ _ ( ), and not begin with -", queue)
+	}
 	rows := make([]map[string]any, len(specs))
 	size := 0
 	for i, spec := range specs {
 		if size += proto.Size(spec); size > bytesMax {
 			return "", fmt.Errorf("the jobs of one call can have at most %d MiB", bytesMax>>20)
 		}
-		if err := checkStorable(queue, spec); err != nil {
+		if err := checkStorable(spec); err != nil {
 			return "", fmt.Errorf("job %d: %w", i, err)
 		}
 		rows[i] = toRow(queue, spec)
@@ -39,11 +46,11 @@ func toRows(queue string, specs []*holdfastv1.JobSpec) (string, error) {
 	return string(text), err
 }
 
-func checkStorable(queue string, spec *holdfastv1.JobSpec) error {
+func checkStorable(spec *holdfastv1.JobSpec) error {
 	if spec == nil || spec.Buried {
 		return errors.New("the outbox table cannot hold a nil or buried job")
 	}
-	texts := []string{queue, spec.Group, spec.DedupKey}
+	texts := []string{spec.Group, spec.DedupKey}
 	for key, value := range spec.Attributes {
 		texts = append(texts, key, value)
 	}

@@ -21,8 +21,11 @@ CREATE TABLE holdfast_outbox (
     max_delay     interval,
     keep_finished interval,
     created_at    timestamptz NOT NULL DEFAULT clock_timestamp() CHECK (isfinite(created_at)),
+    created_in    xid8 NOT NULL DEFAULT pg_current_xact_id(),
     -- Why the relay has set the row aside. Set it to NULL to try again.
-    refusal       text
+    refusal       text,
+    -- A database in another encoding can store text that would fail every read of the relay.
+    CHECK (convert_to(concat_ws(' ', queue, group_name, dedup_key, attributes), 'UTF8') IS NOT NULL)
 ) WITH (autovacuum_vacuum_scale_factor = 0.01, vacuum_truncate = false);
 
 CREATE INDEX holdfast_outbox_waiting ON holdfast_outbox (queue, id) WHERE refusal IS NULL;

@@ -2,7 +2,6 @@ package relay
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"google.golang.org/protobuf/types/known/durationpb"
@@ -44,23 +43,14 @@ func (r *relay) send(ctx context.Context, c claim, rows []row) (outcome, error) 
 	results, err := r.enqueue(ctx, c, rows)
 	if err != nil {
 		// Even a refusal says nothing about an earlier attempt, which may still be in flight.
-		return r.resolve(ctx, c, err)
+		o, err := r.resolve(ctx, c, err)
+		checkTokenCapacity(c.Queue, rows, &o)
+		return o, err
 	}
 	o := executed(c, results)
-	if o.finished() > 0 ||
-		detailsOf(holdfast.ErrorOf(results[0].Error)).Reason != "QUEUE_FULL_BYTES" {
-		return o, nil
-	}
-	// A job that is too large even for the empty queue would block it forever.
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
-	defer cancel()
-	queue, err := r.jobs.GetQueue(ctx, &holdfastv1.GetQueueRequest{Name: c.Queue})
-	if err != nil {
-		o.obstacle += fmt.Sprintf(" Could not check whether row %d can ever fit: %s",
-			rows[0].ID, describe(err))
-	} else if queue.MaxBytes > 0 && rows[0].payloadBytes() > queue.MaxBytes {
-		o.refuse(fmt.Sprintf("QUEUE_FULL_BYTES: the job alone exceeds the queue's max_bytes of %d",
-			queue.MaxBytes), rows[0].ID)
+	if o.finished() == 0 &&
+		detailsOf(holdfast.ErrorOf(results[0].Error)).Reason == "QUEUE_FULL_BYTES" {
+		r.checkQueueCapacity(ctx, c.Queue, rows[0], &o)
 	}
 	return o, nil
 }

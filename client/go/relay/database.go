@@ -15,8 +15,15 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// SQLAlchemy's URLs name a driver, as in postgresql+psycopg://.
-var driverScheme = regexp.MustCompile(`^postgres(ql)?\+\w+://`)
+// The URLs of SQLAlchemy, GeoDjango and JDBC begin differently.
+var driverScheme = regexp.MustCompile(`^(jdbc:)?(postgres|postgresql|postgis)(\+\w+)?://`)
+
+// These tune the connections of Prisma, Rails and libpq. PostgreSQL would refuse them.
+var foreignParams = []string{
+	"pgbouncer", "connection_limit", "pool_timeout", "socket_timeout", "statement_cache_size",
+	"pool", "encoding", "prepared_statements",
+	"keepalives", "keepalives_idle", "keepalives_interval", "keepalives_count",
+}
 
 // Errors of the parser can quote parts of a password, so this one replaces them.
 var errDatabase = errors.New("the database setting is neither a valid URL, such as " +
@@ -24,7 +31,11 @@ var errDatabase = errors.New("the database setting is neither a valid URL, such 
 	"in a URL, percent-encode the password's @ / ? # and %")
 
 func parseDatabase(text string) (*pgxpool.Config, error) {
-	text = driverScheme.ReplaceAllString(strings.TrimSpace(text), "postgres://")
+	text = strings.TrimSpace(text)
+	if n := len(text); n > 1 && (text[0] == '"' || text[0] == '\'') && text[n-1] == text[0] {
+		text = text[1 : n-1] // Docker's --env-file keeps quotes.
+	}
+	text = driverScheme.ReplaceAllString(text, "postgres://")
 	if text == "" {
 		return nil, errors.New("no database is set; use DATABASE_URL or --database")
 	}
@@ -42,10 +53,29 @@ func parseDatabase(text string) (*pgxpool.Config, error) {
 	// This mode keeps no state in the session, so it works through PgBouncer.
 	conn.DefaultQueryExecMode = pgx.QueryExecModeExec
 	conn.ConnectTimeout = cmp.Or(conn.ConnectTimeout, 10*time.Second)
-	params := conn.RuntimeParams
+	adaptParams(conn.RuntimeParams)
+	return config, nil
+}
+
+// adaptParams lets the relay share DATABASE_URL with an application.
+func adaptParams(params map[string]string) {
+	for _, name := range foreignParams {
+		delete(params, name)
+	}
+	// PgBouncer refuses a search_path, so the usual one is left out.
+	if schema := params["schema"]; schema != "" && schema != "public" {
+		params["search_path"] = pgx.Identifier{schema}.Sanitize()
+	}
+	if path := params["currentSchema"]; path != "" && path != "public" {
+		params["search_path"] = path
+	}
+	if params["gssencmode"] != "require" {
+		delete(params, "gssencmode")
+	}
+	delete(params, "schema")
+	delete(params, "currentSchema")
 	params["client_encoding"] = "UTF8"
 	params["application_name"] = cmp.Or(params["application_name"], "holdfast-relay")
-	return config, nil
 }
 
 // isMisread reports whether part of a password may have landed in a field that errors show.
@@ -70,6 +100,11 @@ func isSetupError(err error) bool {
 	}
 	class := refusal.Code[:min(2, len(refusal.Code))]
 	return class == "28" || class == "3D" || class == "42"
+}
+
+func isReadOnly(err error) bool {
+	refusal, ok := errors.AsType[*pgconn.PgError](err)
+	return ok && refusal.Code == "25006"
 }
 
 func explain(err error) error {

@@ -3,6 +3,7 @@ package relay
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"holdfast.example/holdfast/api/holdfastv1"
@@ -19,11 +20,12 @@ const (
 // pass moves the rows of a queue whose ids are in (after, last]. With that cursor, it never walks
 // over the dead rows that it leaves behind.
 //
-// Ids can commit out of order, so each pass starts at 0, and last is an id that a scan has seen.
-// A row up to last was inserted before that scan. Every transaction that must precede the row had
-// committed by then, so the cursor cannot skip one.
+// Ids can commit out of order, so rows can appear behind the cursor, and each pass starts at 0.
+// If the scan saw a row, it also saw every row that must precede it, so the cursor has skipped
+// none of them. A row that committed later may have one behind the cursor, and ends the pass.
 type pass struct {
 	queue       string
+	snapshot    string // of the scan that found last
 	after, last int64
 }
 
@@ -67,8 +69,15 @@ func (r *relay) moveLarge(ctx context.Context, p *pass, c claim, large row) (tim
 	if large.Size > int64(node.BodyBytesMax)+besideBodyMax {
 		reason := fmt.Sprintf("INVALID_FIELD: the row has %d bytes, and a body can have at most %d",
 			large.Size, node.BodyBytesMax)
-		r.logRefusal(c.Queue, []int64{large.ID}, reason)
-		return 0, r.setAside(ctx, large.ID, reason)
+		// The claim proves that no other relay has sent the row since it was read.
+		open, err := r.open(ctx, c, []int64{large.ID}, callTimeout)
+		if open == nil {
+			p.end()
+			return yieldTime, err
+		}
+		var o outcome
+		o.refuse(reason, large.ID)
+		return r.record(ctx, p, *open, o)
 	}
 	r.largeRow.Lock()
 	defer r.largeRow.Unlock()
@@ -80,7 +89,8 @@ func (r *relay) moveLarge(ctx context.Context, p *pass, c claim, large row) (tim
 }
 
 func (r *relay) move(ctx context.Context, p *pass, idle claim, rows []row) (time.Duration, error) {
-	if len(rows) == 0 {
+	mayOvertake := p.after > 0 && slices.ContainsFunc(rows, func(r row) bool { return r.Late })
+	if len(rows) == 0 || mayOvertake {
 		p.end()
 		return 0, nil
 	}

@@ -150,7 +150,8 @@ func (r *relay) startPasses(ctx, work context.Context) error {
 			}
 			r.active.Store(found.Queue, true)
 			r.running.Go(func() {
-				r.runPass(ctx, work, &pass{queue: found.Queue, last: found.LastID})
+				p := &pass{queue: found.Queue, snapshot: found.Snapshot, last: found.LastID}
+				r.runPass(ctx, work, p)
 				r.active.Delete(found.Queue)
 				<-r.passes
 				r.wake()

@@ -14,6 +14,7 @@ import (
 type row struct {
 	ID, Size                              int64
 	Age                                   float64
+	Late                                  bool // the scan of its pass did not see it
 	Body                                  []byte
 	Attributes                            map[string]string
 	Group, DedupKey, DedupScope, OnRepeat string
@@ -45,6 +46,8 @@ func (r row) spec() *holdfastv1.JobSpec {
 	if r.TTL != nil && *r.TTL > 0 && *r.TTL <= r.Age {
 		// The delay keeps a waiting worker from getting the job before the queue expires it.
 		spec.Delay, spec.MaxDelay = &durationpb.Duration{Seconds: 60}, nil
+		// With its key, it would absorb or replace a job that is still meant to run.
+		spec.DedupKey, spec.DedupWindow, spec.DedupScope, spec.OnRepeat = "", nil, 0, 0
 	} else if r.RunAt != nil {
 		at := toDuration(new(max(*r.RunAt, 0)))
 		spec.RunAt = &timestamppb.Timestamp{Seconds: at.Seconds, Nanos: at.Nanos}
@@ -58,15 +61,6 @@ func (r row) remaining(span *float64, least float64) *float64 {
 		return span
 	}
 	return new(max(*span-max(r.Age, 0), least))
-}
-
-// payloadBytes is at least what the job counts against a queue's max_bytes, and only a little more.
-func (r row) payloadBytes() uint64 {
-	size := 16 + len(r.Body) + len(r.Group) + len(r.DedupKey)
-	for key, value := range r.Attributes {
-		size += 5 + len(key) + len(value)
-	}
-	return uint64(size)
 }
 
 func toDuration(seconds *float64) *durationpb.Duration {

@@ -58,6 +58,9 @@ func query[T any](
 		return err
 	})
 	if err := s.pool.SendBatch(ctx, &batch).Close(); err != nil {
+		if isReadOnly(err) {
+			s.pool.Reset() // After a switchover, only new connections reach the primary.
+		}
 		return nil, err
 	}
 	return found, nil
@@ -70,9 +73,10 @@ func (s store) exec(ctx context.Context, sql string, args ...any) error {
 
 // backlog is a queue with waiting rows.
 type backlog struct {
-	Queue  string
-	LastID int64
-	Due    bool
+	Queue    string
+	LastID   int64
+	Snapshot string
+	Due      bool
 }
 
 // scan lists backlogs with one index lookup each. It goes backwards, because the dead entries of
@@ -87,7 +91,7 @@ func (s store) scan(ctx context.Context, before *string) ([]backlog, error) {
 			SELECT next.* FROM found, LATERAL (
 				SELECT queue, id FROM holdfast_outbox WHERE refusal IS NULL AND queue < found.queue
 				ORDER BY queue DESC, id DESC LIMIT 1) AS next)
-		SELECT queue, id,
+		SELECT queue, id, pg_current_snapshot()::text,
 			coalesce((SELECT `+isDue+` FROM holdfast_outbox_claims WHERE queue = found.queue), true)
 		FROM found LIMIT $2`, before, scanQueuesMax)
 }
@@ -95,6 +99,7 @@ func (s store) scan(ctx context.Context, before *string) ([]backlog, error) {
 // read returns the next rows of a pass, with at most bytesMax together. If the first row alone is
 // larger, it comes without its contents.
 func (s store) read(ctx context.Context, p *pass, rowsMax int, bytesMax int64) ([]row, error) {
+	// All ages end at one instant, so rows with the same delay become ready in order.
 	// With `queue = $1`, the planner could walk the primary key through other queues' backlogs.
 	return query[row](ctx, s, repeatable, `
 		WITH head AS (
@@ -107,7 +112,8 @@ func (s store) read(ctx context.Context, p *pass, rowsMax int, bytesMax int64) (
 		summed AS (
 			SELECT *, sum(size) OVER queued <= $5 AS fits, row_number() OVER queued AS place
 			FROM head WINDOW queued AS (ORDER BY queue, id))
-		SELECT id, size, extract(epoch FROM clock_timestamp() - created_at)::float8,
+		SELECT id, size, extract(epoch FROM statement_timestamp() - created_at)::float8,
+			NOT pg_visible_in_snapshot(created_in, $6::text::pg_snapshot),
 			CASE WHEN fits THEN body END, CASE WHEN fits THEN attributes END,
 			coalesce(CASE WHEN fits THEN group_name END, ''),
 			coalesce(CASE WHEN fits THEN dedup_key END, ''),
@@ -116,10 +122,5 @@ func (s store) read(ctx context.Context, p *pass, rowsMax int, bytesMax int64) (
 			date_part('epoch', ttl), date_part('epoch', dedup_window),
 			date_part('epoch', max_delay), date_part('epoch', keep_finished)
 		FROM summed WHERE fits OR place = 1 ORDER BY queue, id`,
-		p.queue, p.after, p.last, rowsMax, bytesMax)
-}
-
-// setAside refuses a row without a claim.
-func (s store) setAside(ctx context.Context, id int64, reason string) error {
-	return s.exec(ctx, `UPDATE holdfast_outbox SET refusal = $2 WHERE id = $1`, id, reason)
+		p.queue, p.after, p.last, rowsMax, bytesMax, p.snapshot)
 }

@@ -32,6 +32,7 @@ const OPTIONS = new OptionNames<OutboxOptions>('Outbox', [
 const JOB_OPTIONS = new OptionNames<OutboxJobOptions>('enqueue', JOB_OPTION_NAMES, JOB_HINTS);
 const BYTES_MAX = 128 << 20;
 const TABLE = /^([a-z_][a-z0-9_]{0,62}\.)?[a-z_][a-z0-9_]{0,49}$/;
+const QUEUE = /^(?!-)[-\w+/;.$()]{1,200}$/;
 const COLUMNS = Object.keys(toRow('', {})).join(', ');
 
 function storable(text: string | undefined, name: string): string | undefined {
@@ -51,7 +52,7 @@ function toRow(queue: string, spec: JobSpec): Record<string, unknown> {
   const texts = Object.entries(spec.attributes ?? {}).flat();
   for (const text of texts) storable(text, 'an attribute');
   return {
-    queue: storable(queue, 'queue') ?? '',
+    queue,
     body: `\\x${spec.body?.toString('hex') ?? ''}`,
     priority: spec.priority,
     delay: runAt ? undefined : toInterval(spec.delay),
@@ -144,6 +145,10 @@ export class Outbox {
   }
 
   private async write(client: PgClient, queue: string, specs: JobSpec[]): Promise<void> {
+    if (!QUEUE.test(queue)) {
+      const rule = '1 to 200 of A-Z a-z 0-9 - + / ; . $ _ ( ), and not begin with -';
+      throw new TypeError(`queue: ${show(queue)} must have ${rule}`);
+    }
     if (specs.length === 0) return;
     if (specs.reduce((sum, spec) => sum + sizeOf(spec), 0) > BYTES_MAX) {
       throw new RangeError(`the jobs of one call can have at most ${BYTES_MAX >> 20} MiB`);

@@ -15,6 +15,7 @@ NO_ROWS = "[]"
 
 _BYTES_MAX = 128 << 20
 _TABLE = re.compile(r"([a-z_][a-z0-9_]{0,62}\.)?[a-z_][a-z0-9_]{0,49}")
+_QUEUE = re.compile(r"(?!-)[A-Za-z0-9\-+/;.$_()]{1,200}")
 _SPANS = ("delay", "lease", "ttl", "dedup_window", "keep_finished", "max_delay")
 _COLUMNS = (
     "queue, body, priority, run_at, attributes, group_name, dedup_key, dedup_scope, on_repeat, "
@@ -69,7 +70,12 @@ def _row(queue: str, spec: Any) -> dict[str, Any]:
 
 def to_rows(queue: str, specs: list[Any]) -> str:
     """Returns the parameter of the statement for these JobSpecs."""
-    queue = _storable(_checks.text(queue, "queue"), "queue")
+    queue = _checks.text(queue, "queue")
+    if not _QUEUE.fullmatch(queue):
+        raise ValueError(
+            f"queue: {queue[:40]!r} must have "
+            "1 to 200 of A-Z a-z 0-9 - + / ; . $ _ ( ), and not begin with -"
+        )
     if sum(spec.ByteSize() for spec in specs) > _BYTES_MAX:
         raise ValueError(f"the jobs of one call can have at most {_BYTES_MAX >> 20} MiB")
     return json.dumps([_row(queue, spec) for spec in specs], ensure_ascii=False)

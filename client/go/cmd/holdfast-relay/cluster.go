@@ -1,9 +1,11 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"os"
 	"strings"
@@ -31,15 +33,41 @@ func (s *settings) connect() (*holdfast.Client, error) {
 
 // readToken runs for each call, so a token can be replaced without a restart.
 func (s *settings) readToken(context.Context) (string, error) {
-	text, err := os.ReadFile(s.tokenFile)
+	text, err := readText("--token-file", s.tokenFile)
 	if err != nil {
-		return "", fmt.Errorf("could not read --token-file: %w", err)
+		return "", err
 	}
-	token := strings.TrimSpace(strings.TrimPrefix(string(text), "\ufeff"))
-	if token == "" {
-		return "", fmt.Errorf("--token-file %s is empty", s.tokenFile)
+	token := strings.TrimSpace(string(text))
+	isForeign := func(r rune) bool { return r <= ' ' || r > '~' }
+	if token == "" || strings.ContainsFunc(token, isForeign) {
+		return "", fmt.Errorf("--token-file %s must hold one token and nothing else", s.tokenFile)
 	}
 	return token, nil
+}
+
+// readText returns a file without its byte order mark.
+func readText(flag, path string) ([]byte, error) {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return nil, fmt.Errorf("could not read %s: %w", flag, err)
+	}
+	if bytes.IndexByte(text, 0) >= 0 {
+		return nil, fmt.Errorf("%s %s is binary or UTF-16; save it as UTF-8 text", flag, path)
+	}
+	// Joined certificates can each have one.
+	return bytes.ReplaceAll(text, []byte("\ufeff"), nil), nil
+}
+
+func (s *settings) keyPair() (tls.Certificate, error) {
+	if s.cert == "" || s.key == "" {
+		return tls.Certificate{}, errors.New("they work only together")
+	}
+	cert, certErr := readText("--cert", s.cert)
+	key, keyErr := readText("--key", s.key)
+	if err := errors.Join(certErr, keyErr); err != nil {
+		return tls.Certificate{}, err
+	}
+	return tls.X509KeyPair(cert, key)
 }
 
 // tlsConfig returns nil if TLS is off.
@@ -49,9 +77,9 @@ func (s *settings) tlsConfig() (*tls.Config, error) {
 	}
 	config := &tls.Config{ServerName: s.serverName}
 	if s.ca != "" {
-		text, err := os.ReadFile(s.ca)
+		text, err := readText("--ca", s.ca)
 		if err != nil {
-			return nil, fmt.Errorf("could not read --ca: %w", err)
+			return nil, err
 		}
 		config.RootCAs = x509.NewCertPool()
 		if !config.RootCAs.AppendCertsFromPEM(text) {
@@ -59,7 +87,7 @@ func (s *settings) tlsConfig() (*tls.Config, error) {
 		}
 	}
 	if s.cert+s.key != "" {
-		pair, err := tls.LoadX509KeyPair(s.cert, s.key)
+		pair, err := s.keyPair()
 		if err != nil {
 			return nil, fmt.Errorf("could not load --cert %q with --key %q: %w", s.cert, s.key, err)
 		}
