@@ -104,3 +104,19 @@ holdfast_python_test(
     main = "push_test.py",
     tags = ["no-tsan"],
 )
+
+holdfast_python_test(
+    name = "series_test",
+    size = "medium",
+    srcs = [
+        "lab.py",
+        "//tests/api/contract:helpers",
+    ],
+    args = ["$(rootpath //server:holdfast)"],
+    data = [
+        "//server:holdfast",
+        "//server/services/backup:testdata/corpus/format1.hfb",
+    ],
+    main = "series_test.py",
+    tags = ["no-tsan"],
+)

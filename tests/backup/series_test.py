@@ -1,0 +1,41 @@
+"""A series of enqueues survives a crash and a restore: series_test.py HOLDFAST"""
+
+import os
+import sys
+import unittest
+
+from tests.backup.lab import Lab
+
+BINARY = os.path.abspath(sys.argv.pop(1))
+OLD_BACKUP = os.path.abspath("server/services/backup/testdata/corpus/format1.hfb")
+
+
+def send(server, sequence, code=0):
+    return server.cli("enqueue", "q", "body", "--request-id", "s", "--request-sequence", sequence,
+                      codes=[code])
+
+
+class Series(unittest.TestCase):
+    def test_a_crash_and_a_restore_keep_the_highest_number(self):
+        lab = self.enterContext(Lab(BINARY))
+        original = lab.start("original").wait_ready()
+        send(original, 1)
+        job = send(original, 7).stdout
+        lab.back_up(original, "backup")
+        for server in original.crash(), lab.restore("backup", "restored"):
+            self.assertEqual(send(server, 7).stdout, job)
+            self.assertIn("OUTCOME_FORGOTTEN", send(server, 1, code=1).stderr)
+            self.assertNotEqual(send(server, 8).stdout, job)
+            self.assertEqual(len(server.jobs("q")), 3)
+
+    def test_level_5_refuses_a_series_until_the_upgrade(self):
+        server = self.enterContext(Lab(BINARY)).restore(OLD_BACKUP, "old")
+        server.cli("cluster", "upgrade", "--level", 5)
+        self.assertIn("FEATURE_LEVEL_TOO_LOW", send(server, 1, code=1).stderr)
+        server.cli("cluster", "upgrade")
+        send(server, 1)
+        self.assertEqual(len(server.jobs("q")), 1)
+
+
+if __name__ == "__main__":
+    unittest.main()
