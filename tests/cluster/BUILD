@@ -38,7 +38,7 @@ holdfast_package(
             "tags": [
                 "exclusive",
                 "large",
-                "long",
+                "slow",
             ],
         },
         "crash_loop_test": {

@@ -19,7 +19,7 @@ holdfast_python_test(
     ],
     main = "installed_test.py",
     tags = [
-        "long",
+        "slow",
         "no-asan",
         "no-tsan",
     ],
