@@ -8,7 +8,8 @@
 // Abseil lets a program replace the two functions with which its threads wait for each other: they
 // are weak symbols in its library (absl/synchronization/internal/per_thread_sem.h). These are the
 // same semaphore, but what is left of a timeout is taken when the wait begins, and then measured by
-// the monotonic clock. Later versions of Abseil do so themselves.
+// the monotonic clock. Abseil 20230802 and later do so themselves for timeouts, but not for
+// deadlines, which gRPC 1.51 gives them. So they need these functions too.
 
 #include <errno.h>
 #include <linux/futex.h>
@@ -21,6 +22,13 @@
 #include <cstdint>
 
 #include "absl/base/config.h"
+
+#if !defined(HOLDFAST_UNTESTED_ABSEIL) && \
+    (ABSL_LTS_RELEASE_VERSION < 20220623 || ABSL_LTS_RELEASE_VERSION > 20240722)
+#error "This file uses internals of Abseil 20220623 to 20240722. For another version, build with"
+#error "--copt=-DHOLDFAST_UNTESTED_ABSEIL, and check that //base:monotonic_waits_test passes."
+#endif
+
 #include "absl/base/internal/thread_identity.h"
 #include "absl/synchronization/internal/create_thread_identity.h"
 #include "absl/synchronization/internal/kernel_timeout.h"
@@ -52,7 +60,12 @@ int64_t NowNanos(clockid_t clock) {
 }
 
 timespec MonotonicDeadline(KernelTimeout timeout) {
+#if defined(ABSL_LTS_RELEASE_VERSION) && ABSL_LTS_RELEASE_VERSION < 20230802
   const int64_t left = Nanos(timeout.MakeAbsTimespec()) - NowNanos(CLOCK_REALTIME);
+#else
+  // The limit, 146 years, keeps the sum below from overflowing.
+  const int64_t left = std::min(Nanos(timeout.MakeRelativeTimespec()), INT64_MAX / 2);
+#endif
   const int64_t nanos = NowNanos(CLOCK_MONOTONIC) + std::max<int64_t>(left, 0);
   return {.tv_sec = nanos / kNanosPerSecond, .tv_nsec = nanos % kNanosPerSecond};
 }

@@ -10,6 +10,11 @@
 #include <utility>
 #include <vector>
 
+// RocksDB 8 moved the class Cache here. idle_cache.h needs it too.
+#if __has_include("rocksdb/advanced_cache.h")
+#include "rocksdb/advanced_cache.h"
+#endif
+
 #include "absl/base/thread_annotations.h"
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/mutex.h"
