@@ -2,7 +2,14 @@
 
 load("//third_party:debian.bzl", "debian_library")
 
-_RULES = ["bazel_skylib", "remote_coverage_tools", "rules_cc", "rules_java", "rules_proto"]
+_RULES = [
+    "bazel_skylib",
+    "remote_coverage_tools",
+    "rules_cc",
+    "rules_java",
+    "rules_proto",
+    "rules_python",
+]
 
 def _stand_in_impl(ctx):
     root = ctx.path(Label("@holdfast//:WORKSPACE")).dirname

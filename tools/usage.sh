@@ -3,6 +3,9 @@
 # Source this file before the script changes its directory. The comment at the top of the script is
 # its help, and the flags that this comment names are the ones that the script accepts.
 
+# The script's `bazel` is then a version that the build supports.
+PATH=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)/build/bin:$PATH
+
 usage=$(sed -n '2,${/^#/!q;s/^# \?//p}' "$0")
 
 # refuse MESSAGE: ends the script with the exit status for wrong arguments.
@@ -14,7 +17,7 @@ refuse() {
 # check_flags ARGUMENT...: arguments after -- belong to another program.
 check_flags() {
   local argument known unknown=
-  known=" $(grep -oE -- '--[a-z][a-z-]*' <<<"$usage" | tr '\n' ' ' || true)"
+  known=" $(grep -oE -- '--[a-z][a-z0-9-]*' <<<"$usage" | tr '\n' ' ' || true)"
   for argument; do
     case $argument in
       --) break ;;

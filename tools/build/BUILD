@@ -147,3 +147,14 @@ exports_files([
     "join_sources",
     "json_value",
 ]]
+
+holdfast_python_test(
+    name = "toolchain_options_test",
+    size = "small",
+    srcs = ["toolchain_options.py"],
+    data = [
+        "bin/bazel",
+        "system",
+    ],
+    main = "toolchain_options_test.py",
+)

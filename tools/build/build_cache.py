@@ -21,7 +21,7 @@ _ROOT = pathlib.Path(__file__).resolve().parents[2]
 _BYTES_MAX = 5 << 30
 _PRUNE_INTERVAL_SECONDS = 3600
 # Bazel tracks the files of these packages itself (third_party/repositories.bzl).
-_DECLARED_INPUTS = frozenset({"libyaml-dev", "tzdata"})
+_DECLARED_INPUTS = frozenset({"libyaml-dev", "tzdata", "tzdata-legacy"})
 
 # The version of each installed package, and the packages that it depends on.
 Installed = dict[str, tuple[str, list[str]]]
@@ -79,17 +79,24 @@ def _cache_folder() -> pathlib.Path | None:
     return folder
 
 
-def _listed(name: str) -> list[str]:
-    return re.sub("#.*", "", (_ROOT / "tools" / name).read_text(encoding="utf-8")).split()
+def _rows(name: str) -> list[list[str]]:
+    text = re.sub("#.*", "", (_ROOT / "tools" / name).read_text(encoding="utf-8"))
+    return [line.split() for line in text.splitlines() if line.strip()]
 
 
-def main() -> None:
-    """Writes the file."""
+def _listed(name: str, system: str) -> list[str]:
+    changes = [] if system == "debian-12" else _rows(f"packages-{system}.txt")
+    replaced = {row[0]: row[1:] for row in changes}
+    return [package for row in _rows(name) for package in replaced.get(row[0], row)]
+
+
+def main(system: str = "debian-12") -> None:
+    """Writes the file for a system that tools/build/system names."""
     columns = r"--showformat=${Package}\t${Version}\t${Depends},${Pre-Depends}\n"
     listing = subprocess.check_output(["dpkg-query", "--show", columns], text=True)
     installed = parse_installed(listing)
-    server = _listed("packages.txt")
-    everything = versions_digest(server + _listed("packages-tests.txt"), installed)
+    server = _listed("packages.txt", system)
+    everything = versions_digest(server + _listed("packages-tests.txt", system), installed)
     lines = [
         "# Written by tools/setup.",
         f"build --action_env=HOLDFAST_PACKAGES={everything}",
@@ -104,4 +111,4 @@ def main() -> None:
 
 
 if __name__ == "__main__":
-    main()
+    main(*sys.argv[1:])

@@ -22,6 +22,10 @@
 #include "absl/time/time.h"
 #include "tools/build/tsan_ignore.h"
 
+#if ABSL_LTS_RELEASE_VERSION != 20220623
+#error "--config=tsan wraps the symbols of Abseil 20220623, so it needs Debian 12."
+#endif
+
 namespace {
 
 using absl::BlockingCounter;
