@@ -1,6 +1,9 @@
 """The three forms in which Holdfast is shipped. Each function returns the file that it wrote."""
 
+import email.utils
+import gzip
 import hashlib
+import json
 import pathlib
 import platform
 import re
@@ -9,9 +12,10 @@ import subprocess
 import tarfile
 import tempfile
 
-from tools.packaging.layout import TEMPLATES, install, put
+from tools.packaging.layout import TEMPLATES, build_time, install, put
 
 _SETTINGS = "etc/holdfast/holdfast.conf"
+_DOCS = "usr/share/doc/holdfast"
 _DATA = "var/lib/holdfast"
 _CONTAINER_USER = 65532  # as in the Containerfile
 
@@ -22,18 +26,42 @@ def _set_owner(entry: tarfile.TarInfo) -> tarfile.TarInfo:
     return entry
 
 
+def _oldest_glibc(binary: pathlib.Path) -> str:
+    """Debian 12's, unless the binary uses symbols of a later one."""
+    needed = re.findall(rb"GLIBC_2\.(\d+)", binary.read_bytes())
+    return f"2.{max([36, *map(int, needed)])}"
+
+
+def _linked_sources(root: pathlib.Path) -> str:
+    bill = json.loads((root / _DOCS / "holdfast.cdx.json").read_bytes())
+    return ", ".join(f"{one['name']} (= {one['version']})" for one in bill["components"])
+
+
+def _put_changelog(root: pathlib.Path, version: str, maintainer: str) -> None:
+    text = (f"holdfast ({version}) unstable; urgency=medium\n\n"
+            "  * CHANGELOG.md in this folder lists the changes.\n\n"
+            f" -- {maintainer}  {email.utils.formatdate(build_time())}\n")
+    # Debian's policy names the file by whether the version has a revision.
+    name = "changelog.Debian.gz" if "-" in version else "changelog.gz"
+    put(root / _DOCS / name, gzip.compress(text.encode(), mtime=0))
+
+
 def debian_package(
     binary: pathlib.Path, out: pathlib.Path, *, version: str, maintainer: str
 ) -> pathlib.Path:
-    """A package for Debian 12 and later."""
+    """A package for the Debian that built the binary, and later ones."""
     architecture = subprocess.check_output(["dpkg", "--print-architecture"], text=True).strip()
     package = out / f"holdfast_{version}_{architecture}.deb"
     with tempfile.TemporaryDirectory() as scratch:
         root = pathlib.Path(scratch, "root")
         install(binary, root / "usr", pathlib.Path("/usr"))
+        _put_changelog(root, version, maintainer)
+        put(root / "usr/share/lintian/overrides/holdfast",
+            (TEMPLATES / "lintian-overrides").read_bytes())
         files = sorted(path for path in root.rglob("*") if path.is_file())
         control = string.Template((TEMPLATES / "control").read_text(encoding="utf-8")).substitute(
             version=version, architecture=architecture, maintainer=maintainer,
+            glibc=_oldest_glibc(binary), sources=_linked_sources(root),
             size_kib=sum(path.stat().st_size for path in files) // 1024,
         )
         sums = "".join(

@@ -18,6 +18,11 @@ def version_of(binary: pathlib.Path) -> str:
     return subprocess.check_output([binary, "version"], text=True, timeout=60).split()[1]
 
 
+def build_time() -> float:
+    """The time that the files name, in seconds since 1970."""
+    return float(os.environ.get("SOURCE_DATE_EPOCH", time.time()))
+
+
 def put(path: pathlib.Path, content: bytes, mode: int = 0o644) -> None:
     """Replaces a file in one step, which also works for a program that is running."""
     path.parent.mkdir(parents=True, exist_ok=True)
@@ -30,7 +35,7 @@ def put(path: pathlib.Path, content: bytes, mode: int = 0o644) -> None:
 def install(binary: pathlib.Path, folder: pathlib.Path, prefix: pathlib.Path) -> None:
     """Writes all files into `folder`, which is at `prefix` when they are used."""
     commands = list(read_commands(binary))
-    built = time.gmtime(float(os.environ.get("SOURCE_DATE_EPOCH", time.time())))
+    built = time.gmtime(build_time())
     page = manual.page(commands, version_of(binary), time.strftime("%Y-%m-%d", built))
     program = f'"{prefix}/bin/holdfast"'.replace("%", "%%")
     unit = (TEMPLATES / "holdfast.service").read_text(encoding="utf-8")

@@ -38,7 +38,7 @@ def _package(binary: pathlib.Path, options: argparse.Namespace) -> None:
 
 def _build_library() -> pathlib.Path:
     def bazel(command: str, target: str) -> str:
-        arguments = ["bazel", command, "--config=opt", target]
+        arguments = [str(layout.ROOT / "tools/build/bin/bazel"), command, "--config=opt", target]
         return subprocess.check_output(arguments, cwd=layout.ROOT, text=True).strip()
 
     bazel("build", "//client/install:library")
@@ -68,7 +68,7 @@ def _parser(tool: str) -> argparse.ArgumentParser:
         parser.description = "Builds a Debian package, an archive and a container's filesystem."
         parser.add_argument("--out", type=_path, default=layout.ROOT / "dist", help="default: dist")
         parser.add_argument("--version", type=_version, help="default: the binary's version")
-        parser.add_argument("--maintainer", default="Local build <root@localhost>")
+        parser.add_argument("--maintainer", default="Local build <holdfast@build.invalid>")
         parser.add_argument(
             "--no-tune",
             dest="tune",

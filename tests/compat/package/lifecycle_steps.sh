@@ -38,6 +38,18 @@ step 'dpkg --install holdfast_1.1_*.deb'
 step "test $(property MainPID) != $before && grep 2MiB /etc/holdfast/holdfast.conf"
 take third
 
+echo "# The unit starts a binary that, like 0.1.0, knows no later flag and does not notify systemd"
+mv /usr/bin/holdfast /usr/bin/holdfast.real
+cat >/usr/bin/holdfast <<'EOF'
+#!/bin/sh
+[ "$*" != version ] || exec echo holdfast 0.1.0
+[ "$*" = "serve --config /etc/holdfast/holdfast.conf" ] || exit 2
+exec env -i /usr/bin/holdfast.real "$@"
+EOF
+chmod +x /usr/bin/holdfast
+step 'timeout 60 systemctl restart holdfast && holdfast.real health --wait 1m'
+mv /usr/bin/holdfast.real /usr/bin/holdfast
+
 echo "# Without its disk, the node does not start"
 step 'systemctl stop holdfast && mv /var/lib/holdfast /srv/disk'
 step '! systemctl start holdfast'

@@ -45,7 +45,24 @@ class PackageTest(unittest.TestCase):
 
     def test_archive_has_the_files_of_the_package(self):
         output("tar", "--no-same-owner", "-xf", self.tar, cwd=self.folder)
-        self.assertEqual(names(self.folder / "holdfast-1.2.3"), names(self.root / "usr"))
+        only_for_debian = ["changelog.gz", "holdfast"]  # The second has lintian's overrides.
+        self.assertCountEqual(names(self.folder / "holdfast-1.2.3") + only_for_debian,
+                              names(self.root / "usr"))
+
+    def test_package_needs_the_glibc_that_the_binary_needs(self):
+        needed = re.findall(r"GLIBC_2\.(\d+)", output("objdump", "-p", self.binary))
+        self.assertIn(f"libc6 (>= 2.{max(36, *map(int, needed))})",
+                      output("dpkg-deb", "--field", self.deb, "Depends"))
+
+    def test_unit_and_settings_use_only_what_the_first_release_knows(self):
+        unit = (self.root / "usr/lib/systemd/system/holdfast.service").read_text()
+        self.assertRegex(unit, r'/holdfast" serve --config \S+\n')
+        settings = (self.root / "etc/holdfast/holdfast.conf").read_text()
+        self.assertEqual(re.findall(r"(?m)^[\w-]+", settings), ["data-dir"])
+        variables = dict(re.findall(r"(?m)^Environment=(\w+)=(.*)", unit))
+        checked = output(self.binary, "serve", "--data-dir", self.folder / "data", "--check",
+                         env=variables)
+        self.assertRegex(checked, r"removed-exit-code\W+78")
 
     def test_bill_of_materials_has_the_installed_version_of_each_library(self):
         bill = json.loads((self.share / "doc/holdfast/holdfast.cdx.json").read_text())
@@ -69,7 +86,7 @@ class PackageTest(unittest.TestCase):
         unit = (self.root / "usr/lib/systemd/system/holdfast.service").read_text()
         shipped = (self.root / "etc/holdfast/holdfast.conf").read_text()
         settings = self.folder / "edited.conf"
-        arguments = re.search(r"ExecStart=\S+ (.*)", unit)[1]
+        arguments = re.search(r'/bin/holdfast" (.*)', unit)[1]
         arguments = arguments.replace("/etc/holdfast/holdfast.conf", str(settings)).split()
         for text in (shipped, re.sub(r"(?m)^#(?=\w)", "", shipped)):
             settings.write_text(text)
