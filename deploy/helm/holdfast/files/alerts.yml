@@ -1,0 +1,249 @@
+# Copied from deploy/monitoring by deploy/helm/generate. Do not edit.
+# Alert rules for Prometheus. docs/monitoring.md says what to do about each alert.
+groups:
+  - name: holdfast
+    rules:
+      - alert: HoldfastNodeDown
+        expr: up{job=~"holdfast.*"} == 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} does not answer scrapes."
+
+      - alert: HoldfastClusterDown
+        expr: max by (job) (up{job=~"holdfast.*"}) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "No node of {{ $labels.job }} answers scrapes."
+
+      - alert: HoldfastNoLeader
+        expr: holdfast_shards_leaderless > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot serve some queues, because it knows no leader."
+
+      - alert: HoldfastMemberUnreachable
+        expr: min by (job, member) (holdfast_member_up) == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Node {{ $labels.member }} does not answer another member."
+
+      - alert: HoldfastMemberLagging
+        expr: max by (job, member) (holdfast_member_lag_entries) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Node {{ $labels.member }} is not keeping up."
+
+      - alert: HoldfastShardsEndangered
+        expr: max by (job) (max_over_time(holdfast_placement_shards{safety="endangered"}[1m])) > 0
+        for: 30m
+        labels: {severity: critical}
+        annotations:
+          summary: "One more failure would stop {{ $value }} shards of {{ $labels.job }}."
+
+      - alert: HoldfastMoveStalled
+        expr: |
+          max by (job) (holdfast_placement_stalled_moves) > 0
+          or max by (job) (
+            holdfast_placement_moves > 0
+            and holdfast_placement_version == holdfast_placement_version offset 30m)
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "A shard of {{ $labels.job }} does not finish its move."
+
+      - alert: HoldfastFrequentElections
+        expr: max by (job) (increase(holdfast_elections_total[10m]) / holdfast_shards) > 5
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The leaders of {{ $labels.job }} keep changing."
+
+      - alert: HoldfastSlowDisk
+        expr: |
+          histogram_quantile(0.9, rate(holdfast_log_sync_duration_seconds_bucket[2m])) > 0.1
+          or holdfast_log_sync_pending_seconds > 5
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is slow."
+
+      - alert: HoldfastDiskFillingUp
+        expr: |
+          predict_linear(holdfast_disk_free_bytes[30m], 4 * 3600) < holdfast_disk_reserve_bytes
+          and holdfast_disk_free_bytes < holdfast_disk_size_bytes / 2
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} will be full within 4 hours."
+
+      - alert: HoldfastDiskFull
+        expr: holdfast_disk_free_bytes < holdfast_disk_reserve_bytes
+        labels: {severity: critical}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is nearly full. Jobs are refused unless a quorum has room."
+
+      - alert: HoldfastClockSkew
+        expr: max by (job) (abs(holdfast_member_clock_offset_seconds)) > 0.5
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The clocks of {{ $labels.job }} differ by more than 500 ms."
+
+      - alert: HoldfastConnectionsNearLimit
+        expr: holdfast_connections > 0.9 * holdfast_connections_max
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is running out of connections."
+
+      - alert: HoldfastMemoryNearLimit
+        expr: process_resident_memory_bytes / (holdfast_memory_limit_bytes > 0) > 0.9
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is running out of memory."
+
+      - alert: HoldfastRequestsRefused
+        expr: sum by (job, reason) (rate(holdfast_requests_refused_total[2m])) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Requests are refused with {{ $labels.reason }}."
+
+      - alert: HoldfastNoWorkers
+        expr: |
+          max by (job, queue) (holdfast_queue_oldest_ready_age_seconds) > 120
+          unless on (job, queue) holdfast_queue_jobs{state="reserved"} > 0
+          unless on (job, queue) rate(holdfast_queue_handed_out_total[2m]) > 0
+          unless on (job, queue) rate(holdfast_queue_done_total[2m]) > 0
+          unless on (job, queue) holdfast_queue_waiting_workers > 0
+          unless on (job, queue)
+            holdfast_queue_oldest_ready_age_seconds < holdfast_queue_alert_age_seconds
+          unless on (job, queue) holdfast_queue_held == 1
+          unless on (job, queue) holdfast_queue_waits_for_groups == 1
+          unless on (job, queue) holdfast_queue_paused == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "No worker takes the jobs of queue {{ $labels.queue }}."
+
+      - alert: HoldfastQueueLate
+        expr: |
+          max by (job, queue) (
+            holdfast_queue_oldest_ready_age_seconds > (holdfast_queue_alert_age_seconds > 0)
+            or (holdfast_queue_oldest_ready_age_seconds > 900
+                unless holdfast_queue_alert_age_seconds > 0))
+          unless on (job, queue) holdfast_queue_paused == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "A job of queue {{ $labels.queue }} has waited for {{ $value | humanizeDuration }}."
+
+      - alert: HoldfastQueueGrowing
+        expr: |
+          max by (job, queue) (deriv(holdfast_queue_jobs{state="ready"}[5m])) > 0
+          and on (job, queue) holdfast_queue_jobs{state="ready"} > 1000
+          unless on (job, queue) holdfast_queue_paused == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The backlog of queue {{ $labels.queue }} keeps growing."
+
+      - alert: HoldfastJobsFailing
+        expr: |
+          sum by (job, queue) (rate(holdfast_queue_retries_total[10m]))
+          / sum by (job, queue) (rate(holdfast_queue_handed_out_total[10m])) > 0.25
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Over a quarter of the attempts in queue {{ $labels.queue }} are retries."
+
+      - alert: HoldfastJobsBuried
+        expr: |
+          max by (job, queue) (increase(holdfast_queue_buried_total[15m])) > 0
+          and on (job, queue) holdfast_queue_jobs{state="buried"} > 0
+          or max by (job, queue) (delta(holdfast_queue_jobs{state="buried"}[15m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Queue {{ $labels.queue }} has newly buried jobs."
+
+      - alert: HoldfastGroupsStopped
+        expr: max by (job, queue) (holdfast_queue_stopped_groups) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Buried jobs have stopped {{ $value }} of the groups in queue {{ $labels.queue }}."
+
+      - alert: HoldfastOutboxStuck
+        expr: max by (job) (holdfast_outbox_longest_wait_seconds) > 60
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Jobs in the outbox have not entered their queue for {{ $value | humanizeDuration }}."
+
+      - alert: HoldfastSubscriberDown
+        expr: holdfast_push_subscriber_down_seconds > 60
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot push queue {{ $labels.queue }} to {{ $labels.subscriber }}."
+
+      - alert: HoldfastBackupTooOld
+        expr: time() - (max by (job) (holdfast_last_backup_timestamp_seconds) > 0) > 26 * 3600
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The last backup of {{ $labels.job }} is {{ $value | humanizeDuration }} old."
+
+      # The range keeps a restart of the nodes from starting the wait again.
+      - alert: HoldfastNoBackup
+        expr: max by (job) (max_over_time(holdfast_last_backup_timestamp_seconds[1h])) == 0
+        for: 26h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} has never been backed up."
+
+      - alert: HoldfastCertificateExpiring
+        expr: holdfast_tls_certificate_warning_timestamp_seconds < time()
+        labels: {severity: warning}
+        annotations:
+          summary: "A certificate of {{ $labels.instance }} expires soon."
+
+      - alert: HoldfastCertificateReloadFailed
+        expr: holdfast_tls_reload_failed == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot use its changed certificate files."
+
+      - alert: HoldfastJwtKeysReloadFailed
+        expr: holdfast_jwt_keys_reload_failed == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has no usable --jwt-keys, and refuses all JWTs."
+
+      - alert: HoldfastJwtKeysFetchFailed
+        expr: holdfast_jwt_keys_fetch_failed == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot fetch its --jwt-keys."
+
+      - alert: HoldfastTokenFileUnusable
+        expr: holdfast_token_files_reload_failed == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot use a file in its --tokens-dir."
+
+      - alert: HoldfastAuditRecordsDropped
+        expr: increase(holdfast_audit_dropped_total[15m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The audit log of {{ $labels.instance }} has lost records."

@@ -1,0 +1,52 @@
+{{- define "holdfast.name" -}}
+{{- $suffix := ternary "" "-holdfast" (contains "holdfast" .Release.Name) -}}
+{{- .Values.fullnameOverride | default (print .Release.Name $suffix) -}}
+{{- end }}
+
+{{/* Selects the nodes. It is immutable, and must stay that of the released plain manifest. */}}
+{{- define "holdfast.selector" -}}
+app.kubernetes.io/name: {{ include "holdfast.name" . }}
+{{- end }}
+
+{{/* Takes (list $ NODE). */}}
+{{- define "holdfast.address" -}}
+{{- $name := include "holdfast.name" (first .) -}}
+{{ $name }}-{{ last . }}.{{ $name }}-nodes:7400
+{{- end }}
+
+{{- define "holdfast.initialCluster" -}}
+{{- range $index := until (int .Values.founders) -}}
+{{ if $index }},{{ end }}{{ add1 $index }}={{ include "holdfast.address" (list $ (add1 $index)) }}
+{{- end -}}
+{{- end }}
+
+{{/* A Job cannot change, so each revision gets a new one. With Argo CD, the revision is always 1. */}}
+{{- define "holdfast.jobSuffix" -}}
+{{ list .Values .Chart.Version .Release.Revision | toJson | sha256sum | trunc 8 }}
+{{- end }}
+
+{{- define "holdfast.tokenSecret" -}}
+{{ .Values.auth.existingSecret | default (print (include "holdfast.name" .) "-tokens") }}
+{{- end }}
+
+{{- define "holdfast.caSecret" -}}
+{{ .Values.tls.existingSecret | default (print (include "holdfast.name" .) "-tls-1") }}
+{{- end }}
+
+{{- define "holdfast.caKey" -}}
+{{ if .Values.tls.existingSecret }}ca.pem{{ else }}ca.crt{{ end }}
+{{- end }}
+
+{{- define "holdfast.backupClaim" -}}
+{{ .Values.backup.existingClaim | default (print (include "holdfast.name" .) "-backups") }}
+{{- end }}
+
+{{/* Not empty while Jobs work on the nodes' volumes. */}}
+{{- define "holdfast.offline" -}}
+{{ if or .Values.restore.file (int .Values.recover.node) }}yes{{ end }}
+{{- end }}
+
+{{/* The number of pods before this upgrade. 0 if Helm cannot ask the API server. */}}
+{{- define "holdfast.livePods" -}}
+{{ lookup "apps/v1" "StatefulSet" .Release.Namespace (include "holdfast.name" .) | dig "spec" "replicas" 0 }}
+{{- end }}

@@ -1,0 +1,121 @@
+{{/* The start of every pod template. Takes (list $ SUFFIX); only the nodes' suffix is empty. */}}
+{{- define "holdfast.pod" -}}
+{{- $values := (first .).Values -}}
+metadata:
+  labels:
+    {{ include "holdfast.selector" (first .) }}{{ last . }}
+    {{- with $values.podLabels }}
+    {{- toYaml . | nindent 4 }}
+    {{- end }}
+  {{- with ternary $values.podAnnotations $values.jobPodAnnotations (empty (last .)) }}
+  annotations: {{- toYaml . | nindent 4 }}
+  {{- end }}
+spec:
+  # Service links would add HOLDFAST_ variables that are not settings.
+  enableServiceLinks: false
+  automountServiceAccountToken: {{ and (not (last .)) $values.automountServiceAccountToken }}
+  securityContext: {{- toYaml $values.podSecurityContext | nindent 4 }}
+  {{- range $key := list "imagePullSecrets" "nodeSelector" "tolerations" "priorityClassName" }}
+  {{- if get $values $key }}
+  {{- pick $values $key | toYaml | nindent 2 }}
+  {{- end }}
+  {{- end }}
+{{- end }}
+
+{{/* Spreads the pods with one suffix. Takes (list $ SUFFIX). */}}
+{{- define "holdfast.spread" -}}
+{{- $selector := print (include "holdfast.selector" (first .)) (last .) -}}
+topologySpreadConstraints:
+  - topologyKey: topology.kubernetes.io/zone
+    maxSkew: 1
+    whenUnsatisfiable: {{ (first .).Values.spread.zones }}
+    labelSelector:
+      matchLabels:
+        {{ $selector }}
+{{- if (first .).Values.spread.oneNodePerMachine }}
+affinity:
+  podAntiAffinity:
+    requiredDuringSchedulingIgnoredDuringExecution:
+      - topologyKey: kubernetes.io/hostname
+        labelSelector:
+          matchLabels:
+            {{ $selector }}
+{{- end }}
+{{- end }}
+
+{{- define "holdfast.container" -}}
+image: {{ .Values.image.repository }}{{ with .Values.image.tag }}:{{ . }}{{ end }}
+imagePullPolicy: {{ .Values.image.pullPolicy }}
+terminationMessagePolicy: FallbackToLogsOnError
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: {drop: [ALL]}
+{{- end }}
+
+{{/* For the command line. It calls the founders, which no resize removes. Takes (list $ TOKEN). */}}
+{{- define "holdfast.clientEnv" -}}
+{{- $root := first . -}}
+- name: HOLDFAST_ENDPOINT
+  value: {{ regexReplaceAll "[0-9]+=" (include "holdfast.initialCluster" $root) "" }}
+{{- include "holdfast.credentialEnv" . }}
+{{- end }}
+
+{{/* Takes (list $ TOKEN). */}}
+{{- define "holdfast.credentialEnv" -}}
+{{- $root := first . -}}
+{{- if $root.Values.tls.enabled }}
+- {name: HOLDFAST_CA, value: /etc/holdfast/tls/ca.pem}
+- {name: HOLDFAST_SERVER_NAME, value: {{ include "holdfast.name" $root }}}
+{{- end }}
+{{- if $root.Values.auth.enabled }}
+- {name: HOLDFAST_TOKEN_FILE, value: /etc/holdfast/tokens/{{ last . }}.token}
+{{- end }}
+{{- end }}
+
+{{- define "holdfast.credentialMounts" -}}
+{{- if .Values.tls.enabled }}
+- {name: tls, mountPath: /etc/holdfast/tls, readOnly: true}
+{{- end }}
+{{- if .Values.auth.enabled }}
+- {name: tokens, mountPath: /etc/holdfast/tokens, readOnly: true}
+{{- end }}
+{{- end }}
+
+{{/* A Job gets the CA's certificate and one token, but no node's key. Takes (list $ TOKEN). */}}
+{{- define "holdfast.clientVolumes" -}}
+{{- $root := first . -}}
+{{- if $root.Values.tls.enabled }}
+- name: tls
+  projected:
+    defaultMode: 0440
+    sources:
+      - secret:
+          name: {{ include "holdfast.caSecret" $root }}
+          items: [{key: {{ include "holdfast.caKey" $root }}, path: ca.pem}]
+{{- end }}
+{{- if $root.Values.auth.enabled }}
+- name: tokens
+  projected:
+    defaultMode: 0440
+    sources:
+      - secret:
+          name: {{ include "holdfast.tokenSecret" $root }}
+          items: [{key: {{ last . }}.token, path: {{ last . }}.token}]
+{{- end }}
+{{- end }}
+
+{{/* Takes .Values.storage or .Values.backup. */}}
+{{- define "holdfast.claimSpec" -}}
+accessModes: [{{ .accessMode | default "ReadWriteOnce" }}]
+{{- with .className }}
+storageClassName: {{ quote . }}
+{{- end }}
+resources:
+  requests: {storage: {{ .size }}}
+{{- end }}
+
+{{- define "holdfast.neverDelete" -}}
+helm.sh/resource-policy: keep
+argocd.argoproj.io/sync-options: Prune=false,Delete=false
+{{- end }}

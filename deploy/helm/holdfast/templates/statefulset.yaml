@@ -1,0 +1,144 @@
+{{- /* The pod template must not depend on replicaCount, or scaling would restart every node. */ -}}
+{{- $name := include "holdfast.name" . -}}
+{{- $alive := "grpc: {port: 7400, service: alive}" -}}
+{{- $ready := "grpc: {port: 7400}" -}}
+{{- if .Values.tls.enabled -}}
+{{- /* The kubelet's gRPC probe has no TLS. */ -}}
+{{- $alive = "httpGet: {scheme: HTTPS, port: http, path: /healthz}" -}}
+{{- $ready = "httpGet: {scheme: HTTPS, port: http, path: /readyz}" -}}
+{{- end -}}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ $name }}
+spec:
+  serviceName: {{ $name }}-nodes
+  # This number alone does not change the members: see docs/kubernetes.md.
+  replicas: {{ if include "holdfast.offline" . }}0{{ else }}{{ int .Values.replicaCount }}{{ end }}
+  # A pod's number is its node id, and ids begin at 1.
+  ordinals: {start: 1}
+  # No node is ready without a quorum, so all must start together.
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels:
+      {{ include "holdfast.selector" . }}
+  template:
+    {{- include "holdfast.pod" (list . "") | nindent 4 }}
+      {{- include "holdfast.spread" (list . "") | nindent 6 }}
+      {{- with .Values.serviceAccountName }}
+      serviceAccountName: {{ quote . }}
+      {{- end }}
+      terminationGracePeriodSeconds: 20
+      containers:
+        - name: holdfast
+          {{- include "holdfast.container" . | nindent 10 }}
+          args:
+            - serve
+            - --node-id=$(NODE)
+            - --advertise={{ include "holdfast.address" (list . "$(NODE)") }}
+            - --initial-cluster={{ include "holdfast.initialCluster" . }}
+            - --rejoin
+            - --log-format=json
+            {{- if ne (toString .Values.shardReplicas) "all" }}
+            - --replicas={{ .Values.shardReplicas }}
+            {{- end }}
+            {{- if .Values.tls.enabled }}
+            - --tls-dir=/etc/holdfast/tls
+            - --tls-mode={{ .Values.tls.mode }}
+            {{- end }}
+            {{- if .Values.auth.enabled }}
+            - --auth={{ .Values.auth.mode }}
+            - --tokens-dir=/etc/holdfast/tokens
+            {{- end }}
+            {{- range $key, $value := .Values.settings }}
+            {{- /* Without toJson, a million would become 1e+06. YAML reads off as false. */}}
+            {{- $text := ternary $value (toJson $value) (kindIs "string" $value) }}
+            {{- if and (hasSuffix "-mode" $key) (eq $text "false") }}{{ $text = "off" }}{{ end }}
+            - {{ printf "--%s=%s" $key $text | quote }}
+            {{- end }}
+          env:
+            - name: NODE
+              valueFrom:
+                fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}
+            # Without this label, the node counts as a separate zone.
+            - name: HOLDFAST_ZONE
+              valueFrom:
+                fieldRef: {fieldPath: "metadata.labels['{{ .Values.spread.zoneLabel }}']"}
+            # These need not exist. While one runs, empty founders create no second cluster.
+            - name: HOLDFAST_JOIN
+              value: {{ include "holdfast.address" (list . (add .Values.founders 1)) }},
+                {{- include "holdfast.address" (list . (add .Values.founders 2)) }}
+            {{- include "holdfast.credentialEnv" (list . "admin") | trim | nindent 12 }}
+            {{- with .Values.extraEnv }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+          ports:
+            - {name: grpc, containerPort: 7400}
+            - {name: http, containerPort: 7480}
+            - {name: beanstalk, containerPort: 11300}
+          # Ten minutes to replay the log, or to meet the other nodes for the first time.
+          startupProbe:
+            {{ $alive }}
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 300
+          livenessProbe:
+            {{ $alive }}
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            {{ $ready }}
+            initialDelaySeconds: {{ int .Values.readyDelaySeconds }}
+            periodSeconds: 2
+            timeoutSeconds: 2
+          {{- if semverCompare ">=1.30.0-0" .Capabilities.KubeVersion.Version }}
+          # Lets the Service drop the pod before its ports close.
+          lifecycle:
+            preStop:
+              sleep: {seconds: 3}
+          {{- end }}
+          resources: {{- toYaml .Values.resources | nindent 12 }}
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/holdfast}
+            {{- include "holdfast.credentialMounts" . | trim | nindent 12 }}
+            {{- with .Values.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+      {{- if or .Values.tls.enabled .Values.extraVolumes }}
+      volumes:
+        {{- if .Values.tls.enabled }}
+        - name: tls
+          projected:
+            defaultMode: 0440
+            sources:
+              {{- with .Values.tls.existingSecret }}
+              - secret: {name: {{ quote . }}}
+              {{- else }}
+              {{- range $index := until (int .Values.tls.certManager.maxNodes) }}
+              - secret:
+                  name: {{ $name }}-tls-{{ add1 $index }}
+                  optional: {{ ge $index (int $.Values.founders) }}
+                  items:
+                    - {key: tls.crt, path: node-{{ add1 $index }}.pem}
+                    - {key: tls.key, path: node-{{ add1 $index }}.key}
+                    {{- if not $index }}
+                    - {key: ca.crt, path: ca.pem}
+                    {{- end }}
+              {{- end }}
+              {{- end }}
+        {{- end }}
+        {{- if .Values.auth.enabled }}
+        - name: tokens
+          projected:
+            defaultMode: 0440
+            sources:
+              - secret: {name: {{ include "holdfast.tokenSecret" . }}}
+        {{- end }}
+        {{- with .Values.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+      {{- end }}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec: {{- include "holdfast.claimSpec" .Values.storage | nindent 8 }}
