@@ -31,6 +31,7 @@
 #include "cli/context.h"
 #include "cli/progress.h"
 #include "client/endpoint_list.h"
+#include "server/services/backup/backup_folder.h"
 #include "server/services/backup/backup_reader.h"
 #include "server/services/backup/backup_writer.h"
 #include "server/services/backup/outbox_census.h"
@@ -46,6 +47,9 @@ struct BackupArguments {
   std::string path;
   std::string rate = "32MiB";
   bool stale = false;
+  uint32_t keep = 0;  // 0: the path is the backup itself
+  bool no_record = false;
+  bool record = false;
   bool list_queues = false;
   std::string data_dir;
   uint64_t node_id = 1;
@@ -110,30 +114,66 @@ absl::StatusOr<uint64_t> ParseBackupRate(std::string text) {
                    " per second. Write a unit, as in 50MiB, or 0 for no limit"));
 }
 
-absl::Status CreateBackup(const BackupArguments& arguments, CliContext* context) {
-  const bool is_stream = arguments.path == "-";
-  if (is_stream && isatty(STDOUT_FILENO) != 0) {
-    return absl::InvalidArgumentError("a backup is binary: send it to a file or another program");
-  }
+absl::StatusOr<BackupDownload::Options> DownloadOptionsOf(const BackupArguments& arguments,
+                                                          CliContext* context) {
   BackupDownload::Options options;
   ASSIGN_OR_RETURN(options.bytes_per_second, ParseBackupRate(arguments.rate));
   ASSIGN_OR_RETURN(options.endpoints, ParseEndpoints(context->client().options().endpoint));
   options.timeout = context->client().options().timeout;
   options.credentials = context->client().options().credentials;
   options.stale = arguments.stale;
+  return options;
+}
+
+// The backup is good even if the cluster never hears of it.
+void RecordBackupOrWarn(const BackupDownload::Options& options, const backup::v1::Header& header) {
+  const absl::Status status = RecordStoredBackup(options, header);
+  if (status.ok() || absl::IsUnimplemented(status)) return;
+  WarnOfBackup(absl::StrCat("the backup is complete, but the cluster's metric does not show it: ",
+                            Printable(std::string(status.message()))));
+}
+
+absl::Status DeleteOldBackups(const BackupFolder& folder, size_t keep) {
+  ASSIGN_OR_RETURN(const size_t unlike, folder.KeepNewest(keep));
+  if (unlike == 0) return absl::OkStatus();
+  WarnOfBackup(absl::StrCat(
+      "--keep leaves backups alone that are of another cluster, differ in --stale, are dated in "
+      "the future or are unreadable. Delete them when you no longer need them (files: ",
+      unlike, ")"));
+  return absl::OkStatus();
+}
+
+absl::Status CreateBackup(const BackupArguments& arguments, CliContext* context) {
+  const bool is_stream = arguments.path == "-";
+  if (is_stream && arguments.keep > 0) {
+    return absl::InvalidArgumentError("--keep needs a directory, not standard output");
+  }
+  if (is_stream && isatty(STDOUT_FILENO) != 0) {
+    return absl::InvalidArgumentError("a backup is binary: send it to a file or another program");
+  }
+  ASSIGN_OR_RETURN(const BackupDownload::Options options, DownloadOptionsOf(arguments, context));
   // A closed pipe becomes an error, after which the node's state is released.
   std::signal(SIGPIPE, SIG_IGN);
-  ASSIGN_OR_RETURN(BackupWriter writer, BackupWriter::Create(arguments.path));
+  const auto folder = arguments.keep > 0 ? std::make_unique<BackupFolder>(arguments.path) : nullptr;
+  ASSIGN_OR_RETURN(BackupWriter writer,
+                   folder != nullptr ? folder->Begin() : BackupWriter::Create(arguments.path));
   BackupDownload download(options);
   OutboxCensus census;
   const auto run = [&](const BackupProgress& show) { return download.Run(&writer, &census, show); };
   ASSIGN_OR_RETURN(const backup::v1::Trailer trailer, WithProgress("bytes written", run));
+  nlohmann::json json = BackupJson(download.header(), trailer, census.Total());
+  std::string text = BackupText(download.header(), trailer, census.Total());
+  if (folder != nullptr) {
+    ASSIGN_OR_RETURN(const std::string path, folder->Publish());
+    json["path"] = path;
+    absl::StrAppend(&text, "\nSaved as ", Printable(path), "\n");
+  }
   WarnIfNoCut(download.header());
+  if (!arguments.stale && !arguments.no_record) RecordBackupOrWarn(options, download.header());
   // The writer has its own descriptor. The summary must not end up in the stream.
   if (is_stream && dup2(STDERR_FILENO, STDOUT_FILENO) < 0) return absl::OkStatus();
-  PrintBackupResult(*context, BackupJson(download.header(), trailer, census.Total()),
-                    BackupText(download.header(), trailer, census.Total()));
-  return absl::OkStatus();
+  PrintBackupResult(*context, json, text);
+  return folder != nullptr ? DeleteOldBackups(*folder, arguments.keep) : absl::OkStatus();
 }
 
 absl::Status VerifyBackup(const BackupArguments& arguments, CliContext* context) {
@@ -143,7 +183,9 @@ absl::Status VerifyBackup(const BackupArguments& arguments, CliContext* context)
   PrintBackupResult(*context, BackupJson(reader.header(), trailer, census.Total()),
                     BackupText(reader.header(), trailer, census.Total()) +
                         "\nThe backup is complete and intact.\n");
-  return absl::OkStatus();
+  if (!arguments.record) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const BackupDownload::Options options, DownloadOptionsOf(arguments, context));
+  return RecordStoredBackup(options, reader.header());
 }
 
 absl::Status ShowBackup(const BackupArguments& arguments, CliContext* context) {
@@ -371,9 +413,18 @@ void AddBackupCommands(CLI::App* app, CliContext* context) {
   create->add_option("--rate", arguments->rate, "Bytes per second at most; 0: no limit")
       ->type_name("SIZE")
       ->capture_default_str();
+  create
+      ->add_option("--keep", arguments->keep,
+                   "Add a time-stamped file to the directory, then delete all but the newest N")
+      ->type_name("N")
+      ->check(CLI::Range(1u, 100'000u));
+  create->add_flag("--no-record", arguments->no_record,
+                   "Leave the cluster's metric of the last backup as it is");
   AddStale(create, &arguments->stale);
   const char* const source = "A backup's directory, a file with a stream, or - for standard input";
-  add("verify", "Reads a whole backup and checks it", source, VerifyBackup);
+  add("verify", "Reads a whole backup and checks it", source, VerifyBackup)
+      ->add_flag("--record", arguments->record,
+                 "Then report it to the cluster at --endpoint, for the metric of the last backup");
   add("show", "Describes a backup", source, ShowBackup)
       ->add_flag("--queues", arguments->list_queues, "List its queues; reads the whole backup");
   AddRestoreFlags(add("restore", "Makes a new cluster from a backup, or restores single queues",

@@ -1,7 +1,9 @@
 #include "cli/backup/backup_download.h"
 
+#include <functional>
 #include <random>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/notification.h"
 #include "base/grpc_deadline.h"
@@ -23,13 +25,49 @@ void PauseDownload(absl::Duration pause) {
   if (pause > absl::ZeroDuration()) absl::Notification().WaitForNotificationWithTimeout(pause);
 }
 
+std::unique_ptr<backup::v1::Backup::Stub> OpenBackupStub(const BackupDownload::Options& options,
+                                                         const std::string& endpoint) {
+  return backup::v1::Backup::NewStub(OpenChannel(
+      GrpcTarget(endpoint), {.message_bytes_max = static_cast<int>(kBackupFrameBytesMax),
+                             .credentials = options.credentials}));
+}
+
+absl::Status AtAnyBackupEndpoint(const BackupDownload::Options& options,
+                                 const std::function<absl::Status(const std::string&)>& attempt) {
+  const MonotonicTime deadline = MonotonicTime::Now() + options.timeout;
+  for (;;) {
+    absl::Status failure;
+    bool may_pass = false;
+    for (const std::string& endpoint : options.endpoints) {
+      const absl::Status status = attempt(endpoint);
+      if (status.ok()) return status;
+      may_pass = may_pass || IsPassing(status);
+      // A node's answer says more than a failed connection to another node.
+      if (failure.ok() || !IsPassing(status) || NothingWasDone(status)) failure = status;
+    }
+    if (!may_pass || MonotonicTime::Now() >= deadline) return failure;
+    PauseDownload(kDownloadRetryPause);
+  }
+}
+
+// A node of an earlier version takes each call for its own, and so misreads a proxy's doing.
+absl::Status WithBackupProxyHint(const absl::Status& status) {
+  if (!absl::StartsWith(status.message(), "the node has restarted or ended this backup") &&
+      !absl::StartsWith(status.message(), "another node serves this backup_id:") &&
+      !absl::EndsWith(status.message(), " is out of order")) {
+    return status;
+  }
+  return absl::FailedPreconditionError(
+      absl::StrCat("if a proxy spreads the calls over several nodes, upgrade all nodes or connect "
+                   "to one of them. Otherwise, ",
+                   status.message()));
+}
+
 }  // namespace
 
 absl::Status BackupDownload::BeginAt(const std::string& endpoint) {
   Release();
-  stub_ = backup::v1::Backup::NewStub(OpenChannel(
-      GrpcTarget(endpoint), {.message_bytes_max = static_cast<int>(kBackupFrameBytesMax),
-                             .credentials = options_.credentials}));
+  stub_ = OpenBackupStub(options_, endpoint);
   std::random_device random;
   backup::v1::BeginBackupRequest request;
   request.set_backup_id(std::uniform_int_distribution<uint64_t>(1)(random));
@@ -44,8 +82,17 @@ absl::Status BackupDownload::BeginAt(const std::string& endpoint) {
       return absl::UnimplementedError(
           absl::StrCat(endpoint, " runs a version without online backups: upgrade it first"));
     }
-    RETURN_IF_ERROR(status);
+    RETURN_IF_ERROR(WithBackupProxyHint(status));
+    // Two nodes would each serve their own cut under the same id.
+    if (backup_id_ != 0 && response.node_id() != node_id_) {
+      return absl::FailedPreconditionError(absl::StrCat(
+          endpoint,
+          " is a proxy that spreads the calls over several nodes, and one of them is too "
+          "old to pass them on. Upgrade all nodes, or connect to one of them"));
+    }
     backup_id_ = request.backup_id();
+    node_id_ = response.node_id();
+    request.set_node_id(node_id_);
     if (response.has_header()) {
       header_ = response.header();
       return CheckBackupHeader(header_);
@@ -58,25 +105,14 @@ absl::Status BackupDownload::BeginAt(const std::string& endpoint) {
 }
 
 absl::Status BackupDownload::Begin() {
-  const MonotonicTime deadline = MonotonicTime::Now() + options_.timeout;
-  for (;;) {
-    absl::Status failure;
-    bool may_pass = false;
-    for (const std::string& endpoint : options_.endpoints) {
-      const absl::Status status = BeginAt(endpoint);
-      if (status.ok()) return status;
-      may_pass = may_pass || IsPassing(status);
-      // A node's answer says more than a failed connection to another node.
-      if (failure.ok() || !IsPassing(status) || NothingWasDone(status)) failure = status;
-    }
-    if (!may_pass || MonotonicTime::Now() >= deadline) return failure;
-    PauseDownload(kDownloadRetryPause);
-  }
+  return AtAnyBackupEndpoint(options_,
+                             [this](const std::string& endpoint) { return BeginAt(endpoint); });
 }
 
 absl::StatusOr<std::string> BackupDownload::ReadChunk(ShardId shard, uint64_t number) {
   backup::v1::ReadBackupRequest request;
   request.set_backup_id(backup_id_);
+  request.set_node_id(node_id_);
   request.set_shard(shard.value());
   request.set_chunk(number);
   PauseDownload(next_read_ - MonotonicTime::Now());
@@ -88,7 +124,9 @@ absl::StatusOr<std::string> BackupDownload::ReadChunk(ShardId shard, uint64_t nu
     context.set_deadline(GrpcDeadline(deadline));
     const absl::Status status = FromGrpc(stub_->ReadBackup(&context, request, &response));
     if (status.ok()) break;
-    if (!IsPassing(status) || MonotonicTime::Now() + kDownloadRetryPause >= deadline) return status;
+    if (!IsPassing(status) || MonotonicTime::Now() + kDownloadRetryPause >= deadline) {
+      return WithBackupProxyHint(status);
+    }
     PauseDownload(kDownloadRetryPause);
   }
   // Counted from this read, so that no burst makes up for a stall.
@@ -134,11 +172,24 @@ void BackupDownload::Release() {
   if (backup_id_ == 0) return;
   backup::v1::EndBackupRequest request;
   request.set_backup_id(std::exchange(backup_id_, 0));
+  request.set_node_id(node_id_);
   grpc::ClientContext context;
   context.set_deadline(GrpcDeadline(kReleaseWithin));
   backup::v1::EndBackupResponse response;
   // If this fails, the node releases the state by itself.
   stub_->EndBackup(&context, request, &response);
+}
+
+absl::Status RecordStoredBackup(const BackupDownload::Options& options,
+                                const backup::v1::Header& header) {
+  backup::v1::RecordBackupRequest request;
+  *request.mutable_header() = header;
+  return AtAnyBackupEndpoint(options, [&](const std::string& endpoint) {
+    grpc::ClientContext context;
+    context.set_deadline(GrpcDeadline(options.timeout));
+    backup::v1::RecordBackupResponse response;
+    return FromGrpc(OpenBackupStub(options, endpoint)->RecordBackup(&context, request, &response));
+  });
 }
 
 }  // namespace holdfast

@@ -1,7 +1,7 @@
 // Copies a backup from a node to a writer, checks it on the way, and limits its rate.
 //
-// It uses the first node that can begin a backup, and stays with it. After a broken connection it
-// resumes at the same chunk.
+// It uses the first node that can begin a backup, and names it in every later call, so a proxy may
+// send those to any member. After a broken connection it resumes at the same chunk.
 //
 // Thread-safety: thread-compatible. Ownership: the destructor releases the node's state.
 
@@ -57,9 +57,15 @@ class BackupDownload {
   const Options options_;
   std::unique_ptr<backup::v1::Backup::Stub> stub_;
   uint64_t backup_id_ = 0;  // 0: the node holds nothing
+  uint64_t node_id_ = 0;    // 0: the node's version does not say
   backup::v1::Header header_;
   MonotonicTime next_read_;
 };
+
+// Tells the cluster that this backup is complete and stored. Tries all endpoints until the timeout.
+// Errors: those of RecordBackup in backup.proto; UNIMPLEMENTED if the nodes are too old.
+absl::Status RecordStoredBackup(const BackupDownload::Options& options,
+                                const backup::v1::Header& header);
 
 }  // namespace holdfast
 

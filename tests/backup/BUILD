@@ -120,3 +120,19 @@ holdfast_python_test(
     main = "series_test.py",
     tags = ["no-tsan"],
 )
+
+holdfast_python_test(
+    name = "schedule_test",
+    size = "medium",
+    srcs = [
+        "lab.py",
+        "//tests/api/contract:helpers",
+    ],
+    args = ["$(rootpath //server:holdfast)"],
+    data = [
+        "//server:holdfast",
+        "//server/services/backup:testdata/corpus/format1.hfb",
+    ],
+    main = "schedule_test.py",
+    tags = ["no-tsan"],
+)

@@ -1,6 +1,7 @@
 """Nodes, commands and backups in one temporary folder."""
 
 import contextlib
+import http.client
 import json
 import pathlib
 import subprocess
@@ -26,6 +27,14 @@ class Server(Node):
         """Kills the node and starts it again."""
         self.kill()
         return self.start().wait_ready()
+
+    def last_backup(self) -> int:
+        """The metric of the last backup. Requires an HTTP port."""
+        connection = http.client.HTTPConnection(self.ports()["http"], timeout=PATIENCE_S)
+        with contextlib.closing(connection):
+            connection.request("GET", "/metrics")
+            page = connection.getresponse().read().decode()
+        return int(page.partition("\nholdfast_last_backup_timestamp_seconds ")[2].split()[0])
 
     def call(self, method: str, **fields: Any) -> Any:
         request = getattr(v1, method + "Request")(**fields)

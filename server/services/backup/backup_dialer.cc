@@ -1,6 +1,7 @@
 #include "server/services/backup/backup_dialer.h"
 
 #include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "base/grpc_deadline.h"
 #include "base/status_macros.h"
@@ -18,6 +19,12 @@ absl::Status StatusOfShareCall(const grpc::Status& status) {
       code == absl::StatusCode::kDeadlineExceeded || code == absl::StatusCode::kCancelled;
   return absl::Status(is_unanswered ? absl::StatusCode::kUnavailable : code,
                       status.error_message());
+}
+
+absl::Status StatusOfRelayedBackup(NodeId node, const absl::Status& status) {
+  if (!absl::IsUnavailable(status)) return status;
+  return absl::UnavailableError(absl::StrCat(
+      "node ", node.value(), ", which serves this backup, is unavailable: ", status.message()));
 }
 
 }  // namespace
@@ -95,6 +102,24 @@ void BackupDialer::Read(NodeId node, backup::v1::ReadShareRequest request,
 void BackupDialer::Hold(NodeId node, backup::v1::HoldShareRequest request) {
   Call(node, std::move(request), Done<backup::v1::HoldShareResponse>([](const auto&) {}),
        [](auto* stub, const auto&... arguments) { stub->HoldShare(arguments...); });
+}
+
+void BackupDialer::Relay(NodeId node, backup::v1::RelayBackupRequest request,
+                         Done<backup::v1::RelayBackupResponse> done) {
+  Done<backup::v1::RelayBackupResponse> explain =
+      [node, done = std::move(done)](absl::StatusOr<backup::v1::RelayBackupResponse> answer) {
+        if (!answer.ok()) return done(StatusOfRelayedBackup(node, answer.status()));
+        done(std::move(answer));
+      };
+  Call(node, std::move(request), std::move(explain),
+       [](auto* stub, const auto&... arguments) { stub->RelayBackup(arguments...); });
+}
+
+void BackupDialer::Note(NodeId node, int64_t start_time_micros) {
+  backup::v1::NoteBackupRequest request;
+  request.set_start_time_micros(start_time_micros);
+  Call(node, std::move(request), Done<backup::v1::NoteBackupResponse>([](const auto&) {}),
+       [](auto* stub, const auto&... arguments) { stub->NoteBackup(arguments...); });
 }
 
 }  // namespace holdfast

@@ -9,6 +9,7 @@
 #include <grpcpp/client_context.h>
 
 #include <cstddef>
+#include <cstdint>
 #include <map>
 #include <memory>
 #include <set>
@@ -39,6 +40,11 @@ class BackupDialer final : public BackupPeers {
   void Read(NodeId node, backup::v1::ReadShareRequest request,
             Done<backup::v1::ReadBackupResponse> done) override;
   void Hold(NodeId node, backup::v1::HoldShareRequest request) override;
+  // Errors are worded for the client whose call this is.
+  void Relay(NodeId node, backup::v1::RelayBackupRequest request,
+             Done<backup::v1::RelayBackupResponse> done);
+  // Ignores errors.
+  void Note(NodeId node, int64_t start_time_micros);
 
  private:
   using Context = std::shared_ptr<grpc::ClientContext>;

@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "base/errno_status.h"
 #include "base/status_macros.h"
+#include "server/services/backup/backup_folder.h"
 #include "server/services/backup/shard_decoder.h"
 
 namespace holdfast {
@@ -49,6 +50,9 @@ absl::StatusOr<BackupReader> BackupReader::Open(const std::string& path) {
   if (path == "-" || !std::filesystem::is_directory(path, ignored)) {
     ASSIGN_OR_RETURN(BackupFrames frames, OpenFrames(path));
     return OpenStream(std::move(frames));
+  }
+  if (!std::filesystem::exists(std::filesystem::path(path) / kBackupHeaderFile, ignored)) {
+    RETURN_IF_ERROR(CheckIsNoBackupFolder(path));
   }
   ASSIGN_OR_RETURN(BackupFrames frames, OpenPart(path, kBackupHeaderFile));
   ASSIGN_OR_RETURN(BackupReader reader, OpenStream(std::move(frames)));

@@ -3,7 +3,9 @@
 #include <optional>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "base/disk_space.h"
+#include "base/status_macros.h"
 #include "base/version.h"
 #include "server/api/failure.h"
 #include "server/cluster/data_dir/disk_reserve.h"
@@ -14,6 +16,7 @@ namespace holdfast {
 namespace {
 
 constexpr int64_t kExpireBackupsMicros = 1'000'000;
+constexpr int64_t kSpreadLastBackupMicros = 5'000'000;
 
 void FindBackupPosition(NodeEngine* engine, ShardId id, BackupCut::Freshness freshness,
                         BackupCut::PositionDone done) {
@@ -96,7 +99,11 @@ class BackupService::Shares final : public rpc::Service, public BackupPeers {
     Serve("PinShare", &Shares::PinShare);
     Serve("ReadShare", &Shares::ReadShare);
     Serve("HoldShare", &Shares::HoldShare);
+    Serve("RelayBackup", &Shares::RelayBackup);
+    Serve("NoteBackup", &Shares::NoteBackup);
   }
+
+  BackupDialer& dialer() { return dialer_; }
 
   void Pin(NodeId node, backup::v1::PinShareRequest request,
            Done<backup::v1::PinShareResponse> done) override {
@@ -140,6 +147,23 @@ class BackupService::Shares final : public rpc::Service, public BackupPeers {
       owner_->Finish(call, absl::OkStatus());
     });
   }
+  void RelayBackup(rpc::Call* call, const backup::v1::RelayBackupRequest* request,
+                   backup::v1::RelayBackupResponse* response) {
+    RunFor(request->cluster_id(), call, [owner = owner_, call, request, response] {
+      owner->Execute(*request, [owner, call,
+                                response](absl::StatusOr<backup::v1::RelayBackupResponse> answer) {
+        owner->Finish(call, std::move(answer), response);
+      });
+    });
+  }
+  void NoteBackup(rpc::Call* call, const backup::v1::NoteBackupRequest* request,
+                  backup::v1::NoteBackupResponse*) {
+    RunFor(request->cluster_id(), call, [this, call, request] {
+      const absl::Status status = owner_->last_.Note(request->start_time_micros());
+      owner_->SaveLastBackup();
+      owner_->Finish(call, status);
+    });
+  }
 
   BackupService* const owner_;
   const NodeId self_;
@@ -149,12 +173,21 @@ class BackupService::Shares final : public rpc::Service, public BackupPeers {
 
 BackupService::BackupService(const Parts& parts)
     : Service("holdfast.backup.v1.Backup", rpc::Audience::kOperators),
+      parts_(parts),
+      self_(parts.engine->options().node),
+      last_({.data_path = parts.data_path,
+             .cluster_id = parts.engine->options().cluster_id,
+             .wall_micros = [this] { return loop_.WallMicros(); }}),
       shares_(std::make_unique<Shares>(this, parts)),
       sessions_(SessionParts(parts, &loop_, shares_.get())) {
   Serve("BeginBackup", &BackupService::BeginBackup);
   Serve("ReadBackup", &BackupService::ReadBackup);
   Serve("EndBackup", &BackupService::EndBackup);
-  loop_.Post([this] { KeepExpiring(); });
+  Serve("RecordBackup", &BackupService::RecordBackup);
+  loop_.Post([this] {
+    KeepExpiring();
+    loop_.RunAt(loop_.MonotonicMicros() + kSpreadLastBackupMicros, [this] { KeepSpreading(); });
+  });
 }
 
 BackupService::~BackupService() { loop_.Stop(); }
@@ -184,27 +217,109 @@ void BackupService::Finish(rpc::Call* call, absl::StatusOr<Response> answer, Res
   Finish(call, answer.status());
 }
 
+void BackupService::Execute(const backup::v1::RelayBackupRequest& request,
+                            const BackupPeers::Done<backup::v1::RelayBackupResponse>& done) {
+  if (request.has_read()) {
+    return sessions_.Read(request.read(),
+                          [done](absl::StatusOr<backup::v1::ReadBackupResponse> chunk) {
+                            if (!chunk.ok()) return done(chunk.status());
+                            backup::v1::RelayBackupResponse answer;
+                            answer.mutable_read()->Swap(&*chunk);
+                            done(std::move(answer));
+                          });
+  }
+  backup::v1::RelayBackupResponse response;
+  if (request.has_end()) {
+    sessions_.End(request.end().backup_id());
+  } else {
+    const absl::Status status = sessions_.Begin(request.begin(), response.mutable_begin());
+    if (!status.ok()) return done(status);
+  }
+  done(std::move(response));
+}
+
+void BackupService::Route(rpc::Call* call, NodeId node,
+                          const backup::v1::RelayBackupRequest& request,
+                          std::function<void(backup::v1::RelayBackupResponse*)> take) {
+  BackupPeers::Done<backup::v1::RelayBackupResponse> done =
+      [this, call, take = std::move(take)](absl::StatusOr<backup::v1::RelayBackupResponse> answer) {
+        if (answer.ok()) take(&*answer);
+        Finish(call, answer.status());
+      };
+  Run(call, [this, node, request, done = std::move(done)] {
+    if (node == NodeId() || node == self_) return Execute(request, done);
+    shares_->dialer().Relay(node, request, done);
+  });
+}
+
 void BackupService::BeginBackup(rpc::Call* call, const backup::v1::BeginBackupRequest* request,
                                 backup::v1::BeginBackupResponse* response) {
-  Run(call, [this, call, request, response] { Finish(call, sessions_.Begin(*request, response)); });
+  backup::v1::RelayBackupRequest relayed;
+  *relayed.mutable_begin() = *request;
+  Route(call, NodeId(request->node_id()), relayed,
+        [response](auto* answer) { response->Swap(answer->mutable_begin()); });
 }
 
 void BackupService::ReadBackup(rpc::Call* call, const backup::v1::ReadBackupRequest* request,
                                backup::v1::ReadBackupResponse* response) {
-  Run(call, [this, call, request, response] {
-    sessions_.Read(*request,
-                   [this, call, response](absl::StatusOr<backup::v1::ReadBackupResponse> chunk) {
-                     Finish(call, std::move(chunk), response);
-                   });
-  });
+  backup::v1::RelayBackupRequest relayed;
+  *relayed.mutable_read() = *request;
+  Route(call, NodeId(request->node_id()), relayed,
+        [response](auto* answer) { response->Swap(answer->mutable_read()); });
 }
 
 void BackupService::EndBackup(rpc::Call* call, const backup::v1::EndBackupRequest* request,
                               backup::v1::EndBackupResponse*) {
-  Run(call, [this, call, request] {
-    sessions_.End(request->backup_id());
-    Finish(call, absl::OkStatus());
-  });
+  backup::v1::RelayBackupRequest relayed;
+  *relayed.mutable_end() = *request;
+  Route(call, NodeId(request->node_id()), relayed, [](auto*) {});
+}
+
+// --- The last backup.
+
+uint64_t BackupService::LastBackupSeconds() const {
+  return static_cast<uint64_t>(last_.StartMicros() / 1'000'000);
+}
+
+void BackupService::RecordBackup(rpc::Call* call, const backup::v1::RecordBackupRequest* request,
+                                 backup::v1::RecordBackupResponse*) {
+  Run(call, [this, call, request] { Finish(call, Record(request->header())); });
+}
+
+absl::Status BackupService::Record(const backup::v1::Header& header) {
+  if (header.cluster_id().empty()) return absl::InvalidArgumentError("header is required");
+  const std::string& cluster_id = parts_.engine->options().cluster_id;
+  if (header.cluster_id() != cluster_id) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("the backup is of another cluster; this one is ", cluster_id));
+  }
+  if (header.stale()) {
+    return absl::FailedPreconditionError(
+        "a backup made with --stale does not count, because it may lack acknowledged changes");
+  }
+  RETURN_IF_ERROR(last_.Note(header.start_time_micros()));
+  const Membership::View members = parts_.membership->Get();
+  for (const auto& [id, member] : members->members) {
+    if (id != self_) shares_->dialer().Note(id, last_.StartMicros());
+  }
+  SaveLastBackup();
+  return absl::OkStatus();
+}
+
+void BackupService::SaveLastBackup() {
+  if (parts_.membership->Get()->level >= LastBackup::kSavedFromLevel) last_.Save();
+}
+
+// Each node tells the next one, so the time also reaches nodes that were down or are new.
+void BackupService::KeepSpreading() {
+  loop_.RunAt(loop_.MonotonicMicros() + kSpreadLastBackupMicros, [this] { KeepSpreading(); });
+  SaveLastBackup();
+  if (last_.StartMicros() == 0 || parts_.nodes_up == nullptr) return;
+  std::set<NodeId> others = parts_.nodes_up();
+  others.erase(self_);
+  if (others.empty()) return;
+  const auto next = others.upper_bound(self_);
+  shares_->dialer().Note(next == others.end() ? *others.begin() : *next, last_.StartMicros());
 }
 
 }  // namespace holdfast

@@ -1,6 +1,8 @@
 // The gRPC services of backup.proto. They read on their own thread, so a backup holds up neither
 // the shards' loops nor their readers. That thread never waits for another node.
 //
+// A call that names another node is passed on, so a proxy may send each call to any member.
+//
 // Bounds: kCallsMax calls are unanswered; more are refused with RESOURCE_EXHAUSTED.
 // Thread-safety: thread-safe. Ownership: what Parts points to outlives it. The gRPC server must
 // stop before the engine does.
@@ -24,6 +26,7 @@
 #include "server/engine/node/node_engine.h"
 #include "server/net/event_loop.h"
 #include "server/services/backup/backup_sessions.h"
+#include "server/services/backup/last_backup.h"
 #include "storage/state_store.h"
 
 namespace holdfast {
@@ -51,6 +54,8 @@ class BackupService final : public rpc::Service {
 
   // NodeBackup, for the other members.
   rpc::Service* node_service();
+  // When the last recorded backup began, in seconds since the Unix epoch. 0: none is known.
+  uint64_t LastBackupSeconds() const;
 
   void BeginBackup(rpc::Call* call, const backup::v1::BeginBackupRequest* request,
                    backup::v1::BeginBackupResponse* response);
@@ -58,6 +63,8 @@ class BackupService final : public rpc::Service {
                   backup::v1::ReadBackupResponse* response);
   void EndBackup(rpc::Call* call, const backup::v1::EndBackupRequest* request,
                  backup::v1::EndBackupResponse* response);
+  void RecordBackup(rpc::Call* call, const backup::v1::RecordBackupRequest* request,
+                    backup::v1::RecordBackupResponse* response);
 
  private:
   class Shares;
@@ -67,8 +74,21 @@ class BackupService final : public rpc::Service {
   void Finish(rpc::Call* call, const absl::Status& status);
   template <class Response>
   void Finish(rpc::Call* call, absl::StatusOr<Response> answer, Response* response);
+  // Has `node` execute a client's call, and finishes it. 0: this node. `take` gets the answer.
+  void Route(rpc::Call* call, NodeId node, const backup::v1::RelayBackupRequest& request,
+             std::function<void(backup::v1::RelayBackupResponse*)> take);
+
+  // The rest runs on the thread.
+  void Execute(const backup::v1::RelayBackupRequest& request,
+               const BackupPeers::Done<backup::v1::RelayBackupResponse>& done);
+  absl::Status Record(const backup::v1::Header& header);
+  void SaveLastBackup();
+  void KeepSpreading();
   void KeepExpiring();
 
+  const Parts parts_;
+  const NodeId self_;
+  LastBackup last_;
   std::atomic<int> calls_{0};
   EventLoop loop_{"backup"};
   const std::unique_ptr<Shares> shares_;

@@ -22,9 +22,19 @@ BackupFreshness BackupFreshnessOf(bool is_stale) {
   return is_stale ? BackupFreshness::kStale : BackupFreshness::kAcknowledged;
 }
 
-absl::Status BackupHasEnded() {
-  return absl::FailedPreconditionError(
-      "the node has restarted or ended this backup, and its log says why. Start the backup again");
+absl::Status BackupHasEnded(uint64_t node) {
+  return absl::FailedPreconditionError(absl::StrCat(
+      "node ", node,
+      " has restarted or ended this backup, and its log says why. Start the backup again"));
+}
+
+// For a call that does not name its node, and so may have reached the wrong one.
+absl::Status BackupIsUnknown(uint64_t node) {
+  return absl::FailedPreconditionError(absl::StrCat(
+      "node ", node,
+      " does not serve this backup. If a proxy spreads the calls over several nodes, upgrade the "
+      "command and all nodes, or connect to one node. Otherwise, the node has restarted or ended "
+      "the backup: start it again"));
 }
 
 absl::Status NoSuchBackupShard(uint32_t shard) {
@@ -111,7 +121,9 @@ absl::Status BackupSessions::Begin(const backup::v1::BeginBackupRequest& request
                                    backup::v1::BeginBackupResponse* response) {
   ASSIGN_OR_RETURN(Session* const session, Open(request.backup_id()));
   if (session->share != nullptr && !session->has_client()) {
-    return absl::InvalidArgumentError("another node serves this backup_id: draw a new one");
+    return absl::InvalidArgumentError(
+        "another node serves this backup_id. If a proxy spreads the calls over several nodes, "
+        "upgrade the command and all nodes, or connect to one node");
   }
   // The cluster has just been placed, so this node may drop shards before they are pinned.
   if (session->own_cut != nullptr && !session->is_cut && parts_.is_placed()) {
@@ -124,6 +136,7 @@ absl::Status BackupSessions::Begin(const backup::v1::BeginBackupRequest& request
       return status;
     }
   }
+  response->set_node_id(session->header.node_id());
   if (session->is_cut) *response->mutable_header() = session->header;
   return absl::OkStatus();
 }
@@ -131,7 +144,10 @@ absl::Status BackupSessions::Begin(const backup::v1::BeginBackupRequest& request
 void BackupSessions::Read(const backup::v1::ReadBackupRequest& request,
                           BackupPeers::Done<backup::v1::ReadBackupResponse> done) {
   const auto found = sessions_.find(request.backup_id());
-  if (found == sessions_.end() || !found->second.is_cut) return done(BackupHasEnded());
+  if (found == sessions_.end() || !found->second.is_cut) {
+    const uint64_t self = parts_.describe().node_id();
+    return done(request.node_id() == 0 ? BackupIsUnknown(self) : BackupHasEnded(self));
+  }
   Session& session = found->second;
   session.used_micros = parts_.cut.clocks->MonotonicMicros();
   if (session.cluster_cut != nullptr) return session.cluster_cut->Read(request, std::move(done));
@@ -207,7 +223,7 @@ absl::StatusOr<backup::v1::ReadBackupResponse> BackupSessions::ReadShare(
   const auto found = sessions_.find(read.backup_id());
   if (found == sessions_.end() || request.pin_id() == 0 ||
       found->second.pin_id != request.pin_id()) {
-    return BackupHasEnded();
+    return BackupHasEnded(parts_.describe().node_id());
   }
   Session& session = found->second;
   session.used_micros = parts_.cut.clocks->MonotonicMicros();

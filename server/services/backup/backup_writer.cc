@@ -44,6 +44,22 @@ absl::Status RemoveInterruptedBackup(const std::string& directory) {
 
 }  // namespace
 
+absl::StatusOr<StdioFile> LockBackupDirectory(const std::string& path) {
+  CreatePrivateFiles();
+  if (mkdir(path.c_str(), 0700) == 0) {
+    RETURN_IF_ERROR(PosixFileSystem().SyncDirectory(path + "/.."));
+  } else if (errno != EEXIST) {
+    return BackupIoError("create directory", path);
+  }
+  StdioFile lock(std::fopen(path.c_str(), "re"));
+  if (lock == nullptr) return BackupIoError("open", path);
+  // Some network file systems cannot lock a directory. That is no reason to go without a backup.
+  if (flock(fileno(lock.get()), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
+    return absl::FailedPreconditionError(absl::StrCat("another backup is writing to ", path));
+  }
+  return lock;
+}
+
 absl::StatusOr<BackupWriter> BackupWriter::Create(const std::string& path) {
   BackupWriter writer;
   if (path == "-") {
@@ -52,19 +68,19 @@ absl::StatusOr<BackupWriter> BackupWriter::Create(const std::string& path) {
     if (writer.file_ == nullptr) return BackupIoError("open", writer.name_);
     return writer;
   }
-  CreatePrivateFiles();
-  if (mkdir(path.c_str(), 0700) != 0 && errno != EEXIST) {
-    return BackupIoError("create directory", path);
-  }
   writer.directory_ = path;
-  writer.lock_.reset(std::fopen(path.c_str(), "re"));
-  if (writer.lock_ == nullptr) return BackupIoError("open", path);
-  // Some network file systems cannot lock a directory. That is no reason to go without a backup.
-  if (flock(fileno(writer.lock_.get()), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
-    return absl::FailedPreconditionError(absl::StrCat("another backup is writing to ", path));
-  }
+  ASSIGN_OR_RETURN(writer.lock_, LockBackupDirectory(path));
   RETURN_IF_ERROR(RemoveInterruptedBackup(path));
   RETURN_IF_ERROR(PosixFileSystem().SyncDirectory(path + "/.."));
+  return writer;
+}
+
+absl::StatusOr<BackupWriter> BackupWriter::CreateFile(const std::string& path) {
+  CreatePrivateFiles();
+  BackupWriter writer;
+  writer.name_ = path;
+  writer.file_.reset(std::fopen(path.c_str(), "wbxe"));
+  if (writer.file_ == nullptr) return BackupIoError("create", path);
   return writer;
 }
 

@@ -1,4 +1,4 @@
-// Writes a backup to a directory or to standard output.
+// Writes a backup to a directory, a file or standard output.
 //
 //   WriteHeader ─▶ for each shard: BeginShard, WriteChunk ... ─▶ WriteTrailer
 //
@@ -22,12 +22,18 @@
 
 namespace holdfast {
 
+// Creates the directory if need be, and locks it until the result is closed. FAILED_PRECONDITION if
+// another backup has the lock.
+absl::StatusOr<StdioFile> LockBackupDirectory(const std::string& path);
+
 class BackupWriter {
  public:
   // `path`: "-" for standard output, or a directory, which is created if need be. Removes the files
   // of an interrupted backup. FAILED_PRECONDITION, and nothing changes, if the directory is in use
   // or has a complete backup or other files.
   static absl::StatusOr<BackupWriter> Create(const std::string& path);
+  // Writes a stream to a file, which must not exist.
+  static absl::StatusOr<BackupWriter> CreateFile(const std::string& path);
 
   absl::Status WriteHeader(const backup::v1::Header& header);
   absl::Status BeginShard(ShardId shard);

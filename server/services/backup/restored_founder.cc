@@ -31,11 +31,11 @@ absl::Status CheckRestoredStart(const RestoredFounder& founder, const ServeConfi
   std::vector<NodeId> nodes;
   nodes.reserve(config.initial_cluster.size());
   for (const InitialNode& node : config.initial_cluster) nodes.emplace_back(node.node);
-  if (nodes != founder.nodes || !config.join.empty()) {
+  if (nodes != founder.nodes) {
     const auto append = [](std::string* out, NodeId node) { absl::StrAppend(out, node.value()); };
     return absl::FailedPreconditionError(absl::StrCat(
         config.data_dir, " was restored for the nodes ", absl::StrJoin(founder.nodes, ", ", append),
-        ": start it with the --initial-cluster of the restore, and without --join"));
+        ": start it with the --initial-cluster of the restore"));
   }
   if (config.shards == 0 || config.shards == founder.shards) return absl::OkStatus();
   return absl::FailedPreconditionError(absl::StrCat(config.data_dir, " was restored with ",
