@@ -46,10 +46,16 @@ HttpResponse SessionResponse(const auth::Gatekeeper& gatekeeper, const auth::Log
 // An empty token deletes the cookie.
 HttpResponse WithLoginCookie(HttpResponse response, const HttpRequest& request,
                              const std::string& token) {
-  response.headers.push_back(absl::StrCat(
-      "Set-Cookie: ", LoginCookieName(request.host), "=", token,
-      "; Path=/; HttpOnly; SameSite=Strict; Max-Age=", token.empty() ? 0 : kCookieSeconds,
-      request.connection->tls || request.is_from_https_page ? "; Secure" : ""));
+  const std::optional<std::string> prefix = ForwardedPrefix(request);
+  if (!prefix.has_value()) {
+    return HttpError(400,
+                     "The proxy's X-Forwarded-Prefix must be one path of at most 200 bytes, as in "
+                     "a URL: /queues.");
+  }
+  response.headers.push_back(
+      absl::StrCat("Set-Cookie: ", LoginCookieName(request), "=", token, "; Path=", *prefix,
+                   "/; HttpOnly; SameSite=Strict; Max-Age=", token.empty() ? 0 : kCookieSeconds,
+                   request.connection->tls || request.is_from_https_page ? "; Secure" : ""));
   return response;
 }
 

@@ -1,11 +1,14 @@
 #include "server/net/http/http_message.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <nlohmann/json.hpp>
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include "absl/status/status.h"
+#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
@@ -55,10 +58,28 @@ const std::string& HttpDateNow() {
   return text;
 }
 
-std::string LoginCookieName(const std::string& host) {
+std::optional<std::string> ForwardedPrefix(const HttpRequest& request) {
+  constexpr size_t kPrefixBytesMax = 200;
+  std::string_view prefix = request.Header("X-Forwarded-Prefix");
+  while (prefix.starts_with('/')) prefix.remove_prefix(1);
+  while (prefix.ends_with('/')) prefix.remove_suffix(1);
+  const auto fits = [](char c) {
+    return absl::ascii_isalnum(static_cast<unsigned char>(c)) ||
+           std::string_view("/-._~%:@+=").find(c) != std::string_view::npos;
+  };
+  if (prefix.size() > kPrefixBytesMax || !std::ranges::all_of(prefix, fits)) return std::nullopt;
+  return std::string(prefix.empty() ? "" : "/").append(prefix);
+}
+
+std::string LoginCookieName(const HttpRequest& request) {
+  const std::string& host = request.host;
   const size_t colon = host.find_last_not_of("0123456789");
   const bool has_port = colon != std::string::npos && host[colon] == ':';
-  return "holdfast_token" + (has_port ? "_" + host.substr(colon + 1) : "");
+  std::string name = "holdfast_token" + (has_port ? "_" + host.substr(colon + 1) : "");
+  // The length tells nested paths apart. The whole prefix would take room from the token.
+  const size_t prefix_bytes = ForwardedPrefix(request).value_or("").size();
+  if (prefix_bytes > 0) name.append("_p").append(std::to_string(prefix_bytes));
+  return name;
 }
 
 }  // namespace holdfast

@@ -7,6 +7,7 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -37,7 +38,7 @@ struct HttpRequest {
   std::string authorization = {};
   // It has the header X-Holdfast-Console, which a browser lets only this node's pages send.
   bool is_from_console = false;
-  bool is_from_https_page = false;  // by its Origin, so also behind a proxy that ends TLS
+  bool is_from_https_page = false;  // by its Origin, or a proxy's X-Forwarded-Proto
   std::shared_ptr<rpc::Connection> connection = nullptr;  // set by the server
   std::vector<HttpHeader> headers = {};                   // all of them, in order
   Executor* loop = nullptr;                               // of the connection; set by the server
@@ -79,8 +80,13 @@ HttpResponse WrongHttpMethod(const std::string& allowed);
 // overwrites it.
 const std::string& HttpDateNow();
 
-// Browsers share cookies between the ports of a host, so the name includes the port.
-std::string LoginCookieName(const std::string& host);
+// The path under which a proxy serves this node, from X-Forwarded-Prefix: "/queues", or "" at the
+// root. nullopt if the header is not a path that a cookie can have.
+std::optional<std::string> ForwardedPrefix(const HttpRequest& request);
+
+// Browsers share cookies between the ports of a host, and send those of a path to all paths below
+// it. So the name depends on the port and the prefix.
+std::string LoginCookieName(const HttpRequest& request);
 
 }  // namespace holdfast
 

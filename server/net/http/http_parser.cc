@@ -72,7 +72,7 @@ void ReadLoginCookie(HttpRequest* request) {
   // A browser may also send a password for a proxy in front of the node.
   if (BeginsInAnyCase(request->authorization, "bearer ")) return;
   const std::string cookies(request->Header("Cookie"));
-  const std::string name = LoginCookieName(request->host) + "=";
+  const std::string name = LoginCookieName(*request) + "=";
   for (absl::string_view cookie : absl::StrSplit(cookies, ';')) {
     cookie = absl::StripAsciiWhitespace(cookie);
     if (absl::ConsumePrefix(&cookie, name))
@@ -248,7 +248,8 @@ void HttpParser::ReadHeader() {
     return Refuse(412, "If-Match and If-None-Match are not supported; nothing was done.");
   }
   request_.is_from_console = IsFromConsole(request_);
-  request_.is_from_https_page = BeginsInAnyCase(header.Value(field::origin), "https:");
+  request_.is_from_https_page = BeginsInAnyCase(header.Value(field::origin), "https:") ||
+                                BeginsInAnyCase(request_.Header("X-Forwarded-Proto"), "https");
   request_.authorization = header.Value(field::authorization);
   if (request_.is_from_console) ReadLoginCookie(&request_);
   const std::string_view type = header.Value(field::content_type);

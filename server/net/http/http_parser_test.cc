@@ -157,5 +157,19 @@ TEST(HttpParserTest, LoginCookieCountsOnlyForTheConsoleOfThisPort) {
   }
 }
 
+TEST(ForwardedPrefixTest, IsOnePathThatCannotAddToACookie) {
+  const auto prefix_of = [](const std::string& value) {
+    HttpRequest request;
+    request.headers.push_back({"x-forwarded-prefix", value});
+    return ForwardedPrefix(request).value_or("refused");
+  };
+  for (const char* value : {"", "/"}) EXPECT_EQ(prefix_of(value), "");
+  for (const char* value : {"/a/b", "/a/b/", "a/b", "//a/b"}) EXPECT_EQ(prefix_of(value), "/a/b");
+  for (const char* value : {"/a;Domain=b", "/a,/b", "/a b", "/a\r\nB:c"}) {
+    EXPECT_EQ(prefix_of(value), "refused");
+  }
+  EXPECT_EQ(prefix_of(std::string(201, 'a')), "refused");
+}
+
 }  // namespace
 }  // namespace holdfast

@@ -12,3 +12,34 @@ holdfast_python_test(
     main = "resets_test.py",
     tags = ["no-tsan"],
 )
+
+[holdfast_python_test(
+    name = name,
+    size = "large",
+    srcs = [
+        "proxied_cluster.py",
+        "//tests/api/contract:helpers",
+    ],
+    args = ["$(rootpath //server:holdfast)"] + cases,
+    data = [
+        "//docs:proxies.md",
+        "//server:holdfast",
+    ],
+    main = "proxies_test.py",
+    tags = ["no-tsan"] + tags,
+) for name, cases, tags in [
+    (
+        "proxies_test",
+        [
+            "Nginx",
+            "Haproxy",
+            "Placed",
+        ],
+        [],
+    ),
+    (
+        "patience_test",
+        ["Patience"],
+        ["slow"],
+    ),
+]]

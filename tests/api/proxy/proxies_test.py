@@ -1,0 +1,213 @@
+"""The configurations of docs/proxies.md, with real proxies and three nodes.
+
+    proxies_test.py HOLDFAST [CLASS...]
+"""
+
+import json
+import os
+import queue
+import signal
+import sys
+import unittest
+from collections.abc import Callable
+from typing import Any
+
+import grpc
+
+from tests.api.contract.stubs import v1
+from tests.api.proxy.proxied_cluster import BODY_BYTES_MAX, Beanstalk, ProxiedCluster, Proxy
+from tests.harness.wait import PATIENCE_S, wait_until
+
+BINARY = os.path.abspath(sys.argv.pop(1))
+CLUSTER = ProxiedCluster()
+CONSOLE = {"X-Holdfast-Console": "1"}
+
+
+def setUpModule() -> None:
+    unittest.enterModuleContext(CLUSTER).start(BINARY)
+
+
+def serving_nodes(proxy: Proxy) -> set[int]:
+    request = v1.GetNodeInfoRequest()
+    return {proxy.admin.GetNodeInfo(request, timeout=PATIENCE_S).node_id for _ in range(6)}
+
+
+class Case(unittest.TestCase):
+    def subscribe(self, proxy: Proxy, name: str) -> tuple[Any, Callable[[Any], None]]:
+        """Opens a Work stream. Returns its responses, and a function that sends a request."""
+        requests: queue.Queue[Any] = queue.Queue()
+        requests.put(v1.WorkRequest(subscribe={"queues": [name], "credits": 1}))
+        responses = proxy.stub.Work(iter(requests.get, None), timeout=2 * PATIENCE_S)
+        self.addCleanup(responses.cancel)
+        self.addCleanup(requests.put, None)
+        return responses, requests.put
+
+
+class Nginx(Case):
+    program = "nginx"
+
+    def setUp(self) -> None:
+        self.proxy = self.enterContext(Proxy(self.program, CLUSTER))
+        self.queue = f"{self.program}.{self._testMethodName}"
+        self.proxy.call("UpdateQueue", queue={"name": self.queue, "max_jobs": 1000})
+
+    def test_calls_reach_all_nodes_without_leader_hints(self) -> None:
+        def is_hinted(stub: Any) -> bool:
+            request = v1.EnqueueRequest(queue=self.queue, jobs=[{}])
+            call = stub.Enqueue.with_call(request, timeout=PATIENCE_S)[1]
+            return "holdfast-leader" in dict(call.initial_metadata())
+
+        wait_until(lambda: serving_nodes(self.proxy) == {1, 2, 3})
+        direct = [v1.HoldfastStub(CLUSTER.channel(node.address)) for node in CLUSTER.nodes]
+        wait_until(lambda: any(map(is_hinted, direct)))
+        self.assertFalse(any(is_hinted(self.proxy.stub) for _ in range(6)))
+
+    def test_large_token_reaches_the_node_and_errors_keep_their_reason(self) -> None:
+        done = CLUSTER.nodes[0].cli("queue", "list", "--endpoint", self.proxy.grpc, codes=[1],
+                                    env={"HOLDFAST_TOKEN": "hf_" + "X" * 14_990})
+        self.assertIn("NOT_AUTHENTICATED", done.stderr)
+
+    def test_streams_carry_large_jobs_in_both_directions(self) -> None:
+        responses, send = self.subscribe(self.proxy, self.queue)
+        bodies = [os.urandom(BODY_BYTES_MAX), b"small"]
+        requests = [v1.EnqueueStreamRequest(sequence=n, queue=self.queue, jobs=[{"body": body}])
+                    for n, body in enumerate(bodies, 1)]
+        self.assertTrue(list(self.proxy.stub.EnqueueStream(iter(requests), timeout=PATIENCE_S)))
+        jobs = (job for response in responses for job in response.jobs)
+        for body in bodies:
+            self.assertTrue(next(jobs).body == body)
+            send(v1.WorkRequest(add_credits=1))
+
+    def test_reserve_ends_when_its_client_leaves(self) -> None:
+        call = self.proxy.stub.Reserve.future(
+            v1.ReserveRequest(queues=[self.queue], wait={"seconds": 3600}))
+        post = self.proxy.send("/v1/Holdfast/Reserve", {"queues": [self.queue], "wait": "1h"})
+        wait_until(lambda: CLUSTER.waiting_workers(self.queue) == 2)
+        call.cancel()
+        post.close()
+        wait_until(lambda: CLUSTER.waiting_workers(self.queue) == 0)
+
+    def test_http_serves_the_root_and_the_prefix(self) -> None:
+        text = "x" * (1100 << 10)
+        for prefix in ("", "/queues"):
+            for path, content in (("/", b"<title>Holdfast"), ("/console/main.js", b"import ")):
+                self.assertIn(content, self.proxy.send(prefix + path).getresponse().read())
+            api = prefix + "/v1/Holdfast/"
+            post = self.proxy.send(api + "Enqueue", {"queue": self.queue, "jobs": [{"text": text}]})
+            self.assertEqual(post.getresponse().status, 200)
+            post = self.proxy.send(api + "Reserve?body_format=text", {"queues": [self.queue]})
+            self.assertTrue(json.load(post.getresponse())["jobs"][0]["text"] == text)
+        self.assertRegex(self.proxy.send("/queues").getresponse().headers["Location"], "/queues/$")
+
+    def test_cookie_is_secure_and_stays_under_its_prefix(self) -> None:
+        proxy = self.enterContext(Proxy(self.program, CLUSTER, plain_http=True))
+        for prefix, other in (("", "/queues"), ("/queues", "")):
+            login, logout = (
+                proxy.send(f"{prefix}/auth/{action}", {"token": CLUSTER.token}, CONSOLE)
+                .getresponse().headers["Set-Cookie"].split("; ") for action in ("login", "logout"))
+            self.assertLessEqual({"Secure", "HttpOnly", f"Path={prefix}/"}, {*login} & {*logout})
+            self.assertEqual(logout[0] + CLUSTER.token, login[0])
+            for place, status in [(prefix, 200)] * 3 + [(other, 401)]:
+                get = proxy.send(f"{place}/v1/Holdfast/ListQueues", None,
+                                 {**CONSOLE, "Cookie": login[0]})
+                self.assertEqual(get.getresponse().status, status)
+
+    def test_beanstalkd_job_returns_when_its_worker_leaves(self) -> None:
+        first, second = (Beanstalk(self.proxy, self.queue) for _ in range(2))
+        first.send("reserve")
+        self.assertRegex(second.put("hello"), "INSERTED [1-9]")
+        self.assertEqual(first.read(), "hello")
+        first.file.close()
+        second.send("reserve")
+        self.assertEqual(second.read(), "hello")
+
+    def test_backup_needs_only_its_permission_and_restores(self) -> None:
+        bodies = [os.urandom(300_000) for _ in range(4)]
+        self.proxy.call("Enqueue", queue=self.queue, jobs=[{"body": body} for body in bodies])
+        env = {"HOLDFAST_TOKEN": CLUSTER.create_token(self.program, "backup")}
+        path = CLUSTER.folder / self.program
+        backup = self.proxy.ask("backup", "create", path, env=env)
+        self.assertEqual(self.proxy.ask("backup", "verify", path, "--record", env=env), backup)
+        log = CLUSTER.nodes[int(backup["node_id"]) - 1].log
+        wait_until(lambda: f"backup {backup['backup_id']} has ended" in log.read_text())
+
+        self.proxy.call("PurgeQueue", queue=self.queue, states=[v1.JOB_STATE_READY])
+        restore = ("backup", "restore", path, "--queue", self.queue)
+        self.assertIn("permissions", CLUSTER.nodes[0].cli(*restore, env=env, codes=[1]).stderr)
+        self.assertEqual(self.proxy.ask(*restore)["restored"], len(bodies))
+        jobs = [self.proxy.call("Reserve", queues=[self.queue]).jobs[0] for _ in bodies]
+        self.assertTrue([job.body for job in jobs] == bodies)
+
+    def test_service_continues_when_a_node_crashes(self) -> None:
+        wait_until(lambda: serving_nodes(self.proxy) == {1, 2, 3})
+        other = self.enterContext(Proxy(self.program, CLUSTER))
+        lost = CLUSTER.nodes[2]
+        lost.kill()
+        self.addCleanup(lambda: lost.start().wait_ready())
+        iron = {other.send("/3/projects/p/queues").getresponse().status for _ in range(3)}
+        self.assertEqual(502 in iron, self.program == "nginx", "nginx must not repeat these")
+        for _ in range(3):
+            self.proxy.ask("enqueue", self.queue, "grpc")
+        # Only the command line retries, so the other protocols wait for the elections.
+        self.proxy.ask("queue", "list")
+        for _ in range(3):
+            post = self.proxy.send("/v1/Holdfast/Enqueue", {"queue": self.queue, "jobs": [{}]})
+            self.assertEqual(post.getresponse().status, 200)
+            self.assertRegex(Beanstalk(self.proxy, self.queue).put("x"), "INSERTED [1-9]")
+        self.assertEqual(self.proxy.call("GetQueue", name=self.queue).counts.ready, 9)
+
+
+class Haproxy(Nginx):
+    program = "haproxy"
+
+
+class Placed(Case):
+    def test_backup_of_a_placed_cluster(self) -> None:
+        proxy = self.enterContext(Proxy("haproxy", CLUSTER))
+        proxy.ask("cluster", "set", "--replicas", 3)
+        wait_until(lambda: all(one.ask("cluster", "placement")["placed"] for one in CLUSTER.nodes))
+        proxy.call("Enqueue", queue="placed", jobs=[{"body": os.urandom(300_000)}] * 4)
+        path = CLUSTER.folder / "placed"
+        proxy.ask("backup", "create", path)
+        queues = proxy.ask("backup", "show", path, "--queues")["queues"]
+        self.assertEqual([each["ready"] for each in queues if each["name"] == "placed"], [4])
+
+
+class Patience(Case):
+    def test_waits_outlast_the_usual_timeouts(self) -> None:
+        waits = []
+        for name in ("nginx", "haproxy"):
+            proxy = self.enterContext(Proxy(name, CLUSTER))
+            worker = Beanstalk(proxy, name)
+            worker.send("reserve")
+            call = proxy.stub.Reserve.future(
+                v1.ReserveRequest(queues=[name], wait={"seconds": 3600}))
+            post = proxy.send("/v1/Holdfast/Reserve", {"queues": [name], "wait": "1h"})
+            waits.append((worker, call, post, self.subscribe(proxy, name)[0]))
+            late = {"body": b"late", "delay": {"seconds": 80}}
+            proxy.call("Enqueue", queue=name, jobs=[late] * 4)
+        for worker, call, post, responses in waits:
+            self.assertEqual(worker.read(), "late")
+            self.assertEqual(call.result(PATIENCE_S).jobs[0].body, b"late")
+            self.assertEqual(len(json.load(post.getresponse())["jobs"]), 1)
+            self.assertEqual(next(job for each in responses for job in each.jobs).body, b"late")
+
+    def test_haproxy_drops_a_hanging_node_and_takes_it_back(self) -> None:
+        proxy = self.enterContext(Proxy("haproxy", CLUSTER))
+        wait_until(lambda: serving_nodes(proxy) == {1, 2, 3})
+        proxy.call("UpdateQueue", queue={"name": "idle", "max_jobs": 1})
+        request = v1.ReserveRequest(queues=["idle"], wait={"seconds": 3600})
+        calls = [proxy.stub.Reserve.future(request) for _ in range(3)]
+        wait_until(lambda: CLUSTER.waiting_workers("idle") == len(calls))
+        hanging = CLUSTER.nodes[2]
+        hanging.signal(signal.SIGSTOP)
+        try:
+            wait_until(lambda: any(call.done() for call in calls))
+            wait_until(lambda: serving_nodes(proxy) == {1, 2}, ignore=grpc.RpcError)
+        finally:
+            hanging.signal(signal.SIGCONT)
+        wait_until(lambda: serving_nodes(proxy) == {1, 2, 3}, ignore=grpc.RpcError)
+
+
+if __name__ == "__main__":
+    unittest.main()
