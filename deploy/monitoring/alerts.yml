@@ -100,6 +100,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is running out of connections."
 
+      - alert: HoldfastMemoryNearLimit
+        expr: process_resident_memory_bytes / (holdfast_memory_limit_bytes > 0) > 0.9
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is running out of memory."
+
       - alert: HoldfastRequestsRefused
         expr: sum by (job, reason) (rate(holdfast_requests_refused_total[2m])) > 0
         for: 5m
@@ -185,11 +192,26 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot push queue {{ $labels.queue }} to {{ $labels.subscriber }}."
 
-      - alert: HoldfastCertificateExpiring
-        expr: holdfast_tls_certificate_expiry_timestamp_seconds - time() < 30 * 86400
+      - alert: HoldfastBackupTooOld
+        expr: time() - (max by (job) (holdfast_last_backup_timestamp_seconds) > 0) > 26 * 3600
+        for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "A certificate of {{ $labels.instance }} expires within 30 days."
+          summary: "The last backup of {{ $labels.job }} is {{ $value | humanizeDuration }} old."
+
+      # The range keeps a restart of the nodes from starting the wait again.
+      - alert: HoldfastNoBackup
+        expr: max by (job) (max_over_time(holdfast_last_backup_timestamp_seconds[1h])) == 0
+        for: 26h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} has never been backed up."
+
+      - alert: HoldfastCertificateExpiring
+        expr: holdfast_tls_certificate_warning_timestamp_seconds < time()
+        labels: {severity: warning}
+        annotations:
+          summary: "A certificate of {{ $labels.instance }} expires soon."
 
       - alert: HoldfastCertificateReloadFailed
         expr: holdfast_tls_reload_failed == 1
@@ -203,7 +225,21 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} cannot use its --jwt-keys file, and refuses all JWTs."
+          summary: "{{ $labels.instance }} has no usable --jwt-keys, and refuses all JWTs."
+
+      - alert: HoldfastJwtKeysFetchFailed
+        expr: holdfast_jwt_keys_fetch_failed == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot fetch its --jwt-keys."
+
+      - alert: HoldfastTokenFileUnusable
+        expr: holdfast_token_files_reload_failed == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot use a file in its --tokens-dir."
 
       - alert: HoldfastAuditRecordsDropped
         expr: increase(holdfast_audit_dropped_total[15m]) > 0

@@ -288,8 +288,8 @@ tests:
 
   - interval: 1m
     input_series:
-      - {series: 'holdfast_tls_certificate_expiry_timestamp_seconds{instance="bad"}', values: '2500000x60'}
-      - {series: 'holdfast_tls_certificate_expiry_timestamp_seconds{instance="good"}', values: '2700000x60'}
+      - {series: 'holdfast_tls_certificate_warning_timestamp_seconds{instance="bad"}', values: '1800x60'}
+      - {series: 'holdfast_tls_certificate_warning_timestamp_seconds{instance="good"}', values: '3600x60'}
     promql_expr_test:
       - expr: sum by (instance) (ALERTS{alertname="HoldfastCertificateExpiring",alertstate="firing"})
         eval_time: 45m
@@ -319,5 +319,36 @@ tests:
       - {series: 'holdfast_audit_dropped_total{instance="good"}', values: '7x60'}
     promql_expr_test:
       - expr: sum by (instance) (ALERTS{alertname="HoldfastAuditRecordsDropped",alertstate="firing"})
+        eval_time: 45m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'process_resident_memory_bytes{instance="bad"}', values: '95x60'}
+      - {series: 'holdfast_memory_limit_bytes{instance="bad"}', values: '100x60'}
+      - {series: 'process_resident_memory_bytes{instance="good"}', values: '95x60'}
+      - {series: 'holdfast_memory_limit_bytes{instance="good"}', values: '200x60'}
+      - {series: 'process_resident_memory_bytes{instance="good-unlimited"}', values: '95x60'}
+      - {series: 'holdfast_memory_limit_bytes{instance="good-unlimited"}', values: '0x60'}
+    promql_expr_test:
+      - expr: sum by (instance) (ALERTS{alertname="HoldfastMemoryNearLimit",alertstate="firing"})
+        eval_time: 45m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'holdfast_jwt_keys_fetch_failed{instance="bad"}', values: '1x60'}
+      - {series: 'holdfast_jwt_keys_fetch_failed{instance="good"}', values: '0x35 1x10'}
+    promql_expr_test:
+      - expr: sum by (instance) (ALERTS{alertname="HoldfastJwtKeysFetchFailed",alertstate="firing"})
+        eval_time: 45m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+
+  - interval: 1m
+    input_series:
+      - {series: 'holdfast_token_files_reload_failed{instance="bad"}', values: '1x60'}
+      - {series: 'holdfast_token_files_reload_failed{instance="good"}', values: '0x44 1'}
+    promql_expr_test:
+      - expr: sum by (instance) (ALERTS{alertname="HoldfastTokenFileUnusable",alertstate="firing"})
         eval_time: 45m
         exp_samples: [{labels: '{instance="bad"}', value: 1}]

@@ -67,12 +67,17 @@ void WriteNodeMetrics(const ServedNode& node, MetricsText* text) {
       .Value(node.connections->CountOpen());
   text->Gauge("holdfast_connections_max", "Limit on connections.")
       .Value(node.descriptors.connections_max);
+  text->Gauge("holdfast_memory_limit_bytes", "From --memory or the cgroup. 0: no limit.")
+      .Value(node.memory.total_bytes);
   uint64_t forwarded = 0;
   for (uint32_t shard = 0; shard < identity.cluster.shards; ++shard) {
     forwarded += node.engine->leader_client(ShardId(shard))->forwarded();
   }
   text->Counter("holdfast_forwarded_commands_total", "Commands sent to a leader on another node.")
       .Value(forwarded);
+  text->Gauge("holdfast_last_backup_timestamp_seconds",
+              "When the last complete backup began, as Unix time. 0 if there is none.")
+      .Value(node.backups->LastBackupSeconds());
   node.member_metrics.WriteMetrics(text);
   node.placement_metrics.WriteMetrics(*node.cluster->placement()->table(), *node.membership->Get(),
                                       identity.node, identity.cluster.shards, text);
@@ -241,7 +246,8 @@ absl::Status OpenHttpPort(const ServeConfig& config, ServedNode* node) {
           .connections = node->connections.get(),
           .on_response = [node](int status) { node->collector->CountHttpResponse(status); },
           .tls = node->tls->acceptor(kHttpTls),
-          .loops = std::move(loops)},
+          .loops = std::move(loops),
+          .buffered_bytes_max = node->memory.http_bytes},
       *fd);
   return absl::OkStatus();
 }

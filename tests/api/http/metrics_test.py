@@ -104,11 +104,12 @@ class MetricsTest(unittest.TestCase):
         wait_until(lambda: node.metrics()[AGE] > 0)
 
     def test_each_alert_fires_and_has_its_paragraph(self) -> None:
-        tests = pathlib.Path("deploy/monitoring/alerts_test.yml")
-        self.promtool("test", "rules", str(tests))
+        tests = list(pathlib.Path("deploy/monitoring").glob("*_test.yml"))
+        self.promtool("test", "rules", *map(str, tests))
+        tested = "".join(file.read_text() for file in tests)
         alerts = re.findall(r"alert: (\w+)", ALERTS)
         self.assertEqual(alerts, re.findall(r"^\*\*(Holdfast\w+)", MANUAL, re.MULTILINE))
-        self.assertEqual(set(alerts), set(re.findall(r"Holdfast\w+", tests.read_text())))
+        self.assertEqual(set(alerts), set(re.findall(r"Holdfast\w+", tested)))
 
     def test_queries_of_the_dashboard_parse(self) -> None:
         queries = [target["expr"].replace("$__rate_interval", "1m")
