@@ -20,7 +20,6 @@ namespace holdfast {
 namespace {
 
 constexpr absl::Duration kPollCertificatesEvery = absl::Milliseconds(500);
-constexpr absl::Duration kWarnOfExpiryAhead = absl::Hours(30 * 24);
 constexpr absl::Duration kRepeatExpiryWarningsEvery = absl::Hours(24);
 
 absl::Status CheckMemberCertificate(const TlsContext* context) {
@@ -113,26 +112,28 @@ void NodeTls::Run() {
   } while (!stop_.WaitForNotificationWithTimeout(kPollCertificatesEvery));
 }
 
-std::map<std::string, absl::Time> NodeTls::Expiries() const {
-  std::map<std::string, absl::Time> expiries;
-  const auto add = [&expiries](const std::string& path, absl::Time expiry) {
-    if (path.empty()) return;
-    absl::Time& earliest = expiries.emplace(Printable(path), expiry).first->second;
-    earliest = std::min(earliest, expiry);
-  };
+std::map<std::string, std::vector<CertificateTerm>> NodeTls::Terms() const {
+  std::map<std::string, std::vector<CertificateTerm>> terms;
   for (const auto& certificate : certificates_) {
     const std::shared_ptr<const TlsContext> context = certificate->context();
-    add(certificate->files().cert, context->expiry);
-    add(certificate->files().client_ca, context->client_ca_expiry);
+    const TlsFiles& files = certificate->files();
+    for (const CertificateTerm& term : context->chain_terms)
+      terms[Printable(files.cert)].push_back(term);
+    if (!files.client_ca.empty())
+      terms[Printable(files.client_ca)].push_back(context->client_ca_term);
   }
-  return expiries;
+  return terms;
 }
 
 std::vector<std::string> NodeTls::ExpiryWarnings() const {
   std::vector<std::string> warnings;
   const absl::Time now = absl::Now();
-  for (const auto& [path, expiry] : Expiries()) {
-    if (expiry - now > kWarnOfExpiryAhead) continue;
+  for (const auto& [path, terms] : Terms()) {
+    absl::Time expiry = absl::InfiniteFuture();
+    for (const CertificateTerm& term : terms) {
+      if (term.warn_from <= now) expiry = std::min(expiry, term.expiry);
+    }
+    if (expiry == absl::InfiniteFuture()) continue;
     warnings.push_back(absl::StrCat("the certificate in '", path,
                                     expiry > now ? "' expires on " : "' expired on ",
                                     CertificateTimeText(expiry)));
@@ -151,12 +152,20 @@ std::vector<std::string> NodeTls::Warnings() const {
 }
 
 void NodeTls::WriteMetrics(MetricsText* text) const {
+  const auto write_earliest = [&](absl::Time CertificateTerm::*field) {
+    for (const auto& [path, terms] : Terms()) {
+      absl::Time earliest = absl::InfiniteFuture();
+      for (const CertificateTerm& term : terms) earliest = std::min(earliest, term.*field);
+      text->Value(static_cast<uint64_t>(std::max<int64_t>(absl::ToUnixSeconds(earliest), 0)),
+                  MetricLabel("file", path));
+    }
+  };
   text->Gauge("holdfast_tls_certificate_expiry_timestamp_seconds",
               "When the certificate in use expires, as Unix time.");
-  for (const auto& [path, expiry] : Expiries()) {
-    text->Value(static_cast<uint64_t>(std::max<int64_t>(absl::ToUnixSeconds(expiry), 0)),
-                MetricLabel("file", path));
-  }
+  write_earliest(&CertificateTerm::expiry);
+  text->Gauge("holdfast_tls_certificate_warning_timestamp_seconds",
+              "When the node begins to warn of the certificate's expiry, as Unix time.");
+  write_earliest(&CertificateTerm::warn_from);
   const bool has_failed = std::any_of(certificates_.begin(), certificates_.end(),
                                       [](const auto& one) { return !one->problem().ok(); });
   text->Gauge("holdfast_tls_reload_failed", "1 while changed certificate files are unusable.")

@@ -21,6 +21,7 @@
 #include "base/types.h"
 #include "server/config/tls_config.h"
 #include "server/net/tls.h"
+#include "server/net/tls/certificate_term.h"
 
 namespace holdfast {
 
@@ -50,7 +51,7 @@ class NodeTls {
 
   // Errors: FAILED_PRECONDITION if TLS is on, but the node has no usable member certificate.
   absl::Status CheckFitForCluster() const;
-  // One sentence for each failed reload, and for each file that expires within 30 days.
+  // One sentence for each failed reload, and for each file that expires soon.
   std::vector<std::string> Warnings() const;
   void WriteMetrics(MetricsText* text) const;
 
@@ -60,7 +61,7 @@ class NodeTls {
   // Listeners with the same files share one. nullptr: the listener has no files.
   const WatchedCertificate* CertificateOf(TlsListener listener);
   // By path.
-  std::map<std::string, absl::Time> Expiries() const;
+  std::map<std::string, std::vector<CertificateTerm>> Terms() const;
   std::vector<std::string> ExpiryWarnings() const;
   void Run();
 

@@ -6,6 +6,7 @@
 #include <openssl/x509v3.h>
 #include <sys/stat.h>
 
+#include <algorithm>
 #include <ctime>
 
 #include "absl/strings/ascii.h"
@@ -147,6 +148,12 @@ std::string ToPem(const EVP_PKEY* key) {
 }
 
 absl::Time ExpiryOf(const X509* certificate) { return TimeOfAsn1(X509_get0_notAfter(certificate)); }
+
+CertificateTerm CertificateTermOf(const X509* certificate) {
+  const absl::Time expiry = ExpiryOf(certificate);
+  const absl::Duration lifetime = expiry - TimeOfAsn1(X509_get0_notBefore(certificate));
+  return {.expiry = expiry, .warn_from = expiry - std::min(lifetime / 10, absl::Hours(30 * 24))};
+}
 
 std::string CertificateTimeText(absl::Time time) {
   return absl::FormatTime("%Y-%m-%d %H:%M UTC", time, absl::UTCTimeZone());

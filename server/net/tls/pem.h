@@ -13,6 +13,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "server/net/tls/certificate_term.h"
 
 namespace holdfast {
 
@@ -51,6 +52,9 @@ std::string ToPem(const CertificateList& certificates);
 std::string ToPem(const EVP_PKEY* key);
 
 absl::Time ExpiryOf(const X509* certificate);
+// Warnings begin in the last tenth of the lifetime, and at most 30 days ahead. cert-manager and
+// ACME clients renew well before that.
+CertificateTerm CertificateTermOf(const X509* certificate);
 // For example "2027-01-15 08:00 UTC".
 std::string CertificateTimeText(absl::Time time);
 // Errors: FAILED_PRECONDITION, with `name` and the date, if it has expired or is not valid yet.

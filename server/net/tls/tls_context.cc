@@ -57,7 +57,7 @@ absl::Status UseCertificateAndKey(const TlsContext::Source& source, TlsContext* 
   bool is_usable =
       SSL_CTX_use_certificate(ssl, leaf) == 1 && SSL_CTX_use_PrivateKey(ssl, key.get()) == 1;
   for (const auto& link : chain) {
-    context->expiry = std::min(context->expiry, ExpiryOf(link.get()));
+    context->chain_terms.push_back(CertificateTermOf(link.get()));
     if (is_usable && link.get() != leaf) is_usable = SSL_CTX_add1_chain_cert(ssl, link.get()) == 1;
   }
   if (!is_usable) {
@@ -79,13 +79,14 @@ absl::Status TrustAuthorities(const PemFile& file, TlsContext* context) {
   for (const auto& authority : authorities) {
     CHECK_EQ(X509_STORE_add_cert(SSL_CTX_get_cert_store(ssl), authority.get()), 1);
     if (authorities.size() <= kAnnouncedAuthoritiesMax) SSL_CTX_add_client_CA(ssl, authority.get());
-    context->client_ca_expiry = std::max(context->client_ca_expiry, ExpiryOf(authority.get()));
+    const CertificateTerm term = CertificateTermOf(authority.get());
+    if (term.expiry > context->client_ca_term.expiry) context->client_ca_term = term;
   }
   context->client_ca_pem = ToPem(authorities);
   return absl::OkStatus();
 }
 
-// Verifies the node's certificate as the other nodes will, and lowers the expiry to that of its CA.
+// Verifies the node's certificate as the other nodes will, and adds the term of its CA.
 absl::Status VerifyAsOtherNodesDo(const TlsContext::Source& source, TlsContext* context) {
   if (!source.client_ca.has_value()) {
     return absl::FailedPreconditionError(
@@ -108,7 +109,7 @@ absl::Status VerifyAsOtherNodesDo(const TlsContext::Source& source, TlsContext* 
   }
   const STACK_OF(X509)* const chain = X509_STORE_CTX_get0_chain(check.get());
   for (int i = 0; i < sk_X509_num(chain); ++i) {
-    context->expiry = std::min(context->expiry, ExpiryOf(sk_X509_value(chain, i)));
+    context->chain_terms.push_back(CertificateTermOf(sk_X509_value(chain, i)));
   }
   return absl::OkStatus();
 }
@@ -141,6 +142,12 @@ absl::StatusOr<std::shared_ptr<const TlsContext>> TlsContext::Make(const Source&
     RETURN_IF_ERROR(TrustAuthorities(*source.client_ca, context.get()));
   if (node_id != 0) context->cluster = ClusterOfCertificate(source, node_id, context.get());
   return std::shared_ptr<const TlsContext>(context);
+}
+
+absl::Time TlsContext::Expiry() const {
+  absl::Time earliest = absl::InfiniteFuture();
+  for (const CertificateTerm& term : chain_terms) earliest = std::min(earliest, term.expiry);
+  return earliest;
 }
 
 uint64_t TlsContext::MemberNamedBy(const std::vector<std::string>& uris) const {

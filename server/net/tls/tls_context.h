@@ -32,14 +32,16 @@ struct TlsContext {
 
   // The member of `cluster` that the URIs of a verified certificate name. 0: none.
   uint64_t MemberNamedBy(const std::vector<std::string>& uris) const;
+  // The earliest in the chain.
+  absl::Time Expiry() const;
 
   OpenSslPtr<SSL_CTX> ssl;
   // In canonical form, for gRPC's client. client_ca_pem may be empty.
   std::string chain_pem;
   std::string key_pem;
   std::string client_ca_pem;
-  absl::Time expiry = absl::InfiniteFuture();          // the earliest in the chain
-  absl::Time client_ca_expiry = absl::InfinitePast();  // the latest in the file
+  std::vector<CertificateTerm> chain_terms;
+  CertificateTerm client_ca_term;  // of the CA that expires last
   // The cluster that the certificate names, or why it cannot serve between nodes.
   absl::StatusOr<std::string> cluster;
 };

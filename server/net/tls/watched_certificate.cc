@@ -60,7 +60,7 @@ absl::Status WatchedCertificate::Replace(const TlsContext::Source& source) {
   }
   if (++generation_ > 1) {
     LogEvent(Severity::kInfo, "tls_reloaded",
-             "reloaded the certificate, which expires on " + CertificateTimeText(next->expiry),
+             "reloaded the certificate, which expires on " + CertificateTimeText(next->Expiry()),
              {{"file", files_.cert}});
   }
   return absl::OkStatus();

@@ -1,6 +1,7 @@
 """TLS on the ports of one node."""
 
 import contextlib
+import datetime
 import os
 import shutil
 import signal
@@ -11,6 +12,8 @@ import unittest
 from pathlib import Path
 
 import grpc
+from cryptography import x509
+from cryptography.hazmat.primitives import hashes, serialization
 
 from tests.api.http.http_node import read_response
 from tests.api.tls.tls_node import (
@@ -33,6 +36,21 @@ def report_status(node: TlsNode, identity: str, server_name: str = "localhost") 
     with grpc.secure_channel(node.ports()["grpc"], credentials, options) as channel:
         method = channel.unary_unary("/holdfast.peer.v1.Report/GetReport")
         return str(method.future(b"", timeout=PATIENCE_S).code().name)
+
+
+def reissue(name: str, lifetime_hours: int, hours_left: int) -> int:
+    """Changes the dates of a certificate in certs/, and returns its expiry as Unix time."""
+    path = Path(f"certs/{name}.pem")
+    old = x509.load_pem_x509_certificate(path.read_bytes())
+    expiry = int(time.time()) + hours_left * 3600
+    end = datetime.datetime.fromtimestamp(expiry, datetime.UTC)
+    builder = (x509.CertificateBuilder(old.issuer, old.subject, old.public_key(), old.serial_number,
+                                       extensions=list(old.extensions))
+               .not_valid_before(end - datetime.timedelta(hours=lifetime_hours))
+               .not_valid_after(end))
+    key = serialization.load_pem_private_key(Path("certs/ca.key").read_bytes(), None)
+    path.write_bytes(builder.sign(key, hashes.SHA256()).public_bytes(serialization.Encoding.PEM))
+    return expiry
 
 
 class ProtocolTest(InFolder):
@@ -154,15 +172,30 @@ class CertificateTest(InFolder):
         node.await_metric("holdfast_tls_reload_failed", 1)
 
         holdfast("cert create --replace --days 29")
-        wait_until(lambda: node.events("tls_expiring"))
+        wait_until(lambda: node.presents("certs/node-1.pem"))
         for protocol in ("grpc", "http", "beanstalk"):
             self.assertTrue(node.presents("certs/node-1.pem", protocol))
         self.assertTrue(is_served(kept))
-        self.await_warning(node, "expires on")
         node.await_metric("holdfast_tls_reload_failed", 0)
         series = 'holdfast_tls_certificate_expiry_timestamp_seconds{file="certs/node-1.pem"}'
         self.assertAlmostEqual(node.metrics()[series], time.time() + 29 * 86400, delta=3600)
         node.stop()
+
+    def test_expiry_warning_follows_the_lifetime(self) -> None:
+        node = TlsNode(self).wait_ready()
+        series = 'holdfast_tls_certificate_warning_timestamp_seconds{file="certs/node-1.pem"}'
+        day = 24
+        for name, lifetime, left, notice in (
+                ("node-1", day, 7, 2.4), ("node-1", day, 2, 2.4),
+                ("node-1", 90 * day, 29 * day, 9 * day), ("ca", 3650 * day, 29 * day, 30 * day)):
+            expiry = reissue(name, lifetime, left)
+            node.signal(signal.SIGHUP)
+            node.await_metric(series, expiry - round(notice * 3600))
+            if left < notice:
+                self.await_warning(node, f"{name}.pem' expires on")
+                wait_until(lambda: node.events("tls_expiring"))
+            else:
+                wait_until(lambda: "expires on" not in node.text("cluster status"))
 
     def await_warning(self, node: TlsNode, text: str) -> None:
         wait_until(lambda: text in node.text("cluster status"))
