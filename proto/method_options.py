@@ -17,7 +17,7 @@ import re
 from collections.abc import Iterable
 
 PERMISSIONS = (
-    "enqueue", "work", "inspect", "manage", "monitor", "admin",
+    "enqueue", "work", "inspect", "manage", "monitor", "backup", "admin",
     "any",  # Every identity may call it, and the handler filters the answer.
     "node",  # Only nodes of the cluster may call it.
 )

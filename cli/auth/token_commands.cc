@@ -190,7 +190,7 @@ void AddTokenCreateFlags(CLI::App* create, TokenArguments* arguments) {
   create
       ->add_option("--allow", arguments->allow,
                    "Permissions, as in work:mail.*,enqueue:audit. For queues: enqueue, work, "
-                   "inspect, manage. For the cluster: monitor, admin")
+                   "inspect, manage. For the cluster: monitor, backup, admin")
       ->allow_extra_args(false);
   AddDuration(create, "--expires", &arguments->expires,
               "How long it works; default: until revoked");

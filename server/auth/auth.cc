@@ -32,29 +32,36 @@ struct Auth::Parts {
   explicit Parts(Options options)
       : audit(options.settings.audit_log),
         jwts(options.settings),
+        token_files(options.settings.tokens_dir),
         gatekeeper({.settings = options.settings,
                     .data_dir = options.data_dir,
                     .tokens = &index,
                     .jwts = &jwts,
-                    .audit = &audit}),
+                    .audit = &audit,
+                    .token_files = options.settings.tokens_dir.empty() ? nullptr : &token_files}),
         guard(&gatekeeper, options.client_engine),
         store(options.engine, &loop, &index),
         service(&store, &loop,
                 [has_others = options.has_other_nodes] {
                   return has_others() ? kTokenSpreadMicros : 0;
                 }),
-        survey(options.engine, &loop) {}
+        survey(options.engine, &loop),
+        fetch_keys(std::move(options.fetch_keys)) {}
 
   EventLoop loop{"auth"};
   AuditLog audit;
   TokenIndex index;
   JwtCallers jwts;
+  TokenFiles token_files;
   Gatekeeper gatekeeper;
   CallGuard guard;
   TokenStore store;
   TokenService service;
   StorageSurvey survey;
-  MonotonicTime next_key_reload;
+  std::function<void(KeysFetched)> fetch_keys;  // posts to `loop` until it is destroyed
+  absl::Status logged_key_problem;
+  MonotonicTime next_reload;
+  MonotonicTime next_anonymous_log;
 };
 
 absl::StatusOr<std::unique_ptr<Auth>> Auth::Create(Options options) {
@@ -68,6 +75,7 @@ absl::StatusOr<std::unique_ptr<Auth>> Auth::Create(Options options) {
   std::unique_ptr<Auth> auth(new Auth(std::move(options)));
   RETURN_IF_ERROR(auth->parts_->audit.CheckFile());
   RETURN_IF_ERROR(auth->parts_->jwts.Reload(MonotonicTime::Now()));
+  RETURN_IF_ERROR(auth->parts_->token_files.Load());
   return auth;
 }
 
@@ -90,18 +98,43 @@ void Auth::Stop() {
   stopped.WaitForNotification();
 }
 
+void Auth::LogKeyProblem() {
+  const absl::Status problem = parts_->jwts.problem();
+  if (std::exchange(parts_->logged_key_problem, problem) == problem || problem.ok()) return;
+  const absl::Duration grace =
+      parts_->fetch_keys ? JwtCallers::kFetchedKeysLast : Freshness::kTrustedFor;
+  LogEvent(
+      Severity::kWarning, "jwt_keys_failed",
+      absl::StrCat(problem.message(), ". ",
+                   parts_->jwts.HasKeys() ? "Within " + absl::FormatDuration(grace) : "For now",
+                   ", this node refuses all JWTs"));
+}
+
+void Auth::FollowKeysAndFiles() {
+  Parts& parts = *parts_;
+  const MonotonicTime now = MonotonicTime::Now();
+  if (parts.fetch_keys && parts.jwts.fetches().BeginIfDue(now)) {
+    parts.fetch_keys(
+        [loop = &parts.loop, jwts = &parts.jwts, now](absl::StatusOr<std::string> text) {
+          loop->Post([jwts, now, text = std::move(text)] { jwts->TakeFetched(text, now); });
+        });
+  }
+  if (now >= parts.next_reload) {
+    parts.next_reload = now + absl::Seconds(1);
+    parts.token_files.Poll();
+    parts.jwts.Reload(now).IgnoreError();
+  }
+  LogKeyProblem();
+}
+
 void Auth::Tick() {
   Parts& parts = *parts_;
   parts.store.Poll();
-  if (const MonotonicTime now = MonotonicTime::Now(); now >= parts.next_key_reload) {
-    parts.next_key_reload = now + absl::Seconds(1);
-    const absl::Status before = parts.jwts.problem();
-    if (const absl::Status status = parts.jwts.Reload(now); !status.ok() && status != before) {
-      LogEvent(
-          Severity::kWarning, "jwt_keys_failed",
-          absl::StrCat(status.message(), ". Within ", absl::FormatDuration(Freshness::kTrustedFor),
-                       ", this node refuses all JWTs"));
-    }
+  FollowKeysAndFiles();
+  if (const MonotonicTime now = MonotonicTime::Now();
+      now >= parts.next_anonymous_log && parts.gatekeeper.HasIdentities()) {
+    parts.next_anonymous_log = now + absl::Minutes(1);
+    parts.gatekeeper.anonymous().LogNext();
   }
   parts.gatekeeper.EndLapsedLogins();
   if (parts.survey.IsDue()) {
@@ -117,6 +150,7 @@ void Auth::Tick() {
 }
 
 bool Auth::IsReady() const {
+  if (parts_->fetch_keys && parts_->jwts.fetches().ended() == 0) return false;
   return parts_->index.freshness().WasConfirmed() ||
          (!parts_->gatekeeper.is_required() && parts_->index.tables()->by_name.empty());
 }
@@ -126,9 +160,11 @@ rpc::Service* Auth::service() { return &parts_->service; }
 Gatekeeper* Auth::gatekeeper() { return &parts_->gatekeeper; }
 
 std::vector<std::string> Auth::Warnings() const {
-  const absl::Status problem = parts_->jwts.problem();
-  if (problem.ok()) return {};
-  return {std::string(problem.message())};
+  std::vector<std::string> warnings;
+  for (const absl::Status& problem : {parts_->jwts.problem(), parts_->token_files.problem()}) {
+    if (!problem.ok()) warnings.emplace_back(problem.message());
+  }
+  return warnings;
 }
 
 void Auth::WriteMetrics(MetricsText* text) const {
@@ -137,8 +173,22 @@ void Auth::WriteMetrics(MetricsText* text) const {
   text->Counter("holdfast_auth_refusals_total",
                 "Requests refused for their credentials, permissions or identity's limits.")
       .Value(parts_->audit.refusals());
-  text->Gauge("holdfast_jwt_keys_reload_failed", "1 while the --jwt-keys file is unusable.")
-      .Value(parts_->jwts.problem().ok() ? 0 : 1);
+  text->Counter("holdfast_auth_anonymous_calls_total",
+                "Calls and beanstalkd connections that --auth required would have refused.")
+      .Value(parts_->gatekeeper.anonymous().calls());
+  text->Gauge("holdfast_auth_anonymous_streams",
+              "Open streams and beanstalkd connections without an identity.")
+      .Value(parts_->gatekeeper.anonymous().streams());
+  text->Gauge("holdfast_token_files_reload_failed", "1 while a file in --tokens-dir is unusable.")
+      .Value(parts_->token_files.problem().ok() ? 0 : 1);
+  const bool has_failed = !parts_->jwts.problem().ok();
+  const bool fetches = parts_->fetch_keys != nullptr;
+  text->Gauge("holdfast_jwt_keys_reload_failed", "1 while --jwt-keys provides no usable keys.")
+      .Value(has_failed && !(fetches && parts_->jwts.HasKeys()) ? 1 : 0);
+  text->Gauge("holdfast_jwt_keys_fetch_failed", "1 if the last fetch of the --jwt-keys URL failed.")
+      .Value(has_failed && fetches ? 1 : 0);
+  text->Counter("holdfast_jwt_keys_fetches_total", "Finished fetches of the --jwt-keys URL.")
+      .Value(parts_->jwts.fetches().ended());
   const std::shared_ptr<const JwtVerifier> keys = parts_->jwts.verifier();
   text->Gauge("holdfast_jwt_keys", "Signing keys in the last key set that was read.")
       .Value(keys->usable_keys(), MetricLabel("state", "usable"));

@@ -27,22 +27,27 @@ class Gatekeeper;
 
 class Auth {
  public:
+  using KeysFetched = std::function<void(absl::StatusOr<std::string>)>;
   struct Options {
     AuthOptions settings;
     std::string data_dir;
     Engine* engine = nullptr;         // for tokens, which must not show in the request metrics
     Engine* client_engine = nullptr;  // the one that the frontends use
     std::function<bool()> has_other_nodes;
+    // Set if the JWT keys have a URL. It must not block, and must answer once, on any thread,
+    // before it is destroyed.
+    std::function<void(KeysFetched)> fetch_keys = nullptr;
   };
 
-  // Errors: the JWT settings or the audit log are unusable, as the message says.
+  // Errors: the JWT settings, token files or audit log are unusable, as the message says.
   static absl::StatusOr<std::unique_ptr<Auth>> Create(Options options);
   ~Auth();
 
   // Call them after the engine has started, and before it stops.
   void Start();
   void Stop();
-  // False until the node has read the cluster's tokens, if it requires or knows any.
+  // False until the node has read the cluster's tokens, if it requires or knows any, and until
+  // the first fetch of the JWT keys has succeeded or failed.
   bool IsReady() const;
 
   rpc::Guard* guard();
@@ -57,6 +62,8 @@ class Auth {
 
   explicit Auth(Options options);
   void Tick();
+  void FollowKeysAndFiles();
+  void LogKeyProblem();
 
   const std::unique_ptr<Parts> parts_;
 };

@@ -4,9 +4,14 @@
 #define HOLDFAST_SERVER_AUTH_AUTH_OPTIONS_H_
 
 #include <cstdint>
+#include <memory>
 #include <string>
 
+#include "absl/time/time.h"
+
 namespace holdfast::auth {
+
+class JwtRules;
 
 enum class Mode : uint8_t {
   kOptional,  // a client without credentials may do everything except manage tokens
@@ -15,12 +20,17 @@ enum class Mode : uint8_t {
 
 struct AuthOptions {
   Mode mode = Mode::kOptional;
-  std::string jwt_keys = {};    // a JWKS file; "": JWTs are refused
+  std::string jwt_keys = {};    // the file or URL of a JWKS; "": JWTs are refused
   std::string jwt_issuer = {};  // required with jwt_keys
   std::string jwt_audience = "holdfast";
   std::string jwt_claim = "holdfast";   // the claim that lists permissions
   std::string audit_log = {};           // a file; "": the node's log
   std::string beanstalk_identity = {};  // the token that the beanstalkd listener stands for
+  std::string tokens_dir = {};          // "": there are no token files
+  std::shared_ptr<const JwtRules> jwt_rules = nullptr;
+  absl::Duration jwt_keys_refresh = absl::Minutes(5);
+
+  bool fetches_jwt_keys() const { return jwt_keys.find("://") != std::string::npos; }
 };
 
 }  // namespace holdfast::auth

@@ -65,11 +65,21 @@ std::optional<Failure> CallGuard::CheckNode(const rpc::Call& call) const {
               "This method needs the TLS certificate of a node of this cluster."));
 }
 
-std::optional<Failure> CallGuard::CheckClient(rpc::Call* call) const {
+void CallGuard::NoteAnonymous(const rpc::Call* call) {
+  if (!call->method().is_stream()) return;
+  absl::MutexLock lock(&mutex_);
+  anonymous_streams_[call] = gatekeeper_->anonymous().OpenStream();
+}
+
+std::optional<Failure> CallGuard::CheckClient(rpc::Call* call) {
   rpc::Connection& connection = call->connection();
   const std::string_view secret = BearerOf(call->Metadata("authorization"));
-  if (secret.empty() && connection.certificate_names.empty() && !gatekeeper_->is_required())
+  if (secret.empty() && connection.certificate_names.empty() && !gatekeeper_->is_required()) {
+    if (call->method().audience == rpc::Audience::kProbes) return std::nullopt;
+    gatekeeper_->anonymous().Count(connection.peer, call->method().path);
+    NoteAnonymous(call);
     return std::nullopt;
+  }
   const Rule* const rule = FindRule(call->method().path);
   if (rule == nullptr) {
     return gatekeeper_->Refuse(
@@ -86,7 +96,10 @@ std::optional<Failure> CallGuard::CheckClient(rpc::Call* call) const {
         .certificate_names = connection.certificate_names,
         .certificate_expires_seconds = connection.certificate_expires_seconds};
     if (auto failure = gatekeeper_->LogIn(credentials, rule->action, &login)) return failure;
-    if (login == nullptr) return std::nullopt;
+    if (login == nullptr) {
+      NoteAnonymous(call);
+      return std::nullopt;
+    }
     connection.guard_state = std::const_pointer_cast<Login>(login);
   }
   return Confine(call, *rule, login);
@@ -152,6 +165,10 @@ std::optional<Failure> CallGuard::CheckTarget(const rpc::Call& call, std::string
 
 void CallGuard::OnEnd(rpc::Call* call, const rpc::Message* request, const grpc::Status& status) {
   GuardedCall* const state = GuardedCall::Of(*call);
+  if (state == nullptr && call->method().is_stream()) {
+    absl::MutexLock lock(&mutex_);
+    anonymous_streams_.erase(call);
+  }
   AuditLog& audit = *gatekeeper_->audit();
   if (state != nullptr) {
     state->watch.reset();

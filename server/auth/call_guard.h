@@ -12,7 +12,10 @@
 #include <memory>
 #include <optional>
 #include <string_view>
+#include <unordered_map>
 
+#include "absl/base/thread_annotations.h"
+#include "absl/synchronization/mutex.h"
 #include "rpc/call.h"
 #include "rpc/guard.h"
 #include "server/auth/gatekeeper.h"
@@ -30,13 +33,17 @@ class CallGuard final : public rpc::Guard {
 
  private:
   std::optional<Failure> CheckNode(const rpc::Call& call) const;
-  std::optional<Failure> CheckClient(rpc::Call* call) const;
+  std::optional<Failure> CheckClient(rpc::Call* call);
+  void NoteAnonymous(const rpc::Call* call);
   std::optional<Failure> CheckTarget(const rpc::Call& call, std::string_view queue) const;
   std::optional<Failure> Confine(rpc::Call* call, const Rule& rule,
                                  const std::shared_ptr<const Login>& login) const;
 
   Gatekeeper* const gatekeeper_;
   Engine* const engine_;
+  absl::Mutex mutex_;
+  std::unordered_map<const rpc::Call*, AnonymousCallers::Stream> anonymous_streams_
+      ABSL_GUARDED_BY(mutex_);
 };
 
 // Whether the guard has aborted the call, because its credentials lapsed or can no longer be

@@ -44,7 +44,7 @@ class Caller {
   absl::Time expires() const { return profile_.expires; }
   Usage& usage() const { return *profile_.usage; }
 
-  // Leave out the queue for kMonitor and kAdmin.
+  // Leave out the queue for a permission that applies to the cluster.
   bool May(Permission permission, std::string_view queue = {}) const {
     return permissions().May(permission, queue);
   }

@@ -1,12 +1,15 @@
-// Any bytes as permissions, as claims, and as a key set with a JWT on the next line. Nothing
-// crashes, and the frontends and the state machine agree on the queues that a permission covers.
+// Any bytes as permissions, as claims with rules, and as a key set with a JWT on the next line.
+// Nothing crashes, and the frontends and the state machine agree on the queues that a permission
+// covers.
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string>
 
 #include "base/check.h"
 #include "queue/command.h"
+#include "server/auth/jwt_rules.h"
 #include "server/auth/jwt_verifier.h"
 #include "server/auth/permissions.h"
 #include "server/auth/secret.h"
@@ -32,11 +35,14 @@ void FuzzCredentials(const std::string& text) {
   CHECK_LE(WithoutSecrets(text).size(), text.size());
   if (const auto permissions = Permissions::Parse({first}); permissions.ok())
     CheckScopes(*permissions, rest);
-  if (const auto claims = JwtVerifier().ReadClaims(first, now); claims.ok()) {
+  const AuthOptions options = {
+      .jwt_rules = std::make_shared<JwtRules>(JwtRules::Parse(rest).value_or(JwtRules()))};
+  if (const auto claims = JwtVerifier::Create(options, "{}")->ReadClaims(first, now); claims.ok()) {
     CHECK(claims->expires > now);
     CheckScopes(claims->permissions, rest);
   }
   if (const auto verifier = JwtVerifier::Create({.jwt_issuer = "issuer"}, first); verifier.ok()) {
+    CHECK_LE(verifier->UnknownKeyIdOf(rest).size(), rest.size());
     const auto claims = verifier->Verify(rest, now);
     CHECK(claims.ok() ? verifier->Accepts(claims->signing) : !claims.status().message().empty());
   }

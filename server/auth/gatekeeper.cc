@@ -21,13 +21,13 @@ Failure TokensUnconfirmed() {
 
 Failure JwtKeysUnconfirmed() {
   return Refusal(Trouble::kUnavailable,
-                 "This node cannot check JWTs until its --jwt-keys file is repaired; nothing was "
-                 "done.");
+                 "This node cannot check JWTs until it can read its --jwt-keys; nothing was done.");
 }
 
 // Operators must be able to examine, back up and repair a node that cannot confirm its tokens. The
 // node may still lead other shards, so even an admin must not add, take or change jobs there.
 bool IsServedUnconfirmed(const Caller& caller, const Rule& rule) {
+  if (rule.permission == Permission::kBackup) return caller.May(Permission::kBackup);
   const bool needs_queues = rule.permission.has_value() && IsForQueues(*rule.permission);
   if (!needs_queues) return caller.May(Permission::kMonitor);
   return rule.permission == Permission::kInspect && caller.May(Permission::kAdmin);
@@ -51,10 +51,18 @@ std::string_view BearerOf(std::string_view authorization) {
   return {secret.data(), secret.size()};
 }
 
+bool Gatekeeper::HasIdentities() const {
+  return options_.jwts->is_enabled() || options_.token_files != nullptr ||
+         !options_.tokens->tables()->by_name.empty();
+}
+
+bool Gatekeeper::IsToken(std::string_view text) const {
+  return text.starts_with(kSecretPrefix) ||
+         (options_.token_files != nullptr && options_.token_files->Find(text) != nullptr);
+}
+
 bool Gatekeeper::TakesAsSecret(std::string_view text) const {
-  return !text.empty() &&
-         (is_required() || text.starts_with(kSecretPrefix) || options_.jwts->is_enabled() ||
-          !options_.tokens->tables()->by_name.empty());
+  return !text.empty() && (is_required() || text.starts_with(kSecretPrefix) || HasIdentities());
 }
 
 Failure Gatekeeper::Unknown(std::string message) const {
@@ -77,11 +85,17 @@ std::optional<Failure> Gatekeeper::IdentifyBySecret(std::string_view secret, Log
     if (!FindCatalogCaller(options_.tokens->tables()->by_digest, DigestOf(secret), login)) {
       return Unknown("The token is unknown or was revoked.");
     }
+  } else if (options_.token_files != nullptr && secret.find('.') == std::string_view::npos) {
+    login->caller = options_.token_files->Find(secret);
+    if (login->caller == nullptr)
+      return Refusal(Trouble::kNotAuthenticated, "The token is not in this node's --tokens-dir.");
   } else {
     if (options_.jwts->is_enabled() && !options_.jwts->freshness().IsCurrent())
       return JwtKeysUnconfirmed();
     absl::StatusOr<std::shared_ptr<Caller>> caller = options_.jwts->Find(secret);
     if (absl::IsResourceExhausted(caller.status())) return FailureOf(caller.status());
+    if (absl::IsUnavailable(caller.status()))
+      return Refusal(Trouble::kUnavailable, std::string(caller.status().message()));
     if (!caller.ok())
       return Refusal(Trouble::kNotAuthenticated, std::string(caller.status().message()));
     login->caller = *std::move(caller);
@@ -108,8 +122,7 @@ std::optional<Failure> Gatekeeper::IdentifyByName(const Credentials& credentials
     return Unknown("No token has the certificate name '" +
                    Printable(credentials.certificate_names.front()) + "'.");
   }
-  const bool has_none = tables->by_name.empty() && options_.tokens->freshness().IsCurrent() &&
-                        !options_.jwts->is_enabled();
+  const bool has_none = !HasIdentities() && options_.tokens->freshness().IsCurrent();
   return Refusal(Trouble::kNotAuthenticated,
                  std::string("This node requires a token (authorization: Bearer TOKEN).") +
                      (has_none ? kFirstTokenHint : ""));
@@ -122,7 +135,10 @@ std::optional<Failure> Gatekeeper::LogIn(const Credentials& credentials, std::st
   std::optional<Failure> failure = TakesAsSecret(credentials.secret)
                                        ? IdentifyBySecret(credentials.secret, &made)
                                        : IdentifyByName(credentials, &made);
-  if (!failure && made.caller == nullptr) return std::nullopt;
+  if (!failure && made.caller == nullptr) {
+    anonymous_.Count(credentials.peer, action);
+    return std::nullopt;
+  }
   made.peer = credentials.peer;
   AuditRecord record = {.peer = made.peer, .action = std::string(action)};
   if (failure) return Refuse(std::move(record), *failure);

@@ -21,11 +21,13 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
 #include "base/monotonic_time.h"
+#include "server/auth/anonymous_callers.h"
 #include "server/auth/audit_log.h"
 #include "server/auth/auth_options.h"
 #include "server/auth/jwt_callers.h"
 #include "server/auth/login.h"
 #include "server/auth/rules.h"
+#include "server/auth/token_files.h"
 #include "server/auth/token_index.h"
 
 namespace holdfast::auth {
@@ -50,6 +52,7 @@ class Gatekeeper {
     const TokenIndex* tokens = nullptr;
     JwtCallers* jwts = nullptr;
     AuditLog* audit = nullptr;
+    const TokenFiles* token_files = nullptr;  // nullptr: no --tokens-dir
   };
   // No callback runs after its destruction.
   using Watch = std::shared_ptr<void>;
@@ -59,6 +62,12 @@ class Gatekeeper {
   const AuthOptions& settings() const { return options_.settings; }
   bool is_required() const { return settings().mode == Mode::kRequired; }
   AuditLog* audit() const { return options_.audit; }
+  // LogIn counts the anonymous clients that it admits.
+  AnonymousCallers& anonymous() const { return anonymous_; }
+  // Whether the node has tokens or JWT keys.
+  bool HasIdentities() const;
+  // Whether the text begins like a stored token, or is the secret of a token file.
+  bool IsToken(std::string_view text) const;
   // False if the node uses no authentication and the text does not look like a token. It may then
   // be a proxy's header or an ordinary job.
   bool TakesAsSecret(std::string_view text) const;
@@ -98,6 +107,7 @@ class Gatekeeper {
   std::optional<Failure> ReasonToEnd(const Watched& watched) const;
 
   const Options options_;
+  mutable AnonymousCallers anonymous_;
   absl::Mutex mutex_;
   std::list<Watched> watched_ ABSL_GUARDED_BY(mutex_);
 };

@@ -20,14 +20,14 @@ namespace {
 constexpr char kWorkAction[] = "/holdfast.v1.Holdfast/Work";
 constexpr char kBackupAction[] = "/holdfast.backup.v1.Backup/ReadBackup";
 
-// Has the tokens hf_admin, hf_monitor and hf_work:*.
+// Has the tokens hf_admin, hf_monitor, hf_backup and hf_work:*.
 class GatekeeperTest : public ::testing::Test {
  protected:
   using Ends = std::map<std::string, std::string>;
 
   GatekeeperTest() {
     TokenIndex::Tables tables;
-    for (const std::string allow : {"admin", "monitor", "work:*"}) {
+    for (const std::string allow : {"admin", "monitor", "backup", "work:*"}) {
       tables.by_digest[DigestOf("hf_" + allow)] = std::make_shared<Caller>(
           Caller::Profile{.name = allow, .permissions = Permissions::Parse({allow}).value()});
     }
@@ -103,6 +103,8 @@ TEST_F(GatekeeperTest, StaleNodeServesOnlyTheWorkOfOperators) {
       {"admin", "/holdfast.v1.Holdfast/ListJobs", true},
       {"admin", "/holdfast.v1.Cluster/TransferLeadership", true},
       {"admin", kBackupAction, true},
+      {"backup", kBackupAction, true},
+      {"backup", "/metrics", false},
       {"admin", kWorkAction, false},
       {"admin", "/holdfast.v1.Holdfast/PurgeQueue", false},
       {"admin", "beanstalkd put", false},

@@ -1,36 +1,17 @@
 #include "server/auth/jwt_callers.h"
 
 #include <cstdint>
-#include <filesystem>
-#include <system_error>
 
 #include "absl/strings/str_cat.h"
-#include "base/input_file.h"
 #include "base/logging.h"
 #include "base/printable.h"
 #include "base/status_macros.h"
-#include "base/text_lines.h"
 #include "server/auth/calendar.h"
 #include "server/auth/secret.h"
+#include "server/auth/settings_file.h"
 
 namespace holdfast::auth {
 namespace {
-
-absl::StatusOr<std::string> ReadJwksFile(const std::string& path) {
-  constexpr size_t kFileBytesMax = 1 << 20;
-  std::error_code ignored;  // opening the file reports it
-  if (std::filesystem::is_other(path, ignored))
-    return absl::InvalidArgumentError("it is not a regular file");
-  ASSIGN_OR_RETURN(InputFile file, InputFile::Open(path));
-  TextLines lines([&file](char* to, size_t size) { return file.Read(to, size); },
-                  TextLines::Form::kText, kFileBytesMax);
-  std::string text;
-  for (std::string line; text.size() <= kFileBytesMax; text += line + "\n") {
-    ASSIGN_OR_RETURN(const bool has_line, lines.Next(&line));
-    if (!has_line) return text;
-  }
-  return absl::InvalidArgumentError("it is larger than 1 MiB");
-}
 
 void LogKeySet(const JwtVerifier& keys) {
   LogEvent(Severity::kInfo, "jwt_keys_loaded", "loaded --jwt-keys",
@@ -43,13 +24,14 @@ void LogKeySet(const JwtVerifier& keys) {
 
 }  // namespace
 
-absl::Status JwtCallers::ReadKeys(MonotonicTime now) {
-  ASSIGN_OR_RETURN(std::string text, ReadJwksFile(options_.jwt_keys));
-  if (text.empty())
+absl::Status JwtCallers::InstallKeys(const absl::StatusOr<std::string>& text,
+                                     MonotonicTime confirmed) {
+  if (!text.ok()) return text.status();
+  if (text->empty())
     return absl::InvalidArgumentError(R"(it is empty. A set without keys is {"keys": []})");
-  if (text != keys_text_) {
-    ASSIGN_OR_RETURN(JwtVerifier read, JwtVerifier::Create(options_, text));
-    keys_text_ = std::move(text);
+  if (*text != keys_text_) {
+    ASSIGN_OR_RETURN(JwtVerifier read, JwtVerifier::Create(options_, *text));
+    keys_text_ = *text;
     LogKeySet(read);
     absl::MutexLock lock(&mutex_);
     verifier_ = std::make_shared<JwtVerifier>(std::move(read));
@@ -58,27 +40,47 @@ absl::Status JwtCallers::ReadKeys(MonotonicTime now) {
     }
     std::erase_if(by_digest_, [](const auto& item) { return item.second.caller->is_revoked(); });
   }
-  freshness_.ConfirmAsOf(now);
+  freshness_.ConfirmAsOf(confirmed);
+  return absl::OkStatus();
+}
+
+absl::Status JwtCallers::CheckUsableKeys() const {
   const std::shared_ptr<const JwtVerifier> keys = verifier();
-  if (keys->usable_keys() > 0 || keys->is_empty_set()) return absl::OkStatus();
+  if (keys->usable_keys() > 0 || (keys->is_empty_set() && !options_.fetches_jwt_keys()))
+    return absl::OkStatus();
   return absl::InvalidArgumentError(keys->unusable_keys() > 0 ? keys->first_flaw()
                                                               : "it has no RSA or EC signing key");
 }
 
+void JwtCallers::SetProblem(const absl::Status& cause) {
+  // A URL's query may hold a secret.
+  const std::string source = Printable(options_.jwt_keys.substr(0, options_.jwt_keys.find('?')));
+  absl::MutexLock lock(&mutex_);
+  problem_ = cause;
+  if (cause.ok()) return;
+  problem_ = absl::InvalidArgumentError(
+      absl::StrCat("could not use --jwt-keys ", source, ": ", cause.message()));
+}
+
+void JwtCallers::TakeFetched(const absl::StatusOr<std::string>& text, MonotonicTime now) {
+  const absl::Status installed = InstallKeys(text, now + kFetchedKeysLast - Freshness::kTrustedFor);
+  SetProblem(installed.ok() ? CheckUsableKeys() : installed);
+  fetches_.End(problem());
+}
+
 absl::Status JwtCallers::Reload(MonotonicTime now) {
   if (!is_enabled()) return absl::OkStatus();
-  const absl::Status read = ReadKeys(now);
+  if (!options_.fetches_jwt_keys()) {
+    const absl::Status installed =
+        InstallKeys(ReadSettingsFile(options_.jwt_keys, kKeySetBytesMax), now);
+    SetProblem(installed.ok() ? CheckUsableKeys() : installed);
+  }
   absl::MutexLock lock(&mutex_);
   // An expired JWT stays while it is in use: if the clock steps back, it must still be revocable.
   std::erase_if(by_digest_, [today = CalendarNow()](const auto& item) {
     return item.second.caller->expires() <= today && item.second.caller.use_count() == 1;
   });
   std::erase_if(by_subject_, [](const auto& item) { return item.second.expired(); });
-  problem_ = read;
-  if (!read.ok()) {
-    problem_ = absl::InvalidArgumentError(absl::StrCat(
-        "could not use --jwt-keys ", Printable(options_.jwt_keys), ": ", read.message()));
-  }
   return problem_;
 }
 
@@ -92,24 +94,35 @@ std::shared_ptr<const JwtVerifier> JwtCallers::verifier() const {
   return verifier_;
 }
 
+absl::StatusOr<JwtClaims> JwtCallers::Verify(std::string_view jwt) {
+  const std::shared_ptr<const JwtVerifier> keys = verifier();
+  absl::StatusOr<JwtClaims> claims = keys->Verify(jwt, CalendarNow());
+  if (claims.status() != JwtVerifier::UnknownSigner() || !options_.fetches_jwt_keys())
+    return claims;
+  std::string key_id = keys->UnknownKeyIdOf(jwt);
+  // Some providers reuse their key id, or have none. Then only the JWT identifies its key.
+  if (key_id.empty()) key_id = jwt;
+  // Clients give up on UNAUTHENTICATED, but the key may be new, or may have arrived just now.
+  if (!fetches_.AskFor(key_id) && keys == verifier()) return claims;
+  return absl::UnavailableError(
+      "This node is asking the identity provider for the JWT's key; nothing was done.");
+}
+
 absl::StatusOr<std::shared_ptr<Caller>> JwtCallers::Find(std::string_view jwt) {
   const std::string digest = DigestOf(jwt);
-  std::shared_ptr<const JwtVerifier> keys;
   {
     absl::MutexLock lock(&mutex_);
     if (const auto known = by_digest_.find(digest); known != by_digest_.end())
       return known->second.caller;
-    keys = verifier_;
   }
   if (!is_enabled()) {
     return absl::UnauthenticatedError(
         "The token does not begin with hf_, and this node has no --jwt-keys.");
   }
-  ASSIGN_OR_RETURN(JwtClaims claims, keys->Verify(jwt, CalendarNow()));
+  ASSIGN_OR_RETURN(JwtClaims claims, Verify(jwt));
   absl::MutexLock lock(&mutex_);
   // A reload may have removed the key meanwhile.
-  if (!verifier_->Accepts(claims.signing))
-    return absl::UnauthenticatedError("The JWT is not signed by a key in --jwt-keys.");
+  if (!verifier_->Accepts(claims.signing)) return JwtVerifier::UnknownSigner();
   if (by_digest_.size() >= kJwtsMax) {
     std::erase_if(by_digest_, [](const auto& item) { return item.second.caller.use_count() == 1; });
     if (by_digest_.size() >= kJwtsMax)

@@ -7,13 +7,16 @@
 #include <cstdint>
 #include <map>
 #include <nlohmann/json.hpp>
+#include <set>
 #include <utility>
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "base/printable.h"
 #include "base/status_macros.h"
+#include "server/auth/jwt_rules.h"
 #include "server/auth/secret.h"
 
 namespace holdfast::auth {
@@ -51,10 +54,22 @@ std::string JoseText(const nlohmann::json& object, const std::string& name) {
   return field.is_string() ? field.get<std::string>() : "";
 }
 
+// Follows a path such as realm_access.roles. Names may have dots too, as in
+// kubernetes.io.namespace, so each step takes the longest name that exists.
+nlohmann::json JoseFieldAt(const nlohmann::json& object, const std::string& path) {
+  if (object.contains(path)) return object[path];
+  for (size_t dot = path.rfind('.'); dot != std::string::npos && dot > 0;
+       dot = path.rfind('.', dot - 1)) {
+    const auto inner = object.find(path.substr(0, dot));
+    if (inner != object.end()) return JoseFieldAt(*inner, path.substr(dot + 1));
+  }
+  return nullptr;
+}
+
 // A string, or the strings of an array.
 std::vector<std::string> JoseTexts(const nlohmann::json& object, const std::string& name) {
   std::vector<std::string> texts;
-  for (const nlohmann::json& item : JoseField(object, name)) {
+  for (const nlohmann::json& item : JoseFieldAt(object, name)) {
     if (item.is_string()) texts.push_back(item.get<std::string>());
   }
   return texts;
@@ -63,6 +78,9 @@ std::vector<std::string> JoseTexts(const nlohmann::json& object, const std::stri
 // The algorithms that may be used with a key. The JWT's header only chooses among them.
 std::vector<std::string> AlgorithmsOfJwk(const nlohmann::json& jwk) {
   if (jwk.contains("use") && JoseText(jwk, "use") != "sig") return {};
+  const std::vector<std::string> uses = JoseTexts(jwk, "key_ops");
+  const auto signs = [](const std::string& use) { return use == "verify" || use == "sign"; };
+  if (!uses.empty() && std::none_of(uses.begin(), uses.end(), signs)) return {};
   std::vector<std::string> names;
   const std::string kind = JoseText(jwk, "kty") + JoseText(jwk, "crv");
   if (kind == "RSA") names = {"RS256", "RS384", "RS512", "PS256", "PS384", "PS512"};
@@ -101,8 +119,27 @@ bool JwtIsSignedBy(std::string_view jwt, const cjose_jwk_t* key) {
   return is_signed;
 }
 
-absl::StatusOr<Permissions> PermissionsOfJwt(const nlohmann::json& claims,
-                                             const std::string& claim) {
+std::set<std::string> ValuesForJwtRules(const nlohmann::json& claims, const std::string& path) {
+  std::set<std::string> values;
+  const nlohmann::json claim = JoseFieldAt(claims, path);
+  if (claim.is_object()) return values;
+  for (const nlohmann::json& item : claim) {
+    if (item.is_boolean() || item.is_number_integer()) values.insert(item.dump());
+    if (!item.is_string()) continue;
+    const std::string text = item.get<std::string>();
+    // Only scopes are lists of words. The role "not admin" must not count as "admin".
+    if (path == "scope" || path == "scp") {
+      for (const absl::string_view word : absl::StrSplit(text, ' ')) values.emplace(word);
+    } else {
+      values.insert(text);
+    }
+  }
+  values.erase("");
+  return values;
+}
+
+// The permissions that the provider has spelled out.
+std::vector<std::string> EntriesInJwt(const nlohmann::json& claims, const std::string& claim) {
   std::vector<std::string> entries = JoseTexts(claims, claim);
   for (const char* shared_claim : {"scope", "scp", "roles"}) {
     if (claim == shared_claim) entries.clear();
@@ -116,11 +153,29 @@ absl::StatusOr<Permissions> PermissionsOfJwt(const nlohmann::json& claims,
       }
     }
   }
+  return entries;
+}
+
+absl::StatusOr<Permissions> PermissionsOfJwt(const nlohmann::json& claims,
+                                             const AuthOptions& options) {
+  std::vector<std::string> entries = EntriesInJwt(claims, options.jwt_claim);
+  if (options.jwt_rules != nullptr) {
+    std::set<std::string> granted = options.jwt_rules->Grants(
+        [&claims](const std::string& path) { return ValuesForJwtRules(claims, path); });
+    if (granted.contains("admin")) return Permissions::Admin();
+    // A role such as holdfast:operator is then a name for a rule, and no mistyped permission.
+    if (!granted.empty())
+      std::erase_if(entries,
+                    [](const std::string& entry) { return !Permissions::Parse({entry}).ok(); });
+    for (const std::string& entry : entries) granted.erase(entry);
+    entries.insert(entries.end(), granted.begin(), granted.end());
+  }
   absl::StatusOr<Permissions> permissions = Permissions::Parse(entries);
   if (!permissions.ok()) return JwtRefusal(std::string(permissions.status().message()));
   if (permissions->entries().empty()) {
-    return JwtRefusal("has no permissions in the claim '" + claim +
-                      "' and no scope that begins with holdfast:");
+    return JwtRefusal(absl::StrCat(
+        "of '", Printable(JoseText(claims, "sub")), "' has no permissions in the claim '",
+        options.jwt_claim, "', no scope with the prefix 'holdfast:', and no match in --jwt-rules"));
   }
   return permissions;
 }
@@ -133,7 +188,7 @@ absl::StatusOr<Limits> LimitsOfJwt(const nlohmann::json& claims, const std::stri
                                                    {"stored_jobs", &limits.stored_jobs},
                                                    {"stored_bytes", &limits.stored_bytes},
                                                    {"waiting_workers", &limits.waiting_workers}};
-  const nlohmann::json given = JoseField(claims, claim);
+  const nlohmann::json given = JoseFieldAt(claims, claim);
   for (const auto& item : given.items()) {
     const auto field = fields.find(item.key());
     if (field == fields.end() || !item.value().is_number_unsigned()) {
@@ -161,14 +216,17 @@ struct JwtVerifier::Key {
 absl::StatusOr<JwtVerifier> JwtVerifier::Create(const AuthOptions& options,
                                                 const std::string& keys) {
   const nlohmann::json file = ParseJoseJson(keys);
+  // In a file, {} revokes every key. From a server, it is more likely a fault.
+  if (options.fetches_jwt_keys() && !JoseField(file, "keys").is_array())
+    return absl::InvalidArgumentError("the answer is not a key set. Use the provider's jwks_uri");
   if (!file.is_object()) {
     return absl::InvalidArgumentError(
-        "it is not a valid JSON object. Save the key set at the provider's jwks_uri");
+        "it is not a valid JSON object. Use the key set at the provider's jwks_uri");
   }
   // Such as a provider's error message, which says nothing about its keys.
   if (!file.empty() && !file.contains("keys") && !file.contains("kty")) {
     return absl::InvalidArgumentError(
-        "it has no field \"keys\". Save the key set at the provider's jwks_uri");
+        "it has no field \"keys\". Use the key set at the provider's jwks_uri");
   }
   JwtVerifier verifier;
   verifier.options_ = options;
@@ -209,6 +267,17 @@ bool JwtVerifier::Accepts(const JwtSigning& signing) const {
   });
 }
 
+std::string JwtVerifier::UnknownKeyIdOf(std::string_view jwt) const {
+  std::string header;
+  if (jwt.size() > kJwtBytesMax ||
+      !absl::WebSafeBase64Unescape(std::string(jwt.substr(0, jwt.find('.'))), &header)) {
+    return "";
+  }
+  const std::string id = JoseText(ParseJoseJson(header), "kid");
+  const auto has_id = [&id](const auto& key) { return key->id == id; };
+  return std::any_of(keys_.begin(), keys_.end(), has_id) ? "" : id;
+}
+
 absl::StatusOr<JwtClaims> JwtVerifier::Verify(std::string_view jwt, absl::Time now) const {
   if (jwt.size() > kJwtBytesMax)
     return JwtRefusal(absl::StrCat("has more than ", kJwtBytesMax, " bytes"));
@@ -236,6 +305,10 @@ absl::StatusOr<JwtClaims> JwtVerifier::Verify(std::string_view jwt, absl::Time n
     claims.signing = signing;
     return claims;
   }
+  return UnknownSigner();
+}
+
+absl::Status JwtVerifier::UnknownSigner() {
   return JwtRefusal("is not signed by a key in --jwt-keys");
 }
 
@@ -262,7 +335,7 @@ absl::StatusOr<JwtClaims> JwtVerifier::ReadClaims(const std::string& payload,
     return JwtRefusal(
         absl::StrCat("needs a subject (sub) of 1 to ", kJwtSubjectBytesMax, " bytes"));
   }
-  ASSIGN_OR_RETURN(Permissions permissions, PermissionsOfJwt(claims, options_.jwt_claim));
+  ASSIGN_OR_RETURN(Permissions permissions, PermissionsOfJwt(claims, options_));
   ASSIGN_OR_RETURN(const Limits limits, LimitsOfJwt(claims, options_.jwt_claim + "_limits"));
   return JwtClaims{std::move(subject), std::move(permissions), limits, time_of("exp"), {}};
 }

@@ -39,7 +39,8 @@ struct JwtClaims {
 class JwtVerifier {
  public:
   static constexpr size_t kKeysMax = 32;
-  static constexpr size_t kJwtBytesMax = 8 << 10;
+  // Entra's JWTs reach about 13,000 bytes. All headers of a request must fit into 16 KiB.
+  static constexpr size_t kJwtBytesMax = 15'000;
 
   // `keys`: a JWK or a JWK set (RFC 7517). Unusable keys are skipped (section 5), so the
   // verifier may have none. INVALID_ARGUMENT: the text is neither a key nor a set.
@@ -47,10 +48,14 @@ class JwtVerifier {
 
   // UNAUTHENTICATED names the cause, and never quotes the JWT.
   absl::StatusOr<JwtClaims> Verify(std::string_view jwt, absl::Time now) const;
+  // The error of Verify for a JWT that none of the keys has signed.
+  static absl::Status UnknownSigner();
   // The second step of Verify: checks the claims in a payload whose signature is good.
   absl::StatusOr<JwtClaims> ReadClaims(const std::string& payload, absl::Time now) const;
   // Whether Verify would accept the signature of a JWT that another verifier has accepted.
   bool Accepts(const JwtSigning& signing) const;
+  // The key id in the JWT's header if no usable key has it, or else "".
+  std::string UnknownKeyIdOf(std::string_view jwt) const;
 
   size_t usable_keys() const { return keys_.size(); }
   // The number of RSA and EC signing keys that were skipped, and the cause for the first of them.

@@ -19,6 +19,7 @@
 #include "gtest/gtest.h"
 #include "server/auth/gatekeeper.h"
 #include "server/auth/jwt_callers.h"
+#include "server/auth/jwt_rules.h"
 
 namespace holdfast::auth {
 namespace {
@@ -136,6 +137,48 @@ TEST_F(JwtVerifierTest, OnlyTheProvidersSignatureCounts) {
   }
 }
 
+TEST(JwtRules, MatchWholeValuesOfTheNamedClaim) {
+  const struct {
+    const char* condition;
+    const char* patch;
+    bool matches;
+  } cases[] = {
+      {"a.b = x", R"({"a": {"b": ["w", "x"]}})", true},
+      {"a.my.app.b = x", R"({"a": {"my": 1, "my.app": {"b": "x"}}})", true},
+      {"a.b = x", R"({"a": "x", "b": "x"})", false},
+      {"a = x", R"({"a": {"b": "x"}})", false},
+      {"a = x", R"({"a": ["not x", "xx", "X", "*", ["x"], null]})", false},
+      {"scope = x", R"({"scope": "w x"})", true},
+      {"a = x:*", R"({"a": ["x", "x:y"]})", true},
+      {"a = x:*", R"({"a": ["x", "xy:z"]})", false},
+      {"a = *", R"({"a": ""})", false},
+      {"a = *", "{}", false},
+      {"a = true", R"({"a": true})", true},
+      {"\t'a'=\"CN=x, O=#y\"", R"({"a": "CN=x, O=#y"})", true},
+  };
+  for (const auto& each : cases) {
+    const auto rules = std::make_shared<JwtRules>(
+        JwtRules::Parse(std::string(each.condition) + " -> work:a, backup # why").value());
+    const auto claims = JwtVerifier::Create({.jwt_issuer = "idp", .jwt_rules = rules}, "{}")
+                            ->ReadClaims(ClaimsWith(each.patch), kJwtNow);
+    EXPECT_EQ(absl::StrJoin(claims.value().permissions.entries(), " "),
+              each.matches ? "work:a backup" : "work:a")
+        << each.condition << each.patch;
+  }
+}
+
+TEST(JwtRules, MistakeIsRefusedWithItsLine) {
+  for (const std::string line :
+       {"a x admin", "a -> admin", "= x -> admin", "a = -> admin", "a == x -> admin", "a = x ->",
+        "a = x -> root", "a = *x -> admin", "a = x, y -> admin", "a = \" -> admin",
+        "a = x and b = y -> admin", "a =\u00a0x -> admin", "a = \u201cx\u201d -> admin",
+        "a = \xe9 -> admin"}) {
+    EXPECT_TRUE(
+        absl::StartsWith(JwtRules::Parse("# rules\n\n" + line).status().message(), "line 3: "))
+        << line;
+  }
+}
+
 std::string KeySetOf(const std::string& keys) { return R"({"keys": [)" + keys + "]}"; }
 
 std::string WeakJwk() {
@@ -248,6 +291,15 @@ TEST_F(JwtKeyFileTest, BrokenFileIsToleratedOnlyForAWhile) {
     EXPECT_EQ(EndOfStream(), "NODE_UNAVAILABLE");
     EXPECT_TRUE(gatekeeper_.Admit(*login_, *FindRule("/metrics"), {}, 0).has_value());
     EXPECT_EQ(LogIn(), "NODE_UNAVAILABLE");
+  }
+}
+
+TEST_F(JwtVerifierTest, FetchedKeysOutlastAnOutageForADay) {
+  for (const int hours : {23, 25}) {
+    JwtCallers jwts({.jwt_keys = "https://localhost/keys", .jwt_issuer = "idp"});
+    jwts.TakeFetched(KeySetOf(signer_.PublicKey()), MonotonicTime::Now() - absl::Hours(hours));
+    jwts.TakeFetched(absl::UnavailableError("down"), MonotonicTime::Now());
+    EXPECT_EQ(jwts.HasKeys(), hours == 23);
   }
 }
 

@@ -15,8 +15,8 @@
 namespace holdfast::auth {
 namespace {
 
-constexpr const char* kPermissionNames[] = {"enqueue", "work",    "inspect",
-                                            "manage",  "monitor", "admin"};
+constexpr const char* kPermissionNames[] = {"enqueue", "work",   "inspect", "manage",
+                                            "monitor", "backup", "admin"};
 // An empty scope would mean all queues.
 constexpr char kScopeOfNoQueue[] = ",";
 
@@ -81,7 +81,7 @@ absl::Status Permissions::Add(const std::string& entry) {
   const auto kind = static_cast<size_t>(
       std::find(std::begin(kPermissionNames), std::end(kPermissionNames), name) - kPermissionNames);
   if (kind == kKinds)
-    return wrong("must begin with enqueue, work, inspect, manage, monitor or admin");
+    return wrong("must begin with enqueue, work, inspect, manage, monitor, backup or admin");
   QueuePattern pattern = {.stem = "", .is_prefix = true};
   if (IsForQueues(static_cast<Permission>(kind))) {
     const std::string text = colon == std::string::npos ? "" : entry.substr(colon + 1);

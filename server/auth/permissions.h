@@ -20,7 +20,7 @@
 
 namespace holdfast::auth {
 
-enum class Permission : uint8_t { kEnqueue, kWork, kInspect, kManage, kMonitor, kAdmin };
+enum class Permission : uint8_t { kEnqueue, kWork, kInspect, kManage, kMonitor, kBackup, kAdmin };
 
 const char* NameOf(Permission permission);
 constexpr bool IsForQueues(Permission permission) { return permission < Permission::kMonitor; }
@@ -64,7 +64,7 @@ class Permissions {
   const std::vector<std::string>& entries() const { return entries_; }
 
  private:
-  static constexpr size_t kKinds = 6;
+  static constexpr size_t kKinds = 7;
 
   Permissions() = default;
   absl::Status Add(const std::string& entry);

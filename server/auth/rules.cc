@@ -60,6 +60,8 @@ std::optional<Permission> PermissionFor(methods::Access access) {
       return Permission::kManage;
     case methods::Access::kMonitor:
       return Permission::kMonitor;
+    case methods::Access::kBackup:
+      return Permission::kBackup;
     case methods::Access::kAny:
       return kNoPermission;
     case methods::Access::kAdmin:

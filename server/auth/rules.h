@@ -39,7 +39,8 @@ struct Rule {
 
   bool Has(RuleTrait trait) const { return (traits & trait) != 0; }
   bool IsAudited() const {
-    return (permission == Permission::kManage || permission == Permission::kAdmin) &&
+    return (permission == Permission::kManage || permission == Permission::kBackup ||
+            permission == Permission::kAdmin) &&
            !Has(kUnaudited);
   }
 };

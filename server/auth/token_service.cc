@@ -12,6 +12,7 @@
 #include "server/auth/calendar.h"
 #include "server/auth/caller.h"
 #include "server/auth/secret.h"
+#include "server/auth/token_files.h"
 
 namespace holdfast::auth {
 namespace {
@@ -41,11 +42,12 @@ void SetTokenTime(absl::Time time, google::protobuf::Timestamp* out) {
 }
 
 Violation ReadTokenPermissions(const v1::CreateTokenRequest& request, const TokenStore& store,
-                               v1::Token* token) {
+                               const Caller& creator, v1::Token* token) {
   absl::StatusOr<Permissions> allowed =
       Permissions::Parse({request.allow().begin(), request.allow().end()});
   if (!allowed.ok()) return MakeViolation("allow", std::string(allowed.status().message()));
-  if (!store.has_had_tokens()) {
+  // With a token file, the cluster has its admin token already.
+  if (!store.has_had_tokens() && !creator.name().starts_with(TokenFiles::kNamePrefix)) {
     if (allowed->entries().empty()) allowed = Permissions::Admin();
     // Granting more than was asked for would put an admin token into some worker's hands.
     if (!allowed->MayAny(Permission::kAdmin)) {
@@ -60,7 +62,7 @@ Violation ReadTokenPermissions(const v1::CreateTokenRequest& request, const Toke
 }
 
 Violation ReadNewToken(const v1::CreateTokenRequest& request, const TokenStore& store,
-                       v1::Token* token) {
+                       const Caller& creator, v1::Token* token) {
   if (Violation wrong = CheckTokenName(request.name())) return wrong;
   if (store.entries().size() >= TokenStore::kTokensMax) {
     return MakeViolation("name", absl::StrCat("exceeds the limit of ", TokenStore::kTokensMax,
@@ -86,7 +88,7 @@ Violation ReadNewToken(const v1::CreateTokenRequest& request, const TokenStore& 
   token->set_certificate_name(certificate);
   *token->mutable_limits() = request.limits();
   token->DiscardUnknownFields();
-  return ReadTokenPermissions(request, store, token);
+  return ReadTokenPermissions(request, store, creator, token);
 }
 
 }  // namespace
@@ -137,7 +139,8 @@ void TokenService::CreateToken(rpc::Call* call, const v1::CreateTokenRequest* re
                                v1::CreateTokenResponse* response) {
   AsAdmin(call, [this, call, request, response] {
     v1::StoredToken stored;
-    if (const Violation wrong = ReadNewToken(*request, *store_, stored.mutable_token()))
+    if (const Violation wrong =
+            ReadNewToken(*request, *store_, CallerOf(call), stored.mutable_token()))
       return call->Finish(FailureOf(*wrong).ToGrpc());
     *response->mutable_token() = stored.token();
     if (request->certificate_name().empty()) {

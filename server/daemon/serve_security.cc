@@ -1,12 +1,50 @@
 #include "server/daemon/serve_security.h"
 
+#include <memory>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "base/status_macros.h"
+#include "server/auth/jwt_callers.h"
+#include "server/auth/jwt_rules.h"
+#include "server/auth/jwt_verifier.h"
+#include "server/auth/settings_file.h"
+#include "server/auth/token_files.h"
+#include "server/cluster/peers/dns_resolver.h"
 #include "server/config/address.h"
+#include "server/services/push/http/document_fetcher.h"
 
 namespace holdfast {
+namespace {
+
+absl::StatusOr<auth::AuthOptions> ReadAuthOptions(const ServeConfig& config) {
+  auth::AuthOptions settings = {
+      .mode = config.auth == "required" ? auth::Mode::kRequired : auth::Mode::kOptional,
+      .jwt_keys = config.jwt_keys,
+      .jwt_issuer = config.jwt_issuer,
+      .jwt_audience = config.jwt_audience,
+      .jwt_claim = config.jwt_claim,
+      .audit_log = config.audit_log,
+      .beanstalk_identity = config.beanstalk_identity,
+      .tokens_dir = config.tokens_dir,
+      .jwt_keys_refresh = config.jwt_keys_refresh};
+  if (config.jwt_rules.empty()) return settings;
+  if (config.jwt_keys.empty()) return absl::InvalidArgumentError("--jwt-rules needs --jwt-keys");
+  ASSIGN_OR_RETURN(auth::JwtRules rules, auth::JwtRules::Read(config.jwt_rules));
+  settings.jwt_rules = std::make_shared<auth::JwtRules>(std::move(rules));
+  return settings;
+}
+
+DocumentFetcher::Options KeyFetcherOptions(const ServeConfig& config) {
+  return {.url = config.jwt_keys,
+          .ca_file = config.jwt_keys_ca,
+          .ca_flag = "--jwt-keys-ca",
+          .token_file = config.jwt_keys_token_file,
+          .bytes_max = auth::JwtCallers::kKeySetBytesMax,
+          .make_names = [] { return std::make_unique<DnsResolver>(); }};
+}
+
+}  // namespace
 
 absl::Status OpenTls(const ServeConfig& config, ServedNode* node) {
   ASSIGN_OR_RETURN(const TlsPlan plan, PlanTls(config));
@@ -23,21 +61,43 @@ absl::Status CheckClusterSecurity(const ServeConfig& config, const NodeTls& tls)
   return tls.CheckFitForCluster();
 }
 
+absl::Status CheckAuthFiles(const ServeConfig& config) {
+  ASSIGN_OR_RETURN(const auth::AuthOptions settings, ReadAuthOptions(config));
+  if (config.jwt_keys_token_file.starts_with("eyJ"))
+    return absl::InvalidArgumentError("--jwt-keys-token-file takes a path, not the token");
+  if (settings.fetches_jwt_keys()) {
+    const absl::Status status = DocumentFetcher::Check(KeyFetcherOptions(config));
+    if (!status.ok())
+      return absl::InvalidArgumentError(
+          absl::StrCat("cannot fetch --jwt-keys: ", status.message()));
+  } else if (!config.jwt_keys_ca.empty() || !config.jwt_keys_token_file.empty()) {
+    return absl::InvalidArgumentError(
+        "--jwt-keys-ca and --jwt-keys-token-file need a URL in --jwt-keys");
+  } else if (!config.jwt_keys.empty()) {
+    const auto text = auth::ReadSettingsFile(config.jwt_keys, auth::JwtCallers::kKeySetBytesMax);
+    const absl::Status status =
+        text.ok() ? auth::JwtVerifier::Create(settings, *text).status() : text.status();
+    if (!status.ok())
+      return absl::InvalidArgumentError(
+          absl::StrCat("could not use --jwt-keys: ", status.message()));
+  }
+  return auth::TokenFiles(config.tokens_dir).Load();
+}
+
 absl::Status StartAuth(const ServeConfig& config, ServedNode* node) {
-  const auth::Auth::Options options = {
-      .settings = {.mode =
-                       config.auth == "required" ? auth::Mode::kRequired : auth::Mode::kOptional,
-                   .jwt_keys = config.jwt_keys,
-                   .jwt_issuer = config.jwt_issuer,
-                   .jwt_audience = config.jwt_audience,
-                   .jwt_claim = config.jwt_claim,
-                   .audit_log = config.audit_log,
-                   .beanstalk_identity = config.beanstalk_identity},
-      .data_dir = node->data->path(),
-      .engine = node->engine->router(),
-      .client_engine = node->metered.get(),
-      .has_other_nodes = [node] { return node->has_others(); }};
-  ASSIGN_OR_RETURN(node->auth, auth::Auth::Create(options));
+  ASSIGN_OR_RETURN(const auth::AuthOptions settings, ReadAuthOptions(config));
+  auth::Auth::Options options = {.settings = settings,
+                                 .data_dir = node->data->path(),
+                                 .engine = node->engine->router(),
+                                 .client_engine = node->metered.get(),
+                                 .has_other_nodes = [node] { return node->has_others(); }};
+  if (settings.fetches_jwt_keys()) {
+    const auto fetcher = std::make_shared<DocumentFetcher>(KeyFetcherOptions(config));
+    options.fetch_keys = [fetcher](auth::Auth::KeysFetched done) {
+      fetcher->Fetch(std::move(done));
+    };
+  }
+  ASSIGN_OR_RETURN(node->auth, auth::Auth::Create(std::move(options)));
   node->auth->Start();
   return absl::OkStatus();
 }

@@ -21,12 +21,16 @@ absl::Status OpenTls(const ServeConfig& config, ServedNode* node);
 // Errors: FAILED_PRECONDITION if these settings would keep the members from talking to each other.
 absl::Status CheckClusterSecurity(const ServeConfig& config, const NodeTls& tls);
 
+// Checks the token files, the JWT rules and the settings for fetching keys, without any traffic.
+// Errors: INVALID_ARGUMENT.
+absl::Status CheckAuthFiles(const ServeConfig& config);
+
 // Errors: those of Auth::Create. REQUIRES: the engine runs.
 absl::Status StartAuth(const ServeConfig& config, ServedNode* node);
 
 // One sentence for each port that accepts plaintext from other machines. Any thread.
 std::vector<std::string> PlaintextWarnings(const ServedNode& node);
-// Those, and the warnings about certificates and JWT keys. Any thread.
+// Those, and the warnings about certificates, token files and JWT keys. Any thread.
 std::vector<std::string> SecurityWarnings(const ServedNode& node);
 
 }  // namespace holdfast

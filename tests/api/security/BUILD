@@ -4,6 +4,7 @@ load("//tools/build:python.bzl", "holdfast_python_test")
     name = name,
     size = "medium",
     srcs = [
+        "provider.py",
         "secured.py",
         "//tests/api/http:node",
         "//tests/api/tls:tls_node.py",
@@ -11,6 +12,7 @@ load("//tools/build:python.bzl", "holdfast_python_test")
     args = ["$(rootpath //server:holdfast)"],
     data = [
         "matrix.md",
+        "//docs:identity-providers.md",
         "//proto/holdfast/auth/v1:auth_descriptor_set.pb",
         "//proto/holdfast/backup/v1:backup_descriptor_set.pb",
         "//proto/holdfast/manage/v1:manage_descriptor_set.pb",
@@ -29,9 +31,11 @@ load("//tools/build:python.bzl", "holdfast_python_test")
     "identities_test",
     "matrix_test",
     "placed_test",
+    "providers_test",
     "push_test",
     "revocation_test",
     "tenants_test",
+    "token_files_test",
 ]]
 
 holdfast_python_test(

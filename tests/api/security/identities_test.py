@@ -42,6 +42,45 @@ class Identities(InFolder):
         node.text(f"token create again --allow admin --data-dir {node.data}")
         self.assertEqual(list(node.data.glob("access-*")), [])
 
+    def test_anonymous_callers_are_counted_on_every_port(self) -> None:
+        calls, streams = "holdfast_auth_anonymous_calls_total", "holdfast_auth_anonymous_streams"
+        node, *others = [SecuredNode(self, auth=None, **each) for each in member_settings(3)]
+        token = node.with_admin().admin.token
+        node.text("health")
+        node.text("cluster status", token=token)
+        node.beanstalk(token).put("x")
+        for each in (node, *others):
+            each.admin = each.grpc(token)
+            wait_until(lambda client=each.admin: client.code(WHOAMI) == "OK")
+            self.assertEqual((each.metric(calls), each.metric(streams)), (0, 0))
+
+        node.grpc().call("ListQueues")
+        node.grpc(certificate="certs/client-app").call("ListQueues")
+        for path in ("/v1/Holdfast/ListQueues", "/metrics", "/3/projects/p/queues"):
+            self.assertEqual(node.request("GET", path)[0], 200)
+        beanstalk = node.beanstalk()
+        beanstalk.put("x")
+        _, stream = node.grpc().stream("Work", subscribe={"queues": ["a"]})
+        next(stream)
+        self.assertEqual((node.metric(calls), node.metric(streams)), (7, 2))
+        stream.cancel()
+        with contextlib.suppress(OSError):
+            beanstalk.send("quit")
+        wait_until(lambda: node.metric(streams) == 0)
+        logged = wait_until(lambda: node.call("ListQueues") and node.events("anonymous_caller"))
+        self.assertIn("127.0.0.1:", logged[0]["peer"])
+
+    def test_backup_token_creates_backups_but_cannot_restore(self) -> None:
+        node = SecuredNode(self).with_admin()
+        token = node.token("nightly", "backup")
+        node.add_job("a")
+        node.text("backup create backup", token=token)
+        node.admin.call("PurgeQueue", queue="a")
+        self.assertIn("nightly", node.text("backup restore backup --queue a", 1, token))
+        self.assertNotIn("jobs", node.admin.call("Reserve", queues=["a"]))
+        node.text("backup restore backup --queue a", token=node.admin.token)
+        self.assertIn("jobs", node.admin.call("Reserve", queues=["a"]))
+
     def test_tokens_survive_and_secrets_are_written_nowhere(self) -> None:
         node = SecuredNode(self, audit_log="audit", log_level="debug").with_admin()
         admin = node.admin.token

@@ -62,7 +62,8 @@ class Matrix(InFolder):
             "expired": node.token("expired", "admin", lifetime="1s"), "foreign": "", "stranger": "",
             "other": node.token("other", ",".join(f"{kind}:other.*" for kind in kinds)),
             **{kind: node.token(kind, f"{kind}:mail") for kind in kinds},
-            "monitor": node.token("monitor", "monitor"), "admin": node.admin.token}
+            "monitor": node.token("monitor", "monitor"), "backup": node.token("backup", "backup"),
+            "admin": node.admin.token}
         node.admin.call("Tokens/RevokeToken", name="revoked")
         node.token("app", "admin", certificate_name="app")
         holdfast("cert create --dir foreign --client app")
@@ -189,6 +190,8 @@ class Matrix(InFolder):
             rows[f"beanstalkd | {line.split()[0]}"] = row
         for name, row in rows.items():
             self.assertLessEqual({row[who] for who in OUTSIDERS}, {"401", "403", "tls"}, name)
+            if row["backup"] == "yes" and " Backup/" not in name:
+                self.assertEqual((row["enqueue"], row["monitor"]), ("yes", "yes"), name)
         for line in LOCAL_COMMANDS:
             rows[f"beanstalkd | {line.split()[0]}"] = self.row(self.over_beanstalkd, line, str)
         for path in ("/healthz", "/readyz", "/"):

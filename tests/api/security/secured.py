@@ -144,6 +144,11 @@ class SecuredNode(TlsNode):
         return self.request("POST", f"/v1/{method}", json.dumps(fields).encode(),
                             {**JSON, "Authorization": f"Bearer {token}"})
 
+    def metric(self, series: str) -> float:
+        text = self.request("GET", "/metrics", None,
+                            {"Authorization": f"Bearer {self.admin.token}"})[1]
+        return float(text.split(f"\n{series} ")[1].split()[0])
+
     def add_job(self, name: str, **spec: Any) -> str:
         return str(self.admin.call("Enqueue", queue=name, jobs=[spec])["results"][0]["job_id"])
 

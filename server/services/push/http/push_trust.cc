@@ -56,7 +56,7 @@ void PushTrust::MakeContext() {
   X509_VERIFY_PARAM_set_hostflags(rules, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
   // So --push-ca may also have an intermediate CA, or a receiver's own certificate.
   X509_VERIFY_PARAM_set_flags(rules, X509_V_FLAG_PARTIAL_CHAIN);
-  TrustSystemRoots(context);
+  if (system_roots_ == SystemRoots::kTrust) TrustSystemRoots(context);
   for (const OpenSslPtr<X509>& root : more_roots_) {
     CHECK_EQ(X509_STORE_add_cert(SSL_CTX_get_cert_store(context), root.get()), 1);
   }

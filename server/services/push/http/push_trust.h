@@ -5,6 +5,7 @@
 #ifndef HOLDFAST_SERVER_SERVICES_PUSH_HTTP_PUSH_TRUST_H_
 #define HOLDFAST_SERVER_SERVICES_PUSH_HTTP_PUSH_TRUST_H_
 
+#include <cstdint>
 #include <string>
 #include <utility>
 
@@ -14,7 +15,10 @@ namespace holdfast {
 
 class PushTrust {
  public:
-  explicit PushTrust(CertificateList more_roots) : more_roots_(std::move(more_roots)) {}
+  enum class SystemRoots : uint8_t { kTrust, kIgnore };
+
+  explicit PushTrust(CertificateList more_roots, SystemRoots system_roots = SystemRoots::kTrust)
+      : more_roots_(std::move(more_roots)), system_roots_(system_roots) {}
 
   // Returns a session that accepts only a certificate for `host`, a name or an IP address. The
   // first call reads the system's roots.
@@ -24,6 +28,7 @@ class PushTrust {
   void MakeContext();
 
   const CertificateList more_roots_;
+  const SystemRoots system_roots_;
   OpenSslPtr<SSL_CTX> context_;
 };
 
