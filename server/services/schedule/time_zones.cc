@@ -14,6 +14,12 @@
 #include "server/services/schedule/system_zones.h"
 #include "server/services/schedule/zone_data.h"
 
+#if !defined(HOLDFAST_UNTESTED_ABSEIL) && \
+    (ABSL_LTS_RELEASE_VERSION < 20220623 || ABSL_LTS_RELEASE_VERSION > 20240722)
+#error "This file uses internals of Abseil 20220623 to 20240722. For another version, build with"
+#error "--copt=-DHOLDFAST_UNTESTED_ABSEIL, and check that this package's tests pass."
+#endif
+
 namespace holdfast {
 namespace {
 
