@@ -19,6 +19,7 @@
 #include "cli/push_flags.h"
 #include "cli/push_output.h"
 #include "cli/values.h"
+#include "proto/holdfast/manage/v1/manage.pb.h"
 #include "queue/option_table.h"
 
 namespace holdfast {
@@ -218,6 +219,17 @@ void GetQueue(CliContext* context, const QueueArguments& arguments) {
   // Only the leader has the push settings.
   PrintQueue(context, *response,
              arguments.stale ? std::nullopt : PushSettingsToShow(context, *response));
+}
+
+void PrintQueueDemand(CliContext* context, const QueueArguments& arguments) {
+  manage::v1::GetDemandRequest request;
+  request.set_queue(arguments.queue);
+  if (arguments.duration.has_value()) *request.mutable_job_time() = ToProto(*arguments.duration);
+  const auto response =
+      context->Call<manage::v1::GetDemandResponse>("/holdfast.manage.v1.Manage/GetDemand", request);
+  if (!response.has_value()) return;
+  if (context->json()) return context->PrintJson({{"demand", response->demand()}});
+  std::printf("%u\n", response->demand());
 }
 
 void DeleteQueue(CliContext* context, const QueueArguments& arguments) {
@@ -590,6 +602,15 @@ CLI::App* AddOnQueue(CLI::App* app, CliContext* context, const char* name, const
   return command;
 }
 
+void AddQueueDemand(CLI::App* queue, CliContext* context) {
+  auto arguments = std::make_shared<QueueArguments>();
+  CLI::App* const command = AddOnQueue(queue, context, "demand",
+                                       "Prints how many jobs could run at once, for an autoscaler",
+                                       PrintQueueDemand, arguments);
+  AddDuration(command, "--job-time", &arguments->duration,
+              "How long a typical job runs, for queues with a rate limit; default 1s");
+}
+
 }  // namespace
 
 void AddQueueCommands(CLI::App* app, CliContext* context) {
@@ -638,6 +659,7 @@ void AddQueueCommands(CLI::App* app, CliContext* context) {
   command->alias("show");
   AddStale(command, &get->stale);
   AddGroupsCommand(queue, context);
+  AddQueueDemand(queue, context);
   AddQueueSet(queue, context);
   auto defaults = std::make_shared<RetryChanges>();
   command = queue->add_subcommand(

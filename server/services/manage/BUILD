@@ -5,6 +5,7 @@ package(default_visibility = ["//visibility:public"])
 
 holdfast_package(
     end_to_end = [
+        "//tests/api/manage:demand_test",
         "//tests/api/manage:inspect_test",
         "//tests/api/manage:moves_test",
         "//tests/api/manage:tasks_test",

@@ -33,6 +33,7 @@
 #include "server/services/manage/task_runner.h"
 #include "server/services/manage/task_store.h"
 #include "server/services/manage/wall_time.h"
+#include "server/services/manage/worker_demand.h"
 #include "server/services/metrics/metrics_collector.h"
 #include "server/services/metrics/shard_answers.h"
 
@@ -122,6 +123,7 @@ class ManageService final : public rpc::Service, public Inspector {
     Serve("ListWorkers", &ManageService::ListWorkers);
     Serve("GroupFailures", &ManageService::GroupFailures);
     Serve("CountJobs", &ManageService::CountJobs);
+    Serve("GetDemand", &ManageService::GetDemand);
     Serve("StartTask", &ManageService::StartTask);
     Serve("GetTask", &ManageService::GetTask);
     Serve("ListTasks", &ManageService::ListTasks);
@@ -249,6 +251,13 @@ class ManageService final : public rpc::Service, public Inspector {
     if (auto failure = CheckMayInspect(call, request->queue()))
       return call->Finish(failure->ToGrpc());
     scan_lane_.Answer(call, [=, this] { return CountMatchingJobs(&engine_, *request, response); });
+  }
+
+  void GetDemand(rpc::Call* call, const manage::v1::GetDemandRequest* request,
+                 manage::v1::GetDemandResponse* response) {
+    if (auto failure = CheckMayInspect(call, request->queue()))
+      return call->Finish(failure->ToGrpc());
+    AnswerWorkerDemand(node_->router(), call, *request, response);
   }
 
   void StartTask(rpc::Call* call, const manage::v1::StartTaskRequest* request, Task* task) {

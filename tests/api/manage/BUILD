@@ -19,3 +19,16 @@ exports_files(["managed_node.py"])
     "moves_test",
     "tasks_test",
 ]]
+
+holdfast_python_test(
+    name = "demand_test",
+    size = "medium",
+    srcs = ["//tests/api/http:node"],
+    args = ["$(rootpath //server:holdfast)"],
+    data = [
+        "//docs:autoscaling.md",
+        "//server:holdfast",
+    ],
+    main = "demand_test.py",
+    tags = ["no-tsan"],
+)
