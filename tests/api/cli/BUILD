@@ -13,6 +13,27 @@ load("//tools/build:python.bzl", "holdfast_python_test")
     "workflows_test",
 ]]
 
+[holdfast_python_test(
+    name = name,
+    size = "medium",
+    srcs = [
+        "apply_case.py",
+        "//tests/api/http:node",
+        "//tests/api/manage:managed_node.py",
+    ],
+    args = ["$(rootpath //server:holdfast)"],
+    data = [
+        "//docs:apply.md",
+        "//server:holdfast",
+    ],
+    main = name + ".py",
+    tags = ["no-tsan"],
+) for name in [
+    "apply_file_test",
+    "apply_push_test",
+    "apply_test",
+]]
+
 cc_binary(
     name = "cpp_history",
     testonly = True,

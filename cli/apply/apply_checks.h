@@ -1,0 +1,25 @@
+// Finds the steps that a cluster would refuse, before the first one runs.
+//
+// Thread-safety: functions without state.
+
+#ifndef HOLDFAST_CLI_APPLY_APPLY_CHECKS_H_
+#define HOLDFAST_CLI_APPLY_APPLY_CHECKS_H_
+
+#include <string>
+
+#include "absl/status/status.h"
+#include "cli/apply/apply_plan.h"
+#include "client/client.h"
+
+namespace holdfast {
+
+// PERMISSION_DENIED: the caller lacks a permission. FAILED_PRECONDITION: the feature level is too
+// low. A check is skipped if the cluster does not answer its question, as without `monitor`.
+absl::Status CheckApplyPlan(const ApplyPlan& plan, Client* client);
+
+// Puts `place` before the message, and keeps the code and the details. OK stays OK.
+absl::Status AtFilePlace(const std::string& place, const absl::Status& status);
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_CLI_APPLY_APPLY_CHECKS_H_

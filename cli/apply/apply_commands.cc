@@ -1,0 +1,183 @@
+#include "cli/apply/apply_commands.h"
+
+#include <cstddef>
+#include <cstdio>
+#include <memory>
+#include <nlohmann/json.hpp>
+#include <string>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "base/printable.h"
+#include "base/status_macros.h"
+#include "base/utf8.h"
+#include "cli/apply/apply_checks.h"
+#include "cli/apply/apply_plan.h"
+#include "cli/apply/setup_files.h"
+#include "cli/apply/stored_setup.h"
+#include "cli/apply/yaml/yaml_writer.h"
+
+namespace holdfast {
+namespace {
+
+struct ApplyArguments {
+  std::vector<std::string> files;
+  bool dry_run = false;
+  PruneOptions pruning;
+};
+
+constexpr const char* kApplyActionWords[] = {"create", "update", "delete"};
+constexpr const char* kApplyKindWords[] = {"queue", "secret", "push", "schedule"};
+
+// Such as "create schedule digest of queue mail".
+std::string ApplyStepTitle(const ApplyStep& step) {
+  return absl::StrCat(kApplyActionWords[static_cast<size_t>(step.action)], " ",
+                      kApplyKindWords[static_cast<size_t>(step.kind)], step.name.empty() ? "" : " ",
+                      step.name, step.kind == ApplyStep::Kind::kQueue ? " " : " of queue ",
+                      step.queue);
+}
+
+void PrintApplyStep(const ApplyStep& step) {
+  std::puts(Printable(ApplyStepTitle(step)).c_str());
+  for (const auto& [key, before, after] : step.differences) {
+    if (before.has_value()) std::puts(Printable(absl::StrCat("  - ", key, ": ", *before)).c_str());
+    if (after.has_value()) std::puts(Printable(absl::StrCat("  + ", key, ": ", *after)).c_str());
+  }
+  std::fflush(stdout);
+}
+
+nlohmann::json ApplyStepJson(const ApplyStep& step) {
+  nlohmann::json json = {{"action", kApplyActionWords[static_cast<size_t>(step.action)]},
+                         {"kind", kApplyKindWords[static_cast<size_t>(step.kind)]},
+                         {"queue", step.queue},
+                         {"keys", nlohmann::json::object()}};
+  if (!step.name.empty()) json["name"] = step.name;
+  for (const auto& [key, before, after] : step.differences) {
+    if (before.has_value()) json["keys"][key]["before"] = *before;
+    if (after.has_value()) json["keys"][key]["after"] = *after;
+  }
+  return json;
+}
+
+absl::Status RunApplyStep(const ApplyStep& step, Client* client) {
+  const absl::Status status = step.run(client);
+  if (step.action == ApplyStep::Action::kDelete && absl::IsNotFound(status))
+    return absl::OkStatus();
+  return AtFilePlace(absl::StrCat(step.place, "could not ", ApplyStepTitle(step), ": "), status);
+}
+
+// Stops at the first failure, so nothing is pruned unless its replacement exists.
+void RunApplyPlan(CliContext* context, const ApplyPlan& plan, const ApplyArguments& arguments) {
+  nlohmann::json done = nlohmann::json::array();
+  for (const ApplyStep& step : plan.steps) {
+    const absl::Status status =
+        arguments.dry_run ? absl::OkStatus() : RunApplyStep(step, &context->client());
+    if (!status.ok()) {
+      context->Fail(status);
+      std::fprintf(stderr,
+                   "holdfast: stopped after %zu of %zu changes. Apply the file again to finish\n",
+                   done.size(), plan.steps.size());
+      break;
+    }
+    done.push_back(ApplyStepJson(step));
+    if (!context->json()) PrintApplyStep(step);
+  }
+  for (const std::string& note : plan.notes)
+    std::fprintf(stderr, "holdfast: %s\n", Printable(note).c_str());
+  if (context->json())
+    return context->PrintJson({{"changes", done}, {"dry_run", arguments.dry_run}});
+  if (plan.steps.empty()) {
+    std::puts("no changes");
+  } else if (done.size() == plan.steps.size()) {
+    std::printf("%zu %s %s\n", done.size(), done.size() == 1 ? "change" : "changes",
+                arguments.dry_run ? "planned, none made" : "made");
+  }
+}
+
+void RunApplyCommand(CliContext* context, const ApplyArguments& arguments) {
+  const absl::StatusOr<std::vector<YamlNode>> queues = ReadSetupFiles(arguments.files);
+  if (!queues.ok()) return context->Misuse(queues.status());
+  Client* const client = &context->client();
+  if (context->exit_code() != kExitOk) return;
+  const absl::StatusOr<ApplyPlan> plan = PlanApply(*queues, arguments.pruning, client);
+  const absl::Status status = plan.ok() ? CheckApplyPlan(*plan, client) : plan.status();
+  if (absl::IsInvalidArgument(status)) return context->Misuse(status);
+  if (!status.ok()) return context->Fail(status);
+  RunApplyPlan(context, *plan, arguments);
+}
+
+absl::Status FillExportJson(const YamlNode& node, nlohmann::json* json) {
+  if (node.kind == YamlNode::Kind::kScalar) {
+    if (!IsUtf8(node.text))
+      return absl::FailedPreconditionError(
+          "a schedule's body is binary. Export it without --format json");
+    *json = node.text;
+    return absl::OkStatus();
+  }
+  const bool is_list = node.kind == YamlNode::Kind::kList;
+  *json = is_list ? nlohmann::json::array() : nlohmann::json::object();
+  for (const YamlNode& child : node.children) {
+    RETURN_IF_ERROR(FillExportJson(child, is_list ? &json->emplace_back() : &(*json)[child.key]));
+  }
+  return absl::OkStatus();
+}
+
+void RunExportCommand(CliContext* context, const std::string& prefix) {
+  const absl::StatusOr<YamlNode> root = ExportStoredSetup(prefix, &context->client());
+  if (!root.ok()) return context->Fail(root.status());
+  if (context->json()) {
+    nlohmann::json json;
+    if (const absl::Status filled = FillExportJson(*root, &json); !filled.ok())
+      return context->Fail(filled);
+    context->PrintJson(json);
+  } else {
+    std::fputs(WriteYaml(*root).c_str(), stdout);
+  }
+  if (std::fflush(stdout) != 0 || std::ferror(stdout) != 0) {
+    context->Fail(
+        absl::DataLossError("could not write to standard output, so the export is incomplete"));
+  }
+}
+
+}  // namespace
+
+void AddApplyCommands(CLI::App* app, CliContext* context) {
+  const auto arguments = std::make_shared<ApplyArguments>();
+  CLI::App* command =
+      app->add_subcommand("apply", "Makes queues, schedules and subscribers match a YAML file");
+  command
+      ->add_option("-f,--file", arguments->files,
+                   "YAML or JSON, or - for standard input; may be repeated")
+      ->type_name("FILE")
+      ->required();
+  command->add_flag("--dry-run", arguments->dry_run, "Show the changes without making them");
+  CLI::Option* const prune = command->add_flag("--prune", arguments->pruning.prune,
+                                               "Delete the undeclared schedules and push settings "
+                                               "of the file's queues. Queues and jobs stay");
+  command
+      ->add_option_function<std::string>(
+          "--prefix", [arguments](const std::string& text) { arguments->pruning.prefix = text; },
+          "Also prune in other queues whose names begin with this")
+      ->check([](const std::string& text) {
+        return std::string(text.empty() ? "is empty. For all queues, use --all" : "");
+      })
+      ->needs(prune);
+  command
+      ->add_flag_callback(
+          "--all", [arguments] { arguments->pruning.prefix = ""; },
+          "Also prune in all other queues")
+      ->needs(prune)
+      ->excludes("--prefix");
+  command
+      ->add_flag("--force", arguments->pruning.force,
+                 "Prune even if that deletes more than the file declares")
+      ->needs(prune);
+  command->callback([context, arguments] { RunApplyCommand(context, *arguments); });
+
+  const auto prefix = std::make_shared<std::string>();
+  command = app->add_subcommand("export", "Prints the file for holdfast apply, without secrets");
+  command->add_option("--prefix", *prefix, "Only queues whose names begin with this");
+  command->callback([context, prefix] { RunExportCommand(context, *prefix); });
+}
+
+}  // namespace holdfast

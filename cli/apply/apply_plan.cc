@@ -1,0 +1,240 @@
+#include "cli/apply/apply_plan.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <set>
+
+#include "absl/strings/str_cat.h"
+#include "base/status_macros.h"
+#include "cli/apply/apply_checks.h"
+#include "cli/apply/push_section.h"
+#include "cli/apply/queue_section.h"
+#include "cli/apply/schedule_section.h"
+#include "cli/apply/stored_setup.h"
+#include "cli/push_flags.h"
+#include "queue/option_table.h"
+#include "server/api/message_options.h"
+
+namespace holdfast {
+namespace {
+
+template <class Response, class Request>
+std::function<absl::Status(Client*)> ApplyCallOf(const std::string& path, const Request& request) {
+  return [path, request](Client* client) { return client->Call<Response>(path, request).status(); };
+}
+
+class ApplyPlanner {
+ public:
+  ApplyPlanner(PruneOptions options, Client* client)
+      : options_(std::move(options)), client_(client) {}
+
+  absl::StatusOr<ApplyPlan> Plan(const std::vector<YamlNode>& queues) {
+    ASSIGN_OR_RETURN(node_, client_->GetNodeInfo());
+    ASSIGN_OR_RETURN(defaults_, client_->Call(&v1::Holdfast::Stub::GetQueueDefaults,
+                                              v1::GetQueueDefaultsRequest()));
+    ASSIGN_OR_RETURN(undeclared_, FetchScheduleNames(client_));
+    for (const YamlNode& section : queues) RETURN_IF_ERROR(PlanQueue(section));
+    if (options_.prefix.has_value()) RETURN_IF_ERROR(PruneOtherQueues(*options_.prefix, queues));
+    if (options_.prune && !options_.prefix.has_value() && !undeclared_.empty()) {
+      plan_.notes.push_back(
+          absl::StrCat("kept the schedules of queues that are not in the file, such as ",
+                       undeclared_.begin()->first, ". To prune them too, add --prefix or --all"));
+    }
+    if (pruned_ > declared_ && !options_.force) {
+      return absl::FailedPreconditionError(
+          absl::StrCat("--prune would delete more schedules and push settings (", pruned_,
+                       ") than the file declares (", declared_,
+                       "), so nothing was changed. If the file is complete, add --force"));
+    }
+    std::stable_sort(plan_.steps.begin(), plan_.steps.end(),
+                     [](const ApplyStep& a, const ApplyStep& b) {
+                       return std::pair(a.action == Action::kDelete, a.kind) <
+                              std::pair(b.action == Action::kDelete, b.kind);
+                     });
+    return std::move(plan_);
+  }
+
+ private:
+  using Action = ApplyStep::Action;
+  using Kind = ApplyStep::Kind;
+
+  // Adds the step unless it changes nothing. A section is null where the thing does not exist.
+  void Add(const YamlNode& before, ApplyStep step, const YamlNode& after) {
+    if (before.kind == YamlNode::Kind::kNull) step.action = Action::kCreate;
+    if (after.kind == YamlNode::Kind::kNull) step.action = Action::kDelete;
+    step.differences = DiffSections(before, after);
+    if (step.action == Action::kDelete) ++pruned_;
+    if (step.action != Action::kUpdate || !step.differences.empty())
+      plan_.steps.push_back(std::move(step));
+  }
+
+  absl::Status PlanQueue(const YamlNode& section) {
+    const absl::StatusOr<v1::Queue> found = client_->GetQueue(section.key);
+    if (!absl::IsNotFound(found.status()))
+      RETURN_IF_ERROR(AtFilePlace(section.Place(), found.status()));
+    const v1::Queue stored = found.value_or(v1::Queue());
+    RETURN_IF_ERROR(PlanOptions(section, stored));
+    if (const YamlNode* const schedules = section.Find("schedules")) {
+      RETURN_IF_ERROR(schedules->Expect(YamlNode::Kind::kMap));
+      for (const YamlNode& each : schedules->children)
+        RETURN_IF_ERROR(PlanSchedule(each, section.key));
+    }
+    RETURN_IF_ERROR(PruneSchedules(section.key));
+    const YamlNode* const pushing = section.Find("push");
+    return pushing == nullptr ? PrunePush(stored) : PlanPush(*pushing, section.key, stored);
+  }
+
+  absl::Status PlanOptions(const YamlNode& section, const v1::Queue& stored) {
+    ASSIGN_OR_RETURN(const v1::Queue wanted, ReadQueueSection(section, defaults_.retry_policy()));
+    const v1::UpdateQueueRequest request = QueueUpdateBetween(stored, wanted);
+    ApplyStep step = {.kind = Kind::kQueue, .queue = section.key, .place = section.Place()};
+    for (const std::string& path : request.update_mask().paths()) {
+      step.level = std::max(step.level, LevelOfOptions(OptionFieldsOfPath(path)));
+      if (path == "dead_letter_queue" && !wanted.dead_letter_queue().empty()) {
+        step.permissions.emplace_back(auth::Permission::kEnqueue, wanted.dead_letter_queue());
+      }
+    }
+    step.run = ApplyCallOf<v1::Queue>("/holdfast.v1.Holdfast/UpdateQueue", request);
+    Add(stored.name().empty() ? YamlNode() : WriteQueueSection(stored), std::move(step),
+        WriteQueueSection(wanted));
+    return absl::OkStatus();
+  }
+
+  absl::Status PlanSchedule(const YamlNode& section, const std::string& queue) {
+    ++declared_;
+    ASSIGN_OR_RETURN(const DeclaredSchedule wanted,
+                     ReadScheduleSection(section, queue, node_.body_bytes_max()));
+    YamlNode before;
+    if (undeclared_[queue].erase(section.key) > 0) {
+      ASSIGN_OR_RETURN(before, FetchScheduleSection(queue, client_, section.key));
+    }
+    const YamlNode after = WriteScheduleSection(wanted.result);
+    // The server has further rules for a new timing.
+    const YamlNode* const cron = section.Find("cron");
+    for (const KeyDifference& difference : DiffSections(before, after)) {
+      if (cron == nullptr || (difference.key != "cron" && difference.key != "time-zone")) continue;
+      schedule::v1::PreviewScheduleRequest request;
+      *request.mutable_timing() = wanted.request.timing();
+      const auto ticks = client_->Call<schedule::v1::PreviewScheduleResponse>(
+          SchedulesMethodPath("PreviewSchedule"), request);
+      RETURN_IF_ERROR(AtFilePlace(cron->Place(), ticks.status()));
+      break;
+    }
+    ApplyStep step = {.kind = Kind::kSchedule,
+                      .queue = queue,
+                      .name = section.key,
+                      .place = section.Place(),
+                      .level = wanted.level};
+    step.permissions.emplace_back(auth::Permission::kEnqueue, queue);
+    step.run = ApplyCallOf<schedule::v1::PutScheduleResponse>(SchedulesMethodPath("PutSchedule"),
+                                                              wanted.request);
+    Add(before, std::move(step), after);
+    return absl::OkStatus();
+  }
+
+  absl::Status PlanPush(const YamlNode& section, const std::string& queue, const v1::Queue& found) {
+    ++declared_;
+    const absl::StatusOr<push::v1::GetPushResponse> stored = FetchStoredPush(found, client_);
+    RETURN_IF_ERROR(AtFilePlace(section.Place(), stored.status()));
+    ASSIGN_OR_RETURN(auto request, ReadPushSection(section, queue, stored->settings()));
+    if (!options_.prune &&
+        request.settings().subscribers_size() < stored->settings().subscribers_size()) {
+      return absl::FailedPreconditionError(
+          absl::StrCat(section.Place(), "queue ", queue,
+                       " has more subscribers than the file. To delete them, add --prune"));
+    }
+    // A rotation comes first, and changes the version.
+    if (request.secret().empty()) request.set_expected_version(stored->version());
+    ApplyStep step = {
+        .kind = Kind::kPush, .queue = queue, .place = section.Place(), .level = kLevelOfPush};
+    if (stored->has_settings() && !request.secret().empty()) {
+      // UpdatePush would end the old secret at once, before the receivers have the new one.
+      push::v1::RotatePushSecretRequest rotation;
+      rotation.set_queue(queue);
+      rotation.mutable_secret()->swap(*request.mutable_secret());
+      ApplyStep& rotate = plan_.steps.emplace_back(step);
+      rotate.kind = Kind::kSecret;
+      rotate.run = ApplyCallOf<push::v1::RotatePushSecretResponse>(
+          PushMethodPath("RotatePushSecret"), rotation);
+    }
+    step.permissions.emplace_back(auth::Permission::kWork, queue);
+    for (const push::v1::Subscriber& each : request.settings().subscribers()) {
+      if (!each.queue().empty())
+        step.permissions.emplace_back(auth::Permission::kEnqueue, each.queue());
+    }
+    step.run = ApplyCallOf<push::v1::UpdatePushResponse>(PushMethodPath("UpdatePush"), request);
+    Add(stored->has_settings() ? WritePushSection(stored->settings()) : YamlNode(), std::move(step),
+        WritePushSection(request.settings()));
+    return absl::OkStatus();
+  }
+
+  absl::Status PruneSchedules(const std::string& queue) {
+    for (const std::string& name : undeclared_[queue]) {
+      if (!options_.prune) {
+        plan_.notes.push_back(absl::StrCat("schedule ", name, " of queue ", queue,
+                                           " is not in the file. To delete it, add --prune"));
+        continue;
+      }
+      ASSIGN_OR_RETURN(const YamlNode before, FetchScheduleSection(queue, client_, name));
+      schedule::v1::DeleteScheduleRequest request;
+      request.set_queue(queue);
+      request.set_name(name);
+      ApplyStep step = {.kind = Kind::kSchedule, .queue = queue, .name = name};
+      step.run = ApplyCallOf<schedule::v1::DeleteScheduleResponse>(
+          SchedulesMethodPath("DeleteSchedule"), request);
+      Add(before, std::move(step), YamlNode());
+    }
+    undeclared_.erase(queue);
+    return absl::OkStatus();
+  }
+
+  absl::Status PrunePush(const v1::Queue& queue) {
+    if (!queue.pushes()) return absl::OkStatus();
+    if (!options_.prune) {
+      plan_.notes.push_back(absl::StrCat("the subscribers of queue ", queue.name(),
+                                         " are not in the file. To delete them, add --prune"));
+      return absl::OkStatus();
+    }
+    ASSIGN_OR_RETURN(const auto stored, FetchStoredPush(queue, client_));
+    push::v1::DeletePushRequest request;
+    request.set_queue(queue.name());
+    ApplyStep step = {.kind = Kind::kPush, .queue = queue.name()};
+    step.run = ApplyCallOf<push::v1::DeletePushResponse>(PushMethodPath("DeletePush"), request);
+    Add(WritePushSection(stored.settings()), std::move(step), YamlNode());
+    return absl::OkStatus();
+  }
+
+  absl::Status PruneOtherQueues(const std::string& prefix, const std::vector<YamlNode>& sections) {
+    std::set<std::string> names;
+    for (const YamlNode& section : sections) names.insert(section.key);
+    ASSIGN_OR_RETURN(const std::vector<v1::Queue> queues, FetchStoredQueues(prefix, client_));
+    for (const v1::Queue& queue : queues) {
+      if (names.contains(queue.name())) continue;
+      RETURN_IF_ERROR(PruneSchedules(queue.name()));
+      RETURN_IF_ERROR(PrunePush(queue));
+      plan_.notes.push_back(absl::StrCat("queue ", queue.name(),
+                                         " is not in the file. It keeps its jobs and options until "
+                                         "you run holdfast queue delete"));
+    }
+    return absl::OkStatus();
+  }
+
+  const PruneOptions options_;
+  Client* const client_;
+  v1::NodeInfo node_;
+  v1::QueueDefaults defaults_;
+  ScheduleNamesByQueue undeclared_;  // the stored schedules that the plan has not covered yet
+  // Both count schedules and push settings.
+  size_t declared_ = 0;
+  size_t pruned_ = 0;
+  ApplyPlan plan_;
+};
+
+}  // namespace
+
+absl::StatusOr<ApplyPlan> PlanApply(const std::vector<YamlNode>& queues,
+                                    const PruneOptions& options, Client* client) {
+  return ApplyPlanner(options, client).Plan(queues);
+}
+
+}  // namespace holdfast

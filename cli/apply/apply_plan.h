@@ -1,0 +1,65 @@
+// Works out the calls that make a cluster match holdfast.yaml, without changing anything.
+//
+// A plan never deletes a queue: the server cannot do that on the condition that it is empty.
+//
+// Thread-safety: functions without state.
+
+#ifndef HOLDFAST_CLI_APPLY_APPLY_PLAN_H_
+#define HOLDFAST_CLI_APPLY_APPLY_PLAN_H_
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "cli/apply/section_diff.h"
+#include "cli/apply/yaml/yaml_node.h"
+#include "client/client.h"
+#include "queue/feature_level.h"
+#include "server/auth/permissions.h"
+
+namespace holdfast {
+
+// One call. Repeating it is harmless.
+struct ApplyStep {
+  enum class Action : uint8_t { kCreate, kUpdate, kDelete };
+  // In the order of the calls. A new receiver may know only the new secret.
+  enum class Kind : uint8_t { kQueue, kSecret, kPush, kSchedule };
+
+  Action action = Action::kUpdate;
+  Kind kind = Kind::kQueue;
+  std::string queue = {};
+  std::string name = {};   // of a schedule
+  std::string place = {};  // YamlNode::Place()
+  std::vector<KeyDifference> differences = {};
+  FeatureLevel level = kFirstLevel;
+  // What the caller needs besides `manage` for `queue`.
+  std::vector<std::pair<auth::Permission, std::string>> permissions = {};
+  std::function<absl::Status(Client*)> run = nullptr;
+};
+
+struct ApplyPlan {
+  // Options come first, so that they apply to the first pushed or scheduled job. Deletions are
+  // last.
+  std::vector<ApplyStep> steps;
+  std::vector<std::string> notes;  // about what stays although the file lacks it
+};
+
+struct PruneOptions {
+  bool prune = false;
+  // Also prunes the undeclared queues whose names start with this.
+  std::optional<std::string> prefix = std::nullopt;
+  bool force = false;  // even if it deletes more than the file declares
+};
+
+// `queues`: from ReadSetupFiles. Errors: INVALID_ARGUMENT for a mistake in the file;
+// FAILED_PRECONDITION if it would delete too much; those of the reads.
+absl::StatusOr<ApplyPlan> PlanApply(const std::vector<YamlNode>& queues,
+                                    const PruneOptions& options, Client* client);
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_CLI_APPLY_APPLY_PLAN_H_

@@ -1,0 +1,26 @@
+// A queue's options in holdfast.yaml. The keys are derived from queue/option_table.h.
+//
+// Thread-safety: functions without state.
+
+#ifndef HOLDFAST_CLI_APPLY_QUEUE_SECTION_H_
+#define HOLDFAST_CLI_APPLY_QUEUE_SECTION_H_
+
+#include "absl/status/statusor.h"
+#include "cli/apply/yaml/yaml_node.h"
+#include "proto/holdfast/v1/holdfast.pb.h"
+
+namespace holdfast {
+
+// Returns the queue as the server would store it. A partial retry policy is completed from
+// `default_retry`. The keys `schedules` and `push` are left to the caller.
+absl::StatusOr<v1::Queue> ReadQueueSection(const YamlNode& section,
+                                           const v1::RetryPolicy& default_retry);
+// The options that differ from their defaults.
+YamlNode WriteQueueSection(const v1::Queue& queue);
+
+// Sets only the options that differ, so it needs no higher feature level than they do.
+v1::UpdateQueueRequest QueueUpdateBetween(const v1::Queue& stored, const v1::Queue& wanted);
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_CLI_APPLY_QUEUE_SECTION_H_

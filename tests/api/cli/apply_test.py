@@ -1,0 +1,151 @@
+"""What `holdfast apply` changes and leaves alone, and that `holdfast export` is its inverse."""
+
+import json
+import os
+import pathlib
+import re
+import subprocess
+import unittest
+from typing import Any
+
+from tests.api.cli.apply_case import ApplyCase
+from tests.api.http.http_node import HOLDFAST, JSON
+from tests.api.manage.managed_node import IDENTITY_OF_LEVEL_5
+from tests.harness.process import run, temporary_folder
+
+MANUAL = pathlib.Path("docs/apply.md").read_text(encoding="utf-8")
+OPTIONS = {
+    "default-lease": "30s", "max-attempts": 3, "backoff-min": "2h", "ttl": "7d",
+    "on-expiry": "delete", "max-jobs": 9, "max-bytes": "1MiB", "max-reserved": 2,
+    "dedup-window": 90, "max-rate": "10/30s", "burst": 4, "alert-age": "1.5s",
+    "group-ordered": True, "group-max-rate": "5/minute", "dead-letter-queue": "dead",
+    "keep-finished": "1d12h", "keep-finished-max-bytes": "5MB",
+}
+
+
+def scheduled(*names: str, **keys: Any) -> Any:
+    return {"schedules": {name: {"every": "1d", "start": "2150-01-01 09:30+01:00", **keys}
+                          for name in names}}
+
+
+class ApplyTest(ApplyCase):
+    def test_the_manuals_example(self) -> None:
+        self.start()
+        text, script = re.findall(r"```\w+\n(.*?)```", MANUAL, re.DOTALL)
+        text = text.replace("billing.example.com", "localhost")
+        self.node.client_env["BILLING_AUTHORIZATION"] = "Bearer x"
+        self.assertIn("5 changes planned", self.apply(text, "--dry-run").stdout)
+        self.assertEqual(self.exported(), {})
+        run("sh", "-ec", f'holdfast() {{ "$0" "$@"; }}; cd "$1"\n{script}', HOLDFAST,
+            self.node.folder, env={"HOLDFAST_ENDPOINT": self.node.address, **self.node.client_env})
+        self.assertEqual(self.schedules(), ["mail:digest"])
+        diff = self.apply(text.replace("100/s", "50/s"), "--dry-run").stdout
+        self.assertIn("\n\n" + re.sub(r"(?m)^(?=.)", "    ", diff) + "\n", MANUAL)
+        self.assert_matches(text)
+        self.assert_matches((self.node.folder / "exported.yaml").read_text())
+
+    def test_keys_mean_the_same_as_the_flags_of_queue_set(self) -> None:
+        def options(queue: str) -> Any:
+            return self.node.call("GetQueue", name=queue) | {"name": "", "create_time": ""}
+
+        self.start()
+        self.cli("queue", "set", "flags", *(f"--{key}={value}" for key, value in OPTIONS.items()))
+        self.apply({"file": OPTIONS, "copy": self.exported()["flags"], "plain": None})
+        self.assertEqual([options("file"), options("copy")], [options("flags")] * 2)
+        self.assert_matches({"flags": OPTIONS})
+        self.apply({"file": {}})
+        self.assertEqual(options("file"), options("plain"))
+
+        flags = re.findall(r"(?m)^  --(?!push-|no-|default-retry)([\w-]+)",
+                           self.cli("queue", "set", "--help").stdout)
+        keys = self.apply({"q": {"x": 1}}, code=2).stderr.split("are: ")[1].strip().split(", ")
+        self.assertCountEqual(keys, [*flags, "schedules"])
+
+    def test_export_has_every_part_of_a_schedule(self) -> None:
+        self.start()
+        job = {"text": "x", "priority": 0, "delay": "5s", "lease": "1m", "ttl": "1h", "group": "g",
+               "attributes": {"a_b": "1", "a-b": ""}, "dedup_key": "k", "dedup_scope": "waiting",
+               "on_repeat": "replace", "max_delay": "1m", "keep_finished": "1.5s"}
+        put = {"queue": "a", "name": "s", "job": job, "missed": "all", "grace": "5m",
+               "timing": {"cron": "CRON_TZ=Europe/Berlin 0 3 29 2 *"}}
+        self.node.request("POST", "/v1/Schedules/PutSchedule", json.dumps(put).encode(), JSON)
+        self.apply({"b": self.exported()["a"]})
+        first, second = (self.node.request("GET", f"/v1/Schedules/GetSchedule?queue={queue}&name=s")
+                         for queue in "ab")
+        self.assertEqual(json.loads(first[1])["schedule"] | {"queue": "b"},
+                         json.loads(second[1])["schedule"])
+
+    def test_pauses_and_next_runs_survive(self) -> None:
+        self.start()
+        self.apply({"q": scheduled("paused", "running")})
+        self.cli("pause", "q")
+        self.cli("schedule", "pause", "paused")
+        before = [(each["paused"], each.get("next_time", "")[:13])
+                  for each in self.ask("schedule", "list")]
+        self.assertEqual(before[1], (False, "2150-01-01T08"))
+        self.assert_matches({"q": scheduled("paused", "running")})
+        done = self.apply({"q": scheduled("paused", "running", body="new") | {"ttl": "1h"}})
+        self.assertIn("3 changes made", done.stdout)
+        self.assertEqual([(each["paused"], each.get("next_time", "")[:13])
+                          for each in self.ask("schedule", "list")], before)
+        self.assertTrue(self.ask("queue", "get", "q")["paused"])
+
+    def test_prune_deletes_schedules_in_its_scope_and_never_a_queue(self) -> None:
+        self.start()
+        self.apply({name: scheduled("old") for name in ("a.1", "a.2", "b")})
+        self.cli("enqueue", "a.2", "x")
+        renamed = {"a.1": scheduled("new")}
+        self.assertIn("schedule old of queue a.1 is not in the file", self.apply(renamed).stderr)
+        self.assertIn("delete schedule old", self.apply(renamed, "--prune", "--dry-run").stdout)
+        for empty in ("", "# comment\n", "---\n", "queues:\n", "que"):
+            self.apply(empty, "--prune", "--all", "--force", code=2)
+        self.apply(renamed, "--prune", "--prefix", "", code=2)
+        for truncated in ("queues:\n  a.1:\n", "queues: {}", renamed):
+            self.assertIn("--force", self.apply(truncated, "--prune", "--all", code=1).stderr)
+        self.assertEqual(len(self.schedules()), 4)
+        for flags, left in (([], ["a.2:old", "b:old"]), (["--prefix", "a."], ["b:old"]),
+                            (["--all"], [])):
+            self.apply(renamed, "--prune", *flags)
+            self.assertEqual(self.schedules(), ["a.1:new", *left])
+        self.assertEqual(list(self.exported()), ["a.1", "a.2", "b"])
+        self.assertEqual(self.ask("peek", "a.2")["body"], "x")
+
+    def test_an_interrupted_apply_of_several_pages_can_be_repeated(self) -> None:
+        self.start(sync="interval:100")
+        self.apply({"q0": scheduled("old")})
+        # The diff overflows the pipe, so the command cannot finish before it is killed.
+        queues = {f"q{n}": scheduled("s", body="x" * os.sysconf("SC_PAGESIZE")) for n in range(105)}
+        self.file.write_text(json.dumps({"queues": queues}))
+        with subprocess.Popen([HOLDFAST, "apply", "-f", self.file, "--prune", "--endpoint",
+                               self.node.address], stdout=subprocess.PIPE, text=True) as command:
+            self.assertIn("create schedule s of queue q0\n", command.stdout)
+            command.kill()
+        self.assertEqual(self.schedules()[:2], ["q0:old", "q0:s"])
+        self.apply(queues, "--prune")
+        self.assertEqual({name: list(each["schedules"]) for name, each in self.exported().items()},
+                         {name: ["s"] for name in queues})
+        self.assertEqual(list(self.exported("--prefix", "q99")), ["q99"])
+        self.assert_matches(queues)
+
+    def test_an_old_feature_level_refuses_only_what_it_lacks(self) -> None:
+        data = pathlib.Path(self.enterContext(temporary_folder()))
+        (data / "identity.json").write_text(json.dumps(IDENTITY_OF_LEVEL_5))
+        self.start(data_dir=data, shards=4)
+        for newer in ({"keep-finished": "1d"}, scheduled("s"), {"push": {"subscribers": []}}):
+            self.assertRegex(self.apply({"a": {}, "b": newer}, code=1).stderr,
+                             r"yaml:\d: the change needs feature level 6")
+        self.assertEqual(self.exported(), {})
+        older = {"a": {"max-rate": "1/s", "schedules": {"s": {"every": "366d"}}}}
+        self.apply(older)
+        self.assert_matches(older)
+
+        # Without the permission monitor, it is the server that refuses.
+        token = self.token("t", "inspect:*,manage:*")
+        done = self.apply({"a": {}, "b": {"keep-finished": "1d"}}, "--prune", "--force", code=1,
+                          HOLDFAST_TOKEN=token)
+        self.assertRegex(done.stderr, "yaml:3: could not create queue b: .*TOO_LOW.*\n.*1 of 3")
+        self.assertEqual(self.schedules(), ["a:s"])
+
+
+if __name__ == "__main__":
+    unittest.main()
