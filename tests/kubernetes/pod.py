@@ -12,6 +12,7 @@ import threading
 import time
 
 from tests.harness.process import Process
+from tests.harness.wait import Failed
 from tests.kubernetes.chart import Object, invocation
 from tests.kubernetes.control_plane import CORE, ZONE_LABEL, ControlPlane, Refused
 from tests.kubernetes.network import Network
@@ -58,6 +59,8 @@ class Pod:
 
     def command(self, *arguments: str) -> list[str]:
         """The equivalent of kubectl exec POD -- holdfast ARGUMENTS."""
+        if self._reported is None or self._reported[0] != "Running":
+            raise Failed(f"pod {self.name} is not running")
         return self._command({**self._spec["containers"][0], "args": arguments})
 
     def _command(self, container: Object) -> list[str]:
