@@ -11,6 +11,7 @@
 
 #include "absl/synchronization/mutex.h"
 #include "base/mutant.h"
+#include "cli/apply/apply_commands.h"
 #include "cli/auth/token_commands.h"
 #include "cli/backup/backup_commands.h"
 #include "cli/cli.h"
@@ -23,6 +24,7 @@
 #include "server/config/recover_config.h"
 #include "server/config/serve_config.h"
 #include "server/daemon/dropin.h"
+#include "server/daemon/exhaustion.h"
 #include "server/daemon/recover.h"
 #include "server/daemon/serve.h"
 #include "server/net/tls/library.h"
@@ -46,6 +48,7 @@ bool TakeMutantFromEnvironment() {
 }
 
 int RunDropIn(int argc, const char* const* argv) {
+  holdfast::ExitOnExhaustion();
   const holdfast::ParsedDropIn parsed = holdfast::ParseDropIn(argc, argv);
   return parsed.config.has_value() ? holdfast::ServeDropIn(*parsed.config) : parsed.exit_code;
 }
@@ -68,6 +71,7 @@ std::vector<const char*> SpellOutHelp(int argc, const char* const* argv) {
 void AddServerCommands(CLI::App* app, holdfast::CliContext* context) {
   holdfast::AddScheduleCommands(app, context);
   holdfast::AddPushCommands(app, context);
+  holdfast::AddApplyCommands(app, context);
   holdfast::AddPlacementCommands(app, context);
   holdfast::AddBackupCommands(app, context);
   holdfast::AddTokenCommands(app, context);
@@ -78,6 +82,7 @@ int Run(int argc, const char* const* argv) {
   if (argc > 0 && IsNamedBeanstalkd(argv[0])) return RunDropIn(argc, argv);
   if (argc > 1 && std::strcmp(argv[1], "beanstalkd") == 0) return RunDropIn(argc - 1, argv + 1);
   if (argc > 1 && std::strcmp(argv[1], "serve") == 0) {
+    holdfast::ExitOnExhaustion();
     const holdfast::ParsedServe parsed =
         holdfast::ParseServe(argc - 1, argv + 1, holdfast::CheckServeFiles);
     return parsed.config.has_value() ? holdfast::Serve(*parsed.config) : parsed.exit_code;

@@ -33,6 +33,7 @@
 #include "server/daemon/binlog_takeover.h"
 #include "server/daemon/clock_keeper.h"
 #include "server/daemon/memory_trimmer.h"
+#include "server/daemon/serve_memory.h"
 #include "server/daemon/stop_limit.h"
 #include "server/engine/codec/entry_codec.h"
 #include "server/engine/codec/payload_codec.h"
@@ -79,6 +80,7 @@ constexpr absl::Duration kDropInAnswersWithin = absl::Seconds(2);
 
 // A node and what it stands on, in order of construction.
 struct Node {
+  MemoryBudget memory;
   const DescriptorShares descriptors = ShareDescriptors(RaiseDescriptorLimit(), 0);
   ConnectionLimit connections{descriptors.connections_max, descriptors.connections_set_by};
   std::unique_ptr<DataDir> data;       // with -b
@@ -152,6 +154,7 @@ absl::Status OpenKept(const std::string& data_directory, Node* node, NodeEngine:
   ASSIGN_OR_RETURN(node->log,
                    SegmentLogStore::Open(&PosixFileSystem(), node->data->log_path(), {}));
   RocksDbStateStoreOptions state;
+  state.block_cache_bytes = node->memory.block_cache_bytes;
   state.directory = node->data->state_path();
   state.open_files_max = node->descriptors.store_files_max;
   ASSIGN_OR_RETURN(node->state, OpenRocksDbStateStore(state));
@@ -211,12 +214,17 @@ absl::Status Start(const DropInConfig& config, Node* node) {
     ASSIGN_OR_RETURN(fd, ListenOn(config.Address()));
   }
   RETURN_IF_ERROR(Become(config.user));
+  ServeConfig sizes;
+  sizes.body_bytes_max = config.job_bytes_max;
+  node->memory = PlanNodeMemory(sizes);
   NodeEngine::Options engine = DropInEngineOptions(config);
+  SizeEngine(node->memory, &engine);
   RETURN_IF_ERROR(OpenStores(config, node, &engine));
   RETURN_IF_ERROR(StartEngine(engine, node));
   BeanstalkServerOptions server;
   server.job_bytes_max = config.job_bytes_max;
   server.binlog_bytes_max = config.binlog_bytes_max;
+  server.buffers.bytes_max = node->memory.in_flight_bytes;
   server.loop = node->engine->first_loop();
   server.connections = &node->connections;
   node->server = std::make_unique<BeanstalkServer>(server, fd, node->engine->router());
@@ -253,7 +261,7 @@ int ServeDropIn(const DropInConfig& config) {
   }
   spdlog::info("holdfast {} serves on {}, {}", kVersion, node->server->address(),
                config.directory.empty() ? "jobs in memory only" : "jobs in " + config.directory);
-  MemoryTrimmer trimmer;
+  MemoryTrimmer trimmer(node->memory.total_bytes);
   for (int number = 0; number != SIGTERM && number != SIGINT;) {
     constexpr timespec kLookEvery = {.tv_sec = 1, .tv_nsec = 0};
     number = sigtimedwait(&signals, nullptr, &kLookEvery);

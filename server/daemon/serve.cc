@@ -1,6 +1,5 @@
 #include "server/daemon/serve.h"
 
-#include <malloc.h>
 #include <spdlog/spdlog.h>
 #include <unistd.h>
 
@@ -11,7 +10,6 @@
 #include <optional>
 #include <set>
 #include <string>
-#include <thread>
 #include <utility>
 #include <vector>
 
@@ -37,9 +35,11 @@
 #include "server/cluster/status/quorum_watch.h"
 #include "server/cluster/status/state_watch.h"
 #include "server/daemon/disk_watch.h"
+#include "server/daemon/exhaustion.h"
 #include "server/daemon/memory_trimmer.h"
 #include "server/daemon/serve_data.h"
 #include "server/daemon/serve_http.h"
+#include "server/daemon/serve_memory.h"
 #include "server/daemon/serve_node.h"
 #include "server/daemon/serve_notify.h"
 #include "server/daemon/serve_placement.h"
@@ -84,7 +84,8 @@ std::vector<ReplicaId> InitialVoters(const Identity& identity) {
   return voters;
 }
 
-NodeEngine::Options EngineOptions(const ServeConfig& config, const Identity& identity) {
+NodeEngine::Options EngineOptions(const ServeConfig& config, const Identity& identity,
+                                  const MemoryBudget& memory) {
   NodeEngine::Options options;
   options.initial_voters = InitialVoters(identity);
   // Clusters that older versions made keep theirs, which is none.
@@ -96,17 +97,12 @@ NodeEngine::Options EngineOptions(const ServeConfig& config, const Identity& ide
   options.incarnation = identity.incarnation;
   options.cluster_id = identity.cluster.cluster_id;
   options.shards = identity.cluster.shards;
-  const uint32_t cores = std::max(1u, std::thread::hardware_concurrency());
-  options.loops = config.loops != 0 ? config.loops : std::min(cores, 8u);
+  options.loops = static_cast<uint32_t>(memory.loops);
   options.payload_size_bytes_max =
       config.body_bytes_max + static_cast<uint32_t>(kAttributeBytesMax) + 4096;
-  options.hot_jobs_max = config.hot_jobs_max;
   options.log.sync_interval = config.sync_interval;
   options.log.bytes_per_second = config.log_bytes_per_second;
-  options.flush.unflushed_bytes = config.unflushed_bytes;
-  options.unflushed_bytes_max = 2 * config.unflushed_bytes;
-  options.admission.bytes_max = static_cast<int64_t>(config.in_flight_bytes_max);
-  options.admission.commands_max = static_cast<int64_t>(config.in_flight_commands_max);
+  SizeEngine(memory, &options);
   return options;
 }
 
@@ -246,6 +242,9 @@ absl::Status ConnectToOthers(const ServeConfig& config, StopReasons* reasons, Se
   ClusterNode::Options options;
   RETURN_IF_ERROR(PreparePlacement(config, node, &options));
   options.snapshot_bytes_per_second = config.snapshot_bytes_per_second;
+  options.transport.append_bytes_max = node->memory.peer_send_bytes;
+  options.transport.queued_bytes_max = node->memory.all_peers_send_bytes;
+  options.transport.receive_bytes_max = node->memory.peer_receive_bytes;
   options.transport.names = node->names.get();
   if (node->tls->dialer() != nullptr) {
     options.new_tls_session = [tls = node->tls.get()](NodeId to) { return tls->NewSessionTo(to); };
@@ -355,6 +354,7 @@ absl::Status OpenNodeStores(ServedNode* node) {
   node->log = std::make_unique<TimedLogStore>(std::move(log));
   RocksDbStateStoreOptions state;
   state.directory = node->data->state_path();
+  state.block_cache_bytes = node->memory.block_cache_bytes;
   state.open_files_max = node->descriptors.store_files_max;
   state.on_warning = [](const char* message) { LogEvent(Severity::kWarning, "rocksdb", message); };
   ASSIGN_OR_RETURN(node->state, OpenRocksDbStateStore(state));
@@ -363,6 +363,7 @@ absl::Status OpenNodeStores(ServedNode* node) {
 
 absl::Status StartServing(const ServeConfig& config, StopReasons* reasons, ServedNode* node) {
   RETURN_IF_ERROR(CheckPushFiles(config));  // before a data directory is made
+  RETURN_IF_ERROR(CheckAuthFiles(config));
   RETURN_IF_ERROR(OpenTls(config, node));
   node->tls->Watch();
   reasons->OnReload([tls = node->tls.get()] {
@@ -376,7 +377,7 @@ absl::Status StartServing(const ServeConfig& config, StopReasons* reasons, Serve
   const StopWhileStarting stop_while_starting;
   RETURN_IF_ERROR(OpenNodeStores(node));
   node->clock = std::make_unique<ClockKeeper>(node->data.get());
-  NodeEngine::Options engine = EngineOptions(config, identity);
+  NodeEngine::Options engine = EngineOptions(config, identity, node->memory);
   engine.clock = node->clock->clock();
   engine.on_disk_full = [node](const absl::Status& status) { node->disk_watch->OnFlush(status); };
   node->engine = std::make_unique<NodeEngine>(
@@ -472,6 +473,10 @@ void DrainBeanstalk(ServedNode* node) {
 void LimitConnections(const ServeConfig& config, ServedNode* node) {
   const uint64_t limit = RaiseDescriptorLimit();
   node->descriptors = ShareDescriptors(limit, config.connections_max);
+  if (node->memory.connections < node->descriptors.connections_max) {
+    node->descriptors.connections_max = static_cast<uint32_t>(node->memory.connections);
+    node->descriptors.connections_set_by = "--memory, unless --max-connections is set";
+  }
   const uint32_t connections_max = node->descriptors.connections_max;
   node->connections =
       std::make_unique<ConnectionLimit>(connections_max, node->descriptors.connections_set_by);
@@ -489,25 +494,21 @@ int ExitCodeAfter(const absl::Status& failure, const ServeConfig& config) {
 
 absl::Status CheckServeFiles(const ServeConfig& config) {
   RETURN_IF_ERROR(CheckPushFiles(config));
+  RETURN_IF_ERROR(CheckAuthFiles(config));
   ServedNode node;
   return OpenTls(config, &node);
 }
 
 int Serve(const ServeConfig& config) {
-  // What one thread allocates another frees here, so an arena a thread only fragments memory.
-  mallopt(M_ARENA_MAX, 4);
-  // After a large body, glibc would keep up to 64 MiB at the top of each arena, out of the
-  // trimmer's reach. Fixing that threshold also fixes the one for mmap, which must not stay at 128
-  // KiB.
-  mallopt(M_TRIM_THRESHOLD, 4 << 20);
-  mallopt(M_MMAP_THRESHOLD, 32 << 20);
-  // After a flush, glibc would merge all small free blocks at once, and stop a loop for 100 ms.
-  mallopt(M_MXFAST, 0);
+  ExitOnExhaustion(config.log_format);
   SetUpLogging(config.log_level, config.log_format == "json" ? LogStyle::kJson : LogStyle::kText);
+  const MemoryBudget memory = PlanNodeMemory(config);
+  TuneAllocator(memory);
   StopReasons reasons;
   const SparePoller spare_poller;
-  MemoryTrimmer trimmer;
+  MemoryTrimmer trimmer(memory.total_bytes);
   auto node = std::make_unique<ServedNode>();
+  node->memory = memory;
   LimitConnections(config, node.get());
   if (absl::Status status = StartServing(config, &reasons, node.get()); !status.ok()) {
     if (absl::IsCancelled(status)) {

@@ -1,13 +1,11 @@
 #include "server/daemon/serve_ports.h"
 
-#include <algorithm>
 #include <memory>
-#include <thread>
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "base/status_macros.h"
-#include "server/daemon/serve_data.h"
+#include "server/daemon/cluster_entry.h"
 #include "server/daemon/serve_http.h"
 #include "server/daemon/serve_push.h"
 #include "server/daemon/serve_security.h"
@@ -90,7 +88,13 @@ absl::StatusOr<std::string> OpenGrpcPort(const ServeConfig& config, ServedNode* 
         .address_of = [node](ShardId shard) { return ClientAddressOfLeader(*node, shard); }};
   }
   grpc.connections = node->connections.get();
+  if (const uint64_t max = node->memory.grpc_connections; max < node->descriptors.connections_max) {
+    grpc.connections = node->connections->MakePart(
+        static_cast<uint32_t>(max), "for gRPC (--memory, unless --max-connections is set)");
+  }
   grpc.body_bytes_max = config.body_bytes_max;
+  grpc.transport_bytes_max = node->memory.grpc_bytes;
+  grpc.calls_max = node->memory.grpc_calls;
   grpc.sync = config.sync_interval == absl::ZeroDuration()
                   ? "always"
                   : absl::StrCat("interval:", absl::ToInt64Milliseconds(config.sync_interval));
@@ -108,11 +112,10 @@ absl::Status OpenBeanstalkPort(const ServeConfig& config, const absl::StatusOr<i
   BeanstalkServerOptions beanstalk;
   beanstalk.job_bytes_max = config.body_bytes_max;
   beanstalk.connections = node->connections.get();
-  beanstalk.buffers.bytes_max = config.in_flight_bytes_max;
+  beanstalk.buffers.bytes_max = node->memory.in_flight_bytes;
   beanstalk.grpc_address = grpc_address;
   beanstalk.others = node->clients.get();
-  // Half of the cores parse and answer, as many again are busy with the shards.
-  beanstalk.loops = std::clamp(std::thread::hardware_concurrency() / 2, 1u, 8u);
+  beanstalk.loops = static_cast<uint32_t>(node->memory.beanstalk_loops);
   beanstalk.tls = node->tls->acceptor(kBeanstalkTls);
   beanstalk.gatekeeper = node->auth->gatekeeper();
   beanstalk.workers = &node->workers;

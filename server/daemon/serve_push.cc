@@ -26,7 +26,6 @@ namespace {
 
 constexpr absl::Duration kPushAnswersWithin = absl::Seconds(3);
 constexpr absl::Duration kPushReturnsWithin = absl::Seconds(1);
-constexpr uint32_t kPushConnectionsMax = 8192;
 
 absl::StatusOr<CertificateList> ReadPushRoots(const ServeConfig& config) {
   if (config.push_ca.empty()) return CertificateList();
@@ -60,14 +59,17 @@ absl::Status MakePushers(const ServeConfig& config, ServedNode* node) {
       .cluster_id = node->data->identity().cluster.cluster_id,
       .places = node->connections.get(),
       // The other half remains for clients.
-      .connections_max = std::clamp(node->descriptors.connections_max / 2, 1u, kPushConnectionsMax),
+      .connections_max = std::clamp(node->descriptors.connections_max / 2, 1u,
+                                    static_cast<uint32_t>(node->memory.push_connections)),
       .make_names = [] { return std::make_unique<DnsResolver>(); }};
   ASSIGN_OR_RETURN(options.allowed, PushAllowList::Parse(config.push_allow));
   ASSIGN_OR_RETURN(options.more_roots, ReadPushRoots(config));
   node->push_sender = std::make_unique<HttpPushSender>(std::move(options));
-  for (uint32_t shard = 0; shard < node->engine->options().shards; ++shard) {
+  const uint32_t shards = node->engine->options().shards;
+  for (uint32_t shard = 0; shard < shards; ++shard) {
     node->pushers.push_back(std::make_unique<Pusher>(node->engine->shard(ShardId(shard))->works(),
-                                                     node->metered.get(), node->push_sender.get()));
+                                                     node->metered.get(), node->push_sender.get(),
+                                                     node->memory.push_bytes / shards));
   }
   return absl::OkStatus();
 }

@@ -3,16 +3,24 @@
 #include <sys/stat.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "base/check.h"
 
 namespace holdfast {
 
+ConnectionLimit* ConnectionLimit::MakePart(uint32_t max, std::string name) {
+  CHECK(part_ == nullptr);
+  part_ = std::make_unique<ConnectionLimit>(max, std::move(name));
+  part_->whole_ = this;
+  return part_.get();
+}
+
 bool ConnectionLimit::Take() {
   absl::MutexLock lock(&mutex_);
   if (taken_ >= max_) TakeBackSome();
-  if (taken_ >= max_) return false;
+  if (taken_ >= max_ || (whole_ != nullptr && !whole_->Take())) return false;
   ++taken_;
   return true;
 }
@@ -21,9 +29,11 @@ void ConnectionLimit::Return() {
   absl::MutexLock lock(&mutex_);
   CHECK_GT(taken_, lent_.size());
   --taken_;
+  if (whole_ != nullptr) whole_->Return();
 }
 
 bool ConnectionLimit::Lend(int socket) {
+  CHECK(whole_ == nullptr);
   if (!Take()) return false;
   absl::MutexLock lock(&mutex_);
   lent_.push_back(Identify(socket));
@@ -63,6 +73,7 @@ uint32_t ConnectionLimit::CountOpen() {
 }
 
 std::string ConnectionLimit::Text() const {
+  if (whole_ != nullptr) return absl::StrCat(whole_->Text(), ", ", max_, " of them ", set_by_);
   return absl::StrCat("at most ", max_, " connections (", set_by_, ")");
 }
 

@@ -14,6 +14,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -28,6 +29,10 @@ class ConnectionLimit {
   ConnectionLimit(uint32_t max, std::string set_by) : max_(max), set_by_(std::move(set_by)) {}
   ConnectionLimit(const ConnectionLimit&) = delete;
   ConnectionLimit& operator=(const ConnectionLimit&) = delete;
+
+  // Returns a lower limit for one listener, whose connections also count here. It lives as long as
+  // this one, and cannot lend. `name` continues "N of them". REQUIRES: called at most once.
+  ConnectionLimit* MakePart(uint32_t max, std::string name);
 
   // False: all places are taken.
   bool Take() ABSL_LOCKS_EXCLUDED(mutex_);
@@ -56,6 +61,8 @@ class ConnectionLimit {
 
   const uint32_t max_;
   const std::string set_by_;
+  ConnectionLimit* whole_ = nullptr;  // if this is a part
+  std::unique_ptr<ConnectionLimit> part_;
   mutable absl::Mutex mutex_;
   uint32_t taken_ ABSL_GUARDED_BY(mutex_) = 0;  // those lent among them
   std::vector<Lent> lent_ ABSL_GUARDED_BY(mutex_);

@@ -61,8 +61,9 @@ class Connection:
 class Nodes:
     """A cluster on loopback. Clients talk to node 1."""
 
-    def __init__(self, binary: pathlib.Path, folder: pathlib.Path, count: int) -> None:
-        self.binary, self.folder, self.count = binary, folder, count
+    def __init__(self, binary: pathlib.Path, folder: pathlib.Path, count: int,
+                 flags: Sequence[str] = ()) -> None:
+        self.binary, self.folder, self.count, self.flags = binary, folder, count, flags
         self.addresses = {node: reserve_address() for node in range(1, count + 2)}
         self.port = reserve_port()
         self.processes: dict[int, Node] = {}
@@ -77,7 +78,7 @@ class Nodes:
 
     def start(self, node: int, *flags: str) -> None:
         self.processes[node] = Node(
-            self.binary, *flags, folder=self.folder / str(node), node_id=node,
+            self.binary, *self.flags, *flags, folder=self.folder / str(node), node_id=node,
             listen=self.addresses[node], max_body_bytes=16 * MIB,
             listen_beanstalk=f"127.0.0.1:{self.port}" if node == 1 else "none")
 

@@ -47,6 +47,8 @@ Group::Options GroupOptions(const NodeEngine::Options& node, uint32_t shard) {
           .tick_phase_micros =
               static_cast<int64_t>(node.disk.value() % static_cast<uint64_t>(node.tick_micros)),
           .election_ticks = node.election_ticks,
+          .inflight_bytes_max = node.inflight_bytes_max,
+          .tail_bytes_max = node.tail_bytes_max,
           .keep_bytes = node.log_kept_bytes,
           .pin_micros = kPinMicros};
 }

@@ -84,6 +84,9 @@ class NodeEngine final : private Forwarder {
     // What of it is kept for other nodes that are behind, to whole segments. Below
     // Flusher::Options::log_bytes, by some segments.
     uint64_t log_kept_bytes = 64 << 20;
+    // Of each shard. See Group::Options.
+    uint64_t inflight_bytes_max = 16 << 20;
+    uint64_t tail_bytes_max = 4 << 20;
     Flusher::Options flush;
     Admission::Limits admission;
     // Told when the disk is too full to flush what was done (RESOURCE_EXHAUSTED; enqueues are

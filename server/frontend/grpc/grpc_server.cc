@@ -105,7 +105,8 @@ absl::Status GrpcServer::Listen() {
         Http2Server::Options{.table = &table_,
                              .loops = loops,
                              .tls = options_.tls,
-                             .pool_bytes = options_.transport_bytes_max});
+                             .pool_bytes = options_.transport_bytes_max,
+                             .calls_max = options_.calls_max});
   }
   listener_->Start(transport_.get());
   return absl::OkStatus();

@@ -47,6 +47,7 @@ struct GrpcServerOptions {
   // Memory for the requests of all connections together. Responses, and the traffic of other nodes,
   // each get as much again. With gRPC's library, all three share it.
   size_t transport_bytes_max = 256 << 20;
+  size_t calls_max = SIZE_MAX;  // open at once; gRPC's library ignores it
   std::string sync = "always";
   // Served on the same port; they outlive the server.
   std::vector<rpc::Service*> services = {};

@@ -111,8 +111,10 @@ void holdfast::ReuseBlocksOn(Executor* loop) {
 // The standard library's forms for arrays and std::nothrow call these.
 [[gnu::noinline]] void* operator new(size_t size_bytes) {
   void* const block = holdfast::TakeBlock(size_bytes);
-  if (block == nullptr) throw std::bad_alloc();
-  return block;
+  if (block != nullptr) return block;
+  // A node's handler ends the process, so there is no second try.
+  if (const std::new_handler handler = std::get_new_handler()) handler();
+  throw std::bad_alloc();
 }
 [[gnu::noinline]] void operator delete(void* block) noexcept { holdfast::ReturnBlock(block); }
 [[gnu::noinline]] void operator delete(void* block, size_t /*size_bytes*/) noexcept {

@@ -9,6 +9,7 @@
 #ifndef HOLDFAST_SERVER_NET_HTTP2_BUFFER_POOL_H_
 #define HOLDFAST_SERVER_NET_HTTP2_BUFFER_POOL_H_
 
+#include <algorithm>
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
@@ -36,8 +37,12 @@ class BufferPool {
       const bool fits = share_.Set(bytes_);
       if (!grows || bytes_ <= kFreeBytes) return true;
       if (!fits) ++pool_->refusals_;
-      return fits && bytes_ <= pool_->bytes_max_ / 2;
+      return fits && bytes_ <= bytes_max();
     }
+
+    size_t bytes_max() const { return pool_->bytes_max_ / 2; }
+    // What an open call counts for at least.
+    size_t call_bytes() const { return pool_->call_bytes_; }
 
     void Tick() {
       const uint64_t refusals = pool_->refusals_;
@@ -54,18 +59,25 @@ class BufferPool {
     bool is_under_pressure_ = false;
   };
 
-  explicit BufferPool(size_t bytes_max) : bytes_max_(bytes_max), budget_(bytes_max) {}
+  explicit BufferPool(size_t bytes_max, size_t calls_max = SIZE_MAX)
+      : bytes_max_(bytes_max),
+        call_bytes_(std::min(bytes_max / calls_max, kFreeBytes / 2)),
+        budget_(bytes_max) {}
 
  private:
   const size_t bytes_max_;
+  const size_t call_bytes_;
   ByteBudget budget_;
   std::atomic<uint64_t> refusals_{0};
 };
 
 // Separate, so that uploads cannot starve workers, and no client can starve replication.
 struct BufferPools {
-  explicit BufferPools(size_t bytes_each)
-      : requests(bytes_each), responses(bytes_each), nodes(bytes_each), probes(bytes_each / 8) {}
+  explicit BufferPools(size_t bytes_each, size_t calls_max = SIZE_MAX)
+      : requests(bytes_each, calls_max),
+        responses(bytes_each),
+        nodes(bytes_each),
+        probes(bytes_each / 8) {}
 
   BufferPool requests;
   BufferPool responses;

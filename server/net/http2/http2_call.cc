@@ -130,14 +130,17 @@ void Http2Call::Release() {
 }
 
 bool Http2Call::Hold(size_t extra_bytes) {
+  // The estimate must not make a legal request too large for a small pool, even an empty one.
+  const size_t room = input_account_->bytes_max() / 8 * 7;
+  extra_bytes = std::min(extra_bytes, room - std::min(room, reader_.held_bytes()));
   const bool fits = CountInputWith(reader_.held_bytes() + extra_bytes);
   if (fits) request_bytes_ = extra_bytes;
   return fits;
 }
 
 bool Http2Call::CountInputWith(size_t reader_bytes) {
-  return input_account_->Set(&input_counted_,
-                             sizeof(*this) + headers_.held_bytes() + reader_bytes + request_bytes_);
+  const size_t bytes = sizeof(*this) + headers_.held_bytes() + reader_bytes + request_bytes_;
+  return input_account_->Set(&input_counted_, std::max(bytes, input_account_->call_bytes()));
 }
 
 bool Http2Call::CountInput() {

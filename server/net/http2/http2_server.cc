@@ -130,7 +130,8 @@ class Http2Server::Connection final : public std::enable_shared_from_this<Connec
 Http2Server::Http2Server(Options options)
     : options_(std::move(options)),
       // One connection needs room for the largest message, compressed and decompressed.
-      pools_(std::max(options_.pool_bytes, 5 * options_.table->options().message_bytes_max)) {
+      pools_(std::max(options_.pool_bytes, 5 * options_.table->options().message_bytes_max),
+             options_.calls_max) {
   for (EventLoop* const loop : options_.loops) {
     const auto home = std::make_shared<LoopConnections>();
     home->loop = loop;

@@ -27,6 +27,7 @@ class Http2Server final : public GrpcTransport {
     std::vector<EventLoop*> loops;  // not empty
     TlsAcceptor* tls = nullptr;
     size_t pool_bytes = 256 << 20;  // for each of the BufferPools
+    size_t calls_max = SIZE_MAX;    // that fill the pool of requests
   };
 
   explicit Http2Server(Options options);

@@ -25,3 +25,26 @@ load("//tools/build:python.bzl", "holdfast_python_test")
     "json_test": "JsonTest",
     "library_server_test": "LibraryServerTest",
 }.items()]
+
+[holdfast_python_test(
+    name = name,
+    size = "medium",
+    srcs = [
+        "//tests/api/contract:helpers",
+        "//tests/api/http2:wire.py",
+    ],
+    args = ["$(rootpath //server:holdfast)"],
+    data = [
+        "//proto:descriptor_sets",
+        "//proto/grpc:standard_descriptor_set.pb",
+        "//server:holdfast",
+    ],
+    main = name + ".py",
+    tags = [
+        "no-asan",
+        "no-tsan",
+    ],
+) for name in [
+    "budget_test",
+    "exhaustion_test",
+]]
