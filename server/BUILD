@@ -5,6 +5,7 @@ package(default_visibility = ["//visibility:public"])
 _LIBRARIES = [
     "//base:pure",
     "//cli",
+    "//cli/apply",
     "//cli/auth",
     "//cli/backup",
     "//cli/placement",

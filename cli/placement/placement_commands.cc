@@ -14,14 +14,13 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "absl/synchronization/notification.h"
 #include "absl/time/time.h"
-#include "base/monotonic_time.h"
 #include "base/printable.h"
 #include "base/quantity.h"
 #include "cli/node_argument.h"
+#include "cli/placement/placement_calls.h"
 #include "cli/placement/placement_output.h"
-#include "cli/wait_command.h"
+#include "cli/placement/resize_command.h"
 #include "client/duration.h"
 #include "proto/holdfast/placement/v1/placement.pb.h"
 
@@ -29,9 +28,6 @@ namespace holdfast {
 namespace {
 
 namespace plv1 = placement::v1;
-
-// A wait that makes no progress for this long prints its reasons.
-constexpr absl::Duration kExplainPlacementAfter = absl::Seconds(5);
 
 struct PlacementArguments {
   uint64_t node = 0;
@@ -43,75 +39,10 @@ struct PlacementArguments {
   bool undo = false;
   bool lists_shards = false;
   bool dry_run = false;
-  bool waits = false;
-  std::optional<absl::Duration> wait_timeout;
+  PlacementWait wait;
 };
-using PlacementGoal = std::function<bool(const plv1::PlacementView&)>;
-
-template <class Response, class Request>
-std::optional<Response> CallPlacement(CliContext* context, const char* method,
-                                      const Request& request) {
-  absl::StatusOr<Response> response = context->client().Call<Response>(
-      absl::StrCat("/holdfast.placement.v1.Placement/", method), request);
-  if (response.ok()) return *std::move(response);
-  context->Fail(absl::IsUnimplemented(response.status())
-                    ? absl::UnimplementedError("the node's version has no placement: upgrade all "
-                                               "nodes, then run holdfast cluster upgrade")
-                    : response.status());
-  return std::nullopt;
-}
-
-// Asks once, or with --wait until the goal is reached. After --wait-timeout, it returns the last
-// view and sets the exit code. Progress goes to stderr.
-std::optional<plv1::PlacementView> AwaitPlacement(CliContext* context,
-                                                  const PlacementArguments& arguments,
-                                                  const PlacementGoal& is_reached) {
-  const MonotonicTime start = MonotonicTime::Now();
-  std::string shown;
-  absl::Duration explain_at = absl::InfiniteDuration();
-  for (;;) {
-    auto view =
-        CallPlacement<plv1::PlacementView>(context, "GetPlacement", plv1::GetPlacementRequest());
-    if (!view.has_value() || !arguments.waits || is_reached(*view)) return view;
-    const absl::Duration waited = MonotonicTime::Now() - start;
-    if (waited >= arguments.wait_timeout.value_or(absl::InfiniteDuration())) {
-      std::fputs("holdfast: the wait timed out; holdfast cluster placement shows why\n", stderr);
-      context->SetExit(kExitJobPending);
-      return view;
-    }
-    if (std::string progress = PlacementProgressText(*view); progress != shown) {
-      shown = std::move(progress);
-      if (!context->json() && !view->settled()) std::fprintf(stderr, "%s\n", shown.c_str());
-      explain_at = waited + kExplainPlacementAfter;
-    } else if (waited >= explain_at &&
-               std::ranges::none_of(view->shards(), &plv1::ShardPlacement::has_move)) {
-      if (!context->json()) std::fputs(ShardTroublesText(*view).c_str(), stderr);
-      explain_at = absl::InfiniteDuration();
-    }
-    // Each call makes the node ask all others, so long waits ask less often.
-    absl::Notification().WaitForNotificationWithTimeout(
-        std::clamp(waited / 10, absl::Milliseconds(200), absl::Seconds(2)));
-  }
-}
 
 bool IsViewSettled(const plv1::PlacementView& view) { return view.settled(); }
-
-const plv1::NodePlacement* FindPlacedNode(const plv1::PlacementView& view, uint64_t id) {
-  const auto found = std::ranges::find(view.nodes(), id, &plv1::NodePlacement::node_id);
-  return found == view.nodes().end() ? nullptr : &*found;
-}
-
-// A cluster does not settle while a member is down, so an empty node is enough then.
-bool IsDrainOver(const plv1::PlacementView& view, uint64_t id) {
-  const plv1::NodePlacement* const node = FindPlacedNode(view, id);
-  if (node == nullptr) return true;
-  if (node->replicas() + node->copies() > 0) return false;
-  const auto leaves = [id](const plv1::ShardPlacement& shard) {
-    return std::ranges::count(shard.move().from_nodes(), id) > 0;
-  };
-  if (std::ranges::any_of(view.shards(), leaves)) return false;
-  return view.settled() || !std::ranges::all_of(view.nodes(), &plv1::NodePlacement::up);
-}
 
 template <class Request>
 void ChangePlacement(CliContext* context, const PlacementArguments& arguments, const char* method,
@@ -120,11 +51,11 @@ void ChangePlacement(CliContext* context, const PlacementArguments& arguments, c
   auto outcome = CallPlacement<plv1::PlacementOutcome>(context, method, request);
   if (!outcome.has_value()) return;
   if (!context->json()) std::fputs(PlacementOutcomeText(*outcome).c_str(), stdout);
-  if (arguments.waits) {
+  if (arguments.wait.waits) {
     std::fflush(stdout);
     // The node that answers next may not know of the change yet.
     const uint64_t version = outcome->placement().version();
-    auto view = AwaitPlacement(context, arguments, [&](const plv1::PlacementView& now) {
+    auto view = AwaitPlacement(context, arguments.wait, [&](const plv1::PlacementView& now) {
       return now.version() >= version && is_reached(now);
     });
     if (!view.has_value()) return;
@@ -135,7 +66,7 @@ void ChangePlacement(CliContext* context, const PlacementArguments& arguments, c
 }
 
 void RunShowPlacement(CliContext* context, const PlacementArguments& arguments) {
-  const auto view = AwaitPlacement(context, arguments, IsViewSettled);
+  const auto view = AwaitPlacement(context, arguments.wait, IsViewSettled);
   if (!view.has_value()) return;
   if (context->json()) return context->PrintJson(PlacementJson(*view));
   std::fputs(PlacementText(*view).c_str(), stdout);
@@ -166,7 +97,8 @@ void RunDrainNode(CliContext* context, const PlacementArguments& arguments) {
     return arguments.undo ? view.settled() : IsDrainOver(view, arguments.node);
   });
   // The line before says "not settled" if a member is down.
-  if (arguments.waits && !arguments.undo && !context->json() && context->exit_code() == kExitOk) {
+  if (arguments.wait.waits && !arguments.undo && !context->json() &&
+      context->exit_code() == kExitOk) {
     std::puts(absl::StrCat("node ", arguments.node, " is empty").c_str());
   }
 }
@@ -188,7 +120,7 @@ void RunPinShard(CliContext* context, const PlacementArguments& arguments) {
 }
 
 void RunCanStop(CliContext* context, const PlacementArguments& arguments) {
-  const auto view = AwaitPlacement(context, arguments, [&](const plv1::PlacementView& now) {
+  const auto view = AwaitPlacement(context, arguments.wait, [&](const plv1::PlacementView& now) {
     const plv1::NodePlacement* const node = FindPlacedNode(now, arguments.node);
     return node == nullptr || node->can_stop();
   });
@@ -219,8 +151,8 @@ void AddPlacementCommands(CLI::App* app, CliContext* context) {
   const auto add = [&](const char* name, const char* help, const char* wait_help,
                        void (*run)(CliContext*, const PlacementArguments&)) {
     CLI::App* const command = cluster->add_subcommand(name, help);
-    CLI::Option* const wait = command->add_flag("--wait", arguments->waits, wait_help);
-    AddDuration(command, "--wait-timeout", &arguments->wait_timeout,
+    CLI::Option* const wait = command->add_flag("--wait", arguments->wait.waits, wait_help);
+    AddDuration(command, "--wait-timeout", &arguments->wait.timeout,
                 "Stop waiting after this long, with exit code 10; default: no limit")
         ->needs(wait);
     return command->callback([context, arguments, run] { run(context, *arguments); });
@@ -257,6 +189,7 @@ void AddPlacementCommands(CLI::App* app, CliContext* context) {
     command->add_flag("--dry-run", arguments->dry_run, "Only list the moves and their bytes")
         ->excludes("--wait");
   }
+  AddResizeCommand(cluster, context);
 }
 
 }  // namespace holdfast

@@ -39,10 +39,12 @@ absl::Status CheckTogether(const ServeConfig& config) {
   if (config.jwt_keys.empty() != config.jwt_issuer.empty()) {
     return wrong("--jwt-keys and --jwt-issuer belong together: set both");
   }
-  if (!config.join.empty() && !config.initial_cluster.empty()) {
+  if (config.rejoin && config.initial_cluster.empty() && config.join.empty()) {
+    return wrong("--rejoin needs the addresses of members: set --initial-cluster or --join");
+  }
+  if (config.rejoin && config.existing) {
     return wrong(
-        "--join is for a running cluster, and --initial-cluster for a new one: use only one of "
-        "them");
+        "--rejoin starts on an empty directory, and --existing forbids that: use only one");
   }
   if (!config.join.empty() && has_interval) {
     return wrong("--sync interval is for a single node, and cannot be combined with --join");
@@ -52,13 +54,12 @@ absl::Status CheckTogether(const ServeConfig& config) {
     if (!status.ok()) return wrong("--advertise: ", status.message());
   }
   if (config.initial_cluster.empty()) return absl::OkStatus();
-  const auto self =
-      std::find_if(config.initial_cluster.begin(), config.initial_cluster.end(),
-                   [&](const InitialNode& node) { return node.node == config.node_id; });
-  if (self == config.initial_cluster.end()) {
-    return wrong("--initial-cluster does not name this node: --node-id is ", config.node_id);
+  const InitialNode* const self = config.founder();
+  if (self == nullptr && config.advertise.empty() && config.join.empty()) {
+    return wrong("--initial-cluster does not name this node: --node-id is ", config.node_id,
+                 ". If the node is added later, set --advertise");
   }
-  if (!config.advertise.empty() && config.advertise != self->address) {
+  if (self != nullptr && !config.advertise.empty() && config.advertise != self->address) {
     return wrong("--advertise is ", config.advertise, ", but --initial-cluster has ", self->address,
                  " for this node: make them equal");
   }

@@ -27,6 +27,7 @@ struct InitialNode {
 struct ServeConfig {
   std::string data_dir = "./holdfast-data";
   bool existing = false;                     // never begin on an empty data directory
+  bool rejoin = false;                       // wait to be admitted, also after a removal
   uint64_t node_id = 1;                      // [1, 2^63)
   bool node_id_is_explicit = false;          // or is the default
   std::string listen = "127.0.0.1:7400";     // port 0: any free one
@@ -36,7 +37,7 @@ struct ServeConfig {
   std::string zone;                          // "": none
   std::string replicas = "all";              // of a new cluster: all, 3 or 5
   bool replicas_is_explicit = false;         // or is the default
-  std::vector<InitialNode> initial_cluster;  // ascending, this node among them; or empty
+  std::vector<InitialNode> initial_cluster;  // the founders, ascending; or empty
   std::vector<std::string> join;             // HOST:PORT of members; or empty
   // HOST:PORT, unix:PATH; empty: not served
   std::string listen_beanstalk = "127.0.0.1:11300";
@@ -61,6 +62,12 @@ struct ServeConfig {
   uint32_t metrics_queues_max = 200;              // listed by name; [0, 10000]
   uint32_t removed_exit_code = 1;                 // [0, 125]
   std::string grpc_server = "builtin";            // builtin, library
+  // Unset: the cgroup's limit. 0: none. It lowers the limits that are not explicit.
+  std::optional<uint64_t> memory_bytes;
+  bool in_flight_bytes_is_explicit = false;
+  bool in_flight_commands_is_explicit = false;
+  bool unflushed_is_explicit = false;
+  bool hot_jobs_is_explicit = false;
   TlsConfig tls;
   // server/auth/auth_options.h explains these.
   std::string auth = "optional";  // optional, required
@@ -68,6 +75,11 @@ struct ServeConfig {
   std::string jwt_issuer;
   std::string jwt_audience = "holdfast";
   std::string jwt_claim = "holdfast";
+  std::string jwt_rules;
+  std::string jwt_keys_ca;
+  std::string jwt_keys_token_file;
+  absl::Duration jwt_keys_refresh = absl::Minutes(5);
+  std::string tokens_dir;
   std::string audit_log;
   std::string beanstalk_identity;
   std::string push_allow;     // as push_allow.h describes it
@@ -75,7 +87,15 @@ struct ServeConfig {
   std::string push_base_url;  // without a slash at its end; empty: that of the HTTP port
 
   // Whether the settings name other nodes. The data directory may know more.
-  bool names_others() const { return !join.empty() || initial_cluster.size() > 1; }
+  bool names_others() const { return !join.empty() || names_other_founders(); }
+  bool names_other_founders() const { return initial_cluster.size() > (founder() ? 1u : 0u); }
+  // This node's entry in `initial_cluster`, or nullptr.
+  const InitialNode* founder() const {
+    for (const InitialNode& node : initial_cluster) {
+      if (node.node == node_id) return &node;
+    }
+    return nullptr;
+  }
 };
 
 struct ParsedServe {

@@ -15,6 +15,7 @@
 #include "base/quantity.h"
 #include "base/status_macros.h"
 #include "server/config/address.h"
+#include "server/config/memory_budget.h"
 #include "server/config/push_allow.h"
 
 namespace holdfast {
@@ -238,6 +239,9 @@ std::vector<ServeSetting> Identity() {
           Switch("existing", &ServeConfig::existing,
                  "Refuse to start on an empty data directory. Set this after the first start, so "
                  "that the node notices a missing disk"),
+          Switch("rejoin", &ServeConfig::rejoin,
+                 "Wait until the cluster admits this node, instead of exiting. A node that was "
+                 "removed renames its data directory to DIR.removed, and starts empty"),
           std::move(node_id)};
 }
 
@@ -272,8 +276,9 @@ std::vector<ServeSetting> Addresses() {
       .name = "initial-cluster",
       .form = "ID=HOST:PORT,...",
       .help =
-          "All nodes of a new cluster, including this one. Give each node the same list. Only the "
-          "first start needs it",
+          "The nodes that found a new cluster. Give each node the same list. If the cluster "
+          "exists, "
+          "a node with an empty directory joins it through them",
       .read = [](const std::string& text, ServeConfig* config) -> absl::Status {
         ASSIGN_OR_RETURN(config->initial_cluster, ParseInitialCluster(text));
         return absl::OkStatus();
@@ -356,6 +361,44 @@ std::vector<ServeSetting> Storage() {
            .write = SyncText}};
 }
 
+absl::Status ReadMemorySetting(const std::string& text, ServeConfig* config) {
+  const std::string word = absl::AsciiStrToLower(absl::StripAsciiWhitespace(text));
+  if (word == "auto") {
+    config->memory_bytes.reset();
+  } else if (word == "none") {
+    config->memory_bytes = 0;
+  } else {
+    ASSIGN_OR_RETURN(const uint64_t bytes, ParseSize(text));
+    if (bytes < kMemoryBytesMin) {
+      return Wrong(text, absl::StrCat("is less than ", SizeText(kMemoryBytesMin),
+                                      ": give a size such as 512MiB, auto or none"));
+    }
+    config->memory_bytes = bytes;
+  }
+  return absl::OkStatus();
+}
+
+ServeSetting MemorySetting() {
+  return {.name = "memory",
+          .form = "SIZE|auto|none",
+          .help = "The memory for which to size caches and buffers. auto: the cgroup's limit",
+          .read = ReadMemorySetting,
+          .write = [](const ServeConfig& config) -> std::string {
+            if (!config.memory_bytes.has_value()) return "auto";
+            return *config.memory_bytes == 0 ? "none" : SizeText(*config.memory_bytes);
+          },
+          .was_in_first_version = false};
+}
+
+ServeSetting SizedByMemory(bool ServeConfig::*is_explicit, ServeSetting setting) {
+  setting.help += ". --memory may lower the default";
+  setting.read = [is_explicit, read = setting.read](const std::string& text, ServeConfig* config) {
+    config->*is_explicit = true;
+    return read(text, config);
+  };
+  return setting;
+}
+
 std::vector<ServeSetting> Limits() {
   constexpr uint64_t kMiB = 1 << 20;
   constexpr uint64_t kGiB = 1 << 30;
@@ -365,26 +408,35 @@ std::vector<ServeSetting> Limits() {
     return read(absl::AsciiStrToLower(text), config);
   };
   return {
+      MemorySetting(),
       Size("max-body-bytes", &ServeConfig::body_bytes_max, {1 << 10, 64 * kMiB},
            "Largest job body"),
-      Size("max-in-flight-bytes", &ServeConfig::in_flight_bytes_max, {kMiB, 64 * kGiB},
-           "Maximum size of all unanswered commands. Beyond it, clients get RESOURCE_EXHAUSTED"),
-      NumberSetting(
-          "max-in-flight-commands", &ServeConfig::in_flight_commands_max, {1, 10'000'000},
-          "Maximum number of unanswered commands. Beyond it, clients get RESOURCE_EXHAUSTED"),
+      SizedByMemory(
+          &ServeConfig::in_flight_bytes_is_explicit,
+          Size("max-in-flight-bytes", &ServeConfig::in_flight_bytes_max, {kMiB, 64 * kGiB},
+               "Maximum size of all unanswered commands. Beyond it, clients get "
+               "RESOURCE_EXHAUSTED")),
+      SizedByMemory(
+          &ServeConfig::in_flight_commands_is_explicit,
+          NumberSetting(
+              "max-in-flight-commands", &ServeConfig::in_flight_commands_max, {1, 10'000'000},
+              "Maximum number of unanswered commands. Beyond it, clients get RESOURCE_EXHAUSTED")),
       NumberSetting(
           "max-connections", &ServeConfig::connections_max, {0, 10'000'000},
           "Maximum number of client connections on all ports. 0: as many as the limit on open "
-          "files allows"),
-      Size("unflushed-bytes", &ServeConfig::unflushed_bytes, {kMiB, 4 * kGiB},
-           "Size of the changes that are kept in memory before a flush to the state store"),
+          "files and --memory allow"),
+      SizedByMemory(
+          &ServeConfig::unflushed_is_explicit,
+          Size("unflushed-bytes", &ServeConfig::unflushed_bytes, {kMiB, 4 * kGiB},
+               "Size of the changes that are kept in memory before a flush to the state store")),
       Size(
           "min-free-bytes", &ServeConfig::disk_free_bytes_min, {0, 1024 * 1024 * kGiB},
           "Room on the disk that the node reserves. New jobs need a quorum of nodes that have this "
           "much free. 0: 5 % of the disk, but 128 MiB to 1 GiB"),
-      NumberSetting(
-          "max-hot-jobs", &ServeConfig::hot_jobs_max, {1000, 1'000'000'000},
-          "Number of jobs whose records stay in memory. The others are read when they are needed"),
+      SizedByMemory(&ServeConfig::hot_jobs_is_explicit,
+                    NumberSetting("max-hot-jobs", &ServeConfig::hot_jobs_max, {1000, 1'000'000'000},
+                                  "Number of jobs whose records stay in memory. The others are "
+                                  "read when they are needed")),
       Size("snapshot-bytes-per-second", &ServeConfig::snapshot_bytes_per_second,
            {64 << 10, 64 * kGiB}, "How fast to send the state to a node that is far behind"),
       AddedLater(Size(
@@ -463,17 +515,40 @@ std::vector<ServeSetting> TlsSettings() {
   return all;
 }
 
+absl::Status ReadJwtKeysRefresh(const std::string& text, ServeConfig* config) {
+  ASSIGN_OR_RETURN(const absl::Duration interval, ParseDuration(text));
+  if (interval < absl::Seconds(1) || interval > absl::Hours(12)) {
+    return Wrong(text, "is not between 1s and 12h");
+  }
+  config->jwt_keys_refresh = interval;
+  return absl::OkStatus();
+}
+
 std::vector<ServeSetting> AuthSettings() {
   return {
       OneWordOf("auth", "optional|required", &ServeConfig::auth,
                 "Whether clients must authenticate. With optional, a client without credentials "
                 "may do everything except manage tokens"),
-      FreeText("jwt-keys", "FILE", &ServeConfig::jwt_keys,
-               "Accept JWTs that are signed with a key in this JWKS file"),
+      FreeText("tokens-dir", "DIR", &ServeConfig::tokens_dir,
+               "Accept the secret in each file NAME.token, with the permissions in NAME.allow"),
+      FreeText("jwt-keys", "FILE|URL", &ServeConfig::jwt_keys,
+               "Accept JWTs that are signed with a key in this JWKS"),
+      FreeText("jwt-keys-ca", "FILE", &ServeConfig::jwt_keys_ca,
+               "The CAs to trust for the URL of --jwt-keys, instead of the system's"),
+      FreeText("jwt-keys-token-file", "FILE", &ServeConfig::jwt_keys_token_file,
+               "A file with a bearer token for the URL of --jwt-keys"),
+      {.name = "jwt-keys-refresh",
+       .form = "DURATION",
+       .help = "How often to fetch the URL of --jwt-keys",
+       .read = ReadJwtKeysRefresh,
+       .write =
+           [](const ServeConfig& config) { return absl::FormatDuration(config.jwt_keys_refresh); }},
       FreeText("jwt-issuer", "TEXT", &ServeConfig::jwt_issuer, "The iss that a JWT must have"),
       FreeText("jwt-audience", "TEXT", &ServeConfig::jwt_audience, "The aud that a JWT must have"),
       FreeText("jwt-claim", "NAME", &ServeConfig::jwt_claim,
                "The claim that lists a JWT's permissions"),
+      FreeText("jwt-rules", "FILE", &ServeConfig::jwt_rules,
+               "Grant permissions to JWTs, with lines of the form CLAIM = VALUE -> PERMISSIONS"),
       FreeText("audit-log", "FILE", &ServeConfig::audit_log,
                "Append the audit log to this file instead of the node's log"),
       FreeText("beanstalk-identity", "NAME", &ServeConfig::beanstalk_identity,

@@ -193,6 +193,8 @@ absl::Status MakeAlone(StoppedNode* node) {
   }
   ClockKeeper clock(node->data.get());
   NodeEngine::Options engine = RecoveryEngineOptions(node->identity());
+  // Until the members first change, the log has no record of the cluster's level.
+  engine.level = node->members.level;
   engine.clock = clock.clock();
   ASSIGN_OR_RETURN(const MembersView members,
                    GoOnAlone(engine, self, node->log.get(), node->state.get(), EndRecoveryAtOnce));

@@ -5,18 +5,12 @@
 #ifndef HOLDFAST_SERVER_DAEMON_SERVE_DATA_H_
 #define HOLDFAST_SERVER_DAEMON_SERVE_DATA_H_
 
-#include <string>
-
 #include "absl/status/status.h"
-#include "server/cluster/data_dir/data_dir.h"
 #include "server/config/serve_config.h"
 #include "server/daemon/serve_node.h"
 #include "server/daemon/serve_signals.h"
 
 namespace holdfast {
-
-// Where this node listens: an address told, that of its first cluster, or the default.
-std::string ListenAddress(const ServeConfig& config, const Identity& identity);
 
 // Fills in `names`, `data`, `membership` and `is_new_alone`. Blocks until the node is part of a
 // cluster. Errors, with what to do: CANCELLED: `reasons` has one to stop; FAILED_PRECONDITION: the

@@ -21,6 +21,7 @@
 #include "server/cluster/peers/bootstrap.h"
 #include "server/cluster/status/client_counts.h"
 #include "server/cluster/status/cluster_monitor.h"
+#include "server/config/memory_budget.h"
 #include "server/daemon/clock_keeper.h"
 #include "server/daemon/disk_watch.h"
 #include "server/engine/node/node_engine.h"
@@ -47,6 +48,7 @@
 namespace holdfast {
 
 struct ServedNode {
+  MemoryBudget memory;
   DescriptorShares descriptors;
   std::unique_ptr<ConnectionLimit> connections;  // over all listeners
   std::unique_ptr<NodeTls> tls;

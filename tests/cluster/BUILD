@@ -189,6 +189,16 @@ holdfast_python_test(
     tags = ["no-tsan"],
 )
 
+holdfast_python_test(
+    name = "same_settings_test",
+    size = "large",
+    srcs = ["//tests/harness:python"],
+    args = ["$(rootpath //server:holdfast)"],
+    data = ["//server:holdfast"],
+    main = "same_settings_test.py",
+    tags = ["no-tsan"],
+)
+
 # What the page shows, as a reader would run it.
 holdfast_python_test(
     name = "clients_page_test",

@@ -183,13 +183,13 @@ class Changer {
     }
     RETURN_IF_ERROR(CheckNewAddress(next_, change_));
     if (member_->disk != DiskId() && member_->disk != change_.disk) {
-      return RefuseChange(absl::StrCat(
-          NameOfNode(change_.node), " is expected to have disk ",
-          absl::Hex(member_->disk.value(), absl::kZeroPad16), ", but this data directory has ",
-          absl::Hex(change_.disk.value(), absl::kZeroPad16),
-          ". Start the node with its old --data-dir. If that is lost, "
-          "replace the disk (holdfast cluster replace ",
-          change_.node.value(), ") and start the node with --join again"));
+      return RefuseChange(absl::StrCat(NameOfNode(change_.node), " is expected to have disk ",
+                                       absl::Hex(member_->disk.value(), absl::kZeroPad16),
+                                       ", but this data directory has ",
+                                       absl::Hex(change_.disk.value(), absl::kZeroPad16),
+                                       ". Start the node with its old --data-dir. If that is lost, "
+                                       "replace the disk (holdfast cluster replace ",
+                                       change_.node.value(), ") and start the node again"));
     }
     member_->disk = change_.disk;
     member_->address = change_.address;

@@ -27,13 +27,14 @@ using peer::v1::DescribeResponse;
 
 constexpr absl::Duration kAskEvery = absl::Milliseconds(200);
 constexpr absl::Duration kAnswerWithin = absl::Seconds(1);
+// Includes the lookup of the name.
+constexpr absl::Duration kLaterNodeAnswersWithin = absl::Seconds(2);
+constexpr uint64_t kRoundsPerLaterNodes = 25;
+
+using Descriptions = std::map<NodeId, DescribeResponse>;
 
 std::string Name(const InitialNode& node) {
   return absl::StrCat("node ", node.node, " at ", node.address);
-}
-
-std::string Disk(DiskId disk) {
-  return absl::StrCat("disk ", absl::Hex(disk.value(), absl::kZeroPad16));
 }
 
 absl::Status RefuseGreeting(const std::string& why) { return absl::FailedPreconditionError(why); }
@@ -60,13 +61,12 @@ class Asker {
     }
   }
 
-  size_t others() const { return others_.size(); }
   // Why each of those that did not answer did not.
   const std::vector<std::string>& silent() const { return silent_; }
 
   // The answers that came. Error: an address leads to another node.
-  absl::StatusOr<std::map<NodeId, DescribeResponse>> Ask() {
-    std::map<NodeId, DescribeResponse> answers;
+  absl::StatusOr<Descriptions> Ask() {
+    Descriptions answers;
     silent_.clear();
     for (Other& other : others_) {
       DescribeResponse response;
@@ -108,27 +108,42 @@ class Asker {
   std::vector<std::string> silent_;
 };
 
-// Whether this node may be of `cluster`, which another node is of.
-absl::Status CheckCluster(const InitialCluster& cluster, NodeId from, const Identity& self,
-                          uint32_t shards) {
+// Names a node that belongs to a cluster, or returns "".
+std::string MemberAmong(const Descriptions& answers) {
+  for (const auto& [node, answer] : answers) {
+    if (!answer.has_cluster()) continue;
+    return absl::StrCat("node ", node.value(), " belongs to cluster ",
+                        answer.cluster().cluster_id());
+  }
+  return "";
+}
+
+// The same for the later nodes, whose ids are unknown. Only members answer this call.
+std::string MemberAmongLater(const BootstrapOptions& options) {
+  const SecureDialer* const dialer = options.names == nullptr ? nullptr : options.names->dialer();
+  for (const std::string& address : options.later_nodes) {
+    grpc::ClientContext context;
+    context.set_deadline(GrpcDeadline(kLaterNodeAnswersWithin));
+    peer::v1::NodeReport report;
+    const auto stub = peer::v1::Report::NewStub(MakeNodeChannel(address, "", dialer));
+    if (!stub->GetReport(&context, peer::v1::GetReportRequest(), &report).ok()) continue;
+    return absl::StrCat("node ", report.node_id(), " belongs to cluster ", report.cluster_id());
+  }
+  return "";
+}
+
+absl::Status RefuseSecondCluster(const std::string& member, NodeId self) {
+  return RefuseGreeting(absl::StrCat(
+      member, ", which was created without this data directory. To join it, start node ",
+      self.value(), " on an empty directory, after holdfast cluster replace ", self.value(),
+      " or holdfast cluster add. To create another cluster, first stop all nodes of that one, and "
+      "empty their directories"));
+}
+
+// Checks a cluster that was made with this node's disk.
+absl::Status CheckCluster(const InitialCluster& cluster, NodeId from, uint32_t shards) {
   const std::string other =
       absl::StrCat("node ", from.value(), " belongs to cluster ", cluster.cluster_id);
-  const std::string node = absl::StrCat("node ", self.node.value());
-  const InitialMember* const me = cluster.Find(self.node);
-  if (me == nullptr) {
-    return RefuseGreeting(absl::StrCat(
-        other, ", which was created without ", node, ". To make ", node,
-        " a member, add it (holdfast cluster add) and start it with --join instead of "
-        "--initial-cluster. To create another cluster, give all its nodes empty data directories"));
-  }
-  if (me->disk != self.disk) {
-    return RefuseGreeting(
-        absl::StrCat(other, ", which expects ", node, " to have ", Disk(me->disk),
-                     ", but this data directory has ", Disk(self.disk),
-                     ". Start the node with its old --data-dir. If that is lost, remove "
-                     "the node (holdfast cluster remove ",
-                     self.node.value(), ") and add it again (holdfast cluster add, then --join)"));
-  }
   if (cluster.shards == 0 || cluster.cluster_id.empty()) {
     return RefuseGreeting(
         absl::StrCat("node ", from.value(), " does not say which cluster it belongs to"));
@@ -170,23 +185,41 @@ absl::Status CheckNew(const DescribeResponse& other, const std::string& nodes, u
 // Builds of the first level do not tell it.
 FeatureLevel LevelFrom(uint32_t told) { return std::max(FeatureLevel(told), kFirstLevel); }
 
-// The cluster, if the answers say which it is to be.
-absl::StatusOr<std::optional<InitialCluster>> Decide(
-    const BootstrapOptions& options, const Identity& self,
-    const std::map<NodeId, DescribeResponse>& answers) {
+// The cluster that was made with this node's disk, if another founder knows it.
+absl::StatusOr<std::optional<InitialCluster>> FoundedWith(const Identity& self, uint32_t shards,
+                                                          const Descriptions& answers) {
   for (const auto& [node, answer] : answers) {
-    if (!answer.has_cluster()) continue;
     InitialCluster cluster = FromProto(answer.cluster());
-    RETURN_IF_ERROR(CheckCluster(cluster, node, self, options.shards));
+    const InitialMember* const me = cluster.Find(self.node);
+    if (me == nullptr || me->disk != self.disk) continue;
+    RETURN_IF_ERROR(CheckCluster(cluster, node, shards));
     cluster.level = LevelFrom(answer.cluster().feature_level());
     return cluster;
   }
+  return std::nullopt;
+}
+
+// Says why this node cannot create the cluster yet, or returns "". REQUIRES: no answer has a
+// cluster.
+absl::StatusOr<std::string> FoundingWait(const BootstrapOptions& options, const Identity& self,
+                                         const Asker& asker, const Descriptions& answers) {
   const std::string nodes = WantedCluster(options.nodes, options.origin);
   for (const auto& [node, answer] : answers) {
+    if (answer.initial_cluster().empty()) {
+      return absl::StrCat("node ", node.value(),
+                          " waits to join an earlier cluster. If that is gone, restart that node "
+                          "on an empty disk");
+    }
     RETURN_IF_ERROR(CheckNew(answer, nodes, self.cluster.shards));
   }
-  const bool lowest = options.nodes.front().node == self.node.value();
-  if (!lowest || answers.size() + 1 < options.nodes.size()) return std::nullopt;
+  if (!asker.silent().empty()) return "waiting for " + absl::StrJoin(asker.silent(), ", ");
+  if (options.nodes.front().node == self.node.value()) return std::string();
+  return absl::StrCat("waiting for ", Name(options.nodes.front()), " to create the cluster");
+}
+
+// REQUIRES: all other founders have answered.
+absl::StatusOr<InitialCluster> FoundCluster(const BootstrapOptions& options, const Identity& self,
+                                            const Descriptions& answers) {
   std::vector<InitialMember> members;
   FeatureLevel level = options.level_max;
   for (const auto& [node, answer] : answers) {
@@ -293,21 +326,44 @@ absl::Status Bootstrap(const BootstrapOptions& options, DataDir* data) {
                          "this node is waiting for the other nodes of its cluster", options.tls));
   Asker asker(options, self.node);
   WaitNotice notice(options.on_waiting);
-  for (;;) {
-    ASSIGN_OR_RETURN(const auto answers, asker.Ask());
-    ASSIGN_OR_RETURN(std::optional<InitialCluster> cluster, Decide(options, self, answers));
-    if (cluster.has_value()) {
-      // Who has asked is answered first.
-      server->Stop(kAnswerWithin);
-      return data->SetCluster(*std::move(cluster));
+  for (uint64_t round = 1;; ++round) {
+    ASSIGN_OR_RETURN(const Descriptions answers, asker.Ask());
+    ASSIGN_OR_RETURN(auto cluster, FoundedWith(self, options.shards, answers));
+    std::string member = MemberAmong(answers);
+    std::string wait;
+    if (member.empty()) {
+      ASSIGN_OR_RETURN(wait, FoundingWait(options, self, asker, answers));
+      if (wait.empty() || round % kRoundsPerLaterNodes == 0) member = MemberAmongLater(options);
     }
-    notice.WaitFor(
-        asker.silent().empty()
-            ? absl::StrCat("waiting for ", Name(options.nodes.front()), " to create the cluster")
-            : absl::StrCat("waiting for ", absl::StrJoin(asker.silent(), ", ")));
+    if (member.empty() && wait.empty()) {
+      ASSIGN_OR_RETURN(cluster, FoundCluster(options, self, answers));
+    }
+    if (cluster.has_value() || !member.empty()) {
+      // Calls in flight get their answers first.
+      server->Stop(kAnswerWithin);
+      if (cluster.has_value()) return data->SetCluster(*std::move(cluster));
+      return options.join != nullptr ? options.join() : RefuseSecondCluster(member, self.node);
+    }
+    notice.WaitFor(wait);
     if (options.pause(kAskEvery)) {
       return absl::CancelledError("asked to stop before the cluster was created");
     }
+  }
+}
+
+absl::Status AwaitEmptyFounders(const BootstrapOptions& options, NodeId self) {
+  Asker asker(options, self);
+  WaitNotice notice(options.on_waiting);
+  for (;;) {
+    ASSIGN_OR_RETURN(const Descriptions answers, asker.Ask());
+    std::string member = MemberAmong(answers);
+    if (member.empty() && asker.silent().empty()) member = MemberAmongLater(options);
+    if (!member.empty()) return RefuseSecondCluster(member, self);
+    if (asker.silent().empty()) return absl::OkStatus();
+    notice.WaitFor(absl::StrCat(
+        "this node is a cluster by itself, and serves once these run on empty directories: ",
+        absl::StrJoin(asker.silent(), ", ")));
+    if (options.pause(kAskEvery)) return absl::CancelledError("asked to stop before it served");
   }
 }
 

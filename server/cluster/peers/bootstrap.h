@@ -1,12 +1,13 @@
 // How the nodes of a new cluster find one another.
 //
 //   every new node: listens, and asks all the others who they are, again and again
-//     one of them is of a cluster ─▶ take it over, or refuse: it does not have this node's disk
+//     one of them is of a cluster ─▶ take it over if it has this node's disk, or else ask to join
 //     all are new and want the same, and this node has the lowest id ─▶ make the cluster
 //
 // A node answers for its cluster from the moment at which that is durable in its data directory,
 // and only one node makes clusters, so there is never more than one. A node whose disk was wiped is
-// new, but the others are not: it is refused, whichever id it has.
+// new, but the others are not: whichever id it has, the cluster refuses it until its disk is
+// replaced.
 //
 // The RPC: proto/holdfast/peer/v1/peer.proto, service Bootstrap.
 
@@ -34,7 +35,8 @@ namespace holdfast {
 // Answers what a node is, and takes nodes into its cluster. Thread-safety: thread-safe.
 class BootstrapService final : public rpc::Service {
  public:
-  // `nodes`: of a node without a cluster, what it was told of the one to be.
+  // `nodes`: of a node without a cluster, what it was told of the one to be. Empty for a node
+  // that waits to join, which no founder then counts on.
   // `join`: makes a node that asks a member (join.h); nullptr: of a node without a cluster.
   // It answers with the members, encoded, that node among them.
   using JoinDone = absl::AnyInvocable<void(absl::StatusOr<std::string>) &&>;
@@ -72,6 +74,11 @@ struct BootstrapOptions {
   // What else must be the same on all, such as the backup that they were restored from.
   std::string origin = {};
   FeatureLevel level_max = kNewestLevel;  // of the cluster; the same on all
+  // HOST:PORT of nodes that may have been added later. If one of them runs, a cluster exists.
+  std::vector<std::string> later_nodes = {};
+  // Called, with the port closed again, if a cluster exists that was not made with this disk. Its
+  // result is that of Bootstrap. nullptr: such a cluster is an error.
+  std::function<absl::Status()> join = nullptr;
 };
 
 // Gives the data directory its cluster; serves Bootstrap meanwhile. Blocks until then.
@@ -81,6 +88,11 @@ struct BootstrapOptions {
 // address leads to another node.
 // REQUIRES: !data->identity().has_cluster().
 absl::Status Bootstrap(const BootstrapOptions& options, DataDir* data);
+
+// For a node that is a cluster by itself, as after a restore. Blocks until all other nodes of
+// `options` run without a cluster, so that two clusters never serve at these addresses. Errors:
+// CANCELLED: `pause` said so; FAILED_PRECONDITION: one of them belongs to a cluster.
+absl::Status AwaitEmptyFounders(const BootstrapOptions& options, NodeId self);
 
 }  // namespace holdfast
 

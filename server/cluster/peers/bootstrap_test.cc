@@ -142,11 +142,11 @@ TEST_F(BootstrapTest, WipedDiskUnderAnOldIdIsRefusedAlsoOfTheLowest) {
     const auto server = Serve(one->data->identity());
     ASSERT_TRUE(two->Await().ok() && three->Await().ok());
     auto wiped = Start(2, 0, "wiped-2");
-    ExpectRefused(wiped->Await(), "holdfast cluster remove 2");
+    ExpectRefused(wiped->Await(), "holdfast cluster replace 2");
   }
   const auto server = Serve(two->data->identity());
   auto wiped = Start(1, 0, "wiped-1");
-  ExpectRefused(wiped->Await(), "holdfast cluster remove 1");
+  ExpectRefused(wiped->Await(), "holdfast cluster replace 1");
   EXPECT_FALSE(wiped->data->identity().has_cluster());
 }
 
@@ -158,7 +158,7 @@ TEST_F(BootstrapTest, NodeThatAClusterWasMadeWithoutIsRefused) {
   const auto server = Serve(alone);
   auto one = Start(1);
   ExpectRefused(one->Await(), alone.cluster.cluster_id);
-  ExpectRefused(one->Await(), "--join");
+  ExpectRefused(one->Await(), "holdfast cluster add");
 }
 
 TEST_F(BootstrapTest, NodesThatWantDifferentClustersAreRefused) {

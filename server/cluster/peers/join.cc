@@ -77,6 +77,7 @@ class Joiner {
   };
   absl::StatusOr<std::optional<Answer>> Ask() {
     absl::Status refusal;
+    std::string not_admitted;
     silent_.clear();
     for (NodeLine& line : lines_) {
       Answer answer{.member = line.address(), .response = {}};
@@ -84,6 +85,10 @@ class Joiner {
       if (status.ok()) return answer;
       if (IsWorthAnotherTry(status.error_code())) {
         silent_.push_back(absl::StrCat(answer.member, " (", status.error_message(), ")"));
+      } else if (options_.waits_if_refused &&
+                 status.error_code() == grpc::StatusCode::FAILED_PRECONDITION) {
+        not_admitted = absl::StrCat("the cluster at ", answer.member,
+                                    " to admit this node: ", status.error_message());
       } else {
         refusal.Update(absl::Status(
             static_cast<absl::StatusCode>(status.error_code()),
@@ -92,6 +97,7 @@ class Joiner {
       if (options_.pause(absl::ZeroDuration())) return Cancelled();
     }
     if (!refusal.ok()) return refusal;
+    if (!not_admitted.empty()) silent_ = {not_admitted};
     return std::nullopt;
   }
   // The members that did not answer in the last round, each with why.

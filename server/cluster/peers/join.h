@@ -29,6 +29,8 @@ struct JoinOptions {
   std::function<void(const std::string&)> on_waiting;
   // Told how many nodes keep each shard of the cluster that took this node. 0: all. May be empty.
   std::function<void(uint32_t)> on_replicas = nullptr;
+  // After a refusal with FAILED_PRECONDITION, ask again until the operator admits the node.
+  bool waits_if_refused = false;
 };
 
 // Gives the data directory its cluster and the cluster's members. Blocks until then. Errors,

@@ -46,6 +46,15 @@ std::string ScopeWithWork(const auth::Permissions& permissions, Permission other
   return permissions.ScopeOf(Permission::kWork) + "," + permissions.ScopeOf(other);
 }
 
+// "": the body is not a login.
+std::string_view WordAfterOauth(std::string_view body) {
+  constexpr std::string_view kLogin = "oauth ";
+  if (!body.starts_with(kLogin)) return {};
+  body.remove_prefix(std::min(body.find_first_not_of(' ', kLogin.size()), body.size()));
+  // IronMQ's clients add a project id.
+  return body.substr(0, body.find_first_of(" \t\r\n"));
+}
+
 }  // namespace
 
 struct ConnectionAccess::Identity {
@@ -88,6 +97,7 @@ std::string_view ConnectionAccess::LogIn(std::string_view secret, Verb verb) {
   if (const auto failure = gatekeeper.LogIn(credentials, RuleOfVerb(verb).action, &login))
     return failure->answer->beanstalkd;
   is_identified_ = true;
+  anonymous_stream_ = login == nullptr ? gatekeeper.anonymous().OpenStream() : nullptr;
   if (login == nullptr) return {};
   const auth::Permissions& permissions = login->caller->permissions();
   identity_ = std::make_unique<Identity>(
@@ -105,12 +115,9 @@ std::string_view ConnectionAccess::LogIn(std::string_view secret, Verb verb) {
 }
 
 std::string_view ConnectionAccess::SecretOfPut(std::string_view body) {
-  constexpr std::string_view kLogin = "oauth ";
   const bool is_first = !std::exchange(has_put_, true) || !is_identified_;
-  if (!body.starts_with(kLogin)) return {};
-  body.remove_prefix(std::min(body.find_first_not_of(' ', kLogin.size()), body.size()));
-  // IronMQ's clients add a project id.
-  const std::string_view secret = body.substr(0, body.find_first_of(" \t\r\n"));
+  const std::string_view secret = WordAfterOauth(body);
+  if (secret.empty()) return {};
   // A later job must not switch the identity, and a repeated login must not store the token.
   const bool is_login =
       is_first ? node_->gatekeeper->TakesAsSecret(secret)
@@ -131,7 +138,8 @@ ConnectionAccess::Verdict ConnectionAccess::Admit(const Request& request,
                            : Verdict{.reply = refusal, .closes = true};
   }
   // A login that comes too late must not become a job that workers can read.
-  if (identity_ != nullptr && request.body.starts_with("oauth hf_")) {
+  if (identity_ != nullptr && request.body.starts_with("oauth ") &&
+      node_->gatekeeper->IsToken(WordAfterOauth(request.body))) {
     const Failure failure = node_->gatekeeper->Refuse(
         {.identity = identity_->login->caller->name(),
          .peer = identity_->login->peer,

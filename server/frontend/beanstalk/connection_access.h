@@ -74,6 +74,7 @@ class ConnectionAccess {
   const Stream* const stream_;
   std::function<void()> on_lapse_;
   std::unique_ptr<Identity> identity_;  // nullptr: anonymous, or not identified yet
+  std::shared_ptr<void> anonymous_stream_;
   bool is_identified_ = false;
   bool has_put_ = false;
 };

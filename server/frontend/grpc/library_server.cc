@@ -27,6 +27,8 @@ void ConfigureLibrary(size_t memory_bytes_max, grpc::ServerBuilder* builder) {
   // it checks the size, so a lower limit here would save no memory.
   builder->SetMaxReceiveMessageSize(static_cast<int>(std::min<size_t>(memory_bytes_max, INT_MAX)));
   builder->SetMaxSendMessageSize(-1);
+  // As in the built-in server. The default of 8 KiB is too small for some JWTs.
+  builder->AddChannelArgument(GRPC_ARG_MAX_METADATA_SIZE, 16 << 10);
   // The service decompresses, because gRPC would do it without a limit.
   builder->AddChannelArgument(GRPC_ARG_ENABLE_PER_MESSAGE_DECOMPRESSION, 0);
   grpc::ResourceQuota quota("holdfast");

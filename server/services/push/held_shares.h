@@ -23,6 +23,7 @@ class HeldShares {
  public:
   static constexpr HeldLoad kBudget = {.jobs = 8192, .bytes = 32 << 20};
 
+  void LimitBytes(uint64_t bytes) { bytes_max_ = std::min(bytes, kBudget.bytes); }
   void set_queues(uint64_t queues) { queues_ = queues; }
 
   // `own`: what the job's queue holds.
@@ -46,18 +47,19 @@ class HeldShares {
     const uint64_t jobs =
         std::min(Left(kBudget.jobs / parts, own.jobs), Left(2 * kBudget.jobs, all_.jobs));
     const uint64_t bytes =
-        std::min(Left(kBudget.bytes / parts, own.bytes), Left(2 * kBudget.bytes, all_.bytes));
+        std::min(Left(bytes_max_ / parts, own.bytes), Left(2 * bytes_max_, all_.bytes));
     return std::max<uint64_t>(std::min(jobs, bytes / (job_bytes + 1)), own.jobs == 0 ? 1 : 0);
   }
   // True if the queue has used half of its share.
   bool IsCrowded(const HeldLoad& own) const {
     const uint64_t halves = 2 * (busy_ + 1);
-    return own.jobs >= kBudget.jobs / halves || own.bytes >= kBudget.bytes / halves;
+    return own.jobs >= kBudget.jobs / halves || own.bytes >= bytes_max_ / halves;
   }
 
  private:
   static uint64_t Left(uint64_t limit, uint64_t used) { return limit - std::min(limit, used); }
 
+  uint64_t bytes_max_ = kBudget.bytes;
   uint64_t queues_ = 0;
   uint64_t busy_ = 0;  // queues that hold jobs
   HeldLoad all_;

@@ -24,8 +24,10 @@ namespace holdfast {
 // Thread-safety: loop-bound with its shard, except for the constructor, loop() and board().
 class PushWork final : private LeaderWork {
  public:
-  PushWork(LeaderWorkHost* host, Engine* engine, PushSender* sender)
-      : host_(host), loop_(host->loop()), engine_(engine), sender_(sender) {}
+  PushWork(LeaderWorkHost* host, Engine* engine, PushSender* sender, uint64_t held_bytes)
+      : host_(host), loop_(host->loop()), engine_(engine), sender_(sender) {
+    shares_.LimitBytes(held_bytes);
+  }
 
   void Start() {
     if (!std::exchange(is_added_, true)) host_->Add(this);
@@ -114,8 +116,8 @@ class PushWork final : private LeaderWork {
   std::vector<std::function<void()>> drained_;
 };
 
-Pusher::Pusher(LeaderWorkHost* host, Engine* engine, PushSender* sender)
-    : work_(std::make_unique<PushWork>(host, engine, sender)) {}
+Pusher::Pusher(LeaderWorkHost* host, Engine* engine, PushSender* sender, uint64_t held_bytes)
+    : work_(std::make_unique<PushWork>(host, engine, sender, held_bytes)) {}
 
 Pusher::~Pusher() = default;
 

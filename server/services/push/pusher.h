@@ -7,6 +7,7 @@
 #ifndef HOLDFAST_SERVER_SERVICES_PUSH_PUSHER_H_
 #define HOLDFAST_SERVER_SERVICES_PUSH_PUSHER_H_
 
+#include <cstdint>
 #include <functional>
 #include <memory>
 
@@ -21,7 +22,9 @@ class PushWork;
 
 class Pusher {
  public:
-  Pusher(LeaderWorkHost* host, Engine* engine, PushSender* sender);
+  // `held_bytes` can lower the budget of HeldShares.
+  Pusher(LeaderWorkHost* host, Engine* engine, PushSender* sender,
+         uint64_t held_bytes = UINT64_MAX);
   ~Pusher();
   Pusher(const Pusher&) = delete;
   Pusher& operator=(const Pusher&) = delete;

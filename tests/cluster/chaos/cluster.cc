@@ -177,7 +177,10 @@ absl::Status Cluster::SetClock(int node, int seconds) {
 std::vector<std::string> Cluster::ArgumentsOf(int node) const {
   std::vector<std::string> arguments = {"--node-id", absl::StrCat(node + 1), "--shards",
                                         absl::StrCat(options_.shards)};
-  if (nodes_[static_cast<size_t>(node)].disks_lost > 0) {
+  // New disks alternate between the two ways to join.
+  const auto disks_lost = nodes_[static_cast<size_t>(node)].disks_lost;
+  if (disks_lost % 2 == 1) arguments.emplace_back("--rejoin");
+  if (disks_lost > 0 && disks_lost % 2 == 0) {
     arguments.insert(arguments.end(), {"--join", AddressOf(All()[All()[0] == node ? 1 : 0])});
   } else {
     arguments.insert(arguments.end(), {"--initial-cluster", InitialCluster(Addresses())});

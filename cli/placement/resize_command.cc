@@ -1,0 +1,229 @@
+#include "cli/placement/resize_command.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <cstdio>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "absl/time/time.h"
+#include "base/monotonic_time.h"
+#include "cli/placement/placement_calls.h"
+
+namespace holdfast {
+namespace {
+
+namespace plv1 = placement::v1;
+
+// With fewer nodes, a cluster survives no failure.
+constexpr uint32_t kShrunkNodesMin = 3;
+
+struct ResizeArguments {
+  uint32_t nodes = 0;
+  std::string address;
+  bool dry_run = false;
+  bool undoes_drains = false;
+  PlacementWait wait;
+};
+
+// One run of the command. Each step returns false after it has reported a failure.
+class Resizer {
+ public:
+  Resizer(CliContext* context, const ResizeArguments* arguments)
+      : context_(context), arguments_(*arguments) {}
+
+  void Run() {
+    if (!Plan() || !CheckStayingDrains() || !RemoveSurplus() || !AddMissing()) return;
+    if (arguments_.wait.waits && !AwaitSettled()) return;
+    if (context_->json()) {
+      context_->PrintJson(
+          {{"added", missing_}, {"removed", surplus_}, {"dry_run", arguments_.dry_run}});
+    } else if (arguments_.dry_run) {
+      Say("nothing was changed");
+    } else {
+      Say(absl::StrCat("the members are the nodes 1 to ", arguments_.nodes));
+    }
+  }
+
+ private:
+  // Reads the members, not the placement, which a cluster of an older level lacks.
+  bool Plan() {
+    const auto view = context_->Call(&v1::Cluster::Stub::GetCluster, v1::GetClusterRequest());
+    if (!view.has_value()) return false;
+    has_replicas_ = view->replicas() != 0;
+    for (uint64_t id = 1; id <= arguments_.nodes; ++id) missing_.push_back(id);
+    for (const v1::Member& member : view->members()) {
+      if (member.node_id() > arguments_.nodes) surplus_.push_back(member.node_id());
+      // The cluster refuses to add a node that is leaving, and says when to try again.
+      if (member.state() != v1::MEMBER_STATE_LEAVING) std::erase(missing_, member.node_id());
+    }
+    if (missing_.empty() || absl::StrContains(arguments_.address, "{}")) return true;
+    context_->Misuse(absl::InvalidArgumentError(absl::StrCat(
+        "to add node ", missing_.front(), ", give --address with {} for the node's id, such as ",
+        "'holdfast-{}.holdfast-nodes:7400'")));
+    return false;
+  }
+
+  // An interrupted shrink leaves drains, but so does an operator who wants a node to stay empty.
+  bool CheckStayingDrains() {
+    if (!has_replicas_) return true;
+    const auto view = AwaitPlacement(context_, {}, nullptr);
+    if (!view.has_value()) return false;
+    return std::ranges::all_of(view->nodes(), [this](const plv1::NodePlacement& node) {
+      if (node.node_id() > arguments_.nodes || !node.draining()) return true;
+      if (arguments_.undoes_drains) return SetDrain(node.node_id(), DrainStep::kUndo);
+      const std::string warning = absl::StrCat("holdfast: node ", node.node_id(),
+                                               " stays drained; --undo-drains gives it shards\n");
+      std::fputs(warning.c_str(), stderr);
+      return true;
+    });
+  }
+
+  bool AddMissing() {
+    return std::ranges::all_of(missing_, [this](uint64_t id) {
+      v1::AddMemberRequest request;
+      request.set_node_id(id);
+      request.set_address(absl::StrReplaceAll(arguments_.address, {{"{}", absl::StrCat(id)}}));
+      Say(absl::StrCat("add node ", id, " at ", request.address()));
+      return arguments_.dry_run ||
+             context_->Call(&v1::Cluster::Stub::AddMember, request).has_value();
+    });
+  }
+
+  bool RemoveSurplus() {
+    if (surplus_.empty()) return true;
+    const auto view = AwaitPlacement(context_, {}, nullptr);
+    if (!view.has_value()) return false;
+    if (const std::string obstacle = ShrinkObstacle(*view); !obstacle.empty()) {
+      context_->Fail(absl::FailedPreconditionError(
+          absl::StrCat("cannot shrink the cluster to ", arguments_.nodes, ": ", obstacle)));
+      return false;
+    }
+    if (view->placed() && !Drain(*view)) return false;
+    return std::ranges::all_of(surplus_, [this](uint64_t id) { return Remove(id); });
+  }
+
+  std::string ShrinkObstacle(const plv1::PlacementView& view) const {
+    const auto has_data = [this](const plv1::NodePlacement& node) {
+      return node.node_id() > arguments_.nodes && node.joined();
+    };
+    if (std::ranges::none_of(view.nodes(), has_data)) return "";
+    const uint32_t least = std::max(kShrunkNodesMin, view.settings().replicas());
+    if (arguments_.nodes < least) {
+      return absl::StrCat("its shards need ", least,
+                          " nodes. To keep fewer replicas, use holdfast cluster remove");
+    }
+    for (uint64_t id = 1; id <= arguments_.nodes; ++id) {
+      const plv1::NodePlacement* const node = FindPlacedNode(view, id);
+      if (node == nullptr || !node->joined() || !node->up()) {
+        return absl::StrCat("node ", id, " is to stay, but does not run. Start it first");
+      }
+      if (node->state() == v1::MEMBER_STATE_LEARNER) {
+        return absl::StrCat("node ", id, " is to stay, but does not vote. Promote it first");
+      }
+    }
+    return "";
+  }
+
+  // Drains all at once, or shards would move to a node that is about to go.
+  bool Drain(const plv1::PlacementView& view) {
+    std::vector<uint64_t> draining;
+    std::vector<uint64_t> begun;
+    for (const plv1::NodePlacement& node : view.nodes()) {
+      if (node.node_id() <= arguments_.nodes || !node.joined()) continue;
+      if (node.state() != v1::MEMBER_STATE_VOTER) continue;
+      draining.push_back(node.node_id());
+      if (node.draining()) continue;
+      if (!SetDrain(node.node_id(), DrainStep::kBegin)) {
+        for (const uint64_t id : begun) SetDrain(id, DrainStep::kUndo);
+        return false;
+      }
+      begun.push_back(node.node_id());
+    }
+    return arguments_.dry_run || Await([&](const plv1::PlacementView& now) {
+             return now.version() >= version_ && std::ranges::all_of(draining, [&](uint64_t id) {
+                      return IsDrainOver(now, id);
+                    });
+           });
+  }
+
+  enum class DrainStep : uint8_t { kBegin, kUndo };
+  bool SetDrain(uint64_t id, DrainStep step) {
+    Say(absl::StrCat(step == DrainStep::kUndo ? "undo the drain of node " : "drain node ", id));
+    plv1::DrainNodeRequest request;
+    request.set_node_id(id);
+    request.set_undo(step == DrainStep::kUndo);
+    request.set_dry_run(arguments_.dry_run);
+    const auto outcome = CallPlacement<plv1::PlacementOutcome>(context_, "DrainNode", request);
+    if (outcome.has_value()) version_ = std::max(version_, outcome->placement().version());
+    return outcome.has_value();
+  }
+
+  bool Remove(uint64_t id) {
+    Say(absl::StrCat("remove node ", id));
+    if (arguments_.dry_run) return true;
+    v1::RemoveMemberRequest request;
+    request.set_node_id(id);
+    return context_->Call(&v1::Cluster::Stub::RemoveMember, request).has_value() &&
+           Await(
+               [id](const plv1::PlacementView& now) { return FindPlacedNode(now, id) == nullptr; });
+  }
+
+  // The node that answers may not know of the last change yet.
+  bool AwaitSettled() {
+    return Await([this](const plv1::PlacementView& now) {
+      return now.settled() && now.version() >= version_ &&
+             static_cast<uint32_t>(now.nodes_size()) == arguments_.nodes;
+    });
+  }
+
+  // All waits share one timeout.
+  bool Await(const PlacementGoal& is_reached) {
+    const absl::Duration left = arguments_.wait.timeout.value_or(absl::InfiniteDuration()) -
+                                (MonotonicTime::Now() - start_);
+    return AwaitPlacement(context_, {.waits = true, .timeout = left}, is_reached).has_value() &&
+           context_->exit_code() == kExitOk;
+  }
+
+  void Say(const std::string& line) const {
+    if (context_->json()) return;
+    std::puts(line.c_str());
+    std::fflush(stdout);
+  }
+
+  CliContext* const context_;
+  const ResizeArguments& arguments_;
+  const MonotonicTime start_ = MonotonicTime::Now();
+  bool has_replicas_ = false;
+  std::vector<uint64_t> missing_;
+  std::vector<uint64_t> surplus_;
+  uint64_t version_ = 0;  // of the placement that has this run's drains
+};
+
+}  // namespace
+
+void AddResizeCommand(CLI::App* cluster, CliContext* context) {
+  const auto arguments = std::make_shared<ResizeArguments>();
+  CLI::App* const command = cluster->add_subcommand(
+      "resize", "Adds, drains and removes nodes until the nodes 1 to NODES are the members");
+  command->add_option("NODES", arguments->nodes, "The number of nodes")
+      ->required()
+      ->check(CLI::Range(1u, 256u));
+  command->add_option("--address", arguments->address,
+                      "HOST:PORT of the nodes to add, with {} for the node's id");
+  command->add_flag("--undo-drains", arguments->undoes_drains, "End the drains of nodes that stay");
+  command->add_flag("--wait", arguments->wait.waits,
+                    "Also wait until the new nodes have joined and the cluster has settled");
+  AddDuration(command, "--wait-timeout", &arguments->wait.timeout,
+              "Stop waiting after this long, with exit code 10; default: no limit");
+  command->add_flag("--dry-run", arguments->dry_run, "Only list the steps")->excludes("--wait");
+  command->callback([context, arguments] { Resizer(context, arguments.get()).Run(); });
+}
+
+}  // namespace holdfast
