@@ -267,7 +267,8 @@ CLI::App* Add(CLI::App* app, CliContext* context, const char* name, const char* 
               void (*run)(CliContext*, const SettleArguments&),
               std::shared_ptr<SettleArguments> arguments) {
   CLI::App* command = app->add_subcommand(name, help);
-  command->add_option("lease", arguments->leases, "JOB_ID:TOKEN, as reserve prints it")
+  // CLI11 2.4 refuses an argument that has the name of a flag, and touch has --lease.
+  command->add_option("leases", arguments->leases, "JOB_ID:TOKEN, as reserve prints it")
       ->required()
       ->expected(1, 1000);
   command->callback([context, run, arguments] { run(context, *arguments); });

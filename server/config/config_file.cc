@@ -164,7 +164,8 @@ absl::StatusOr<std::vector<ConfigEntry>> ParseConfig(
 }
 
 std::string ValueAsReadBefore(const ConfigEntry& entry) {
-  std::istringstream text(entry.text);
+  // Later versions of CLI11 keep a # between quotes.
+  std::istringstream text(entry.text.substr(0, entry.text.find('#')));
   const std::vector<CLI::ConfigItem> items = CLI::ConfigBase().from_config(text);
   return items.empty() || items.front().inputs.empty() ? "" : items.front().inputs.back();
 }

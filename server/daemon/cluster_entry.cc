@@ -62,7 +62,7 @@ absl::Status JoinCluster(const ServeConfig& config, StopReasons* reasons, Served
   }
   if (!config.names_others()) {
     return absl::FailedPreconditionError(
-        "this node was removed from its cluster, and knows no other member: set --join");
+        "this node must join its cluster again, but knows no other member: set --join");
   }
   const Identity& identity = node->data->identity();
   // The wait can be long, so probes and founders must get an answer.
@@ -109,13 +109,8 @@ BootstrapOptions FounderOptions(const ServeConfig& config, StopReasons* reasons,
 
 std::string JoiningMark(const ServeConfig& config) { return config.data_dir + "/joining"; }
 
-// A founder that has met its cluster must not found another one after a restart, even if no member
-// answers then.
 absl::Status JoinAsFounder(const ServeConfig& config, StopReasons* reasons, ServedNode* node) {
-  if (config.rejoin) {
-    RETURN_IF_ERROR(PosixFileSystem().Open(JoiningMark(config), OpenMode::kCreate).status());
-    RETURN_IF_ERROR(PosixFileSystem().SyncDirectory(config.data_dir));
-  }
+  if (config.rejoin) RETURN_IF_ERROR(MarkAsJoining(config));
   return JoinCluster(config, reasons, node);
 }
 
@@ -137,6 +132,11 @@ std::string ListenAddress(const ServeConfig& config, const Identity& identity) {
   if (!config.initial_cluster.empty() && !config.advertise.empty()) return config.advertise;
   const InitialMember* const self = identity.cluster.Find(identity.node);
   return self == nullptr || self->address.empty() ? config.listen : self->address;
+}
+
+absl::Status MarkAsJoining(const ServeConfig& config) {
+  RETURN_IF_ERROR(PosixFileSystem().Open(JoiningMark(config), OpenMode::kCreate).status());
+  return PosixFileSystem().SyncDirectory(config.data_dir);
 }
 
 absl::Status EnterCluster(const ServeConfig& config, const std::optional<RestoredFounder>& restored,

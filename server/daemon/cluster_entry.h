@@ -29,6 +29,10 @@ namespace holdfast {
 // Where this node listens: at --listen, at its address as a founder, or at the default.
 std::string ListenAddress(const ServeConfig& config, const Identity& identity);
 
+// Records that a founder has met its cluster. With --rejoin, it then founds no other one, even if
+// no member answers after a restart.
+absl::Status MarkAsJoining(const ServeConfig& config);
+
 // Blocks until the data directory has a cluster. Errors: those of Bootstrap and Join.
 // REQUIRES: it has none yet.
 absl::Status EnterCluster(const ServeConfig& config, const std::optional<RestoredFounder>& restored,

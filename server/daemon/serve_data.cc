@@ -75,8 +75,12 @@ absl::StatusOr<MembersView> OpenWithCluster(const ServeConfig& config, StopReaso
                                             ServedNode* node) {
   using Cluster = DataDir::Wanted::Cluster;
   const bool is_alone = config.initial_cluster.empty() && config.join.empty();
+  bool is_expected = false;  // by the members of a cluster
   if (!HoldsNode(config.data_dir)) {
-    RETURN_IF_ERROR(CheckEmptyIsMeant(config, *node->tls, reasons));
+    const absl::Status meant = CheckEmptyIsMeant(config, *node->tls, reasons);
+    is_expected =
+        config.rejoin && !is_alone && !config.existing && absl::IsFailedPrecondition(meant);
+    if (!is_expected) RETURN_IF_ERROR(meant);
     node->is_new_alone = BeginsAlone(config);
     node->founds_cluster = node->is_new_alone;
   }
@@ -86,6 +90,7 @@ absl::StatusOr<MembersView> OpenWithCluster(const ServeConfig& config, StopReaso
       DataDir::Open(config.data_dir, {.node = NodeId(config.node_id),
                                       .shards = config.shards,
                                       .cluster = is_alone ? Cluster::kAlone : Cluster::kSetLater}));
+  if (is_expected) RETURN_IF_ERROR(MarkAsJoining(config));
   if (!node->data->identity().has_cluster()) {
     RETURN_IF_ERROR(EnterCluster(config, restored, reasons, node));
   }

@@ -155,6 +155,17 @@ class SameSettingsTest(unittest.TestCase):
             node.start()
         self.assert_waits(first, "node 3 waits to join an earlier cluster")
 
+    def test_a_sole_founder_that_lost_its_disk_founds_nothing(self):
+        founder = f"1={self.pattern.format(1)}"
+        first, second, third = [self.start(number, initial_cluster=founder, replicas=None)
+                                for number in (1, 2, 3)]
+        self.resize(first.wait_ready(), 3, *WAIT)
+        self.assert_waits(wipe(first).start(), "founds none")
+        for node in (first, second, third):
+            node.kill()
+        first.log.write_text("")
+        self.assert_waits(first.start(), "founds none")
+
 
 def wipe(node):
     node.kill()

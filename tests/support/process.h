@@ -62,7 +62,8 @@ class Process {
 };
 
 // Debian's libfaketime, for LD_PRELOAD: a process whose wall clock is wrong.
-inline constexpr char kClockLibrary[] = "/usr/lib/x86_64-linux-gnu/faketime/libfaketime.so.1";
+// The loader replaces $LIB with the folder of this architecture.
+inline constexpr char kClockLibrary[] = "/usr/$LIB/faketime/libfaketime.so.1";
 
 // The file that Bazel built at `path` (from the repository's root), for a test or a run by hand.
 std::string BuiltFile(const std::string& path);
