@@ -3,6 +3,7 @@
 #include <filesystem>
 #include <fstream>
 #include <map>
+#include <random>
 #include <string>
 
 #include "gtest/gtest.h"
@@ -69,6 +70,24 @@ TEST(CgroupMemory, WhatCannotBeReadIsNoLimit) {
   for (const char* text : {"max", "", "-1", "1x", "99999999999999999999999"}) {
     EXPECT_EQ(LimitOfTree(kUnifiedMount, "x\n0::\n0::/", {{"/cg/memory.max", text}}), 0u) << text;
   }
+}
+
+TEST(CgroupMemory, DamagedTablesGiveTheLimitOrNone) {
+  const std::string bytes = " \n\\/:,-.047";
+  std::mt19937 random(1);
+  std::map<uint64_t, int> seen;
+  for (int round = 0; round < 500; ++round) {
+    std::string tables[] = {"31 23 0:27 /p\\040q /m ro - cgroup cgroup rw,memory", "4:memory:/p q"};
+    for (int edit = 0; edit <= round % 3; ++edit) {
+      std::string& table = tables[random() % 2];
+      const size_t at = random() % table.size();
+      table.erase(at, random() % 4);
+      table.insert(at, 1, bytes[random() % bytes.size()]);
+    }
+    ++seen[LimitOfTree(tables[0], tables[1], {{"/m/memory.limit_in_bytes", "300"}})];
+  }
+  EXPECT_GT(seen[300], 0);
+  EXPECT_EQ(seen[0] + seen[300], 500);
 }
 
 }  // namespace
