@@ -70,10 +70,14 @@ void BeanstalkConnection::Break() {
   fd_ = -1;
 }
 
-void BeanstalkConnection::Reset() {
-  if (broken()) return;
+void BeanstalkConnection::DropUnsentAtClose() {
   const linger at_once = {.l_onoff = 1, .l_linger = 0};
   setsockopt(fd_, SOL_SOCKET, SO_LINGER, &at_once, sizeof(at_once));
+}
+
+void BeanstalkConnection::Reset() {
+  if (broken()) return;
+  DropUnsentAtClose();
   Break();
 }
 
@@ -124,14 +128,18 @@ std::optional<std::string> BeanstalkConnection::ReadLine() {
   return line;
 }
 
-std::optional<std::string> BeanstalkConnection::ReadBody(size_t size_bytes) {
-  while (received_.size() < size_bytes + 2) {
+std::optional<std::string> BeanstalkConnection::ReadBytes(size_t size_bytes) {
+  while (received_.size() < size_bytes) {
     if (!Receive()) return std::nullopt;
   }
-  std::string body = received_.substr(0, size_bytes);
-  const bool framed = received_.compare(size_bytes, 2, "\r\n") == 0;
-  received_.erase(0, size_bytes + 2);
-  if (framed) return body;
+  std::string bytes = received_.substr(0, size_bytes);
+  received_.erase(0, size_bytes);
+  return bytes;
+}
+
+std::optional<std::string> BeanstalkConnection::ReadBody(size_t size_bytes) {
+  std::optional<std::string> body = ReadBytes(size_bytes);
+  if (body.has_value() && ReadBytes(2).value_or("") == "\r\n") return body;
   Break();
   return std::nullopt;
 }

@@ -41,6 +41,10 @@ class BeanstalkConnection {
   std::optional<std::string> ReadLine();
   // So many bytes, and the CRLF behind them; nullopt: broken.
   std::optional<std::string> ReadBody(size_t size_bytes);
+  // The same without a CRLF.
+  std::optional<std::string> ReadBytes(size_t size_bytes);
+  // Makes any later close a reset. REQUIRES: not broken.
+  void DropUnsentAtClose();
   // Closes at once, by a reset: the server is not told what has been sent. Broken from then on.
   void Reset();
 

@@ -25,6 +25,7 @@
 #include "tests/cluster/chaos/push_load.h"
 #include "tests/cluster/chaos/result_load.h"
 #include "tests/cluster/chaos/shard_placer.h"
+#include "tests/cluster/chaos/sqs_load.h"
 #include "tests/cluster/chaos/travel_load.h"
 #include "tests/cluster/connection.h"
 #include "tests/cluster/workload.h"
@@ -113,6 +114,7 @@ class Life {
     RETURN_IF_ERROR(StartGroups());
     RETURN_IF_ERROR(StartResults());
     RETURN_IF_ERROR(StartPushes());
+    RETURN_IF_ERROR(StartSqs());
     return StartTravels();
   }
 
@@ -148,6 +150,15 @@ class Life {
     return absl::OkStatus();
   }
 
+  absl::Status StartSqs() {
+    if (!cluster_options_.serves_sqs) {
+      std::cout << "SKIPPED: SQS: this version has no such port" << std::endl;
+      return absl::OkStatus();
+    }
+    sqs_ = std::make_unique<SqsLoad>(cluster_->network().sqs_addresses(), random_.Next());
+    return sqs_->Start();
+  }
+
   absl::Status StartTravels() {
     travels_ = std::make_unique<TravelLoad>(
         TravelLoad::Options{.addresses = cluster_->Addresses(),
@@ -170,15 +181,19 @@ class Life {
     };
     std::vector<std::string> undamaged;
     for (const int node : cluster_->All()) undamaged.push_back(cluster_->AddressOf(node));
-    // It mostly waits, as the others do.
+    // These two mostly wait, as the others do.
     auto travelled = std::async(std::launch::async, [&] {
       return travels_ == nullptr ? TravelLoad::Result() : travels_->Finish(undamaged);
+    });
+    auto through_sqs = std::async(std::launch::async, [this] {
+      return sqs_ == nullptr ? SqsLoad::Result() : sqs_->Finish();
     });
     ASSIGN_OR_RETURN(const FeatureLoad::Result result, features_->Finish());
     add(result);
     if (groups_ != nullptr) add(groups_->Finish());
     if (results_ != nullptr) add(results_->Finish());
     if (pushes_ != nullptr) add(pushes_->Finish());
+    add(through_sqs.get());
     add(travelled.get());
     return absl::OkStatus();
   }
@@ -326,6 +341,7 @@ class Life {
   std::unique_ptr<TravelLoad> travels_;    // the same, if it has no outbox
   std::unique_ptr<ResultLoad> results_;    // the same, if it keeps no records
   std::unique_ptr<PushLoad> pushes_;       // the same, if it has no push
+  std::unique_ptr<SqsLoad> sqs_;           // the same, if it has no SQS port
   bool queues_made_ = false;
   absl::Time begin_;
   absl::Time traffic_begin_;
@@ -359,6 +375,7 @@ absl::StatusOr<Verdict> RunChaos(const ChaosOptions& given) {
   all.replicas = options.replicas;
   all.one_attempt = options.one_attempt;
   ASSIGN_OR_RETURN(const auto push_arguments, ArgumentsForPushLoad(options.binary));
+  ASSIGN_OR_RETURN(const bool has_sqs, HasServeFlag(options.binary, "--listen-sqs"));
   const absl::Time end = absl::Now() + options.length;
   do {
     ClusterOptions cluster;
@@ -366,6 +383,7 @@ absl::StatusOr<Verdict> RunChaos(const ChaosOptions& given) {
     cluster.preload = options.preload;
     cluster.directory = absl::StrCat(options.directory, "/cluster", all.clusters);
     cluster.arguments = push_arguments;
+    cluster.serves_sqs = has_sqs;
     cluster.network = options.network;
     cluster.nodes = options.nodes;
     cluster.shards = options.shards;

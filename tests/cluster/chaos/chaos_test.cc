@@ -13,6 +13,7 @@
 #include "tests/cluster/chaos/push_load.h"
 #include "tests/cluster/chaos/result_load.h"
 #include "tests/cluster/chaos/sandbox.h"
+#include "tests/cluster/chaos/sqs_load.h"
 #include "tests/cluster/chaos/travel_load.h"
 #include "tests/support/process.h"
 
@@ -71,7 +72,7 @@ TEST_F(ChaosTest, EachFaultOnceLosesNothingAcknowledged) {
   ExpectEveryFeatureChecked(verdict);
   for (const char* kind :
        {kGroupJobsChecked, kChainStepsChecked, kBatchesChecked, kLettersChecked, kMovedJobsChecked,
-        kBackupsChecked, kResultsChecked, kPushedJobsChecked}) {
+        kBackupsChecked, kResultsChecked, kPushedJobsChecked, kSqsFifoChecked}) {
     EXPECT_TRUE(verdict.checked.contains(kind)) << kind;
   }
   EXPECT_GT(verdict.by_beanstalkd, 0u);

@@ -24,6 +24,7 @@
 #include "tests/cluster/connection.h"
 #include "tests/cluster/workload.h"
 #include "tests/harness/server_process.h"
+#include "tests/harness/wait.h"
 
 namespace holdfast::testing {
 namespace {
@@ -43,6 +44,15 @@ std::string End(const std::string& text) {
 }
 
 }  // namespace
+
+absl::StatusOr<bool> HasServeFlag(const std::string& binary, const char* flag) {
+  const TemporaryDirectory directory;
+  ASSIGN_OR_RETURN(const std::unique_ptr<Process> process,
+                   Process::Start({.command = {binary, "serve", "--help"},
+                                   .log_path = directory.path() + "/log"}));
+  RETURN_IF_ERROR(process->Wait(kWaitPatience).status());
+  return absl::StrContains(process->Log(), flag);
+}
 
 Cluster::Cluster(const ClusterOptions& options, std::unique_ptr<Network> network)
     : options_(options),
@@ -191,6 +201,9 @@ std::vector<std::string> Cluster::ArgumentsOf(int node) const {
   if (options_.replicas > 0) {
     arguments.insert(arguments.end(), {"--zone", absl::StrCat("zone", ZoneOf(node)),
                                        "--advertise-client", AddressOf(node)});
+  }
+  if (options_.serves_sqs) {
+    arguments.push_back("--listen-sqs=" + network_->sqs_addresses()[static_cast<size_t>(node)]);
   }
   arguments.insert(arguments.end(), options_.arguments.begin(), options_.arguments.end());
   return arguments;

@@ -50,7 +50,11 @@ struct ClusterOptions {
   // libfaketime.so.1: each node's wall clock can be set. Empty: none can. REQUIRES the sandbox.
   std::string clock_library = {};
   int first_clock_seconds = 0;  // how far the first node's wall clock is ahead at the start
+  bool serves_sqs = false;
 };
+
+// Whether this version's `holdfast serve` has the flag. Errors: of running it.
+absl::StatusOr<bool> HasServeFlag(const std::string& binary, const char* flag);
 
 // Nodes count from 0; the node id is one more.
 // Thread-safety: thread-compatible; addresses and size from any thread.

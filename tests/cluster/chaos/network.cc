@@ -23,6 +23,7 @@ namespace {
 constexpr absl::Duration kScriptTimeout = absl::Seconds(30);
 constexpr int kPort = 7400;
 constexpr int kBeanstalkPort = 11300;
+constexpr int kSqsPort = 9324;
 constexpr int kLoopbackPortInNamespace = 8080;
 
 std::string NameOf(int node) { return absl::StrCat("node", node); }
@@ -79,6 +80,7 @@ Network::Network(NetworkKind kind, int nodes) : kind_(kind), nodes_(nodes) {
     };
     addresses_.push_back(address(kPort));
     beanstalk_addresses_.push_back(address(kBeanstalkPort));
+    sqs_addresses_.push_back(address(kSqsPort));
   }
 }
 

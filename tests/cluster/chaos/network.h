@@ -52,6 +52,8 @@ class Network {
   const std::string& BeanstalkAddressOf(int node) const {
     return beanstalk_addresses_[static_cast<size_t>(node)];
   }
+  // Of all nodes, in order.
+  const std::vector<std::string>& sqs_addresses() const { return sqs_addresses_; }
   // What a command line begins with to run where the node is; may be empty.
   std::vector<std::string> Prefix(int node) const;
   // Each namespace has its own loopback interface, and so needs its own socket. Once for a network.
@@ -72,6 +74,7 @@ class Network {
   const int nodes_;
   std::vector<std::string> addresses_;
   std::vector<std::string> beanstalk_addresses_;
+  std::vector<std::string> sqs_addresses_;
 };
 
 }  // namespace holdfast::testing

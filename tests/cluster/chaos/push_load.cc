@@ -2,10 +2,8 @@
 
 #include <array>
 #include <cstddef>
-#include <memory>
 #include <utility>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "base/status_macros.h"
@@ -13,8 +11,8 @@
 #include "client/duration.h"
 #include "proto/holdfast/push/v1/push.pb.h"
 #include "proto/holdfast/v1/holdfast.grpc.pb.h"
+#include "tests/cluster/chaos/cluster.h"
 #include "tests/harness/wait.h"
-#include "tests/support/process.h"
 
 namespace holdfast::testing {
 namespace {
@@ -27,12 +25,8 @@ constexpr uint64_t kPushedBacklogMax = 100;  // of each queue, which refuses mor
 }  // namespace
 
 absl::StatusOr<std::vector<std::string>> ArgumentsForPushLoad(const std::string& binary) {
-  const TemporaryDirectory directory;
-  ASSIGN_OR_RETURN(const std::unique_ptr<Process> process,
-                   Process::Start({.command = {binary, "serve", "--help"},
-                                   .log_path = directory.path() + "/log"}));
-  RETURN_IF_ERROR(process->Wait(kWaitPatience).status());
-  if (!absl::StrContains(process->Log(), "--push-allow")) return std::vector<std::string>();
+  ASSIGN_OR_RETURN(const bool has_push, HasServeFlag(binary, "--push-allow"));
+  if (!has_push) return std::vector<std::string>();
   return std::vector<std::string>{"--push-allow", "127.0.0.1"};
 }
 

@@ -13,6 +13,8 @@
 #include "tests/cluster/chaos/push_load.h"
 #include "tests/cluster/chaos/result_checkers.h"
 #include "tests/cluster/chaos/result_load.h"
+#include "tests/cluster/chaos/sqs_checkers.h"
+#include "tests/cluster/chaos/sqs_load.h"
 #include "tests/cluster/chaos/travel_checkers.h"
 #include "tests/cluster/chaos/travel_load.h"
 
@@ -100,6 +102,12 @@ std::vector<std::pair<std::string, std::string>> RulesCheckedIn(const Verdict& v
   if (verdict.checked.contains(kPushedJobsChecked)) {
     rules.insert(rules.end(), {{"pushes that never arrived", kPushArrivalRule},
                                {"pushes that passed one of their group", kPushOrderRule}});
+  }
+  if (verdict.checked.contains(kSqsFifoChecked)) {
+    rules.insert(rules.end(), {{"SQS messages out of FIFO order", kSqsOrderRule},
+                               {"SQS messages lost or stuck", kSqsKeptRule},
+                               {"SQS messages doubled or invented", kSqsOnceRule},
+                               {"SQS messages back after a delete", kSqsDeleteRule}});
   }
   rules.emplace_back("replicas that differ", "replicas are equal");
   rules.emplace_back("workers idle for too long", "workers do not idle beside ready jobs");
