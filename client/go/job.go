@@ -42,6 +42,9 @@ type RawJob struct {
 	EndedBatch *pb.Batch     // The batch whose follow-up this job is, or nil.
 	Origin     *pb.JobOrigin // Where this dead letter came from, or nil.
 
+	TypedAttributes []*pb.TypedAttribute // The attributes that are not plain text.
+	Envelope        *pb.JobEnvelope      // Of a job from SQS, or nil.
+
 	client *Client
 	lease  *lease
 
@@ -58,6 +61,7 @@ func newRawJob(c *Client, l *lease) *RawJob {
 		Priority: m.Priority, Attempt: int(m.Attempts), Failures: int(m.Failures),
 		Token: m.Lease.GetToken(), CreatedAt: m.CreateTime.AsTime(),
 		Batch: m.Batch, EndedBatch: m.EndedBatch, Origin: m.Origin,
+		TypedAttributes: m.TypedAttributes, Envelope: m.Envelope,
 		client: c, lease: l,
 	}
 }

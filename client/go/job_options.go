@@ -2,6 +2,7 @@ package holdfast
 
 import (
 	"context"
+	"slices"
 	"time"
 	"unicode/utf8"
 
@@ -94,6 +95,21 @@ func Attributes(pairs map[string]string) JobOption {
 			}
 			s.Attributes[key] = value
 		}
+		return nil
+	}
+}
+
+// TypedAttribute sets an attribute whose value may be any bytes, with a type such as "Number" or
+// "Binary.png". It counts towards the body's limit. Schedules and the outbox table refuse it.
+func TypedAttribute(name, dataType string, value []byte) JobOption {
+	value = slices.Clone(value)
+	return func(s *pb.JobSpec) error {
+		if !utf8.ValidString(name) || !utf8.ValidString(dataType) {
+			return invalid("typed_attributes", "need a UTF-8 name and type, unlike %.80q", name)
+		}
+		sameName := func(other *pb.TypedAttribute) bool { return other.GetName() == name }
+		s.TypedAttributes = append(slices.DeleteFunc(s.TypedAttributes, sameName),
+			&pb.TypedAttribute{Name: name, Type: dataType, Value: value})
 		return nil
 	}
 }

@@ -39,6 +39,8 @@ func newOptionIn(jobs ...*pb.JobSpec) string {
 			return "KeepFinished and waits"
 		case job.GetMaxDelay() != nil || job.GetRunAt() != nil:
 			return "MaxDelay and RunAt"
+		case len(job.GetTypedAttributes()) > 0 || job.GetEnvelope() != nil:
+			return "typed attributes and envelopes"
 		}
 	}
 	return ""

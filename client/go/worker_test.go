@@ -31,6 +31,23 @@ func TestStopGivesUnfinishedJobsBackWithoutAFailure(t *testing.T) {
 	equal(t, f.queue().Counts.TotalFailed, 0)
 }
 
+func TestHandlerGetsTypedAttributesAndTheEnvelope(t *testing.T) {
+	f := start(t)
+	f.add(1, holdfast.TypedAttribute("icon", "Binary", []byte("replaced")),
+		holdfast.TypedAttribute("icon", "Binary.png", []byte{0, 255}),
+		func(s *pb.JobSpec) error { s.Envelope = &pb.JobEnvelope{TraceHeader: "t"}; return nil })
+	jobs := make(chan *intJob, 1)
+	f.work(holdfast.WorkerOptions{}, func(_ context.Context, job *intJob) error {
+		jobs <- job
+		return nil
+	})
+	f.await(func() bool { return len(jobs) > 0 })
+	job := <-jobs
+	icon := job.TypedAttributes[0]
+	equal(t, []string{icon.Name, icon.Type, string(icon.Value), job.Envelope.GetTraceHeader()},
+		[]string{"icon", "Binary.png", "\x00\xff", "t"})
+}
+
 func TestNoVerdictCompletesAJobAfterItsTimeout(t *testing.T) {
 	f := start(t)
 	f.configure(&pb.Queue{RetryPolicy: &pb.RetryPolicy{MaxAttempts: 1}})

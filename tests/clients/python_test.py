@@ -28,7 +28,8 @@ TESTS = PACKAGE / "tests"
 WITHOUT_NODE = ("parsing", "fake", "channel")
 # The slowest first. They spend most of their time waiting, so several run at once.
 WITH_NODE = ("handler_forms", "server", "hosts", "processes", "pages", "survival", "values",
-             "refusals", "commands", "groups", "workflows", "history", "push", "tracing")
+             "refusals", "commands", "groups", "workflows", "history", "push", "tracing",
+             "attributes")
 TEST_PACKAGES = ("gevent", "gunicorn", "pytest", "opentelemetry-sdk")
 INSTALL = ("-m", "pip", "install", "--quiet", "--disable-pip-version-check")
 TESTS_AT_ONCE = 3

@@ -49,16 +49,18 @@ PYTHON_TYPES = {
     "text": ("str", "str", '""'),
     "retry": ("RetryPolicy", "RetryPolicy", ""),
     "rate": ("RateLimit", "RateLimit | None", "None"),
+    "labels": ("Mapping[str, str]", "dict[str, str]", "field(default_factory=dict, hash=False)"),
 }
 NODE_TYPES = {"duration": "Span", "count": "number", "bool": "boolean", "text": "string",
-              "retry": "RetryPolicy", "rate": "RateLimit"}
+              "retry": "RetryPolicy", "rate": "RateLimit", "labels": "Record<string, string>"}
 
 PYTHON_MODULE = '''\
 """{notice}"""
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from collections.abc import Mapping
+from dataclasses import dataclass, field
 from datetime import datetime
 from typing import TypedDict
 
@@ -167,6 +169,8 @@ def docs_row(option: Option) -> tuple[str, ...]:
     elif option.kind == "text":
         cells = ("queue name" if option.is_queue_name else "text", "empty" + meaning,
                  f"up to {option.most} bytes")
+    elif option.kind == "labels":
+        cells = ("`KEY=VALUE`", option.unset, "up to 100 labels and 96 KiB")
     else:
         raise TableError(f"{option.name} needs its flags in STRUCT_ROWS")
     return (f"`{option.flag}`", *cells, option.applies_to)
@@ -220,6 +224,7 @@ def python_module(options: list[Option]) -> str:
             shown.append("    held_until: datetime | None = None")
         if option.name == "keep_finished_max_bytes":
             shown.append("    pushes: bool = False")
+            shown.append("    revision: int = field(default=0, compare=False)")
     choices = [f"    {option.name}: " + alternatives(option, '"') + "."
                for option in options if option.words]
     given = [f"    {option.name}: {PYTHON_TYPES[option.kind][0]}" for option in options]
@@ -254,6 +259,8 @@ def node_module(options: list[Option]) -> str:
         name = re.sub(r"_(.)", lambda match: match[1].upper(), option.name)
         # Without the example, which is in the command line's syntax.
         lines = textwrap.wrap(re.sub(r", e\.g\. [^;]*", "", option.help), 90)
+        if option.kind == "labels":
+            lines = ["Text for people and programs. An update replaces the labels as a whole"]
         if lines:
             members.append("  /** " + "\n   * ".join(lines) + ". */")
         words = " | ".join(map(repr, option.words))
@@ -265,7 +272,10 @@ def node_module(options: list[Option]) -> str:
 def console_module(options: list[Option]) -> str:
     rows = []
     first = "max_rate max_reserved max_jobs max_bytes alert_age default_lease dedup_window"
-    for option in ordered(options, first, last="retry_policy"):
+    last = "keep_finished keep_finished_max_jobs keep_finished_max_bytes retry_policy"
+    for option in ordered(options, first, last):
+        if option.kind == "labels":
+            continue  # They have their own card, and the form leaves them alone.
         row = {"name": option.name, "kind": option.kind, "label": option.label,
                "words": list(option.words), "prefix": option.enum_prefix}
         rows.append(js_object("", {name: value for name, value in row.items() if value}))

@@ -20,6 +20,7 @@ _KINDS = {
     "std::string": ("text", "string"),
     "RetryPolicy": ("retry", "RetryPolicy"),
     "RateLimit": ("rate", "RateLimit"),
+    "QueueLabels": ("labels", "map<string, string>"),
 }
 _FACTORIES = {"Micros": 1, "Millis": 1000, "Seconds": SECOND_US}
 _OPERATORS = {ast.Add: operator.add, ast.Sub: operator.sub, ast.Mult: operator.mul,
@@ -36,7 +37,7 @@ class Option:
     """A row. QueueOption in queue/option_table.h describes the columns."""
 
     name: str
-    kind: str  # duration, count, bool, choice, text, retry or rate
+    kind: str  # duration, count, bool, choice, text, retry, rate or labels
     level: int
     flag: str
     help: str
@@ -117,7 +118,8 @@ def _option(member: str, row: str, source: str, proto: str) -> Option:
     declared = _found(rf"([\w:]+) {member}\b(?:\s*=\s*(?:\{{\}}|([^;]+)))?;", struct,
                       f"QueueOptions has no member {member}")
     message = _found(r"message Queue \{(.*?)\n\}", proto, f"{_PROTO} lacks Queue")[1]
-    field_type = _found(rf"\n *([\w.]+) {name} = \d", message, f"{_PROTO} lacks Queue.{name}")[1]
+    field_type = _found(rf"\n *([\w.]+|map<[\w, ]+>) {name} = \d", message,
+                        f"{_PROTO} lacks Queue.{name}")[1]
     kind, expected_type = _KINDS.get(declared[1], ("choice", field_type))
     if field_type != expected_type:
         raise TableError(f"Queue.{name} must have the type {expected_type}")

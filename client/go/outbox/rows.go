@@ -50,6 +50,9 @@ func checkStorable(spec *holdfastv1.JobSpec) error {
 	if spec == nil || spec.Buried {
 		return errors.New("the outbox table cannot hold a nil or buried job")
 	}
+	if len(spec.TypedAttributes) > 0 || spec.Envelope != nil {
+		return errors.New("the outbox table cannot hold typed attributes or an envelope")
+	}
 	texts := []string{spec.Group, spec.DedupKey}
 	for key, value := range spec.Attributes {
 		texts = append(texts, key, value)

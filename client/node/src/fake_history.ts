@@ -1,6 +1,7 @@
 // The records of the fake's finished jobs, and the progress of its jobs. docs/history.md has the rules.
 
 import { fromDuration, toTimestamp } from './duration';
+import { hasAttribute } from './fake_attributes';
 import type { StoredJob } from './fake_records';
 import {
   type JobEnd,
@@ -30,7 +31,7 @@ export function matches({ spec, end, failureRecords }: StoredJob, filter: JobFil
   return (
     (!group || spec.group === group) &&
     (!outcome || end?.outcome === outcome) &&
-    Object.entries(attributes).every(([name, value]) => spec.attributes?.[name] === value) &&
+    Object.entries(attributes).every(([name, value]) => hasAttribute(spec, name, value)) &&
     Buffer.from(spec.body ?? []).includes(bodyContains) &&
     (!errorContains || [type, message].some((text) => text?.includes(errorContains)))
   );

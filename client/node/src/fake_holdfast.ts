@@ -4,6 +4,7 @@ import { Client } from './client';
 import type { ClientOptions } from './client_options';
 import { sendFollowUps } from './completion';
 import { type Span, toDuration, toMs } from './duration';
+import { attributeFields } from './fake_attributes';
 import { LeaseLost } from './errors';
 import { toJobMessage } from './fake_messages';
 import { checkRequest } from './fake_rules';
@@ -33,7 +34,7 @@ export interface DrainOptions {
 }
 
 type MadeJobOptions = EnqueueOptions & { queue?: string; attempt?: number } & Partial<
-    Pick<Job, 'batch' | 'origin' | 'endedBatch'>
+    Pick<Job, 'batch' | 'origin' | 'endedBatch' | 'envelope'>
   >;
 
 const DRAIN_OPTIONS = new OptionNames<DrainOptions>('drain', ['retry', 'maxJobs']);
@@ -44,6 +45,7 @@ const MADE_JOB_OPTIONS = new OptionNames<MadeJobOptions>('makeJob', [
   'batch',
   'origin',
   'endedBatch',
+  'envelope',
 ]);
 
 /**
@@ -139,24 +141,26 @@ export class FakeHoldfast extends Client {
       batch,
       origin,
       endedBatch,
+      envelope,
       ...rest
     } = MADE_JOB_OPTIONS.read(options);
     wholeNumber(attempt, 'attempt', 1, 2 ** 32 - 1);
-    const { body, attributes, priority, group } = toJobSpec(data, rest, this.codec);
+    const spec = toJobSpec(data, rest, this.codec);
+    const { body, priority, group } = spec;
     const lease = { jobId: 1n, token: BigInt(attempt) };
     const attempts = { attempts: attempt, failures: attempt - 1 };
     const message = {
       id: 1n,
       queue: toText(queue, 'queue'),
       body,
-      attributes,
+      ...attributeFields(spec),
       priority,
       group,
       lease,
       ...attempts,
     };
     const job = new Job<T>(message, new Cancellation(), this);
-    return Object.assign(job, { batch, origin, endedBatch });
+    return Object.assign(job, { batch, origin, endedBatch, envelope });
   }
 
   /** Ends the lease of a job while its handler runs, as if the worker had lost its connection. */

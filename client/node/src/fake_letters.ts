@@ -15,10 +15,11 @@ export function toLetter(job: StoredJob, queue: string, now: number): Parcel {
     attempts,
     failures,
   };
+  const { body, attributes, typedAttributes } = spec;
   const lease = toDuration(job.leaseMs);
   return {
     queue,
-    spec: { body: spec.body, attributes: spec.attributes, group, priority, lease },
+    spec: { body, attributes, typedAttributes, group, priority, lease },
     facts: { ...job.facts, origin },
     failureRecords,
   };

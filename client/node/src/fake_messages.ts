@@ -1,6 +1,7 @@
 // The fake's jobs and queues as the server's messages.
 
 import { toDuration, toTimestamp } from './duration';
+import { attributeFields } from './fake_attributes';
 import { bytesOf, keepMsOf } from './fake_history';
 import type { StoredJob, StoredQueue } from './fake_records';
 import type { FakeState } from './fake_state';
@@ -30,7 +31,7 @@ export function toJobMessage(state: FakeState, job: StoredJob): Job {
     state: job.state,
     priority: job.priority,
     body: Buffer.from(job.spec.body ?? []),
-    attributes: { ...job.spec.attributes },
+    ...attributeFields(job.spec),
     dedupKey: job.spec.dedupKey ?? '',
     group: job.group,
     lease: reserved ? { jobId: BigInt(job.id), token: job.token } : undefined,
@@ -65,6 +66,7 @@ export function toQueueMessage(state: FakeState, queue: StoredQueue): Queue {
     ...queue.options,
     ...defaultOptions(queue.options),
     name: queue.name,
+    revision: queue.revision,
     createTime: toTimestamp(queue.createdAt),
     paused: queue.pausedUntil > state.now,
     holdEndTime: queue.heldUntil > state.now ? toTimestamp(queue.heldUntil) : undefined,

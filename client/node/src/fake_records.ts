@@ -1,6 +1,8 @@
 // What the fake keeps of a job and of a queue.
 
+import { isDeepStrictEqual } from 'node:util';
 import { fromDuration } from './duration';
+import { withReservedLabels } from './fake_attributes';
 import type { FakeBatch, Parcel } from './fake_batch';
 import { FakeBucket } from './fake_bucket';
 import { FakeGroups } from './fake_groups';
@@ -56,6 +58,7 @@ export interface StoredQueue {
   readonly name: string;
   readonly createdAt: number;
   options: Queue;
+  revision: bigint;
   pausedUntil: number;
   heldUntil: number;
   readonly bucket: FakeBucket;
@@ -67,11 +70,14 @@ export interface StoredQueue {
   readonly dedup: Map<string, { id: number; until: number }>;
 }
 
+let lastRevision = 0n;
+
 export function newQueue(name: string, now: number): StoredQueue {
   return {
     name,
     createdAt: now,
-    options: {},
+    options: { labels: {} },
+    revision: ++lastRevision,
     pausedUntil: 0,
     heldUntil: 0,
     bucket: new FakeBucket(),
@@ -81,6 +87,13 @@ export function newQueue(name: string, now: number): StoredQueue {
     timeouts: 0,
     dedup: new Map(),
   };
+}
+
+export function setOptions(queue: StoredQueue, changed: Queue): void {
+  const options = { ...queue.options, ...changed };
+  options.labels = withReservedLabels(options.labels, queue.options.labels);
+  if (!isDeepStrictEqual(options, queue.options)) queue.revision = ++lastRevision;
+  queue.options = options;
 }
 
 /** `replaced`: the job whose place it takes. */

@@ -2,6 +2,7 @@
 // same field. docs/errors-and-limits.md and the .proto files have the rules.
 
 import { fromDuration } from './duration';
+import { bodyBytes, checkLabels, checkTypedAttributes, plainBytes } from './fake_attributes';
 import {
   ITEMS_MAX,
   type Range,
@@ -69,6 +70,7 @@ function rate(field: string, { jobs = 0, period, burst }: RateLimit = {}): void 
 function jobSpec(at: string, job: JobSpec, bodyBytesMax: number): void {
   between(`${at}.body`, job.body?.length ?? 0, 0, bodyBytesMax, ' bytes');
   attributes(`${at}.attributes`, job, 32, 16 << 10);
+  checkTypedAttributes(`${at}.typed_attributes`, job, bodyBytesMax);
   between(`${at}.dedup_key`, Buffer.byteLength(job.dedupKey ?? ''), 0, 255, ' bytes');
   groupLength(`${at}.group`, job.group);
   printable(`${at}.group`, job.group);
@@ -95,6 +97,7 @@ function queueOption(option: OptionKind, value: unknown): void {
   const field = `queue.${option.field}`;
   if (option.kind === 'duration') span(field, value as Duration, [option.minMs, option.maxMs]);
   if (option.kind === 'count') between(field, Number(value), 0, option.max);
+  if (option.kind === 'labels') checkLabels(field, value as Record<string, string>);
   if (option.kind === 'text') {
     between(field, Buffer.byteLength(value as string), 0, option.bytesMax, ' bytes');
     if (option.isQueueName && value) name(field, value as string);
@@ -106,6 +109,9 @@ function queueOptions(queue: Queue = {}): void {
   for (const [key, option] of Object.entries(OPTION_TABLE)) {
     const value = queue[key as keyof QueueOptions];
     if (value !== undefined) queueOption(option, value);
+  }
+  for (const option of ['deadLetterMustExist', 'deadLetterChain'] as const) {
+    if (queue[option]) throw new Error(`the fake does not model ${option}; use startTemporaryNode`);
   }
   if (queue.deadLetterQueue === queue.name) {
     throw invalid('queue.dead_letter_queue', 'must be another queue');
@@ -160,6 +166,9 @@ function scheduleKey(key: { queue?: string | undefined; name?: string | undefine
 function schedule({ job = {}, ...request }: PutScheduleRequest): void {
   scheduleKey(request);
   timing(request.timing);
+  if (job.typedAttributes?.length) {
+    throw invalid('job.typed_attributes', 'is not allowed in a schedule');
+  }
   jobSpec('job', job, 64 << 10);
   attributes('job.attributes', job, 30, 15 << 10);
   const taken = TICK_ATTRIBUTES.find((key) => key in (job.attributes ?? {}));
@@ -188,8 +197,7 @@ function batch(queue: string | undefined, spec: BatchSpec): void {
     if (next === undefined) continue;
     if (next.joinBatch) throw invalid(`${at}.join_batch`, 'applies only to Complete');
     if (next.job?.runAt) throw invalid(`${at}.job.run_at`, 'does not apply here; use delay');
-    const text = Object.entries(next.job?.attributes ?? {}).flat();
-    const bytes = (next.job?.body?.length ?? 0) + Buffer.byteLength(text.join(''));
+    const bytes = bodyBytes(next.job ?? {}) + plainBytes(next.job?.attributes);
     between(`${at}.job`, bytes, 0, 64 << 10, ' bytes');
     followUp(at, next);
   }

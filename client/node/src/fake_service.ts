@@ -5,7 +5,7 @@ import { Unavailable, fromStatus } from './errors';
 import { refusal } from './fake_errors';
 import { matches } from './fake_history';
 import { toJobMessage, toQueueMessage } from './fake_messages';
-import type { StoredJob, StoredQueue } from './fake_records';
+import { type StoredJob, type StoredQueue, setOptions } from './fake_records';
 import { checkRequest } from './fake_rules';
 import { FakeSchedules } from './fake_schedules';
 import { FakeWorkflows } from './fake_workflows';
@@ -95,9 +95,10 @@ export class FakeService implements Service {
         refusal('FAILED_PRECONDITION', 'JOB_NOT_FINISHED', 'the job has not finished'),
       );
     }
-    const { body, attributes, group } = spec;
+    const { body, attributes, typedAttributes, group } = spec;
+    const kept = { body, attributes, typedAttributes, group, priority };
     const spans = { lease: toDuration(leaseMs), keepFinished: toDuration(keepMs) };
-    const { error, jobId } = this.add(queue, { body, attributes, group, priority, ...spans });
+    const { error, jobId } = this.add(queue, { ...kept, ...spans });
     if (error !== undefined) throw fromStatus(error);
     return { jobId, queue };
   }
@@ -221,13 +222,16 @@ export class FakeService implements Service {
     };
     return {
       getQueue: ({ name = '' }) => toQueueMessage(state, this.find(name)),
-      updateQueue: ({ queue = {}, updateMask = [] }) => {
+      updateQueue: ({ queue = {}, updateMask = [], expectedRevision }) => {
+        if (expectedRevision && expectedRevision !== state.queues.get(queue.name ?? '')?.revision) {
+          throw fromStatus(refusal('ABORTED', 'QUEUE_CHANGED', 'the queue has another revision'));
+        }
         const stored = state.queue(queue.name ?? '');
         const paths = updateMask.map((path) =>
           path.replace(/_(.)/g, (_all, letter: string) => letter.toUpperCase()),
         );
         const changed = Object.entries(queue).filter(([name]) => paths.includes(name));
-        stored.options = { ...stored.options, ...Object.fromEntries(changed) };
+        setOptions(stored, Object.fromEntries(changed));
         return toQueueMessage(state, stored);
       },
       // Only to complete a queue's own policy. In a queue without one, the worker's backoff applies.
@@ -248,7 +252,13 @@ export class FakeService implements Service {
         this.workflows.forget(name);
         return answer;
       },
-      purgeQueue: ({ queue = '', states = [] }) => purge(queue, states),
+      purgeQueue: ({ queue = '', states = [], forgetDedupKeys }) => {
+        const { dedup } = this.find(queue);
+        for (const [key, { until }] of dedup) {
+          if (forgetDedupKeys && until !== Infinity) dedup.delete(key);
+        }
+        return purge(queue, states);
+      },
       pauseQueue: ({ queue = '', duration }) => {
         state.queue(queue).pausedUntil = duration ? state.now + fromDuration(duration) : Infinity;
         return {};

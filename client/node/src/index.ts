@@ -40,6 +40,7 @@ export type {
 } from './push_commands';
 export type {
   JobState,
+  PurgeOptions,
   QueueCounts,
   QueueInfo,
   QueueOptions,
@@ -54,6 +55,7 @@ export {
   startTemporaryNode,
 } from './temporary_node';
 export type { OpenTelemetryApi } from './tracing';
+export type { JobEnvelope, TypedAttribute } from './typed_attributes';
 export { Bury, Retry, type RetryOptions, Return, Skip } from './verdicts';
 export { JobFailed, ResultLost, WaitTimeout } from './wait_errors';
 export type { EnqueueAndWaitOptions, WaitForProgressOptions, WaitOptions } from './waits';

@@ -4,6 +4,7 @@ import type { Codec } from './codec';
 import type { JobSpec } from './generated/holdfast/v1/job';
 import { ENQUEUE_OPTIONS, type EnqueueOptions, toAttributes, toJobSpec } from './job_spec';
 import { warnOnce } from './options';
+import { fromTypedMessages, toTypedMessages } from './typed_attributes';
 import { show } from './values';
 
 /** Found on the items of every copy of this package. */
@@ -29,6 +30,10 @@ function unwrap(item: unknown, shared: EnqueueOptions): [unknown, EnqueueOptions
   if (!isItem(item)) return [item, shared];
   const own = ENQUEUE_OPTIONS.read(item.options);
   const attributes = { ...toAttributes(shared.attributes), ...toAttributes(own.attributes) };
+  if (shared.typedAttributes) {
+    const both = [shared, own].flatMap((one) => toTypedMessages(one.typedAttributes) ?? []);
+    own.typedAttributes = fromTypedMessages(both);
+  }
   const { delay, runAt } = own.delay === undefined && own.runAt === undefined ? shared : own;
   return [item.data, { ...shared, ...own, attributes, delay, runAt }];
 }

@@ -7,6 +7,13 @@ import type { FollowUp, Job as JobMessage, WorkResult } from './generated/holdfa
 import type { Encoder } from './item';
 import { type Reporter, toReported } from './progress';
 import { encodeResult } from './results';
+import {
+  type JobEnvelope,
+  type TypedAttribute,
+  envelopeOf,
+  fromTypedMessages,
+  toTypedMessages,
+} from './typed_attributes';
 import { type BatchInfo, type JobOrigin, toBatchInfo, toOrigin } from './workflow_info';
 
 /**
@@ -35,6 +42,10 @@ export class Job<T = unknown> {
   readonly failures: number;
   readonly priority: number;
   readonly attributes: Readonly<Record<string, string>>;
+  /** The attributes that are not plain text. */
+  readonly typedAttributes: Readonly<Record<string, TypedAttribute>>;
+  /** Of a job from SQS. Undefined: it has none. */
+  readonly envelope: JobEnvelope | undefined;
   /** As enqueued. Undefined: it has none. */
   readonly group: string | undefined;
   /** The name of the batch that waits for it. Undefined: none. */
@@ -85,6 +96,8 @@ export class Job<T = unknown> {
     this.failures = message.failures ?? 0;
     this.priority = message.priority ?? 0;
     this.attributes = message.attributes ?? {};
+    this.typedAttributes = fromTypedMessages(message.typedAttributes);
+    this.envelope = envelopeOf(message);
     this.group = message.group || undefined;
     this.batch = message.batch || undefined;
     this.origin = message.origin && toOrigin(message.origin);
@@ -172,6 +185,8 @@ export class Job<T = unknown> {
       failures,
       priority,
       attributes,
+      typedAttributes: toTypedMessages(this.typedAttributes),
+      envelope: this.envelope,
       group: this.group,
       batch: this.batch,
       body,

@@ -12,6 +12,12 @@ import {
 } from './generated/holdfast/v1/job';
 import type { JobState } from './queue_commands';
 import { decodeResult } from './results';
+import {
+  type JobEnvelope,
+  type TypedAttribute,
+  envelopeOf,
+  fromTypedMessages,
+} from './typed_attributes';
 import { type BatchInfo, type JobOrigin, toBatchInfo, toOrigin } from './workflow_info';
 
 /** How a job left its queue. Only a wait can end with `purged` or `unknown`. */
@@ -47,7 +53,9 @@ export interface JobInfo {
   readyAt: Date | undefined;
   leaseExpiresAt: Date | undefined;
   buriedReason: 'worker' | 'attempts' | 'expired' | undefined;
-  /** These three are as in `Job`. */
+  /** These five are as in `Job`. */
+  typedAttributes: Record<string, TypedAttribute>;
+  envelope?: JobEnvelope | undefined;
   batch?: string | undefined;
   origin?: JobOrigin | undefined;
   endedBatch?: BatchInfo | undefined;
@@ -130,6 +138,8 @@ export function toJobInfo(job: JobMessage, codec: Codec): JobInfo {
     priority: job.priority ?? 0,
     body: job.body ?? Buffer.alloc(0),
     attributes: job.attributes ?? {},
+    typedAttributes: fromTypedMessages(job.typedAttributes),
+    envelope: envelopeOf(job),
     dedupKey: job.dedupKey ?? '',
     group: job.group || undefined,
     attempts: job.attempts ?? 0,

@@ -5,6 +5,7 @@ import { type Span, optionalDuration, toTimeMs, toTimestamp } from './duration';
 import { JOB_HINTS } from './foreign_options';
 import { DedupScope, type JobSpec, OnRepeat } from './generated/holdfast/v1/job';
 import { OptionNames } from './options';
+import { type TypedAttribute, toTypedMessages, typedBytes } from './typed_attributes';
 import { oneOf, optional, show, tagOf, toGroup, toObject, toText, wholeNumber } from './values';
 
 export interface EnqueueOptions {
@@ -20,6 +21,8 @@ export interface EnqueueOptions {
   ttl?: Span;
   /** Short texts that go with the job, such as the context of a trace. */
   attributes?: Record<string, string>;
+  /** Attributes that are binary, large or have a type. They count towards the body's limit. */
+  typedAttributes?: Record<string, TypedAttribute<string | number | bigint | Uint8Array>>;
   /** Jobs with the same key, enqueued within the window, are one job. Null: no key. */
   dedupKey?: string | null | undefined;
   /** By default the queue's, 5 minutes. */
@@ -51,6 +54,7 @@ export const JOB_OPTION_NAMES = [
   'lease',
   'ttl',
   'attributes',
+  'typedAttributes',
   'dedupKey',
   'dedupWindow',
   'dedupScope',
@@ -90,14 +94,14 @@ export function refuseJobName(data: unknown, options: unknown, more: unknown[]):
  * A checked copy, without the attributes that are undefined.
  * @internal
  */
-export function toAttributes(given: unknown): Record<string, string> {
+export function toAttributes(given: unknown, name = 'attributes'): Record<string, string> {
   if (!given) return {};
   const attributes: Record<string, string> = {};
-  for (const [key, value] of Object.entries(toObject(given, 'attributes'))) {
-    if (key === '__proto__') throw new TypeError('attributes: __proto__ cannot be a name');
+  for (const [key, value] of Object.entries(toObject(given, name))) {
+    if (key === '__proto__') throw new TypeError(`${name}: __proto__ cannot be a name`);
     if (value === undefined) continue;
-    attributes[toText(key, 'attributes')] =
-      typeof value === 'boolean' ? String(value) : toText(value, `attributes.${key}`);
+    attributes[toText(key, name)] =
+      typeof value === 'boolean' ? String(value) : toText(value, `${name}.${key}`);
   }
   return attributes;
 }
@@ -123,6 +127,7 @@ export function toJobSpec(data: unknown, options: EnqueueOptions, codec: Codec):
     lease: optionalDuration(options.lease, 'lease'),
     ttl: optionalDuration(options.ttl, 'ttl'),
     attributes: toAttributes(options.attributes),
+    typedAttributes: toTypedMessages(options.typedAttributes),
     dedupKey: optional(toText, options.dedupKey, 'dedupKey'),
     dedupWindow: optionalDuration(options.dedupWindow, 'dedupWindow'),
     dedupScope: optional(oneOf<DedupScope>, options.dedupScope, 'dedupScope', SCOPES),
@@ -141,5 +146,6 @@ export function sizeOf(spec: JobSpec): number {
   for (const [name, value] of Object.entries(spec.attributes ?? {})) {
     bytes += 16 + (name.length + value.length) * 3;
   }
+  for (const one of spec.typedAttributes ?? []) bytes += 24 + typedBytes(one);
   return bytes;
 }

@@ -9,8 +9,9 @@ export interface NewOption {
   field: string;
 }
 
-function newInJob({ group, keepFinished, maxDelay }: JobSpec): string | undefined {
+function newInJob({ group, keepFinished, maxDelay, typedAttributes }: JobSpec): string | undefined {
   if (group) return 'group';
+  if (typedAttributes?.length) return 'typedAttributes';
   if (keepFinished?.seconds || keepFinished?.nanos) return 'keepFinished and waits';
   return maxDelay?.seconds || maxDelay?.nanos ? 'maxDelay' : undefined;
 }
@@ -19,6 +20,9 @@ function newInJob({ group, keepFinished, maxDelay }: JobSpec): string | undefine
 export function newOptionIn(request: object): NewOption | undefined {
   const { jobs, job, filter } = request as { jobs?: JobSpec[]; job?: JobSpec; filter?: JobFilter };
   if (filter?.group) return { name: 'group', field: 'filter' };
+  if ('forgetDedupKeys' in request && request.forgetDedupKeys) {
+    return { name: 'forgetDedupKeys', field: 'forget_dedup_keys' };
+  }
   for (const [i, spec] of (jobs ?? (job ? [job] : [])).entries()) {
     const name = newInJob(spec);
     if (name !== undefined) return { name, field: jobs ? `jobs[${i}]` : 'job' };

@@ -7,9 +7,10 @@ import type {
   RateLimit as RateMessage,
   RetryPolicy as PolicyMessage,
 } from './generated/holdfast/v1/queue';
+import { toAttributes } from './job_spec';
 import { OptionNames } from './options';
 import { type RetryPolicy, fromPolicy, toPolicy } from './retry_policy';
-import { oneOf, toFlag, toText, toUint64, wholeNumber } from './values';
+import { oneOf, toFlag, toObject, toText, toUint64, wholeNumber } from './values';
 
 export interface RateLimit {
   /** Hand-outs per period, across all workers and including retries. 0: no limit. */
@@ -32,10 +33,19 @@ export type OptionKind = { field: string } & (
   | { kind: 'text'; bytesMax: number; isQueueName: boolean }
   | { kind: 'retry' }
   | { kind: 'rate' }
+  | { kind: 'labels' }
 );
 
 /** @internal */
-export type Field = Duration | bigint | boolean | number | string | PolicyMessage | RateMessage;
+export type Field =
+  | Duration
+  | bigint
+  | boolean
+  | number
+  | string
+  | PolicyMessage
+  | RateMessage
+  | Record<string, string>;
 
 function toRate(rate: RateLimit, name: string): RateMessage {
   const names = new OptionNames<RateLimit>(name, ['jobs', 'period', 'burst'], RATE_HINTS);
@@ -71,6 +81,8 @@ export function toField(option: OptionKind, value: unknown, name: string): Field
       return toPolicy(value as RetryPolicy);
     case 'rate':
       return toRate(value as RateLimit, name);
+    case 'labels':
+      return toAttributes(toObject(value, name), name);
   }
 }
 
@@ -94,5 +106,7 @@ export function fromField(
       return field === undefined ? undefined : fromPolicy(field as PolicyMessage);
     case 'rate':
       return fromRate(field as RateMessage | undefined);
+    case 'labels':
+      return { ...(field as object | undefined) };
   }
 }

@@ -39,6 +39,12 @@ export interface QueueOptions {
   keepFinishedMaxJobs?: number;
   /** Maximum size of all records of finished jobs; 0: the default. */
   keepFinishedMaxBytes?: number;
+  /** Text for people and programs. An update replaces the labels as a whole. */
+  labels?: Record<string, string>;
+  /** Do not create a missing dead letter queue; its letters come back to this queue. */
+  deadLetterMustExist?: boolean;
+  /** Pass on dead letters that run out of attempts here, instead of burying them. */
+  deadLetterChain?: boolean;
 }
 
 /** @internal */
@@ -147,5 +153,17 @@ export const OPTION_TABLE: Readonly<Record<keyof QueueOptions, OptionKind>> = {
     field: 'keep_finished_max_bytes',
     max: 9007199254740991,
     default: 1073741824,
+  },
+  labels: {
+    kind: 'labels',
+    field: 'labels',
+  },
+  deadLetterMustExist: {
+    kind: 'bool',
+    field: 'dead_letter_must_exist',
+  },
+  deadLetterChain: {
+    kind: 'bool',
+    field: 'dead_letter_chain',
   },
 };

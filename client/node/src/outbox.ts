@@ -16,7 +16,7 @@ export interface OutboxOptions extends Pick<ClientOptions, 'codec' | 'inject' | 
   table?: string;
 }
 
-export type OutboxJobOptions = Omit<EnqueueOptions, 'timeout'>;
+export type OutboxJobOptions = Omit<EnqueueOptions, 'timeout' | 'typedAttributes'>;
 
 /** A `Client` of `pg`, or the result of `pool.connect()`. */
 export interface PgClient {
@@ -29,7 +29,7 @@ const OPTIONS = new OptionNames<OutboxOptions>('Outbox', [
   'inject',
   'openTelemetry',
 ]);
-const JOB_OPTIONS = new OptionNames<OutboxJobOptions>('enqueue', JOB_OPTION_NAMES, JOB_HINTS);
+const JOB_OPTIONS = new OptionNames<EnqueueOptions>('enqueue', JOB_OPTION_NAMES, JOB_HINTS);
 const BYTES_MAX = 128 << 20;
 const TABLE = /^([a-z_][a-z0-9_]{0,62}\.)?[a-z_][a-z0-9_]{0,49}$/;
 const QUEUE = /^(?!-)[-\w+/;.$()]{1,200}$/;
@@ -48,6 +48,9 @@ function toInterval(span: JobSpec['delay']): string | undefined {
 }
 
 function toRow(queue: string, spec: JobSpec): Record<string, unknown> {
+  if (spec.typedAttributes?.length) {
+    throw new TypeError('the outbox table cannot hold typedAttributes; put them into the data');
+  }
   const { runAt } = spec;
   const texts = Object.entries(spec.attributes ?? {}).flat();
   for (const text of texts) storable(text, 'an attribute');

@@ -9,7 +9,7 @@ import { fromField, toField } from './option_kinds';
 import { OPTION_TABLE, type QueueOptions } from './option_table';
 import { OptionNames } from './options';
 import { completePolicy, queueBeforeUpdate } from './retry_policy';
-import { oneOf, optional, tagOf, toFlag, toList, toText } from './values';
+import { oneOf, optional, tagOf, toFlag, toList, toText, wholeNumber } from './values';
 
 export type { RateLimit } from './option_kinds';
 export type { QueueOptions } from './option_table';
@@ -42,6 +42,13 @@ export interface UpdateQueueOptions extends QueueOptions {
    * it. False resets both.
    */
   groupOrdered?: boolean;
+  /** The call fails with `QUEUE_CHANGED` unless the queue has this `revision`. */
+  expectedRevision?: number;
+}
+
+export interface PurgeOptions {
+  /** Also ends all of the queue's dedup windows. */
+  forgetDedupKeys?: boolean;
 }
 
 /** A queue. Spans are in milliseconds. */
@@ -55,6 +62,8 @@ export interface QueueInfo extends QueueOptions {
   heldUntil: Date | undefined;
   /** Whether it pushes its jobs. `getPush` says where to. */
   pushes: boolean;
+  /** Changes with the options. Revisions have no order. */
+  revision: number;
   counts: QueueCounts;
 }
 
@@ -69,9 +78,10 @@ const STATES: Readonly<Record<JobState | 'finished', StateMessage>> = {
 const NAMES = Object.keys(OPTION_TABLE) as (keyof QueueOptions)[];
 const OPTIONS = new OptionNames<UpdateQueueOptions>(
   'updateQueue',
-  [...NAMES, 'groupOrdered'],
+  [...NAMES, 'groupOrdered', 'expectedRevision'],
   QUEUE_HINTS,
 );
+const PURGE_OPTIONS = new OptionNames<PurgeOptions>('purgeQueue', ['forgetDedupKeys']);
 
 /** @internal */
 export function toState(state: JobState | 'finished', name = 'state'): StateMessage {
@@ -106,6 +116,7 @@ function toInfo(queue: Queue): QueueInfo {
     paused: queue.paused ?? false,
     resumeAt: fromTimestamp(queue.resumeTime),
     pushes: queue.pushes ?? false,
+    revision: Number(queue.revision ?? 0),
     counts: fromCounts(queue.counts),
   };
 }
@@ -154,7 +165,8 @@ export abstract class QueueCommands {
 
   /** Sets the given options and leaves the others. Creates the queue if necessary. */
   async updateQueue(name: string, options: UpdateQueueOptions): Promise<QueueInfo> {
-    const given = readOptions(options);
+    const { expectedRevision, ...given } = readOptions(options);
+    const revision = optional(wholeNumber, expectedRevision, 'expectedRevision', 1, 2 ** 53 - 1);
     const set = withOrder(given);
     if (set.groupFailure === 'wait' && given.groupFailure === undefined) {
       const before = await queueBeforeUpdate(this.service, toText(name, 'queue'));
@@ -162,7 +174,7 @@ export abstract class QueueCommands {
     }
     const queue = toMessage(toText(name, 'queue'), set);
     queue.retryPolicy &&= await completePolicy(this.service, queue.name ?? '', queue.retryPolicy);
-    const request = { queue, updateMask: maskOf(set) };
+    const request = { queue, updateMask: maskOf(set), expectedRevision: BigInt(revision ?? 0) };
     return toInfo(await this.service.call('updateQueue', request));
   }
 
@@ -185,8 +197,17 @@ export abstract class QueueCommands {
   }
 
   /** Deletes all jobs, or those in `states`. Only `finished` deletes records. Returns how many. */
-  async purgeQueue(queue: string, states: (JobState | 'finished')[] = []): Promise<number> {
-    const request = { queue: toText(queue, 'queue'), states: toList(states, 'states', toState) };
+  async purgeQueue(
+    queue: string,
+    states: (JobState | 'finished')[] = [],
+    options?: PurgeOptions,
+  ): Promise<number> {
+    const { forgetDedupKeys } = PURGE_OPTIONS.read(options);
+    const request = {
+      queue: toText(queue, 'queue'),
+      states: toList(states, 'states', toState),
+      forgetDedupKeys: optional(toFlag, forgetDedupKeys, 'forgetDedupKeys'),
+    };
     return Number((await this.service.call('purgeQueue', request)).deletedJobs);
   }
 

@@ -19,6 +19,7 @@ const ACTIONS = {
     attributes,
     data,
   }),
+  typed: ({ typedAttributes: { icon } }) => `${icon.type} ${icon.value.toString('hex')}`,
   unclonable: () => () => {},
   error: () =>
     Promise.reject(Object.assign(new RangeError('too far', { cause: 'a reason' }), { code: 7 })),

@@ -11,6 +11,7 @@ import { startProgram } from './program.mjs';
 
 const text = (length) => 'x'.repeat(length);
 const pairs = (count) => Object.fromEntries(Array.from({ length: count }, (_, i) => [`k${i}`, '']));
+const typed = (name, type = 't', size = 0) => ({ [name]: { type, value: text(size) } });
 const LEASE = { id: 2 ** 50, token: 1n };
 const NAMES = [
   [text(200), 'a-+/;.$_()'],
@@ -44,6 +45,22 @@ const TABLE = [
     job('attributes'),
     [pairs(32), { [text(255)]: '' }, { a: text(16383) }],
     [pairs(33), { '': 'a' }, { [text(256)]: '' }, { a: text(16384) }],
+  ],
+  [
+    job('typedAttributes'),
+    [typed(text(256), text(256)), typed('n', 't', (1 << 20) - 4)],
+    [typed(''), typed('n', ''), typed(text(257)), typed('n', 't', (1 << 20) - 3)],
+  ],
+  [
+    (hf, attributes) => hf.enqueue('q', {}, { attributes, typedAttributes: typed('n') }),
+    [pairs(31)],
+    [pairs(32), { n: '' }],
+  ],
+  [(hf, typedAttributes) => schedule(hf, { typedAttributes }), [{}], [typed('n')]],
+  [
+    queue('labels'),
+    [pairs(100), { [text(512)]: text(4096) }],
+    [pairs(101), { '': '' }, { [text(513)]: '' }, { a: text(4097) }],
   ],
   [job('group'), [text(128), 'ä b', 0], [text(129), 'ä'.repeat(65), 'a\n', '\x7f']],
   [(hf, name) => all(hf.listGroups(name)), ...NAMES],
@@ -219,6 +236,9 @@ test('the fake refuses an invalid worker, and says what it does not model', asyn
   const fake = new FakeHoldfast();
   await assert.rejects(fake.drain(new Worker(fake, 'a:b', () => {})), { reason: 'INVALID_FIELD' });
   await assert.rejects(fake.previewSchedule({ cron: '@daily' }), /use startTemporaryNode/);
+  for (const name of ['deadLetterChain', 'deadLetterMustExist']) {
+    await assert.rejects(fake.updateQueue('q', { [name]: true }), /does not model/);
+  }
 });
 
 test('a temporary node cleans up, and says why it cannot start', async () => {

@@ -28,9 +28,9 @@ after(async () => {
 });
 
 /** Runs a job for each action. Returns their ids, and what the middleware got for each. */
-async function work(queue, actions, options = {}, data = {}) {
+async function work(queue, actions, options = {}, data = {}, jobOptions = {}) {
   const items = actions.map((does) => new Item(data, { attributes: { does } }));
-  const ids = await client.enqueueMany(queue, items);
+  const ids = await client.enqueueMany(queue, items, jobOptions);
   const results = new Map();
   const watch = async (job, next) => {
     const outcome = next();
@@ -69,6 +69,12 @@ test('a job arrives whole, and a child survives a SIGTERM that is meant for the 
     data,
   });
   assert.equal((await client.getQueue('echo')).counts.totalDeleted, 3);
+});
+
+test('typed attributes reach a child', async () => {
+  const typedAttributes = { icon: { type: 'Binary', value: new Uint8Array([0, 255]) } };
+  const { results } = await work('typed', ['typed'], {}, {}, { typedAttributes });
+  assert.deepEqual(results, ['Binary 00ff']);
 });
 
 test('a job of 1 MiB reaches a child and comes back', async () => {

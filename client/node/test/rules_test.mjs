@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { Client, FakeHoldfast, Item, Return, Worker } from '../dist/index.mjs';
-import { all, startCluster } from './cluster.mjs';
+import { Client, FakeHoldfast, Item, Outbox, Return, Worker } from '../dist/index.mjs';
+import { all, startCluster, until } from './cluster.mjs';
 
 /** `connect` returns the client to try. */
 function rules(connect) {
@@ -51,6 +51,48 @@ function rules(connect) {
       id: first.id,
       duplicate: true,
     });
+  });
+
+  test('typed attributes stay with letters and reruns, and short strings become plain', async () => {
+    const typed = {
+      icon: { type: 'Binary.png', value: Buffer.from([0, 255]) },
+      long: { type: 'String', value: Buffer.alloc(20_000, 'x') },
+    };
+    const own = { to: { type: 'String', value: 'zoë' }, width: { type: 'Number', value: 640 } };
+    await hf.updateQueue('typed', {
+      deadLetterQueue: 'typed.dead',
+      retryPolicy: { maxAttempts: 1 },
+      keepFinished: '1h',
+    });
+    await hf.enqueue('typed', new Item(0, { typedAttributes: own }), { typedAttributes: typed });
+    const [found] = await all(hf.listJobs('typed', 'ready', { attributes: { width: '640' } }));
+    const [job] = await hf.reserve('typed');
+    await hf.release(job, { failed: true });
+    const [letter] = await hf.reserve('typed.dead', { wait: '60s' });
+    await until(async () => (await hf.getQueue('typed')).counts.finished);
+    const width = { type: 'Number', value: Buffer.from('640') };
+    for (const one of [found, job, letter, await hf.getJob(await hf.rerunJob(job.id))]) {
+      assert.deepEqual([one.attributes, one.typedAttributes], [{ to: 'zoë' }, { ...typed, width }]);
+    }
+  });
+
+  test('an update replaces labels but keeps those of protocols, and can expect a revision', async () => {
+    const own = { 'holdfast:test': '1' };
+    const update = (options) => hf.updateQueue('labels', options);
+    await update({ labels: { team: 'é', ...own } });
+    const { labels, revision: expectedRevision } = await update({ maxJobs: 5 });
+    assert.deepEqual(labels, { team: 'é', ...own });
+    assert.equal((await update({ labels })).revision, expectedRevision);
+    assert.deepEqual((await update({ labels: {}, expectedRevision })).labels, own);
+    await assert.rejects(update({ labels, expectedRevision }), { reason: 'QUEUE_CHANGED' });
+  });
+
+  test('a purge forgets dedup keys on request', async () => {
+    const first = await hf.enqueue('forget', 0, { dedupKey: 'k' });
+    for (const forgetDedupKeys of [false, true]) {
+      await hf.purgeQueue('forget', [], { forgetDedupKeys });
+      assert.equal((await hf.enqueue('forget', 0, { dedupKey: 'k' })) !== first, forgetDedupKeys);
+    }
   });
 
   test('the unset parts of a retry policy come from the one that the queue follows', async () => {
@@ -307,4 +349,10 @@ describe('FakeHoldfast', () => {
     const job = hf.makeJob({ to: 'anna' }, { attempt: 3 });
     assert.deepEqual([job.data.to, job.attempt, job.token], ['anna', 3, 3n]);
   });
+});
+
+test('the outbox refuses typed attributes instead of dropping them', async () => {
+  const options = { typedAttributes: { n: { type: 'Number', value: 1 } } };
+  const written = new Outbox().enqueue({ query: assert.fail }, 'q', 0, options);
+  await assert.rejects(written, /cannot hold typedAttributes/);
 });

@@ -1,6 +1,7 @@
 """Client and worker for Holdfast, a replicated job queue."""
 
 from ._aio import AsyncBatch, AsyncClient
+from ._attributes import JobEnvelope, TypedAttribute
 from ._batch import Batch
 from ._client import Client
 from ._codecs import Codec, TypedJson
@@ -43,6 +44,7 @@ __all__ = [
     "HoldfastError",
     "Item",
     "Job",
+    "JobEnvelope",
     "JobFailed",
     "JobInfo",
     "JobOrigin",
@@ -64,6 +66,7 @@ __all__ = [
     "Subscriber",
     "TemporaryNode",
     "TooLarge",
+    "TypedAttribute",
     "TypedJson",
     "Unavailable",
     "WaitTimeout",

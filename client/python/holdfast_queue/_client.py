@@ -129,6 +129,7 @@ class Client(BatchCommands):
         delay: how long the job waits before it is ready. priority: 0 is the most urgent; default
         1024. lease: how long a worker may hold it without renewing its lease. ttl: how long it is
         worth doing. attributes: short texts that go with the job, as a dict of strings.
+        typed_attributes: for other values, such as {"width": ("Number", "640")}.
         dedup_key, dedup_window: within the window, further jobs with this key add nothing and
         return the id of the first. dedup_scope: the key counts for the "window", while the job is
         "waiting", or until it is "done". on_repeat: "replace" replaces a waiting job with this key.

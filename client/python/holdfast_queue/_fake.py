@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from . import _checks
+from ._attributes import to_typed_attributes
 from ._chain import Chain
 from ._client import Client
 from ._codecs import encode
@@ -107,6 +108,8 @@ class FakeHoldfast(Client):
         """Creates a job to call a handler with. facts: arguments of Job, such as attempt=3."""
         if facts.get("group") is not None:
             facts["group"] = _checks.group_name(facts["group"], "group")
+        if (typed := facts.get("typed_attributes")) is not None:
+            facts["typed_attributes"] = to_typed_attributes(typed, "typed_attributes")
         return Job(0, queue, encode(self.codec, data), codec=self.codec, **facts)
 
     def advance(self, duration: Duration) -> None:

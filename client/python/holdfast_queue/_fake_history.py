@@ -26,16 +26,24 @@ def payload_bytes(spec: Any) -> int:
     """What a job counts against max_bytes: its texts, each with its length, and its body."""
     texts = [spec.dedup_key, *spec.attributes, *spec.attributes.values()]
     sizes = [len(text.encode()) for text in ([*texts, spec.group] if spec.group else texts)]
-    return 2 + bool(spec.group) + len(spec.body) + sum(size + 1 + (size >= 128) for size in sizes)
+    for one in spec.typed_attributes:
+        sizes += [len(one.name.encode()), len(one.type.encode()), len(one.value)]
+    if spec.typed_attributes:
+        sizes += [0] * len(spec.attributes)  # their empty types
+    header = 2 + bool(spec.group or spec.typed_attributes)
+    varints = sum(max(1, (size.bit_length() + 6) // 7) for size in sizes)
+    return header + varints + sum(sizes) + len(spec.body)
 
 
 def matches(job: Stored, wanted: Any) -> bool:
     """wanted: a JobFilter."""
     failure = job.failure_records[-1] if job.failure_records else {}
+    values = {name: text.encode() for name, text in job.spec.attributes.items()}
+    values.update((one.name, one.value) for one in job.spec.typed_attributes)
     return (
         wanted.group in ("", job.spec.group)
         and wanted.outcome in (0, job.end.get("outcome"))
-        and dict(wanted.attributes).items() <= dict(job.spec.attributes).items()
+        and all(values.get(name) == text.encode() for name, text in wanted.attributes.items())
         and wanted.body_contains in job.spec.body
         and any(wanted.error_contains in failure.get(part, "") for part in ("type", "message"))
     )

@@ -11,6 +11,7 @@ from typing import Any, Callable
 from . import _option_kinds as kinds
 from ._durations import from_proto
 from ._errors import HoldfastError, TooLarge
+from ._fake_attributes import plain_bytes, typed_bytes
 from ._fake_cron import cron_fault, zone_fault, zones_conflict
 from ._follow_ups import FOLLOW_UPS_MAX
 from ._option_table import OPTIONS
@@ -91,6 +92,17 @@ def _attributes(pairs: Any, most: int = 32, bytes_max: int = 16 << 10) -> str:
     return f"has more than {most} pairs or {bytes_max} bytes" if too_much else ""
 
 
+def _typed_name(text: str) -> str:
+    return _bytes(256)(text) if text else "is required"
+
+
+def _labels(pairs: Any) -> str:
+    if any(not key or _bytes(512)(key) or _bytes(4096)(text) for key, text in pairs.items()):
+        return "has a key outside of 1..512 bytes, or a value of more than 4096"
+    too_much = len(pairs) > 100 or plain_bytes(pairs) > 96 << 10
+    return "has more than 100 pairs or 96 KiB" if too_much else ""
+
+
 def _option(kind: kinds.Kind) -> Rule:
     if isinstance(kind, kinds.Span):
         return _span(kind.least_s, kind.most_s)
@@ -101,6 +113,8 @@ def _option(kind: kinds.Kind) -> Rule:
     if isinstance(kind, kinds.Text):
         length, syntax = _bytes(kind.bytes_max), _name if kind.is_queue_name else _any
         return lambda text: text and (length(text) or syntax(text))
+    if isinstance(kind, kinds.Labels):
+        return _labels
     # A switch has no range. A struct is a message, which has its rules below.
     return _any
 
@@ -113,6 +127,7 @@ _PAGE = {"page_size": _number(0, 1000), "page_token": _any}
 _REQUEST_ID = {"request_id": _bytes(128), "request_id_lifetime": _span(1, 300)}
 _LEASES = {"leases": _items(), **_REQUEST_ID}
 _SCHEDULE: dict[str, Rule] = {"queue": _name, "name": _name}
+_NOT_MODELLED = ("dead_letter_must_exist", "dead_letter_chain")
 
 _RULES: dict[str, dict[str, Rule]] = {
     "JobSpec": {
@@ -122,6 +137,7 @@ _RULES: dict[str, dict[str, Rule]] = {
         "lease": _LEASE,
         "ttl": _TTL,
         "attributes": _attributes,
+        "typed_attributes": _any,
         "dedup_key": _bytes(255),
         "dedup_window": _WINDOW,
         "dedup_scope": _number(0, 3),
@@ -131,6 +147,7 @@ _RULES: dict[str, dict[str, Rule]] = {
         "run_at": _any,
         "max_delay": _DELAY,
     },
+    "TypedAttribute": {"name": _typed_name, "type": _typed_name, "value": _any},
     "JobFilter": {
         "group": _bytes(128),
         "outcome": _number(0, 6),
@@ -146,7 +163,10 @@ _RULES: dict[str, dict[str, Rule]] = {
         "multiplier_percent": lambda percent: _number(100, 1000)(percent or 100),
     },
     "RateLimit": {"jobs": _number(0, 10**6), "period": _span(1, _DAY), "burst": _number(0, 10**6)},
-    "Queue": {"name": _name, **{name: _option(kind) for name, kind in OPTIONS.items()}},
+    "Queue": {
+        "name": _name,
+        **{name: _option(kind) for name, kind in OPTIONS.items() if name not in _NOT_MODELLED},
+    },
     "Timing": {
         "cron": lambda cron: cron and cron_fault(cron),
         "time_zone": lambda zone: zone and zone_fault(zone),
@@ -234,10 +254,10 @@ _RULES: dict[str, dict[str, Rule]] = {
     },
     "GetQueueRequest": {"name": _name, "stale": _any},
     "ListQueuesRequest": {"prefix": _bytes(200), "stale": _any, **_PAGE},
-    "UpdateQueueRequest": {"queue": _any, "update_mask": _any},
+    "UpdateQueueRequest": {"queue": _any, "update_mask": _any, "expected_revision": _any},
     "GetQueueDefaultsRequest": {},
     "UpdateQueueDefaultsRequest": {"retry_policy": _any},
-    "PurgeQueueRequest": {"queue": _name, "states": _any, **_REQUEST_ID},
+    "PurgeQueueRequest": {"queue": _name, "states": _any, "forget_dedup_keys": _any, **_REQUEST_ID},
     "DeleteQueueRequest": {"name": _name, **_REQUEST_ID},
     "PauseQueueRequest": {
         "queue": _name,
@@ -264,6 +284,18 @@ _RULES: dict[str, dict[str, Rule]] = {
 }
 
 
+def _typed_combinations(job: Any, body_bytes_max: int) -> list[tuple[Any, str, str]]:
+    field, names = "typed_attributes", [one.name for one in job.typed_attributes]
+    return [
+        (len(job.attributes) + len(names) > 32, field, "makes more than 32 attributes"),
+        *(
+            (name in job.attributes or name in names[:i], f"{field}[{i}].name", "is used twice")
+            for i, name in enumerate(names)
+        ),
+        (len(job.body) + typed_bytes(job) > body_bytes_max, field, "exceeds the body's limit"),
+    ]
+
+
 def _combinations(message: Any, body_bytes_max: int) -> list[tuple[Any, str, str]]:
     """The rules that look at several fields: whether one is broken, its field, and the reason."""
     kind = message.DESCRIPTOR.name
@@ -271,6 +303,7 @@ def _combinations(message: Any, body_bytes_max: int) -> list[tuple[Any, str, str
         scoped, keyless = message.dedup_scope in (SCOPE_WAITING, SCOPE_DONE), not message.dedup_key
         return [
             (len(message.body) > body_bytes_max, "body", f"has more than {body_bytes_max} bytes"),
+            *_typed_combinations(message, body_bytes_max),
             (scoped and keyless, "dedup_scope", "requires a dedup_key"),
             (
                 message.on_repeat == ON_REPEAT_REPLACE and keyless,
@@ -307,6 +340,7 @@ def _combinations(message: Any, body_bytes_max: int) -> list[tuple[Any, str, str
         return [
             (not message.HasField("timing"), "timing", "is required"),
             (len(job.body) > _SCHEDULE_BODY_BYTES_MAX, "job.body", "has more than 64 KiB"),
+            (job.typed_attributes, "job.typed_attributes", "is not allowed in a schedule"),
             (too_many, "job.attributes", too_many),
             (own & set(job.attributes), "job.attributes", "has a key that the server sets"),
             (message.no_overlap and job.dedup_key, "job.dedup_key", "excludes no_overlap"),
@@ -321,7 +355,7 @@ def _combinations(message: Any, body_bytes_max: int) -> list[tuple[Any, str, str
 
 
 def _content_bytes(job: Any) -> int:
-    return len(job.body) + len("".join([*job.attributes, *job.attributes.values()]).encode())
+    return len(job.body) + plain_bytes(job.attributes) + typed_bytes(job)
 
 
 def _workflow_combinations(message: Any, kind: str) -> list[tuple[Any, str, str]]:

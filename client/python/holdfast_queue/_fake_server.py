@@ -12,6 +12,7 @@ from google.rpc import error_details_pb2, status_pb2
 from ._durations import from_proto, to_proto
 from ._errors import Unavailable, from_status
 from ._failures import CAUSE_BURIED, CAUSE_FAILED
+from ._fake_attributes import attribute_fields
 from ._fake_history import FINISHED, LIMITS, keep_of, matches, payload_bytes
 from ._fake_rules import BODY_BYTES_DEFAULT, check_request, not_modelled
 from ._fake_state import BURIED, DELAYED, ENDLESS, READY, RESERVED, FakeState, Stored
@@ -33,6 +34,7 @@ def _error(reason: str, code: str, message: str) -> dict[str, Any]:
 
 _NO_JOB = _error("JOB_NOT_FOUND", "NOT_FOUND", "There is no such job.")
 _NO_QUEUE = _error("QUEUE_NOT_FOUND", "NOT_FOUND", "There is no such queue.")
+_CHANGED = _error("QUEUE_CHANGED", "ABORTED", "The queue is missing, or has another revision.")
 _NO_LEASE = _error("LEASE_INVALID", "FAILED_PRECONDITION", "The lease has ended.")
 _RESERVED = _error("JOB_RESERVED", "FAILED_PRECONDITION", "A worker has the job.")
 _NOT_KICKABLE = _error("JOB_NOT_KICKABLE", "FAILED_PRECONDITION", "There is nothing to kick.")
@@ -50,6 +52,10 @@ def _place(job: Stored) -> tuple[float, int]:
         BURIED: job.buried_at,
     }
     return places[job.state], job.id
+
+
+def _reserved_labels(queue: Any) -> dict[str, str]:
+    return {key: text for key, text in queue.labels.items() if key.startswith("holdfast:")}
 
 
 class FakeServer:
@@ -132,7 +138,7 @@ class FakeServer:
             "state": STATES[job.state],
             "priority": job.priority,
             "body": job.spec.body,
-            "attributes": dict(job.spec.attributes),
+            **attribute_fields(job.spec),
             "dedup_key": job.spec.dedup_key,
             "group": job.spec.group,
             "lease_duration": to_proto(job.lease),
@@ -259,6 +265,7 @@ class FakeServer:
         spec = messages.JobSpec(
             body=job.spec.body,
             attributes=dict(job.spec.attributes),
+            typed_attributes=job.spec.typed_attributes,
             group=job.spec.group,
             priority=job.priority,
             lease=to_proto(job.lease),
@@ -320,10 +327,19 @@ class FakeServer:
         return {"queues": [self._info(name) for name in names]}
 
     def _UpdateQueue(self, request: Any) -> dict[str, Any]:
+        queue = self._state.queues.get(request.queue.name)
+        if request.expected_revision not in (0, queue and queue.options.revision):
+            raise from_status(status_pb2.Status(**_CHANGED))
         options = self._state.queue(request.queue.name).options
+        before = messages.Queue.FromString(options.SerializeToString())
+        if request.queue.labels:
+            options.ClearField("labels")
         for name in request.update_mask.paths:
             options.ClearField(name)
         options.MergeFrom(request.queue)
+        options.labels.update(_reserved_labels(options) or _reserved_labels(before))
+        if options != before:
+            options.revision = next(self._state.revisions)
         return self._info(request.queue.name)
 
     def _GetQueueDefaults(self, _: Any) -> dict[str, Any]:
@@ -341,6 +357,9 @@ class FakeServer:
             self._state.delete(job, OUTCOME_PURGED)
         records = self._state.history.of(request.queue) if STATE_FINISHED in request.states else []
         self._state.history.remove(records)
+        if request.forget_dedup_keys:
+            queue = self._state.queue(request.queue)
+            queue.dedup = {key: one for key, one in queue.dedup.items() if one[1] == ENDLESS}
         return {"deleted_jobs": len(jobs) + len(records)}
 
     def _DeleteQueue(self, request: Any) -> dict[str, Any]:

@@ -5,6 +5,7 @@ Order, delays, leases, failures, policies, ttls and dedup keys are those of docs
 
 from __future__ import annotations
 
+import itertools
 import time
 from dataclasses import dataclass, field
 from typing import Any, Callable
@@ -94,6 +95,7 @@ class FakeState:
         self.run_workflows: Callable[[], None] = lambda: None  # lets the outbox and batches go on
         self.history = FakeHistory()
         self.sleepers: set[Alarm] = set()  # waits that want to hear of the next change
+        self.revisions = itertools.count(1)
         self._ids = 0
         self._replaced: Stored | None = None
 
@@ -114,7 +116,7 @@ class FakeState:
 
     def queue(self, name: str) -> Queue:
         if name not in self.queues:
-            options = messages.Queue(name=name)
+            options = messages.Queue(name=name, revision=next(self.revisions))
             self.queues[name] = Queue(options, FakeGroups(options))
         return self.queues[name]
 
@@ -283,6 +285,7 @@ class FakeState:
         spec = messages.JobSpec(
             body=job.spec.body,
             attributes=dict(job.spec.attributes),
+            typed_attributes=job.spec.typed_attributes,
             group=job.spec.group,
             priority=job.priority,
             lease=to_proto(job.lease),

@@ -7,6 +7,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from . import _steps
+from ._attributes import to_attributes
 from ._checks import UINT64_MAX, Group, flag, group_name, one_of, plain_function, text, whole
 from ._codecs import Codec
 from ._durations import Duration, to_proto
@@ -16,7 +17,6 @@ from ._job_info import RECORDED_OUTCOMES, JobInfo, to_info
 from ._progress import Progress
 from ._protocol import VIEW_FULL
 from ._queue_commands import state_number
-from ._specs import to_attributes
 from ._wait import OnProgress, Wait
 
 KEEP_S = 300.0  # A wait or a cancel keeps the job's record for at least this long.

@@ -6,6 +6,7 @@ import threading
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, Callable
 
+from ._attributes import JobEnvelope, TypedAttribute, envelope_of, typed_attributes_of
 from ._codecs import PLAIN_JSON, Codec
 from ._durations import from_proto
 from ._follow_ups import FollowUp, append, to_message
@@ -25,6 +26,7 @@ class Job:
     body: the bytes as enqueued. data: the body as the client's codec reads it; default: JSON.
     attempt: 1 for the first. failures: how many attempts failed before.
     attributes, group: as enqueued. The group is None if the job has none.
+    typed_attributes: those that are not plain text. envelope: of a job from SQS, or None.
     batch: the name of the batch that waits for it. origin: where a dead letter came from.
     ended_batch: for the on_success or on_end job of a batch, its final counts. Otherwise None.
     token: rises with every attempt. If your store refuses tokens smaller than the largest one it
@@ -48,6 +50,8 @@ class Job:
         batch: str | None = None,
         origin: JobOrigin | None = None,
         ended_batch: BatchInfo | None = None,
+        typed_attributes: Mapping[str, TypedAttribute] | None = None,
+        envelope: JobEnvelope | None = None,
     ) -> None:
         self.id = id
         self.queue = queue
@@ -56,6 +60,8 @@ class Job:
         self.failures = failures
         self.token = token
         self.attributes = dict(attributes or {})
+        self.typed_attributes = dict(typed_attributes or {})
+        self.envelope = envelope
         self.group = group
         self.batch = batch
         self.origin = origin
@@ -131,6 +137,8 @@ def from_message(message: Any, codec: Codec, report: Callable[[Job, Reported], N
         batch=message.batch or None,
         origin=origin_of(message),
         ended_batch=ended_batch_of(message),
+        typed_attributes=typed_attributes_of(message),
+        envelope=envelope_of(message),
     )
     job._needs_result = bool(message.keeps_record or message.dedup_key)
     job._lease = from_proto(message.lease_duration)

@@ -6,6 +6,7 @@ from dataclasses import InitVar, dataclass, field
 from datetime import datetime
 from typing import Any
 
+from ._attributes import JobEnvelope, TypedAttribute, envelope_of, typed_attributes_of
 from ._codecs import PLAIN_JSON, Codec
 from ._durations import time_of
 from ._failures import FailureRecord, to_record
@@ -27,7 +28,7 @@ class JobInfo:
     ready_at: when a delayed job becomes ready.
     buried_reason: "worker", "attempts" or "expired".
     failure_records: why it failed: the first record and the last four, oldest first.
-    batch, origin, ended_batch: see Job.
+    batch, origin, ended_batch, typed_attributes, envelope: see Job.
     progress: the latest of its latest attempt, until it has finished.
     first_started_at, started_at: its first and its last hand-out, if it keeps a record.
 
@@ -69,6 +70,8 @@ class JobInfo:
     result_lost: str | None = None
     target_queue: str | None = None
     successor_id: int | None = None
+    typed_attributes: dict[str, TypedAttribute] = field(default_factory=dict, repr=False)
+    envelope: JobEnvelope | None = None
 
     def __post_init__(self, _codec: Codec) -> None:
         vars(self)["_codec"] = _codec  # not a field, so that asdict() and == leave it out
@@ -107,6 +110,8 @@ def to_info(job: Any, codec: Codec) -> JobInfo:
         lease_expires_at=time_of(job, "lease_expire_time"),
         buried_reason=BURIED_REASONS.get(job.buried_reason),
         attributes=dict(job.attributes),
+        typed_attributes=typed_attributes_of(job),
+        envelope=envelope_of(job),
         body=job.body,
         failure_records=tuple(map(to_record, job.failure_records)),
         _codec=codec,

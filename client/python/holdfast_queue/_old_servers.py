@@ -14,6 +14,8 @@ PROBE = METHODS["WaitForJob"]
 def _new_in_job(job: Any) -> str | None:
     if job.group:
         return "group"
+    if job.typed_attributes:
+        return "typed_attributes"
     if job.HasField("keep_finished") and job.keep_finished.ByteSize():
         return "keep_finished and waits"
     return "max_delay" if job.HasField("max_delay") and job.max_delay.ByteSize() else None
@@ -25,6 +27,8 @@ def new_option_in(method: str, request: Any) -> str | None:
         return next(filter(None, map(_new_in_job, request.jobs)), None)
     if method == "PutSchedule":
         return _new_in_job(request.job)
+    if method == "PurgeQueue" and request.forget_dedup_keys:
+        return "forget_dedup_keys"
     return "group" if method == "ListJobs" and request.filter.group else None
 
 

@@ -6,6 +6,7 @@ import abc
 from dataclasses import dataclass
 from typing import Any
 
+from ._attributes import to_attributes
 from ._checks import UINT64_MAX, flag, one_of, optional_text, whole, wrong_type
 from ._durations import Duration, from_proto, span
 from ._retry_policy import RetryPolicy, policy_from_proto, policy_to_proto
@@ -88,6 +89,14 @@ class Text(Kind):
 
     def from_field(self, field: Any) -> str:
         return str(field)
+
+
+class Labels(Kind):
+    def to_field(self, value: Any, name: str) -> dict[str, str]:
+        return to_attributes(value, name)
+
+    def from_field(self, field: Any) -> dict[str, str]:
+        return dict(field)
 
 
 class Retry(Kind):

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from collections.abc import Mapping
+from dataclasses import dataclass, field
 from datetime import datetime
 from typing import TypedDict
 
@@ -31,6 +32,9 @@ OPTIONS: dict[str, kinds.Kind] = {
     "keep_finished": kinds.Span(1, 7776000),
     "keep_finished_max_jobs": kinds.Count(9223372036854775807),
     "keep_finished_max_bytes": kinds.Count(9223372036854775807),
+    "labels": kinds.Labels(),
+    "dead_letter_must_exist": kinds.Switch(),
+    "dead_letter_chain": kinds.Switch(),
 }
 
 
@@ -59,6 +63,9 @@ class QueueOptions(TypedDict, total=False):
     keep_finished: Duration
     keep_finished_max_jobs: int
     keep_finished_max_bytes: int
+    labels: Mapping[str, str]
+    dead_letter_must_exist: bool
+    dead_letter_chain: bool
 
 
 @dataclass(frozen=True)
@@ -88,3 +95,7 @@ class QueueInfo:
     keep_finished_max_jobs: int = 0
     keep_finished_max_bytes: int = 0
     pushes: bool = False
+    revision: int = field(default=0, compare=False)
+    labels: dict[str, str] = field(default_factory=dict, hash=False)
+    dead_letter_must_exist: bool = False
+    dead_letter_chain: bool = False

@@ -48,6 +48,8 @@ def _interval(span: Any) -> str:
 
 
 def _row(queue: str, spec: Any) -> dict[str, Any]:
+    if spec.typed_attributes:
+        raise ValueError("the outbox table cannot hold typed_attributes; put them into the data")
     attributes = {
         _storable(key, "a key of attributes"): _storable(text, f"attributes[{key!r}]")
         for key, text in spec.attributes.items()

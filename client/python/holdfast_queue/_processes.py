@@ -32,7 +32,7 @@ _EXIT_S = 5.0
 _START_S = 10.0
 _STARTS_MAX = 3
 _JOB_FIELDS = ("id", "queue", "body", "attempt", "failures", "token", "attributes", "group")
-_WORKFLOW_FIELDS = ("batch", "origin", "ended_batch")
+_OPTIONAL_FIELDS = ("batch", "origin", "ended_batch", "typed_attributes", "envelope")
 
 
 class ProcessEnded(Exception):
@@ -91,7 +91,7 @@ class _Child:
         """Returns what the handler raised. Kills a handler that ignores job.cancelled."""
         kill_at = None
         with contextlib.suppress(EOFError, OSError):
-            arguments = {name: getattr(job, name) for name in _JOB_FIELDS + _WORKFLOW_FIELDS}
+            arguments = {name: getattr(job, name) for name in _JOB_FIELDS + _OPTIONAL_FIELDS}
             self._jobs.send((arguments, job._needs_result))
             while True:
                 ready = wait([self._jobs, self._life], _CANCEL_CHECK_S)

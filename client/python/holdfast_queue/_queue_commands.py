@@ -6,7 +6,7 @@ import abc
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any
 
-from ._checks import flag, known, one_of, optional_text, text
+from ._checks import UINT64_MAX, flag, known, one_of, optional_text, text, whole
 from ._durations import Duration, span, time_of
 from ._errors import HoldfastError
 from ._option_kinds import RateLimit
@@ -41,6 +41,7 @@ def _to_info(queue: Any) -> QueueInfo:
         counts=counts_from_proto(queue.counts),
         held_until=time_of(queue, "hold_end_time"),
         pushes=queue.pushes,
+        revision=queue.revision,
         **{name: kind.from_field(getattr(queue, name)) for name, kind in OPTIONS.items()},
     )
 
@@ -69,15 +70,22 @@ class QueueCommands(abc.ABC):
         return _to_info(self.call("GetQueue", name=text(name, "name")))
 
     def update_queue(
-        self, name: str, *, group_ordered: bool | None = None, **options: Unpack[QueueOptions]
+        self,
+        name: str,
+        *,
+        group_ordered: bool | None = None,
+        expected_revision: int | None = None,
+        **options: Unpack[QueueOptions],
     ) -> QueueInfo:
         """Sets the given options and leaves the others. Creates the queue if necessary.
 
         group_ordered: True sets group_max_reserved=1 and group_failure="wait", but a queue that has
         "stop" keeps it. False resets both.
+        labels: replaces them as a whole.
+        expected_revision: fails with QUEUE_CHANGED unless the queue has this QueueInfo.revision.
         """
         name = text(name, "name")
-        known(options, [*OPTIONS, "group_ordered"], "queue option")
+        known(options, [*OPTIONS, "group_ordered", "expected_revision"], "queue option")
         if group_ordered is not None:
             ordered, named = flag(group_ordered, "group_ordered"), "group_failure" in options
             options = _with_order(options, ordered)
@@ -88,7 +96,10 @@ class QueueCommands(abc.ABC):
         if policy is not None and 0 < len(given_parts(policy)) < len(vars(policy)):
             queue["retry_policy"] = policy_to_proto(complete(policy, self._followed_policy(name)))
         mask = {"paths": list(options)}
-        return _to_info(self.call("UpdateQueue", queue={"name": name, **queue}, update_mask=mask))
+        request: dict[str, Any] = {"queue": {"name": name, **queue}, "update_mask": mask}
+        if (revision := expected_revision) is not None:
+            request["expected_revision"] = whole(revision, "expected_revision", 1, UINT64_MAX)
+        return _to_info(self.call("UpdateQueue", **request))
 
     def _stops_groups(self, queue: str) -> bool:
         try:
@@ -123,13 +134,16 @@ class QueueCommands(abc.ABC):
         """Deletes the queue, its options and all its jobs. Returns how many jobs there were."""
         return int(self.call("DeleteQueue", name=text(name, "name")).deleted_jobs)
 
-    def purge_queue(self, queue: str, *states: str) -> int:
+    def purge_queue(self, queue: str, *states: str, forget_dedup_keys: bool = False) -> int:
         """Deletes all jobs, or those in the states, such as "buried". Returns how many.
 
         Only the state "finished" deletes the queue's records.
+        forget_dedup_keys: also ends all of the queue's dedup windows.
         """
         wanted = [state_number(state) for state in states]
-        return int(self.call("PurgeQueue", queue=text(queue, "queue"), states=wanted).deleted_jobs)
+        queue, forget = text(queue, "queue"), flag(forget_dedup_keys, "forget_dedup_keys")
+        purged = self.call("PurgeQueue", queue=queue, states=wanted, forget_dedup_keys=forget)
+        return int(purged.deleted_jobs)
 
     def pause_queue(self, queue: str, duration: Duration | None = None) -> None:
         """Stops handing out jobs of the queue, for `duration` or until resume_queue."""

@@ -10,6 +10,7 @@ from datetime import datetime
 from typing import TYPE_CHECKING, Any, Literal, TypedDict
 
 from . import _checks
+from ._attributes import to_attributes, to_typed_messages
 from ._codecs import Codec, encode
 from ._durations import Duration, moment, span, to_proto
 from ._protocol import messages
@@ -26,6 +27,7 @@ class JobOptions(TypedDict, total=False):
     lease: Duration | None
     ttl: Duration | None
     attributes: Mapping[str, str] | None
+    typed_attributes: Mapping[str, tuple[str, str | bytes]] | None
     dedup_key: str | None
     dedup_window: Duration | None
     dedup_scope: Literal["window", "waiting", "done"] | None
@@ -55,21 +57,13 @@ class EnqueueResult:
     duplicate: bool
 
 
-def to_attributes(value: object, name: str) -> dict[str, str]:
-    if not isinstance(value, Mapping):
-        raise _checks.wrong_type(name, value, "a dict of strings")
-    return {
-        _checks.text(key, f"a key of {name}"): _checks.text(text, f"{name}[{key!r}]")
-        for key, text in value.items()
-    }
-
-
 _OPTIONS: dict[str, Any] = {
     "delay": span,
     "priority": _checks.whole,
     "lease": span,
     "ttl": span,
     "attributes": to_attributes,
+    "typed_attributes": to_typed_messages,
     "dedup_key": _checks.text,
     "dedup_window": span,
     "dedup_scope": lambda value, name: _checks.one_of(value, name, ("window", "waiting", "done")),
@@ -95,6 +89,8 @@ def _merged(common: dict[str, Any], own: dict[str, Any]) -> dict[str, Any]:
 
 def _spec(codec: Codec, data: Any, fields: dict[str, Any], trace: Mapping[str, str]) -> Any:
     if trace:
+        typed = {one["name"] for one in fields.get("typed_attributes", ())}
+        trace = {name: text for name, text in trace.items() if name not in typed}
         fields = {**fields, "attributes": {**trace, **fields.get("attributes", {})}}
     if (at := fields.get("run_at")) is not None:
         # Older servers know only the delay.

@@ -43,6 +43,8 @@ def attributes(count, size=1):
 
 
 ACCEPTED = [
+    enqueue(b"x", typed_attributes={"n" * 256: ("t" * 256, bytes((1 << 20) - 513))}),
+    update(labels={**attributes(99), "k" * 512: "v" * 4096}),
     enqueue(queue="aZ0-+/;.$_()"),
     enqueue(queue="x" * 200),
     enqueue(bytes(1 << 20), priority=2**32 - 1, dedup_key="k" * 255, dedup_window="30d"),
@@ -68,6 +70,14 @@ ACCEPTED = [
     lambda hf, q: hf.reserve(q, max_jobs=1000),
 ]
 REFUSED = [
+    enqueue(b"x", typed_attributes={"n": ("t", bytes((1 << 20) - 2))}),
+    *(enqueue(typed_attributes={n: (t, "")}) for n, t in (("", "t"), ("n", ""), ("n" * 257, "t"))),
+    enqueue(attributes=attributes(32), typed_attributes={"n": ("t", "")}),
+    enqueue(attributes={"n": ""}, typed_attributes={"n": ("t", "")}),
+    schedule(typed_attributes={"n": ("t", "")}),
+    batch(on_end=FollowUp("next", 0, typed_attributes={"n": ("t", bytes(64 << 10))})),
+    *(update(labels=one) for one in (attributes(101), attributes(1, 4097), attributes(24, 4096))),
+    *(update(labels={key: ""}) for key in ("", "k" * 513)),
     *(enqueue(queue=queue) for queue in ("", "tenant:42", "-a", "a b", "é", "a\n", "x" * 201)),
     enqueue(bytes((1 << 20) + 1)),
     enqueue(dedup_key="é" * 128),
@@ -169,6 +179,12 @@ class RefusalsTest(NodeTest):
             "buried": lambda hf: hf.call("Enqueue", queue="q", jobs=[{"buried": True}]),
             "bound": lambda hf: hf.call("ListJobs", queue="q", state=1, filter={"bound": "1"}),
             "request_id": lambda hf: [hf.call("Reserve", queues="q", request_id="a") for _ in "12"],
+            "dead_letter_chain": lambda hf: hf.update_queue("q", dead_letter_chain=True),
+            "letter_must_exist": lambda hf: hf.update_queue("q", dead_letter_must_exist=True),
+            "must_exist": lambda hf: hf.call("Enqueue", queue="q", must_exist=True),
+            "envelope": lambda hf: hf.call("Enqueue", queue="q", jobs=[{"envelope": {}}]),
+            "allow_late": lambda hf: hf.call("Delete", allow_late=True),
+            "note_start": lambda hf: hf.call("Reserve", note_start=True),
             "cron": lambda hf: hf.preview_schedule(cron="@daily"),
         }.items():
             with self.assertRaisesRegex(ValueError, f"does not model .*{name}.*TemporaryNode"):

@@ -84,6 +84,16 @@ export const OPTIONS = [
     label: 'Dead letter queue',
   },
   {
+    name: 'dead_letter_must_exist',
+    kind: 'bool',
+    label: 'Dead letter queue must exist',
+  },
+  {
+    name: 'dead_letter_chain',
+    kind: 'bool',
+    label: 'Pass on dead letters',
+  },
+  {
     name: 'keep_finished',
     kind: 'duration',
     label: 'Keep finished jobs for',

@@ -47,8 +47,14 @@ type EnqueueRequest struct {
 	// without jobs gets the remembered results too. If there are none, it uses up the number.
 	// If the queue is full for one job, it refuses the later jobs of the call too.
 	RequestSequence uint64 `protobuf:"varint,6,opt,name=request_sequence,json=requestSequence,proto3" json:"request_sequence,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// True: fails with QUEUE_NOT_FOUND instead of creating the queue. Default: false. Requires
+	// feature level 6.
+	MustExist bool `protobuf:"varint,7,opt,name=must_exist,json=mustExist,proto3" json:"must_exist,omitempty"`
+	// Fails with QUEUE_CHANGED unless the queue exists and has this Queue.revision. The request_id
+	// does not remember this refusal. 0: no condition. Requires feature level 6.
+	ExpectedRevision uint64 `protobuf:"varint,8,opt,name=expected_revision,json=expectedRevision,proto3" json:"expected_revision,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *EnqueueRequest) Reset() {
@@ -119,6 +125,20 @@ func (x *EnqueueRequest) GetBatch() *BatchSpec {
 func (x *EnqueueRequest) GetRequestSequence() uint64 {
 	if x != nil {
 		return x.RequestSequence
+	}
+	return 0
+}
+
+func (x *EnqueueRequest) GetMustExist() bool {
+	if x != nil {
+		return x.MustExist
+	}
+	return false
+}
+
+func (x *EnqueueRequest) GetExpectedRevision() uint64 {
+	if x != nil {
+		return x.ExpectedRevision
 	}
 	return 0
 }
@@ -287,9 +307,15 @@ type EnqueueStreamRequest struct {
 	// How long `request_id` is remembered; see holdfast.proto. 1 s to 5 min; unset: 5 min.
 	RequestIdLifetime *durationpb.Duration `protobuf:"bytes,5,opt,name=request_id_lifetime,json=requestIdLifetime,proto3" json:"request_id_lifetime,omitempty"`
 	// The batch that the jobs join. Unset: none.
-	Batch         *BatchSpec `protobuf:"bytes,6,opt,name=batch,proto3" json:"batch,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Batch *BatchSpec `protobuf:"bytes,6,opt,name=batch,proto3" json:"batch,omitempty"`
+	// True: fails with QUEUE_NOT_FOUND instead of creating the queue. Default: false. Requires
+	// feature level 6.
+	MustExist bool `protobuf:"varint,7,opt,name=must_exist,json=mustExist,proto3" json:"must_exist,omitempty"`
+	// Fails with QUEUE_CHANGED unless the queue exists and has this Queue.revision. The request_id
+	// does not remember this refusal. 0: no condition. Requires feature level 6.
+	ExpectedRevision uint64 `protobuf:"varint,8,opt,name=expected_revision,json=expectedRevision,proto3" json:"expected_revision,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *EnqueueStreamRequest) Reset() {
@@ -362,6 +388,20 @@ func (x *EnqueueStreamRequest) GetBatch() *BatchSpec {
 		return x.Batch
 	}
 	return nil
+}
+
+func (x *EnqueueStreamRequest) GetMustExist() bool {
+	if x != nil {
+		return x.MustExist
+	}
+	return false
+}
+
+func (x *EnqueueStreamRequest) GetExpectedRevision() uint64 {
+	if x != nil {
+		return x.ExpectedRevision
+	}
+	return 0
 }
 
 // From the server. Any of its parts may be set together.
@@ -815,7 +855,7 @@ var File_holdfast_v1_enqueue_proto protoreflect.FileDescriptor
 
 const file_holdfast_v1_enqueue_proto_rawDesc = "" +
 	"\n" +
-	"\x19holdfast/v1/enqueue.proto\x12\vholdfast.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x17google/rpc/status.proto\x1a\x15holdfast/v1/job.proto\"\x93\x02\n" +
+	"\x19holdfast/v1/enqueue.proto\x12\vholdfast.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x17google/rpc/status.proto\x1a\x15holdfast/v1/job.proto\"\xdf\x02\n" +
 	"\x0eEnqueueRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12(\n" +
 	"\x04jobs\x18\x02 \x03(\v2\x14.holdfast.v1.JobSpecR\x04jobs\x12\x1d\n" +
@@ -823,7 +863,10 @@ const file_holdfast_v1_enqueue_proto_rawDesc = "" +
 	"request_id\x18\x03 \x01(\tR\trequestId\x12I\n" +
 	"\x13request_id_lifetime\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x11requestIdLifetime\x12,\n" +
 	"\x05batch\x18\x05 \x01(\v2\x16.holdfast.v1.BatchSpecR\x05batch\x12)\n" +
-	"\x10request_sequence\x18\x06 \x01(\x04R\x0frequestSequence\"\x9d\x01\n" +
+	"\x10request_sequence\x18\x06 \x01(\x04R\x0frequestSequence\x12\x1d\n" +
+	"\n" +
+	"must_exist\x18\a \x01(\bR\tmustExist\x12+\n" +
+	"\x11expected_revision\x18\b \x01(\x04R\x10expectedRevision\"\x9d\x01\n" +
 	"\x0fEnqueueResponse\x124\n" +
 	"\aresults\x18\x01 \x03(\v2\x1a.holdfast.v1.EnqueueResultR\aresults\x12\x1a\n" +
 	"\breplayed\x18\x02 \x01(\bR\breplayed\x128\n" +
@@ -834,7 +877,7 @@ const file_holdfast_v1_enqueue_proto_rawDesc = "" +
 	"\fdeduplicated\x18\x02 \x01(\bR\fdeduplicated\x12(\n" +
 	"\x05error\x18\x03 \x01(\v2\x12.google.rpc.StatusR\x05error\x12\x1a\n" +
 	"\breplaced\x18\x04 \x01(\bR\breplaced\x12<\n" +
-	"\x0eexisting_state\x18\x05 \x01(\x0e2\x15.holdfast.v1.JobStateR\rexistingState\"\x8a\x02\n" +
+	"\x0eexisting_state\x18\x05 \x01(\x0e2\x15.holdfast.v1.JobStateR\rexistingState\"\xd6\x02\n" +
 	"\x14EnqueueStreamRequest\x12\x1a\n" +
 	"\bsequence\x18\x01 \x01(\x04R\bsequence\x12\x14\n" +
 	"\x05queue\x18\x02 \x01(\tR\x05queue\x12(\n" +
@@ -842,7 +885,10 @@ const file_holdfast_v1_enqueue_proto_rawDesc = "" +
 	"\n" +
 	"request_id\x18\x04 \x01(\tR\trequestId\x12I\n" +
 	"\x13request_id_lifetime\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x11requestIdLifetime\x12,\n" +
-	"\x05batch\x18\x06 \x01(\v2\x16.holdfast.v1.BatchSpecR\x05batch\"\x9c\x01\n" +
+	"\x05batch\x18\x06 \x01(\v2\x16.holdfast.v1.BatchSpecR\x05batch\x12\x1d\n" +
+	"\n" +
+	"must_exist\x18\a \x01(\bR\tmustExist\x12+\n" +
+	"\x11expected_revision\x18\b \x01(\x04R\x10expectedRevision\"\x9c\x01\n" +
 	"\x15EnqueueStreamResponse\x122\n" +
 	"\x06window\x18\x01 \x01(\v2\x1a.holdfast.v1.EnqueueWindowR\x06window\x12O\n" +
 	"\x10acknowledgements\x18\x02 \x03(\v2#.holdfast.v1.EnqueueAcknowledgementR\x10acknowledgements\"O\n" +

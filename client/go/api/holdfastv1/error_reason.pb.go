@@ -76,8 +76,8 @@ const (
 	// Once workers have made room, after the delay in google.rpc.RetryInfo or later, enqueue it again
 	// with a new request_id. A job that alone is larger than max_bytes never fits.
 	ErrorReason_QUEUE_FULL_BYTES ErrorReason = 8
-	// RESOURCE_EXHAUSTED. The queue has its Queue.max_reserved jobs leased. Reserved for later use:
-	// no call returns it, because Reserve and Work wait instead. Would have a google.rpc.RetryInfo.
+	// RESOURCE_EXHAUSTED. The queue has its Queue.max_reserved jobs leased. Only a late Touch
+	// returns it, because Reserve and Work wait instead. It has a google.rpc.RetryInfo.
 	ErrorReason_RESERVED_LIMIT ErrorReason = 9
 	// ABORTED. The connection, stream or node that would hold the lease is already known to be
 	// gone. Open a new stream and subscribe again.
@@ -167,6 +167,12 @@ const (
 	// FAILED_PRECONDITION. The job is still in its queue, so it cannot be run again. If it is buried,
 	// kick it.
 	ErrorReason_JOB_NOT_FINISHED ErrorReason = 41
+	// ABORTED. The queue is missing, or does not have the expected_revision. Nothing was done. Read
+	// the queue again.
+	ErrorReason_QUEUE_CHANGED ErrorReason = 42
+	// FAILED_PRECONDITION. The task is exclusive, and another one is moving jobs out of its queue.
+	// Nothing was done. Wait for that task, or cancel it.
+	ErrorReason_TASK_RUNNING ErrorReason = 43
 )
 
 // Enum value maps for ErrorReason.
@@ -214,6 +220,8 @@ var (
 		39: "BATCH_CLOSED",
 		40: "TOO_MANY_BATCHES",
 		41: "JOB_NOT_FINISHED",
+		42: "QUEUE_CHANGED",
+		43: "TASK_RUNNING",
 	}
 	ErrorReason_value = map[string]int32{
 		"ERROR_REASON_UNSPECIFIED": 0,
@@ -258,6 +266,8 @@ var (
 		"BATCH_CLOSED":             39,
 		"TOO_MANY_BATCHES":         40,
 		"JOB_NOT_FINISHED":         41,
+		"QUEUE_CHANGED":            42,
+		"TASK_RUNNING":             43,
 	}
 )
 
@@ -292,7 +302,7 @@ var File_holdfast_v1_error_reason_proto protoreflect.FileDescriptor
 
 const file_holdfast_v1_error_reason_proto_rawDesc = "" +
 	"\n" +
-	"\x1eholdfast/v1/error_reason.proto\x12\vholdfast.v1*\x81\a\n" +
+	"\x1eholdfast/v1/error_reason.proto\x12\vholdfast.v1*\xa6\a\n" +
 	"\vErrorReason\x12\x1c\n" +
 	"\x18ERROR_REASON_UNSPECIFIED\x10\x00\x12\x11\n" +
 	"\rINVALID_FIELD\x10\x01\x12\x11\n" +
@@ -337,7 +347,9 @@ const file_holdfast_v1_error_reason_proto_rawDesc = "" +
 	"\x0fBATCH_NOT_FOUND\x10&\x12\x10\n" +
 	"\fBATCH_CLOSED\x10'\x12\x14\n" +
 	"\x10TOO_MANY_BATCHES\x10(\x12\x14\n" +
-	"\x10JOB_NOT_FINISHED\x10)BP\n" +
+	"\x10JOB_NOT_FINISHED\x10)\x12\x11\n" +
+	"\rQUEUE_CHANGED\x10*\x12\x10\n" +
+	"\fTASK_RUNNING\x10+BP\n" +
 	"\x0eio.holdfast.v1B\x10ErrorReasonProtoP\x01Z'holdfast.example/holdfast/v1;holdfastv1\xf8\x01\x01b\x06proto3"
 
 var (

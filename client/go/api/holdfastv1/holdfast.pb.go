@@ -246,7 +246,14 @@ type ReserveRequest struct {
 	GiveBack bool `protobuf:"varint,7,opt,name=give_back,json=giveBack,proto3" json:"give_back,omitempty"`
 	// Identifies the worker in Manage.ListWorkers and Job.holder. Unset or without a name: it is not
 	// listed.
-	Worker        *WorkerIdentity `protobuf:"bytes,8,opt,name=worker,proto3" json:"worker,omitempty"`
+	Worker *WorkerIdentity `protobuf:"bytes,8,opt,name=worker,proto3" json:"worker,omitempty"`
+	// Fails with QUEUE_CHANGED unless the queue exists and has this Queue.revision. Only with one
+	// queue. It is tested when the call begins, and when it would get a job. 0: no condition.
+	// Requires feature level 6.
+	ExpectedRevision uint64 `protobuf:"varint,9,opt,name=expected_revision,json=expectedRevision,proto3" json:"expected_revision,omitempty"`
+	// True: the jobs remember when they were handed out, even without a record, and the answer has
+	// Job.first_start_time and Job.start_time. Default: false. Requires feature level 6.
+	NoteStart     bool `protobuf:"varint,10,opt,name=note_start,json=noteStart,proto3" json:"note_start,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -335,6 +342,20 @@ func (x *ReserveRequest) GetWorker() *WorkerIdentity {
 		return x.Worker
 	}
 	return nil
+}
+
+func (x *ReserveRequest) GetExpectedRevision() uint64 {
+	if x != nil {
+		return x.ExpectedRevision
+	}
+	return 0
+}
+
+func (x *ReserveRequest) GetNoteStart() bool {
+	if x != nil {
+		return x.NoteStart
+	}
+	return false
 }
 
 // From Reserve.
@@ -1298,8 +1319,11 @@ type PurgeQueueRequest struct {
 	RequestId string `protobuf:"bytes,3,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// How long `request_id` is remembered; see holdfast.proto. 1 s to 5 min; unset: 5 min.
 	RequestIdLifetime *durationpb.Duration `protobuf:"bytes,4,opt,name=request_id_lifetime,json=requestIdLifetime,proto3" json:"request_id_lifetime,omitempty"`
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	// True: also ends all of the queue's dedup windows, whatever the states. Default: false. Requires
+	// feature level 6.
+	ForgetDedupKeys bool `protobuf:"varint,5,opt,name=forget_dedup_keys,json=forgetDedupKeys,proto3" json:"forget_dedup_keys,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *PurgeQueueRequest) Reset() {
@@ -1358,6 +1382,13 @@ func (x *PurgeQueueRequest) GetRequestIdLifetime() *durationpb.Duration {
 		return x.RequestIdLifetime
 	}
 	return nil
+}
+
+func (x *PurgeQueueRequest) GetForgetDedupKeys() bool {
+	if x != nil {
+		return x.ForgetDedupKeys
+	}
+	return false
 }
 
 // From PurgeQueue.
@@ -1675,9 +1706,12 @@ type UpdateQueueRequest struct {
 	// unset in `queue` gets its default. Unset or empty: every option that is set and not 0 in
 	// `queue`. "*": all options. Unknown paths, and those of fields that the server sets, are
 	// refused.
-	UpdateMask    *fieldmaskpb.FieldMask `protobuf:"bytes,2,opt,name=update_mask,json=updateMask,proto3" json:"update_mask,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	UpdateMask *fieldmaskpb.FieldMask `protobuf:"bytes,2,opt,name=update_mask,json=updateMask,proto3" json:"update_mask,omitempty"`
+	// Fails with QUEUE_CHANGED unless the queue exists and has this Queue.revision. A repeat of an
+	// update that succeeded fails, too. 0: no condition. Requires feature level 6.
+	ExpectedRevision uint64 `protobuf:"varint,3,opt,name=expected_revision,json=expectedRevision,proto3" json:"expected_revision,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *UpdateQueueRequest) Reset() {
@@ -1722,6 +1756,13 @@ func (x *UpdateQueueRequest) GetUpdateMask() *fieldmaskpb.FieldMask {
 		return x.UpdateMask
 	}
 	return nil
+}
+
+func (x *UpdateQueueRequest) GetExpectedRevision() uint64 {
+	if x != nil {
+		return x.ExpectedRevision
+	}
+	return 0
 }
 
 // For GetQueueDefaults.
@@ -2360,7 +2401,7 @@ var File_holdfast_v1_holdfast_proto protoreflect.FileDescriptor
 
 const file_holdfast_v1_holdfast_proto_rawDesc = "" +
 	"\n" +
-	"\x1aholdfast/v1/holdfast.proto\x12\vholdfast.v1\x1a\x1egoogle/protobuf/duration.proto\x1a google/protobuf/field_mask.proto\x1a\x17google/rpc/status.proto\x1a\x19holdfast/v1/enqueue.proto\x1a\x15holdfast/v1/job.proto\x1a\x17holdfast/v1/queue.proto\x1a\x18holdfast/v1/settle.proto\x1a\x16holdfast/v1/work.proto\"\xdf\x02\n" +
+	"\x1aholdfast/v1/holdfast.proto\x12\vholdfast.v1\x1a\x1egoogle/protobuf/duration.proto\x1a google/protobuf/field_mask.proto\x1a\x17google/rpc/status.proto\x1a\x19holdfast/v1/enqueue.proto\x1a\x15holdfast/v1/job.proto\x1a\x17holdfast/v1/queue.proto\x1a\x18holdfast/v1/settle.proto\x1a\x16holdfast/v1/work.proto\"\xab\x03\n" +
 	"\x0eReserveRequest\x12\x16\n" +
 	"\x06queues\x18\x01 \x03(\tR\x06queues\x12\x19\n" +
 	"\bmax_jobs\x18\x02 \x01(\rR\amaxJobs\x12-\n" +
@@ -2370,7 +2411,11 @@ const file_holdfast_v1_holdfast_proto_rawDesc = "" +
 	"request_id\x18\x05 \x01(\tR\trequestId\x12I\n" +
 	"\x13request_id_lifetime\x18\x06 \x01(\v2\x19.google.protobuf.DurationR\x11requestIdLifetime\x12\x1b\n" +
 	"\tgive_back\x18\a \x01(\bR\bgiveBack\x123\n" +
-	"\x06worker\x18\b \x01(\v2\x1b.holdfast.v1.WorkerIdentityR\x06worker\"S\n" +
+	"\x06worker\x18\b \x01(\v2\x1b.holdfast.v1.WorkerIdentityR\x06worker\x12+\n" +
+	"\x11expected_revision\x18\t \x01(\x04R\x10expectedRevision\x12\x1d\n" +
+	"\n" +
+	"note_start\x18\n" +
+	" \x01(\bR\tnoteStart\"S\n" +
 	"\x0fReserveResponse\x12$\n" +
 	"\x04jobs\x18\x01 \x03(\v2\x10.holdfast.v1.JobR\x04jobs\x12\x1a\n" +
 	"\breplayed\x18\x02 \x01(\bR\breplayed\"\xd3\x01\n" +
@@ -2440,13 +2485,14 @@ const file_holdfast_v1_holdfast_proto_rawDesc = "" +
 	"\rkeep_finished\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\fkeepFinished\"b\n" +
 	"\x12DeleteJobsResponse\x120\n" +
 	"\aresults\x18\x01 \x03(\v2\x16.holdfast.v1.JobResultR\aresults\x12\x1a\n" +
-	"\breplayed\x18\x02 \x01(\bR\breplayed\"\xc2\x01\n" +
+	"\breplayed\x18\x02 \x01(\bR\breplayed\"\xee\x01\n" +
 	"\x11PurgeQueueRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12-\n" +
 	"\x06states\x18\x02 \x03(\x0e2\x15.holdfast.v1.JobStateR\x06states\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x03 \x01(\tR\trequestId\x12I\n" +
-	"\x13request_id_lifetime\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x11requestIdLifetime\"S\n" +
+	"\x13request_id_lifetime\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x11requestIdLifetime\x12*\n" +
+	"\x11forget_dedup_keys\x18\x05 \x01(\bR\x0fforgetDedupKeys\"S\n" +
 	"\x12PurgeQueueResponse\x12!\n" +
 	"\fdeleted_jobs\x18\x01 \x01(\x04R\vdeletedJobs\x12\x1a\n" +
 	"\breplayed\x18\x02 \x01(\bR\breplayed\"\x9d\x01\n" +
@@ -2461,11 +2507,12 @@ const file_holdfast_v1_holdfast_proto_rawDesc = "" +
 	"\x13ResumeQueueResponse\";\n" +
 	"\x0fGetQueueRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05stale\x18\x02 \x01(\bR\x05stale\"{\n" +
+	"\x05stale\x18\x02 \x01(\bR\x05stale\"\xa8\x01\n" +
 	"\x12UpdateQueueRequest\x12(\n" +
 	"\x05queue\x18\x01 \x01(\v2\x12.holdfast.v1.QueueR\x05queue\x12;\n" +
 	"\vupdate_mask\x18\x02 \x01(\v2\x1a.google.protobuf.FieldMaskR\n" +
-	"updateMask\"/\n" +
+	"updateMask\x12+\n" +
+	"\x11expected_revision\x18\x03 \x01(\x04R\x10expectedRevision\"/\n" +
 	"\x17GetQueueDefaultsRequest\x12\x14\n" +
 	"\x05stale\x18\x01 \x01(\bR\x05stale\"Y\n" +
 	"\x1aUpdateQueueDefaultsRequest\x12;\n" +

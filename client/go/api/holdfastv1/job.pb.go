@@ -673,6 +673,7 @@ type JobSpec struct {
 	//
 	// This holds even if the earlier job is gone: done, deleted by id, or purged. To enqueue it again
 	// within the window, use another key. DeleteQueue forgets the queue's keys; PurgeQueue does not.
+	// PurgeQueueRequest.forget_dedup_keys changes that.
 	DedupKey string `protobuf:"bytes,7,opt,name=dedup_key,json=dedupKey,proto3" json:"dedup_key,omitempty"`
 	// How long the queue remembers this job's dedup_key. 1 us..30 days. Unset or 0: the queue's
 	// dedup_window at the time of the enqueue. Ignored without a dedup_key.
@@ -702,7 +703,13 @@ type JobSpec struct {
 	// Only with ON_REPEAT_REPLACE: however often the job is replaced, it is ready at most this long
 	// after the first of those enqueues, whose create_time it keeps. 0..3650 days. Unset or 0: each
 	// enqueue starts the delay again. Requires feature level 6.
-	MaxDelay      *durationpb.Duration `protobuf:"bytes,15,opt,name=max_delay,json=maxDelay,proto3" json:"max_delay,omitempty"`
+	MaxDelay *durationpb.Duration `protobuf:"bytes,15,opt,name=max_delay,json=maxDelay,proto3" json:"max_delay,omitempty"`
+	// Attributes that are binary, large or have a type. They count towards the body's limit, and
+	// towards the 32 of `attributes`. Each name may appear only once in both. Not in schedules.
+	// Default: none. Requires feature level 6.
+	TypedAttributes []*TypedAttribute `protobuf:"bytes,16,rep,name=typed_attributes,json=typedAttributes,proto3" json:"typed_attributes,omitempty"`
+	// Kept with the job. Not in schedules. Unset: none. Requires feature level 6.
+	Envelope      *JobEnvelope `protobuf:"bytes,17,opt,name=envelope,proto3" json:"envelope,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -842,6 +849,20 @@ func (x *JobSpec) GetMaxDelay() *durationpb.Duration {
 	return nil
 }
 
+func (x *JobSpec) GetTypedAttributes() []*TypedAttribute {
+	if x != nil {
+		return x.TypedAttributes
+	}
+	return nil
+}
+
+func (x *JobSpec) GetEnvelope() *JobEnvelope {
+	if x != nil {
+		return x.Envelope
+	}
+	return nil
+}
+
 // A job as the server reports it. Every field is set by the server.
 type Job struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -921,10 +942,10 @@ type Job struct {
 	EndedBatch *Batch `protobuf:"bytes,28,opt,name=ended_batch,json=endedBatch,proto3" json:"ended_batch,omitempty"`
 	// True if a record will be kept when the job finishes, or is kept. Its worker should then send a
 	// result and its name. It should also do so for a job with a dedup_key, because a later enqueue
-	// may turn the record on.
+	// may turn the record on. A hand-out may also set it after a ReserveRequest.note_start.
 	KeepsRecord bool `protobuf:"varint,29,opt,name=keeps_record,json=keepsRecord,proto3" json:"keeps_record,omitempty"`
 	// When it was first handed out. Unset: never, or it kept no record at that time. Unset in Reserve
-	// and Work.
+	// and Work. See ReserveRequest.note_start for the exception to both.
 	FirstStartTime *timestamppb.Timestamp `protobuf:"bytes,30,opt,name=first_start_time,json=firstStartTime,proto3" json:"first_start_time,omitempty"`
 	// When it was last handed out. Set while RESERVED, and afterwards if it keeps a record. Unset in
 	// Reserve and Work.
@@ -932,7 +953,12 @@ type Job struct {
 	// The latest progress of its latest attempt. Unset: none, FINISHED, or Reserve and Work.
 	Progress *JobProgress `protobuf:"bytes,32,opt,name=progress,proto3" json:"progress,omitempty"`
 	// How it finished. Set if and only if it is FINISHED.
-	End           *JobEnd `protobuf:"bytes,33,opt,name=end,proto3" json:"end,omitempty"`
+	End *JobEnd `protobuf:"bytes,33,opt,name=end,proto3" json:"end,omitempty"`
+	// The typed attributes, as enqueued. Text of the type "String" is in `attributes` instead, if it
+	// fits the limits of JobSpec.attributes. Empty in JOB_VIEW_BASIC.
+	TypedAttributes []*TypedAttribute `protobuf:"bytes,34,rep,name=typed_attributes,json=typedAttributes,proto3" json:"typed_attributes,omitempty"`
+	// Unset: it has none, or JOB_VIEW_BASIC.
+	Envelope      *JobEnvelope `protobuf:"bytes,35,opt,name=envelope,proto3" json:"envelope,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1194,6 +1220,20 @@ func (x *Job) GetProgress() *JobProgress {
 func (x *Job) GetEnd() *JobEnd {
 	if x != nil {
 		return x.End
+	}
+	return nil
+}
+
+func (x *Job) GetTypedAttributes() []*TypedAttribute {
+	if x != nil {
+		return x.TypedAttributes
+	}
+	return nil
+}
+
+func (x *Job) GetEnvelope() *JobEnvelope {
+	if x != nil {
+		return x.Envelope
 	}
 	return nil
 }
@@ -1970,9 +2010,15 @@ type JobOrigin struct {
 	// Its Job.attempts there.
 	Attempts uint32 `protobuf:"varint,6,opt,name=attempts,proto3" json:"attempts,omitempty"`
 	// Its Job.failures and Job.losses there, together.
-	Failures      uint32 `protobuf:"varint,7,opt,name=failures,proto3" json:"failures,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Failures uint32 `protobuf:"varint,7,opt,name=failures,proto3" json:"failures,omitempty"`
+	// If that job was a dead letter too: the id of the first job of the chain. Otherwise 0.
+	FirstJobId uint64 `protobuf:"varint,8,opt,name=first_job_id,json=firstJobId,proto3" json:"first_job_id,omitempty"`
+	// When that first job was enqueued. Set with first_job_id.
+	FirstCreateTime *timestamppb.Timestamp `protobuf:"bytes,9,opt,name=first_create_time,json=firstCreateTime,proto3" json:"first_create_time,omitempty"`
+	// The attempts of the jobs before job_id in the chain. 0: none.
+	EarlierAttempts uint32 `protobuf:"varint,10,opt,name=earlier_attempts,json=earlierAttempts,proto3" json:"earlier_attempts,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *JobOrigin) Reset() {
@@ -2050,6 +2096,27 @@ func (x *JobOrigin) GetAttempts() uint32 {
 func (x *JobOrigin) GetFailures() uint32 {
 	if x != nil {
 		return x.Failures
+	}
+	return 0
+}
+
+func (x *JobOrigin) GetFirstJobId() uint64 {
+	if x != nil {
+		return x.FirstJobId
+	}
+	return 0
+}
+
+func (x *JobOrigin) GetFirstCreateTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.FirstCreateTime
+	}
+	return nil
+}
+
+func (x *JobOrigin) GetEarlierAttempts() uint32 {
+	if x != nil {
+		return x.EarlierAttempts
 	}
 	return 0
 }
@@ -2345,6 +2412,137 @@ func (x *Batch) GetEndTime() *timestamppb.Timestamp {
 	return nil
 }
 
+// An attribute whose value may be any bytes. Set by the producer.
+type TypedAttribute struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// 1..256 bytes. Required.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// How to read the value, such as "Number" or "Binary.png". The server does not check the value
+	// against it. 1..256 bytes. Required.
+	Type string `protobuf:"bytes,2,opt,name=type,proto3" json:"type,omitempty"`
+	// The value. It may be empty.
+	Value         []byte `protobuf:"bytes,3,opt,name=value,proto3" json:"value,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TypedAttribute) Reset() {
+	*x = TypedAttribute{}
+	mi := &file_holdfast_v1_job_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TypedAttribute) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TypedAttribute) ProtoMessage() {}
+
+func (x *TypedAttribute) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_job_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TypedAttribute.ProtoReflect.Descriptor instead.
+func (*TypedAttribute) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *TypedAttribute) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *TypedAttribute) GetType() string {
+	if x != nil {
+		return x.Type
+	}
+	return ""
+}
+
+func (x *TypedAttribute) GetValue() []byte {
+	if x != nil {
+		return x.Value
+	}
+	return nil
+}
+
+// Facts about the request that brought a job. They stay with it when it moves to another queue.
+type JobEnvelope struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The identity that sent the job through SQS. Set by the server, and ignored in requests. Empty:
+	// unknown.
+	Sender string `protobuf:"bytes,1,opt,name=sender,proto3" json:"sender,omitempty"`
+	// A trace header, which SQS calls AWSTraceHeader. 0..1024 bytes. Set by the producer.
+	TraceHeader string `protobuf:"bytes,2,opt,name=trace_header,json=traceHeader,proto3" json:"trace_header,omitempty"`
+	// The id from which the producer derived the dedup_key. It deduplicates nothing by itself. 0..255
+	// bytes. Set by the producer.
+	DedupId       string `protobuf:"bytes,3,opt,name=dedup_id,json=dedupId,proto3" json:"dedup_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobEnvelope) Reset() {
+	*x = JobEnvelope{}
+	mi := &file_holdfast_v1_job_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobEnvelope) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobEnvelope) ProtoMessage() {}
+
+func (x *JobEnvelope) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_job_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobEnvelope.ProtoReflect.Descriptor instead.
+func (*JobEnvelope) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *JobEnvelope) GetSender() string {
+	if x != nil {
+		return x.Sender
+	}
+	return ""
+}
+
+func (x *JobEnvelope) GetTraceHeader() string {
+	if x != nil {
+		return x.TraceHeader
+	}
+	return ""
+}
+
+func (x *JobEnvelope) GetDedupId() string {
+	if x != nil {
+		return x.DedupId
+	}
+	return ""
+}
+
 var File_holdfast_v1_job_proto protoreflect.FileDescriptor
 
 const file_holdfast_v1_job_proto_rawDesc = "" +
@@ -2352,7 +2550,7 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x15holdfast/v1/job.proto\x12\vholdfast.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"4\n" +
 	"\x05Lease\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\x04R\x05jobId\x12\x14\n" +
-	"\x05token\x18\x02 \x01(\x04R\x05token\"\x81\x06\n" +
+	"\x05token\x18\x02 \x01(\x04R\x05token\"\xff\x06\n" +
 	"\aJobSpec\x12\x12\n" +
 	"\x04body\x18\x01 \x01(\fR\x04body\x12\x1f\n" +
 	"\bpriority\x18\x02 \x01(\rH\x00R\bpriority\x88\x01\x01\x12/\n" +
@@ -2372,11 +2570,13 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x05group\x18\f \x01(\tR\x05group\x12>\n" +
 	"\rkeep_finished\x18\r \x01(\v2\x19.google.protobuf.DurationR\fkeepFinished\x121\n" +
 	"\x06run_at\x18\x0e \x01(\v2\x1a.google.protobuf.TimestampR\x05runAt\x126\n" +
-	"\tmax_delay\x18\x0f \x01(\v2\x19.google.protobuf.DurationR\bmaxDelay\x1a=\n" +
+	"\tmax_delay\x18\x0f \x01(\v2\x19.google.protobuf.DurationR\bmaxDelay\x12F\n" +
+	"\x10typed_attributes\x18\x10 \x03(\v2\x1b.holdfast.v1.TypedAttributeR\x0ftypedAttributes\x124\n" +
+	"\benvelope\x18\x11 \x01(\v2\x18.holdfast.v1.JobEnvelopeR\benvelope\x1a=\n" +
 	"\x0fAttributesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\v\n" +
-	"\t_priority\"\xac\f\n" +
+	"\t_priority\"\xaa\r\n" +
 	"\x03Job\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x14\n" +
 	"\x05queue\x18\x02 \x01(\tR\x05queue\x12+\n" +
@@ -2418,7 +2618,9 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\n" +
 	"start_time\x18\x1f \x01(\v2\x1a.google.protobuf.TimestampR\tstartTime\x124\n" +
 	"\bprogress\x18  \x01(\v2\x18.holdfast.v1.JobProgressR\bprogress\x12%\n" +
-	"\x03end\x18! \x01(\v2\x13.holdfast.v1.JobEndR\x03end\x1a=\n" +
+	"\x03end\x18! \x01(\v2\x13.holdfast.v1.JobEndR\x03end\x12F\n" +
+	"\x10typed_attributes\x18\" \x03(\v2\x1b.holdfast.v1.TypedAttributeR\x0ftypedAttributes\x124\n" +
+	"\benvelope\x18# \x01(\v2\x18.holdfast.v1.JobEnvelopeR\benvelope\x1a=\n" +
 	"\x0fAttributesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x99\x01\n" +
@@ -2487,7 +2689,7 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\aoutcome\x18\t \x01(\x0e2\x17.holdfast.v1.JobOutcomeR\aoutcome\x1a=\n" +
 	"\x0fAttributesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x9b\x02\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xb0\x03\n" +
 	"\tJobOrigin\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x15\n" +
 	"\x06job_id\x18\x02 \x01(\x04R\x05jobId\x12;\n" +
@@ -2497,7 +2699,12 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"leave_time\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\tleaveTime\x121\n" +
 	"\x06reason\x18\x05 \x01(\x0e2\x19.holdfast.v1.BuriedReasonR\x06reason\x12\x1a\n" +
 	"\battempts\x18\x06 \x01(\rR\battempts\x12\x1a\n" +
-	"\bfailures\x18\a \x01(\rR\bfailures\"g\n" +
+	"\bfailures\x18\a \x01(\rR\bfailures\x12 \n" +
+	"\ffirst_job_id\x18\b \x01(\x04R\n" +
+	"firstJobId\x12F\n" +
+	"\x11first_create_time\x18\t \x01(\v2\x1a.google.protobuf.TimestampR\x0ffirstCreateTime\x12)\n" +
+	"\x10earlier_attempts\x18\n" +
+	" \x01(\rR\x0fearlierAttempts\"g\n" +
 	"\bFollowUp\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12&\n" +
 	"\x03job\x18\x02 \x01(\v2\x14.holdfast.v1.JobSpecR\x03job\x12\x1d\n" +
@@ -2523,7 +2730,15 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\vcreate_time\x18\n" +
 	" \x01(\v2\x1a.google.protobuf.TimestampR\n" +
 	"createTime\x125\n" +
-	"\bend_time\x18\v \x01(\v2\x1a.google.protobuf.TimestampR\aendTime*\x97\x01\n" +
+	"\bend_time\x18\v \x01(\v2\x1a.google.protobuf.TimestampR\aendTime\"N\n" +
+	"\x0eTypedAttribute\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
+	"\x04type\x18\x02 \x01(\tR\x04type\x12\x14\n" +
+	"\x05value\x18\x03 \x01(\fR\x05value\"c\n" +
+	"\vJobEnvelope\x12\x16\n" +
+	"\x06sender\x18\x01 \x01(\tR\x06sender\x12!\n" +
+	"\ftrace_header\x18\x02 \x01(\tR\vtraceHeader\x12\x19\n" +
+	"\bdedup_id\x18\x03 \x01(\tR\adedupId*\x97\x01\n" +
 	"\bJobState\x12\x19\n" +
 	"\x15JOB_STATE_UNSPECIFIED\x10\x00\x12\x13\n" +
 	"\x0fJOB_STATE_READY\x10\x01\x12\x15\n" +
@@ -2595,7 +2810,7 @@ func file_holdfast_v1_job_proto_rawDescGZIP() []byte {
 }
 
 var file_holdfast_v1_job_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
-var file_holdfast_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 19)
+var file_holdfast_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 21)
 var file_holdfast_v1_job_proto_goTypes = []any{
 	(JobState)(0),                 // 0: holdfast.v1.JobState
 	(BuriedReason)(0),             // 1: holdfast.v1.BuriedReason
@@ -2622,70 +2837,77 @@ var file_holdfast_v1_job_proto_goTypes = []any{
 	(*FollowUp)(nil),              // 22: holdfast.v1.FollowUp
 	(*BatchSpec)(nil),             // 23: holdfast.v1.BatchSpec
 	(*Batch)(nil),                 // 24: holdfast.v1.Batch
-	nil,                           // 25: holdfast.v1.JobSpec.AttributesEntry
-	nil,                           // 26: holdfast.v1.Job.AttributesEntry
-	nil,                           // 27: holdfast.v1.JobFilter.AttributesEntry
-	(*durationpb.Duration)(nil),   // 28: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil), // 29: google.protobuf.Timestamp
+	(*TypedAttribute)(nil),        // 25: holdfast.v1.TypedAttribute
+	(*JobEnvelope)(nil),           // 26: holdfast.v1.JobEnvelope
+	nil,                           // 27: holdfast.v1.JobSpec.AttributesEntry
+	nil,                           // 28: holdfast.v1.Job.AttributesEntry
+	nil,                           // 29: holdfast.v1.JobFilter.AttributesEntry
+	(*durationpb.Duration)(nil),   // 30: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil), // 31: google.protobuf.Timestamp
 }
 var file_holdfast_v1_job_proto_depIdxs = []int32{
-	28, // 0: holdfast.v1.JobSpec.delay:type_name -> google.protobuf.Duration
-	28, // 1: holdfast.v1.JobSpec.lease:type_name -> google.protobuf.Duration
-	28, // 2: holdfast.v1.JobSpec.ttl:type_name -> google.protobuf.Duration
-	25, // 3: holdfast.v1.JobSpec.attributes:type_name -> holdfast.v1.JobSpec.AttributesEntry
-	28, // 4: holdfast.v1.JobSpec.dedup_window:type_name -> google.protobuf.Duration
+	30, // 0: holdfast.v1.JobSpec.delay:type_name -> google.protobuf.Duration
+	30, // 1: holdfast.v1.JobSpec.lease:type_name -> google.protobuf.Duration
+	30, // 2: holdfast.v1.JobSpec.ttl:type_name -> google.protobuf.Duration
+	27, // 3: holdfast.v1.JobSpec.attributes:type_name -> holdfast.v1.JobSpec.AttributesEntry
+	30, // 4: holdfast.v1.JobSpec.dedup_window:type_name -> google.protobuf.Duration
 	6,  // 5: holdfast.v1.JobSpec.dedup_scope:type_name -> holdfast.v1.DedupScope
 	7,  // 6: holdfast.v1.JobSpec.on_repeat:type_name -> holdfast.v1.OnRepeat
-	28, // 7: holdfast.v1.JobSpec.keep_finished:type_name -> google.protobuf.Duration
-	29, // 8: holdfast.v1.JobSpec.run_at:type_name -> google.protobuf.Timestamp
-	28, // 9: holdfast.v1.JobSpec.max_delay:type_name -> google.protobuf.Duration
-	0,  // 10: holdfast.v1.Job.state:type_name -> holdfast.v1.JobState
-	26, // 11: holdfast.v1.Job.attributes:type_name -> holdfast.v1.Job.AttributesEntry
-	9,  // 12: holdfast.v1.Job.lease:type_name -> holdfast.v1.Lease
-	29, // 13: holdfast.v1.Job.lease_expire_time:type_name -> google.protobuf.Timestamp
-	28, // 14: holdfast.v1.Job.lease_duration:type_name -> google.protobuf.Duration
-	29, // 15: holdfast.v1.Job.create_time:type_name -> google.protobuf.Timestamp
-	29, // 16: holdfast.v1.Job.ready_time:type_name -> google.protobuf.Timestamp
-	29, // 17: holdfast.v1.Job.expire_time:type_name -> google.protobuf.Timestamp
-	29, // 18: holdfast.v1.Job.bury_time:type_name -> google.protobuf.Timestamp
-	1,  // 19: holdfast.v1.Job.buried_reason:type_name -> holdfast.v1.BuriedReason
-	17, // 20: holdfast.v1.Job.counters:type_name -> holdfast.v1.JobCounters
-	28, // 21: holdfast.v1.Job.lease_remaining:type_name -> google.protobuf.Duration
-	16, // 22: holdfast.v1.Job.failure_records:type_name -> holdfast.v1.FailureRecord
-	19, // 23: holdfast.v1.Job.holder:type_name -> holdfast.v1.JobHolder
-	21, // 24: holdfast.v1.Job.origin:type_name -> holdfast.v1.JobOrigin
-	24, // 25: holdfast.v1.Job.ended_batch:type_name -> holdfast.v1.Batch
-	29, // 26: holdfast.v1.Job.first_start_time:type_name -> google.protobuf.Timestamp
-	29, // 27: holdfast.v1.Job.start_time:type_name -> google.protobuf.Timestamp
-	12, // 28: holdfast.v1.Job.progress:type_name -> holdfast.v1.JobProgress
-	14, // 29: holdfast.v1.Job.end:type_name -> holdfast.v1.JobEnd
-	29, // 30: holdfast.v1.JobProgress.time:type_name -> google.protobuf.Timestamp
-	3,  // 31: holdfast.v1.WorkResult.format:type_name -> holdfast.v1.ResultFormat
-	4,  // 32: holdfast.v1.JobEnd.outcome:type_name -> holdfast.v1.JobOutcome
-	29, // 33: holdfast.v1.JobEnd.time:type_name -> google.protobuf.Timestamp
-	13, // 34: holdfast.v1.JobEnd.result:type_name -> holdfast.v1.WorkResult
-	29, // 35: holdfast.v1.JobEnd.expire_time:type_name -> google.protobuf.Timestamp
-	5,  // 36: holdfast.v1.FailureRecord.cause:type_name -> holdfast.v1.FailureCause
-	29, // 37: holdfast.v1.FailureRecord.time:type_name -> google.protobuf.Timestamp
-	29, // 38: holdfast.v1.WorkerIdentity.start_time:type_name -> google.protobuf.Timestamp
-	18, // 39: holdfast.v1.JobHolder.worker:type_name -> holdfast.v1.WorkerIdentity
-	27, // 40: holdfast.v1.JobFilter.attributes:type_name -> holdfast.v1.JobFilter.AttributesEntry
-	4,  // 41: holdfast.v1.JobFilter.outcome:type_name -> holdfast.v1.JobOutcome
-	29, // 42: holdfast.v1.JobOrigin.create_time:type_name -> google.protobuf.Timestamp
-	29, // 43: holdfast.v1.JobOrigin.leave_time:type_name -> google.protobuf.Timestamp
-	1,  // 44: holdfast.v1.JobOrigin.reason:type_name -> holdfast.v1.BuriedReason
-	10, // 45: holdfast.v1.FollowUp.job:type_name -> holdfast.v1.JobSpec
-	22, // 46: holdfast.v1.BatchSpec.on_success:type_name -> holdfast.v1.FollowUp
-	22, // 47: holdfast.v1.BatchSpec.on_end:type_name -> holdfast.v1.FollowUp
-	28, // 48: holdfast.v1.BatchSpec.keep:type_name -> google.protobuf.Duration
-	8,  // 49: holdfast.v1.Batch.state:type_name -> holdfast.v1.BatchState
-	29, // 50: holdfast.v1.Batch.create_time:type_name -> google.protobuf.Timestamp
-	29, // 51: holdfast.v1.Batch.end_time:type_name -> google.protobuf.Timestamp
-	52, // [52:52] is the sub-list for method output_type
-	52, // [52:52] is the sub-list for method input_type
-	52, // [52:52] is the sub-list for extension type_name
-	52, // [52:52] is the sub-list for extension extendee
-	0,  // [0:52] is the sub-list for field type_name
+	30, // 7: holdfast.v1.JobSpec.keep_finished:type_name -> google.protobuf.Duration
+	31, // 8: holdfast.v1.JobSpec.run_at:type_name -> google.protobuf.Timestamp
+	30, // 9: holdfast.v1.JobSpec.max_delay:type_name -> google.protobuf.Duration
+	25, // 10: holdfast.v1.JobSpec.typed_attributes:type_name -> holdfast.v1.TypedAttribute
+	26, // 11: holdfast.v1.JobSpec.envelope:type_name -> holdfast.v1.JobEnvelope
+	0,  // 12: holdfast.v1.Job.state:type_name -> holdfast.v1.JobState
+	28, // 13: holdfast.v1.Job.attributes:type_name -> holdfast.v1.Job.AttributesEntry
+	9,  // 14: holdfast.v1.Job.lease:type_name -> holdfast.v1.Lease
+	31, // 15: holdfast.v1.Job.lease_expire_time:type_name -> google.protobuf.Timestamp
+	30, // 16: holdfast.v1.Job.lease_duration:type_name -> google.protobuf.Duration
+	31, // 17: holdfast.v1.Job.create_time:type_name -> google.protobuf.Timestamp
+	31, // 18: holdfast.v1.Job.ready_time:type_name -> google.protobuf.Timestamp
+	31, // 19: holdfast.v1.Job.expire_time:type_name -> google.protobuf.Timestamp
+	31, // 20: holdfast.v1.Job.bury_time:type_name -> google.protobuf.Timestamp
+	1,  // 21: holdfast.v1.Job.buried_reason:type_name -> holdfast.v1.BuriedReason
+	17, // 22: holdfast.v1.Job.counters:type_name -> holdfast.v1.JobCounters
+	30, // 23: holdfast.v1.Job.lease_remaining:type_name -> google.protobuf.Duration
+	16, // 24: holdfast.v1.Job.failure_records:type_name -> holdfast.v1.FailureRecord
+	19, // 25: holdfast.v1.Job.holder:type_name -> holdfast.v1.JobHolder
+	21, // 26: holdfast.v1.Job.origin:type_name -> holdfast.v1.JobOrigin
+	24, // 27: holdfast.v1.Job.ended_batch:type_name -> holdfast.v1.Batch
+	31, // 28: holdfast.v1.Job.first_start_time:type_name -> google.protobuf.Timestamp
+	31, // 29: holdfast.v1.Job.start_time:type_name -> google.protobuf.Timestamp
+	12, // 30: holdfast.v1.Job.progress:type_name -> holdfast.v1.JobProgress
+	14, // 31: holdfast.v1.Job.end:type_name -> holdfast.v1.JobEnd
+	25, // 32: holdfast.v1.Job.typed_attributes:type_name -> holdfast.v1.TypedAttribute
+	26, // 33: holdfast.v1.Job.envelope:type_name -> holdfast.v1.JobEnvelope
+	31, // 34: holdfast.v1.JobProgress.time:type_name -> google.protobuf.Timestamp
+	3,  // 35: holdfast.v1.WorkResult.format:type_name -> holdfast.v1.ResultFormat
+	4,  // 36: holdfast.v1.JobEnd.outcome:type_name -> holdfast.v1.JobOutcome
+	31, // 37: holdfast.v1.JobEnd.time:type_name -> google.protobuf.Timestamp
+	13, // 38: holdfast.v1.JobEnd.result:type_name -> holdfast.v1.WorkResult
+	31, // 39: holdfast.v1.JobEnd.expire_time:type_name -> google.protobuf.Timestamp
+	5,  // 40: holdfast.v1.FailureRecord.cause:type_name -> holdfast.v1.FailureCause
+	31, // 41: holdfast.v1.FailureRecord.time:type_name -> google.protobuf.Timestamp
+	31, // 42: holdfast.v1.WorkerIdentity.start_time:type_name -> google.protobuf.Timestamp
+	18, // 43: holdfast.v1.JobHolder.worker:type_name -> holdfast.v1.WorkerIdentity
+	29, // 44: holdfast.v1.JobFilter.attributes:type_name -> holdfast.v1.JobFilter.AttributesEntry
+	4,  // 45: holdfast.v1.JobFilter.outcome:type_name -> holdfast.v1.JobOutcome
+	31, // 46: holdfast.v1.JobOrigin.create_time:type_name -> google.protobuf.Timestamp
+	31, // 47: holdfast.v1.JobOrigin.leave_time:type_name -> google.protobuf.Timestamp
+	1,  // 48: holdfast.v1.JobOrigin.reason:type_name -> holdfast.v1.BuriedReason
+	31, // 49: holdfast.v1.JobOrigin.first_create_time:type_name -> google.protobuf.Timestamp
+	10, // 50: holdfast.v1.FollowUp.job:type_name -> holdfast.v1.JobSpec
+	22, // 51: holdfast.v1.BatchSpec.on_success:type_name -> holdfast.v1.FollowUp
+	22, // 52: holdfast.v1.BatchSpec.on_end:type_name -> holdfast.v1.FollowUp
+	30, // 53: holdfast.v1.BatchSpec.keep:type_name -> google.protobuf.Duration
+	8,  // 54: holdfast.v1.Batch.state:type_name -> holdfast.v1.BatchState
+	31, // 55: holdfast.v1.Batch.create_time:type_name -> google.protobuf.Timestamp
+	31, // 56: holdfast.v1.Batch.end_time:type_name -> google.protobuf.Timestamp
+	57, // [57:57] is the sub-list for method output_type
+	57, // [57:57] is the sub-list for method input_type
+	57, // [57:57] is the sub-list for extension type_name
+	57, // [57:57] is the sub-list for extension extendee
+	0,  // [0:57] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_v1_job_proto_init() }
@@ -2701,7 +2923,7 @@ func file_holdfast_v1_job_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_v1_job_proto_rawDesc), len(file_holdfast_v1_job_proto_rawDesc)),
 			NumEnums:      9,
-			NumMessages:   19,
+			NumMessages:   21,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -379,7 +379,27 @@ type Queue struct {
 	// level 6. Option; mask path "keep_finished_max_bytes".
 	KeepFinishedMaxBytes uint64 `protobuf:"varint,28,opt,name=keep_finished_max_bytes,json=keepFinishedMaxBytes,proto3" json:"keep_finished_max_bytes,omitempty"`
 	// True if the queue pushes its jobs (holdfast.push.v1.Push). Only the server sets it.
-	Pushes        bool `protobuf:"varint,29,opt,name=pushes,proto3" json:"pushes,omitempty"`
+	Pushes bool `protobuf:"varint,29,opt,name=pushes,proto3" json:"pushes,omitempty"`
+	// Text for people and programs, such as the owning team. At most 100 pairs and 96 KiB, with keys
+	// of 1..512 bytes and values of 0..4096. Keys that begin with "holdfast:" hold the settings of a
+	// protocol such as SQS. An update without any such key keeps those, and replaces all others.
+	// Default: none. Requires feature level 6. Option; mask path "labels".
+	Labels map[string]string `protobuf:"bytes,30,rep,name=labels,proto3" json:"labels,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// True: a dead letter does not create the dead_letter_queue. If that is missing, the letter comes
+	// back to this queue, ready and with a new id. Default: false. Requires feature level 6. Option;
+	// mask path "dead_letter_must_exist".
+	DeadLetterMustExist bool `protobuf:"varint,31,opt,name=dead_letter_must_exist,json=deadLetterMustExist,proto3" json:"dead_letter_must_exist,omitempty"`
+	// True: a dead letter that runs out of attempts here goes on to this queue's dead_letter_queue,
+	// instead of being buried. Default: false. Requires feature level 6. Option; mask path
+	// "dead_letter_chain".
+	DeadLetterChain bool `protobuf:"varint,32,opt,name=dead_letter_chain,json=deadLetterChain,proto3" json:"dead_letter_chain,omitempty"`
+	// Changes with the options, for expected_revision. From feature level 6 on, an earlier revision
+	// never returns, even if the queue is deleted and created again. Revisions have no order. > 0,
+	// below 2^53. Set by the server.
+	Revision uint64 `protobuf:"varint,33,opt,name=revision,proto3" json:"revision,omitempty"`
+	// When the options last changed, from feature level 6 on. Otherwise create_time. Set by the
+	// server.
+	UpdateTime    *timestamppb.Timestamp `protobuf:"bytes,34,opt,name=update_time,json=updateTime,proto3" json:"update_time,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -615,6 +635,41 @@ func (x *Queue) GetPushes() bool {
 		return x.Pushes
 	}
 	return false
+}
+
+func (x *Queue) GetLabels() map[string]string {
+	if x != nil {
+		return x.Labels
+	}
+	return nil
+}
+
+func (x *Queue) GetDeadLetterMustExist() bool {
+	if x != nil {
+		return x.DeadLetterMustExist
+	}
+	return false
+}
+
+func (x *Queue) GetDeadLetterChain() bool {
+	if x != nil {
+		return x.DeadLetterChain
+	}
+	return false
+}
+
+func (x *Queue) GetRevision() uint64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+func (x *Queue) GetUpdateTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.UpdateTime
+	}
+	return nil
 }
 
 // What applies to queues that do not say otherwise, in the whole cluster.
@@ -1324,7 +1379,7 @@ const file_holdfast_v1_queue_proto_rawDesc = "" +
 	"backoffMin\x12:\n" +
 	"\vbackoff_max\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\n" +
 	"backoffMax\x12-\n" +
-	"\x12multiplier_percent\x18\x04 \x01(\rR\x11multiplierPercent\"\x95\v\n" +
+	"\x12multiplier_percent\x18\x04 \x01(\rR\x11multiplierPercent\"\xc2\r\n" +
 	"\x05Queue\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12>\n" +
 	"\rdefault_lease\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\fdefaultLease\x12;\n" +
@@ -1359,7 +1414,16 @@ const file_holdfast_v1_queue_proto_rawDesc = "" +
 	"\rkeep_finished\x18\x1a \x01(\v2\x19.google.protobuf.DurationR\fkeepFinished\x123\n" +
 	"\x16keep_finished_max_jobs\x18\x1b \x01(\x04R\x13keepFinishedMaxJobs\x125\n" +
 	"\x17keep_finished_max_bytes\x18\x1c \x01(\x04R\x14keepFinishedMaxBytes\x12\x16\n" +
-	"\x06pushes\x18\x1d \x01(\bR\x06pushes\"b\n" +
+	"\x06pushes\x18\x1d \x01(\bR\x06pushes\x126\n" +
+	"\x06labels\x18\x1e \x03(\v2\x1e.holdfast.v1.Queue.LabelsEntryR\x06labels\x123\n" +
+	"\x16dead_letter_must_exist\x18\x1f \x01(\bR\x13deadLetterMustExist\x12*\n" +
+	"\x11dead_letter_chain\x18  \x01(\bR\x0fdeadLetterChain\x12\x1a\n" +
+	"\brevision\x18! \x01(\x04R\brevision\x12;\n" +
+	"\vupdate_time\x18\" \x01(\v2\x1a.google.protobuf.TimestampR\n" +
+	"updateTime\x1a9\n" +
+	"\vLabelsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"b\n" +
 	"\rQueueDefaults\x12;\n" +
 	"\fretry_policy\x18\x01 \x01(\v2\x18.holdfast.v1.RetryPolicyR\vretryPolicy\x12\x14\n" +
 	"\x05mixed\x18\x02 \x01(\bR\x05mixed\"\xc6\x04\n" +
@@ -1450,7 +1514,7 @@ func file_holdfast_v1_queue_proto_rawDescGZIP() []byte {
 }
 
 var file_holdfast_v1_queue_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_holdfast_v1_queue_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
+var file_holdfast_v1_queue_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
 var file_holdfast_v1_queue_proto_goTypes = []any{
 	(ExpiryAction)(0),             // 0: holdfast.v1.ExpiryAction
 	(GroupFailure)(0),             // 1: holdfast.v1.GroupFailure
@@ -1464,40 +1528,43 @@ var file_holdfast_v1_queue_proto_goTypes = []any{
 	(*JobGroup)(nil),              // 9: holdfast.v1.JobGroup
 	(*ListGroupsRequest)(nil),     // 10: holdfast.v1.ListGroupsRequest
 	(*ListGroupsResponse)(nil),    // 11: holdfast.v1.ListGroupsResponse
-	(*durationpb.Duration)(nil),   // 12: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil), // 13: google.protobuf.Timestamp
+	nil,                           // 12: holdfast.v1.Queue.LabelsEntry
+	(*durationpb.Duration)(nil),   // 13: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil), // 14: google.protobuf.Timestamp
 }
 var file_holdfast_v1_queue_proto_depIdxs = []int32{
-	12, // 0: holdfast.v1.RetryPolicy.backoff_min:type_name -> google.protobuf.Duration
-	12, // 1: holdfast.v1.RetryPolicy.backoff_max:type_name -> google.protobuf.Duration
-	12, // 2: holdfast.v1.Queue.default_lease:type_name -> google.protobuf.Duration
+	13, // 0: holdfast.v1.RetryPolicy.backoff_min:type_name -> google.protobuf.Duration
+	13, // 1: holdfast.v1.RetryPolicy.backoff_max:type_name -> google.protobuf.Duration
+	13, // 2: holdfast.v1.Queue.default_lease:type_name -> google.protobuf.Duration
 	3,  // 3: holdfast.v1.Queue.retry_policy:type_name -> holdfast.v1.RetryPolicy
-	12, // 4: holdfast.v1.Queue.ttl:type_name -> google.protobuf.Duration
+	13, // 4: holdfast.v1.Queue.ttl:type_name -> google.protobuf.Duration
 	0,  // 5: holdfast.v1.Queue.expiry_action:type_name -> holdfast.v1.ExpiryAction
-	12, // 6: holdfast.v1.Queue.dedup_window:type_name -> google.protobuf.Duration
-	13, // 7: holdfast.v1.Queue.create_time:type_name -> google.protobuf.Timestamp
-	13, // 8: holdfast.v1.Queue.resume_time:type_name -> google.protobuf.Timestamp
+	13, // 6: holdfast.v1.Queue.dedup_window:type_name -> google.protobuf.Duration
+	14, // 7: holdfast.v1.Queue.create_time:type_name -> google.protobuf.Timestamp
+	14, // 8: holdfast.v1.Queue.resume_time:type_name -> google.protobuf.Timestamp
 	6,  // 9: holdfast.v1.Queue.counts:type_name -> holdfast.v1.QueueCounts
 	7,  // 10: holdfast.v1.Queue.max_rate:type_name -> holdfast.v1.RateLimit
-	12, // 11: holdfast.v1.Queue.alert_age:type_name -> google.protobuf.Duration
-	13, // 12: holdfast.v1.Queue.hold_end_time:type_name -> google.protobuf.Timestamp
-	13, // 13: holdfast.v1.Queue.pause_time:type_name -> google.protobuf.Timestamp
+	13, // 11: holdfast.v1.Queue.alert_age:type_name -> google.protobuf.Duration
+	14, // 12: holdfast.v1.Queue.hold_end_time:type_name -> google.protobuf.Timestamp
+	14, // 13: holdfast.v1.Queue.pause_time:type_name -> google.protobuf.Timestamp
 	8,  // 14: holdfast.v1.Queue.activity:type_name -> holdfast.v1.QueueActivity
 	1,  // 15: holdfast.v1.Queue.group_failure:type_name -> holdfast.v1.GroupFailure
 	7,  // 16: holdfast.v1.Queue.group_max_rate:type_name -> holdfast.v1.RateLimit
-	12, // 17: holdfast.v1.Queue.keep_finished:type_name -> google.protobuf.Duration
-	3,  // 18: holdfast.v1.QueueDefaults.retry_policy:type_name -> holdfast.v1.RetryPolicy
-	12, // 19: holdfast.v1.QueueCounts.oldest_ready_age:type_name -> google.protobuf.Duration
-	12, // 20: holdfast.v1.RateLimit.period:type_name -> google.protobuf.Duration
-	13, // 21: holdfast.v1.JobGroup.oldest_job_create_time:type_name -> google.protobuf.Timestamp
-	2,  // 22: holdfast.v1.JobGroup.wait:type_name -> holdfast.v1.GroupWait
-	13, // 23: holdfast.v1.JobGroup.wait_end_time:type_name -> google.protobuf.Timestamp
-	9,  // 24: holdfast.v1.ListGroupsResponse.groups:type_name -> holdfast.v1.JobGroup
-	25, // [25:25] is the sub-list for method output_type
-	25, // [25:25] is the sub-list for method input_type
-	25, // [25:25] is the sub-list for extension type_name
-	25, // [25:25] is the sub-list for extension extendee
-	0,  // [0:25] is the sub-list for field type_name
+	13, // 17: holdfast.v1.Queue.keep_finished:type_name -> google.protobuf.Duration
+	12, // 18: holdfast.v1.Queue.labels:type_name -> holdfast.v1.Queue.LabelsEntry
+	14, // 19: holdfast.v1.Queue.update_time:type_name -> google.protobuf.Timestamp
+	3,  // 20: holdfast.v1.QueueDefaults.retry_policy:type_name -> holdfast.v1.RetryPolicy
+	13, // 21: holdfast.v1.QueueCounts.oldest_ready_age:type_name -> google.protobuf.Duration
+	13, // 22: holdfast.v1.RateLimit.period:type_name -> google.protobuf.Duration
+	14, // 23: holdfast.v1.JobGroup.oldest_job_create_time:type_name -> google.protobuf.Timestamp
+	2,  // 24: holdfast.v1.JobGroup.wait:type_name -> holdfast.v1.GroupWait
+	14, // 25: holdfast.v1.JobGroup.wait_end_time:type_name -> google.protobuf.Timestamp
+	9,  // 26: holdfast.v1.ListGroupsResponse.groups:type_name -> holdfast.v1.JobGroup
+	27, // [27:27] is the sub-list for method output_type
+	27, // [27:27] is the sub-list for method input_type
+	27, // [27:27] is the sub-list for extension type_name
+	27, // [27:27] is the sub-list for extension extendee
+	0,  // [0:27] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_v1_queue_proto_init() }
@@ -1511,7 +1578,7 @@ func file_holdfast_v1_queue_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_v1_queue_proto_rawDesc), len(file_holdfast_v1_queue_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   9,
+			NumMessages:   10,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

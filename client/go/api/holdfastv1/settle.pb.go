@@ -151,7 +151,11 @@ type DeleteRequest struct {
 	Results []*WorkResult `protobuf:"bytes,4,rep,name=results,proto3" json:"results,omitempty"`
 	// The worker's name for the jobs' records, such as HOST:PID. At most 255 bytes are kept. Empty:
 	// none, or on a Work stream that of Subscribe.worker.
-	Worker        string `protobuf:"bytes,5,opt,name=worker,proto3" json:"worker,omitempty"`
+	Worker string `protobuf:"bytes,5,opt,name=worker,proto3" json:"worker,omitempty"`
+	// True: also accepts a lease that has ended, if its job is ready or delayed and has not been
+	// handed out again. Only in the unary call: Work refuses it. Default: false. Requires feature
+	// level 6.
+	AllowLate     bool `protobuf:"varint,6,opt,name=allow_late,json=allowLate,proto3" json:"allow_late,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -219,6 +223,13 @@ func (x *DeleteRequest) GetWorker() string {
 		return x.Worker
 	}
 	return ""
+}
+
+func (x *DeleteRequest) GetAllowLate() bool {
+	if x != nil {
+		return x.AllowLate
+	}
+	return false
 }
 
 // From Delete.
@@ -302,7 +313,9 @@ type ReleaseRequest struct {
 	// Hands out no jobs of these jobs' groups for this long, while the other groups go on. A job
 	// without a group waits at least this long itself. 0..1 hour. Unset or 0: no hold. It never
 	// shortens a hold. ResumeQueue ends the holds of all groups. Requires feature level 6.
-	HoldGroup     *durationpb.Duration `protobuf:"bytes,9,opt,name=hold_group,json=holdGroup,proto3" json:"hold_group,omitempty"`
+	HoldGroup *durationpb.Duration `protobuf:"bytes,9,opt,name=hold_group,json=holdGroup,proto3" json:"hold_group,omitempty"`
+	// As in DeleteRequest. A late release counts no further failure. Default: false.
+	AllowLate     bool `protobuf:"varint,10,opt,name=allow_late,json=allowLate,proto3" json:"allow_late,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -400,6 +413,13 @@ func (x *ReleaseRequest) GetHoldGroup() *durationpb.Duration {
 	return nil
 }
 
+func (x *ReleaseRequest) GetAllowLate() bool {
+	if x != nil {
+		return x.AllowLate
+	}
+	return false
+}
+
 // From Release.
 type ReleaseResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -466,7 +486,11 @@ type TouchRequest struct {
 	Lease *durationpb.Duration `protobuf:"bytes,2,opt,name=lease,proto3" json:"lease,omitempty"`
 	// Replaces the progress of each job. It is logged, so send at most about one a second for a job.
 	// A cluster below feature level 6 renews the leases and drops it. Unset: unchanged.
-	Progress      *JobProgress `protobuf:"bytes,3,opt,name=progress,proto3" json:"progress,omitempty"`
+	Progress *JobProgress `protobuf:"bytes,3,opt,name=progress,proto3" json:"progress,omitempty"`
+	// As in DeleteRequest. A late touch leases the job again, with the same token and no new attempt.
+	// It fails with RESERVED_LIMIT at max_reserved or group_max_reserved, and with LEASE_INVALID for
+	// a group with runs. Default: false.
+	AllowLate     bool `protobuf:"varint,4,opt,name=allow_late,json=allowLate,proto3" json:"allow_late,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -520,6 +544,13 @@ func (x *TouchRequest) GetProgress() *JobProgress {
 		return x.Progress
 	}
 	return nil
+}
+
+func (x *TouchRequest) GetAllowLate() bool {
+	if x != nil {
+		return x.AllowLate
+	}
+	return false
 }
 
 // From Touch.
@@ -968,17 +999,19 @@ var File_holdfast_v1_settle_proto protoreflect.FileDescriptor
 
 const file_holdfast_v1_settle_proto_rawDesc = "" +
 	"\n" +
-	"\x18holdfast/v1/settle.proto\x12\vholdfast.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x17google/rpc/status.proto\x1a\x15holdfast/v1/job.proto\"\xf0\x01\n" +
+	"\x18holdfast/v1/settle.proto\x12\vholdfast.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x17google/rpc/status.proto\x1a\x15holdfast/v1/job.proto\"\x8f\x02\n" +
 	"\rDeleteRequest\x12*\n" +
 	"\x06leases\x18\x01 \x03(\v2\x12.holdfast.v1.LeaseR\x06leases\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x02 \x01(\tR\trequestId\x12I\n" +
 	"\x13request_id_lifetime\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x11requestIdLifetime\x121\n" +
 	"\aresults\x18\x04 \x03(\v2\x17.holdfast.v1.WorkResultR\aresults\x12\x16\n" +
-	"\x06worker\x18\x05 \x01(\tR\x06worker\"`\n" +
+	"\x06worker\x18\x05 \x01(\tR\x06worker\x12\x1d\n" +
+	"\n" +
+	"allow_late\x18\x06 \x01(\bR\tallowLate\"`\n" +
 	"\x0eDeleteResponse\x122\n" +
 	"\aresults\x18\x01 \x03(\v2\x18.holdfast.v1.LeaseResultR\aresults\x12\x1a\n" +
-	"\breplayed\x18\x02 \x01(\bR\breplayed\"\xdd\x03\n" +
+	"\breplayed\x18\x02 \x01(\bR\breplayed\"\xfc\x03\n" +
 	"\x0eReleaseRequest\x12*\n" +
 	"\x06leases\x18\x01 \x03(\v2\x12.holdfast.v1.LeaseR\x06leases\x12,\n" +
 	"\x04mode\x18\x02 \x01(\x0e2\x18.holdfast.v1.ReleaseModeR\x04mode\x12/\n" +
@@ -991,15 +1024,20 @@ const file_holdfast_v1_settle_proto_rawDesc = "" +
 	"\n" +
 	"hold_queue\x18\b \x01(\v2\x19.google.protobuf.DurationR\tholdQueue\x128\n" +
 	"\n" +
-	"hold_group\x18\t \x01(\v2\x19.google.protobuf.DurationR\tholdGroupB\v\n" +
+	"hold_group\x18\t \x01(\v2\x19.google.protobuf.DurationR\tholdGroup\x12\x1d\n" +
+	"\n" +
+	"allow_late\x18\n" +
+	" \x01(\bR\tallowLateB\v\n" +
 	"\t_priority\"a\n" +
 	"\x0fReleaseResponse\x122\n" +
 	"\aresults\x18\x01 \x03(\v2\x18.holdfast.v1.LeaseResultR\aresults\x12\x1a\n" +
-	"\breplayed\x18\x02 \x01(\bR\breplayed\"\xa1\x01\n" +
+	"\breplayed\x18\x02 \x01(\bR\breplayed\"\xc0\x01\n" +
 	"\fTouchRequest\x12*\n" +
 	"\x06leases\x18\x01 \x03(\v2\x12.holdfast.v1.LeaseR\x06leases\x12/\n" +
 	"\x05lease\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x05lease\x124\n" +
-	"\bprogress\x18\x03 \x01(\v2\x18.holdfast.v1.JobProgressR\bprogress\"C\n" +
+	"\bprogress\x18\x03 \x01(\v2\x18.holdfast.v1.JobProgressR\bprogress\x12\x1d\n" +
+	"\n" +
+	"allow_late\x18\x04 \x01(\bR\tallowLate\"C\n" +
 	"\rTouchResponse\x122\n" +
 	"\aresults\x18\x01 \x03(\v2\x18.holdfast.v1.LeaseResultR\aresults\"\x87\x02\n" +
 	"\vBuryRequest\x12*\n" +

@@ -184,12 +184,13 @@ public final class Client implements AutoCloseable {
     Queue before = queueOrDefaults(name);
     Queue.Builder after = before.toBuilder();
     change.accept(after);
+    Queue changed = after.build();
     var request = UpdateQueueRequest.newBuilder().setQueue(Queue.newBuilder().setName(name));
     for (FieldDescriptor field : Queue.getDescriptor().getFields()) {
-      if (!after.getField(field).equals(before.getField(field))) {
+      if (!changed.getField(field).equals(before.getField(field))) {
         request.getUpdateMaskBuilder().addPaths(field.getName());
-        if (after.hasField(field)) {
-          request.getQueueBuilder().setField(field, after.getField(field));
+        if (field.isRepeated() || changed.hasField(field)) {
+          request.getQueueBuilder().setField(field, changed.getField(field));
         }
       }
     }

@@ -3,6 +3,7 @@ package io.holdfast;
 import com.fasterxml.jackson.core.type.TypeReference;
 import io.holdfast.v1.FollowUp;
 import io.holdfast.v1.JobProgress;
+import io.holdfast.v1.TypedAttribute;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -73,6 +74,11 @@ public final class Job<T> {
   /** Returns the attributes as an unmodifiable map. */
   public Map<String, String> attributes() {
     return message.getAttributesMap();
+  }
+
+  /** Returns the attributes that are not plain text, as an unmodifiable list. */
+  public List<TypedAttribute> typedAttributes() {
+    return message.getTypedAttributesList();
   }
 
   /** Returns all that the server has sent, such as the body, the origin and the ended batch. */

@@ -1,5 +1,6 @@
 package io.holdfast;
 
+import com.google.protobuf.ByteString;
 import io.holdfast.v1.DedupScope;
 import io.holdfast.v1.JobSpec;
 import io.holdfast.v1.OnRepeat;
@@ -57,6 +58,22 @@ public final class NewJob {
   public NewJob attribute(String key, String value) {
     Checks.nonEmpty(key, "a key of the attributes");
     return with(spec.toBuilder().putAttributes(key, Checks.text(value, "attributes[" + key + "]")));
+  }
+
+  /**
+   * Sets an attribute whose value may be any bytes, with a type such as "Number" or "Binary.png".
+   * It counts towards the body's limit. Schedules refuse it.
+   */
+  public NewJob typedAttribute(String name, String type, byte[] value) {
+    JobSpec.Builder copy = spec.toBuilder().clearTypedAttributes();
+    spec.getTypedAttributesList().stream()
+        .filter(other -> !other.getName().equals(name))
+        .forEach(copy::addTypedAttributes);
+    copy.addTypedAttributesBuilder()
+        .setName(Checks.nonEmpty(name, "the name of a typed attribute"))
+        .setType(Checks.nonEmpty(type, "the type of " + name))
+        .setValue(ByteString.copyFrom(Checks.present(value, "the value of " + name)));
+    return with(copy);
   }
 
   /** Makes further jobs with this key add nothing, for as long as the key counts. */

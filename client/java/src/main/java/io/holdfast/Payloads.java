@@ -24,7 +24,8 @@ record Payloads(Codec codec, Supplier<Map<String, String>> traceAttributes) {
   JobSpec spec(Object item) {
     JobSpec.Builder spec = untracedSpec(item);
     Map<String, String> trace = traceAttributes.get();
-    if (spec.getAttributesCount() + trace.size() <= ATTRIBUTES_MAX) {
+    int own = spec.getAttributesCount() + spec.getTypedAttributesCount();
+    if (own + trace.size() <= ATTRIBUTES_MAX) {
       trace.forEach((key, text) -> spec.putAttributes(key, spec.getAttributesOrDefault(key, text)));
     }
     return spec.build();

@@ -1,5 +1,6 @@
 package io.holdfast;
 
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -18,6 +19,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Supplier;
@@ -44,6 +46,25 @@ class ClientTest extends WithNode {
     assertThrows(
         IllegalArgumentException.class, () -> hf.enqueueAll(queue, List.of(1, Double.NaN)));
     assertEquals(3, counts().getReady());
+  }
+
+  @Test
+  void typedAttributeArrivesUnchanged() {
+    byte[] value = {0, -1};
+    NewJob job = NewJob.of("a").typedAttribute("icon", "Binary", new byte[1]);
+    long id = hf.enqueue(queue, job.typedAttribute("icon", "Binary.png", value)).id();
+    var icon = hf.getJob(id, String.class).typedAttributes().get(0);
+    assertEquals(List.of("icon", "Binary.png"), List.of(icon.getName(), icon.getType()));
+    assertArrayEquals(value, icon.getValue().toByteArray());
+  }
+
+  @Test
+  void updateQueueEditsLabelsAndOtherwiseKeepsThem() {
+    hf.updateQueue(queue, options -> options.putLabels("team", "mail"));
+    hf.updateQueue(queue, options -> options.putLabels("tier", "1"));
+    Queue limited = hf.updateQueue(queue, options -> options.setMaxJobs(5));
+    assertEquals(Map.of("team", "mail", "tier", "1"), limited.getLabelsMap());
+    assertEquals(Map.of(), hf.updateQueue(queue, Queue.Builder::clearLabels).getLabelsMap());
   }
 
   @Test
