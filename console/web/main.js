@@ -21,6 +21,7 @@ import { queueView } from './views/queue.js';
 import { queuesView } from './views/queues.js';
 import { schedulesView, scheduleView } from './views/schedules.js';
 import { tasksView } from './views/tasks.js';
+import { tokensView } from './views/tokens.js';
 import { workersView } from './views/workers.js';
 
 /** @import { Child } from './lib/dom.js' */
@@ -47,6 +48,7 @@ const VIEWS = [
   { name: 'schedule', draw: scheduleView, parent: 'schedules' },
   { name: 'batch', draw: batchView, parent: 'batches' },
   { name: 'placement', draw: placementView, parent: 'cluster' },
+  { name: 'tokens', draw: tokensView, parent: 'cluster' },
   { name: 'login', draw: loginView, parent: 'overview' },
 ];
 const SECTIONS = VIEWS.filter(({ parent }) => !parent).map(({ name }) => name);

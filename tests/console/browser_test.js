@@ -597,6 +597,7 @@ async function markupStaysTextOnAPhone() {
     ['tasks', {}, ['filter', 'group']],
     ['cluster', {}, []],
     ['placement', {}, []],
+    ['tokens', {}, []],
   ];
   await page.setViewportSize(PHONE);
   for (const [view, params, fields] of views) {

@@ -2,11 +2,12 @@
 
 import { bodyText, decodeBody, hex, indentJson } from '../lib/body.js';
 import { box, h } from '../lib/dom.js';
-import { shorten } from '../lib/format.js';
-import { badge, banner, note } from './elements.js';
+import { bytes, shorten } from '../lib/format.js';
+import { badge, banner, facts, note } from './elements.js';
 
 const ATTRIBUTES_SHOWN = 3;
 const ATTRIBUTE_LENGTH_MAX = 40;
+const TYPED_BASE64_SHOWN = 1024;
 
 /**
  * @param {string | undefined} text Undefined for binary data.
@@ -34,11 +35,37 @@ export function bodyBlock({ body, omitted_body_bytes = 0 }) {
 }
 
 /**
+ * Decodes only the start of the value, which may be as large as a body.
+ * @param {Api.TypedAttribute} attribute
+ */
+function describeTyped({ name, type, value }) {
+  const cut = value.length > TYPED_BASE64_SHOWN;
+  const data = decodeBody(value.slice(0, TYPED_BASE64_SHOWN));
+  const text = /^Binary(\.|$)/.test(type) ? undefined : bodyText(data, { cut });
+  const shown = text ?? hex(data);
+  return cut
+    ? { name, text: `${shown}…`, type: `${type}, ${bytes((value.length / 4) * 3)}` }
+    : { name, text: shown, type };
+}
+
+/**
  * Sorted, because the order of a map differs from one answer to the next.
  * @param {Api.Job} job
  */
-export function attributesOf({ attributes }) {
-  return Object.entries(attributes).sort();
+function attributesOf({ attributes, typed_attributes = [] }) {
+  return Object.entries(attributes)
+    .map(([name, text]) => ({ name, text, type: '' }))
+    .concat(typed_attributes.map(describeTyped))
+    .sort((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+/**
+ * All attributes, with their types. Undefined without any.
+ * @param {Api.Job} job
+ */
+export function attributeFacts(job) {
+  const all = attributesOf(job).map(({ name, text, type }) => [name, [text, type && note(type)]]);
+  return all.length > 0 ? facts(Object.fromEntries(all)) : undefined;
 }
 
 /**
@@ -52,11 +79,8 @@ export function attributesPreview(job) {
   return [
     all
       .slice(0, ATTRIBUTES_SHOWN)
-      .map(([name, value]) =>
-        box(
-          'attribute',
-          h('code', {}, h('span', { class: 'muted' }, part(name), '='), part(value)),
-        ),
+      .map(({ name, text }) =>
+        box('attribute', h('code', {}, h('span', { class: 'muted' }, part(name), '='), part(text))),
       ),
     all.length > ATTRIBUTES_SHOWN && note(`and ${all.length - ATTRIBUTES_SHOWN} more`),
   ];

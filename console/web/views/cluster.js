@@ -79,6 +79,7 @@ export function clusterView() {
           `${cluster.cluster_id} · feature level ${cluster.feature_level} · as node ${cluster.node_id} sees it`,
         ),
         cluster.feature_level >= LEVEL_OF_PLACEMENT && link(href('placement'), 'Placement'),
+        link(href('tokens'), 'Tokens'),
       ),
       table(MEMBER_COLUMNS, cluster.members, {
         key: ({ node_id }) => node_id,

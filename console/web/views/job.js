@@ -32,7 +32,7 @@ import {
   queueLink,
   subheading,
 } from '../parts/elements.js';
-import { attributesOf } from '../parts/job_body.js';
+import { attributeFacts } from '../parts/job_body.js';
 import { jobProgress, sequel, stateBadge } from '../parts/job_state.js';
 import { timeline } from '../parts/job_timeline.js';
 import { groupWaitBanner } from './groups.js';
@@ -65,7 +65,7 @@ function runTime({ start_time, end }) {
 
 /** @param {Api.Job} job */
 function details(job) {
-  const { id, queue, lease, attributes, end } = job;
+  const { id, queue, lease, attributes, envelope, end } = job;
   const schedule = attributes['holdfast.schedule'];
   return card(
     subheading('Details'),
@@ -85,6 +85,9 @@ function details(job) {
       Expires: !end && time(job.expire_time),
       'Record expires': time(end?.expire_time),
       'Dedup key': job.dedup_key || undefined,
+      'Dedup id': envelope?.dedup_id || undefined,
+      Sender: envelope?.sender || undefined,
+      'Trace header': envelope?.trace_header || undefined,
       Size: bytes(job.payload_bytes),
     }),
     box(
@@ -156,7 +159,7 @@ function sequelBanner({ end }) {
 async function drawJob(job) {
   const { id, queue, group, origin, ended_batch, end } = job;
   const error = end?.outcome !== 'JOB_OUTCOME_DONE' && errorText(job.failure_records.at(-1));
-  const attributes = attributesOf(job);
+  const attributes = attributeFacts(job);
   const { pushes = false } =
     (await call('Holdfast/GetQueue', { name: queue }).catch(ignoring(404))) ?? {};
   return [
@@ -180,8 +183,7 @@ async function drawJob(job) {
         details(job),
         origin && originCard(origin),
         ended_batch && endedBatchCard(ended_batch),
-        attributes.length > 0 &&
-          card(subheading('Attributes'), facts(Object.fromEntries(attributes))),
+        attributes && card(subheading('Attributes'), attributes),
       ),
     ),
   ];

@@ -33,6 +33,7 @@ import { queueStatus } from './queues.js';
 /** @import { Params } from '../lib/route.js' */
 
 const LISTS = /** @type {const} */ ([...STATES, 'finished']);
+const RESERVED_LABEL_PREFIX = 'holdfast:';
 
 /**
  * @param {Api.Queue} queue
@@ -97,6 +98,21 @@ async function deadLettersBanner({ name: queue, counts }) {
 }
 
 /** @param {Api.Queue} queue */
+function labelCards({ labels = {} }) {
+  const all = Object.entries(labels).sort();
+  const parts = {
+    Labels: all.filter(([key]) => !key.startsWith(RESERVED_LABEL_PREFIX)),
+    'Protocol settings': all
+      .filter(([key]) => key.startsWith(RESERVED_LABEL_PREFIX))
+      .map(([key, value]) => [key.slice(RESERVED_LABEL_PREFIX.length), value]),
+  };
+  return Object.entries(parts).map(
+    ([title, pairs]) =>
+      pairs.length > 0 && card(subheading(title), facts(Object.fromEntries(pairs))),
+  );
+}
+
+/** @param {Api.Queue} queue */
 async function summary(queue) {
   const { name, counts } = queue;
   const {
@@ -142,6 +158,7 @@ async function summary(queue) {
       box(
         'stack',
         card(subheading('Totals'), totals),
+        labelCards(queue),
         pushOffCard(queue),
         card(
           subheading(
