@@ -1,11 +1,10 @@
 package(default_visibility = ["//visibility:public"])
 
-# What tools/setup has installed. A test has it in its data, and puts tests/pypi/installed on its
-# sys.path.
+# The list stands for the thousands of files that tools/setup has installed from it.
 filegroup(
     name = "pypi",
-    srcs = glob(
-        ["installed/**"],
-        exclude = ["**/__pycache__/**"],
-    ),
+    srcs = [
+        "packages.py",
+        "requirements.txt",
+    ],
 )
