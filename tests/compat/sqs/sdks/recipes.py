@@ -1,0 +1,48 @@
+"""The code blocks of docs/sqs.md, with a test's addresses."""
+
+import os
+import pathlib
+import re
+from collections.abc import Mapping
+
+from tests.harness.node import Node
+from tests.harness.process import run
+
+HERE = pathlib.Path(__file__).resolve().parent
+ROOT = HERE.parents[3]
+ENDPOINT = "127.0.0.1:9324"
+
+
+def block(heading: str, addresses: Mapping[str, str]) -> str:
+    """The first block under `heading`. It must have exactly the keys of `addresses`.
+
+    So a change to the page cannot point a client at another server.
+    """
+    page = (ROOT / "docs/sqs.md").read_text(encoding="utf-8")
+    (text,) = re.findall(rf"# {re.escape(heading)}\n.*?```\w+\n(.*?)```", page, re.DOTALL)
+    address = re.compile(r"[\w.-]+:\d+")
+    assert set(address.findall(text)) == set(addresses), text
+    return address.sub(lambda match: addresses[match[0]], text)
+
+
+def create_keys(node: Node) -> dict[str, str]:
+    """Runs "Create keys", makes node.cli() an admin, and returns the variables for an SDK."""
+    names = ("HOLDFAST_TOKEN", "AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY")
+    script = f'holdfast() {{ "$0" "$@"; }}\n{block("Create keys", {})}printenv {" ".join(names)}'
+    done = run("bash", "-ec", script, node.binary, env={"HOLDFAST_ENDPOINT": node.address})
+    values = done.stdout.split()
+    assert len(values) == len(names) and values[1].startswith("HF"), done.stderr
+    node.client_env[names[0]] = values[0]
+    return dict(zip(names[1:], values[1:], strict=True))
+
+
+def create_key_file(folder: pathlib.Path) -> pathlib.Path:
+    command = block("Start a node", {ENDPOINT: ENDPOINT}).splitlines()[0]
+    run("env", "-C", folder, "bash", "-ec", command)
+    return folder / "sqs.key"
+
+
+def forget_holdfast_settings() -> None:
+    """The user's endpoints, certificates and tokens are for other nodes."""
+    for name in [name for name in os.environ if name.startswith("HOLDFAST_")]:
+        del os.environ[name]
