@@ -15,6 +15,7 @@ import tempfile
 
 from tests.bench.cluster_nodes import Cluster
 from tests.bench.measured import Failed, Node
+from tests.bench.training_sqs import train_sqs
 from tests.harness.ports import reserve_port
 
 BODY = b"x" * 100
@@ -97,6 +98,7 @@ def main(binary: pathlib.Path) -> None:
         for nodes in (1, 3):
             _grpc(binary, pathlib.Path(folder), nodes)
         _other_protocols(binary, pathlib.Path(folder))
+        train_sqs(binary, pathlib.Path(folder))
 
 
 if __name__ == "__main__":
