@@ -50,6 +50,7 @@ struct TokenArguments {
   std::vector<std::string> allow;
   std::optional<absl::Duration> expires;
   std::string data_dir;
+  bool sqs = false;
 };
 
 template <class Response, class Request>
@@ -84,6 +85,10 @@ nlohmann::json TokenJson(const auth::v1::Token& token) {
       {"limits", TokenLimits(token.limits())},
       {"create_time", TimeText(token.create_time())}};
   if (!token.certificate_name().empty()) json["certificate_name"] = token.certificate_name();
+  if (!token.sqs_access_key_id().empty()) {
+    json["sqs_access_key_id"] = token.sqs_access_key_id();
+    json["sqs_key_fingerprint"] = token.sqs_key_fingerprint();
+  }
   if (token.has_expire_time()) json["expire_time"] = TimeText(token.expire_time());
   if (token.has_last_use_time()) json["last_use_time"] = TimeText(token.last_use_time());
   return json;
@@ -100,34 +105,46 @@ std::vector<std::string> TokenRow(const auth::v1::Token& token) {
           token.certificate_name().empty() ? "-" : token.certificate_name(),
           expires,
           token.has_last_use_time() ? TimeText(token.last_use_time()) : "never",
-          TokenLimitsText(token.limits())};
+          TokenLimitsText(token.limits()),
+          token.sqs_access_key_id().empty() ? "-" : token.sqs_access_key_id()};
 }
 
 absl::Status RunTokenCreate(const TokenArguments& arguments, Client* client, CliContext* context) {
   auth::v1::CreateTokenRequest request = arguments.request;
   for (const std::string& entry : arguments.allow) request.add_allow(entry);
   if (arguments.expires.has_value()) *request.mutable_lifetime() = ToProto(*arguments.expires);
+  request.set_sqs(arguments.sqs);
   ASSIGN_OR_RETURN(const auto response,
                    CallTokens<auth::v1::CreateTokenResponse>(client, "CreateToken", request));
-  const std::string& secret = response.secret();
+  const std::string& secret = arguments.sqs ? response.sqs_secret_access_key() : response.secret();
+  if (arguments.sqs && secret.empty()) {
+    return absl::FailedPreconditionError(
+        "the node is too old for --sqs, and created an ordinary token: revoke it, and upgrade");
+  }
   if (context->json()) {
     nlohmann::json json = TokenJson(response.token());
-    if (!secret.empty()) json["secret"] = secret;
+    if (!secret.empty()) json[arguments.sqs ? "sqs_secret_access_key" : "secret"] = secret;
     context->PrintJson(json);
     return absl::OkStatus();
   }
   std::fprintf(stderr, "Created '%s' with %s.%s\n", request.name().c_str(),
                Printable(absl::StrJoin(response.token().allow(), ",")).c_str(),
                secret.empty() ? "" : " The token is shown only once.");
-  if (!secret.empty()) std::puts(Printable(secret).c_str());
+  if (arguments.sqs) {
+    std::printf("AWS_ACCESS_KEY_ID=%s\nAWS_SECRET_ACCESS_KEY=%s\n",
+                Printable(response.token().sqs_access_key_id()).c_str(), Printable(secret).c_str());
+  } else if (!secret.empty()) {
+    std::puts(Printable(secret).c_str());
+  }
   return absl::OkStatus();
 }
 
 absl::Status RunTokenList(const TokenArguments& /*arguments*/, Client* client,
                           CliContext* context) {
   std::vector<std::vector<std::string>> rows = {
-      {"NAME", "ALLOW", "CERTIFICATE", "EXPIRES", "LAST USED", "LIMITS"}};
+      {"NAME", "ALLOW", "CERTIFICATE", "EXPIRES", "LAST USED", "LIMITS", "SQS KEY"}};
   nlohmann::json list = nlohmann::json::array();
+  bool has_sqs_keys = false;
   auth::v1::ListTokensRequest request;
   do {
     ASSIGN_OR_RETURN(const auto page,
@@ -135,9 +152,13 @@ absl::Status RunTokenList(const TokenArguments& /*arguments*/, Client* client,
     for (const auth::v1::Token& token : page.tokens()) {
       list.push_back(TokenJson(token));
       rows.push_back(TokenRow(token));
+      has_sqs_keys = has_sqs_keys || !token.sqs_access_key_id().empty();
     }
     request.set_page_token(page.next_page_token());
   } while (!request.page_token().empty());
+  if (!has_sqs_keys) {
+    for (std::vector<std::string>& row : rows) row.pop_back();
+  }
   if (context->json()) {
     context->PrintJson(list);
   } else {
@@ -196,6 +217,8 @@ void AddTokenCreateFlags(CLI::App* create, TokenArguments* arguments) {
               "How long it works; default: until revoked");
   create->add_option("--certificate", *arguments->request.mutable_certificate_name(),
                      "Make no secret: identify clients by this name in their TLS certificate");
+  create->add_flag("--sqs", arguments->sqs,
+                   "Make an access key for SQS clients instead of a bearer token");
   for (const TokenLimitFlag& limit : kTokenLimitFlags) {
     const auto set = [arguments, limit](const std::string& text) {
       auth::v1::Limits::GetReflection()->SetUInt64(arguments->request.mutable_limits(),

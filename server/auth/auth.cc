@@ -41,10 +41,12 @@ struct Auth::Parts {
                     .token_files = options.settings.tokens_dir.empty() ? nullptr : &token_files}),
         guard(&gatekeeper, options.client_engine),
         store(options.engine, &loop, &index),
-        service(&store, &loop,
-                [has_others = options.has_other_nodes] {
-                  return has_others() ? kTokenSpreadMicros : 0;
-                }),
+        service(
+            &store, &loop,
+            [has_others = options.has_other_nodes] {
+              return has_others() ? kTokenSpreadMicros : 0;
+            },
+            &gatekeeper, options.has_sqs_level),
         survey(options.engine, &loop),
         fetch_keys(std::move(options.fetch_keys)) {}
 

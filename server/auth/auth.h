@@ -37,6 +37,8 @@ class Auth {
     // Set if the JWT keys have a URL. It must not block, and must answer once, on any thread,
     // before it is destroyed.
     std::function<void(KeysFetched)> fetch_keys = nullptr;
+    // Whether the cluster's feature level allows tokens for SQS clients.
+    std::function<bool()> has_sqs_level = nullptr;
   };
 
   // Errors: the JWT settings, token files or audit log are unusable, as the message says.

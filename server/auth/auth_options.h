@@ -8,6 +8,7 @@
 #include <string>
 
 #include "absl/time/time.h"
+#include "server/auth/sqs_keys.h"
 
 namespace holdfast::auth {
 
@@ -29,6 +30,7 @@ struct AuthOptions {
   std::string tokens_dir = {};          // "": there are no token files
   std::shared_ptr<const JwtRules> jwt_rules = nullptr;
   absl::Duration jwt_keys_refresh = absl::Minutes(5);
+  SqsKeys sqs_keys = {};
 
   bool fetches_jwt_keys() const { return jwt_keys.find("://") != std::string::npos; }
 };

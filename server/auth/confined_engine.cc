@@ -28,18 +28,6 @@ namespace {
 // holds back the stream's next jobs.
 constexpr absl::Duration kSettlementBurst = absl::Minutes(1);
 
-// All nodes must derive the same digest, or a retry at another node would be executed again.
-RequestIdentity RequestOfCaller(RequestIdentity request, const Caller& caller) {
-  if (!request.has_digest()) return request;
-  const std::string digest =
-      DigestOf(absl::StrCat(request.digest_high, " ", request.digest_low, " ", caller.name()));
-  for (size_t i = 0; i < 8; ++i) {
-    request.digest_high = request.digest_high << 8 | static_cast<uint8_t>(digest[i]);
-    request.digest_low = request.digest_low << 8 | static_cast<uint8_t>(digest[8 + i]);
-  }
-  return request;
-}
-
 // The results and progress that a command brings.
 uint64_t NotedBytesOf(const CommandBody& body) {
   uint64_t bytes = 0;
@@ -54,6 +42,18 @@ uint64_t NotedBytesOf(const CommandBody& body) {
 }
 
 }  // namespace
+
+// All nodes must derive the same digest, or a retry at another node would be executed again.
+RequestIdentity RequestOfCaller(RequestIdentity request, const Caller& caller) {
+  if (!request.has_digest()) return request;
+  const std::string digest =
+      DigestOf(absl::StrCat(request.digest_high, " ", request.digest_low, " ", caller.name()));
+  for (size_t i = 0; i < 8; ++i) {
+    request.digest_high = request.digest_high << 8 | static_cast<uint8_t>(digest[i]);
+    request.digest_low = request.digest_low << 8 | static_cast<uint8_t>(digest[8 + i]);
+  }
+  return request;
+}
 
 void ConfinedEngine::Enqueue(std::string_view queue, EnqueueEncoder command, ExecuteDone done,
                              ClientKey client) {

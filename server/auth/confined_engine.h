@@ -31,6 +31,9 @@
 
 namespace holdfast::auth {
 
+// The identity under which a ConfinedEngine logs this caller's request.
+RequestIdentity RequestOfCaller(RequestIdentity request, const Caller& caller);
+
 class ConfinedEngine final : public Engine {
  public:
   struct Options {

@@ -1,7 +1,10 @@
 #include "server/auth/gatekeeper.h"
 
+#include <algorithm>
+
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
 #include "base/monotonic_time.h"
 #include "base/mutant.h"
 #include "base/printable.h"
@@ -13,6 +16,8 @@ namespace {
 
 constexpr char kFirstTokenHint[] =
     " To create the first one, run on a node: holdfast token create admin --data-dir DIR";
+
+constexpr char kUnknownSqsKey[] = "The access key id is unknown, or its token was revoked.";
 
 Failure TokensUnconfirmed() {
   return Refusal(Trouble::kUnavailable,
@@ -117,6 +122,11 @@ std::optional<Failure> Gatekeeper::IdentifyByName(const Credentials& credentials
       return std::nullopt;
     return Unknown("No token has the name in --beanstalk-identity.");
   }
+  if (!credentials.sqs_key_id.empty()) {
+    if (FindCatalogCaller(tables->by_sqs_key_id, std::string(credentials.sqs_key_id), login))
+      return std::nullopt;
+    return Unknown(kUnknownSqsKey);
+  }
   if (!is_required()) return std::nullopt;
   if (!credentials.certificate_names.empty()) {
     return Unknown("No token has the certificate name '" +
@@ -126,6 +136,38 @@ std::optional<Failure> Gatekeeper::IdentifyByName(const Credentials& credentials
   return Refusal(Trouble::kNotAuthenticated,
                  std::string("This node requires a token (authorization: Bearer TOKEN).") +
                      (has_none ? kFirstTokenHint : ""));
+}
+
+std::optional<Failure> Gatekeeper::FindSqsSecret(std::string_view key_id,
+                                                 std::string* secret) const {
+  const std::shared_ptr<const TokenIndex::Tables> tables = options_.tokens->tables();
+  const std::string id(key_id);
+  for (const auto& [fingerprint, ids] : tables->sqs_key_ids) {
+    if (!ids.contains(id)) continue;
+    *secret = settings().sqs_keys.SecretOf(id, fingerprint).value_or("");
+    if (!secret->empty()) return std::nullopt;
+    // The client's retry may reach a node that has the file.
+    return Refusal(Trouble::kUnavailable,
+                   "This node lacks the --sqs-key-file of this access key; nothing was done.");
+  }
+  return Unknown(kUnknownSqsKey);
+}
+
+bool Gatekeeper::HasWrongSqsKeys() const {
+  const std::shared_ptr<const TokenIndex::Tables> tables = options_.tokens->tables();
+  const auto fits = [this](const auto& entry) { return settings().sqs_keys.Has(entry.first); };
+  return !tables->sqs_key_ids.empty() && std::ranges::none_of(tables->sqs_key_ids, fits);
+}
+
+std::string Gatekeeper::SqsKeyWarning() const {
+  const std::shared_ptr<const TokenIndex::Tables> tables = options_.tokens->tables();
+  for (const auto& [fingerprint, ids] : tables->sqs_key_ids) {
+    if (settings().sqs_keys.Has(fingerprint)) continue;
+    return absl::StrCat("--sqs-key-file lacks the key ", fingerprint, " of the token '",
+                        tables->by_sqs_key_id.at(*ids.begin())->name(),
+                        "': give this node that file, or revoke the token");
+  }
+  return "";
 }
 
 std::optional<Failure> Gatekeeper::LogIn(const Credentials& credentials, std::string_view action,

@@ -39,6 +39,7 @@ struct Credentials {
   std::span<const std::string> certificate_names = {};  // verified
   int64_t certificate_expires_seconds = 0;
   std::string_view listener_identity = {};
+  std::string_view sqs_key_id = {};  // with a verified signature
 };
 
 // The secret in the value of an `authorization` header. "": it has another scheme than Bearer.
@@ -71,6 +72,14 @@ class Gatekeeper {
   // False if the node uses no authentication and the text does not look like a token. It may then
   // be a proxy's header or an ordinary job.
   bool TakesAsSecret(std::string_view text) const;
+
+  // Failures, which it does not record: NOT_AUTHENTICATED; NODE_UNAVAILABLE if the node cannot
+  // know, or lacks the token's key file.
+  std::optional<Failure> FindSqsSecret(std::string_view key_id, std::string* secret) const;
+  // Whether there are SQS tokens, and this node's key files fit none of them.
+  bool HasWrongSqsKeys() const;
+  // Names an SQS token whose key file this node lacks. Empty if there is none.
+  std::string SqsKeyWarning() const;
 
   // Sets `login`, to nullptr for an anonymous client. Wrong credentials never count as none.
   // Failures: NOT_AUTHENTICATED, IDENTITY_LIMIT, OVERLOADED; NODE_UNAVAILABLE if the node cannot

@@ -110,6 +110,14 @@ bool Permissions::MayAll(Permission permission) const {
   return MayAny(permission) && PatternsOf(permission).front().stem.empty();
 }
 
+std::vector<QueuePattern> Permissions::KnownPatterns() const {
+  std::vector<QueuePattern> all;
+  for (size_t kind = 0; IsForQueues(static_cast<Permission>(kind)); ++kind) {
+    all.insert(all.end(), patterns_[kind].begin(), patterns_[kind].end());
+  }
+  return DisjointPatterns(std::move(all));
+}
+
 bool Permissions::Knows(std::string_view queue) const {
   return May(Permission::kEnqueue, queue) || May(Permission::kWork, queue) ||
          May(Permission::kInspect, queue) || May(Permission::kManage, queue);

@@ -57,6 +57,8 @@ class Permissions {
   const std::vector<QueuePattern>& PatternsOf(Permission permission) const {
     return patterns_[static_cast<size_t>(permission)];
   }
+  // The same for the queues that any permission covers.
+  std::vector<QueuePattern> KnownPatterns() const;
   // The patterns in the form of Command::scope. Empty: all queues.
   const std::string& ScopeOf(Permission permission) const {
     return scopes_[static_cast<size_t>(permission)];

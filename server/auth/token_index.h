@@ -5,7 +5,9 @@
 #ifndef HOLDFAST_SERVER_AUTH_TOKEN_INDEX_H_
 #define HOLDFAST_SERVER_AUTH_TOKEN_INDEX_H_
 
+#include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <unordered_map>
 #include <utility>
@@ -24,6 +26,9 @@ class TokenIndex {
     Callers by_name;
     Callers by_digest;
     Callers by_certificate;
+    Callers by_sqs_key_id = {};
+    // The access key ids, by the fingerprint of their key file.
+    std::map<std::string, std::set<std::string>> sqs_key_ids = {};
   };
 
   std::shared_ptr<const Tables> tables() const {

@@ -95,11 +95,14 @@ Violation ReadNewToken(const v1::CreateTokenRequest& request, const TokenStore& 
 
 // kOperators: an admin must be able to revoke the token that has used up a node's connections.
 TokenService::TokenService(TokenStore* store, Executor* loop,
-                           std::function<int64_t()> spread_micros)
+                           std::function<int64_t()> spread_micros, const Gatekeeper* gatekeeper,
+                           std::function<bool()> has_sqs_level)
     : Service("holdfast.auth.v1.Tokens", rpc::Audience::kOperators),
       store_(store),
       loop_(loop),
-      spread_micros_(std::move(spread_micros)) {
+      spread_micros_(std::move(spread_micros)),
+      gatekeeper_(gatekeeper),
+      has_sqs_level_(std::move(has_sqs_level)) {
   Serve("CreateToken", &TokenService::CreateToken);
   Serve("ListTokens", &TokenService::ListTokens);
   Serve("RevokeToken", &TokenService::RevokeToken);
@@ -135,6 +138,20 @@ TokenStore::Written TokenService::FinishWhenSpread(rpc::Call* call, Trouble on_c
   };
 }
 
+std::optional<Failure> TokenService::CheckSqsToken(const v1::Token& token,
+                                                   const Caller& creator) const {
+  const auto wrong = [](std::string why) { return FailureOf(FieldError{"sqs", std::move(why)}); };
+  if (!token.certificate_name().empty()) return wrong("cannot be combined with a certificate");
+  // An SQS key cannot manage tokens, and anonymous callers no longer could.
+  if (!store_->has_had_tokens() && !creator.name().starts_with(TokenFiles::kNamePrefix)) {
+    return wrong("is not for the first token: run 'holdfast token create admin' first");
+  }
+  if (has_sqs_level_ == nullptr || !has_sqs_level_()) return Refusal(Trouble::kNeedsUpgrade, "");
+  if (gatekeeper_->settings().sqs_keys.empty()) return wrong("needs a node with --sqs-key-file");
+  if (gatekeeper_->HasWrongSqsKeys()) return wrong(gatekeeper_->SqsKeyWarning());
+  return std::nullopt;
+}
+
 void TokenService::CreateToken(rpc::Call* call, const v1::CreateTokenRequest* request,
                                v1::CreateTokenResponse* response) {
   AsAdmin(call, [this, call, request, response] {
@@ -142,11 +159,19 @@ void TokenService::CreateToken(rpc::Call* call, const v1::CreateTokenRequest* re
     if (const Violation wrong =
             ReadNewToken(*request, *store_, CallerOf(call), stored.mutable_token()))
       return call->Finish(FailureOf(*wrong).ToGrpc());
-    *response->mutable_token() = stored.token();
-    if (request->certificate_name().empty()) {
+    if (request->sqs()) {
+      if (const auto failure = CheckSqsToken(stored.token(), CallerOf(call)))
+        return call->Finish(failure->ToGrpc());
+      const SqsKeys& keys = gatekeeper_->settings().sqs_keys;
+      const std::string id = SqsKeys::NewId();
+      stored.mutable_token()->set_sqs_access_key_id(id);
+      stored.mutable_token()->set_sqs_key_fingerprint(keys.fingerprint());
+      response->set_sqs_secret_access_key(*keys.SecretOf(id, keys.fingerprint()));
+    } else if (request->certificate_name().empty()) {
       response->set_secret(NewSecret());
       stored.set_digest(DigestOf(response->secret()));
     }
+    *response->mutable_token() = stored.token();
     store_->Create(stored, FinishWhenSpread(call, Trouble::kTokenExists));
   });
 }

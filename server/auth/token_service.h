@@ -8,10 +8,12 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 
 #include "base/executor.h"
 #include "proto/holdfast/auth/v1/auth.pb.h"
 #include "rpc/service.h"
+#include "server/auth/gatekeeper.h"
 #include "server/auth/token_store.h"
 
 namespace holdfast::auth {
@@ -20,7 +22,8 @@ class TokenService final : public rpc::Service {
  public:
   // `spread_micros` says how long a change needs to reach the other nodes. The response waits for
   // that long, so that a new token works everywhere when its creator gets it.
-  TokenService(TokenStore* store, Executor* loop, std::function<int64_t()> spread_micros);
+  TokenService(TokenStore* store, Executor* loop, std::function<int64_t()> spread_micros,
+               const Gatekeeper* gatekeeper, std::function<bool()> has_sqs_level);
 
   void CreateToken(rpc::Call* call, const v1::CreateTokenRequest* request,
                    v1::CreateTokenResponse* response);
@@ -34,10 +37,13 @@ class TokenService final : public rpc::Service {
   // Runs `work` with the current tokens if the caller may still manage them, or finishes the call.
   void AsAdmin(rpc::Call* call, std::function<void()> work);
   TokenStore::Written FinishWhenSpread(rpc::Call* call, Trouble on_conflict);
+  std::optional<Failure> CheckSqsToken(const v1::Token& token, const Caller& creator) const;
 
   TokenStore* const store_;
   Executor* const loop_;
   const std::function<int64_t()> spread_micros_;
+  const Gatekeeper* const gatekeeper_;
+  const std::function<bool()> has_sqs_level_;
 };
 
 }  // namespace holdfast::auth

@@ -138,11 +138,14 @@ void TokenStore::Install() {
     }
     if (entry.caller == nullptr) continue;
     tables.by_name[name] = entry.caller;
-    if (const std::string& certificate = entry.stored.token().certificate_name();
-        certificate.empty()) {
+    const v1::Token& token = entry.stored.token();
+    if (!token.sqs_access_key_id().empty()) {
+      tables.by_sqs_key_id[token.sqs_access_key_id()] = entry.caller;
+      tables.sqs_key_ids[token.sqs_key_fingerprint()].insert(token.sqs_access_key_id());
+    } else if (token.certificate_name().empty()) {
       tables.by_digest[entry.stored.digest()] = entry.caller;
     } else {
-      tables.by_certificate[certificate] = entry.caller;
+      tables.by_certificate[token.certificate_name()] = entry.caller;
     }
   }
   index_->Replace(std::move(tables));

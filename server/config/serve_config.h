@@ -86,6 +86,13 @@ struct ServeConfig {
   std::string push_ca;        // a file; empty: none
   std::string push_base_url;  // without a slash at its end; empty: that of the HTTP port
 
+  std::string listen_sqs = "none";  // or HOST:PORT, unix:PATH
+  std::string sqs_key_file;         // one path, or two with a comma; empty: none
+  std::string sqs_public_url;       // SCHEME://HOST[:PORT]; empty: as each request says
+  std::string sqs_region = "us-east-1";
+  std::string sqs_account = "000000000000";
+
+  bool serves_sqs() const { return listen_sqs != "none"; }
   // Whether the settings name other nodes. The data directory may know more.
   bool names_others() const { return !join.empty() || names_other_founders(); }
   bool names_other_founders() const { return initial_cluster.size() > (founder() ? 1u : 0u); }

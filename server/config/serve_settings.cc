@@ -480,8 +480,8 @@ void AddTlsSettings(const std::string& name, std::string TlsConfig::Settings::*f
   shared->push_back(make(
       "tls-" + name, form,
       [field](ServeConfig& config) -> std::string& { return config.tls.shared.*field; }, help));
-  constexpr const char* kUsers[] = {"gRPC clients", "beanstalkd clients", "HTTP",
-                                    "the other nodes"};
+  constexpr const char* kUsers[] = {"gRPC clients", "beanstalkd clients", "HTTP", "the other nodes",
+                                    "SQS clients"};
   for (const TlsListener listener : kTlsListeners) {
     own->push_back(make(
         absl::StrCat(kTlsListenerNames[listener], "-tls-", name), form,
@@ -599,13 +599,59 @@ std::vector<ServeSetting> PushServeSettings() {
            .was_in_first_version = false}};
 }
 
+// Terraform and KEDA need a queue's URL to have exactly two path segments, so it has no path.
+absl::Status ReadSqsPublicUrl(const std::string& text, ServeConfig* config) {
+  std::string url = absl::AsciiStrToLower(absl::StripAsciiWhitespace(text));
+  while (url.ends_with('/')) url.pop_back();
+  if (!(url.starts_with("http://") || url.starts_with("https://")) ||
+      url.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789.-_:[]", url.find('/') + 2) !=
+          std::string::npos) {
+    return absl::InvalidArgumentError(
+        "the value is not a URL such as https://sqs.example.com, without credentials or a path");
+  }
+  config->sqs_public_url = std::move(url);
+  return absl::OkStatus();
+}
+
+absl::Status CheckSqsRegion(const std::string& text) {
+  return !text.empty() && CheckZone(text).ok() ? absl::OkStatus()
+                                               : Wrong(text, "is not a region such as us-east-1");
+}
+
+absl::Status CheckSqsAccount(const std::string& text) {
+  return text.size() == 12 && std::ranges::all_of(text, absl::ascii_isdigit)
+             ? absl::OkStatus()
+             : Wrong(text, "is not an account id of 12 digits");
+}
+
+std::vector<ServeSetting> SqsServeSettings() {
+  ServeSetting listen =
+      AddedLater(Text("listen-sqs", "ADDRESS", &ServeConfig::listen_sqs, CheckOptionalListener,
+                      "HOST:PORT or unix:PATH for the API of Amazon SQS, or none"));
+  listen.holds_text = true;
+  return {std::move(listen),
+          FreeText("sqs-key-file", "FILE[,OLD]", &ServeConfig::sqs_key_file,
+                   "The key from which the secrets of SQS clients are derived: the output of "
+                   "openssl rand -hex 32. Give every node the same one"),
+          {.name = "sqs-public-url",
+           .form = "URL",
+           .help = "The scheme and host in the URLs of queues. Default: those of each request",
+           .read = ReadSqsPublicUrl,
+           .write = [](const ServeConfig& config) { return config.sqs_public_url; },
+           .was_in_first_version = false},
+          AddedLater(Text("sqs-region", "NAME", &ServeConfig::sqs_region, CheckSqsRegion,
+                          "The region in the ARNs of queues")),
+          AddedLater(Text("sqs-account", "DIGITS", &ServeConfig::sqs_account, CheckSqsAccount,
+                          "The account in the URLs and ARNs of queues"))};
+}
+
 }  // namespace
 
 const std::vector<ServeSetting>& ServeSettings() {
   static const std::vector<ServeSetting>& settings = *[] {
     auto* const all = new std::vector<ServeSetting>;
     for (auto& group : {Identity(), Addresses(), Storage(), Limits(), Monitoring(), TlsSettings(),
-                        AuthSettings(), PushServeSettings()}) {
+                        AuthSettings(), PushServeSettings(), SqsServeSettings()}) {
       all->insert(all->end(), group.begin(), group.end());
     }
     return all;

@@ -44,6 +44,7 @@ TlsFiles FilesOfTlsDirectory(const ServeConfig& config) {
 
 absl::StatusOr<TlsPlan::Listener> PlanTlsListener(const ServeConfig& config, TlsListener listener,
                                                   const TlsFiles& shared) {
+  if (listener == kSqsTls && !config.serves_sqs()) return TlsPlan::Listener();
   const TlsConfig::Settings& own = config.tls.listeners[listener];
   const std::string flag = absl::StrCat("--", kTlsListenerNames[listener], "-tls-");
   ASSIGN_OR_RETURN(const TlsFiles files, InheritTlsFiles(own, shared, flag));
@@ -60,6 +61,7 @@ absl::StatusOr<TlsPlan::Listener> PlanTlsListener(const ServeConfig& config, Tls
   // File permissions protect a unix socket.
   const bool is_socket =
       (listener == kHttpTls && config.listen_http.starts_with("unix:")) ||
+      (listener == kSqsTls && config.listen_sqs.starts_with("unix:")) ||
       (listener == kBeanstalkTls && config.listen_beanstalk.starts_with("unix:"));
   if (is_socket && own.mode.empty()) mode = TlsMode::kAllow;
   return TlsPlan::Listener{.mode = mode, .files = files};

@@ -14,9 +14,9 @@
 namespace holdfast {
 
 // Indexes the arrays below. Peers are the other nodes, which share the port of gRPC.
-enum TlsListener : uint8_t { kGrpcTls, kBeanstalkTls, kHttpTls, kPeerTls };
-inline constexpr std::array kTlsListeners = {kGrpcTls, kBeanstalkTls, kHttpTls, kPeerTls};
-inline constexpr std::array kTlsListenerNames = {"grpc", "beanstalk", "http", "peer"};
+enum TlsListener : uint8_t { kGrpcTls, kBeanstalkTls, kHttpTls, kPeerTls, kSqsTls };
+inline constexpr std::array kTlsListeners = {kGrpcTls, kBeanstalkTls, kHttpTls, kPeerTls, kSqsTls};
+inline constexpr std::array kTlsListenerNames = {"grpc", "beanstalk", "http", "peer", "sqs"};
 
 // Paths of PEM files. "": none.
 struct TlsFiles {

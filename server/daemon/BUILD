@@ -35,6 +35,7 @@ holdfast_package(
         "//server/frontend/grpc",
         "//server/frontend/iron",
         "//server/frontend/json",
+        "//server/frontend/sqs",
         "//server/net",
         "//server/net/blocks",
         "//server/net/http",

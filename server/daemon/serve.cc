@@ -47,6 +47,7 @@
 #include "server/daemon/serve_push.h"
 #include "server/daemon/serve_security.h"
 #include "server/daemon/serve_signals.h"
+#include "server/daemon/serve_sqs.h"
 #include "server/daemon/serve_stop.h"
 #include "server/engine/codec/payload_codec.h"
 #include "server/engine/node/node_engine.h"
@@ -404,9 +405,11 @@ absl::Status StartServing(const ServeConfig& config, StopReasons* reasons, Serve
     ports["beanstalk"] = node->beanstalk->address();
   }
   RETURN_IF_ERROR(OpenHttpPort(config, node));
+  RETURN_IF_ERROR(OpenSqsPort(config, node));
   node->has_open_ports = true;
   StartPushers(config, address, node);
   if (node->http != nullptr) ports["http"] = node->http->address();
+  if (node->sqs != nullptr) ports["sqs"] = node->sqs->address();
   return node->data->WritePorts(ports.dump() + "\n");
 }
 
@@ -449,6 +452,7 @@ void LogStarted(const ServeConfig& config, const ServedNode& node) {
     spdlog::info("serving the beanstalkd protocol on {}", node.beanstalk->address());
   }
   if (node.http != nullptr) spdlog::info("serving HTTP on {}", node.http->address());
+  if (node.sqs != nullptr) spdlog::info("serving SQS on {}", node.sqs->address());
   for (const TlsListener listener : kTlsListeners) {
     const TlsMode mode = node.tls->mode(listener);
     if (mode == TlsMode::kOff) continue;

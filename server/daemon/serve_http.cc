@@ -38,17 +38,6 @@ bool ServesOtherShards(const ServedNode& node) {
   return node.cluster->placement()->table()->is_placed() && MostShardsHaveLeaders(node);
 }
 
-// "": the node is ready.
-std::string WhyNotReady(const ServedNode& node) {
-  const v1::NodeInfo info = node.grpc->Info();
-  if (info.draining()) return "the node is stopping";
-  if (std::string loss = node.cluster->QuorumLoss(); !loss.empty() && !ServesOtherShards(node)) {
-    return loss;
-  }
-  if (node.disk_watch->RefusesAlone()) return "the disk is full, but other nodes accept jobs";
-  return info.ready() ? "" : "the node is looking for leaders or catching up";
-}
-
 void WriteNodeMetrics(const ServedNode& node, MetricsText* text) {
   const Identity& identity = node.data->identity();
   text->Gauge("holdfast_build_info", "Always 1. The labels identify the node.")
@@ -112,19 +101,6 @@ void MeasurePlacement(ServedNode* node) {
   });
 }
 
-auth::HostGuard HostGuardOf(const ServeConfig& config, const std::string& address) {
-  if (config.http_hosts.empty() && !IsForLoopback(address)) return auth::HostGuard({"*"});
-  std::vector<std::string> names = auth::NamesOfThisMachine();
-  names.insert(names.end(), config.http_hosts.begin(), config.http_hosts.end());
-  for (const std::string& own : {config.listen_http, config.listen, config.advertise}) {
-    if (!own.starts_with('*')) names.push_back(own);
-  }
-  for (const InitialNode& member : config.initial_cluster) {
-    if (member.node == config.node_id) names.push_back(member.address);
-  }
-  return auth::HostGuard(names);
-}
-
 using HostCheck = std::function<bool(const HttpRequest&)>;
 
 HttpHandler HostGuarded(HostCheck is_served, HttpHandler handler) {
@@ -152,19 +128,6 @@ std::vector<HttpRoute> RoutesOf(ServedNode* node,
   const HostCheck may_scrape = [is_private, gatekeeper](const HttpRequest& request) {
     return is_private(request) || gatekeeper->TakesAsSecret(auth::BearerOf(request.authorization));
   };
-  const auto health = [](const HttpRequest&, const HttpRespond& respond) {
-    respond({.body = "ok\n"});
-    return HttpCancel();
-  };
-  // Load balancers send any Host, so only the reason is guarded.
-  const auto readiness = [node, is_private](const HttpRequest& request,
-                                            const HttpRespond& respond) {
-    std::string why = WhyNotReady(*node);
-    if (!why.empty() && !is_private(request)) why = "not ready";
-    respond(
-        {.status = why.empty() ? 200 : 503, .body = why.empty() ? "ok\n" : Printable(why) + "\n"});
-    return HttpCancel();
-  };
   const auto metrics = [node](const HttpRequest&, const HttpRespond& respond) {
     const bool waits = node->collector->Scrape([respond](const std::string& text) {
       respond({.content_type = kMetricsContentType, .body = text});
@@ -187,8 +150,8 @@ std::vector<HttpRoute> RoutesOf(ServedNode* node,
       });
   using Kind = HttpRoute::Kind;
   std::vector<HttpRoute> routes = {
-      {Kind::kMonitoring, "/healthz", health},
-      {Kind::kMonitoring, "/readyz", readiness},
+      HealthRoute(),
+      ReadinessRoute(hosts, [node] { return WhyNotReady(*node); }),
       {Kind::kMonitoring, "/metrics", HostGuarded(may_scrape, GuardedHandler(gatekeeper, metrics))},
       {Kind::kPrefix, std::string(kOpenApiPath), openapi},
       {Kind::kPrefix, "/v1" + std::string(kOpenApiPath), openapi},
@@ -212,6 +175,57 @@ absl::StatusOr<int> ListenForHttp(const ServeConfig& config) {
 }
 
 }  // namespace
+
+std::string WhyNotReady(const ServedNode& node) {
+  const v1::NodeInfo info = node.grpc->Info();
+  if (info.draining()) return "the node is stopping";
+  if (std::string loss = node.cluster->QuorumLoss(); !loss.empty() && !ServesOtherShards(node)) {
+    return loss;
+  }
+  if (node.disk_watch->RefusesAlone()) return "the disk is full, but other nodes accept jobs";
+  return info.ready() ? "" : "the node is looking for leaders or catching up";
+}
+
+auth::HostGuard HostGuardOf(const ServeConfig& config, const std::string& address) {
+  if (config.http_hosts.empty() && !IsForLoopback(address)) return auth::HostGuard({"*"});
+  std::vector<std::string> names = auth::NamesOfThisMachine();
+  names.insert(names.end(), config.http_hosts.begin(), config.http_hosts.end());
+  for (const std::string& own : {config.listen_http, config.listen, config.advertise}) {
+    if (!own.starts_with('*')) names.push_back(own);
+  }
+  if (config.serves_sqs() && !config.listen_sqs.starts_with('*'))
+    names.push_back(config.listen_sqs);
+  if (const std::string& url = config.sqs_public_url; !url.empty()) {
+    names.push_back(url.substr(url.rfind('/') + 1));
+  }
+  for (const InitialNode& member : config.initial_cluster) {
+    if (member.node == config.node_id) names.push_back(member.address);
+  }
+  return auth::HostGuard(names);
+}
+
+HttpRoute HealthRoute() {
+  return {HttpRoute::Kind::kMonitoring, "/healthz",
+          [](const HttpRequest&, const HttpRespond& respond) {
+            respond({.body = "ok\n"});
+            return HttpCancel();
+          }};
+}
+
+// Load balancers send any Host, so only the reason is guarded.
+HttpRoute ReadinessRoute(const std::shared_ptr<const auth::HostGuard>& hosts,
+                         const std::function<std::string()>& why_not) {
+  const auto readiness = [hosts, why_not](const HttpRequest& request, const HttpRespond& respond) {
+    std::string why = why_not();
+    if (!why.empty() && !request.connection->tls && !hosts->IsOwnOrPrivate(request.host)) {
+      why = "not ready";
+    }
+    respond(
+        {.status = why.empty() ? 200 : 503, .body = why.empty() ? "ok\n" : Printable(why) + "\n"});
+    return HttpCancel();
+  };
+  return {HttpRoute::Kind::kMonitoring, "/readyz", readiness};
+}
 
 void StartMetrics(const ServeConfig& config, ServedNode* node) {
   node->collector = std::make_unique<MetricsCollector>(MetricsCollector::Options{
@@ -254,6 +268,7 @@ absl::Status OpenHttpPort(const ServeConfig& config, ServedNode* node) {
 
 void StopHttp(ServedNode* node, MonotonicTime deadline) {
   if (node->http != nullptr) node->http->Stop(deadline);
+  if (node->sqs != nullptr) node->sqs->Stop(deadline);
   node->json_api.reset();
 }
 

@@ -5,12 +5,26 @@
 #ifndef HOLDFAST_SERVER_DAEMON_SERVE_HTTP_H_
 #define HOLDFAST_SERVER_DAEMON_SERVE_HTTP_H_
 
+#include <functional>
+#include <memory>
+#include <string>
+
 #include "absl/status/status.h"
 #include "base/monotonic_time.h"
+#include "server/auth/host_guard.h"
 #include "server/config/serve_config.h"
 #include "server/daemon/serve_node.h"
 
 namespace holdfast {
+
+// "": the node is ready. Any thread.
+std::string WhyNotReady(const ServedNode& node);
+// The names that a port on this address serves.
+auth::HostGuard HostGuardOf(const ServeConfig& config, const std::string& address);
+// /healthz and /readyz.
+HttpRoute HealthRoute();
+HttpRoute ReadinessRoute(const std::shared_ptr<const auth::HostGuard>& hosts,
+                         const std::function<std::string()>& why_not);
 
 // Starts the collector. REQUIRES: the engine runs.
 void StartMetrics(const ServeConfig& config, ServedNode* node);
@@ -20,7 +34,8 @@ void StartMetrics(const ServeConfig& config, ServedNode* node);
 // the node's other ports are open, since one of them may use the default address.
 absl::Status OpenHttpPort(const ServeConfig& config, ServedNode* node);
 
-// Answers the requests in flight, until `deadline`. REQUIRES: the gRPC server has not stopped.
+// Answers the requests in flight on the HTTP and SQS ports, until `deadline`.
+// REQUIRES: the gRPC server has not stopped.
 void StopHttp(ServedNode* node, MonotonicTime deadline);
 
 // Gives a round of status reports to the metrics. Any thread.

@@ -89,7 +89,8 @@ struct ServedNode {
   std::unique_ptr<BeanstalkServer> beanstalk;  // may be nullptr
   std::unique_ptr<JsonApi> json_api;           // may be nullptr
   std::unique_ptr<HttpServer> http;            // may be nullptr
-  // Other threads may read grpc, beanstalk and http from then on.
+  std::unique_ptr<HttpServer> sqs;             // may be nullptr
+  // Other threads may read grpc, beanstalk, http and sqs from then on.
   std::atomic<bool> has_open_ports = false;
 
   bool has_others() const { return membership->Get()->members.size() > 1; }

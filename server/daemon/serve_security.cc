@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "base/status_macros.h"
+#include "server/auth/gatekeeper.h"
 #include "server/auth/jwt_callers.h"
 #include "server/auth/jwt_rules.h"
 #include "server/auth/jwt_verifier.h"
@@ -12,6 +13,7 @@
 #include "server/auth/token_files.h"
 #include "server/cluster/peers/dns_resolver.h"
 #include "server/config/address.h"
+#include "server/daemon/serve_sqs.h"
 #include "server/services/push/http/document_fetcher.h"
 
 namespace holdfast {
@@ -28,6 +30,7 @@ absl::StatusOr<auth::AuthOptions> ReadAuthOptions(const ServeConfig& config) {
       .beanstalk_identity = config.beanstalk_identity,
       .tokens_dir = config.tokens_dir,
       .jwt_keys_refresh = config.jwt_keys_refresh};
+  ASSIGN_OR_RETURN(settings.sqs_keys, auth::SqsKeys::Read(config.sqs_key_file));
   if (config.jwt_rules.empty()) return settings;
   if (config.jwt_keys.empty()) return absl::InvalidArgumentError("--jwt-rules needs --jwt-keys");
   ASSIGN_OR_RETURN(auth::JwtRules rules, auth::JwtRules::Read(config.jwt_rules));
@@ -91,6 +94,7 @@ absl::Status StartAuth(const ServeConfig& config, ServedNode* node) {
                                  .engine = node->engine->router(),
                                  .client_engine = node->metered.get(),
                                  .has_other_nodes = [node] { return node->has_others(); }};
+  options.has_sqs_level = [node] { return HasSqsLevel(*node); };
   if (settings.fetches_jwt_keys()) {
     const auto fetcher = std::make_shared<DocumentFetcher>(KeyFetcherOptions(config));
     options.fetch_keys = [fetcher](auth::Auth::KeysFetched done) {
@@ -113,6 +117,7 @@ std::vector<std::string> PlaintextWarnings(const ServedNode& node) {
   judge(kGrpcTls, "gRPC", node.grpc->address());
   if (node.beanstalk != nullptr) judge(kBeanstalkTls, "beanstalkd", node.beanstalk->address());
   if (node.http != nullptr) judge(kHttpTls, "HTTP", node.http->address());
+  if (node.sqs != nullptr) judge(kSqsTls, "SQS", node.sqs->address());
   return warnings;
 }
 
@@ -121,6 +126,10 @@ std::vector<std::string> SecurityWarnings(const ServedNode& node) {
   for (std::string& warning : node.tls->Warnings()) warnings.push_back(std::move(warning));
   if (!node.has_open_ports) return warnings;
   for (std::string& warning : node.auth->Warnings()) warnings.push_back(std::move(warning));
+  if (node.sqs == nullptr) return warnings;
+  if (std::string warning = node.auth->gatekeeper()->SqsKeyWarning(); !warning.empty()) {
+    warnings.push_back(std::move(warning));
+  }
   return warnings;
 }
 

@@ -55,8 +55,9 @@ void FinishHandOuts(ServedNode* node, MonotonicTime answered_by, MonotonicTime r
     node->beanstalk->Stop(std::max(answered_by, MonotonicTime::Now() + kLastRepliesWithin));
   }
   limit->WaitFor("undelivered jobs to go back");
-  if (node->http != nullptr) {
-    node->http->FinishHandOuts(std::max(answered_by, MonotonicTime::Now() + kLastRepliesWithin));
+  for (HttpServer* const port : {node->http.get(), node->sqs.get()}) {
+    if (port == nullptr) continue;
+    port->FinishHandOuts(std::max(answered_by, MonotonicTime::Now() + kLastRepliesWithin));
   }
   node->grpc->AbortStreams(returned_by);
   node->engine->AwaitAnswers(returned_by);

@@ -18,7 +18,7 @@ class Node(Process):
 
     `flags` go to `holdfast serve` as they are. `settings` are flags too: shards=2 is --shards=2,
     and None leaves a flag out. Unless they say otherwise, the node keeps its data in
-    `folder`/data, listens for gRPC on a reserved port, and has no HTTP or beanstalkd port.
+    `folder`/data, listens for gRPC on a reserved port, and has no HTTP, beanstalkd or SQS port.
 
     `prefix` is a command that executes the node in its own process, such as valgrind or env.
     `folder` and `env` are those of Process. `client_env` is added to the environment of cli():
@@ -73,7 +73,7 @@ class Node(Process):
         return chosen if chosen and not chosen.endswith(":0") else self.ports()["grpc"]
 
     def ports(self) -> dict[str, str]:
-        """Waits until the node has started. Returns its addresses: grpc, http and beanstalk."""
+        """Waits until the node has started. Returns its addresses: grpc, http, beanstalk, sqs."""
         text = self.wait_until((self.data / "ports.json").read_text, "the node's ports.json",
                                ignore=FileNotFoundError)
         return dict(json.loads(text))

@@ -97,7 +97,7 @@ void HttpConnection::Handle(HttpRequest request) {
   parser_.reset();
   phase_ = Phase::kHandling;
   is_read_ = request.is_read();
-  error_ = environment_->error_form_of(request.path);
+  error_ = environment_->error_form_of(request);
   if (!request.keep_alive) is_last_ = true;
   if (peer_ == nullptr) peer_ = PeerOfHttpStream(stream_);
   request.connection = peer_;
@@ -155,7 +155,7 @@ void HttpConnection::ReportUndelivered() {
 }
 
 void HttpConnection::Refuse(int status, std::string_view message) {
-  HttpResponse response = environment_->error_form_of(parser_->path())(status, message);
+  HttpResponse response = environment_->error_form_of(parser_->partial_request())(status, message);
   is_last_ = true;
   Write(&response);
   parser_.reset();

@@ -29,8 +29,6 @@ class HttpConnection final : public std::enable_shared_from_this<HttpConnection>
  public:
   static constexpr int64_t kTickMicros = 1'000'000;
 
-  using ErrorForm = HttpResponse (*)(int status, std::string_view message);
-
   // What the connections of one loop share.
   struct Environment {
     EventLoop* loop = nullptr;
@@ -39,7 +37,7 @@ class HttpConnection final : public std::enable_shared_from_this<HttpConnection>
     // For large requests that are being read or handled, and large responses that are being sent.
     // Those that find no room get 503.
     ByteBudget* buffers = nullptr;
-    std::function<ErrorForm(std::string_view path)> error_form_of;
+    std::function<HttpErrorForm(const HttpRequest&)> error_form_of;
     std::function<void(int status)> on_response;
     // May release the connection in a later task.
     std::function<void(HttpConnection*)> on_closed;
@@ -93,7 +91,7 @@ class HttpConnection final : public std::enable_shared_from_this<HttpConnection>
   std::shared_ptr<rpc::Connection> peer_;  // from the first request on
   std::unique_ptr<HttpParser> parser_;     // while reading
   HttpCancel cancel_;                      // while handling
-  ErrorForm error_ = nullptr;              // while handling
+  HttpErrorForm error_ = nullptr;          // while handling
   std::function<void()> undelivered_;      // while sending
   std::shared_ptr<void> hand_out_token_;
   ByteBudget::Share share_;

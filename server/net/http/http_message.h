@@ -70,6 +70,9 @@ using HttpCancel = std::function<void()>;
 // of more than a millisecond to another thread.
 using HttpHandler = std::function<HttpCancel(HttpRequest, HttpRespond)>;
 
+// Words an error of the HTTP layer, such as 413, for the clients of one API.
+using HttpErrorForm = HttpResponse (*)(int status, std::string_view message);
+
 // An error of the HTTP layer, in the form of the API's errors: a google.rpc.Status as JSON.
 // `message` may contain any bytes.
 HttpResponse HttpError(int status, std::string_view message);

@@ -42,8 +42,8 @@ class HttpParser {
   bool TakeContinue() { return state_ == State::kBody && std::exchange(expects_continue_, false); }
   // Also known for most refused requests.
   bool is_head() const { return is_head_; }
-  // Empty until the request line is complete. It may include the query until the header is.
-  std::string_view path() const { return request_.path; }
+  // What has arrived so far. The path may include the query until the header is complete.
+  const HttpRequest& partial_request() const { return request_; }
   // Whether the target is in absolute form, with the scheme https.
   bool is_for_https() const { return is_for_https_; }
   // REQUIRES: kDone.

@@ -39,7 +39,9 @@ HttpServer::HttpServer(Options options, int listening_fd)
       spare_handler_([this](HttpRequest&& request, HttpRespond&& respond) {
         return Route(Place::kSpare, std::move(request), std::move(respond));
       }),
-      buffers_(options_.buffered_bytes_max) {
+      buffers_(options_.shares_buffers_with != nullptr
+                   ? options_.shares_buffers_with->buffers_
+                   : std::make_shared<ByteBudget>(options_.buffered_bytes_max)) {
   for (EventLoop* const loop : options_.loops) homes_.push_back(NewHome(loop));
   if (homes_.empty()) {
     own_loop_ = std::make_unique<EventLoop>("http");
@@ -60,16 +62,17 @@ std::shared_ptr<HttpServer::Home> HttpServer::NewHome(EventLoop* loop) {
     alive->open.at(connection).limit->Return();
     loop->Post([alive, connection] { alive->open.erase(connection); });
   };
-  const auto error_form_of = [this](std::string_view path) {
+  const auto error_form_of = [this](const HttpRequest& request) -> HttpErrorForm {
     for (const HttpRoute& route : options_.routes) {
-      if (route.error != &HttpError && path.starts_with(route.path)) return route.error;
+      const HttpErrorForm form = route.ErrorFormFor(request);
+      if (form != &HttpError && request.path.starts_with(route.path)) return form;
     }
     return &HttpError;
   };
   home->environment = {.loop = loop,
                        .tls = options_.tls,
                        .body_bytes_max = options_.body_bytes_max,
-                       .buffers = &buffers_,
+                       .buffers = buffers_.get(),
                        .error_form_of = error_form_of,
                        .on_response = options_.on_response,
                        .on_closed = on_closed};
@@ -145,8 +148,9 @@ HttpCancel HttpServer::Route(Place place, HttpRequest&& request, HttpRespond&& r
       return nullptr;
     }
     if (!monitors && place == Place::kSpare) {
-      respond(route.error(503, absl::StrCat("This node serves ", options_.connections->Text(),
-                                            ". Use another node or fewer connections.")));
+      respond(route.ErrorFormFor(request)(
+          503, absl::StrCat("This node serves ", options_.connections->Text(),
+                            ". Use another node or fewer connections.")));
       return nullptr;
     }
     return route.handler(std::move(request), std::move(respond));

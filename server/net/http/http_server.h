@@ -40,7 +40,13 @@ struct HttpRoute {
   std::string path;
   HttpHandler handler;
   // Words the server's own errors for these paths, such as 413.
-  HttpResponse (*error)(int status, std::string_view message) = &HttpError;
+  HttpErrorForm error = &HttpError;
+  // If set, it chooses that form for each request, which may be incomplete.
+  HttpErrorForm (*choose_error)(const HttpRequest&) = nullptr;
+
+  HttpErrorForm ErrorFormFor(const HttpRequest& request) const {
+    return choose_error != nullptr ? choose_error(request) : error;
+  }
 };
 
 class HttpServer {
@@ -55,6 +61,8 @@ class HttpServer {
     TlsAcceptor* tls = nullptr;                   // outlives the server; nullptr: plaintext
     std::vector<EventLoop*> loops = {};           // empty: the server starts one
     size_t buffered_bytes_max = 256 << 20;        // of large requests and responses
+    // If set, both servers share its limit on buffered bytes.
+    const HttpServer* shares_buffers_with = nullptr;
   };
 
   // Serves on a listening socket (ListenOn), which it takes over.
@@ -83,7 +91,7 @@ class HttpServer {
   const std::string address_;
   const HttpHandler counted_handler_;
   const HttpHandler spare_handler_;
-  ByteBudget buffers_;
+  const std::shared_ptr<ByteBudget> buffers_;
   ConnectionLimit spares_{kSpareConnections, ""};
   std::vector<std::shared_ptr<Home>> homes_;  // one for each loop; empty after Stop
   rpc::Usage usage_;                          // each connection has a token

@@ -12,7 +12,7 @@ namespace {
 std::string PlaintextRefusalOf(TlsListener listener) {
   const std::string why = "this port requires TLS";
   if (listener == kBeanstalkTls) return "TLS_REQUIRED\r\n";
-  if (listener == kHttpTls) {
+  if (listener == kHttpTls || listener == kSqsTls) {
     const std::string body = why + ": use https://\n";
     return absl::StrCat(
         "HTTP/1.1 400 Bad Request\r\nConnection: close\r\nContent-Type: "
@@ -41,7 +41,7 @@ std::unique_ptr<TlsSession> ListenerTls::NewSession() {
   options.context = for_clients != nullptr ? for_clients->context() : options.node_context;
   if (options.context == nullptr) return nullptr;
   if (listener_ == kGrpcTls) options.protocol = "h2";
-  if (listener_ == kHttpTls) options.protocol = "http/1.1";
+  if (listener_ == kHttpTls || listener_ == kSqsTls) options.protocol = "http/1.1";
   options.requires_certificate = requires_certificate_;
   ++handshakes_;
   return NewServerSession(std::move(options));

@@ -45,7 +45,7 @@ NodeTls::NodeTls(TlsPlan plan) : plan_(std::move(plan)) {
   // First, so that a shared certificate is checked as a member's.
   member_ = CertificateOf(kPeerTls);
   if (mode(kPeerTls) >= TlsMode::kPrefer) dialer_ = NewMemberDialer(member_);
-  for (const TlsListener listener : {kGrpcTls, kBeanstalkTls, kHttpTls}) {
+  for (const TlsListener listener : {kGrpcTls, kBeanstalkTls, kHttpTls, kSqsTls}) {
     const bool serves_nodes = listener == kGrpcTls;
     if (mode(listener) == TlsMode::kOff && !serves_nodes) continue;
     acceptors_[listener] = std::make_unique<ListenerTls>(

@@ -83,6 +83,11 @@ void MetricsCollector::CountHttpResponse(int status) {
   ++http_responses_[status];
 }
 
+void MetricsCollector::CountSqsResponse(int status) {
+  absl::MutexLock lock(&mutex_);
+  ++sqs_responses_[status];
+}
+
 void MetricsCollector::AnswerScrapes() {
   MetricsText text;
   std::vector<Done> scrapes;
@@ -91,6 +96,9 @@ void MetricsCollector::AnswerScrapes() {
     scrapes.swap(waiting_);
     text.Counter("holdfast_http_responses_total", "Responses of the HTTP port.");
     for (const auto& [status, count] : http_responses_)
+      text.Value(count, MetricLabel("code", absl::StrCat(status)));
+    text.Counter("holdfast_sqs_responses_total", "Responses of the SQS port.");
+    for (const auto& [status, count] : sqs_responses_)
       text.Value(count, MetricLabel("code", absl::StrCat(status)));
   }
   scraped_at_ = MonotonicTime::Now();

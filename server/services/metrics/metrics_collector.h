@@ -68,6 +68,7 @@ class MetricsCollector {
   // previous source is no longer in use. nullptr: none.
   void CountAlso(std::function<std::vector<ProblemKind>()> source);
   void CountHttpResponse(int status);
+  void CountSqsResponse(int status);
   void Stop();
 
  private:
@@ -82,6 +83,7 @@ class MetricsCollector {
   absl::Mutex mutex_;
   std::vector<Done> waiting_ ABSL_GUARDED_BY(mutex_);
   std::map<int, uint64_t> http_responses_ ABSL_GUARDED_BY(mutex_);
+  std::map<int, uint64_t> sqs_responses_ ABSL_GUARDED_BY(mutex_);
   MonitorSnapshot snapshot_ ABSL_GUARDED_BY(mutex_);  // only the loop writes it
   absl::Mutex source_mutex_;
   std::function<std::vector<ProblemKind>()> source_ ABSL_GUARDED_BY(source_mutex_);

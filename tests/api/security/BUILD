@@ -38,6 +38,25 @@ load("//tools/build:python.bzl", "holdfast_python_test")
     "token_files_test",
 ]]
 
+[holdfast_python_test(
+    name = name,
+    size = "medium",
+    srcs = [
+        "sqs_keyed.py",
+        "//tests/compat/sqs:python",
+    ],
+    args = ["$(rootpath //server:holdfast)"],
+    data = [
+        "//server:holdfast",
+        "//tests/data:level5/killed.tar.xz",
+    ],
+    main = name + ".py",
+    tags = ["no-tsan"],
+) for name in [
+    "sqs_port_test",
+    "sqs_test",
+]]
+
 holdfast_python_test(
     name = "walkthrough_test",
     size = "medium",

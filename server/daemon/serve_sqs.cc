@@ -1,0 +1,85 @@
+#include "server/daemon/serve_sqs.h"
+
+#include <atomic>
+#include <cstddef>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "queue/feature_level.h"
+#include "rpc/connection.h"
+#include "server/auth/gatekeeper.h"
+#include "server/auth/host_guard.h"
+#include "server/daemon/serve_http.h"
+#include "server/frontend/sqs/sqs_api.h"
+#include "server/net/listener.h"
+
+namespace holdfast {
+namespace {
+
+std::string WhySqsIsNotReady(const ServedNode& node) {
+  if (std::string why = WhyNotReady(node); !why.empty()) return why;
+  if (!HasSqsLevel(node)) return "the SQS port needs feature level 6: run holdfast cluster upgrade";
+  return node.auth->gatekeeper()->HasWrongSqsKeys()
+             ? "this node's --sqs-key-file fits none of the cluster's SQS tokens"
+             : "";
+}
+
+HttpRoute SqsApiRoute(const ServeConfig& config, ServedNode* node,
+                      const std::shared_ptr<const auth::HostGuard>& hosts) {
+  sqs::ApiOptions api;
+  api.engine = node->metered.get();
+  api.gatekeeper = node->auth->gatekeeper();
+  api.move_tasks = node->manager->move_tasks();
+  api.body_bytes_max = config.body_bytes_max;
+  api.pending_bytes_max = node->memory.http_bytes / 2;
+  api.cluster_id = node->data->identity().cluster.cluster_id;
+  api.public_url = config.sqs_public_url;
+  api.region = config.sqs_region;
+  api.account = config.sqs_account;
+  api.is_own_host = [hosts](const HttpRequest& request) {
+    return request.connection->tls || hosts->IsOwn(request.host);
+  };
+  api.is_draining = [node] { return node->grpc->is_draining(); };
+  // The level never falls, so requests need not keep taking the membership's lock.
+  api.has_level = [node, reached = std::make_shared<std::atomic<bool>>(false)] {
+    if (!reached->load() && HasSqsLevel(*node)) reached->store(true);
+    return reached->load();
+  };
+  return {.kind = HttpRoute::Kind::kPrefix,
+          .path = "",
+          .handler = sqs::ApiHandler(std::move(api)),
+          .choose_error = &sqs::ErrorFormOf};
+}
+
+}  // namespace
+
+bool HasSqsLevel(const ServedNode& node) { return node.membership->Get()->level >= kLevelOfLabels; }
+
+absl::Status OpenSqsPort(const ServeConfig& config, ServedNode* node) {
+  if (!config.serves_sqs()) return absl::OkStatus();
+  const absl::StatusOr<int> fd = ListenOn(config.listen_sqs);
+  if (!fd.ok()) {
+    return {fd.status().code(),
+            absl::StrCat(fd.status().message(), ": --listen-sqs takes another address, or none")};
+  }
+  const auto hosts = std::make_shared<const auth::HostGuard>(HostGuardOf(config, AddressOf(*fd)));
+  HttpServer::Options options;
+  options.routes = {HealthRoute(),
+                    ReadinessRoute(hosts, [node] { return WhySqsIsNotReady(*node); }),
+                    SqsApiRoute(config, node, hosts)};
+  options.body_bytes_max = sqs::kRequestBytesMax;
+  options.connections = node->connections.get();
+  options.on_response = [node](int status) { node->collector->CountSqsResponse(status); };
+  options.tls = node->tls->acceptor(kSqsTls);
+  options.loops.resize(node->engine->loop_count());
+  for (size_t i = 0; i < options.loops.size(); ++i) options.loops[i] = node->engine->loop(i);
+  options.buffered_bytes_max = node->memory.http_bytes;
+  options.shares_buffers_with = node->http.get();
+  node->sqs = std::make_unique<HttpServer>(std::move(options), *fd);
+  return absl::OkStatus();
+}
+
+}  // namespace holdfast

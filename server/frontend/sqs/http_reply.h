@@ -1,0 +1,26 @@
+// Turns results and errors into HTTP responses, each with a new request id.
+//
+// Thread-safety: thread-safe.
+
+#ifndef HOLDFAST_SERVER_FRONTEND_SQS_HTTP_REPLY_H_
+#define HOLDFAST_SERVER_FRONTEND_SQS_HTTP_REPLY_H_
+
+#include <string_view>
+
+#include "server/frontend/sqs/wire/errors.h"
+#include "server/frontend/sqs/wire/protocol.h"
+#include "server/frontend/sqs/wire/response_writer.h"
+#include "server/net/http/http_message.h"
+
+namespace holdfast::sqs {
+
+// The request may be incomplete.
+Protocol ProtocolOf(const HttpRequest& request);
+
+HttpResponse ResultReply(Protocol protocol, ResponseWriter result);
+HttpResponse ReplyWithoutResult(Protocol protocol, std::string_view action);
+HttpResponse ErrorReply(Protocol protocol, const Error& error);
+
+}  // namespace holdfast::sqs
+
+#endif  // HOLDFAST_SERVER_FRONTEND_SQS_HTTP_REPLY_H_
