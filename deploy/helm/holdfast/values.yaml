@@ -58,6 +58,12 @@ auth:
   # Further tokens to create, such as {mailer: ["enqueue:mail.*", "work:mail.*"]}.
   tokens: {}
 
+sqs:
+  # Serves the API of Amazon SQS on port 9324.
+  enabled: false
+  # A Secret with sqs.key, the output of openssl rand -hex 32. Access keys need it.
+  keySecret: ""
+
 service:
   type: ClusterIP
   annotations: {}

@@ -17,7 +17,8 @@ spec:
             matchLabels:
               {{ include "holdfast.selector" $ }}{{ . }}
         {{- end }}
-    - ports: [{port: 7400}, {port: 7480}, {port: 11300}]
+    - ports: [{port: 7400}, {port: 7480}, {port: 11300}
+        {{- if (.Values.sqs).enabled }}, {port: 9324}{{ end }}]
       from:
         - podSelector:
             matchLabels:

@@ -33,3 +33,6 @@ spec:
     - {name: grpc, port: 7400}
     - {name: http, port: 7480}
     - {name: beanstalk, port: 11300}
+    {{- if (.Values.sqs).enabled }}
+    - {name: sqs, port: 9324}
+    {{- end }}

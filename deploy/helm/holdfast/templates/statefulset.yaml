@@ -50,6 +50,12 @@ spec:
             - --auth={{ .Values.auth.mode }}
             - --tokens-dir=/etc/holdfast/tokens
             {{- end }}
+            {{- if (.Values.sqs).enabled }}
+            - --listen-sqs=0.0.0.0:9324
+            {{- end }}
+            {{- if (.Values.sqs).keySecret }}
+            - --sqs-key-file=/etc/holdfast/sqs/sqs.key
+            {{- end }}
             {{- range $key, $value := .Values.settings }}
             {{- /* Without toJson, a million would become 1e+06. YAML reads off as false. */}}
             {{- $text := ternary $value (toJson $value) (kindIs "string" $value) }}
@@ -76,6 +82,9 @@ spec:
             - {name: grpc, containerPort: 7400}
             - {name: http, containerPort: 7480}
             - {name: beanstalk, containerPort: 11300}
+            {{- if (.Values.sqs).enabled }}
+            - {name: sqs, containerPort: 9324}
+            {{- end }}
           # Ten minutes to replay the log, or to meet the other nodes for the first time.
           startupProbe:
             {{ $alive }}
@@ -101,10 +110,13 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /var/lib/holdfast}
             {{- include "holdfast.credentialMounts" . | trim | nindent 12 }}
+            {{- if (.Values.sqs).keySecret }}
+            - {name: sqs, mountPath: /etc/holdfast/sqs, readOnly: true}
+            {{- end }}
             {{- with .Values.extraVolumeMounts }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
-      {{- if or .Values.tls.enabled .Values.extraVolumes }}
+      {{- if or .Values.tls.enabled (.Values.sqs).keySecret .Values.extraVolumes }}
       volumes:
         {{- if .Values.tls.enabled }}
         - name: tls
@@ -133,6 +145,10 @@ spec:
             defaultMode: 0440
             sources:
               - secret: {name: {{ include "holdfast.tokenSecret" . }}}
+        {{- end }}
+        {{- if (.Values.sqs).keySecret }}
+        - name: sqs
+          secret: {secretName: {{ quote .Values.sqs.keySecret }}, defaultMode: 0440}
         {{- end }}
         {{- with .Values.extraVolumes }}
         {{- toYaml . | nindent 8 }}
