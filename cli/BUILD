@@ -26,6 +26,7 @@ holdfast_package(
         "follow_ups.h",
         "health_command.h",
         "history_output.h",
+        "label_flags.h",
         "task_commands.h",
     ],
     unit = "cold",

@@ -14,6 +14,7 @@
 #include "cli/batch_enqueuer.h"
 #include "cli/context.h"
 #include "cli/group_command.h"
+#include "cli/label_flags.h"
 #include "cli/line_jobs.h"
 #include "cli/missing_lines.h"
 #include "cli/progress.h"
@@ -43,6 +44,10 @@ struct EnqueueArguments {
   std::string dedup_scope = "window";
   std::string on_repeat = "keep";
   std::vector<std::string> attributes;
+  std::vector<std::string> typed_attributes;
+  std::string trace_header;
+  bool must_exist = false;
+  uint64_t expected_revision = 0;
   uint64_t count = 1;
   std::string lines;
   bool raw = false;
@@ -73,6 +78,11 @@ absl::StatusOr<v1::JobSpec> EnqueueSpecOf(const EnqueueArguments& arguments) {
     if (!attribute.ok()) return attribute.status();
     (*spec.mutable_attributes())[attribute->first] = attribute->second;
   }
+  for (const std::string& text : arguments.typed_attributes) {
+    ASSIGN_OR_RETURN(*spec.add_typed_attributes(), ParseTypedAttribute(text));
+  }
+  if (!arguments.trace_header.empty())
+    spec.mutable_envelope()->set_trace_header(arguments.trace_header);
   if (!IsUtf8(arguments.queue) || !IsUtf8(arguments.request_id)) {
     return absl::InvalidArgumentError("the queue's name and --request-id must be UTF-8");
   }
@@ -127,6 +137,12 @@ void SetRequestId(const EnqueueArguments& arguments, uint64_t copies_sent,
   *request->mutable_request_id_lifetime() = ToProto(absl::Hours(30 * 24));
 }
 
+template <class Request>
+void SetQueueConditions(const EnqueueArguments& arguments, Request* request) {
+  request->set_must_exist(arguments.must_exist);
+  request->set_expected_revision(arguments.expected_revision);
+}
+
 void EnqueueCopies(CliContext* context, const EnqueueArguments& arguments, v1::JobSpec spec) {
   if (arguments.body == "-") {
     absl::StatusOr<std::string> body = InputFile::StandardInput().ReadAll(kInputBytesMax);
@@ -136,7 +152,8 @@ void EnqueueCopies(CliContext* context, const EnqueueArguments& arguments, v1::J
     spec.set_body(arguments.body);
   }
   // One message stays below the server's bound on messages whatever the body.
-  const uint64_t batch = std::clamp<uint64_t>((4 << 20) / (spec.body().size() + 1), 1, 1000);
+  const size_t bytes = spec.typed_attributes().empty() ? spec.body().size() : spec.ByteSizeLong();
+  const uint64_t batch = std::clamp<uint64_t>((4 << 20) / (bytes + 1), 1, 1000);
   if (arguments.count > batch && arguments.request_id.size() > kBatchRequestIdBytesMax) {
     return context->Misuse(absl::InvalidArgumentError(absl::StrCat(
         "with this --count, --request-id may have at most ", kBatchRequestIdBytesMax, " bytes")));
@@ -151,6 +168,7 @@ void EnqueueCopies(CliContext* context, const EnqueueArguments& arguments, v1::J
     v1::EnqueueRequest request;
     request.set_queue(arguments.queue);
     SetRequestId(arguments, arguments.count - left, &request);
+    SetQueueConditions(arguments, &request);
     const uint64_t now = std::min(left, batch);
     for (uint64_t i = 0; i < now; ++i) *request.add_jobs() = spec;
     if (has_batch) {
@@ -215,6 +233,7 @@ void EnqueueLines(CliContext* context, const EnqueueArguments& arguments, const 
   bool is_node_checked = false;
   const auto next = [&](v1::EnqueueStreamRequest* message) -> absl::StatusOr<bool> {
     const bool more = jobs.Next(message);
+    SetQueueConditions(arguments, message);
     if (!batch.name.empty()) message->mutable_batch()->set_name(batch.name);
     for (const v1::JobSpec& job : message->jobs()) {
       const char* const option = is_node_checked ? nullptr : NewerOptionOf(job);
@@ -248,6 +267,7 @@ void EnqueueNoJobs(CliContext* context, const EnqueueArguments& arguments) {
   v1::EnqueueRequest request;
   request.set_queue(arguments.queue);
   SetRequestId(arguments, 0, &request);
+  SetQueueConditions(arguments, &request);
   *request.mutable_batch() = arguments.batch.ToSpec();
   request.mutable_batch()->set_close(arguments.batch.close);
   if (EnqueueIntoBatch(context, request).has_value() && context->json())
@@ -270,6 +290,15 @@ void RunEnqueueCommand(CliContext* context, const EnqueueArguments& arguments, b
   if (arguments.max_delay.has_value() && arguments.on_repeat != "replace" &&
       !arguments.with_options) {
     return context->Misuse(absl::InvalidArgumentError("--max-delay requires --on-repeat replace"));
+  }
+  if (arguments.must_exist || arguments.expected_revision != 0) {
+    if (!arguments.lines.empty() && !arguments.batch.name.empty()) {
+      return context->Misuse(
+          absl::InvalidArgumentError("--lines with --batch creates the queue first, so it does not "
+                                     "work with --must-exist or --expected-revision"));
+    }
+    const absl::Status known = CheckNodeKnows("conditions on a queue", &context->client());
+    if (!known.ok()) return context->Fail(known);
   }
   if (arguments.lines.empty()) {
     if (arguments.raw) {
@@ -305,6 +334,17 @@ void AddEnqueueTimeFlags(CLI::App* command, EnqueueArguments* arguments) {
               "Time to live: if no worker takes the job in time, it is buried or deleted");
   AddDuration(command, "--keep-finished", &arguments->keep_finished,
               "Keep a record of the finished job for at least this long");
+}
+
+void AddEnqueueAttributeFlags(CLI::App* command, EnqueueArguments* arguments) {
+  command->add_option("--attribute", arguments->attributes, "NAME=VALUE; may be repeated")
+      ->allow_extra_args(false);
+  command
+      ->add_option("--typed-attribute", arguments->typed_attributes,
+                   "NAME:TYPE=VALUE, in base64 for the type Binary; may be repeated")
+      ->allow_extra_args(false);
+  command->add_option("--trace-header", arguments->trace_header,
+                      "A trace header, which SQS calls AWSTraceHeader");
 }
 
 // CLI11 gives a flag without a value the text "true".
@@ -348,8 +388,7 @@ void AddEnqueueCommand(CLI::App* app, CliContext* context) {
                    "Whether to keep or replace a waiting job with the same key")
       ->capture_default_str()
       ->check(CLI::IsMember({"keep", "replace"}));
-  command->add_option("--attribute", arguments->attributes, "NAME=VALUE; may be repeated")
-      ->allow_extra_args(false);
+  AddEnqueueAttributeFlags(command, arguments.get());
   command->add_option("--count", arguments->count, "Number of copies")
       ->check(CLI::Range(uint64_t{1}, kCountMax));
   CLI::Option* const lines = command->add_option(
@@ -372,6 +411,8 @@ void AddEnqueueCommand(CLI::App* app, CliContext* context) {
       ->check(CLI::Range(uint64_t{1}, uint64_t{INT64_MAX}))
       ->needs("--request-id")
       ->excludes("--count");
+  command->add_flag("--must-exist", arguments->must_exist, "Fail instead of creating the queue");
+  AddExpectedRevision(command, &arguments->expected_revision);
   AddEnqueueWaitFlag(command, &arguments->wait);
   arguments->batch.AddTo(command);
   command->callback([context, arguments, command, body, key] {

@@ -109,6 +109,8 @@ absl::Status CheckNodeKnowsGroups(Client* client) { return CheckNodeKnows("group
 
 const char* NewerOptionOf(const v1::JobSpec& job) {
   if (!job.group().empty()) return "groups";
+  if (!job.typed_attributes().empty()) return "typed attributes";
+  if (job.has_envelope()) return "--trace-header";
   if (job.has_keep_finished()) return "records of finished jobs";
   return job.has_max_delay() ? "--max-delay" : nullptr;
 }

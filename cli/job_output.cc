@@ -86,13 +86,41 @@ std::string HolderText(const v1::JobHolder& holder) {
 }
 
 json OriginJson(const v1::JobOrigin& origin) {
-  return {{"queue", origin.queue()},
-          {"job_id", origin.job_id()},
-          {"create_time", TimeText(origin.create_time())},
-          {"leave_time", TimeText(origin.leave_time())},
-          {"reason", ReasonText(origin.reason())},
-          {"attempts", origin.attempts()},
-          {"failures", origin.failures()}};
+  json out = {{"queue", origin.queue()},
+              {"job_id", origin.job_id()},
+              {"create_time", TimeText(origin.create_time())},
+              {"leave_time", TimeText(origin.leave_time())},
+              {"reason", ReasonText(origin.reason())},
+              {"attempts", origin.attempts()},
+              {"failures", origin.failures()}};
+  if (origin.first_job_id() == 0) return out;
+  out["first_job_id"] = origin.first_job_id();
+  out["first_create_time"] = TimeText(origin.first_create_time());
+  out["earlier_attempts"] = origin.earlier_attempts();
+  return out;
+}
+
+void AddTypedPartsJson(const v1::Job& job, json* out) {
+  for (const v1::TypedAttribute& each : job.typed_attributes()) {
+    json attribute = {{"name", each.name()}, {"type", each.type()}};
+    attribute[IsShownAsBase64(each) ? "value_base64" : "value"] = TypedValueText(each);
+    (*out)["typed_attributes"].push_back(attribute);
+  }
+  if (!job.has_envelope()) return;
+  (*out)["envelope"] = {{"sender", job.envelope().sender()},
+                        {"trace_header", job.envelope().trace_header()},
+                        {"dedup_id", job.envelope().dedup_id()}};
+}
+
+void AppendTypedParts(std::string* out, const v1::Job& job) {
+  for (const v1::TypedAttribute& each : job.typed_attributes()) {
+    absl::StrAppend(out, "attribute ", Printable(each.name()), " (", Printable(each.type()),
+                    IsShownAsBase64(each) ? ", base64): " : "): ", Printable(TypedValueText(each)),
+                    "\n");
+  }
+  AppendLine(out, "sender", job.envelope().sender());
+  AppendLine(out, "trace header", job.envelope().trace_header());
+  AppendLine(out, "dedup id", job.envelope().dedup_id());
 }
 
 void AppendOrigin(std::string* out, const v1::JobOrigin& origin) {
@@ -102,6 +130,7 @@ void AppendOrigin(std::string* out, const v1::JobOrigin& origin) {
   AppendLine(out, "  left", TimeText(origin.leave_time()));
   AppendLine(out, "  attempts", Number(origin.attempts()));
   AppendLine(out, "  failures", Number(origin.failures()));
+  AppendLine(out, "  first job", Number(origin.first_job_id()));
 }
 
 std::string BatchStateWord(const v1::Batch& batch) {
@@ -129,6 +158,8 @@ template <class Row>
 bool HasOption(const v1::Queue& queue, const Row& option) {
   if constexpr (std::is_enum_v<typename Row::Value>) {
     return v1::Queue::GetReflection()->GetEnumValue(queue, QueueField(option.name)) > 1;
+  } else if constexpr (std::is_same_v<typename Row::Value, QueueLabels>) {
+    return !queue.labels().empty();
   } else {
     return v1::Queue::GetReflection()->HasField(queue, QueueField(option.name));
   }
@@ -155,6 +186,8 @@ json OptionJson(const v1::Queue& queue, const Row& option) {
     return reflection.GetString(queue, field);
   } else if constexpr (std::is_same_v<Value, RetryPolicy>) {
     return RetryJson(queue.retry_policy());
+  } else if constexpr (std::is_same_v<Value, QueueLabels>) {
+    return SortedQueueLabels(queue);
   } else {
     static_assert(std::is_same_v<Value, RateLimit>);
     const v1::RateLimit rate = QueueRate(queue, option.name);
@@ -184,6 +217,10 @@ void AppendOption(std::string* out, const v1::Queue& queue, const Row& option) {
                DurationText(queue.ttl()) + (deletes ? ", then deleted" : ", then buried"));
   } else if constexpr (std::is_same_v<Value, bool>) {
     if (HasOption(queue, option)) AppendLine(out, name, "on");
+  } else if constexpr (std::is_same_v<Value, QueueLabels>) {
+    for (const auto& [key, value] : SortedQueueLabels(queue)) {
+      absl::StrAppend(out, "label ", Printable(key), ": ", Printable(value), "\n");
+    }
   } else if (HasOption(queue, option) || option.Default() != Value()) {
     const json value = OptionJson(queue, option);
     AppendLine(out, name, value.is_string() ? value.get<std::string>() : value.dump());
@@ -243,6 +280,7 @@ json JobJson(const v1::Job& job) {
               {"payload_bytes", job.payload_bytes()},
               {"attributes", json::object()}};
   for (const auto& [name, value] : job.attributes()) out["attributes"][name] = value;
+  AddTypedPartsJson(job, &out);
   if (!job.group().empty()) out["group"] = job.group();
   if (!job.batch().empty()) out["batch"] = job.batch();
   if (job.has_origin()) out["origin"] = OriginJson(job.origin());
@@ -308,6 +346,7 @@ std::string JobText(const v1::Job& job) {
   for (const auto& [name, value] : job.attributes()) {
     absl::StrAppend(&out, "attribute ", Printable(name), ": ", Printable(value), "\n");
   }
+  AppendTypedParts(&out, job);
   if (job.has_origin()) AppendOrigin(&out, job.origin());
   if (job.has_ended_batch()) {
     AppendLine(&out, "ended batch", job.ended_batch().name());
@@ -363,6 +402,8 @@ json QueueJson(const v1::Queue& queue) {
                        {"done_per_minute", activity.done_per_minute()},
                        {"failed_per_minute", activity.failed_per_minute()}};
   }
+  if (queue.revision() != 0) out["revision"] = queue.revision();
+  if (queue.has_update_time()) out["update_time"] = TimeText(queue.update_time());
   if (queue.pushes()) out["pushes"] = true;
   if (queue.has_hold_end_time()) out["hold_end_time"] = TimeText(queue.hold_end_time());
   if (queue.has_pause_time()) out["pause_time"] = TimeText(queue.pause_time());

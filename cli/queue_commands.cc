@@ -16,6 +16,7 @@
 #include "cli/context.h"
 #include "cli/group_command.h"
 #include "cli/job_output.h"
+#include "cli/label_flags.h"
 #include "cli/push_flags.h"
 #include "cli/push_output.h"
 #include "cli/values.h"
@@ -40,6 +41,7 @@ struct QueueArguments {
   uint32_t limit = UINT32_MAX;
   std::string reason;
   bool stale = false;
+  bool forget_dedup_keys = false;
 };
 
 // What is to change of a retry policy; the rest stays.
@@ -74,6 +76,8 @@ struct QueueChanges {
   bool default_retry = false;
   std::list<RateChanges> rates;  // a list, because the flags point into it
   bool group_ordered = false;
+  LabelFlags labels;
+  uint64_t expected_revision = 0;
 };
 
 void PrintNumber(CliContext* context, const char* name, uint64_t number, const char* text) {
@@ -101,6 +105,11 @@ void Purge(CliContext* context, const QueueArguments& arguments) {
     if (!state.ok()) return context->Misuse(state.status());
     request.add_states(*state);
   }
+  if (arguments.forget_dedup_keys) {
+    const absl::Status known = CheckNodeKnows("--forget-dedup-keys", &context->client());
+    if (!known.ok()) return context->Fail(known);
+  }
+  request.set_forget_dedup_keys(arguments.forget_dedup_keys);
   const auto response = context->Call(&v1::Holdfast::Stub::PurgeQueue, request);
   if (!response.has_value()) return;
   const bool only_records =
@@ -242,6 +251,7 @@ void DeleteQueue(CliContext* context, const QueueArguments& arguments) {
 v1::UpdateQueueRequest ToRequest(const QueueChanges& changes) {
   v1::UpdateQueueRequest request;
   request.mutable_queue()->set_name(changes.queue);
+  request.set_expected_revision(changes.expected_revision);
   for (const auto& set : changes.setters) set(&request);
   return request;
 }
@@ -368,12 +378,13 @@ void Defaults(CliContext* context, const RetryChanges& changes) {
 // Sets the options before the push settings, so that the first push already obeys the limits.
 // nullopt after a complaint.
 std::optional<v1::Queue> StoreQueueChanges(CliContext* context,
-                                           const v1::UpdateQueueRequest& request, PushFlags* push) {
-  if (!push->any()) return context->Call(&v1::Holdfast::Stub::UpdateQueue, request);
+                                           const v1::UpdateQueueRequest& request,
+                                           const LabelFlags& labels, PushFlags* push) {
+  if (!push->any()) return labels.Update(context, request);
   if (!push->Prepare(context, request.queue().name())) return std::nullopt;
-  const bool has_options = request.update_mask().paths_size() > 0;
-  if (has_options &&
-      !(push->Rehearse(context) && context->Call(&v1::Holdfast::Stub::UpdateQueue, request))) {
+  const bool has_options =
+      request.update_mask().paths_size() > 0 || labels.any() || request.expected_revision() != 0;
+  if (has_options && !(push->Rehearse(context) && labels.Update(context, request))) {
     return std::nullopt;
   }
   if (!push->Apply(context)) {
@@ -416,11 +427,16 @@ void SetQueue(CliContext* context, const QueueChanges& changes, PushFlags* push)
     const bool is_given = limit.rate.has_value() || limit.burst.has_value();
     if (is_given && !AddRateLimit(context, limit, &request)) return;
   }
-  if (request.update_mask().paths_size() == 0 && !push->any()) {
+  if (request.update_mask().paths_size() == 0 && !changes.labels.any() && !push->any()) {
     return context->Misuse(absl::InvalidArgumentError(
         "queue set needs at least one option; see holdfast queue set --help"));
   }
-  const std::optional<v1::Queue> response = StoreQueueChanges(context, request, push);
+  if (changes.expected_revision != 0) {
+    const absl::Status known = CheckNodeKnows("--expected-revision", &context->client());
+    if (!known.ok()) return context->Fail(known);
+  }
+  const std::optional<v1::Queue> response =
+      StoreQueueChanges(context, request, changes.labels, push);
   if (!response.has_value()) return;
   PrintChangedQueue(context, *response, push->new_secret());
   const auto& paths = request.update_mask().paths();
@@ -567,6 +583,12 @@ void AddOptionFlags(CLI::App* command, const Row& option, OptionRange<RateLimit>
       ->check(CLI::Range(1u, kRateJobsMax));
 }
 
+template <class Row>
+void AddOptionFlags(CLI::App* command, const Row& /*option*/, OptionRange<QueueLabels> /*range*/,
+                    QueueChanges* changes) {
+  changes->labels.AddTo(command);
+}
+
 void AddQueueSet(CLI::App* queue, CliContext* context) {
   CLI::App* command = queue->add_subcommand(
       "set", "Changes the options that you name, and creates the queue if necessary");
@@ -582,6 +604,7 @@ void AddQueueSet(CLI::App* queue, CliContext* context) {
   command->add_flag(
       "--group-ordered", changes->group_ordered,
       "Keep each group in order; short for --group-max-reserved 1 --group-failure wait");
+  AddExpectedRevision(command, &changes->expected_revision);
   auto push = std::make_shared<PushFlags>();
   push->AddTo(command);
   command->callback([context, changes, push] {
@@ -640,6 +663,7 @@ void AddQueueCommands(CLI::App* app, CliContext* context) {
           "--state", purge->states,
           "Only jobs in this state; may be repeated. Records go only with --state finished")
       ->allow_extra_args(false);
+  command->add_flag("--forget-dedup-keys", purge->forget_dedup_keys, "Also end all dedup windows");
 
   CLI::App* queue = app->add_subcommand("queue", "Lists, shows, changes or deletes queues");
   queue->require_subcommand(1);

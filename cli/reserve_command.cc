@@ -2,7 +2,9 @@
 
 #include "base/printable.h"
 #include "cli/context.h"
+#include "cli/group_command.h"
 #include "cli/job_output.h"
+#include "cli/label_flags.h"
 
 namespace holdfast {
 namespace {
@@ -13,6 +15,8 @@ struct ReserveArguments {
   std::optional<absl::Duration> lease;
   uint32_t max = 1;
   std::string worker;
+  uint64_t expected_revision = 0;
+  bool note_start = false;
 };
 
 void RunReserve(CliContext* context, const ReserveArguments& arguments) {
@@ -22,6 +26,12 @@ void RunReserve(CliContext* context, const ReserveArguments& arguments) {
   if (!arguments.worker.empty()) request.mutable_worker()->set_name(arguments.worker);
   if (arguments.wait.has_value()) *request.mutable_wait() = ToProto(*arguments.wait);
   if (arguments.lease.has_value()) *request.mutable_lease() = ToProto(*arguments.lease);
+  if (arguments.expected_revision != 0) {
+    const absl::Status known = CheckNodeKnows("--expected-revision", &context->client());
+    if (!known.ok()) return context->Fail(known);
+  }
+  request.set_expected_revision(arguments.expected_revision);
+  request.set_note_start(arguments.note_start);
   const auto response = context->Call(&v1::Holdfast::Stub::Reserve, request);
   if (!response.has_value()) return;
   if (context->json()) {
@@ -58,6 +68,9 @@ void AddReserveCommand(CLI::App* app, CliContext* context) {
       ->capture_default_str()
       ->check(CLI::Range(1u, 1000u));
   command->add_option("--worker", arguments->worker, "The name to show in holdfast workers");
+  AddExpectedRevision(command, &arguments->expected_revision);
+  command->add_flag("--note-start", arguments->note_start,
+                    "Remember when the jobs were handed out, even without a record");
   command->callback([context, arguments] { RunReserve(context, *arguments); });
 }
 

@@ -24,6 +24,7 @@ struct SettleArguments {
   std::optional<absl::Duration> hold_group;
   bool fail = false;
   bool bury = false;
+  bool allow_late = false;
   FailureReason reason;
   std::vector<v1::FollowUp> follow_ups;
   std::optional<std::string> follow_ups_file;
@@ -45,6 +46,11 @@ std::vector<CLI::Option*> AddReasonOptions(CLI::App* command, FailureReason* rea
           command->add_option("--error-type", reason->type, "The kind of error"),
           command->add_option("--error-stack", reason->stack, "A stack trace or other detail"),
           command->add_option("--worker", reason->worker, "The worker's name; default HOST:PID")};
+}
+
+void AddAllowLate(CLI::App* command, SettleArguments* arguments) {
+  command->add_flag("--allow-late", arguments->allow_late,
+                    "Accept a lease that has ended, unless the job was handed out again");
 }
 
 // CLI11 would take "" for a missing value.
@@ -140,6 +146,7 @@ void PrintSettled(CliContext* context, const SettleArguments& arguments, const R
 
 void Delete(CliContext* context, const SettleArguments& arguments) {
   v1::DeleteRequest request;
+  request.set_allow_late(arguments.allow_late);
   if (!AddLeases(context, arguments, &request)) return;
   if (arguments.result.has_value()) {
     absl::StatusOr<v1::WorkResult> result = ReadResultFlags(arguments);
@@ -153,6 +160,7 @@ void Delete(CliContext* context, const SettleArguments& arguments) {
 
 void Release(CliContext* context, const SettleArguments& arguments) {
   v1::ReleaseRequest request;
+  request.set_allow_late(arguments.allow_late);
   if (!AddLeases(context, arguments, &request)) return;
   if (arguments.priority.has_value()) request.set_priority(*arguments.priority);
   if (arguments.delay.has_value()) *request.mutable_delay() = ToProto(*arguments.delay);
@@ -170,6 +178,7 @@ void Release(CliContext* context, const SettleArguments& arguments) {
 
 void Touch(CliContext* context, const SettleArguments& arguments) {
   v1::TouchRequest request;
+  request.set_allow_late(arguments.allow_late);
   if (!AddLeases(context, arguments, &request)) return;
   if (arguments.lease.has_value()) *request.mutable_lease() = ToProto(*arguments.lease);
   std::optional<double> fraction;
@@ -281,6 +290,7 @@ void AddSettleCommands(CLI::App* app, CliContext* context) {
   auto done = std::make_shared<SettleArguments>();
   CLI::App* command =
       Add(app, context, "delete", "Deletes leased jobs whose work is done", Delete, done);
+  AddAllowLate(command, done.get());
   AddResultOptions(command, done.get());
   command->add_option("--worker", done->reason.worker, "The worker's name, for the jobs' records");
 
@@ -288,6 +298,7 @@ void AddSettleCommands(CLI::App* app, CliContext* context) {
 
   auto release = std::make_shared<SettleArguments>();
   command = Add(app, context, "release", "Gives leased jobs back to their queue", Release, release);
+  AddAllowLate(command, release.get());
   command->add_option("--priority", release->priority, "A new priority");
   AddDuration(command, "--delay", &release->delay,
               "How long the jobs wait before they are ready again");
@@ -302,6 +313,7 @@ void AddSettleCommands(CLI::App* app, CliContext* context) {
 
   auto touch = std::make_shared<SettleArguments>();
   command = Add(app, context, "touch", "Renews leases", Touch, touch);
+  AddAllowLate(command, touch.get());
   AddDuration(command, "--lease", &touch->lease, "New length of the leases; default: as reserved");
   AddTextThatMayBeEmpty(command, "--progress", &touch->progress,
                         "How far the jobs are, such as 0.4 or 40%");

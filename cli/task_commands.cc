@@ -34,6 +34,9 @@ struct BulkArguments {
   std::string state;  // empty: the default
   std::string target;
   bool to_origin = false;
+  bool as_new = false;
+  bool exclusive = false;
+  bool strict = false;
   std::vector<std::string> matches;
   std::vector<uint64_t> jobs;
   std::string bound;
@@ -79,6 +82,10 @@ nlohmann::json TaskJson(const manage::v1::Task& task) {
                         {"skipped_jobs", task.skipped_jobs()},
                         {"error", task.error()}};
   if (spec.to_origin()) out["spec"]["to_origin"] = true;
+  if (spec.as_new()) out["spec"]["as_new"] = true;
+  if (spec.exclusive()) out["spec"]["exclusive"] = true;
+  if (spec.strict()) out["spec"]["strict"] = true;
+  if (!task.error_reason().empty()) out["error_reason"] = task.error_reason();
   if (!task.warning().empty()) out["warning"] = task.warning();
   if (!spec.filter().group().empty()) out["spec"]["filter"]["group"] = spec.filter().group();
   return out;
@@ -177,6 +184,9 @@ absl::StatusOr<manage::v1::TaskSpec> TaskSpecOf(const BulkArguments& arguments) 
   spec.mutable_job_ids()->Add(arguments.jobs.begin(), arguments.jobs.end());
   spec.set_target_queue(arguments.target);
   spec.set_to_origin(arguments.to_origin);
+  spec.set_as_new(arguments.as_new);
+  spec.set_exclusive(arguments.exclusive);
+  spec.set_strict(arguments.strict);
   spec.set_jobs_per_second(arguments.rate);
   return spec;
 }
@@ -271,6 +281,12 @@ std::function<void()> AddBulkOptions(CLI::App* command, CliContext* context, Bul
         ->add_flag("--to-origin", arguments->to_origin,
                    "Send dead letters back to the queues that they came from, and skip other jobs")
         ->excludes("--to");
+    command->add_flag("--as-new", arguments->as_new,
+                      "Give the jobs the target's ttl, and drop their origin");
+    command->add_flag("--exclusive", arguments->exclusive,
+                      "Refuse to start while another move out of the queue runs");
+    command->add_flag("--strict", arguments->strict,
+                      "Fail instead of creating a queue or skipping a job");
   }
   command
       ->add_option("--state", arguments->state,

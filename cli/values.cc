@@ -4,6 +4,7 @@
 #include <set>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
@@ -92,6 +93,35 @@ absl::StatusOr<std::pair<std::string, std::string>> ParseAttribute(const std::st
         absl::StrCat("'", text, "' is not an attribute; it has the form NAME=VALUE"));
   }
   return std::make_pair(text.substr(0, equals), text.substr(equals + 1));
+}
+
+absl::StatusOr<v1::TypedAttribute> ParseTypedAttribute(const std::string& text) {
+  const size_t equals = text.find('=');
+  const size_t colon = text.rfind(':', equals);
+  if (equals == std::string::npos || colon == std::string::npos || colon == 0 ||
+      colon + 1 == equals) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        "'", Printable(text), "' is not a typed attribute; it has the form NAME:TYPE=VALUE"));
+  }
+  v1::TypedAttribute attribute;
+  attribute.set_name(text.substr(0, colon));
+  attribute.set_type(text.substr(colon + 1, equals - colon - 1));
+  if (!IsShownAsBase64(attribute)) {
+    attribute.set_value(text.substr(equals + 1));
+  } else if (!absl::Base64Unescape(text.substr(equals + 1), attribute.mutable_value())) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        "the value of the binary attribute '", Printable(attribute.name()), "' must be base64"));
+  }
+  return attribute;
+}
+
+bool IsShownAsBase64(const v1::TypedAttribute& attribute) {
+  return attribute.type() == "Binary" || attribute.type().starts_with("Binary.") ||
+         !IsUtf8(attribute.value());
+}
+
+std::string TypedValueText(const v1::TypedAttribute& attribute) {
+  return IsShownAsBase64(attribute) ? absl::Base64Escape(attribute.value()) : attribute.value();
 }
 
 absl::StatusOr<v1::JobState> ParseState(const std::string& text) {
@@ -218,6 +248,12 @@ std::string EnumWord(const std::string& name, const std::string& prefix) {
 
 const google::protobuf::FieldDescriptor* QueueField(std::string_view name) {
   return v1::Queue::descriptor()->FindFieldByName(std::string(name));
+}
+
+std::map<std::string, std::string> SortedQueueLabels(const v1::Queue& queue) {
+  std::map<std::string, std::string> sorted;
+  for (const auto& [key, value] : queue.labels()) sorted[key] = value;
+  return sorted;
 }
 
 v1::RateLimit QueueRate(const v1::Queue& queue, std::string_view name) {

@@ -2,6 +2,7 @@
 //
 //   lease      JOB_ID:TOKEN, as `holdfast reserve` prints it
 //   attribute  NAME=VALUE
+//   typed      NAME:TYPE=VALUE, in base64 if the type is Binary or Binary.*
 //   rate       JOBS/PERIOD, such as 100/s, 500/h or 10/30s
 //   match      error=TEXT, body=TEXT, prefix=TEXT, attribute.NAME=VALUE, failures=N,
 //              job-group=NAME, or group=ID for a failure group
@@ -13,6 +14,7 @@
 #ifndef HOLDFAST_CLI_VALUES_H_
 #define HOLDFAST_CLI_VALUES_H_
 
+#include <map>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -31,6 +33,7 @@ namespace holdfast {
 
 absl::StatusOr<v1::Lease> ParseLease(const std::string& text);
 absl::StatusOr<std::pair<std::string, std::string>> ParseAttribute(const std::string& text);
+absl::StatusOr<v1::TypedAttribute> ParseTypedAttribute(const std::string& text);
 // "ready", "delayed", "reserved", "buried", "finished".
 absl::StatusOr<v1::JobState> ParseState(const std::string& text);
 // The outcomes that records have, such as "done" or "dead-letter".
@@ -44,6 +47,9 @@ absl::StatusOr<v1::JobFilter> ParseMatches(const std::vector<std::string>& match
 
 // `text` as one word of a shell command, quoted if necessary. Safe for a terminal.
 std::string ShellWord(const std::string& text);
+// True if its type is binary, or its value is not UTF-8.
+bool IsShownAsBase64(const v1::TypedAttribute& attribute);
+std::string TypedValueText(const v1::TypedAttribute& attribute);
 std::string LeaseText(const v1::Lease& lease);
 std::string StateText(v1::JobState state);
 std::string ReasonText(v1::BuriedReason reason);
@@ -56,6 +62,7 @@ std::string EnumWord(const std::string& name, const std::string& prefix);
 const google::protobuf::FieldDescriptor* QueueField(std::string_view name);
 // The value of such a field. REQUIRES: it is a RateLimit.
 v1::RateLimit QueueRate(const v1::Queue& queue, std::string_view name);
+std::map<std::string, std::string> SortedQueueLabels(const v1::Queue& queue);
 
 using TableRow = std::vector<std::string>;
 // Aligned columns. REQUIRES: at least one row, and none is longer than the first.

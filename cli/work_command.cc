@@ -99,12 +99,15 @@ std::vector<std::pair<std::string, std::string>> EnvironmentOf(const v1::Job& jo
       {"HOLDFAST_ENDED_BATCH_CANCELLED", count(ended.cancelled())},
       {"HOLDFAST_FOLLOW_UPS", follow_ups.path()},
   };
-  for (const auto& [name, value] : job.attributes()) {
+  const auto add_attribute = [&environment](const std::string& name, const std::string& value) {
+    // With much larger variables, the system would refuse to start the command.
     const bool plain = name.find('=') == std::string::npos &&
                        name.find('\0') == std::string::npos &&
-                       value.find('\0') == std::string::npos;
+                       value.find('\0') == std::string::npos && value.size() <= 16 << 10;
     if (plain) environment.emplace_back("HOLDFAST_ATTRIBUTE_" + name, value);
-  }
+  };
+  for (const auto& [name, value] : job.attributes()) add_attribute(name, value);
+  for (const auto& each : job.typed_attributes()) add_attribute(each.name(), TypedValueText(each));
   return environment;
 }
 

@@ -43,6 +43,12 @@ v1::JobSpec SpecWithoutBody(const EnqueueOptions& options) {
     *spec.mutable_keep_finished() = ToProto(options.keep_finished);
   if (options.run_at.has_value()) SetRunAt(*options.run_at, &spec);
   if (options.max_delay != kUnset) *spec.mutable_max_delay() = ToProto(options.max_delay);
+  for (const TypedJobAttribute& each : options.typed_attributes) {
+    v1::TypedAttribute* const typed = spec.add_typed_attributes();
+    typed->set_name(each.name);
+    typed->set_type(each.type);
+    typed->set_value(each.value);
+  }
   return spec;
 }
 
@@ -57,6 +63,12 @@ absl::Status CheckJobText(const v1::JobSpec& spec) {
   if (!IsUtf8(spec.group())) return NotUtf8("the group", spec.group());
   for (const auto& [name, value] : spec.attributes()) {
     if (!IsUtf8(name) || !IsUtf8(value)) return NotUtf8("the attribute", name);
+  }
+  for (const v1::TypedAttribute& each : spec.typed_attributes()) {
+    if (!IsUtf8(each.name()) || !IsUtf8(each.type())) return NotUtf8("the attribute", each.name());
+  }
+  if (spec.has_envelope() && !IsUtf8(spec.envelope().trace_header())) {
+    return NotUtf8("the trace header", spec.envelope().trace_header());
   }
   return absl::OkStatus();
 }

@@ -9,12 +9,20 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "proto/holdfast/v1/job.pb.h"
 
 namespace holdfast {
+
+// An attribute whose value may be any bytes. It counts towards the body's limit.
+struct TypedJobAttribute {
+  std::string name = {};
+  std::string type = {};  // such as "Number" or "Binary"
+  std::string value = {};
+};
 
 struct EnqueueOptions {
   absl::Duration delay = {};              // until the job is ready
@@ -38,6 +46,8 @@ struct EnqueueOptions {
   std::optional<absl::Time> run_at = {};
   // With ON_REPEAT_REPLACE: the longest that repeats can put the job off. Zero: no limit.
   absl::Duration max_delay = {};
+
+  std::vector<TypedJobAttribute> typed_attributes = {};
 };
 
 // One job of Client::EnqueueItems.

@@ -85,7 +85,8 @@ class ApplyPlanner {
   }
 
   absl::Status PlanOptions(const YamlNode& section, const v1::Queue& stored) {
-    ASSIGN_OR_RETURN(const v1::Queue wanted, ReadQueueSection(section, defaults_.retry_policy()));
+    ASSIGN_OR_RETURN(v1::Queue wanted, ReadQueueSection(section, defaults_.retry_policy()));
+    KeepReservedLabels(stored, &wanted);
     const v1::UpdateQueueRequest request = QueueUpdateBetween(stored, wanted);
     ApplyStep step = {.kind = Kind::kQueue, .queue = section.key, .place = section.Place()};
     for (const std::string& path : request.update_mask().paths()) {

@@ -4,11 +4,13 @@
 #include <set>
 #include <string>
 #include <type_traits>
+#include <utility>
 
 #include "absl/strings/str_replace.h"
 #include "absl/time/time.h"
 #include "base/status_macros.h"
 #include "cli/apply/file_keys.h"
+#include "cli/values.h"
 #include "client/duration.h"
 #include "queue/option_table.h"
 #include "server/api/message_options.h"
@@ -18,7 +20,7 @@ namespace holdfast {
 namespace {
 
 template <class Row>
-void AddFileKeysOfOption(const Row& option, FileKeys* keys) {
+void AddFileKeysOfOption(const Row& option, [[maybe_unused]] FileKeys* keys) {
   using Value = typename Row::Value;
   const std::string path(option.name);
   if constexpr (std::is_same_v<Value, RetryPolicy>) {
@@ -30,7 +32,7 @@ void AddFileKeysOfOption(const Row& option, FileKeys* keys) {
     const std::string name = absl::StrReplaceAll(path, {{"_", "-"}});
     keys->push_back({name, path});
     keys->push_back({absl::StrReplaceAll(name, {{"max-rate", "burst"}}), path + ".burst"});
-  } else {
+  } else if constexpr (!std::is_same_v<Value, QueueLabels>) {
     keys->push_back({std::string(option.flag.substr(2)), path});
     if constexpr (std::is_same_v<Value, uint64_t>) {
       keys->back().is_size = option.range.unit == OptionUnit::kBytes;
@@ -72,6 +74,16 @@ absl::Status ReadGroupOrderedKey(const YamlNode& section, v1::Queue* queue) {
   return queue->group_runs() ? node->Error("contradicts group-runs") : absl::OkStatus();
 }
 
+absl::Status ReadLabelsKey(const YamlNode& section, v1::Queue* queue) {
+  const YamlNode* const labels = section.Find("labels");
+  if (labels == nullptr) return absl::OkStatus();
+  RETURN_IF_ERROR(labels->Expect(YamlNode::Kind::kMap));
+  for (const YamlNode& node : labels->children) {
+    ASSIGN_OR_RETURN((*queue->mutable_labels())[node.key], ReadFileString(node));
+  }
+  return absl::OkStatus();
+}
+
 // Gives the same policy as `holdfast queue set` does for a new queue.
 void CompleteRetryKeys(const YamlNode& section, const v1::RetryPolicy& defaults,
                        v1::RetryPolicy* retry) {
@@ -106,8 +118,9 @@ absl::StatusOr<v1::Queue> ReadQueueSection(const YamlNode& section,
   v1::UpdateQueueRequest request;
   v1::Queue* const queue = request.mutable_queue();
   queue->set_name(section.key);
-  RETURN_IF_ERROR(
-      ReadFileKeys(section, QueueFileKeys(), {"schedules", "push", "group-ordered"}, queue));
+  RETURN_IF_ERROR(ReadFileKeys(section, QueueFileKeys(),
+                               {"schedules", "push", "group-ordered", "labels"}, queue));
+  RETURN_IF_ERROR(ReadLabelsKey(section, queue));
   RETURN_IF_ERROR(ReadGroupOrderedKey(section, queue));
   RETURN_IF_ERROR(CheckBurstKeys(section, *queue));
   if (queue->has_retry_policy())
@@ -121,7 +134,13 @@ absl::StatusOr<v1::Queue> ReadQueueSection(const YamlNode& section,
 }
 
 YamlNode WriteQueueSection(const v1::Queue& queue) {
-  return WriteFileKeys(WithOwnOptions(queue), QueueFileKeys(), WithOwnOptions(v1::Queue()));
+  YamlNode section =
+      WriteFileKeys(WithOwnOptions(queue), QueueFileKeys(), WithOwnOptions(v1::Queue()));
+  YamlNode labels = YamlNode::Map();
+  for (const auto& [key, value] : SortedQueueLabels(queue))
+    labels.Add(key, YamlNode::Scalar(value));
+  if (!queue.labels().empty()) section.Add("labels", std::move(labels));
+  return section;
 }
 
 v1::UpdateQueueRequest QueueUpdateBetween(const v1::Queue& stored, const v1::Queue& wanted) {
@@ -131,6 +150,7 @@ v1::UpdateQueueRequest QueueUpdateBetween(const v1::Queue& stored, const v1::Que
     if (FileValueOf(before, key) != FileValueOf(wanted, key))
       paths.insert(key.path.substr(0, key.path.find('.')));
   }
+  if (SortedQueueLabels(stored) != SortedQueueLabels(wanted)) paths.insert("labels");
   v1::UpdateQueueRequest request;
   request.mutable_queue()->set_name(wanted.name());
   // An empty mask would stand for every option that is set.

@@ -61,14 +61,19 @@ absl::Status RestorePause(const QueueRecord& record, LogDuration wall_shift, Cli
 absl::Status CheckNodeKnowsLevel6(const QueueRecord& record, Client* client) {
   const bool has_groups =
       !record.groups.empty() || NonDefaultOptions(record.options, kGroupOptionFields) != 0;
-  if (!has_groups && record.options.dead_letter_queue.empty()) return absl::OkStatus();
+  const bool has_labels = !record.options.labels.empty();
+  if (!has_groups && !has_labels && record.options.dead_letter_queue.empty())
+    return absl::OkStatus();
   v1::ListGroupsRequest request;
   request.set_queue(record.name);
   request.set_page_size(1);
   const absl::Status status = client->Call(&JobStub::ListGroups, request).status();
   if (!absl::IsUnimplemented(status)) return absl::IsNotFound(status) ? absl::OkStatus() : status;
   return absl::FailedPreconditionError(absl::StrCat(
-      "queue '", record.name, "' uses ", has_groups ? "groups" : "dead letters",
+      "queue '", record.name, "' uses ",
+      has_groups   ? "groups"
+      : has_labels ? "labels"
+                   : "dead letters",
       ", which need feature level 6. Upgrade all nodes, ", "then run holdfast cluster upgrade"));
 }
 
@@ -266,7 +271,9 @@ absl::Status QueueRestorer::Add(v1::JobSpec spec, std::string_view payload, Targ
   if (batch != target->batch) RETURN_IF_ERROR(Send(target));
   target->batch = batch;
   *target->request.add_jobs() = std::move(spec);
-  target->loses_origin.push_back(!view.provenance.empty());
+  const Provenance provenance = ProvenanceOfSaved(view);
+  target->loses_origin.push_back(provenance.origin.has_value() ||
+                                 provenance.ended_batch.has_value());
   largest_unsent_bytes_ = std::max(unsent_jobs_ == 0 ? 0 : largest_unsent_bytes_, payload.size());
   ++unsent_jobs_;
   unsent_bytes_ += payload.size();

@@ -8,6 +8,7 @@
 #include "client/duration.h"
 #include "queue/job.h"
 #include "queue/queue_options.h"
+#include "server/api/message_attributes.h"
 
 namespace holdfast {
 
@@ -16,11 +17,17 @@ LogTime LogTimeOf(const google::protobuf::Timestamp& time, LogDuration wall_shif
                                                    (time.nanos() / 1000) - wall_shift.micros()));
 }
 
+Provenance ProvenanceOfSaved(const PayloadView& payload) {
+  if (payload.provenance.empty()) return {};
+  return DecodeProvenance(payload.provenance).value_or(Provenance());
+}
+
 v1::JobSpec SpecOfPayload(const PayloadView& payload) {
   v1::JobSpec spec;
   spec.set_body(std::string(payload.body));
-  for (const Attribute& attribute : payload.attributes) {
-    (*spec.mutable_attributes())[std::string(attribute.name)] = std::string(attribute.value);
+  FillJobAttributes(payload, &spec);
+  if (const Envelope envelope = ProvenanceOfSaved(payload).envelope; envelope != Envelope()) {
+    FillJobEnvelope(envelope, spec.mutable_envelope());
   }
   spec.set_group(std::string(payload.group));
   return spec;

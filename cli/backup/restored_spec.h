@@ -32,6 +32,9 @@ v1::JobSpec SpecOfArrival(const JobSpec& job, const PayloadView& payload);
 // stands for the job in the cluster that was backed up.
 void SetRestoreKey(std::string_view cluster_id, std::string_view name, v1::JobSpec* spec);
 
+// REQUIRES: the payload comes from DecodePayload, which has checked it.
+Provenance ProvenanceOfSaved(const PayloadView& payload);
+
 }  // namespace holdfast
 
 #endif  // HOLDFAST_CLI_BACKUP_RESTORED_SPEC_H_

@@ -33,6 +33,10 @@ Violation EncodeBatchFollowUp(const std::string& field, const v1::FollowUp& foll
   }
   size_t bytes = job.body().size();
   for (const auto& [name, value] : job.attributes()) bytes += name.size() + value.size();
+  for (const v1::TypedAttribute& typed : job.typed_attributes()) {
+    bytes += typed.name().size() + typed.type().size() + typed.value().size();
+  }
+  bytes += job.envelope().trace_header().size() + job.envelope().dedup_id().size();
   if (bytes > kBatchJobBytesMax) {
     return MakeViolation(field + ".job",
                          absl::StrCat("has ", bytes, " bytes of body and attributes, more than ",

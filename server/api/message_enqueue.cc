@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "server/api/message_attributes.h"
 #include "server/api/message_batch.h"
 #include "server/api/message_group.h"
 #include "server/api/message_job.h"
@@ -20,31 +21,6 @@ namespace {
 constexpr uint32_t kPriorityDefault = 1024;
 // What a job's record and framing take in a command, roughly.
 constexpr size_t kJobBytesHint = 48;
-
-Violation CheckAttributes(const v1::JobSpec& job, PayloadView* payload) {
-  const auto& attributes = job.attributes();
-  if (attributes.size() > kAttributesMax) {
-    return MakeViolation("attributes", absl::StrCat("has ", attributes.size(), " pairs, more than ",
-                                                    kAttributesMax));
-  }
-  size_t bytes = 0;
-  for (const auto& [name, value] : attributes) {
-    if (name.empty() || name.size() > 255) {
-      return MakeViolation("attributes",
-                           absl::StrCat("has a key of ", name.size(), " bytes, outside of 1..255"));
-    }
-    bytes += name.size() + value.size();
-    payload->attributes.push_back({name, value});
-  }
-  if (bytes > kAttributeBytesMax) {
-    return MakeViolation("attributes",
-                         absl::StrCat("has ", bytes, " bytes, more than ", kAttributeBytesMax));
-  }
-  // A map has no order; equal jobs shall be equal bytes.
-  std::sort(payload->attributes.begin(), payload->attributes.end(),
-            [](const Attribute& a, const Attribute& b) { return a.name < b.name; });
-  return nullptr;
-}
 
 Violation CheckUniqueness(const v1::JobSpec& job, JobSpec* spec) {
   if (!v1::DedupScope_IsValid(job.dedup_scope())) {
@@ -89,6 +65,15 @@ Violation CheckMaxDelay(const v1::JobSpec& job, LogDuration* out) {
   return MakeViolation("max_delay", "requires on_repeat to be replace");
 }
 
+Violation CheckJobWithEnvelope(const v1::JobSpec& job, size_t body_bytes_max, JobSpec* spec,
+                               PayloadView* payload, std::string* buffer) {
+  Violation violation = CheckJob(job, body_bytes_max, spec, payload);
+  if (violation == nullptr && job.has_envelope()) {
+    violation = ReadJobEnvelope(job.envelope(), buffer, payload);
+  }
+  return violation;
+}
+
 // Request: EnqueueRequest or EnqueueStreamRequest.
 // `sequence`: the number of the request in its series, or 0.
 template <class Request>
@@ -111,10 +96,17 @@ Violation Encode(uint64_t sequence, const Request& request, size_t body_bytes_ma
   for (const v1::JobSpec& job : jobs)
     bytes_hint += job.body().size() + 2 * job.group().size() + kJobBytesHint;
   out->emplace(identity, queue, bytes_hint);
+  if (request.expected_revision() != 0) {
+    (*out)->RequireRevision(QueueRevision(request.expected_revision()));
+  } else if (request.must_exist()) {
+    (*out)->RequireQueue();
+  }
+  std::string envelope;
   for (int i = 0; i < jobs.size(); ++i) {
     JobSpec spec;
     PayloadView payload;
-    if (Violation violation = CheckJob(jobs[i], body_bytes_max, &spec, &payload)) {
+    if (Violation violation =
+            CheckJobWithEnvelope(jobs[i], body_bytes_max, &spec, &payload, &envelope)) {
       violation->field = absl::StrCat("jobs[", i, "].", violation->field);
       return violation;
     }
@@ -132,8 +124,8 @@ Violation CheckJob(const v1::JobSpec& job, size_t body_bytes_max, JobSpec* spec,
         "body", absl::StrCat("has ", job.body().size(), " bytes, more than ", body_bytes_max));
   }
   payload->body = job.body();
-  if (!job.attributes().empty()) {
-    if (Violation violation = CheckAttributes(job, payload)) return violation;
+  if (!job.attributes().empty() || !job.typed_attributes().empty()) {
+    if (Violation violation = ReadJobAttributes(job, body_bytes_max, payload)) return violation;
   }
   if (job.dedup_key().size() > kDedupKeyBytesMax) {
     return MakeViolation("dedup_key", absl::StrCat("has ", job.dedup_key().size(),
@@ -186,7 +178,9 @@ Violation EncodeFollowUp(const v1::FollowUp& follow_up, size_t body_bytes_max, s
   if (!follow_up.has_job()) return MakeViolation("job", "is required");
   JobSpec spec;
   PayloadView payload;
-  if (Violation violation = CheckJob(follow_up.job(), body_bytes_max, &spec, &payload)) {
+  std::string envelope;
+  if (Violation violation =
+          CheckJobWithEnvelope(follow_up.job(), body_bytes_max, &spec, &payload, &envelope)) {
     violation->field.insert(0, "job.");
     return violation;
   }

@@ -19,7 +19,7 @@
 
 namespace holdfast {
 
-// The results point into `job`.
+// The results point into `job`. Leaves out its envelope.
 Violation CheckJob(const v1::JobSpec& job, size_t body_bytes_max, JobSpec* spec,
                    PayloadView* payload);
 

@@ -244,9 +244,11 @@ bool JobMatcher::MatchesPayload(const JobView& view) const {
   const absl::StatusOr<PayloadView> payload = DecodePayload(view.payload.bytes);
   if (!payload.ok() || !payload->body.starts_with(filter_.body_prefix())) return false;
   const auto& present = payload->attributes;
-  for (const auto& [name, value] : filter_.attributes()) {
-    if (std::find(present.begin(), present.end(), Attribute{name, value}) == present.end())
-      return false;
+  for (const auto& wanted : filter_.attributes()) {
+    const auto matches = [&wanted](const Attribute& each) {
+      return each.name == wanted.first && each.value == wanted.second;
+    };
+    if (std::none_of(present.begin(), present.end(), matches)) return false;
   }
   return ContainsBytes(payload->body, filter_.body_contains());
 }

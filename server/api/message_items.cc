@@ -24,6 +24,7 @@ constexpr struct {
     {"job_ids", "items", kItemsPerCommandMax}, {"queues", "names", kQueuesPerReserveMax},
     {"attributes", "pairs", kAttributesMax},   {"settlements", "settlements", 100},
     {"follow_ups", "items", kFollowUpsMax},    {"results", "items", kItemsPerCommandMax},
+    {"labels", "pairs", kLabelsMax},           {"typed_attributes", "items", kAttributesMax},
 };
 
 }  // namespace

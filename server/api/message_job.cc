@@ -10,6 +10,7 @@
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "queue/group_rules.h"
+#include "server/api/message_attributes.h"
 #include "server/api/message_batch.h"
 #include "server/api/message_options.h"
 #include "server/engine/codec/payload_codec.h"
@@ -65,6 +66,10 @@ void FillOrigin(const JobOrigin& origin, LogDuration shift, v1::JobOrigin* out) 
   out->set_reason(static_cast<v1::BuriedReason>(origin.reason));
   out->set_attempts(origin.attempts);
   out->set_failures(origin.failures);
+  if (origin.first_job == JobId()) return;
+  out->set_first_job_id(origin.first_job.value());
+  FillTime(origin.first_created, shift, out->mutable_first_create_time());
+  out->set_earlier_attempts(origin.earlier_attempts);
 }
 
 absl::Status FillProvenance(const Job& job, std::string_view bytes, LogDuration shift,
@@ -72,6 +77,9 @@ absl::Status FillProvenance(const Job& job, std::string_view bytes, LogDuration 
   const auto provenance = DecodeProvenance(bytes);
   if (!provenance.ok()) return DamagedPayloadError(job, provenance.status());
   if (const auto& origin = provenance->origin) FillOrigin(*origin, shift, out->mutable_origin());
+  if (provenance->envelope != Envelope()) {
+    FillJobEnvelope(provenance->envelope, out->mutable_envelope());
+  }
   if (const auto& batch = provenance->ended_batch) {
     FillBatch({.queue = std::string(batch->queue),
                .name = std::string(batch->name),
@@ -90,9 +98,7 @@ absl::Status FillPayload(const Job& job, const PayloadRef& payload, LogDuration 
   const auto view = DecodePayload(payload.bytes);
   if (!view.ok()) return DamagedPayloadError(job, view.status());
   out->set_body(view->body.data(), view->body.size());
-  for (const Attribute& attribute : view->attributes) {
-    (*out->mutable_attributes())[std::string(attribute.name)].assign(attribute.value);
-  }
+  if (!view->attributes.empty()) FillJobAttributes(*view, out);
   if (!view->dedup_key.empty()) {
     out->set_dedup_key(view->dedup_key.data(), view->dedup_key.size());
   }
@@ -157,6 +163,14 @@ absl::Status FillGrant(const Grant& grant, const PayloadRef& payload, LogTime no
   return FillJob(grant.job, grant.queue, payload, JobParts::kHandOut, now, shift, out);
 }
 
+void FillStartTimes(const Job& job, LogDuration shift, v1::Job* out) {
+  if (job.first_started != LogTime()) {
+    FillTime(job.first_started, shift, out->mutable_first_start_time());
+  }
+  const LogTime started = job.state == JobState::kReserved ? StartOfLease(job) : job.started;
+  if (started != LogTime()) FillTime(started, shift, out->mutable_start_time());
+}
+
 void FillRetryPolicy(const RetryPolicy& policy, v1::RetryPolicy* out) {
   out->set_max_attempts(policy.max_attempts);
   if (policy.backoff_min > LogDuration()) FillSpan(policy.backoff_min, out->mutable_backoff_min());
@@ -174,6 +188,8 @@ void FillQueue(const QueueRecord& record, const RetryPolicy& default_retry, LogT
   if (follows_default) FillRetryPolicy(default_retry, out->mutable_retry_policy());
   out->set_retry_policy_is_default(follows_default);
   FillTime(record.created, shift, out->mutable_create_time());
+  FillTime(ChangeTimeOf(record), shift, out->mutable_update_time());
+  out->set_revision(RevisionOf(record).value());
   out->set_paused(record.paused_until > now);
   if (out->paused() && record.paused_until != LogTime::Never()) {
     FillTime(record.paused_until, shift, out->mutable_resume_time());

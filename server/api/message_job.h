@@ -47,6 +47,8 @@ absl::Status FillJob(const Job& job, std::string_view queue, const PayloadRef& p
 // FillJob for a job that is handed out.
 absl::Status FillGrant(const Grant& grant, const PayloadRef& payload, LogTime now,
                        LogDuration shift, v1::Job* out);
+// Job.first_start_time and Job.start_time, which the two above leave unset.
+void FillStartTimes(const Job& job, LogDuration shift, v1::Job* out);
 
 void FillRetryPolicy(const RetryPolicy& policy, v1::RetryPolicy* out);
 // `default_retry`: of queues that have none. `now`: the shard's log time, which tells whether a

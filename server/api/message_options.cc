@@ -10,6 +10,7 @@
 #include <string>
 #include <string_view>
 #include <type_traits>
+#include <utility>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
@@ -31,6 +32,28 @@ Violation ReadOptionSpan(std::string_view field, const google::protobuf::Duratio
   return nullptr;
 }
 
+Violation CheckLabelBounds(const std::string& field,
+                           const google::protobuf::Map<std::string, std::string>& labels) {
+  if (labels.size() > kLabelsMax) {
+    return MakeViolation(field,
+                         absl::StrCat("has ", labels.size(), " pairs, more than ", kLabelsMax));
+  }
+  size_t bytes = 0;
+  for (const auto& [key, value] : labels) {
+    if (key.empty() || key.size() > kLabelKeyBytesMax) {
+      return MakeViolation(field, absl::StrCat("has a key of ", key.size(),
+                                               " bytes, outside of 1..", kLabelKeyBytesMax));
+    }
+    if (value.size() > kLabelValueBytesMax) {
+      return MakeViolation(field, absl::StrCat("has a value of ", value.size(),
+                                               " bytes, more than ", kLabelValueBytesMax));
+    }
+    bytes += key.size() + value.size();
+  }
+  if (bytes <= kLabelBytesMax) return nullptr;
+  return MakeViolation(field, absl::StrCat("has ", bytes, " bytes, more than ", kLabelBytesMax));
+}
+
 // An option's field in holdfast.v1.Queue. Reflection ends the process if the field has another type
 // than its kind needs.
 class OptionField {
@@ -41,7 +64,9 @@ class OptionField {
     CHECK(field_ != nullptr);
   }
 
-  bool IsSetIn(const v1::Queue& queue) const { return reflection_->HasField(queue, field_); }
+  bool IsSetIn(const v1::Queue& queue) const {
+    return field_->is_map() ? !queue.labels().empty() : reflection_->HasField(queue, field_);
+  }
 
   // REQUIRES: IsSetIn(queue).
   Violation Read(const v1::Queue& queue, const OptionRange<LogDuration>& range,
@@ -102,6 +127,14 @@ class OptionField {
     return ReadOptionSpan(path_ + ".period", rate.period(), {kRatePeriodMin, kRatePeriodMax},
                           &out->period);
   }
+  Violation Read(const v1::Queue& queue, OptionRange<QueueLabels> /*range*/,
+                 QueueLabels* out) const {
+    if (Violation violation = CheckLabelBounds(path_, queue.labels())) return violation;
+    QueueLabels::Map map;
+    for (const auto& [key, value] : queue.labels()) map.emplace(key, value);
+    *out = QueueLabels(std::move(map));
+    return nullptr;
+  }
 
   void Fill(LogDuration value, v1::Queue* out) const {
     if (value > LogDuration()) FillSpan(value, Mutable<google::protobuf::Duration>(out));
@@ -125,6 +158,10 @@ class OptionField {
     rate->set_jobs(value.jobs);
     rate->set_burst(value.burst);
     FillSpan(value.period, rate->mutable_period());
+  }
+  void Fill(const QueueLabels& labels, v1::Queue* out) const {
+    CHECK(field_->number() == v1::Queue::kLabelsFieldNumber);
+    for (const auto& [key, value] : labels.map()) (*out->mutable_labels())[key] = value;
   }
 
  private:
@@ -208,6 +245,19 @@ Violation ReadRetryPolicy(const std::string& field, const v1::RetryPolicy& polic
   }
   out->multiplier_percent = policy.multiplier_percent();
   return nullptr;
+}
+
+bool HasReservedLabels(const v1::Queue& queue) {
+  return std::any_of(queue.labels().begin(), queue.labels().end(), [](const auto& label) {
+    return label.first.starts_with(kReservedLabelPrefix);
+  });
+}
+
+void KeepReservedLabels(const v1::Queue& stored, v1::Queue* wanted) {
+  if (HasReservedLabels(*wanted)) return;
+  for (const auto& [key, value] : stored.labels()) {
+    if (key.starts_with(kReservedLabelPrefix)) (*wanted->mutable_labels())[key] = value;
+  }
 }
 
 void FillQueueOptions(const QueueOptions& options, v1::Queue* out) {

@@ -26,6 +26,10 @@ Violation ReadQueueOptions(const v1::Queue& queue, QueueOptions* out);
 Violation ReadRetryPolicy(const std::string& field, const v1::RetryPolicy& policy,
                           RetryPolicy* out);
 
+bool HasReservedLabels(const v1::Queue& queue);
+// Copies the labels with kReservedLabelPrefix, unless `wanted` has any.
+void KeepReservedLabels(const v1::Queue& stored, v1::Queue* wanted);
+
 // The inverse of ReadQueueOptions. Leaves `retry_policy` unset if the queue has none.
 void FillQueueOptions(const QueueOptions& options, v1::Queue* out);
 

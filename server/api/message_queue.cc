@@ -73,6 +73,7 @@ Violation ToCommand(const v1::PurgeQueueRequest& request, Command* out) {
   auto& command = out->body.emplace<PurgeQueueCommand>();
   if (Violation violation = CheckQueueName("queue", request.queue())) return violation;
   command.queue = request.queue();
+  command.forgets_keys = request.forget_dedup_keys();
   if (request.states_size() > 0) command.states = 0;
   for (int i = 0; i < request.states_size(); ++i) {
     if (request.states(i) == v1::JOB_STATE_FINISHED) {

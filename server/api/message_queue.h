@@ -5,6 +5,7 @@
 #ifndef HOLDFAST_SERVER_API_MESSAGE_QUEUE_H_
 #define HOLDFAST_SERVER_API_MESSAGE_QUEUE_H_
 
+#include <cstddef>
 #include <string>
 #include <string_view>
 
@@ -30,6 +31,9 @@ Violation ToCommand(const v1::DeleteJobsRequest& request, Command* out);
 std::string JobPageToken(std::string_view queue, JobState state, SetKey last);
 Violation ParseJobPageToken(std::string_view token, std::string_view queue, JobState state,
                             SetKey* after);
+
+// A page of queues ends at this size, so that labels cannot exceed a client's message limit.
+inline constexpr size_t kQueuePageBytesMax = 3 << 20;
 
 // Where the next page of the queues starts. A token of another prefix is a violation.
 std::string QueuePageToken(std::string_view prefix, std::string_view last);

@@ -14,6 +14,7 @@ namespace holdfast {
 
 Violation ToCommand(const v1::DeleteRequest& request, Command* out) {
   auto& command = out->body.emplace<DeleteCommand>();
+  if (request.allow_late()) command.rule = LeaseRule::kLatest;
   if (Violation violation = ReadRequestIdentity("Delete", "", request, &out->request)) {
     return violation;
   }
@@ -33,6 +34,7 @@ Violation ToCommand(const v1::DeleteRequest& request, Command* out) {
 
 Violation ToCommand(const v1::ReleaseRequest& request, Command* out) {
   auto& command = out->body.emplace<ReleaseCommand>();
+  if (request.allow_late()) command.rule = LeaseRule::kLatest;
   if (Violation violation = ReadRequestIdentity("Release", "", request, &out->request)) {
     return violation;
   }
@@ -77,6 +79,7 @@ Violation ToCommand(const v1::ReleaseRequest& request, Command* out) {
 
 Violation ToCommand(const v1::TouchRequest& request, Command* out) {
   auto& command = out->body.emplace<TouchCommand>();
+  if (request.allow_late()) command.rule = LeaseRule::kLatest;
   out->request = RequestIdentity();
   if (Violation violation = CheckSpan("lease", request.lease(), kLeaseRange, &command.lease)) {
     return violation;
@@ -102,18 +105,23 @@ Violation ToCommand(const v1::BuryRequest& request, Command* out) {
 Violation ToCommand(const v1::Settlement& settlement, Command* out, SettleKind* kind,
                     size_t* leases) {
   const auto count = [](const auto& request) { return static_cast<size_t>(request.leases_size()); };
+  // The stream has stopped counting such a job, and would not hold its new lease.
+  const auto refuse_late = [] { return MakeViolation("allow_late", "works only in unary calls"); };
   switch (settlement.action_case()) {
     case v1::Settlement::kDeleteJobs:
       *kind = SettleKind::kDelete;
       *leases = count(settlement.delete_jobs());
+      if (settlement.delete_jobs().allow_late()) return refuse_late();
       return ToCommand(settlement.delete_jobs(), out);
     case v1::Settlement::kReleaseJobs:
       *kind = SettleKind::kRelease;
       *leases = count(settlement.release_jobs());
+      if (settlement.release_jobs().allow_late()) return refuse_late();
       return ToCommand(settlement.release_jobs(), out);
     case v1::Settlement::kTouchJobs:
       *kind = SettleKind::kTouch;
       *leases = count(settlement.touch_jobs());
+      if (settlement.touch_jobs().allow_late()) return refuse_late();
       return ToCommand(settlement.touch_jobs(), out);
     case v1::Settlement::kBuryJobs:
       *kind = SettleKind::kBury;

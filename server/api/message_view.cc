@@ -48,14 +48,6 @@ void FillJobEnd(const JobView& view, size_t result_bytes_max, LogDuration shift,
     FillWorkResult(note, result_bytes_max, end->mutable_result());
 }
 
-void FillStartTimes(const Job& job, LogDuration shift, v1::Job* out) {
-  if (job.first_started != LogTime()) {
-    FillTime(job.first_started, shift, out->mutable_first_start_time());
-  }
-  const LogTime started = job.state == JobState::kReserved ? StartOfLease(job) : job.started;
-  if (started != LogTime()) FillTime(started, shift, out->mutable_start_time());
-}
-
 absl::Status FillFoundJob(const JobView& view, JobParts parts, size_t result_bytes_max, LogTime now,
                           LogDuration shift, v1::Job* out) {
   RETURN_IF_ERROR(FillJob(view.job, view.queue, view.payload, parts, now, shift, out));

@@ -78,8 +78,10 @@ constexpr Answer kOutcomes[] = {
      "The batch is closed or has ended; nothing was done. Use another name."},
     {Code::kResourceExhausted, "TOO_MANY_BATCHES", "-", 507,
      "There is no room for another batch; nothing was done. Close or cancel some."},
+    {Code::kAborted, "QUEUE_CHANGED", "-", 409,
+     "The queue is missing, or does not have the expected revision; nothing was done."},
 };
-static_assert(std::size(kOutcomes) == static_cast<size_t>(OutcomeCode::kTooManyBatches) + 1);
+static_assert(std::size(kOutcomes) == static_cast<size_t>(OutcomeCode::kQueueChanged) + 1);
 
 // By Trouble's numbers.
 constexpr Answer kTroubleRows[] = {
@@ -122,6 +124,8 @@ constexpr Answer kTroubleRows[] = {
      "Too many bulk tasks are running; nothing was done."},
     {Code::kFailedPrecondition, "JOB_NOT_FINISHED", "-", 409,
      "The job is still in its queue, so it cannot be run again. If it is buried, kick it."},
+    {Code::kFailedPrecondition, "TASK_RUNNING", "-", 409,
+     "Another task is moving jobs out of this queue; nothing was done."},
 };
 static_assert(std::size(kTroubleRows) == kTroubles);
 

@@ -41,8 +41,9 @@ enum class Trouble : uint8_t {
   kTaskNotFound = 17,
   kTooManyTasks = 18,
   kJobNotFinished = 19,
+  kTaskRunning = 20,
 };
-inline constexpr int kTroubles = 20;
+inline constexpr int kTroubles = 21;
 
 // A RESOURCE_EXHAUSTED status with a payload of this name is a kIdentityLimit.
 inline constexpr char kIdentityLimitPayload[] = "holdfast/identity-limit";

@@ -40,6 +40,8 @@ def example(option):
         case "text":
             text = f"{step}-text"[:option.most]
             return text, [option.flag, text]
+        case "labels":
+            return {"team": "mail"}, [option.flag, "team=mail"]
         case "retry":
             return ({"max_attempts": 3, "backoff_min": "2s", "backoff_max": "9s",
                      "multiplier_percent": 150},

@@ -41,6 +41,11 @@ Violation ToRequest(const v1::ReserveRequest& message, ReserveRequest* out) {
   if (auto violation = ReadRequestIdentity("Reserve", names, message, &out->request)) {
     return violation;
   }
+  out->revision = QueueRevision(message.give_back() ? 0 : message.expected_revision());
+  if (out->revision != QueueRevision() && out->queues.size() > 1) {
+    return MakeViolation("expected_revision", "requires a single queue");
+  }
+  out->notes_start = message.note_start() && !message.give_back();
   out->give_back = message.give_back();
   if (out->give_back && message.request_id().empty()) {
     return MakeViolation("give_back", "requires a request_id");
@@ -81,6 +86,7 @@ void ReserveCall::Start(const CallEnvironment& environment, rpc::Call* call,
 // OnCancel finds the id.
 void ReserveCall::Begin(ReserveRequest request) {
   identity_ = request.request;
+  notes_start_ = request.notes_start;
   waits_until_ = MonotonicTime::Now() + request.wait;
   const ReserveId id = environment_.engine->Reserve(
       std::move(request), [this](ExecuteResult result) { Answered(std::move(result)); });
@@ -135,8 +141,9 @@ absl::Status ReserveCall::TellGrants(const ExecuteResult& result) {
   for (; count < grants.size() && status.ok(); ++count) {
     bytes += result.payloads[count].bytes.size();
     if (count > 0 && bytes > kPayloadBytesMax) break;
-    status = FillGrant(grants[count], result.payloads[count], result.TimeOf(count), shift,
-                       response_->add_jobs());
+    v1::Job* const job = response_->add_jobs();
+    status = FillGrant(grants[count], result.payloads[count], result.TimeOf(count), shift, job);
+    if (notes_start_) FillStartTimes(grants[count].job, shift, job);
   }
   if (!status.ok()) count = 0;
   // Jobs of a repeated answer may have been delivered by the first one.

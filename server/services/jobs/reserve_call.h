@@ -51,6 +51,7 @@ class ReserveCall final : private rpc::Observer, private LastingCall {
   ReturnPath returns_;
   // Set before the engine is asked.
   RequestIdentity identity_;
+  bool notes_start_ = false;
   MonotonicTime waits_until_;
   std::unique_ptr<WorkerPresence> presence_;  // nullptr: the worker is anonymous
 

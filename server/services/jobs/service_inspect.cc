@@ -192,8 +192,15 @@ void HoldfastService::ListQueues(rpc::Call* call, const v1::ListQueuesRequest* r
       call->Finish(failure->ToGrpc());
       return;
     }
-    for (const QueueRecord& record : result.queues) {
-      FillQueue(record, result.default_retry, result.now, shift, response->add_queues());
+    for (size_t i = 0, bytes = 0; i < result.queues.size(); ++i) {
+      if (bytes > kQueuePageBytesMax) {
+        result.queues.resize(i);
+        result.more = true;
+        break;
+      }
+      v1::Queue* const queue = response->add_queues();
+      FillQueue(result.queues[i], result.default_retry, result.now, shift, queue);
+      bytes += queue->ByteSizeLong();
     }
     if (result.more && !result.queues.empty()) {
       response->set_next_page_token(QueuePageToken(request->prefix(), result.queues.back().name));

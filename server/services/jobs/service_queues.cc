@@ -97,34 +97,6 @@ void HoldfastService::ResumeQueue(rpc::Call* call, const v1::ResumeQueueRequest*
   return ExecuteUnary(EngineOf(call), call, command, 0, [](const Outcome&) {});
 }
 
-void HoldfastService::UpdateQueue(rpc::Call* call, const v1::UpdateQueueRequest* request,
-                                  v1::Queue* response) {
-  Command command;
-  if (const Violation violation = ToCommand(*request, &command)) {
-    return Refuse(call, *violation);
-  }
-  Engine* engine = EngineOf(call);
-  const LogDuration shift = environment_.wall_shift.Now();
-  auto tell = [engine, call, request, response, shift](ExecuteResult executed) {
-    if (const auto failure = WholeFailure(executed, 0)) {
-      call->Finish(failure->ToGrpc());
-      return;
-    }
-    engine->Ask(QueueQuery{request->queue().name()}, [call, response, shift](QueryResult result) {
-      if (!result.status.ok()) {
-        call->Finish(FailureOf(result.status).ToGrpc());
-      } else if (result.queues.empty()) {
-        // Deleted by somebody else in between.
-        call->Finish(FailureOf(OutcomeCode::kQueueNotFound).ToGrpc());
-      } else {
-        FillQueue(result.queues.front(), result.default_retry, result.now, shift, response);
-        call->Finish(grpc::Status::OK);
-      }
-    });
-  };
-  engine->Execute(command, tell, ClientOf(call));
-}
-
 void HoldfastService::GetQueueDefaults(rpc::Call* call, const v1::GetQueueDefaultsRequest* request,
                                        v1::QueueDefaults* response) {
   TellDefaults(EngineOf(call), request->stale(), call, response);

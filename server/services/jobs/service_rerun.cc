@@ -39,11 +39,10 @@ std::optional<Failure> EncodeRerun(const JobView& record, const RequestIdentity&
                                    size_t body_bytes_max, std::optional<EnqueueEncoder>* out) {
   absl::StatusOr<PayloadView> payload = DecodePayload(record.payload.bytes);
   if (!payload.ok()) return FailureOf(payload.status());
-  if (payload->body.size() > body_bytes_max) {
-    return FailureOf(
-        FieldError{.field = "job_id",
-                   .description = absl::StrCat("names a job whose body has ", payload->body.size(),
-                                               " bytes, more than ", body_bytes_max)});
+  if (const size_t bytes = payload->body.size() + TypedBytesOf(*payload); bytes > body_bytes_max) {
+    return FailureOf(FieldError{.field = "job_id",
+                                .description = absl::StrCat("names a job whose body has ", bytes,
+                                                            " bytes, more than ", body_bytes_max)});
   }
   payload->dedup_key = {};
   payload->provenance = {};

@@ -8,14 +8,17 @@ holdfast_package(
         "//tests/api/manage:demand_test",
         "//tests/api/manage:inspect_test",
         "//tests/api/manage:moves_test",
+        "//tests/api/manage:strict_moves_test",
         "//tests/api/manage:tasks_test",
     ],
     private = [
         "call_lane.h",
         "cluster_workers.h",
         "copying_move.h",
+        "move_calls.h",
         "node_queues.h",
         "outbox_move.h",
+        "task_calls.h",
     ],
     unit = "cluster",
     deps = [

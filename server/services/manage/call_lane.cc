@@ -20,27 +20,32 @@ constexpr size_t kLaneCallsMax = 1024;
 constexpr size_t kLaneCallsPerIdentityMax = 64;
 constexpr absl::Duration kLaneWaitMax = absl::Seconds(10);
 
-void RefuseAsBusy(rpc::Call* call) {
-  call->Finish(
-      FailureOf(absl::ResourceExhaustedError("The node is busy with other management requests."),
-                absl::Seconds(1))
-          .ToGrpc());
+Failure BusyLaneFailure() {
+  return FailureOf(absl::ResourceExhaustedError("The node is busy with other management requests."),
+                   absl::Seconds(1));
 }
 
 }  // namespace
 
 void CallLane::Run(rpc::Call* call, std::function<void()> work) {
-  absl::MutexLock lock(&mutex_);
-  if (stopped_) return call->Finish(DrainingFailure().ToGrpc());
-  const std::string& identity = auth::CallerOf(call).name();
-  if (waiting_.size() >= kLaneCallsMax || waiting_.count(identity) >= kLaneCallsPerIdentityMax)
-    return RefuseAsBusy(call);
-  waiting_.emplace(identity, Waiting{call, std::move(work), MonotonicTime::Now()});
+  Run(auth::CallerOf(call).name(), std::move(work),
+      [call](const Failure& failure) { call->Finish(failure.ToGrpc()); });
+}
+
+void CallLane::Run(const std::string& identity, std::function<void()> work,
+                   std::function<void(const Failure&)> refuse) {
+  absl::ReleasableMutexLock lock(&mutex_);
+  if (stopped_ || waiting_.size() >= kLaneCallsMax ||
+      waiting_.count(identity) >= kLaneCallsPerIdentityMax) {
+    lock.Release();
+    return refuse(stopped_ ? DrainingFailure() : BusyLaneFailure());
+  }
+  waiting_.emplace(identity, Waiting{std::move(work), std::move(refuse), MonotonicTime::Now()});
   if (loop_ == nullptr) loop_ = std::make_unique<EventLoop>(name_);
   loop_->Post([this] {
     const Waiting next = TakeNext();
-    if (stopped_) return next.call->Finish(DrainingFailure().ToGrpc());
-    if (MonotonicTime::Now() - next.since > kLaneWaitMax) return RefuseAsBusy(next.call);
+    if (stopped_) return next.refuse(DrainingFailure());
+    if (MonotonicTime::Now() - next.since > kLaneWaitMax) return next.refuse(BusyLaneFailure());
     next.work();
   });
 }

@@ -33,6 +33,9 @@ class CallLane {
 
   // Either runs `work`, which must finish the call sooner or later, or refuses the call.
   void Run(rpc::Call* call, std::function<void()> work);
+  // The same without a call: runs either `work` or `refuse`.
+  void Run(const std::string& identity, std::function<void()> work,
+           std::function<void(const Failure&)> refuse);
   // As Run, but finishes the call with the result of `work`.
   void Answer(rpc::Call* call, std::function<std::optional<Failure>()> work);
   // Waits for the running work. Refuses waiting and later calls.
@@ -40,8 +43,8 @@ class CallLane {
 
  private:
   struct Waiting {
-    rpc::Call* call = nullptr;
     std::function<void()> work;
+    std::function<void(const Failure&)> refuse;
     MonotonicTime since;
   };
   Waiting TakeNext();

@@ -4,18 +4,15 @@
 #include <functional>
 #include <memory>
 #include <optional>
-#include <random>
 #include <span>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
-#include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "base/monotonic_time.h"
 #include "rpc/service.h"
-#include "server/api/request_identity.h"
 #include "server/api/validation.h"
 #include "server/auth/caller.h"
 #include "server/cluster/members/membership.h"
@@ -26,13 +23,13 @@
 #include "server/services/manage/failure_groups.h"
 #include "server/services/manage/inspector.h"
 #include "server/services/manage/job_scan.h"
+#include "server/services/manage/move_calls.h"
 #include "server/services/manage/node_queues.h"
 #include "server/services/manage/overview.h"
 #include "server/services/manage/problem_finder.h"
-#include "server/services/manage/task_batch.h"
+#include "server/services/manage/task_calls.h"
 #include "server/services/manage/task_runner.h"
 #include "server/services/manage/task_store.h"
-#include "server/services/manage/wall_time.h"
 #include "server/services/manage/worker_demand.h"
 #include "server/services/metrics/metrics_collector.h"
 #include "server/services/metrics/shard_answers.h"
@@ -40,8 +37,6 @@
 namespace holdfast {
 namespace {
 
-// For an identity that manages only some queues.
-constexpr size_t kRunningTasksPerTenantMax = 4;
 // The overview outwaits a silent node, which has a second to answer. A scrape does not.
 constexpr absl::Duration kOverviewWaitsForFinder = absl::Seconds(2);
 constexpr absl::Duration kScrapeWaitsForFinder = absl::Milliseconds(250);
@@ -57,35 +52,6 @@ bool RefusesQueue(rpc::Call* call, const std::string& queue) {
       queue.empty() ? std::nullopt : CheckMayInspect(call, queue);
   if (failure.has_value()) call->Finish(failure->ToGrpc());
   return failure.has_value();
-}
-
-// A move or a filter reveals the jobs' contents, so each needs more than the permission to manage.
-std::optional<Failure> CheckMayStart(const auth::Caller& caller, const manage::v1::TaskSpec& spec) {
-  if (auto failure = caller.Check(auth::Permission::kManage, spec.queue())) return failure;
-  const bool moves = spec.action() == manage::v1::TASK_ACTION_MOVE;
-  if (!moves && spec.filter().ByteSizeLong() == 0) return std::nullopt;
-  if (auto failure = caller.Check(auth::Permission::kInspect, spec.queue())) return failure;
-  if (spec.to_origin()) return caller.CheckAny(auth::Permission::kEnqueue);
-  return moves ? caller.Check(auth::Permission::kEnqueue, spec.target_queue()) : std::nullopt;
-}
-
-bool MaySeeTask(const auth::Caller& caller, const manage::v1::Task& task) {
-  return caller.May(auth::Permission::kInspect, task.spec().queue()) ||
-         caller.May(auth::Permission::kManage, task.spec().queue());
-}
-
-// A request id determines the task's id, so a repeat finds the first task on any node.
-Violation ChooseTaskId(const std::string& caller, const manage::v1::StartTaskRequest& request,
-                       std::string* id) {
-  RequestIdentity identity;
-  if (auto violation =
-          ReadRequestIdentity("StartTask " + caller, request.spec().queue(), request, &identity))
-    return violation;
-  std::random_device random;
-  const uint64_t number =
-      identity.has_digest() ? identity.digest_low : uint64_t{random()} << 32 | random();
-  *id = absl::StrCat(absl::Hex(number, absl::kZeroPad16));
-  return nullptr;
 }
 
 }  // namespace
@@ -131,6 +97,7 @@ class ManageService final : public rpc::Service, public Inspector {
   }
 
   std::vector<rpc::Service*> services() { return {this, &workers_, &node_queues_}; }
+  MoveTasks* move_tasks() { return &moves_; }
 
   void Start() {
     runner_.Start();
@@ -185,9 +152,6 @@ class ManageService final : public rpc::Service, public Inspector {
  private:
   using Result = std::optional<Failure>;
   using Task = manage::v1::Task;
-
-  // It names the creator's queues, which others may not see.
-  static void HideOriginScope(Task* task) { task->mutable_spec()->clear_origin_scope(); }
 
   // A node without a survey must not report that all is well.
   Result Look(MonitorSnapshot* snapshot) {
@@ -261,81 +225,27 @@ class ManageService final : public rpc::Service, public Inspector {
   }
 
   void StartTask(rpc::Call* call, const manage::v1::StartTaskRequest* request, Task* task) {
-    task_lane_.Answer(call, [=, this]() -> Result {
-      const auth::Caller& caller = auth::CallerOf(call);
-      if (auto violation = CheckTaskSpec(request->spec())) return FailureOf(*violation);
-      if (auto failure = CheckMayStart(caller, request->spec())) return failure;
-      if (auto violation = ChooseTaskId(caller.name(), *request, task->mutable_id()))
-        return FailureOf(*violation);
-      // A repeat must succeed even if the first task has emptied the queue and it is gone.
-      Result failure = tasks_.Get(task->id(), task);
-      if (failure.has_value() && failure->answer == TaskNotFound().answer)
-        failure = CreateTask(call, request->spec(), task);
-      HideOriginScope(task);
-      if (failure.has_value() || task->spec().queue() == request->spec().queue()) return failure;
-      // The digest is not cryptographic, so the id may be that of a task the caller must not see.
-      return FailureOf(FieldError{"request_id", "was used before; choose another"});
+    task_lane_.Answer(call, [=, this] {
+      return tasks_.Start(auth::CallerOf(call), call->connection().peer, *request, task);
     });
   }
 
-  Result CreateTask(rpc::Call* call, const manage::v1::TaskSpec& spec, Task* task) {
-    const auth::Caller& caller = auth::CallerOf(call);
-    *task->mutable_spec() = spec;
-    task->mutable_spec()->set_origin_scope(
-        spec.to_origin() ? caller.permissions().ScopeOf(auth::Permission::kEnqueue) : "");
-    task->set_state(manage::v1::TASK_STATE_RUNNING);
-    task->set_creator(caller.name().empty() ? call->connection().peer : caller.name());
-    FillWallTime(MonotonicTime::Now(), task->mutable_create_time());
-    if (auto failure = PlanTask(&engine_, membership_->Get()->level, task)) return failure;
-    const size_t share =
-        caller.MayAll(auth::Permission::kManage) ? SIZE_MAX : kRunningTasksPerTenantMax;
-    if (auto failure = tasks_.Create(share, task)) return failure;
-    runner_.Wake();
-    return std::nullopt;
-  }
-
-  Result GetVisibleTask(rpc::Call* call, const std::string& id, Task* task) {
-    if (id.size() != 16) return FailureOf(FieldError{"id", "must have 16 hexadecimal digits"});
-    if (auto failure = tasks_.Get(id, task)) return failure;
-    HideOriginScope(task);
-    return MaySeeTask(auth::CallerOf(call), *task) ? Result() : TaskNotFound();
-  }
-
   void GetTask(rpc::Call* call, const manage::v1::GetTaskRequest* request, Task* task) {
-    task_lane_.Answer(call, [=, this] { return GetVisibleTask(call, request->id(), task); });
+    task_lane_.Answer(call,
+                      [=, this] { return tasks_.Get(auth::CallerOf(call), request->id(), task); });
   }
 
   void ListTasks(rpc::Call* call, const manage::v1::ListTasksRequest* request,
                  manage::v1::ListTasksResponse* response) {
-    (request->stale() ? view_lane_ : task_lane_).Answer(call, [=, this]() -> Result {
-      std::vector<Task> tasks;
+    (request->stale() ? view_lane_ : task_lane_).Answer(call, [=, this] {
       const auto read = request->stale() ? TaskStore::Read::kStale : TaskStore::Read::kLatest;
-      if (auto failure = tasks_.List(read, &tasks)) return failure;
-      for (Task& task : tasks) {
-        HideOriginScope(&task);
-        if (MaySeeTask(auth::CallerOf(call), task)) *response->add_tasks() = std::move(task);
-      }
-      return std::nullopt;
+      return tasks_.List(auth::CallerOf(call), read, response);
     });
   }
 
   void CancelTask(rpc::Call* call, const manage::v1::CancelTaskRequest* request, Task* task) {
-    task_lane_.Answer(call, [=, this]() -> Result {
-      if (auto failure = GetVisibleTask(call, request->id(), task)) return failure;
-      if (auto failure =
-              auth::CallerOf(call).Check(auth::Permission::kManage, task->spec().queue()))
-        return failure;
-      const auto cancel = [](Task* stored) {
-        if (!IsTaskRunning(*stored)) return;
-        EndTask(manage::v1::TASK_STATE_CANCELLED, stored);
-        if (SendsThroughOutbox(*stored))
-          stored->set_warning(
-              "Jobs that have already left the queue still arrive in their target.");
-      };
-      Result failure = tasks_.Update(request->id(), cancel, task);
-      HideOriginScope(task);
-      return failure;
-    });
+    task_lane_.Answer(
+        call, [=, this] { return tasks_.Cancel(auth::CallerOf(call), request->id(), task); });
   }
 
   NodeEngine* const node_;
@@ -344,7 +254,6 @@ class ManageService final : public rpc::Service, public Inspector {
   BlockingEngine engine_;
   Overviews overviews_{&engine_};     // on view_lane_
   FailureGroups failures_{&engine_};  // on scan_lane_
-  TaskStore tasks_{&engine_};
   ClusterWorkers workers_;
   NodeQueues node_queues_;
   ClusterQueues cluster_queues_;
@@ -355,9 +264,11 @@ class ManageService final : public rpc::Service, public Inspector {
   ProblemFinder own_finder_{ShardsToSearch([this] { return collector_->Latest().OwnShards(); }),
                             [this] { return workers_.StuckHere(); }};
   TaskRunner runner_;
+  TaskCalls tasks_{&engine_, membership_, &runner_};
   CallLane view_lane_{"overview"};
   CallLane scan_lane_{"scans"};
   CallLane task_lane_{"task-calls"};
+  MoveCalls moves_{&engine_, &tasks_, &task_lane_};
   bool stopped_ = false;
 };
 
@@ -366,6 +277,7 @@ Manager::~Manager() { Stop(); }
 
 std::vector<rpc::Service*> Manager::services() { return service_->services(); }
 Inspector* Manager::inspector() { return service_.get(); }
+MoveTasks* Manager::move_tasks() { return service_->move_tasks(); }
 void Manager::Start() { service_->Start(); }
 void Manager::Stop() { service_->Stop(); }
 

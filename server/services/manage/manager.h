@@ -21,6 +21,7 @@ class Inspector;
 class ManageService;
 class Membership;
 class MetricsCollector;
+class MoveTasks;
 class NodeEngine;
 class WorkerRegistry;
 
@@ -39,6 +40,7 @@ class Manager {
 
   std::vector<rpc::Service*> services();
   Inspector* inspector();
+  MoveTasks* move_tasks();
 
   // Starts running bulk tasks. REQUIRES: the engine has started.
   void Start();

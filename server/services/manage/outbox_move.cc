@@ -3,10 +3,11 @@
 #include <algorithm>
 #include <cstddef>
 #include <optional>
+#include <set>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
-#include <vector>
 
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
@@ -24,20 +25,66 @@ namespace {
 // A shorter wait without a refusal needs no explanation.
 constexpr LogDuration kArrivalIsSlowAfter = LogDuration::Seconds(5);
 
-// Empty: the job stays.
-std::string_view TargetOfMove(const manage::v1::TaskSpec& spec, const JobView& view) {
-  if (!spec.to_origin()) return spec.target_queue();
+// Empty: it has none, or is there already.
+std::string_view OriginQueueOf(const manage::v1::TaskSpec& spec, const JobView& view) {
   const absl::StatusOr<PayloadView> payload = DecodePayload(view.payload.bytes);
   if (!payload.ok() || payload->provenance.empty()) return {};
   const absl::StatusOr<Provenance> provenance = DecodeProvenance(payload->provenance);
   if (!provenance.ok() || !provenance->origin.has_value()) return {};
   const std::string_view origin = provenance->origin->queue;
-  const bool may_go = origin != spec.queue() && IsInScope(origin, spec.origin_scope());
-  return may_go ? origin : std::string_view();
+  return origin == spec.queue() ? std::string_view() : origin;
 }
 
-MoveCommand MoveOfPage(const manage::v1::TaskSpec& spec, const std::vector<JobView>& jobs) {
-  MoveCommand command = {.queue = spec.queue()};
+// Empty: the job stays.
+std::string_view TargetOfMove(const manage::v1::TaskSpec& spec, const JobView& view) {
+  if (!spec.to_origin()) return spec.target_queue();
+  const std::string_view origin = OriginQueueOf(spec, view);
+  return IsInScope(origin, spec.origin_scope()) ? origin : std::string_view();
+}
+
+Failure WhyJobHasNoTarget(const manage::v1::TaskSpec& spec, const JobView& view) {
+  const bool has_origin = !OriginQueueOf(spec, view).empty();
+  return {.answer = &AnswerFor(has_origin ? Trouble::kNotPermitted : Trouble::kInvalidField),
+          .message = absl::StrCat(
+              "Job ", view.job.id.value(),
+              has_origin ? " came from a queue that the task's creator may not enqueue to."
+                         : " is not a dead letter of another queue.")};
+}
+
+// For a strict move: cuts `jobs` before the first one that cannot go, and says why.
+std::optional<Failure> CutAtObstacle(BlockingEngine* engine, const manage::v1::TaskSpec& spec,
+                                     std::span<const JobView>* jobs) {
+  std::set<std::string_view> checked;
+  for (size_t i = 0; spec.strict() && i < jobs->size(); ++i) {
+    const std::string_view target = TargetOfMove(spec, (*jobs)[i]);
+    if (!checked.insert(target).second) continue;
+    std::optional<Failure> obstacle = CheckStrictTarget(engine, spec, std::string(target));
+    if (target.empty()) obstacle = WhyJobHasNoTarget(spec, (*jobs)[i]);
+    if (!obstacle.has_value()) continue;
+    *jobs = jobs->first(i);
+    return obstacle;
+  }
+  return std::nullopt;
+}
+
+// Any other failure means that the target's shard did not answer, which only delays the task.
+void NoteObstacle(const std::optional<Failure>& obstacle, TaskBatch* batch) {
+  if (!obstacle.has_value() || batch->failure.has_value()) return;
+  batch->failure = obstacle;
+  batch->ends_strict_move = obstacle->answer == &AnswerFor(OutcomeCode::kQueueNotFound) ||
+                            obstacle->answer == &AnswerFor(Trouble::kNotPermitted) ||
+                            obstacle->answer == &AnswerFor(Trouble::kInvalidField);
+}
+
+// The lane of a deleted target empties too, because its jobs turn back.
+void CheckTargetAtEnd(BlockingEngine* engine, const manage::v1::TaskSpec& spec, TaskBatch* batch) {
+  if (batch->is_last) NoteObstacle(CheckStrictTarget(engine, spec, spec.target_queue()), batch);
+}
+
+MoveCommand MoveOfPage(const manage::v1::TaskSpec& spec, std::span<const JobView> jobs) {
+  MoveCommand command = {.queue = spec.queue(),
+                         .renews = spec.as_new(),
+                         .existence = spec.strict() ? Existence::kRequire : Existence::kCreate};
   bool has_groups = false;
   for (const JobView& view : jobs) {
     const std::string_view target = TargetOfMove(spec, view);
@@ -120,10 +167,22 @@ void NoteLastDeparture(BlockingEngine* engine, const std::string& source, TaskCu
 
 }  // namespace
 
+std::optional<Failure> CheckStrictTarget(BlockingEngine* engine, const manage::v1::TaskSpec& spec,
+                                         const std::string& target) {
+  if (!spec.strict() || target.empty()) return std::nullopt;
+  const QueryResult found = engine->Ask(QueueQuery{target});
+  if (!found.status.ok()) return FailureOf(found.status);
+  if (!found.queues.empty()) return std::nullopt;
+  return Failure{.answer = &AnswerFor(OutcomeCode::kQueueNotFound),
+                 .message = absl::StrCat("The target queue '", target, "' does not exist.")};
+}
+
 TaskBatch SendThroughOutbox(BlockingEngine* engine, const manage::v1::Task& task,
                             const JobScan& scan, TaskCursor next) {
   TaskBatch batch;
-  const MoveCommand move = MoveOfPage(task.spec(), scan.page.jobs);
+  std::span<const JobView> jobs = scan.page.jobs;
+  const std::optional<Failure> obstacle = CutAtObstacle(engine, task.spec(), &jobs);
+  const MoveCommand move = MoveOfPage(task.spec(), jobs);
   bool has_new_target = false;
   for (const MoveCommand::Move& each : move.moves) has_new_target |= next.targets.Add(each.target);
   if (TaskCursor stored; has_new_target && stored.Parse(task.cursor())) {
@@ -134,8 +193,10 @@ TaskBatch SendThroughOutbox(BlockingEngine* engine, const manage::v1::Task& task
   batch.scanned = scan.scanned;
   batch.ineligible = scan.page.jobs.size() - move.moves.size();
   if (!move.moves.empty()) ExecuteMove(engine, move, &batch);
+  NoteObstacle(obstacle, &batch);
   if (!batch.failure.has_value() && !scan.page.more)
     NoteLastDeparture(engine, task.spec().queue(), &next, &batch);
+  CheckTargetAtEnd(engine, task.spec(), &batch);
   batch.cursor = next.Text();
   return batch;
 }
@@ -151,6 +212,7 @@ TaskBatch CheckArrivals(BlockingEngine* engine, const manage::v1::TaskSpec& spec
   batch.cursor = cursor.Text();
   batch.is_last = HaveAllArrived(outbox, cursor);
   batch.awaits_arrivals = !batch.is_last;
+  CheckTargetAtEnd(engine, spec, &batch);
   for (const LaneView& lane : outbox.lanes) {
     const bool is_slow =
         lane.state.refusal != OutcomeCode::kOk || lane.waited > kArrivalIsSlowAfter;

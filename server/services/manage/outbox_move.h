@@ -9,6 +9,9 @@
 #ifndef HOLDFAST_SERVER_SERVICES_MANAGE_OUTBOX_MOVE_H_
 #define HOLDFAST_SERVER_SERVICES_MANAGE_OUTBOX_MOVE_H_
 
+#include <optional>
+#include <string>
+
 #include "proto/holdfast/manage/v1/manage.pb.h"
 #include "server/services/manage/blocking_engine.h"
 #include "server/services/manage/job_scan.h"
@@ -16,6 +19,10 @@
 #include "server/services/manage/task_cursor.h"
 
 namespace holdfast {
+
+// QUEUE_NOT_FOUND if the move is strict, and `target` is neither empty nor an existing queue.
+std::optional<Failure> CheckStrictTarget(BlockingEngine* engine, const manage::v1::TaskSpec& spec,
+                                         const std::string& target);
 
 // Sends the jobs of `scan`, which has led from the task's stored cursor to `next`.
 // REQUIRES: with to_origin, the scan has the payloads.

@@ -327,7 +327,11 @@ std::optional<Failure> Overviews::Rank(const auth::Caller& caller, const Monitor
     queries.emplace_back(QueueQuery{.queue = queue->sample.name, .stale = true});
   const std::vector<QueryResult> results = engine_->AskAll(std::move(queries));
   const LogDuration shift = engine_->wall_shift();
-  for (size_t i = 0; i < results.size(); ++i) {
+  for (size_t i = 0, bytes = 0; i < results.size(); ++i) {
+    if (bytes > kQueuePageBytesMax) {
+      out->set_next_page_token(QueuePageToken(RankingName(request), absl::StrCat(offset + i)));
+      break;
+    }
     const QueryResult& result = results[i];
     if (!result.status.ok() && !snapshot.is_placed()) return FailureOf(result.status);
     if (result.status.ok() && result.queues.empty()) continue;  // It was deleted after the survey.
@@ -340,6 +344,7 @@ std::optional<Failure> Overviews::Rank(const auth::Caller& caller, const Monitor
       FillSampledCounts(ranking[i]->sample, queue->mutable_counts());
     }
     FillActivity(snapshot, *ranking[i], queue);
+    bytes += queue->ByteSizeLong();
   }
   return std::nullopt;
 }

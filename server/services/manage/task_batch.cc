@@ -20,7 +20,6 @@
 namespace holdfast {
 namespace {
 
-constexpr uint32_t kTaskRateDefault = 5000;
 constexpr uint32_t kTaskRateMax = 100'000;
 constexpr uint32_t kTaskBatchesPerSecond = 10;
 constexpr uint32_t kTaskBatchScanJobs = 5000;
@@ -31,9 +30,18 @@ constexpr char kCopyingMoveWarning[] =
     "worker or a delete between these steps can leave an extra copy, and a backup can miss jobs. "
     "Moves that begin after holdfast cluster upgrade are exactly once.";
 
+// One of the fields that only a move through the outbox has. nullptr: none is set.
+const char* OutboxFieldOf(const manage::v1::TaskSpec& spec) {
+  if (spec.to_origin()) return "to_origin";
+  if (spec.as_new()) return "as_new";
+  if (spec.exclusive()) return "exclusive";
+  return spec.strict() ? "strict" : nullptr;
+}
+
 Violation CheckMoveTarget(const manage::v1::TaskSpec& spec) {
   if (spec.action() != manage::v1::TASK_ACTION_MOVE) {
-    if (spec.to_origin()) return MakeViolation("to_origin", "applies only to a move");
+    if (const char* const field = OutboxFieldOf(spec))
+      return MakeViolation(field, "applies only to a move");
     if (spec.target_queue().empty()) return nullptr;
     return MakeViolation("target_queue", "applies only to a move");
   }
@@ -151,9 +159,9 @@ Violation CheckTaskSpec(const manage::v1::TaskSpec& spec) {
 std::optional<Failure> PlanTask(BlockingEngine* engine, FeatureLevel level,
                                 manage::v1::Task* task) {
   manage::v1::TaskSpec& spec = *task->mutable_spec();
-  if (spec.to_origin() && level < kLevelOfOutbox) {
+  if (const char* const field = OutboxFieldOf(spec); field != nullptr && level < kLevelOfOutbox) {
     return FailureOf(absl::UnimplementedError(absl::StrCat(
-        "to_origin needs feature level ", kLevelOfOutbox.value(), ", but the cluster has level ",
+        field, " needs feature level ", kLevelOfOutbox.value(), ", but the cluster has level ",
         level.value(), ". When all nodes run the new version, run holdfast cluster upgrade")));
   }
   JobListQuery last_job = {.queue = spec.queue(), .after = {}, .order = SetOrder::kDescending};
@@ -167,6 +175,7 @@ std::optional<Failure> PlanTask(BlockingEngine* engine, FeatureLevel level,
   for (const QueryResult& result : results) {
     if (auto failure = QueryFailure(result)) return failure;
   }
+  if (auto failure = CheckStrictTarget(engine, spec, spec.target_queue())) return failure;
   if (spec.filter().bound().empty())
     spec.mutable_filter()->set_bound(BoundText(spec.queue(), BoundOf(results[0])));
   FenceOlderVersions(spec.mutable_filter());

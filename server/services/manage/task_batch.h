@@ -23,6 +23,8 @@
 
 namespace holdfast {
 
+inline constexpr uint32_t kTaskRateDefault = 5000;  // jobs per second
+
 Violation CheckTaskSpec(const manage::v1::TaskSpec& spec);
 
 // Fixes the task's bound, rate, cursor and warning. `level`: the cluster's.
@@ -42,6 +44,7 @@ struct TaskBatch {
   bool awaits_arrivals = false;
   // If set, the batch must be repeated, and only `changed` counts.
   std::optional<Failure> failure;
+  bool ends_strict_move = false;  // then the failure is final
 };
 TaskBatch RunTaskBatch(BlockingEngine* engine, const manage::v1::Task& task);
 

@@ -36,7 +36,8 @@ void RecordBatch(const TaskBatch& batch, const std::string& began_at, manage::v1
     const Failure& failure = *batch.failure;
     task->set_error(failure.message.empty() ? std::string(failure.answer->sentence)
                                             : failure.message);
-    if (EndsTask(failure)) EndTask(manage::v1::TASK_STATE_FAILED, task);
+    if (batch.ends_strict_move) task->set_error_reason(std::string(failure.answer->reason));
+    if (batch.ends_strict_move || EndsTask(failure)) EndTask(manage::v1::TASK_STATE_FAILED, task);
     return;
   }
   task->clear_error();

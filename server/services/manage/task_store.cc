@@ -18,9 +18,28 @@ namespace holdfast {
 namespace {
 
 constexpr char kTaskKeyPrefix[] = "task/";
+constexpr char kExclusiveTaskKey[] = "exclusive-task";
 constexpr size_t kTasksKeptMax = 100;
 constexpr size_t kTasksRunningMax = 32;
 constexpr int kTaskUpdateTries = 100;
+
+std::optional<Failure> CheckRoomForTask(const manage::v1::Task& task,
+                                        const std::vector<manage::v1::Task>& others,
+                                        size_t running_per_creator_max) {
+  size_t running = 0;
+  size_t own = 0;
+  for (const manage::v1::Task& other : others) {
+    if (!IsTaskRunning(other)) continue;
+    if (task.spec().exclusive() && other.spec().queue() == task.spec().queue() &&
+        other.spec().action() == manage::v1::TASK_ACTION_MOVE) {
+      return Failure{.answer = &AnswerFor(Trouble::kTaskRunning)};
+    }
+    ++running;
+    if (other.creator() == task.creator()) ++own;
+  }
+  if (running < kTasksRunningMax && own < running_per_creator_max) return std::nullopt;
+  return Failure{.answer = &AnswerFor(Trouble::kTooManyTasks)};
+}
 
 }  // namespace
 
@@ -32,36 +51,44 @@ void EndTask(manage::v1::TaskState state, manage::v1::Task* task) {
 Failure TaskNotFound() { return {.answer = &AnswerFor(Trouble::kTaskNotFound)}; }
 
 std::optional<Failure> TaskStore::Create(size_t running_per_creator_max, Task* task) {
-  std::vector<Task> tasks;
-  if (auto failure = List(Read::kLatest, &tasks)) return failure;
-  size_t running = 0;
-  size_t own = 0;
-  for (const Task& other : tasks) {
-    if (other.id() == task->id()) return Get(other.id(), task);
-    if (!IsTaskRunning(other)) continue;
-    ++running;
-    if (other.creator() == task->creator()) ++own;
+  for (int i = 0; i < kTaskUpdateTries; ++i) {
+    uint64_t exclusive_version = 0;
+    if (task->spec().exclusive()) {
+      const QueryResult found = engine_->Ask(CatalogQuery{.prefix = kExclusiveTaskKey, .limit = 1});
+      if (!found.status.ok()) return FailureOf(found.status);
+      if (!found.catalog.empty()) exclusive_version = found.catalog.front().version;
+    }
+    std::vector<Task> tasks;
+    if (auto failure = List(Read::kLatest, &tasks)) return failure;
+    for (const Task& other : tasks) {
+      if (other.id() == task->id()) return Get(other.id(), task);
+    }
+    if (auto failure = CheckRoomForTask(*task, tasks, running_per_creator_max)) return failure;
+    const ExecuteResult result = Insert(*task, tasks, exclusive_version);
+    if (!result.status.ok() || result.outcome.code != OutcomeCode::kRecordChanged)
+      return WholeFailure(result, 0);
   }
-  if (running >= kTasksRunningMax || own >= running_per_creator_max) {
-    return Failure{.answer = &AnswerFor(Trouble::kTooManyTasks)};
-  }
+  return FailureOf(absl::UnavailableError("Other tasks kept starting; nothing was done."));
+}
+
+ExecuteResult TaskStore::Insert(const Task& task, const std::vector<Task>& tasks,
+                                uint64_t exclusive_version) {
   std::vector<std::string> dropped;
   for (auto old = tasks.rbegin(); old != tasks.rend(); ++old) {
-    if (tasks.size() - dropped.size() < kTasksKeptMax || dropped.size() + 1 == kCatalogWritesMax)
+    if (tasks.size() - dropped.size() < kTasksKeptMax || dropped.size() + 2 == kCatalogWritesMax)
       break;
     if (!IsTaskRunning(*old)) dropped.push_back(kTaskKeyPrefix + old->id());
   }
-  const std::string id = task->id();
-  const std::string key = kTaskKeyPrefix + id;
-  const std::string value = task->SerializeAsString();
+  const std::string key = kTaskKeyPrefix + task.id();
+  const std::string value = task.SerializeAsString();
   Command command;
   auto& writes = command.body.emplace<PutCatalogCommand>().writes;
   writes.push_back({.key = key, .value = value, .version = 0});
   for (const std::string& old : dropped) writes.push_back({.key = old});
-  const ExecuteResult result = engine_->Execute(command);
-  if (result.status.ok() && result.outcome.code == OutcomeCode::kRecordChanged)
-    return Get(id, task);
-  return WholeFailure(result, 0);
+  if (task.spec().exclusive()) {
+    writes.push_back({.key = kExclusiveTaskKey, .value = task.id(), .version = exclusive_version});
+  }
+  return engine_->Execute(command);
 }
 
 std::optional<Failure> TaskStore::GetRow(const std::string& id, Task* task, uint64_t* version) {

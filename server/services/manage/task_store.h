@@ -1,5 +1,8 @@
 // Bulk tasks in the replicated catalog. The key is "task/ID", and the value is the encoded Task.
 //
+// An exclusive task also rewrites the row "exclusive-task", whose version it reads before it looks
+// at the other tasks. So if two nodes start one at the same moment, one of them must look again.
+//
 // Bounds: 100 tasks, of which 32 run. Nodes that start tasks at the same
 // moment can each exceed this by one. Thread-safety: as BlockingEngine.
 
@@ -44,6 +47,8 @@ class TaskStore {
   uint64_t Stamp();
 
  private:
+  ExecuteResult Insert(const Task& task, const std::vector<Task>& tasks,
+                       uint64_t exclusive_version);
   std::optional<Failure> GetRow(const std::string& id, Task* task, uint64_t* version);
 
   BlockingEngine* const engine_;

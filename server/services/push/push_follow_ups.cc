@@ -30,7 +30,9 @@ bool IsPathAttribute(const Attribute& attribute) { return attribute.name == kPus
 
 std::string_view PushPathOf(const PayloadView& payload) {
   const auto found = std::ranges::find_if(payload.attributes, IsPathAttribute);
-  return found == payload.attributes.end() ? std::string_view() : found->value;
+  // A typed value may be binary, but the path of a copy must be text.
+  return found != payload.attributes.end() && IsUtf8(found->value) ? found->value
+                                                                   : std::string_view();
 }
 
 bool IsOnPushPath(std::string_view path, std::string_view queue) {
@@ -112,8 +114,8 @@ bool AppendReportItems(absl::Span<const std::string> items, size_t bytes_max, st
 std::string ErrorReportBody(JobId job, const PayloadView& payload,
                             absl::Span<const std::string> subscribers, size_t bytes_max) {
   std::vector<std::string> headers;
-  for (const auto& [name, value] : payload.attributes) {
-    if (!name.starts_with(kPushHeaderAttribute)) continue;
+  for (const auto& [name, value, type] : payload.attributes) {
+    if (!type.empty() || !name.starts_with(kPushHeaderAttribute)) continue;
     headers.push_back(QuotedForReport(name.substr(kPushHeaderAttribute.size())) + ':' +
                       QuotedForReport(value));
   }
@@ -137,7 +139,13 @@ absl::StatusOr<std::string> EncodePushCopy(const PushSource& source, std::string
   attributes.erase(std::remove_if(attributes.begin(), attributes.end(), IsPathAttribute),
                    attributes.end());
   attributes.push_back({.name = kPushPathAttribute, .value = path});
-  copy.dedup_key = copy.provenance = std::string_view();
+  copy.dedup_key = {};
+  std::string envelope;
+  if (!copy.provenance.empty()) {
+    ASSIGN_OR_RETURN(const Provenance provenance, DecodeProvenance(copy.provenance));
+    envelope = EncodeProvenance({.envelope = provenance.envelope});
+  }
+  copy.provenance = envelope;
   if (!CheckPayload(copy).ok()) {
     return absl::FailedPreconditionError(
         "the job's attributes leave no room for push-path, which each copy needs");

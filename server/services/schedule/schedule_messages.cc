@@ -84,6 +84,10 @@ Violation CheckScheduledJob(const v1::JobSpec& job, size_t body_bytes_max, Sched
   if (job.has_run_at()) {
     return MakeViolation("job.run_at", "is not allowed in a schedule; use timing.start_time");
   }
+  if (job.has_envelope() || !job.typed_attributes().empty()) {
+    return MakeViolation(job.has_envelope() ? "job.envelope" : "job.typed_attributes",
+                         "is not allowed in a schedule");
+  }
   if (Violation violation = CheckJob(job, std::min(body_bytes_max, kScheduleBodyBytesMax),
                                      &spec->job, &spec->payload)) {
     violation->field.insert(0, "job.");

@@ -32,6 +32,7 @@ load("//tools/build:python.bzl", "holdfast_python_test")
     "apply_file_test",
     "apply_push_test",
     "apply_test",
+    "labels_test",
 ]]
 
 cc_binary(

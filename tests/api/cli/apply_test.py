@@ -46,7 +46,8 @@ class ApplyTest(ApplyCase):
 
     def test_keys_mean_the_same_as_the_flags_of_queue_set(self) -> None:
         def options(queue: str) -> Any:
-            return self.node.call("GetQueue", name=queue) | {"name": "", "create_time": ""}
+            return self.node.call("GetQueue", name=queue) | dict.fromkeys(
+                ("name", "create_time", "update_time", "revision"))
 
         self.start()
         self.cli("queue", "set", "flags", *(f"--{key}={value}" for key, value in OPTIONS.items()))
@@ -56,10 +57,10 @@ class ApplyTest(ApplyCase):
         self.apply({"file": {}})
         self.assertEqual(options("file"), options("plain"))
 
-        flags = re.findall(r"(?m)^  --(?!push-|no-|default-retry)([\w-]+)",
+        flags = re.findall(r"(?m)^  --(?!push-|no-|default-retry|label|remove-|expected-)([\w-]+)",
                            self.cli("queue", "set", "--help").stdout)
         keys = self.apply({"q": {"x": 1}}, code=2).stderr.split("are: ")[1].strip().split(", ")
-        self.assertCountEqual(keys, [*flags, "schedules"])
+        self.assertCountEqual(keys, [*flags, "schedules", "labels"])
 
     def test_export_has_every_part_of_a_schedule(self) -> None:
         self.start()

@@ -101,5 +101,15 @@ TEST(CppHistory, ResultIsSentOnlyIfARecordMayBeKept) {
   EXPECT_EQ(ToJobSettlement(verdict, job).delete_jobs().results_size(), 1);
 }
 
+TEST(CppHistory, TypedAttributesReachTheServer) {
+  Client client({.endpoint = std::getenv("NODES")});
+  EnqueueOptions options;
+  options.typed_attributes.push_back({.name = "png", .type = "Binary", .value = "\xff"});
+  const auto job = client.GetJob(client.Enqueue("typed", "", options).value_or(0));
+  ASSERT_TRUE(job.ok()) << job.status();
+  ASSERT_EQ(job->typed_attributes_size(), 1);
+  EXPECT_EQ(job->typed_attributes(0).value(), "\xff");
+}
+
 }  // namespace
 }  // namespace holdfast

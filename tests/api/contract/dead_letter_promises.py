@@ -106,3 +106,23 @@ class DeadLetters(OutboxContract):
         for _ in range(2):
             self.exhaust(self.lease(dedup_key="k", dedup_scope=v1.DEDUP_SCOPE_DONE))
         self.arrived(2)
+
+    @promise("Queue.dead_letter_must_exist", "the letter comes back to this queue")
+    def test_a_letter_need_not_create_its_target(self) -> None:
+        self.set_queue(dead_letter_must_exist=True)
+        lease = self.lease()
+        self.exhaust(lease)
+        self.assertEqual(self.reserve()[0].origin.job_id, lease.job_id)
+        self.assertEqual(self.refusal("GetQueue", name=self.target).reason, "QUEUE_NOT_FOUND")
+
+    @promise("Queue.dead_letter_chain", "goes on to this queue's dead_letter_queue")
+    @promise("JobOrigin.first_job_id", "the id of the first job of the chain")
+    def test_a_chain_remembers_its_first_job(self) -> None:
+        last = f"{self.queue}.last"
+        self.set_target(dead_letter_queue=last, dead_letter_chain=True, retry_policy=ONCE)
+        lease = self.lease()
+        self.exhaust(lease)
+        self.exhaust(self.reserve(queues=[self.target])[0].lease)
+        origin = self.arrived(1, last)[0].origin
+        self.assertEqual((origin.queue, origin.first_job_id, origin.earlier_attempts),
+                         (self.target, lease.job_id, 1))

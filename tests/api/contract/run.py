@@ -37,6 +37,9 @@ MODULES = (
     "history_crossing_promises",
     "enqueue_promises",
     "series_promises",
+    "label_promises",
+    "typed_promises",
+    "late_promises",
     "work_promises",
     "admin_promises",
 )

@@ -17,6 +17,7 @@ exports_files(["managed_node.py"])
     "command_test",
     "inspect_test",
     "moves_test",
+    "strict_moves_test",
     "tasks_test",
 ]]
 

@@ -90,8 +90,9 @@ void AddChosenPushHeaders(const PushAttempt& attempt, const PushUrl& url,
   }
   const bool is_iron = !attempt.settings->iron_project.empty();
   size_t own_headers = 0;
-  for (auto [name, value] : payload.attributes) {
-    if (is_iron && name.starts_with(kPushHeaderAttribute)) {
+  for (auto [name, value, type] : payload.attributes) {
+    if (value.size() > kAttributeBytesMax) continue;
+    if (is_iron && type.empty() && name.starts_with(kPushHeaderAttribute)) {
       name.remove_prefix(kPushHeaderAttribute.size());
       if (++own_headers > kJobPushHeadersMax) continue;
     } else if (name != "traceparent" && name != "tracestate") {

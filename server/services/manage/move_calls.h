@@ -1,0 +1,37 @@
+// Implements MoveTasks by running TaskCalls on a lane.
+//
+// Thread-safety: thread-safe. Ownership: stop the lane before destroying this.
+
+#ifndef HOLDFAST_SERVER_SERVICES_MANAGE_MOVE_CALLS_H_
+#define HOLDFAST_SERVER_SERVICES_MANAGE_MOVE_CALLS_H_
+
+#include <functional>
+#include <string>
+
+#include "server/services/manage/blocking_engine.h"
+#include "server/services/manage/call_lane.h"
+#include "server/services/manage/move_tasks.h"
+#include "server/services/manage/task_calls.h"
+
+namespace holdfast {
+
+class MoveCalls final : public MoveTasks {
+ public:
+  MoveCalls(BlockingEngine* engine, TaskCalls* tasks, CallLane* lane)
+      : engine_(engine), tasks_(tasks), lane_(lane) {}
+
+  void Start(Requester requester, MoveOrder order, Done done) override;
+  void List(Requester requester, std::string source, Done done) override;
+  void Cancel(Requester requester, std::string id, Done done) override;
+
+ private:
+  void Run(const Requester& requester, const Done& done, std::function<Reply()> work);
+
+  BlockingEngine* const engine_;
+  TaskCalls* const tasks_;
+  CallLane* const lane_;
+};
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_SERVER_SERVICES_MANAGE_MOVE_CALLS_H_

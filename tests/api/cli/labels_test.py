@@ -1,0 +1,91 @@
+"""Labels, revisions, typed attributes and late leases in the command line, files and backups."""
+
+import concurrent.futures
+import unittest
+
+from tests.api.cli.apply_case import ApplyCase
+from tests.api.manage.managed_node import start_level_5, start_node
+
+FLAGS = "--typed-attribute n:Number=42 --typed-attribute b:Binary=AP8= --trace-header Root=1"
+TYPED = [{"name": "n", "type": "Number", "value": "42"},
+         {"name": "b", "type": "Binary", "value_base64": "AP8="}]
+
+
+class LabelsTest(ApplyCase):
+    def test_flags_change_single_labels_and_a_file_sets_all(self) -> None:
+        self.start()
+        reserved = {"holdfast:x": "y"}
+        self.cli("queue", "set", "q", "--label", "holdfast:x=y")
+        with concurrent.futures.ThreadPoolExecutor(4) as threads:
+            list(threads.map(lambda key: self.cli("queue", "set", "q", "--label", f"{key}=="),
+                             "abcd"))
+        self.assertEqual(self.ask("queue", "set", "q", "--remove-label", "a")["labels"],
+                         dict.fromkeys("bcd", "=") | reserved)
+        self.assertIn("label b: =\n", self.cli("queue", "get", "q").stdout)
+        self.cli("queue", "set", "q", "--label", "team", codes=[2])
+        self.cli("queue", "set", "refused", "--label", "k=" + "v" * 4097, codes=[1, 2])
+        labels = {"a_b": "007", "a-b": "", "<<": "no", "ü: x": "two\nlines"}
+        self.apply({"q": {"labels": labels}})
+        self.assert_matches({"q": {"labels": labels}})
+        self.assertEqual(self.exported(), {"q": {"labels": labels | reserved}})
+        self.assert_matches(self.cli("export").stdout)
+        self.apply({"q": {"labels": {"k": "v" * 4097}}}, code=2)
+        self.apply({"q": {}})
+        self.assertEqual(self.ask("queue", "get", "q")["labels"], reserved)
+
+    def test_level_5_refuses_each_flag_until_the_upgrade(self) -> None:
+        node = start_level_5(self)
+        node.call("UpdateQueue", queue={"name": "q"}, update_mask="*")
+        node.run("enqueue q x")
+        lease = node.run_json("reserve q")[0]["lease"]
+        node.run(f"release {lease}")
+        revision = f"--expected-revision {node.run_json('queue get q')['revision']}"
+        lines = [f"{action} {lease} --allow-late" for action in ("release", "touch", "delete")] + [
+            f"enqueue q x {revision}", "enqueue q x --must-exist", "enqueue q x --trace-header t",
+            "enqueue q x --typed-attribute n:Number=1", f"reserve q {revision}",
+            "reserve q --note-start", f"queue set q --ttl 1d {revision}", "queue set r --label a=b",
+            "purge q --forget-dedup-keys"] + [
+            f"jobs move --queue q --to r --{flag}" for flag in ("as-new", "exclusive", "strict")]
+        for line in lines:
+            self.assertIn("FEATURE_LEVEL_TOO_LOW", node.run(line, 1), line)
+        node.run("cluster upgrade")
+        for line in lines:
+            node.run(line)
+        self.assertIn("QUEUE_CHANGED", node.run(f"queue set q --label a=b {revision}", 1))
+
+    def test_typed_attributes_survive_a_push_and_both_restores(self) -> None:
+        node = start_node(self)
+        node.run("queue set copy --label team=mail")
+        node.run("queue set q --push queue:copy")
+        node.run(f"enqueue q x {FLAGS} --typed-attribute push-path:Binary=/w==")
+        jobs = node.run_json("reserve copy --wait 60s")
+        backup, data = node.folder / "backup", node.folder / "restored"
+        node.cli("backup", "create", backup)
+        node.cli("backup", "restore", backup, "--data-dir", data)
+        node.run("queue delete copy")
+        restored = node.cli("backup", "restore", backup, "--queue", "copy")
+        self.assertNotIn("origin", restored.stdout + restored.stderr)
+        for each in node, start_node(self, data_dir=data):
+            self.assertEqual(each.run_json("queue get copy")["labels"], {"team": "mail"})
+            jobs.append(each.run_json("peek copy"))
+        for job in jobs:
+            self.assertEqual(
+                (job["typed_attributes"], job["attributes"], job["envelope"]["trace_header"]),
+                (TYPED, {"push-path": "q"}, "Root=1"))
+        self.assertIn("attribute b (Binary, base64): AP8=", node.run("peek copy"))
+
+    def test_commands_get_small_typed_attributes_and_schedules_refuse_them(self) -> None:
+        node = start_node(self)
+        job = {"typed_attributes": [{"name": "b", "type": "Binary", "value": "AP8="},
+                                    {"name": "large", "type": "Binary", "value": "A" * 400_000}]}
+        node.call("Enqueue", queue="q", jobs=[job])
+        done = node.cli("work", "q", "--max-jobs", 1, "--", "printenv", "HOLDFAST_ATTRIBUTE_b")
+        self.assertIn("AP8=", done.stdout)
+        self.assertIn("not allowed in a schedule", str(node.post(
+            "Schedules/PutSchedule", 400, queue="q", name="s", timing={"every": "60s"}, job=job)))
+        for text in "n=1", "n:=1", "n:Number", "b:Binary=?":
+            node.run(f"enqueue q x --typed-attribute {text}", 2)
+
+
+if __name__ == "__main__":
+    unittest.main()
