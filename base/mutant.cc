@@ -154,6 +154,20 @@ constexpr std::array kNames = std::to_array<std::string_view>({
     "MajorityOfAllMembers",
     "SeriesAnswersLateCall",
     "SeriesSkipsEmptyCall",
+    "RevisionIgnored",
+    "RevisionComesBack",
+    "ChangedQueueRemembered",
+    "EmptyQueueSkipsRevision",
+    "LateLeaseIgnoresToken",
+    "UndeliveredVoidsToken",
+    "LateTouchKeepsFailure",
+    "LateReleaseFailsAgain",
+    "FirstStartMoves",
+    "PurgeKeepsKeys",
+    "ParcelCreatesTarget",
+    "ParcelWithoutTargetLost",
+    "ChainForgetsFirstJob",
+    "RenewedJobKeepsTtl",
 });
 static_assert(kNames.size() == static_cast<size_t>(Mutant::kCount));
 

@@ -172,6 +172,21 @@ enum class Mutant : uint8_t {
   // --- series of requests
   kSeriesAnswersLateCall,  // a late call gets the answer to a later one
   kSeriesSkipsEmptyCall,   // a call without jobs does not use up its number
+  // --- revisions, late leases and rules for letters
+  kRevisionIgnored,          // an enqueue runs although its queue has changed
+  kRevisionComesBack,        // earlier options bring their revision back
+  kChangedQueueRemembered,   // a request id remembers that the queue had changed
+  kEmptyQueueSkipsRevision,  // a reserve that finds no job is not compared
+  kLateLeaseIgnoresToken,    // any earlier token counts as the latest
+  kUndeliveredVoidsToken,    // an undelivered hand-out counts as the latest
+  kLateTouchKeepsFailure,    // a resumed attempt can fail twice
+  kLateReleaseFailsAgain,    // a late release counts another failure
+  kFirstStartMoves,          // each hand-out counts as the first
+  kPurgeKeepsKeys,           // a purge that should forget dedup keys does not
+  kParcelCreatesTarget,      // a parcel creates the target that it requires
+  kParcelWithoutTargetLost,  // a parcel whose target is missing is dropped
+  kChainForgetsFirstJob,     // a second dead letter names only the first letter
+  kRenewedJobKeepsTtl,       // a move that renews a job keeps its ttl
   kCount,
 };
 

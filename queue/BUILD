@@ -82,6 +82,7 @@ filegroup(
     srcs = [
         "command.h",
         "feature_level.h",
+        "labels.h",
         "option_table.h",
         "queue_options.h",
     ],

@@ -77,6 +77,9 @@ void AnsweredRequests::KeepInSession(const RequestIdentity& request, const Outco
 
 void AnsweredRequests::KeepUnique(const RequestIdentity& request, RequestShare share,
                                   const Outcome& outcome, LogTime now) {
+  if (outcome.code == OutcomeCode::kQueueChanged && !MutantIs(Mutant::kChangedQueueRemembered)) {
+    return;
+  }
   if (MutantIs(Mutant::kSeriesSkipsEmptyCall) && request.in_series() && outcome.items.empty()) {
     return;
   }

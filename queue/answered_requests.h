@@ -2,7 +2,7 @@
 //
 // A request names a session and its number there, or carries an id that is unique by itself. That
 // id may name a series of requests. The answer "nothing is ready" is not kept, so such a request is
-// tried again.
+// tried again. Nor is "the queue has changed" kept for an id, which may return with a new revision.
 //
 // Thread-safety: thread-compatible.
 

@@ -116,6 +116,14 @@ struct LeaseRef {
 };
 using LeaseRefs = absl::InlinedVector<LeaseRef, 1>;
 
+// Which leases a delete, release or touch accepts.
+enum class LeaseRule : uint8_t {
+  kValid = 0,
+  // Also a *late* one: it has ended in any way, but its job is ready or delayed, and has been
+  // neither delivered again nor kicked out of buried (IsLatestToken).
+  kLatest = 1,
+};
+
 // A new job together with its queue. The codec makes these (addressed_job_codec.h).
 struct AddressedJob {
   std::string_view queue = {};
@@ -140,6 +148,11 @@ struct BatchChange {
 
 enum class Existence : uint8_t { kRequire = 0, kCreate = 1 };
 
+// Names a queue together with its options (RevisionOf). A command that has one is refused with
+// kQueueChanged unless its queue exists and has that revision. This refusal is not remembered under
+// a request id, and a request that is remembered is answered whatever its revision. 0: any.
+using QueueRevision = StrongInt<struct QueueRevisionTag, uint64_t>;
+
 // Jobs get ids in the order given. All of one command are for one queue. Each job is accepted or
 // refused on its own (caps, invalid fields).
 //
@@ -150,6 +163,8 @@ struct EnqueueCommand {
   absl::InlinedVector<JobSpec, 1> jobs;
   std::optional<BatchChange> batch = std::nullopt;
   Existence existence = Existence::kCreate;  // kRequire: else kQueueNotFound, without items
+  bool has_typed_payloads = false;  // only raises the command's level; EnqueueEncoder sets it
+  QueueRevision revision = {};      // tested before `existence`
 };
 
 // Leases up to `max` jobs, smallest (priority, id) first over all `queues` that are not paused
@@ -160,7 +175,9 @@ struct ReserveCommand {
   absl::InlinedVector<std::string_view, 1> queues;
   uint32_t max = 1;
   Holder holder;
-  LogDuration lease;  // 0: each job's own
+  LogDuration lease;            // 0: each job's own
+  QueueRevision revision = {};  // of each of the queues, so there should be only one
+  bool notes_start = false;     // sets Job::started, and Job::first_started if that is 0
 };
 
 // The payloads of one reserve. They fit into a gRPC client's default message limit of 4 MiB.
@@ -192,6 +209,7 @@ struct DeleteCommand {
   LeaseRefs leases;
   std::vector<ResultView> results = {};  // none, or one for each lease
   std::string_view worker = {};          // at most kWorkerNameBytesMax
+  LeaseRule rule = LeaseRule::kValid;
 };
 
 enum class ReservedJobs : uint8_t { kRefuse = 0, kCancel = 1 };
@@ -219,6 +237,8 @@ struct ReleaseCommand {
   LogDuration hold = {};
   // The same for the groups of the valid leases. A job without a group waits that long itself.
   LogDuration hold_group = {};
+  // A late release counts and records no failure. With kFail and no delay, the job keeps its time.
+  LeaseRule rule = LeaseRule::kValid;
 };
 inline constexpr LogDuration kHoldMax = LogDuration::Seconds(60 * 60);
 
@@ -232,6 +252,11 @@ struct TouchCommand {
   // Each job's token and its `reserves` rise by one, so the old lease is no longer valid.
   // REQUIRES: there is no progress.
   bool new_token = false;
+  // A late touch resumes the attempt, with its token and without a holder; a `lease` of 0 is the
+  // job's own. That is no hand-out, so pauses, holds and rates do not apply. If all attempts have
+  // counted against the job, one failure is taken back. Item codes: kReservedCap, and kLeaseInvalid
+  // after an undelivered hand-out, or if the job's group has runs.
+  LeaseRule rule = LeaseRule::kValid;
 };
 
 struct BuryCommand {
@@ -281,6 +306,8 @@ inline constexpr uint8_t kPurgeFinished = 1 << kJobStates;  // a further bit: th
 struct PurgeQueueCommand {
   std::string_view queue;
   uint8_t states = 0xf;
+  // Also ends every dedup window of the queue. Unique keys still end only with their jobs.
+  bool forgets_keys = false;
 };
 
 // Creates the queue if need be and sets the options named by `fields` (option_table.h).
@@ -464,6 +491,8 @@ struct MoveCommand {
   std::string_view queue = {};
   JobState state = JobState::kReady;
   std::vector<Move> moves = {};
+  bool renews = false;  // the jobs get their target's ttl, and lose their origin
+  Existence existence = Existence::kCreate;  // of the targets; outbox.h explains kRequire
 };
 
 // Names a parcel in its shard. Its departure keeps it apart from a job that reuses the id after a
@@ -480,13 +509,14 @@ struct Arrival {
   BatchId batch = {};  // joins it, even if it is closed. Only within one shard
   bool is_letter = false;
   std::vector<FailureRecord> failures = {};  // a job's kept records, oldest first
+  Existence existence = Existence::kCreate;  // kRequire: else kQueueNotFound
 };
 
 // Enqueues a shipment from the shard `from`, unless this shard has had one with that number or a
 // higher one. Either way, the outcome describes the latest shipment: its number is the count, and
 // each parcel that it tried has an item with its code, id and departure (`due`). After a refusal,
-// the later parcels for that queue are not tried. Codes without items: kOutboxPaused,
-// kInvalidArgument.
+// the later parcels for that queue are not tried, unless the queue is missing. Codes without items:
+// kOutboxPaused, kInvalidArgument.
 struct DeliverCommand {
   ShardId from = {};
   ShardId to = {};
@@ -546,6 +576,7 @@ struct ConfigureQueueCommand {
   uint64_t push_version = kAnyVersion;  // that the settings must have; 0: there must be none
   // At most kPushSettingsBytesMax. nullopt: unchanged. Empty: the queue no longer pushes.
   std::optional<std::string_view> push = std::nullopt;
+  QueueRevision revision = {};  // tested after `presence`
 };
 
 // The numbers are logged. kAwait, kRetry and kGiveUp need a valid lease, and the others do not.

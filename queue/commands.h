@@ -73,6 +73,12 @@ Outcome Refused(OutcomeCode code);
 void Summarise(Outcome* outcome);
 // The queue of that name, created if need be. nullptr, and the reason in `code`, if it cannot be.
 QueueState* FindOrCreateQueue(std::string_view name, MachineParts* machine, OutcomeCode* code);
+// True if a command with this revision must be refused.
+inline bool HasQueueChanged(std::string_view name, QueueRevision revision, const Queues& queues) {
+  if (revision == QueueRevision()) return false;
+  const QueueState* const queue = queues.Find(name);
+  return queue == nullptr || RevisionOf(queue->record) != revision;
+}
 // False if a field is out of its bounds.
 bool IsValidSpec(const JobSpec& spec);
 // One new job. It joins `batch`, and brings the past of `arrival`, unless these are nullptr.
@@ -81,6 +87,11 @@ ItemOutcome EnqueueOne(QueueState* queue, const JobSpec& spec, MachineParts* mac
 // kOk, with the job and its queue, if the lease is valid.
 OutcomeCode FindLease(const LeaseRef& lease, const MachineParts& machine, QueueState** queue,
                       JobNode** node);
+// For a lease of `node` that FindLease has found invalid: kOk if it is late (LeaseRule). This
+// brings the job up to date, so `node` may be gone after any other code.
+OutcomeCode CheckLateLease(LeaseToken token, JobNode* node, MachineParts* machine);
+// Reserves the job of a late lease again, as TouchCommand::rule says, or returns why not.
+OutcomeCode ResumeLease(QueueState* queue, JobNode* node, LogDuration lease, MachineParts* machine);
 // Takes back the attempt and the rate tokens of a hand-out that reached nobody.
 // REQUIRES: the job is unlinked and still reserved.
 void RefundHandOut(QueueState* queue, Job* job, MachineParts* machine);

@@ -1,5 +1,6 @@
 // Commands about queues, holders, sessions, settings, the cluster's record and the catalog.
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -72,6 +73,10 @@ Outcome Execute(const PurgeQueueCommand& command, MachineParts* machine) {
     machine->lifecycle.EndAll(queue->history, JobState::kBuried);
     machine->lifecycle.NoteIdle(queue->history);
   }
+  if (command.forgets_keys && !MutantIs(Mutant::kPurgeKeepsKeys)) {
+    machine->tables.queues.MarkChanged(queue);
+    queue->record.keys_from = machine->globals.next_job_id();
+  }
   // Leases that ended make room under the reserved cap.
   if (queue->live_jobs() > 0) machine->tables.queues.Wake(queue);
   machine->lifecycle.NoteIdle(queue);
@@ -87,14 +92,22 @@ Outcome Execute(const PutQueueOptionsCommand& command, MachineParts* machine) {
   const QueueOptions base = existing == nullptr ? QueueOptions() : existing->record.options;
   const QueueOptions merged = MergeOptions(base, command.options, command.fields);
   if (!AreValidOptions(merged)) return Refused(OutcomeCode::kInvalidArgument);
+  const size_t of_others = queues.pooled_label_bytes() - PooledBytesOf(base.labels);
+  if (of_others + PooledBytesOf(merged.labels) > kLabelPoolBytes) {
+    return Refused(OutcomeCode::kTooManyQueues);
+  }
   OutcomeCode code = OutcomeCode::kOk;
   QueueState* queue = FindOrCreateQueue(command.queue, machine, &code);
   if (queue == nullptr) return Refused(code);
   queues.MarkChanged(queue);
   SetRate(merged.max_rate, machine->now(), &queue->record);
   queues.LowerDeadline(queue, NextLimitChange(queue->record));
-  queue->record.options = merged;
+  queues.SetOptions(queue, merged);
   queue->record.has_options = true;
+  if (existing != nullptr && merged != base && machine->globals.level() >= kLevelOfRevisions) {
+    LogTime& changed = queue->record.changed;
+    changed = std::max(machine->now(), changed + LogDuration::Micros(1));
+  }
   if (queue->groups != nullptr && MergeOptions(base, merged, kGroupOptionFields) != base) {
     machine->groups.OptionsChanged(queue);
   }

@@ -39,6 +39,20 @@ void EnterLane(QueueState* lane, JobNode* node, MachineParts* machine) {
   machine->outbox.Entered(lane->record, {.jobs = 1, .bytes = CountedBytesOf(job)});
 }
 
+// May remove the lane. `parcel`: as it was there.
+void NoteParcelGone(QueueState* lane, const Job& parcel, MachineParts* machine) {
+  machine->outbox.Left(lane->record, {.jobs = 1, .bytes = CountedBytesOf(parcel)});
+  LaneState& state = lane->record.lane.Mutable();
+  state = {.waiting_since = machine->now(), .arrived = std::max(state.arrived, parcel.due)};
+  BatchTable& batches = machine->tables.batches;
+  if (BatchNode* batch = batches.Find(parcel.batch); batch != nullptr && batch->row.arriving > 0) {
+    --batches.Change(batch).arriving;
+    batches.Settle(batch, machine->now());
+  }
+  Queues& queues = machine->tables.queues;
+  if (lane->live_jobs() == 0 && queues.table().lanes() > kLingeringLanesMax) queues.Remove(lane);
+}
+
 // The mutant.
 bool BuryLetterAgain(QueueState* lane, JobNode* node, MachineParts* machine) {
   const std::optional<LaneEnds> ends = ParseLaneName(lane->record.name);
@@ -53,17 +67,18 @@ bool BuryLetterAgain(QueueState* lane, JobNode* node, MachineParts* machine) {
 
 }  // namespace
 
-void Depart(QueueState* queue, JobNode* node, std::string_view target, Travel travel,
-            MachineParts* machine) {
+void Depart(QueueState* queue, JobNode* node, const Journey& journey, MachineParts* machine) {
   QueueState* const lane =
-      FindOrCreateLane({.target = target, .source = queue->record.name}, machine);
-  const Ending ending = travel == Travel::kLetter ? Ending::kLetter : Ending::kMoved;
-  machine->lifecycle.Leave(queue, node, lane, {.ending = ending, .target = target});
+      FindOrCreateLane({.target = journey.target, .source = queue->record.name}, machine);
+  const Ending ending = journey.travel == Travel::kLetter ? Ending::kLetter : Ending::kMoved;
+  machine->lifecycle.Leave(queue, node, lane, {.ending = ending, .target = journey.target});
   Job& job = node->job;
   const LogTime now = machine->now();
-  job.travel = travel;
+  job.travel = journey.travel;
+  job.needs_target = journey.needs_target;
   job.delay = job.state == JobState::kDelayed ? job.due - now : LogDuration();
   if (job.expires <= now) job.expires = LogTime::Never();
+  if (journey.renews && !MutantIs(Mutant::kRenewedJobKeepsTtl)) job.expires = LogTime();
   EnterLane(lane, node, machine);
 }
 
@@ -72,8 +87,11 @@ void SendLetters(MachineParts* machine) {
     JobNode* const node = machine->tables.jobs.Find(id);
     if (node == nullptr || node->job.state != JobState::kBuried || IsHidden(node->job)) continue;
     QueueState* const queue = machine->tables.queues.FindOwner(node->job);
-    const std::string& target = queue->record.options.dead_letter_queue;
-    if (machine->outbox.HasRoom(target)) Depart(queue, node, target, Travel::kLetter, machine);
+    const QueueOptions& options = queue->record.options;
+    const Journey journey = {.target = options.dead_letter_queue,
+                             .travel = Travel::kLetter,
+                             .needs_target = options.dead_letter_must_exist};
+    if (machine->outbox.HasRoom(journey.target)) Depart(queue, node, journey, machine);
   }
 }
 
@@ -145,16 +163,24 @@ void RemoveParcel(QueueState* lane, JobNode* node, MachineParts* machine) {
                                    : FindSourceOf(parcel, *lane, machine->tables.queues);
     machine->lifecycle.FinishParcel(lane, node, source);
   }
-  machine->outbox.Left(lane->record, {.jobs = 1, .bytes = CountedBytesOf(parcel)});
-  LaneState& state = lane->record.lane.Mutable();
-  state = {.waiting_since = machine->now(), .arrived = std::max(state.arrived, parcel.due)};
-  BatchTable& batches = machine->tables.batches;
-  if (BatchNode* batch = batches.Find(parcel.batch); batch != nullptr && batch->row.arriving > 0) {
-    --batches.Change(batch).arriving;
-    batches.Settle(batch, machine->now());
+  NoteParcelGone(lane, parcel, machine);
+}
+
+void TurnParcelBack(QueueState* lane, JobNode* node, MachineParts* machine) {
+  const Job parcel = node->job;
+  const QueueState* const source = FindSourceOf(parcel, *lane, machine->tables.queues);
+  if (source == nullptr || MutantIs(Mutant::kParcelWithoutTargetLost)) {
+    return RemoveParcel(lane, node, machine);
   }
-  Queues& queues = machine->tables.queues;
-  if (lane->live_jobs() == 0 && queues.table().lanes() > kLingeringLanesMax) queues.Remove(lane);
+  const std::string& name = source->record.name;
+  QueueState* const back = FindOrCreateLane({.target = name, .source = name}, machine);
+  if (back == lane) return;
+  machine->lifecycle.Transfer(lane, node, back);
+  // Its delay counts from its departure, which starts again.
+  const LogTime now = std::max(machine->now(), parcel.due);
+  node->job.delay = std::max(parcel.due + parcel.delay, now) - now;
+  EnterLane(back, node, machine);
+  NoteParcelGone(lane, parcel, machine);
 }
 
 }  // namespace holdfast

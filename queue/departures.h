@@ -15,9 +15,16 @@
 
 namespace holdfast {
 
+// Where a job goes, and on which terms.
+struct Journey {
+  std::string_view target = {};
+  Travel travel = Travel::kMove;
+  bool needs_target = false;
+  bool renews = false;
+};
+
 // A job leaves its queue as a parcel. REQUIRES: it is linked and not reserved.
-void Depart(QueueState* queue, JobNode* node, std::string_view target, Travel travel,
-            MachineParts* machine);
+void Depart(QueueState* queue, JobNode* node, const Journey& journey, MachineParts* machine);
 
 // Turns the jobs that the current command has buried into dead letters, as far as there is room.
 // It comes last, so that no command has to plan for a job that leaves.
@@ -38,6 +45,8 @@ ItemOutcome AddFollowUp(const AddressedJob& job, std::string_view source, BatchN
 
 // A parcel has arrived.
 void RemoveParcel(QueueState* lane, JobNode* node, MachineParts* machine);
+// The target that a parcel needs is missing: it heads for its source, or ends if that is gone.
+void TurnParcelBack(QueueState* lane, JobNode* node, MachineParts* machine);
 // The queue that the parcel has left; nullptr if that is gone, even if another has its name now.
 QueueState* FindSourceOf(const Job& parcel, const QueueState& lane, const Queues& queues);
 

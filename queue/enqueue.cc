@@ -26,7 +26,7 @@ KeyOwner FindKeyOwner(QueueState* queue, const JobSpec& spec, MachineParts* mach
   const DedupTable::Item* const item = queue->dedup->Find(spec.dedup_key);
   if (item == nullptr) return {};
   const DedupTable::Entry entry = item->second;
-  if (entry.expires <= machine->now()) {
+  if (entry.expires <= machine->now() || IsForgottenKey(queue->record, entry.job, entry.expires)) {
     machine->dedups.Remove(queue, DedupTable::PlaceOf(entry));
     return {};
   }
@@ -288,6 +288,10 @@ ItemOutcome EnqueueOne(QueueState* queue, const JobSpec& spec, MachineParts* mac
 
 Outcome Execute(const EnqueueCommand& command, MachineParts* machine) {
   if (command.jobs.size() > kItemsPerCommandMax) return Refused(OutcomeCode::kInvalidArgument);
+  if (HasQueueChanged(command.queue, command.revision, machine->tables.queues) &&
+      !MutantIs(Mutant::kRevisionIgnored)) {
+    return Refused(OutcomeCode::kQueueChanged);
+  }
   if (command.existence == Existence::kRequire &&
       machine->tables.queues.Find(command.queue) == nullptr) {
     return Refused(OutcomeCode::kQueueNotFound);

@@ -10,7 +10,7 @@
 //
 //   - a new kind of command: its row in command_traits.h
 //   - a new queue option: its row in option_table.h
-//   - a new field of a command: EnqueueEncoder::Needs, or LevelOf in the command codec
+//   - a new field of a command: EnqueueEncoder::Needs, or the codec's command_levels.cc
 //   - a new field of a row: write and hash it only if it is not at its default
 //   - another outcome: `if (level() >= kLevelOf...)` in the machine
 //
@@ -93,6 +93,18 @@ inline constexpr FeatureLevel kLevelOfConditions(6);
 inline constexpr FeatureLevel kLevelOfPlacement(6);
 // A request id can name a series of numbered requests (RequestIdentity).
 inline constexpr FeatureLevel kLevelOfRequestSeries(6);
+// Queues have labels (labels.h).
+inline constexpr FeatureLevel kLevelOfLabels(6);
+// Queues know when their options changed, and commands can require a revision (QueueRevision).
+inline constexpr FeatureLevel kLevelOfRevisions(6);
+// A payload can have typed attributes, and say who sent it (server/engine/codec/payload_codec.h).
+inline constexpr FeatureLevel kLevelOfTypedPayloads(6);
+// A delete, release or touch can be late (LeaseRule), and a reserve can note its time.
+inline constexpr FeatureLevel kLevelOfLateLeases(6);
+// A purge can forget dedup keys.
+inline constexpr FeatureLevel kLevelOfForgottenKeys(6);
+// Parcels can require their target, dead letters can go on, and a move can renew its jobs.
+inline constexpr FeatureLevel kLevelOfLetterRules(6);
 
 }  // namespace holdfast
 

@@ -40,6 +40,7 @@ class Globals {
   // Does nothing if the level is already as high. `default_retry`: for a shard of the first level.
   void RaiseLevel(FeatureLevel level, const RetryPolicy& default_retry);
 
+  JobId next_job_id() const { return JobId(row_.next_sequence * shards_ + shard_); }
   JobId DrawJobId();
   // Takes an id that a job brings with it, and skips all ids below. False, and nothing changes, if
   // the id belongs to another shard or is not above all ids drawn so far.

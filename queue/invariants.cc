@@ -32,6 +32,7 @@ void CheckJob(const JobNode& node, const MachineParts& machine) {
   CHECK_EQ(job.state == JobState::kReserved, job.current_lease > LogDuration());
   CHECK_EQ(job.state == JobState::kBuried, job.buried_reason != BuriedReason::kNone);
   if (job.state != JobState::kReserved) CHECK(job.holder == Holder() && job.charged == LogTime());
+  if (job.needs_target) CHECK(IsParcel(job));
   if (job.last_try) CHECK_EQ(job.state, JobState::kReserved);
   machine.lifecycle.changes().CheckNode(node);
 }

@@ -73,7 +73,7 @@ using BatchId = StrongInt<struct BatchIdTag, uint64_t>;
 enum class Travel : uint8_t {
   kNone = 0,      // it is in a queue
   kFollowUp = 1,  // it has never been in one. Its payload is an encoded AddressedJob
-  kMove = 2,      // its `delay` is what remained at its departure
+  kMove = 2,      // its `delay` is what remained at its departure. See also IsRenewed
   kLetter = 3,    // a dead letter
 };
 
@@ -128,22 +128,49 @@ struct Job {
   LogDuration current_lease;  // length of the current lease; what a touch renews
   [[no_unique_address]] FailureTally failure_records = {};  // the next two fill its padding
   Travel travel = Travel::kNone;
-  bool is_letter = false;  // it arrived as a dead letter, so it never becomes one again
+  bool is_letter = false;  // it arrived as a dead letter, so only a chain makes it one again
   // When the current lease took a rate token, of its queue or its group. 0: it took none, or began
   // below kLevelOfExactReturns.
   LogTime charged = {};
   GroupId group = {};
   // The batch that waits for it. It may be gone with its queue. A parcel joins it on arrival.
   BatchId batch = {};
-  // See history.h for the rest.
+  // See history.h for most of the rest. ReserveCommand::notes_start also sets the two times.
   uint32_t keep_seconds : 24 = 0;  // that the job itself asks for
   // Of a finished job, and of a parcel that becomes one when it has arrived.
-  Ending ending : 8 = Ending::kNone;
-  uint32_t note_bytes = 0;     // BytesOf its note (job_note.h); 0: it has none
-  LogTime first_started = {};  // its first hand-out, if it kept a record then; else 0
+  Ending ending : 4 = Ending::kNone;
+  // Undelivered hand-outs since a delivered one last ended, up to kUndeliveredMax.
+  uint8_t undelivered : 3 = 0;
+  bool needs_target : 1 = false;  // of a parcel (outbox.h)
+  uint32_t note_bytes = 0;        // BytesOf its note (job_note.h); 0: it has none
+  LogTime first_started = {};     // its first hand-out, if it kept a record then; else 0
   // Its last hand-out, if it kept a record then or that lease was renewed; else 0.
   LogTime started = {};
 };
+
+inline constexpr uint8_t kUndeliveredMax = 7;
+
+// True if this is the token of the job's last delivered hand-out, and that attempt still counts.
+inline bool IsLatestToken(const Job& job, LeaseToken token) {
+  if (job.state == JobState::kReserved) return job.token == token;
+  return job.attempts > 0 && job.undelivered < kUndeliveredMax &&
+         job.token.value() - job.undelivered == token.value();
+}
+// True of a parcel from a MoveCommand that renews its jobs.
+inline bool IsRenewed(const Job& job) {
+  return job.travel == Travel::kMove && job.expires == LogTime();
+}
+
+// The three small bit-fields, as they are stored and hashed.
+inline uint8_t EndingByteOf(const Job& job) {
+  return static_cast<uint8_t>(static_cast<int>(job.ending) | job.undelivered << 4 |
+                              static_cast<int>(job.needs_target) << 7);
+}
+inline void SetEndingByte(uint8_t byte, Job* job) {
+  job->ending = static_cast<Ending>(byte & 0xf);
+  job->undelivered = (byte >> 4) & kUndeliveredMax;
+  job->needs_target = (byte >> 7) != 0;
+}
 
 inline bool HasGroup(const Job& job) { return job.group != GroupId(); }
 inline bool IsParcel(const Job& job) { return job.travel != Travel::kNone; }
@@ -151,10 +178,12 @@ inline bool IsParcel(const Job& job) { return job.travel != Travel::kNone; }
 inline bool IsFinished(const Job& job) { return job.ending != Ending::kNone && !IsParcel(job); }
 // True of parcels and finished jobs, which no command can name.
 inline bool IsHidden(const Job& job) { return IsParcel(job) || job.ending != Ending::kNone; }
-// False if the fields for history.h have their defaults. They are then not stored or hashed.
+// False if the fields from `keep_seconds` on are all 0. They are then not stored or hashed.
 inline bool HasHistoryFields(const Job& job) {
-  return (job.keep_seconds | static_cast<uint32_t>(job.ending) | job.note_bytes |
-          job.first_started.micros() | job.started.micros()) != 0;
+  // Compilers turn these tests of adjacent bit-fields into one.
+  return job.keep_seconds != 0 || job.ending != Ending::kNone || job.undelivered != 0 ||
+         job.needs_target ||
+         (job.note_bytes | job.first_started.micros() | job.started.micros()) != 0;
 }
 // When its lease began. REQUIRES: it is reserved.
 inline LogTime StartOfLease(const Job& job) {

@@ -1,5 +1,7 @@
 #include "queue/lifecycle.h"
 
+#include <algorithm>
+
 #include "base/check.h"
 #include "base/mutant.h"
 #include "queue/history.h"
@@ -95,6 +97,17 @@ void Lifecycle::MakeReady(QueueState* queue, JobNode* node) {
   Link(queue, node);
 }
 
+void Lifecycle::MakeReadyUndelivered(QueueState* queue, JobNode* node) {
+  Job& job = node->job;
+  const int undelivered = std::min<int>(job.undelivered + 1, kUndeliveredMax);
+  SetUnreserved(JobState::kReady, BuriedReason::kNone, LogTime(), &job);
+  if (job.attempts > 0 && globals_->level() >= kLevelOfLateLeases &&
+      !MutantIs(Mutant::kUndeliveredVoidsToken)) {
+    job.undelivered = static_cast<uint8_t>(undelivered);
+  }
+  Link(queue, node);
+}
+
 void Lifecycle::MakeReadyAt(QueueState* queue, JobNode* node, LogTime due) {
   if (due <= globals_->now()) return MakeReady(queue, node);
   SetUnreserved(JobState::kDelayed, BuriedReason::kNone, due, &node->job);
@@ -111,7 +124,10 @@ void Lifecycle::Bury(QueueState* queue, JobNode* node, BuriedReason reason) {
   notices_->Tell(node->job.id, JobNews::Kind::kBuried);
   if (reason == BuriedReason::kByWorker || queue->record.options.dead_letter_queue.empty()) return;
   if (reason == BuriedReason::kExpired && MutantIs(Mutant::kLetterForgetsExpiry)) return;
-  if (!node->job.is_letter || MutantIs(Mutant::kLetterGoesInCircles)) {
+  // A ttl alone never passes a letter on, so only workers can keep one going in a circle.
+  const bool goes_on =
+      queue->record.options.dead_letter_chain && reason == BuriedReason::kAttemptsExhausted;
+  if (!node->job.is_letter || goes_on || MutantIs(Mutant::kLetterGoesInCircles)) {
     notices_->NoteLetter(node->job.id);
   }
 }

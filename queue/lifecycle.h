@@ -2,6 +2,7 @@
 //
 //     from                     event                           to
 //     ready, delayed, buried   reserve                         reserved
+//     ready, delayed           late touch                      reserved
 //     reserved                 release, closed holder          ready, delayed
 //     reserved                 lost client                     ready, delayed, buried (lost_jobs.h)
 //     reserved                 failed release, expired lease   ready, delayed, buried (Retry)
@@ -91,6 +92,8 @@ class Lifecycle {
 
   // --- These take an unlinked job, give it its new state and link it.
   void MakeReady(QueueState* queue, JobNode* node);
+  // The same after a refunded hand-out, whose token does not become the latest (IsLatestToken).
+  void MakeReadyUndelivered(QueueState* queue, JobNode* node);
   // Delayed until `due`; ready if that is not later than now.
   void MakeReadyAt(QueueState* queue, JobNode* node, LogTime due);
   void Bury(QueueState* queue, JobNode* node, BuriedReason reason);
@@ -144,6 +147,7 @@ class Lifecycle {
  private:
   // A job that is not reserved has no lease and no holder.
   static void SetUnreserved(JobState state, BuriedReason reason, LogTime due, Job* job) {
+    if (job->state == JobState::kReserved) job->undelivered = 0;
     job->state = state;
     job->buried_reason = reason;
     job->due = due;

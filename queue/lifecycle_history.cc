@@ -85,6 +85,7 @@ void Lifecycle::FinishParcel(QueueState* lane, JobNode* node, QueueState* source
   if (history == nullptr) return Delete(lane, node, MemberEnd::kDone);
   Transfer(lane, node, history);
   job.travel = Travel::kNone;
+  job.needs_target = false;
   EnterHistory(source, node, job.due);
 }
 

@@ -72,6 +72,10 @@ template <class Row>
 bool MachineAccepts(const Row& /*option*/, const RateLimit& value) {
   return value.valid();
 }
+template <class Row>
+bool MachineAccepts(const Row& /*option*/, const QueueLabels& value) {
+  return value.valid();
+}
 
 }  // namespace
 

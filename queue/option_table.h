@@ -21,6 +21,7 @@
 
 #include "base/types.h"
 #include "queue/feature_level.h"
+#include "queue/labels.h"
 #include "queue/queue_options.h"
 
 namespace holdfast {
@@ -79,6 +80,10 @@ struct OptionRange<RetryPolicy> {};
 template <>
 struct OptionRange<RateLimit> {};
 
+// A map of text, which is also set as a whole. labels.h has its bounds.
+template <>
+struct OptionRange<QueueLabels> {};
+
 // A row of the table. The default is the member's initializer.
 template <auto kMember>
 struct QueueOption {
@@ -98,7 +103,8 @@ struct QueueOption {
   constexpr uint32_t field() const { return uint32_t{1} << bit; }
   static const Value& Of(const QueueOptions& options) { return options.*kMember; }
   static Value* In(QueueOptions* options) { return &(options->*kMember); }
-  static Value Default() { return QueueOptions().*kMember; }
+  // Flattened, so that the other members are never built.
+  [[gnu::flatten]] static Value Default() { return QueueOptions().*kMember; }
 };
 
 // In the order of the bits. The generator reads this text, so use only literals, LogDuration's
@@ -276,6 +282,34 @@ inline constexpr std::tuple kOptionTable = {
         .help = "Maximum size of all records of finished jobs, e.g. 2GiB; 0: the default",
         .label = "Max bytes of finished jobs",
         .applies_to = "all records; the oldest go first",
+    },
+    QueueOption<&QueueOptions::labels>{
+        .name = "labels",
+        .bit = 18,
+        .level = kLevelOfLabels,
+        .flag = "--label",
+        .help = "A label of the queue, as KEY=VALUE",
+        .label = "Labels",
+        .unset = "none",
+        .applies_to = "people and programs that inspect the queue",
+    },
+    QueueOption<&QueueOptions::dead_letter_must_exist>{
+        .name = "dead_letter_must_exist",
+        .bit = 19,
+        .level = kLevelOfLetterRules,
+        .flag = "--dead-letter-must-exist",
+        .help = "Do not create a missing dead letter queue; its letters come back to this queue",
+        .label = "Dead letter queue must exist",
+        .applies_to = "jobs that fail or expire from now on",
+    },
+    QueueOption<&QueueOptions::dead_letter_chain>{
+        .name = "dead_letter_chain",
+        .bit = 20,
+        .level = kLevelOfLetterRules,
+        .flag = "--dead-letter-chain",
+        .help = "Pass on dead letters that run out of attempts here, instead of burying them",
+        .label = "Pass on dead letters",
+        .applies_to = "dead letters that fail in this queue from now on",
     },
 };
 

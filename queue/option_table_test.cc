@@ -9,6 +9,7 @@
 #include "gtest/gtest.h"
 #include "queue/records.h"
 #include "queue/state_hash.h"
+#include "queue/testing/machine_driver.h"
 #include "queue/testing/option_examples.h"
 #include "queue/testing/text.h"
 
@@ -31,6 +32,60 @@ TEST(OptionTable, EachOptionChangesTheHash) {
     queue.options = ExampleOptions(option.field());
     EXPECT_TRUE(hashes.insert(HashOf(queue)).second) << option.name;
   });
+}
+
+TEST(OptionTable, EachOptionChangesTheRevision) {
+  QueueRecord queue;
+  std::set<QueueRevision> revisions = {RevisionOf(queue)};
+  ForEachOption(kAllQueueOptionFields, [&](const auto& option) {
+    queue.options = ExampleOptions(option.field());
+    EXPECT_TRUE(revisions.insert(RevisionOf(queue)).second) << option.name;
+  });
+}
+
+TEST(OptionTable, LabelsHaveBounds) {
+  const auto accepts = [](size_t count, size_t key_bytes, size_t value_bytes) {
+    QueueLabels::Map map;
+    for (size_t i = 0; i < count; ++i) {
+      map[std::string(key_bytes, static_cast<char>(i))] = std::string(value_bytes, 'v');
+    }
+    QueueOptions options;
+    options.labels = QueueLabels(map);
+    return AreValidOptions(options);
+  };
+  EXPECT_TRUE(accepts(100, 512, 0));
+  EXPECT_FALSE(accepts(101, 1, 0));
+  EXPECT_FALSE(accepts(1, 0, 1));
+  EXPECT_FALSE(accepts(1, 513, 0));
+  EXPECT_TRUE(accepts(1, 1, 4096));
+  EXPECT_FALSE(accepts(1, 1, 4097));
+  EXPECT_TRUE(accepts(64, 512, 1024));
+  EXPECT_FALSE(accepts(64, 512, 1025));
+}
+
+TEST(OptionTable, LargeLabelsShareAPoolThatSmallOnesDoNotNeed) {
+  const MachineDriver::Options options;
+  MachineDriver driver(options);
+  driver.Apply({{}, RaiseLevelCommand{kLevelOfLabels}}, kTestOrigin);
+  const auto put = [&](int queue, const QueueLabels& labels) {
+    PutQueueOptionsCommand command;
+    command.queue = Intern(std::to_string(queue));
+    command.options.labels = labels;
+    return driver.Apply({{}, command}, kTestOrigin).code;
+  };
+  QueueLabels::Map map;
+  map["a"] = std::string(3995, 'v');
+  const QueueLabels small(map);
+  for (char key = 'b'; key <= 'q'; ++key) map[std::string(1, key)] = map["a"];
+  const QueueLabels large(map);
+  for (int queue = 0; queue < 512; ++queue) ASSERT_EQ(put(queue, large), OutcomeCode::kOk);
+  driver.Flush();
+  driver.Restart();
+  EXPECT_EQ(put(512, large), OutcomeCode::kTooManyQueues);
+  EXPECT_EQ(put(512, small), OutcomeCode::kOk);
+  EXPECT_EQ(put(0, large), OutcomeCode::kOk);
+  driver.Apply({{}, DeleteQueueCommand{"0"}}, kTestOrigin);
+  EXPECT_EQ(put(512, large), OutcomeCode::kOk);
 }
 
 TEST(OptionTable, ScriptsCanSetEachOption) {

@@ -12,6 +12,10 @@
 // Each pair of shards has one shipment under way. A repeat may carry other parcels, because a new
 // leader chooses again. It still gets the first answer, so only the parcels that arrived go.
 //
+// A parcel may require its target (Job::needs_target). If that is missing, the parcel turns back
+// and arrives in its source as it would have in the target. If the source has been deleted too,
+// the parcel ends, as the other jobs of that queue have.
+//
 // Bounds: HasRoom.
 // Thread-safety: thread-compatible.
 

@@ -35,6 +35,12 @@ ItemOutcome DeliverOne(const Arrival& arrival, ShardId from, MachineParts* machi
     item.code = OutcomeCode::kInvalidArgument;
     return item;
   }
+  if (arrival.existence == Existence::kRequire && !MutantIs(Mutant::kParcelCreatesTarget) &&
+      machine->tables.queues.Find(arrival.job.queue) == nullptr) {
+    ItemOutcome item;
+    item.code = OutcomeCode::kQueueNotFound;
+    return item;
+  }
   BatchNode* batch = from == outbox.shard() ? machine->tables.batches.Find(arrival.batch) : nullptr;
   if (batch != nullptr && (batch->row.arriving == 0 || batch->row.queue != arrival.job.queue)) {
     batch = nullptr;
@@ -49,7 +55,13 @@ OutcomeCode MoveOne(const MoveCommand& command, const MoveCommand::Move& move, Q
   node = machine->lifecycle.BringUpToDate(node);
   if (node == nullptr || node->job.state != command.state) return OutcomeCode::kJobNotFound;
   if (!machine->outbox.HasRoom(move.target)) return OutcomeCode::kOutboxFull;
-  Depart(queue, node, move.target, Travel::kMove, machine);
+  const Journey journey = {.target = move.target,
+                           .needs_target = command.existence == Existence::kRequire,
+                           .renews = command.renews};
+  // The job may come back, so only a deletion may end its queue.
+  machine->tables.queues.MarkChanged(queue);
+  queue->record.has_options |= journey.needs_target;
+  Depart(queue, node, journey, machine);
   return OutcomeCode::kOk;
 }
 
@@ -93,7 +105,7 @@ Outcome Execute(const DeliverCommand& command, MachineParts* machine) {
     if (refusing.contains(arrival.job.queue) && !MutantIs(Mutant::kParcelPassesRefused)) continue;
     const ItemOutcome tried = DeliverOne(arrival, command.from, machine);
     if (tried.code != OutcomeCode::kOk) {
-      refusing.insert(arrival.job.queue);
+      if (tried.code != OutcomeCode::kQueueNotFound) refusing.insert(arrival.job.queue);
     } else if (!tried.deduplicated) {
       made = tried.job;
     }
@@ -124,6 +136,8 @@ Outcome Execute(const AcknowledgeCommand& command, MachineParts* machine) {
     QueueState* const lane = machine->tables.queues.FindOwner(node->job);
     if (receipt.code == OutcomeCode::kOk || MutantIs(Mutant::kRefusalCountsAsArrival)) {
       RemoveParcel(lane, node, machine);
+    } else if (receipt.code == OutcomeCode::kQueueNotFound && node->job.needs_target) {
+      TurnParcelBack(lane, node, machine);
     } else {
       machine->tables.queues.MarkChanged(lane);
       lane->record.lane.Mutable().refusal = receipt.code;

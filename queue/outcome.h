@@ -25,7 +25,7 @@ enum class OutcomeCode : uint8_t {
   kNotKickable = 6,        // the job is neither buried nor delayed
   kQueueFullJobs = 7,      // the queue's max_jobs
   kQueueFullBytes = 8,     // the queue's max_bytes
-  kReservedCap = 9,        // reserve-by-id: max_reserved or group_max_reserved
+  kReservedCap = 9,        // reserve-by-id, late touch: max_reserved or group_max_reserved
   kHolderGone = 10,        // a reserve for a closed holder or an old incarnation
   kSessionExpired = 11,    // unknown session: not executed
   kOutcomeForgotten = 12,  // at or below a session's floor, or late in a series: not executed
@@ -45,6 +45,7 @@ enum class OutcomeCode : uint8_t {
   kBatchNotFound = 26,
   kBatchClosed = 27,
   kTooManyBatches = 28,
+  kQueueChanged = 29,  // the queue is gone, or has another revision: nothing was done
 };
 
 // The result for one job, lease or id of a command, in the order given.

@@ -31,6 +31,7 @@ OutcomeCode CheckConditions(const ConfigureQueueCommand& command, const Queues& 
       (command.push_version != kAnyVersion && command.push_version != version)) {
     return OutcomeCode::kRecordChanged;
   }
+  if (HasQueueChanged(command.queue, command.revision, queues)) return OutcomeCode::kQueueChanged;
   const bool is_full = queues.push_queues().size() >= kPushQueuesMax;
   return is_full && version == 0 && !settings.empty() ? OutcomeCode::kTooManyQueues
                                                       : OutcomeCode::kOk;

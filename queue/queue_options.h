@@ -7,6 +7,7 @@
 #include <string>
 
 #include "base/types.h"
+#include "queue/labels.h"
 
 namespace holdfast {
 
@@ -99,6 +100,11 @@ struct QueueOptions {
   LogDuration keep_finished = {};  // 0: none, unless the job asks for one
   uint64_t keep_finished_max_jobs = 1'000'000;
   uint64_t keep_finished_max_bytes = 1'073'741'824;
+  QueueLabels labels = {};
+  // A dead letter does not create its target. If that is missing, it comes back (outbox.h).
+  bool dead_letter_must_exist = false;
+  // A job that arrived as a dead letter becomes one again when it runs out of attempts here.
+  bool dead_letter_chain = false;
 
   auto operator<=>(const QueueOptions&) const = default;
 };

@@ -24,6 +24,7 @@ QueueState* Queues::Create(QueueId id, std::string_view name, LogTime now) {
 QueueState* Queues::Restore(const QueueRecord& record) {
   QueueState* queue = table_.Insert(record);
   urgent_jobs_ += record.urgent;
+  pooled_label_bytes_ += PooledBytesOf(record.options.labels);
   if (record.push != nullptr) push_queues_.insert(record.id);
   if (IsHistory(record)) finished_jobs_ += TotalsOfHistory(record).jobs;
   for (int state = 0; state < kJobStates; ++state) {
@@ -51,9 +52,16 @@ void Queues::Remove(QueueState* queue) {
   MarkChanged(queue);
   drained_hash_ -= queue->record_hash;
   deadlines_.Move(queue->record.id, queue->record.deadline, LogTime::Never());
+  pooled_label_bytes_ -= PooledBytesOf(queue->record.options.labels);
   own_times_.erase(queue->record.id);
   if (queue->record.push != nullptr) SetPush(queue, nullptr);
   table_.Remove(queue);
+}
+
+void Queues::SetOptions(QueueState* queue, const QueueOptions& options) {
+  pooled_label_bytes_ -= PooledBytesOf(queue->record.options.labels);
+  pooled_label_bytes_ += PooledBytesOf(options.labels);
+  queue->record.options = options;
 }
 
 void Queues::SetPush(QueueState* queue, SharedPushRow push) {

@@ -62,6 +62,11 @@ class Queues {
   // If the queue has no jobs: it is idle from now on, and goes after `linger` if it is unused.
   void NoteIdle(QueueState* queue, LogTime now, LogDuration linger);
 
+  // REQUIRES: MarkChanged(queue).
+  void SetOptions(QueueState* queue, const QueueOptions& options);
+  // The sum of PooledBytesOf all labels.
+  size_t pooled_label_bytes() const { return pooled_label_bytes_; }
+
   // nullptr: the queue no longer pushes.
   void SetPush(QueueState* queue, SharedPushRow push);
   const absl::btree_set<QueueId>& push_queues() const { return push_queues_; }
@@ -139,6 +144,7 @@ class Queues {
   absl::flat_hash_map<QueueId, std::unique_ptr<JobTimes>> own_times_;
   JobTimes other_times_;  // never read; it saves the others a test for each job
   absl::btree_set<QueueId> push_queues_;
+  size_t pooled_label_bytes_ = 0;
   uint64_t push_changes_ = 0;
   std::vector<QueueId> changed_;
   std::vector<QueueId> wakeups_;

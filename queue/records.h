@@ -83,7 +83,33 @@ struct QueueRecord {
   SharedPushRow push = nullptr;     // nullptr unless this is a push queue
   // Set only in the answers of queries, from the queue's history. Neither stored nor hashed.
   Sparse<HistoryTotals> finished = {};
+  // The last change of its options; rises with each. 0: none since its creation, or since the shard
+  // reached kLevelOfRevisions.
+  LogTime changed = {};
+  JobId keys_from = {};  // a purge has ended the dedup windows of all jobs with lower ids
 };
+
+// False if the last two fields are 0. They are then not stored or hashed.
+inline bool HasChangeMarks(const QueueRecord& queue) {
+  return (queue.changed.micros() | queue.keys_from.value()) != 0;
+}
+
+// A digest of the queue's identity, its options and the time of their last change. So an earlier
+// revision does not come back with earlier options, a new queue of that name, or a restore.
+// Not 0, and below 2^53. Revisions have no order.
+QueueRevision RevisionOf(const QueueRecord& queue);
+inline LogTime ChangeTimeOf(const QueueRecord& queue) {
+  return queue.changed == LogTime() ? queue.created : queue.changed;
+}
+// Whether a command that asks for `revision` may run. `queue` is nullptr if it is missing.
+inline bool MeetsRevision(const QueueRecord* queue, QueueRevision revision) {
+  return revision == QueueRevision() || (queue != nullptr && RevisionOf(*queue) == revision);
+}
+
+// True if a purge has ended this dedup entry. It stays stored until it expires.
+inline bool IsForgottenKey(const QueueRecord& queue, JobId job, LogTime expires) {
+  return job < queue.keys_from && expires != LogTime::Never();
+}
 
 // False if all fields of feature level 5 have their defaults. They are then not stored or hashed.
 inline bool HasLevel5Fields(const QueueRecord& queue) {

@@ -17,14 +17,26 @@
 namespace holdfast {
 namespace {
 
+// What a command asks of each lease that it grants.
+struct LeaseTerms {
+  Holder holder;
+  LogDuration lease;
+  bool notes_start = false;
+};
+
 // For monitoring, and for the job's record. REQUIRES: the job is unlinked, and not reserved yet.
-void NoteStart(QueueState* queue, Job* job, MachineParts* machine) {
+void NoteStart(QueueState* queue, Job* job, const LeaseTerms& terms, MachineParts* machine) {
   const LogTime now = machine->now();
   if (job->reserves == 0) {
     machine->tables.queues.TimesOf(queue).wait.Add(now - (job->created + job->delay));
   }
   job->started = LogTime();
-  if (KeepsRecord(*job, queue->record.options)) {
+  if (terms.notes_start) {
+    job->started = now;
+    if (job->first_started == LogTime() || MutantIs(Mutant::kFirstStartMoves)) {
+      job->first_started = now;
+    }
+  } else if (KeepsRecord(*job, queue->record.options)) {
     job->started = now;
     if (job->reserves == 0) job->first_started = now;
   }
@@ -37,15 +49,16 @@ void NoteStart(QueueState* queue, Job* job, MachineParts* machine) {
 }
 
 // The grant is filled in its place, because it is large.
-void Lease(QueueState* queue, JobNode* node, const Holder& holder, LogDuration lease,
-           MachineParts* machine, Grant* grant) {
+void Lease(QueueState* queue, JobNode* node, const LeaseTerms& terms, MachineParts* machine,
+           Grant* grant) {
+  const Holder& holder = terms.holder;
   machine->lifecycle.Unlink(queue, node);
   Job& job = node->job;
   if (job.key_scope == DedupScope::kWaiting &&
       (machine->globals.level() < kLevelOfExactReturns || MutantIs(Mutant::kUndeliveredLosesKey))) {
     machine->lifecycle.FreeKey(queue, &job);
   }
-  NoteStart(queue, &job, machine);
+  NoteStart(queue, &job, terms, machine);
   job.state = JobState::kReserved;
   job.buried_reason = BuriedReason::kNone;
   job.token = LeaseToken(job.token.value() + 1);
@@ -54,7 +67,7 @@ void Lease(QueueState* queue, JobNode* node, const Holder& holder, LogDuration l
   job.holder = holder.none() ? Holder() : holder;
   job.last_try = !holder.none() && machine->globals.level() >= kLevelOfLosses &&
                  IsLastTry(machine->globals.RetryPolicyOf(queue->record.options), job);
-  job.current_lease = lease == LogDuration() ? job.lease : lease;
+  job.current_lease = terms.lease == LogDuration() ? job.lease : terms.lease;
   job.due = machine->now() + job.current_lease;
   const bool has_rate = !queue->record.options.max_rate.none();
   if (has_rate && machine->globals.level() >= kLevelOfExactReturns) job.charged = machine->now();
@@ -164,6 +177,21 @@ bool FindNextSource(size_t* room, MachineParts* machine, Source* source) {
   return FindSource(queue, room, machine, source);
 }
 
+OutcomeCode CheckReserveCommand(const ReserveCommand& command, const MachineParts& machine) {
+  if (command.queues.size() > kQueuesPerReserveMax || command.max == 0 ||
+      command.max > kItemsPerCommandMax || command.lease < LogDuration()) {
+    return OutcomeCode::kInvalidArgument;
+  }
+  const auto has_changed = [&](std::string_view queue) {
+    return HasQueueChanged(queue, command.revision, machine.tables.queues);
+  };
+  if (command.revision != QueueRevision() &&
+      std::any_of(command.queues.begin(), command.queues.end(), has_changed)) {
+    return OutcomeCode::kQueueChanged;
+  }
+  return CheckHolder(command.holder, machine);
+}
+
 }  // namespace
 
 TurnRoom TurnRoomOf(const ReserveCommand& command, const QueueState& queue, LogTime now) {
@@ -197,12 +225,8 @@ NamedQueues QueuesOf(const ReserveCommand& command, const MachineParts& machine)
 }
 
 Outcome Execute(const ReserveCommand& command, MachineParts* machine) {
-  if (command.queues.size() > kQueuesPerReserveMax || command.max == 0 ||
-      command.max > kItemsPerCommandMax || command.lease < LogDuration()) {
-    return Refused(OutcomeCode::kInvalidArgument);
-  }
-  const OutcomeCode holder = CheckHolder(command.holder, *machine);
-  if (holder != OutcomeCode::kOk) return Refused(holder);
+  const OutcomeCode code = CheckReserveCommand(command, *machine);
+  if (code != OutcomeCode::kOk) return Refused(code);
   const LogTime now = machine->now();
   size_t room = ReserveRoom(command.max);
   const NamedQueues named = QueuesOf(command, *machine);
@@ -231,6 +255,7 @@ Outcome Execute(const ReserveCommand& command, MachineParts* machine) {
   for (const Source& each : sources) ready += each.queue->jobs_in(JobState::kReady);
   outcome.grants.reserve(std::min<uint64_t>(command.max, ready));
   ReserveBudget budget;
+  const LeaseTerms terms = {command.holder, command.lease, command.notes_start};
   while (!sources.empty() && outcome.grants.size() < command.max) {
     std::pop_heap(sources.begin(), sources.end(), later);
     source = sources.back();
@@ -243,8 +268,7 @@ Outcome Execute(const ReserveCommand& command, MachineParts* machine) {
     }
     sources.pop_back();
     if (source.plan != nullptr) BeginStep(source.queue, source.plan, machine);
-    Lease(source.queue, node, command.holder, command.lease, machine,
-          &outcome.grants.emplace_back());
+    Lease(source.queue, node, terms, machine, &outcome.grants.emplace_back());
     if (outcome.grants.size() == command.max || !FindNextSource(&room, machine, &source)) continue;
     sources.push_back(source);
     std::push_heap(sources.begin(), sources.end(), later);
@@ -266,7 +290,8 @@ Outcome Execute(const ReserveJobCommand& command, MachineParts* machine) {
   const OutcomeCode group = CheckGroupRoom(*queue, node->job, *machine);
   if (group != OutcomeCode::kOk) return Refused(group);
   Outcome outcome;
-  Lease(queue, node, command.holder, command.lease, machine, &outcome.grants.emplace_back());
+  Lease(queue, node, {.holder = command.holder, .lease = command.lease}, machine,
+        &outcome.grants.emplace_back());
   return outcome;
 }
 

@@ -121,9 +121,9 @@ class Runner {
     const std::vector<std::string> words = SplitWords(line);
     if (words.empty()) return "";
     std::string printed;
-    if (Time(words) || Store(words) || Query(words, &printed)) return printed;
+    if (Time(words) || Store(words) || See(words) || Query(words, &printed)) return printed;
     std::string error;
-    const std::optional<Command> command = ParseCommand(line, &error);
+    const std::optional<Command> command = ParseCommand(WithRevision(line), &error);
     if (!command.has_value()) return "error: " + error + "\n";
     const Outcome outcome = subject_->Apply(*command, now_);
     printed = OutcomeText(command->body, outcome, Detail::kBrief);
@@ -139,6 +139,18 @@ class Runner {
       if (!subject_->Apply({{}, ExpireCommand{}}, now_).more) return;
     }
     ADD_FAILURE() << "expire never ends";
+  }
+
+  // see QUEUE
+  bool See(const std::vector<std::string>& words) {
+    QueueRecord queue;
+    if (words[0] != "see" || !subject_->FindQueue(words.back(), &queue)) return false;
+    seen_ = RevisionOf(queue);
+    return true;
+  }
+  std::string WithRevision(const std::string& line) const {
+    if (!line.ends_with("revision=seen")) return line;
+    return line.substr(0, line.rfind('=') + 1) + std::to_string(seen_.value());
   }
 
   // at +5s | wait 5s | settle
@@ -245,6 +257,7 @@ class Runner {
   }
 
   Subject* const subject_;
+  QueueRevision seen_;
   LogTime now_ = kTestOrigin;
 };
 

@@ -14,9 +14,9 @@
 namespace holdfast {
 namespace {
 
-// Calls `settle(queue, node, item, place)` for the job of each valid lease.
+// Calls `settle(queue, node, item, place)` for the job of each lease that `rule` accepts.
 template <class Settle>
-Outcome SettleEach(const LeaseRefs& leases, MachineParts* machine, Settle settle) {
+Outcome SettleEach(const LeaseRefs& leases, LeaseRule rule, MachineParts* machine, Settle settle) {
   if (leases.size() > kItemsPerCommandMax) return Refused(OutcomeCode::kInvalidArgument);
   Outcome outcome;
   outcome.items.reserve(leases.size());
@@ -26,6 +26,9 @@ Outcome SettleEach(const LeaseRefs& leases, MachineParts* machine, Settle settle
     QueueState* queue = nullptr;
     JobNode* node = nullptr;
     item.code = FindLease(lease, *machine, &queue, &node);
+    if (item.code == OutcomeCode::kLeaseInvalid && rule == LeaseRule::kLatest) {
+      item.code = CheckLateLease(lease.token, node, machine);
+    }
     if (item.code == OutcomeCode::kOk) settle(queue, node, &item, outcome.items.size());
     outcome.items.push_back(item);
   }
@@ -37,6 +40,24 @@ bool AreValidResults(const DeleteCommand& command) {
   return command.worker.size() <= kWorkerNameBytesMax &&
          (command.results.empty() || (command.results.size() == command.leases.size() &&
                                       std::ranges::all_of(command.results, &ResultView::fits)));
+}
+
+// Gives an unlinked job its state after a release, and counts the failure, if there is one.
+void PlaceReleased(const ReleaseCommand& command, QueueState* queue, JobNode* node,
+                   MachineParts* machine) {
+  Lifecycle& lifecycle = machine->lifecycle;
+  Job& job = node->job;
+  const LogTime due = machine->now() + command.delay.value_or(LogDuration());
+  if (command.mode != ReleaseMode::kFail) return lifecycle.MakeReadyAt(queue, node, due);
+  if (job.state != JobState::kReserved && !MutantIs(Mutant::kLateReleaseFailsAgain)) {
+    return lifecycle.MakeReadyAt(queue, node, command.delay.has_value() ? due : job.due);
+  }
+  ++job.failures;
+  if (machine->globals.level() >= kLevelOfFailureTotals) ++queue->record.total_failed;
+  lifecycle.RecordFailure(queue, &job, FailureCause::kFailed, command.failure);
+  const bool exhausted = IsExhausted(machine->globals.RetryPolicyOf(queue->record.options), job);
+  if (exhausted || !command.delay.has_value()) return lifecycle.Retry(queue, node);
+  lifecycle.MakeReadyAt(queue, node, due);
 }
 
 // The mutant.
@@ -78,12 +99,14 @@ Outcome Execute(const DeleteCommand& command, MachineParts* machine) {
   JobExit exit = {.ending = Ending::kDone, .worker = command.worker};
   const auto remove = [&](QueueState* queue, JobNode* node, ItemOutcome*, size_t place) {
     machine->notices.NoteSettled(node->job);
-    machine->tables.queues.TimesOf(queue).run.Add(machine->now() - StartOfLease(node->job));
+    if (node->job.state == JobState::kReserved) {
+      machine->tables.queues.TimesOf(queue).run.Add(machine->now() - StartOfLease(node->job));
+    }
     ++queue->done_jobs;
     if (!command.results.empty()) exit.result = command.results[place];
     lifecycle.Finish(queue, node, exit);
   };
-  return SettleEach(command.leases, machine, remove);
+  return SettleEach(command.leases, command.rule, machine, remove);
 }
 
 Outcome Execute(const ReleaseCommand& command, MachineParts* machine) {
@@ -110,17 +133,7 @@ Outcome Execute(const ReleaseCommand& command, MachineParts* machine) {
     }
     if (command.priority.has_value()) job.priority = *command.priority;
     if (command.delay.has_value()) job.delay = *command.delay;
-    if (command.mode == ReleaseMode::kFail) {
-      ++job.failures;
-      if (machine->globals.level() >= kLevelOfFailureTotals) ++queue->record.total_failed;
-      lifecycle.RecordFailure(queue, &job, FailureCause::kFailed, command.failure);
-    }
-    const bool exhausted = IsExhausted(machine->globals.RetryPolicyOf(queue->record.options), job);
-    if (command.mode == ReleaseMode::kFail && (exhausted || !command.delay.has_value())) {
-      lifecycle.Retry(queue, node);
-    } else {
-      lifecycle.MakeReadyAt(queue, node, machine->now() + command.delay.value_or(LogDuration()));
-    }
+    PlaceReleased(command, queue, node, machine);
     if (command.hold_group > LogDuration() && !HasGroup(job) && job.state != JobState::kBuried &&
         job.due < hold_end) {
       lifecycle.Unlink(queue, node);
@@ -129,7 +142,7 @@ Outcome Execute(const ReleaseCommand& command, MachineParts* machine) {
     item->state = job.state;
     if (job.state == JobState::kDelayed) item->due = job.due;
   };
-  return SettleEach(command.leases, machine, release);
+  return SettleEach(command.leases, command.rule, machine, release);
 }
 
 Outcome Execute(const TouchCommand& command, MachineParts* machine) {
@@ -139,12 +152,17 @@ Outcome Execute(const TouchCommand& command, MachineParts* machine) {
   }
   Lifecycle& lifecycle = machine->lifecycle;
   const auto touch = [&](QueueState* queue, JobNode* node, ItemOutcome* item, size_t) {
-    lifecycle.Unlink(queue, node);
     Job& job = node->job;
+    if (job.state != JobState::kReserved) {
+      item->code = ResumeLease(queue, node, command.lease, machine);
+      if (item->code != OutcomeCode::kOk) return;
+    }
+    lifecycle.Unlink(queue, node);
     if (machine->globals.level() >= kLevelOfHistory) job.started = StartOfLease(job);
     if (command.new_token) {
       machine->notices.NoteSettled(job);
       job.token = LeaseToken(job.token.value() + 1);
+      job.undelivered = 0;
       ++job.reserves;
     }
     if (command.progress.has_value() && queue->record.push == nullptr) {
@@ -161,7 +179,7 @@ Outcome Execute(const TouchCommand& command, MachineParts* machine) {
     item->state = job.state;
     item->due = job.due;
   };
-  return SettleEach(command.leases, machine, touch);
+  return SettleEach(command.leases, command.rule, machine, touch);
 }
 
 Outcome Execute(const BuryCommand& command, MachineParts* machine) {
@@ -177,7 +195,7 @@ Outcome Execute(const BuryCommand& command, MachineParts* machine) {
     lifecycle.Bury(queue, node, BuriedReason::kByWorker);
     item->state = node->job.state;
   };
-  return SettleEach(command.leases, machine, bury);
+  return SettleEach(command.leases, LeaseRule::kValid, machine, bury);
 }
 
 void RefundHandOut(QueueState* queue, Job* job, MachineParts* machine) {
@@ -204,10 +222,10 @@ Outcome Execute(const ReturnUndeliveredCommand& command, MachineParts* machine) 
     machine->notices.NoteSettled(node->job);
     lifecycle.Unlink(queue, node);
     RefundHandOut(queue, &node->job, machine);
-    lifecycle.MakeReady(queue, node);
+    lifecycle.MakeReadyUndelivered(queue, node);
     item->state = node->job.state;
   };
-  return SettleEach(command.leases, machine, give_back);
+  return SettleEach(command.leases, LeaseRule::kValid, machine, give_back);
 }
 
 Outcome Execute(const DeleteJobCommand& command, MachineParts* machine) {

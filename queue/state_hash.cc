@@ -4,6 +4,7 @@
 #include <string>
 #include <type_traits>
 
+#include "base/mutant.h"
 #include "queue/option_table.h"
 
 namespace holdfast {
@@ -52,6 +53,8 @@ void AddOptionValue(uint32_t bit, const Value& value, RecordHash* hash) {
     AddRetry(value, &hash->Add(bit, 0));
   } else if constexpr (std::is_same_v<Value, RateLimit>) {
     hash->Add(bit, 0).Add(Pair(value.jobs, value.burst), Bits(value.period));
+  } else if constexpr (std::is_same_v<Value, QueueLabels>) {
+    hash->Add(bit, value.hash());
   } else {
     hash->Add(bit, static_cast<uint64_t>(value));
   }
@@ -79,7 +82,7 @@ void AddGroupTotals(const GroupTotals& totals, RecordHash* hash) {
 // Out of line, so that HashOf needs few registers.
 [[gnu::noinline]] uint64_t FinishWithLaterFields(const Job& job, RecordHash hash) {
   if (HasHistoryFields(job)) {
-    hash.Add(Pair(job.keep_seconds, job.note_bytes), static_cast<uint64_t>(job.ending))
+    hash.Add(Pair(job.keep_seconds, job.note_bytes), EndingByteOf(job))
         .Add(Bits(job.first_started), Bits(job.started));
   }
   if (job.losses != 0 || job.last_try) hash.Add(job.losses, job.last_try);
@@ -149,11 +152,24 @@ uint64_t HashOf(const QueueRecord& record) {
   AddLaterOptions(record.options, &hash);
   if (!record.groups.empty()) AddGroupTotals(*record.groups, &hash);
   if (record.push != nullptr) hash.Add(record.push->hash, 1);
+  if (HasChangeMarks(record)) hash.Add(Bits(record.changed), record.keys_from.value());
   if (!record.lane.empty()) {
     hash.Add(Bits(record.lane->waiting_since), Bits(record.lane->arrived))
         .Add(static_cast<uint64_t>(record.lane->refusal), 0);
   }
   return hash.Finish();
+}
+
+// The options count because `changed` stays 0 below kLevelOfRevisions.
+QueueRevision RevisionOf(const QueueRecord& queue) {
+  RecordHash hash(21);
+  hash.Add(queue.id.value(), Bits(queue.created))
+      .Add(MutantIs(Mutant::kRevisionComesBack) ? 0 : Bits(queue.changed), 0);
+  ForEachOption(kAllQueueOptionFields, [&](const auto& option) {
+    const auto& value = option.Of(queue.options);
+    if (value != option.Default()) AddOptionValue(option.bit, value, &hash);
+  });
+  return QueueRevision(hash.Finish() % (kJobIdEnd - 1) + 1);
 }
 
 uint64_t HashOf(const GroupRecord& record) {

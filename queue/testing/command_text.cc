@@ -243,6 +243,16 @@ RateLimit ReadRate(const std::string& text, CommandWords* words) {
           .period = words->ToDuration(parts[1])};
 }
 
+// KEY:VALUE/KEY:VALUE
+QueueLabels ReadLabelWords(const std::string& text) {
+  QueueLabels::Map map;
+  for (const std::string& label : SplitWords(text, '/')) {
+    const size_t colon = label.find(':');
+    map[label.substr(0, colon)] = label.substr(colon + 1);
+  }
+  return QueueLabels(map);
+}
+
 QueueOptions ReadOptions(CommandWords* words, uint32_t* fields) {
   QueueOptions options;
   *fields = 0;
@@ -265,6 +275,8 @@ QueueOptions ReadOptions(CommandWords* words, uint32_t* fields) {
       value = ReadRetry(*text, words);
     } else if constexpr (std::is_same_v<Value, RateLimit>) {
       value = ReadRate(*text, words);
+    } else if constexpr (std::is_same_v<Value, QueueLabels>) {
+      value = ReadLabelWords(*text);
     } else {
       value = words->ToNumber(*text);
     }
@@ -506,6 +518,30 @@ RequestIdentity ReadIdentity(CommandWords* words) {
   return request;
 }
 
+// These words follow the semicolon, whatever the kind of command.
+template <class Body>
+std::string ConditionWords(const Body& c) {
+  std::string text;
+  if constexpr (requires { c.rule; }) text += c.rule == LeaseRule::kLatest ? " late" : "";
+  if constexpr (requires { c.notes_start; }) text += c.notes_start ? " note-start" : "";
+  if constexpr (requires { c.forgets_keys; }) text += c.forgets_keys ? " forget-keys" : "";
+  if constexpr (requires { c.revision.value(); }) {
+    text += WordIf(c.revision != QueueRevision(), "revision", std::to_string(c.revision.value()));
+  }
+  return text;
+}
+template <class Body>
+void ReadConditionWords([[maybe_unused]] CommandWords* words, [[maybe_unused]] Body* c) {
+  if constexpr (requires { c->rule; }) {
+    if (words->Flag("late")) c->rule = LeaseRule::kLatest;
+  }
+  if constexpr (requires { c->notes_start; }) c->notes_start = words->Flag("note-start");
+  if constexpr (requires { c->forgets_keys; }) c->forgets_keys = words->Flag("forget-keys");
+  if constexpr (requires { c->revision.value(); }) {
+    c->revision = QueueRevision(words->Number("revision", 0));
+  }
+}
+
 }  // namespace
 
 std::string SpecText(const JobSpec& spec) {
@@ -580,6 +616,7 @@ std::string CommandText(const Command& command) {
   identity += WordIf(!command.scope.empty(), "scope", std::string(command.scope));
   const auto* const enqueue = std::get_if<EnqueueCommand>(&command.body);
   if (enqueue != nullptr && enqueue->existence == Existence::kRequire) identity += " existing";
+  identity += std::visit([](const auto& body) { return ConditionWords(body); }, command.body);
   if (identity.empty()) return text;
   return text + " ;" + identity;
 }
@@ -610,6 +647,7 @@ std::optional<Command> ParseCommand(std::string_view line, std::string* error) {
   if (!body.has_value()) body = ReadTravelCommand(line, &words);
   auto* const enqueue = body.has_value() ? std::get_if<EnqueueCommand>(&*body) : nullptr;
   if (enqueue != nullptr && identity.Flag("existing")) enqueue->existence = Existence::kRequire;
+  if (body.has_value()) std::visit([&](auto& c) { ReadConditionWords(&identity, &c); }, *body);
   *error = body.has_value() ? words.Error() + identity.Error() : "no such command: " + verb;
   if (!error->empty()) return std::nullopt;
   command.body = *body;

@@ -228,6 +228,7 @@ class OraclePair {
       if (queue == nullptr) return "queue " + name + " is missing";
       const std::string wrong = Both("queue", QueueText(expected), QueueText(*queue));
       if (!wrong.empty()) return wrong;
+      if (RevisionOf(expected) != RevisionOf(*queue)) return name + " has another revision";
       if (driver_.machine().FindQueue(queue->id) != queue) return "queue by id is another";
       if (expected.push != nullptr) pushing.insert(expected.id);
       const QueueRecord* const history = HistoryQueries(driver_.machine()).FindHistory(name);

@@ -38,6 +38,9 @@ inline RetryPolicy ExampleIn(OptionRange<RetryPolicy> /*range*/, const RetryPoli
 inline RateLimit ExampleIn(OptionRange<RateLimit> /*range*/, const RateLimit& /*unlike*/) {
   return {5, 2, LogDuration::Seconds(60)};
 }
+inline QueueLabels ExampleIn(OptionRange<QueueLabels> /*range*/, const QueueLabels& /*unlike*/) {
+  return QueueLabels(QueueLabels::Map{{"team", "mail"}, {"tier", "1"}});
+}
 
 // The options in `fields` have their examples, and the others their defaults.
 inline QueueOptions ExampleOptions(uint32_t fields) {

@@ -188,6 +188,7 @@ bool Oracle::IsOpen(const QueueRecord& queue) const {
 // --- Moves of one job.
 
 void Oracle::MakeReadyOrDelayed(Job* job, LogDuration delay) {
+  if (job->state == JobState::kReserved) job->undelivered = 0;
   job->last_try = false;
   job->buried_reason = BuriedReason::kNone;
   job->state = delay > LogDuration() ? JobState::kDelayed : JobState::kReady;
@@ -195,6 +196,7 @@ void Oracle::MakeReadyOrDelayed(Job* job, LogDuration delay) {
 }
 
 void Oracle::BuryJob(Job* job, BuriedReason reason) {
+  if (job->state == JobState::kReserved) job->undelivered = 0;
   job->last_try = false;
   job->state = JobState::kBuried;
   job->buried_reason = reason;
@@ -327,6 +329,9 @@ Outcome Oracle::Do(const ReserveCommand& command) {
   if (command.max > kItemsPerCommandMax || command.queues.size() > kQueuesPerReserveMax) {
     return Just(OutcomeCode::kInvalidArgument);
   }
+  for (const std::string_view name : command.queues) {
+    if (!MeetsRevision(Queue(name), command.revision)) return Just(OutcomeCode::kQueueChanged);
+  }
   if (HolderGone(command.holder)) return Just(OutcomeCode::kHolderGone);
   const std::set<std::string_view> names(command.queues.begin(), command.queues.end());
   bool follows_machine = false;
@@ -350,6 +355,10 @@ Outcome Oracle::Do(const ReserveCommand& command) {
       broken_rule_ += "job " + std::to_string(job->id.value()) + " breaks: " + rule + "\n";
     }
     outcome.grants.push_back(Lease(job, command.holder, command.lease));
+    if (!command.notes_start) continue;
+    job->started = now_;
+    if (job->first_started == LogTime()) job->first_started = now_;
+    outcome.grants.back().job = *job;
   }
   if (outcome.grants.empty()) outcome.code = OutcomeCode::kNothingReady;
   return outcome;
@@ -379,7 +388,7 @@ Outcome Oracle::Do(const DeleteCommand& command) {
   Outcome outcome;
   for (const LeaseRef& lease : command.leases) {
     OutcomeCode why;
-    if (const Job* job = Leased(lease, &why); job != nullptr) {
+    if (const Job* job = LeasedUnder(command.rule, lease, &why); job != nullptr) {
       Settled(*job);
       const ResultView result = results.empty() ? ResultView() : results[outcome.items.size()];
       Finish(lease.job, Ending::kDone,
@@ -414,20 +423,21 @@ Outcome Oracle::Do(const DeleteJobCommand& command) {
 
 ItemOutcome Oracle::ReleaseOne(const ReleaseCommand& command, const LeaseRef& lease) {
   OutcomeCode why;
-  Job* job = Leased(lease, &why);
+  Job* job = LeasedUnder(command.rule, lease, &why);
   if (job == nullptr) return Refused(lease.job, why);
   Settled(*job);
-  SpendKey(job);
+  const bool is_late = job->state != JobState::kReserved;
+  if (!is_late) SpendKey(job);
   job->priority = command.priority.value_or(job->priority);
   job->delay = command.delay.value_or(job->delay);
   ++job->releases;
   LogTime& held = QueueOf(*job)->held_until;
   if (command.hold > LogDuration()) held = std::max(held, now_ + command.hold);
-  if (command.mode == ReleaseMode::kFail) {
+  if (command.mode == ReleaseMode::kFail && !is_late) {
     Record(*job, FailureCause::kFailed, command.failure);
     QueueOf(*job)->total_failed += level_ >= FeatureLevel(5);
     Fail(job, command.delay);
-  } else {
+  } else if (command.mode == ReleaseMode::kReturn || command.delay.has_value()) {
     MakeReadyOrDelayed(job, command.delay.value_or(LogDuration()));
   }
   HoldGroup(command.hold_group, job);
@@ -450,8 +460,9 @@ Outcome Oracle::Do(const TouchCommand& command) {
   Outcome outcome;
   for (const LeaseRef& lease : command.leases) {
     OutcomeCode why;
-    Job* job = Leased(lease, &why);
-    if (job == nullptr) {
+    Job* job = LeasedUnder(command.rule, lease, &why);
+    if (job != nullptr && job->state != JobState::kReserved) why = Resume(job, command.lease);
+    if (job == nullptr || why != OutcomeCode::kOk) {
       outcome.items.push_back(Refused(lease.job, why));
       continue;
     }
@@ -461,6 +472,7 @@ Outcome Oracle::Do(const TouchCommand& command) {
     if (command.new_token) {
       Settled(*job);
       job->token = LeaseToken(job->token.value() + 1);
+      job->undelivered = 0;
       ++job->reserves;
     }
     if (progress.has_value() && QueueOf(*job)->push == nullptr) {
@@ -521,8 +533,7 @@ Outcome Oracle::Do(const ReturnUndeliveredCommand& command) {
       continue;
     }
     Settled(*job);
-    Refund(job);
-    MakeReadyOrDelayed(job, LogDuration());
+    GiveBack(job);
     outcome.items.push_back(Done(*job));
   }
   return Summed(std::move(outcome));
@@ -600,6 +611,7 @@ Outcome Oracle::Do(const PurgeQueueCommand& command) {
       ++outcome.count;
     }
   }
+  if (command.forgets_keys) queue->keys_from = JobId(next_sequence_ * shards_ + shard_.value());
   if (with_records) outcome.count += PurgeRecords(queue->name);
   return outcome;
 }
@@ -622,13 +634,16 @@ Outcome Oracle::Do(const PutQueueOptionsCommand& command) {
                           !IsValidQueueName(put.dead_letter_queue);
   const bool bad_keep = (fields & kFieldOf<&QueueOptions::keep_finished>) != 0 &&
                         put.keep_finished > LogDuration::Seconds(90 * 86'400);
-  if (!IsValidQueueName(command.queue) || bad_keep || bad_target || bad_lease || bad_rate ||
-      bad_retry || bad_ttl || bad_window) {
+  const bool bad_labels = (fields & kFieldOf<&QueueOptions::labels>) != 0 && !put.labels.valid();
+  if (!IsValidQueueName(command.queue) || bad_labels || bad_keep || bad_target || bad_lease ||
+      bad_rate || bad_retry || bad_ttl || bad_window) {
     return Just(OutcomeCode::kInvalidArgument);
   }
+  const bool existed = Queue(command.queue) != nullptr;
   QueueRecord* queue = QueueOrNew(command.queue);
   if (queue == nullptr) return Just(OutcomeCode::kTooManyQueues);
   QueueOptions& options = queue->options;
+  const QueueOptions before = options;
   if (fields & kFieldDefaultLease) options.default_lease = put.default_lease;
   if (fields & kFieldRetry) options.retry = put.retry;
   if (fields & kFieldTtl) options.ttl = put.ttl;
@@ -642,6 +657,9 @@ Outcome Oracle::Do(const PutQueueOptionsCommand& command) {
   ForEachOption(fields & kLaterOptionFields,
                 [&](const auto& option) { *option.In(&options) = option.Of(put); });
   queue->has_options = true;
+  if (existed && options != before && level_ >= FeatureLevel(6)) {
+    queue->changed = queue->changed < now_ ? now_ : queue->changed + LogDuration::Micros(1);
+  }
   return Outcome();
 }
 

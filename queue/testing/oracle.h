@@ -190,7 +190,9 @@ class Oracle {
   bool IsLaneEmpty(QueueId lane) const;
   bool HasLingered(const TravelState::Lane& lane, LogTime now) const;
   void AddParcel(Job parcel, const LaneEnds& ends);
-  void Depart(JobId id, std::string_view target, Travel travel);
+  // Returns the parcel.
+  Job& Depart(JobId id, std::string_view target, Travel travel);
+  void Acknowledge(Job parcel, OutcomeCode code);
   void SendLetters();
   static bool CanTravel(const AddressedJob& job);
   OutcomeCode JudgeFollowUps(const std::vector<AddressedJob>& jobs) const;
@@ -274,6 +276,10 @@ class Oracle {
   bool HolderGone(const Holder& holder) const;
   // The job if `lease` is its valid lease; otherwise nullptr and why.
   Job* Leased(const LeaseRef& lease, OutcomeCode* why);
+  // The same, but with kLatest also the job of a late lease.
+  Job* LeasedUnder(LeaseRule rule, const LeaseRef& lease, OutcomeCode* why);
+  OutcomeCode Resume(Job* job, LogDuration lease);
+  void GiveBack(Job* job);
   Job* Find(JobId id);
   QueueRecord* Queue(std::string_view name);
   QueueRecord* QueueOf(const Job& job);

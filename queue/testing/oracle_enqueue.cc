@@ -27,6 +27,11 @@ ItemOutcome Oracle::EnqueueNext(const Outcome& so_far, const JobSpec& spec, Queu
 
 ItemOutcome Oracle::EnqueueOne(const JobSpec& spec, QueueRecord* queue) {
   if (!IsWellFormed(spec)) return Refused(JobId(), OutcomeCode::kInvalidArgument);
+  const auto known = dedups_.find({queue->id, std::string(spec.dedup_key)});
+  if (known != dedups_.end() && known->second.expires != LogTime::Never() &&
+      known->second.job < queue->keys_from) {
+    dedups_.erase(known);
+  }
   CollectPurgedOwner(spec, queue->id);
   const Job* replaced = nullptr;
   if (const auto repeat = Repeat(spec, queue->id, &replaced)) return *repeat;
@@ -116,6 +121,9 @@ const Job& Oracle::AddJob(JobId id, const JobSpec& spec, const Job* replaced, Qu
 }
 
 Outcome Oracle::Do(const EnqueueCommand& command) {
+  if (!MeetsRevision(Queue(command.queue), command.revision)) {
+    return Just(OutcomeCode::kQueueChanged);
+  }
   if (in_series_ && command.jobs.empty() && !command.batch.has_value() &&
       command.existence != Existence::kRequire) {
     return {};

@@ -92,7 +92,7 @@ void Oracle::AddParcel(Job parcel, const LaneEnds& ends) {
   travel_.parcels[parcel.id] = parcel;
 }
 
-void Oracle::Depart(JobId id, std::string_view target, Travel travel) {
+Job& Oracle::Depart(JobId id, std::string_view target, Travel travel) {
   const LaneEnds ends = {target, QueueOf(*Find(id))->name};
   JobNote note = {.target = std::string(target)};
   if (id == pushed_) note.statuses = history_.notes.at(id).statuses;
@@ -101,6 +101,7 @@ void Oracle::Depart(JobId id, std::string_view target, Travel travel) {
   parcel.delay = parcel.state == JobState::kDelayed ? parcel.due - now_ : LogDuration();
   if (parcel.expires <= now_) parcel.expires = LogTime::Never();
   AddParcel(parcel, ends);
+  return travel_.parcels.at(id);
 }
 
 // Room only shrinks here. So if the machine has passed over a letter, that one comes last and must
@@ -112,9 +113,13 @@ void Oracle::SendLetters() {
   }
   for (const JobId id : letters) {
     const Job* const job = Find(id);
-    if (job == nullptr || job->state != JobState::kBuried || job->is_letter) continue;
-    const std::string& target = QueueOf(*job)->options.dead_letter_queue;
-    if (!target.empty() && OutboxHasRoom(target)) Depart(id, target, Travel::kLetter);
+    if (job == nullptr || job->state != JobState::kBuried) continue;
+    const QueueOptions& options = QueueOf(*job)->options;
+    const bool has_expired = job->buried_reason == BuriedReason::kExpired;
+    if (job->is_letter && (!options.dead_letter_chain || has_expired)) continue;
+    const std::string& target = options.dead_letter_queue;
+    if (target.empty() || !OutboxHasRoom(target)) continue;
+    Depart(id, target, Travel::kLetter).needs_target = options.dead_letter_must_exist;
   }
 }
 
@@ -134,7 +139,12 @@ Outcome Oracle::Do(const MoveCommand& command) {
     if (job != nullptr && job->state == command.state) {
       code = OutcomeCode::kOk;
       is_full = !OutboxHasRoom(move.target);
-      if (!is_full) Depart(move.job, move.target, Travel::kMove);
+      if (!is_full) {
+        Job& parcel = Depart(move.job, move.target, Travel::kMove);
+        parcel.needs_target = command.existence == Existence::kRequire;
+        if (parcel.needs_target) Queue(command.queue)->has_options = true;
+        if (command.renews) parcel.expires = LogTime();
+      }
     }
     outcome.items.push_back(Refused(move.job, is_full ? OutcomeCode::kOutboxFull : code));
   }
@@ -231,6 +241,9 @@ OutcomeCode Oracle::Receive(const Arrival& arrival, ShardId from) {
       ShardOfQueue(arrival.job.queue, shards_) != shard_) {
     return OutcomeCode::kInvalidArgument;
   }
+  if (arrival.existence == Existence::kRequire && Queue(arrival.job.queue) == nullptr) {
+    return OutcomeCode::kQueueNotFound;
+  }
   const BatchRow* const batch = FindBatch(arrival.batch);
   const bool is_awaited = from == shard_ && batch != nullptr && batch->arriving > 0 &&
                           batch->queue == arrival.job.queue;
@@ -257,10 +270,29 @@ Outcome Oracle::Do(const DeliverCommand& command) {
     if (refusing.contains(arrival.job.queue)) continue;
     ItemOutcome item = Refused(arrival.parcel.job, Receive(arrival, command.from));
     item.due = arrival.parcel.departure;
-    if (item.code != OutcomeCode::kOk) refusing.insert(arrival.job.queue);
+    if (item.code != OutcomeCode::kOk && item.code != OutcomeCode::kQueueNotFound) {
+      refusing.insert(arrival.job.queue);
+    }
     latest.items.push_back(item);
   }
   return latest;
+}
+
+void Oracle::Acknowledge(Job parcel, OutcomeCode code) {
+  TravelState::Lane& lane = travel_.lanes.at(parcel.queue);
+  const QueueRecord* source = Queue(lane.source);
+  if (source != nullptr && source->created > parcel.due) source = nullptr;
+  const bool lacks_target = code == OutcomeCode::kQueueNotFound && parcel.needs_target;
+  const bool turns_back = lacks_target && source != nullptr;
+  if (turns_back && lane.target == lane.source) return;
+  lane.state.refusal = lacks_target ? OutcomeCode::kOk : code;
+  if (lane.state.refusal != OutcomeCode::kOk) return;
+  lane.state.waiting_since = now_;
+  lane.state.arrived = std::max(lane.state.arrived, parcel.due);
+  travel_.parcels.erase(parcel.id);
+  if (!turns_back) return KeepRecord(parcel, source);
+  if (parcel.due < now_) parcel.delay = std::max(LogDuration(), parcel.delay - (now_ - parcel.due));
+  AddParcel(parcel, {lane.source, lane.source});
 }
 
 Outcome Oracle::Do(const AcknowledgeCommand& command) {
@@ -276,15 +308,7 @@ Outcome Oracle::Do(const AcknowledgeCommand& command) {
   for (const auto& [parcel, code] : command.receipts) {
     const auto found = travel_.parcels.find(parcel.job);
     if (found == travel_.parcels.end() || found->second.due != parcel.departure) continue;
-    LaneState& lane = travel_.lanes.at(found->second.queue).state;
-    lane.refusal = code;
-    if (code != OutcomeCode::kOk) continue;
-    lane.waiting_since = now_;
-    lane.arrived = std::max(lane.arrived, parcel.departure);
-    const QueueRecord* const source = Queue(travel_.lanes.at(found->second.queue).source);
-    const bool is_same_queue = source != nullptr && source->created <= parcel.departure;
-    KeepRecord(found->second, is_same_queue ? source : nullptr);
-    travel_.parcels.erase(found);
+    Acknowledge(found->second, code);
   }
   return Outcome();
 }

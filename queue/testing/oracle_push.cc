@@ -41,6 +41,7 @@ Outcome Oracle::Do(const ConfigureQueueCommand& command) {
       command.push_version != (pushed ? before->push->version : 0)) {
     return Just(OutcomeCode::kRecordChanged);
   }
+  if (!MeetsRevision(before, command.revision)) return Just(OutcomeCode::kQueueChanged);
   const auto pushes = [](const auto& entry) { return entry.second.push != nullptr; };
   if (!pushed && !settings.empty() && std::ranges::count_if(queues_, pushes) >= 4096) {
     return Just(OutcomeCode::kTooManyQueues);

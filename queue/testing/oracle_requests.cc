@@ -76,7 +76,7 @@ Outcome Oracle::ApplyDigest(const Command& command) {
     }
   }
   const Outcome outcome = Execute(command.body);
-  if (outcome.code != OutcomeCode::kNothingReady) {
+  if (outcome.code != OutcomeCode::kNothingReady && outcome.code != OutcomeCode::kQueueChanged) {
     requests_[key] = Request{now_ + command.request.lifetime, outcome, share, sequence};
   }
   return outcome;

@@ -108,6 +108,7 @@ class Generator {
       }
       CommandBody body = UsesRecords() ? history_.AddedTo(Body()) : Body();
       if (UsesPush()) push_.AddTo(&body);
+      if (newest_) std::visit([this](auto& command) { this->AddConditions(&command); }, body);
       Emit(Wrap(std::move(body)));
       if (expiring_ == Expiring::kPromptly) Emit({{}, ExpireCommand{}});
     }
@@ -187,6 +188,39 @@ class Generator {
       command.request.floor = session_sequence_ > floor_back ? session_sequence_ - floor_back : 0;
     }
     return command;
+  }
+
+  template <class Any>
+  void AddConditions([[maybe_unused]] Any* command) {
+    if constexpr (requires { command->rule; }) {
+      if (prng_.Chance(2, 3)) return;
+      command->rule = LeaseRule::kLatest;
+      for (LeaseRef& lease : command->leases) lease = DrawLateLease();
+    } else if constexpr (requires { command->notes_start; }) {
+      command->notes_start = prng_.Chance(1, 3);
+      if (command->queues.size() == 1) command->revision = DrawRevision(command->queues[0]);
+    } else if constexpr (requires { command->revision.value(); }) {
+      command->revision = DrawRevision(command->queue);
+    } else if constexpr (requires { command->forgets_keys; }) {
+      command->forgets_keys = prng_.Chance(1, 2);
+    }
+  }
+  // Mostly none. Else the queue's, or the one that was drawn last.
+  QueueRevision DrawRevision(std::string_view name) {
+    if (prng_.Chance(5, 6)) return QueueRevision();
+    QueueRecord queue;
+    if (prng_.Chance(3, 4) && oracle_.FindQueue(name, &queue)) revision_ = RevisionOf(queue);
+    return revision_;
+  }
+  LeaseRef DrawLateLease() {
+    for (int tries = 0; tries < 10; ++tries) {
+      const Job* job = DrawJob();
+      if (job == nullptr || job->token == LeaseToken()) continue;
+      if (job->state == JobState::kReserved && now_ < job->due) continue;
+      const bool is_older = prng_.Chance(1, job->undelivered > 0 ? 2 : 8);
+      return {job->id, LeaseToken(job->token.value() - (is_older ? 1 : 0))};
+    }
+    return DrawLease();
   }
 
   // Whether to use a feature of a later level, once in `n` times.
@@ -509,7 +543,7 @@ class Generator {
     }
     if (!UsesTravel()) put.fields &= ~kFieldOf<&QueueOptions::dead_letter_queue>;
     if (UsesTravel() && prng_.Chance(2, 3)) options.dead_letter_queue = QueueName();
-    if (!newest_) put.fields &= ~kGroupOptionFields;
+    if (!newest_) put.fields &= ~kLaterOptionFields;
     if (!UsesRecords()) put.fields &= ~RandomHistory::kOptionFields;
     if (UsesGroups()) DrawGroupOptions(&put);
     return put;
@@ -587,6 +621,7 @@ class Generator {
   const int* weights_ = kBalanced;
   std::vector<JobId> ids_;  // rising
   std::vector<LeaseRef> leases_;
+  QueueRevision revision_;
   uint64_t last_session_ = 0;
   uint64_t record_version_ = 0;
   uint64_t session_sequence_ = 0;

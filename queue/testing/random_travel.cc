@@ -143,6 +143,8 @@ CommandBody RandomTravel::Move() {
     const JobId id = is_there ? jobs[prng_.Below(jobs.size())].id : draws_.id();
     move.moves.push_back({id, prng_.Chance(1, 6) ? Target() : target});
   }
+  move.renews = prng_.Chance(1, 3);
+  if (prng_.Chance(1, 2)) move.existence = Existence::kRequire;
   return move;
 }
 
@@ -167,7 +169,8 @@ CommandBody RandomTravel::Ship() {
   if (to != own) {
     if (prng_.Chance(1, 20)) acknowledge.answered = shipment + prng_.Below(4) - 1;
     for (const Job& parcel : OldestParcelsFor(to)) {
-      const OutcomeCode code = prng_.Chance(1, 8) ? OutcomeCode::kQueueFullJobs : OutcomeCode::kOk;
+      OutcomeCode code = prng_.Chance(1, 8) ? OutcomeCode::kQueueFullJobs : OutcomeCode::kOk;
+      if (prng_.Chance(1, parcel.needs_target ? 2 : 30)) code = OutcomeCode::kQueueNotFound;
       acknowledge.receipts.push_back({{parcel.id, parcel.due}, code});
     }
     if (prng_.Chance(1, 4)) acknowledge.receipts.push_back({{draws_.id(), oracle_.now()}});
@@ -188,6 +191,7 @@ CommandBody RandomTravel::Ship() {
                                 .batch = parcel.batch,
                                 .is_letter = parcel.travel == Travel::kLetter,
                                 .failures = oracle_.Failures(parcel.id)});
+    if (parcel.needs_target) deliver.arrivals.back().existence = Existence::kRequire;
   }
   return deliver;
 }

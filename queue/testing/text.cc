@@ -47,7 +47,8 @@ const char* const kCodeTexts[] = {"ok",
                                   "outbox_paused",
                                   "batch_not_found",
                                   "batch_closed",
-                                  "too_many_batches"};
+                                  "too_many_batches",
+                                  "queue_changed"};
 const char* const kTravelTexts[] = {"none", "follow_up", "move", "letter"};
 const char* const kBatchStateTexts[] = {"open", "closed", "ended", "finished"};
 const char* const kWhyTexts[] = {"expired", "deleted", "purged", "holder_closed", "settled"};
@@ -209,6 +210,7 @@ std::string JobText(const Job& job, Detail detail) {
   if (IsParcel(job)) out << " travel=" << kTravelTexts[static_cast<int>(job.travel)];
   if (job.ending != Ending::kNone) out << " ending=" << EndingText(job.ending);
   if (job.keep_seconds != 0) out << " keep=" << job.keep_seconds << "s";
+  if (job.needs_target) out << " needs_target";
   if (job.is_letter) out << " letter";
   if (job.batch != BatchId()) out << " batch=" << job.batch.value();
   if (job.last_try) out << (job.holder.none() ? " awaits_ack" : " last_try");
@@ -263,6 +265,8 @@ std::string OptionsText(const QueueOptions& options, uint32_t fields) {
       out << RetryText(value);
     } else if constexpr (std::is_same_v<Value, RateLimit>) {
       out << RateText(value);
+    } else if constexpr (std::is_same_v<Value, QueueLabels>) {
+      for (const auto& [key, text] : value.map()) out << key << ":" << text << "/";
     } else {
       out << value;
     }

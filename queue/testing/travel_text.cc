@@ -57,6 +57,7 @@ Arrival ReadArrival(CommandWords* words) {
   Arrival arrival = {.parcel = ReadParcelRef(words), .job = ReadAddressedJob(words)};
   arrival.batch = BatchId(words->Number("batch", 0));
   arrival.is_letter = words->Flag("letter");
+  if (words->Flag("existing")) arrival.existence = Existence::kRequire;
   for (const std::string& text : SplitWords(words->Named("failures").value_or(""), '/')) {
     std::vector<std::string> parts = SplitWords(text, ':');
     parts.resize(2, "0");
@@ -70,7 +71,7 @@ Arrival ReadArrival(CommandWords* words) {
 AcknowledgeCommand::Receipt ReadReceipt(CommandWords* words) {
   const ParcelRef parcel = ReadParcelRef(words);
   const std::string word = words->Next();
-  for (int i = 0; i <= static_cast<int>(OutcomeCode::kTooManyBatches); ++i) {
+  for (int i = 0; i <= static_cast<int>(OutcomeCode::kQueueChanged); ++i) {
     const auto code = static_cast<OutcomeCode>(i);
     if (word == CodeText(code)) return {parcel, code};
   }
@@ -152,6 +153,8 @@ MoveCommand ReadMove(CommandWords* words) {
     if (words->Flag(StateText(static_cast<JobState>(state))))
       c.state = static_cast<JobState>(state);
   }
+  c.renews = words->Flag("renew");
+  if (words->Flag("existing")) c.existence = Existence::kRequire;
   while (words->HasNext()) {
     std::vector<std::string> parts = SplitWords(words->Next(), ':');
     parts.resize(2);
@@ -201,7 +204,9 @@ std::string TravelText(const SettlePushCommand& c) {
 }
 
 std::string TravelText(const MoveCommand& c) {
-  std::string text = "move " + std::string(c.queue) + " " + StateText(c.state);
+  std::string text = "move " + std::string(c.queue) + " " + StateText(c.state) +
+                     (c.renews ? " renew" : "") +
+                     (c.existence == Existence::kRequire ? " existing" : "");
   for (const MoveCommand::Move& move : c.moves) {
     text += " " + std::to_string(move.job.value()) + ":" + std::string(move.target);
   }
@@ -215,7 +220,8 @@ std::string TravelText(const DeliverCommand& c) {
   for (const Arrival& arrival : c.arrivals) {
     text += AddressedWords(arrival.job) + ParcelWords(arrival.parcel) +
             WordIf(arrival.batch != BatchId(), "batch", std::to_string(arrival.batch.value())) +
-            (arrival.is_letter ? " letter" : "");
+            (arrival.is_letter ? " letter" : "") +
+            (arrival.existence == Existence::kRequire ? " existing" : "");
     const char* before = " failures=";
     for (const FailureRecord& record : arrival.failures) {
       text += before + std::to_string(record.number) + ":" + std::to_string(record.text().bytes());

@@ -90,7 +90,23 @@ struct ReserveRequest {
   // Gives back what the first one was given, and leases nothing. REQUIRES: a digest.
   bool give_back = false;
   ClientKey client = {};
+  // Tested when the reserve begins and whenever it would get a job: else kQueueChanged. A change or
+  // a deletion alone does not end a wait. REQUIRES: 0, or there is one queue.
+  QueueRevision revision = {};
+  bool notes_start = false;  // as in a ReserveCommand
 };
+
+// Its views point into `request`.
+inline ReserveCommand ReserveCommandOf(const ReserveRequest& request) {
+  ReserveCommand reserve = {.queues = {},
+                            .max = request.max,
+                            .holder = request.holder,
+                            .lease = request.lease,
+                            .revision = request.revision,
+                            .notes_start = request.notes_start};
+  reserve.queues.assign(request.queues.begin(), request.queues.end());
+  return reserve;
+}
 
 // Jobs that a reserve with a request id was given may be on their way back, because its caller is
 // gone, while a repeat asks for them. Both name this identity in the log: the first one counts.

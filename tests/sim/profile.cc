@@ -320,9 +320,21 @@ std::vector<Profile> EngineProfiles() {
   };
 }
 
+Profile StoryProfile() {
+  using enum ActionKind;
+  return {"stories",
+          "several shards, with revisions, late leases, forgotten keys and chains of letters",
+          Layer::kEngine,
+          WithLinks({kCrash, kPause, kSlowDisk, kFailWrite, kCutLog, kWipe, kClockStep}),
+          {kTransfer, kFlush},
+          {kClocksBack, kReboot},
+          Workload::kStories};
+}
+
 std::vector<Profile> MakeProfiles() {
   std::vector<Profile> profiles = CoreProfiles();
   for (Profile& profile : EngineProfiles()) profiles.push_back(std::move(profile));
+  profiles.push_back(StoryProfile());
   return profiles;
 }
 
@@ -351,7 +363,9 @@ Schedule DrawSchedule(const Profile& profile, uint64_t seed) {
   if (setup.job_features && seed % 5 == 1) setup.history_per_100 = 40;
   DrawRaft(random, &setup);
   DrawSurroundings(random, &setup);
-  if (profile.workload == Workload::kTravel) DrawShards(random, &setup);
+  if (profile.workload == Workload::kTravel || profile.workload == Workload::kStories) {
+    DrawShards(random, &setup);
+  }
   if (profile.workload == Workload::kHistory) DrawHistory(random, &setup);
   if (profile.workload == Workload::kPush) DrawPush(random, &setup);
   if (!setup.gentle) DrawLostMinority(random, &setup);

@@ -5,6 +5,7 @@
 #include "tests/sim/engine_run.h"
 #include "tests/sim/profile.h"
 #include "tests/sim/push_run.h"
+#include "tests/sim/story_run.h"
 #include "tests/sim/travel_run.h"
 
 namespace holdfast::sim {
@@ -14,6 +15,7 @@ RunResult Run(const Schedule& schedule, std::FILE* trace) {
   CHECK(profile != nullptr);
   if (profile->workload == Workload::kTravel) return RunTravel(schedule, trace);
   if (profile->workload == Workload::kPush) return RunPush(schedule, trace);
+  if (profile->workload == Workload::kStories) return RunStories(schedule, trace);
   return profile->layer == Layer::kCore ? RunCore(schedule, trace) : RunEngine(schedule, trace);
 }
 

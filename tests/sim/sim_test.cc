@@ -21,7 +21,7 @@ constexpr unsigned kJobs = 2;
 
 // The workloads with features need more seeds, until their rare cases have happened.
 uint64_t SeedsByDefault(Workload workload) {
-  if (workload == Workload::kJobs) return 40;
+  if (workload == Workload::kJobs || workload == Workload::kStories) return 40;
   return workload == Workload::kPush ? 60 : 150;
 }
 

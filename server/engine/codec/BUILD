@@ -7,6 +7,7 @@ holdfast_package(
     end_to_end = ["//tests/data:recorded_test"],
     optimize = True,
     private = [
+        "command_levels.h",
         "job_spec_codec.h",
         "outbox_command_codec.h",
         "outbox_row_codec.h",

@@ -7,8 +7,7 @@
 
 #include "base/check.h"
 #include "base/coding.h"
-#include "queue/command_traits.h"
-#include "queue/option_table.h"
+#include "server/engine/codec/command_levels.h"
 #include "server/engine/codec/field_codec.h"
 #include "server/engine/codec/job_spec_codec.h"
 #include "server/engine/codec/note_codec.h"
@@ -39,7 +38,13 @@ enum RequestFlag : uint8_t {
   kHasScope = 16,       // Command::scope follows the identity
   kRequiresQueue = 32,  // of an enqueue
   kInSeries = 64,
+  kAcceptsLateLeases = 128,
+  // In an enqueue, which has neither a scope nor leases.
+  kHasTypedPayloads = kHasScope,
+  kHasRevision = kAcceptsLateLeases,
 };
+enum ConfigureFlag : uint8_t { kSetsPush = 1, kNeedsRevision = 2 };
+constexpr uint8_t kPurgeForgetsKeys = 32;
 enum ChangeFlag : uint8_t {
   kSetsPriority = 1,
   kSetsDelay = 2,
@@ -84,10 +89,11 @@ void PutScope(std::string* head, std::string_view scope) {
 bool ReadHead(ByteReader* in, uint8_t* kind, Command* command) {
   RequestIdentity* const request = &command->request;
   uint8_t flags = 0;
-  constexpr uint8_t kFlags = kHasSession | kHasDigest | kHasLifetime | kNeedsLevel | kInSeries;
+  constexpr uint8_t kFlags = kHasSession | kHasDigest | kHasLifetime | kNeedsLevel | kInSeries |
+                             kHasScope | kAcceptsLateLeases;
   if (!in->Fixed8(kind)) return false;
   const bool is_enqueue = *kind == static_cast<uint8_t>(CommandKind::kEnqueue);
-  if (!ReadFlags(in, kFlags | (is_enqueue ? kRequiresQueue : kHasScope), &flags)) return false;
+  if (!ReadFlags(in, kFlags | (is_enqueue ? kRequiresQueue : 0), &flags)) return false;
   if ((flags & kHasSession) != 0) {
     if (!Read(in, &request->session) || !Read(in, &request->sequence) ||
         !Read(in, &request->floor) || !request->has_session()) {
@@ -110,9 +116,23 @@ bool ReadHead(ByteReader* in, uint8_t* kind, Command* command) {
       return false;
     }
   }
-  if ((flags & kHasScope) == 0) return true;
+  if ((flags & kHasScope) == 0 || is_enqueue) return true;
   return in->Bytes(&command->scope) && !command->scope.empty() &&
          command->scope.size() <= kScopeBytesMax;
+}
+
+// False if this kind of command has no such rule.
+bool AcceptLateLeases(CommandBody* body) {
+  LeaseRule* rule = nullptr;
+  if (auto* done = std::get_if<DeleteCommand>(body)) rule = &done->rule;
+  if (auto* release = std::get_if<ReleaseCommand>(body)) rule = &release->rule;
+  if (auto* touch = std::get_if<TouchCommand>(body)) rule = &touch->rule;
+  if (rule != nullptr) *rule = LeaseRule::kLatest;
+  return rule != nullptr;
+}
+
+bool ReadRevision(ByteReader* in, QueueRevision* revision) {
+  return Read(in, revision) && *revision != QueueRevision();
 }
 
 // --- Lists.
@@ -157,6 +177,9 @@ void PutBody(std::string* out, const ReserveCommand& body) {
   Put(out, body.lease);
   Put(out, body.queues.size());
   for (const std::string_view queue : body.queues) PutBytes(out, queue);
+  if (!body.notes_start && body.revision == QueueRevision()) return;
+  PutFixed8(out, body.notes_start ? 1 : 0);  // neither is a level
+  Put(out, body.revision);
 }
 bool ReadBody(ByteReader* in, ReserveCommand* body) {
   uint64_t count = 0;
@@ -168,7 +191,11 @@ bool ReadBody(ByteReader* in, ReserveCommand* body) {
   for (std::string_view& queue : body->queues) {
     if (!in->Bytes(&queue)) return false;
   }
-  return true;
+  if (in->remaining() == 0) return true;
+  uint8_t notes_start = 0;
+  if (!ReadFlags(in, 1, &notes_start)) return false;
+  body->notes_start = notes_start != 0;
+  return body->notes_start ? Read(in, &body->revision) : ReadRevision(in, &body->revision);
 }
 
 void PutBody(std::string* out, const ReserveJobCommand& body) {
@@ -306,10 +333,16 @@ bool ReadBody(ByteReader* in, PauseQueueCommand* body) {
 void PutBody(std::string* out, const PurgeQueueCommand& body) {
   CHECK_LE(body.states, kAllStates);
   PutBytes(out, body.queue);
-  PutFixed8(out, body.states);
+  PutFixed8(out, static_cast<uint8_t>(body.states | (body.forgets_keys ? kPurgeForgetsKeys : 0)));
 }
 bool ReadBody(ByteReader* in, PurgeQueueCommand* body) {
-  return in->Bytes(&body->queue) && ReadFlags(in, kAllStates, &body->states);
+  uint8_t flags = 0;
+  if (!in->Bytes(&body->queue) || !ReadFlags(in, kAllStates | kPurgeForgetsKeys, &flags)) {
+    return false;
+  }
+  body->states = flags & kAllStates;
+  body->forgets_keys = (flags & kPurgeForgetsKeys) != 0;
+  return true;
 }
 
 void PutBody(std::string* out, const PutQueueOptionsCommand& body) {
@@ -328,15 +361,19 @@ void PutBody(std::string* out, const ConfigureQueueCommand& body) {
   Put(out, uint64_t{body.fields});
   field_codec::PutOptions(out, body.options, body.fields);
   Put(out, body.push_version);
-  PutFixed8(out, body.push.has_value() ? 1 : 0);
+  const bool has_revision = body.revision != QueueRevision();
+  PutFixed8(out, static_cast<uint8_t>((body.push.has_value() ? kSetsPush : 0) |
+                                      (has_revision ? kNeedsRevision : 0)));
   if (body.push.has_value()) PutBytes(out, *body.push);
+  if (has_revision) Put(out, body.revision);
 }
 bool ReadBody(ByteReader* in, ConfigureQueueCommand* body) {
-  uint8_t has_push = 0;
+  uint8_t flags = 0;
   return in->Bytes(&body->queue) && ReadEnum(in, Presence::kAbsent, &body->presence) &&
          Read(in, &body->fields) && field_codec::ReadOptions(in, body->fields, &body->options) &&
-         Read(in, &body->push_version) && ReadFlags(in, 1, &has_push) &&
-         (has_push == 0 || in->Bytes(&body->push.emplace()));
+         Read(in, &body->push_version) && ReadFlags(in, kSetsPush | kNeedsRevision, &flags) &&
+         ((flags & kSetsPush) == 0 || in->Bytes(&body->push.emplace())) &&
+         ((flags & kNeedsRevision) == 0 || ReadRevision(in, &body->revision));
 }
 
 void PutBody(std::string* out, const DeleteQueueCommand& body) { PutBytes(out, body.queue); }
@@ -439,89 +476,6 @@ bool ReadBody(ByteReader* in, PutCatalogCommand* body) {
 }
 
 // --- Feature levels.
-FeatureLevel LevelOf(const EnqueueCommand& body) {
-  FeatureLevel level = body.batch.has_value() ? kLevelOfOutbox : kFirstLevel;
-  if (body.existence == Existence::kRequire) level = std::max(level, kLevelOfConditions);
-  for (const JobSpec& job : body.jobs) level = std::max(level, LevelOfJobSpec(job));
-  return level;
-}
-FeatureLevel LevelOf(const TickCommand& body) {
-  return body.job.has_value() ? LevelOfJobSpec(*body.job) : kFirstLevel;
-}
-FeatureLevel LevelOf(const DeleteCommand& body) {
-  return HasDeleteReport(body) ? kLevelOfHistory : kFirstLevel;
-}
-FeatureLevel LevelOf(const DeleteJobCommand& body) {
-  return body.keep_seconds != 0 ? kLevelOfHistory : kFirstLevel;
-}
-FeatureLevel LevelOf(const TouchCommand& body) {
-  if (body.new_token) return kLevelOfConditions;
-  return body.progress.has_value() ? kLevelOfHistory : kFirstLevel;
-}
-FeatureLevel LevelOf(const PurgeQueueCommand& body) {
-  return (body.states & kPurgeFinished) != 0 ? kLevelOfHistory : kFirstLevel;
-}
-FeatureLevel LevelOf(const PauseQueueCommand& body) {
-  return body.reason.empty() ? kFirstLevel : kLevelOfPauseReasons;
-}
-FeatureLevel LevelOf(const PutQueueOptionsCommand& body) { return LevelOfOptions(body.fields); }
-FeatureLevel LevelOf(const ConfigureQueueCommand& body) { return LevelOfOptions(body.fields); }
-FeatureLevel LevelOf(const RaiseLevelCommand& body) { return body.level; }
-FeatureLevel LevelOf(const CloseHolderCommand& body) {
-  if (body.end == HolderEnd::kLeft) return kLevelOfLeftHolders;
-  return body.end == HolderEnd::kOrderly ? kFirstLevel : kLevelOfLosses;
-}
-FeatureLevel LevelOf(const ExpireCommand& body) {
-  return body.order == DueOrder::kOldestFirst ? kFirstLevel : kLevelOfDueOrder;
-}
-FeatureLevel LevelOf(const ReleaseCommand& body) {
-  if (body.hold_group != LogDuration()) return kLevelOfGroups;
-  if (body.hold != LogDuration()) return kLevelOfRates;
-  return body.failure.empty() ? kFirstLevel : kLevelOfFailureRecords;
-}
-FeatureLevel LevelOf(const BuryCommand& body) {
-  return body.failure.empty() ? kFirstLevel : kLevelOfFailureRecords;
-}
-FeatureLevel LevelOf(const PutScheduleCommand& body) {
-  // A definition that needs level 6 starts with these bytes (server/services/schedule/FORMAT.md).
-  return body.spec.starts_with("\x02\x06") ? kLevelOfExtendedCron : kLevelOfSchedules;
-}
-template <class Body>
-FeatureLevel LevelOf(const Body&) {
-  return kFirstLevel;
-}
-
-FeatureLevel LevelNeededBy(const Command& command) {
-  FeatureLevel level = std::visit(
-      []<class Body>(const Body& body) { return std::max(kTraitsOf<Body>.level, LevelOf(body)); },
-      command.body);
-  if (command.request.in_series()) level = std::max(level, kLevelOfRequestSeries);
-  return command.scope.empty() ? level : std::max(level, kLevelOfScopes);
-}
-
-// See FitToLevel. False if this kind of command has nothing to drop.
-bool DropOptionalParts(FeatureLevel level, CommandBody* body) {
-  if (auto* release = std::get_if<ReleaseCommand>(body)) {
-    if (level < kLevelOfFailureRecords) release->failure = {};
-  } else if (auto* bury = std::get_if<BuryCommand>(body)) {
-    if (level < kLevelOfFailureRecords) bury->failure = {};
-  } else if (auto* done = std::get_if<DeleteCommand>(body)) {
-    if (level < kLevelOfHistory) *done = {.leases = std::move(done->leases)};
-  } else if (auto* by_id = std::get_if<DeleteJobCommand>(body)) {
-    if (level < kLevelOfHistory) by_id->keep_seconds = 0;
-  } else if (auto* touch = std::get_if<TouchCommand>(body)) {
-    if (level < kLevelOfHistory) touch->progress.reset();
-  } else if (auto* pause = std::get_if<PauseQueueCommand>(body)) {
-    if (level < kLevelOfPauseReasons) pause->reason = {};
-  } else if (auto* put = std::get_if<PutQueueOptionsCommand>(body)) {
-    const uint32_t known = OptionFieldsUpTo(level);
-    if (NonDefaultOptions(put->options, ~known) == 0) put->fields &= known;
-  } else {
-    return false;
-  }
-  return true;
-}
-
 // Nothing for the first level, so that its commands stay as they were.
 void PutLevel(std::string* command, FeatureLevel level) {
   if (level <= kFirstLevel) return;
@@ -541,11 +495,14 @@ bool TakeLevel(std::string_view* command, FeatureLevel* level) {
 }
 
 // --- Enqueue.
-bool ReadEnqueue(ByteReader* in, EnqueueCommand* body,
+bool ReadEnqueue(ByteReader* in, uint8_t flags, EnqueueCommand* body,
                  absl::InlinedVector<std::string_view, 1>* payloads) {
   uint8_t low = 0;
   uint8_t high = 0;
   if (!in->Bytes(&body->queue) || !in->Fixed8(&low) || !in->Fixed8(&high)) return false;
+  if ((flags & kRequiresQueue) != 0) body->existence = Existence::kRequire;
+  body->has_typed_payloads = (flags & kHasTypedPayloads) != 0;
+  if ((flags & kHasRevision) != 0 && !ReadRevision(in, &body->revision)) return false;
   const size_t count = low | static_cast<size_t>(high) << 8;
   if (count > kItemsPerCommandMax || count > in->remaining() / kJobBytesMin) return false;
   body->jobs.resize(count);
@@ -626,6 +583,10 @@ void EnqueueEncoder::Add(const JobSpec& spec, const PayloadView& payload) {
   AppendPayload(&bytes_, payload);
   const size_t payload_offset = digest_offset + 8;
   CHECK_EQ(bytes_.size() - payload_offset, size);
+  if (bytes_[payload_offset] == kPayloadVersion2 &&
+      (!payload.provenance.empty() || TypedBytesOf(payload) > 0)) {
+    NoteTypedPayload();
+  }
   WriteFixed64(&bytes_[digest_offset],
                PayloadDigest(std::string_view(bytes_).substr(payload_offset)));
 }
@@ -643,6 +604,7 @@ void EnqueueEncoder::AddInPlace(const JobSpec& spec, std::string body) {
 }
 
 void EnqueueEncoder::AddEncoded(const JobSpec& spec, std::string_view payload) {
+  if (IsTypedPayload(payload)) NoteTypedPayload();
   AddEncoded(spec, payload, PayloadDigest(payload));
 }
 
@@ -663,6 +625,21 @@ void EnqueueEncoder::RequireQueue() {
   bytes_[1] = static_cast<char>(bytes_[1] | kRequiresQueue);
 }
 
+void EnqueueEncoder::RequireRevision(QueueRevision revision) {
+  if (revision == QueueRevision()) return;
+  CHECK_EQ(bytes_[1] & kHasRevision, 0);
+  Needs(kLevelOfRevisions);
+  bytes_[1] = static_cast<char>(bytes_[1] | kHasRevision);
+  std::string number;
+  Put(&number, revision);
+  bytes_.insert(count_offset_ + 2, number);
+}
+
+void EnqueueEncoder::NoteTypedPayload() {
+  Needs(kLevelOfTypedPayloads);
+  bytes_[1] = static_cast<char>(bytes_[1] | kHasTypedPayloads);
+}
+
 std::string EnqueueEncoder::Finish() && {
   bytes_[count_offset_] = static_cast<char>(jobs_ & 0xff);
   bytes_[count_offset_ + 1] = static_cast<char>(jobs_ >> 8);
@@ -676,6 +653,8 @@ std::string EncodeCommand(const Command& command, absl::Span<const std::string_v
     size_t bytes = 0;
     for (const std::string_view payload : payloads) bytes += payload.size();
     EnqueueEncoder encoder(command.request, enqueue->queue, bytes + 32 * payloads.size());
+    encoder.RequireRevision(enqueue->revision);
+    if (enqueue->has_typed_payloads) encoder.NoteTypedPayload();
     for (size_t i = 0; i < payloads.size(); ++i) {
       const JobSpec& job = enqueue->jobs[i];
       CHECK_EQ(job.payload_size_bytes, payloads[i].size());
@@ -693,6 +672,10 @@ std::string EncodeCommand(const Command& command, absl::Span<const std::string_v
       [&out](const auto& body) {
         if constexpr (!std::is_same_v<std::decay_t<decltype(body)>, EnqueueCommand>) {
           PutBody(&out, body);
+        }
+        if constexpr (requires { body.rule; }) {
+          if (body.rule == LeaseRule::kLatest)
+            out[1] = static_cast<char>(out[1] | kAcceptsLateLeases);
         }
       },
       command.body);
@@ -716,12 +699,12 @@ absl::Status DecodeCommand(std::string_view bytes, DecodedCommand* out) {
   ok = ok && ReadHead(&in, &kind, &out->command);
   if (ok && kind == static_cast<uint8_t>(CommandKind::kEnqueue)) {
     EnqueueCommand& enqueue = out->command.body.emplace<EnqueueCommand>();
-    if ((bytes[1] & kRequiresQueue) != 0) enqueue.existence = Existence::kRequire;
-    ok = ReadEnqueue(&in, &enqueue, &out->payloads);
+    ok = ReadEnqueue(&in, static_cast<uint8_t>(bytes[1]), &enqueue, &out->payloads);
   } else if (ok) {
     constexpr size_t kKinds = std::variant_size_v<CommandBody>;
     ok = kind >= 1 && kind <= kKinds &&
          ReadBodyOf(kind - 1, &in, &out->command.body, std::make_index_sequence<kKinds - 1>());
+    if ((bytes[1] & kAcceptsLateLeases) != 0) ok = ok && AcceptLateLeases(&out->command.body);
     if (auto* raise = std::get_if<RaiseLevelCommand>(&out->command.body)) {
       raise->level = level;
       ok = ok && level > kFirstLevel &&

@@ -102,6 +102,9 @@ class EnqueueEncoder {
 
   // The command fails with kQueueNotFound instead of creating its queue.
   void RequireQueue();
+  // The command fails with kQueueChanged unless its queue has this revision. 0 changes nothing.
+  // Call it at most once. Before the first job, it moves no bytes.
+  void RequireRevision(QueueRevision revision);
 
   // The command has something that replicas below `level` cannot read.
   void Needs(FeatureLevel level) { level_ = std::max(level_, level); }
@@ -117,6 +120,7 @@ class EnqueueEncoder {
  private:
   friend std::string EncodeCommand(const Command& command,
                                    absl::Span<const std::string_view> payloads);
+  void NoteTypedPayload();
   void BeginJob(const JobSpec& spec, size_t payload_size);
   void AddEncoded(const JobSpec& spec, std::string_view payload, uint64_t digest);
 

@@ -70,7 +70,7 @@ TEST(CommandCodec, UnknownKindsAndFlagsAreRefused) {
   // Enum values: reserved of a delete by id, states of a purge.
   EXPECT_TRUE(refused(std::string("\x05\x00\x02\x00", 4)));
   EXPECT_TRUE(refused(std::string("\x0d\x00\x01q\x10", 5))) << "the level is missing";
-  EXPECT_TRUE(refused(std::string("\x0d\x08\x01q\x20\x06", 6)));
+  EXPECT_TRUE(refused(std::string("\x0d\x08\x01q\x40\x06", 6)));
 }
 
 TEST(CommandCodec, OnlyCommandsOfAHigherLevelCarryIt) {
@@ -139,6 +139,36 @@ TEST(CommandCodec, JobThatAsksForARecordOrALongestDelayNeedsLevel6) {
     FitToLevel(FeatureLevel(5), &bytes);
     EXPECT_EQ(LevelOf(bytes), FeatureLevel(6));
   }
+}
+
+TEST(CommandCodec, TypedAttributesAndEnvelopesNeedTheirLevel) {
+  const auto level_with = [](const PayloadView& payload) {
+    EnqueueEncoder encoder(RequestIdentity(), "mail", 0);
+    encoder.Add({}, payload);
+    const std::string bytes = std::move(encoder).Finish();
+    EXPECT_TRUE(DecodeCommand(bytes).ok());
+    return LevelOf(bytes);
+  };
+  PayloadView payload;
+  payload.attributes.push_back({"n", "1"});
+  EXPECT_EQ(level_with(payload), kFirstLevel);
+  payload.attributes[0].type = "Number";
+  EXPECT_EQ(level_with(payload), kLevelOfTypedPayloads);
+  const std::string provenance = EncodeProvenance({.envelope = {.sender = "app"}});
+  payload.attributes.clear();
+  payload.provenance = provenance;
+  EXPECT_EQ(level_with(payload), kLevelOfTypedPayloads);
+}
+
+TEST(CommandCodec, LateRuleSurvivesForwardingAndIsNeverDropped) {
+  std::string bytes = EncodeCommand({{}, DeleteCommand{{}, {}, "host:7", LeaseRule::kLatest}});
+  FitToLevel(FeatureLevel(5), &bytes);
+  std::string forwarded;
+  AppendWithSession(&forwarded, bytes, {SessionId(3), 9, 4, 0, 0});
+  EXPECT_EQ(LevelOf(forwarded), kLevelOfLateLeases);
+  const auto decoded = DecodeCommand(forwarded);
+  ASSERT_TRUE(decoded.ok()) << decoded.status();
+  EXPECT_EQ(std::get<DeleteCommand>(decoded->command.body).rule, LeaseRule::kLatest);
 }
 
 TEST(CommandCodec, ScopeSurvivesForwardingAndIsNeverDropped) {
@@ -224,7 +254,11 @@ TEST(EnqueueEncoder, GivesTheSameBytesAsEncodeCommand) {
       spec.payload_size_bytes = static_cast<uint32_t>(encoded.back().size());
       spec.payload_digest = PayloadDigest(encoded.back());
       enqueue.jobs.push_back(spec);
+      enqueue.has_typed_payloads |= IsTypedPayload(encoded.back());
     }
+    enqueue.revision = QueueRevision(random.Number());
+    by_view.RequireRevision(enqueue.revision);
+    by_bytes.RequireRevision(enqueue.revision);
     const std::vector<std::string_view> views(encoded.begin(), encoded.end());
     const std::string whole = EncodeCommand(command, views);
     EXPECT_EQ(std::move(by_view).Finish(), whole);

@@ -1,15 +1,48 @@
 #include "server/engine/codec/field_codec.h"
 
+#include <algorithm>
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>
 #include <type_traits>
+#include <utility>
 
 #include "base/check.h"
+#include "queue/labels.h"
 #include "queue/option_table.h"
 
 namespace holdfast::field_codec {
 namespace {
+
+// One too many is enough for the machine to refuse them.
+constexpr size_t kEncodedLabelsMax = kLabelsMax + 1;
+
+void PutLabels(std::string* out, const QueueLabels& labels) {
+  size_t left = std::min(labels.map().size(), kEncodedLabelsMax);
+  Put(out, left);
+  for (const auto& [key, value] : labels.map()) {
+    if (left-- == 0) break;
+    PutBytes(out, key);
+    PutBytes(out, value);
+  }
+}
+
+// The keys must rise, so that labels have one encoding. Their bounds are the machine's to judge.
+bool ReadLabels(ByteReader* in, QueueLabels* labels) {
+  uint64_t count = 0;
+  if (!ReadCount(in, kEncodedLabelsMax, 2, &count)) return false;
+  QueueLabels::Map map;
+  for (; count > 0; --count) {
+    std::string_view key;
+    std::string_view value;
+    if (!in->Bytes(&key) || !in->Bytes(&value)) return false;
+    if (!map.empty() && key <= map.rbegin()->first) return false;
+    map.emplace_hint(map.end(), key, value);
+  }
+  *labels = QueueLabels(std::move(map));
+  return true;
+}
 
 template <class Value>
 void PutOptionValue(std::string* out, const Value& value) {
@@ -23,6 +56,8 @@ void PutOptionValue(std::string* out, const Value& value) {
     PutRetry(out, value);
   } else if constexpr (std::is_same_v<Value, RateLimit>) {
     PutEach(out, value.jobs, value.burst, value.period);
+  } else if constexpr (std::is_same_v<Value, QueueLabels>) {
+    PutLabels(out, value);
   } else {
     Put(out, value);
   }
@@ -46,6 +81,8 @@ bool ReadOptionValue(ByteReader* in, const OptionRange<Value>& range, Value* val
     return ReadRetry(in, value);
   } else if constexpr (std::is_same_v<Value, RateLimit>) {
     return ReadEach(in, &value->jobs, &value->burst, &value->period);
+  } else if constexpr (std::is_same_v<Value, QueueLabels>) {
+    return ReadLabels(in, value);
   } else {
     return Read(in, value);
   }

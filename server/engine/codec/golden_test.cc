@@ -565,6 +565,66 @@ Lines SeriesLines() {
   };
 }
 
+Lines RevisionAndLateCommands() {
+  const LeaseRefs leases = {{JobId(35), LeaseToken(9)}};
+  const QueueRevision revision(300);
+  ReleaseCommand release;
+  release.leases = leases;
+  release.rule = LeaseRule::kLatest;
+  const std::string addressed = EncodeAddressedJob("sms", {}, {{}, {}, "hello"}, JoinsBatch::kNo);
+  const Arrival arrival = {.job = *DecodeAddressedJob(addressed), .existence = Existence::kRequire};
+  const auto bytes = [](CommandBody body) { return EncodeCommand({{}, std::move(body)}); };
+  return {
+      {"command.enqueue_revision",
+       bytes(EnqueueCommand{.queue = "mail", .jobs = {}, .revision = revision})},
+      {"command.enqueue_typed",
+       bytes(EnqueueCommand{.queue = "mail", .jobs = {}, .has_typed_payloads = true})},
+      {"command.reserve_revision", bytes(ReserveCommand{{"mail"}, 1, {}, {}, revision})},
+      {"command.reserve_noted", bytes(ReserveCommand{{"mail"}, 1, {}, {}, {}, true})},
+      {"command.configure_revision",
+       bytes(ConfigureQueueCommand{.queue = "mail", .revision = revision})},
+      {"command.delete_late", bytes(DeleteCommand{.leases = leases, .rule = LeaseRule::kLatest})},
+      {"command.release_late", bytes(release)},
+      {"command.touch_late", bytes(TouchCommand{leases, {}, {}, false, LeaseRule::kLatest})},
+      {"command.purge_keys", bytes(PurgeQueueCommand{"mail", 0xf, true})},
+      {"command.move_renewing", bytes(MoveCommand{.queue = "mail", .renews = true})},
+      {"command.move_existing",
+       bytes(MoveCommand{.queue = "mail", .existence = Existence::kRequire})},
+      {"command.deliver_existing", bytes(DeliverCommand{ShardId(2), kShard, 300, {arrival}})},
+  };
+}
+
+Lines RevisionAndLateRows() {
+  const auto at = [](uint64_t micros) { return LogTime::FromMicros(micros); };
+  const JobOrigin origin = {.queue = "mail",
+                            .first_job = JobId(35),
+                            .first_created = at(1),
+                            .earlier_attempts = 2,
+                            .first_started = at(3)};
+  PayloadView typed;
+  typed.attributes = {{"n", "42", "Number"}, {"trace", "1"}};
+  typed.body = "hello";
+  std::string payload;
+  AppendPayload(&payload, typed);
+  Job job = GoldenJob();
+  job.undelivered = 5;
+  job.needs_target = true;
+  QueueRecord queue;
+  queue.changed = kNow;
+  queue.keys_from = JobId(35);
+  const std::string changed = EncodeQueueRow(queue);
+  queue.options = ExampleOptions(kFirstLevelOptionFields | kFieldOf<&QueueOptions::labels>);
+  return {
+      {"payload.typed", payload},
+      {"provenance.lineage", EncodeProvenance({.origin = origin})},
+      {"provenance.envelope", EncodeProvenance({.envelope = {"app", "Root=1", "order-7"}})},
+      {"row.job_undelivered", EncodeJobRow(job)},
+      {"row.queue_changed", changed},
+      // Logged commands hold revisions, so the way to compute them cannot change.
+      {"revision", std::to_string(RevisionOf(queue).value())},
+  };
+}
+
 // Rows that only a shard of a higher level writes, by their names. All others must be readable by
 // the first release.
 const std::map<std::string, FeatureLevel>& RowLevels() {
@@ -611,12 +671,14 @@ std::map<std::string, std::string> ReadLines(const std::string& path) {
 // gated (queue/feature_level.h).
 TEST(Golden, StoredBytesOfEachLevelHaveNotChanged) {
   std::map<FeatureLevel, std::map<std::string, std::string>> made;
-  for (Lines (*part)() : {&Payloads, &Commands, &Rows, &Keys, &FailuresAndShares, &Level5Commands,
-                          &Level6, &GroupCommands, &HistoryLines, &SeriesLines}) {
+  for (Lines (*part)() :
+       {&Payloads, &Commands, &Rows, &Keys, &FailuresAndShares, &Level5Commands, &Level6,
+        &GroupCommands, &HistoryLines, &SeriesLines, &RevisionAndLateCommands}) {
     for (const auto& [name, bytes] : part()) made[LevelOfLine(name, bytes)][name] = Hex(bytes);
   }
   for (const auto& [name, bytes] : Level5Rows()) made[FeatureLevel(5)][name] = Hex(bytes);
   for (const auto& [name, bytes] : GroupRows()) made[kLevelOfGroups][name] = Hex(bytes);
+  for (const auto& [name, bytes] : RevisionAndLateRows()) made[FeatureLevel(6)][name] = Hex(bytes);
   for (const auto& [name, bytes] : OutboxRows()) made[kLevelOfOutbox][name] = Hex(bytes);
   for (const auto& [name, bytes] : OutboxCommands()) {
     made[name.starts_with("command.") ? LevelOf(bytes) : kLevelOfOutbox][name] = Hex(bytes);

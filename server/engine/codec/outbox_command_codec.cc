@@ -37,6 +37,11 @@ using field_codec::ReadFlags;
 constexpr uint8_t kCompleteHasDelay = 1;
 constexpr uint8_t kCompleteHasFailure = 2;
 constexpr uint8_t kCompleteHasReport = 4;
+constexpr uint8_t kArrivalIsLetter = 1;
+constexpr uint8_t kArrivalNeedsQueue = 2;
+constexpr uint8_t kMoveStateBits = 3;
+constexpr uint8_t kMoveRenews = 4;
+constexpr uint8_t kMoveNeedsTargets = 8;
 
 bool HasCompleteReport(const CompleteCommand& body) {
   return body.result != ResultView() || !body.worker.empty();
@@ -104,17 +109,20 @@ bool ReadItemList(ByteReader* in, size_t bound, std::vector<Item>* items) {
 
 void PutListItem(std::string* out, const Arrival& arrival) {
   PutEach(out, arrival.parcel.job, arrival.parcel.departure, arrival.batch);
-  PutFixed8(out, arrival.is_letter ? 1 : 0);
+  PutFixed8(out, static_cast<uint8_t>(
+                     (arrival.is_letter ? kArrivalIsLetter : 0) |
+                     (arrival.existence == Existence::kRequire ? kArrivalNeedsQueue : 0)));
   PutItemList(out, arrival.failures, kFailureSlots);
   PutListItem(out, arrival.job);
 }
 bool ReadListItem(ByteReader* in, Arrival* arrival) {
-  uint8_t is_letter = 0;
+  uint8_t flags = 0;
   if (!ReadEach(in, &arrival->parcel.job, &arrival->parcel.departure, &arrival->batch) ||
-      !ReadFlags(in, 1, &is_letter)) {
+      !ReadFlags(in, kArrivalIsLetter | kArrivalNeedsQueue, &flags)) {
     return false;
   }
-  arrival->is_letter = is_letter != 0;
+  arrival->is_letter = (flags & kArrivalIsLetter) != 0;
+  if ((flags & kArrivalNeedsQueue) != 0) arrival->existence = Existence::kRequire;
   return ReadItemList(in, kFailureSlots, &arrival->failures) && ReadListItem(in, &arrival->job);
 }
 
@@ -203,12 +211,21 @@ bool ReadBody(ByteReader* in, SettlePushCommand* body) {
 
 void PutBody(std::string* out, const MoveCommand& body) {
   PutBytes(out, body.queue);
-  PutEnum(out, body.state);
+  PutFixed8(out,
+            static_cast<uint8_t>(static_cast<int>(body.state) | (body.renews ? kMoveRenews : 0) |
+                                 (body.existence == Existence::kRequire ? kMoveNeedsTargets : 0)));
   PutItemList(out, body.moves, kItemsPerCommandMax);
 }
 bool ReadBody(ByteReader* in, MoveCommand* body) {
-  return in->Bytes(&body->queue) && ReadEnum(in, JobState::kBuried, &body->state) &&
-         ReadItemList(in, kItemsPerCommandMax, &body->moves);
+  uint8_t flags = 0;
+  if (!in->Bytes(&body->queue) ||
+      !ReadFlags(in, kMoveStateBits | kMoveRenews | kMoveNeedsTargets, &flags)) {
+    return false;
+  }
+  body->state = static_cast<JobState>(flags & kMoveStateBits);
+  body->renews = (flags & kMoveRenews) != 0;
+  if ((flags & kMoveNeedsTargets) != 0) body->existence = Existence::kRequire;
+  return ReadItemList(in, kItemsPerCommandMax, &body->moves);
 }
 
 void PutBody(std::string* out, const DeliverCommand& body) {

@@ -13,7 +13,7 @@
 
 namespace holdfast {
 
-inline constexpr OutcomeCode kLastOutcomeCode = OutcomeCode::kTooManyBatches;
+inline constexpr OutcomeCode kLastOutcomeCode = OutcomeCode::kQueueChanged;
 
 // REQUIRES: at most kItemsPerCommandMax items and as many grants.
 void AppendOutcome(std::string* out, const Outcome& outcome);

@@ -3,6 +3,8 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
+#include <algorithm>
+
 #include "base/check.h"
 #include "base/coding.h"
 #include "base/status_macros.h"
@@ -12,10 +14,10 @@ namespace holdfast {
 namespace {
 
 constexpr uint8_t kPayloadVersion = 1;
-// It has flags for the parts that follow the dedup key.
-constexpr uint8_t kPayloadVersion2 = 2;
+// Version 2 has flags for the parts that follow the dedup key.
 constexpr uint8_t kPayloadHasGroup = 1;
 constexpr uint8_t kPayloadHasProvenance = 2;
+constexpr uint8_t kPayloadHasTypes = 4;
 
 size_t VarintSize(uint64_t v) {
   const int bits = 64 - std::countl_zero(v | 1);
@@ -34,7 +36,13 @@ absl::Status TooBig(const std::string& what, size_t is, size_t bound) {
 
 uint8_t FlagsOfPayload(const PayloadView& payload) {
   return static_cast<uint8_t>((payload.group.empty() ? 0 : kPayloadHasGroup) |
-                              (payload.provenance.empty() ? 0 : kPayloadHasProvenance));
+                              (payload.provenance.empty() ? 0 : kPayloadHasProvenance) |
+                              (TypedBytesOf(payload) == 0 ? 0 : kPayloadHasTypes));
+}
+
+bool ReadAttributeTypes(ByteReader* in, PayloadView* payload) {
+  return std::all_of(payload->attributes.begin(), payload->attributes.end(),
+                     [in](Attribute& attribute) { return in->Bytes(&attribute.type); });
 }
 
 bool ReadFlaggedParts(ByteReader* in, PayloadView* payload) {
@@ -42,6 +50,7 @@ bool ReadFlaggedParts(ByteReader* in, PayloadView* payload) {
   return in->Fixed8(&flags) && flags != 0 &&
          ((flags & kPayloadHasGroup) == 0 || in->Bytes(&payload->group)) &&
          ((flags & kPayloadHasProvenance) == 0 || in->Bytes(&payload->provenance)) &&
+         ((flags & kPayloadHasTypes) == 0 || ReadAttributeTypes(in, payload)) &&
          flags == FlagsOfPayload(*payload);
 }
 
@@ -52,8 +61,12 @@ absl::Status CheckPayload(const PayloadView& payload) {
     return TooBig("number of attributes", payload.attributes.size(), kAttributesMax);
   }
   size_t attribute_bytes = 0;
-  for (const Attribute& attribute : payload.attributes) {
-    attribute_bytes += attribute.name.size() + attribute.value.size();
+  size_t body_bytes = payload.body.size();
+  for (const auto& [name, value, type] : payload.attributes) {
+    if (type.size() > kAttributeTypeBytesMax) {
+      return TooBig("number of bytes of an attribute's type", type.size(), kAttributeTypeBytesMax);
+    }
+    (type.empty() ? attribute_bytes : body_bytes) += name.size() + value.size() + type.size();
   }
   if (attribute_bytes > kAttributeBytesMax) {
     return TooBig("number of bytes of all attributes", attribute_bytes, kAttributeBytesMax);
@@ -64,8 +77,8 @@ absl::Status CheckPayload(const PayloadView& payload) {
   if (payload.group.size() > kGroupNameBytesMax) {
     return TooBig("number of bytes of the group", payload.group.size(), kGroupNameBytesMax);
   }
-  if (payload.body.size() > kBodyBytesMax) {
-    return TooBig("number of bytes of the body", payload.body.size(), kBodyBytesMax);
+  if (body_bytes > kBodyBytesMax) {
+    return TooBig("number of bytes of the body", body_bytes, kBodyBytesMax);
   }
   if (!payload.provenance.empty() && !DecodeProvenance(payload.provenance).ok()) {
     return absl::InvalidArgumentError("the provenance is malformed");
@@ -79,7 +92,11 @@ size_t PayloadSize(const PayloadView& payload) {
   for (const Attribute& attribute : payload.attributes) {
     size += BytesSize(attribute.name) + BytesSize(attribute.value);
   }
-  if (FlagsOfPayload(payload) == 0) return size;
+  const uint8_t flags = FlagsOfPayload(payload);
+  if (flags == 0) return size;
+  if ((flags & kPayloadHasTypes) != 0) {
+    for (const Attribute& attribute : payload.attributes) size += BytesSize(attribute.type);
+  }
   if (!payload.group.empty()) size += BytesSize(payload.group);
   if (!payload.provenance.empty()) size += BytesSize(payload.provenance);
   return size + 1;
@@ -99,6 +116,9 @@ void AppendPayload(std::string* out, const PayloadView& payload) {
     PutFixed8(out, flags);
     if (!payload.group.empty()) PutBytes(out, payload.group);
     if (!payload.provenance.empty()) PutBytes(out, payload.provenance);
+    if ((flags & kPayloadHasTypes) != 0) {
+      for (const Attribute& attribute : payload.attributes) PutBytes(out, attribute.type);
+    }
   }
   out->append(payload.body);
 }
@@ -124,13 +144,19 @@ absl::StatusOr<PayloadView> DecodePayload(std::string_view bytes) {
   }
   if (!in.Bytes(&payload.dedup_key)) return Malformed(bytes, "dedup key is cut");
   if (version == kPayloadVersion2 && !ReadFlaggedParts(&in, &payload)) {
-    return Malformed(bytes, "bad group or provenance");
+    return Malformed(bytes, "bad group, provenance or types");
   }
   CHECK(in.Skip(in.remaining(), &payload.body));
   if (absl::Status status = CheckPayload(payload); !status.ok()) {
     return Malformed(bytes, std::string(status.message()));
   }
   return payload;
+}
+
+bool IsTypedPayload(std::string_view bytes) {
+  if (!bytes.starts_with(static_cast<char>(kPayloadVersion2))) return false;
+  const absl::StatusOr<PayloadView> payload = DecodePayload(bytes);
+  return payload.ok() && FlagsOfPayload(*payload) != kPayloadHasGroup;
 }
 
 uint64_t PayloadDigest(std::string_view bytes) { return XXH3_64bits(bytes.data(), bytes.size()); }

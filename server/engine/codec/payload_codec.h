@@ -26,13 +26,20 @@
 namespace holdfast {
 
 inline constexpr size_t kAttributesMax = 32;
-inline constexpr size_t kAttributeBytesMax = 16 * 1024;    // names and values together
+inline constexpr size_t kAttributeBytesMax = 16 * 1024;    // names and values of the untyped ones
 inline constexpr size_t kBodyBytesMax = 64 * 1024 * 1024;  // the highest limit one can configure
 inline constexpr size_t kPayloadBytesMax = kBodyBytesMax + kAttributeBytesMax + 4096;
+
+inline constexpr size_t kAttributeTypeBytesMax = 256;
+inline constexpr size_t kSenderBytesMax = 255;
+inline constexpr size_t kTraceHeaderBytesMax = 1024;
 
 struct Attribute {
   std::string_view name;
   std::string_view value;
+  // Empty: plain text. Otherwise the value may be any bytes, and the attribute counts as part of
+  // the body (TypedBytesOf). The engine does not interpret types.
+  std::string_view type = {};
 
   bool operator==(const Attribute&) const = default;
 };
@@ -46,6 +53,12 @@ struct JobOrigin {
   BuriedReason reason = BuriedReason::kAttemptsExhausted;  // or kExpired
   uint32_t attempts = 0;
   uint32_t failures = 0;  // and losses
+  // If that job had an origin too: the first job of the chain, and the attempts of all before
+  // `job`. Otherwise 0.
+  JobId first_job = {};
+  LogTime first_created = {};
+  uint32_t earlier_attempts = 0;
+  LogTime first_started = {};  // the first hand-out that any of them noted; 0: none
 
   bool operator==(const JobOrigin&) const = default;
 };
@@ -62,17 +75,38 @@ struct EndedBatch {
   bool operator==(const EndedBatch&) const = default;
 };
 
+// What a frontend notes about the request that brought a job. Each part may be empty.
+struct Envelope {
+  std::string_view sender = {};        // at most kSenderBytesMax
+  std::string_view trace_header = {};  // at most kTraceHeaderBytesMax
+  // As the client gave it, if the dedup key is derived from it. At most kDedupKeyBytesMax.
+  std::string_view dedup_id = {};
+
+  bool operator==(const Envelope&) const = default;
+};
+
 // What the server adds to a payload.
 struct Provenance {
   std::optional<JobOrigin> origin = std::nullopt;
   std::optional<EndedBatch> ended_batch = std::nullopt;
+  Envelope envelope = {};  // stays with the job wherever it goes
 
   bool operator==(const Provenance&) const = default;
 };
-// Empty if it has neither part.
+// Empty if it has no part. CheckPayload refuses an envelope that is over its bounds.
 std::string EncodeProvenance(const Provenance& provenance);
 // DataLoss if the bytes are not what EncodeProvenance returns.
 absl::StatusOr<Provenance> DecodeProvenance(std::string_view bytes);
+
+// A job and the dead letters that were made from it, seen as one.
+struct JobLineage {
+  JobId job = {};  // the first one
+  LogTime created = {};
+  LogTime first_started = {};  // 0: not noted
+  uint32_t attempts = 0;       // in all queues
+};
+// `origin`: that of the job's payload.
+JobLineage LineageOf(const Job& job, const std::optional<JobOrigin>& origin);
 
 struct PayloadView {
   absl::InlinedVector<Attribute, 2> attributes;  // in the order given; names may repeat
@@ -81,6 +115,15 @@ struct PayloadView {
   std::string_view group = {};       // empty: none
   std::string_view provenance = {};  // encoded, and checked by DecodePayload. Empty: none
 };
+
+// The names, types and values of the typed attributes. They share the body's limit with it.
+inline size_t TypedBytesOf(const PayloadView& payload) {
+  size_t bytes = 0;
+  for (const Attribute& each : payload.attributes) {
+    if (!each.type.empty()) bytes += each.name.size() + each.type.size() + each.value.size();
+  }
+  return bytes;
+}
 
 // InvalidArgument, naming the bound and the value, if a payload is over one of the bounds above
 // or over kDedupKeyBytesMax or kGroupNameBytesMax. Frontends call this before they encode.
@@ -94,6 +137,12 @@ void AppendPayload(std::string* out, const PayloadView& payload);
 
 // DataLoss if the bytes are not exactly one payload of a known version within the bounds.
 absl::StatusOr<PayloadView> DecodePayload(std::string_view bytes);
+
+// The first byte of a payload with more than untyped attributes, a dedup key and a body.
+inline constexpr uint8_t kPayloadVersion2 = 2;
+// True if the bytes are a payload with typed attributes or a provenance. An enqueue of it needs
+// kLevelOfTypedPayloads.
+bool IsTypedPayload(std::string_view bytes);
 
 // The digest that travels in the command and stands in the job's row: XXH3-64 of the bytes.
 uint64_t PayloadDigest(std::string_view bytes);

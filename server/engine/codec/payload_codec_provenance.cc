@@ -1,6 +1,7 @@
 // The provenance in a payload (payload_codec.h).
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -18,19 +19,38 @@ namespace {
 
 constexpr uint8_t kProvenanceHasOrigin = 1;
 constexpr uint8_t kProvenanceHasBatch = 2;
+constexpr uint8_t kProvenanceHasLineage = 4;
+constexpr uint8_t kProvenanceHasEnvelope = 8;
 
-void PutJobOrigin(std::string* out, const JobOrigin& origin) {
+uint8_t PartsOfProvenance(const Provenance& provenance) {
+  const std::optional<JobOrigin>& origin = provenance.origin;
+  const bool has_lineage =
+      origin.has_value() && (origin->first_job.value() | origin->first_created.micros() |
+                             origin->earlier_attempts | origin->first_started.micros()) != 0;
+  return static_cast<uint8_t>((origin.has_value() ? kProvenanceHasOrigin : 0) |
+                              (provenance.ended_batch.has_value() ? kProvenanceHasBatch : 0) |
+                              (has_lineage ? kProvenanceHasLineage : 0) |
+                              (provenance.envelope == Envelope() ? 0 : kProvenanceHasEnvelope));
+}
+
+void PutJobOrigin(std::string* out, uint8_t parts, const JobOrigin& origin) {
   PutBytes(out, origin.queue);
   field_codec::PutEnum(out, origin.reason);
   field_codec::PutEach(out, origin.job, origin.created, origin.left, origin.attempts,
                        origin.failures);
+  if ((parts & kProvenanceHasLineage) == 0) return;
+  field_codec::PutEach(out, origin.first_job, origin.first_created, origin.earlier_attempts,
+                       origin.first_started);
 }
-bool ReadJobOrigin(ByteReader* in, JobOrigin* origin) {
+bool ReadJobOrigin(ByteReader* in, uint8_t parts, JobOrigin* origin) {
   return in->Bytes(&origin->queue) && IsValidQueueName(origin->queue) &&
          field_codec::ReadEnum(in, BuriedReason::kExpired, &origin->reason) &&
          origin->reason >= BuriedReason::kAttemptsExhausted &&
          field_codec::ReadEach(in, &origin->job, &origin->created, &origin->left, &origin->attempts,
-                               &origin->failures);
+                               &origin->failures) &&
+         ((parts & kProvenanceHasLineage) == 0 ||
+          field_codec::ReadEach(in, &origin->first_job, &origin->first_created,
+                                &origin->earlier_attempts, &origin->first_started));
 }
 
 void PutEndedBatch(std::string* out, const EndedBatch& batch) {
@@ -54,16 +74,27 @@ bool ReadEndedBatch(ByteReader* in, EndedBatch* batch) {
                                &batch->created, &batch->ended);
 }
 
+void PutEnvelope(std::string* out, const Envelope& envelope) {
+  PutBytes(out, envelope.sender);
+  PutBytes(out, envelope.trace_header);
+  PutBytes(out, envelope.dedup_id);
+}
+bool ReadEnvelope(ByteReader* in, Envelope* envelope) {
+  return in->Bytes(&envelope->sender) && envelope->sender.size() <= kSenderBytesMax &&
+         in->Bytes(&envelope->trace_header) &&
+         envelope->trace_header.size() <= kTraceHeaderBytesMax && in->Bytes(&envelope->dedup_id) &&
+         envelope->dedup_id.size() <= kDedupKeyBytesMax;
+}
+
 }  // namespace
 
 std::string EncodeProvenance(const Provenance& provenance) {
-  const auto parts =
-      static_cast<uint8_t>((provenance.origin.has_value() ? kProvenanceHasOrigin : 0) |
-                           (provenance.ended_batch.has_value() ? kProvenanceHasBatch : 0));
+  const uint8_t parts = PartsOfProvenance(provenance);
   std::string out;
   if (parts != 0) PutFixed8(&out, parts);
-  if (provenance.origin.has_value()) PutJobOrigin(&out, *provenance.origin);
+  if (provenance.origin.has_value()) PutJobOrigin(&out, parts, *provenance.origin);
   if (provenance.ended_batch.has_value()) PutEndedBatch(&out, *provenance.ended_batch);
+  if ((parts & kProvenanceHasEnvelope) != 0) PutEnvelope(&out, provenance.envelope);
   return out;
 }
 
@@ -73,15 +104,30 @@ absl::StatusOr<Provenance> DecodeProvenance(std::string_view bytes) {
   ByteReader in(bytes);
   uint8_t parts = 0;
   const bool ok =
-      field_codec::ReadFlags(&in, kProvenanceHasOrigin | kProvenanceHasBatch, &parts) &&
-      parts != 0 &&
-      ((parts & kProvenanceHasOrigin) == 0 || ReadJobOrigin(&in, &provenance.origin.emplace())) &&
+      in.Fixed8(&parts) && parts != 0 &&
+      ((parts & kProvenanceHasOrigin) == 0 ||
+       ReadJobOrigin(&in, parts, &provenance.origin.emplace())) &&
       ((parts & kProvenanceHasBatch) == 0 ||
-       ReadEndedBatch(&in, &provenance.ended_batch.emplace()));
-  if (ok && in.Done()) return provenance;
+       ReadEndedBatch(&in, &provenance.ended_batch.emplace())) &&
+      ((parts & kProvenanceHasEnvelope) == 0 || ReadEnvelope(&in, &provenance.envelope));
+  if (ok && parts == PartsOfProvenance(provenance) && in.Done()) return provenance;
   return absl::DataLossError("provenance of " + std::to_string(bytes.size()) +
                              " bytes: malformed at byte " +
                              std::to_string(bytes.size() - in.remaining()));
+}
+
+JobLineage LineageOf(const Job& job, const std::optional<JobOrigin>& origin) {
+  JobLineage lineage = {.job = job.id,
+                        .created = job.created,
+                        .first_started = job.first_started,
+                        .attempts = job.attempts};
+  if (!origin.has_value()) return lineage;
+  const bool is_chain = origin->first_job != JobId();
+  lineage.job = is_chain ? origin->first_job : origin->job;
+  lineage.created = is_chain ? origin->first_created : origin->created;
+  if (origin->first_started != LogTime()) lineage.first_started = origin->first_started;
+  lineage.attempts += origin->earlier_attempts + origin->attempts;
+  return lineage;
 }
 
 }  // namespace holdfast

@@ -77,6 +77,20 @@ TEST(Payload, BoundsAreNamedWithTheValue) {
   EXPECT_TRUE(CheckPayload(payload).ok());
 }
 
+TEST(Payload, TypedAttributesShareTheLimitOfTheBody) {
+  const std::string half(kBodyBytesMax / 2, 'v');
+  const std::string_view bytes = half;
+  PayloadView payload;
+  payload.attributes.push_back({"n", bytes, "T"});
+  payload.body = bytes.substr(2);
+  EXPECT_TRUE(CheckPayload(payload).ok());
+  payload.body = bytes.substr(1);
+  EXPECT_FALSE(CheckPayload(payload).ok());
+  payload.body = {};
+  payload.attributes[0].type = bytes.substr(0, kAttributeTypeBytesMax + 1);
+  EXPECT_NE(CheckPayload(payload).ToString().find("257"), std::string::npos);
+}
+
 TEST(Provenance, RoundTripsAndIsStrict) {
   RandomValues random(20260102);
   for (int i = 0; i < 300; ++i) {

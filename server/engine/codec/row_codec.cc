@@ -126,19 +126,19 @@ bool ReadTravel(ByteReader* in, Job* job) {
 bool ReadHistoryFields(ByteReader* in, Job* job) {
   constexpr uint32_t kKeepSecondsEnd = 1 << 24;
   uint32_t keep_seconds = 0;
-  Ending ending = Ending::kNone;
-  if (!Read(in, &keep_seconds) || keep_seconds >= kKeepSecondsEnd ||
-      !field_codec::ReadEnum(in, Ending::kReplaced, &ending)) {
+  uint8_t ending = 0;
+  if (!Read(in, &keep_seconds) || keep_seconds >= kKeepSecondsEnd || !in->Fixed8(&ending)) {
     return false;
   }
   job->keep_seconds = keep_seconds % kKeepSecondsEnd;
-  job->ending = ending;
-  return ReadEach(in, &job->note_bytes, &job->first_started, &job->started);
+  SetEndingByte(ending, job);
+  return job->ending <= Ending::kReplaced &&
+         ReadEach(in, &job->note_bytes, &job->first_started, &job->started);
 }
 
 char* WriteHistoryFields(char* out, const Job& job) {
   out = WriteVarint(out, job.keep_seconds);
-  *out++ = static_cast<char>(job.ending);
+  *out++ = static_cast<char>(EndingByteOf(job));
   out = WriteVarint(out, job.note_bytes);
   out = WriteVarint(out, job.first_started.micros());
   return WriteVarint(out, job.started.micros());
@@ -197,8 +197,9 @@ constexpr uint8_t kHasLaterOptions = 4;
 constexpr uint8_t kHasGroupTotals = 8;
 constexpr uint8_t kHasLaneState = 16;
 constexpr uint8_t kHasPushRow = 32;
-constexpr uint8_t kQueueRowFlags = kHasPushRow | kHasOptions | kHasLevel5Fields | kHasLaterOptions |
-                                   kHasGroupTotals | kHasLaneState;
+constexpr uint8_t kHasChangeMarks = 64;
+constexpr uint8_t kQueueRowFlags = kHasChangeMarks | kHasPushRow | kHasOptions | kHasLevel5Fields |
+                                   kHasLaterOptions | kHasGroupTotals | kHasLaneState;
 constexpr uint32_t kLevel5OptionFields = OptionFieldsUpTo(kLevelOfRates) & ~kFirstLevelOptionFields;
 
 void PutLevel5Fields(std::string* out, const QueueRecord& queue) {
@@ -263,7 +264,10 @@ bool ReadQueue(ByteReader* in, QueueRecord* record) {
          ((flags & kHasLaterOptions) == 0 || ReadLaterOptions(in, &record->options)) &&
          ((flags & kHasGroupTotals) == 0 || ReadGroupTotals(in, &record->groups.Mutable())) &&
          ((flags & kHasLaneState) == 0 || ReadLaneState(in, &record->lane.Mutable())) &&
-         ((flags & kHasPushRow) == 0 || ReadPushRow(in, &record->push)) && in->Done();
+         ((flags & kHasPushRow) == 0 || ReadPushRow(in, &record->push)) &&
+         ((flags & kHasChangeMarks) == 0 ||
+          (ReadEach(in, &record->changed, &record->keys_from) && HasChangeMarks(*record))) &&
+         in->Done();
 }
 
 // --- Small rows.
@@ -617,7 +621,8 @@ std::string EncodeQueueRow(const QueueRecord& record) {
                                        (later != 0 ? kHasLaterOptions : 0) |
                                        (record.groups.empty() ? 0 : kHasGroupTotals) |
                                        (record.lane.empty() ? 0 : kHasLaneState) |
-                                       (record.push == nullptr ? 0 : kHasPushRow)));
+                                       (record.push == nullptr ? 0 : kHasPushRow) |
+                                       (HasChangeMarks(record) ? kHasChangeMarks : 0)));
   PutBytes(&out, record.name);
   field_codec::PutOptions(&out, record.options, kFirstLevelOptionFields);
   Put(&out, record.created);
@@ -647,6 +652,7 @@ std::string EncodeQueueRow(const QueueRecord& record) {
     Put(&out, record.push->version);
     PutBytes(&out, record.push->settings);
   }
+  if (HasChangeMarks(record)) PutEach(&out, record.changed, record.keys_from);
   return out;
 }
 

@@ -486,11 +486,9 @@ void LeaderClient::TryReserve(ReserveId id) {
     return parts_.shard->Reserve(std::move(own));
   }
   const ReserveRequest& request = waiter.request;
-  ReserveCommand reserve{
-      .queues = {}, .max = request.max, .holder = request.holder, .lease = request.lease};
-  reserve.queues.assign(request.queues.begin(), request.queues.end());
   Submission submission;
-  submission.command = EncodeCommand({.request = request.request, .body = std::move(reserve)});
+  submission.command =
+      EncodeCommand({.request = request.request, .body = ReserveCommandOf(request)});
   submission.done = [this, id](ExecuteResult result) { OnLoop(id, std::move(result)); };
   Begin(std::move(submission));
 }

@@ -13,6 +13,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
+#include "base/mutant.h"
 #include "base/types.h"
 #include "queue/machine.h"
 
@@ -49,6 +50,14 @@ template <class Queues>
 bool MayFindJobIn(const Machine& machine, const Queues& queues) {
   return std::any_of(queues.begin(), queues.end(),
                      [&machine](const auto& queue) { return MayFindJob(machine, queue); });
+}
+
+// True if a reserve, as a request or a command, would be refused with kQueueChanged.
+template <class Reserve>
+bool HasStaleRevision(const Machine& machine, const Reserve& reserve) {
+  return reserve.revision != QueueRevision() && !reserve.queues.empty() &&
+         !MeetsRevision(machine.FindQueue(reserve.queues.front()), reserve.revision) &&
+         !MutantIs(Mutant::kEmptyQueueSkipsRevision);
 }
 
 }  // namespace holdfast

@@ -74,10 +74,8 @@ void Proposer::ForgetReserves(const InFlight& entry) {
 
 void Proposer::AddReserve(WaiterPtr waiter) {
   const ReserveRequest& request = waiter->request;
-  ReserveCommand reserve{
-      .queues = {}, .max = request.max, .holder = request.holder, .lease = request.lease};
-  reserve.queues.assign(request.queues.begin(), request.queues.end());
-  commands_.push_back(EncodeCommand({.request = request.request, .body = std::move(reserve)}));
+  commands_.push_back(
+      EncodeCommand({.request = request.request, .body = ReserveCommandOf(request)}));
   bytes_ += EntryCost(commands_.back().size());
   slots_.push_back({.done = nullptr, .permit = {}, .waiter = std::move(waiter)});
 }

@@ -25,10 +25,11 @@ namespace {
 // How long after a refused proposal the next is made though no command comes.
 constexpr int64_t kRefusedRetryMicros = 100'000;
 
-// A repeated request must find in the log what the first one was given.
+// A repeated request must find in the log what the first one was given. The log also decides about
+// a revision that differs, because this replica may be behind.
 bool MayGrant(const Machine& machine, const ReserveRequest& request) {
   return request.request.has_session() || machine.Remembers(request.request) ||
-         MayFindJobIn(machine, request.queues);
+         MayFindJobIn(machine, request.queues) || HasStaleRevision(machine, request);
 }
 
 // The mutant: a delete is answered before it is agreed on.
@@ -170,7 +171,14 @@ void Shard::Reserve(WaiterPtr waiter) {
   CHECK(parts_.executor->IsCurrent());
   if (waiter->offer_only) return WaitForOffer(std::move(waiter));
   if (!leading()) return GiveBack(source_, std::move(waiter), leadership_.obstacle());
-  if (MayGrant(*machine_, waiter->request)) {
+  const ReserveRequest& request = waiter->request;
+  if ((request.notes_start || request.revision != QueueRevision()) &&
+      machine_->level() < std::max(kLevelOfRevisions, kLevelOfLateLeases)) {
+    const std::string command = EncodeCommand({.request = {}, .body = ReserveCommandOf(request)});
+    const absl::Status level = leader_commands_.CheckLevel(command);
+    if (!level.ok()) return std::move(waiter->done)(FailedResult(level));
+  }
+  if (MayGrant(*machine_, request)) {
     if (machine_->level() < kLevelOfReserveBytes) LimitReserve(*machine_, &waiter->request);
     proposer_.Try(std::move(waiter));
     return SchedulePump();

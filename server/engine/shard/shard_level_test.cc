@@ -56,6 +56,38 @@ TEST_F(ShardLevel, TakesNewCommandsOnceItIsRaised) {
   EXPECT_TRUE(node_.Await(Submit(MarkStateCommand{})).status.ok());
 }
 
+TEST_F(ShardLevel, RefusesNewKindsOfReserveBeforeItIsRaised) {
+  RaiseTo(FeatureLevel(5));
+  node_.Enqueued(node_.Enqueue("mail", "x"));
+  ReserveRequest noted;
+  noted.queues = {"mail"};
+  ReserveRequest revised = noted;
+  noted.notes_start = true;
+  revised.revision = RevisionOf(*node_.shard().machine().FindQueue("mail"));
+  const LogIndex before = node_.log().last();
+  EXPECT_EQ(node_.Await(node_.Reserve(noted)).status.code(), absl::StatusCode::kUnimplemented);
+  EXPECT_EQ(node_.Await(node_.Reserve(revised)).status.code(), absl::StatusCode::kUnimplemented);
+  EXPECT_EQ(node_.log().last(), before);
+}
+
+TEST_F(ShardLevel, WaitingReserveWithAnOldRevisionLeavesTheJobToTheNext) {
+  RaiseTo(kLevelOfRevisions);
+  ASSERT_TRUE(node_.Await(Submit(ConfigureQueueCommand{.queue = "mail"})).status.ok());
+  ReserveRequest request;
+  request.queues = {"mail"};
+  request.wait = absl::Seconds(20);
+  request.revision = RevisionOf(*node_.shard().machine().FindQueue("mail"));
+  const auto first = node_.Reserve(request);
+  const auto second = node_.Reserve("mail", request.wait);
+  node_.events().RunUntilIdle();
+  EXPECT_FALSE(first.has_value());
+  ASSERT_TRUE(node_.Await(Submit(DeleteQueueCommand{"mail"})).status.ok());
+  EXPECT_EQ(node_.Await(node_.Reserve(request)).outcome.code, OutcomeCode::kQueueChanged);
+  node_.Enqueued(node_.Enqueue("mail", "x"));
+  EXPECT_EQ(node_.Await(first).outcome.code, OutcomeCode::kQueueChanged);
+  EXPECT_EQ(node_.Await(second).outcome.grants.size(), 1u);
+}
+
 TEST_F(ShardLevel, KeepsItsLevelThroughARestart) {
   RaiseTo(FeatureLevel(2));
   node_.Flush();

@@ -38,6 +38,7 @@ PayloadView RandomValues::Payload(size_t body_bytes_max) {
   PayloadView payload;
   for (uint64_t i = prng_.Chance(1, 2) ? 0 : prng_.Below(kAttributesMax + 1); i > 0; --i) {
     payload.attributes.push_back({Bytes(100), Bytes(300)});
+    if (prng_.Chance(1, 16)) payload.attributes.back().type = Bytes(kAttributeTypeBytesMax);
   }
   if (prng_.Chance(1, 3)) payload.dedup_key = Bytes(kDedupKeyBytesMax);
   if (prng_.Chance(1, 3)) payload.group = GroupName();
@@ -83,6 +84,8 @@ Job RandomValues::AnyJob(JobId id) {
   }
   if (prng_.Chance(1, 8)) job.keep_seconds = Number32() & 0xffffff;
   if (prng_.Chance(1, 8)) job.ending = static_cast<Ending>(prng_.Below(7));
+  if (prng_.Chance(1, 8)) job.undelivered = Number32() & kUndeliveredMax;
+  job.needs_target = prng_.Chance(1, 8);
   if (prng_.Chance(1, 8)) job.note_bytes = Number32();
   if (prng_.Chance(1, 8)) job.first_started = Time();
   if (prng_.Chance(1, 8)) job.started = Time();
@@ -123,6 +126,10 @@ QueueOptions RandomValues::Options() {
       value = {.jobs = Number32() % kRateJobsMax + 1,
                .burst = Number32() % kRateJobsMax + 1,
                .period = prng_.Chance(1, 2) ? kRatePeriodMin : kRatePeriodMax};
+    } else if constexpr (std::is_same_v<Value, QueueLabels>) {
+      QueueLabels::Map map;
+      for (uint64_t i = prng_.Below(4); i > 0; --i) map[std::string(Bytes(20))] = Bytes(20);
+      value = QueueLabels(std::move(map));
     } else {
       value = Number();
     }
@@ -154,6 +161,8 @@ QueueRecord RandomValues::Queue() {
   if (prng_.Chance(1, 3)) record.groups.Mutable() = Totals();
   if (prng_.Chance(1, 3)) record.lane.Mutable() = {Time(), Time(), Code()};
   if (prng_.Chance(1, 3)) record.push = MakePushRow(Number() | 1, std::string(Bytes(300)) + 'p');
+  if (prng_.Chance(1, 3)) record.changed = Time();
+  if (prng_.Chance(1, 3)) record.keys_from = JobId(Number());
   if (record.options.max_rate.none()) return record;
   record.total_failed = Number();
   record.total_buried = Number();
@@ -399,6 +408,8 @@ RandomValues::EncodableCommand RandomValues::AnyCommand(size_t kind) {
     auto& body = std::get<EnqueueCommand>(enqueue.command.body);
     if (prng_.Chance(1, 4)) body.batch = ChangeOfBatch();
     if (prng_.Chance(1, 8)) body.existence = Existence::kRequire;
+    if (prng_.Chance(1, 16)) body.revision = QueueRevision(Number());
+    body.has_typed_payloads = prng_.Chance(1, 8);
     return enqueue;
   }
   return {{Request(), kind < 25 ? Body(kind) : RowCommand(kind), prng_.Chance(1, 10) ? "a,b*" : ""},
@@ -437,6 +448,7 @@ ReleaseCommand RandomValues::Release(std::optional<uint32_t> priority, const Fai
   if (prng_.Chance(1, 2)) release.delay = Duration();
   if (prng_.Chance(1, 4)) release.hold = Duration();
   if (prng_.Chance(1, 4)) release.hold_group = Duration();
+  if (prng_.Chance(1, 3)) release.rule = LeaseRule::kLatest;
   return release;
 }
 
@@ -454,6 +466,7 @@ DeleteCommand RandomValues::Delete() {
   if (prng_.Chance(1, 3)) command.results.resize(command.leases.size());
   for (ResultView& result : command.results) result = AnyResult();
   if (prng_.Chance(1, 3)) command.worker = Bytes(kWorkerNameBytesMax);
+  if (prng_.Chance(1, 3)) command.rule = LeaseRule::kLatest;
   return command;
 }
 
@@ -461,6 +474,7 @@ TouchCommand RandomValues::Touch() {
   TouchCommand touch = {Leases(), Duration()};
   if (prng_.Chance(1, 2)) touch.progress = ProgressView{Number32() % (kNoFraction + 1), Bytes(20)};
   touch.new_token = !touch.progress.has_value() && prng_.Chance(1, 2);
+  if (prng_.Chance(1, 3)) touch.rule = LeaseRule::kLatest;
   return touch;
 }
 
@@ -473,6 +487,7 @@ ConfigureQueueCommand RandomValues::ConfigureQueue() {
     configure.fields = kAllQueueOptionFields;
   }
   if (prng_.Chance(3, 4)) configure.push = prng_.Chance(1, 4) ? "" : Bytes(300);
+  if (prng_.Chance(1, 8)) configure.revision = QueueRevision(Number());
   return configure;
 }
 
@@ -501,6 +516,8 @@ CommandBody RandomValues::Body(size_t kind) {
     case 1: {
       ReserveCommand reserve{{}, Number32(), AnyHolder(), Duration()};
       for (uint64_t i = prng_.Below(4); i > 0; --i) reserve.queues.push_back(name());
+      if (prng_.Chance(1, 16)) reserve.revision = QueueRevision(Number());
+      reserve.notes_start = prng_.Chance(1, 4);
       return reserve;
     }
     case 2:
@@ -525,7 +542,7 @@ CommandBody RandomValues::Body(size_t kind) {
       return PauseQueueCommand{name(), Duration(), static_cast<Existence>(prng_.Below(2)),
                                Bytes(2)};
     case 12:
-      return PurgeQueueCommand{name(), static_cast<uint8_t>(prng_.Below(32))};
+      return PurgeQueueCommand{name(), static_cast<uint8_t>(prng_.Below(32)), prng_.Chance(1, 3)};
     case 13:
       return PutQueueOptionsCommand{name(), Options(), kAllQueueOptionFields};
     case 14:

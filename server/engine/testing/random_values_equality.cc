@@ -57,8 +57,8 @@ auto Fields(const AddressedJob& v) {
 }
 auto Fields(const MoveCommand::Move& v) { return std::tie(v.job, v.target); }
 auto Fields(const Arrival& v) {
-  return std::tuple_cat(
-      Fields(v.job), std::tie(v.parcel.job, v.parcel.departure, v.batch, v.is_letter, v.failures));
+  return std::tuple_cat(Fields(v.job), std::tie(v.parcel.job, v.parcel.departure, v.batch,
+                                                v.is_letter, v.failures, v.existence));
 }
 auto Fields(const AcknowledgeCommand::Receipt& v) {
   return std::tie(v.parcel.job, v.parcel.departure, v.code);
@@ -78,18 +78,21 @@ bool SameLists(const List& a, const List& b) {
 }
 
 bool SameBody(const EnqueueCommand& a, const EnqueueCommand& b) {
-  return a.queue == b.queue && SameLists(a.jobs, b.jobs) && a.existence == b.existence &&
+  return a.queue == b.queue && SameLists(a.jobs, b.jobs) && a.revision == b.revision &&
+         a.has_typed_payloads == b.has_typed_payloads && a.existence == b.existence &&
          a.batch.has_value() == b.batch.has_value() &&
          SameFields(a.batch.value_or(BatchChange()), b.batch.value_or(BatchChange()));
 }
 bool SameBody(const ReserveCommand& a, const ReserveCommand& b) {
-  return a.queues == b.queues && a.max == b.max && a.holder == b.holder && a.lease == b.lease;
+  return a.queues == b.queues && a.revision == b.revision && a.notes_start == b.notes_start &&
+         a.max == b.max && a.holder == b.holder && a.lease == b.lease;
 }
 bool SameBody(const ReserveJobCommand& a, const ReserveJobCommand& b) {
   return a.job == b.job && a.holder == b.holder && a.lease == b.lease;
 }
 bool SameBody(const DeleteCommand& a, const DeleteCommand& b) {
-  return SameLists(a.leases, b.leases) && a.results == b.results && a.worker == b.worker;
+  return SameLists(a.leases, b.leases) && a.results == b.results && a.rule == b.rule &&
+         a.worker == b.worker;
 }
 bool SameBody(const DeleteJobCommand& a, const DeleteJobCommand& b) {
   return a.jobs == b.jobs && a.reserved == b.reserved && a.keep_seconds == b.keep_seconds;
@@ -97,11 +100,11 @@ bool SameBody(const DeleteJobCommand& a, const DeleteJobCommand& b) {
 bool SameBody(const ReleaseCommand& a, const ReleaseCommand& b) {
   return SameLists(a.leases, b.leases) && a.mode == b.mode && a.priority == b.priority &&
          a.delay == b.delay && a.hold == b.hold && a.hold_group == b.hold_group &&
-         a.failure == b.failure;
+         a.rule == b.rule && a.failure == b.failure;
 }
 bool SameBody(const TouchCommand& a, const TouchCommand& b) {
   return SameLists(a.leases, b.leases) && a.lease == b.lease && a.progress == b.progress &&
-         a.new_token == b.new_token;
+         a.new_token == b.new_token && a.rule == b.rule;
 }
 bool SameBody(const BuryCommand& a, const BuryCommand& b) {
   return SameLists(a.leases, b.leases) && a.priority == b.priority && a.failure == b.failure;
@@ -118,7 +121,7 @@ bool SameBody(const PauseQueueCommand& a, const PauseQueueCommand& b) {
          a.reason == b.reason;
 }
 bool SameBody(const PurgeQueueCommand& a, const PurgeQueueCommand& b) {
-  return a.queue == b.queue && a.states == b.states;
+  return a.queue == b.queue && a.states == b.states && a.forgets_keys == b.forgets_keys;
 }
 bool SameBody(const PutQueueOptionsCommand& a, const PutQueueOptionsCommand& b) {
   return a.queue == b.queue && a.options == b.options && a.fields == b.fields;
@@ -172,7 +175,8 @@ bool SameBody(const CompleteCommand& a, const CompleteCommand& b) {
          a.worker == b.worker;
 }
 bool SameBody(const MoveCommand& a, const MoveCommand& b) {
-  return a.queue == b.queue && a.state == b.state && SameLists(a.moves, b.moves);
+  return a.queue == b.queue && a.state == b.state && SameLists(a.moves, b.moves) &&
+         a.renews == b.renews && a.existence == b.existence;
 }
 bool SameBody(const DeliverCommand& a, const DeliverCommand& b) {
   return a.from == b.from && a.to == b.to && a.shipment == b.shipment &&
@@ -193,7 +197,8 @@ bool SameBody(const FinishBatchCommand& a, const FinishBatchCommand& b) {
 }
 bool SameBody(const ConfigureQueueCommand& a, const ConfigureQueueCommand& b) {
   return a.queue == b.queue && a.presence == b.presence && a.options == b.options &&
-         a.fields == b.fields && a.push_version == b.push_version && a.push == b.push;
+         a.fields == b.fields && a.push_version == b.push_version && a.revision == b.revision &&
+         a.push == b.push;
 }
 bool SameBody(const SettlePushCommand& a, const SettlePushCommand& b) {
   return SameFields(a.held, b.held) && a.revision == b.revision && a.step == b.step &&
@@ -255,7 +260,8 @@ bool SameKey(const GraveKey& a, const GraveKey& b) { return a.set == b.set; }
 
 bool Same(const Job& a, const Job& b) {
   // std::tie cannot take bit-fields.
-  return SameFields(a, b) && a.keep_seconds == b.keep_seconds && a.ending == b.ending;
+  return SameFields(a, b) && a.keep_seconds == b.keep_seconds && a.ending == b.ending &&
+         a.undelivered == b.undelivered && a.needs_target == b.needs_target;
 }
 bool Same(const DedupRecord& a, const DedupRecord& b) { return SameFields(a, b); }
 
@@ -265,7 +271,7 @@ bool Same(const QueueRecord& a, const QueueRecord& b) {
                     v.idle_since, v.deadline, v.urgent, v.ttl_count, v.dedup_count, v.bytes,
                     v.total_enqueued, v.total_deleted, v.total_timeouts, v.total_pauses,
                     v.total_failed, v.total_buried, v.held_until, v.bucket, v.schedule_bytes,
-                    v.paused_since, v.pause_reason);
+                    v.paused_since, v.pause_reason, v.changed, v.keys_from);
   };
   const bool is_same_push = a.push && b.push ? SameFields(*a.push, *b.push) : a.push == b.push;
   return fields(a) == fields(b) && is_same_push && *a.groups == *b.groups &&

@@ -30,7 +30,13 @@ Provenance RandomValues::AnyProvenance() {
         prng_.Chance(1, 2) ? BuriedReason::kAttemptsExhausted : BuriedReason::kExpired;
     provenance.origin =
         JobOrigin{ValidName(), JobId(Number()), Time(), Time(), reason, Number32(), Number32()};
+    JobOrigin& origin = *provenance.origin;
+    if (prng_.Chance(1, 4)) origin.first_job = JobId(Number());
+    if (prng_.Chance(1, 4)) origin.first_created = Time();
+    if (prng_.Chance(1, 4)) origin.earlier_attempts = Number32();
+    if (prng_.Chance(1, 4)) origin.first_started = Time();
   }
+  if (prng_.Chance(1, 2)) provenance.envelope = {Bytes(2), Bytes(2), Bytes(2)};
   if (prng_.Chance(1, 2)) {
     const BatchCounts counts = {Number(), Number(), Number(), Number()};
     provenance.ended_batch =
@@ -85,6 +91,7 @@ Arrival RandomValues::AnyArrival() {
               static_cast<FailureCause>(prng_.Below(4)), Time(), Number32(), NodeId(Number())};
     record.SetText({Bytes(20), Bytes(20), Bytes(20), Bytes(20)});
   }
+  if (prng_.Chance(1, 4)) arrival.existence = Existence::kRequire;
   return arrival;
 }
 
@@ -106,6 +113,8 @@ CommandBody RandomValues::OutboxCommand(size_t kind) {
                           static_cast<JobState>(prng_.Below(kJobStates))};
       move.moves.resize(items);
       for (MoveCommand::Move& one : move.moves) one = {JobId(Number()), Bytes(20)};
+      move.renews = prng_.Chance(1, 2);
+      if (prng_.Chance(1, 2)) move.existence = Existence::kRequire;
       return move;
     }
     case 31: {

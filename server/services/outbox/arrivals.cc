@@ -1,10 +1,12 @@
 #include "server/services/outbox/arrivals.h"
 
 #include <algorithm>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "base/mutant.h"
 #include "base/status_macros.h"
 #include "queue/command.h"
 #include "server/engine/codec/addressed_job_codec.h"
@@ -30,11 +32,30 @@ void KeepTimesOfMovedJob(const Job& parcel, LogTime now, JobSpec* spec) {
   const LogTime ready = parcel.due + parcel.delay;
   if (parcel.delay > LogDuration() && ready > now)
     spec->delay = std::min(ready - now, parcel.delay);
+  if (IsRenewed(parcel)) return;
   if (parcel.expires == LogTime::Never()) {
     spec->ttl = LogDuration::Max();
   } else {
     spec->ttl = parcel.expires > now ? parcel.expires - now : LogDuration::Micros(1);
   }
+}
+
+JobOrigin OriginOfLetter(const Job& parcel, std::string_view source,
+                         const std::optional<JobOrigin>& earlier) {
+  const JobLineage lineage = LineageOf(parcel, earlier);
+  JobOrigin origin = {.queue = source,
+                      .job = parcel.id,
+                      .created = parcel.created,
+                      .left = parcel.due,
+                      .reason = parcel.buried_reason,
+                      .attempts = parcel.attempts,
+                      .failures = parcel.failures + parcel.losses,
+                      .first_started = lineage.first_started};
+  if (!earlier.has_value() || MutantIs(Mutant::kChainForgetsFirstJob)) return origin;
+  origin.first_job = lineage.job;
+  origin.first_created = lineage.created;
+  origin.earlier_attempts = lineage.attempts - parcel.attempts;
+  return origin;
 }
 
 }  // namespace
@@ -48,36 +69,33 @@ absl::StatusOr<std::string> EncodeArrivingJob(const Job& parcel, const LaneEnds&
   spec.priority = parcel.priority;
   spec.lease = parcel.lease;
   spec.group = view.group;
+  const bool has_turned_back = parcel.needs_target && lane.target == lane.source;
   if (parcel.travel == Travel::kLetter) {
-    provenance.origin = {.queue = lane.source,
-                         .job = parcel.id,
-                         .created = parcel.created,
-                         .left = parcel.due,
-                         .reason = parcel.buried_reason,
-                         .attempts = parcel.attempts,
-                         .failures = parcel.failures + parcel.losses};
+    // The workers of its own queue must not get a job whose ttl has ended.
+    spec.buried = has_turned_back && parcel.buried_reason == BuriedReason::kExpired;
+    provenance.origin = OriginOfLetter(parcel, lane.source, provenance.origin);
   } else {
     KeepTimesOfMovedJob(parcel, now, &spec);
-    if (provenance.origin.has_value() && provenance.origin->queue == lane.target) {
-      provenance.origin.reset();
-    }
+    const bool is_home = provenance.origin.has_value() && provenance.origin->queue == lane.target;
+    if (!has_turned_back && (is_home || IsRenewed(parcel))) provenance.origin.reset();
   }
   return AddressWith(provenance, lane.target, spec, view);
 }
 
 absl::StatusOr<std::vector<std::string>> EncodeFollowUpsOf(const BatchRow& batch) {
-  const Provenance provenance = {.ended_batch =
-                                     EndedBatch{.queue = batch.queue,
-                                                .name = batch.name,
-                                                .cancel_requested = batch.cancel_requested,
-                                                .counts = batch.counts,
-                                                .created = batch.created,
-                                                .ended = batch.ended}};
+  Provenance provenance = {.ended_batch = EndedBatch{.queue = batch.queue,
+                                                     .name = batch.name,
+                                                     .cancel_requested = batch.cancel_requested,
+                                                     .counts = batch.counts,
+                                                     .created = batch.created,
+                                                     .ended = batch.ended}};
   std::vector<std::string> jobs;
   for (const std::string* const bytes : {&batch.on_success, &batch.on_end}) {
     if (bytes->empty()) continue;
     ASSIGN_OR_RETURN(const AddressedJob job, DecodeAddressedJob(*bytes));
     ASSIGN_OR_RETURN(const PayloadView payload, DecodePayload(job.payload));
+    ASSIGN_OR_RETURN(const Provenance own, ProvenanceIn(payload));
+    provenance.envelope = own.envelope;
     jobs.push_back(AddressWith(provenance, job.queue, job.spec, payload));
   }
   return jobs;

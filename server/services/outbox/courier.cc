@@ -66,6 +66,7 @@ struct Courier::Shipment {
                          .batch = parcel.batch,
                          .is_letter = parcel.travel == Travel::kLetter};
       ASSIGN_OR_RETURN(arrival.job, DecodeAddressedJob(jobs.emplace_back(std::move(job))));
+      if (parcel.needs_target) arrival.existence = Existence::kRequire;
       if (arrival.is_letter) arrival.failures = std::move(view.failures);
       command.arrivals.push_back(std::move(arrival));
     }
@@ -234,7 +235,10 @@ void Courier::Send(const ShipmentPtr& shipment) {
 
 void Courier::NoteRefusals(const Shipment& shipment, const Outcome& delivered) {
   auto& backoffs = channels_[shipment.command.to].backoffs;
-  const auto arrived = [](const ItemOutcome& item) { return item.code == OutcomeCode::kOk; };
+  // A parcel whose target is missing leaves its lane too, so the others need not wait.
+  const auto arrived = [](const ItemOutcome& item) {
+    return item.code == OutcomeCode::kOk || item.code == OutcomeCode::kQueueNotFound;
+  };
   if (backoffs.empty() && std::all_of(delivered.items.begin(), delivered.items.end(), arrived)) {
     return;
   }

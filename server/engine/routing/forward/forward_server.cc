@@ -47,6 +47,21 @@ bool AreWhole(const DecodedCommand& decoded) {
   return true;
 }
 
+// The queue may turn out to have changed once the replica has caught up.
+void AnswerWithoutJobs(Shard* shard, const ReserveCommand& reserve, ExecuteDone done) {
+  if (reserve.revision == QueueRevision() || reserve.queues.empty()) {
+    return shard->queries()->AnswerNothingReady(std::move(done));
+  }
+  shard->queries()->AnswerNothingReady([shard, queue = std::string(reserve.queues.front()),
+                                        revision = reserve.revision,
+                                        done = std::move(done)](ExecuteResult result) mutable {
+    if (result.status.ok() && !MeetsRevision(shard->machine().FindQueue(queue), revision)) {
+      result.outcome.code = OutcomeCode::kQueueChanged;
+    }
+    std::move(done)(std::move(result));
+  });
+}
+
 }  // namespace
 
 void ForwardServer::Handle(std::shared_ptr<const std::string> request, Reply reply) {
@@ -150,8 +165,9 @@ void ForwardServer::Execute(const ForwardRequest& request, ExecuteDone done) {
   const auto* const reserve = std::get_if<ReserveCommand>(&command.body);
   // Most often nothing is ready, which takes no entry. Repeated it must be looked for in the log.
   const bool repeated = request.repeated || shard_->machine().Remembers(command.request);
-  if (reserve != nullptr && !repeated && !MayFindJobIn(shard_->machine(), reserve->queues)) {
-    return shard_->queries()->AnswerNothingReady(std::move(done));
+  if (reserve != nullptr && !repeated && !MayFindJobIn(shard_->machine(), reserve->queues) &&
+      !HasStaleRevision(shard_->machine(), *reserve)) {
+    return AnswerWithoutJobs(shard_, *reserve, std::move(done));
   }
   Submission submission;
   submission.command = std::string(request.command);

@@ -34,7 +34,6 @@ constexpr auto LastOnWire(JobState) { return JobState::kBuried; }
 constexpr auto LastOnWire(BuriedReason) { return BuriedReason::kExpired; }
 constexpr auto LastOnWire(DedupScope) { return DedupScope::kDone; }
 constexpr auto LastOnWire(Travel) { return Travel::kLetter; }
-constexpr auto LastOnWire(Ending) { return Ending::kUnknown; }
 constexpr auto LastOnWire(SetOrder) { return SetOrder::kDescending; }
 constexpr auto LastOnWire(FailureCause) { return FailureCause::kWorkerLost; }
 constexpr auto LastOnWire(ResultKind) { return ResultKind::kLost; }

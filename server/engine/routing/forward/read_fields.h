@@ -131,20 +131,20 @@ void Fields(auto& io, Is<Job> auto& value) {
   auto& [id, queue, state, buried_reason, last_try, key_scope, priority, epoch, losses, due,
          created, expires, lease, delay, token, attempts, failures, reserves, timeouts, releases,
          buries, kicks, payload_size_bytes, payload_digest, holder, current_lease, failure_records,
-         travel, is_letter, charged, group, batch, keep_seconds, ending, note_bytes, first_started,
-         started] = value;
-  // No reference can bind to these two bit-fields.
+         travel, is_letter, charged, group, batch, keep_seconds, ending, undelivered, needs_target,
+         note_bytes, first_started, started] = value;
+  // No reference can bind to the bit-fields.
   uint32_t keep = keep_seconds;
-  Ending end = ending;
+  uint8_t end = EndingByteOf(value);
   io(id, queue, state, buried_reason, last_try, key_scope, priority, epoch, losses, due, created,
      expires, lease, delay, token, attempts, failures, reserves, timeouts, releases, buries, kicks,
      payload_size_bytes, payload_digest, holder, current_lease, failure_records, travel, is_letter,
      charged, group, batch, keep, end, note_bytes, first_started, started);
   constexpr uint32_t kKeepBits = (1 << 24) - 1;
-  io.Require(keep <= kKeepBits);
+  io.Require(keep <= kKeepBits && (end & 0xf) <= static_cast<int>(Ending::kUnknown));
   if constexpr (!std::is_const_v<std::remove_reference_t<decltype(value)>>) {
     value.keep_seconds = keep & kKeepBits;
-    value.ending = end;
+    SetEndingByte(end, &value);
   }
 }
 
@@ -204,11 +204,12 @@ void Fields(auto& io, Is<QueueRecord> auto& value) {
   auto& [id, name, options, has_options, created, paused_until, pause, idle_since, deadline, epochs,
          counts, urgent, ttl_count, dedup_count, bytes, hash_by_state, total_enqueued,
          total_deleted, total_timeouts, total_pauses, total_failed, total_buried, held_until,
-         bucket, schedule_bytes, paused_since, pause_reason, groups, lane, push, finished] = value;
+         bucket, schedule_bytes, paused_since, pause_reason, groups, lane, push, finished, changed,
+         keys_from] = value;
   io(id, name, options, has_options, created, paused_until, pause, idle_since, deadline, epochs,
      counts, urgent, ttl_count, dedup_count, bytes, hash_by_state, total_enqueued, total_deleted,
      total_timeouts, total_pauses, total_failed, total_buried, held_until, bucket, schedule_bytes,
-     paused_since, pause_reason, groups, lane, push, finished);
+     paused_since, pause_reason, groups, lane, push, finished, changed, keys_from);
   io.Require(options.max_rate.valid() && options.group_max_rate.valid());
 }
 

@@ -136,10 +136,14 @@ std::optional<PayloadRef> Generation::FindPayload(JobId id) const {
 
 void Generation::QueueChanged(QueueId id, const QueueRecord* after) {
   if (backing_ == Backing::kNothing) return;
+  // Labels are shared in memory, but a flush writes them.
+  const auto bytes_of = [](const QueueRecord& queue) {
+    return sizeof(QueueRecord) + HeapBytes(queue.name) + queue.options.labels.bytes();
+  };
   const auto [slot, added] = queues_.try_emplace(id);
   std::unique_ptr<QueueRecord>& record = slot->second;
   if (added) small_bytes_ += kSlotBytes<Queues::value_type>;
-  if (record != nullptr) small_bytes_ -= sizeof(QueueRecord) + HeapBytes(record->name);
+  if (record != nullptr) small_bytes_ -= bytes_of(*record);
   if (after == nullptr) {
     record = nullptr;
     return;
@@ -149,7 +153,7 @@ void Generation::QueueChanged(QueueId id, const QueueRecord* after) {
   } else {
     *record = *after;
   }
-  small_bytes_ += sizeof(QueueRecord) + HeapBytes(record->name);
+  small_bytes_ += bytes_of(*record);
 }
 
 void Generation::DedupChanged(QueueId queue, std::string_view key, const DedupRecord* before,

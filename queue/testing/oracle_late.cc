@@ -1,0 +1,58 @@
+// The oracle's late leases.
+
+#include <algorithm>
+#include <cstdint>
+
+#include "queue/testing/oracle.h"
+
+namespace holdfast {
+
+Job* Oracle::LeasedUnder(LeaseRule rule, const LeaseRef& lease, OutcomeCode* why) {
+  Job* job = Leased(lease, why);
+  if (rule == LeaseRule::kValid || *why != OutcomeCode::kLeaseInvalid) return job;
+  job = Refreshed(lease.job);
+  if (job == nullptr) {
+    *why = OutcomeCode::kJobNotFound;
+    return nullptr;
+  }
+  if (job->state == JobState::kReserved || job->state == JobState::kBuried) return nullptr;
+  if (job->attempts == 0 || job->undelivered > 6) return nullptr;
+  if (lease.token.value() + job->undelivered != job->token.value()) return nullptr;
+  job->holder = Holder();
+  *why = OutcomeCode::kOk;
+  return job;
+}
+
+OutcomeCode Oracle::Resume(Job* job, LogDuration lease) {
+  const QueueOptions& options = QueueOf(*job)->options;
+  if (job->undelivered > 0) return OutcomeCode::kLeaseInvalid;
+  if (HasGroup(*job) && options.group_runs) return OutcomeCode::kLeaseInvalid;
+  uint64_t in_queue = 0;
+  uint64_t in_group = 0;
+  for (const Job& other : Range(job->queue, JobState::kReserved)) {
+    ++in_queue;
+    if (HasGroup(other) && other.group == job->group) ++in_group;
+  }
+  if ((options.max_reserved != 0 && in_queue >= options.max_reserved) ||
+      (options.group_max_reserved != 0 && in_group >= options.group_max_reserved)) {
+    return OutcomeCode::kReservedCap;
+  }
+  if (job->failures > 0 && job->failures + job->losses >= job->attempts) --job->failures;
+  job->state = JobState::kReserved;
+  job->current_lease = lease > LogDuration() ? lease : job->lease;
+  job->due = now_ + job->current_lease;
+  job->charged = LogTime();
+  awaited_.erase(job->id);
+  attempt_starts_[job->id] = job->started == LogTime() ? now_ : job->started;
+  return OutcomeCode::kOk;
+}
+
+void Oracle::GiveBack(Job* job) {
+  const int before = job->undelivered;
+  Refund(job);
+  MakeReadyOrDelayed(job, LogDuration());
+  if (level_ < FeatureLevel(6) || job->attempts == 0) return;
+  job->undelivered = static_cast<uint8_t>(std::min(before + 1, 7));
+}
+
+}  // namespace holdfast

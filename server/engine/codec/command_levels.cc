@@ -1,0 +1,112 @@
+#include "server/engine/codec/command_levels.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <utility>
+#include <variant>
+
+#include "queue/command_traits.h"
+#include "queue/option_table.h"
+#include "server/engine/codec/job_spec_codec.h"
+#include "server/engine/codec/note_codec.h"
+
+namespace holdfast {
+namespace {
+
+FeatureLevel LevelOfBody(const EnqueueCommand& body) {
+  FeatureLevel level = body.batch.has_value() ? kLevelOfOutbox : kFirstLevel;
+  if (body.existence == Existence::kRequire) level = std::max(level, kLevelOfConditions);
+  if (body.has_typed_payloads) level = std::max(level, kLevelOfTypedPayloads);
+  if (body.revision != QueueRevision()) level = std::max(level, kLevelOfRevisions);
+  for (const JobSpec& job : body.jobs) level = std::max(level, LevelOfJobSpec(job));
+  return level;
+}
+FeatureLevel LevelOfBody(const ReserveCommand& body) {
+  if (body.notes_start) return kLevelOfLateLeases;
+  return body.revision != QueueRevision() ? kLevelOfRevisions : kFirstLevel;
+}
+FeatureLevel LevelOfBody(const TickCommand& body) {
+  return body.job.has_value() ? LevelOfJobSpec(*body.job) : kFirstLevel;
+}
+FeatureLevel LevelOfBody(const DeleteCommand& body) {
+  if (body.rule == LeaseRule::kLatest) return kLevelOfLateLeases;
+  return HasDeleteReport(body) ? kLevelOfHistory : kFirstLevel;
+}
+FeatureLevel LevelOfBody(const DeleteJobCommand& body) {
+  return body.keep_seconds != 0 ? kLevelOfHistory : kFirstLevel;
+}
+FeatureLevel LevelOfBody(const TouchCommand& body) {
+  if (body.rule == LeaseRule::kLatest) return kLevelOfLateLeases;
+  if (body.new_token) return kLevelOfConditions;
+  return body.progress.has_value() ? kLevelOfHistory : kFirstLevel;
+}
+FeatureLevel LevelOfBody(const PurgeQueueCommand& body) {
+  if (body.forgets_keys) return kLevelOfForgottenKeys;
+  return (body.states & kPurgeFinished) != 0 ? kLevelOfHistory : kFirstLevel;
+}
+FeatureLevel LevelOfBody(const PauseQueueCommand& body) {
+  return body.reason.empty() ? kFirstLevel : kLevelOfPauseReasons;
+}
+FeatureLevel LevelOfBody(const PutQueueOptionsCommand& body) { return LevelOfOptions(body.fields); }
+FeatureLevel LevelOfBody(const ConfigureQueueCommand& body) { return LevelOfOptions(body.fields); }
+FeatureLevel LevelOfBody(const RaiseLevelCommand& body) { return body.level; }
+FeatureLevel LevelOfBody(const CloseHolderCommand& body) {
+  if (body.end == HolderEnd::kLeft) return kLevelOfLeftHolders;
+  return body.end == HolderEnd::kOrderly ? kFirstLevel : kLevelOfLosses;
+}
+FeatureLevel LevelOfBody(const ExpireCommand& body) {
+  return body.order == DueOrder::kOldestFirst ? kFirstLevel : kLevelOfDueOrder;
+}
+FeatureLevel LevelOfBody(const ReleaseCommand& body) {
+  if (body.rule == LeaseRule::kLatest) return kLevelOfLateLeases;
+  if (body.hold_group != LogDuration()) return kLevelOfGroups;
+  if (body.hold != LogDuration()) return kLevelOfRates;
+  return body.failure.empty() ? kFirstLevel : kLevelOfFailureRecords;
+}
+FeatureLevel LevelOfBody(const BuryCommand& body) {
+  return body.failure.empty() ? kFirstLevel : kLevelOfFailureRecords;
+}
+FeatureLevel LevelOfBody(const PutScheduleCommand& body) {
+  // A definition that needs level 6 starts with these bytes (server/services/schedule/FORMAT.md).
+  return body.spec.starts_with("\x02\x06") ? kLevelOfExtendedCron : kLevelOfSchedules;
+}
+template <class Body>
+FeatureLevel LevelOfBody(const Body&) {
+  return kFirstLevel;
+}
+
+}  // namespace
+
+FeatureLevel LevelNeededBy(const Command& command) {
+  FeatureLevel level = std::visit(
+      []<class Body>(const Body& body) {
+        return std::max(kTraitsOf<Body>.level, LevelOfBody(body));
+      },
+      command.body);
+  if (command.request.in_series()) level = std::max(level, kLevelOfRequestSeries);
+  return command.scope.empty() ? level : std::max(level, kLevelOfScopes);
+}
+
+bool DropOptionalParts(FeatureLevel level, CommandBody* body) {
+  if (auto* release = std::get_if<ReleaseCommand>(body)) {
+    if (level < kLevelOfFailureRecords) release->failure = {};
+  } else if (auto* bury = std::get_if<BuryCommand>(body)) {
+    if (level < kLevelOfFailureRecords) bury->failure = {};
+  } else if (auto* done = std::get_if<DeleteCommand>(body)) {
+    if (level < kLevelOfHistory) *done = {.leases = std::move(done->leases), .rule = done->rule};
+  } else if (auto* by_id = std::get_if<DeleteJobCommand>(body)) {
+    if (level < kLevelOfHistory) by_id->keep_seconds = 0;
+  } else if (auto* touch = std::get_if<TouchCommand>(body)) {
+    if (level < kLevelOfHistory) touch->progress.reset();
+  } else if (auto* pause = std::get_if<PauseQueueCommand>(body)) {
+    if (level < kLevelOfPauseReasons) pause->reason = {};
+  } else if (auto* put = std::get_if<PutQueueOptionsCommand>(body)) {
+    const uint32_t known = OptionFieldsUpTo(level);
+    if (NonDefaultOptions(put->options, ~known) == 0) put->fields &= known;
+  } else {
+    return false;
+  }
+  return true;
+}
+
+}  // namespace holdfast

@@ -1,0 +1,21 @@
+// The feature level that each command needs. Internal to server/engine/codec.
+//
+// Thread-safety: functions without state.
+
+#ifndef HOLDFAST_SERVER_ENGINE_CODEC_COMMAND_LEVELS_H_
+#define HOLDFAST_SERVER_ENGINE_CODEC_COMMAND_LEVELS_H_
+
+#include "queue/command.h"
+#include "queue/feature_level.h"
+
+namespace holdfast {
+
+// The lowest level whose replicas can read the command.
+FeatureLevel LevelNeededBy(const Command& command);
+
+// See FitToLevel. False if this kind of command has nothing to drop.
+bool DropOptionalParts(FeatureLevel level, CommandBody* body);
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_SERVER_ENGINE_CODEC_COMMAND_LEVELS_H_
