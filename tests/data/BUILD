@@ -34,7 +34,9 @@ holdfast_python_test(
 exports_files(
     ["level5/killed.tar.xz"],
     visibility = [
+        "//tests/api/security:__pkg__",
         "//tests/compat/iron:__pkg__",
+        "//tests/compat/sqs:__pkg__",
         "//tests/console:__pkg__",
     ],
 )

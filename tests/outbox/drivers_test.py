@@ -66,7 +66,8 @@ class Drivers(GateCase):
     def test_every_field_of_a_job_is_covered(self):
         specs = self.hf._specs([FIRST, *OTHERS], {})
         covered = {field.name for spec in specs for field, _ in spec.ListFields()}
-        self.assertEqual(set(specs[0].DESCRIPTOR.fields_by_name) - covered, {"buried"})
+        self.assertEqual(set(specs[0].DESCRIPTOR.fields_by_name) - covered,
+                         {"buried", "typed_attributes", "envelope"})
 
     def test_psycopg_and_psycopg2(self):
         for driver in (psycopg, psycopg2):

@@ -24,6 +24,7 @@ _WALL_CLOCK = {
     "server/cluster/data_dir/data_dir.cc": "the directory's identity says when it was made",
     "server/api/message_job.cc": "people read times of day",
     "server/frontend/grpc/grpc_server.h": "a node tells when it started",
+    "server/frontend/sqs/actions.cc": "the cluster's time is known as an offset from it",
     "server/services/manage/wall_time.h": "people read times of day",
     "server/net/event_loop.cc": "a node tells since when something is so",
     "server/engine/node/system_clocks.cc": "the cluster's clock begins with the time of day",

@@ -20,7 +20,8 @@ _ABOVE_ENGINE = ["base/", "proto/", "rpc/", "server/api/", "server/auth/", "serv
                  "server/engine/client_totals.h", "server/engine/hand_out.h",
                  "server/engine/testing/", "server/net/", "server/services/jobs/",
                  "server/services/manage/inspector.h", "server/services/manage/worker_registry.h"]
-_FRONTENDS = ("server/frontend", "server/frontend/iron", "server/services/jobs")
+_FRONTENDS = ("server/frontend", "server/frontend/iron", "server/frontend/sqs",
+              "server/services/jobs")
 
 # Folder -> the prefixes of our own headers that its files may include besides its own. The
 # longest matching folder counts. "base/pure" stands for the headers of //base:pure.
@@ -50,6 +51,8 @@ _ARROWS = {
                              "server/engine/codec/push_codec.h", "server/services/push/http/",
                              "server/services/push/iron_words.h",
                              "server/services/push/push_calls.h", "server/services/push/settings/"],
+    "server/frontend/sqs": [*_ABOVE_ENGINE, "server/frontend/json/json_tokens.h",
+                            "server/services/manage/move_tasks.h"],
     "server/net": ["base/", "replication/transport/secure_dialer.h", "server/"],
     "server/net/dial": ["base/", "replication/transport/client_stream.h",
                         "replication/transport/record.h", "server/"],

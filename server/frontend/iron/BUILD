@@ -18,7 +18,7 @@ holdfast_package(
         "//server/engine",
         "//server/engine:hand_out",
         "//server/engine/codec",
-        "//server/frontend/json",
+        "//server/frontend/json:tokens",
         "//server/net",
         "//server/net/http",
         "//server/services/push",

@@ -26,10 +26,10 @@
 #include "server/auth/rules.h"
 #include "server/engine/engine.h"
 #include "server/engine/hand_out.h"
-#include "server/frontend/iron/converter.h"
 #include "server/frontend/iron/iron_api.h"
 #include "server/frontend/iron/route.h"
 #include "server/net/http/http_message.h"
+#include "server/net/http/text_converter.h"
 
 namespace holdfast::iron {
 
@@ -39,7 +39,7 @@ struct Environment {
 
   const ApiOptions options;
   ReturnPath returns;
-  mutable Converter converter;  // last, because its tasks use the others
+  mutable TextConverter converter{"http_iron"};  // last, because its tasks use the others
 };
 
 class Call : public std::enable_shared_from_this<Call> {

@@ -1,12 +1,15 @@
 load("//tools/build:fuzz.bzl", "holdfast_fuzz_test")
-load("//tools/build:package.bzl", "holdfast_package")
+load("//tools/build:package.bzl", "holdfast_library", "holdfast_package")
 load("//tools/build:python.bzl", "holdfast_python_test")
 
 package(default_visibility = ["//visibility:public"])
 
 holdfast_package(
     end_to_end = ["//tests/api/http:api_test"],
-    exclude = ["openapi_file.h"],
+    exclude = [
+        "json_tokens.*",
+        "openapi_file.h",
+    ],
     test_deps = [
         "//base:pure",
         "//proto/holdfast/auth/v1:auth",
@@ -18,6 +21,7 @@ holdfast_package(
     unit = "daemon",
     deps = [
         ":openapi_file",
+        ":tokens",
         "//base",
         "//proto:methods",
         "//proto/google/rpc",
@@ -31,6 +35,19 @@ holdfast_package(
         "@grpc//:grpc++",
         "@nlohmann_json//:json",
         "@protobuf",
+    ],
+)
+
+# Separate, so that other frontends can read JSON without protobuf.
+holdfast_library(
+    name = "tokens",
+    srcs = ["json_tokens.cc"],
+    hdrs = ["json_tokens.h"],
+    unit = "daemon",
+    deps = [
+        "//base",
+        "@absl",
+        "@nlohmann_json//:json",
     ],
 )
 

@@ -21,9 +21,9 @@ from tests.harness import ports
 from tests.harness.cluster import member_settings
 from tests.harness.process import Process, run, temporary_folder
 from tests.harness.wait import PATIENCE_S, wait_until
+from tests.pypi.packages import PACKAGES
 
 EDITS_MAX = 100_000
-PACKAGES = os.path.abspath("tests/pypi/installed")
 sys.path.insert(0, PACKAGES)
 standardwebhooks = importlib.import_module("standardwebhooks")
 

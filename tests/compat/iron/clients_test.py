@@ -16,6 +16,7 @@ from tests.harness.node import Node, create_certificates
 from tests.harness.ports import split_address
 from tests.harness.process import run, temporary_folder
 from tests.harness.wait import wait_until
+from tests.pypi.packages import PACKAGES
 
 # Where it really is, with the node_modules that tools/setup has installed.
 PROGRAMS = (pathlib.Path(__file__).parent / "node" / "package-lock.json").resolve().parent
@@ -52,7 +53,7 @@ class Clients(unittest.TestCase):
         self.run_program("ironium_uses.js")
 
     def python_client(self, project: str) -> Any:
-        sys.path.insert(0, "tests/pypi/installed")
+        sys.path.insert(0, PACKAGES)
         # IronMQ.queues() looks for this function where Python 2 had it.
         self.enterContext(
             unittest.mock.patch.object(urllib, "urlencode", urllib.parse.urlencode, create=True))

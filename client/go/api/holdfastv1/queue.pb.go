@@ -386,8 +386,8 @@ type Queue struct {
 	// Default: none. Requires feature level 6. Option; mask path "labels".
 	Labels map[string]string `protobuf:"bytes,30,rep,name=labels,proto3" json:"labels,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// True: a dead letter does not create the dead_letter_queue. If that is missing, the letter comes
-	// back to this queue, ready and with a new id. Default: false. Requires feature level 6. Option;
-	// mask path "dead_letter_must_exist".
+	// back to this queue with a new id: buried if it had expired, and otherwise ready. Default:
+	// false. Requires feature level 6. Option; mask path "dead_letter_must_exist".
 	DeadLetterMustExist bool `protobuf:"varint,31,opt,name=dead_letter_must_exist,json=deadLetterMustExist,proto3" json:"dead_letter_must_exist,omitempty"`
 	// True: a dead letter that runs out of attempts here goes on to this queue's dead_letter_queue,
 	// instead of being buried. Default: false. Requires feature level 6. Option; mask path
