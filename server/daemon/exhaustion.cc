@@ -32,7 +32,8 @@ std::atomic<bool> logs_exhaustion_as_json = false;
 [[noreturn]] void ExitExhausted(const char* why, const char* note = "") {
   static std::atomic<bool> is_exiting = false;
   if (is_exiting.exchange(true)) {
-    sleep(5);  // for the thread that writes the message
+    const timespec wait = {.tv_sec = 5, .tv_nsec = 0};
+    nanosleep(&wait, nullptr);  // for the thread that writes the message
     _exit(1);
   }
   const absl::CivilSecond now = absl::CivilSecond(1970) + std::time(nullptr);

@@ -27,6 +27,7 @@ MemoryBudget PlanNodeMemory(const ServeConfig& config) {
   return budget;
 }
 
+// NOLINTBEGIN(concurrency-mt-unsafe): mallopt, before the node starts its threads.
 void TuneAllocator(const MemoryBudget& budget) {
   // What one thread allocates another frees here, so an arena a thread only fragments memory.
   mallopt(M_ARENA_MAX, 4);
@@ -40,6 +41,7 @@ void TuneAllocator(const MemoryBudget& budget) {
   // Huge pages would fill the holes again, and give each stack 2 MiB.
   if (budget.is_tight) prctl(PR_SET_THP_DISABLE, 1L, 0L, 0L, 0L);
 }
+// NOLINTEND(concurrency-mt-unsafe)
 
 void SizeEngine(const MemoryBudget& budget, NodeEngine::Options* options) {
   options->hot_jobs_max = budget.hot_jobs;
