@@ -114,8 +114,6 @@ class Lifecycle {
   void ExpireJob(QueueState* queue, JobNode* node);
   // It enters the queue's history, or is deleted if it keeps no record.
   void Finish(QueueState* queue, JobNode* node, const JobExit& exit);
-  // It leaves no record. For parcels and finished jobs too.
-  void Delete(QueueState* queue, JobNode* node, MemberEnd end);
   // As Transfer. If it keeps a record, it gets its ending and its note.
   void Leave(QueueState* queue, JobNode* node, QueueState* to, const JobExit& exit);
   // A parcel has arrived. It enters the history of `source`, if it has an ending and that is not
@@ -145,6 +143,8 @@ class Lifecycle {
   const JobChanges& changes() const { return changes_; }
 
  private:
+  // An unlinked job ends without a record. For parcels and finished jobs too.
+  void Delete(QueueState* queue, JobNode* node, MemberEnd end);
   // A job that is not reserved has no lease and no holder.
   static void SetUnreserved(JobState state, BuriedReason reason, LogTime due, Job* job) {
     if (job->state == JobState::kReserved) job->undelivered = 0;

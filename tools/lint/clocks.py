@@ -21,6 +21,8 @@ _WALL_CLOCK = {
     "cli/backup/push_restorer.cc": "old push secrets end at a time of day",
     "cli/backup/queue_restorer.cc": "a backup stores times of day",
     "server/daemon/binlog_takeover.cc": "beanstalkd's binlog stores times of day",
+    "server/daemon/exhaustion.cc": "a line of the log has a time of day",
+    "server/services/backup/backup_folder.cc": "a backup's name is a time of day",
     "server/cluster/data_dir/data_dir.cc": "the directory's identity says when it was made",
     "server/api/message_job.cc": "people read times of day",
     "server/frontend/grpc/grpc_server.h": "a node tells when it started",

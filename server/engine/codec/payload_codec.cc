@@ -103,8 +103,15 @@ size_t PayloadSize(const PayloadView& payload) {
 }
 
 void AppendPayload(std::string* out, const PayloadView& payload) {
-  CHECK(CheckPayload(payload).ok());
   const uint8_t flags = FlagsOfPayload(payload);
+  // Most jobs have only a body.
+  if (flags == 0 && payload.attributes.empty() && payload.dedup_key.empty()) {
+    static constexpr char kHead[] = {kPayloadVersion, 0, 0};
+    CHECK_LE(payload.body.size(), kBodyBytesMax);
+    out->append(kHead, sizeof(kHead)).append(payload.body);
+    return;
+  }
+  CHECK(CheckPayload(payload).ok());
   PutFixed8(out, flags == 0 ? kPayloadVersion : kPayloadVersion2);
   PutVarint(out, payload.attributes.size());
   for (const Attribute& attribute : payload.attributes) {
