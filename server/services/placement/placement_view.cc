@@ -142,6 +142,15 @@ void FillPlacedNodes(const PlacementCase& now, plv1::PlacementView* view) {
   }
 }
 
+// Without a table, no move shows that a new member is still copying the shards.
+bool HasAllMembersVoting(const NodeFacts& facts, const plv1::PlacementView& view) {
+  return std::ranges::all_of(facts.replicas, [&view](const ReplicaFacts& replica) {
+    const auto shard = static_cast<int>(replica.shard.value());
+    return shard < view.shards_size() &&
+           std::ssize(replica.voters) == view.shards(shard).voters_size();
+  });
+}
+
 // REQUIRES: the view has its shards and nodes.
 bool IsPlacementSettled(const PlacementCase& now, const plv1::PlacementView& view) {
   for (const plv1::ShardPlacement& shard : view.shards()) {
@@ -157,6 +166,7 @@ bool IsPlacementSettled(const PlacementCase& now, const plv1::PlacementView& vie
     if (facts == nullptr) continue;
     if (node.copies() != node.replicas()) return false;
     if (view.placed() && facts->placement_version < now.table.version) return false;
+    if (!view.placed() && !HasAllMembersVoting(*facts, view)) return false;
   }
   // Nothing is planned for a lone node, or for a cluster that is to keep everything everywhere.
   const bool has_plan = view.placed() || now.table.settings.replicas != kAllReplicas;

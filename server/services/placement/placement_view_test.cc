@@ -78,6 +78,26 @@ TEST_F(PlacementViewTest, IsNotSettledBeforeThePlannerHasHeardANewMember) {
   EXPECT_FALSE(View().settled());
 }
 
+TEST_F(PlacementViewTest, WithoutATableIsNotSettledUntilANewMemberVotes) {
+  table_ = {};
+  const auto is_settled_with = [this](const std::vector<NodeId>& voters) {
+    for (auto& [node, facts] : facts_) {
+      facts.replicas.clear();
+      for (uint32_t shard = 0; shard < kShards; ++shard) {
+        facts.replicas.push_back({.shard = ShardId(shard),
+                                  .leading = node == NodeId(1),
+                                  .term = Term(2),
+                                  .applied_term = Term(2),
+                                  .voters = voters,
+                                  .caught_up = voters});
+      }
+    }
+    return View().settled();
+  };
+  EXPECT_FALSE(is_settled_with({NodeId(1), NodeId(2), NodeId(3)}));
+  EXPECT_TRUE(is_settled_with({NodeId(1), NodeId(2), NodeId(3), NodeId(4)}));
+}
+
 TEST_F(PlacementViewTest, TheLastReportOfANodeThatIsDownNamesNoLeader) {
   const NodeId leader = table_.rows[1].leader;
   facts_[leader].is_up = false;
