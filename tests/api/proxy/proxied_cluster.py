@@ -101,8 +101,9 @@ class Proxy(Process):
             paths = "".join(f"{kind}_temp_path {folder}/{kind};"
                             for kind in ("client_body", "proxy", "fastcgi", "scgi", "uwsgi"))
             text = text.replace("\nhttp {", "\nhttp { access_log off;" + paths)
+            # Root would give its folders to nobody, who does not exist in Bazel's sandbox.
             command = ["nginx", "-c", file, "-g",
-                       f"daemon off; master_process off; pid {folder}/pid;"]
+                       f"user root; daemon off; master_process off; pid {folder}/pid;"]
         file.write_text(text)
         super().__init__(command, folder=folder, env={"PATH": os.environ["PATH"] + ":/usr/sbin"})
         cluster.callback(self.close)

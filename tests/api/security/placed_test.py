@@ -188,7 +188,7 @@ class Placed(InFolder):
     def check_backup(self) -> None:
         node = self.nodes[1]
         monitor = node.token("monitor", "monitor")
-        self.assertIn("admin", node.text("backup create refused", code=1, token=monitor))
+        self.assertIn("backup.", node.text("backup create refused", code=1, token=monitor))
         self.command("backup create backup --rate 0")
         holdfast("backup restore backup --data-dir restored")
         restored = SecuredNode(self, data_dir="restored", max_body_bytes=BODY_BYTES_MAX)
