@@ -1,6 +1,9 @@
 """Stops, crashes, backups, clock steps and upgrades of a single node."""
 
+import concurrent.futures
+import contextlib
 import functools
+import http.client
 import pathlib
 import time
 from typing import Any
@@ -27,6 +30,7 @@ from tests.harness.process import run, temporary_folder
 from tests.harness.wait import wait_until
 
 DAY_S = 86_400
+SENDS_MAX = 5000
 TYPED = {"MessageAttributes": {"b": binary(b"\xff"), "s": text("t")},
          "MessageSystemAttributes": {"AWSTraceHeader": text("Root=1")}}
 
@@ -80,6 +84,77 @@ class Faults(Case):
         self.send_all(fifo, "a1")
         self.assertEqual(bodies(self.receive(fifo)), ["a1"])
 
+    def test_a_stop_answers_each_send_that_it_stores(self) -> None:
+        node, url = self.start(), self.create()
+
+        def send_until_stopped() -> int:
+            sent = 0
+            with contextlib.suppress(OSError, http.client.HTTPException):
+                while sent < SENDS_MAX:
+                    reply = finish(node.begin_action("SendMessage", QueueUrl=url, MessageBody="x"))
+                    if reply.status != 200:
+                        self.assertEqual(reply.status, 503, reply.body)
+                        break
+                    sent += 1
+            return sent
+        with concurrent.futures.ThreadPoolExecutor() as threads:
+            senders = [threads.submit(send_until_stopped) for _ in range(4)]
+            wait_until(lambda: self.counts(url)[0] >= 20)
+            node.stop()
+        node.start().wait_ready()
+        self.assertEqual(self.counts(url)[0], sum(sender.result() for sender in senders))
+
+    def test_late_handles_and_purged_ids_work_on_groups_and_keys_that_are_not_in_memory(
+            self) -> None:
+        node = self.start(shards=1, max_hot_jobs=1000)
+        fair, fifo = self.create(), self.create_fifo()
+        for group in "ab":
+            self.send(fair, group, MessageGroupId=group)
+        first, second = self.receive(fair, VisibilityTimeout=0)
+        for part in "xy":
+            jobs = [{"text": "x", "priority": 1, "group": f"{part}{i}", "dedup_key": f"{part}{i}"}
+                    for i in range(1000)]
+            for url in (fair, fifo):
+                self.native("Enqueue", queue=name_of(url), jobs=jobs)
+        self.send_all(fifo, "a1")
+        self.sqs.purge_queue(QueueUrl=fifo)
+        self.send_all(fifo, "a2")
+        node.restart().wait_ready()
+        self.hide(fair, first, HOUR_S)
+        self.delete(fair, second)
+        self.assertEqual(self.counts(fair), (2000, 1, 0))
+        self.send_all(fifo, "a1", "a2", "a1")
+        self.assertEqual(bodies(self.receive(fifo)), ["a2", "a1"])
+
+    def test_a_letter_on_its_way_arrives_once_after_a_crash_and_both_restores(self) -> None:
+        node, backup, data = self.start(), self.folder / "backup", self.folder / "data"
+        dead = self.create()
+        url = self.create(RedrivePolicy=redrive(dead))
+        node.cli("queue", "set", name_of(dead), "--max-jobs=1")
+        self.send(dead, "in the way")
+        self.send(url, "letter", **TYPED)
+        old = self.take(url, VisibilityTimeout=0)
+        node.cli("backup", "create", backup)
+
+        def check() -> Any:
+            self.node.cli("queue", "set", name_of(dead), "--max-jobs=0")
+            self.wait_visible(dead, 2)
+            _, letter = self.receive(dead)
+            self.assertEqual((letter["Body"], letter["MessageAttributes"], self.counts(url)),
+                             ("letter", old["MessageAttributes"], (0, 0, 0)))
+            return letter
+        self.crash()
+        self.assertEqual(check()["MessageId"], old["MessageId"])
+        self.sqs.delete_queue(QueueUrl=dead)
+        self.create(name_of(dead))
+        node.cli("backup", "restore", backup, "--queue", name_of(dead))
+        check()
+        run(HOLDFAST, "backup", "restore", backup, "--data-dir", data)
+        self.start(data_dir=data)
+        letter = check()
+        self.assertEqual((letter["Attributes"][RECEIVES], first_wait_ms(letter)),
+                         ("2", first_wait_ms(old)))
+
     def test_a_crash_in_a_move_and_before_a_retry_loses_and_doubles_nothing(self) -> None:
         node, letters = self.start(), [str(number) for number in range(30)]
         dead = self.create()
@@ -101,6 +176,8 @@ class Faults(Case):
         origin = self.make_letters(dead, "letter")
         url = self.create_fifo(VisibilityTimeout=77, RedrivePolicy=redrive(dead, 9))
         self.sqs.tag_queue(QueueUrl=url, Tags={"team": "shop"})
+        self.send_all(url, "b1")
+        self.sqs.purge_queue(QueueUrl=url)
         for body in ("a1", "a2"):
             self.send(url, body, **ordered(body), **TYPED)
         saved, old = self.settings(url), self.take(url)
@@ -122,6 +199,8 @@ class Faults(Case):
         self.start(data_dir=data)
         self.send_all(url, "a1")
         check("ReceiptHandleIsInvalid")
+        self.send_all(url, "b1")
+        self.assertEqual(bodies(self.receive(url)), ["b1"])
         self.sqs.start_message_move_task(SourceArn=arn_of(dead))
         self.assertEqual(self.take(origin)["Body"], "letter")
 

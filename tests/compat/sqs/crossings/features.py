@@ -12,6 +12,7 @@ from tests.compat.sqs.case import (
     arn_of,
     bodies,
     name_of,
+    new_name,
     redrive,
 )
 from tests.compat.sqs.sqs_node import finish, json_headers
@@ -29,6 +30,22 @@ class Features(Case):
         self.begin_poll(url).close()
         self.send(url)
         self.assertEqual(self.take(url)["Attributes"][RECEIVES], "1")
+
+    def test_a_hand_out_that_is_given_back_leaves_no_count_time_or_void_handle(self) -> None:
+        def hand_out_in_vain() -> None:
+            request = {"queues": [name_of(url)], "request_id": new_name()}
+            self.assertEqual(len(self.native("Reserve", note_start=True, **request)["jobs"]), 1)
+            self.native("Reserve", give_back=True, **request)
+        url = self.create(RedrivePolicy=redrive(self.create(), 2))
+        self.send(url)
+        hand_out_in_vain()
+        self.assertNotIn("first_start_time", self.node.ask("peek", name_of(url)))
+        message = self.take(url, VisibilityTimeout=0)
+        self.assertEqual(message["Attributes"][RECEIVES], "1")
+        hand_out_in_vain()
+        self.assertEqual(self.counts(url), (1, 0, 0))
+        self.delete(url, message)
+        self.assertEqual(self.counts(url), (0, 0, 0))
 
     def test_a_repeated_attempt_restarts_the_timeout(self) -> None:
         def end_of_timeout() -> datetime.datetime:
@@ -101,6 +118,33 @@ class Features(Case):
         with self.refused(INVALID):
             self.hide(url, message, 5)
         self.delete(url, message)
+
+    def test_a_purge_frees_a_group_whose_message_is_in_flight(self) -> None:
+        url = self.create_fifo()
+        self.send_all(url, "a1", "a2")
+        purged = self.take(url)
+        self.sqs.purge_queue(QueueUrl=url)
+        self.send_all(url, "a1")
+        self.delete(url, purged)
+        self.assertEqual(bodies(self.receive(url)), ["a1"])
+
+    def test_a_message_that_a_worker_buries_returns_to_its_place_after_a_kick(self) -> None:
+        url = self.create_fifo()
+        self.send_all(url, "a1", "a2")
+        self.node.cli("bury", self.node.ask("reserve", name_of(url))[0]["lease"])
+        self.assertEqual(self.counts(url), (1, 0, 0))
+        self.node.cli("kick", name_of(url))
+        self.assertEqual(bodies(self.receive(url)), ["a1", "a2"])
+
+    def test_a_message_that_expires_in_flight_frees_its_group(self) -> None:
+        url = self.create_fifo()
+        self.set_options(url, "--ttl=1s")
+        self.send_all(url, "a1")
+        self.receive(url, VisibilityTimeout=1)
+        self.configure(url, MessageRetentionPeriod=HOUR_S)
+        self.send_all(url, "a2")
+        self.assertEqual(self.take(url)["Body"], "a2")
+        self.assertEqual(self.counts(url), (0, 1, 0))
 
     def test_a_late_handle_does_not_follow_a_buried_kicked_or_moved_message(self) -> None:
         url, target = self.create(), self.create()
@@ -176,6 +220,43 @@ class Features(Case):
         self.assertEqual(bodies(self.receive(url)), ["b1"])
         self.node.cli("resume", name_of(url))
         self.assertEqual(bodies(self.receive(url)), ["a1", "a2"])
+
+    def test_a_hold_stops_receives_but_not_handles(self) -> None:
+        url = self.create()
+        self.send_all(url, "a", "b", "c")
+        first, second, _ = self.receive(url, VisibilityTimeout=0)
+        self.hide(url, first, HOUR_S)
+        self.hide(url, second, HOUR_S)
+        self.node.cli("release", self.node.ask("reserve", name_of(url))[0]["lease"],
+                      "--hold-queue=1h")
+        self.delete(url, first)
+        self.hide(url, second, 0)
+        self.assertEqual((self.receive(url), self.counts(url)), ([], (2, 0, 0)))
+        self.node.cli("resume", name_of(url))
+        self.assertEqual(bodies(self.receive(url)), ["b", "c"])
+
+    def test_a_rate_and_max_reserved_shorten_a_run_and_keep_its_order(self) -> None:
+        url = self.create_fifo()
+        self.set_options(url, "--max-reserved=2", "--max-rate=1/h", "--burst=3")
+        self.send_all(url, "a1", "a2", "a3", "a4")
+        for run in (["a1", "a2"], ["a3"], []):
+            messages = self.receive(url)
+            self.assertEqual(bodies(messages), run)
+            for message in messages:
+                self.delete(url, message)
+
+    def test_letters_wait_in_order_for_room_in_a_full_queue(self) -> None:
+        dead = self.create_fifo()
+        url = self.create_fifo(RedrivePolicy=redrive(dead))
+        self.set_options(dead, "--max-jobs=1")
+        self.send_all(url, "a1", "a2", "a3")
+        for body in ("a1", "a2"):
+            self.assertEqual(self.take(url, VisibilityTimeout=0)["Body"], body)
+        self.assertEqual(self.take(url)["Body"], "a3")
+        first = self.take(dead)
+        self.assertEqual((first["Body"], self.counts(dead)), ("a1", (0, 1, 0)))
+        self.delete(dead, first)
+        self.assertEqual(self.take(dead)["Body"], "a2")
 
     def test_a_late_delete_ends_a_dedup_key_and_a_batch(self) -> None:
         url, follow_ups = self.create(), self.create()

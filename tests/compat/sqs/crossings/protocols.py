@@ -72,6 +72,15 @@ class OtherProtocols(Case):
             self.assertEqual(self.take(name)["Body"], "back")
         self.assertEqual(self.counts(name), (0, 1, 0))
 
+    def test_a_push_queue_passes_a_message_on_and_gives_receivers_none(self) -> None:
+        url, copy, attributes = self.create(), self.create(), {"b": binary(b"\xff")}
+        self.node.cli("queue", "set", name_of(url), "--push", f"queue:{name_of(copy)}")
+        self.configure(url, VisibilityTimeout=100)
+        self.send(url, MessageAttributes=attributes)
+        self.assertEqual(self.receive(url), [])
+        self.assertEqual(self.take(copy, MessageAttributeNames=["b"])["MessageAttributes"],
+                         attributes)
+
     def test_options_are_attributes_and_labels_are_tags(self) -> None:
         url, dead = self.create(DelaySeconds=7), self.create()
         self.sqs.tag_queue(QueueUrl=url, Tags={"team": "shop"})
