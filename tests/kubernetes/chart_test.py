@@ -76,6 +76,7 @@ class ChartTest(unittest.TestCase):
             "tls.enabled=false": "tokens need TLS",
             "tls.mode=allow": "auth.mode=optional",
             "settings.node-id=1": "settings.node-id",
+            "settings.sync=interval:10,founders=1,replicaCount=1": "settings.sync",
             "auth.existingSecret=mine,auth.tokens.a={monitor}": "no effect",
             "recover.node=4,recover.args={--unsafe}": "second cluster",
             "restore.file=a,recover.node=1": "either",

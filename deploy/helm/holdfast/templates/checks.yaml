@@ -19,7 +19,7 @@
 {{- if hasKey .Values.podLabels "app.kubernetes.io/name" }}
   {{- fail "podLabels cannot set app.kubernetes.io/name, which selects the pods" }}
 {{- end }}
-{{- range list "node-id" "advertise" "initial-cluster" "join" "rejoin" "existing" "replicas" "data-dir" "listen" "listen-http" "auth" "tokens-dir" "tls-dir" "tls-mode" "tls-client-auth" "http-tls-mode" }}
+{{- range list "node-id" "advertise" "initial-cluster" "join" "rejoin" "existing" "sync" "replicas" "data-dir" "listen" "listen-http" "auth" "tokens-dir" "tls-dir" "tls-mode" "tls-client-auth" "http-tls-mode" }}
   {{- if hasKey $.Values.settings . }}
     {{- fail (printf "settings.%s cannot be set, because the chart depends on it: see values.yaml" .) }}
   {{- end }}
