@@ -1,6 +1,5 @@
-"""Lists what differs from a commit, one item on each line: changed.py files|packages|tests REV.
+"""Lists what differs from a commit, one item on each line: changed.py packages|tests REV.
 
-files      the changed and new files that still exist
 packages   a target pattern for each package with a changed C++ file or BUILD file
 tests      the small tests of those packages, the larger tests that they name in `end_to_end`, the
            changed C++ tests, and the tests that read any other changed file
@@ -84,9 +83,7 @@ def main() -> None:
     """Prints the list."""
     kind, revision = sys.argv[1:]
     files = changed_files(revision)
-    if kind == "files":
-        items = [file for file in files if pathlib.Path(file).is_file()]
-    elif kind == "packages":
+    if kind == "packages":
         items = changed_packages(files)
     else:
         items = changed_tests(files) if files else []

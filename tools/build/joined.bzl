@@ -44,14 +44,14 @@ def join(ctx, names, places, headers):
 def _unit_count(sources):
     return (len(sources) + _FILES_IN_A_UNIT - 1) // _FILES_IN_A_UNIT
 
-def places_of(sources):
+def _places_of(sources):
     """Returns the `places` of `join` for the sources of one library."""
     return {file: hash(file.basename) % _unit_count(sources) for file in sources}
 
 def _joined_sources_impl(ctx):
     count = _unit_count(ctx.files.srcs) + ctx.attr.spare_units
     names = ["%s_%d.cc" % (ctx.label.name, i) for i in range(count)]
-    places = places_of(ctx.files.srcs)
+    places = _places_of(ctx.files.srcs)
     return [
         DefaultInfo(files = depset(join(ctx, names, places, ctx.files.hdrs))),
         JoinedInfo(sources = ctx.files.srcs, unit = ctx.attr.unit),

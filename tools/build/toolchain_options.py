@@ -9,17 +9,22 @@ import sys
 
 _IMPORT = "import %workspace%/tools/build/{}.bazelrc"
 _HOST_FOLDER = "bazel-out/host/"
+# The plugin needs Debian 12's clang, so it cannot be in .bazelrc.
+_TIDY = "build:clang --define=tidy=on --copt=-fplugin={}bin/tools/lint/clang_tidy_plugin.so"
 
 
 def options(system: str, bazel_version: str, machine: str, bazelrc: str) -> list[str]:
-    """The lines to add to `bazelrc`. Debian 12 with its own Bazel needs none."""
+    """The lines to add to `bazelrc`."""
     lines = [] if system == "debian-12" else [_IMPORT.format(system)]
+    folder = _HOST_FOLDER
     if bazel_version.startswith("bazel 7."):
         lines.append(_IMPORT.format("bazel7"))
         # The precompiled headers are in another folder. Clang uses the last -include-pch.
-        cpu = "k8" if machine == "x86_64" else machine
-        lines += [line.replace(_HOST_FOLDER, f"bazel-out/{cpu}-opt-exec/")
+        folder = f"bazel-out/{'k8' if machine == 'x86_64' else machine}-opt-exec/"
+        lines += [line.replace(_HOST_FOLDER, folder)
                   for line in bazelrc.splitlines() if _HOST_FOLDER in line]
+    if system == "debian-12":
+        lines.append(_TIDY.format(folder))
     return lines
 
 

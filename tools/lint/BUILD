@@ -46,26 +46,35 @@ holdfast_python_test(
     ],
 ) for rule in RULES]
 
-# clang-tidy: see clang_tidy.bzl.
-exports_files(["clang_tidy.sh"])
-
+# The checks of .clang-tidy come from these modules. The other libraries are what the modules use.
 genrule(
-    name = "clang_tidy_scope",
-    srcs = ["clang_tidy_scope.cc"],
-    outs = ["clang_tidy_scope.so"],
-    cmd = "/usr/bin/g++ -std=c++17 -O1 -shared -fPIC -fno-rtti " +
-          "-isystem /usr/lib/llvm-14/include $< -o $@",
-    visibility = ["//visibility:public"],
+    name = "clang_tidy_plugin",
+    srcs = ["clang_tidy_plugin.cc"],
+    outs = ["clang_tidy_plugin.so"],
+    cmd = "/usr/bin/g++ -std=c++17 -shared -fPIC -fno-rtti -fuse-ld=lld $< -o $@ " +
+          "-isystem /usr/lib/llvm-14/include -L/usr/lib/llvm-14/lib -Wl,--exclude-libs,ALL " +
+          "-Wl,--whole-archive " +
+          "-lclangTidy{Bugprone,Concurrency,Google,Misc,Modernize,Performance}Module " +
+          "-Wl,--no-whole-archive -lclangTidy{,Utils,CppCoreGuidelinesModule,ReadabilityModule}",
+    tags = ["manual"],
+)
+
+# What the compiler reads to run clang-tidy's checks.
+filegroup(
+    name = "clang_tidy",
+    srcs = [
+        "clang_tidy_exempt.txt",
+        "clang_tidy_plugin.so",
+        "//:.clang-tidy",
+    ],
+    tags = ["manual"],
+    visibility = ["//tools/build/precompiled:__pkg__"],
 )
 
 holdfast_python_test(
     name = "clang_tidy_test",
     size = "medium",
-    srcs = [
-        "clang_tidy.sh",
-        "clang_tidy_scope.so",
-        "//:.clang-tidy",
-    ] + glob(["testdata/**"]),
+    srcs = [":clang_tidy"] + glob(["testdata/**"]),
     main = "clang_tidy_test.py",
 )
 

@@ -96,7 +96,7 @@ class Returns(RuleTest):
 
 class Exempt(RuleTest):
     def test_only_files_that_exist_are_exempt_from_clang_tidy(self):
-        files = {"tools/lint/clang_tidy_exempt.bzl": 'EXEMPT = [\n    "base/a.cc",\n]\n'}
+        files = {"tools/lint/clang_tidy_exempt.txt": "# Old files.\n\nbase/a.cc\n"}
         self.assert_clean(exempt, files | {"base/a.cc": ""})
         self.assert_caught(exempt, files, "no such file: base/a.cc")
 

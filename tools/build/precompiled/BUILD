@@ -1,15 +1,18 @@
-load(":precompiled.bzl", "precompiled_header", "precompiled_toolchain")
+load(":precompiled.bzl", "precompiled_toolchain")
 
 package(default_visibility = ["//visibility:public"])
 
-precompiled_header(
+config_setting(
     name = "tidy",
-    out = "tidy.pch",
-    tags = ["manual"],
+    define_values = {"tidy": "on"},
 )
 
 precompiled_toolchain(
     name = "clang",
+    inputs = select({
+        ":tidy": ["//tools/lint:clang_tidy"],
+        "//conditions:default": [],
+    }),
     variants = {
         "optimized.pch": [
             "-O1",

@@ -30,7 +30,7 @@ def _precompiled_header_impl(ctx):
         progress_message = "Precompiling the libraries' headers",
     )
 
-precompiled_header = rule(
+_precompiled_header = rule(
     implementation = _precompiled_header_impl,
     attrs = {
         "copts": attr.string_list(),
@@ -58,7 +58,7 @@ def precompiled_toolchain(name, variants, inputs = []):
       inputs: other files that the compiler reads.
     """
     for file, copts in variants.items():
-        precompiled_header(name = file + "_rule", out = file, copts = copts, tags = ["manual"])
+        _precompiled_header(name = file + "_rule", out = file, copts = copts, tags = ["manual"])
     _host_files(
         name = name + "_files",
         srcs = variants.keys() + inputs + ["@local_config_cc//:compiler_deps"],

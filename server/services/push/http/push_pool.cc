@@ -12,7 +12,7 @@ constexpr size_t kFewPushConnections = 4;
 
 }  // namespace
 
-PushPool::~PushPool() {
+PushPool::~PushPool() {  // NOLINT(bugprone-exception-escape)
   while (!busy_.empty()) busy_.front().connection->Abort();
   while (!idle_.empty()) idle_.front().connection->Abort();
 }

@@ -28,7 +28,7 @@ class PushPool {
   PushPool(PushConnection::Parts parts, ConnectionLimit* places, size_t connections_max)
       : parts_(parts), places_(places), connections_max_(connections_max) {}
   // Aborts all connections.
-  ~PushPool();
+  ~PushPool();  // NOLINT(bugprone-exception-escape): shared_from_this has an owner
   PushPool(const PushPool&) = delete;
   PushPool& operator=(const PushPool&) = delete;
 
