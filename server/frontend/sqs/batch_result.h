@@ -3,15 +3,21 @@
 #ifndef HOLDFAST_SERVER_FRONTEND_SQS_BATCH_RESULT_H_
 #define HOLDFAST_SERVER_FRONTEND_SQS_BATCH_RESULT_H_
 
+#include <algorithm>
+#include <cstdint>
 #include <string_view>
 
 #include "server/frontend/sqs/wire/response_writer.h"
 
 namespace holdfast::sqs {
 
+// What JSON shows of `Failed` if every entry has succeeded.
+enum class IfNoneFailed : uint8_t { kEmptyList, kNoList };
+
 // Each entry has an `id` and an optional `error`. `write_details` adds to a successful one.
 template <class Entries, class WriteDetails>
-void WriteBatchResult(const Entries& entries, std::string_view xml_name, ResponseWriter* out,
+void WriteBatchResult(const Entries& entries, std::string_view xml_name,
+                      IfNoneFailed if_none_failed, ResponseWriter* out,
                       WriteDetails write_details) {
   out->BeginList("Successful", xml_name);
   for (const auto& entry : entries) {
@@ -22,6 +28,11 @@ void WriteBatchResult(const Entries& entries, std::string_view xml_name, Respons
     out->End();
   }
   out->End();
+  const auto has_failed = [](const auto& entry) { return entry.error.has_value(); };
+  if (if_none_failed == IfNoneFailed::kNoList &&
+      std::none_of(entries.begin(), entries.end(), has_failed)) {
+    return;
+  }
   out->BeginList("Failed", "BatchResultErrorEntry");
   for (const auto& entry : entries) {
     if (entry.error) out->FailedItem(entry.id, *entry.error);

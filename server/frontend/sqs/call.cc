@@ -13,6 +13,7 @@
 #include "server/frontend/sqs/actions.h"
 #include "server/frontend/sqs/authentication.h"
 #include "server/frontend/sqs/http_reply.h"
+#include "server/frontend/sqs/names.h"
 
 namespace holdfast::sqs {
 namespace {
@@ -28,6 +29,13 @@ struct JobsInResponse {
 std::string_view LastSegmentOfUrl(std::string_view url) {
   while (url.ends_with('/')) url.remove_suffix(1);
   return url.substr(url.rfind('/') + 1);
+}
+
+// Whether the path is /ACCOUNT/NAME.
+bool IsPathOfQueue(std::string_view path) {
+  constexpr size_t kAccountEnd = 1 + 12;
+  return path.find_first_not_of("0123456789", 1) == kAccountEnd && path[kAccountEnd] == '/' &&
+         IsQueueName(path.substr(kAccountEnd + 1));
 }
 
 }  // namespace
@@ -81,11 +89,16 @@ bool Call::ReadAction() {
     parameters_.ReadJson(request_.body);
     name = request_.Header("X-Amz-Target");
     if (name.starts_with(kService)) action_ = FindAction(name.substr(kService.size()));
+  } else if (request_.query.empty() && request_.body.empty()) {
+    respond_(UnknownOperationReply());
+    return false;
   } else {
     parameters_.ReadForm(request_.query);
     parameters_.ReadForm(request_.body);
     name = parameter("Action").Text().value_or("");
-    action_ = FindAction(name);
+    // As in SQS, a queue's URL does not serve the actions of the whole account.
+    const bool is_for_account = name == "CreateQueue" || name == "ListQueues";
+    if (!is_for_account || !IsPathOfQueue(request_.path)) action_ = FindAction(name);
   }
   if (!CheckParameters()) return false;
   if (action_ != nullptr) return true;

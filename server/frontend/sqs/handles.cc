@@ -28,6 +28,22 @@ std::optional<std::string> UnwrapHandle(std::string_view text) {
   return bytes;
 }
 
+// SQS's task ids are UUIDs. Ours have 16 digits, which fill the first three groups of one.
+constexpr size_t kTaskIdDigits = 16;
+constexpr std::string_view kTaskUuidEnd = "-8000-000000000000";
+
+std::string UuidOfTask(std::string task) {
+  if (task.size() != kTaskIdDigits) return task;
+  return task.insert(12, 1, '-').insert(8, 1, '-').append(kTaskUuidEnd);
+}
+
+// Any other text stays as it is.
+std::string TaskOfUuid(std::string_view uuid) {
+  std::string task(uuid.substr(0, kTaskIdDigits + 2));
+  std::erase(task, '-');
+  return UuidOfTask(task) == uuid ? task : std::string(uuid);
+}
+
 }  // namespace
 
 MessageHandles::MessageHandles(std::string_view cluster_id)
@@ -78,8 +94,8 @@ std::optional<Receipt> MessageHandles::ReceiptOf(std::string_view handle,
 }
 
 std::string EncodeMoveHandle(const MoveHandle& handle) {
-  return absl::Base64Escape(
-      absl::StrCat(R"({"taskId":")", handle.task, R"(","sourceArn":")", handle.source_arn, "\"}"));
+  return absl::Base64Escape(absl::StrCat(R"({"taskId":")", UuidOfTask(handle.task),
+                                         R"(","sourceArn":")", handle.source_arn, "\"}"));
 }
 
 std::optional<MoveHandle> DecodeMoveHandle(std::string_view text) {
@@ -92,7 +108,7 @@ std::optional<MoveHandle> DecodeMoveHandle(std::string_view text) {
   const std::string_view task = fields.root()["taskId"].RequiredText();
   const std::string_view arn = fields.root()["sourceArn"].RequiredText();
   if (fields.TakeError() || !IsEntryId(task) || !QueueOfArn(arn)) return std::nullopt;
-  return MoveHandle{.task = std::string(task), .source_arn = std::string(arn)};
+  return MoveHandle{.task = TaskOfUuid(task), .source_arn = std::string(arn)};
 }
 
 std::string EncodeNextToken(std::string_view queue) {

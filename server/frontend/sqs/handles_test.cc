@@ -5,6 +5,8 @@
 #include <cstddef>
 #include <string>
 
+#include "absl/strings/escaping.h"
+
 namespace holdfast::sqs {
 namespace {
 
@@ -24,6 +26,22 @@ TEST(SqsHandles, ReceiptIsValidOnlyUnchangedAndInItsPlace) {
     EXPECT_FALSE(handles.ReceiptOf(changed, "mail")) << i;
     EXPECT_FALSE(handles.ReceiptOf(handle.substr(0, i), "mail")) << i;
   }
+}
+
+TEST(SqsHandles, MoveHandleShowsTheTaskAsUuid) {
+  const std::string arn = "arn:aws:sqs:r:1:dead";
+  const auto handle_with = [&arn](const std::string& id) {
+    return absl::Base64Escape(R"({"taskId":")" + id + R"(","sourceArn":")" + arn + R"("})");
+  };
+  const auto task_of = [&](const std::string& id) {
+    return DecodeMoveHandle(handle_with(id)).value_or(MoveHandle()).task;
+  };
+  const std::string task = "0123456789abcdef";
+  const std::string uuid = "01234567-89ab-cdef-8000-000000000000";
+  EXPECT_EQ(EncodeMoveHandle({.task = task, .source_arn = arn}), handle_with(uuid));
+  EXPECT_EQ(task_of(uuid), task);
+  EXPECT_EQ(task_of(task), task);
+  EXPECT_NE(task_of("01234567-89ab-cdef-8000-000000000001"), task);
 }
 
 // The nodes of a cluster may run two versions.

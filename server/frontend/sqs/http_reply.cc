@@ -75,4 +75,14 @@ HttpResponse ErrorReply(Protocol protocol, const Error& error) {
   return response;
 }
 
+HttpResponse UnknownOperationReply() {
+  HttpResponse response = ReplyWithRequestId(Protocol::kQuery, [](std::string_view) {
+    return std::string(
+        "<UnknownOperationException><Message>The request has no parameters. Name an Action."
+        "</Message></UnknownOperationException>");
+  });
+  response.status = 404;
+  return response;
+}
+
 }  // namespace holdfast::sqs

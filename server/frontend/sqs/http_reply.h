@@ -20,6 +20,8 @@ Protocol ProtocolOf(const HttpRequest& request);
 HttpResponse ResultReply(Protocol protocol, ResponseWriter result);
 HttpResponse ReplyWithoutResult(Protocol protocol, std::string_view action);
 HttpResponse ErrorReply(Protocol protocol, const Error& error);
+// For a request without any parameter, such as a GET of a queue's URL.
+HttpResponse UnknownOperationReply();
 
 }  // namespace holdfast::sqs
 

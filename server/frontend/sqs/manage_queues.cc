@@ -111,8 +111,10 @@ class Editing : public std::enable_shared_from_this<Editing> {
       if (name == "RedrivePolicy") policy = value;
     }
     if (policy.empty()) return Write();
+    // The option stays empty if the policy names the queue itself.
+    const std::string& option = draft_.options.dead_letter_queue;
+    const std::string& target = option.empty() ? call_->queue() : option;
     // The permission comes first, so that the answer does not reveal whether the target exists.
-    const std::string& target = draft_.options.dead_letter_queue;
     if (const auto refusal = call_->caller().CheckTarget(target)) return call_->Fail(*refusal);
     LookUpQueue(call_, target,
                 [self = shared_from_this(), policy](const QueueRecord* queue, const QueueContext&) {

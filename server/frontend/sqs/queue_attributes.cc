@@ -16,6 +16,8 @@ using AttributeHome = QueueAttribute::Home;
 constexpr int64_t kMicrosInSecond = 1'000'000;
 // The client's spelling of the ARN. Terraform waits until it reads back what it has written.
 constexpr std::string_view kTargetArnLabel = "deadLetterTargetArn";
+// A policy whose target is the queue itself. Its letters stay where they are, so it is only stored.
+constexpr std::string_view kOwnPolicyLabel = "RedrivePolicy";
 
 std::string LabelKeyOf(std::string_view name) {
   return std::string(kReservedLabelPrefix).append("sqs:").append(name);
@@ -40,10 +42,15 @@ std::string LabelOrPreset(const QueueRecord& queue, std::string_view name) {
 
 std::string RedriveJsonOf(const QueueRecord& queue, const QueueContext& context) {
   const std::string& target = queue.options.dead_letter_queue;
+  if (target.empty()) {
+    RedrivePolicy own;
+    const std::string_view json = LabelOf(queue, kOwnPolicyLabel);
+    return json.empty() || ParseRedrivePolicy(json, &own) ? "" : own.Json();
+  }
   RedrivePolicy policy = {
       .target_arn = std::string(LabelOf(queue, kTargetArnLabel)),
       .receives_max = PolicyOr(queue.options.retry, context.default_retry).max_attempts};
-  if (target.empty() || policy.receives_max == 0) return "";
+  if (policy.receives_max == 0) return "";
   if (QueueOfArn(policy.target_arn).value_or("") != target) {
     policy.target_arn = context.arn_prefix + target;
   }
@@ -101,6 +108,7 @@ Error InvalidAttribute(std::string_view name, std::string_view reason = {}) {
 
 std::optional<Error> ApplyRedrivePolicy(std::string_view json, QueueRecord* queue) {
   QueueOptions& options = queue->options;
+  PutLabel(kOwnPolicyLabel, "", queue);
   if (json.empty() && options.dead_letter_queue.empty()) return std::nullopt;
   RedrivePolicy policy;
   if (json.empty()) {
@@ -108,10 +116,11 @@ std::optional<Error> ApplyRedrivePolicy(std::string_view json, QueueRecord* queu
   } else if (auto error = ParseRedrivePolicy(json, &policy)) {
     return error;
   }
-  const std::string_view target = QueueOfArn(policy.target_arn).value_or("");
-  if (target == queue->name) {
-    return InvalidParameter("RedrivePolicy", json, "A queue cannot be its own dead-letter queue");
+  if (QueueOfArn(policy.target_arn) == std::string_view(queue->name)) {
+    PutLabel(kOwnPolicyLabel, policy.Json(), queue);
+    policy = {.receives_max = 0};
   }
+  const std::string_view target = QueueOfArn(policy.target_arn).value_or("");
   if (!target.empty() && IsFifoName(target) != IsFifoName(queue->name)) {
     return InvalidParameter("RedrivePolicy", json,
                             "Dead-letter queue must be same type of queue as the source");

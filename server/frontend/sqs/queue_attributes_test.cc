@@ -36,6 +36,10 @@ TEST(SqsQueueAttributes, RemovedPolicyLeavesNothingBehind) {
   ASSERT_FALSE(ApplyAttributes({{"RedrivePolicy", kTestPolicy}}, &queue));
   ASSERT_FALSE(ApplyAttributes({{"RedrivePolicy", ""}}, &queue));
   EXPECT_TRUE(queue.options == plain.options);
+  queue.name = "dead";
+  ASSERT_FALSE(ApplyAttributes({{"RedrivePolicy", kTestPolicy}}, &queue));
+  ASSERT_FALSE(ApplyAttributes({{"RedrivePolicy", ""}}, &queue));
+  EXPECT_TRUE(queue.options == plain.options);
   EXPECT_TRUE(queue.options.retry != RetryPolicy());
 }
 

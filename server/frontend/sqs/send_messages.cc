@@ -160,7 +160,8 @@ class Sending : public std::enable_shared_from_this<Sending> {
   void Respond() {
     ResponseWriter out = call_->NewResult(kSendOverheadBytes * entries_.size());
     if (arity_ == Arity::kBatch) {
-      WriteBatchResult(entries_, "SendMessageBatchResultEntry", &out,
+      // As in SQS. The Java SDK's hasFailed() is true for an empty list.
+      WriteBatchResult(entries_, "SendMessageBatchResultEntry", IfNoneFailed::kNoList, &out,
                        [&](const Entry& entry) { WriteSuccess(entry, &out); });
     } else if (entries_.front().error) {
       return call_->Fail(*entries_.front().error);

@@ -172,7 +172,7 @@ class Settling : public std::enable_shared_from_this<Settling> {
     ResponseWriter out = call_->NewResult();
     const char* const xml_name =
         deletes_ ? "DeleteMessageBatchResultEntry" : "ChangeMessageVisibilityBatchResultEntry";
-    WriteBatchResult(entries_, xml_name, &out, [](const SettleEntry&) {});
+    WriteBatchResult(entries_, xml_name, IfNoneFailed::kEmptyList, &out, [](const SettleEntry&) {});
     call_->Reply(std::move(out));
   }
 

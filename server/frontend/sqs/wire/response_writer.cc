@@ -32,6 +32,7 @@ ResponseWriter::ResponseWriter(Protocol protocol, std::string_view action, size_
     BeginXmlResponse(action, &out_);
     out_.append("<").append(action).append("Result>");
   }
+  empty_result_bytes_ = out_.size();
 }
 
 void ResponseWriter::Comma() {
@@ -155,10 +156,15 @@ std::string ResponseWriter::Finish(std::string_view request_id) && {
   while (!levels_.empty()) End();
   if (is_json_) {
     out_.push_back('}');
+    return std::move(out_);
+  }
+  if (out_.size() == empty_result_bytes_) {
+    out_.back() = '/';
+    out_.push_back('>');
   } else {
     out_.append("</").append(action_).append("Result>");
-    EndXmlResponse(action_, request_id, &out_);
   }
+  EndXmlResponse(action_, request_id, &out_);
   return std::move(out_);
 }
 

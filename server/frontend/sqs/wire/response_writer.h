@@ -71,6 +71,7 @@ class ResponseWriter {
   bool is_json_;
   std::string_view action_;
   std::string out_;
+  size_t empty_result_bytes_ = 0;  // of out_, before the first member
   absl::InlinedVector<Level, 4> levels_;
 };
 

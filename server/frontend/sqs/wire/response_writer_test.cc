@@ -43,6 +43,12 @@ TEST(ResponseBody, IsXmlThatKeepsCarriageReturns) {
             "<ResponseMetadata><RequestId>id</RequestId></ResponseMetadata></DoResponse>");
 }
 
+TEST(ResponseBody, HasOneTagForAnEmptyXmlResult) {
+  ResponseWriter out(Protocol::kQuery, "Do");
+  out.BeginList("Urls", "Url");
+  EXPECT_NE(std::move(out).Finish("id").find("><DoResult/><ResponseMetadata>"), std::string::npos);
+}
+
 TEST(ResponseBody, NamesAnErrorAsItsProtocolDoes) {
   EXPECT_EQ(ErrorBody(Protocol::kJson, {ErrorCodeOfReason("QUEUE_NOT_FOUND"), "m"}, "id"),
             R"({"__type":"com.amazonaws.sqs#QueueDoesNotExist","message":"m"})");

@@ -1,7 +1,9 @@
 """Dead-letter queues, and the tasks that move their messages."""
 
+import base64
 import json
 import time
+import uuid
 
 from tests.compat.sqs.case import (
     INVALID,
@@ -38,12 +40,27 @@ class DeadLetters(Case):
     def test_illegal_policies(self) -> None:
         dead, url = self.create(), self.create()
         for policy in ("{", "[]", '{"maxReceiveCount": 1}', '{"deadLetterTargetArn": "x"}',
-                       redrive(dead, 0), redrive(dead, 1001), redrive(dead, "x"), redrive(url),
+                       redrive(dead, 0), redrive(dead, 1001), redrive(dead, "x"),
                        redrive("absent"), redrive(self.create_fifo())):
             with self.refused(INVALID, given=policy):
                 self.configure(url, RedrivePolicy=policy)
         with self.refused(INVALID):
             self.create_fifo(RedrivePolicy=redrive(dead))
+
+    def test_a_queue_that_is_its_own_target_keeps_its_messages(self) -> None:
+        dead = self.create()
+        url = self.create(RedrivePolicy=redrive(dead))
+        self.configure(url, RedrivePolicy=redrive(url))
+        self.assertEqual(json.loads(self.attributes(url)["RedrivePolicy"]),
+                         json.loads(redrive(url)))
+        self.send(url)
+        for _ in range(3):
+            self.assertEqual(bodies(self.receive(url, VisibilityTimeout=0)), ["x"])
+        self.configure(url, RedrivePolicy=redrive(dead))
+        self.configure(url, RedrivePolicy="")
+        self.assertNotIn("RedrivePolicy", self.attributes(url))
+        with self.refused(INVALID, "does not exist"):
+            self.create("unborn", RedrivePolicy=redrive("unborn"))
 
     def test_the_target_chooses_its_sources(self) -> None:
         def allow(permission: str, *urls: str) -> None:
@@ -156,6 +173,7 @@ class Moves(Case):
         route = {"SourceArn": arn_of(dead), "DestinationArn": arn_of(target)}
         slow = route | {"MaxNumberOfMessagesPerSecond": 1}
         handle = self.sqs.start_message_move_task(**slow)["TaskHandle"]
+        uuid.UUID(json.loads(base64.b64decode(handle))["taskId"])
         self.take(target, VisibilityTimeout=0)
         running = self.wait_move(dead, "RUNNING")
         self.assertEqual(running, running | slow | {"TaskHandle": handle})

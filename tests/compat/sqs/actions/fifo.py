@@ -83,6 +83,20 @@ class Fifo(Case):
         for _ in range(2):
             self.assertEqual(bodies(self.receive(url, VisibilityTimeout=0)), ["a2", "a3", "a4"])
 
+    def test_a_group_that_returns_comes_after_those_that_waited(self) -> None:
+        url = self.create_fifo()
+        self.send_all(url, "a1", "b1", "b2", "c1", "a2")
+        self.assertEqual(bodies(self.receive(url, 3, VisibilityTimeout=0)), ["a1", "a2", "b1"])
+        self.assertEqual(bodies(self.receive(url)), ["c1", "a1", "a2", "b1", "b2"])
+
+    def test_a_run_ends_before_a_message_that_is_still_in_flight(self) -> None:
+        url = self.create_fifo()
+        self.send_all(url, "a1", "a2", "a3")
+        first, _, third = self.receive(url)
+        for message in (first, third):
+            self.hide(url, message, 0)
+        self.assertEqual(bodies(self.receive(url)), ["a1"])
+
     def test_an_attempt_id_repeats_the_messages_and_their_handles(self) -> None:
         url, attempt = self.create_fifo(), {"ReceiveRequestAttemptId": "r" * 128}
         self.send_all(url, "a1", "a2", "b1")

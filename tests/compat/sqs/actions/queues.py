@@ -14,6 +14,7 @@ from tests.compat.sqs.case import (
     name_of,
     new_name,
 )
+from tests.compat.sqs.sqs_node import FORM_HEADERS, Reply, finish
 from tests.harness.wait import PATIENCE_S, wait_until
 
 RANGES = {"VisibilityTimeout": (0, 43_200), "DelaySeconds": (0, 900),
@@ -69,6 +70,24 @@ class Queues(Case):
         for url in (name, f"{self.node.sqs_url}/123/{name}", f"{self.node.sqs_url}/{name}"):
             self.send(url)
         self.assertEqual(self.counts(name), (3, 0, 0))
+
+    def test_the_url_of_a_queue_as_an_endpoint(self) -> None:
+        url = self.create()
+
+        def get(target: str) -> Reply:
+            return finish(self.node.begin("GET", target, None, FORM_HEADERS))
+        path = url.removeprefix(self.node.sqs_url)
+        for query, status, part in (
+                ("", 404, "<UnknownOperationException"),
+                ("?Version=2012-11-05", 400, "<Code>MissingAction<"),
+                ("?Action=ListQueues", 400, "<Code>InvalidAction<"),
+                ("?Action=CreateQueue&QueueName=never", 400, "<Code>InvalidAction<"),
+                (f"?Action=GetQueueUrl&QueueName={name_of(url)}", 200, url),
+                ("?Action=ReceiveMessage", 200, "<ReceiveMessageResult/>")):
+            reply = get(path + query)
+            self.assertEqual((reply.status, part in reply.body.decode()), (status, True), query)
+        for other in ("/", "/000000000000/", "/behind/proxy"):
+            self.assertIn(url, get(f"{other}?Action=ListQueues").body.decode())
 
     def test_attribute_ranges(self) -> None:
         url = self.create()

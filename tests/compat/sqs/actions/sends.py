@@ -104,6 +104,12 @@ class Sends(Case):
         answer = self.sqs.send_message_batch(QueueUrl=url, Entries=entries({"MessageBody": "\0"}))
         self.assertEqual(self.outcomes(answer), ["InvalidMessageContents"])
 
+    def test_a_batch_without_failures_has_no_list_of_them(self) -> None:
+        # With an empty list, the Java SDK's hasFailed() was true for every batch.
+        answer = self.sqs.send_message_batch(QueueUrl=self.create(),
+                                             Entries=entries({"MessageBody": "x"}))
+        self.assertEqual(set(answer), {"Successful", "ResponseMetadata"})
+
     def test_the_rules_of_all_batches(self) -> None:
         url = self.create()
         self.send(url)
