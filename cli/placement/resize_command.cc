@@ -105,8 +105,16 @@ class Resizer {
           absl::StrCat("cannot shrink the cluster to ", arguments_.nodes, ": ", obstacle)));
       return false;
     }
-    if (view->placed() && !Drain(*view)) return false;
-    return std::ranges::all_of(surplus_, [this](uint64_t id) { return Remove(id); });
+    // On its way to --replicas all, a cluster is still placed, but refuses drains.
+    if (view->placed() && view->settings().replicas() != 0 && !Drain(*view)) return false;
+    // Nodes that are down go first: the others' removal may need their votes or wait for them.
+    std::vector<uint64_t> down;
+    std::vector<uint64_t> up;
+    for (const uint64_t id : surplus_) {
+      const plv1::NodePlacement* const node = FindPlacedNode(*view, id);
+      (node != nullptr && node->up() ? up : down).push_back(id);
+    }
+    return Remove(down) && std::ranges::all_of(up, [this](uint64_t id) { return Remove({id}); });
   }
 
   std::string ShrinkObstacle(const plv1::PlacementView& view) const {
@@ -116,12 +124,18 @@ class Resizer {
     if (std::ranges::none_of(view.nodes(), has_data)) return "";
     const uint32_t least = std::max(kShrunkNodesMin, view.settings().replicas());
     if (arguments_.nodes < least) {
-      return absl::StrCat("its shards need ", least,
-                          " nodes. To keep fewer replicas, use holdfast cluster remove");
+      return absl::StrCat("its shards need ", least, " nodes. To keep fewer replicas, use ",
+                          arguments_.nodes < kShrunkNodesMin ? "holdfast cluster remove"
+                                                             : "holdfast cluster set --replicas 3");
     }
     for (uint64_t id = 1; id <= arguments_.nodes; ++id) {
       const plv1::NodePlacement* const node = FindPlacedNode(view, id);
-      if (node == nullptr || !node->joined() || !node->up()) {
+      if (node == nullptr) {
+        return absl::StrCat("node ", id,
+                            " is to stay, but is not a member. Run holdfast cluster add ", id,
+                            " ADDRESS first");
+      }
+      if (!node->joined() || !node->up()) {
         return absl::StrCat("node ", id, " is to stay, but does not run. Start it first");
       }
       if (node->state() == v1::MEMBER_STATE_LEARNER) {
@@ -165,14 +179,19 @@ class Resizer {
     return outcome.has_value();
   }
 
-  bool Remove(uint64_t id) {
-    Say(absl::StrCat("remove node ", id));
-    if (arguments_.dry_run) return true;
-    v1::RemoveMemberRequest request;
-    request.set_node_id(id);
-    return context_->Call(&v1::Cluster::Stub::RemoveMember, request).has_value() &&
-           Await(
-               [id](const plv1::PlacementView& now) { return FindPlacedNode(now, id) == nullptr; });
+  bool Remove(const std::vector<uint64_t>& ids) {
+    for (const uint64_t id : ids) {
+      Say(absl::StrCat("remove node ", id));
+      if (arguments_.dry_run) continue;
+      v1::RemoveMemberRequest request;
+      request.set_node_id(id);
+      if (!context_->Call(&v1::Cluster::Stub::RemoveMember, request).has_value()) return false;
+    }
+    if (arguments_.dry_run || ids.empty()) return true;
+    return Await([&ids](const plv1::PlacementView& now) {
+      return std::ranges::all_of(ids,
+                                 [&](uint64_t id) { return FindPlacedNode(now, id) == nullptr; });
+    });
   }
 
   // The node that answers may not know of the last change yet.
