@@ -42,10 +42,6 @@ absl::Status CheckTogether(const ServeConfig& config) {
   if (config.rejoin && config.initial_cluster.empty() && config.join.empty()) {
     return wrong("--rejoin needs the addresses of members: set --initial-cluster or --join");
   }
-  if (config.rejoin && config.existing) {
-    return wrong(
-        "--rejoin starts on an empty directory, and --existing forbids that: use only one");
-  }
   if (!config.join.empty() && has_interval) {
     return wrong("--sync interval is for a single node, and cannot be combined with --join");
   }

@@ -112,7 +112,6 @@ TEST(ServeOptions, WrongValuesEndWithTheUsageCode) {
            {"--initial-cluster", "1=a:1", "--advertise", "b:1"},
            {"--initial-cluster", "1=a:1,2=b:1", "--sync", "interval:5"},
            {"--rejoin"},
-           {"--rejoin", "--join", "a:1", "--existing"},
            {"--initial-cluster", "2=a:1", "--advertise", "b:1", "--sync", "interval:5"},
            {"--no-such-flag"}}) {
     const ParsedServe parsed = Parse(wrong);

@@ -42,14 +42,13 @@ absl::Status CheckEmptyIsMeant(const ServeConfig& config, const NodeTls& tls,
                      "start a new node, leave out --existing the first time"));
   }
   const bool is_told = config.node_id_is_explicit || !config.advertise.empty();
-  const bool may_be_known = is_told || !IsForLoopback(config.listen);
-  if (!BeginsAlone(config) || !may_be_known || config.listen.ends_with(":0")) {
-    return absl::OkStatus();
-  }
+  const std::string listen = ListenAddress(config, Identity());
+  const bool may_be_known = is_told || !IsForLoopback(listen);
+  if (!BeginsAlone(config) || !may_be_known || listen.ends_with(":0")) return absl::OkStatus();
   spdlog::info("{} is empty: checking whether members of a cluster expect this node",
                config.data_dir);
   return ListenForMembers(
-      {.listen = config.listen,
+      {.listen = listen,
        .data_dir = config.data_dir,
        .pause = [reasons](absl::Duration pause) { return reasons->WaitFor(pause); },
        .tls = tls.acceptor(kGrpcTls)});
@@ -108,7 +107,8 @@ absl::Status OpenDataDir(const ServeConfig& config, StopReasons* reasons, Served
   node->names = std::make_unique<AddressBook>(std::make_unique<DnsResolver>(),
                                               AddressBook::Options{.dialer = node->tls->dialer()});
   ASSIGN_OR_RETURN(MembersView members, OpenWithCluster(config, reasons, node));
-  if (config.rejoin && IsNoLongerMember(CheckIsAmong(members, *node->data))) {
+  // --existing forbids the empty directory that would follow.
+  if (config.rejoin && !config.existing && IsNoLongerMember(CheckIsAmong(members, *node->data))) {
     RETURN_IF_ERROR(SetDirectoryAside(config.data_dir));
     spdlog::warn("the cluster no longer uses this node's data, which is now in {}",
                  RemovedDirectoryOf(config.data_dir));

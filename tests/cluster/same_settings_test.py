@@ -5,7 +5,7 @@ import sys
 import unittest
 
 from tests.harness import ports
-from tests.harness.node import Node
+from tests.harness.node import Node, create_certificates
 from tests.harness.process import run, temporary_folder
 from tests.harness.wait import PATIENCE_S, wait_until
 
@@ -114,6 +114,45 @@ class SameSettingsTest(unittest.TestCase):
         for node in (first, second, third):
             self.assert_waits(node.start(), "founds none")
 
+    def test_resize_names_its_obstacle_and_removes_stopped_nodes_first(self):
+        first, _, _ = self.found()
+        self.start(4)
+        fifth = self.start(5)
+        first.cli("cluster", "add", 5, self.pattern.format(5))
+        fifth.wait_ready()
+        refusal = first.cli("cluster", "resize", 4, "--address", self.pattern, codes=[1]).stderr
+        self.assertIn("holdfast cluster add 4", refusal)
+        self.resize(first, 5, *WAIT)
+        fifth.stop()
+        wait_until(lambda: not first.ask("cluster", "placement")["nodes"][4]["up"])
+        first.cli("cluster", "set", "--replicas", 5)
+        wait_until(lambda: first.ask("cluster", "placement")["settings"]["replicas"] == 5)
+        self.assertIn("set --replicas 3", first.cli("cluster", "resize", 3, codes=[1]).stderr)
+
+        # This change cannot end without node 5. Until then, the cluster refuses drains.
+        first.cli("cluster", "set", "--replicas", "all")
+        wait_until(lambda: first.ask("cluster", "placement")["settings"]["replicas"] != 5)
+        self.assertEqual(self.resize(first, 3, *WAIT), ([], [4, 5]))
+        self.assert_has_the_jobs(first)
+
+    def test_existing_overrides_rejoin(self):
+        """The package's unit sets --existing after the first start. With --rejoin, that failed."""
+        first, _, third = self.found(join=None)
+        third.settings["existing"] = "yes"
+        self.assert_has_the_jobs(third.restart())
+        first.cli("cluster", "remove", 3)
+        self.assert_exits(third, "was removed")
+        self.assert_exits(third.start(), "holdfast exits")
+        self.assertTrue((third.data / "identity.json").exists())
+        self.assert_exits(wipe(third).start(), "Is the disk mounted?")
+
+    def test_a_later_node_with_tls_and_tokens_prevents_a_second_cluster(self):
+        folder = self.enterContext(temporary_folder())
+        secure = {"tls_dir": create_certificates(BINARY, folder, 4), "auth": "required"}
+        self.start(4, initial_cluster=None, join=None, rejoin=None, **secure).ports()
+        for node in [self.start(number, **secure) for number in (1, 2, 3)]:
+            self.assert_waits(node, "holdfast cluster add")
+
     def test_restored_directories_make_exactly_one_cluster(self):
         nodes = first, second, third = self.found()
         first.cli("backup", "create", self.backup)
@@ -157,8 +196,10 @@ class SameSettingsTest(unittest.TestCase):
 
     def test_a_sole_founder_that_lost_its_disk_founds_nothing(self):
         founder = f"1={self.pattern.format(1)}"
-        first, second, third = [self.start(number, initial_cluster=founder, replicas=None)
-                                for number in (1, 2, 3)]
+        # Without --listen, the founder once listened for members at the default address.
+        first, second, third = [
+            self.start(number, initial_cluster=founder, replicas=None, listen=None)
+            for number in (1, 2, 3)]
         self.resize(first.wait_ready(), 3, *WAIT)
         self.assert_waits(wipe(first).start(), "founds none")
         for node in (first, second, third):
