@@ -23,6 +23,18 @@ uint64_t JobsInFlightAt(const RateLimit& rate, uint64_t buckets, LogDuration job
   return absl::Uint128Low64(std::min<absl::uint128>((work + period - 1) / period, UINT64_MAX));
 }
 
+// The jobs in flight if each group that may run had enough ready jobs to use its whole rate.
+uint64_t JobsInFlightAtGroupRates(const QueueRecord& queue, LogDuration job_time) {
+  const QueueOptions& options = queue.options;
+  if (options.group_max_rate.none() || options.group_runs) return 0;
+  const uint64_t groups =
+      queue.groups->turns + queue.groups->waiting[static_cast<size_t>(GroupWait::kRate)];
+  const uint64_t jobs = JobsInFlightAt(options.group_max_rate, groups, job_time);
+  if (options.group_max_reserved == 0) return jobs;
+  return absl::Uint128Low64(
+      std::min<absl::uint128>(jobs, absl::uint128(groups) * options.group_max_reserved));
+}
+
 uint64_t WorkerDemandOf(const QueueRecord& queue, LogTime now, LogDuration job_time) {
   if (queue.push != nullptr) return 0;
   const uint64_t running = queue.counts[static_cast<size_t>(JobState::kReserved)];
@@ -32,6 +44,11 @@ uint64_t WorkerDemandOf(const QueueRecord& queue, LogTime now, LogDuration job_t
   uint64_t demand =
       running + OfferedJobs(queue) +
       std::min(throttled, JobsInFlightAt(options.group_max_rate, throttled, job_time));
+  // A group offers only its burst, and autoscalers ignore so small a step. The totals do not show
+  // which groups have the ready jobs, so the estimate from the rates may at most double the demand.
+  const uint64_t ready = queue.counts[static_cast<size_t>(JobState::kReady)];
+  demand = std::max(
+      demand, std::min({2 * demand, running + ready, JobsInFlightAtGroupRates(queue, job_time)}));
   // One spare slot lets the workers grow if the jobs take longer than `job_time`.
   demand = std::min(demand, std::max(running + 1, JobsInFlightAt(options.max_rate, 1, job_time)));
   if (options.max_reserved != 0) demand = std::min(demand, options.max_reserved);

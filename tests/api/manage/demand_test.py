@@ -70,6 +70,18 @@ class DemandTest(unittest.TestCase):
             self.assertEqual(self.after(f"delete {self.lease()}"), 1)
             self.assertEqual(self.after("queue delete q"), 0)
 
+    def test_workers_grow_until_they_reach_a_groups_rate(self) -> None:
+        # The demand was the running jobs plus one, which is within an autoscaler's tolerance.
+        self.after("queue set q --group-max-rate 10/s")
+        self.assertEqual(self.after("enqueue q x --count 50 --group a"), 2)
+        for expected in (4, 6, 8, 10, 10, 10):
+            self.lease()
+            self.assertEqual(demand(self.node), expected)
+        self.assertEqual(demand(self.node, "&job_time=30s"), 14)
+        self.assertEqual(demand(self.node, "&job_time=100ms"), 7)
+        self.after("queue set q --group-max-reserved 8")
+        self.node.wait_until(lambda: demand(self.node, "&job_time=30s") == 8)
+
     def test_groups_count_up_to_their_limits(self) -> None:
         self.after("queue set q --group-max-reserved 2 --group-failure stop")
         self.node.call("Enqueue", queue="q", jobs=[{"group": group} for group in "abc" * 10])
