@@ -33,15 +33,18 @@ absl::Status JwtRefusal(const std::string& why) {
   return absl::UnauthenticatedError("The JWT " + why + ".");
 }
 
+bool IsJoseJsonDeeperThan(const nlohmann::json& json, int levels) {
+  if (!json.is_structured()) return false;
+  return std::any_of(json.begin(), json.end(), [levels](const nlohmann::json& item) {
+    return levels == 0 || IsJoseJsonDeeperThan(item, levels - 1);
+  });
+}
+
 // Not an object if the text is malformed or nested deeply enough to endanger recursive code.
 nlohmann::json ParseJoseJson(const std::string& text) {
-  bool too_deep = false;
-  const auto watch = [&too_deep](int depth, nlohmann::json::parse_event_t, nlohmann::json&) {
-    too_deep = too_deep || depth > 16;
-    return true;
-  };
-  nlohmann::json json = nlohmann::json::parse(text, watch, /*allow_exceptions=*/false);
-  if (too_deep) return nullptr;
+  // With a callback, the parser would take quadratic time for a list of objects.
+  nlohmann::json json = nlohmann::json::parse(text, nullptr, /*allow_exceptions=*/false);
+  if (IsJoseJsonDeeperThan(json, 16)) return nullptr;
   return json;
 }
 

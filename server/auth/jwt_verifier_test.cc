@@ -93,6 +93,22 @@ TEST_F(JwtVerifierTest, PermissionsComeFromOurClaimAndFromPrefixedScopes) {
   }
 }
 
+// A long list of objects took quadratic time, during which the node could not confirm its tokens.
+TEST_F(JwtVerifierTest, KeySetMayBeLongButNotDeep) {
+  const auto read = [this](const std::string& others) {
+    return JwtVerifier::Create({}, R"({"keys": [)" + others + signer_.PublicKey() + "]}");
+  };
+  std::string objects;
+  while (objects.size() < 600'000) objects += "{},";
+  EXPECT_EQ(read(objects).value().usable_keys(), 1);
+  const auto nested = [](size_t depth) {
+    return std::string(depth, '[') + std::string(depth, ']') + ",";
+  };
+  EXPECT_TRUE(read(nested(15)).ok());
+  EXPECT_FALSE(read(nested(16)).ok());
+  EXPECT_FALSE(read(nested(100'000)).ok());
+}
+
 TEST_F(JwtVerifierTest, WrongClaimIsRefusedByName) {
   const struct {
     const char* patch;

@@ -38,6 +38,16 @@ absl::StatusOr<auth::AuthOptions> ReadAuthOptions(const ServeConfig& config) {
   return settings;
 }
 
+// Refuses the files with which a node does not start.
+absl::Status CheckJwtKeyFile(const auth::AuthOptions& settings) {
+  ASSIGN_OR_RETURN(const std::string text,
+                   auth::ReadSettingsFile(settings.jwt_keys, auth::JwtCallers::kKeySetBytesMax));
+  ASSIGN_OR_RETURN(const auth::JwtVerifier keys, auth::JwtVerifier::Create(settings, text));
+  if (keys.usable_keys() > 0 || keys.is_empty_set()) return absl::OkStatus();
+  return absl::InvalidArgumentError(keys.unusable_keys() > 0 ? keys.first_flaw()
+                                                             : "it has no RSA or EC signing key");
+}
+
 DocumentFetcher::Options KeyFetcherOptions(const ServeConfig& config) {
   return {.url = config.jwt_keys,
           .ca_file = config.jwt_keys_ca,
@@ -77,9 +87,7 @@ absl::Status CheckAuthFiles(const ServeConfig& config) {
     return absl::InvalidArgumentError(
         "--jwt-keys-ca and --jwt-keys-token-file need a URL in --jwt-keys");
   } else if (!config.jwt_keys.empty()) {
-    const auto text = auth::ReadSettingsFile(config.jwt_keys, auth::JwtCallers::kKeySetBytesMax);
-    const absl::Status status =
-        text.ok() ? auth::JwtVerifier::Create(settings, *text).status() : text.status();
+    const absl::Status status = CheckJwtKeyFile(settings);
     if (!status.ok())
       return absl::InvalidArgumentError(
           absl::StrCat("could not use --jwt-keys: ", status.message()));
