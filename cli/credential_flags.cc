@@ -2,13 +2,18 @@
 
 #include <cstddef>
 #include <cstdlib>
+#include <filesystem>
+#include <memory>
 #include <string>
+#include <system_error>
 #include <utility>
 
+#include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "absl/synchronization/mutex.h"
 #include "base/input_file.h"
 #include "base/status_macros.h"
 #include "base/text_lines.h"
@@ -33,6 +38,35 @@ absl::Status ReadCredential(const char* flag, const std::string& path, std::stri
       is_secret ? absl::StrCat(flag, " takes the name of a readable file, not its contents")
                 : absl::StrCat(flag, ": ", text.status().message()));
 }
+
+// A file whose JWT is replaced before it expires, as that of a Kubernetes service account is.
+//
+// Thread-safety: thread-safe.
+class RenewedJwtFile {
+ public:
+  RenewedJwtFile(std::string path, const ClientCredentials& first)
+      : path_(std::move(path)), jwt_(first.token) {}
+
+  // While the file is missing or empty, the previous JWT stays.
+  std::string Current() {
+    absl::MutexLock lock(&mutex_);
+    std::error_code error;
+    const auto written = std::filesystem::last_write_time(path_, error);
+    if (error || written == written_) return jwt_;
+    ClientCredentials next;
+    if (ReadCredential("--token-file", path_, &next.token).ok() && CheckCredentials(next).ok()) {
+      jwt_ = std::move(next.token);
+      written_ = written;
+    }
+    return jwt_;
+  }
+
+ private:
+  const std::string path_;
+  absl::Mutex mutex_;
+  std::string jwt_ ABSL_GUARDED_BY(mutex_);
+  std::filesystem::file_time_type written_ ABSL_GUARDED_BY(mutex_);
+};
 
 }  // namespace
 
@@ -80,6 +114,13 @@ absl::StatusOr<ClientCredentials> CredentialFlags::Load() const {
   RETURN_IF_ERROR(ReadCredential("--key", key_file_, &credentials.key_pem));
   RETURN_IF_ERROR(ReadCredential("--token-file", token_file_, &credentials.token));
   RETURN_IF_ERROR(CheckCredentials(credentials));
+  // Only for JWTs, because a client with a token source shares no calls. A pipe can be read once.
+  std::error_code ignored;
+  if (credentials.token.starts_with("eyJ") &&
+      std::filesystem::is_regular_file(token_file_, ignored)) {
+    const auto file = std::make_shared<RenewedJwtFile>(token_file_, credentials);
+    credentials.token_source = [file] { return file->Current(); };
+  }
   return credentials;
 }
 

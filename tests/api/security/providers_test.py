@@ -7,10 +7,11 @@ import unittest
 from pathlib import Path
 from typing import Any
 
-from tests.api.http.http_node import JSON, Node
+from tests.api.http.http_node import HOLDFAST, JSON, Node
 from tests.api.security.provider import Provider, key_set, response, signed
 from tests.api.security.secured import SecuredNode, end_of
 from tests.api.tls.tls_node import InFolder, holdfast
+from tests.harness.process import Process
 from tests.harness.wait import wait_until
 
 PAGE = Path("docs/identity-providers.md").read_text()
@@ -111,6 +112,26 @@ class Keys(WithProvider):
         self.assertEqual(end_of(stream), "UNAUTHENTICATED")
         self.assertNotEqual(node.post(OLD, WHOAMI)[0], 200)
 
+    def test_worker_follows_the_jwt_in_its_token_file(self) -> None:
+        # It read the file once, and so it exited when a service account's token expired.
+        self.provider.answer = response(key_set("old", "new"))
+        node = SecuredNode(self, **self.settings, jwt_keys_refresh="1s").with_admin()
+        Path("token").write_text(OLD)
+        worker = self.enterContext(Process(
+            [HOLDFAST, "work", "a", "--endpoint", node.address, "--token-file",
+             Path("token").absolute(), "--", "true"], env=node.client_env))
+
+        def run_job() -> None:
+            job = node.add_job("a")
+            worker.wait_until(lambda: node.admin.code("Peek", job_id=job) == "NOT_FOUND")
+
+        run_job()
+        Path("next").write_text(NEW + "\n")
+        Path("next").rename("token")
+        self.provider.answer = response(key_set("new"))
+        wait_until(lambda: node.post(OLD, WHOAMI)[0] != 200)
+        run_job()
+
     def test_keys_outlast_each_kind_of_outage(self) -> None:
         node = SecuredNode(self, **self.settings, jwt_keys_refresh="1s").with_admin()
         for answer, cause in ((response(key_set(), 500), "status 500"),
@@ -153,10 +174,16 @@ class Keys(WithProvider):
 
     def test_check_names_wrong_settings(self) -> None:
         Path("two").write_text("a\nb\n")
+        Path("unusable").write_bytes(key_set())
+        Path("short").write_text('{"keys": [{"kty": "RSA", "n": "AQAB", "e": "AQAB"}]}')
+        Path("none").write_text('{"keys": []}')
+        holdfast("serve --check --jwt-issuer i --jwt-keys none")
         url = self.provider.url
         for flags, cause in (("http://idp.invalid/", "https://"),
                              (url.replace("//", "//a:b@"), "password"),
                              (url.removeprefix("https://"), "No such file"),
+                             ("unusable", "no RSA or EC signing key"),
+                             ("short", "key 1 "),
                              ("keys.json --jwt-keys-ca ca.crt", "need a URL"),
                              (f"{url} --jwt-keys-ca two", "'two'"),
                              (f"{url} --jwt-keys-token-file two", "one token"),
