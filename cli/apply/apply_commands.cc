@@ -103,6 +103,10 @@ void RunApplyCommand(CliContext* context, const ApplyArguments& arguments) {
   const absl::Status status = plan.ok() ? CheckApplyPlan(*plan, client) : plan.status();
   if (absl::IsInvalidArgument(status)) return context->Misuse(status);
   if (!status.ok()) return context->Fail(status);
+  for (const ApplyStep& step : plan->keeps) {
+    const absl::Status kept = arguments.dry_run ? absl::OkStatus() : RunApplyStep(step, client);
+    if (!kept.ok()) return context->Fail(kept);
+  }
   RunApplyPlan(context, *plan, arguments);
 }
 

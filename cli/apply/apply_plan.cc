@@ -87,6 +87,11 @@ class ApplyPlanner {
   absl::Status PlanOptions(const YamlNode& section, const v1::Queue& stored) {
     ASSIGN_OR_RETURN(v1::Queue wanted, ReadQueueSection(section, defaults_.retry_policy()));
     KeepReservedLabels(stored, &wanted);
+    if (section.key.ends_with(".fifo") && !wanted.group_runs() &&
+        (stored.name().empty() || stored.group_runs())) {
+      plan_.notes.push_back(absl::StrCat(section.Place(), "SQS clients do not find queue ",
+                                         section.key, " unless it has 'group-runs: true'"));
+    }
     const v1::UpdateQueueRequest request = QueueUpdateBetween(stored, wanted);
     ApplyStep step = {.kind = Kind::kQueue, .queue = section.key, .place = section.Place()};
     for (const std::string& path : request.update_mask().paths()) {
@@ -96,8 +101,10 @@ class ApplyPlanner {
       }
     }
     step.run = ApplyCallOf<v1::Queue>("/holdfast.v1.Holdfast/UpdateQueue", request);
-    Add(stored.name().empty() ? YamlNode() : WriteQueueSection(stored), std::move(step),
-        WriteQueueSection(wanted));
+    const YamlNode after = WriteQueueSection(wanted);
+    if (!stored.name().empty() && after.children.empty() && request.update_mask().paths().empty())
+      plan_.keeps.push_back(step);
+    Add(stored.name().empty() ? YamlNode() : WriteQueueSection(stored), std::move(step), after);
     return absl::OkStatus();
   }
 

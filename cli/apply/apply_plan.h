@@ -45,6 +45,9 @@ struct ApplyPlan {
   // Options come first, so that they apply to the first pushed or scheduled job. Deletions are
   // last.
   std::vector<ApplyStep> steps;
+  // Updates without a difference, for declared queues that have only default options. If an enqueue
+  // created such a queue, it would disappear when idle, and the API does not show that.
+  std::vector<ApplyStep> keeps;
   std::vector<std::string> notes;  // about what stays although the file lacks it
 };
 

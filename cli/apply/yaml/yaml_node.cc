@@ -57,6 +57,8 @@ absl::Status YamlNode::Error(const std::string& why) const {
 
 absl::Status YamlNode::Expect(Kind wanted) const {
   if (kind == wanted || (kind == Kind::kNull && wanted == Kind::kMap)) return absl::OkStatus();
+  if (absl::StrContains(text, ":\xc2\xa0"))
+    return Error("a colon in its value is followed by a no-break space. Replace that with a space");
   if (wanted == Kind::kMap) return Error("expected a map of 'KEY: VALUE' lines");
   if (wanted == Kind::kList) return Error("expected a list of '- ITEM' lines");
   return Error(kind == Kind::kNull ? "the value is missing"

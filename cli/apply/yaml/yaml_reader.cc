@@ -13,6 +13,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "base/check.h"
 #include "base/status_macros.h"
 #include "base/text_lines.h"
@@ -72,14 +73,26 @@ absl::StatusOr<std::string> DecodeYamlText(std::string_view bytes, const std::st
 }
 
 // Explains the usual causes of libyaml's errors.
-const char* YamlSyntaxHint(const std::string& text, size_t number) {
+std::string YamlSyntaxHint(const std::string& text, size_t number) {
   size_t begin = 0;
-  for (; number > 1 && begin < text.size(); --number) begin = text.find('\n', begin) + 1;
+  for (size_t at = 1; at < number && begin < text.size(); ++at) begin = text.find('\n', begin) + 1;
   const std::string line = text.substr(begin, text.find('\n', begin) - begin);
   if (line.find('\t') < line.find_first_not_of(" \t-")) return ". Indent with spaces, not tabs";
   if (absl::StrContains(line, "\xc2\xa0")) return ". The line has a no-break space";
   if (absl::StrContains(line, ": *") || absl::StrContains(line, ": @")) {
     return ". Put a value that starts with * or @ in quotes";
+  }
+  const absl::string_view words = absl::StripLeadingAsciiWhitespace(line);
+  if (absl::StartsWith(words, "```")) return ". Remove the line with ```, which is Markdown";
+  // These two begin a text that runs on, so libyaml fails on one of the next lines.
+  size_t earlier = 0;
+  for (const absl::string_view each :
+       absl::StrSplit(absl::string_view(text.data(), begin + line.size()), '\n')) {
+    if (++earlier + 3 < number) continue;
+    if (absl::StrContains(each, ":\xc2\xa0"))
+      return absl::StrCat(". Line ", earlier, " has a no-break space after a colon");
+    if (absl::StartsWith(absl::StripLeadingAsciiWhitespace(each), "//"))
+      return absl::StrCat(". Line ", earlier, " starts with //, but a comment starts with #");
   }
   return "";
 }

@@ -1,5 +1,6 @@
 """What `holdfast apply` changes and leaves alone, and that `holdfast export` is its inverse."""
 
+import http.client
 import json
 import os
 import pathlib
@@ -11,7 +12,9 @@ from typing import Any
 from tests.api.cli.apply_case import ApplyCase
 from tests.api.http.http_node import HOLDFAST, JSON
 from tests.api.manage.managed_node import IDENTITY_OF_LEVEL_5
+from tests.harness.ports import ANY_PORT
 from tests.harness.process import run, temporary_folder
+from tests.harness.wait import PATIENCE_S
 
 MANUAL = pathlib.Path("docs/apply.md").read_text(encoding="utf-8")
 OPTIONS = {
@@ -75,6 +78,56 @@ class ApplyTest(ApplyCase):
                          for queue in "ab")
         self.assertEqual(json.loads(first[1])["schedule"] | {"queue": "b"},
                          json.loads(second[1])["schedule"])
+
+    def test_export_has_the_settings_of_an_sqs_queue(self) -> None:
+        def sqs(action: str, **fields: Any) -> Any:
+            connection = http.client.HTTPConnection(self.node.ports()["sqs"], timeout=PATIENCE_S)
+            self.addCleanup(connection.close)
+            connection.request("POST", "/", json.dumps(fields), {
+                "Content-Type": "application/x-amz-json-1.0", "X-Amz-Target": f"AmazonSQS.{action}",
+                "Authorization": "AWS4-HMAC-SHA256 Credential=x/20300101/r/sqs/aws4_request, "
+                                 f"SignedHeaders=host, Signature={'0' * 64}"})
+            return json.load(connection.getresponse())
+
+        self.start(listen_sqs=ANY_PORT)
+        wanted = {"FifoQueue": "true", "DelaySeconds": "5", "MessageRetentionPeriod": "600"}
+        url = sqs("CreateQueue", QueueName="a.fifo", Attributes=wanted, tags={"k": "v"})["QueueUrl"]
+        self.assert_matches(self.exported())
+        self.assertEqual(self.apply({"b.fifo": self.exported()["a.fifo"]}).stderr, "")
+        copy = url.replace("a.fifo", "b.fifo")
+        self.assertEqual(sqs("GetQueueAttributes", QueueUrl=copy, AttributeNames=list(wanted)),
+                         {"Attributes": wanted})
+        self.assertEqual(sqs("ListQueueTags", QueueUrl=copy), {"Tags": {"k": "v"}})
+        for name in ("a.fifo", "new.fifo"):
+            self.assertIn(f"yaml:2: SQS clients do not find queue {name}",
+                          self.apply({name: {"max-jobs": 9}}, "--dry-run").stderr)
+
+    def test_a_change_keeps_the_error_queue_of_ironmq(self) -> None:
+        self.start()
+        path = "/3/projects/p/queues/q"
+        push = {"subscribers": [{"name": "a", "url": "http://localhost/a"}], "error_queue": "e"}
+        self.node.request("PUT", path,
+                          json.dumps({"queue": {"type": "unicast", "push": push}}).encode(), JSON)
+        export = self.cli("export").stdout
+        self.assert_matches(export)
+        self.assertIn("1 change made", self.apply(export.replace("host/a", "host/b")).stdout)
+        stored = json.loads(self.node.request("GET", path)[1])["queue"]["push"]
+        self.assertEqual(stored["error_queue"], "e")
+
+    def test_a_declared_queue_stays_although_an_enqueue_created_it(self) -> None:
+        # Such a queue disappeared after an idle minute. An UpdateQueue prevents that.
+        audit = pathlib.Path(self.enterContext(temporary_folder())) / "audit"
+        self.start(audit_log=audit)
+        for name in ("dry", "q"):
+            self.cli("enqueue", name, "x")
+        revision = self.ask("queue", "get", "q")["revision"]
+        self.apply({"dry": None}, "--dry-run")
+        self.assertEqual(self.apply({"q": None}).stdout, "no changes\n")
+        lines = self.node.wait_until(lambda: re.findall(r".*UpdateQueue.*\n", audit.read_text()),
+                                     ignore=FileNotFoundError)
+        self.assertEqual([(each["queue"], each["result"]) for each in map(json.loads, lines)],
+                         [("q", "OK")])
+        self.assertEqual(self.ask("queue", "get", "q")["revision"], revision)
 
     def test_pauses_and_next_runs_survive(self) -> None:
         self.start()
