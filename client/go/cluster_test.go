@@ -113,8 +113,16 @@ func TestCancelledCallersLeaveOthersTheirOwnAnswers(t *testing.T) {
 func TestOldServerGetsNoOptionThatItWouldIgnore(t *testing.T) {
 	f := start(t)
 	client, proxy := behindProxy(f, func() {})
-	_, err := client.Enqueue(f.ctx, "q", 1, holdfast.Group("g"))
-	equal(t, err.(*holdfast.Error).Reason, "SERVER_TOO_OLD")
+	refused := func(_ any, err error) {
+		t.Helper()
+		equal(t, err.(*holdfast.Error).Reason, "SERVER_TOO_OLD")
+	}
+	api := client.API()
+	refused(client.Enqueue(f.ctx, "q", 1, holdfast.Group("g")))
+	refused(client.Enqueue(f.ctx, "q", 1, holdfast.TypedAttribute("n", "t", nil)))
+	refused(api.Enqueue(f.ctx, &pb.EnqueueRequest{Queue: "q", MustExist: true}))
+	refused(api.UpdateQueue(f.ctx, &pb.UpdateQueueRequest{ExpectedRevision: 1}))
+	refused(api.PurgeQueue(f.ctx, &pb.PurgeQueueRequest{ForgetDedupKeys: true}))
 	equal(t, proxy.calls.Load(), 0)
 }
 

@@ -14,8 +14,20 @@ import (
 
 // newFeatureIn names a part of the request that a server of version 0.1.0 would ignore, if any.
 func newFeatureIn(request proto.Message) string {
+	if r, ok := request.(interface{ GetExpectedRevision() uint64 }); ok {
+		if r.GetExpectedRevision() != 0 {
+			return "ExpectedRevision"
+		}
+	}
 	switch r := request.(type) {
+	case *pb.PurgeQueueRequest:
+		if r.ForgetDedupKeys {
+			return "ForgetDedupKeys"
+		}
 	case *pb.EnqueueRequest:
+		if r.MustExist {
+			return "MustExist"
+		}
 		if r.Batch != nil {
 			return "batches"
 		}

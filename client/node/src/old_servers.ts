@@ -20,6 +20,9 @@ function newInJob({ group, keepFinished, maxDelay, typedAttributes }: JobSpec): 
 export function newOptionIn(request: object): NewOption | undefined {
   const { jobs, job, filter } = request as { jobs?: JobSpec[]; job?: JobSpec; filter?: JobFilter };
   if (filter?.group) return { name: 'group', field: 'filter' };
+  if ('expectedRevision' in request && request.expectedRevision) {
+    return { name: 'expectedRevision', field: 'expected_revision' };
+  }
   if ('forgetDedupKeys' in request && request.forgetDedupKeys) {
     return { name: 'forgetDedupKeys', field: 'forget_dedup_keys' };
   }

@@ -134,6 +134,9 @@ test('options that an old server would ignore are refused', LIMIT, async (t) => 
     await refused(hf.enqueue('old', 0, { [name]: '1h' }), name);
   }
   await refused(hf.enqueueAndWait('old'), 'waits');
+  await refused(hf.enqueue('old', 0, { typedAttributes: { n: { type: 't', value: 1 } } }), 'typed');
+  await refused(hf.updateQueue('old', { maxJobs: 1, expectedRevision: 1 }), 'expectedRevision');
+  await refused(hf.purgeQueue('old', [], { forgetDedupKeys: true }), 'forgetDedupKeys');
   await refused(hf.putSchedule('old', 's', 0, { every: '1h', group: 'a' }), 'group');
   await refused(all(hf.listJobs('old', 'ready', { group: 'a' })), 'group');
   await refused(hf.enqueueMany('old', [1, new Item(2, { group: 'a' }), 3]), 'group');

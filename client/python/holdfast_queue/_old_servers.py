@@ -9,6 +9,7 @@ from ._protocol import METHODS
 
 # As new as the options. Without a job, it needs no permission and no leader.
 PROBE = METHODS["WaitForJob"]
+_NEW_FIELDS = ("must_exist", "expected_revision", "forget_dedup_keys")
 
 
 def _new_in_job(job: Any) -> str | None:
@@ -16,6 +17,8 @@ def _new_in_job(job: Any) -> str | None:
         return "group"
     if job.typed_attributes:
         return "typed_attributes"
+    if job.HasField("envelope"):
+        return "envelope"
     if job.HasField("keep_finished") and job.keep_finished.ByteSize():
         return "keep_finished and waits"
     return "max_delay" if job.HasField("max_delay") and job.max_delay.ByteSize() else None
@@ -23,12 +26,13 @@ def _new_in_job(job: Any) -> str | None:
 
 def new_option_in(method: str, request: Any) -> str | None:
     """The first option of the request that an old server would ignore."""
+    for name in _NEW_FIELDS:
+        if getattr(request, name, None):
+            return name
     if method == "Enqueue":
         return next(filter(None, map(_new_in_job, request.jobs)), None)
     if method == "PutSchedule":
         return _new_in_job(request.job)
-    if method == "PurgeQueue" and request.forget_dedup_keys:
-        return "forget_dedup_keys"
     return "group" if method == "ListJobs" and request.filter.group else None
 
 

@@ -358,6 +358,11 @@ class ServerTest(Everywhere, NodeTest):
             for name in ("group", "keep_finished", "max_delay"):
                 refused(name, hf.enqueue, queue, 0, **{name: "1h"})
             refused("waits", hf.enqueue_and_wait, queue, 0)
+            refused("typed_attributes", hf.enqueue, queue, 0, typed_attributes={"n": ("t", "")})
+            refused("envelope", hf.call, "Enqueue", queue=queue, jobs=[{"envelope": {}}])
+            refused("must_exist", hf.call, "Enqueue", queue=queue, must_exist=True)
+            refused("expected_revision", hf.update_queue, queue, max_jobs=1, expected_revision=1)
+            refused("forget_dedup_keys", hf.purge_queue, queue, forget_dedup_keys=True)
             refused("group", hf.put_schedule, queue, "s", 0, every="1h", group="a")
             refused("group", list, hf.list_jobs(queue, "ready", group="a"))
             refused("group", hf.enqueue_many, queue, [1, Item(2, group="a"), 3])

@@ -74,7 +74,7 @@ final class Calls {
             return null;
           } else if (error.code() == Status.Code.UNIMPLEMENTED) {
             throw new HoldfastException(error.code(), "SERVER_TOO_OLD",
-                node.address + " is too old for groups, batches, records and maxDelay; upgrade it");
+                node.address + " is too old for an option of this request; upgrade it");
           }
           throw error.withOutcomeKnown(true);
         });

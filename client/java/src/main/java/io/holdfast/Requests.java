@@ -21,6 +21,8 @@ import java.util.stream.Stream;
 /** Reads and sets the fields that many kinds of request share. */
 final class Requests {
   private static final int KICKS_WITH_ID_MAX = 1000;
+  private static final List<String> NEW_FIELDS =
+      List.of("must_exist", "expected_revision", "forget_dedup_keys");
 
   private Requests() {}
 
@@ -75,15 +77,25 @@ final class Requests {
 
   /** Returns whether a server of version 0.1.0 would silently ignore a part of the request. */
   static boolean hasNewOption(Message request) {
+    for (String name : NEW_FIELDS) {
+      FieldDescriptor field = field(request, name);
+      if (field != null && request.hasField(field)) {
+        return true;
+      }
+    }
     if (request instanceof EnqueueRequest enqueue) {
-      return enqueue.hasBatch() || enqueue.getJobsList().stream().anyMatch(Requests::hasNewOption);
+      return enqueue.hasBatch() || enqueue.getJobsList().stream().anyMatch(Requests::isNewKind);
     } else if (request instanceof PutScheduleRequest schedule) {
-      return hasNewOption(schedule.getJob());
+      return isNewKind(schedule.getJob());
     } else if (request instanceof ListJobsRequest list) {
       return !list.getFilter().getGroup().isEmpty();
     }
-    return request instanceof JobSpec job
-        && (!job.getGroup().isEmpty() || job.hasKeepFinished() || job.hasMaxDelay());
+    return false;
+  }
+
+  private static boolean isNewKind(JobSpec job) {
+    return !job.getGroup().isEmpty() || job.hasKeepFinished() || job.hasMaxDelay()
+        || job.getTypedAttributesCount() > 0 || job.hasEnvelope();
   }
 
   private static boolean isLargeKick(Message request) {

@@ -70,6 +70,15 @@ class ProducerTest {
   }
 
   @Test
+  void oldServerGetsNoTypedAttributesOrConditions() {
+    NewJob typed = NewJob.of(1).typedAttribute("n", "Binary", new byte[1]);
+    expectReason("SERVER_TOO_OLD", () -> hf.enqueue("q", typed));
+    var request = EnqueueRequest.newBuilder().setQueue("q").setMustExist(true).build();
+    expectReason("SERVER_TOO_OLD", () -> hf.call(HoldfastGrpc.getEnqueueMethod(), request));
+    assertEquals(0, added.get());
+  }
+
+  @Test
   void failoverToOldServerDoublesNothing() {
     goodWaits.set(1);
     lostAnswers.add(Status.UNAVAILABLE);
