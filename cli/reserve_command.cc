@@ -26,8 +26,9 @@ void RunReserve(CliContext* context, const ReserveArguments& arguments) {
   if (!arguments.worker.empty()) request.mutable_worker()->set_name(arguments.worker);
   if (arguments.wait.has_value()) *request.mutable_wait() = ToProto(*arguments.wait);
   if (arguments.lease.has_value()) *request.mutable_lease() = ToProto(*arguments.lease);
-  if (arguments.expected_revision != 0) {
-    const absl::Status known = CheckNodeKnows("--expected-revision", &context->client());
+  if (arguments.expected_revision != 0 || arguments.note_start) {
+    const absl::Status known = CheckNodeKnows(
+        arguments.note_start ? "--note-start" : "--expected-revision", &context->client());
     if (!known.ok()) return context->Fail(known);
   }
   request.set_expected_revision(arguments.expected_revision);

@@ -223,6 +223,11 @@ void RunBulkAction(CliContext* context, const BulkArguments& arguments) {
   absl::StatusOr<manage::v1::TaskSpec> spec = TaskSpecOf(arguments);
   if (!spec.ok()) return context->Misuse(spec.status());
   if (!CheckGroupFilter(context, spec->queue(), spec->filter())) return;
+  if (arguments.as_new || arguments.exclusive || arguments.strict) {
+    const absl::Status known =
+        CheckNodeKnows("--as-new, --exclusive and --strict", &context->client());
+    if (!known.ok()) return context->Fail(known);
+  }
   if (!ConfirmTask(context, arguments, &*spec)) return;
   manage::v1::StartTaskRequest request;
   *request.mutable_spec() = *std::move(spec);

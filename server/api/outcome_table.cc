@@ -51,7 +51,7 @@ constexpr Answer kOutcomes[] = {
     {Code::kResourceExhausted, "SESSION_TABLE_FULL", "OUT_OF_MEMORY", 503,
      "There is no room for another client session; nothing was done.", kNodePauseMs},
     {Code::kResourceExhausted, "TOO_MANY_QUEUES", "OUT_OF_MEMORY", 507,
-     "The cluster has as many queues as it allows; nothing was done."},
+     "The cluster has as many queues, push queues or labels as it allows; nothing was done."},
     {Code::kInvalidArgument, "INVALID_FIELD", "BAD_FORMAT", 400,
      "A value is out of its range; nothing was done."},
     {Code::kOk, "", "(command)", 200, "Partly done: each item has its own result."},
