@@ -42,6 +42,7 @@ import java.util.stream.Stream;
 public final class Client implements AutoCloseable {
   private static final Duration KEEP_MIN = Duration.ofMinutes(5);
   private static final Duration KEEP_MAX = Duration.ofDays(90);
+  private static final int LABEL_ATTEMPTS_MAX = 100;
 
   final Calls calls;
   final Payloads payloads;
@@ -179,6 +180,9 @@ public final class Client implements AutoCloseable {
   /**
    * Passes a queue's current options to a function, and saves those that it changes. Creates the
    * queue if it is missing. Needs the permissions inspect and manage.
+   *
+   * <p>The function runs once. Labels that it leaves alone keep the changes that others make
+   * meanwhile. Fails with QUEUE_CHANGED if 100 attempts to save labels all meet such a change.
    */
   public Queue updateQueue(String name, Consumer<Queue.Builder> change) {
     Queue before = queueOrDefaults(name);
@@ -194,7 +198,9 @@ public final class Client implements AutoCloseable {
         }
       }
     }
-    return call(HoldfastGrpc.getUpdateQueueMethod(), request.build());
+    return changed.getLabelsMap().equals(before.getLabelsMap())
+        ? call(HoldfastGrpc.getUpdateQueueMethod(), request.build())
+        : updateWithLabels(request, before, changed.getLabelsMap());
   }
 
   /** Blocks for {@link #callAsync}. */
@@ -246,6 +252,37 @@ public final class Client implements AutoCloseable {
 
   private Producer.Answer submit(String queue, Object data) {
     return producer.submit(queue, List.of(payloads.spec(data))).get(0);
+  }
+
+  /** The server replaces all labels, so this applies the difference to a known revision. */
+  private Queue updateWithLabels(
+      UpdateQueueRequest.Builder request, Queue before, Map<String, String> wanted) {
+    Map<String, String> old = before.getLabelsMap();
+    Queue current = before;
+    for (int attempt = 1; ; attempt++) {
+      if (current.getRevision() == 0) {
+        // A missing queue has no revision to expect. An update without options creates it.
+        current = call(HoldfastGrpc.getUpdateQueueMethod(), UpdateQueueRequest.newBuilder()
+            .setQueue(Queue.newBuilder().setName(before.getName())).build());
+      }
+      Queue.Builder queue = request.getQueueBuilder();
+      queue.clearLabels().putAllLabels(current.getLabelsMap());
+      old.keySet().stream().filter(key -> !wanted.containsKey(key)).forEach(queue::removeLabels);
+      wanted.forEach((key, value) -> {
+        if (!value.equals(old.get(key))) {
+          queue.putLabels(key, value);
+        }
+      });
+      request.setExpectedRevision(current.getRevision());
+      try {
+        return call(HoldfastGrpc.getUpdateQueueMethod(), request.build());
+      } catch (HoldfastException error) {
+        if (!error.is(ErrorReason.QUEUE_CHANGED) || attempt == LABEL_ATTEMPTS_MAX) {
+          throw error;
+        }
+      }
+      current = queueOrDefaults(before.getName());
+    }
   }
 
   private Queue queueOrDefaults(String name) {

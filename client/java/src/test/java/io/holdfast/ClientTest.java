@@ -67,6 +67,26 @@ class ClientTest extends WithNode {
     assertEquals(Map.of(), hf.updateQueue(queue, Queue.Builder::clearLabels).getLabelsMap());
   }
 
+  // updateQueue wrote back all the labels that it had read, and so undid other changes.
+  @Test
+  void updateQueueKeepsLabelsThatChangeMeanwhile() {
+    Queue created = hf.updateQueue(queue, mine -> {
+      hf.updateQueue(queue, theirs -> theirs.putAllLabels(Map.of("holdfast:a", "1", "b", "1")));
+      mine.putLabels("c", "1");
+    });
+    assertEquals(Map.of("holdfast:a", "1", "b", "1", "c", "1"), created.getLabelsMap());
+
+    var runs = new AtomicInteger();
+    Queue updated = hf.updateQueue(queue, mine -> {
+      runs.incrementAndGet();
+      hf.updateQueue(queue, theirs -> theirs.putLabels("holdfast:a", "2").removeLabels("b"));
+      mine.removeLabels("c").putLabels("d", "1").setMaxJobs(5);
+    });
+    assertEquals(Map.of("holdfast:a", "2", "d", "1"), updated.getLabelsMap());
+    assertEquals(5, updated.getMaxJobs());
+    assertEquals(1, runs.get());
+  }
+
   @Test
   void callbackMayEnqueueAndBlock() {
     hf.enqueueAsync(queue, 1).thenApply(first -> hf.enqueue(queue, 2)).join();
