@@ -10,12 +10,14 @@ import { type Endpoint, parseEndpoints } from './endpoints';
 import { describeError } from './error_text';
 import { type HoldfastError, closedError } from './errors';
 import { type Report, guarded } from './events';
+import type { Duration } from './generated/google/protobuf/duration';
 import type { JobSpec } from './generated/holdfast/v1/job';
 import { KEEP_MS } from './history_commands';
 import { encodeItem, toItems } from './item';
 import { ENQUEUE_OPTIONS, type EnqueueOptions, refuseJobName } from './job_spec';
 import { Leases } from './leases';
 import type { LoopSetup } from './loop_setup';
+import { type RequestOf, type ResponseOf, type UnaryMethod, checkCall } from './methods';
 import { Nodes, type Service } from './nodes';
 import { LATE_MS, Polls } from './polls';
 import { type EnqueueResult, Producer, type ProducerLimits } from './producer';
@@ -183,6 +185,18 @@ export class Client extends BatchCommands {
         many: (items, options) => this.sendMany(target, items, options, producer),
       };
     });
+  }
+
+  /**
+   * Makes any unary call of the services Holdfast, Schedules and Push, with failover and a request
+   * id. Names are those of the .proto files, in camel case. The errors of single items stay in the
+   * response.
+   */
+  async call<M extends UnaryMethod>(method: M, request: RequestOf<M>): Promise<ResponseOf<M>> {
+    checkCall(method, request);
+    const { wait, requestId } = request as { wait?: Duration; requestId?: string };
+    const options = { waitMs: fromDuration(wait), requestId: requestId || undefined };
+    return this.service.call(method, request, options);
   }
 
   /** Closes its workers, finishes open enqueues, ends its waits and disconnects. Always completes. */

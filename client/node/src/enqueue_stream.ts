@@ -42,7 +42,9 @@ export class EnqueueStream implements Listener<EnqueueStreamResponse> {
     this.idle = setTimeout(() => this.closeIfIdle(), IDLE_MS);
   }
 
-  takes({ jobs = [], batch }: EnqueueRequest): boolean {
+  takes({ jobs = [], batch, requestSequence }: EnqueueRequest): boolean {
+    // A stream's message has no field for it.
+    if (requestSequence) return false;
     if (!this.hasWindow || this.over || this.caller !== undefined || batch) return false;
     return jobs.reduce((bytes, job) => bytes + sizeOf(job), 0) <= BYTES_MAX;
   }

@@ -27,6 +27,7 @@ export type { Job } from './job';
 export type { CompleteOptions, Lease, ReleaseOptions, ReserveOptions } from './job_commands';
 export type { JobInfo, JobOutcome, Progress } from './job_info';
 export type { EnqueueOptions } from './job_spec';
+export type { RequestOf, ResponseOf, UnaryMethod } from './methods';
 export type { Middleware } from './middleware';
 export { Outbox, type OutboxJobOptions, type OutboxOptions, type PgClient } from './outbox';
 export type { EnqueueResult } from './producer';

@@ -14,6 +14,7 @@ import { HoldfastDefinition } from './generated/holdfast/v1/holdfast';
 import type { WorkRequest, WorkResponse } from './generated/holdfast/v1/work';
 import type { Credentials } from './credentials';
 import { keyOf } from './hints';
+import { METHODS, type RequestOf, type ResponseOf, type UnaryMethod } from './methods';
 import { NodeHints } from './node_hints';
 import { newOptionIn, refuseIfOld } from './old_servers';
 import type { Routes } from './routes';
@@ -27,16 +28,7 @@ import {
   toServiceError,
 } from './rpc';
 
-const METHODS = {
-  ...HoldfastDefinition.methods,
-  ...SchedulesDefinition.methods,
-  ...PushDefinition.methods,
-};
-
-type Methods = typeof METHODS;
-export type UnaryMethod = Exclude<keyof Methods, 'work' | 'enqueueStream'>;
-export type RequestOf<M extends UnaryMethod> = ReturnType<Methods[M]['requestType']['decode']>;
-export type ResponseOf<M extends UnaryMethod> = ReturnType<Methods[M]['responseType']['decode']>;
+export type { RequestOf, ResponseOf, UnaryMethod };
 export type WorkCall = ClientDuplexStream<WorkRequest, WorkResponse>;
 
 /** After so many failures in a row the host's name is looked up again. */
@@ -62,7 +54,7 @@ export function takesRequestId(method: UnaryMethod): boolean {
   return WITH_REQUEST_ID.has(method);
 }
 
-function pathOf(method: keyof Methods): string {
+function pathOf(method: keyof typeof METHODS): string {
   const service =
     [SchedulesDefinition, PushDefinition].find(({ methods }) => method in methods) ??
     HoldfastDefinition;

@@ -83,7 +83,8 @@ function lifetimeMs(timeoutMs: number): number {
 
 /** A spread with further fields would give each copy a new shape in V8, which slows its readers. */
 function withId<T extends object>(request: T, requestId: string, timeoutMs: number): T {
-  const requestIdLifetime = toDuration(lifetimeMs(timeoutMs));
+  const chosen = (request as { requestIdLifetime?: unknown }).requestIdLifetime;
+  const requestIdLifetime = chosen ?? toDuration(lifetimeMs(timeoutMs));
   return Object.assign({}, request, { requestId, requestIdLifetime });
 }
 

@@ -9,7 +9,9 @@ export interface NewOption {
   field: string;
 }
 
-function newInJob({ group, keepFinished, maxDelay, typedAttributes }: JobSpec): string | undefined {
+function newInJob(job: JobSpec): string | undefined {
+  const { group, keepFinished, maxDelay, typedAttributes, envelope } = job;
+  if (envelope) return 'envelope';
   if (group) return 'group';
   if (typedAttributes?.length) return 'typedAttributes';
   if (keepFinished?.seconds || keepFinished?.nanos) return 'keepFinished and waits';
@@ -20,6 +22,8 @@ function newInJob({ group, keepFinished, maxDelay, typedAttributes }: JobSpec): 
 export function newOptionIn(request: object): NewOption | undefined {
   const { jobs, job, filter } = request as { jobs?: JobSpec[]; job?: JobSpec; filter?: JobFilter };
   if (filter?.group) return { name: 'group', field: 'filter' };
+  if ('mustExist' in request && request.mustExist)
+    return { name: 'mustExist', field: 'must_exist' };
   if ('expectedRevision' in request && request.expectedRevision) {
     return { name: 'expectedRevision', field: 'expected_revision' };
   }

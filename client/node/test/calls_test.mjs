@@ -43,6 +43,44 @@ async function onStream(t, hf, check, afterSend = () => {}) {
   return runs;
 }
 
+test('call reaches the fields that have no option', LIMIT, async (t) => {
+  const hf = connect(t);
+  const queue = 'general';
+  const request = { queue, jobs: [{ envelope: { traceHeader: 'Root=1' } }], mustExist: true };
+  await onStream(t, hf, () =>
+    assert.rejects(hf.call('enqueue', request), { reason: 'QUEUE_NOT_FOUND' }),
+  );
+  await assert.rejects(hf.call('enqueue', { queue, must_exist: true }), /no field must_exist/);
+  await assert.rejects(hf.call('work', {}), /no unary call/);
+
+  const expectedRevision = BigInt((await hf.updateQueue(queue, {})).revision);
+  const stale = { ...request, expectedRevision: expectedRevision + 1n };
+  await onStream(t, hf, () =>
+    assert.rejects(hf.call('enqueue', stale), { reason: 'QUEUE_CHANGED' }),
+  );
+  for (let i = 0; i < 2; ++i) await hf.call('enqueue', { ...request, requestId: 'chosen' });
+  assert.equal((await hf.getQueue(queue)).counts.ready, 1);
+
+  const reserve = { queues: [queue], lease: { nanos: 1e6 }, noteStart: true, expectedRevision };
+  const [job] = (await hf.call('reserve', reserve)).jobs;
+  const { lease } = job;
+  assert.equal(job.envelope.traceHeader, 'Root=1');
+  assert.ok(job.firstStartTime.seconds > 0n);
+  await until(async () => (await hf.getQueue(queue)).counts.reserved === 0);
+  for (const allowLate of [false, true]) {
+    const { results } = await hf.call('delete', { leases: [lease], allowLate });
+    assert.equal(results[0].error === undefined, allowLate);
+  }
+  assert.equal((await hf.getQueue(queue)).counts.totalDeleted, 1);
+
+  // A series needs its own lifetime, and cannot travel on a stream.
+  const series = { ...request, requestId: 'series', requestIdLifetime: { seconds: 600n } };
+  await onStream(t, hf, () => hf.enqueue('other'));
+  for (const requestSequence of [1n, 2n, 2n])
+    await hf.call('enqueue', { ...series, requestSequence });
+  assert.equal((await hf.getQueue(queue)).counts.ready, 2);
+});
+
 test('an enqueue on a stream has the results and errors of a call', LIMIT, async (t) => {
   const hf = connect(t);
   await hf.updateQueue('full', { maxJobs: 1 });
@@ -137,6 +175,9 @@ test('options that an old server would ignore are refused', LIMIT, async (t) => 
   await refused(hf.enqueue('old', 0, { typedAttributes: { n: { type: 't', value: 1 } } }), 'typed');
   await refused(hf.updateQueue('old', { maxJobs: 1, expectedRevision: 1 }), 'expectedRevision');
   await refused(hf.purgeQueue('old', [], { forgetDedupKeys: true }), 'forgetDedupKeys');
+  const enqueue = (fields) => hf.call('enqueue', { queue: 'old', jobs: [{}], ...fields });
+  await refused(enqueue({ mustExist: true }), 'mustExist');
+  await refused(enqueue({ jobs: [{ envelope: { traceHeader: 't' } }] }), 'envelope');
   await refused(hf.putSchedule('old', 's', 0, { every: '1h', group: 'a' }), 'group');
   await refused(all(hf.listJobs('old', 'ready', { group: 'a' })), 'group');
   await refused(hf.enqueueMany('old', [1, new Item(2, { group: 'a' }), 3]), 'group');
