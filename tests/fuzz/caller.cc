@@ -7,8 +7,6 @@
 namespace holdfast::testing {
 namespace {
 
-namespace pb = google::protobuf;
-
 constexpr int kStreamMessagesMax = 20;
 // How often the guard may refuse a message before the call goes without.
 constexpr int kTriesMax = 20;
@@ -36,7 +34,7 @@ void Caller::Run() {
 }
 
 void Caller::Learn(const Method& method, const std::string& answer) {
-  const std::unique_ptr<pb::Message> message = shared_.api->NewMessage(method.output);
+  const std::unique_ptr<google::protobuf::Message> message = shared_.api->NewMessage(method.output);
   if (!message->ParseFromString(answer)) return;
   shared_.seen->LearnAnswer(*message);
   shared_.log->Answered(*message);
@@ -44,7 +42,7 @@ void Caller::Learn(const Method& method, const std::string& answer) {
 
 std::string Caller::NextMessage(const Method& method, int position) {
   for (int i = 0; i < kTriesMax; ++i) {
-    std::unique_ptr<pb::Message> message = maker_.Make(method, position);
+    std::unique_ptr<google::protobuf::Message> message = maker_.Make(method, position);
     std::string bytes = message->SerializeAsString();
     if (prng_.Chance(1, 12)) bytes = Damage(std::move(bytes), &prng_);
     // What does not parse here is not executed by a node either.
