@@ -14,9 +14,8 @@ class Admin(Contract):
     @promise("NodeInfo.version", 'as SemVer: "MAJOR.MINOR.PATCH"')
     @promise("NodeInfo.ready", "grpc.health.v1 says SERVING")
     def test_each_node_says_who_it_is(self) -> None:
-        infos = [self.call("GetNodeInfo") for _ in range(20)]
-        ids = {info.node_id for info in infos}
-        self.assertEqual(ids, set(range(1, len(self.nodes.nodes) + 1)))
+        infos = [node.stubs[1].GetNodeInfo(v1.GetNodeInfoRequest()) for node in self.nodes.nodes]
+        self.assertEqual([info.node_id for info in infos], list(range(1, len(infos) + 1)))
         for info in infos:
             self.assertRegex(info.version, r"^\d+\.\d+\.\d+")
             self.assertTrue(info.shards > 0 and info.message_bytes_max >= info.body_bytes_max)
