@@ -130,6 +130,8 @@ func (l *load) delete(c *connection, first int) {
 }
 
 func (l *load) requireCounts(ready, inFlight int) {
+	// ElasticMQ counts a message as delayed during the millisecond in which it was sent.
+	time.Sleep(20 * time.Millisecond)
 	request := []byte(l.opening + `,"AttributeNames":["All"]}`)
 	answer := l.connections[0].call("GetQueueAttributes", request)
 	for suffix, count := range map[string]int{"": ready, "NotVisible": inFlight} {
