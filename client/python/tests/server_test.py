@@ -107,7 +107,7 @@ class ClientTest(ServerTest):
         """Its answer comes after the caller's patience: the jobs must be there for others."""
         self.hf.enqueue(self.queue, 1)
         failed = 0
-        for timeout in (0.0005, 0.001, 0.002, 0.003, 0.005):
+        for timeout in (0.00001, 0.0001, 0.0002, 0.0005, 0.001, 0.002, 0.003, 0.005):
             with Client(self.cluster.endpoints, timeout=timeout) as hasty:
                 try:
                     for job in hasty.reserve(self.queue, lease=3600):
