@@ -18,9 +18,9 @@ uint64_t EndOf(const EntryPosition& position) {
   return position.offset + RecordBytes(position.payload_bytes);
 }
 
-class EntryReader {
+class RunReader {
  public:
-  EntryReader(const std::string& directory, uint64_t salt, ShardId shard)
+  RunReader(const std::string& directory, uint64_t salt, ShardId shard)
       : directory_(directory), salt_(salt), shard_(shard) {}
 
   absl::Status ReadRun(std::span<const EntryToRead> run, std::vector<StoredEntry>* entries) {
@@ -107,7 +107,7 @@ class EntryReader {
 absl::Status ReadLocatedEntries(const std::string& directory, uint64_t salt, ShardId shard,
                                 std::span<const EntryToRead> wanted,
                                 std::vector<StoredEntry>* entries) {
-  EntryReader reader(directory, salt, shard);
+  RunReader reader(directory, salt, shard);
   const size_t before = entries->size();
   while (!wanted.empty()) {
     const EntryPosition& first = wanted.front().entry.position;

@@ -15,7 +15,8 @@ JoinedInfo = provider(
 
 JOINER = attr.label(default = Label("//tools/build:join_sources.py"), allow_single_file = True)
 
-# One edit recompiles about this many files.
+# One edit recompiles about this many files. With --define=large_units=on, all sources of a library
+# go into its first unit, and the other units take only those whose names clash.
 _FILES_IN_A_UNIT = 14
 
 def join(ctx, names, places, headers):
@@ -44,14 +45,15 @@ def join(ctx, names, places, headers):
 def _unit_count(sources):
     return (len(sources) + _FILES_IN_A_UNIT - 1) // _FILES_IN_A_UNIT
 
-def _places_of(sources):
+def _places_of(ctx, sources):
     """Returns the `places` of `join` for the sources of one library."""
-    return {file: hash(file.basename) % _unit_count(sources) for file in sources}
+    count = 1 if ctx.var.get("large_units") else _unit_count(sources)
+    return {file: hash(file.basename) % count for file in sources}
 
 def _joined_sources_impl(ctx):
     count = _unit_count(ctx.files.srcs) + ctx.attr.spare_units
     names = ["%s_%d.cc" % (ctx.label.name, i) for i in range(count)]
-    places = _places_of(ctx.files.srcs)
+    places = _places_of(ctx, ctx.files.srcs)
     return [
         DefaultInfo(files = depset(join(ctx, names, places, ctx.files.hdrs))),
         JoinedInfo(sources = ctx.files.srcs, unit = ctx.attr.unit),

@@ -10,7 +10,10 @@ import sys
 _IMPORT = "import %workspace%/tools/build/{}.bazelrc"
 _HOST_FOLDER = "bazel-out/host/"
 # The plugin needs Debian 12's clang, so it cannot be in .bazelrc.
-_TIDY = "build:clang --define=tidy=on --copt=-fplugin={}bin/tools/lint/clang_tidy_plugin.so"
+_PLUGIN = "-fplugin={}bin/tools/lint/clang_tidy_plugin.so"
+# tools/test compiles the fuzz targets only with asan.
+_TIDY = ("build:clang --define=tidy=on --copt={}",
+         "build:asan --define=tidy=on --per_file_copt=_fuzz.cc@{}")
 
 
 def options(system: str, bazel_version: str, machine: str, bazelrc: str) -> list[str]:
@@ -24,7 +27,7 @@ def options(system: str, bazel_version: str, machine: str, bazelrc: str) -> list
         lines += [line.replace(_HOST_FOLDER, folder)
                   for line in bazelrc.splitlines() if _HOST_FOLDER in line]
     if system == "debian-12":
-        lines.append(_TIDY.format(folder))
+        lines += [line.format(_PLUGIN.format(folder)) for line in _TIDY]
     return lines
 
 

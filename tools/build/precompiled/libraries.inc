@@ -1,5 +1,5 @@
-// The headers that are precompiled. A header that defines global objects, such as CLI11's, does not
-// belong here: every source would construct them.
+// The libraries' headers that are precompiled. A header that defines global objects, such as
+// CLI11's, does not belong here: every source would construct them.
 
 #include <algorithm>
 #include <array>
