@@ -7,6 +7,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <iostream>
 #include <memory>
 #include <thread>
@@ -36,6 +37,7 @@ constexpr size_t kLastCallsShown = 40;
 constexpr absl::Duration kServesWithin = absl::Seconds(60);
 constexpr absl::Duration kSweepEvery = absl::Seconds(30);
 constexpr absl::Duration kRestartEvery = absl::Minutes(5);
+constexpr absl::Duration kOvertimeMax = absl::Minutes(2);
 
 // A port of this process where nobody listens, so that connections to it are refused at once.
 class ClosedPort {
@@ -76,7 +78,8 @@ class FuzzRun {
   std::unique_ptr<pb::Message> Ask(int node, const std::string& path, const std::string& request);
   // Deletes all queues, so that memory and disk of the nodes stay bounded.
   void Sweep();
-  // Until time is up or a node ends; returns what is wrong.
+  bool IsOver(absl::Duration elapsed) const;
+  // Until the run is over or a node ends; returns what is wrong.
   std::string Watch();
   // "" once each node answers.
   std::string AwaitService();
@@ -118,13 +121,18 @@ void FuzzRun::Sweep() {
   }
 }
 
+bool FuzzRun::IsOver(absl::Duration elapsed) const {
+  const bool enough = std::min(log_.items_done(), log_.items_refused()) >= options_.items_min;
+  return elapsed >= options_.duration + (enough ? absl::ZeroDuration() : kOvertimeMax);
+}
+
 std::string FuzzRun::Watch() {
   const absl::Time begin = absl::Now();
   absl::Time sweep = begin + kSweepEvery;
   absl::Time tell = begin + absl::Minutes(1);
   absl::Time restart = begin + kRestartEvery;
   int restarts = 0;
-  for (absl::Time now = begin; now < begin + options_.duration; now = absl::Now()) {
+  for (absl::Time now = begin; !IsOver(now - begin); now = absl::Now()) {
     const std::string ended = nodes_.AwaitEnd(absl::Milliseconds(200));
     if (!ended.empty()) return ended;
     // Members can only be invited with an address that no member has.

@@ -21,6 +21,8 @@ struct FuzzOptions {
   int callers = 8;
   double calls_per_second = 50;
   absl::Duration duration = absl::Minutes(1);
+  // The run lasts up to two minutes longer, until this many items are done and as many refused.
+  uint64_t items_min = 0;
   uint64_t seed = 1;  // of all choices; what callers learn from each other depends on timing too
 };
 
