@@ -286,8 +286,8 @@ TEST_F(Cli, WorkWithoutSuchACommandGivesTheJobBack) {
 }
 
 TEST_F(Cli, WorkTouchesALeaseShorterThanItsCommand) {
-  Run({"enqueue", "q", "x", "--lease", "600ms"});
-  ExpectSays(Run({"work", "q", "--max-jobs", "1", "--", "sleep", "2"}), 0, "1 done");
+  Run({"enqueue", "q", "x", "--lease", "3s"});
+  ExpectSays(Run({"work", "q", "--max-jobs", "1", "--", "sleep", "7"}), 0, "1 done");
   EXPECT_EQ(Count("q", "total_timeouts"), 0u);
 }
 

@@ -47,11 +47,11 @@ async function listen(server) {
 
 test('everything goes through TLS, renewals too', async () => {
   const hf = new Client(cluster.endpoints, { tls });
-  await hf.enqueue('secret', {}, { lease: '1s' });
+  await hf.enqueue('secret', {}, { lease: '3s' });
   let runs = 0;
   const worker = new Worker(hf, 'secret', () => {
     runs += 1;
-    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2_500);
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 5_000);
   });
   await until(() => worker.status().counts.done === 1);
   await hf.close();

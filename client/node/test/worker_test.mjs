@@ -143,11 +143,11 @@ test('a job is buried after maxAttempts, unless its queue has a policy', async (
 });
 
 test('a handler that blocks the event loop for longer than its lease runs once', async () => {
-  await client.enqueue('slow', {}, { lease: '1s' });
+  await client.enqueue('slow', {}, { lease: '3s' });
   let runs = 0;
   const handler = (job) => {
     runs += 1;
-    block(3_500);
+    block(7_000);
     assert.equal(job.signal.aborted, false);
   };
   const empty = async () => runs > 0 && (await client.getQueue('slow')).counts.totalDeleted === 1;

@@ -222,8 +222,8 @@ class WorkerTest(ServerTest):
             self.assertTrue(records[0].worker.endswith(f":{os.getpid()}"))
 
     def test_a_blocked_handler_keeps_its_lease(self) -> None:
-        self.hf.enqueue(self.queue, 1, lease=1)
-        self.work(lambda job: time.sleep(3.5))
+        self.hf.enqueue(self.queue, 1, lease=3)
+        self.work(lambda job: time.sleep(7))
         wait_until(lambda: self.kinds() == ["done"])
         self.assertEqual(self.counts().total_timeouts, 0)
 
@@ -333,7 +333,7 @@ class WorkerTest(ServerTest):
 
     def test_a_handler_that_does_not_stop_keeps_its_lease(self) -> None:
         release = threading.Event()
-        self.hf.enqueue(self.queue, 1, lease=1)
+        self.hf.enqueue(self.queue, 1, lease=3)
         worker = self.work(lambda job: release.wait(PATIENCE_S), stop_timeout=0.1)
         wait_until(lambda: worker.status().running == 1)
         self.assertFalse(worker.close())
