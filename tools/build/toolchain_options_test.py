@@ -18,12 +18,14 @@ def run(*command, **variables):
 
 class Options(unittest.TestCase):
     def test_debian_12_runs_clang_tidy_with_either_bazel(self):
-        for version, folder in ("bazel no_version", "host"), ("bazel 7.7.1", "k8-opt-exec"):
+        def tidy(folder):
             plugin = f"-fplugin=bazel-out/{folder}/bin/tools/lint/clang_tidy_plugin.so"
-            self.assertEqual(options("debian-12", version, "x86_64", _BAZELRC)[-2:], [
-                f"build:clang --define=tidy=on --copt={plugin}",
-                f"build:asan --define=tidy=on --per_file_copt=_fuzz.cc@{plugin}",
-            ])
+            return [f"build:clang --define=tidy=on --copt={plugin}",
+                    f"build:asan --define=tidy=on --per_file_copt=_fuzz.cc@{plugin}"]
+
+        self.assertEqual(options("debian-12", "bazel no_version", "x86_64", _BAZELRC), tidy("host"))
+        self.assertEqual(options("debian-12", "bazel 7.7.1", "x86_64", _BAZELRC)[-2:],
+                         tidy("k8-opt-exec"))
 
     def test_bazel_7_finds_the_precompiled_headers(self):
         for machine, folder in ("x86_64", "k8-opt-exec"), ("aarch64", "aarch64-opt-exec"):
