@@ -143,6 +143,12 @@ NodeEngine::Options DropInEngineOptions(const DropInConfig& config) {
   return options;
 }
 
+void EndDropInAtOnce(const absl::Status& status) {
+  spdlog::critical("cannot continue: {}", status.ToString());
+  spdlog::shutdown();
+  _exit(1);  // nothing of a failed disk's state is worth an orderly end
+}
+
 // The stores of a directory that is kept.
 absl::Status OpenKept(const std::string& data_directory, Node* node, NodeEngine::Options* engine) {
   ASSIGN_OR_RETURN(node->data, DataDir::Open(data_directory, {.node = NodeId(1), .shards = 1}));
@@ -157,18 +163,15 @@ absl::Status OpenKept(const std::string& data_directory, Node* node, NodeEngine:
   state.block_cache_bytes = node->memory.block_cache_bytes;
   state.directory = node->data->state_path();
   state.open_files_max = node->descriptors.store_files_max;
+  state.on_damage = EndDropInAtOnce;
   ASSIGN_OR_RETURN(node->state, OpenRocksDbStateStore(state));
   return absl::OkStatus();
 }
 
 absl::Status StartEngine(NodeEngine::Options engine, Node* node) {
   engine.initial_voters = {ReplicaOf(engine.node, engine.disk)};
-  node->engine = std::make_unique<NodeEngine>(
-      engine, node->log.get(), node->state.get(), [](const absl::Status& status) {
-        spdlog::critical("cannot continue: {}", status.ToString());
-        spdlog::shutdown();
-        _exit(1);  // nothing of a failed disk's state is worth an orderly end
-      });
+  node->engine =
+      std::make_unique<NodeEngine>(engine, node->log.get(), node->state.get(), EndDropInAtOnce);
   ReuseBlocksOn(node->engine->first_loop());
   return node->engine->Start();
 }

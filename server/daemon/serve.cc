@@ -349,7 +349,7 @@ void ServeCluster(const ServeConfig& config, ServedNode* node) {
                            .nodes_up = [node] { return node->cluster->NodesUp(); }});
 }
 
-absl::Status OpenNodeStores(ServedNode* node) {
+absl::Status OpenNodeStores(StopReasons* reasons, ServedNode* node) {
   ASSIGN_OR_RETURN(std::unique_ptr<LogStore> log,
                    SegmentLogStore::Open(&PosixFileSystem(), node->data->log_path(), {}));
   node->log = std::make_unique<TimedLogStore>(std::move(log));
@@ -358,6 +358,7 @@ absl::Status OpenNodeStores(ServedNode* node) {
   state.block_cache_bytes = node->memory.block_cache_bytes;
   state.open_files_max = node->descriptors.store_files_max;
   state.on_warning = [](const char* message) { LogEvent(Severity::kWarning, "rocksdb", message); };
+  state.on_damage = [reasons](const absl::Status& status) { reasons->Fail(status); };
   ASSIGN_OR_RETURN(node->state, OpenRocksDbStateStore(state));
   return absl::OkStatus();
 }
@@ -376,7 +377,7 @@ absl::Status StartServing(const ServeConfig& config, StopReasons* reasons, Serve
   const Identity& identity = node->data->identity();
   // Until it serves, nothing has to be answered or handed over.
   const StopWhileStarting stop_while_starting;
-  RETURN_IF_ERROR(OpenNodeStores(node));
+  RETURN_IF_ERROR(OpenNodeStores(reasons, node));
   node->clock = std::make_unique<ClockKeeper>(node->data.get());
   NodeEngine::Options engine = EngineOptions(config, identity, node->memory);
   engine.clock = node->clock->clock();

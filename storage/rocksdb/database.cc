@@ -133,6 +133,7 @@ absl::Status Database::OpenWith(const RocksDbStateStoreOptions& options,
   cache.high_pri_pool_ratio = 0.4;
   cache_ = rocksdb::NewLRUCache(cache);
   directory_ = options.directory;
+  on_damage_ = options.on_damage;
   background_ = std::make_shared<BackgroundWork>(directory_);
   db_options.listeners.push_back(background_);
   static rocksdb::Env* const kSteadyEnv =
@@ -211,6 +212,13 @@ FileEdges Database::Edges(Table table) const {
 
 absl::Status Database::Error(const rocksdb::Status& status, const std::string& what) const {
   return DamageNamed(status, what, directory_);
+}
+
+absl::Status Database::ReadError(const rocksdb::Status& status, Table table) const {
+  absl::Status error =
+      Error(status, absl::StrCat("read table ", TableName(table), " of the state store"));
+  if (absl::IsDataLoss(error) && on_damage_ != nullptr) on_damage_(error);
+  return error;
 }
 
 Database::~Database() {

@@ -10,6 +10,7 @@
 #include <array>
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -75,6 +76,8 @@ class Database {
 
   // FromRocksDb, and the message names the damaged files, and in them the offset or the part.
   absl::Status Error(const rocksdb::Status& status, const std::string& what) const;
+  // Error, for a read of `table`. It also reports damage to the options' on_damage.
+  absl::Status ReadError(const rocksdb::Status& status, Table table) const;
 
   rocksdb::DB* db() const { return db_.get(); }
   rocksdb::ColumnFamilyHandle* family(Table table) const {
@@ -89,6 +92,7 @@ class Database {
                         Access access);
 
   std::string directory_;
+  std::function<void(const absl::Status&)> on_damage_;
   std::shared_ptr<rocksdb::Cache> cache_;
   std::shared_ptr<BackgroundWork> background_;
   std::unique_ptr<rocksdb::DB> db_;

@@ -5,7 +5,6 @@
 #include <utility>
 #include <vector>
 
-#include "absl/strings/str_cat.h"
 #include "base/check.h"
 #include "base/status_macros.h"
 #include "storage/rocksdb/table_options.h"
@@ -28,11 +27,6 @@ RocksDbSnapshot::RocksDbSnapshot(std::shared_ptr<Database> database,
 
 RocksDbSnapshot::~RocksDbSnapshot() { database_->db()->ReleaseSnapshot(snapshot_); }
 
-absl::Status RocksDbSnapshot::ReadError(const rocksdb::Status& status, Table table) const {
-  return database_->Error(status,
-                          absl::StrCat("read table ", TableName(table), " of the state store"));
-}
-
 rocksdb::ReadOptions RocksDbSnapshot::Read() const {
   rocksdb::ReadOptions options = ReadOptions();
   options.snapshot = snapshot_;
@@ -46,7 +40,7 @@ absl::StatusOr<std::optional<std::string>> RocksDbSnapshot::Get(Table table,
   const rocksdb::Status status = database_->db()->Get(
       Read(), database_->family(table), SliceOf(map_->PhysicalKey(key, &buffer)), &value);
   if (status.IsNotFound()) return std::optional<std::string>();
-  if (!status.ok()) return ReadError(status, table);
+  if (!status.ok()) return database_->ReadError(status, table);
   return std::optional<std::string>(std::move(value));
 }
 
@@ -97,7 +91,7 @@ absl::Status RocksDbSnapshot::MultiGet(
       } else if (statuses[i].ok()) {
         found(begin + i, ViewOf(values[i]));
       } else {
-        return ReadError(statuses[i], table);
+        return database_->ReadError(statuses[i], table);
       }
       values[i].Reset();
     }
@@ -138,7 +132,7 @@ absl::StatusOr<bool> RocksDbSnapshot::ScanSegment(
       return false;
     }
   }
-  if (!it->status().ok()) return ReadError(it->status(), table);
+  if (!it->status().ok()) return database_->ReadError(it->status(), table);
   return true;
 }
 
@@ -167,7 +161,7 @@ absl::StatusOr<uint64_t> RocksDbSnapshot::ApproximateSize(Table table, std::stri
     uint64_t size = 0;
     const rocksdb::Status status =
         database_->db()->GetApproximateSizes(options, database_->family(table), &range, 1, &size);
-    if (!status.ok()) return ReadError(status, table);
+    if (!status.ok()) return database_->ReadError(status, table);
     sum += size;
   }
   return sum;

@@ -46,7 +46,6 @@ class RocksDbSnapshot final : public StateSnapshot {
   absl::StatusOr<bool> ScanSegment(
       Table table, const PrefixMap::Segment& segment, const ScanRange& range, ScanEnd* end,
       absl::FunctionRef<bool(std::string_view, std::string_view)> visit) const;
-  absl::Status ReadError(const rocksdb::Status& status, Table table) const;
 
   const std::shared_ptr<Database> database_;
   const std::shared_ptr<const PrefixMap> map_;

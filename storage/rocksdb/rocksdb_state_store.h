@@ -10,9 +10,11 @@
 #define HOLDFAST_STORAGE_ROCKSDB_ROCKSDB_STATE_STORE_H_
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 
+#include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "storage/state_store.h"
 
@@ -31,6 +33,8 @@ struct RocksDbStateStoreOptions {
   rocksdb::Env* env = nullptr;
   // Gets RocksDB's warnings and errors, on any thread. Null: they go to a file in the directory.
   void (*on_warning)(const char* message) = nullptr;
+  // Gets the error of each read that finds damage, on the reader's thread. May be null.
+  std::function<void(const absl::Status&)> on_damage = nullptr;
 };
 
 // Opens the store as its last completed flush left it, or creates an empty one. Reads the

@@ -6,7 +6,9 @@
 
 #include <cstdlib>
 #include <filesystem>
+#include <fstream>
 #include <iostream>
+#include <iterator>
 #include <map>
 #include <memory>
 #include <regex>
@@ -18,6 +20,7 @@
 #include "absl/time/clock.h"
 #include "base/prng.h"
 #include "base/testing/flip_bit.h"
+#include "client/client.h"
 #include "gtest/gtest.h"
 #include "tests/cluster/connection.h"
 #include "tests/cluster/file_damage.h"
@@ -158,6 +161,88 @@ class BitFlipTest : public ::testing::Test {
 TEST_F(BitFlipTest, AfterACleanStopDamageIsRefusedOrHarmless) { FlipEverywhere(Stop::kTerm); }
 
 TEST_F(BitFlipTest, AfterAKillDamageIsRefusedOrHarmless) { FlipEverywhere(Stop::kKill); }
+
+// Only readers find this damage: a job's result is not needed to run the queue.
+class DamagedResultTest : public BitFlipTest {
+ protected:
+  void SetUp() override {
+    Prng random(1);
+    std::string result(4000, '\0');  // random, so that it is stored uncompressed
+    for (char& byte : result) byte = static_cast<char>(random.Below(256));
+    ASSERT_NO_FATAL_FAILURE(StoreResult(result));
+    for (const fs::directory_entry& file : fs::directory_iterator(original() / "state")) {
+      if (!file.is_regular_file()) continue;
+      std::ifstream in(file.path(), std::ios::binary);
+      const size_t at = std::string(std::istreambuf_iterator<char>(in), {}).find(result);
+      if (at == std::string::npos) continue;
+      FlipBit(file.path(), at, 0);
+      damaged_.path = "state/" + file.path().filename().string();
+    }
+    ASSERT_NE(damaged_.path, "");
+    auto server = StartServer(original());
+    ASSERT_TRUE(server.ok()) << server.status();
+    server_ = *std::move(server);
+  }
+
+  void StoreResult(const std::string& result) {
+    const auto server = StartServer(original());
+    ASSERT_TRUE(server.ok()) << server.status();
+    Client client({.endpoint = (*server)->address(), .timeout = kTimeout});
+    v1::EnqueueRequest enqueue;
+    enqueue.set_queue("kelp");
+    enqueue.add_jobs()->mutable_keep_finished()->set_seconds(3600);
+    ASSERT_TRUE(client.Call(&v1::Holdfast::Stub::Enqueue, enqueue).ok());
+    v1::ReserveRequest reserve;
+    reserve.add_queues("kelp");
+    const auto reserved = client.Call(&v1::Holdfast::Stub::Reserve, reserve);
+    ASSERT_TRUE(reserved.ok() && reserved->jobs_size() == 1) << reserved.status();
+    job_ = reserved->jobs(0).id();
+    v1::DeleteRequest done;
+    *done.add_leases() = reserved->jobs(0).lease();
+    done.add_results()->set_format(v1::RESULT_FORMAT_BYTES);
+    done.mutable_results(0)->set_value(result);
+    ASSERT_TRUE(client.Call(&v1::Holdfast::Stub::Delete, done).ok());
+    (*server)->process().Signal(SIGTERM);
+    ASSERT_TRUE((*server)->process().Wait(kTimeout).ok());
+  }
+
+  void ExpectTheNodeStopsAndSaysWhy() {
+    const auto exit = server_->process().Wait(kTimeout);
+    ASSERT_TRUE(exit.ok()) << "the node still runs";
+    EXPECT_EQ(exit->ToString(), "exit code 1");
+    EXPECT_TRUE(NamesPlace(server_->process().Log(), damaged_)) << server_->process().Log();
+  }
+
+  uint64_t job_ = 0;
+  DamageTarget damaged_;
+  std::unique_ptr<ServerProcess> server_;
+};
+
+TEST_F(DamagedResultTest, StopsTheNodeWhenAClientReadsIt) {
+  const auto connection = Connection::Open(server_->address());
+  ASSERT_TRUE(connection.ok()) << connection.status();
+  v1::WaitForJobRequest request;
+  request.set_job_id(job_);
+  grpc::ClientContext context;
+  v1::WaitForJobResponse response;
+  const grpc::Status status = (*connection)->stub()->WaitForJob(&context, request, &response);
+  // The stop may end the wait before the read's own error does.
+  EXPECT_TRUE(status.error_code() == grpc::DATA_LOSS || status.error_code() == grpc::UNAVAILABLE)
+      << status.error_message();
+  ExpectTheNodeStopsAndSaysWhy();
+}
+
+TEST_F(DamagedResultTest, StopsTheNodeWhenABackupReadsIt) {
+  const auto backup =
+      Process::Start({.command = {BuiltFile("server/holdfast"), "backup", "create", copy().string(),
+                                  "--endpoint", server_->address()},
+                      .log_path = directory_.path() + "/backup.log"});
+  ASSERT_TRUE(backup.ok()) << backup.status();
+  const auto exit = (*backup)->Wait(kTimeout);
+  EXPECT_TRUE(exit.ok() && exit->code == 1);
+  EXPECT_TRUE(NamesPlace((*backup)->Log(), damaged_)) << (*backup)->Log();
+  ExpectTheNodeStopsAndSaysWhy();
+}
 
 }  // namespace
 }  // namespace holdfast::testing
