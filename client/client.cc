@@ -178,13 +178,14 @@ absl::Status Client::Retry(MonotonicTime deadline, Repeat repeat, const Attempt&
     const MonotonicTime begin = MonotonicTime::Now();
     bool sent = false;
     const absl::Status status = Try(node, deadline, repeat, attempt, &sent);
-    if (sent) answer = status;
+    // A damaged node stops, and the errors that follow do not say why.
+    if (sent && (!absl::IsDataLoss(answer) || absl::IsResourceExhausted(status))) answer = status;
     const bool passing = IsPassing(status);
     if (!passing && !absl::IsDeadlineExceeded(status)) return status;
     const bool stay = IsBusyNode(status);
     const Node& next = stay ? node : *nodes_.MoveFrom(&node);
     const bool may_repeat = repeat == Repeat::kAlways || !sent || NothingWasDone(status);
-    if (!passing || !may_repeat) return status;
+    if (!passing || !may_repeat) return absl::IsDataLoss(answer) ? answer : status;
     const MonotonicTime now = MonotonicTime::Now();
     absl::Duration wait;
     if (stay || tries % nodes_.size() == 0) {

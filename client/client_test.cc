@@ -3,6 +3,7 @@
 #include <memory>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
@@ -55,6 +56,21 @@ class Recorder final : public v1::Holdfast::Service {
     return grpc::Status(grpc::StatusCode::RESOURCE_EXHAUSTED, "full", details.SerializeAsString());
   }
 
+  // It finds its disk damaged, and stops. Then another node serves only the queue "replicated".
+  grpc::Status GetQueue(grpc::ServerContext*, const v1::GetQueueRequest* request,
+                        v1::Queue*) override {
+    const absl::MutexLock lock(&mutex_);
+    if (std::exchange(has_stopped_, true)) {
+      if (request->name() == "replicated") return grpc::Status::OK;
+      return grpc::Status(grpc::StatusCode::UNAVAILABLE, "Connection refused");
+    }
+    google::rpc::Status details;
+    google::rpc::ErrorInfo info;
+    info.set_reason("DATA_DAMAGED");
+    details.add_details()->PackFrom(info);
+    return grpc::Status(grpc::StatusCode::DATA_LOSS, "bad block", details.SerializeAsString());
+  }
+
   std::vector<v1::KickRequest> kicks() const {
     absl::MutexLock lock(&mutex_);
     return kicks_;
@@ -66,6 +82,7 @@ class Recorder final : public v1::Holdfast::Service {
 
  private:
   mutable absl::Mutex mutex_;
+  bool has_stopped_ ABSL_GUARDED_BY(mutex_) = false;
   std::string refused_id_ ABSL_GUARDED_BY(mutex_);
   std::vector<v1::EnqueueRequest> seen_ ABSL_GUARDED_BY(mutex_);
   std::vector<v1::KickRequest> kicks_ ABSL_GUARDED_BY(mutex_);
@@ -125,6 +142,19 @@ TEST_F(ClientTest, DoesNotRepeatWhatHasNoIdAndMayHaveBeenDone) {
   EXPECT_TRUE(absl::IsUnavailable(response.status())) << response.status();
   ASSERT_EQ(recorder_.kicks().size(), 1u);
   EXPECT_EQ(recorder_.kicks()[0].request_id(), "");
+}
+
+TEST_F(ClientTest, RepeatsACallThatFoundADamagedDisk) {
+  v1::GetQueueRequest request;
+  request.set_name("replicated");
+  EXPECT_EQ(client_->Call(&v1::Holdfast::Stub::GetQueue, request).status(), absl::OkStatus());
+}
+
+TEST_F(ClientTest, ReportsTheDamageIfNoOtherNodeAnswers) {
+  Client client({.endpoint = client_->options().endpoint, .timeout = absl::Seconds(3)});
+  const absl::Status status =
+      client.Call(&v1::Holdfast::Stub::GetQueue, v1::GetQueueRequest()).status();
+  EXPECT_EQ(status.message(), "bad block");
 }
 
 TEST_F(ClientTest, HandleKeepsItsLeaseUntilItsFollowUpsAreAccepted) {

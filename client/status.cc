@@ -60,6 +60,7 @@ bool NothingWasDone(const absl::Status& status) {
 
 bool IsPassing(const absl::Status& status) {
   return absl::IsUnavailable(status) || absl::IsUnknown(status) || absl::IsCancelled(status) ||
+         (absl::IsDataLoss(status) && DetailsOf(status).reason == "DATA_DAMAGED") ||
          (absl::IsResourceExhausted(status) &&
           DetailsOf(status).retry_after > absl::ZeroDuration());
 }

@@ -31,8 +31,9 @@ bool NothingWasDone(const absl::Status& status);
 
 // Whether the same request, sent again, may work: the server cannot execute it now (UNAVAILABLE, or
 // RESOURCE_EXHAUSTED with a retry delay), or its answer is lost (UNKNOWN; UNAVAILABLE without a
-// reason; CANCELLED: the node ended the call, for instance because it stops). Unless
-// NothingWasDone, it may have been executed: repeat only what has a request_id or does no harm.
+// reason; CANCELLED: the node ended the call, for instance because it stops), or the node has found
+// its disk damaged and stops (DATA_DAMAGED). Unless NothingWasDone, it may have been executed:
+// repeat only what has a request_id or does no harm.
 bool IsPassing(const absl::Status& status);
 
 // OUTBOX_FULL: a Complete did nothing, and its lease is still valid.

@@ -81,6 +81,7 @@ TEST(Status, PassesWhereTheSameRequestMayWorkLater) {
   EXPECT_FALSE(IsPassing(absl::ResourceExhaustedError("the queue is full")));
   EXPECT_FALSE(IsPassing(absl::InvalidArgumentError("no queue")));
   EXPECT_FALSE(IsPassing(absl::DeadlineExceededError("too late")));
+  EXPECT_FALSE(IsPassing(absl::DataLossError("the job kept no record")));
 }
 
 }  // namespace

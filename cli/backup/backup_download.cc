@@ -32,6 +32,11 @@ std::unique_ptr<backup::v1::Backup::Stub> OpenBackupStub(const BackupDownload::O
                              .credentials = options.credentials}));
 }
 
+// A node with a damaged disk stops, and another try would only hide the cause.
+bool IsWorthAnotherTry(const absl::Status& status) {
+  return IsPassing(status) && !absl::IsDataLoss(status);
+}
+
 absl::Status AtAnyBackupEndpoint(const BackupDownload::Options& options,
                                  const std::function<absl::Status(const std::string&)>& attempt) {
   const MonotonicTime deadline = MonotonicTime::Now() + options.timeout;
@@ -41,9 +46,9 @@ absl::Status AtAnyBackupEndpoint(const BackupDownload::Options& options,
     for (const std::string& endpoint : options.endpoints) {
       const absl::Status status = attempt(endpoint);
       if (status.ok()) return status;
-      may_pass = may_pass || IsPassing(status);
+      may_pass = may_pass || IsWorthAnotherTry(status);
       // A node's answer says more than a failed connection to another node.
-      if (failure.ok() || !IsPassing(status) || NothingWasDone(status)) failure = status;
+      if (failure.ok() || !IsWorthAnotherTry(status) || NothingWasDone(status)) failure = status;
     }
     if (!may_pass || MonotonicTime::Now() >= deadline) return failure;
     PauseDownload(kDownloadRetryPause);
@@ -124,7 +129,7 @@ absl::StatusOr<std::string> BackupDownload::ReadChunk(ShardId shard, uint64_t nu
     context.set_deadline(GrpcDeadline(deadline));
     const absl::Status status = FromGrpc(stub_->ReadBackup(&context, request, &response));
     if (status.ok()) break;
-    if (!IsPassing(status) || MonotonicTime::Now() + kDownloadRetryPause >= deadline) {
+    if (!IsWorthAnotherTry(status) || MonotonicTime::Now() + kDownloadRetryPause >= deadline) {
       return WithBackupProxyHint(status);
     }
     PauseDownload(kDownloadRetryPause);
