@@ -35,6 +35,7 @@ namespace {
 
 constexpr absl::Duration kHealWithin = absl::Seconds(60);
 constexpr absl::Duration kDrainWithin = absl::Seconds(120);
+constexpr absl::Duration kDamagedEndsWithin = absl::Seconds(10);
 
 bool WantsKind(const ChaosOptions& options, const std::string& kind) {
   return options.kinds.empty() || std::ranges::count(options.kinds, kind) > 0;
@@ -291,13 +292,33 @@ class Life {
     return absl::Status(status.code(), absl::StrCat(fault.name, ": ", status.message()));
   }
 
-  absl::Status Finish(Clients* clients) {
-    RETURN_IF_ERROR(BecomeHealthy());
+  absl::Status DrainQueues(Clients* clients) {
     ASSIGN_OR_RETURN(const auto connection, ConnectToOne());
     clients->Settle(connection->stub());
     RETURN_IF_ERROR(SampleCounts(&shared_, connection->stub()));
     RETURN_IF_ERROR(Drain(&shared_, connection->stub(), kDrainWithin));
-    RETURN_IF_ERROR(SampleCounts(&shared_, connection->stub()));
+    return SampleCounts(&shared_, connection->stub());
+  }
+
+  int DamagedNodesRunning() {
+    int count = 0;
+    for (int node = 0; node < cluster_->size(); ++node) {
+      count += cluster_->Retired(node) && cluster_->Running(node) ? 1 : 0;
+    }
+    return count;
+  }
+
+  absl::Status Finish(Clients* clients) {
+    // A call may fail only because a node has found its damage. Each such node ends once.
+    while (true) {
+      RETURN_IF_ERROR(BecomeHealthy());
+      const int damaged = DamagedNodesRunning();
+      absl::Status drained = DrainQueues(clients);
+      if (drained.ok()) break;
+      if (damaged == 0 || absl::IsDeadlineExceeded(drained)) return drained;
+      RETURN_IF_ERROR(cluster_->Rest(kDamagedEndsWithin));
+      if (DamagedNodesRunning() == damaged) return drained;
+    }
     if (cluster_->placed()) RETURN_IF_ERROR(SettlePlacement());
     return options_.control ? absl::OkStatus() : cluster_->AwaitEqualReplicas(kHealWithin);
   }
