@@ -8,6 +8,8 @@ filegroup(
         "direct.py",
         "endings.py",
         "features.py",
+        "handler_endings.py",
+        "handler_endings.txt",
         "library.py",
         "pages.py",
         "programs.py",

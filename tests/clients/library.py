@@ -4,9 +4,9 @@ import argparse
 import time
 from collections.abc import Mapping, Sequence
 
-from tests.clients import conformance, direct, endings, features, stage, values
+from tests.clients import conformance, direct, endings, features, handler_endings, stage, values
 
-PARTS = ("features", "endings", "direct", "conformance")
+PARTS = ("features", "handler_endings", "endings", "direct", "conformance")
 
 
 def check(holdfast: str, language: str, command: Sequence[str], long: bool = False,
@@ -22,6 +22,8 @@ def check(holdfast: str, language: str, command: Sequence[str], long: bool = Fal
 
     checks = {
         "features": check_features,
+        "handler_endings":
+            lambda: handler_endings.check(holdfast, handler_endings.Subject(language, command)),
         "endings": lambda: endings.check_library(holdfast, language, command, failures),
         "direct": lambda: direct.check(holdfast, command),
         "conformance": lambda: conformance.check(holdfast, {language: command}, short=not long),

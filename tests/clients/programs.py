@@ -1,10 +1,14 @@
 """Runs a language's conformance program and keeps what it prints, with the time of each line."""
 
 import json
+import pathlib
+import re
 import signal
 import subprocess
 import threading
 import time
+
+from tests.harness.wait import wait_until
 
 
 class Program:
@@ -40,9 +44,17 @@ class Program:
         """Whether `events` is complete."""
         return not self._reader.is_alive()
 
-    def ask_to_stop(self):
+    def ask_to_stop(self, times=1):
         self._was_asked_to_stop = True
         self._process.send_signal(signal.SIGTERM)
+        for _ in range(times - 1):
+            wait_until(self._has_taken_signals, "the delivery of SIGTERM")
+            self._process.send_signal(signal.SIGTERM)
+
+    def _has_taken_signals(self):
+        """The kernel merges a signal with one of its kind that is still pending."""
+        status = pathlib.Path(f"/proc/{self.pid}/status").read_text()
+        return re.search(r"ShdPnd:\s+0+\n", status)
 
     def end(self, timeout):
         """Waits for its end. Returns the exit code, or None if it had to be killed."""

@@ -55,11 +55,13 @@ class Stage:
 
         return wait_until(find, "a leader")
 
-    def start(self, role: str, queue: str) -> Program:
+    def start(self, role: str, queue: str, variables: Json | None = None) -> Program:
         leader = self.leader()
         nodes = sorted(self._cluster, key=lambda node: node is not leader)
         endpoints = ",".join(node.address for node in nodes)
-        self.programs.append(Program(self._command, role, endpoints, queue, self._log))
+        command = ["env", *(f"{name}={value}" for name, value in (variables or {}).items()),
+                   *self._command]
+        self.programs.append(Program(command, role, endpoints, queue, self._log))
         return self.programs[-1]
 
     def task(self, kind: str, gate: object = "", text: str = TEXT) -> Json:
@@ -130,9 +132,9 @@ def data_of(job: Json) -> Json:
 
 
 @contextlib.contextmanager
-def running(holdfast: str, command: Sequence[str]) -> Iterator[Stage]:
+def running(holdfast: str, command: Sequence[str], nodes: int = 3) -> Iterator[Stage]:
     """After a failure, it prints what the programs wrote to standard error."""
-    with (Cluster(holdfast, 3, shards=1, listen_http="127.0.0.1:0") as cluster,
+    with (Cluster(holdfast, nodes, shards=1, listen_http="127.0.0.1:0") as cluster,
           (cluster.folder / "programs.log").open("a") as log):
         # Node 1 is the preferred leader, so the leadership stays there.
         cluster[0].cli("cluster", "transfer", 1)
