@@ -147,13 +147,16 @@ class Run:
 
     def open_gate(self) -> None:
         """Notes the jobs that were settled while their futures still waited at the gate."""
-        waiting = [n for n, row in self.rows.items() if row.has_futures]
-        for n in waiting:
-            self.await_event("work", n)
-        end = time.monotonic() + TIMEOUT_S + WATCH_S
-        while waiting and time.monotonic() < end:
-            self.too_early |= {n for n in waiting
-                               if self.stage.job(self.ids[n])["state"] != "JOB_STATE_RESERVED"}
+        began = {n: self.await_event("work", n)["at"]
+                 for n, row in self.rows.items() if row.has_futures}
+        while began:
+            for n in list(began):
+                state = self.stage.job(self.ids[n])["state"]
+                # Much later, the grace after a timeout may be over.
+                if time.monotonic() > began[n] + TIMEOUT_S + WATCH_S:
+                    del began[n]
+                elif state != "JOB_STATE_RESERVED":
+                    self.too_early.add(n)
             time.sleep(0.2)
         self.gate.touch()
 
