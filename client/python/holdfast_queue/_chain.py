@@ -2,10 +2,10 @@
 
 A step written with `def` runs on a thread, and its run() blocks until the inner steps have ended.
 A step written with `async def` runs on the event loop, and its run() is awaited. Whatever a step
-returns is then run to its end too, so a decorator or a lambda cannot hide a coroutine.
+returns is then run to its end too, so a decorator, a lambda or a list cannot hide a coroutine.
 
-The chain succeeds only if the handler has run to its end, or if a step says Skip. The job's
-result is what the handler returns, unless a middleware returns something other than None.
+The chain succeeds only if the handler has run to its end uncancelled, or if a step says Skip. The
+job's result is what the handler returns, unless a middleware returns something other than None.
 """
 
 from __future__ import annotations
@@ -14,23 +14,20 @@ import asyncio
 import concurrent.futures
 import contextlib
 import contextvars
-import functools
-import inspect
-import logging
 import os
 import threading
-from collections.abc import Generator, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
-from types import CodeType, MethodType
-from typing import Any, Callable
+from types import CodeType
+from typing import Any, Callable, NoReturn
 
 from . import _dropped
+from ._interruptions import Interruptions
 from ._job import Job
-from ._loop import Loop, OnResult, Task
-from ._outcomes import Outcome, Skip
+from ._loop import Loop, OnResult, Task, outlast
+from ._outcomes import HandlerCancelled, Outcome, Skip, as_outcome, decisive, leaves
 from ._results import encode_result
-
-log = logging.getLogger("holdfast_queue")
+from ._returned_work import Ended, ReturnedWork, is_pending
 
 
 @dataclass(frozen=True)
@@ -49,45 +46,10 @@ class Step:
         return getattr(self.function, "__name__", type(self.function).__name__)
 
 
-@dataclass(frozen=True, eq=False)
-class _Ended:
-    """The result of coroutines that have ended, for a `def` middleware that goes on to await it."""
-
-    result: Any
-    middleware: str
-
-    def __await__(self) -> Generator[None, None, Any]:
-        _warn_of_late_await(self.middleware)
-        yield from ()
-        return self.result
-
-
-@functools.cache
-def _warn_of_late_await(middleware: str) -> None:
-    log.warning(
-        "the middleware %r awaits the result of run(), but in a `def`, run() returns only when "
-        "the handler has ended; write it with `async def`",
-        middleware,
-    )
-
-
-def _is_pending(result: object) -> bool:
-    if result is None or isinstance(result, _Ended):
-        return False
-    return inspect.isawaitable(result) or isinstance(result, concurrent.futures.Future)
-
-
-def _remedy_if_lazy(result: object) -> str:
-    """For a result whose work happens only when somebody calls, iterates over or enters it."""
-    if inspect.isfunction(result) or isinstance(result, (MethodType, functools.partial)):
-        return "call it, or check that each decorator has the parentheses that it needs"
-    if isinstance(
-        result, (contextlib.AbstractContextManager, contextlib.AbstractAsyncContextManager)
-    ):
-        result = getattr(result, "gen", None)
-    if inspect.isgenerator(result) or inspect.isasyncgen(result):
-        return "write it without `yield`"
-    return "use a `for` loop" if isinstance(result, map) else ""
+def _is_unforgivable(error: BaseException) -> bool:
+    """Whether the error is or holds a cancellation, or an outcome that keeps the job."""
+    kinds = (Outcome, asyncio.CancelledError, HandlerCancelled)
+    return any(isinstance(one, kinds) and not isinstance(one, Skip) for one in leaves(error))
 
 
 def _on_new_thread(function: Callable[[], None]) -> None:
@@ -115,7 +77,9 @@ class Chain:
         self._open: list[int] = []  # the steps that run() has called and that have not ended
         self._dropped: list[str] = []
         self._cancelled = False
+        self._interruptions = Interruptions()
         self._handled = False  # the handler has ended, or a step has said Skip
+        self._skipped = False  # a step has said Skip, and nothing has overruled it
         self._fault: BaseException | None = None  # fails the job, even if a middleware catches it
         self._result: Any = None
         self.loop: Loop | None = None
@@ -128,7 +92,7 @@ class Chain:
     def run(self) -> None:
         """Blocks until the job has ended. Raises what the outermost step raises."""
         with contextlib.suppress(Skip):
-            self._call(0)
+            contextvars.copy_context().run(self._call, 0)  # The next job must not see changes.
         self._check()
         self._keep_result()
 
@@ -171,6 +135,9 @@ class Chain:
             self._job._result = encode_result(self._job._codec, self._result)
         self._result = None
 
+    def _is_cancelled(self, index: int) -> bool:
+        return self._job.cancelled.is_set() or index in self._interruptions
+
     def _is_handler(self, index: int) -> bool:
         return index + 1 == len(self._steps)
 
@@ -195,16 +162,16 @@ class Chain:
     def _inner(self, index: int) -> Callable[[], Any]:
         """The run() of the middleware before this step."""
 
-        async def awaited() -> Any:
+        async def awaited(caller: asyncio.Task[Any] | None) -> Any:
             try:
-                return await self._call_async(index)
+                return await self._interruptions.watch(index, self._call_async(index), caller)
             finally:
                 self._open.remove(index)
 
         def run() -> Any:
             self._open.append(index)
             if threading.get_ident() == self._loop_thread:
-                return awaited()
+                return awaited(asyncio.current_task())
             try:
                 return self._call(index)
             finally:
@@ -212,74 +179,84 @@ class Chain:
 
         return run
 
-    def _returned(self, index: int, result: Any) -> Any:
+    def _begin(self, index: int) -> int:
+        """Returns the number of follow-ups that were named before the step."""
+        self._interruptions.begin(index)
+        self._skipped = False
+        return len(self._job._follow_ups)
+
+    def _returned(self, index: int, work: ReturnedWork) -> Any:
         """Judges the final result of a step."""
         self._end_if_forked(None)
-        if isinstance(result, _Ended):
-            result = result.result
-        if isinstance(result, type) and issubclass(result, Outcome):
-            result = result()
-        if isinstance(result, Outcome) and not isinstance(result, Skip):
-            raise result
-        if result is not None and (remedy := _remedy_if_lazy(result)):
-            self._fault = TypeError(
-                f"a handler or middleware returned a {type(result).__name__}, whose code has not "
-                f"run; {remedy}"
-            )
+        result = work.value.result if isinstance(work.value, Ended) else work.value
+        if work.lazy is not None:
+            self._fault = work.lazy
             raise self._fault
-        if self._is_handler(index) or isinstance(result, Skip):
+        if (outcome := as_outcome(result)) is not None:
+            if not isinstance(outcome, Skip):
+                raise outcome
+            self._handled, self._skipped, self._fault, self._result = True, True, None, None
+            return outcome
+        if self._is_handler(index):
             self._handled, self._fault = True, None
         elif not (self._handled or self._fault is not None or index + 1 in self._open):
             raise RuntimeError(
                 f"the middleware {self._steps[index].name!r} returned without calling run(), so "
                 "the handler did not run; to delete the job on purpose, return Skip()"
             )
+        if self._fault is None and not self._skipped and self._is_cancelled(index):
+            raise HandlerCancelled(
+                "the handler returned after it was cancelled, so its work may be unfinished; "
+                "to delete the job anyway, return Skip()"
+            )
         if self._is_handler(index) or result is not None:
-            self._result = None if isinstance(result, Skip) else result
+            self._result = result
         return result
 
-    def _raised(self, index: int, error: BaseException, follow_ups_before: int) -> None:
+    def _raise(self, index: int, error: BaseException, follow_ups_before: int) -> NoReturn:
         """A middleware may forgive an exception, but not an outcome or an unfinished handler."""
         self._end_if_forked(error)
+        error = decisive([error])
         is_handler = self._is_handler(index)
         self._result = None
-        if not isinstance(error, Skip):
-            # Outer middleware may forgive the error, or run this step again.
-            del self._job._follow_ups[follow_ups_before:]
-        cut_short = isinstance(error, asyncio.CancelledError) or self._job.cancelled.is_set()
-        if isinstance(error, Skip):
+        self._skipped = isinstance(error, Skip)
+        if self._skipped:
             self._handled, self._fault = True, None
-        elif isinstance(error, Outcome) or (cut_short if is_handler else not self._handled):
+            raise error
+        # Outer middleware may forgive the error, or run this step again.
+        del self._job._follow_ups[follow_ups_before:]
+        never_ran = not (is_handler or self._handled)
+        if never_ran or self._is_cancelled(index) or _is_unforgivable(error):
             self._fault = error
         elif is_handler and error is not self._fault:
             self._handled, self._fault = True, None
+        raise error
 
     # --- On a thread.
 
     def _call(self, index: int) -> Any:
-        follow_ups_before = len(self._job._follow_ups)
+        follow_ups_before = self._begin(index)
         try:
-            result = self._invoke(index)
-            if not _is_pending(result):
-                return self._returned(index, result)
-            result = self._returned(index, self._wait(index, result))
+            work = ReturnedWork(self._invoke(index))
+            was_pending = is_pending(work.value)
+            if work.pending:
+                self._wait(index, work)
+            result = self._returned(index, work)
         except BaseException as error:
-            self._raised(index, error, follow_ups_before)
-            raise
-        return _Ended(result, self._steps[index - 1].name)
+            self._raise(index, error, follow_ups_before)
+        return Ended(result, self._steps[index - 1].name) if was_pending else result
 
-    def _wait(self, index: int, pending: Any) -> Any:
+    def _wait(self, index: int, work: ReturnedWork) -> None:
         if self.loop is None and self._find_loop is None:
             try:
-                return asyncio.run(self._finish(pending))
+                return asyncio.run(self._finish(index, work))
             finally:
                 self.loop = self._loop_thread = None
         ended: concurrent.futures.Future[Any] = concurrent.futures.Future()
-        self._start_task(index, self._finish(pending), lambda *two: ended.set_result(two))
-        result, error = ended.result()
-        if error is not None:
+        self._start_task(index, self._finish(index, work), lambda _, error: ended.set_result(error))
+        if (error := ended.result()) is not None:
             raise error
-        return result
+        return None
 
     def _start_task(self, index: int, work: Any, on_result: OnResult) -> None:
         if self.loop is None:
@@ -293,31 +270,34 @@ class Chain:
 
     # --- On the event loop.
 
-    def _enter_loop(self) -> None:
+    def _enter_loop(self) -> Loop:
         self._loop_thread = threading.get_ident()
         if self.loop is None:
             self.loop = Loop(asyncio.get_running_loop())
+        return self.loop
 
     async def _call_async(self, index: int) -> Any:
         self._enter_loop()
         stays = self._steps[index].is_async or (self._on_thread is None and self._is_handler(index))
-        follow_ups_before = len(self._job._follow_ups)
+        follow_ups_before = self._begin(index)
         try:
             result = self._invoke(index) if stays else await self._invoke_on_thread(index)
-            return self._returned(index, await self._finish(result))
+            work = ReturnedWork(result)
+            if work.pending:
+                await self._finish(index, work)
+            return self._returned(index, work)
         except BaseException as error:
-            self._raised(index, error, follow_ups_before)
-            raise
+            self._raise(index, error, follow_ups_before)
 
-    async def _finish(self, result: Any) -> Any:
-        self._enter_loop()
-        if self._cancelled and inspect.iscoroutine(result):
-            result.close()  # The job may have gone to another worker while the loop was busy.
-            raise asyncio.CancelledError
-        while _is_pending(result):
-            is_future = isinstance(result, concurrent.futures.Future)
-            result = await (asyncio.wrap_future(result) if is_future else result)
-        return result
+    async def _finish(self, index: int, work: ReturnedWork) -> None:
+        loop = self._enter_loop()
+        try:
+            # The job may have gone to another worker while the loop was busy.
+            await work.finish(self._cancelled or index in self._interruptions)
+        finally:
+            self._interruptions.end(index)
+            if loop.is_cancelling_all():
+                self._interruptions.add(0)
 
     async def _invoke_on_thread(self, index: int) -> Any:
         """A thread cannot be cancelled, so this waits for it in any case."""
@@ -330,19 +310,16 @@ class Chain:
             except BaseException as error:
                 ended.set_result((None, error))
 
+        def cancel() -> None:
+            self._interruptions.add(index)
+            handler = self._steps[-1]
+            if not handler.is_async and handler.hidden is None:
+                self._job.cancelled.set()  # Nothing else reaches a `def`.
+            self._cancel_from(index + 1)
+
         (self._on_thread or _on_new_thread)(invoke)
-        waiting = asyncio.wrap_future(ended)
-        cancelled = False
-        while not waiting.done():
-            try:
-                await asyncio.shield(waiting)
-            except asyncio.CancelledError:
-                cancelled = True
-                self._cancel_from(index + 1)
-        result, error = waiting.result()
+        await outlast([asyncio.wrap_future(ended)], cancel)
+        result, error = ended.result()
         if error is not None:
             raise error
-        if cancelled and inspect.iscoroutine(result):
-            result.close()
-            raise asyncio.CancelledError
         return result

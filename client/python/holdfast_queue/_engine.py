@@ -282,9 +282,11 @@ class Engine:
 
     def _verdict(self, run: _Run, error: BaseException | None) -> Verdict:
         job = run.job
-        if run.why == "timeout" and error is not None and not isinstance(error, Outcome):
-            error = JobTimeout(self._handlers.of(job).timeout)
-        return verdict_of(error, stopping=run.why == "stop")
+        if error is None or isinstance(error, Outcome):
+            return verdict_of(error, stopping=False)
+        if run.why == "timeout":
+            return verdict_of(JobTimeout(self._handlers.of(job).timeout), stopping=False)
+        return verdict_of(error, stopping=run.why == "stop" or self._leases.was_overdue(job))
 
     def _settle(self, job: Job, verdict: Verdict) -> None:
         job._ended = True

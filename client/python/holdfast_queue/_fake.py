@@ -22,7 +22,8 @@ from ._fake_watcher import FakeWatcher
 from ._fake_workflows import WorkflowFakeServer
 from ._job import Job, from_message
 from ._job_info import JobInfo
-from ._outcomes import Outcome, apply_backoff, verdict_of
+from ._loop import in_own_task
+from ._outcomes import HandlerCancelled, Outcome, apply_backoff, verdict_of
 from ._producer import Submitted
 from ._progress import Reported, touch_with_progress
 from ._protocol import messages
@@ -174,7 +175,7 @@ class FakeHoldfast(Client):
         for job in self._attempts(worker):
             attempts += 1
             with self._settling(worker, job, retry):
-                await Chain(worker.handlers.of(job).steps, job).run_async()
+                await in_own_task(Chain(worker.handlers.of(job).steps, job).run_async())
         return attempts
 
     def _attempts(self, worker: Any) -> Iterator[Job]:
@@ -215,7 +216,7 @@ class FakeHoldfast(Client):
                 verdict = apply_backoff(verdict, job.failures, backoff, spread=0)
             # The server refuses it if the lease has ended.
             self._server.call(*settlement(verdict, [job], worker.options.name), 1)
-        if error is not None and not isinstance(error, Outcome) and not retry:
+        if error is not None and not isinstance(error, (Outcome, HandlerCancelled)) and not retry:
             raise error
 
     def _follow_gevent(self) -> None:

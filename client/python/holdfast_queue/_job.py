@@ -32,7 +32,8 @@ class Job:
     token: rises with every attempt. If your store refuses tokens smaller than the largest one it
     has seen for this id, a worker that wakes up late cannot overwrite newer results.
     cancelled: a threading.Event. It is set when the work should stop: the lease has ended, so that
-    another worker may have the job, or the time is up, or the worker has to end.
+    another worker may have the job, or the time is up, or the worker has to end. From then on, a
+    handler that returns has not succeeded, unless it says Skip.
     """
 
     def __init__(

@@ -32,6 +32,7 @@ class _Held:
     renew_at: float
     ends_at: float
     settling: bool = False  # the answer to that tells whether the lease still held
+    was_overdue: bool = False
 
 
 class Leases:
@@ -69,6 +70,11 @@ class Leases:
     def holds(self, job: Job) -> bool:
         with self._changed:
             return job.key in self._held
+
+    def was_overdue(self, job: Job) -> bool:
+        """Whether the job was cancelled because no node renewed its lease in time."""
+        with self._changed:
+            return job.key in self._held and self._held[job.key].was_overdue
 
     def lost(self, key: tuple[int, int]) -> None:
         """The server says that a lease has ended."""
@@ -168,4 +174,5 @@ class Leases:
                 held.renew_at = now + _RETRY_S
         for held in due:
             if held.ends_at <= now and not held.settling:
+                held.was_overdue = True
                 held.job.cancelled.set()

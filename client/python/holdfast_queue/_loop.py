@@ -7,7 +7,7 @@ import contextlib
 import logging
 import threading
 import time
-from collections.abc import Coroutine
+from collections.abc import Collection, Coroutine
 from typing import Any, Callable, Optional
 
 from ._events import Event
@@ -23,9 +23,13 @@ class Loop:
     """Thread-safe. Survives whatever its coroutines raise."""
 
     def __init__(
-        self, loop: asyncio.AbstractEventLoop | None, tell: Callable[[Event], None] | None = None
+        self,
+        loop: asyncio.AbstractEventLoop | None,
+        tell: Callable[[Event], None] | None = None,
+        owner: asyncio.Task[Any] | None = None,
     ) -> None:
-        """loop: the program's. None: creates one, on a daemon thread."""
+        """loop: the program's. None: creates one, on a daemon thread. owner: runs the worker."""
+        self._owner, self._owner_requests = owner, cancel_requests(owner)
         self.is_own = loop is None
         self._loop = loop or asyncio.new_event_loop()
         self._tell = tell
@@ -46,6 +50,11 @@ class Loop:
             work.close()
             on_result(None, closed)
         return task
+
+    def is_cancelling_all(self) -> bool:
+        """Whether the worker's task and the current one are cancelled, as when asyncio.run ends."""
+        is_ending = cancel_requests(self._owner) > self._owner_requests
+        return is_ending and cancel_requests(asyncio.current_task()) > 0
 
     def close(self) -> None:
         """Ends a loop that it has created, once its tasks have ended."""
@@ -72,17 +81,11 @@ class Loop:
     ) -> None:
         def ended(task: asyncio.Task[Any]) -> None:
             del self._tasks[task]
-            work.close()  # if it was cancelled before its first step
             if self._closing:
                 self._close()
-            if task.cancelled():
-                on_result(None, asyncio.CancelledError())
-            elif task.exception() is not None:
-                on_result(None, task.exception())
-            else:
-                on_result(*task.result())
+            on_result(*outcome_of(task))
 
-        handle.task = self._loop.create_task(_without_exit(work))
+        handle.task = start_task(work)
         handle.task.add_done_callback(ended)
         self._tasks[handle.task] = job_id
         self._seen.add(job_id)
@@ -131,7 +134,56 @@ class Task:
     def _cancel(self) -> None:
         self.blocked = False
         if self.task is not None:
-            self.task.cancel()
+            # The task takes its first step before this, so it can wait for running futures.
+            self._loop.call_soon(self.task.cancel)
+
+
+def cancel_requests(task: asyncio.Task[Any] | None) -> int:
+    """Always 0 before Python 3.11."""
+    return int(getattr(task, "cancelling", int)())
+
+
+def start_task(work: Coroutine[Any, Any, Any]) -> asyncio.Task[Any]:
+    """Starts a task that cannot stop the running loop. Read its end with outcome_of."""
+    task = asyncio.get_running_loop().create_task(_without_exit(work))
+    task.add_done_callback(lambda _: work.close())  # if it was cancelled before its first step
+    return task
+
+
+def outcome_of(task: asyncio.Task[Any]) -> tuple[Any, BaseException | None]:
+    """The result and the error of a task of start_task that has ended."""
+    if task.cancelled():
+        return None, asyncio.CancelledError()
+    return task.result() if task.exception() is None else (None, task.exception())
+
+
+async def outlast(futures: Collection[asyncio.Future[Any]], on_cancel: Callable[[], None]) -> bool:
+    """Waits for all futures, even if this task is cancelled. Returns whether it was."""
+    cancelled = False
+    while not all(future.done() for future in futures):
+        try:
+            await asyncio.wait(futures)
+        except asyncio.CancelledError:
+            cancelled = True
+            on_cancel()
+    return cancelled
+
+
+async def in_own_task(
+    work: Coroutine[Any, Any, Any], on_cancel: Callable[[], None] = lambda: None
+) -> Any:
+    """Awaits `work` in a new task, with a copy of the context. Passes each cancellation on."""
+    task = start_task(work)
+
+    def cancel() -> None:
+        on_cancel()
+        task.cancel()
+
+    await outlast([task], cancel)
+    result, error = outcome_of(task)
+    if error is not None:
+        raise error
+    return result
 
 
 async def _without_exit(work: Coroutine[Any, Any, Any]) -> tuple[Any, BaseException | None]:

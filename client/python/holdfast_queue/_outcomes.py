@@ -6,14 +6,17 @@ raises Retry         a failure, with a delay of the handler's choice
 raises Return        given back without a failure
 raises Bury          set aside: no more attempts
 raises anything else a failure: the queue's retry policy decides, or else the worker's
+
+After a cancellation, only these outcomes count: a plain return is never a success.
 """
 
 from __future__ import annotations
 
 import logging
 import random
+from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import Callable
+from typing import Any, Callable
 
 from ._durations import Duration, describe, seconds
 
@@ -89,6 +92,48 @@ class JobTimeout(Exception):
         super().__init__(f"timed out after {describe(timeout)}")
 
 
+class HandlerCancelled(Exception):
+    """Takes the place of a return that came after a cancellation: the work may be unfinished."""
+
+
+_PRECEDENCE = (Bury, Retry, Return, Skip)
+
+
+def as_outcome(value: Any) -> Outcome | None:
+    """The outcome that a step has returned, as an instance or as a class."""
+    if isinstance(value, type) and issubclass(value, Outcome):
+        return value()
+    return value if isinstance(value, Outcome) else None
+
+
+def leaves(error: BaseException) -> list[BaseException]:
+    """The exceptions inside nested exception groups, or else the error itself."""
+    found: list[BaseException] = []
+    stack: list[Any] = [error]
+    seen = set()
+    while stack:
+        if id(one := stack.pop()) in seen:
+            continue
+        seen.add(id(one))
+        # Before Python 3.11, the class comes from the package exceptiongroup.
+        if any(kind.__name__ == "BaseExceptionGroup" for kind in type(one).__mro__):
+            stack += reversed(one.exceptions)
+        else:
+            found.append(one)
+    return found
+
+
+def decisive(errors: Sequence[BaseException]) -> BaseException:
+    """The first of `errors` that is or holds a real error, or else the strongest outcome."""
+    outcomes = []
+    for error in errors:
+        parts = leaves(error)
+        if not all(isinstance(part, _PRECEDENCE) for part in parts):
+            return error
+        outcomes += parts
+    return next(one for kind in _PRECEDENCE for one in outcomes if isinstance(one, kind))
+
+
 @dataclass(frozen=True)
 class Verdict:
     """kind: "done", "failed", "returned" or "buried". delay: None leaves it to the policy."""
@@ -136,7 +181,7 @@ class Backoff:
 
 
 def verdict_of(error: BaseException | None, stopping: bool) -> Verdict:
-    """error: what the handler raised. stopping: it was asked to stop before that."""
+    """error: what the handler raised. stopping: it was cancelled through no fault of the job."""
     if error is None:
         return Verdict("done")
     if isinstance(error, Retry):

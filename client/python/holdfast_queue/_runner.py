@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextvars
 import threading
 from typing import Callable, Optional
 
@@ -30,7 +31,7 @@ class Runner:
         self._tell = tell
         self._lock = threading.Lock()
         self._threads = Threads()
-        self._loop = None if loop is None else Loop(loop, tell)
+        self._loop = None if loop is None else Loop(loop, tell, asyncio.current_task(loop))
         self._chains: dict[Job, Chain] = {}
 
     def chain(self, job: Job) -> Chain:
@@ -42,11 +43,12 @@ class Runner:
             on_end(job, error)
 
         chain = self._chains[job] = self.chain(job)
+        context = contextvars.Context()  # The calling thread may have run another job.
         try:
             if self._handlers.of(job).steps[0].is_async:
-                chain.start(lambda _, error: ended(error))
+                context.run(chain.start, lambda _, error: ended(error))
             else:
-                self._threads.start(chain.run, ended)
+                self._threads.start(lambda: context.run(chain.run), ended)
         except (RuntimeError, OSError) as error:  # Handlers have used up the threads or the files.
             ended(error)
 

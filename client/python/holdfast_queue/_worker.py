@@ -66,7 +66,8 @@ class Worker:
 
     A handler written with `def` runs on a thread, and may block it. One written with `async def`
     runs on an event loop, and must not block it. When the handler returns, the job is done, and
-    the value is its result. Any exception is a failure, except Return, Bury and Skip.
+    the value is its result. Any exception is a failure, except Return, Bury and Skip. Once
+    job.cancelled is set, a plain return no longer finishes the job.
 
     concurrency: how many jobs run at once.
     prefetch: how many more jobs to hold; useful for jobs that take less than 5 ms.

@@ -15,6 +15,7 @@ import time
 from collections.abc import Iterable
 from typing import Any
 
+from conformance_endings import act_out
 from conformance_features import drive, say, serve
 
 from holdfast_queue import Client, Event, FakeHoldfast, Job, RetryPolicy, Unavailable, Worker
@@ -34,7 +35,7 @@ async def fail_later(job: Job) -> None:
 # The kinds of tests/clients/endings.py.
 ENDINGS = {
     "hang": lambda job: threading.Event().wait(),
-    "give_up": lambda job: job.cancelled.wait() and throw(InterruptedError()),
+    "give_up": lambda job: job.cancelled.wait(),
     # A traceback quotes the next line, so it must not have the word that the suite looks for.
     "caused": lambda job: throw(RuntimeError("outer"), KeyError("INNER".lower())),
     "garbled": lambda job: throw(RuntimeError("garbled \ud800" + "x" * (80 << 20))),
@@ -122,6 +123,8 @@ def main() -> None:
             cycle(client, sys.stdin)
         elif role == "serve":
             serve(client, queue)
+        elif role == "endings":
+            act_out(client, queue)
         elif role == "drive":
             drive(client, queue, sys.stdin)
         elif role == "unique":

@@ -16,7 +16,8 @@ _output = threading.Lock()
 
 def say(event: str, **facts: Any) -> None:
     with _output:
-        print(json.dumps({"event": event, **facts}), flush=True)
+        # One write, because child processes share the pipe.
+        print(json.dumps({"event": event, **facts}) + "\n", end="", flush=True)
 
 
 def handle(job: Job) -> Any:

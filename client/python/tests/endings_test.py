@@ -1,0 +1,342 @@
+"""The endings that only Python has. tests/clients/handler_endings.txt has the common ones."""
+
+from __future__ import annotations
+
+import asyncio
+import collections
+import contextlib
+import contextvars
+import itertools
+import sys
+import unittest
+from concurrent.futures import Future
+from typing import Any, Callable
+from unittest import mock
+
+from node_case import PATIENCE_S, NodeTest, main, wait_until
+
+from holdfast_queue import Bury, FakeHoldfast, Job, Retry, Return, Skip, Unavailable, Worker
+from holdfast_queue._protocol import METHODS
+
+Run = Callable[[], Any]
+MARK = contextvars.ContextVar("mark", default="clean")
+needs_3_11 = unittest.skipIf(sys.version_info < (3, 11), "needs asyncio.timeout and groups")
+
+
+def ending(handler: Any, *middleware: Any) -> tuple[str, Any]:
+    """Runs one job in the fake. Returns its state with its result, or with its failure's type."""
+    fake = FakeHoldfast()
+    worker = Worker(fake, middleware=middleware, backoff="1h")
+    worker.job("q")(handler)
+    job_id = fake.enqueue("q", 0, keep_finished="1h")
+    with contextlib.suppress(asyncio.CancelledError):
+        fake.drain(worker, retry=True)
+    job = fake.get_job(job_id, with_finished=True)
+    if job.outcome == "done":
+        return "done", job.result_lost or job.result
+    return job.state, job.failure_records[-1].type if job.failure_records else None
+
+
+async def give(value: Any) -> Any:
+    await asyncio.sleep(0)
+    if isinstance(value, BaseException):
+        raise value
+    return value
+
+
+def completed(value: Any) -> Future[Any]:
+    future: Future[Any] = Future()
+    future.set_result(value)
+    return future
+
+
+def swallows(then: Any = None) -> Any:
+    async def handler(job: Job) -> Any:
+        with contextlib.suppress(asyncio.CancelledError):
+            await asyncio.sleep(PATIENCE_S)
+        return await give(then)
+
+    return handler
+
+
+async def rescue(job: Job, run: Run) -> None:
+    with contextlib.suppress(BaseException):
+        await run()
+
+
+async def wait_for(job: Job, run: Run) -> Any:
+    return await asyncio.wait_for(run(), 0.01)
+
+
+async def wait_for_wrapper(job: Job, run: Run) -> Any:
+    async def wrapper() -> Any:
+        return await run()
+
+    return await asyncio.wait_for(wrapper(), 0.01)
+
+
+async def timeout(job: Job, run: Run) -> Any:
+    async with asyncio.timeout(0.01):
+        return await run()
+
+
+LIMITS = [wait_for, *([wait_for_wrapper, timeout] if sys.version_info >= (3, 11) else [])]
+
+
+class MiddlewareLimitTest(unittest.TestCase):
+    def test_a_handler_that_swallows_the_cancellation_has_not_succeeded(self) -> None:
+        for limit, outer in itertools.product(LIMITS, ([], [rescue])):
+            for then, expected in (
+                ("half", ("delayed", "HandlerCancelled")),
+                (KeyError(), ("delayed", "KeyError")),
+                (Bury(), ("buried", "Bury")),
+                (Skip(), ("done", None)),
+                (Skip, ("done", None)),
+            ):
+                with self.subTest(limit=limit.__name__, rescued=bool(outer), then=then):
+                    self.assertEqual(ending(swallows(then), *outer, limit), expected)
+
+    def test_inner_middleware_sees_a_failure(self) -> None:
+        commits = []
+
+        async def transaction(job: Job, run: Run) -> None:
+            commits.append(await run())
+
+        self.assertEqual(ending(swallows(), wait_for, transaction), ("delayed", "HandlerCancelled"))
+        self.assertEqual(commits, [])
+
+    def test_a_second_run_that_is_not_cancelled_succeeds(self) -> None:
+        for limit in LIMITS:
+
+            async def twice(job: Job, run: Run, limit: Any = limit) -> Any:
+                with contextlib.suppress(Exception):
+                    await limit(job, run)
+                return await run()
+
+            runs = [lambda job: give("whole"), swallows()]
+
+            async def handler(job: Job, runs: Any = runs) -> Any:
+                return await runs.pop()(job)
+
+            with self.subTest(limit.__name__):
+                self.assertEqual(ending(handler, twice), ("done", "whole"))
+
+    @needs_3_11
+    def test_the_cancellations_inside_a_handler_do_not_count(self) -> None:
+        async def handler(job: Job) -> str:
+            with contextlib.suppress(TimeoutError):
+                async with asyncio.timeout(0):
+                    await asyncio.sleep(PATIENCE_S)
+            # Before Python 3.13, this leaves Task.cancelling() at 1.
+            with contextlib.suppress(Exception):
+                async with asyncio.TaskGroup() as group:
+                    group.create_task(give(KeyError()))
+            return "whole"
+
+        async def patient(job: Job, run: Run) -> Any:
+            return await asyncio.wait_for(run(), PATIENCE_S)
+
+        async def patient_block(job: Job, run: Run) -> Any:
+            async with asyncio.timeout(PATIENCE_S):
+                return await run()
+
+        for middleware in ([], [patient], [patient_block], [rescue, patient_block, patient]):
+            self.assertEqual(ending(handler, *middleware), ("done", "whole"))
+
+    def test_a_handler_shares_the_task_and_the_context_of_its_middleware(self) -> None:
+        async def outer(job: Job, run: Run) -> bool:
+            await run()
+            return MARK.get() is asyncio.current_task()
+
+        async def handler(job: Job) -> None:
+            MARK.set(asyncio.current_task())
+
+        self.assertEqual(ending(handler, outer), ("done", True))
+
+
+@needs_3_11
+class ExceptionGroupTest(unittest.TestCase):
+    def test_a_real_error_wins_and_then_the_strongest_outcome(self) -> None:
+        def group(*parts: Exception) -> Exception:
+            return ExceptionGroup("", parts)  # noqa: F821
+
+        caused = KeyError()
+        caused.__cause__ = Skip()
+        for error, expected in (
+            (group(Skip(), group(Retry(), Return())), ("delayed", "Retry")),
+            (group(Retry(), group(group(Bury()))), ("buried", "Bury")),
+            (group(Skip(), group(Bury(), KeyError())), ("delayed", "ExceptionGroup")),
+            (caused, ("delayed", "KeyError")),
+        ):
+            self.assertEqual(ending(lambda job, error=error: give(error)), expected)
+
+    def test_middleware_cannot_forgive_a_group_with_an_outcome(self) -> None:
+        for parts, expected in (([KeyError(), Bury()], "delayed"), ([KeyError()], "done")):
+            error = ExceptionGroup("", parts)  # noqa: F821
+            self.assertEqual(ending(lambda job, error=error: give(error), rescue)[0], expected)
+
+
+class ContainerTest(unittest.TestCase):
+    def test_values_take_the_places_of_their_futures(self) -> None:
+        pair = collections.namedtuple("pair", "left right")
+
+        async def handler(job: Job) -> Any:
+            shared = give(1)
+            return {
+                "list": [shared, shared, asyncio.create_task(give([give(2)])), "plain"],
+                "tuple": pair(completed(3), collections.deque([give(4)])),
+                "set": {completed(5)},
+                "view": {"key": give(6)}.values(),
+            }
+
+        expected = {"list": [1, 1, [2], "plain"], "tuple": [3, [4]], "set": [5], "view": [6]}
+        self.assertEqual(ending(handler), ("done", expected))
+
+    def test_a_def_middleware_gets_the_values(self) -> None:
+        result = ending(lambda job: [give(1), completed(2)], lambda job, run: sum(run()))
+        self.assertEqual(result, ("done", 3))
+
+    def test_the_keys_of_a_dict_count(self) -> None:
+        self.assertEqual(ending(lambda job: {give(KeyError()): "url"}), ("delayed", "KeyError"))
+
+    def test_all_work_ends_before_the_strongest_ending_counts(self) -> None:
+        for values, expected in (
+            ([Skip(), KeyError(), Bury()], ("delayed", "KeyError")),
+            ([Retry(), Bury, Skip()], ("buried", "Bury")),
+            ([Skip(), 1], ("done", None)),
+        ):
+            ended: list[None] = []
+
+            async def slow(ended: list[None] = ended) -> None:
+                ended.append(await asyncio.sleep(0.01))
+
+            result = ending(lambda job, values=values: [*map(give, values), slow()])
+            self.assertEqual((result, ended), (expected, [None]))
+
+    def test_lazy_work_fails_the_job_wherever_it_is(self) -> None:
+        for make in (
+            lambda: {"rows": (n for n in "ab")},
+            lambda: [[map(print, "ab")]],
+            lambda: [give([lambda: None]), give(Skip())],
+        ):
+            self.assertEqual(ending(lambda job, make=make: make(), rescue), ("delayed", "TypeError"))
+
+    def test_cycles_and_depth_do_no_harm(self) -> None:
+        for inner, state in ((1, "done"), (KeyError(), "delayed")):
+            cycle: list[Any] = [give(inner)]
+            cycle.append(cycle)
+            deep: list[Any] = [give(inner)]
+            for _ in range(5000):
+                deep = [deep]
+            for value in (cycle, deep):
+                self.assertEqual(ending(lambda job, value=value: value)[0], state)
+
+    def test_an_awaitable_that_returns_itself_is_awaited_once(self) -> None:
+        class Model(dict):
+            def __await__(self) -> Any:
+                return give(self).__await__()
+
+        class Row:
+            __await__ = Model.__await__
+
+        self.assertEqual(ending(lambda job: [Model(a=1)]), ("done", [{"a": 1}]))
+        self.assertIn("has the type Row", ending(lambda job: [Row()])[1])
+
+
+class FakeTest(unittest.TestCase):
+    def test_no_context_variable_passes_to_the_next_job(self) -> None:
+        fake, seen = FakeHoldfast(), []
+        worker = Worker(fake)
+        worker.job("q")(lambda job: (seen.append(MARK.get()), MARK.set("dirty")))
+        fake.enqueue_many("q", [0, 1])
+        fake.drain(worker)
+        fake.enqueue_many("q", [2, 3])
+        asyncio.run(fake.drain_async(worker))
+        self.assertEqual(seen, ["clean"] * 4)
+
+
+class WorkerTest(NodeTest):
+    def test_a_limit_sets_cancelled_for_a_def_handler(self) -> None:
+        for limit in LIMITS:
+            self.queue += "x"
+            job_id = self.hf.enqueue(self.queue, 0)
+            self.work(lambda job: job.cancelled.wait(), middleware=[limit], backoff="1h")
+            self.assertEqual(self.failure(job_id).type, "HandlerCancelled")
+
+    def test_a_running_future_keeps_the_lease_until_the_grace_is_over(self) -> None:
+        running: Future[None] = Future()
+        running.set_running_or_notify_cancel()
+        unstarted: Future[None] = Future()
+
+        def handler(job: Job) -> Any:
+            job.cancelled.wait(PATIENCE_S)  # So the wait for the futures begins cancelled.
+            return [running, unstarted]
+
+        job_id = self.hf.enqueue(self.queue, 0)
+        worker = self.work(handler, timeout=0.05, grace=1, backoff="1h")
+        self.assertEqual(self.failure(job_id).type, "JobTimeout")
+        self.assertEqual((worker.status().abandoned, unstarted.cancelled()), (1, True))
+        running.set_result(None)
+        wait_until(lambda: worker.status().abandoned == 0)
+
+    def test_a_thread_passes_no_context_variable_to_a_coroutine(self) -> None:
+        seen = []
+
+        def plain(job: Job) -> None:
+            seen.append(MARK.get())
+            MARK.set("dirty")
+
+        async def coroutine(job: Job) -> None:
+            plain(job)
+
+        worker = self.worker(concurrency=1, prefetch=10)
+        for queue, handler in ((self.queue, plain), (f"{self.queue}.async", coroutine)):
+            worker.job(queue)(handler)
+            self.hf.enqueue_many(queue, range(3))
+        with worker:
+            wait_until(lambda: len(seen) == 6)
+        self.assertEqual(seen, ["clean"] * 6)
+
+    def test_a_job_whose_lease_could_not_be_renewed_goes_back_without_a_failure(self) -> None:
+        call = self.hf._calls.call
+
+        def unreliable(name: str, *arguments: Any, **options: Any) -> Any:
+            if name == "Touch":
+                raise Unavailable("no node answers", retryable=True)
+            return call(name, *arguments, **options)
+
+        def handler(job: Job) -> None:
+            if job.attempt == 1:
+                lease = {"job_id": job.id, "token": job.token}
+                request = METHODS["Touch"].request(leases=[lease], lease={"seconds": 3600})
+                call("Touch", request, PATIENCE_S)  # The worker does not know of this renewal.
+                job.cancelled.wait(PATIENCE_S)
+
+        job_id = self.hf.enqueue(self.queue, 0, lease=2, keep_finished="1h")
+        with mock.patch.object(self.hf._calls, "call", unreliable):
+            self.work(handler, concurrency=1)
+            wait_until(lambda: len(self.kinds()) == 2)
+        self.assertEqual(self.kinds(), ["returned", "done"])
+        self.assertEqual(self.hf.get_job(job_id, with_finished=True).failures, 0)
+
+    @needs_3_11
+    def test_the_end_of_asyncio_run_does_not_finish_a_job(self) -> None:
+        async def program() -> None:
+            worker = self.worker(backoff="1h")
+            started = asyncio.Event()
+
+            @worker.job(self.queue)
+            async def handler(job: Job) -> None:
+                started.set()
+                await swallows()(job)
+
+            self.background = asyncio.create_task(worker.run_async())
+            await started.wait()
+
+        self.hf.enqueue(self.queue, 0)
+        asyncio.run(program())
+        self.assertEqual(self.kinds(), ["failed"])
+
+
+if __name__ == "__main__":
+    main()
