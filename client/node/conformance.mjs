@@ -7,6 +7,7 @@ import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Client, FakeHoldfast, Worker } from 'holdfast';
+import { endings } from './conformance_endings.mjs';
 import { drive, say, serve } from './conformance_features.mjs';
 
 const SLOW_MS = 3_000; // longer than the suite's lease
@@ -15,7 +16,7 @@ const EVENTS = { done: 'done', failed: 'failed', buried: 'failed', lease_lost: '
 // The kinds of tests/clients/endings.py.
 const ENDINGS = {
   hang: () => new Promise(() => {}),
-  give_up: (signal) => once(signal, 'abort').then(() => signal.throwIfAborted()),
+  give_up: (signal) => once(signal, 'abort'),
   caused: () => Promise.reject(new Error('outer', { cause: new Error('inner') })),
   garbled: () => Promise.reject(new Error(`garbled \ud800${'x'.repeat(80 << 20)}`)),
   overflow: () => ENDINGS.overflow(),
@@ -105,10 +106,8 @@ if (role === 'fake') {
   console.log(JSON.stringify({ id, duplicate }));
 } else {
   const limits = role === 'hurry' ? { timeout: '2s', timeoutGrace: '500ms' } : {};
-  const worker =
-    role === 'serve'
-      ? serve(client, queue)
-      : new Worker(client, queue, handle, { concurrency: 8, ...limits });
+  const work = () => new Worker(client, queue, handle, { concurrency: 8, ...limits });
+  const worker = ({ serve, endings }[role] ?? work)(client, queue);
   process.once('SIGTERM', () => worker.close());
   await worker.run();
 }

@@ -3,7 +3,8 @@
     node_test.py HOLDFAST [--long]
 
 Everything happens in a temporary folder. The tools are those that tools/setup has installed.
---long runs only the conformance suite, in its long form.
+--long runs only the conformance suite in its long form, the table of endings with child processes,
+and the tests with the oldest and the newest dependencies.
 """
 
 import json
@@ -14,7 +15,8 @@ import subprocess
 import sys
 import tempfile
 
-from tests.clients import library, starters
+from tests.clients import handler_endings, library, pages, starters
+from tests.clients.cluster import Cluster
 
 PACKAGE = pathlib.Path("client", "node")
 # Where it really is: Bazel knows nothing of the installed packages.
@@ -33,6 +35,31 @@ def check_root_package():
     root = json.loads(pathlib.Path("package.json").read_text(encoding="utf-8"))
     for key in root.keys() - {"//", "files", "scripts"}:
         assert root[key] == package[key], f"{key} differs between the two package.json files"
+
+
+def check_secure_starter(holdfast: str, folder: pathlib.Path) -> None:
+    """The programs of `holdfast init`, in `folder`, use TLS when the variables ask for it."""
+    with Cluster(holdfast, nodes=1, tls=True, auth=True) as cluster:
+        producer, worker = (["node", str(folder / name)] for name in ("producer.mjs", "worker.mjs"))
+        with_ca = cluster.environment
+        # The cluster's authority stands in for those that Node and gRPC trust by default.
+        with_flag = {**with_ca, "HOLDFAST_CA": "", "HOLDFAST_USE_TLS": "1",
+                     "NODE_EXTRA_CA_CERTS": with_ca["HOLDFAST_CA"],
+                     "GRPC_DEFAULT_SSL_ROOTS_FILE_PATH": with_ca["HOLDFAST_CA"]}
+        for environment in (with_ca, with_flag):
+            run(*producer, env=environment, timeout=pages.PATIENCE_S)
+            assert pages.expect_mail(worker, environment) == 0
+
+
+def check_endings_in_processes(holdfast: str, package: pathlib.Path) -> None:
+    """Starts a process for each row, which is too slow for CI."""
+    command = ["env", "ENDINGS_PROCESSES=1", "node", str(package / "conformance.mjs")]
+    wrong = handler_endings.disagreements(holdfast, handler_endings.Subject("node", command))
+    # A child is killed 1 s after its timeout. That ends its futures before their gate opens.
+    killed = "timed_out, before its work had ended"
+    wrong = {row: outcome for row, outcome in wrong.items()
+             if (row.outcome, outcome) != ("timed_out", killed)}
+    assert not wrong, wrong
 
 
 def main(holdfast):
@@ -58,7 +85,12 @@ def main(holdfast):
             run("npm", "run", "--silent", "lint", cwd=package)
             run("npm", "test", "--silent", cwd=package, env=environment)
             starters.check_starter(holdfast, "node", "node", package / "my starter")
+            run(holdfast, "init", "node", "--dir", package / "secure starter")
+            check_secure_starter(holdfast, package / "secure starter")
             starters.check_secure(holdfast, ["node", str(package / "examples/secure.mjs")])
+        else:
+            check_endings_in_processes(holdfast, package)
+            run("npm", "run", "--silent", "test:versions", cwd=package, env=environment)
         library.check(holdfast, "node", ["node", package / "conformance.mjs"], long=not short)
 
 

@@ -7,7 +7,8 @@ async function report(job) {
   if (kind === 'early') throw new Return({ delay: '10m' }); // back for 10 minutes, no failure
   if (kind === 'busy') throw new Retry('the printer is busy', { delay: '30s' }); // a failure
   for (let page = 1; page <= pages; ++page) {
-    await pause(10, undefined, { signal: job.signal }); // throws when the work should stop
+    if (job.signal.aborted) return; // the job is not done, and runs again
+    await pause(10);
     console.log('page', page);
   }
 }

@@ -1,9 +1,14 @@
 import { readFileSync } from 'node:fs';
 import { Client } from 'holdfast';
 
-const hf = new Client(process.env.HOLDFAST_ENDPOINT, {
-  tls: { ca: readFileSync(process.env.HOLDFAST_CA) },
-  token: process.env.HOLDFAST_TOKEN,
+const { env } = process;
+const [ca, cert, key] = [env.HOLDFAST_CA, env.HOLDFAST_CERT, env.HOLDFAST_KEY].map((path) =>
+  path ? readFileSync(path) : undefined,
+);
+const useTls = ca || cert || !/^(|0|false|no|off)$/i.test(env.HOLDFAST_USE_TLS ?? '');
+const hf = new Client(env.HOLDFAST_ENDPOINT || '127.0.0.1:7400', {
+  tls: useTls ? { ca, cert, key } : false,
+  token: env.HOLDFAST_TOKEN,
 });
 await hf.enqueue('mail', { to: 'anna' });
 

@@ -43,9 +43,13 @@ export class Batch {
     return (await this.watch(() => this.sender.one(data, options))).id;
   }
 
-  /** Adds jobs as `Client.enqueueMany` does. */
+  /** Adds jobs as `Client.enqueueMany` does. Opens the batch even if there are none. */
   async addMany(items: Iterable<unknown>, options?: EnqueueOptions): Promise<number[]> {
-    return (await this.watch(() => this.sender.many(items, options))).map(({ id }) => id);
+    return this.watch(async () => {
+      const added = await this.sender.many(items, options);
+      await this.open();
+      return added.map(({ id }) => id);
+    });
   }
 
   /**
@@ -90,10 +94,14 @@ export class Batch {
   }
 
   private async enqueue({ jobs }: EnqueueRequest, options: CallOptions): Promise<EnqueueResponse> {
-    // Without jobs, because an old server would add them without the batch.
+    await this.open(options);
+    return this.call({ jobs, batch: { name: this.name } }, options);
+  }
+
+  /** Without jobs, because an old server would add them without the batch. */
+  private async open(options?: CallOptions): Promise<void> {
     if (!this.opened) await this.call({ batch: this.spec }, options);
     this.opened = true;
-    return this.call({ jobs, batch: { name: this.name } }, options);
   }
 
   private async call(request: EnqueueRequest, options?: CallOptions): Promise<EnqueueResponse> {

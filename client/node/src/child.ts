@@ -16,10 +16,11 @@ import { describeError } from './error_text';
 import { append } from './follow_ups';
 import { CHILD_MAIN } from './generated/child_main_source';
 import type { WorkResult } from './generated/holdfast/v1/job';
-import { Unfinished } from './handler';
 import type { Job } from './job';
+import { checkNewJob } from './job_rules';
 import { toAttributes } from './job_spec';
 import { deliver } from './progress';
+import { Unfinished } from './verdicts';
 
 /** A child has so long to stop after its job's signal. */
 const KILL_AFTER_MS = 1_000;
@@ -67,6 +68,7 @@ function adopt(job: Job, { followUps, serialized }: FollowUps): void {
     inject?.(attributes);
     const encoded = serialized ? toBody(deserialize(body), codec) : body;
     const whole = { ...spec, body: encoded, attributes: toAttributes(attributes) };
+    checkNewJob(rest.queue ?? '', whole);
     append(job.followUps, { ...rest, job: whole });
   }
 }

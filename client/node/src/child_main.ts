@@ -7,7 +7,7 @@ import { type FromChild, IN_CHILD, LIFELINE_FD, type ToChild, packError } from '
 import { type Codec, PLAIN_JSON, TypedJson } from './codec';
 import { serializeExactly } from './exact_copy';
 import type { WorkResult } from './generated/holdfast/v1/job';
-import { type Handler, callHandler, toHandler } from './handler';
+import { type Handler, callHandler, inNewContext, toHandler } from './handler';
 import { Cancellation, Job } from './job';
 import { Relay } from './progress';
 import { encodeResult, unencodable } from './results';
@@ -61,7 +61,7 @@ async function run(handler: Handler, job: Job): Promise<void> {
   };
   let result: unknown;
   try {
-    result = await callHandler(handler, job).finally(end);
+    result = await inNewContext(() => callHandler(handler, job)).finally(end);
   } catch (error) {
     send({ holdfast: 'threw', error: packError(error) });
     return;

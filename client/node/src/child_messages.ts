@@ -2,10 +2,18 @@
 
 import { describeError, isError } from './error_text';
 import type { FollowUp, Job as JobMessage, WorkResult } from './generated/holdfast/v1/job';
-import { Unfinished } from './handler';
 import type { Job } from './job';
 import type { Relayed } from './progress';
-import { Bury, Retry, Return, Skip, type Verdict, verdictIn } from './verdicts';
+import {
+  Bury,
+  Retry,
+  Return,
+  Skip,
+  Unfinished,
+  type Verdict,
+  leavesWork,
+  verdictIn,
+} from './verdicts';
 
 /** A pipe that carries nothing. Its end tells a child that the worker is gone. */
 export const LIFELINE_FD = 4;
@@ -63,7 +71,7 @@ export function packError(error: unknown): PackedError {
   const verdict = verdictIn(error);
   return {
     fields: { ...simple, name: type, message, stack },
-    unfinished: type === 'Unfinished',
+    unfinished: leavesWork(error),
     verdict: verdict && Object.assign({ ...verdict }, { error: undefined }),
   };
 }

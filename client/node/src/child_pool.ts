@@ -3,23 +3,15 @@
 import { existsSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
-import { types } from 'node:util';
 import { Child } from './child';
 import { IN_CHILD } from './child_messages';
 import { describeError } from './error_text';
-import { Unfinished } from './handler';
+import { NoChild } from './handler';
 import type { Job } from './job';
 import { show, tagOf } from './values';
+import { Unfinished } from './verdicts';
 
 const NO_CHILD_MS = 1_000;
-
-/** No child could be started for a job, which is not the job's fault. */
-class NoChild extends Unfinished {}
-
-/** Takes anything that a handler can throw. `instanceof` alone throws for a revoked proxy. */
-export function isNoChild(error: unknown): error is Error {
-  return types.isNativeError(error) && error instanceof NoChild;
-}
 
 function toUrl(module: unknown): URL {
   if (tagOf(module) !== 'URL' && (typeof module !== 'string' || module === '')) {

@@ -2,7 +2,7 @@
 
 import { Batch } from './batch';
 import { BatchCommands, type BatchOptions, toBatchSpec } from './batch_commands';
-import { CLIENT_OPTIONS, type ClientOptions } from './client_options';
+import { CLIENT_OPTIONS, type ClientOptions, checkTlsNames } from './client_options';
 import { type Codec, PLAIN_JSON, toCodec } from './codec';
 import { Credentials } from './credentials';
 import { fromDuration, toDuration, toMs } from './duration';
@@ -70,6 +70,7 @@ export class Client extends BatchCommands {
   constructor(endpoints: string | string[] = '127.0.0.1:7400', given: ClientOptions = {}) {
     super();
     this.endpoints = parseEndpoints(endpoints);
+    checkTlsNames(given);
     const options = CLIENT_OPTIONS.read(given);
     this.codec = optional(toCodec, options.codec, 'codec') ?? PLAIN_JSON;
     this.tracing = toTracing(options);

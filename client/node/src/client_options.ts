@@ -34,6 +34,22 @@ export interface ClientOptions {
   onEvent?: (event: HoldfastEvent) => void;
 }
 
+/** Other libraries' ways to ask for TLS, and the parts of `tls` outside their object. */
+const ASKS_FOR_TLS =
+  /^(secure|(use|enable)(tls|ssl)|(tls|ssl).+|(ca|cert)(file|path|cert)?|rootcerts)$/i;
+
+/**
+ * An ignored option must not leave the connections unencrypted.
+ * @internal
+ */
+export function checkTlsNames(options: ClientOptions | null | undefined): void {
+  if (!options || options.tls || options.tls === false) return;
+  for (const name of CLIENT_OPTIONS.unknown(options)) {
+    if (!ASKS_FOR_TLS.test(name.replace(/[-_]/g, '')) || !Reflect.get(options, name)) continue;
+    throw new TypeError(`Client has no option '${name}': use 'tls', as true or { ca, cert, key }`);
+  }
+}
+
 /** @internal */
 export const CLIENT_OPTIONS = new OptionNames<ClientOptions>(
   'Client',

@@ -9,7 +9,7 @@
 
 import { randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
-import { HoldfastError, QueueFull, fromStatus, lacksRoom, tooOld } from './errors';
+import { HoldfastError, QueueFull, TooLarge, fromStatus, lacksRoom, tooOld } from './errors';
 import { resultBeside } from './follow_ups';
 import type { WorkResult } from './generated/holdfast/v1/job';
 import type { CompleteRequest } from './generated/holdfast/v1/settle';
@@ -41,7 +41,8 @@ function afterRefusal(error: unknown): Verdict {
   if (error.code === 'UNIMPLEMENTED') return { kind: 'fail', error: tooOld('follow-ups') };
   const { reason, code, outcomeKnown, field } = error;
   const message = `the server refused the job's follow-ups: ${error.message} (${reason})`;
-  return { kind: 'fail', error: new HoldfastError(message, { reason, code, outcomeKnown, field }) };
+  const Kind = error instanceof TooLarge ? TooLarge : HoldfastError;
+  return { kind: 'fail', error: new Kind(message, { reason, code, outcomeKnown, field }) };
 }
 
 /**

@@ -1,6 +1,7 @@
 // How to prove who calls, and how to know who answers: TLS and a token.
 
-import { OptionNames } from './options';
+import { type Endpoint, isLoopback, toText } from './endpoints';
+import { OptionNames, warnOnce } from './options';
 import { toFlag } from './values';
 
 export interface TlsOptions {
@@ -55,6 +56,14 @@ export class Credentials {
   /** A token would go over connections that are not encrypted. */
   get exposesToken(): boolean {
     return this.tls === undefined && Boolean(this.token);
+  }
+
+  /** Logs one warning if a token would leave this machine in plain text. */
+  warnIfExposed(endpoints: readonly Endpoint[]): void {
+    const remote = this.exposesToken ? endpoints.filter((one) => !isLoopback(one)) : [];
+    if (remote.length === 0) return;
+    const names = remote.map(toText).join(', ');
+    warnOnce(`the token goes to ${names} in plain text; set the client's option 'tls'`);
   }
 
   /** The token is asked for again and again. */

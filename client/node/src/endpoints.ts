@@ -1,6 +1,6 @@
 // Endpoints as people write them: 'node-1:7400, node-2:7400', with IPv6 addresses in brackets.
 
-import { isIPv6 } from 'node:net';
+import { BlockList, isIP, isIPv6 } from 'node:net';
 
 export interface Endpoint {
   /** A name or an address, IPv6 without brackets. */
@@ -13,6 +13,15 @@ const ENDPOINTS_MAX = 100;
 
 export function toText({ host, port }: Endpoint): string {
   return isIPv6(host) ? `[${host}]:${port}` : `${host}:${port}`;
+}
+
+/** Judges by the text alone, without a lookup of the name. */
+export function isLoopback({ host }: Endpoint): boolean {
+  if (!isIP(host)) return /(^|\.)localhost\.?$/i.test(host);
+  const loopback = new BlockList();
+  loopback.addSubnet('127.0.0.0', 8);
+  loopback.addAddress('::1', 'ipv6');
+  return loopback.check(host, isIPv6(host) ? 'ipv6' : 'ipv4');
 }
 
 function wrong(text: string, why: string): TypeError {

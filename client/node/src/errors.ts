@@ -153,9 +153,14 @@ export function fromStatus(status: Status, cause?: unknown): HoldfastError {
   if (options.reason === '') return withoutReason(message, options);
   options.outcomeKnown = !OUTCOME_UNKNOWN.has(options.reason);
   options.retryable = RETRYABLE.has(options.reason);
-  const tooLarge = options.reason === 'INVALID_FIELD' && /\bbody$/.test(options.field ?? '');
+  const tooLarge = options.reason === 'INVALID_FIELD' && isAboutSize(options.field ?? '', message);
   const Kind = tooLarge ? TooLarge : (BY_REASON[options.reason] ?? HoldfastError);
   return new Kind(message, options);
+}
+
+/** A body can exceed the limit alone, with its typed attributes, or as part of the whole message. */
+function isAboutSize(field: string, message: string): boolean {
+  return /\bbody$/.test(field) || /bytes with the body|message_bytes_max/.test(message);
 }
 
 /** From gRPC, a proxy or a broken connection: whatever the code, it may have been executed. */
@@ -180,6 +185,23 @@ export function fromServiceError(error: ServiceError): HoldfastError {
     ? Status.decode(details)
     : { code: error.code, message: error.details || error.message };
   return fromStatus(status, error);
+}
+
+/**
+ * Of two failed attempts, the one that says more about the cause: a node's own error, then a node
+ * that was reached and stayed silent, then an endpoint that could not be reached.
+ * @internal
+ */
+export function moreTelling(
+  earlier: HoldfastError | undefined,
+  last: HoldfastError,
+): HoldfastError {
+  const rank = ({ reason, code }: HoldfastError): number => {
+    // UNKNOWN is the code of a node's own OUTCOME_UNKNOWN.
+    if (reason !== 'OUTCOME_UNKNOWN' || code === 'UNKNOWN') return 2;
+    return code === 'DEADLINE_EXCEEDED' ? 1 : 0;
+  };
+  return earlier !== undefined && rank(earlier) > rank(last) ? earlier : last;
 }
 
 /** @internal */

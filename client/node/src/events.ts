@@ -14,7 +14,7 @@ export interface HoldfastEvent {
    * - `failed`: the handler of `job` threw `error`, or took too long
    * - `buried`: `job` was set aside: no more attempts
    * - `returned`: `job` was given back without a failure
-   * - `lease_lost`: the lease of `job` has ended: another worker may run it
+   * - `lease_lost`: the lease of `job` has ended: it was deleted, or another worker may run it
    * - `blocked`: a handler blocked the event loop; its leases were still renewed
    * - `stuck`: the handler of `job` did not stop after its timeout or the end of its lease
    * - `no_child`: no child process could be started for `job`, which is given back

@@ -1,30 +1,12 @@
-// The server's rules for typed attributes and labels.
+// How the server stores typed attributes, and its rules for labels.
 
-import { between } from './fake_checks';
-import { invalid } from './fake_errors';
+import { between } from './field_checks';
 import type { Job, JobSpec, TypedAttribute } from './generated/holdfast/v1/job';
-import { typedBytes } from './typed_attributes';
 
 type Pairs = Record<string, string>;
 
 export function plainBytes(pairs: Pairs = {}): number {
   return Buffer.byteLength(Object.entries(pairs).flat().join(''));
-}
-
-/** What counts towards the body's limit. */
-export function bodyBytes({ body, typedAttributes = [] }: JobSpec): number {
-  return typedAttributes.reduce((sum, one) => sum + typedBytes(one), body?.length ?? 0);
-}
-
-export function checkTypedAttributes(field: string, job: JobSpec, bodyBytesMax: number): void {
-  const { attributes = {}, typedAttributes = [] } = job;
-  between(field, Object.keys(attributes).length + typedAttributes.length, 0, 32, ' attributes');
-  for (const [i, { name = '', type = '' }] of typedAttributes.entries()) {
-    between(`${field}[${i}].name`, Buffer.byteLength(name), 1, 256, ' bytes');
-    between(`${field}[${i}].type`, Buffer.byteLength(type), 1, 256, ' bytes');
-    if (Object.hasOwn(attributes, name)) throw invalid(`${field}[${i}].name`, 'is used twice');
-  }
-  between(field, bodyBytes(job), 0, bodyBytesMax, ' bytes with the body');
 }
 
 /** Text of the type `String` is a plain attribute if it fits. */

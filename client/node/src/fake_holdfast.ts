@@ -251,6 +251,6 @@ export class FakeHoldfast extends Client {
 
   private lose(id: number, why: string): void {
     const options = { reason: 'LEASE_INVALID', code: 'FAILED_PRECONDITION' };
-    this.running.get(id)?.cancel(new LeaseLost(`job ${id}: ${why}`, options));
+    this.running.get(id)?.cancel(new LeaseLost(`job ${id}: ${why}`, options), 'lease');
   }
 }

@@ -2,9 +2,12 @@
 // same field. docs/errors-and-limits.md and the .proto files have the rules.
 
 import { fromDuration } from './duration';
-import { bodyBytes, checkLabels, checkTypedAttributes, plainBytes } from './fake_attributes';
+import { checkLabels, plainBytes } from './fake_attributes';
+import { cronProblem, cronZone } from './fake_cron';
+import { invalid } from './fake_errors';
 import {
   ITEMS_MAX,
+  InvalidField,
   type Range,
   between,
   groupLength,
@@ -12,31 +15,17 @@ import {
   name,
   printable,
   span,
-} from './fake_checks';
-import { cronProblem, cronZone } from './fake_cron';
-import { invalid } from './fake_errors';
+} from './field_checks';
 import type { Duration } from './generated/google/protobuf/duration';
 import type { PutScheduleRequest, Timing } from './generated/holdfast/schedule/v1/schedule';
-import {
-  type BatchSpec,
-  DedupScope,
-  type FollowUp,
-  type JobSpec,
-  JobState,
-  type Lease,
-  OnRepeat,
-} from './generated/holdfast/v1/job';
+import { type BatchSpec, type FollowUp, JobState, type Lease } from './generated/holdfast/v1/job';
 import type { Queue, RateLimit } from './generated/holdfast/v1/queue';
 import { CompleteMode, type CompleteRequest } from './generated/holdfast/v1/settle';
+import { DAY_MS, DELAY, LEASE, attributes, bodyBytes, jobSpec } from './job_rules';
 import type { RequestOf, UnaryMethod } from './node';
 import type { OptionKind } from './option_kinds';
 import { OPTION_TABLE, type QueueOptions } from './option_table';
 
-const DAY_MS = 86_400_000;
-const LEASE: Range = [1, 30 * DAY_MS];
-const DELAY: Range = [0, 3650 * DAY_MS];
-const TTL: Range = [1, 3650 * DAY_MS];
-const DEDUP_WINDOW: Range = [0, 30 * DAY_MS];
 const UP_TO_A_DAY: Range = [0, DAY_MS];
 /** Node also takes offsets, and abbreviations such as PST. */
 const NOT_IANA = /^[+-]|^SystemV|^(?!UTC|UCT|GMT|[CEMW]ET|[EMH]ST|PRC|RO[CK])[a-z]{3}$/i;
@@ -55,41 +44,9 @@ function leases(list: Lease[] = []): void {
   );
 }
 
-function attributes(field: string, job: JobSpec, pairsMax: number, bytesMax: number): void {
-  const pairs = Object.entries(job.attributes ?? {});
-  between(field, pairs.length, 0, pairsMax, ' pairs');
-  for (const [key] of pairs) between(field, Buffer.byteLength(key), 1, 255, ' bytes in a key');
-  between(field, Buffer.byteLength(pairs.flat().join('')), 0, bytesMax, ' bytes');
-}
-
 function rate(field: string, { jobs = 0, period, burst }: RateLimit = {}): void {
   if (burst || period) between(`${field}.jobs`, jobs, 1, 1e6);
   span(`${field}.period`, period, [1_000, DAY_MS]);
-}
-
-function jobSpec(at: string, job: JobSpec, bodyBytesMax: number): void {
-  between(`${at}.body`, job.body?.length ?? 0, 0, bodyBytesMax, ' bytes');
-  attributes(`${at}.attributes`, job, 32, 16 << 10);
-  checkTypedAttributes(`${at}.typed_attributes`, job, bodyBytesMax);
-  between(`${at}.dedup_key`, Buffer.byteLength(job.dedupKey ?? ''), 0, 255, ' bytes');
-  groupLength(`${at}.group`, job.group);
-  printable(`${at}.group`, job.group);
-  span(`${at}.delay`, job.delay, DELAY);
-  span(`${at}.lease`, job.lease, LEASE);
-  span(`${at}.ttl`, job.ttl, TTL);
-  span(`${at}.dedup_window`, job.dedupWindow, DEDUP_WINDOW);
-  span(`${at}.keep_finished`, job.keepFinished, [0, 90 * DAY_MS]);
-  span(`${at}.max_delay`, job.maxDelay, DELAY);
-  if (fromDuration(job.maxDelay) > 0 && job.onRepeat !== OnRepeat.REPLACE) {
-    throw invalid(`${at}.max_delay`, 'requires ON_REPEAT_REPLACE');
-  }
-  const scoped = job.dedupScope === DedupScope.WAITING || job.dedupScope === DedupScope.DONE;
-  if (!job.dedupKey && (scoped || job.onRepeat === OnRepeat.REPLACE)) {
-    throw invalid(`${at}.${scoped ? 'dedup_scope' : 'on_repeat'}`, 'requires a dedup_key');
-  }
-  if (scoped && fromDuration(job.dedupWindow) > 0) {
-    throw invalid(`${at}.dedup_window`, 'applies only to the scope window');
-  }
 }
 
 /** The structs have their rules in queueOptions. */
@@ -286,5 +243,9 @@ const RULES: { [M in UnaryMethod]?: (request: RequestOf<M>) => void } = {
 
 /** Throws the HoldfastError with which the server refuses the request, if it does. */
 export function checkRequest<M extends UnaryMethod>(method: M, request: RequestOf<M>): void {
-  RULES[method]?.(request);
+  try {
+    RULES[method]?.(request);
+  } catch (error) {
+    throw error instanceof InvalidField ? invalid(error.field, error.why) : error;
+  }
 }

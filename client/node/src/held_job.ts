@@ -8,13 +8,10 @@
 import type { Job as JobMessage, Lease } from './generated/holdfast/v1/job';
 import { CancelReason } from './generated/holdfast/v1/work';
 import type { Encoder } from './item';
-import { Cancellation, Job } from './job';
+import { Cancellation, type CancelledBy, Job } from './job';
 import type { HeldLease } from './lease_table';
 import type { Leases } from './leases';
 import { Relay } from './progress';
-
-/** Why the signal of a job was given. */
-export type CancelledBy = 'lease' | 'timeout' | 'close';
 
 const CANCEL_REASONS: Readonly<Record<CancelReason, string>> = {
   [CancelReason.UNSPECIFIED]: 'its lease has ended',
@@ -35,9 +32,10 @@ export interface Holder {
 export class HeldJob {
   readonly job: Job;
   readonly lease: Lease;
-  cancelledBy: CancelledBy | undefined;
   /** The lease seems to be over. */
   isLost = false;
+  /** Why a node has ended the lease, if it has said so. */
+  cancelReason = CancelReason.UNSPECIFIED;
   /** The program was told so. */
   lossReported = false;
   /** When a node said so; Infinity: none has. */
@@ -85,8 +83,7 @@ export class HeldJob {
   }
 
   cancel(by: CancelledBy, reason: Error): void {
-    this.cancelledBy ??= by;
-    this.cancellation.cancel(reason);
+    this.cancellation.cancel(reason, by);
   }
 
   /** Lets the lease go: the cluster has the verdict, or nobody will give one. */
@@ -95,6 +92,7 @@ export class HeldJob {
   }
 
   cancelledByNode(reason = CancelReason.UNSPECIFIED): void {
+    this.cancelReason = reason;
     this.lost(CANCEL_REASONS[reason], true);
   }
 

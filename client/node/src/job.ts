@@ -5,6 +5,7 @@ import { fromDuration, fromTimestamp, toDuration, toTimestamp } from './duration
 import { type FollowUpOptions, append, encodeFollowUp } from './follow_ups';
 import type { FollowUp, Job as JobMessage, WorkResult } from './generated/holdfast/v1/job';
 import type { Encoder } from './item';
+import { checkNewJob } from './job_rules';
 import { type Reporter, toReported } from './progress';
 import { encodeResult } from './results';
 import {
@@ -17,17 +18,28 @@ import {
 import { type BatchInfo, type JobOrigin, toBatchInfo, toOrigin } from './workflow_info';
 
 /**
+ * Why the worker has given the signal of a job.
+ * @internal
+ */
+export type CancelledBy = 'lease' | 'timeout' | 'close';
+
+/**
  * The cancel signal of a job, with the reason why it was given.
  * @internal
  */
 export class Cancellation {
+  /** Of the first `cancel`, like `by`. */
+  reason: Error | undefined;
+  by: CancelledBy | undefined;
   private readonly controller = new AbortController();
 
   get signal(): AbortSignal {
     return this.controller.signal;
   }
 
-  cancel(reason: Error): void {
+  cancel(reason: Error, by?: CancelledBy): void {
+    if (this.reason !== undefined) return;
+    [this.reason, this.by] = [reason, by];
     this.controller.abort(reason);
   }
 }
@@ -85,7 +97,8 @@ export class Job<T = unknown> {
   reporter: Reporter | undefined;
   /** @internal */
   readonly encoder: Encoder;
-  private readonly cancellation: Cancellation;
+  /** @internal */
+  readonly cancellation: Cancellation;
   private parsed: { data: T } | undefined;
 
   /** @internal */
@@ -111,7 +124,10 @@ export class Job<T = unknown> {
     this.encoder = { codec, inject };
   }
 
-  /** Aborted when the lease is lost, the timeout is over or the worker is closing. */
+  /**
+   * Aborted when the lease is lost, the timeout is over or the worker is closing. A handler that
+   * returns after that has not succeeded, unless it returns Skip.
+   */
   get signal(): AbortSignal {
     // Node creates a signal when it is first read, which costs more than decoding the job.
     return this.cancellation.signal;
@@ -126,6 +142,7 @@ export class Job<T = unknown> {
   /**
    * Notes a job to add when this one is done: both happen together, and exactly once. If the
    * handler does not succeed, nothing is added. A job can have 100 follow-ups, of 15 MiB in all.
+   * Throws a TypeError or a RangeError for a follow-up that no server would accept.
    */
   followUp(queue: string, data?: unknown, options?: FollowUpOptions): void {
     if (this.ended) {
@@ -137,6 +154,7 @@ export class Job<T = unknown> {
     if (next.joinBatch && this.batch !== undefined && next.queue !== this.queue) {
       throw new TypeError(`joinBatch: the batch is in ${this.queue}, not in ${queue}`);
     }
+    checkNewJob(next.queue ?? '', next.job ?? {});
     append(this.followUps, next);
   }
 

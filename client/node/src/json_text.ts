@@ -1,6 +1,7 @@
 // Writes JSON, and refuses the values that JSON.stringify would change or drop without a word.
 
 import { types } from 'node:util';
+import { hidesContents, isGoogleProtobuf } from './hidden_contents';
 import { show, tagOf } from './values';
 
 /**
@@ -22,6 +23,7 @@ const ADVICE: Readonly<Record<string, string>> = {
   ArrayBuffer: WITH_CODEC,
   Map: '; convert it with Object.fromEntries',
   Set: AS_ARRAY,
+  Object: '; JSON gets only public fields, so pass plain data or add a toJSON method',
   Promise: '; await it first',
   Blob: '; send `await blob.arrayBuffer()`',
   File: '; send `await file.arrayBuffer()`',
@@ -35,20 +37,16 @@ function isScalar(value: unknown): boolean {
   return type === 'string' || type === 'boolean' || value === null || Number.isFinite(value);
 }
 
-/** Whether the object's own properties miss what it holds. */
-function hidesContents(value: object): boolean {
-  if (Symbol.asyncIterator in value) return true;
-  if (Symbol.iterator in value && (tagOf(value) !== 'Object' || Object.keys(value).length === 0))
-    return true;
-  if ('then' in value && typeof value.then === 'function') return true;
-  if (types.isNativeError(value) || ArrayBuffer.isView(value)) return true;
-  if (Object.keys(value).length > 0) return false;
-  if (tagOf(value) !== 'Object') return true;
-  // An instance without fields keeps its state in private ones if its class has getters.
-  const prototype = Object.getPrototypeOf(value) as object | null;
-  return Object.entries(Object.getOwnPropertyDescriptors(prototype ?? {})).some(
-    ([name, property]) => name !== '__proto__' && property.get !== undefined,
-  );
+function typeOf(value: unknown): string {
+  const { constructor } = Object(value) as { constructor?: { name?: unknown } };
+  const name = value === undefined ? 'undefined' : constructor?.name;
+  return typeof name === 'string' && name !== '' && name !== 'Object' ? name : tagOf(value);
+}
+
+function adviceFor(value: unknown): string {
+  if (isGoogleProtobuf(value)) return '; send its serializeBinary() or toObject()';
+  if (ArrayBuffer.isView(value)) return ADVICE[tagOf(value)] ?? AS_ARRAY;
+  return ADVICE[tagOf(value)] ?? '';
 }
 
 class Converter {
@@ -85,10 +83,10 @@ class Converter {
   }
 
   private fields(value: object): object {
-    const isPlain = Object.getPrototypeOf(value) === Object.prototype;
-    if (!isPlain && hidesContents(value)) throw this.refusal(value);
+    const keys = Object.keys(value);
+    if (hidesContents(value, keys)) throw this.refusal(value);
     const copy: Record<string, unknown> = {};
-    for (const key of Object.keys(value)) {
+    for (const key of keys) {
       const field = this.below(key, (value as Record<string, unknown>)[key]);
       if (field === undefined) continue;
       if (key !== '__proto__') copy[key] = field;
@@ -111,8 +109,9 @@ class Converter {
   }
 
   private refusal(value: unknown): TypeError {
-    const advice = ADVICE[tagOf(value)] ?? (ArrayBuffer.isView(value) ? AS_ARRAY : '');
-    return new TypeError(`${this.where()}: JSON cannot represent ${show(value)}${advice}`);
+    const [shown, type] = [show(value), typeOf(value)];
+    const what = shown.includes(type) ? shown : `${shown} of type ${type}`;
+    return new TypeError(`${this.where()}: JSON cannot represent ${what}${adviceFor(value)}`);
   }
 }
 

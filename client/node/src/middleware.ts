@@ -8,12 +8,16 @@
 //   throws                                 fails, and a handler that still runs gets its signal
 
 import { setImmediate } from 'node:timers';
-import { type Handler, Unfinished, callHandler } from './handler';
+import { type Handler, callHandler } from './handler';
 import type { Job } from './job';
-import { verdictIn } from './verdicts';
+import { awaitWork } from './returned_work';
+import { Unfinished, leavesWork, verdictIn } from './verdicts';
 
 /** Runs around the handler: for tracing, metrics and context. It must call `next`. */
 export type Middleware = (job: Job, next: () => Promise<unknown>) => unknown;
+
+/** The handler with the middleware further inside. Its promise covers all their work. */
+type Step = (job: Job) => Promise<unknown>;
 
 /** Taken now, because tests replace the timers later. */
 const afterMicrotasks = setImmediate;
@@ -52,8 +56,8 @@ class Call {
   readonly outcome: Promise<unknown>;
   delivered = false;
 
-  constructor(inner: Handler, job: Job) {
-    this.outcome = callHandler(inner, job);
+  constructor(inner: Step, job: Job) {
+    this.outcome = inner(job);
     this.promise = new Watched((resolve, reject) => {
       const deliver = (settle: (value: unknown) => void, value: unknown): void => {
         this.delivered = true;
@@ -74,7 +78,7 @@ class Call {
   }
 }
 
-async function runAround(around: Middleware, inner: Handler, job: Job): Promise<unknown> {
+async function runAround(around: Middleware, inner: Step, job: Job): Promise<unknown> {
   const calls: Call[] = [];
   let returned = false;
   const next = (): Promise<unknown> => {
@@ -86,7 +90,7 @@ async function runAround(around: Middleware, inner: Handler, job: Job): Promise<
   };
   let result: unknown;
   try {
-    result = await around(job, next);
+    result = await awaitWork(around(job, next));
   } catch (error) {
     if (calls.some((call) => !call.delivered)) job.cancel(new Error('its middleware has ended'));
     throw error;
@@ -112,22 +116,22 @@ async function runAround(around: Middleware, inner: Handler, job: Job): Promise<
   } catch (error) {
     if (verdictIn(result) !== undefined) return result;
     // Middleware may forgive an exception, but not a handler that was cut short or asks for more.
-    const cutShort = error instanceof Unfinished || job.signal.aborted;
+    const cutShort = leavesWork(error) || job.cancellation.reason !== undefined;
     if (!seen || cutShort || verdictIn(error) !== undefined) throw error;
     return result;
   }
 }
 
-function refuseLateCall(): never {
-  throw new Unfinished('next() was called after the middleware had returned');
+function refuseLateCall(): Promise<never> {
+  return Promise.reject(new Unfinished('next() was called after the middleware had returned'));
 }
 
 /** Middleware may forgive an inner step's failure, or run it again. Its follow-ups must not stay. */
-async function runInner(handler: Handler, job: Job): Promise<unknown> {
+async function runInner(inner: Step, job: Job): Promise<unknown> {
   const kept = job.followUps.length;
   let succeeded = false;
   try {
-    const result = await callHandler(handler, job);
+    const result = await inner(job);
     succeeded = (verdictIn(result)?.kind ?? 'done') === 'done';
     return result;
   } catch (error) {
@@ -140,8 +144,8 @@ async function runInner(handler: Handler, job: Job): Promise<unknown> {
 
 /** @internal */
 export function withMiddleware(handler: Handler, middleware: readonly Middleware[]): Handler {
-  return middleware.reduceRight<Handler>(
+  return middleware.reduceRight<Step>(
     (inner, around) => (job) => runAround(around, (same) => runInner(inner, same), job),
-    handler,
+    (job) => callHandler(handler, job),
   );
 }

@@ -243,7 +243,7 @@ export class Node {
 
   private silent(timeoutMs: number): HoldfastError {
     const options = { reason: 'OUTCOME_UNKNOWN', code: 'DEADLINE_EXCEEDED', retryable: true };
-    const message = `no answer within ${describe(timeoutMs)}`;
+    const message = `${this.name} gave no answer within ${describe(timeoutMs)}`;
     return this.counted(new Unavailable(message, { ...options, outcomeKnown: false }));
   }
 

@@ -6,11 +6,26 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { Credentials } from './credentials';
 import { describe, toDuration } from './duration';
 import type { Endpoint } from './endpoints';
-import { HoldfastError, REPEATED, Unavailable, closedError, lacksRoom } from './errors';
+import {
+  HoldfastError,
+  REPEATED,
+  Unavailable,
+  closedError,
+  lacksRoom,
+  moreTelling,
+} from './errors';
 import type { Report } from './events';
 import { keyOf } from './hints';
 import { Node, type RequestOf, type ResponseOf, type UnaryMethod, takesRequestId } from './node';
 import { Routes } from './routes';
+
+/** A wait for an answer. It can span calls, as when jobs wait behind an earlier enqueue. */
+export interface Delay {
+  /** By `performance.now()`. */
+  since: number;
+  /** The most telling error of the attempts so far. Each call updates it. */
+  cause?: HoldfastError | undefined;
+}
 
 export interface CallOptions {
   /** All attempts together. By default the client's. */
@@ -21,6 +36,8 @@ export interface CallOptions {
   requestId?: string;
   /** False leaves it to the caller to repeat a call that a limit has refused. */
   waitForRoom?: boolean;
+  /** For the error of a call that gives up. By default the wait begins with the call. */
+  delay?: Delay;
 }
 
 /** What a client needs of a server, so that a fake can take its place. */
@@ -105,6 +122,7 @@ export class Nodes implements Service {
   ) {
     const connect = (endpoint: Endpoint, isHinted: boolean): Node =>
       new Node(endpoint, credentials, { routes: this.routes, isHinted });
+    credentials.warnIfExposed(endpoints);
     // A token in plaintext goes only where the user has sent it.
     if (followLeaders && !credentials.exposesToken) {
       this.routes = new Routes((endpoint) => connect(endpoint, true));
@@ -134,8 +152,10 @@ export class Nodes implements Service {
   async call<M extends UnaryMethod>(
     method: M,
     request: RequestOf<M>,
-    { timeoutMs = this.timeoutMs, waitMs = 0, requestId, waitForRoom = true }: CallOptions = {},
+    options: CallOptions = {},
   ): Promise<ResponseOf<M>> {
+    const { timeoutMs = this.timeoutMs, waitMs = 0, requestId, waitForRoom = true } = options;
+    const delay = options.delay ?? { since: performance.now() };
     let deadline = performance.now() + timeoutMs + waitMs;
     const attemptMs = Math.max(ATTEMPT_MS_MIN, timeoutMs / 3) + waitMs;
     const identified = takesRequestId(method)
@@ -157,6 +177,7 @@ export class Nodes implements Service {
       } catch (error) {
         if (!(error instanceof HoldfastError)) throw error;
         neverSent &&= error.outcomeKnown || wasNotSent(error);
+        if (error.retryable) delay.cause = moreTelling(delay.cause, error);
         if (leader !== undefined && isFaultOfNode(error)) {
           this.moveFrom(leader);
           leader = undefined;
@@ -173,7 +194,7 @@ export class Nodes implements Service {
           deadline = performance.now() + timeoutMs;
         }
         const waited = await this.beforeNextTry(node, error, tries++, deadline);
-        if (!waited) throw this.gaveUp(method, timeoutMs, error, neverSent);
+        if (!waited) throw this.gaveUp(method, delay, error, neverSent);
       }
     }
   }
@@ -215,19 +236,21 @@ export class Nodes implements Service {
 
   private gaveUp(
     method: UnaryMethod,
-    timeoutMs: number,
+    delay: Delay,
     error: HoldfastError,
     neverSent: boolean,
   ): HoldfastError {
+    const { since, cause = error } = delay;
+    const waited = describe(performance.now() - since);
     const names = this.nodes.map((node) => node.name).join(', ');
     return new Unavailable(
-      `${method}: no answer from ${names} within ${describe(timeoutMs)}: ${error.message}`,
+      `${method}: no answer from ${names} within ${waited}: ${cause.message}`,
       {
         reason: neverSent && !error.outcomeKnown ? 'NODE_UNAVAILABLE' : error.reason,
         code: error.code,
         retryable: true,
         outcomeKnown: neverSent,
-        cause: error,
+        cause,
       },
     );
   }

@@ -6,6 +6,7 @@ import { describeError } from './error_text';
 import { JOB_HINTS } from './foreign_options';
 import type { JobSpec } from './generated/holdfast/v1/job';
 import { type Encoder, encodeItem, toItems } from './item';
+import { checkNewJob } from './job_rules';
 import { type EnqueueOptions, JOB_OPTION_NAMES, refuseJobName, sizeOf } from './job_spec';
 import { OptionNames } from './options';
 import { toTracing } from './tracing';
@@ -32,7 +33,6 @@ const OPTIONS = new OptionNames<OutboxOptions>('Outbox', [
 const JOB_OPTIONS = new OptionNames<EnqueueOptions>('enqueue', JOB_OPTION_NAMES, JOB_HINTS);
 const BYTES_MAX = 128 << 20;
 const TABLE = /^([a-z_][a-z0-9_]{0,62}\.)?[a-z_][a-z0-9_]{0,49}$/;
-const QUEUE = /^(?!-)[-\w+/;.$()]{1,200}$/;
 const COLUMNS = Object.keys(toRow('', {})).join(', ');
 
 function storable(text: string | undefined, name: string): string | undefined {
@@ -124,7 +124,9 @@ export class Outbox {
     checkClient(client);
     refuseJobName(data, options, more);
     const { spec } = encodeItem(data, JOB_OPTIONS.read(options), this.encoder);
-    await this.write(client, toText(queue, 'queue'), [spec]);
+    const name = toText(queue, 'queue');
+    checkNewJob(name, spec);
+    await this.write(client, name, [spec]);
   }
 
   /** Adds a job for each item, which is data or an `Item`, in order and with one statement. */
@@ -136,22 +138,22 @@ export class Outbox {
   ): Promise<void> {
     checkClient(client);
     const shared = JOB_OPTIONS.read(options);
+    const name = toText(queue, 'queue');
+    checkNewJob(name, {});
     const specs = toItems(items, shared).map((item, i) => {
       try {
-        return encodeItem(item, shared, this.encoder).spec;
+        const { spec } = encodeItem(item, shared, this.encoder);
+        checkNewJob(name, spec);
+        return spec;
       } catch (cause) {
         const message = `item ${i}: ${describeError(cause).message}; no item was added`;
         throw new TypeError(message, { cause });
       }
     });
-    await this.write(client, toText(queue, 'queue'), specs);
+    await this.write(client, name, specs);
   }
 
   private async write(client: PgClient, queue: string, specs: JobSpec[]): Promise<void> {
-    if (!QUEUE.test(queue)) {
-      const rule = '1 to 200 of A-Z a-z 0-9 - + / ; . $ _ ( ), and not begin with -';
-      throw new TypeError(`queue: ${show(queue)} must have ${rule}`);
-    }
     if (specs.length === 0) return;
     if (specs.reduce((sum, spec) => sum + sizeOf(spec), 0) > BYTES_MAX) {
       throw new RangeError(`the jobs of one call can have at most ${BYTES_MAX >> 20} MiB`);

@@ -5,7 +5,7 @@
 
 import { setTimeout as pause } from 'node:timers/promises';
 import { describe, toDuration } from './duration';
-import { HoldfastError, REPEATED, Unavailable } from './errors';
+import { HoldfastError, REPEATED, Unavailable, moreTelling } from './errors';
 import type { Job as JobMessage } from './generated/holdfast/v1/job';
 import type { Nodes } from './nodes';
 import { Turns } from './turns';
@@ -72,6 +72,7 @@ export class Polls {
   ): Promise<JobMessage | undefined> {
     const { nodes } = this;
     let giveUpAt = seen ? deadline : performance.now() + this.timeoutMs;
+    let cause: HoldfastError | undefined;
     for (let tries = 1; ; ++tries) {
       await this.turns.take();
       const node = nodes.current;
@@ -97,6 +98,7 @@ export class Polls {
         // The server ends a call when its token expires. The next call may have a fresh one.
         const expired = seen && tries === 1 && error.code === 'UNAUTHENTICATED';
         if (!expired && !(error.retryable && REPEATED.has(error.reason))) throw error;
+        cause = moreTelling(cause, error);
         const now = performance.now();
         const stay = expired || error.code === 'RESOURCE_EXHAUSTED';
         if (!stay) nodes.moveFrom(node);
@@ -105,7 +107,7 @@ export class Polls {
         if (seen && now >= deadline) return undefined;
         if (giveUpAt === Infinity) giveUpAt = now + OUTAGE_MS;
         if (now >= Math.min(giveUpAt + this.size * CROWD_MS, deadline))
-          throw unanswered(id, seen, error);
+          throw unanswered(id, seen, error, cause);
         if (!stay && tries % nodes.size !== 0) continue;
         const pauseMs = Math.max(error.retryAfterMs, this.backoffMs(rounds));
         await pause(Math.min(pauseMs, deadline - now), undefined, { signal });
@@ -120,9 +122,14 @@ export class Polls {
   }
 }
 
-function unanswered(id: number, seen: boolean, cause: HoldfastError): HoldfastError {
+function unanswered(
+  id: number,
+  seen: boolean,
+  last: HoldfastError,
+  cause: HoldfastError,
+): HoldfastError {
   const span = seen ? ` for ${describe(OUTAGE_MS)}` : '';
   const message = `no node has answered the wait for job ${id}${span}: ${cause.message}`;
-  const { reason, code } = cause;
+  const { reason, code } = last;
   return new Unavailable(message, { reason, code, retryable: true, outcomeKnown: false, cause });
 }

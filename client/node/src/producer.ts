@@ -16,7 +16,7 @@ import type {
 } from './generated/holdfast/v1/enqueue';
 import type { JobSpec } from './generated/holdfast/v1/job';
 import { sizeOf } from './job_spec';
-import type { CallOptions } from './nodes';
+import type { CallOptions, Delay } from './nodes';
 
 export interface EnqueueResult {
   /** Of the new job, or of the earlier one if this is a duplicate. */
@@ -60,7 +60,8 @@ export class Producer {
   /** Where `waiting` begins; what is before has entered. */
   private entered = 0;
   private readonly buffers = new Map<string, Pending[]>();
-  private readonly sending = new Set<string>();
+  /** By queue whose messages are under way: what holds them up. */
+  private readonly sending = new Map<string, Delay>();
   private jobs = 0;
   private bytes = 0;
   private closed = false;
@@ -128,18 +129,19 @@ export class Producer {
     if (buffer === undefined) this.buffers.set(job.queue, [job]);
     else buffer.push(job);
     if (this.sending.has(job.queue)) return;
-    this.sending.add(job.queue);
+    const delay = { since: 0 };
+    this.sending.set(job.queue, delay);
     // Jobs that are added in the same turn of the event loop share the first message.
-    void Promise.resolve().then(() => void this.send(job.queue));
+    void Promise.resolve().then(() => void this.send(job.queue, delay));
   }
 
   /** Sends what the queue's buffer has, message by message, until it is empty. */
-  private async send(queue: string): Promise<void> {
+  private async send(queue: string, delay: Delay): Promise<void> {
     for (;;) {
       const batch = this.takeBatch(queue);
       if (batch.length === 0) break;
       const open = batch.filter((job) => !job.settled);
-      if (open.length > 0) await this.sendBatch(queue, open);
+      if (open.length > 0) await this.sendBatch(queue, open, delay);
       for (const job of batch) this.bytes -= job.bytes;
       this.jobs -= batch.length;
       this.admit();
@@ -162,17 +164,19 @@ export class Producer {
     return buffer.slice(0, count);
   }
 
-  private async sendBatch(queue: string, batch: Pending[]): Promise<void> {
+  private async sendBatch(queue: string, batch: Pending[], delay: Delay): Promise<void> {
     for (const job of batch) job.sent = true;
     const last = Math.max(...batch.map((job) => job.deadline));
     const timeoutMs = Math.max(1, last - performance.now());
+    delay.since = Math.max(...batch.map((job) => job.deadline - job.timeoutMs));
     try {
       const request = { queue, jobs: batch.map((job) => job.spec) };
-      const { results = [] } = await this.enqueue(request, { timeoutMs });
+      const { results = [] } = await this.enqueue(request, { timeoutMs, delay });
+      delay.cause = undefined;
       batch.forEach((job, i) => this.answer(job, results[i]));
     } catch (error) {
       const others = this.withoutInvalid(batch, error);
-      if (others.length > 0) return this.sendBatch(queue, others);
+      if (others.length > 0) return this.sendBatch(queue, others, delay);
     }
   }
 
@@ -212,9 +216,11 @@ export class Producer {
 
   /** A job that was sent may still be added. */
   private expire(job: Pending): void {
-    const message = `the job was not acknowledged within ${describe(job.timeoutMs)}`;
+    const cause = this.sending.get(job.queue)?.cause;
+    const why = cause === undefined ? '' : `: ${cause.message}`;
+    const message = `the job was not acknowledged within ${describe(job.timeoutMs)}${why}`;
     const reason = job.sent ? 'OUTCOME_UNKNOWN' : 'NODE_UNAVAILABLE';
     const options = { reason, code: 'DEADLINE_EXCEEDED', retryable: true, outcomeKnown: !job.sent };
-    this.refuse(job, new Unavailable(message, options));
+    this.refuse(job, new Unavailable(message, { ...options, cause }));
   }
 }

@@ -129,15 +129,71 @@ export class Skip extends Fate {
 }
 
 /**
- * Of what a handler threw or returned; undefined: it is none of the above.
+ * The handler did not run to its end. The job fails even if middleware catches this error.
+ * @internal
+ */
+export class Unfinished extends Error {
+  override name = 'Unfinished';
+}
+
+/** Among several verdicts, the one that comes first here counts. */
+const STRONGEST_FIRST = ['bury', 'fail', 'return', 'done'] as const;
+const ERRORS_MAX = 1_000_000;
+
+/** The errors inside a group. Other errors may have a field `errors` too, but fail on their own. */
+function membersOf(error: unknown): unknown[] {
+  if (!isError(error)) return [];
+  if ('suppressed' in error && 'error' in error) return [error.error, error.suppressed];
+  const isGroup = error instanceof AggregateError || error.name === 'AggregateError';
+  return isGroup && 'errors' in error && Array.isArray(error.errors) ? error.errors : [];
+}
+
+/** The value itself, or the members of its nested groups. */
+function singleErrors(value: unknown): unknown[] {
+  const all = new Set([value]);
+  const singles = [];
+  for (const one of all) {
+    const members = all.size < ERRORS_MAX ? membersOf(one) : [];
+    if (members.length === 0) singles.push(one);
+    for (const member of members) all.add(member);
+  }
+  return singles;
+}
+
+function ownVerdict(value: unknown): Verdict | undefined {
+  const isFate = typeof value === 'object' && value !== null && VERDICT in value;
+  return isFate ? (value as Fate)[VERDICT] : undefined;
+}
+
+/**
+ * Of what a handler threw or returned. Undefined: it is none of the above, or it is a group with a
+ * real error in it.
  * @internal
  */
 export function verdictIn(value: unknown): Verdict | undefined {
   if (typeof value !== 'object' || value === null) return undefined;
   try {
     // A proxy, such as a mock, may answer anything or throw.
-    return VERDICT in value ? (value as Fate)[VERDICT] : undefined;
+    if (!isError(value)) return ownVerdict(value);
+    const verdicts = singleErrors(value).map(ownVerdict);
+    if (verdicts.includes(undefined)) return undefined;
+    const kind = STRONGEST_FIRST.find((one) => verdicts.some((verdict) => verdict?.kind === one));
+    return verdicts.find((verdict) => verdict?.kind === kind);
   } catch {
     return undefined;
+  }
+}
+
+/**
+ * Whether the error, or one inside it, says that work is left. Middleware cannot forgive that.
+ * @internal
+ */
+export function leavesWork(error: unknown): boolean {
+  try {
+    return singleErrors(error).some(
+      (one) => one instanceof Unfinished || (ownVerdict(one)?.kind ?? 'done') !== 'done',
+    );
+  } catch {
+    return false;
   }
 }

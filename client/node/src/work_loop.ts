@@ -1,8 +1,8 @@
 // The inside of a worker: takes jobs, runs handlers, settles verdicts, and ends in order.
 
+import { AsyncResource } from 'node:async_hooks';
 import { isMainThread } from 'node:worker_threads';
 import { Arrivals, TICK_MS } from './arrivals';
-import { isNoChild } from './child_pool';
 import { sendFollowUps } from './completion';
 import { Connection, type Conversation } from './connection';
 import { type HoldfastError, LeaseLost } from './errors';
@@ -10,7 +10,7 @@ import type { Report } from './events';
 import { followerOf } from './follower';
 import type { WorkRequest, WorkResponse } from './generated/holdfast/v1/work';
 import type { Job as JobMessage, WorkResult } from './generated/holdfast/v1/job';
-import { runHandler } from './handler';
+import { isNoChild, runHandler } from './handler';
 import { HeldJob, type Holder } from './held_job';
 import type { Leases } from './leases';
 import type { LoopSetup } from './loop_setup';
@@ -43,6 +43,8 @@ export class WorkLoop implements Conversation {
   private readonly ticker: NodeJS.Timeout;
   private readonly arrivals: Arrivals;
   private readonly holder: Holder;
+  /** Each job starts from the context that created the worker, whichever event starts the job. */
+  private readonly context = new AsyncResource('holdfast.worker');
   /** Jobs whose follow-ups have no answer yet. */
   private completing = 0;
   private stoppingSince: number | undefined;
@@ -172,14 +174,12 @@ export class WorkLoop implements Conversation {
     // The start of a child does not count toward the timeout. If it fails, the pool tries again.
     if (pool !== undefined) await pool.grow(this.running.active.size).catch(() => undefined);
     held.start();
-    let verdict = await runHandler(handler, held.job);
+    let verdict = await this.context.runInAsyncScope(() => runHandler(handler, held.job));
     if (verdict.kind === 'fail' && isNoChild(verdict.error)) {
       const message = `${held.job.describe()} is given back: ${verdict.error.message}`;
       this.report({ kind: 'no_child', message, job: held.job });
       verdict = { kind: 'return' };
     }
-    // A handler that stops because the worker closes has not failed.
-    if (held.cancelledBy === 'close' && verdict.kind === 'fail') verdict = { kind: 'return' };
     if (!held.decided) {
       if (held.wasTaken) this.running.reportStuck(held, 'it has returned, but too late');
       await this.conclude(held, verdict);

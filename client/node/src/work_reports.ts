@@ -3,10 +3,20 @@
 import { describeError } from './error_text';
 import { HoldfastError } from './errors';
 import type { Report } from './events';
+import { CancelReason } from './generated/holdfast/v1/work';
 import type { HeldJob } from './held_job';
 import type { Verdict } from './verdicts';
 
 export const COUNTS = { done: 'done', fail: 'failed', return: 'returned', bury: 'buried' } as const;
+
+/** What follows the end of a lease. A failed renewal or settlement does not tell the reason. */
+const AFTER_LOSS: Readonly<Record<CancelReason, string>> = {
+  [CancelReason.UNSPECIFIED]: '; unless the job was deleted, another worker may run it',
+  [CancelReason.EXPIRED]: '; another worker may run it',
+  [CancelReason.DELETED]: '',
+  [CancelReason.PURGED]: '',
+  [CancelReason.HOLDER_CLOSED]: '; another worker may run it',
+};
 
 /** Before the verdict is sent. */
 export function reportFailure(report: Report, { job }: HeldJob, verdict: Verdict): void {
@@ -32,7 +42,7 @@ export function reportSettled(
 export function reportLost(report: Report, held: HeldJob, why: string): void {
   if (held.lossReported) return;
   held.lossReported = true;
-  const message = `${held.job.describe()}: ${why}; another worker may run it`;
+  const message = `${held.job.describe()}: ${why}${AFTER_LOSS[held.cancelReason]}`;
   report({ kind: 'lease_lost', message, job: held.job });
 }
 

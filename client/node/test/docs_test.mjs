@@ -136,6 +136,14 @@ test('tracing.mjs continues the trace of the producer', async () => {
   assert.match(printed, /name: 'process mail'/);
 });
 
+test('the page states the lowest versions of the dependencies', () => {
+  const { dependencies } = JSON.parse(readFileSync(join(PACKAGE, 'package.json'), 'utf8'));
+  const page = readFileSync(PAGES[1], 'utf8');
+  for (const [name, range] of Object.entries(dependencies)) {
+    assert.ok(page.includes(`\`${name}\` ${range.replace('^', '')}`), `${name} ${range}`);
+  }
+});
+
 test('every piece of code on the pages is that of an example', () => {
   const examples = readdirSync(EXAMPLES).map((name) => readFileSync(join(EXAMPLES, name), 'utf8'));
   let pieces = 0;

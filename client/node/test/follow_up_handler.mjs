@@ -18,7 +18,9 @@ const seen = new Set();
 export const ENDINGS = Object.keys(THROWN);
 
 export default function handle(job) {
-  job.followUp(job.data === 'refused' ? 'a b' : `${job.queue}.next`, [job.data, new Date(0)]);
+  // Only the server knows its limit for bodies.
+  const data = job.data === 'refused' ? 'x'.repeat(2 << 20) : [job.data, new Date(0)];
+  job.followUp(`${job.queue}.next`, data);
   const thrown = THROWN[job.data](!seen.has(`${job.queue} ${job.id}`));
   seen.add(`${job.queue} ${job.id}`);
   if (thrown) throw thrown;

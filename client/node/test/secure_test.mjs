@@ -7,7 +7,7 @@ import { createSecureServer, createServer as createHttp2Server } from 'node:http
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import { Client, Return, Worker } from '../dist/index.mjs';
+import { Client, FakeHoldfast, Return, Worker } from '../dist/index.mjs';
 import { startCluster, until } from './cluster.mjs';
 
 let folder;
@@ -112,6 +112,39 @@ test('a flag may be text, as from an environment variable', () => {
   const usesTls = (flag) =>
     new Client(cluster.endpoints, { tls: flag }).credentials.tls !== undefined;
   assert.deepEqual(['1', 'true', '0', 'false', ''].map(usesTls), [true, true, false, false, false]);
+});
+
+test('a setting that asks for TLS gives TLS or an error', () => {
+  for (const empty of [{}, { ca: undefined }, { ca: null, cert: undefined }]) {
+    assert.ok(new Client(cluster.endpoints, { tls: empty }).credentials.tls);
+  }
+  for (const half of [{ ca: '' }, { cert: tls.cert }, { key: tls.key }, 'require', tls.ca]) {
+    assert.throws(() => new Client(cluster.endpoints, { tls: half }), /^TypeError: tls/);
+  }
+  for (const name of ['ssl', 'secure', 'useTls', 'use_ssl', 'tlsOptions', 'ca', 'caFile', 'cert']) {
+    assert.throws(() => new Client(cluster.endpoints, { [name]: true }), /use 'tls'/);
+  }
+  for (const scheme of ['https', 'grpcs', 'HTTPS']) {
+    assert.throws(() => new Client(`${scheme}://${cluster.endpoints[0]}`), /write HOST:PORT/);
+  }
+});
+
+test('a token in plain text gets one warning, unless it stays on this machine', (t) => {
+  const { mock } = t.mock.method(console, 'warn', () => {});
+  // A batch prepares the client for its first call, and sends nothing before the first add.
+  const prepare = (endpoints, options) => new Client(endpoints, options).batch('q');
+  prepare('localhost, 127.8.9.1, [::1], [::ffff:127.0.0.1]', { token: 'secret' });
+  prepare('a.invalid', { token: 'secret', tls: true });
+  prepare('b.invalid', { token: '' });
+  new FakeHoldfast({ token: 'secret' }).batch('q');
+  for (const token of ['secret', () => 'secret']) {
+    prepare('localhost, 127.0.0.1.invalid, 192.0.2.1', { token });
+  }
+  const remote = '127.0.0.1.invalid:7400, 192.0.2.1:7400';
+  assert.deepEqual(
+    mock.calls.map((call) => call.arguments[0]),
+    [`holdfast: the token goes to ${remote} in plain text; set the client's option 'tls'`],
+  );
 });
 
 test('unusable credentials are refused at once', () => {

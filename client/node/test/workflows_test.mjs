@@ -125,6 +125,15 @@ for (const place of ['node', 'fake']) {
     await assert.rejects(hf.batch('small', 'refused').add(3), { reason: 'BATCH_CLOSED' });
   });
 
+  test(`${place}: an empty addMany opens the batch`, async () => {
+    const hf = connect();
+    const batch = hf.batch('empty', 'b', { onEnd: { queue: 'empty.end' } });
+    assert.deepEqual(await batch.addMany([]), []);
+    assert.equal((await hf.getBatch('empty', 'b')).state, 'open');
+    await batch.close();
+    assert.equal((await awaitJobs(hf, 'empty.end', 1))[0].endedBatch.total, 0);
+  });
+
   test(`${place}: close waits for the adds, and members add members`, async () => {
     const hf = connect();
     const batch = hf.batch('tree', { onSuccess: { queue: 'tree.end', data: 1n } });
@@ -202,8 +211,9 @@ test('only a handler that succeeds adds its follow-ups', async () => {
     assert.deepEqual(added.map((job) => [...dataOf(job), job.attributes.trace]).sort(), expected);
     const left = (await jobsOf(hf, queue)).map(dataOf).sort();
     assert.deepEqual(left, ['bury', 'error', 'refused', 'retry', 'return']);
-    const [{ message }] = (await hf.getJob(ids[ENDINGS.indexOf('refused')])).failureRecords;
-    assert.match(message, /refused the job's follow-ups.*follow_ups\[0\].queue/);
+    const [{ type, message }] = (await hf.getJob(ids[ENDINGS.indexOf('refused')])).failureRecords;
+    assert.match(message, /refused the job's follow-ups.*follow_ups\[0\].job.body/);
+    assert.equal(type, 'TooLarge');
   }
 });
 
@@ -287,13 +297,16 @@ test('followUp refuses what Complete would refuse', async () => {
 
 test('a run stops at refused follow-ups', async () => {
   await client.updateQueue('run', { groupRuns: true, groupFailure: 'wait' });
-  await client.enqueueMany('run', ['ok', 'ok', 'a b', 'late'], { group: 'g' });
+  await client.enqueueMany('run', ['ok', 'ok', 'large', 'late'], { group: 'g' });
   const ran = [];
-  const handler = (job) => ran.push(job.data) && job.followUp(job.data);
+  const handler = (job) => {
+    ran.push(job.data);
+    job.followUp('run.next', Buffer.alloc(job.data === 'large' ? 2 << 20 : 0));
+  };
   const worker = new Worker(client, 'run', handler, { backoff: '1h' });
   await until(() => settled(worker) === 4);
   await worker.close();
-  assert.deepEqual(ran, ['ok', 'ok', 'a b']);
+  assert.deepEqual(ran, ['ok', 'ok', 'large']);
   assert.deepEqual(worker.status().counts, { done: 2, failed: 1, returned: 1, buried: 0, lost: 0 });
 });
 

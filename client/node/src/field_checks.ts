@@ -1,7 +1,6 @@
-// The fake's checks of single fields. Each throws the error with which a server refuses the value.
+// The server's checks of single fields. Each throws an InvalidField for a value that it rejects.
 
 import { describe, fromDuration } from './duration';
-import { invalid } from './fake_errors';
 import type { Duration } from './generated/google/protobuf/duration';
 
 export type Range = readonly [minMs: number, maxMs: number];
@@ -9,28 +8,42 @@ export type Range = readonly [minMs: number, maxMs: number];
 const NAME = /^[\w+/;.$()][\w+/;.$()-]{0,199}$/;
 export const ITEMS_MAX = 1_000;
 
+/** Not a HoldfastError, because child processes run these checks and do not load gRPC. */
+export class InvalidField extends Error {
+  constructor(
+    /** As the .proto files spell it. */
+    readonly field: string,
+    readonly why: string,
+  ) {
+    super(`${field}: ${why}`);
+  }
+}
+
 export function name(field: string, text = ''): void {
   if (NAME.test(text)) return;
   const rule = 'needs 1 to 200 of A-Z a-z 0-9 - + / ; . $ _ ( ), not starting with -';
-  throw invalid(field, `"${text}" ${rule}`);
+  throw new InvalidField(field, `"${text}" ${rule}`);
 }
 
 export function between(field: string, value: number, min: number, max: number, unit = ''): void {
   if (value < min || value > max)
-    throw invalid(field, `${value}${unit} is outside of ${min}..${max}`);
+    throw new InvalidField(field, `${value}${unit} is outside of ${min}..${max}`);
 }
 
 /** Unset and 0 mean the default. */
 export function span(field: string, duration: Duration | undefined, [minMs, maxMs]: Range): void {
   const ms = fromDuration(duration);
   if (ms === 0 || (ms >= minMs && ms <= maxMs)) return;
-  throw invalid(field, `${describe(ms)} is outside of ${describe(minMs)}..${describe(maxMs)}`);
+  throw new InvalidField(
+    field,
+    `${describe(ms)} is outside of ${describe(minMs)}..${describe(maxMs)}`,
+  );
 }
 
 export function ids(field: string, list: (bigint | undefined)[] = [], suffix = ''): void {
   between(field, list.length, 1, ITEMS_MAX, ' items');
   const zero = list.findIndex((id) => !id);
-  if (zero >= 0) throw invalid(`${field}[${zero}]${suffix}`, 'is 0');
+  if (zero >= 0) throw new InvalidField(`${field}[${zero}]${suffix}`, 'is 0');
 }
 
 export function groupLength(field: string, text = ''): void {
@@ -39,5 +52,5 @@ export function groupLength(field: string, text = ''): void {
 
 export function printable(field: string, text = ''): void {
   const isControl = (byte: number): boolean => byte < 0x20 || byte === 0x7f;
-  if (Buffer.from(text).some(isControl)) throw invalid(field, 'has a control character');
+  if (Buffer.from(text).some(isControl)) throw new InvalidField(field, 'has a control character');
 }
