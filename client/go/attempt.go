@@ -5,10 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"strings"
 	"time"
 
 	pb "holdfast.example/holdfast/api/holdfastv1"
+	"holdfast.example/holdfast/internal/inspect"
 )
 
 // attempt takes one job from its arrival to its settlement, on one goroutine.
@@ -71,11 +73,12 @@ func (a *attempt) supervise() Verdict {
 	timeout := cmp.Or(a.w.options.QueueTimeouts[a.job.Queue], a.w.options.Timeout)
 	ctx, cancel := context.WithTimeoutCause(a.ctx, timeout, ErrJobTimeout)
 	defer cancel()
+	a.job.supervised = ctx
 	ended := make(chan error, 1)
 	go func() {
 		var err error = &PanicError{Value: "the handler did not return: it called runtime.Goexit"}
 		defer func() { ended <- err }()
-		err = a.w.handlers[a.job.Queue](ctx, a.job)
+		err = a.w.handlers[a.job.Queue](ctx, a.job).err
 	}()
 	var err error
 	select {
@@ -84,7 +87,7 @@ func (a *attempt) supervise() Verdict {
 		err = a.awaitCancelled(context.Cause(ctx), ended)
 	}
 	switch verdict := verdictOf(err); {
-	case ctx.Err() == nil, verdict.outcome == Buried, verdict.outcome != Done && verdict.delay != nil:
+	case ctx.Err() == nil, verdict.isExplicit():
 		return verdict
 	case errors.Is(context.Cause(ctx), ErrJobTimeout):
 		return Retry(fmt.Errorf("%w after %v", ErrJobTimeout, timeout))
@@ -116,16 +119,19 @@ func (a *attempt) awaitCancelled(cause error, ended <-chan error) error {
 
 // settle sends the verdict, and returns the one that has taken effect.
 func (a *attempt) settle(verdict Verdict) Verdict {
-	result, followUps := a.job.end()
-	if a.lease.lost.Load() {
-		return Verdict{outcome: Lost, cause: ErrLeaseLost}
+	output := a.job.end()
+	if cause := a.lease.loss.Load(); cause != nil {
+		return Verdict{outcome: Lost, cause: *cause}
 	}
 	if verdict.outcome == Done {
-		verdict = a.w.settler.complete(a.w.working, a.lease.job, a.encode(result), followUps)
+		verdict = a.complete(verdict, output)
 		if verdict.outcome == Done || verdict.outcome == Lost {
 			return verdict
 		}
 	}
+	a.w.client.warnOfMissingUnit("Snooze or After", verdict.delay.AsDuration())
+	a.w.client.warnOfMissingUnit("HoldQueue", verdict.holdQueue)
+	a.w.client.warnOfMissingUnit("HoldGroup", verdict.holdGroup)
 	if verdict.outcome == Failed {
 		verdict = applyBackoff(a.w, a.lease.job, verdict)
 	}
@@ -141,12 +147,25 @@ func (a *attempt) settle(verdict Verdict) Verdict {
 	return verdict
 }
 
-func (a *attempt) encode(result any) *pb.WorkResult {
+// complete returns Done or Lost, or else a verdict that the caller must still send.
+func (a *attempt) complete(verdict Verdict, output output) Verdict {
+	job, unfinished := a.lease.job, inspect.Unfinished(output.result)
+	var result *pb.WorkResult
 	// A later enqueue with the same dedup key may turn the record on.
-	if !a.lease.job.KeepsRecord && a.lease.job.DedupKey == "" {
-		return nil
+	if job.KeepsRecord || job.DedupKey != "" || unfinished != nil {
+		result = encodeResult(a.w.client.codec, output.result)
 	}
-	return encodeResult(a.w.client.codec, result)
+	// A user's codec may run an iterator to its end, and then nothing is unfinished.
+	isLost := result.GetFormat() == pb.ResultFormat_RESULT_FORMAT_LOST
+	if unfinished != nil && isLost && !verdict.isExplicit() {
+		return Retry(fmt.Errorf("the result holds a %v, whose work may not have ended; "+
+			"wait for it in the handler, and pass its values to SetResult", unfinished))
+	}
+	verdict = a.w.settler.complete(a.w.working, job, result, output.followUps)
+	if verdict.outcome == Done && output.rejection != nil {
+		a.warn("job done without a follow-up that was rejected", "error", output.rejection)
+	}
+	return verdict
 }
 
 func (a *attempt) finish(verdict Verdict) {
@@ -154,7 +173,9 @@ func (a *attempt) finish(verdict Verdict) {
 	a.lease.end()
 	a.w.leases.Delete(keyOf(a.lease.job.Lease))
 	a.w.runs.leave(a.place, verdict.outcome)
-	if verdict.outcome == Lost {
+	if verdict.outcome == Lost && a.lease.causeOf(verdict.cause) == ErrJobCancelled {
+		a.log().InfoContext(a.ctx, "holdfast: job cancelled")
+	} else if verdict.outcome == Lost {
 		a.warn("lost a job, which may run again", "error", verdict.cause)
 	}
 	if notify := a.w.options.OnOutcome; notify != nil {
@@ -165,8 +186,11 @@ func (a *attempt) finish(verdict Verdict) {
 	}
 }
 
-func (a *attempt) warn(message string, args ...any) {
+func (a *attempt) log() *slog.Logger {
 	job := a.lease.job
-	logger := a.w.client.log.With("queue", job.Queue, "job", job.Id, "attempt", job.Attempts)
-	logger.WarnContext(a.ctx, "holdfast: "+message, args...)
+	return a.w.client.log().With("queue", job.Queue, "job", job.Id, "attempt", job.Attempts)
+}
+
+func (a *attempt) warn(message string, args ...any) {
+	a.log().WarnContext(a.ctx, "holdfast: "+message, args...)
 }

@@ -30,8 +30,9 @@ func applyBackoff(w *Worker, job *pb.Job, verdict Verdict) Verdict {
 	delay := jitter(min(firstBackoff<<min(failures-1, 20), longestBackoff))
 	if w.options.Backoff != nil {
 		if err := catch(func() error { delay = w.options.Backoff(failures); return nil }); err != nil {
-			w.client.log.Warn("holdfast: Backoff panicked, so the default applies", "error", err)
+			w.client.log().Warn("holdfast: Backoff panicked, so the default applies", "error", err)
 		}
+		w.client.warnOfMissingUnit("Backoff", delay)
 	}
 	return verdict.After(delay)
 }

@@ -6,7 +6,6 @@ package holdfast
 
 import (
 	"context"
-	"log/slog"
 	"time"
 
 	"google.golang.org/grpc"
@@ -34,7 +33,7 @@ func Connect(endpoints string, options ...ClientOption) (*Client, error) {
 	if err != nil {
 		return nil, invalid("endpoints", "are invalid: %w", err)
 	}
-	c := &Client{settings: settings{timeout: 15 * time.Second, codec: JSON{}, log: slog.Default()}}
+	c := &Client{settings: settings{timeout: 15 * time.Second, codec: JSON{}}}
 	for _, option := range options {
 		if err := option(&c.settings); err != nil {
 			return nil, err
@@ -43,6 +42,7 @@ func Connect(endpoints string, options ...ClientOption) (*Client, error) {
 	if c.cluster, err = newCluster(addresses, &c.settings); err != nil {
 		return nil, err
 	}
+	c.warnOfPlainToken(addresses)
 	c.enqueues.Send, c.enqueues.Timeout = c.sendShared, c.timeout
 	return c, nil
 }

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"os"
 	"strings"
+	"sync"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -22,7 +23,8 @@ type settings struct {
 	tls     *tls.Config
 	token   tokenSource
 	codec   Codec
-	log     *slog.Logger
+	logger  *slog.Logger // Nil: the default.
+	warned  sync.Map     // The names that warnOfMissingUnit has logged.
 	noHints bool
 	hooks   []Hooks
 }
@@ -42,9 +44,9 @@ func WithTimeout(timeout time.Duration) ClientOption {
 	}
 }
 
-// WithTLS turns TLS on, unless config is nil. An empty config trusts the system's authorities.
+// WithTLS turns TLS on. An empty config trusts the system's authorities, and nil changes nothing.
 func WithTLS(config *tls.Config) ClientOption {
-	return func(s *settings) error { s.tls = config.Clone(); return nil }
+	return func(s *settings) error { s.tls = cmp.Or(config.Clone(), s.tls); return nil }
 }
 
 // WithCAFile turns TLS on, and trusts only the authorities in a PEM file. Put it after [WithTLS].
@@ -64,6 +66,7 @@ func WithCAFile(path string) ClientOption {
 }
 
 // WithToken sends an access token, without the whitespace around it. An empty token means none.
+// Without TLS, [Connect] logs a warning unless all endpoints are on this machine.
 func WithToken(token string) ClientOption {
 	return func(s *settings) error {
 		clean, err := cleanToken(token)
@@ -93,9 +96,10 @@ func WithCodec(codec Codec) ClientOption {
 	}
 }
 
-// WithLogger sets the logger of the client and its workers. The default is [slog.Default].
+// WithLogger sets the logger of the client and its workers. Without it, each message goes to the
+// current [slog.Default].
 func WithLogger(logger *slog.Logger) ClientOption {
-	return func(s *settings) error { s.log = cmp.Or(logger, s.log); return nil }
+	return func(s *settings) error { s.logger = cmp.Or(logger, s.logger); return nil }
 }
 
 // WithoutLeaderHints keeps all calls at the configured endpoints.

@@ -21,11 +21,12 @@ const (
 // cluster chooses a node for each call, and retries at others. It is safe for concurrent use.
 type cluster struct {
 	*settings
-	nodes   []*node
-	current atomic.Int32 // An index into nodes.
-	routes  *routes
-	open    context.Context // Ends when the client closes.
-	cancel  context.CancelFunc
+	nodes    []*node
+	current  atomic.Int32 // An index into nodes.
+	routes   *routes
+	setbacks setbacks        // Of enqueues.
+	open     context.Context // Ends when the client closes.
+	cancel   context.CancelFunc
 }
 
 func newCluster(addresses []string, s *settings) (*cluster, error) {
@@ -68,14 +69,14 @@ func (c *cluster) leave(n *node) {
 
 // invoke runs a call until it has an answer or its time is over. The error is an *Error.
 func (c *cluster) invoke(ctx context.Context, call *call) error {
-	deadline := time.Now().Add(c.timeout + call.wait)
+	begin := time.Now()
 	// This comes before the new context, whose timer would wake another thread.
 	if call.stream && c.tryStream(ctx, call) {
 		return nil
 	}
-	ctx, cancel := context.WithDeadline(ctx, deadline)
+	ctx, cancel := context.WithDeadline(ctx, begin.Add(c.timeout+call.wait))
 	defer cancel()
-	failure := c.retry(ctx, call)
+	failure := c.retry(ctx, call, begin)
 	if failure == nil {
 		return nil
 	}
@@ -92,7 +93,8 @@ func (c *cluster) tryStream(ctx context.Context, call *call) bool {
 		n.stream.try(ctx, call, min(streamSilence, c.timeout/2))
 }
 
-func (c *cluster) retry(ctx context.Context, call *call) (last *Error) {
+func (c *cluster) retry(ctx context.Context, call *call, begin time.Time) *Error {
+	var failures setback
 	deadline, _ := ctx.Deadline()
 	patience := cmp.Or(call.attempt, min(time.Until(deadline)/3, attemptMax))
 	key := routeKey(call.request, c.routes.shards.Load())
@@ -115,19 +117,23 @@ func (c *cluster) retry(ctx context.Context, call *call) (last *Error) {
 		if ctx.Err() != nil {
 			break
 		}
-		if last = failure; !failure.busy() {
+		failures.add(failure)
+		if call.stream {
+			c.setbacks.add(key, failure)
+		}
+		if !failure.busy() {
 			c.leave(n)
 		}
 		if call.unsure && !call.repeatable() {
 			return failure
 		}
-		c.log.DebugContext(ctx, "holdfast: retrying", "node", n.address, "error", failure)
+		c.log().DebugContext(ctx, "holdfast: retrying", "node", n.address, "error", failure)
 		if failure.busy() || !n.hinted && tries%len(c.nodes) == 0 {
 			sleep(ctx, max(pause(tries/len(c.nodes)), failure.RetryAfter))
 			patience = min(2*patience, c.timeout) // The nodes may be slow rather than silent.
 		}
 	}
-	return interrupted(ctx.Err(), last)
+	return interrupted(ctx.Err(), begin, failures)
 }
 
 func (c *cluster) attempt(ctx context.Context, n *node, call *call, patience time.Duration) *Error {

@@ -4,11 +4,14 @@ import (
 	"context"
 	"errors"
 	"net"
+	"regexp"
 	"strconv"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"google.golang.org/genproto/googleapis/rpc/errdetails"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -136,6 +139,45 @@ func TestNodeThatNeverAnswersHoldsNothingUp(t *testing.T) {
 	_, err := f.hf.Enqueue(f.ctx, "q", 1)
 	is(t, err, holdfast.ErrUnavailable)
 	equal(t, errors.Is(err, holdfast.ErrOutcomeUnknown), false)
+}
+
+// leaderless responds like a node whose shard has stopped.
+type leaderless struct{ pb.UnimplementedHoldfastServer }
+
+func (leaderless) Enqueue(context.Context, *pb.EnqueueRequest) (*pb.EnqueueResponse, error) {
+	reason := &errdetails.ErrorInfo{Domain: "holdfast", Reason: "NODE_UNAVAILABLE"}
+	return nil, must(status.New(codes.Unavailable, "shard 3 has no leader").WithDetails(reason)).Err()
+}
+
+func TestStoppedShardIsNamedBesideADeadEndpoint(t *testing.T) {
+	t.Parallel()
+	server, listener := grpc.NewServer(), must(net.Listen("tcp", "127.0.0.1:0"))
+	pb.RegisterHoldfastServer(server, leaderless{})
+	go server.Serve(listener)
+	defer server.Stop()
+	dead := must(net.Listen("tcp", "127.0.0.1:0"))
+	defer dead.Close()
+	go func() {
+		for conn, err := dead.Accept(); err == nil; conn, err = dead.Accept() {
+			conn.Close()
+		}
+	}()
+	const timeout = 2 * time.Second
+	endpoints := listener.Addr().String() + "," + dead.Addr().String()
+	var callers sync.WaitGroup
+	for range 8 { // Each client tries its endpoints in a random order.
+		client := holdfast.MustConnect(endpoints, holdfast.WithTimeout(timeout), quiet)
+		defer client.Close()
+		for range 3 { // Two of them wait behind the first.
+			callers.Go(func() {
+				_, err := client.Enqueue(t.Context(), "q", 1)
+				is(t, err, holdfast.ErrUnavailable, "shard 3 has no leader", "NODE_UNAVAILABLE")
+				waited := regexp.MustCompile(`after (\S+);`).FindStringSubmatch(err.Error())
+				equal(t, waited != nil && must(time.ParseDuration(waited[1])) >= timeout, true)
+			})
+		}
+	}
+	callers.Wait()
 }
 
 func TestFailedTokenFunctionIsRetried(t *testing.T) {

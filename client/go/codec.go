@@ -3,9 +3,11 @@ package holdfast
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"reflect"
-	"slices"
+
+	"holdfast.example/holdfast/internal/inspect"
 )
 
 // A Codec turns data into the body of a job, and back. It must be safe for concurrent use.
@@ -19,14 +21,20 @@ type Codec interface {
 // JSON is the default codec. It leaves a []byte unchanged, and uses encoding/json for all else.
 type JSON struct{}
 
-// Encode implements [Codec]. It refuses a struct whose fields are all unexported.
+// Encode implements [Codec]. It rejects a struct whose fields are all unexported, also inside
+// another value, because encoding/json would write it as {}.
 func (JSON) Encode(value any) ([]byte, error) {
 	if raw, ok := value.([]byte); ok {
 		return bytes.Clone(raw), nil
 	}
 	body, err := json.Marshal(value)
-	if string(body) == "{}" && hidesAllFields(value) {
-		return nil, fmt.Errorf("%T has no exported fields, so its contents would be lost", value)
+	if wrong, ok := errors.AsType[*json.UnsupportedValueError](err); ok && wrong.Value.IsValid() {
+		return nil, fmt.Errorf("%w (type %v)", err, wrong.Value.Type())
+	}
+	if bytes.Contains(body, []byte("{}")) {
+		if hidden := inspect.Hidden(value); hidden != nil {
+			return nil, errHidden(hidden)
+		}
 	}
 	return body, err
 }
@@ -43,11 +51,10 @@ func (JSON) Decode(body []byte, target any) error {
 	return json.Unmarshal(body, target)
 }
 
-func hidesAllFields(value any) bool {
-	v := reflect.Indirect(reflect.ValueOf(value))
-	if _, custom := value.(json.Marshaler); custom || v.Kind() != reflect.Struct {
-		return false
+func errHidden(t reflect.Type) error {
+	advice := ""
+	if reflect.PointerTo(t).Implements(reflect.TypeFor[json.Marshaler]()) {
+		advice = "; use a pointer to it, which has the method MarshalJSON"
 	}
-	fields := reflect.VisibleFields(v.Type())
-	return len(fields) > 0 && !slices.ContainsFunc(fields, reflect.StructField.IsExported)
+	return fmt.Errorf("%v has no exported fields, so its contents would be lost%s", t, advice)
 }

@@ -49,14 +49,15 @@ func (c *Client) Enqueue(
 	if err != nil {
 		return Enqueued{Err: err}, err
 	}
-	deadline := time.Now().Add(c.timeout)
+	begin := time.Now()
 	result, err := c.enqueues.Do(ctx, queue, spec, proto.Size(spec))
 	if err != nil {
-		failure := interrupted(cmp.Or(ctx.Err(), context.DeadlineExceeded), nil)
+		cause := cmp.Or(ctx.Err(), context.DeadlineExceeded)
+		failure := interrupted(cause, begin, c.cluster.setbacks.since(begin, queue))
 		failure.OutcomeUnknown = errors.Is(err, share.ErrInFlight)
 		result.Err = failure
 	} else if result.retryAlone {
-		ctx, cancel := context.WithDeadline(ctx, deadline)
+		ctx, cancel := context.WithDeadline(ctx, begin.Add(c.timeout))
 		defer cancel()
 		result = c.sendShared(ctx, queue, []*pb.JobSpec{spec})[0]
 	}
@@ -79,7 +80,7 @@ func (c *Client) EnqueueMany(
 func (c *Client) jobSpecs(
 	ctx context.Context, items []Item, options []JobOption,
 ) ([]*pb.JobSpec, error) {
-	all, err := NewJobSpec(nil, options...)
+	all, err := applyOptions(&pb.JobSpec{}, options)
 	if err != nil {
 		return nil, err
 	}

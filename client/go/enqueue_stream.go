@@ -62,7 +62,7 @@ func (s *enqueueStream) keepOpen(ctx context.Context, n *node) {
 	defer cancel()
 	stream, err := openEnqueueStream(ctx, n)
 	if err != nil {
-		n.settings.log.Debug("holdfast: no stream for enqueues", "node", n.address, "error", err)
+		n.settings.log().Debug("holdfast: no stream for enqueues", "node", n.address, "error", err)
 		return
 	}
 	s.swap(nil, stream)

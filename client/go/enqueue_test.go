@@ -59,9 +59,7 @@ func TestBulkEnqueueSaysWhichItemsWereAdded(t *testing.T) {
 
 func TestErrorsHaveTheirClasses(t *testing.T) {
 	f := start(t)
-	_, err := f.hf.Enqueue(f.ctx, "q", make([]byte, 2<<20))
-	is(t, err, holdfast.ErrTooLarge)
-	_, err = f.hf.Enqueue(f.ctx, "\xff", 1)
+	_, err := f.hf.Enqueue(f.ctx, "\xff", 1)
 	is(t, err, holdfast.ErrInvalid, "UTF-8")
 	_, err = f.hf.Enqueue(f.ctx, "q", struct{ to string }{"anna"})
 	is(t, err, holdfast.ErrInvalid, "exported")
@@ -78,6 +76,22 @@ func TestErrorsHaveTheirClasses(t *testing.T) {
 	_, err = f.hf.Enqueue(f.ctx, "q", 1)
 	is(t, err, holdfast.ErrClosed)
 	equal(t, errors.Is(err, holdfast.ErrOutcomeUnknown), false)
+}
+
+func TestEveryOversizedJobIsTooLarge(t *testing.T) {
+	f := start(t)
+	for _, mebibytes := range []int{2, 40, 130} {
+		_, err := f.hf.Enqueue(f.ctx, "q", make([]byte, mebibytes<<20))
+		is(t, err, holdfast.ErrTooLarge)
+	}
+	large := make([]byte, 2<<20)
+	_, err := f.hf.Enqueue(f.ctx, "q", 1, holdfast.TypedAttribute("n", "Binary", large))
+	is(t, err, holdfast.ErrTooLarge)
+	onEnd := &holdfast.FollowUp{Queue: "q", Data: large}
+	_, err = f.hf.OpenBatch(f.ctx, "q", "b", holdfast.BatchOptions{OnEnd: onEnd})
+	is(t, err, holdfast.ErrTooLarge)
+	_, err = f.hf.Enqueue(f.ctx, "q", 1, holdfast.Group(strings.Repeat("x", 129)))
+	equal(t, errors.Is(err, holdfast.ErrTooLarge), false)
 }
 
 func TestRawRequestIsNewUnlessItHasAnID(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 	"time"
 
@@ -70,8 +71,7 @@ func (e *Error) Is(class error) bool {
 	case ErrInvalid:
 		return e.Code == codes.InvalidArgument
 	case ErrTooLarge:
-		return strings.HasSuffix(e.Field, "body") ||
-			e.Code == codes.ResourceExhausted && e.Reason == "" && !e.transient
+		return e.tooLarge()
 	case ErrQueueFull:
 		return strings.HasPrefix(e.Reason, "QUEUE_FULL_") || e.Reason == "OUTBOX_FULL"
 	case ErrNotFound:
@@ -127,6 +127,20 @@ func fromStatus(s *status.Status) *Error {
 	return e
 }
 
+// messageLimit ends the description of a request that is too large to be parsed.
+const messageLimit = "(NodeInfo.message_bytes_max)"
+
+// The server has no reason for sizes, and these fields can also be wrong in other ways.
+var sizeProblem = regexp.MustCompile(
+	`bytes (with the body|of body and attributes), more than|` + regexp.QuoteMeta(messageLimit))
+
+func (e *Error) tooLarge() bool {
+	if e.Reason == "INVALID_FIELD" {
+		return strings.HasSuffix(e.Field, "body") || sizeProblem.MatchString(e.Message)
+	}
+	return e.Code == codes.ResourceExhausted && e.Reason == "" && !e.transient
+}
+
 // lasting reports whether only a change of the program or its token can help.
 func (e *Error) lasting() bool {
 	return e.Is(ErrInvalid) || e.Is(ErrDenied) || e.Code == codes.Unimplemented
@@ -143,12 +157,19 @@ func invalid(field, format string, args ...any) *Error {
 	}
 }
 
-// interrupted returns the error of a call whose context has ended. last may be nil.
-func interrupted(cause error, last *Error) *Error {
-	e := Error{Code: status.FromContextError(cause).Code(), Message: cause.Error()}
-	if last != nil {
-		e.Code, e.Reason, e.RetryAfter = last.Code, last.Reason, last.RetryAfter
-		e.Message += "; last attempt: " + last.Message
+// interrupted returns the error of a call whose context has ended.
+func interrupted(cause error, begin time.Time, s setback) *Error {
+	e := Error{
+		Code:    status.FromContextError(cause).Code(),
+		Message: fmt.Sprintf("%v after %v", cause, time.Since(begin).Round(time.Millisecond)),
+	}
+	if s.answered != nil && s.answered != s.last {
+		e.Message += "; last response: " + s.answered.Message
+	}
+	if s.last != nil {
+		telling := cmp.Or(s.answered, s.last)
+		e.Code, e.Reason, e.RetryAfter = telling.Code, telling.Reason, telling.RetryAfter
+		e.Message += "; last attempt: " + s.last.Message
 	}
 	e.cause, e.transient = cause, errors.Is(cause, context.DeadlineExceeded)
 	return &e

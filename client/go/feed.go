@@ -57,7 +57,7 @@ func (f *feed) run() error {
 		l, err := openLink(f.w, n, f.subscribe, f.follows)
 		if err == nil {
 			if failures > 0 {
-				f.cluster.log.Info("holdfast: the worker is connected", "node", n.address)
+				f.cluster.log().Info("holdfast: the worker is connected", "node", n.address)
 			}
 			f.links = append(slices.DeleteFunc(f.links, (*link).hasEnded), l)
 			failures, err = 0, f.serve(l)
@@ -73,7 +73,7 @@ func (f *feed) run() error {
 			return failure
 		}
 		if failures++; failures == 1 {
-			f.cluster.log.Warn("holdfast: reconnecting", "node", n.address, "error", failure)
+			f.cluster.log().Warn("holdfast: reconnecting", "node", n.address, "error", failure)
 		}
 		f.cluster.leave(n)
 		if nodes := len(f.cluster.nodes); l != nil || failures%nodes == 0 {

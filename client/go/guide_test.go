@@ -19,9 +19,12 @@ func render(ctx context.Context, job *holdfast.Job[Report]) error {
 	if job.Data.Pages < 1 {
 		return holdfast.Bury(errors.New("the report is empty"))
 	}
+	if err := job.FollowUp(ctx, "mail", map[string]string{"to": "anna"}); err != nil {
+		return err
+	}
 	job.Progress(0.5, "rendering")
 	job.SetResult("report.pdf")
-	return job.FollowUp(ctx, "mail", map[string]string{"to": "anna"})
+	return nil
 }
 
 func TestReportIsRendered(t *testing.T) {

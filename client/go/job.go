@@ -11,8 +11,6 @@ import (
 	pb "holdfast.example/holdfast/api/holdfastv1"
 )
 
-const followUpsMax = 100
-
 // Job is one attempt of a job, with its decoded data.
 type Job[T any] struct {
 	*RawJob
@@ -21,7 +19,6 @@ type Job[T any] struct {
 
 // NewJob returns a first attempt that belongs to no worker, so that a test can call a handler.
 func NewJob[T any](data T) *Job[T] {
-	offline := &Client{settings: settings{codec: JSON{}}}
 	return &Job[T]{&RawJob{ID: 1, Attempt: 1, Token: 1, client: offline}, data}
 }
 
@@ -45,13 +42,21 @@ type RawJob struct {
 	TypedAttributes []*pb.TypedAttribute // The attributes that are not plain text.
 	Envelope        *pb.JobEnvelope      // Of a job from SQS, or nil.
 
-	client *Client
-	lease  *lease
+	client     *Client
+	lease      *lease
+	supervised context.Context // The context that the worker gives to the outermost layer.
 
-	mu        sync.Mutex
-	result    any
-	followUps []*pb.FollowUp
-	ended     bool
+	mu     sync.Mutex
+	output output
+	ended  bool
+}
+
+// output is what a handler has produced.
+type output struct {
+	result        any
+	followUps     []*pb.FollowUp
+	followUpBytes int
+	rejection     error // Of the last follow-up that could not be added.
 }
 
 func newRawJob(c *Client, l *lease) *RawJob {
@@ -68,18 +73,19 @@ func newRawJob(c *Client, l *lease) *RawJob {
 
 // SetResult sets the value that [Wait] returns if the job succeeds. The value is encoded after the
 // handler has returned. If that fails or gives more than 256 KiB, the job is still done, and its
-// record says why the result is lost.
+// record says why the result is lost. But a channel or a function in the value stands for
+// unfinished work, so it fails the job.
 func (j *RawJob) SetResult(value any) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.result = value
+	j.output.result = value
 }
 
 // Result returns the value of the last SetResult, or nil.
 func (j *RawJob) Result() any {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	return j.result
+	return j.output.result
 }
 
 // Progress reports a fraction from 0 to 1 and a text of up to 1 KiB. Larger values are cut, and a
@@ -95,50 +101,23 @@ func (j *RawJob) Progress(fraction float64, text string) {
 	}
 }
 
-// FollowUp names a job that is added exactly once if this attempt succeeds. It does not block. It
-// returns [ErrInvalid] for invalid data or options, beyond 100 follow-ups, and after the job's end.
-func (j *RawJob) FollowUp(ctx context.Context, queue string, data any, options ...JobOption) error {
-	return j.add(ctx, &pb.FollowUp{Queue: queue}, data, options)
-}
-
-// FollowUpInBatch is like FollowUp, but the new job joins this job's queue and batch.
-func (j *RawJob) FollowUpInBatch(ctx context.Context, data any, options ...JobOption) error {
-	return j.add(ctx, &pb.FollowUp{Queue: j.Queue, JoinBatch: true}, data, options)
-}
-
-func (j *RawJob) add(ctx context.Context, f *pb.FollowUp, data any, options []JobOption) error {
-	var err error
-	if f.Job, err = j.client.JobSpec(ctx, data, options...); err != nil {
-		return err
-	}
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	if j.ended {
-		return invalid("follow_ups", "cannot be added after the job has ended")
-	}
-	if len(j.followUps) == followUpsMax {
-		return invalid("follow_ups", "are limited to %d for each job", followUpsMax)
-	}
-	j.followUps = append(j.followUps, f)
-	return nil
-}
-
 // checkpoint returns a function that drops the result and the follow-ups that are set from now on.
 func (j *RawJob) checkpoint() (rollBack func()) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	result, followUps := j.result, slices.Clip(j.followUps)
+	saved := j.output
+	saved.followUps = slices.Clip(saved.followUps)
 	return func() {
 		j.mu.Lock()
 		defer j.mu.Unlock()
-		j.result, j.followUps = result, followUps
+		j.output = saved
 	}
 }
 
 // end returns what the attempt has produced, and refuses further follow-ups.
-func (j *RawJob) end() (result any, followUps []*pb.FollowUp) {
+func (j *RawJob) end() output {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.ended = true
-	return j.result, j.followUps
+	return j.output
 }

@@ -15,9 +15,12 @@ import (
 // A JobOption sets a property of a new job. An invalid value fails the call with [ErrInvalid].
 type JobOption func(*pb.JobSpec) error
 
+// offline makes the jobs that belong to no cluster.
+var offline = &Client{settings: settings{codec: JSON{}}}
+
 // NewJobSpec returns the message for a job, with data encoded by [JSON]. It needs no client.
 func NewJobSpec(data any, options ...JobOption) (*pb.JobSpec, error) {
-	return newJobSpec(JSON{}, data, options)
+	return offline.newJobSpec(data, options)
 }
 
 // JobSpec is like [NewJobSpec], with the client's codec and hooks.
@@ -27,15 +30,21 @@ func (c *Client) JobSpec(ctx context.Context, data any, options ...JobOption) (*
 			options = append([]JobOption{hooks.Enqueue(ctx)}, options...)
 		}
 	}
-	return newJobSpec(c.codec, data, options)
+	return c.newJobSpec(data, options)
 }
 
-func newJobSpec(codec Codec, data any, options []JobOption) (*pb.JobSpec, error) {
-	body, err := codec.Encode(data)
+func (c *Client) newJobSpec(data any, options []JobOption) (*pb.JobSpec, error) {
+	body, err := c.codec.Encode(data)
 	if err != nil {
 		return nil, invalid("data", "cannot be encoded: %w", err)
 	}
-	spec := &pb.JobSpec{Body: body}
+	spec, err := applyOptions(&pb.JobSpec{Body: body}, options)
+	c.warnOfMissingUnit("Delay", spec.GetDelay().AsDuration())
+	c.warnOfMissingUnit("MaxDelay", spec.GetMaxDelay().AsDuration())
+	return spec, err
+}
+
+func applyOptions(spec *pb.JobSpec, options []JobOption) (*pb.JobSpec, error) {
 	for _, option := range options {
 		if option == nil {
 			continue
@@ -50,7 +59,8 @@ func newJobSpec(codec Codec, data any, options []JobOption) (*pb.JobSpec, error)
 	return spec, nil
 }
 
-// Delay sets how long the job waits before it is ready.
+// Delay sets how long the job waits before it is ready. The first delay under 1 ms, such as
+// Delay(3600), logs a warning.
 func Delay(d time.Duration) JobOption {
 	return func(s *pb.JobSpec) error { return setDuration(&s.Delay, "delay", d) }
 }

@@ -26,10 +26,11 @@ type lease struct {
 	job     *pb.Job
 	settler *settler
 	cancel  context.CancelCauseFunc // Of the handler's context.
-	lost    atomic.Bool
+	loss    atomic.Pointer[error]   // ErrLeaseLost or ErrJobCancelled. Nil while the lease holds.
 
 	mu        sync.Mutex
 	timer     *time.Timer
+	expiry    time.Time // By this machine's clock.
 	ended     bool
 	progress  *pb.JobProgress // The latest report, until it is sent.
 	reporting bool
@@ -46,6 +47,7 @@ func (l *lease) renewAfter(wait time.Duration, expiry time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if !l.ended {
+		l.expiry = expiry
 		l.timer = time.AfterFunc(wait, func() { l.renew(expiry) })
 	}
 }
@@ -56,7 +58,7 @@ func (l *lease) renew(expiry time.Time) {
 	case err == nil:
 		l.renewAfter(left/3-time.Since(begin), begin.Add(left))
 	case leaseEnded(err) || errors.Is(err, ErrClosed) || time.Now().After(expiry):
-		l.lose()
+		l.lose(l.causeOf(err))
 	default:
 		l.renewAfter(settleRetry, expiry)
 	}
@@ -66,9 +68,28 @@ func leaseEnded(err error) bool {
 	return errors.Is(err, ErrLeaseLost) || errors.Is(err, ErrNotFound)
 }
 
-func (l *lease) lose() {
-	l.lost.Store(true)
-	l.cancel(ErrLeaseLost)
+// causeOf returns ErrJobCancelled if err shows that the job was removed under this lease, or else
+// ErrLeaseLost. After the expiry, a missing job may instead have been done by another worker.
+func (l *lease) causeOf(err error) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if err == ErrJobCancelled || errors.Is(err, ErrNotFound) && time.Now().Before(l.expiry) {
+		return ErrJobCancelled
+	}
+	return ErrLeaseLost
+}
+
+func causeOfNotice(reason pb.CancelReason) error {
+	switch reason {
+	case pb.CancelReason_CANCEL_REASON_DELETED, pb.CancelReason_CANCEL_REASON_PURGED:
+		return ErrJobCancelled
+	}
+	return ErrLeaseLost
+}
+
+func (l *lease) lose(cause error) {
+	l.loss.CompareAndSwap(nil, &cause)
+	l.cancel(*l.loss.Load())
 	l.end()
 }
 
@@ -100,7 +121,7 @@ func (l *lease) sendProgress(unsent *pb.JobProgress) {
 		return
 	}
 	if err := l.settler.report(l.job, progress); leaseEnded(err) {
-		l.lose()
+		l.lose(l.causeOf(err))
 	} else if err == nil {
 		progress = nil
 	}

@@ -69,7 +69,7 @@ func (l *link) read(response *pb.WorkResponse) {
 		l.w.slots.signal()
 		for _, cancelled := range response.Cancelled {
 			if held, ok := l.w.leases.Load(keyOf(cancelled.Lease)); ok {
-				held.(*lease).lose()
+				held.(*lease).lose(causeOfNotice(cancelled.Reason))
 			}
 		}
 		if response.Drain != nil {

@@ -37,7 +37,7 @@ func (c *Client) PutSchedule(
 	ctx context.Context, queue, name string, s Schedule,
 ) (*schedulev1.PutScheduleResponse, error) {
 	// No hooks apply, because the ticks do not belong to the caller's trace.
-	spec, err := newJobSpec(c.codec, s.Data, s.Options)
+	spec, err := c.newJobSpec(s.Data, s.Options)
 	if err != nil {
 		return nil, err
 	}
@@ -51,8 +51,9 @@ func (c *Client) PutSchedule(
 	})
 }
 
-// CancelJob removes a job in any state, cancels its handler's context, and keeps its record for at
-// least 5 minutes. It returns [ErrNotFound] if the job has finished or never existed.
+// CancelJob removes a job in any state, and keeps its record for at least 5 minutes. Its handler's
+// context ends with [ErrJobCancelled]. It returns [ErrNotFound] if the job has finished or never
+// existed.
 func (c *Client) CancelJob(ctx context.Context, id uint64) error {
 	response, err := c.API().DeleteJobs(ctx, &pb.DeleteJobsRequest{
 		JobIds: []uint64{id}, CancelReserved: true, KeepFinished: durationpb.New(recordKeepMin),

@@ -2,8 +2,11 @@ package holdfast
 
 import (
 	"cmp"
+	"encoding"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"reflect"
 	"unicode/utf8"
 
 	pb "holdfast.example/holdfast/api/holdfastv1"
@@ -78,7 +81,52 @@ func decodeResult(codec Codec, result *pb.WorkResult, target any) error {
 	case *string:
 		*target = string(result.Value)
 	default:
-		return JSON{}.Decode(result.Value, target)
+		return decodePlain(result, reflect.ValueOf(target).Elem())
 	}
 	return nil
+}
+
+// decodePlain reads text or bytes. A target that cannot hold them as they are gets them as JSON,
+// which is what a command prints, or else as a JSON string, which suits types such as time.Time.
+func decodePlain(result *pb.WorkResult, target reflect.Value) error {
+	isUTF8 := utf8.Valid(result.Value)
+	isString := result.Format == pb.ResultFormat_RESULT_FORMAT_TEXT || !isUTF8
+	if kind := plainKind(target.Type()); kind == reflect.Slice || kind == reflect.String && isString {
+		for ; target.Kind() == reflect.Pointer; target = target.Elem() {
+			target.Set(reflect.New(target.Type().Elem()))
+		}
+		if kind == reflect.String {
+			target.SetString(string(result.Value))
+		} else {
+			target.SetBytes(result.Value)
+		}
+		return nil
+	}
+	err := JSON{}.Decode(result.Value, target.Addr().Interface())
+	if err == nil || !isUTF8 {
+		return err
+	}
+	target.SetZero()
+	quoted, _ := json.Marshal(string(result.Value)) // A string cannot fail.
+	quotedErr := json.Unmarshal(quoted, target.Addr().Interface())
+	if quotedErr != nil && json.Valid(result.Value) {
+		return err
+	}
+	return quotedErr
+}
+
+// plainKind returns String or Slice for text or bytes without a decoder, also behind pointers. For
+// other types it returns Invalid.
+func plainKind(t reflect.Type) reflect.Kind {
+	for t.Kind() == reflect.Pointer && t.Name() == "" { // A named pointer can point to itself.
+		t = t.Elem()
+	}
+	decodes := t == reflect.TypeFor[json.Number]() ||
+		reflect.PointerTo(t).Implements(reflect.TypeFor[json.Unmarshaler]()) ||
+		reflect.PointerTo(t).Implements(reflect.TypeFor[encoding.TextUnmarshaler]())
+	isBytes := t.Kind() == reflect.Slice && t.Elem() == reflect.TypeFor[byte]()
+	if decodes || !isBytes && t.Kind() != reflect.String {
+		return reflect.Invalid
+	}
+	return t.Kind()
 }

@@ -2,6 +2,7 @@ package holdfast
 
 import (
 	"bytes"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -20,8 +21,8 @@ const safeIntegerMax = 1<<53 - 1
 
 // Encode implements [Codec].
 func (TypedJSON) Encode(value any) ([]byte, error) {
-	if _, ok := value.([]byte); ok {
-		return json.Marshal(tagged("bytes", value))
+	if raw, ok := value.([]byte); ok {
+		return json.Marshal(tagged("bytes", base64.StdEncoding.EncodeToString(raw)))
 	}
 	plain, err := JSON{}.Encode(value)
 	if err != nil {

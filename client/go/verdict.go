@@ -3,6 +3,7 @@ package holdfast
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -18,6 +19,9 @@ const (
 	delayMax = 3650 * 24 * time.Hour
 )
 
+// A larger tree of errors counts as an ordinary error. It may have a cycle.
+const errorTreeMax = 1 << 22
+
 // Outcome is how an attempt ended.
 type Outcome string
 
@@ -31,11 +35,16 @@ const (
 )
 
 // A Verdict is an error with which a handler decides what happens to its job. It may be wrapped.
+// It counts even after the handler's context has ended.
+//
+// In a joined error, an ordinary error wins over all verdicts. Then come Bury, Retry, Snooze and
+// Skip, in that order.
 type Verdict struct {
 	outcome              Outcome
 	cause                error
 	delay                *durationpb.Duration // Nil: as the retry policy says.
 	holdQueue, holdGroup time.Duration
+	implied              bool // The handler has returned nil or an ordinary error.
 }
 
 // Bury sets the job aside until someone kicks or deletes it. The reason stays with the job.
@@ -82,22 +91,67 @@ func (v Verdict) Unwrap() error { return v.cause }
 // OutcomeOf returns the outcome that a handler's return value asks for.
 func OutcomeOf(err error) Outcome { return verdictOf(err).outcome }
 
-func verdictOf(err error) (verdict Verdict) {
+func (v Verdict) isExplicit() bool { return v.outcome != "" && !v.implied }
+
+func verdictOf(err error) Verdict {
 	if err == nil {
-		return Skip()
+		return Verdict{outcome: Done, implied: true}
+	}
+	verdict, hasError := verdictIn(err)
+	if hasError {
+		return Verdict{outcome: Failed, cause: err, implied: true}
+	}
+	return verdict
+}
+
+// precedence lists the weakest verdict first.
+var precedence = []Outcome{Done, Snoozed, Failed, Buried}
+
+// verdictIn returns the strongest verdict in the tree of err, or the zero value. hasError reports
+// whether any branch ends without a verdict.
+func verdictIn(err error) (strongest Verdict, hasError bool) {
+	if err == nil {
+		return Verdict{}, false
 	}
 	defer func() {
 		if recover() != nil { // The Unwrap method of a nil pointer may panic.
-			verdict = Retry(err)
+			hasError = true
 		}
 	}()
-	if !errors.As(err, &verdict) || verdict.outcome == "" {
-		return Retry(err)
+	tree := []error{err}
+	for visited := 0; len(tree) > 0 && visited < errorTreeMax; visited++ {
+		verdict, branches := splitError(tree[len(tree)-1])
+		tree = append(tree[:len(tree)-1], branches...)
+		// The branches are visited from the last, so the first of equal verdicts wins.
+		if rank := slices.Index(precedence, verdict.outcome); rank < 0 {
+			hasError = hasError || len(branches) == 0
+		} else if rank >= slices.Index(precedence, strongest.outcome) {
+			strongest = verdict
+		}
 	}
 	if _, bare := err.(Verdict); !bare {
-		verdict.cause = err // Keeps the text of the wrappers.
+		strongest.cause = err // Keeps the text of the wrappers.
 	}
-	return verdict
+	return strongest, hasError || len(tree) > 0 || strongest.outcome == ""
+}
+
+// splitError returns the verdict that err itself is, or else the errors that it wraps.
+func splitError(err error) (verdict Verdict, branches []error) {
+	switch err := err.(type) {
+	case Verdict:
+		return err, nil
+	case interface{ Unwrap() []error }:
+		branches = err.Unwrap()
+	case interface{ WrappedErrors() []error }: // The Unwrap of go-multierror hides its branches.
+		branches = err.WrappedErrors()
+	default:
+		if converts, ok := err.(interface{ As(any) bool }); ok && converts.As(&verdict) {
+			return verdict, nil
+		}
+		branches = []error{errors.Unwrap(err)}
+	}
+	isNil := func(branch error) bool { return branch == nil }
+	return Verdict{}, slices.DeleteFunc(slices.Clone(branches), isNil)
 }
 
 // PanicError is the error of a handler or middleware that has panicked or ended its goroutine.

@@ -2,6 +2,7 @@ package holdfast_test
 
 import (
 	"context"
+	"encoding/json"
 	"math"
 	"slices"
 	"testing"
@@ -11,6 +12,7 @@ import (
 
 	"holdfast.example/holdfast"
 	pb "holdfast.example/holdfast/api/holdfastv1"
+	"holdfast.example/holdfast/holdfasttest"
 )
 
 func TestResultsKeepTheirKindOrSayWhyTheyAreLost(t *testing.T) {
@@ -29,6 +31,33 @@ func TestResultsKeepTheirKindOrSayWhyTheyAreLost(t *testing.T) {
 			is(t, err, holdfast.ErrResultLost, "could not be encoded")
 		}
 	}
+}
+
+func TestTextResultFitsEveryTypeThatReadsText(t *testing.T) {
+	f := start(t)
+	worker := holdfast.NewWorker(f.hf, nil)
+	holdfast.Handle(worker, "q", func(_ context.Context, job *holdfast.Job[string]) error {
+		job.SetResult(job.Data)
+		return nil
+	})
+	holdfasttest.Work(t, worker)
+	type status string
+	type blob []byte
+	for _, text := range []string{"paid", "", "null", `"quoted"`, "17", "abcd"} {
+		equal(t, must(echo[status](f, text)), status(text))
+		equal(t, must(echo[*string](f, text)), &text)
+		equal(t, string(must(echo[blob](f, text))), text)
+	}
+	equal(t, must(echo[time.Time](f, "2027-01-05T10:00:00Z")), time.Unix(1799143200, 0).UTC())
+	equal(t, must(echo[int](f, "17\n")), 17)
+	equal(t, must(echo[Report](f, `{"pages": 3}`)), Report{3})
+	equal(t, must(echo[json.RawMessage](f, "[1]")), json.RawMessage("[1]"))
+	_, err := echo[int](f, "paid")
+	is(t, err, holdfast.ErrResultLost, "type int")
+}
+
+func echo[R any](f fixture, text string) (R, error) {
+	return holdfast.EnqueueAndWait[R](f.ctx, f.hf, "q", text)
 }
 
 func TestResultThatIsNotUTF8IsKeptAsBytes(t *testing.T) {

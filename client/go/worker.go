@@ -20,18 +20,26 @@ const (
 var (
 	// ErrJobTimeout is the cause of a handler's context when its time is over.
 	ErrJobTimeout = errors.New("holdfast: the job timed out")
+	// ErrJobCancelled is the cause of a handler's context when its job is cancelled or purged, and
+	// will not run again. It is also an [ErrLeaseLost].
+	ErrJobCancelled error = cancelledError{}
 	// ErrStopping is the cause of a handler's context when the worker's StopTimeout is over.
 	ErrStopping = errors.New("holdfast: the worker is stopping")
 	// ErrStuck means that too many handlers ignore their contexts. Restart the process.
 	ErrStuck = errors.New("holdfast: the worker is stuck")
 )
 
+type cancelledError struct{}
+
+func (cancelledError) Error() string { return "holdfast: the job was cancelled" }
+func (cancelledError) Unwrap() error { return ErrLeaseLost }
+
 // Worker runs the jobs of some queues and renews their leases. Call [Handle] for each queue, and
 // then [Worker.Run] once.
 type Worker struct {
 	client   *Client
 	options  WorkerOptions
-	handlers map[string]rawHandler
+	handlers map[string]layer
 	started  atomic.Bool
 	slots    *slots
 	runs     runs
@@ -60,7 +68,7 @@ type WorkerStatus struct {
 func NewWorker(c *Client, options *WorkerOptions) *Worker {
 	o := cmp.Or(options, &WorkerOptions{}).withDefaults()
 	return &Worker{
-		client: c, options: o, handlers: map[string]rawHandler{},
+		client: c, options: o, handlers: map[string]layer{},
 		slots:   newSlots(o.Concurrency, o.Prefetch),
 		queues:  &queueCache{client: c},
 		settler: newSettler(c.cluster, o.Name),
@@ -96,7 +104,7 @@ func (w *Worker) Run(ctx context.Context) error {
 	w.slots.awaitIdle(w.options.StopTimeout)
 	cancel(ErrStopping)
 	if left := w.slots.awaitIdle(cancelGrace); left > 0 {
-		w.client.log.Warn("holdfast: the worker stops with unfinished jobs", "jobs", left)
+		w.client.log().Warn("holdfast: the worker stops with unfinished jobs", "jobs", left)
 	}
 	if err := w.failure.Load(); err != nil {
 		return *err
@@ -111,7 +119,7 @@ func (w *Worker) Main() {
 	defer stop()
 	context.AfterFunc(ctx, stop)
 	if err := w.Run(ctx); err != nil {
-		w.client.log.Error("holdfast: the worker has failed", "error", err)
+		w.client.log().Error("holdfast: the worker has failed", "error", err)
 		os.Exit(1)
 	}
 }

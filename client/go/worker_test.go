@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/protobuf/types/known/durationpb"
+
 	"holdfast.example/holdfast"
 	pb "holdfast.example/holdfast/api/holdfastv1"
 )
@@ -48,29 +50,43 @@ func TestHandlerGetsTypedAttributesAndTheEnvelope(t *testing.T) {
 		[]string{"icon", "Binary.png", "\x00\xff", "t"})
 }
 
-func TestNoVerdictCompletesAJobAfterItsTimeout(t *testing.T) {
-	f := start(t)
-	f.configure(&pb.Queue{RetryPolicy: &pb.RetryPolicy{MaxAttempts: 1}})
-	options := holdfast.WorkerOptions{Timeout: time.Millisecond}
-	f.work(options, func(ctx context.Context, _ *intJob) error {
-		<-ctx.Done()
-		return holdfast.Skip().After(0)
-	})
-	_, err := holdfast.EnqueueAndWait[any](f.ctx, f.hf, "q", 1)
-	is(t, err, holdfast.ErrJobFailed, "timed out")
-}
-
 func TestCancelledJobEndsItsHandlerAndItsWait(t *testing.T) {
 	f := start(t)
+	var log logBuffer
+	f.hf = f.node.Client(holdfast.WithLogger(log.logger()))
 	worker := f.work(holdfast.WorkerOptions{}, func(ctx context.Context, job *intJob) error {
 		is(t, f.hf.CancelJob(f.ctx, job.ID), nil)
-		<-ctx.Done()
-		is(t, context.Cause(ctx), holdfast.ErrLeaseLost)
+		if job.Data == 1 { // The other job races with the notice of its cancellation.
+			<-ctx.Done()
+			is(t, context.Cause(ctx), holdfast.ErrJobCancelled)
+			is(t, context.Cause(ctx), holdfast.ErrLeaseLost)
+		}
 		return nil
 	})
-	_, err := holdfast.EnqueueAndWait[any](f.ctx, f.hf, "q", 1)
-	is(t, err, holdfast.ErrJobFailed, "cancelled")
+	for n := range 2 {
+		_, err := holdfast.EnqueueAndWait[any](f.ctx, f.hf, "q", n)
+		is(t, err, holdfast.ErrJobFailed, "cancelled")
+	}
+	f.await(func() bool { return worker.Status().Outcomes[holdfast.Lost] == 2 })
+	equal(t, log.count("job cancelled"), 2)
+	equal(t, log.count("may run again"), 0)
+}
+
+func TestReleasedJobIsLostAndNotCancelled(t *testing.T) {
+	f := start(t)
+	var log logBuffer
+	f.hf = f.node.Client(holdfast.WithLogger(log.logger()))
+	f.add(1, holdfast.Lease(2*time.Second))
+	worker := f.work(holdfast.WorkerOptions{}, func(ctx context.Context, job *intJob) error {
+		must(f.hf.API().Release(f.ctx, &pb.ReleaseRequest{
+			Leases: []*pb.Lease{{JobId: job.ID, Token: job.Token}}, Delay: durationpb.New(time.Hour),
+		}))
+		<-ctx.Done()
+		equal(t, context.Cause(ctx), holdfast.ErrLeaseLost)
+		return nil
+	})
 	f.await(func() bool { return worker.Status().Outcomes[holdfast.Lost] == 1 })
+	equal(t, log.count("may run again"), 1)
 }
 
 func TestRunKeepsItsOrderAcrossAFailure(t *testing.T) {
@@ -134,7 +150,7 @@ func TestMiddlewareAndFollowUpsCannotLoseAJob(t *testing.T) {
 	}
 	options := holdfast.WorkerOptions{Middleware: []holdfast.Middleware{middleware}}
 	f.work(options, func(ctx context.Context, job *intJob) error {
-		is(t, job.FollowUp(ctx, "bad name", 1), nil)
+		is(t, job.FollowUp(ctx, "next", make([]byte, 2<<20)), nil) // Too large for this server.
 		if job.Group == "exit" {
 			runtime.Goexit()
 		}

@@ -7,6 +7,7 @@
 package holdfastotel
 
 import (
+	"cmp"
 	"context"
 	"strconv"
 
@@ -61,9 +62,11 @@ func traceJob(ctx context.Context, job *holdfast.RawJob, next func(context.Conte
 	ctx, span := otel.Tracer("holdfast").Start(ctx, "process "+job.Queue, options...)
 	defer span.End()
 	err := next(ctx)
-	if outcome := holdfast.OutcomeOf(err); outcome == holdfast.Failed || outcome == holdfast.Buried {
-		span.RecordError(err)
-		span.SetStatus(otelcodes.Error, err.Error())
+	failure := cmp.Or(err, context.Cause(ctx)) // After a cancellation, nil is no success.
+	switch holdfast.OutcomeOf(failure) {
+	case holdfast.Failed, holdfast.Buried:
+		span.RecordError(failure)
+		span.SetStatus(otelcodes.Error, failure.Error())
 	}
 	return err
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"go.opentelemetry.io/otel"
 	"go.opentelemetry.io/otel/attribute"
@@ -46,5 +47,26 @@ func TestFirstAttemptIsAChildAndARetryIsLinked(t *testing.T) {
 	if retry.Parent().IsValid() || retry.Links()[0].SpanContext.SpanID() != producer.SpanID() ||
 		!slices.Contains(retry.Attributes(), attribute.Int("holdfast.attempt", 2)) {
 		t.Errorf("retry: %+v", retry)
+	}
+}
+
+func TestSpanOfAHandlerThatGaveUpHasAnError(t *testing.T) {
+	recorder := tracetest.NewSpanRecorder()
+	otel.SetTracerProvider(sdktrace.NewTracerProvider(sdktrace.WithSpanProcessor(recorder)))
+	hf := holdfasttest.Start(t).Client(holdfastotel.Tracing())
+	options := holdfast.WorkerOptions{Timeout: time.Millisecond, MaxAttempts: 1}
+	worker := holdfast.NewWorker(hf, &options)
+	holdfast.Handle(worker, "mail", func(ctx context.Context, _ *holdfast.Job[any]) error {
+		<-ctx.Done()
+		return nil
+	})
+	holdfasttest.Work(t, worker)
+
+	_, err := holdfast.EnqueueAndWait[any](t.Context(), hf, "mail", nil)
+	if !errors.Is(err, holdfast.ErrJobFailed) {
+		t.Fatalf("got %v", err)
+	}
+	if status := recorder.Ended()[0].Status(); status.Description != holdfast.ErrJobTimeout.Error() {
+		t.Errorf("got %+v", status)
 	}
 }

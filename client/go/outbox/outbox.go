@@ -49,7 +49,8 @@ func (tx Tx) WithTable(table Table) Tx {
 // Enqueue adds a job in the transaction. The job gets its id after the commit. data is stored as
 // JSON, and a []byte unchanged.
 //
-// A wrong argument leaves the transaction usable. Other errors wrap the driver's.
+// A job that no server can accept gives [holdfast.ErrInvalid], and leaves the transaction usable.
+// Other errors wrap the driver's.
 func Enqueue(ctx context.Context, tx Tx, queue string, data any, opts ...holdfast.JobOption) error {
 	spec, err := holdfast.NewJobSpec(data, opts...)
 	if err != nil {

@@ -5,14 +5,15 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 	"unicode/utf8"
 
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"holdfast.example/holdfast"
 	"holdfast.example/holdfast/api/holdfastv1"
+	"holdfast.example/holdfast/internal/jobspec"
 )
 
 const (
@@ -24,18 +25,16 @@ const (
 		` FROM json_populate_recordset(NULL::holdfast_outbox, $1::text::json)`
 )
 
-var queueName = regexp.MustCompile(`^[\w+/;.$()][-\w+/;.$()]{0,199}$`)
-
 func toRows(queue string, specs []*holdfastv1.JobSpec) (string, error) {
-	if !queueName.MatchString(queue) {
-		return "", fmt.Errorf("queue %.40q must have "+
-			"1 to 200 of A-Z a-z 0-9 - + / ; . $ _ ( ), and not begin with -", queue)
+	if violation := jobspec.CheckQueue(queue); violation != nil {
+		return "", violation
 	}
 	rows := make([]map[string]any, len(specs))
 	size := 0
 	for i, spec := range specs {
 		if size += proto.Size(spec); size > bytesMax {
-			return "", fmt.Errorf("the jobs of one call can have at most %d MiB", bytesMax>>20)
+			return "", fmt.Errorf("%w: the jobs of one call can have at most %d MiB",
+				holdfast.ErrTooLarge, bytesMax>>20)
 		}
 		if err := checkStorable(spec); err != nil {
 			return "", fmt.Errorf("job %d: %w", i, err)
@@ -52,6 +51,12 @@ func checkStorable(spec *holdfastv1.JobSpec) error {
 	}
 	if len(spec.TypedAttributes) > 0 || spec.Envelope != nil {
 		return errors.New("the outbox table cannot hold typed attributes or an envelope")
+	}
+	if violation := jobspec.Check(spec); violation != nil {
+		if violation.Field == "body" {
+			return fmt.Errorf("%w: %w", holdfast.ErrTooLarge, violation)
+		}
+		return violation
 	}
 	texts := []string{spec.Group, spec.DedupKey}
 	for key, value := range spec.Attributes {

@@ -78,6 +78,8 @@ func main() {
 		run(serve, holdfast.WorkerOptions{
 			Concurrency: 32, StopTimeout: 2 * time.Minute, Middleware: []holdfast.Middleware{surround},
 		})
+	case "endings":
+		workOnEndings(hf, string(queue))
 	default:
 		log.Fatalf("there is no role %q", role)
 	}

@@ -63,6 +63,15 @@ func Parse(text string) (string, error) {
 	return net.JoinHostPort(host, port), nil
 }
 
+// IsLocal reports whether a result of [Parse] is certainly on this machine. It resolves no names.
+func IsLocal(address string) bool {
+	host, _, _ := net.SplitHostPort(address)
+	if ip, err := netip.ParseAddr(host); err == nil {
+		return ip.IsLoopback() || ip.IsUnspecified()
+	}
+	return strings.EqualFold(strings.TrimSuffix(host, "."), "localhost")
+}
+
 func parseBareIPv6(text string) (string, error) {
 	colon := strings.LastIndexByte(text, ':')
 	host, port := text[:colon], text[colon+1:]

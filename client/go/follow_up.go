@@ -1,0 +1,65 @@
+package holdfast
+
+import (
+	"context"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	pb "holdfast.example/holdfast/api/holdfastv1"
+	"holdfast.example/holdfast/internal/jobspec"
+)
+
+const followUpsMax = 100
+
+// FollowUp names a job that is added exactly once if this attempt succeeds. It does not block. It
+// returns [ErrInvalid] for a queue name, data or options that no server accepts, beyond 100
+// follow-ups, and after the job's end. So call it before any work that must not be repeated.
+func (j *RawJob) FollowUp(ctx context.Context, queue string, data any, options ...JobOption) error {
+	// A job from NewJob has no queue, and its handler may use that empty name or add a suffix.
+	isDerived := j.Queue == "" && (queue == "" || strings.HasPrefix(queue, "-"))
+	if violation := jobspec.CheckQueue(queue); violation != nil && !isDerived {
+		return j.noteRejection(violated(violation))
+	}
+	return j.noteRejection(j.add(ctx, &pb.FollowUp{Queue: queue}, data, options))
+}
+
+// FollowUpInBatch is like FollowUp, but the new job joins this job's queue and batch.
+func (j *RawJob) FollowUpInBatch(ctx context.Context, data any, options ...JobOption) error {
+	return j.noteRejection(j.add(ctx, &pb.FollowUp{Queue: j.Queue, JoinBatch: true}, data, options))
+}
+
+func (j *RawJob) add(ctx context.Context, f *pb.FollowUp, data any, options []JobOption) error {
+	var err error
+	if f.Job, err = j.client.JobSpec(ctx, data, options...); err != nil {
+		return err
+	}
+	if violation := jobspec.Check(f.Job); violation != nil {
+		return violated(violation)
+	}
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	bytes := j.output.followUpBytes + proto.Size(f)
+	switch {
+	case j.ended:
+		return invalid("follow_ups", "cannot be added after the job has ended")
+	case len(j.output.followUps) == followUpsMax:
+		return invalid("follow_ups", "are limited to %d for each job", followUpsMax)
+	case bytes > jobspec.MessageBytesMax:
+		return invalid("follow_ups", "would have %d bytes together, more than %d %s",
+			bytes, jobspec.MessageBytesMax, messageLimit)
+	}
+	j.output.followUps, j.output.followUpBytes = append(j.output.followUps, f), bytes
+	return nil
+}
+
+func (j *RawJob) noteRejection(err error) error {
+	if err != nil {
+		j.mu.Lock()
+		defer j.mu.Unlock()
+		j.output.rejection = err
+	}
+	return err
+}
+
+func violated(v *jobspec.Violation) *Error { return invalid(v.Field, "%s", v.Problem) }

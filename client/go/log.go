@@ -1,0 +1,34 @@
+package holdfast
+
+import (
+	"cmp"
+	"log/slog"
+	"slices"
+	"time"
+
+	"holdfast.example/holdfast/internal/endpoint"
+)
+
+// log looks the default up each time, because a program may set it after it has made its client.
+func (s *settings) log() *slog.Logger { return cmp.Or(s.logger, slog.Default()) }
+
+// warnOfPlainToken takes the configured endpoints. Such a client follows no hints to other nodes.
+func (s *settings) warnOfPlainToken(addresses []string) {
+	remote := slices.DeleteFunc(slices.Clone(addresses), endpoint.IsLocal)
+	if s.token != nil && s.tls == nil && len(remote) > 0 {
+		s.log().Warn("holdfast: the token will travel in plain text; use WithTLS or WithCAFile",
+			"nodes", remote)
+	}
+}
+
+// warnOfMissingUnit logs once per name. It cannot be an error, because time.Until gives such
+// durations too.
+func (s *settings) warnOfMissingUnit(name string, d time.Duration) {
+	if d <= 0 || d >= time.Millisecond {
+		return
+	}
+	if _, repeated := s.warned.LoadOrStore(name, true); !repeated {
+		s.log().Warn("holdfast: a duration under 1ms may lack its unit; write 30 * time.Second",
+			"name", name, "duration", d.String())
+	}
+}
