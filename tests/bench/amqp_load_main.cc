@@ -200,7 +200,6 @@ class Connection {
 };
 
 absl::Status PublishPart(Run* run, Connection* connection, int part) {
-  RETURN_IF_ERROR(connection->Confirm());
   for (;;) {
     while (connection->unconfirmed() < static_cast<size_t>(part) && run->Take()) {
       RETURN_IF_ERROR(connection->Publish());
@@ -233,8 +232,6 @@ absl::Status DrainPart(Run* run, Connection* connection, int part) {
 }
 
 absl::Status WorkPart(Run* run, Connection* connection, int part) {
-  RETURN_IF_ERROR(connection->Confirm());
-  RETURN_IF_ERROR(connection->Consume(static_cast<uint16_t>(part)));
   for (int i = 0; i < part && run->Take(); ++i) RETURN_IF_ERROR(connection->Publish());
   for (;;) {
     Connection::Event event;
@@ -256,7 +253,13 @@ absl::Status Measure(const Options& options, Part part) {
   std::vector<std::unique_ptr<Connection>> connections;
   for (int i = 0; i < options.connections; ++i) {
     connections.push_back(std::make_unique<Connection>(options));
-    RETURN_IF_ERROR(connections.back()->Open());
+    // The clock does not run yet. A drain subscribes later, because that starts its deliveries.
+    Connection& connection = *connections.back();
+    RETURN_IF_ERROR(connection.Open());
+    if (part != DrainPart) RETURN_IF_ERROR(connection.Confirm());
+    // With this prefetch, no message waits for an acknowledgement to reach the queue.
+    const auto prefetch = static_cast<uint16_t>(options.outstanding);
+    if (part == WorkPart) RETURN_IF_ERROR(connection.Consume(prefetch));
   }
   Run run(options);
   absl::Mutex mutex;
@@ -274,8 +277,8 @@ absl::Status Measure(const Options& options, Part part) {
   }
   for (std::thread& thread : threads) thread.join();
   RETURN_IF_ERROR(status);
-  // Work ends by hearing nothing for a while.
-  if (options.seconds > 0) seconds = std::min(seconds, options.seconds);
+  // Work counts nothing after its time, and ends by hearing nothing for a while.
+  if (part == WorkPart) seconds = std::min(seconds, options.seconds);
   std::cout << nlohmann::json{{"jobs", run.done()},
                               {"seconds", seconds},
                               {"jobs_per_second", static_cast<double>(run.done()) / seconds}}

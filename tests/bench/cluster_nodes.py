@@ -1,17 +1,19 @@
 """A cluster to measure, and a table of the results."""
 
+import contextlib
 import os
 import pathlib
 import shutil
 import tempfile
-import time
 
 from tests.bench.measured import Node, bench, client
 from tests.harness.ports import reserve_address
+from tests.harness.wait import Failed, WaitTimeout, wait_until
 
 QUEUE = "bench"
 DEGRADED = 6  # the exit code of `cluster status` while a member is missing or behind
 SETTLE_SECONDS = 5
+SPREAD_SECONDS_MAX = 30
 
 
 class Cluster:
@@ -30,7 +32,10 @@ class Cluster:
             self.start(node, "--initial-cluster", members)
         for node in self._first:
             self.nodes[node].await_start(lambda node=node: self._leaders(node))
-        time.sleep(SETTLE_SECONDS)  # leaders are spread over the nodes
+        with contextlib.suppress(WaitTimeout):  # An older build may spread them differently.
+            # `cluster status` fails while a shard changes its leader.
+            wait_until(self._leaders_are_spread, timeout_s=SPREAD_SECONDS_MAX, ignore=Failed,
+                       pause_s=0.2)
         return self
 
     def __exit__(self, *_):
@@ -61,6 +66,11 @@ class Cluster:
         """Of each shard, if it is known of all; for await_start."""
         leaders = self.view(node)["leaders"]
         return leaders if all(int(leader) for leader in leaders) else None
+
+    def _leaders_are_spread(self):
+        """Whether the nodes lead the shards in turn, after which no leader moves."""
+        return all(int(leader) == self._first[shard % len(self._first)]
+                   for shard, leader in enumerate(self.view()["leaders"]))
 
     def leader(self):
         """The node that leads the queue's shard."""

@@ -4,7 +4,8 @@
 // clients of Redis and NATS in peers_load, so it measures the server rather than gRPC's library.
 // Uses TLS if HOLDFAST_CA is set, and the token in HOLDFAST_TOKEN. Prints what `holdfast bench
 // --format json` prints. With GROUPS, the jobs go to that many groups in turn. pacer.h describes
-// LOAD_RATE.
+// LOAD_RATE. With LOAD_REQUEST_IDS=1, each call has a request id, as the libraries' calls do.
+// A refused call ends the program with an error.
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -20,11 +21,14 @@
 #include <cstdio>
 #include <cstdlib>
 #include <deque>
+#include <optional>
+#include <random>
 #include <string>
 #include <string_view>
 
 #include "base/check.h"
 #include "base/monotonic_time.h"
+#include "base/prng.h"
 #include "proto/holdfast/v1/holdfast.pb.h"
 #include "tests/bench/pacer.h"
 
@@ -33,6 +37,8 @@ namespace {
 
 constexpr size_t kPrefixBytes = 5;
 constexpr int32_t kWindowBytes = 16 << 20;
+// What the C++ library asks for with its default timeout.
+constexpr int kRequestIdSeconds = 60;
 
 class Caller;
 
@@ -42,6 +48,7 @@ struct Load {
   int port = 0;
   uint64_t groups = 0;
   uint64_t next_group = 0;
+  std::optional<Prng> request_ids;  // nullopt: calls have none
   SSL_CTX* tls = nullptr;
   std::string authorization;
   v1::EnqueueRequest enqueue;
@@ -59,6 +66,19 @@ nghttp2_nv Field(std::string_view name, std::string_view value) {
           NGHTTP2_NV_FLAG_NO_COPY_NAME | NGHTTP2_NV_FLAG_NO_COPY_VALUE};
 }
 
+// The id is 128 random bits in hexadecimal.
+template <class Request>
+void SetRequestId(Prng* random, Request* request) {
+  std::string& id = *request->mutable_request_id();
+  id.resize(32);
+  uint64_t bits = 0;
+  for (size_t i = 0; i < id.size(); ++i, bits >>= 4) {
+    if (i % 16 == 0) bits = random->Next();
+    id[i] = "0123456789abcdef"[bits % 16];
+  }
+  request->mutable_request_id_lifetime()->set_seconds(kRequestIdSeconds);
+}
+
 // Does one job after another. Any failure ends the program.
 class Caller {
  public:
@@ -70,18 +90,19 @@ class Caller {
       const uint64_t group = load_->next_group++ % load_->groups;
       load_->enqueue.mutable_jobs(0)->set_group("tenant-" + std::to_string(group));
     }
-    Call("/holdfast.v1.Holdfast/Enqueue", load_->enqueue, &Caller::OnEnqueued);
+    Call("/holdfast.v1.Holdfast/Enqueue", &load_->enqueue, &Caller::OnEnqueued);
   }
   void OnData(std::string_view bytes) { response_.append(bytes); }
   void OnEnd() { (this->*next_)(); }
 
  private:
-  void Call(std::string_view path, const google::protobuf::Message& request,
-            void (Caller::*next)()) {
+  template <class Request>
+  void Call(std::string_view path, Request* request, void (Caller::*next)()) {
+    if (load_->request_ids.has_value()) SetRequestId(&*load_->request_ids, request);
     next_ = next;
     response_.clear();
     request_.assign(kPrefixBytes, '\0');
-    request.AppendToString(&request_);
+    request->AppendToString(&request_);
     CHECK_LT(request_.size(), size_t{256});
     request_[kPrefixBytes - 1] = static_cast<char>(request_.size() - kPrefixBytes);
     const std::array fields = {Field(":method", "POST"),
@@ -122,7 +143,7 @@ class Caller {
   void OnEnqueued() {
     CheckResult<v1::EnqueueResponse>();
     if (!load_->cycles) return EndJob();
-    Call("/holdfast.v1.Holdfast/Reserve", load_->reserve, &Caller::OnReserved);
+    Call("/holdfast.v1.Holdfast/Reserve", &load_->reserve, &Caller::OnReserved);
   }
 
   // Each caller has added a job, so there is one for each.
@@ -131,7 +152,7 @@ class Caller {
     CHECK_EQ(response.jobs_size(), 1);
     v1::DeleteRequest request;
     *request.add_leases() = response.jobs(0).lease();
-    Call("/holdfast.v1.Holdfast/Delete", request, &Caller::OnDeleted);
+    Call("/holdfast.v1.Holdfast/Delete", &request, &Caller::OnDeleted);
   }
 
   void OnDeleted() {
@@ -262,6 +283,10 @@ void Measure(char** arguments) {
   load.enqueue.set_queue("bench");
   load.enqueue.add_jobs()->set_body(std::string(100, 'x'));
   load.reserve.add_queues("bench");
+  const char* const ids = std::getenv("LOAD_REQUEST_IDS");
+  if (ids != nullptr && std::string_view(ids) == "1") {
+    load.request_ids.emplace(std::random_device()());
+  }
   ReadCredentials(&load);
   const int count = std::clamp(std::atoi(arguments[3]), 1, 1000);
   const int callers = std::clamp(std::atoi(arguments[4]) / count, 1, 1000);

@@ -4,14 +4,13 @@ import json
 import pathlib
 import shutil
 import tempfile
-import time
 
 from tests.bench.measured import Failed, Process, output
-from tests.harness.ports import reserve_port
+from tests.harness.ports import accepts, reserve_port
 
 SERVER = pathlib.Path("/usr/lib/rabbitmq/bin/rabbitmq-server")
 CONTROL = pathlib.Path("/usr/lib/rabbitmq/bin/rabbitmqctl")
-SETTLE_SECONDS = 5
+WARM_UP_JOBS = 2000
 
 
 class RabbitMq:
@@ -26,6 +25,11 @@ class RabbitMq:
         self._ports = [reserve_port() for _ in self._names]
         self._processes = []
         (self._folder / "plugins").write_text("[].\n")
+        # A new node joins the nodes of this list that are running.
+        (self._folder / "joining.conf").write_text(
+            "cluster_formation.peer_discovery_backend = classic_config\n" + "".join(
+                f"cluster_formation.classic_config.nodes.{number} = {name}\n"
+                for number, name in enumerate(self._names, start=1)))
         self._environment = {
             "HOME": str(self._folder), "ERL_EPMD_PORT": str(reserve_port()),
             "ERL_EPMD_ADDRESS": "127.0.0.1", "RABBITMQ_NODE_IP_ADDRESS": "127.0.0.1",
@@ -37,19 +41,17 @@ class RabbitMq:
     def __enter__(self):
         try:
             self._start("names", ["epmd"], {})
-            nodes = [self._start(name, [SERVER],
-                                 {"RABBITMQ_NODENAME": name, "RABBITMQ_NODE_PORT": str(port),
-                                  "RABBITMQ_DIST_PORT": str(reserve_port())})
-                     for name, port in zip(self._names, self._ports)]
-            for name, node in zip(self._names, nodes):
-                node.await_start(lambda name=name: self._control(name, "await_startup") or True)
-            for name in self._names[1:]:
-                for command in (("stop_app",), ("join_cluster", self._names[0]), ("start_app",)):
-                    self._control(name, *command)
+            first, *others = zip(self._names, self._ports)
+            self._start_nodes([first], {})
+            if others:
+                self._start_nodes(others, {"RABBITMQ_CONFIG_FILE": f"{self._folder}/joining.conf"})
+                self._control(self._names[0], "await_online_nodes", len(self._names))
+            # Erlang loads and compiles each module at its first use.
+            for measurement in ("publish", "drain"):
+                self.measure(measurement, "--jobs", WARM_UP_JOBS, "--seconds", 0)
         except BaseException:
             self.__exit__()
             raise
-        time.sleep(SETTLE_SECONDS)
         return self
 
     def __exit__(self, *_):
@@ -60,6 +62,14 @@ class RabbitMq:
     def measure(self, measurement, *arguments):
         """What amqp_load prints, of the node that leads the queue."""
         return json.loads(output(self._load, measurement, "--port", self._ports[0], *arguments))
+
+    def _start_nodes(self, nodes, environment):
+        """Starts each (name, port), and waits until all accept clients."""
+        started = {port: self._start(name, [SERVER], {
+            "RABBITMQ_NODENAME": name, "RABBITMQ_NODE_PORT": str(port),
+            "RABBITMQ_DIST_PORT": str(reserve_port()), **environment}) for name, port in nodes}
+        for port, process in started.items():
+            process.wait_until(lambda port=port: accepts(f"127.0.0.1:{port}"), pause_s=0.1)
 
     def _start(self, name, command, environment):
         process = Process(command, self._folder / f"output-{name}",

@@ -1,3 +1,5 @@
+load("//tools/build:python.bzl", "holdfast_python_test")
+
 cc_binary(
     name = "echo_server",
     testonly = True,
@@ -14,4 +16,13 @@ cc_binary(
         "//base:pure",
         "//tests/bench",
     ],
+)
+
+holdfast_python_test(
+    name = "wire_test",
+    size = "small",
+    srcs = ["//tests/harness:python"],
+    args = ["$(rootpath :peers_load)"],
+    data = [":peers_load"],
+    main = "wire_test.py",
 )

@@ -54,19 +54,34 @@ class EchoLog {
   off_t end_ = 0;
 };
 
-// Takes the whole lines out of `input`, and returns their answers.
-std::string AnswerLines(std::string* input) {
+// Takes one array of strings off the front, and returns its first string. Returns "" and takes
+// nothing if the array is incomplete. No string may contain a line break.
+std::string_view TakeCommand(std::string_view* input) {
+  std::string_view rest = *input;
+  std::string_view name;
+  for (int line = 0, lines = 1; line < lines; ++line) {
+    const size_t end = rest.find("\r\n");
+    if (end == std::string_view::npos) return "";
+    if (line == 0) lines += 2 * std::atoi(&rest[1]);
+    if (line == 2) name = rest.substr(0, end);
+    rest.remove_prefix(end + 2);
+  }
+  *input = rest;
+  return name;
+}
+
+// Takes the whole commands out of `input`, and returns their answers.
+std::string AnswerCommands(std::string* input) {
   static const std::string job =
       "*4\r\n$1\r\ns\r\n$3\r\n1-1\r\n$1\r\nb\r\n$100\r\n" + std::string(100, 'x') + "\r\n";
   std::string answers;
   std::string_view rest = *input;
-  for (size_t end = rest.find('\n'); end != std::string_view::npos; end = rest.find('\n')) {
-    if (rest.starts_with("XREADGROUP")) {
+  for (std::string_view name = TakeCommand(&rest); !name.empty(); name = TakeCommand(&rest)) {
+    if (name == "XREADGROUP") {
       answers += job;
     } else {
-      answers += rest.starts_with("XADD") ? "$3\r\n1-1\r\n" : ":1\r\n";
+      answers += name == "XADD" ? "$3\r\n1-1\r\n" : ":1\r\n";
     }
-    rest.remove_prefix(end + 1);
   }
   input->erase(0, input->size() - rest.size());
   return answers;
@@ -110,7 +125,7 @@ int ListenOnLoopback(int port) {
       } else if (const ssize_t size = read(fd, buffer.data(), buffer.size()); size > 0) {
         const std::string_view bytes(buffer.data(), static_cast<size_t>(size));
         batch += bytes;
-        answers.emplace_back(fd, AnswerLines(&inputs[fd].append(bytes)));
+        answers.emplace_back(fd, AnswerCommands(&inputs[fd].append(bytes)));
       } else {
         inputs.erase(fd);
         close(fd);

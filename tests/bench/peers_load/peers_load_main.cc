@@ -2,6 +2,7 @@
 //
 // Loads the stream "bench", whose consumer group is "workers", on loopback, and prints what
 // light_client prints. A cycle adds a job, takes one, and waits until its removal is confirmed.
+// wire_test.py has the bytes that it sends.
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -15,6 +16,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <deque>
+#include <initializer_list>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -26,9 +28,22 @@
 namespace holdfast {
 namespace {
 
+// The server's defaults for both options are true, and its clients turn them off.
+constexpr std::string_view kNatsConnect = "CONNECT {\"verbose\":false,\"pedantic\":false}\r\n";
+
+// Redis's clients send arrays. Its parser for inline text doubles the cost of an XADD.
+void AppendRedisCommand(std::initializer_list<std::string_view> words, std::string* output) {
+  output->append("*").append(std::to_string(words.size())).append("\r\n");
+  for (const std::string_view word : words) {
+    output->append("$").append(std::to_string(word.size())).append("\r\n");
+    output->append(word).append("\r\n");
+  }
+}
+
 struct PeerConnection {
   int fd = -1;
   std::string enqueue;  // the command that starts a job
+  std::string reserve;  // the command that takes one
   std::string inbox;    // NATS sends replies here
   std::string input;
   std::string output;
@@ -81,10 +96,10 @@ bool TakeRedisReply(std::string_view* input, PeerConnection* peer) {
     if (peer->awaits_delete) peer->CompleteJob();
     peer->awaits_delete = !peer->awaits_delete;
   } else if (strings.size() > 1) {  // stream, id, field, body
-    peer->output.append("XACK bench workers ").append(strings[1]);
-    peer->output.append("\r\nXDEL bench ").append(strings[1]).append("\r\n");
+    AppendRedisCommand({"XACK", "bench", "workers", strings[1]}, &peer->output);
+    AppendRedisCommand({"XDEL", "bench", strings[1]}, &peer->output);
   } else if (peer->cycles) {
-    peer->output += "XREADGROUP GROUP workers w COUNT 1 STREAMS bench >\r\n";
+    peer->output += peer->reserve;
   } else {
     peer->CompleteJob();
   }
@@ -102,11 +117,26 @@ bool TakeNatsReply(std::string_view* input, PeerConnection* peer) {
     peer->output.append("PUB ").append(line.substr(ack, line.rfind(' ') - ack));
     peer->output += " " + peer->inbox + " 0\r\n\r\n";
   } else if (peer->cycles && !body.empty()) {
-    peer->output += "PUB $JS.API.CONSUMER.MSG.NEXT.bench.workers " + peer->inbox + " 1\r\n1\r\n";
+    peer->output += peer->reserve;
   } else {
     peer->CompleteJob();
   }
   return true;
+}
+
+void PrepareRedis(const std::string& body, PeerConnection* peer) {
+  AppendRedisCommand({"XADD", "bench", "*", "b", body}, &peer->enqueue);
+  AppendRedisCommand({"XREADGROUP", "GROUP", "workers", "w", "COUNT", "1", "STREAMS", "bench", ">"},
+                     &peer->reserve);
+}
+
+// NATS's clients use a new inbox for each request, and pull with JSON. These forms cost it less.
+void PrepareNats(const std::string& body, PeerConnection* peer) {
+  peer->inbox = "in." + std::to_string(getpid()) + "." + std::to_string(peer->fd);
+  peer->enqueue =
+      "PUB bench " + peer->inbox + " " + std::to_string(body.size()) + "\r\n" + body + "\r\n";
+  peer->reserve = "PUB $JS.API.CONSUMER.MSG.NEXT.bench.workers " + peer->inbox + " 1\r\n1\r\n";
+  peer->output = std::string(kNatsConnect) + "SUB " + peer->inbox + " 1\r\n";
 }
 
 // Blocks. Both servers keep reading while their replies wait.
@@ -133,15 +163,13 @@ void MeasurePeer(char** arguments) {
   const int connections = std::clamp(std::atoi(arguments[4]), 1, 1000);
   const int in_flight = std::clamp(std::atoi(arguments[5]) / connections, 1, 10'000);
   Pacer<PeerConnection> pacer(std::clamp(std::atoi(arguments[6]), 1, 600));
-  const std::string body = std::string(100, 'x') + "\r\n";
+  const std::string body(100, 'x');
   const int epoll = epoll_create1(0);
   std::vector<PeerConnection> peers(static_cast<size_t>(connections));
   for (PeerConnection& peer : peers) {
     peer.fd = ConnectTo(std::atoi(arguments[3]));
     peer.cycles = std::string_view(arguments[2]) == "cycle";
-    peer.inbox = "in." + std::to_string(getpid()) + "." + std::to_string(peer.fd);
-    peer.enqueue = (is_nats ? "PUB bench " + peer.inbox + " 100\r\n" : "XADD bench * b ") + body;
-    if (is_nats) peer.output = "CONNECT {\"verbose\":false}\r\nSUB " + peer.inbox + " 1\r\n";
+    (is_nats ? PrepareNats : PrepareRedis)(body, &peer);
     peer.pacer = &pacer;
     epoll_event event = {.events = EPOLLIN, .data = {.ptr = &peer}};
     CHECK_EQ(epoll_ctl(epoll, EPOLL_CTL_ADD, peer.fd, &event), 0);

@@ -6,7 +6,6 @@ import functools
 import json
 import os
 import pathlib
-import re
 import shutil
 import socket
 import statistics
@@ -21,10 +20,11 @@ from tests.bench.measured import Failed, Process, light_bench, output
 from tests.harness.ports import reserve_port
 
 BATCH = 100
+BODY = "x" * 100
 
 
 class Missing(Exception):
-    """The system is not installed, or lacks this mode."""
+    """The system is not installed, lacks this mode, or cannot take the whole load."""
 
 
 @dataclasses.dataclass(frozen=True)
@@ -100,7 +100,7 @@ def holdfast(server: str, run: Run, client: str = "grpc") -> Measure:
     return measure
 
 
-def holdfast_light(run: Run) -> Measure:
+def holdfast_light(run: Run, request_ids: bool = False) -> Measure:
     program = run.program("//tests/bench:light_client")
     cluster = run.stack.enter_context(
         Cluster(run.program("//server:holdfast"), run.folder, run.nodes))
@@ -108,9 +108,15 @@ def holdfast_light(run: Run) -> Measure:
     def measure(load: Load) -> Result | None:
         if load.scenario == "enqueue-stream":
             return None
-        return Result.of(light_bench(
-            program, cluster.addresses[cluster.leader()], load.scenario, load.connections,
-            load.in_flight, run.seconds, {"LOAD_RATE": str(load.rate)}))
+        settings = {"LOAD_RATE": str(load.rate), "LOAD_REQUEST_IDS": str(int(request_ids))}
+        try:
+            return Result.of(light_bench(
+                program, cluster.addresses[cluster.leader()], load.scenario, load.connections,
+                load.in_flight, run.seconds, settings))
+        except Failed as error:
+            if "no room to remember another request id" not in str(error):
+                raise
+            raise Missing("the shard refused more request ids: lower --seconds") from error
 
     return measure
 
@@ -140,13 +146,21 @@ def redis(run: Run) -> Measure:
 def _ask_jetstream(port: int, subject: str, request: object) -> Any:
     time.sleep(0.2)  # it is polled during elections
     text = json.dumps(request)
-    with socket.create_connection(("127.0.0.1", port), 3) as link, link.makefile() as lines:
+    with socket.create_connection(("127.0.0.1", port), 1) as link, link.makefile() as lines:
         link.sendall(('CONNECT {"verbose":false}\r\nSUB setup 1\r\n'
                       f"PUB $JS.API.{subject} setup {len(text)}\r\n{text}\r\n").encode())
         answer = json.loads(next((line for line in lines if line.startswith("{")), ""))
     if "error" in answer:
         raise Failed(answer["error"])
     return answer
+
+
+def _move_consumer(port: int, leader: str) -> bool:
+    """True if that node leads the consumer. Otherwise, this starts another election."""
+    now = _ask_jetstream(port, "CONSUMER.INFO.bench.workers", {})["cluster"].get("leader")
+    if now and now != leader:
+        _ask_jetstream(port, "CONSUMER.LEADER.STEPDOWN.bench.workers", {})
+    return bool(now == leader)
 
 
 def nats(sync: str, run: Run) -> Measure:
@@ -167,8 +181,12 @@ def nats(sync: str, run: Run) -> Measure:
         "name": "bench", "retention": "workqueue", "storage": "file", "num_replicas": run.nodes}))
     node.await_start(lambda: _ask_jetstream(ports[0], "CONSUMER.DURABLE.CREATE.bench.workers", {
         "stream_name": "bench", "config": {"durable_name": "workers", "ack_policy": "explicit"}}))
-    leader = int(stream["cluster"]["leader"][1:]) if run.nodes > 1 else ports[0]
-    return functools.partial(_peers_load, run, "nats", leader)
+    if run.nodes == 1:
+        return functools.partial(_peers_load, run, "nats", ports[0])
+    # Holdfast's clients call the queue's leader, so no pull or ack should need another hop either.
+    leader = stream["cluster"]["leader"]
+    node.await_start(lambda: _move_consumer(ports[0], leader))
+    return functools.partial(_peers_load, run, "nats", int(leader[1:]))
 
 
 def rabbit(run: Run) -> Measure:
@@ -182,16 +200,28 @@ def rabbit(run: Run) -> Measure:
 
 _SCHEMA = """CREATE TABLE jobs (id bigserial PRIMARY KEY, body text, taken bool DEFAULT false);
 CREATE INDEX ON jobs (id) WHERE NOT taken"""
-_INSERT = "INSERT INTO jobs (body) SELECT repeat('x', 100)"
+# pgbench prepares each statement, and sends :body, :bodies and :id as parameters.
+_INSERT = "INSERT INTO jobs (body) VALUES (:body)"
 _SCRIPTS = {
     "enqueue": f"{_INSERT};",
-    "enqueue-stream": f"{_INSERT} FROM generate_series(1, {BATCH});",
+    "enqueue-stream": "INSERT INTO jobs (body) SELECT unnest(CAST(:bodies AS text[]));",
     "cycle": f"""{_INSERT};
 WITH job AS (UPDATE jobs SET taken = true WHERE id = (SELECT id FROM jobs WHERE NOT taken
   ORDER BY id LIMIT 1 FOR UPDATE SKIP LOCKED) RETURNING id, body)
-  SELECT coalesce(max(id), 0) AS id, max(body) AS body FROM job \\gset
+  SELECT coalesce(max(id), 0) AS id, max(body) AS taken FROM job \\gset
 DELETE FROM jobs WHERE id = :id;""",
 }
+# A new connection is a new process with empty caches, and real clients keep their connections.
+_WARM_UP_SECONDS = 1
+
+
+def _last_latencies_ms(log: pathlib.Path, seconds: int) -> list[float]:
+    """Of the transactions that ended in the last seconds of pgbench's log. Removes the log."""
+    lines = [line.split() for line in log.read_text().splitlines()]
+    log.unlink()
+    ends = [int(line[4]) + int(line[5]) / 1e6 for line in lines]
+    begin = max(ends) - seconds
+    return [int(line[2]) / 1e3 for line, end in zip(lines, ends, strict=True) if end > begin]
 
 
 def postgres(run: Run) -> Measure:
@@ -212,20 +242,19 @@ def postgres(run: Run) -> Measure:
     run.stack.callback(output, *user, programs / "pg_ctl", "-D", data, "-m", "immediate", "stop")
 
     def measure(load: Load) -> Result | None:
-        batches = load.scenario == "enqueue-stream"
-        if load.connections != load.in_flight and not batches:
+        rows = load.in_flight // load.connections
+        if rows > 1 and load.scenario != "enqueue-stream":
             return None
+        bodies = ",".join([BODY] * rows)
         (script := run.folder / "script.sql").write_text(_SCRIPTS[load.scenario] + "\n")
-        log = run.folder / f"{load.scenario}-times"
-        pace = ["-R", load.rate, "-l", "--log-prefix", log] if load.rate else []
-        text = output(programs / "pgbench", *target, "-n", "-M", "prepared", "-f", script,
-                      "-c", load.connections, "-T", run.seconds, *pace, "postgres")
-        rate = float(re.findall(r"tps = ([\d.]+)", text)[0]) * (BATCH if batches else 1)
-        if not load.rate:
-            return Result(rate)
-        lines = next(run.folder.glob(f"{log.name}.*")).read_text().splitlines()
-        cuts = statistics.quantiles([int(line.split()[2]) / 1e3 for line in lines], n=100)
-        return Result(rate, cuts[49], cuts[98])
+        pace = ["-R", load.rate] if load.rate else []
+        output(programs / "pgbench", *target, "-n", "-M", "prepared", "-f", script,
+               "-D", f"body={BODY}", "-D", f"bodies={{{bodies}}}", "-c", load.connections,
+               "-T", _WARM_UP_SECONDS + run.seconds, *pace,
+               "-l", "--log-prefix", run.folder / "times", "postgres")
+        times = _last_latencies_ms(next(run.folder.glob("times.*")), run.seconds)
+        cuts = statistics.quantiles(times, n=100)
+        return Result(len(times) * rows / run.seconds, cuts[49], cuts[98])
 
     return measure
 
@@ -236,6 +265,8 @@ SYSTEMS: dict[str, tuple[Callable[[Run], Measure], str]] = {
     "library": (functools.partial(holdfast, "builtin", client="library"),
                 f"Holdfast, {_QUORUM}; its C++ library, always on one connection"),
     "light": (holdfast_light, "the same with a client as light as those of Redis and NATS"),
+    "light-ids": (functools.partial(holdfast_light, request_ids=True),
+                  "as light, with a request id in each call, as the libraries send"),
     "stubs": (functools.partial(holdfast, "builtin"), "the same with gRPC's generated C++ stubs"),
     "fallback": (functools.partial(holdfast, "library"), "as stubs, with --grpc-server=library"),
     "old": (functools.partial(holdfast, "old"), "as stubs, with the binary of --old"),
@@ -244,5 +275,5 @@ SYSTEMS: dict[str, tuple[Callable[[Run], Measure], str]] = {
     "NATS": (functools.partial(nats, ""), "JetStream, fsync every two minutes"),
     "NATS-sync": (functools.partial(nats, "sync_interval: always"), "JetStream, fsync per message"),
     "RabbitMQ": (rabbit, f"a quorum queue, {_QUORUM}; pushes jobs, and does not confirm acks"),
-    "PostgreSQL": (postgres, "SKIP LOCKED, fsync before each reply; streams are 100-row inserts"),
+    "PostgreSQL": (postgres, "SKIP LOCKED, fsync before each reply; a stream inserts 1,000 rows"),
 }
