@@ -4,7 +4,8 @@ import pathlib
 import re
 import unittest
 
-_TABLES = {"1": "one node", "3": "three nodes"}
+# By the README's name for a client: its column in docs/performance.md.
+_COLUMNS = {"C++ library": "library", "light client": "light", "gRPC stubs": "stubs"}
 
 
 def section(path: str, heading: str) -> str:
@@ -20,23 +21,33 @@ def rows(text: str, first_column: str) -> list[dict[str, str]]:
     return [dict(zip(header, line, strict=True)) for line in lines]
 
 
+def rate(cell: str) -> int:
+    return int(re.sub("[*,]", "", cell) or 0)
+
+
 def fastest(cells: dict[str, str]) -> str:
-    return max(cells, key=lambda system: int(re.sub("[*,]", "", cells[system]) or 0))
+    return max(cells, key=lambda system: rate(cells[system]))
 
 
 class SpeedTest(unittest.TestCase):
     def setUp(self) -> None:
-        self.shown = {(row.pop("scenario"), row.pop("nodes")): row
+        self.shown = {(row.pop("scenario"), row.pop("Holdfast's client")): row
                       for row in rows(section("README.md", "Speed"), "scenario")}
+        text = section("docs/performance.md", "Beside other systems")
+        self.measured = {row.pop("one node"): row for row in rows(text, "one node")}
 
     def test_each_cell_is_the_measured_one(self) -> None:
-        text = section("docs/performance.md", "Beside other systems")
-        for (scenario, nodes), cells in self.shown.items():
-            [measured] = (row for row in rows(text, _TABLES[nodes]) if scenario in row.values())
-            # The library has no streams of enqueues, so those use the generated code.
-            measured["Holdfast"] = measured["library"] or measured["stubs"]
+        for (scenario, client), cells in self.shown.items():
+            measured = self.measured[scenario]
             for system, cell in cells.items():
-                self.assertEqual(cell.strip("*"), measured.get(system, ""), (system, scenario))
+                column = _COLUMNS[client] if system == "Holdfast" else system
+                self.assertEqual(cell.strip("*"), measured[column], (system, scenario))
+
+    def test_the_range_of_the_library_covers_all_measured_rows(self) -> None:
+        ratios = [rate(row["library"]) / rate(row["Redis"])
+                  for row in self.measured.values() if row["library"]]
+        self.assertIn(f"reaches {min(ratios):.1f} to {max(ratios):.1f} times",
+                      section("README.md", "Speed"))
 
     def test_only_the_fastest_of_a_row_is_bold(self) -> None:
         for key, cells in self.shown.items():
