@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import pathlib
 import sys
 import unittest
 
@@ -13,7 +14,8 @@ from tests.outbox.postgres import Postgres
 if __name__ == "__main__":
     with Node(sys.argv.pop(1), shards=1) as node, contextlib.closing(Postgres()) as postgres:
         os.environ.update(DJANGO_SETTINGS_MODULE="settings", HOLDFAST_ENDPOINT=node.address,
-                          DATABASE_URL=postgres.create_database())
+                          DATABASE_URL=postgres.create_database(), HOLDFAST_BINARY=node.binary)
         django.setup()
         print("Django", django.__version__, flush=True)
-        unittest.main(None, argv=[*sys.argv, "backend_test", "outbox_test"])
+        tests = sorted(path.stem for path in pathlib.Path(__file__).parent.glob("*_test.py"))
+        unittest.main(None, argv=[*sys.argv, *tests])

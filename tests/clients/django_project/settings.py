@@ -7,19 +7,26 @@ from psycopg.conninfo import conninfo_to_dict
 
 def backend(**options):
     return {"BACKEND": "holdfast_queue.django.HoldfastBackend", "QUEUES": ["default", "own"],
-            "OPTIONS": {"ENDPOINTS": os.environ["HOLDFAST_ENDPOINT"], **options}}
+            "OPTIONS": {"ENDPOINTS": os.environ["HOLDFAST_ENDPOINT"],
+                        "MODULES": ["shop.state", "shop.values"], **options}}
 
 
 _database = conninfo_to_dict(os.environ["DATABASE_URL"])
 DATABASES = {
     "default": {"ENGINE": "django.db.backends.postgresql", "NAME": _database.pop("dbname"),
-                "OPTIONS": _database, "CONN_MAX_AGE": None, "CONN_HEALTH_CHECKS": True},
+                "OPTIONS": _database, "CONN_MAX_AGE": None},
 }
 INSTALLED_APPS = ["holdfast_queue.django", "shop"]
 TIME_ZONE = "Asia/Tokyo"
+FORCE_SCRIPT_NAME = "/shop"
 TASKS = {
     "default": backend(),
     "patient": backend(QUEUE_PREFIX="patient.", MAX_ATTEMPTS=" 3\n", TOKEN=None, TIMEOUT="60.5",
                        MIDDLEWARE=["shop.tasks.announce"]),
-    "outbox": backend(QUEUE_PREFIX="outbox.", OUTBOX_DATABASE="default"),
+    "direct": backend(QUEUE_PREFIX="direct.", MAX_ATTEMPTS=2, MIDDLEWARE=["shop.tasks.announce"]),
+    "outbox": backend(QUEUE_PREFIX="outbox.", MAX_ATTEMPTS=2, MIDDLEWARE=["shop.tasks.announce"],
+                      OUTBOX_DATABASE="default"),
+    "brief": backend(QUEUE_PREFIX="brief.", OUTBOX_DATABASE="default", KEEP_RESULTS=0),
+    "wrapped": backend(QUEUE_PREFIX="wrapped.", MIDDLEWARE=["shop.tasks.in_french_transaction"]),
+    "async": backend(QUEUE_PREFIX="async.", MIDDLEWARE=["shop.tasks.pass_on"]),
 }

@@ -1,16 +1,44 @@
-"""Runs the real management command for a test."""
+"""Runs the real management command and the real relay for a test."""
 
+import functools
+import os
 import pathlib
 import sys
 import unittest
 
-from tests.harness.process import Process
+from django.core.management import call_command
+from django.db import connection
+
+from tests.harness.process import Process, run
+
+BUILD_S = 900
+
+
+def start_worker(*flags: str) -> Process:
+    command = [sys.executable, "-m", "django", "holdfast_worker", *flags]
+    return Process(command, cwd=pathlib.Path(__file__).parent)
+
+
+@functools.cache
+def create_tables() -> None:
+    run("tools/relay", "migrate", "--database", os.environ["DATABASE_URL"], timeout_s=BUILD_S)
+    call_command("migrate", verbosity=0)
+
+
+def start_relay() -> Process:
+    create_tables()
+    return Process(["tools/relay", "run", "--database", os.environ["DATABASE_URL"]])
+
+
+def outbox_rows() -> int:
+    with connection.cursor() as cursor:
+        cursor.execute("SELECT count(*) FROM holdfast_outbox")
+        return cursor.fetchone()[0]
 
 
 class WorkerTest(unittest.TestCase):
     def work(self, *flags):
-        command = [sys.executable, "-m", "django", "holdfast_worker", *flags]
-        self.worker = self.enterContext(Process(command, cwd=pathlib.Path(__file__).parent))
+        self.worker = self.enterContext(start_worker(*flags))
         self.addCleanup(self.worker.stop)
 
     def reach(self, result, status="SUCCESSFUL"):

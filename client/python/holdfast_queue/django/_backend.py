@@ -14,13 +14,15 @@ from django.core.exceptions import ImproperlyConfigured
 from django.db import connections, transaction
 
 from .._client import Client
-from .._errors import HoldfastError
+from .._job_info import JobInfo
 from .._specs import JobOptions
 from ._framework import BaseTaskBackend, InvalidTask, TaskResultDoesNotExist, signals
 from ._message import Message, UnknownTask
-from ._receipts import receipts
+from ._receipts import note_job, receipts, refusal_of
+from ._search import NotLocated, follow, read_job, search
 from ._settings import Settings, settings_of
-from ._task_results import apply_job, new_result
+from ._task_results import apply_job, fail, new_result
+from ._worker_imports import may_load, note_declaration, task_packages
 
 _USUAL_PRIORITY = 1024
 _RESULT_ID = re.compile(r"(?:([1-9][0-9]{0,14})-)?([0-9a-f]{32})")
@@ -52,6 +54,11 @@ class HoldfastBackend(BaseTaskBackend):
         """The process's client, for other calls to the cluster. Do not close it."""
         return self.settings.client
 
+    def validate_task(self, task: Any) -> None:
+        """Django also calls this when it declares a task."""
+        super().validate_task(task)
+        note_declaration(task.func.__module__)
+
     def enqueue(self, task: Any, args: Any, kwargs: Any) -> Any:
         """Returns a TaskResult when the job is on stable storage, or its row is in the outbox.
 
@@ -60,15 +67,24 @@ class HoldfastBackend(BaseTaskBackend):
         """
         self.validate_task(task)
         message = Message.create(task, args, kwargs, in_outbox=bool(self.settings.database))
-        if message.module == "__main__" and "__main__" not in self.settings.modules:
-            raise InvalidTask(f"workers cannot import __main__; move {message.name} to a module")
-        try:
-            message.find_task(self.settings.modules)
-        except UnknownTask as error:
-            raise InvalidTask(str(error)) from None
+        self._check_that_workers_find(message)
         result = new_result(task, self.alias, message, self._add(message))
         signals.task_enqueued.send(type(self), task_result=result)
         return result
+
+    def _check_that_workers_find(self, message: Message) -> None:
+        module, settings = message.module, self.settings
+        if module == "__main__" and "__main__" not in settings.modules:
+            raise InvalidTask(f"workers cannot import __main__; move {message.name} to a module")
+        try:
+            message.find_task(settings.modules)
+        except UnknownTask as error:
+            raise InvalidTask(str(error)) from None
+        if not may_load(module, task_packages(settings.modules), tuple(settings.middleware)):
+            raise InvalidTask(
+                f"workers do not import {module}, so they cannot run {message.name}. Add the "
+                "module to the option MODULES, or move the task to the module `tasks` of an app"
+            )
 
     def _add(self, message: Message) -> int:
         """Returns the job's id, or 0 for a row in the outbox."""
@@ -97,10 +113,6 @@ class HoldfastBackend(BaseTaskBackend):
             result = parts and self._find(int(parts[1] or 0), parts[2])
         except UnknownTask as error:
             raise TaskResultDoesNotExist(f"{result_id}: {error}") from error
-        except HoldfastError as error:
-            if error.reason != "JOB_NOT_FOUND":
-                raise
-            result = None
         if result is None:
             raise TaskResultDoesNotExist(result_id)
         return result
@@ -111,17 +123,37 @@ class HoldfastBackend(BaseTaskBackend):
             if not receipt:
                 return None
             if receipt.job_id is None:
-                return self._describe(Message.decode(bytes(receipt.body)), 0)
+                return self._find_unstarted(bytes(receipt.body))
             job_id = receipt.job_id
-        job = self.client.get_job(job_id, with_finished=True)
-        try:
-            message = Message.decode(job.body)
-        except ValueError:
-            return None
-        if message.token != token:
-            return None
-        result = self._describe(message, job_id)
-        apply_job(result, job)
+        job = read_job(self.client, job_id, token)
+        return job and self._describe_job(job)
+
+    def _find_unstarted(self, body: bytes) -> Any:
+        """Looks in the outbox first: the relay deletes a row only when the cluster has its job."""
+        message = Message.decode(body)
+        result = self._describe(message, 0)
+        refusal = refusal_of(self.settings, body)
+        if refusal is None or refusal.startswith("OUTCOME_UNKNOWN"):
+            with contextlib.suppress(NotLocated):
+                job = search(self.client, self.settings.queue(message.queue_name), message.token)
+                if job is not None:
+                    note_job(self.settings, message.token, job.id)
+                    return self._describe_job(job)
+                if refusal is None:
+                    return None
+        if refusal:
+            fail(result, f"the relay has set the task's row aside: {refusal}")
+        return result
+
+    def _describe_job(self, job: JobInfo) -> Any:
+        message = Message.decode(job.body)
+        result = self._describe(message, job.id)
+        queues = {self.settings.prefix + name for name in (*self.queues, message.queue_name)}
+        with contextlib.suppress(NotLocated):
+            latest = follow(self.client, job, message.token, queues)
+            if latest is None:
+                return None
+            apply_job(result, latest)
         return result
 
     def _describe(self, message: Message, job_id: int) -> Any:

@@ -6,21 +6,23 @@ import contextlib
 import contextvars
 from typing import Any
 
-from django.db import close_old_connections, reset_queries
 from django.utils import timezone
 
 from .._codecs import PLAIN_JSON
-from .._errors import HoldfastError
+from .._errors import HoldfastError, from_status
 from .._failures import attach_report, describe_error, recorded_name
 from .._job import Job
-from .._outcomes import Bury, Outcome, Return, Skip
+from .._outcomes import Bury, Outcome, Return, Skip, as_outcome, decisive
 from .._results import LOST, encode_result
 from . import _receipts
 from ._backend import HoldfastBackend
-from ._framework import Status, base, normalize_json, signals
+from ._framework import Status, base, signals
+from ._isolation import job_scope, no_open_transaction
 from ._message import Message
 from ._task_results import apply_job, update
+from ._values import to_json
 
+_TOUCH_S = 1.0  # A cancelled task in a child process has 2 s left.
 _job: contextvars.ContextVar[Job | None] = contextvars.ContextVar("holdfast_job", default=None)
 
 
@@ -30,27 +32,26 @@ def current_job() -> Job | None:
 
 
 def run_job(backend: HoldfastBackend, worker_name: str, job: Job) -> Any:
-    """A Worker's handler. It treats database connections as Django does around a request."""
+    """A Worker's handler."""
     try:
         message = Message.decode(job.body)
     except ValueError as error:
         raise Bury(f"the job is not a Django task: {error}") from error
-    # An unknown task is an ordinary failure: during a deploy, a newer worker may know it.
-    result = backend._describe(message, job.id)
     has_receipt = message.in_outbox and backend.settings.database
-    reset_queries()
-    close_old_connections()
-    before = _job.set(job)
-    try:
+    with job_scope():
         if has_receipt:
             _receipts.note_start(backend.settings, message.token, job.id)
-        _start(backend, result, job, recorded_name(worker_name))
-        return _attempt(backend, result, job)
-    finally:
-        _job.reset(before)
-        if has_receipt and result.is_finished:
-            _receipts.note_end(backend.settings, message.token)
-        close_old_connections()
+            _receipts.delete_expired(backend.settings)
+        # An unknown task is an ordinary failure: during a deploy, a newer worker may know it.
+        result = backend._describe(message, job.id)
+        before = _job.set(job)
+        try:
+            _start(backend, result, job, recorded_name(worker_name))
+            return _attempt(backend, result, job)
+        finally:
+            _job.reset(before)
+            if has_receipt and result.is_finished:
+                _receipts.note_end(backend.settings, message.token)
 
 
 def _start(backend: HoldfastBackend, result: Any, job: Job, worker: str) -> None:
@@ -70,18 +71,25 @@ def _start(backend: HoldfastBackend, result: Any, job: Job, worker: str) -> None
 
 
 def _call(result: Any) -> Any:
-    """An async task gets its own event loop, and its queries come back to this thread."""
+    """Returns a value or a Skip. An async task gets an event loop, and its queries run here."""
     context = [base.TaskContext(task_result=result)] if result.task.takes_context else []
-    with contextlib.suppress(Skip):
-        returned = result.task.call(*context, *result.args, **result.kwargs)
-        if issubclass(returned if isinstance(returned, type) else type(returned), Outcome):
-            raise returned
-        return returned
-    return None
+    try:
+        with no_open_transaction():
+            returned = result.task.call(*context, *result.args, **result.kwargs)
+            if (outcome := as_outcome(returned)) is not None:
+                raise outcome
+            return returned
+    except BaseException as error:
+        ending = decisive([error])
+        if isinstance(ending, Skip):
+            return ending
+        if ending is error:
+            raise
+    raise ending
 
 
 def _storable(returned: Any) -> Any:
-    value = normalize_json(returned)
+    value = to_json(returned)
     encoded = encode_result(PLAIN_JSON, value)
     if encoded["format"] == LOST:
         raise ValueError(encoded["value"].decode())
@@ -99,8 +107,11 @@ def _attempt(backend: HoldfastBackend, result: Any, job: Job) -> Any:
     is_done = False
     try:
         returned = _call(result)
+        is_skipped = isinstance(returned, Skip)
+        if job.cancelled.is_set() and not is_skipped:
+            return returned  # The worker does not count this as a success.
         is_done = True  # A bad return value must not repeat the work.
-        value = _storable(returned)
+        value = None if is_skipped else _storable(returned)
     except Return:
         raise
     except BaseException as error:
@@ -110,15 +121,28 @@ def _attempt(backend: HoldfastBackend, result: Any, job: Job) -> Any:
             attach_report(error, report)
             raise
         result.errors.append(base.TaskError(exception_class_path=path, traceback=report["stack"]))
-        _finish(backend, result, Status.FAILED)  # Receivers read sys.exc_info().
+        _finish(backend, result, job, Status.FAILED)  # Receivers read sys.exc_info().
         burial = Bury(report["message"])
         attach_report(burial, report)
         raise burial from error
     update(result, _return_value=value)
-    _finish(backend, result, Status.SUCCESSFUL)
-    return value
+    _finish(backend, result, job, Status.SUCCESSFUL)
+    return returned if is_skipped else value
 
 
-def _finish(backend: HoldfastBackend, result: Any, status: Any) -> None:
-    update(result, status=status, finished_at=timezone.now())
-    signals.task_finished.send_robust(type(backend), task_result=result)
+def _has_lost(backend: HoldfastBackend, job: Job) -> bool:
+    """Whether the lease has ended, so that this attempt no longer decides how the task ends."""
+    if not job.cancelled.is_set():
+        return False
+    leases = [{"job_id": job.id, "token": job.token}]
+    try:
+        (touched,) = backend.client.call("Touch", timeout=_TOUCH_S, leases=leases).results
+    except HoldfastError:
+        return False
+    return touched.HasField("error") and not from_status(touched.error).retryable
+
+
+def _finish(backend: HoldfastBackend, result: Any, job: Job, status: Any) -> None:
+    if not _has_lost(backend, job):
+        update(result, status=status, finished_at=timezone.now())
+        signals.task_finished.send_robust(type(backend), task_result=result)

@@ -12,10 +12,11 @@ from dataclasses import dataclass
 from datetime import datetime, timezone
 from typing import Any
 
-from django.apps import apps
 from django.utils.timezone import is_naive, make_aware
 
-from ._framework import base, normalize_json
+from ._framework import base
+from ._values import to_json
+from ._worker_imports import is_inside, task_packages
 
 _TYPES = {"str": str, "int": int, "bool": bool, "list[Any]": list, "dict[str, Any]": dict}
 
@@ -47,8 +48,8 @@ class Message:
         return cls(
             module=task.func.__module__,
             name=task.func.__qualname__,
-            args=normalize_json(args),
-            kwargs=normalize_json(kwargs),
+            args=to_json(args),
+            kwargs=to_json(kwargs),
             queue_name=task.queue_name,
             priority=int(task.priority),
             run_after="" if after is None else after.isoformat(),
@@ -72,17 +73,19 @@ class Message:
     def encode(self) -> bytes:
         return json.dumps(vars(self), allow_nan=False, separators=(",", ":")).encode()
 
+    @staticmethod
+    def mark(token: str) -> bytes:
+        """A part of the body with this token, for the cluster's filters."""
+        return f'"token":"{token}","in_outbox":'.encode()
+
     def result_id(self, job_id: int) -> str:
         """A task in the outbox has no job id yet, so its token stands alone."""
         return self.token if self.in_outbox else f"{job_id}-{self.token}"
 
     def find_task(self, modules: Iterable[str]) -> Any:
         """An import runs code, so it imports only the apps' `tasks` and what `modules` allows."""
-        allowed = (*modules, *(f"{app.name}.tasks" for app in apps.get_app_configs()))
         found: Any = None
-        if self.module in sys.modules or any(
-            f"{self.module}.".startswith(f"{package}.") for package in allowed
-        ):
+        if self.module in sys.modules or is_inside(self.module, task_packages(modules)):
             try:
                 found = importlib.import_module(self.module)
             except ImportError as error:

@@ -29,7 +29,7 @@ _DEFAULTS: dict[str, Any] = {
     "OUTBOX_TABLE": "holdfast_outbox",
 }
 _QUEUE_NAME = re.compile(r"(?!-)[A-Za-z0-9\-+/;.$_()]{1,200}")
-_KEEP_MAX_S = 90 * 86400
+KEEP_MAX_S = 90 * 86400
 
 _lock = threading.Lock()
 _by_alias: dict[str, Settings] = {}
@@ -45,13 +45,14 @@ class Settings:
             raise ValueError(f"there is no option {name!r}; use {' or '.join(similar)}")
         self.prefix = self._text("QUEUE_PREFIX")
         self.keep_s = seconds(self._number("KEEP_RESULTS"), "KEEP_RESULTS")
-        if self.keep_s > _KEEP_MAX_S:
+        if self.keep_s > KEEP_MAX_S:
             raise ValueError("KEEP_RESULTS must be at most 90 days")
         self.max_attempts = _checks.whole(self._number("MAX_ATTEMPTS"), "MAX_ATTEMPTS")
         self.modules = self._paths("MODULES")
         self.middleware = self._paths("MIDDLEWARE")
         self.database = self._text("OUTBOX_DATABASE")
-        self.outbox = Outbox(self._text("OUTBOX_TABLE"))
+        self.table = self._text("OUTBOX_TABLE")
+        self.outbox = Outbox(self.table)
         self.client = Client(
             self._value("ENDPOINTS"),
             token=self._value("TOKEN"),

@@ -16,6 +16,7 @@ from ._message import Message
 _STATUSES = {"ready": Status.READY, "delayed": Status.READY, "reserved": Status.RUNNING}
 # For endings without an exception of the task, such as an expired lease.
 _OTHER_ERROR = "holdfast_queue.JobFailed"
+_LOST_ERROR = "holdfast_queue.ResultLost"
 
 
 def update(result: Any, **fields: Any) -> None:
@@ -78,8 +79,20 @@ def apply_job(result: Any, job: JobInfo) -> None:
         worker_ids=[workers.get(attempt, "") for attempt in range(1, job.attempts + 1)],
         _return_value=job.result,
     )
-    if job.state == "buried" and records:
-        update(result, finished_at=local(records[-1].time))
-    if result.status == Status.FAILED and not records:
-        why = f"the job did not run to its end: {job.outcome or job.buried_reason}"
-        result.errors.append(base.TaskError(exception_class_path=_OTHER_ERROR, traceback=why))
+    if result.status == Status.FAILED and (why := _reason_of_cluster(job)):
+        fail(result, f"the job did not run to its end: {why}")
+    if job.result_lost:
+        lost = f"the return value is lost: {job.result_lost}"
+        result.errors.append(base.TaskError(exception_class_path=_LOST_ERROR, traceback=lost))
+
+
+def _reason_of_cluster(job: JobInfo) -> str | None:
+    """Why a job has ended, unless its last failure says it."""
+    why = job.outcome or job.buried_reason
+    return None if job.failure_records and why in ("worker", "attempts", "dead_letter") else why
+
+
+def fail(result: Any, why: str) -> None:
+    """For an ending without an exception of the task."""
+    update(result, status=Status.FAILED)
+    result.errors.append(base.TaskError(exception_class_path=_OTHER_ERROR, traceback=why))

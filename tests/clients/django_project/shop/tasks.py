@@ -7,9 +7,10 @@ import sys
 
 import django
 from asgiref.sync import sync_to_async
-from django.db import connection
+from django.db import connection, transaction
 from django.dispatch import receiver
-from holdfast_queue import Bury, Retry, Return
+from django.utils import translation
+from holdfast_queue import Bury, Retry, Return, Skip
 from holdfast_queue.django import current_job
 
 from tests.harness.wait import wait_until
@@ -28,7 +29,20 @@ def say(*words):
 
 def announce(job, run):
     say("middleware", job.queue)
-    return run()
+    try:
+        return run()
+    finally:
+        say("left job", job.id)
+
+
+def in_french_transaction(job, run):
+    translation.activate("fr")
+    with transaction.atomic():
+        return run()
+
+
+async def pass_on(job, run):
+    return await run()
 
 
 @receiver([signals.task_started, signals.task_finished])
@@ -64,8 +78,16 @@ def fail(context, times):
 
 
 @task
+def fail_until(path):
+    if not os.path.exists(path):
+        raise OutOfStock(path)
+    return "repaired"
+
+
+@task
 def end(how):
-    errors = {"exit": SystemExit(0), "bury": Bury("no"), "retry": Retry(delay=0), "back": Return()}
+    errors = {"exit": SystemExit(0), "bury": Bury("no"), "retry": Retry(delay=0), "back": Return(),
+              "skip": Skip()}
     if current_job().attempt > 1:
         return "again"
     if how == "crash":
@@ -74,6 +96,9 @@ def end(how):
         say("waiting to be cancelled")
         current_job().cancelled.wait()
         raise OutOfStock("cancelled")
+    if how.endswith(" when cancelled"):
+        current_job().cancelled.wait()
+        return errors.get(how.split()[0])
     if how in errors:
         raise errors[how]
     if how.startswith("return "):

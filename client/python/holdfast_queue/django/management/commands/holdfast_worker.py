@@ -18,6 +18,7 @@ from holdfast_queue import HoldfastError, Worker
 from holdfast_queue.django._backend import HoldfastBackend
 from holdfast_queue.django._execution import run_job
 from holdfast_queue.django._framework import task_backends
+from holdfast_queue.django._isolation import around_middleware
 
 _WORKER_OPTIONS = ("concurrency", "processes", "timeout", "stop_timeout", "lease", "name")
 
@@ -44,6 +45,12 @@ def _close_connections() -> None:
         connection.close()
         if hasattr(connection, "close_pool"):
             connection.close_pool()
+
+
+def _enable_health_checks() -> None:
+    """A connection can break while a worker is idle, and a task has one attempt by default."""
+    for database in connections.settings.values():
+        database["CONN_HEALTH_CHECKS"] = True
 
 
 class Command(BaseCommand):
@@ -76,15 +83,17 @@ class Command(BaseCommand):
             self.stdout.write(f"Running the tasks of {', '.join(worker.handlers.queues)}")
             self.stdout.flush()
         _close_connections()
+        _enable_health_checks()
         try:
             worker.run()
         except (HoldfastError, RuntimeError) as error:
             raise CommandError(error) from error
 
     def _create_worker(self, backend: HoldfastBackend, options: dict[str, Any]) -> Worker:
+        middleware = [import_string(path) for path in backend.settings.middleware]
         worker = Worker(
             backend.client,
-            middleware=[import_string(path) for path in backend.settings.middleware],
+            middleware=[around_middleware, *middleware] if middleware else [],
             **{name: options[name] for name in _WORKER_OPTIONS},
         )
         for queue in _queues(backend, options["queue"] or []):

@@ -1,0 +1,117 @@
+"""Keeps the state that one task leaves in Django from reaching the next task."""
+
+from __future__ import annotations
+
+import contextlib
+import contextvars
+import threading
+from collections.abc import Iterator
+from typing import Any, Callable
+
+from django.conf import settings
+from django.core.cache import caches
+from django.db import Error, close_old_connections, connections, reset_queries
+from django.db.transaction import TransactionManagementError
+from django.urls import set_script_prefix, set_urlconf
+from django.utils import timezone, translation
+
+from .._job import Job
+
+# The thread of the job's innermost scope. Async middleware makes a job use two threads.
+_scope: contextvars.ContextVar[int | None] = contextvars.ContextVar("holdfast_scope", default=None)
+_thread = threading.local()
+
+
+@contextlib.contextmanager
+def job_scope() -> Iterator[None]:
+    """Does for a job what Django does around a request. Inside a scope, it does nothing."""
+    outer = _scope.get()
+    if outer == threading.get_ident():
+        yield
+        return
+    before = _scope.set(threading.get_ident())
+    try:
+        if outer is None:
+            # A job has its own context, but old versions of asgiref share state between contexts.
+            translation.deactivate()
+            timezone.deactivate()
+            set_urlconf(None)
+        set_script_prefix(settings.FORCE_SCRIPT_NAME or "/")
+        _reuse_caches()
+        reset_queries()
+        close_old_connections()
+        yield
+    finally:
+        _scope.reset(before)
+        _release_connections()
+
+
+def _reuse_caches() -> None:
+    """Django keeps cache clients in the context, so each job would open new connections."""
+    if not hasattr(_thread, "caches"):
+        _thread.caches = {}
+        for alias in caches:
+            with contextlib.suppress(Exception):  # A broken cache fails only the tasks that use it.
+                _thread.caches[alias] = caches.create_connection(alias)
+    for alias, cache in _thread.caches.items():
+        caches[alias] = cache
+
+
+def around_middleware(job: Job, run: Callable[[], Any]) -> Any:
+    """Goes before the project's middleware, which uses the same connections as the task."""
+    with job_scope():
+        return run()
+
+
+@contextlib.contextmanager
+def no_open_transaction() -> Iterator[None]:
+    """Rolls back the transactions that the block has begun and not ended.
+
+    Raises a TransactionManagementError if the block ends as usual inside `atomic`.
+    """
+    depths = {one.alias: len(one.atomic_blocks) for one in connections.all(initialized_only=True)}
+    unfinished = []
+    try:
+        yield
+    finally:
+        for connection in connections.all(initialized_only=True):
+            if _leave_atomic_blocks(connection, depths.get(connection.alias, 0)):
+                unfinished.append(connection.alias)
+            elif connection.settings_dict["AUTOCOMMIT"] and not connection.in_atomic_block:
+                _close_if_in_transaction(connection)
+    if unfinished:
+        raise TransactionManagementError(
+            f"the task returned inside an atomic block of the database {unfinished[0]!r}, so its "
+            "changes were rolled back"
+        )
+
+
+def _leave_atomic_blocks(connection: Any, depth: int) -> bool:
+    blocks = connection.atomic_blocks[depth:]
+    for block in reversed(blocks):
+        with contextlib.suppress(Error):
+            block.__exit__(TransactionManagementError, None, None)
+    return bool(blocks)
+
+
+def _close_if_in_transaction(connection: Any) -> None:
+    """After a BEGIN in raw SQL, only the driver knows of the transaction."""
+    driver = connection.connection
+    if driver is not None and (
+        connection.autocommit != connection.settings_dict["AUTOCOMMIT"]
+        or getattr(getattr(driver, "info", None), "transaction_status", 0)  # psycopg; 0 is idle
+        or getattr(driver, "in_transaction", False)  # SQLite
+    ):
+        with contextlib.suppress(Error):
+            connection.close()
+
+
+def _release_connections() -> None:
+    """An error here must not change how the job ends."""
+    for connection in connections.all(initialized_only=True):
+        _leave_atomic_blocks(connection, 0)
+        _close_if_in_transaction(connection)
+        with contextlib.suppress(Error):
+            connection.close_if_unusable_or_obsolete()
+    with contextlib.suppress(Exception):  # Each cache's driver has its own errors.
+        caches.close_all()
