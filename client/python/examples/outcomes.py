@@ -15,8 +15,8 @@ def report(job):
     if job.data["kind"] == "busy":
         raise Retry("the printer is busy", delay=30)  # a failure, again in 30 s
     for page in range(job.data["pages"]):
-        if job.cancelled.is_set():  # the lease is lost, or the worker stops
-            raise Return()
+        if job.cancelled.is_set():  # a timeout, a lost lease, or the worker stops
+            return  # not done: the job runs again
         print("page", page)
 
 

@@ -5,9 +5,10 @@ from pathlib import Path
 
 from holdfast_queue import Client
 
+ca = os.getenv("HOLDFAST_CA")
 hf = Client(
     os.environ["HOLDFAST_ENDPOINT"],
-    tls={"ca": Path(os.environ["HOLDFAST_CA"]).read_bytes()},
+    tls={"ca": Path(ca).read_bytes()} if ca else True,  # True: the system's certificates
     token=os.environ["HOLDFAST_TOKEN"],
 )
 hf.enqueue("mail", {"to": "anna"})

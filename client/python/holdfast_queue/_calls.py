@@ -16,6 +16,7 @@ import grpc
 from ._durations import to_proto
 from ._enqueue_stream import EnqueueStream
 from ._errors import HoldfastError, QueueFull, Unavailable, closed, from_grpc, lacks_room
+from ._giving_up import Cause, given_up
 from ._grpc_use import using_grpc
 from ._nodes import Node, Nodes
 from ._old_servers import PROBE, new_option_in, refusal_of
@@ -90,6 +91,7 @@ class Calls:
         *,
         wait_for_room: bool = True,
         maybe_done: bool = False,
+        cause: Cause | None = None,
     ) -> Any:
         """Answers the response, or raises a HoldfastError after `timeout` seconds at the latest.
 
@@ -97,6 +99,7 @@ class Calls:
         round; default: a third of the whole, 5 s at most.
         wait_for_room: False leaves it to the caller to repeat a call that a limit has refused.
         maybe_done: an earlier attempt with this request id may have been executed.
+        cause: shared with earlier calls that this one has waited for.
         """
         method = METHODS[name]
         if method.takes_request_id and not request.request_id:
@@ -105,7 +108,8 @@ class Calls:
                 lifetime = to_proto(request_id_lifetime(timeout))
                 request.MergeFrom(method.request(request_id_lifetime=lifetime))
         repeatable = method.repeatable
-        deadline = time.monotonic() + timeout
+        began, cause = time.monotonic(), cause or Cause()
+        deadline = began + timeout
         share = attempt_timeout or min(timeout / 3, _ATTEMPT_S)
         pause, tries = _PAUSE_MIN_S, 0
         leader = self._leader_for(name, request, timeout)
@@ -120,6 +124,7 @@ class Calls:
             if not isinstance(error, HoldfastError):
                 return error
             maybe_done = maybe_done or not error.outcome_known
+            cause.note(error)
             if leader is not None and _is_fault_of_node(error):
                 self.nodes.move_from(leader, silent=error.code == "DEADLINE_EXCEEDED")
                 leader = None
@@ -138,7 +143,7 @@ class Calls:
                 pause = min(pause * 2, _PAUSE_MAX_S)
                 share *= 2  # perhaps they are not silent, only slow
             if time.monotonic() + wait >= deadline:
-                raise self._given_up(name, timeout, error, maybe_done)
+                raise given_up(name, time.monotonic() - began, cause, error, maybe_done)
             self._on_retry(node, error)
             if self._closed.wait(wait):
                 raise closed(outcome_known=not maybe_done)
@@ -197,16 +202,3 @@ class Calls:
         if method.name == "Enqueue":
             node.shortcut.answered(request.queue)
         return answer
-
-    @staticmethod
-    def _given_up(
-        name: str, timeout: float, last: HoldfastError, maybe_done: bool
-    ) -> HoldfastError:
-        return Unavailable(
-            f"{name} failed for {timeout:g} s, last with: {last.args[0]}",
-            reason="OUTCOME_UNKNOWN" if maybe_done else last.reason,
-            code=last.code,
-            retryable=True,
-            outcome_known=not maybe_done,
-            retry_after=last.retry_after,
-        )

@@ -21,7 +21,7 @@ from ._calls import Calls
 from ._channel import ChannelOptions, only_ca, tls_credentials
 from ._codecs import Codec, check_codec
 from ._durations import Duration, from_proto, seconds, to_proto
-from ._endpoints import parse_endpoints
+from ._endpoints import is_loopback, parse_endpoints
 from ._errors import HoldfastError, Unavailable, closed
 from ._events import Event, Listener, tell
 from ._history_commands import KEEP_S
@@ -82,8 +82,17 @@ class Client(BatchCommands):
         self._options = ChannelOptions(tls=tls_credentials(tls), token=token or "", ca=only_ca(tls))
         self._follow_leaders = _checks.flag(follow_leaders, "follow_leaders")
         self._on_event = on_event
+        self._warn_of_plain_token()
         self._connect()
         _clients.add(self)
+
+    def _warn_of_plain_token(self) -> None:
+        remote = [endpoint for endpoint in self.endpoints if not is_loopback(endpoint)]
+        if remote and self._options.token and not self._options.tls:
+            log.warning(
+                "the token travels in plain text to %s; pass tls=True, or tls={'ca': ...}",
+                ", ".join(remote),
+            )
 
     def _connect(self) -> None:
         self._green = _green.uses_gevent()
@@ -164,9 +173,8 @@ class Client(BatchCommands):
         try:
             return added.outcome(min(limit + 1, threading.TIMEOUT_MAX))
         except FutureTimeout:
-            raise Unavailable(
-                f"the job was not acknowledged within {limit:g} s", retryable=True
-            ) from None
+            message = f"the job was not acknowledged within {limit:g} s{added.cause.beside()}"
+            raise Unavailable(message, retryable=True) from None
 
     def enqueue_and_wait(
         self,

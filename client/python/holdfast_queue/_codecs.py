@@ -40,14 +40,18 @@ class _Refused(Exception):
         self.path = ""
 
 
+def _name(value: object) -> str:
+    return type(value).__name__
+
+
 def _plain(value: Any, special: Callable[[Any], Any] | None) -> Any:
     """Returns the value in JSON's own types. special: converts the types that JSON lacks."""
     if isinstance(value, str):
         if not value.isascii() and _SURROGATE.search(value):
-            raise _Refused(ValueError, "has a lone surrogate, which UTF-8 cannot represent")
+            raise _Refused(ValueError, f"is a {_name(value)} with a lone surrogate")
     elif isinstance(value, float):
         if not math.isfinite(value):
-            raise _Refused(ValueError, f"is {value}, which JSON cannot represent")
+            raise _Refused(ValueError, f"is the {_name(value)} {value}, which JSON lacks")
     elif isinstance(value, (dict, list, tuple)):
         return _plain_parts(value, special)
     elif special is not None:
@@ -59,6 +63,9 @@ def _plain(value: Any, special: Callable[[Any], Any] | None) -> Any:
 
 def _plain_parts(value: Any, special: Callable[[Any], Any] | None) -> Any:
     is_dict = isinstance(value, dict)
+    # In the form data of Django and Flask, items() has only one value for each key.
+    if is_dict and type(value) is not dict and hasattr(type(value), "getlist"):
+        _check_single_values(value)
     parts = {}
     for key, part in value.items() if is_dict else enumerate(value):
         name = _key(key, special is None) if is_dict else key
@@ -74,12 +81,20 @@ def _plain_parts(value: Any, special: Callable[[Any], Any] | None) -> Any:
     return {"$type": "object", "value": parts} if special and "$type" in parts else parts
 
 
+def _check_single_values(form: Any) -> None:
+    for key in form:
+        if len(form.getlist(key)) > 1:
+            why = f"is a {_name(form)} with several values for {key!r}; pass a dict of lists"
+            raise _Refused(TypeError, why)
+
+
 def _key(key: object, converts: bool) -> Any:
     """converts: numbers, booleans and None become text, as in Python's json module."""
     if isinstance(key, str):
         return _plain(key, None)
     if not converts or not (key is None or isinstance(key, (int, float))):
-        raise _Refused(TypeError, f"has the key {key!r}, but JSON has only strings as keys")
+        why = f"has the {_name(key)} key {key!r}, but JSON has only strings as keys"
+        raise _Refused(TypeError, why)
     if WARNS_OF_KEYS.get():
         warnings.warn(
             f"data has a dict with {type(key).__name__} keys, which workers get as strings; "
@@ -91,7 +106,7 @@ def _key(key: object, converts: bool) -> Any:
 
 def _unknown(value: object) -> _Refused:
     hint = "; use Client(codec=TypedJson())" if isinstance(value, _TYPED) else ""
-    return _Refused(TypeError, f"has the type {type(value).__name__}, which JSON lacks{hint}")
+    return _Refused(TypeError, f"has the type {_name(value)}, which JSON lacks{hint}")
 
 
 def _dump(value: Any, special: Callable[[Any], Any] | None) -> bytes:
@@ -122,18 +137,27 @@ def _tagged(value: Any) -> Any:
     raise _unknown(value)
 
 
+def _write_datetime(value: datetime) -> str:
+    # The Timestamp of pandas has nanoseconds. Its NaT has NaN there, and would become the year 1.
+    if getattr(value, "nanosecond", 0) % 1000:
+        why = f"is the {_name(value)} {value}, which a datetime cannot hold; convert or round it"
+        raise _Refused(ValueError, why)
+    return datetime.isoformat(value)
+
+
 def _read_datetime(text: str) -> datetime:
     # Before Python 3.11, fromisoformat takes no Z, and only 3 or 6 decimal places.
     text = re.sub(r"\.(\d+)", lambda match: "." + match[1][:6].ljust(6, "0"), text)
     return datetime.fromisoformat(re.sub("Z$", "+00:00", text))
 
 
+# The methods of the base classes, because a subclass such as an enum may print something else.
 _WRITERS: tuple[tuple[Any, str, Callable[[Any], str]], ...] = (
     (int, "bigint", lambda value: str(int(value))),
-    (datetime, "datetime", datetime.isoformat),  # before date, which is its base class
+    (datetime, "datetime", _write_datetime),  # before date, which is its base class
     (date, "date", date.isoformat),
-    (Decimal, "decimal", str),
-    (UUID, "uuid", str),
+    (Decimal, "decimal", Decimal.__str__),
+    (UUID, "uuid", UUID.__str__),
     (_BYTES, "bytes", lambda value: base64.b64encode(bytes(value)).decode()),
 )
 _READERS: dict[str, Callable[[str], Any]] = {
@@ -190,6 +214,13 @@ def check_codec(codec: Any) -> Codec:
     if not all(callable(getattr(codec, name, None)) for name in ("encode", "decode")):
         raise _checks.wrong_type("codec", codec, "an object with encode and decode")
     return codec  # type: ignore[no-any-return]
+
+
+def encode_text(text: str) -> bytes:
+    try:
+        return str.encode(_plain(text, None))
+    except _Refused as refused:
+        raise refused.kind(f"data {refused.why}") from None
 
 
 def encode(codec: Codec, data: Any) -> bytes:

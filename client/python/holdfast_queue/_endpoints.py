@@ -52,7 +52,9 @@ def _bare_ipv6(text: str) -> str:
 
 def _parse(text: str) -> str:
     if "://" in text:
-        raise _wrong(text, "write HOST:PORT, without " + text[: text.index("://") + 3])
+        scheme = text[: text.index("://") + 3]
+        hint = ", and pass tls=True" if scheme.lower() in ("https://", "grpcs://") else ""
+        raise _wrong(text, f"write HOST:PORT, without {scheme}{hint}")
     if re.search(r"[/@?#=]", text):
         raise _wrong(text, "write HOST:PORT and nothing else")
     if text.startswith("["):
@@ -70,6 +72,16 @@ def _parse(text: str) -> str:
     if not _is_port(port):
         raise _wrong(text, f"{port!r} is not a port number from 1 to 65535")
     return f"{host}:{port}"
+
+
+def is_loopback(endpoint: str) -> bool:
+    """endpoint: as parse_endpoints returns it. It resolves no name."""
+    host = endpoint.rpartition(":")[0].strip("[]").lower()
+    try:
+        address = ipaddress.ip_address(host)
+    except ValueError:
+        return host.removesuffix(".") == "localhost"
+    return (getattr(address, "ipv4_mapped", None) or address).is_loopback
 
 
 def parse_endpoints(endpoints: str | Iterable[str]) -> list[str]:

@@ -35,6 +35,8 @@ class HoldfastError(Exception):
     """
 
     job_id: int | None = None
+    _is_from_node = False  # It came with Holdfast's ErrorInfo.
+    _why = ""  # the end of the message, if the client has given up its retries
 
     def __init__(
         self,
@@ -81,12 +83,14 @@ class Unavailable(HoldfastError):
     """No node could execute the call in time. Check outcome_known before you repeat it."""
 
 
-def _class_of(reason: str, code: str, field: str, retryable: bool) -> type[HoldfastError]:
+def _class_of(reason: str, message: str, field: str, retryable: bool) -> type[HoldfastError]:
     if reason in _QUEUE_FULL:
         return QueueFull
     if reason == "LEASE_INVALID":
         return LeaseLost
-    if reason == "INVALID_FIELD" and field.endswith("body"):
+    # A body can be so large that the node rejects the whole message before it parses it.
+    is_unparsed = field == "request" and "message_bytes_max" in message
+    if reason == "INVALID_FIELD" and (field.endswith("body") or is_unparsed):
         return TooLarge
     return Unavailable if retryable else HoldfastError
 
@@ -115,7 +119,7 @@ def from_status(status: Any, has_details: bool = True) -> HoldfastError:
         kind_of = TooLarge if too_large else Unavailable if retryable else HoldfastError
         return kind_of(status.message, code=code, retryable=retryable)
     retryable = reason in _NOT_NOW or reason in _QUEUE_FULL or reason in _UNKNOWN
-    return _class_of(reason, code, field, retryable)(
+    error = _class_of(reason, status.message, field, retryable)(
         status.message,
         reason=reason,
         code=code,
@@ -124,6 +128,8 @@ def from_status(status: Any, has_details: bool = True) -> HoldfastError:
         retry_after=retry_after,
         field=field,
     )
+    error._is_from_node = True
+    return error
 
 
 def from_grpc(error: Any) -> HoldfastError:

@@ -23,7 +23,7 @@ class Event:
       "failed"        the handler of `job` raised `error`, or took too long
       "buried"        `job` was set aside: no more attempts
       "returned"      `job` was given back without a failure
-      "lease_lost"    the lease of `job` has ended: another worker may run it
+      "lease_lost"    the lease of `job` has ended: it was removed, or another worker may run it
       "blocked"       an `async def` handler blocked the event loop
       "stuck"         the handler of `job` did not stop when asked, and the worker abandoned it
       "refused"       the server refused the worker, and a retry cannot help: the worker ends

@@ -219,6 +219,9 @@ class FakeHoldfast(Client):
         if error is not None and not isinstance(error, (Outcome, HandlerCancelled)) and not retry:
             raise error
 
+    def _warn_of_plain_token(self) -> None:
+        """The fake sends nothing."""
+
     def _follow_gevent(self) -> None:
         """The fake has no threads to replace."""
 

@@ -1,20 +1,14 @@
-"""How the server counts typed attributes, and how it returns them."""
+"""How the server returns typed attributes."""
 
 from __future__ import annotations
 
 import contextlib
 from typing import Any
 
+from ._job_rules import plain_bytes
+
 _PLAIN_BYTES_MAX = 16 << 10
 _PLAIN_KEY_BYTES_MAX = 255
-
-
-def plain_bytes(pairs: Any) -> int:
-    return len("".join([*pairs, *pairs.values()]).encode())
-
-
-def typed_bytes(spec: Any) -> int:
-    return sum(len((one.name + one.type).encode() + one.value) for one in spec.typed_attributes)
 
 
 def attribute_fields(spec: Any) -> dict[str, Any]:

@@ -10,6 +10,7 @@ from ._attributes import JobEnvelope, TypedAttribute, envelope_of, typed_attribu
 from ._codecs import PLAIN_JSON, Codec
 from ._durations import from_proto
 from ._follow_ups import FollowUp, append, to_message
+from ._job_rules import check_job, check_queue
 from ._progress import Reported, to_reported
 from ._results import NO_RESULT
 from ._specs import JobOptions
@@ -99,7 +100,8 @@ class Job:
         """Notes a job to add when this one is done: both happen together, and exactly once.
 
         It takes the options of Client.enqueue, and does not block. If the handler does not succeed,
-        nothing is added. A job can have 100 follow-ups, of 15 MiB in all.
+        nothing is added. A job can have 100 follow-ups, of 15 MiB in all. Raises a ValueError for
+        a follow-up that no server would accept.
 
         join_batch: the new job joins this job's batch, if it has one. It needs the same queue.
         """
@@ -108,7 +110,10 @@ class Job:
         follow_up = FollowUp(queue, data, join_batch=join_batch, **options)
         if follow_up.join_batch and self.batch and follow_up.queue != self.queue:
             raise ValueError(f"join_batch: the batch is in {self.queue}, not in {follow_up.queue}")
-        append(self._follow_ups, to_message(follow_up, "follow_up", self._codec))
+        message = to_message(follow_up, "follow_up", self._codec)
+        check_queue(message.queue)
+        check_job(message.job)
+        append(self._follow_ups, message)
 
     def progress(self, fraction: float | None = None, text: str | None = None) -> None:
         """Says how far the job has come: a fraction from 0 to 1, a text of up to 1 KiB, or both.

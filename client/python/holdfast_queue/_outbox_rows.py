@@ -10,12 +10,12 @@ import re
 from typing import Any
 
 from . import _checks
+from ._job_rules import check_job, check_queue
 
 NO_ROWS = "[]"
 
 _BYTES_MAX = 128 << 20
 _TABLE = re.compile(r"([a-z_][a-z0-9_]{0,62}\.)?[a-z_][a-z0-9_]{0,49}")
-_QUEUE = re.compile(r"(?!-)[A-Za-z0-9\-+/;.$_()]{1,200}")
 _SPANS = ("delay", "lease", "ttl", "dedup_window", "keep_finished", "max_delay")
 _COLUMNS = (
     "queue, body, priority, run_at, attributes, group_name, dedup_key, dedup_scope, on_repeat, "
@@ -50,6 +50,7 @@ def _interval(span: Any) -> str:
 def _row(queue: str, spec: Any) -> dict[str, Any]:
     if spec.typed_attributes:
         raise ValueError("the outbox table cannot hold typed_attributes; put them into the data")
+    check_job(spec)
     attributes = {
         _storable(key, "a key of attributes"): _storable(text, f"attributes[{key!r}]")
         for key, text in spec.attributes.items()
@@ -59,7 +60,7 @@ def _row(queue: str, spec: Any) -> dict[str, Any]:
         "body": "\\x" + spec.body.hex(),
         "priority": spec.priority if spec.HasField("priority") else None,
         "attributes": attributes or None,
-        "group_name": _storable(spec.group, "group") or None,
+        "group_name": spec.group or None,
         "dedup_key": _storable(spec.dedup_key, "dedup_key") or None,
         "dedup_scope": (None, "window", "waiting", "done")[spec.dedup_scope],
         "on_repeat": (None, "keep", "replace")[spec.on_repeat],
@@ -73,11 +74,7 @@ def _row(queue: str, spec: Any) -> dict[str, Any]:
 def to_rows(queue: str, specs: list[Any]) -> str:
     """Returns the parameter of the statement for these JobSpecs."""
     queue = _checks.text(queue, "queue")
-    if not _QUEUE.fullmatch(queue):
-        raise ValueError(
-            f"queue: {queue[:40]!r} must have "
-            "1 to 200 of A-Z a-z 0-9 - + / ; . $ _ ( ), and not begin with -"
-        )
+    check_queue(queue)
     if sum(spec.ByteSize() for spec in specs) > _BYTES_MAX:
         raise ValueError(f"the jobs of one call can have at most {_BYTES_MAX >> 20} MiB")
     return json.dumps([_row(queue, spec) for spec in specs], ensure_ascii=False)

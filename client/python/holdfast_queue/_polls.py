@@ -16,6 +16,7 @@ from typing import Any
 
 from ._durations import to_proto
 from ._errors import HoldfastError, Unavailable, closed, from_grpc
+from ._giving_up import Cause
 from ._grpc_use import using_grpc
 from ._nodes import Node, Nodes
 from ._protocol import METHODS, messages
@@ -68,7 +69,7 @@ class Polls:
 
     def next(self, wait: Wait) -> Steps[Any]:
         give_up = wait.deadline if wait.seen else min(self.now() + self._timeout, wait.deadline)
-        tries = 0
+        tries, cause = 0, Cause()
         with self._lane() as lane:
             while True:
                 yield TURN  # A crowd of polls would block an event loop for many seconds.
@@ -82,6 +83,7 @@ class Polls:
                     wait.memo = "answered"
                     return job
                 wait.memo = None
+                cause.note(error)
                 # The server ends a call when its token expires. The next call may have a fresh one.
                 expired = wait.seen and tries == 1 and error.code == "UNAUTHENTICATED"
                 if not error.retryable and not expired:
@@ -96,7 +98,8 @@ class Polls:
                 if give_up == float("inf"):
                     give_up = now + _OUTAGE_S
                 if now >= min(give_up + self._crowd(), wait.deadline):
-                    message = f"no node answers the wait for job {wait.job_id}: {error.args[0]}"
+                    why = cause.beside(error.args[0])
+                    message = f"no node answers the wait for job {wait.job_id}{why}"
                     raise Unavailable(message, reason=error.reason, code=error.code, retryable=True)
                 if stay or tries % len(self._nodes) == 0:
                     pause = max(error.retry_after, self._backoff(rounds))

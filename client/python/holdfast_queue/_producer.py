@@ -20,6 +20,7 @@ from typing import Any
 from ._calls import Calls, new_request_id, request_id_lifetime
 from ._enqueue_stream import STREAM_BYTES_MAX, StreamBroken
 from ._errors import HoldfastError, Unavailable, closed, from_status
+from ._giving_up import Cause, with_wait
 from ._protocol import messages
 from ._specs import EnqueueResult
 
@@ -35,9 +36,10 @@ _STREAM_TIMEOUT_MIN_S = 0.5  # With less, a stream would often be given up for o
 
 
 class Submitted(Future):  # type: ignore[type-arg]
-    """The future id of a job. duplicate: is set before the id."""
+    """The future id of a job. duplicate: is set before the id. cause: why it takes so long."""
 
     duplicate = False
+    cause = Cause()
 
     def outcome(self, timeout: float | None = None) -> EnqueueResult:
         return EnqueueResult(self.result(timeout), self.duplicate)
@@ -56,7 +58,8 @@ class _Trial:
 class _Waiting:
     spec: Any
     size: int
-    deadline: float
+    began: float
+    timeout: float
     id: Submitted
     trial: _Trial | None = None  # With one, it travels alone: its request id stands for one job.
 
@@ -83,6 +86,7 @@ class Producer:
         self._changed = threading.Condition()
         self._queues: dict[str, deque[_Waiting]] = {}  # with jobs that wait
         self._sending: set[str] = set()  # queues with a message on its way
+        self._causes: dict[str, Cause] = {}  # for the queues in either
         self._jobs = 0  # without an answer, sent ones too
         self._bytes = 0
         self._senders = 0
@@ -99,7 +103,7 @@ class Producer:
         """
         size = spec.ByteSize()
         suits_stream = size <= STREAM_BYTES_MAX and timeout >= _STREAM_TIMEOUT_MIN_S
-        trial, deadline = _Trial(threading.get_ident()), time.monotonic() + timeout
+        trial, began = _Trial(threading.get_ident()), time.monotonic()
         result: EnqueueResult | Submitted | None = None
         try:
             with self._changed:
@@ -112,7 +116,8 @@ class Producer:
             # The job is also repeated if an exception such as KeyboardInterrupt ends the wait.
             with self._changed:
                 if result is None and trial.request is not None:
-                    result = self._repeat(queue, _Waiting(spec, size, deadline, Submitted(), trial))
+                    job = _Waiting(spec, size, began, timeout, Submitted(), trial)
+                    result = self._repeat(queue, job)
                 if self._trial is trial:
                     self._trial = None
                     if self._flushing:
@@ -125,10 +130,10 @@ class Producer:
         With wait=False, it raises BlockingIOError instead of waiting.
         """
         size = spec.ByteSize()
-        deadline = time.monotonic() + timeout
+        began = time.monotonic()
         with self._changed:
             while not self._closed and self._is_full(size):
-                left = deadline - time.monotonic()
+                left = began + timeout - time.monotonic()
                 if not wait:
                     raise BlockingIOError
                 if left <= 0:
@@ -142,7 +147,7 @@ class Producer:
                 self._changed.wait(min(left, threading.TIMEOUT_MAX))
             if self._closed:
                 raise closed()
-            job = _Waiting(spec, size, deadline, Submitted())
+            job = _Waiting(spec, size, began, timeout, Submitted())
             self._append(queue, job)
         return job.id
 
@@ -208,6 +213,7 @@ class Producer:
 
     def _append(self, queue: str, job: _Waiting) -> None:
         self._queues.setdefault(queue, deque()).append(job)
+        job.id.cause = self._causes.setdefault(queue, Cause())
         self._jobs += 1
         self._bytes += job.size
         self._wake_sender(queue)
@@ -257,6 +263,8 @@ class Producer:
             self._send(queue, batch)
             with self._changed:
                 self._sending.discard(queue)
+                if queue not in self._queues:
+                    del self._causes[queue]
                 self._forget(batch)
                 self._changed.notify_all()
 
@@ -266,13 +274,15 @@ class Producer:
 
     def _send(self, queue: str, batch: list[_Waiting]) -> None:
         request = messages.EnqueueRequest(queue=queue, jobs=[job.spec for job in batch])
-        timeout = max(max(job.deadline for job in batch) - time.monotonic(), 0.05)
-        trial, maybe_done = batch[0].trial, batch[0].maybe_done
+        timeout = max(max(job.began + job.timeout for job in batch) - time.monotonic(), 0.05)
+        trial, maybe_done, cause = batch[0].trial, batch[0].maybe_done, batch[0].id.cause
         if trial is not None:
             request.request_id = trial.request.request_id
             request.request_id_lifetime.CopyFrom(trial.request.request_id_lifetime)
         try:
-            results = self._calls.call("Enqueue", request, timeout, maybe_done=maybe_done).results
+            answer = self._calls.call(
+                "Enqueue", request, timeout, maybe_done=maybe_done, cause=cause
+            )
         except HoldfastError as error:
             if len(batch) > 1 and error.outcome_known and not error.retryable:
                 # One bad job must not refuse the others.
@@ -280,12 +290,13 @@ class Producer:
                     self._send(queue, [job])
                 return
             for job in batch:
-                _settle(job.id, 0, error)
+                _settle(job.id, 0, with_wait(error, "Enqueue", time.monotonic() - job.began))
         except BaseException as error:  # whoever waits must hear of it
             for job in batch:
                 _settle(job.id, 0, error)
         else:
-            for job, result in zip(batch, results):
+            cause.explanation = ""
+            for job, result in zip(batch, answer.results):
                 refused = from_status(result.error) if result.HasField("error") else None
                 job.id.duplicate = result.deduplicated
                 _settle(job.id, result.job_id, refused)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import Any, TypedDict
 
-from ._codecs import PLAIN_JSON, WARNS_OF_KEYS, Codec, PlainJson, TypedJson, encode
+from ._codecs import PLAIN_JSON, WARNS_OF_KEYS, Codec, PlainJson, TypedJson, encode, encode_text
 from ._failures import message_of
 
 BYTES, TEXT, JSON, LOST, NONE = 1, 2, 3, 4, 5
@@ -36,7 +36,7 @@ def _encode(codec: Codec, value: Any) -> Result:
     if not _writes_json(codec):
         return Result(format=BYTES, value=encode(codec, value))
     if isinstance(value, str):
-        return Result(format=TEXT, value=value.encode())
+        return Result(format=TEXT, value=encode_text(value))
     if isinstance(value, (bytes, bytearray, memoryview)):
         return Result(format=BYTES, value=bytes(value))
     return Result(format=JSON, value=encode(codec, value))

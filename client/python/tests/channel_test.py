@@ -2,10 +2,12 @@
 
 import logging
 import pathlib
+import re
 import signal
 import subprocess
 import tempfile
 import threading
+import time
 import unittest
 from concurrent import futures
 from typing import Any
@@ -106,9 +108,9 @@ def serve(test: unittest.TestCase, handler: Any, pair: Any = None) -> str:
     return f"127.0.0.1:{port}"
 
 
-def refuse(context: Any, code: grpc.StatusCode, reason: str) -> None:
+def refuse(context: Any, code: grpc.StatusCode, reason: str, message: str = "") -> None:
     """Ends a call as Holdfast does."""
-    status = status_pb2.Status(code=code.value[0])
+    status = status_pb2.Status(code=code.value[0], message=message)
     status.details.add().Pack(error_details_pb2.ErrorInfo(reason=reason, domain="holdfast"))
     context.set_trailing_metadata([("grpc-status-details-bin", status.SerializeToString())])
     context.abort(code, "")
@@ -197,6 +199,44 @@ class OutcomeTest(unittest.TestCase):
                 hf, self.server.calls, self.server.on_call = self.client(), [], on_call
                 self.assertEqual(self.outcome(hf), (reason, is_known))
                 self.assertEqual(self.outcome(hf), (reason, True))
+
+
+class StoppedShardTest(unittest.TestCase):
+    """Errors once named only the last attempt, and only the time since the last call began."""
+
+    def setUp(self) -> None:
+        self.attempts = 0
+        self.hf = Client(serve(self, self))
+        self.addCleanup(self.hf.close)
+
+    def service(self, details: Any) -> Any:
+        def fail(request: Any, context: Any) -> None:
+            self.attempts += 1
+            if self.attempts == 1:
+                refuse(context, grpc.StatusCode.UNAVAILABLE, "NODE_UNAVAILABLE", "no leader")
+            context.abort(grpc.StatusCode.UNAVAILABLE, "dead endpoint")
+
+        return grpc.unary_unary_rpc_method_handler(fail)
+
+    def test_a_call_names_the_cause_that_a_node_gave(self) -> None:
+        with self.assertRaisesRegex(HoldfastError, r"failed for [\d.]+ s: no leader, last with"):
+            self.hf.call("GetQueue", name="q", timeout=2)
+
+    def test_a_wait_names_it(self) -> None:
+        with self.assertRaisesRegex(HoldfastError, "job 1: no leader, last with"):
+            self.hf.wait_for_job(1, timeout=2)
+
+    def test_a_job_behind_another_states_its_whole_wait_and_the_cause(self) -> None:
+        first = self.hf.submit("q", 0, timeout=3)
+        wait_until(lambda: self.attempts)
+        began = time.monotonic()
+        second = self.hf.submit("q", 1, timeout=1)
+        with self.assertRaisesRegex(HoldfastError, "no leader"):
+            self.hf.enqueue("q", 2, timeout=0.1)
+        self.assertIn("no leader", str(first.exception(PATIENCE_S)))
+        message = str(second.exception(PATIENCE_S))
+        waited = float(re.search(r"failed for ([\d.]+) s: no leader", message)[1])
+        self.assertTrue(1 <= waited <= time.monotonic() - began + 0.05, message)
 
 
 class StreamTest(unittest.TestCase):

@@ -18,7 +18,7 @@ from typing import Any
 from conformance_endings import act_out
 from conformance_features import drive, say, serve
 
-from holdfast_queue import Client, Event, FakeHoldfast, Job, RetryPolicy, Unavailable, Worker
+from holdfast_queue import Client, Event, FakeHoldfast, Job, RetryPolicy, Skip, Unavailable, Worker
 
 TWO_ERRORS = [OSError("first"), OSError("second")]
 SLOW_S = 3.0  # longer than the suite's lease
@@ -76,7 +76,8 @@ def handle(job: Job) -> Any:
     time.sleep(SLOW_S if kind == "slow" else job.data["ms"] / 1000)
     if kind == "poison" or (kind == "fail_once" and job.attempt == 1):
         raise RuntimeError(f"{kind} in attempt {job.attempt}")
-    return None
+    # The work is complete, even if the worker has had doubts about its lease during a failover.
+    return Skip() if job.cancelled.is_set() else None
 
 
 def report(event: Event) -> None:

@@ -6,7 +6,6 @@ ENDINGS_FORM chooses the handlers: "def" (the default), "async" or "processes".
 from __future__ import annotations
 
 import asyncio
-import builtins
 import contextlib
 import contextvars
 import os
@@ -42,10 +41,6 @@ ERRORS: dict[str, Callable[[], Exception]] = {
 }
 _failed_once: set[int] = set()
 _detached: list[asyncio.Future[Any]] = []
-
-
-def group_class() -> Any:
-    return getattr(builtins, "ExceptionGroup", None) or __import__("exceptiongroup").ExceptionGroup
 
 
 def throw(name: str | None) -> None:
@@ -122,7 +117,7 @@ def end(job: Job) -> Any:
     if name in ERRORS:
         throw(name)
     parts = name.removeprefix("wrapped_").split("+")
-    raise group_class()("several", [ERRORS[part]() for part in parts])
+    raise ExceptionGroup("several", [ERRORS[part]() for part in parts])  # noqa: F821
 
 
 def handle(job: Job) -> Any:

@@ -219,7 +219,9 @@ class ContainerTest(unittest.TestCase):
             lambda: [[map(print, "ab")]],
             lambda: [give([lambda: None]), give(Skip())],
         ):
-            self.assertEqual(ending(lambda job, make=make: make(), rescue), ("delayed", "TypeError"))
+            self.assertEqual(
+                ending(lambda job, make=make: make(), rescue), ("delayed", "TypeError")
+            )
 
     def test_cycles_and_depth_do_no_harm(self) -> None:
         for inner, state in ((1, "done"), (KeyError(), "delayed")):

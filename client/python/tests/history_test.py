@@ -37,7 +37,7 @@ KEPT = [None, 0, False, "", "é", b"", b"\xff", {"a": [1.5, None]}, b"x" * (256 
 LOST = {
     "type set": {1},
     "contains itself": CYCLE,
-    r"result\['n'\] is nan": {"n": float("nan")},
+    r"result\['n'\] is the float nan": {"n": float("nan")},
     "surrogate": "\ud800",
     "type lock": [threading.Lock()],
     "262145 bytes": b"x" * ((256 << 10) + 1),

@@ -15,6 +15,7 @@ import sys
 import tempfile
 import threading
 import unittest
+from importlib import metadata
 from typing import Callable
 
 from node_case import wait_until
@@ -38,6 +39,11 @@ class PagesTest(unittest.TestCase):
             self.assertTrue(blocks, page)
             for block in blocks:
                 self.assertTrue(any(block in example for example in examples), f"{page}:\n{block}")
+
+    def test_the_page_states_the_lowest_version_of_each_dependency(self) -> None:
+        for dependency in metadata.requires("holdfast-queue"):
+            name, version = re.findall(r"[\w.-]+", dependency)
+            self.assertIn(f"| `{name}` | {version} |", pages.section("python", "Install"))
 
 
 class ExamplesTest(unittest.TestCase):

@@ -1,12 +1,15 @@
 """Endpoints, durations and errors: what users write, and what they get to read."""
 
+from __future__ import annotations
+
 import datetime
 import unittest
+from unittest import mock
 
 from google.protobuf import any_pb2
 from google.rpc import error_details_pb2, status_pb2
 
-from holdfast_queue import Client, LeaseLost, TooLarge, Unavailable
+from holdfast_queue import Client, FakeHoldfast, LeaseLost, TooLarge, Unavailable
 from holdfast_queue._durations import describe, seconds
 from holdfast_queue._endpoints import parse_endpoints
 from holdfast_queue._errors import from_status
@@ -27,6 +30,8 @@ class EndpointsTest(unittest.TestCase):
         for text, message in (
             ("", "HOST:PORT"),
             ("http://a:1", "without http://"),
+            ("https://a:1", "without https://, and pass tls=True"),
+            ("grpcs://a:1", "without grpcs://, and pass tls=True"),
             ("a:0", "1 to 65535"),
             (":7400", "host is missing"),
             ("a/b", "nothing else"),
@@ -34,6 +39,34 @@ class EndpointsTest(unittest.TestCase):
         ):
             with self.assertRaisesRegex(ValueError, message):
                 parse_endpoints(text)
+
+
+class PlainTokenTest(unittest.TestCase):
+    """A client connects at its first call, so these send nothing."""
+
+    def warnings(self, endpoints: str, kind: type[Client] = Client, **options: object) -> list[str]:
+        with mock.patch("holdfast_queue._client.log") as log:
+            kind(endpoints, **options).close()
+        return [call.args[0] % call.args[1:] for call in log.warning.call_args_list]
+
+    def test_a_token_without_tls_causes_one_warning(self) -> None:
+        for token in ("secret", lambda: "secret"):
+            (warning,) = self.warnings("127.0.0.1,a.invalid,localhost.invalid", token=token)
+            self.assertIn("plain text to a.invalid:7400, localhost.invalid:7400;", warning)
+            self.assertNotIn("secret", warning)
+
+    def test_loopback_tls_and_the_fake_cause_none(self) -> None:
+        loopback = "127.0.0.1,127.8.0.1:1,LocalHost,::1,[::ffff:127.0.0.1]"
+        self.assertEqual(self.warnings(loopback, token="secret"), [])
+        self.assertEqual(self.warnings("a.invalid"), [])
+        self.assertEqual(self.warnings("a.invalid", FakeHoldfast, token="secret"), [])
+        for tls in (True, {}):
+            self.assertEqual(self.warnings("a.invalid", token="secret", tls=tls), [])
+
+    def test_a_half_filled_tls_option_is_an_error(self) -> None:
+        for tls in ({"ca": None}, {"ca": ""}, {"cert": "-----BEGIN "}, {"key": None}, "true"):
+            with self.assertRaisesRegex((TypeError, ValueError), "tls"):
+                Client(tls=tls, token="secret")
 
 
 class DurationTest(unittest.TestCase):

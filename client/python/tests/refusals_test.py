@@ -1,12 +1,19 @@
 """The fake refuses what a real node refuses, and accepts what it accepts."""
 
+from unittest import mock
+
 from node_case import NodeTest, main
 
-from holdfast_queue import FakeHoldfast, FollowUp, HoldfastError, RateLimit, RetryPolicy
+from holdfast_queue import FakeHoldfast, FollowUp, HoldfastError, RateLimit, RetryPolicy, TooLarge
+from holdfast_queue.outbox import Outbox
 
 
 def enqueue(data=0, queue=None, **options):
-    return lambda hf, q: hf.enqueue(q if queue is None else queue, data, **options)
+    def call(hf, q):
+        return hf.enqueue(q if queue is None else queue, data, **options)
+
+    call.job = ("q" if queue is None else queue, data, options)
+    return call
 
 
 def update(**options):
@@ -172,6 +179,36 @@ class RefusalsTest(NodeTest):
                 served = answer(call, self.hf, f"q{number}")
                 self.assertEqual(answer(call, FakeHoldfast(), f"q{number}"), served)
                 self.assertEqual(served is None, call in ACCEPTED, served)
+
+    def test_follow_ups_and_outbox_rows_fail_at_the_call_if_no_node_would_accept_them(self):
+        """The other test shows that a node accepts and rejects these jobs."""
+        far = enqueue(run_at="2199-01-01T00:00Z")
+        self.assertIsNotNone(answer(far, self.hf, self.queue))
+        for number, call in enumerate([*ACCEPTED, *REFUSED, far]):
+            if not hasattr(call, "job"):
+                continue
+            queue, data, options = call.job
+            # A node with a higher --max-body-bytes accepts these.
+            is_possible = call in ACCEPTED or isinstance(data, bytes)
+            job, database = FakeHoldfast().make_job(0), mock.MagicMock(["cursor"])
+            ways = [(job.follow_up, [queue, data])]
+            if "typed_attributes" not in options:
+                ways.append((Outbox().enqueue, [database, queue, data]))
+            for way, arguments in ways:
+                with self.subTest(number=number, way=way.__name__):
+                    if is_possible:
+                        way(*arguments, **options)
+                    else:
+                        name = "|".join(options) or "queue"
+                        self.assertRaisesRegex(ValueError, name, way, *arguments, **options)
+                        database.cursor.assert_not_called()
+
+    def test_every_oversized_body_is_too_large(self):
+        for size in (2 << 20, 17 << 20):
+            self.assertRaises(TooLarge, self.hf.enqueue, self.queue, bytes(size))
+        job = FakeHoldfast().make_job(0)
+        self.assertRaises(TooLarge, job.follow_up, "q", bytes((64 << 20) + 1))
+        job.follow_up("q", bytes(64 << 20))
 
     def test_the_fake_names_what_it_does_not_model(self):
         for name, call in {

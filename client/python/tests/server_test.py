@@ -340,8 +340,9 @@ class WorkerTest(ServerTest):
         self.hf.close()
         self.hf = Client(self.cluster.endpoints)
         self.assertEqual(self.counts().reserved, 1)
-        release.set()
-        wait_until(lambda: self.counts().total_deleted == 1)
+        release.set()  # It was cancelled, so its return gives the job back.
+        wait_until(lambda: self.kinds() == ["returned"])
+        self.assertEqual((self.counts().ready, self.counts().total_deleted), (1, 0))
 
     def test_a_handler_that_blocks_the_event_loop_is_told_of(self) -> None:
         async def handler(job: Job) -> None:

@@ -29,6 +29,8 @@ from holdfast_queue import (
     Worker,
 )
 
+TOO_LARGE = bytes((1 << 20) + 1)  # Only the server knows this limit.
+
 
 def jobs_of(hf, queue, states=("ready", "delayed", "reserved", "buried")):
     try:
@@ -180,7 +182,7 @@ class RulesTest(NodeTest):
 
         def handle(job):
             ending = endings[job.data]
-            job.follow_up("a b" if ending == "refused" else f"{job.queue}.next", job.data)
+            job.follow_up(f"{job.queue}.next", TOO_LARGE if ending == "refused" else job.data)
             if ending == "repeated" and not hasattr(job, "again"):
                 job.again = True
                 raise TimeoutError
@@ -211,7 +213,7 @@ class RulesTest(NodeTest):
             self.assertEqual(added, [0, 1, 8], place)
             self.assertEqual(sorted(job.data for job in jobs_of(hf, queue)), [2, 3, 4, 5, 6])
             (record,) = hf.get_job(ids[6]).failure_records
-            self.assertRegex(record.message, r"refused the job's follow-ups.*follow_ups\[0\].queue")
+            self.assertRegex(record.message, r"refused the job's follow-ups.*follow_ups\[0\].*body")
 
     def test_a_failure_leaves_out_the_noted_follow_ups(self):
         hf = FakeHoldfast()
@@ -319,17 +321,17 @@ class WorkerTest(NodeTest):
 
     def test_a_run_stops_at_refused_follow_ups(self):
         self.hf.update_queue(self.queue, group_runs=True, group_failure="wait")
-        self.hf.enqueue_many(self.queue, ["ok", "ok", "a b", "late"], group="g")
+        self.hf.enqueue_many(self.queue, ["ok", "ok", "large", "late"], group="g")
         ran = []
 
         def handle(job):
             ran.append(job.data)
-            job.follow_up(job.data, 0)
+            job.follow_up(job.data, TOO_LARGE if job.data == "large" else 0)
 
         with contextlib.closing(self.work(handle, backoff="1h")):
             wait_until(lambda: len(self.kinds()) == 4)
         self.assertEqual(self.kinds(), ["done", "done", "failed", "returned"])
-        self.assertEqual(ran, ["ok", "ok", "a b"])
+        self.assertEqual(ran, ["ok", "ok", "large"])
 
     @contextlib.contextmanager
     def watching(self, trouble=lambda answer: answer):
@@ -399,7 +401,7 @@ class WorkerTest(NodeTest):
     def test_an_old_server_is_named(self):
         self.hf.enqueue(self.queue, 0)
         with self.watching(lambda _: HoldfastError("", code="UNIMPLEMENTED")):
-            worker = self.work(lambda job: job.follow_up("a b", 0), backoff="1h")
+            worker = self.work(lambda job: job.follow_up("next", TOO_LARGE), backoff="1h")
             wait_until(self.kinds)
             worker.close()
         self.assertIn(
