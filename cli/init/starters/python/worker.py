@@ -1,9 +1,13 @@
 import os
+from pathlib import Path
 
 from holdfast_queue import Client, Job, Worker
 
-nodes = os.getenv("HOLDFAST_ENDPOINT") or "127.0.0.1:7400,127.0.0.1:7401,127.0.0.1:7402"
-worker = Worker(Client(nodes, token=os.getenv("HOLDFAST_TOKEN", "")))
+nodes = os.getenv("HOLDFAST_ENDPOINT") or "127.0.0.1:7400"
+files = {name: os.getenv(f"HOLDFAST_{name.upper()}") for name in ("ca", "cert", "key")}
+pems = {name: Path(file).read_bytes() for name, file in files.items() if file}
+use_tls = os.getenv("HOLDFAST_USE_TLS", "").lower() not in ("", "0", "false", "no", "off")
+worker = Worker(Client(nodes, tls=pems or use_tls, token=os.getenv("HOLDFAST_TOKEN", "")))
 
 
 @worker.job("mail")
