@@ -19,21 +19,30 @@ import tempfile
 import tomllib
 import zipfile
 
-from tests.clients import library, pages, starters
+from tests.clients import handler_endings, library, pages, starters
 from tests.clients.cluster import Cluster
 
 ROOT = pathlib.Path.cwd()
 PACKAGE = pathlib.Path("client", "python")
 TESTS = PACKAGE / "tests"
-WITHOUT_NODE = ("parsing", "fake", "channel")
+WITHOUT_NODE = ("parsing", "fake", "channel", "codecs")
 # The slowest first. They spend most of their time waiting, so several run at once.
 WITH_NODE = ("handler_forms", "server", "hosts", "processes", "pages", "survival", "values",
              "refusals", "commands", "groups", "workflows", "history", "push", "tracing",
-             "attributes")
+             "attributes", "endings")
 TEST_PACKAGES = ("gevent", "gunicorn", "pytest", "opentelemetry-sdk")
 INSTALL = ("-m", "pip", "install", "--quiet", "--disable-pip-version-check")
 TESTS_AT_ONCE = 3
 TEST_TIMEOUT_S = 600
+# Without this condition in _chain.py, a handler that returns after a cancellation counts as done.
+RULE = "if self._fault is None and not self._skipped and self._is_cancelled(index):"
+WITHOUT_RULE = {
+    "return timeout - -": "done",
+    "return stop - -": "done",
+    "return middleware limit -": "done",
+    "return timeout - good": "done+1",
+    "return stop - good": "done+1",
+}
 
 
 def run(*command, **kwargs):
@@ -134,9 +143,58 @@ def run_tests(holdfast, python, folder):
         raise SystemExit("tests of the package failed")
 
 
+def endings_subject(python: pathlib.Path, *variables: str) -> handler_endings.Subject:
+    command = ["env", *variables, str(python), str(TESTS / "conformance.py")]
+    return handler_endings.Subject("python", command)
+
+
+def check_async_endings(holdfast: str, python: pathlib.Path) -> None:
+    """library.check runs the table with `def` handlers."""
+    handler_endings.check(holdfast, endings_subject(python, "ENDINGS_FORM=async"))
+
+
+def check_process_endings(holdfast: str, python: pathlib.Path) -> None:
+    """A child is killed 2 s after its timeout, so its futures may end before the gate opens."""
+    subject = endings_subject(python, "ENDINGS_FORM=processes")
+    for row, outcome in handler_endings.disagreements(holdfast, subject).items():
+        was_killed = row.has_futures and row.cancel == "timeout"
+        assert was_killed and outcome.startswith(f"{row.outcome}, before"), f"{row}: {outcome}"
+    print("python agrees on the endings in child processes", flush=True)
+
+
+def check_table_finds_a_changed_rule(holdfast: str, python: pathlib.Path,
+                                     folder: pathlib.Path) -> None:
+    """Runs the table on a copy of the installed package that lacks one rule."""
+    (installed,) = python.parent.parent.glob("lib/*/site-packages/holdfast_queue")
+    chain = shutil.copytree(installed, folder / "holdfast_queue") / "_chain.py"
+    source = chain.read_text(encoding="utf-8")
+    assert source.count(RULE) == 1, "RULE must quote _chain.py"
+    chain.write_text(source.replace(RULE, "if False:"), encoding="utf-8")
+    wrong = handler_endings.disagreements(holdfast, endings_subject(python, f"PYTHONPATH={folder}"))
+    assert {str(row): outcome for row, outcome in wrong.items()} == WITHOUT_RULE, wrong
+    print(f"without one rule, python disagrees on the {len(wrong)} expected endings", flush=True)
+
+
+def check_starter_with_tls(holdfast: str, python: pathlib.Path, folder: pathlib.Path) -> None:
+    """The node accepts only TLS. HOLDFAST_USE_TLS alone trusts gRPC's default certificates."""
+    run(holdfast, "init", "python", "--dir", folder, stdout=subprocess.DEVNULL)
+    with Cluster(holdfast, nodes=1, tls=True, auth=True) as cluster:
+        of_tls = ("HOLDFAST_CA", "HOLDFAST_CERT", "HOLDFAST_KEY", "HOLDFAST_USE_TLS")
+        plain = {name: value for name, value in cluster.environment.items() if name not in of_tls}
+        ca = cluster.environment["HOLDFAST_CA"]
+        for variables in ({"HOLDFAST_CA": ca},
+                          {"HOLDFAST_USE_TLS": "1", "GRPC_DEFAULT_SSL_ROOTS_FILE_PATH": ca}):
+            run(python, folder / "producer.py", env=plain | variables, timeout=pages.PATIENCE_S)
+            assert pages.expect_mail([python, folder / "worker.py"], plain | variables) == 0
+
+
 def check_package(holdfast, python, folder):
     run_tests(holdfast, python, folder)
     starters.check_starter(holdfast, "python", python, folder / "my starter")
+    check_async_endings(holdfast, python)
+    check_process_endings(holdfast, python)
+    check_table_finds_a_changed_rule(holdfast, python, folder / "changed")
+    check_starter_with_tls(holdfast, python, folder / "secure starter")
     starters.check_secure(holdfast, [python, PACKAGE / "examples/secure.py"])
     check_stubs(python, folder)
     check_first_program(holdfast, python, folder)
