@@ -21,6 +21,7 @@ from tests.outbox.postgres import Postgres
 HOLDFAST = os.environ["HOLDFAST_BIN"]
 SCRATCH = pathlib.Path(os.environ["OUTBOX_SCRATCH"])
 RELAY = SCRATCH / "holdfast-relay"
+EARLIER_RELAY = SCRATCH / "earlier-relay"  # only with --upgrade
 
 
 @functools.cache
@@ -49,6 +50,8 @@ def node_project():
 
 
 class Case(unittest.TestCase):
+    program = RELAY
+
     def setUp(self):
         self.queue = "q" + uuid.uuid4().hex
         self.use_node(shared_node())
@@ -75,10 +78,10 @@ class Case(unittest.TestCase):
         return {"DATABASE_URL": self.url, "HOLDFAST_ENDPOINT": self.node.address}
 
     def command(self, *arguments, **options):
-        return run(RELAY, *arguments, env=self.env, **options)
+        return run(self.program, *arguments, env=self.env, **options)
 
     def relay(self, *flags):
-        relay = self.enterContext(Process([RELAY, "--poll=50ms", *flags], env=self.env))
+        relay = self.enterContext(Process([self.program, "--poll=50ms", *flags], env=self.env))
         relay.wait_until(lambda: "relay started" in relay.log.read_text())
         self.last_relay = relay
         return relay

@@ -1,4 +1,7 @@
-"""Runs transactions while relays, leaders and PostgreSQL fail. Each commit must give one job."""
+"""Runs transactions while relays, leaders and PostgreSQL fail, and the table is reset or copied.
+
+Each commit must give one job. A row that a reset has removed may also give none.
+"""
 
 import contextlib
 import multiprocessing
@@ -18,27 +21,31 @@ from tests.harness.process import Process, run
 from tests.harness.wait import wait_until
 from tests.outbox import workload
 from tests.outbox.case import HOLDFAST, RELAY, postgres
+from tests.outbox.postgres import Postgres
+
+NUMBERS = "SELECT convert_from(body, 'UTF8')::integer FROM holdfast_outbox"
 
 
 class Chaos(contextlib.ExitStack):
     """Three nodes, three relays, a worker and the producers. Each fault is a context manager."""
 
-    def start(self):
+    def start(self, programs=(RELAY,) * 3):
         seed = int(os.environ.get("HOLDFAST_SEED") or random.getrandbits(32))
         print(f"seed {seed}", flush=True)
         self.random = random.Random(seed)
         self.url = postgres().create_database()
         self.cluster = self.enter_context(Cluster(HOLDFAST, 3, shards=2))
         env = {"DATABASE_URL": self.url, "HOLDFAST_ENDPOINT": self.cluster.endpoints}
-        run(RELAY, "migrate", env=env)
+        run(programs[0], "migrate", env=env)
         self.sql("CREATE TABLE orders (n integer)")
-        self.relays = [self.enter_context(Process([RELAY], env=env)) for _ in range(3)]
+        self.relays = [self.enter_context(Process([program], env=env)) for program in programs]
         self.producers = self.enter_context(
             ProcessPoolExecutor(workload.PRODUCERS, multiprocessing.get_context("spawn")))
         self.hf = self.enter_context(Client(self.cluster.endpoints, timeout=120))
         for queue in workload.QUEUES:
             self.hf.update_queue(queue, default_lease="5s")
         self.jobs, self.handled, self.begun = [], {}, 0
+        self.removed, self.committed_in_copies, self.set_aside_in_copies = set(), set(), 0
         worker = Worker(self.hf, concurrency=64)
         for queue in workload.QUEUES:
             worker.job(queue)(self.handle)
@@ -53,8 +60,8 @@ class Chaos(contextlib.ExitStack):
         self.handled.setdefault(job.data, time.monotonic())
         self.jobs.append((job.id, job.data))
 
-    def sql(self, statement):
-        with psycopg.connect(self.url) as connection:
+    def sql(self, statement, url=None):
+        with psycopg.connect(url or self.url) as connection:
             cursor = connection.execute(statement)
             return [row[0] for row in cursor] if cursor.description else []
 
@@ -111,6 +118,68 @@ class Chaos(contextlib.ExitStack):
         self.leader().restart().wait_ready()
         yield
 
+    def reset(self, *statements):
+        """Empties the table twice. So the claims that the relays leave open have low ids."""
+        def empty_during_a_call(kill):
+            with psycopg.connect(self.url) as connection:
+                connection.execute("LOCK holdfast_outbox")
+                rows = connection.execute(NUMBERS).fetchall()
+                is_open = connection.execute(
+                    "SELECT FROM holdfast_outbox_claims WHERE row_ids IS NOT NULL").rowcount
+                if not is_open and not all(share.done() for share in self.shares):
+                    return False
+                if kill:
+                    for relay in self.relays:
+                        relay.kill()
+                    connection.execute("SELECT pg_terminate_backend(pid) FROM pg_stat_activity "
+                                       "WHERE application_name = 'holdfast-relay'")
+                for statement in statements:
+                    connection.execute(statement)
+            self.removed |= {n for (n,) in rows}
+            return True
+
+        wait_until(lambda: empty_during_a_call(kill=False))
+        wait_until(lambda: empty_during_a_call(kill=True))
+        for relay in self.relays:
+            relay.start()
+        return contextlib.nullcontext()
+
+    def truncate(self):
+        return self.reset("TRUNCATE holdfast_outbox RESTART IDENTITY")
+
+    def reset_sequence(self):
+        return self.reset("DELETE FROM holdfast_outbox",
+                          "SELECT setval('holdfast_outbox_id_seq', 1, false)")
+
+    @contextlib.contextmanager
+    def relay_copy(self, url):
+        """Relays a copy to the same queues, once the original has sent the rows that they share."""
+        shared = set(self.sql(NUMBERS, url))
+        wait_until(lambda: shared.isdisjoint(self.sql(NUMBERS)), "the original to go on")
+        last = min(self.committed_in_copies, default=0)
+        own = [n for n in range(last - 300, last) if workload.group_of(n) is None]
+        workload.produce(url, own)
+        self.committed_in_copies |= set(self.sql("SELECT n FROM orders WHERE n < 0", url))
+        env = {"DATABASE_URL": url, "HOLDFAST_ENDPOINT": self.cluster.endpoints}
+        with Process([RELAY], env=env) as relay, self.kill_relays():
+            yield
+            relay.wait_until(lambda: not self.sql(NUMBERS + " WHERE refusal IS NULL", url))
+        left = set(self.sql(NUMBERS, url))
+        assert left <= shared, f"the copy has set its own rows aside: {left - shared}"
+        self.set_aside_in_copies += len(left)
+
+    def copy_from_template(self):
+        return self.relay_copy(postgres().copy_from_template(self.url))
+
+    def copy_from_dump(self):
+        return self.relay_copy(postgres().copy_from_dump(self.url))
+
+    @contextlib.contextmanager
+    def copy_files(self):
+        with (contextlib.closing(Postgres(postgres())) as server,
+              self.relay_copy(server.same_database(self.url))):
+            yield
+
     def drain(self):
         with psycopg.connect(self.url, autocommit=True) as connection:
             sql = "SELECT max(id) IS NULL FROM holdfast_outbox"
@@ -125,13 +194,14 @@ class Chaos(contextlib.ExitStack):
     def round(self, count, fault, pause_s):
         self.fault = fault.__name__
         first, self.begun = self.begun, self.begun + count
-        shares = [self.producers.submit(workload.produce, self.url,
-                                        range(first + p, self.begun, workload.PRODUCERS), pause_s)
-                  for p in range(workload.PRODUCERS)]
+        self.shares = [
+            self.producers.submit(workload.produce, self.url,
+                                  range(first + p, self.begun, workload.PRODUCERS), pause_s)
+            for p in range(workload.PRODUCERS)]
         moment = len(self.handled) + self.random.randint(1, count // 4)
         wait_until(lambda: len(self.handled) >= moment, "jobs to arrive")
         with fault():
-            times = {n: at for share in shares for n, at in share.result().items()}
+            times = {n: at for share in self.shares for n, at in share.result().items()}
         self.drain()  # The next fault should meet relays that are at work.
         return times
 
@@ -146,14 +216,16 @@ class Chaos(contextlib.ExitStack):
             times |= self.round(count // len(faults), fault, pause_s)
         wait_until(lambda: not self.has_jobs(), "the worker to finish")
         committed = set(self.sql("SELECT n FROM orders"))
-        found = workload.violations(committed, self.jobs)
+        committed -= self.removed - self.handled.keys()
+        found = workload.violations(committed | self.committed_in_copies, self.jobs)
         assert not found, f"{len(found)} violations: {found[:20]}"
         assert all(relay.running() for relay in self.relays)
         lags_ms = [1000 * (self.handled[n] - at) for n, at in times.items() if n in committed]
-        assert 0.85 * count < len(lags_ms) <= 0.9 * count, f"{len(lags_ms)} commits"
+        commits = len(times.keys() & (committed | self.removed))
+        assert 0.85 * count < commits <= 0.9 * count, f"{commits} commits"
         rate = count / (max(self.handled.values()) - min(times.values()))
         cuts = statistics.quantiles(lags_ms, n=100)
-        print(f"{title}: {count} transactions, {len(lags_ms)} commits and jobs, {rate:.0f} "
+        print(f"{title}: {count} transactions, {commits} commits, {len(lags_ms)} jobs, {rate:.0f} "
               f"transactions/s; commit to handler: median {cuts[49]:.1f} ms, "
               f"p99 {cuts[98]:.1f} ms, max {max(lags_ms):.0f} ms", flush=True)
 
@@ -171,9 +243,14 @@ def main():
         chaos.start()
         chaos.phase("light load", 400, pause_s=0.08)
         chaos.phase("full load", 4000)
-        faults = (chaos.faults * 3)[:16]
+        faults = (chaos.faults * 3)[:16] + [chaos.truncate, chaos.reset_sequence] * 3
+        faults += [chaos.copy_from_template, chaos.copy_from_dump, chaos.copy_files]
         chaos.random.shuffle(faults)
         chaos.phase(f"full load with {len(faults)} faults", 100_000, faults)
+        print(f"resets removed {len(chaos.removed)} rows, of which "
+              f"{len(chaos.removed & chaos.handled.keys())} had been sent; copies relayed "
+              f"{len(chaos.committed_in_copies)} own rows, and set {chaos.set_aside_in_copies} "
+              "shared rows aside")
         chaos.backlog(100_000)
 
 

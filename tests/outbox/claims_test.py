@@ -16,12 +16,6 @@ from tests.outbox.gate import GateCase
 
 
 class Claims(GateCase):
-    def expect(self, *data):
-        relay = self.relay()
-        self.drain()
-        relay.stop()
-        self.assertEqual(self.data(), list(data))
-
     def test_outage_of_two_hours_duplicates_nothing(self):
         clock = SteppedClock(self.enterContext(temporary_folder()))
         self.use_node(self.enterContext(Node(HOLDFAST, shards=1, env=clock.env)))

@@ -1,11 +1,14 @@
 """The commands and settings of holdfast-relay."""
 
+import socket
 from concurrent.futures import ThreadPoolExecutor
 
 from holdfast_queue.outbox import Outbox
 
 from tests.harness import ports
-from tests.outbox.case import Case, postgres
+from tests.harness.process import Process
+from tests.harness.wait import PATIENCE_S
+from tests.outbox.case import RELAY, Case, postgres
 
 
 class Command(Case):
@@ -38,6 +41,8 @@ class Command(Case):
             (["--token-file", __file__], 1, "one token"),
             (["--cert", __file__], 1, "together"),
             (["--ca", __file__], 1, "PEM"),
+            (["--database", self.url + ";password=" + password], 1, "percent-encode"),
+            (["--database", self.url + "?socketFactory=a.B"], 1, "support socketfactory"),
             (["--help"], 0, "--database"),
         ]:
             with self.subTest(text):
@@ -52,9 +57,23 @@ class Command(Case):
         relay.stop()
         self.assertNotIn(postgres().password, relay.log.read_text())
 
+    def test_each_setting_that_asks_for_tls_begins_a_handshake(self):
+        self.add(1)
+        for flags, env in [(["--tls"], {}), (["--ca="], {}), (["--server-name", ""], {}),
+                           (["--cert=", "--key="], {}), ([], {"HOLDFAST_USE_TLS": "True"})]:
+            with self.subTest(flags), socket.create_server((ports.HOST, 0)) as server:
+                server.settimeout(PATIENCE_S)
+                self.db.execute("DELETE FROM holdfast_outbox_claims")
+                endpoint = f"--endpoint={ports.HOST}:{server.getsockname()[1]}"
+                with (Process([RELAY, endpoint, *flags], env=self.env | env),
+                      server.accept()[0] as peer):
+                    self.assertEqual(peer.recv(2, socket.MSG_WAITALL), b"\x16\x03")
+
     def test_urls_of_other_tools(self):
         self.add(1)
         for url in (f'"{self.url}"', f"jdbc:{self.url}?currentSchema=public&gssencmode=disable",
+                    f"jdbc:{self.url}?ApplicationName=shop&prepareThreshold=0&ssl=false"
+                    "&connectTimeout=10&targetServerType=primary&stringtype=unspecified",
                     self.url + "?schema=public&pgbouncer=true&connection_limit=1&keepalives=1"):
             self.assertIn(self.queue, self.command("status", "--database", url).stdout)
         self.db.execute('CREATE SCHEMA "Shop"')

@@ -77,7 +77,8 @@ class Crossings(GateCase):
         self.add(1)
         self.add(2, queue="allowed")
         marked = cluster.folder / "marked.pem"
-        marked.write_text(pathlib.Path(ca).read_text(), encoding="utf-8-sig", newline="\r\n")
+        marked.write_text(pathlib.Path(ca).read_text().replace("\n", "\r", 2), encoding="utf-8-sig",
+                          newline="\r\n")
         self.relay("--ca", marked, "--token-file", token)
         self.await_obstacle("permissions of")
         self.drain(left=1)

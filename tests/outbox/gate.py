@@ -14,12 +14,16 @@ ENQUEUE = METHODS["Enqueue"]
 
 
 class Gate:
-    """Holds every call until the gate opens. Then calls without a reply get the node's answer."""
+    """Holds all calls from the first with jobs, until the gate opens.
+
+    Then calls without a reply get the node's answer.
+    """
 
     def __init__(self, target):
         self._calls = queue.Queue()
         self._opened = Future()
         self._replies = {}
+        self._holding = False
         self._channel = grpc.insecure_channel(target)
         self.execute = self._channel.unary_unary(ENQUEUE.path, ENQUEUE.request.SerializeToString)
         handler = grpc.unary_unary_rpc_method_handler(self._handle, ENQUEUE.request.FromString)
@@ -46,11 +50,14 @@ class Gate:
         self._channel.close()
 
     def _handle(self, request, context):
-        self._calls.put(request)
-        try:
-            self._opened.result()
-        except Exception:
-            return b""
+        # A relay that moves to a new series begins with calls without jobs.
+        if request.jobs or self._holding:
+            self._holding = True
+            self._calls.put(request)
+            try:
+                self._opened.result()
+            except Exception:
+                return b""
         try:
             return self._replies.get(request.request_sequence) or self.execute(request)
         except grpc.RpcError as error:
@@ -72,6 +79,13 @@ class GateCase(Case):
         gate.execute(request)
         relay.kill()
         self.end_patience()
+
+    def expect(self, *data):
+        """Runs a relay until no row waits, and compares the queue's jobs."""
+        relay = self.relay()
+        self.drain()
+        relay.stop()
+        self.assertEqual(self.data(), list(data))
 
     def end_patience(self):
         self.db.execute("UPDATE holdfast_outbox_claims SET wait_until = NULL")

@@ -13,7 +13,7 @@ from collections.abc import Iterator
 import psycopg
 
 from tests.harness import ports
-from tests.harness.process import Process, temporary_folder
+from tests.harness.process import Process, run, temporary_folder
 from tests.harness.wait import wait_until
 
 # Both programs refuse to run as root.
@@ -28,20 +28,28 @@ def _program(name: str) -> str:
 
 
 class Postgres:
-    """A server that syncs its commits. It runs until close()."""
+    """A server that syncs its commits. It runs until close().
 
-    def __init__(self) -> None:
+    With `original`, it starts from a physical copy of that server, and with `standby` follows it.
+    """
+
+    def __init__(self, original: "Postgres | None" = None, *, standby: bool = False) -> None:
         self._temporary = temporary_folder()
         self.folder = pathlib.Path(self._temporary.name)
         self.port = ports.reserve_port()
-        self.password = uuid.uuid4().hex
+        self.password: str = original.password if original else uuid.uuid4().hex
         if _AS_USER:
             shutil.chown(self.folder, _AS_USER["user"])
         data, secret = self.folder / "data", self.folder / "password"
         secret.write_text(self.password)
-        subprocess.run([_program("initdb"), "--no-sync", "--no-locale", "--encoding=UTF8",
-                        "--auth=md5", "--username=test", f"--pwfile={secret}", data],
-                       check=True, stdout=subprocess.DEVNULL, **_AS_USER)
+        if original:
+            create = [_program("pg_basebackup"), "--checkpoint=fast", "--no-manifest",
+                      "--dbname", original.url(), *["--write-recovery-conf"] * standby]
+        else:
+            create = [_program("initdb"), "--no-locale", "--encoding=UTF8", "--auth=md5",
+                      "--username=test", f"--pwfile={secret}"]
+        subprocess.run([*create, "--no-sync", "-D", str(data)], check=True,
+                       stdout=subprocess.DEVNULL, **_AS_USER)
         self._server = Process(
             [_program("postgres"), "-D", data, "-h", ports.HOST, "-p", self.port, "-k", "",
              "--dynamic_shared_memory_type=mmap", "--timezone=Asia/Kathmandu"], **_AS_USER)
@@ -56,6 +64,29 @@ class Postgres:
         with psycopg.connect(self.url(), autocommit=True) as connection:
             connection.execute(f"CREATE DATABASE {name} {options}")
         return self.url(name)
+
+    def copy_from_template(self, url: str) -> str:
+        """Ends the connections to a database, and returns the URL of a copy."""
+        name = url.rpartition("/")[2]
+        with psycopg.connect(self.url(), autocommit=True) as connection:
+            connection.execute(f"ALTER DATABASE {name} ALLOW_CONNECTIONS false")
+            wait_until(lambda: not connection.execute(
+                "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = %s",
+                [name]).fetchall())
+            copy = self.create_database(f"TEMPLATE {name}")
+            connection.execute(f"ALTER DATABASE {name} ALLOW_CONNECTIONS true")
+        return copy
+
+    def copy_from_dump(self, url: str) -> str:
+        """Returns the URL of a new database with the contents of another."""
+        copy = self.create_database()
+        dump = run(_program("pg_dump"), url).stdout
+        run(_program("psql"), "-X", "--set=ON_ERROR_STOP=1", copy, stdin=dump)
+        return copy
+
+    def same_database(self, url: str) -> str:
+        """Returns the URL of this server's copy of another server's database."""
+        return self.url(url.rpartition("/")[2])
 
     def start(self) -> None:
         def connect() -> psycopg.Connection:
@@ -83,15 +114,16 @@ class Postgres:
         self._temporary.cleanup()
 
     @contextlib.contextmanager
-    def bouncer(self, url: str) -> Iterator[str]:
-        """Yields the URL of the same database through a pool in transaction mode."""
+    def bouncer(self, url: str, mode: str = "transaction", *,
+                round_robin: bool = True) -> Iterator[str]:
+        """Yields the URL of the same database through a pool."""
         port = ports.reserve_port()
         users, config = self.folder / "users", self.folder / "pgbouncer.ini"
         users.write_text(f'"test" "{self.password}"\n')
         config.write_text(
             f"[databases]\n* = host={ports.HOST} port={self.port}\n[pgbouncer]\n"
             f"listen_addr = {ports.HOST}\nlisten_port = {port}\nunix_socket_dir =\n"
-            f"auth_file = {users}\npool_mode = transaction\nserver_round_robin = 1\n")
+            f"auth_file = {users}\npool_mode = {mode}\nserver_round_robin = {round_robin:d}\n")
         with Process([_program("pgbouncer"), config], **_AS_USER) as bouncer:
             bouncer.wait_until(lambda: ports.accepts(f"{ports.HOST}:{port}"))
             yield url.replace(f":{self.port}/", f":{port}/")

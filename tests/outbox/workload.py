@@ -26,7 +26,7 @@ def rolls_back(n: int) -> bool:
     return n % 10 == 9
 
 
-def produce(url: str, numbers: range, pause_s: float = 0) -> dict[int, float]:
+def produce(url: str, numbers: Iterable[int], pause_s: float = 0) -> dict[int, float]:
     """Runs a transaction for each number. Returns the time just before each COMMIT."""
     outbox, times, connection = Outbox(), {}, None
     for n in numbers:

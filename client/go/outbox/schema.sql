@@ -1,7 +1,7 @@
 -- Holdfast's outbox table. Applications insert a row for each job, and holdfast-relay deletes it
 -- when the cluster has the job. NULL means the default of an option.
 CREATE TABLE holdfast_outbox (
-    -- Gives the order of jobs, so its sequence must keep CACHE 1 and never restart.
+    -- Gives the order of jobs. Its sequence must keep CACHE 1, and restart only while no rows wait.
     id            bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
     queue         text COLLATE "C" NOT NULL CHECK (octet_length(queue) BETWEEN 1 AND 200),
     body          bytea NOT NULL,
@@ -31,6 +31,7 @@ CREATE TABLE holdfast_outbox (
 CREATE INDEX holdfast_outbox_waiting ON holdfast_outbox (queue, id) WHERE refusal IS NULL;
 
 -- The latest call to each queue. Only relays write here: a change by hand can duplicate jobs.
+-- A call in flight has a second row, named 'marks of ...', which identifies the call's rows.
 CREATE TABLE holdfast_outbox_claims (
     queue      text COLLATE "C" PRIMARY KEY,
     series     uuid NOT NULL DEFAULT gen_random_uuid(),

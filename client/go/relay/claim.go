@@ -2,7 +2,6 @@ package relay
 
 import (
 	"context"
-	"errors"
 	"time"
 )
 
@@ -12,8 +11,14 @@ const (
 
 	// Expired leaves a day for the clocks to differ.
 	claimColumns = `queue, series::text, sequence, row_ids, rows_max, stalls,
-		claimed_at < now() - interval '29 days', ` + isDue
+		claimed_at < now() - interval '29 days', ` + isDue + `, ` + homeColumns
 	isCurrent = `queue = $1 AND series = $2 AND sequence = $3`
+	isIdle    = isCurrent + ` AND row_ids IS NULL`
+	isOpen    = isCurrent + ` AND row_ids IS NOT NULL`
+
+	// While a claim is open, the row with this key holds the marks of its rows in row_ids. A column
+	// would need a migration. No queue has such a name, so earlier relays ignore the row.
+	marksKey = `'marks of ' || series || ' ' || sequence`
 )
 
 // claim is the latest call to a queue. It is open while it has RowIDs.
@@ -26,6 +31,8 @@ type claim struct {
 	Stalls   int
 	Expired  bool // the cluster may have forgotten the call
 	Due      bool
+	home
+	marks []int64 // of its rows, in any order. Only open and recall set them
 }
 
 // backoff is the wait after a try without progress.
@@ -49,7 +56,7 @@ func (s store) claimOf(ctx context.Context, queue string) (claim, error) {
 			return claim{}, err
 		}
 	}
-	return claim{}, errors.New("the queue's claim was deleted")
+	return claim{}, errClaimBlocked
 }
 
 // open claims rows that were read after idle was. It returns nil if another relay came first, as
@@ -57,41 +64,42 @@ func (s store) claimOf(ctx context.Context, queue string) (claim, error) {
 //
 // A database that is restored or loses commits must not use a number again, or it would get the
 // answer for other rows. So numbers follow the clock, with a random step in case that is wrong.
-func (s store) open(
-	ctx context.Context, idle claim, ids []int64, patience time.Duration,
-) (*claim, error) {
+func (s store) open(ctx context.Context, idle claim, rows []row) (*claim, error) {
+	ids, marks := make([]int64, len(rows)), make([]int64, len(rows))
+	for i, row := range rows {
+		ids[i], marks[i] = row.ID, row.Mark
+	}
 	found, err := query[claim](ctx, s, durable, `
-		UPDATE holdfast_outbox_claims
-		SET row_ids = $4, claimed_at = now(), wait_until = now() + make_interval(secs => $5),
-			sequence = greatest(sequence, (extract(epoch FROM now()) * 1e9)::bigint)
-				+ 1 + (random() * 1e5)::bigint
-		WHERE `+isCurrent+` AND row_ids IS NULL RETURNING `+claimColumns,
-		idle.Queue, idle.Series, idle.Sequence, ids, patience.Seconds())
-	if len(found) == 0 {
+		WITH opened AS (
+			UPDATE holdfast_outbox_claims
+			SET row_ids = $4, claimed_at = now(), wait_until = now() + make_interval(secs => $6),
+				sequence = greatest(sequence, (extract(epoch FROM now()) * 1e9)::bigint)
+					+ 1 + (random() * 1e5)::bigint
+			WHERE `+isIdle+` RETURNING *),
+		marked AS (
+			INSERT INTO holdfast_outbox_claims (queue, row_ids)
+			SELECT `+marksKey+`, $5::bigint[] FROM opened)
+		SELECT `+claimColumns+` FROM opened`,
+		idle.Queue, idle.Series, idle.Sequence, ids, marks, patienceFor(rows).Seconds())
+	if err != nil {
 		return nil, err
 	}
+	if len(found) == 0 {
+		return nil, s.confirmLostRace(ctx, idle)
+	}
+	found[0].marks = marks
 	return &found[0], nil
 }
 
-// settle records the outcome of an open claim. It returns false if another relay has done so.
-func (s store) settle(ctx context.Context, c claim, o outcome) (bool, error) {
-	found, err := query[struct{ Queue string }](ctx, s, repeatable, `
-		WITH settled AS (
-			UPDATE holdfast_outbox_claims
-			SET row_ids = NULL, rows_max = $7, last_error = nullif($8, ''),
-				wait_until = now() + make_interval(secs => nullif($9::float8, 0)),
-				stalls = CASE WHEN $9 > 0 THEN stalls + 1 ELSE 0 END,
-				series = CASE WHEN $10 THEN gen_random_uuid() ELSE series END
-			WHERE `+isCurrent+` AND row_ids IS NOT NULL RETURNING queue),
-		accepted AS (
-			DELETE FROM holdfast_outbox WHERE id = ANY ($4) AND EXISTS (TABLE settled)),
-		refused AS (
-			UPDATE holdfast_outbox SET refusal = ($6::text[])[array_position($5::bigint[], id)]
-			WHERE id = ANY ($5) AND EXISTS (TABLE settled))
-		TABLE settled`,
-		c.Queue, c.Series, c.Sequence, o.accepted, o.refused, o.reasons, o.nextRowsMax(c),
-		o.obstacle, o.wait(c).Seconds(), o.newSeries)
-	return len(found) > 0, err
+// confirmLostRace follows an update of an idle claim that changed no row. It fails unless another
+// relay was the cause.
+func (s store) confirmLostRace(ctx context.Context, idle claim) error {
+	found, err := query[struct{}](ctx, s, repeatable,
+		`SELECT FROM holdfast_outbox_claims WHERE `+isIdle, idle.Queue, idle.Series, idle.Sequence)
+	if len(found) > 0 {
+		return errClaimBlocked
+	}
+	return err
 }
 
 // postpone records why a queue waits, and leaves its claim open or idle.
@@ -100,6 +108,12 @@ func (s store) postpone(ctx context.Context, c claim, obstacle string) error {
 		UPDATE holdfast_outbox_claims
 		SET last_error = $4, stalls = stalls + 1, wait_until = now() + make_interval(secs => $5)
 		WHERE `+isCurrent, c.Queue, c.Series, c.Sequence, obstacle, c.backoff().Seconds())
+}
+
+// reportFailure records that the database rejected a step, whatever the claim's state is by now.
+func (s store) reportFailure(ctx context.Context, queue string, cause error) error {
+	return s.exec(ctx, `UPDATE holdfast_outbox_claims SET last_error = $2 WHERE queue = $1`,
+		queue, describe(cause))
 }
 
 // prune removes the claims of unused queues, once the cluster has forgotten their series too.

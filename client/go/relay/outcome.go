@@ -3,11 +3,22 @@ package relay
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"holdfast.example/holdfast"
 	"holdfast.example/holdfast/api/holdfastv1"
+)
+
+const (
+	unknownPrefix = "OUTCOME_UNKNOWN: the job may have been enqueued, but "
+
+	// The cluster's own message does not say which limit it has reached.
+	seriesLimit = "REQUEST_TABLE_FULL: the cluster has no room for this table's series of calls. " +
+		"A queue can have 1000 series and a shard 100000, and each lasts for 30 days after its " +
+		"last call. Use fewer outbox tables for this queue, or another queue name, or wait. " +
+		"If few tables feed the queue, other producers have filled the shard with request ids"
 )
 
 // outcome is what finally happened to the rows of a claim. Rows that it does not list go on
@@ -23,6 +34,16 @@ type outcome struct {
 func (o *outcome) refuse(reason string, ids ...int64) {
 	for _, id := range ids {
 		o.refused, o.reasons = append(o.refused, id), append(o.reasons, reason)
+	}
+}
+
+// distrust sets rows aside instead of deleting them, as the call may have had other rows.
+func (o *outcome) distrust(ids []int64) {
+	for _, id := range ids {
+		if i := slices.Index(o.accepted, id); i >= 0 {
+			o.accepted = slices.Delete(o.accepted, i, i+1)
+			o.refuse(unknownPrefix+"the row is newer than its claim, so its id may be reused", id)
+		}
 	}
 }
 
@@ -81,7 +102,7 @@ func notExecuted(c claim, cause error) outcome {
 // unknown leaves it to an operator to choose between a lost job and a duplicate.
 func unknown(c claim, why string) outcome {
 	o := outcome{newSeries: true}
-	o.refuse("OUTCOME_UNKNOWN: the job may have been enqueued, but "+why, c.RowIDs...)
+	o.refuse(unknownPrefix+why, c.RowIDs...)
 	return o
 }
 
@@ -97,6 +118,8 @@ func describe(err error) string {
 	text, details := err.Error(), detailsOf(err)
 	if details.Field == "request_id_lifetime" || details.Field == "jobs" {
 		text = "the server is too old for the relay; upgrade it"
+	} else if details.Reason == "REQUEST_TABLE_FULL" {
+		text = seriesLimit
 	} else if details.Reason != "" {
 		text = details.Reason + ": " + details.Message
 	}

@@ -41,11 +41,10 @@ func (r *relay) step(ctx context.Context, p *pass) (time.Duration, error) {
 	}
 	if c.RowIDs != nil {
 		p.end()
-		o, err := r.resolve(ctx, c, nil)
-		if err != nil {
-			return r.stall(ctx, c, err)
-		}
-		return r.record(ctx, p, c, o)
+		return r.takeOver(ctx, p, c)
+	}
+	if _, crowded := r.crowded.Load(c.Queue); c.isInherited() && !crowded {
+		return r.adopt(ctx, p, c)
 	}
 	rows, err := r.read(ctx, p, c.RowsMax, callBytesMax)
 	if err != nil {
@@ -55,6 +54,20 @@ func (r *relay) step(ctx context.Context, p *pass) (time.Duration, error) {
 		return r.moveLarge(ctx, p, c, rows[0])
 	}
 	return r.move(ctx, p, c, rows)
+}
+
+// takeOver settles a claim that was left open.
+func (r *relay) takeOver(ctx context.Context, p *pass, c claim) (time.Duration, error) {
+	o, err := r.resolve(ctx, c, nil)
+	if err != nil {
+		return r.stall(ctx, c, err)
+	}
+	doubtful, err := r.recall(ctx, &c)
+	if err != nil {
+		return 0, err
+	}
+	o.distrust(doubtful)
+	return r.record(ctx, p, c, o)
 }
 
 // moveLarge reads a large row only if the cluster can take a message of its size.
@@ -70,7 +83,7 @@ func (r *relay) moveLarge(ctx context.Context, p *pass, c claim, large row) (tim
 		reason := fmt.Sprintf("INVALID_FIELD: the row has %d bytes, and a body can have at most %d",
 			large.Size, node.BodyBytesMax)
 		// The claim proves that no other relay has sent the row since it was read.
-		open, err := r.open(ctx, c, []int64{large.ID}, callTimeout)
+		open, err := r.open(ctx, c, []row{large})
 		if open == nil {
 			p.end()
 			return yieldTime, err
@@ -94,11 +107,7 @@ func (r *relay) move(ctx context.Context, p *pass, idle claim, rows []row) (time
 		p.end()
 		return 0, nil
 	}
-	ids := make([]int64, len(rows))
-	for i, row := range rows {
-		ids[i] = row.ID
-	}
-	c, err := r.open(ctx, idle, ids, patienceFor(rows))
+	c, err := r.open(ctx, idle, rows)
 	if c == nil {
 		p.end()
 		return yieldTime, err

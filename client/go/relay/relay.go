@@ -7,7 +7,7 @@
 //	  ^                                   \--Enqueue without jobs--------> outcome known
 //	  \------------------- settle: delete or set aside the rows <----------------/
 //
-// Opening and settling are single statements that do nothing if the claim has changed. Only the
+// Opening and settling are single transactions that do nothing if the claim has changed. Only the
 // relay that opened a claim sends its jobs. Any relay may send the call without jobs, which returns
 // the results or keeps the jobs from ever being accepted. So timeouts affect only speed.
 package relay
@@ -56,6 +56,7 @@ type relay struct {
 	calls    chan struct{} // a semaphore of callsMax
 	largeRow sync.Mutex    // held while a row above callBytesMax is in memory
 	active   sync.Map      // the names of the queues with a pass
+	crowded  sync.Map      // the names of the queues that had no room for a new series this hour
 	running  sync.WaitGroup
 }
 
@@ -81,6 +82,7 @@ func Run(ctx context.Context, cluster grpc.ClientConnInterface, config Config) e
 	r.log.Info("relay started", "table", config.Table.Name())
 	r.running.Go(func() { r.listen(ctx) })
 	r.running.Go(func() { r.pruneHourly(ctx) })
+	r.running.Go(func() { r.watchPolicies(ctx) })
 	r.schedule(ctx, work, cmp.Or(config.Poll, time.Second))
 	defer time.AfterFunc(stopGrace, abort).Stop()
 	r.running.Wait()
@@ -170,6 +172,9 @@ func (r *relay) runPass(ctx, work context.Context, p *pass) {
 		<-r.calls
 		if err != nil {
 			r.log.Warn("could not relay a queue; retrying", "queue", p.queue, "error", err)
+			if isRejection(err) {
+				_ = r.reportFailure(work, p.queue, err) // The log has the cause in any case.
+			}
 			pause(ctx, retryPause)
 			return
 		}
@@ -182,6 +187,7 @@ func (r *relay) pruneHourly(ctx context.Context) {
 	for ctx.Err() == nil {
 		pruning.note(ctx, r.prune(ctx))
 		pause(ctx, time.Hour)
+		r.crowded.Clear()
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 
 // row is a waiting row of the outbox table. Times are in seconds.
 type row struct {
-	ID, Size                              int64
+	ID, Mark, Size                        int64
 	Age                                   float64
 	Late                                  bool // the scan of its pass did not see it
 	Body                                  []byte

@@ -14,12 +14,24 @@ const (
 	scanQueuesMax    = 1000
 	statementTimeout = time.Minute
 
+	// A stricter default would fail the relay's statements, and serializable ones of applications.
+	// Unlike SET TRANSACTION, this form needs no BEGIN. It also ends with the transaction.
+	isolation = `SET transaction_isolation = 'read committed'`
+
 	// The table swings between empty and huge, so its statistics would mislead the planner. A row
-	// that somebody has locked by hand must not hold a connection for long.
+	// that somebody has locked by hand must not hold a connection for long. Values travel as text,
+	// so their output format matters.
 	settings = `SELECT set_config('enable_seqscan', 'off', true),
 		set_config('enable_bitmapscan', 'off', true), set_config('enable_sort', 'off', true),
 		set_config('jit', 'off', true), set_config('lock_timeout', '2s', true),
+		set_config('bytea_output', 'hex', true), set_config('extra_float_digits', '3', true),
 		set_config('synchronous_commit', $1, true)`
+
+	// A row's mark distinguishes it from other rows with its id, which appear when the sequence is
+	// reset. It depends on no setting, and survives a dump.
+	rowMark = `('x' || left(encode(sha256(
+		int8send(id) || timestamptz_send(created_at) || xid8send(created_in)), 'hex'), 16)
+		)::bit(64)::bigint`
 
 	// A wait that ends far ahead comes from a clock that was set back.
 	isDue = `coalesce(wait_until NOT BETWEEN now() AND now() + interval '2 minutes', true)`
@@ -44,16 +56,34 @@ type store struct {
 	table outbox.Table
 }
 
+type statement struct {
+	sql  string
+	args []any
+}
+
+func bind(sql string, args ...any) statement { return statement{sql, args} }
+
 // query returns the rows of a statement once it has committed.
 func query[T any](
 	ctx context.Context, s store, d durability, sql string, args ...any,
+) ([]T, error) {
+	return transact[T](ctx, s, d, bind(sql, args...))
+}
+
+// transact runs statements in one transaction, and returns the rows of the last.
+func transact[T any](
+	ctx context.Context, s store, d durability, statements ...statement,
 ) ([]T, error) {
 	ctx, cancel := context.WithTimeout(ctx, statementTimeout)
 	defer cancel()
 	var found []T
 	var batch pgx.Batch
-	batch.Queue(settings, string(d))
-	batch.Queue(s.table.Rewrite(sql), args...).Query(func(rows pgx.Rows) (err error) {
+	batch.Queue(isolation)
+	last := batch.Queue(settings, string(d))
+	for _, next := range statements {
+		last = batch.Queue(s.table.Rewrite(next.sql), next.args...)
+	}
+	last.Query(func(rows pgx.Rows) (err error) {
 		found, err = pgx.CollectRows(rows, pgx.RowToStructByPos[T])
 		return err
 	})
@@ -112,7 +142,8 @@ func (s store) read(ctx context.Context, p *pass, rowsMax int, bytesMax int64) (
 		summed AS (
 			SELECT *, sum(size) OVER queued <= $5 AS fits, row_number() OVER queued AS place
 			FROM head WINDOW queued AS (ORDER BY queue, id))
-		SELECT id, size, extract(epoch FROM statement_timestamp() - created_at)::float8,
+		SELECT id, `+rowMark+`, size,
+			extract(epoch FROM statement_timestamp() - created_at)::float8,
 			NOT pg_visible_in_snapshot(created_in, $6::text::pg_snapshot),
 			CASE WHEN fits THEN body END, CASE WHEN fits THEN attributes END,
 			coalesce(CASE WHEN fits THEN group_name END, ''),

@@ -45,7 +45,7 @@ func (s *settings) readToken(context.Context) (string, error) {
 	return token, nil
 }
 
-// readText returns a file without its byte order mark.
+// readText returns a file without its byte order mark, and with \n between its lines.
 func readText(flag, path string) ([]byte, error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
@@ -54,8 +54,9 @@ func readText(flag, path string) ([]byte, error) {
 	if bytes.IndexByte(text, 0) >= 0 {
 		return nil, fmt.Errorf("%s %s is binary or UTF-16; save it as UTF-8 text", flag, path)
 	}
-	// Joined certificates can each have one.
-	return bytes.ReplaceAll(text, []byte("\ufeff"), nil), nil
+	// Joined certificates can each have a mark.
+	clean := strings.NewReplacer("\ufeff", "", "\r\n", "\n", "\r", "\n")
+	return []byte(clean.Replace(string(text))), nil
 }
 
 func (s *settings) keyPair() (tls.Certificate, error) {

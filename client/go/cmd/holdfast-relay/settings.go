@@ -68,7 +68,16 @@ func parseSettings(arguments []string) (*settings, error) {
 	if commands[s.command] == nil || flags.NArg() > 0 {
 		return nil, errors.New("the only argument is a command: run, migrate, schema or status")
 	}
+	s.useTLS = s.useTLS || impliesTLS(flags)
 	return s, nil
+}
+
+// impliesTLS also counts flags with an empty value, such as --ca "$CA" with an unset variable.
+// Otherwise that mistake would send the token in plain text.
+func impliesTLS(flags *flag.FlagSet) bool {
+	given := map[string]bool{}
+	flags.Visit(func(f *flag.Flag) { given[f.Name] = true })
+	return !given["tls"] && (given["ca"] || given["cert"] || given["key"] || given["server-name"])
 }
 
 func (s *settings) flags() *flag.FlagSet {
