@@ -149,6 +149,9 @@ func (a *attempt) settle(verdict Verdict) Verdict {
 
 // complete returns Done or Lost, or else a verdict that the caller must still send.
 func (a *attempt) complete(verdict Verdict, output output) Verdict {
+	if output.refusal != nil && !verdict.isExplicit() {
+		return Retry(fmt.Errorf("the handler ignored an error of FollowUp: %w", output.refusal))
+	}
 	job, unfinished := a.lease.job, inspect.Unfinished(output.result)
 	var result *pb.WorkResult
 	// A later enqueue with the same dedup key may turn the record on.

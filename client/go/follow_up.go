@@ -15,11 +15,12 @@ const followUpsMax = 100
 // FollowUp names a job that is added exactly once if this attempt succeeds. It does not block. It
 // returns [ErrInvalid] for a queue name, data or options that no server accepts, beyond 100
 // follow-ups, and after the job's end. So call it before any work that must not be repeated.
+// If no server would accept the follow-up, the job fails even if the handler then returns nil.
 func (j *RawJob) FollowUp(ctx context.Context, queue string, data any, options ...JobOption) error {
 	// A job from NewJob has no queue, and its handler may use that empty name or add a suffix.
 	isDerived := j.Queue == "" && (queue == "" || strings.HasPrefix(queue, "-"))
 	if violation := jobspec.CheckQueue(queue); violation != nil && !isDerived {
-		return j.noteRejection(violated(violation))
+		return j.refuse(violation)
 	}
 	return j.noteRejection(j.add(ctx, &pb.FollowUp{Queue: queue}, data, options))
 }
@@ -35,7 +36,7 @@ func (j *RawJob) add(ctx context.Context, f *pb.FollowUp, data any, options []Jo
 		return err
 	}
 	if violation := jobspec.Check(f.Job); violation != nil {
-		return violated(violation)
+		return j.refuse(violation)
 	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -46,11 +47,20 @@ func (j *RawJob) add(ctx context.Context, f *pb.FollowUp, data any, options []Jo
 	case len(j.output.followUps) == followUpsMax:
 		return invalid("follow_ups", "are limited to %d for each job", followUpsMax)
 	case bytes > jobspec.MessageBytesMax:
-		return invalid("follow_ups", "would have %d bytes together, more than %d %s",
+		j.output.refusal = invalid("follow_ups", "would have %d bytes together, more than %d %s",
 			bytes, jobspec.MessageBytesMax, messageLimit)
+		return j.output.refusal
 	}
 	j.output.followUps, j.output.followUpBytes = append(j.output.followUps, f), bytes
 	return nil
+}
+
+// refuse stands in for the server, which would fail the job. So an ignored error loses nothing.
+func (j *RawJob) refuse(violation *jobspec.Violation) error {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.output.refusal = violated(violation)
+	return j.output.refusal
 }
 
 func (j *RawJob) noteRejection(err error) error {

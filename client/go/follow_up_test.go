@@ -88,13 +88,24 @@ func TestJobWithoutAWorkerMayNameItsOwnQueue(t *testing.T) {
 		job.FollowUpInBatch(ctx, 1)), nil)
 }
 
-func TestIgnoredRejectionOfAFollowUpIsLogged(t *testing.T) {
+func TestIgnoredRefusalOfAFollowUpFailsTheJob(t *testing.T) {
+	f := start(t)
+	options := holdfast.WorkerOptions{}
+	got, err := f.outcome("q", 1, options, func(ctx context.Context, j *intJob) error {
+		is(t, j.FollowUp(ctx, "", 1), holdfast.ErrInvalid, "queue")
+		is(t, j.FollowUp(ctx, "-slow", 1), holdfast.ErrInvalid, "queue")
+		return nil
+	})
+	equal(t, got, holdfast.Failed)
+	is(t, err, holdfast.ErrInvalid, "ignored")
+}
+
+func TestIgnoredErrorOfTheCodecInAFollowUpIsLogged(t *testing.T) {
 	f := start(t)
 	var log logBuffer
 	f.hf = f.node.Client(holdfast.WithLogger(log.logger()))
 	got, _ := f.outcome("q", 1, holdfast.WorkerOptions{}, func(ctx context.Context, j *intJob) error {
-		is(t, j.FollowUp(ctx, "", 1), holdfast.ErrInvalid, "queue")
-		is(t, j.FollowUp(ctx, "-slow", 1), holdfast.ErrInvalid, "queue")
+		is(t, j.FollowUp(ctx, "next", make(chan int)), holdfast.ErrInvalid, "chan")
 		return nil
 	})
 	equal(t, got, holdfast.Done)

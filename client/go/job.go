@@ -57,6 +57,7 @@ type output struct {
 	followUps     []*pb.FollowUp
 	followUpBytes int
 	rejection     error // Of the last follow-up that could not be added.
+	refusal       error // Of the last one that no server would accept. It fails the job.
 }
 
 func newRawJob(c *Client, l *lease) *RawJob {
