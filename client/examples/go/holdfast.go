@@ -50,9 +50,20 @@ type Client struct {
 	name    string
 }
 
+func wantsTLS() bool {
+	switch strings.ToLower(os.Getenv("HOLDFAST_USE_TLS")) {
+	case "", "0", "false", "no", "off":
+		return os.Getenv("HOLDFAST_CA") != ""
+	}
+	return true
+}
+
 // Connect takes "HOST:PORT,HOST:PORT" and a token, which may be empty.
 // For TLS, pass grpc.WithTransportCredentials.
 func Connect(endpoints, token string, options ...grpc.DialOption) (*Client, error) {
+	if token != "" && len(options) == 0 && wantsTLS() {
+		return nil, errors.New("HOLDFAST_USE_TLS or HOLDFAST_CA asks for TLS: pass credentials to Connect")
+	}
 	reconnect := backoff.DefaultConfig
 	reconnect.MaxDelay = time.Second
 	options = append([]grpc.DialOption{

@@ -65,6 +65,14 @@ public final class HoldfastClient implements AutoCloseable {
   /** Takes "HOST:PORT,HOST:PORT" and a token, which may be null. */
   public HoldfastClient(String endpoints, String token) {
     this(endpoints, token, InsecureChannelCredentials.create());
+    var variables = System.getenv();
+    boolean wantsTls =
+        !variables.getOrDefault("HOLDFAST_USE_TLS", "").matches("(?i)|0|false|no|off")
+            || !variables.getOrDefault("HOLDFAST_CA", "").isEmpty();
+    if (wantsTls && token != null && !token.isBlank()) {
+      throw new IllegalStateException(
+          "HOLDFAST_USE_TLS or HOLDFAST_CA asks for TLS: pass TlsChannelCredentials");
+    }
   }
 
   /** For TLS, pass TlsChannelCredentials. */

@@ -20,6 +20,12 @@ class HoldfastClient
 
   # endpoints: "HOST:PORT,HOST:PORT". For TLS, pass GRPC::Core::ChannelCredentials.
   def initialize(endpoints, token: nil, credentials: :this_channel_is_insecure)
+    wants_tls = ENV['HOLDFAST_USE_TLS'].to_s !~ /\A(|0|false|no|off)\z/i ||
+                ENV['HOLDFAST_CA'].to_s != ''
+    if wants_tls && credentials == :this_channel_is_insecure && !token.to_s.empty?
+      raise ArgumentError, 'HOLDFAST_USE_TLS or HOLDFAST_CA asks for TLS: pass credentials'
+    end
+
     @nodes = endpoints.split(',').map do |endpoint|
       V1::Holdfast::Stub.new(endpoint.strip, credentials, channel_args: CHANNEL.dup)
     end

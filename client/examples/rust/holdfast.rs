@@ -46,6 +46,12 @@ impl Client {
             client.nodes.push(node.max_decoding_message_size(128 << 20));
         }
         if let Some(token) = token.filter(|token| !token.is_empty()) {
+            // Remove this check when you add TLS above.
+            let variable = |name| std::env::var(name).unwrap_or_default().to_lowercase();
+            let off = ["", "0", "false", "no", "off"].contains(&&*variable("HOLDFAST_USE_TLS"));
+            if !off || !variable("HOLDFAST_CA").is_empty() {
+                return Err("HOLDFAST_USE_TLS or HOLDFAST_CA asks for TLS: add a tls_config".into());
+            }
             let header = format!("Bearer {}", token.trim()).parse()?;
             client.metadata.insert("authorization", header);
         }
