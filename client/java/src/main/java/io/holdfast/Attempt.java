@@ -4,9 +4,11 @@ import io.holdfast.v1.FollowUp;
 import io.holdfast.v1.Lease;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeoutException;
 import java.util.stream.Stream;
+import org.slf4j.MDC;
 
 /** One hand-out of a job. A handler's thread calls {@link #run}, and the loop does the rest. */
 final class Attempt {
@@ -16,6 +18,8 @@ final class Attempt {
   final Job<?> job;
   /** The timeout, or after a cancellation the end of the grace. */
   Future<?> timer = Loop.NO_TIMER;
+  /** Whether the server has reported that the job no longer exists. */
+  boolean gone;
 
   private final Chain<?> chain;
   private final Duration timeout;
@@ -25,7 +29,7 @@ final class Attempt {
   private TimeoutException timedOut;
 
   Attempt(Chain<?> chain, Duration timeout, Payloads payloads) {
-    job = chain.job();
+    job = chain.job;
     this.chain = chain;
     this.timeout = timeout;
     this.payloads = payloads;
@@ -39,13 +43,25 @@ final class Attempt {
     return timeout;
   }
 
-  /** Runs the handler, and catches whatever it throws. */
+  /** Runs the handler, catches whatever it throws, and leaves the thread as it was. */
   Outcome run() {
-    Object value = null;
+    Map<String, String> logContext = MDC.getCopyOfContextMap();
+    try {
+      return runChain();
+    } finally {
+      MDC.clear();
+      if (logContext != null) {
+        MDC.setContextMap(logContext);
+      }
+    }
+  }
+
+  private Outcome runChain() {
+    Chain.Returned returned = null;
     Throwable error = null;
     try {
       if (bind(Thread.currentThread()) == null) {
-        value = chain.run();
+        returned = chain.run();
       }
     } catch (Throwable thrown) {
       error = thrown;
@@ -54,17 +70,15 @@ final class Attempt {
     Thread.interrupted();
     List<FollowUp> followUps = job.end();
     // A cancelled handler that returns may have given up, so its job does not count as done.
-    if (reason == Cancel.TIMEOUT) {
-      boolean decided = error instanceof Verdict verdict && verdict.ending.isFailure();
-      return decided ? Outcome.thrown(job, error) : timedOut();
-    } else if (reason != null && !(error instanceof Verdict)) {
-      return Outcome.RETURNED;
+    boolean decided = error instanceof Verdict || returned != null && returned.skipped();
+    if (reason != null && !decided) {
+      return reason == Cancel.TIMEOUT ? timedOut() : Outcome.RETURNED;
     } else if (error != null) {
       return Outcome.thrown(job, error);
     }
     // A later enqueue with the same key may turn the record on.
     boolean kept = job.info().getKeepsRecord() || !job.info().getDedupKey().isEmpty();
-    return Outcome.done(payloads.encodeResult(kept ? value : null), followUps);
+    return Outcome.done(payloads.encodeResult(kept ? returned.value() : null), followUps);
   }
 
   /** Returns false if the handler has already been cancelled. */

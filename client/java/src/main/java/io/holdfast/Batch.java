@@ -38,13 +38,13 @@ public final class Batch {
 
   /** Names a job that is added when the batch ends, if all its jobs were done. */
   public synchronized Batch onSuccess(String target, Object data) {
-    openSpec().setOnSuccess(payloads.followUp(target, data));
+    openSpec().setOnSuccess(FollowUps.checkForBatch(payloads.followUp(target, data)));
     return this;
   }
 
   /** Names a job that is added when the batch ends, whatever became of its jobs. */
   public synchronized Batch onEnd(String target, Object data) {
-    openSpec().setOnEnd(payloads.followUp(target, data));
+    openSpec().setOnEnd(FollowUps.checkForBatch(payloads.followUp(target, data)));
     return this;
   }
 
@@ -59,10 +59,13 @@ public final class Batch {
     return addAll(Collections.singletonList(data)).get(0);
   }
 
-  /** Adds jobs, as {@link Client#enqueueAll} does. */
+  /** Adds jobs, as {@link Client#enqueueAll} does. Without items, it only opens the batch. */
   public synchronized List<Enqueued> addAll(Iterable<?> items) {
     failedAdds++; // until it has succeeded
     List<JobSpec> specs = payloads.specs(items);
+    if (specs.isEmpty() && !sealed) {
+      send(specs, spec);
+    }
     var rest = new ArrayDeque<>(specs);
     var answers = new ArrayList<CompletableFuture<Enqueued>>();
     try {

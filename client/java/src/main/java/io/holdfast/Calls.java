@@ -18,6 +18,7 @@ final class Calls {
   private static final Duration ATTEMPT_MAX = Duration.ofSeconds(5);
   private static final Duration PAUSE_MIN = Duration.ofMillis(50);
   private static final Duration PAUSE_MAX = Duration.ofMillis(400);
+  private static final int FITS_EVERY_MESSAGE = (16 << 20) - (64 << 10);
 
   /**
    * The limits of a call.
@@ -31,6 +32,8 @@ final class Calls {
       return new Limits(total, Times.clamp(total.dividedBy(3), PAUSE_MIN, ATTEMPT_MAX), lane);
     }
   }
+
+  private record Failure(Node node, HoldfastException error) {}
 
   final Nodes nodes;
   final Duration timeout;
@@ -49,6 +52,11 @@ final class Calls {
   /** The future fails with a HoldfastException. Cancelling it prevents further attempts. */
   <Q extends Message, R> CompletableFuture<R> call(
       MethodDescriptor<Q, R> method, Q request, Limits limits) {
+    int bodyBytes = Requests.loneBodyBytes(request); // A large job travels alone.
+    if (bodyBytes > Payloads.BODY_BYTES_MAX) {
+      return CompletableFuture.failedFuture(
+          HoldfastException.bodyTooLarge(bodyBytes, "no server takes more than 64 MiB"));
+    }
     var call = new Call<>(method, Requests.withId(request, limits.total), limits);
     call.attempt();
     return call.result;
@@ -89,6 +97,9 @@ final class Calls {
     private final Deadline waitEnd;
     private final Deadline deadline;
     private final boolean repeatable;
+    private final Deadline start = Deadline.after(Duration.ZERO);
+    private Failure last;
+    private Failure lastRefusal;
     private boolean maybeDone;
     private boolean tokenRefused;
     private int tries;
@@ -121,9 +132,15 @@ final class Calls {
               nodes.routes.learn(key, reply.headers());
               result.complete(reply.message());
             } else {
-              retry(node, HoldfastException.of(thrown));
+              retry(node, blameBody(HoldfastException.of(thrown)));
             }
           });
+    }
+
+    private HoldfastException blameBody(HoldfastException error) {
+      int bytes = Requests.loneBodyBytes(request);
+      return bytes > FITS_EVERY_MESSAGE && error.isAboutMessageSize()
+          ? HoldfastException.bodyTooLarge(bytes, error.getMessage()) : error;
     }
 
     private Duration limitAt(Node node) {
@@ -135,6 +152,8 @@ final class Calls {
     private void retry(Node node, HoldfastException error) {
       LOG.debug("{} failed at {}", method.getBareMethodName(), node.address, error);
       maybeDone |= !error.outcomeKnown();
+      last = nodes.isAbsentGuess(node, error) ? last : new Failure(node, error);
+      lastRefusal = error.isNodesRefusal() ? last : lastRefusal;
       // Other nodes would only forward the call to the busy one. A full disk may be local, though.
       boolean busy =
           error.code() == Status.Code.RESOURCE_EXHAUSTED && !error.is(ErrorReason.DISK_FULL);
@@ -158,11 +177,22 @@ final class Calls {
         pause = Times.clamp(error.retryAfter(), backoff, Times.LONGEST);
       }
       if (pause.compareTo(deadline.left()) >= 0 || maybeDone && !repeatable) {
-        String prefix = method.getBareMethodName() + " failed, last at " + node.address + ": ";
-        fail(new HoldfastException(prefix, error));
+        fail(summary());
       } else {
         Futures.pause(pause).thenRun(this::attempt);
       }
+    }
+
+    /** A dead node may come last, while a live one has named the cause. */
+    private HoldfastException summary() {
+      String prefix = method.getBareMethodName() + " failed after " + Times.text(start.since());
+      if (last == null) {
+        return HoldfastException.unavailable(prefix + ", before it had reached a node");
+      }
+      if (lastRefusal != null && lastRefusal != last) {
+        prefix += ", at " + lastRefusal.node.address + ": " + lastRefusal.error.getMessage();
+      }
+      return new HoldfastException(prefix + ", last at " + last.node.address + ": ", last.error);
     }
 
     /** Some errors come before the request id is looked up, so they say nothing of a repeat. */

@@ -1,49 +1,80 @@
 package io.holdfast;
 
+import java.time.Duration;
 import java.util.List;
-import java.util.Set;
 import java.util.concurrent.Callable;
-import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.stream.BaseStream;
-import java.util.stream.Stream;
 
 /** Runs a handler inside its middleware, by the rules of {@link Middleware#around}. */
-record Chain<T>(Job<T> job, ResultHandler<T> handler, List<Middleware> middleware) {
-  private static final int NESTED_FUTURES_MAX = 100;
-  // These do nothing until someone subscribes. Reactor's Mono and Flux are publishers.
-  private static final Set<String> REACTIVE = Set.of(
-      "java.util.concurrent.Flow$Publisher",
-      "org.reactivestreams.Publisher",
-      "io.smallrye.mutiny.Uni");
+final class Chain<T> {
+  /** A normal end. Middleware sees a skip as null, but only a skip outweighs a cancellation. */
+  record Returned(Object value, boolean skipped) {
+    static final Returned SKIPPED = new Returned(null, true);
+  }
 
-  /** Returns the job's result. */
-  Object run() throws Exception {
+  final Job<T> job;
+
+  private final ResultHandler<T> handler;
+  private final List<Middleware> middleware;
+  private final Duration grace;
+  // Whether an interrupt has cut the handler's last run short. Middleware cancels in this way.
+  private volatile boolean cutShort;
+
+  Chain(Job<T> job, ResultHandler<T> handler, List<Middleware> middleware, Duration grace) {
+    this.job = job;
+    this.handler = handler;
+    this.middleware = middleware;
+    this.grace = grace;
+  }
+
+  /** Throws a real error, or a verdict other than skip. */
+  Returned run() throws Exception {
     return runFrom(0);
   }
 
-  private Object runFrom(int index) throws Exception {
+  private Returned runFrom(int index) throws Exception {
     int followUps = job.followUpCount();
     try {
-      return index == middleware.size() ? resolve(handler.handle(job)) : runMiddleware(index);
+      return index == middleware.size() ? runHandler() : runMiddleware(index);
     } catch (Exception | Error thrown) {
-      Throwable error = Futures.unwrap(thrown);
-      if (error instanceof Verdict verdict && verdict.ending == Ending.DONE) {
-        return null;
+      Throwable error = Verdicts.decisive(thrown);
+      if (Verdicts.isSkip(error)) {
+        return Returned.SKIPPED;
       }
       job.keepFollowUps(followUps);
       if (error instanceof Exception exception) {
         throw exception;
+      } else if (error == thrown) {
+        throw thrown;
       }
-      throw thrown;
+      throw new ExecutionException(error);
     }
   }
 
-  private Object runMiddleware(int index) throws Exception {
-    var next = new Next(() -> runFrom(index + 1));
-    Object result = resolve(middleware.get(index).around(job, next));
+  private Returned runHandler() throws Exception {
+    cutShort = false;
+    Object value;
+    try {
+      value = ReturnedWork.await(handler.handle(job), job, grace);
+    } catch (Exception | Error thrown) {
+      cutShort = Thread.currentThread().isInterrupted() || Verdicts.isInterrupt(thrown);
+      throw thrown;
+    }
+    // Attempt judges the worker's own cancellations.
+    if (!job.isCancelled() && Thread.interrupted()) {
+      cutShort = true;
+      throw interrupted();
+    }
+    return new Returned(value, false);
+  }
+
+  private Returned runMiddleware(int index) throws Exception {
+    var next = new Next(index + 1);
+    Object result = middleware.get(index).around(job, next);
+    if (result != next.returned.value) {
+      result = ReturnedWork.await(result, job, grace);
+    }
     if (!next.called || next.running.get() > 0) {
       throw new IllegalStateException("a middleware returned before the handler had ended; "
           + "wait for next.call(), or throw Verdict.skip()");
@@ -51,54 +82,27 @@ record Chain<T>(Job<T> job, ResultHandler<T> handler, List<Middleware> middlewar
     if (next.verdict != null) {
       throw next.verdict;
     }
-    return result == null ? next.result : result;
-  }
-
-  private static Object resolve(Object returned) throws InterruptedException, ExecutionException {
-    Object value = returned;
-    for (int depth = 0; depth < NESTED_FUTURES_MAX; depth++) {
-      if (value instanceof CompletionStage<?> stage) {
-        value = await(stage.toCompletableFuture());
-      } else if (value instanceof Future<?> future) {
-        value = await(future);
-      } else if (value instanceof Verdict verdict) {
-        throw verdict;
-      } else if (value instanceof Runnable || value instanceof Callable
-          || value instanceof BaseStream || value != null && isReactive(value.getClass())) {
-        break;
-      } else {
-        return value;
-      }
+    Returned inner = next.returned;
+    if (cutShort && !inner.skipped) {
+      throw interrupted();
     }
-    throw new IllegalStateException("the handler returned work that has not run: " + value);
+    return result == null ? inner : new Returned(result, inner.skipped);
   }
 
-  private static boolean isReactive(Class<?> type) {
-    return type != null
-        && (REACTIVE.contains(type.getName()) || type.getName().startsWith("io.reactivex.")
-            || isReactive(type.getSuperclass())
-            || Stream.of(type.getInterfaces()).anyMatch(Chain::isReactive));
-  }
-
-  private static Object await(Future<?> future) throws InterruptedException, ExecutionException {
-    try {
-      return future.get();
-    } catch (InterruptedException interrupted) {
-      future.cancel(true);
-      throw interrupted;
-    }
+  private static InterruptedException interrupted() {
+    return new InterruptedException("the handler was interrupted, so its work may be unfinished");
   }
 
   /** The rest of the chain. It remembers how its last run has ended. */
-  private static final class Next implements Callable<Object> {
+  private final class Next implements Callable<Object> {
     final AtomicInteger running = new AtomicInteger();
     volatile boolean called;
-    volatile Object result;
+    volatile Returned returned = new Returned(null, false);
     volatile Verdict verdict;
-    private final Callable<Object> rest;
+    private final int index;
 
-    Next(Callable<Object> rest) {
-      this.rest = rest;
+    Next(int index) {
+      this.index = index;
     }
 
     @Override
@@ -106,10 +110,10 @@ record Chain<T>(Job<T> job, ResultHandler<T> handler, List<Middleware> middlewar
       running.incrementAndGet();
       called = true;
       verdict = null;
-      result = null;
+      returned = new Returned(null, false);
       try {
-        result = rest.call();
-        return result;
+        returned = runFrom(index);
+        return returned.value;
       } catch (Verdict thrown) {
         verdict = thrown;
         throw thrown;

@@ -66,11 +66,14 @@ public final class Client implements AutoCloseable {
   }
 
   /**
-   * Starts to build a client from HOLDFAST_ENDPOINT, HOLDFAST_TOKEN and HOLDFAST_CA. The default
-   * endpoints are ports 7400 to 7402 of this machine.
+   * Starts to build a client from the variables of the holdfast command: HOLDFAST_ENDPOINT,
+   * HOLDFAST_TOKEN, HOLDFAST_TOKEN_FILE, HOLDFAST_USE_TLS, HOLDFAST_CA, HOLDFAST_CERT, HOLDFAST_KEY
+   * and HOLDFAST_SERVER_NAME. The default endpoints are ports 7400 to 7402 of this machine.
+   *
+   * @throws IllegalArgumentException if a value is wrong, or a file is unreadable
    */
   public static ClientBuilder fromEnvironment() {
-    return ClientBuilder.from(System.getenv());
+    return new Environment(System.getenv()).builder();
   }
 
   /** Adds a job, and returns when it is on stable storage. */

@@ -12,19 +12,22 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import java.util.Map;
 import java.util.function.Supplier;
 
 /** The settings of a {@link Client}. A wrong one causes an IllegalArgumentException. */
 public final class ClientBuilder {
-  private static final String LOCAL = "127.0.0.1:7400,127.0.0.1:7401,127.0.0.1:7402";
+  private static final String LOCAL = "127.0.0.1:7400";
+  // The other nodes of a cluster for development.
+  private static final List<String> LOCAL_GUESSES = List.of("127.0.0.1:7401", "127.0.0.1:7402");
   // The cluster remembers a request id for 5 minutes. A later repeat would add a job twice.
   private static final long TIMEOUT_MAX_MS = 240_000;
 
   private final List<String> endpoints;
+  private List<String> guesses = List.of();
   private Duration timeout = Duration.ofSeconds(15);
   private ChannelCredentials tls;
-  private CallCredentials token;
+  private String serverName;
+  private Supplier<String> token;
   private boolean followLeaders = true;
   private Codec codec;
   private Instrumentation instrumentation;
@@ -33,12 +36,19 @@ public final class ClientBuilder {
     this.endpoints = Endpoints.parse(endpoints);
   }
 
-  static ClientBuilder from(Map<String, String> variables) {
-    String nodes = variables.getOrDefault("HOLDFAST_ENDPOINT", "");
-    String ca = variables.getOrDefault("HOLDFAST_CA", "").strip();
-    var builder = new ClientBuilder(nodes.isBlank() ? LOCAL : nodes);
-    builder.token(variables.get("HOLDFAST_TOKEN"));
-    return ca.isEmpty() ? builder : builder.tls(Path.of(ca));
+  static ClientBuilder local() {
+    return new ClientBuilder(LOCAL).guessing(LOCAL_GUESSES);
+  }
+
+  /** Adds nodes that the user has not named. Their absence is not reported. */
+  ClientBuilder guessing(List<String> addresses) {
+    guesses = addresses;
+    return this;
+  }
+
+  /** Sets the name that the nodes' certificates must have. */
+  void serverName(String host) {
+    serverName = host;
   }
 
   /** Sets how long a call may take with its retries: 1 ms to 4 minutes, by default 15 s. */
@@ -55,17 +65,13 @@ public final class ClientBuilder {
 
   /** Turns TLS on, and trusts the authorities in a PEM file. */
   public ClientBuilder tls(Path ca) {
-    return tls(trusting(ca).build());
+    return tls(credentials(Checks.present(ca, "ca"), null, null));
   }
 
   /** Turns TLS on with a client certificate. The files are PEM, and the key is in PKCS #8. */
   public ClientBuilder tls(Path ca, Path certificate, Path key) {
-    var chain = pem(certificate, "CERTIFICATE");
-    try {
-      return tls(trusting(ca).keyManager(chain, pem(key, "PRIVATE KEY")).build());
-    } catch (IOException error) {
-      throw new UncheckedIOException(error);
-    }
+    return tls(credentials(Checks.present(ca, "ca"),
+        Checks.present(certificate, "certificate"), Checks.present(key, "key")));
   }
 
   /** Turns TLS on with gRPC's credentials, for key stores and certificates that change. */
@@ -75,16 +81,19 @@ public final class ClientBuilder {
     return this;
   }
 
-  /** Sets the access token. Space around it is ignored, and null or "" means none. */
+  /**
+   * Sets the access token. Space around it is ignored, and null or "" means none. The client logs
+   * a warning if it sends a token to another machine without TLS.
+   */
   public ClientBuilder token(String text) {
     String clean = BearerToken.clean(text);
-    token = clean.isEmpty() ? null : new BearerToken(() -> clean);
+    token = clean.isEmpty() ? null : () -> clean;
     return this;
   }
 
   /** Gets the token for each attempt from a thread-safe function, which should cache it. */
   public ClientBuilder tokenSource(Supplier<String> source) {
-    token = new BearerToken(Checks.present(source, "tokenSource"));
+    token = Checks.present(source, "tokenSource");
     return this;
   }
 
@@ -109,8 +118,10 @@ public final class ClientBuilder {
   /** Returns a client, which connects at its first call. */
   public Client build() {
     ChannelCredentials fixedTls = tls;
-    CallCredentials fixedToken = token;
-    var nodes = new Nodes(endpoints, address -> new Node(address, fixedTls, fixedToken));
+    String fixedName = serverName;
+    CallCredentials bearer = token == null ? null : new BearerToken(token);
+    var nodes =
+        new Nodes(endpoints, guesses, address -> new Node(address, fixedTls, fixedName, bearer));
     // A token in plaintext goes only where the user has sent it.
     if (!followLeaders || token != null && tls == null) {
       nodes.routes.close();
@@ -119,9 +130,17 @@ public final class ClientBuilder {
     return new Client(new Calls(nodes, timeout), chosen, instrumentation);
   }
 
-  private static TlsChannelCredentials.Builder trusting(Path ca) {
+  /** Without a ca, it trusts the JVM's authorities. The certificate may be null, too. */
+  static ChannelCredentials credentials(Path ca, Path certificate, Path key) {
+    TlsChannelCredentials.Builder credentials = TlsChannelCredentials.newBuilder();
     try {
-      return TlsChannelCredentials.newBuilder().trustManager(pem(ca, "CERTIFICATE"));
+      if (ca != null) {
+        credentials.trustManager(pem(ca, "CERTIFICATE"));
+      }
+      if (certificate != null) {
+        credentials.keyManager(pem(certificate, "CERTIFICATE"), pem(key, "PRIVATE KEY"));
+      }
+      return credentials.build();
     } catch (IOException error) {
       throw new UncheckedIOException(error);
     }

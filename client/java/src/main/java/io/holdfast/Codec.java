@@ -13,20 +13,23 @@ public interface Codec {
   Object decode(byte[] body, Type type) throws IOException;
 
   /**
-   * Returns the default codec. It sends a byte[] unchanged and all else as JSON, with times in
-   * ISO 8601. It refuses NaN, infinities, and a number such as 1.5 or 1.0 for an integer. It
-   * ignores properties that a class lacks.
+   * Returns the default codec. It sends a byte[] or ByteString unchanged and all else as JSON, with
+   * times in ISO 8601, which has offsets but no regions. It ignores properties that a class lacks.
+   *
+   * <p>It rejects NaN, infinities, a number such as 1.5 or 1.0 for an integer, and objects whose
+   * contents Jackson cannot see. A fraction without a declared type arrives as a Double, or as a
+   * BigDecimal if a Double would round it.
    */
   static Codec json() {
     return json(JsonCodec.defaultMapper());
   }
 
-  /** Returns the same as {@link #json()}, but with your Jackson settings. */
+  /** Returns the same as {@link #json()}, but your mapper decides how to write each class. */
   static Codec json(ObjectMapper mapper) {
     return new JsonCodec(Checks.present(mapper, "mapper"));
   }
 
-  /** Returns the codec that the Python and Node libraries call TypedJson. */
+  /** Returns the codec that Python and Node call TypedJson. A ZonedDateTime keeps its region. */
   static Codec typedJson() {
     return new TypedJsonCodec();
   }

@@ -16,6 +16,11 @@ record Deadline(long nanoTime) {
     return Duration.ofNanos(Math.max(nanoTime - System.nanoTime(), 0));
   }
 
+  /** Returns how long ago the moment was, which is negative before it. */
+  Duration since() {
+    return Duration.ofNanos(System.nanoTime() - nanoTime);
+  }
+
   boolean passed() {
     return nanoTime - System.nanoTime() <= 0;
   }

@@ -1,6 +1,8 @@
 package io.holdfast;
 
-import io.holdfast.v1.Lease;
+import io.holdfast.v1.CancelReason;
+import io.holdfast.v1.CancelledLease;
+import io.holdfast.v1.ErrorReason;
 import io.holdfast.v1.Subscribe;
 import io.holdfast.v1.WorkerHealth;
 import java.time.Duration;
@@ -32,6 +34,8 @@ final class Dispatcher implements Feed.Receiver {
   private static final Duration STOP_CONFIRMATION = Duration.ofSeconds(2);
   private static final Duration STOP_GRACE = Duration.ofSeconds(3);
   private static final int ABANDONED_TOLERATED = 10;
+  private static final Set<CancelReason> GONE =
+      Set.of(CancelReason.CANCEL_REASON_DELETED, CancelReason.CANCEL_REASON_PURGED);
 
   final Loop loop = new Loop(this::fail);
   final CompletableFuture<Void> closed = new CompletableFuture<>();
@@ -105,8 +109,8 @@ final class Dispatcher implements Feed.Receiver {
   }
 
   @Override
-  public void leaseEnded(Lease lease) {
-    leases.lose(lease);
+  public void leaseEnded(CancelledLease ended) {
+    leases.lose(ended.getLease(), GONE.contains(ended.getReason()));
   }
 
   @Override
@@ -207,15 +211,17 @@ final class Dispatcher implements Feed.Receiver {
 
   private void settle(Attempt attempt, Outcome outcome) {
     settling.add(attempt);
-    loop.when(settler.settle(attempt.job, outcome), (accepted, error) ->
-        end(attempt, error == null ? accepted : Outcome.plain(Ending.LOST, error)));
+    loop.when(settler.settle(attempt.job, outcome), (accepted, error) -> {
+      attempt.gone |= error != null && error.is(ErrorReason.JOB_NOT_FOUND);
+      end(attempt, error == null ? accepted : Outcome.plain(Ending.LOST, error));
+    });
   }
 
   private void end(Attempt attempt, Outcome outcome) {
     held--;
     settling.remove(attempt);
     leases.remove(attempt);
-    events.ended(attempt.job, outcome);
+    events.ended(attempt, outcome);
     runs.get(attempt.job.queue()).end(attempt, outcome.ending());
     fillSlots();
   }

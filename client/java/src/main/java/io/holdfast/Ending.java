@@ -10,7 +10,7 @@ public enum Ending {
   RETURNED,
   /** It is set aside until someone kicks or deletes it. */
   BURIED,
-  /** Its lease ended, or the server did not confirm the outcome. It may run again. */
+  /** It was cancelled. Or it may run again: its lease ended, or its outcome is unconfirmed. */
   LOST;
 
   boolean isFailure() {

@@ -37,6 +37,13 @@ final class Endpoints {
     }
   }
 
+  /** Returns a host's name or address as it stands before a port. */
+  static String host(String text, String name) {
+    String host = isIpv6(text) ? "[" + text + "]" : text;
+    Checks.that(isHost(host), name + " must be a DNS name or an address, not \"" + text + "\"");
+    return host;
+  }
+
   private static String parseOne(String text) {
     String prefix = "endpoint \"" + text + "\": ";
     Checks.that(!text.contains("://"), prefix + "write HOST:PORT, without a scheme");

@@ -50,10 +50,13 @@ final class Events {
     tell(() -> listener.onStuck(job));
   }
 
-  void ended(Job<?> job, Outcome outcome) {
+  void ended(Attempt attempt, Outcome outcome) {
+    Job<?> job = attempt.job;
     counts.merge(outcome.ending(), 1L, Long::sum);
-    if (outcome.ending() == Ending.LOST) {
-      LOG.warn(job + " was cancelled, or has lost its lease and may run again", outcome.error());
+    if (outcome.ending() == Ending.LOST && attempt.gone) {
+      LOG.info("{} was cancelled, or has left its queue in another way", job);
+    } else if (outcome.ending() == Ending.LOST) {
+      LOG.warn(job + " has lost its lease and may run again", outcome.error());
     }
     tell(() -> listener.onEnded(job, outcome.ending(), outcome.error()));
   }

@@ -3,8 +3,8 @@ package io.holdfast;
 import io.grpc.ClientCall;
 import io.grpc.Metadata;
 import io.grpc.Status;
+import io.holdfast.v1.CancelledLease;
 import io.holdfast.v1.HoldfastGrpc;
-import io.holdfast.v1.Lease;
 import io.holdfast.v1.OnDisconnect;
 import io.holdfast.v1.Subscribe;
 import io.holdfast.v1.WorkRequest;
@@ -42,7 +42,7 @@ final class Feed {
     /** Gives back a job that has come too late to be run safely. */
     void refuse(io.holdfast.v1.Job job);
 
-    void leaseEnded(Lease lease);
+    void leaseEnded(CancelledLease ended);
 
     /** Reports an error that no retry can fix. */
     void fail(Throwable error);
@@ -58,6 +58,7 @@ final class Feed {
   private final Set<Link> links = new HashSet<>();
   private Link current;
   private int failures;
+  private boolean outageReported;
   private boolean stopping;
 
   Feed(Nodes nodes, Loop loop, Receiver receiver, Events events, Subscribe subscription) {
@@ -128,12 +129,13 @@ final class Feed {
     if (!link.answered && link == current) {
       link.answered = true;
       failures = 0;
+      outageReported = false;
       events.connected(link.node.address);
     }
     link.busy |= response.getJobsCount() > 0;
     link.credits = response.getPushingStopped() ? 0 : link.credits - response.getJobsCount();
     response.getJobsList().forEach(link.silent ? receiver::refuse : receiver::take);
-    response.getCancelledList().forEach(ended -> receiver.leaseEnded(ended.getLease()));
+    response.getCancelledList().forEach(receiver::leaseEnded);
     if (link == current && response.hasDrain() && nodes.canLeave(link.node)) {
       LOG.info("{} is about to stop", link.node.address);
       nodes.leave(link.node);
@@ -165,7 +167,9 @@ final class Feed {
   }
 
   private void leave(Link link, HoldfastException error) {
-    if (failures++ == 0) {
+    failures++;
+    if (!outageReported && !nodes.isAbsentGuess(link.node, error)) {
+      outageReported = true;
       events.disconnected(link.node.address, error);
     }
     nodes.leave(link.node);

@@ -77,6 +77,9 @@ public class HoldfastException extends RuntimeException {
 
   static HoldfastException from(Status status, Metadata trailers) {
     Throwable cause = status.getCause();
+    if (cause instanceof LinkageError clash && GrpcTransport.isMixed()) {
+      return clash(clash);
+    }
     Status described = cause == null ? status
         : status.withDescription(status.getDescription() + ": " + cause.getMessage());
     HoldfastException error;
@@ -85,7 +88,7 @@ public class HoldfastException extends RuntimeException {
     } catch (IllegalArgumentException malformedTrailers) {
       error = from(StatusProto.fromStatusAndTrailers(described, null));
     }
-    if (cause instanceof ConnectException || cause instanceof UnknownHostException) {
+    if (isConnectFailure(cause)) {
       error = unavailable(described.getDescription()); // Nothing was sent.
     }
     error.initCause(cause);
@@ -110,6 +113,22 @@ public class HoldfastException extends RuntimeException {
     var error = new HoldfastException(Status.Code.UNAVAILABLE, "NODE_UNAVAILABLE", why);
     error.retryable = true;
     return error;
+  }
+
+  /** Has the reason and the field with which a server rejects a body that fits its message. */
+  static HoldfastException bodyTooLarge(int bytes, String why) {
+    var error = new HoldfastException(Status.Code.INVALID_ARGUMENT, "INVALID_FIELD",
+        "jobs[0].body: has " + bytes + " bytes, which is too large: " + why);
+    error.field = "jobs[0].body";
+    return error;
+  }
+
+  /** For jars that do not fit together. No retry can help. */
+  static HoldfastException clash(Error cause) {
+    var error = new HoldfastException(Status.Code.UNIMPLEMENTED, "INTERNAL_ERROR",
+        "gRPC failed with " + cause + ": " + GrpcTransport.advice());
+    error.initCause(cause);
+    return error.withOutcomeKnown(false);
   }
 
   static HoldfastException closed() {
@@ -189,6 +208,25 @@ public class HoldfastException extends RuntimeException {
 
   boolean isLeaseEnd() {
     return is(ErrorReason.LEASE_INVALID) || is(ErrorReason.JOB_NOT_FOUND);
+  }
+
+  /** Returns whether the server, or gRPC for it, has rejected a whole message for its size. */
+  boolean isAboutMessageSize() {
+    return field.equals("request")
+        || code == Status.Code.RESOURCE_EXHAUSTED && is(ErrorReason.OUTCOME_UNKNOWN) && !retryable;
+  }
+
+  boolean isUnreachable() {
+    return isConnectFailure(getCause());
+  }
+
+  /** Returns whether a node has explained why it cannot serve, as with a stopped shard. */
+  boolean isNodesRefusal() {
+    return retryable && outcomeKnown && !isUnreachable();
+  }
+
+  private static boolean isConnectFailure(Throwable cause) {
+    return cause instanceof ConnectException || cause instanceof UnknownHostException;
   }
 
   private String text() {

@@ -105,7 +105,8 @@ public final class Job<T> {
   /**
    * Adds a job exactly once if this one succeeds, and not otherwise. It does not block.
    *
-   * @throws IllegalArgumentException above 100 follow-ups or 15 MiB
+   * @throws IllegalArgumentException above 100 follow-ups or 15 MiB, or if no server would accept
+   *     the queue's name or the job
    * @throws IllegalStateException if the handler has ended
    */
   public void followUp(String queue, Object next) {

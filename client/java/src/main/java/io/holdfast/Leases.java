@@ -1,5 +1,6 @@
 package io.holdfast;
 
+import io.holdfast.v1.ErrorReason;
 import io.holdfast.v1.HoldfastGrpc;
 import io.holdfast.v1.JobProgress;
 import io.holdfast.v1.Lease;
@@ -70,9 +71,10 @@ final class Leases {
     }
   }
 
-  void lose(Lease lease) {
+  void lose(Lease lease, boolean jobIsGone) {
     Held one = held.get(lease);
     if (one != null) {
+      one.attempt.gone = jobIsGone;
       remove(one.attempt);
       onLost.accept(one.attempt);
     }
@@ -108,9 +110,13 @@ final class Leases {
   private void onTouched(Held one, LeaseResult result) {
     if (result != null && !result.hasError()) {
       granted(one, result.getLeaseRemaining());
-    } else if (one.end.passed()
-        || result != null && HoldfastException.from(result.getError()).isLeaseEnd()) {
-      lose(one.attempt.lease());
+      return;
+    }
+    HoldfastException error = result == null ? null : HoldfastException.from(result.getError());
+    if (error != null && error.isLeaseEnd()) {
+      lose(one.attempt.lease(), error.is(ErrorReason.JOB_NOT_FOUND));
+    } else if (one.end.passed()) {
+      lose(one.attempt.lease(), false);
     } else {
       renewAfter(one, RETRY);
     }

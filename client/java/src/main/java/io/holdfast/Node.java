@@ -8,6 +8,7 @@ import io.grpc.Context;
 import io.grpc.Grpc;
 import io.grpc.InsecureChannelCredentials;
 import io.grpc.ManagedChannel;
+import io.grpc.ManagedChannelBuilder;
 import io.grpc.Metadata;
 import io.grpc.MethodDescriptor;
 import io.grpc.Status;
@@ -17,8 +18,10 @@ import io.holdfast.v1.NodeInfo;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.ServiceConfigurationError;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import org.slf4j.LoggerFactory;
 
 /**
  * The connections to one node. Thread-safe.
@@ -30,6 +33,9 @@ final class Node {
   private static final Metadata.Key<String> QUEUE = header("holdfast-queue");
 
   static {
+    if (GrpcTransport.isMixed()) {
+      LoggerFactory.getLogger(Client.class).warn("gRPC may fail: {}", GrpcTransport.advice());
+    }
     GrpcProviders.restore();
   }
 
@@ -41,12 +47,15 @@ final class Node {
   volatile boolean knowsNewOptions;
 
   private final ChannelCredentials tls;
+  private final String serverName;
   private final CallOptions options;
   private final Map<Integer, ManagedChannel> lanes = new HashMap<>();
   private boolean closed;
 
-  Node(String address, ChannelCredentials tls, CallCredentials token) {
+  /** All but the address may be null. */
+  Node(String address, ChannelCredentials tls, String serverName, CallCredentials token) {
     this.address = address;
+    this.serverName = serverName;
     this.tls = tls == null ? InsecureChannelCredentials.create() : tls;
     options = CallOptions.DEFAULT.withCallCredentials(token);
   }
@@ -73,6 +82,8 @@ final class Node {
           method,
           timeout == null
               ? options : options.withDeadlineAfter(timeout.toNanos(), TimeUnit.NANOSECONDS));
+    } catch (LinkageError | ServiceConfigurationError clash) {
+      throw HoldfastException.clash(clash);
     } finally {
       Context.ROOT.detach(callers);
     }
@@ -90,6 +101,8 @@ final class Node {
       call.halfClose();
     } catch (RuntimeException error) {
       listener.reply.completeExceptionally(error);
+    } catch (LinkageError clash) {
+      listener.reply.completeExceptionally(HoldfastException.clash(clash));
     }
     return listener.reply;
   }
@@ -118,7 +131,11 @@ final class Node {
 
   private ManagedChannel connect() {
     String escaped = address.replace("%", "%25").replace("[", "%5B").replace("]", "%5D");
-    return Grpc.newChannelBuilder("dns:///" + escaped, tls)
+    ManagedChannelBuilder<?> builder = Grpc.newChannelBuilder("dns:///" + escaped, tls);
+    if (serverName != null) {
+      builder.overrideAuthority(serverName);
+    }
+    return builder
         .executor(Futures.CALLBACKS)
         .disableRetry()
         .disableServiceConfigLookUp()

@@ -11,10 +11,14 @@ final class Nodes {
   final Routes routes;
 
   private final List<Node> all = new ArrayList<>();
+  private final List<String> guesses;
   private final AtomicInteger current = new AtomicInteger();
 
-  Nodes(List<String> addresses, Function<String, Node> connect) {
+  /** The guesses are further nodes, which the user has not named. */
+  Nodes(List<String> addresses, List<String> guesses, Function<String, Node> connect) {
+    this.guesses = guesses;
     addresses.forEach(address -> all.add(connect.apply(address)));
+    guesses.forEach(address -> all.add(connect.apply(address)));
     Collections.shuffle(all);
     routes = new Routes(connect);
   }
@@ -30,6 +34,11 @@ final class Nodes {
 
   boolean isHinted(Node node) {
     return !all.contains(node);
+  }
+
+  /** Returns whether the error only says that a guess was wrong, which is of no interest. */
+  boolean isAbsentGuess(Node node, HoldfastException error) {
+    return error.isUnreachable() && guesses.contains(node.address);
   }
 
   boolean canLeave(Node node) {

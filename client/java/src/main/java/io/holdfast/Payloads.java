@@ -17,8 +17,9 @@ import java.util.function.Supplier;
 /** Encodes and decodes jobs and results, in the formats of the Python and Node libraries. */
 record Payloads(Codec codec, Supplier<Map<String, String>> traceAttributes) {
   static final WorkResult NO_RESULT = result(ResultFormat.RESULT_FORMAT_NONE, ByteString.EMPTY);
+  static final int ATTRIBUTES_MAX = 32;
+  static final int BODY_BYTES_MAX = 64 << 20; // the highest --max-body-bytes
   private static final int RESULT_BYTES_MAX = 256 << 10;
-  private static final int ATTRIBUTES_MAX = 32;
 
   /** Takes plain data or a NewJob, and adds the caller's trace if there is room for it. */
   JobSpec spec(Object item) {
@@ -50,7 +51,9 @@ record Payloads(Codec codec, Supplier<Map<String, String>> traceAttributes) {
   }
 
   FollowUp.Builder followUp(String queue, Object item) {
-    return FollowUp.newBuilder().setQueue(Checks.nonEmpty(queue, "queue")).setJob(spec(item));
+    JobSpec job = spec(item);
+    FollowUps.check(Checks.nonEmpty(queue, "queue"), job);
+    return FollowUp.newBuilder().setQueue(queue).setJob(job);
   }
 
   <T> T decode(ByteString body, Type type) {
@@ -80,9 +83,16 @@ record Payloads(Codec codec, Supplier<Map<String, String>> traceAttributes) {
       case RESULT_FORMAT_LOST -> throw new IllegalArgumentException(value.toStringUtf8());
       case RESULT_FORMAT_TEXT -> convert(value.toStringUtf8(), type);
       case RESULT_FORMAT_JSON -> decodeWith(writesJson() ? codec : Codec.json(), value, type);
-      default -> writesJson() && type.isAssignableFrom(byte[].class)
-          ? type.cast(value.toByteArray()) : decode(value, type);
+      default -> decodeBytes(value, type);
     };
+  }
+
+  private <T> T decodeBytes(ByteString value, Class<T> type) {
+    if (writesJson() && type == ByteString.class) {
+      return type.cast(value);
+    }
+    return writesJson() && type.isAssignableFrom(byte[].class)
+        ? type.cast(value.toByteArray()) : decode(value, type);
   }
 
   private static <T> T convert(String text, Class<T> type) {
@@ -95,10 +105,12 @@ record Payloads(Codec codec, Supplier<Map<String, String>> traceAttributes) {
     if (!writesJson()) {
       return result(ResultFormat.RESULT_FORMAT_BYTES, encode(value));
     } else if (value instanceof String text) {
-      return result(
-          ResultFormat.RESULT_FORMAT_TEXT, ByteString.copyFromUtf8(Checks.text(text, "result")));
+      Checks.text(text, "the String");
+      return result(ResultFormat.RESULT_FORMAT_TEXT, ByteString.copyFromUtf8(text));
     } else if (value instanceof byte[] bytes) {
       return result(ResultFormat.RESULT_FORMAT_BYTES, ByteString.copyFrom(bytes));
+    } else if (value instanceof ByteString bytes) {
+      return result(ResultFormat.RESULT_FORMAT_BYTES, bytes);
     }
     return result(ResultFormat.RESULT_FORMAT_JSON, encode(value));
   }

@@ -4,20 +4,22 @@ import io.grpc.Status;
 import io.holdfast.v1.EnqueueRequest;
 import io.holdfast.v1.HoldfastGrpc;
 import io.holdfast.v1.JobSpec;
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 import java.util.stream.Stream;
 
 /** Adds the jobs of all callers in shared messages, and bounds what is unanswered. Thread-safe. */
 final class Producer {
   private static final int JOBS_MAX = 10_000;
   private static final long BYTES_MAX = 64 << 20;
+  private static final Duration NOTABLE_WAIT = Duration.ofMillis(100);
 
   /** One answer in two futures. Users never see the direct one, so no callback can delay it. */
   record Answer(CompletableFuture<Enqueued> direct, CompletableFuture<Enqueued> forCallbacks) {
@@ -26,11 +28,14 @@ final class Producer {
     }
   }
 
-  private record Pending(JobSpec spec, Deadline sendBy, Answer answer) {}
+  private record Pending(JobSpec spec, Deadline submitted, Answer answer) {}
+
+  private record Failure(Deadline at, HoldfastException error) {}
 
   private final Calls calls;
   private final Coalescer<Pending> messages = new Coalescer<>(Pending::spec, this::sendInTime);
   private final Set<Answer> unanswered = ConcurrentHashMap.newKeySet();
+  private volatile Failure lastFailure;
   private int jobs;
   private long bytes;
   private boolean closed;
@@ -73,10 +78,11 @@ final class Producer {
   }
 
   private synchronized List<Pending> admit(List<JobSpec> specs) {
-    Deadline deadline = Deadline.after(calls.timeout);
+    Deadline submitted = Deadline.after(Duration.ZERO);
+    Deadline deadline = submitted.plus(calls.timeout);
     while (!closed && (jobs >= JOBS_MAX || bytes >= BYTES_MAX)) {
       if (deadline.passed()) {
-        throw notSent();
+        throw notSent(submitted);
       }
       try {
         TimeUnit.NANOSECONDS.timedWait(this, deadline.left().toNanos());
@@ -89,7 +95,7 @@ final class Producer {
       throw HoldfastException.closed();
     }
     List<Pending> part =
-        specs.stream().map(spec -> new Pending(spec, deadline, new Answer())).toList();
+        specs.stream().map(spec -> new Pending(spec, submitted, new Answer())).toList();
     for (Pending one : part) {
       jobs++;
       bytes += one.spec.getSerializedSize();
@@ -98,16 +104,20 @@ final class Producer {
     return part;
   }
 
-  private static HoldfastException notSent() {
-    return HoldfastException.unavailable(
-        "the job was not sent, because no node has answered for earlier ones within the timeout");
+  private HoldfastException notSent(Deadline submitted) {
+    Failure failure = lastFailure;
+    boolean meanwhile = failure != null && failure.at.since().compareTo(submitted.since()) < 0;
+    return HoldfastException.unavailable("the job was not sent, because no node has answered for "
+        + "earlier ones within the timeout; it waited " + Times.text(submitted.since())
+        + (meanwhile ? ", and an earlier " + failure.error.getMessage() : ""));
   }
 
   /** Without this, an outage would cost a full timeout for each message in the buffer. */
   private CompletableFuture<Void> sendInTime(String queue, List<Pending> part) {
-    List<Pending> late = part.stream().takeWhile(one -> one.sendBy.passed()).toList();
+    List<Pending> late =
+        part.stream().takeWhile(one -> one.submitted.plus(calls.timeout).passed()).toList();
     if (!late.isEmpty()) {
-      fail(late, notSent());
+      fail(late, one -> notSent(one.submitted));
     }
     List<Pending> rest = part.subList(late.size(), part.size());
     return rest.isEmpty() ? CompletableFuture.completedFuture(null) : send(queue, rest);
@@ -116,6 +126,7 @@ final class Producer {
   private CompletableFuture<Void> send(String queue, List<Pending> part) {
     var request = EnqueueRequest.newBuilder().setQueue(queue);
     part.forEach(one -> request.addJobs(one.spec));
+    Deadline sent = Deadline.after(Duration.ZERO);
     return calls.call(HoldfastGrpc.getEnqueueMethod(), request.build())
         .thenAccept(
             reply -> answer(part, reply.getResultsList().stream().map(Enqueued::from).toList()))
@@ -129,13 +140,22 @@ final class Producer {
             return send(queue, part.subList(0, half))
                 .thenCompose(ok -> send(queue, part.subList(half, part.size())));
           }
-          fail(part, error);
+          if (error.retryable()) {
+            lastFailure = new Failure(Deadline.after(Duration.ZERO), error);
+          }
+          fail(part, one -> withWait(error, one.submitted.since().minus(sent.since())));
           return CompletableFuture.completedFuture(null);
         });
   }
 
-  private void fail(List<Pending> part, HoldfastException error) {
-    answer(part, Collections.nCopies(part.size(), CompletableFuture.failedFuture(error)));
+  /** The error of a call states only that call's own time. */
+  private static HoldfastException withWait(HoldfastException error, Duration waited) {
+    return !error.retryable() || waited.compareTo(NOTABLE_WAIT) < 0 ? error : new HoldfastException(
+        "the job waited " + Times.text(waited) + " behind earlier ones, and then ", error);
+  }
+
+  private void fail(List<Pending> part, Function<Pending, HoldfastException> errors) {
+    answer(part, part.stream().map(errors).map(CompletableFuture::<Enqueued>failedFuture).toList());
   }
 
   private void answer(List<Pending> part, List<CompletableFuture<Enqueued>> results) {

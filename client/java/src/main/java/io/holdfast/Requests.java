@@ -66,6 +66,12 @@ final class Requests {
         : Duration.ZERO;
   }
 
+  /** Returns the size of the body in an enqueue of one job, and otherwise 0. */
+  static int loneBodyBytes(Message request) {
+    return request instanceof EnqueueRequest enqueue && enqueue.getJobsCount() == 1
+        ? enqueue.getJobs(0).getBody().size() : 0;
+  }
+
   static Stream<Lease> leases(Message request) {
     if (request instanceof CompleteRequest complete) {
       return Stream.of(complete.getLease());

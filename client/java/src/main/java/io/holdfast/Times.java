@@ -36,6 +36,10 @@ public final class Times {
     return Instant.ofEpochSecond(at.getSeconds(), at.getNanos());
   }
 
+  static String text(Duration span) {
+    return span.toMillis() / 100 / 10.0 + " s";
+  }
+
   static Duration clamp(Duration span, Duration low, Duration high) {
     return span.compareTo(low) < 0 ? low : span.compareTo(high) > 0 ? high : span;
   }

@@ -1,6 +1,7 @@
 package io.holdfast;
 
 import com.fasterxml.jackson.core.JsonGenerator;
+import com.fasterxml.jackson.databind.JavaType;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.JsonSerializer;
 import com.fasterxml.jackson.databind.ObjectMapper;
@@ -9,6 +10,7 @@ import com.fasterxml.jackson.databind.module.SimpleModule;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.DecimalNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.lang.reflect.Type;
 import java.math.BigDecimal;
@@ -30,6 +32,8 @@ import java.util.function.UnaryOperator;
 /** JSON in which a special value is {"$type": TYPE, "value": TEXT}; see docs/clients.md. */
 final class TypedJsonCodec implements Codec {
   private static final String TAG = "$type";
+  // The region of a datetime. It has its own key, because other languages read only ISO 8601.
+  private static final String ZONE = "zone";
   // Stands for TAG until the user's own objects with that key have been escaped.
   private static final String OWN_TAG = UUID.randomUUID().toString();
   private static final int SAFE_INTEGER_BITS = 53;
@@ -38,11 +42,12 @@ final class TypedJsonCodec implements Codec {
   private final ObjectMapper mapper;
 
   TypedJsonCodec() {
-    var module = new SimpleModule();
+    var module = new SimpleModule("holdfast-typed");
     add(module, Instant.class, "datetime", Instant::toString);
-    add(module, Date.class, "datetime", date -> Instant.ofEpochMilli(date.getTime()).toString());
+    add(module, Date.class, "datetime", date -> instantOf(date).toString());
     add(module, OffsetDateTime.class, "datetime", DateTimeFormatter.ISO_OFFSET_DATE_TIME::format);
-    add(module, ZonedDateTime.class, "datetime", DateTimeFormatter.ISO_OFFSET_DATE_TIME::format);
+    add(module, ZonedDateTime.class, TypedJsonCodec::zoned);
+    module.setDeserializerModifier(Regions.READERS);
     add(module, LocalDateTime.class, "datetime", DateTimeFormatter.ISO_LOCAL_DATE_TIME::format);
     add(module, LocalDate.class, "date", LocalDate::toString);
     add(module, BigDecimal.class, "decimal", BigDecimal::toString);
@@ -55,33 +60,59 @@ final class TypedJsonCodec implements Codec {
   public byte[] encode(Object value) throws IOException {
     // The list keeps JsonCodec from passing a byte[] through.
     byte[] marked = new JsonCodec(mapper).encode(Collections.singletonList(value));
-    return mapper.writeValueAsBytes(tag(mapper.readTree(marked).get(0)));
+    return mapper.writeValueAsBytes(tag(readTree(marked).get(0)));
   }
 
   @Override
   public Object decode(byte[] body, Type type) throws IOException {
     try {
-      JsonNode tree = untag(mapper.readValue(body, JsonNode.class));
-      return mapper.treeToValue(tree, mapper.constructType(type));
+      var regions = new Regions();
+      JsonNode tree = untag(readTree(body), regions);
+      JavaType target = mapper.constructType(type);
+      return target.isTypeOrSubTypeOf(JsonNode.class) ? mapper.treeToValue(tree, target)
+          : mapper.reader().withAttribute(Regions.class, regions).treeToValue(tree, target);
     } catch (NumberFormatException error) {
       throw new IOException("the body has an invalid decimal or bigint", error);
     }
   }
 
+  private JsonNode readTree(byte[] json) throws IOException {
+    return (JsonNode) new JsonCodec(mapper).decode(json, JsonNode.class);
+  }
+
+  /** Only a java.sql.Timestamp has more than milliseconds, and its siblings lack toInstant. */
+  private static Instant instantOf(Date date) {
+    return date.getClass().getName().equals("java.sql.Timestamp")
+        ? date.toInstant() : Instant.ofEpochMilli(date.getTime());
+  }
+
   private static <T> void add(
       SimpleModule module, Class<T> type, String name, Function<T, String> text) {
+    add(module, type, value -> Map.of(OWN_TAG, name, "value", text.apply(value)));
+  }
+
+  private static <T> void add(
+      SimpleModule module, Class<T> type, Function<T, Map<String, String>> fields) {
     module.addSerializer(type, new JsonSerializer<T>() {
       @Override
       public void serialize(T value, JsonGenerator output, SerializerProvider provider)
           throws IOException {
-        provider.defaultSerializeValue(Map.of(OWN_TAG, name, "value", text.apply(value)), output);
+        provider.defaultSerializeValue(fields.apply(value), output);
       }
     });
   }
 
+  private static Map<String, String> zoned(ZonedDateTime time) {
+    String text = DateTimeFormatter.ISO_OFFSET_DATE_TIME.format(time);
+    return time.getZone().equals(time.getOffset())
+        ? Map.of(OWN_TAG, "datetime", "value", text)
+        : Map.of(OWN_TAG, "datetime", "value", text, ZONE, time.getZone().getId());
+  }
+
   private static JsonNode tag(JsonNode node) {
     if (node.has(OWN_TAG)) {
-      return tagged(node.get(OWN_TAG).asText(), node.get("value"));
+      ObjectNode special = tagged(node.get(OWN_TAG).asText(), node.get("value"));
+      return node.has(ZONE) ? special.set(ZONE, node.get(ZONE)) : special;
     }
     if (node.isIntegralNumber() && node.bigIntegerValue().abs().bitLength() > SAFE_INTEGER_BITS) {
       return tagged("bigint", NODES.textNode(node.asText()));
@@ -90,21 +121,22 @@ final class TypedJsonCodec implements Codec {
     return node.has(TAG) ? tagged("object", node) : node;
   }
 
-  private static JsonNode tagged(String name, JsonNode value) {
+  private static ObjectNode tagged(String name, JsonNode value) {
     return NODES.objectNode().put(TAG, name).set("value", value);
   }
 
-  private static JsonNode untag(JsonNode node) {
+  private static JsonNode untag(JsonNode node, Regions regions) {
     if (!node.has(TAG)) {
-      return replaceChildren(node, TypedJsonCodec::untag);
+      return replaceChildren(node, child -> untag(child, regions));
     }
     String name = node.get(TAG).asText();
     JsonNode value = node.path("value");
     Checks.that(name.equals("object") ? value.isObject() : value.isTextual(),
         "the body has no valid value for the $type " + name);
     return switch (name) {
-      case "object" -> replaceChildren(value, TypedJsonCodec::untag);
-      case "datetime", "date", "uuid" -> value;
+      case "object" -> replaceChildren(value, child -> untag(child, regions));
+      case "datetime" -> node.has(ZONE) ? regions.note(value, node.get(ZONE)) : value;
+      case "date", "uuid" -> value;
       case "bigint" -> NODES.numberNode(new BigInteger(digits(value)));
       case "decimal" -> DecimalNode.valueOf(new BigDecimal(digits(value)));
       case "bytes" -> NODES.binaryNode(Base64.getDecoder().decode(value.asText()));

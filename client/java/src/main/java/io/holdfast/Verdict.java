@@ -6,6 +6,10 @@ import java.time.Duration;
 /**
  * A handler or middleware throws this to decide what happens to its job. Each method returns a
  * copy. Durations are cut to the server's range, so one that lies in the past means now.
+ *
+ * <p>A verdict also counts after a cancellation, and as the cause of another exception. A real
+ * error beside it wins, such as one that it has suppressed. Among several verdicts, the order is
+ * bury, retry, snooze, skip.
  */
 public final class Verdict extends RuntimeException {
   private static final long serialVersionUID = 1;

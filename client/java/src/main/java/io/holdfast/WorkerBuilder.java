@@ -20,6 +20,7 @@ import java.util.function.IntFunction;
 
 /** The handlers and settings of a {@link Worker}. Wrong ones cause an IllegalArgumentException. */
 public final class WorkerBuilder {
+  static final Duration DEFAULT_GRACE = Duration.ofSeconds(30);
   private static final int CREDITS_MAX = 10_000;
 
   /** The settings, fixed when the worker is built. */
@@ -34,8 +35,9 @@ public final class WorkerBuilder {
       WorkerListener listener) {}
 
   private record Binding<T>(Class<T> type, ResultHandler<T> handler) {
-    Chain<T> chain(io.holdfast.v1.Job job, Payloads payloads, List<Middleware> middleware) {
-      return new Chain<>(new Job<>(job, type, payloads), handler, middleware);
+    Chain<T> chain(
+        io.holdfast.v1.Job job, Payloads payloads, List<Middleware> middleware, Duration grace) {
+      return new Chain<>(new Job<>(job, type, payloads), handler, middleware, grace);
     }
   }
 
@@ -47,7 +49,7 @@ public final class WorkerBuilder {
   private int concurrency = 10;
   private int prefetch;
   private Duration timeout = Duration.ofHours(1);
-  private Duration grace = Duration.ofSeconds(30);
+  private Duration grace = DEFAULT_GRACE;
   private Duration stopTimeout = Duration.ofSeconds(25);
   private Integer maxAttempts;
   private IntFunction<Duration> backoff;
@@ -61,10 +63,20 @@ public final class WorkerBuilder {
   }
 
   /**
-   * Handles a queue's jobs. A job is done when the handler returns, so a handler that only starts
-   * a future needs {@link #handleWithResult}.
+   * Handles a queue's jobs with a handler that returns a value, such as
+   * {@code job -> sendAsync(job.data())}. The job waits for all futures in that value.
+   *
+   * <p>If the expression has no value, put it in braces: {@code job -> { send(job.data()); }}.
    */
-  public <T> WorkerBuilder handle(String queue, Class<T> type, Handler<T> handler) {
+  public <T> WorkerBuilder on(String queue, Class<T> type, ReturningHandler<T> handler) {
+    return handleWithResult(queue, type, Checks.present(handler, "handler")::call);
+  }
+
+  /**
+   * Handles a queue's jobs with a void method, or with a block that returns nothing. The job is
+   * done when the handler returns. The compiler chooses the other overload for any other lambda.
+   */
+  public <T> WorkerBuilder on(String queue, Class<T> type, Handler<T> handler) {
     Checks.present(handler, "handler");
     return handleWithResult(queue, type, job -> {
       handler.handle(job);
@@ -72,7 +84,19 @@ public final class WorkerBuilder {
     });
   }
 
-  /** Handles a queue's jobs with a handler that returns a result or a future. */
+  /**
+   * Handles a queue's jobs, and ignores the value of the handler's expression.
+   *
+   * @deprecated Java discards the value of a lambda such as {@code job -> sendAsync(job.data())}.
+   *     So the job is deleted while its work still runs, and is lost if that work fails. Use
+   *     {@link #on(String, Class, ReturningHandler) on}, which receives the value and waits for it.
+   */
+  @Deprecated
+  public <T> WorkerBuilder handle(String queue, Class<T> type, Handler<T> handler) {
+    return on(queue, type, handler);
+  }
+
+  /** Does the same as {@link #on(String, Class, ReturningHandler)}. */
   public <T> WorkerBuilder handleWithResult(String queue, Class<T> type, ResultHandler<T> handler) {
     Checks.that(!bindings.containsKey(queue), "the queue " + queue + " already has a handler");
     bindings.put(Checks.nonEmpty(queue, "queue"),
@@ -190,7 +214,9 @@ public final class WorkerBuilder {
     List<Middleware> around = List.copyOf(middleware);
     var limits = new HashMap<>(timeouts);
     handlers.keySet().forEach(queue -> limits.putIfAbsent(queue, timeout));
-    return job -> new Attempt(handlers.get(job.getQueue()).chain(job, client.payloads, around),
+    Duration fixedGrace = grace;
+    return job -> new Attempt(
+        handlers.get(job.getQueue()).chain(job, client.payloads, around, fixedGrace),
         limits.get(job.getQueue()), client.payloads);
   }
 

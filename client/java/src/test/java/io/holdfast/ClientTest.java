@@ -122,6 +122,23 @@ class ClientTest extends WithNode {
   }
 
   @Test
+  void emptyAddOpensTheBatch() {
+    Batch batch = hf.batch(queue, "b");
+    assertEquals(List.of(), batch.addAll(List.of()));
+    assertEquals(BatchState.BATCH_STATE_OPEN, batch.info().getState());
+  }
+
+  @Test
+  void everyOversizedBodyGetsTheSameError() {
+    for (int mebibytes : new int[] {2, 40, 70}) {
+      byte[] body = new byte[mebibytes << 20];
+      var error = expectReason("INVALID_FIELD", () -> hf.enqueue(queue, body));
+      assertEquals("jobs[0].body", error.field(), error.getMessage());
+      assertTrue(error.outcomeKnown());
+    }
+  }
+
+  @Test
   void waitFollowsReplacementAndNamesWhyItEnds() {
     NewJob job = NewJob.of("x").dedupKey("k").replacing().keepFinished(Duration.ofHours(1));
     long first = hf.enqueue(queue, job).id();
@@ -173,7 +190,7 @@ class ClientTest extends WithNode {
   void everythingEndsWhenTheNodeIsGone() throws IOException {
     try (var doomed = TemporaryNode.start();
         var client = Client.builder(doomed.endpoint()).timeout(Duration.ofSeconds(1)).build();
-        var worker = Worker.builder(client).handle(queue, String.class, Job::data).build()) {
+        var worker = Worker.builder(client).on(queue, String.class, Job::data).build()) {
       worker.start();
       await(() -> worker.status().connected());
       doomed.close();

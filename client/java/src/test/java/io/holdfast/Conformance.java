@@ -35,15 +35,16 @@ final class Conformance {
             job -> say(Map.of("event", "added", "n", task.get("n"), "id", job.id()))));
         case "unique" -> say(hf.enqueue(queue, NewJob.of("").dedupKey("key")));
         case "drive" -> forEachLine(new ConformanceDriver(hf, queue)::answer);
-        case "embedded" -> worker.handle(queue, Task.class, Conformance::work).build().run();
-        case "work" -> run(worker.handle(queue, Task.class, Conformance::work));
-        case "hurry" -> run(worker.handle(queue, Task.class, Conformance::work)
+        case "embedded" -> worker.on(queue, Task.class, Conformance::work).build().run();
+        case "work" -> run(worker.on(queue, Task.class, Conformance::work));
+        case "hurry" -> run(worker.on(queue, Task.class, Conformance::work)
             .timeout(Duration.ofSeconds(2))
             .grace(Duration.ofMillis(500)));
-        case "serve" -> run(worker.handleWithResult(queue, Task.class, Conformance::serve)
+        case "serve" -> run(worker.on(queue, Task.class, Conformance::serve)
             .use(Conformance::around)
             .concurrency(32)
             .stopTimeout(Duration.ofMinutes(2)));
+        case "endings" -> run(ConformanceEndings.worker(hf, queue));
         default -> throw new IllegalArgumentException("unknown role " + args[0]);
       }
     }

@@ -41,7 +41,7 @@ class ManualTest extends WithNode {
 
   @Test
   void verdictsAndResults() {
-    Worker worker = Worker.builder(hf).handleWithResult("reports", Report.class, job -> {
+    Worker worker = Worker.builder(hf).on("reports", Report.class, job -> {
       switch (job.data().kind()) {
         case "unknown" -> throw Verdict.bury("nobody can make this report");
         case "early" -> throw Verdict.snooze(Duration.ofMinutes(10));
@@ -60,6 +60,21 @@ class ManualTest extends WithNode {
         "reports", Stream.of("unknown", "early", "busy").map(kind -> new Report(kind, 0)).toList());
     await(() -> Stream.of(Ending.BURIED, Ending.RETURNED, Ending.FAILED)
         .allMatch(ending -> worker.status().ended().get(ending) > 0));
+  }
+
+  @Test
+  void asynchronousHandler() {
+    Worker.builder(hf)
+        .on("news", String[].class, job -> Stream.of(job.data()).map(this::sendAsync).toList())
+        .build()
+        .start();
+
+    var sent = hf.enqueueAndWait("news", List.of("anna", "ben"), List.class, PATIENCE);
+    assertEquals(List.of("sent to anna", "sent to ben"), sent);
+  }
+
+  private CompletableFuture<String> sendAsync(String to) {
+    return CompletableFuture.supplyAsync(() -> "sent to " + to);
   }
 
   @Test
@@ -86,7 +101,7 @@ class ManualTest extends WithNode {
     Span producer = openTelemetry.getTracer("test").spanBuilder("request").startSpan();
     Client hf = Client.builder(endpoints).instrument(new Tracing(openTelemetry)).build();
     try (hf; Scope scope = producer.makeCurrent()) {
-      Worker.builder(hf).handleWithResult(queue, String.class,
+      Worker.builder(hf).on(queue, String.class,
           job -> job.attempt() == 1 ? Verdict.retry("once") : job.attributes().get("traceparent"))
           .build().start();
       String header = hf.enqueueAndWait(queue, "x", String.class, PATIENCE);

@@ -16,8 +16,8 @@ import org.junit.jupiter.api.Test;
 class RefusalsTest extends WithNode {
   @Test
   void workerAndWaitOutliveTheirTokenIfThereIsAnother() throws Exception {
-    String admin = manageToken("", "create", "admin");
-    var token = new AtomicReference<>(manageToken(admin, "create", "old", "--allow=admin"));
+    String admin = manageToken(node, "", "create", "admin");
+    var token = new AtomicReference<>(manageToken(node, admin, "create", "old", "--allow=admin"));
     hf.close();
     hf = Client.builder(node.endpoint()).timeout(PATIENCE).tokenSource(token::get).build();
     var broken = new CompletableFuture<String>();
@@ -29,12 +29,12 @@ class RefusalsTest extends WithNode {
     }).build().start();
     var result = hf.enqueueForResult(queue, "x", String.class, PATIENCE);
     await(() -> worker.status().running() == 1);
-    token.set(manageToken(admin, "create", "new", "--allow=admin"));
-    manageToken(admin, "revoke", "old");
+    token.set(manageToken(node, admin, "create", "new", "--allow=admin"));
+    manageToken(node, admin, "revoke", "old");
     assertEquals("NOT_AUTHENTICATED", result.join());
     call("on the next stream");
     assertEquals(0, counts().getTotalFailed() + counts().getTotalTimeouts());
-    manageToken(admin, "revoke", "new");
+    manageToken(node, admin, "revoke", "new");
     expectReason("NOT_AUTHENTICATED", () -> Futures.await(worker.closed()));
     var staleAtFirst = Client.builder(node.endpoint()).tokenSource(() -> token.getAndSet(admin));
     try (Client client = staleAtFirst.build()) {
@@ -49,8 +49,10 @@ class RefusalsTest extends WithNode {
     hf.updateQueue(next, q -> q.setMaxJobs(1));
     hf.enqueue(next, 0);
     hf.enqueueAll(queue, Collections.nCopies(fitting + 5, "x"));
-    WorkerBuilder builder = Worker.builder(hf).stopTimeout(Duration.ZERO).handle(
-        queue, String.class, job -> IntStream.range(0, 100).forEach(n -> job.followUp(next, n)));
+    WorkerBuilder builder = Worker.builder(hf).stopTimeout(Duration.ZERO)
+        .on(queue, String.class, job -> {
+          IntStream.range(0, 100).forEach(n -> job.followUp(next, n));
+        });
     try (Worker worker = builder.build().start()) {
       await(() -> counts().getTotalDeleted() >= fitting && counts().getReady() == 0);
     }
@@ -63,12 +65,12 @@ class RefusalsTest extends WithNode {
     assertEquals(0, counts().getTotalFailed() + counts().getTotalTimeouts());
   }
 
-  private static String manageToken(String admin, String... arguments)
+  static String manageToken(TemporaryNode at, String admin, String... arguments)
       throws IOException, InterruptedException {
     var command =
         new ProcessBuilder(System.getenv().getOrDefault("HOLDFAST_BIN", "holdfast"), "token");
     command.command().addAll(List.of(arguments));
-    command.environment().put("HOLDFAST_ENDPOINT", node.endpoint());
+    command.environment().put("HOLDFAST_ENDPOINT", at.endpoint());
     command.environment().put("HOLDFAST_TOKEN", admin);
     Process process = command.redirectError(ProcessBuilder.Redirect.INHERIT).start();
     assertEquals(0, process.waitFor());

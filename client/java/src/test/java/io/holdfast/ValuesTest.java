@@ -101,7 +101,7 @@ class ValuesTest {
     refused("hold", () -> Verdict.bury("x").holdQueue(Duration.ZERO));
     refused("token", () -> Client.builder("a").token("a\r\nb: c"));
     refused("timeout", () -> Client.builder("a").timeout(ChronoUnit.FOREVER.getDuration()));
-    refused("missing.pem", () -> ClientBuilder.from(Map.of("HOLDFAST_CA", "missing.pem")));
+    refused("missing.pem", () -> new Environment(Map.of("HOLDFAST_CA", "missing.pem")).builder());
     var payloads = new Payloads(Codec.json(), Map::of);
     refused("NaN", () -> payloads.spec(Map.of("x", new double[] {Double.NaN})));
     refused("1.5", () -> payloads.decode(ByteString.copyFromUtf8("1.5"), Long.class));

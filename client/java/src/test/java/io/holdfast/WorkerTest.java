@@ -84,8 +84,9 @@ class WorkerTest extends WithNode {
 
   @Test
   void refusedFollowUpFailsTheJob() {
-    Worker.builder(hf).handle(queue, String.class, job -> job.followUp("no name", 1))
-        .maxAttempts(1).build().start();
+    Worker.builder(hf).on(queue, String.class, job -> {
+      job.followUp(queue, new byte[2 << 20]); // Another server might take it.
+    }).maxAttempts(1).build().start();
     expectFailure("x", "refused the job's follow-ups");
   }
 
@@ -125,8 +126,12 @@ class WorkerTest extends WithNode {
     }).build().start();
     long id = hf.enqueue(queue, "x").id();
     started.acquire();
-    hf.cancelJob(id);
-    assertEquals(Ending.LOST, ended.join());
+    try (var log = new Log()) {
+      hf.cancelJob(id);
+      assertEquals(Ending.LOST, ended.join());
+      assertEquals(1, log.with("was cancelled").size());
+      assertEquals(List.of(), log.with("may run again"));
+    }
   }
 
   @Test
@@ -139,7 +144,9 @@ class WorkerTest extends WithNode {
   void tooManyStuckHandlersEndTheWorker() {
     hf.enqueueAll(queue, Collections.nCopies(50, "x"));
     Worker worker = Worker.builder(hf)
-        .handle(queue, String.class, job -> gate.acquireUninterruptibly())
+        .on(queue, String.class, job -> {
+          gate.acquireUninterruptibly();
+        })
         .timeout(Duration.ofMillis(200)).grace(Duration.ZERO).build();
     var error = assertThrows(IllegalStateException.class, worker::run);
     gate.release(50);
@@ -148,14 +155,16 @@ class WorkerTest extends WithNode {
 
   @Test
   void refusedQueueNameEndsTheWorker() {
-    Worker worker = Worker.builder(hf).handle("no name", String.class, Job::data).build();
+    Worker worker = Worker.builder(hf).on("no name", String.class, Job::data).build();
     expectReason("INVALID_FIELD", worker::run);
   }
 
   @Test
   void handlerMayCloseItsWorker() {
     var self = new AtomicReference<Worker>();
-    self.set(Worker.builder(hf).handle(queue, String.class, job -> self.get().close()).build());
+    self.set(Worker.builder(hf).on(queue, String.class, job -> {
+      self.get().close();
+    }).build());
     hf.enqueue(queue, "x");
     self.get().run();
     assertEquals(1, self.get().status().ended().get(Ending.DONE));
@@ -165,7 +174,9 @@ class WorkerTest extends WithNode {
   void handlerMayCloseItsClient() {
     hf.enqueue(queue, "x");
     Client own = node.client();
-    Worker.builder(own).handle(queue, String.class, job -> own.close()).build().run();
+    Worker.builder(own).on(queue, String.class, job -> {
+      own.close();
+    }).build().run();
     assertEquals(1, counts().getTotalDeleted());
     await(own.calls::isClosed);
   }
