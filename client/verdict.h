@@ -27,8 +27,12 @@ struct Verdict {
   std::optional<absl::Duration> hold_group = std::nullopt;  // kReturn, kFail: see HoldingGroup
   std::vector<v1::FollowUp> follow_ups = {};                // see Then
   std::optional<v1::WorkResult> result = std::nullopt;      // kDelete: see WithResult
+  bool is_skip = false;                                     // kDelete: see Skipped
 
+  // The work is complete. After a timeout the job fails instead: the handler may have given up.
   static Verdict Done() { return {}; }
+  // The job needs no more work. It is deleted, even after a timeout.
+  static Verdict Skipped() { return {.delay = std::nullopt, .is_skip = true}; }
   // Counts a failure; the queue's retry policy applies.
   static Verdict Failed() { return {.kind = Kind::kFail, .delay = std::nullopt}; }
   // Given back untried, for no fault of the job.

@@ -59,7 +59,7 @@ class WorkItem {
   // The handler should stop: the lease has ended or the job has timed out. Another worker may do
   // the job again.
   bool cancelled() const { return cancelled_.load() || timed_out(); }
-  // The job has run longer than Worker::Options::job_timeout. It will not be deleted.
+  // The job has run longer than Worker::Options::job_timeout. Verdict::Done() now fails it.
   bool timed_out() const { return timed_out_.load(); }
   void Cancel() { cancelled_.store(true); }
   void TimeOut() { timed_out_.store(true); }

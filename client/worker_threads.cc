@@ -15,8 +15,10 @@ namespace holdfast {
 namespace {
 
 // A cancelled handler may return early, so even Done does not show that the work is complete.
+// Returned without a delay is how a handler gives up, and would repeat a slow job forever.
 Verdict AfterTimeout(Verdict verdict, absl::Duration timeout) {
-  if (verdict.kind == Verdict::Kind::kBury) return verdict;
+  const bool snoozes = verdict.kind == Verdict::Kind::kReturn && verdict.delay.has_value();
+  if (verdict.kind == Verdict::Kind::kBury || verdict.is_skip || snoozes) return verdict;
   FailureReason reason = verdict.reason.value_or(FailureReason());
   if (reason.stack.empty()) reason.stack = reason.message;
   reason.type = "Timeout";

@@ -10,6 +10,8 @@ cc_binary(
     testonly = True,
     srcs = [
         "conformance.cc",
+        "conformance_endings.cc",
+        "conformance_endings.h",
         "conformance_features.cc",
         "conformance_features.h",
     ],

@@ -14,6 +14,7 @@
 
 #include "absl/synchronization/notification.h"
 #include "client/client.h"
+#include "client/examples/cpp/conformance_endings.h"
 #include "client/examples/cpp/conformance_features.h"
 #include "client/worker.h"
 
@@ -97,12 +98,16 @@ int main(int argc, char** argv) {
     holdfast::Worker::Options options = {.queues = {argv[3]}, .parallel = 8};
     if (role == "hurry") options.job_timeout = absl::Seconds(2);
     options.timeout_grace = absl::Milliseconds(500);
-    const bool serves = role == "serve";
-    if (serves) {
+    holdfast::Worker::Handler handler = Handle;
+    if (role == "serve") {
       options.parallel = 32;
       options.middleware = holdfast::conformance::Surround;
+      handler = holdfast::conformance::Serve;
+    } else if (role == "endings") {
+      options = holdfast::conformance::EndingsOptions(argv[3]);
+      handler = holdfast::conformance::ActOutEnding;
     }
-    holdfast::Worker worker(&client, options, serves ? holdfast::conformance::Serve : Handle);
+    holdfast::Worker worker(&client, options, handler);
     running_worker = &worker;
     std::signal(SIGTERM, [](int) { running_worker->Stop(); });
     const absl::Status status = worker.Run();
