@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "absl/strings/ascii.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
@@ -17,6 +16,7 @@
 #include "cli/cluster_health.h"
 #include "cli/values.h"
 #include "client/duration.h"
+#include "client/endpoint_list.h"
 #include "queue/feature_level.h"
 
 namespace holdfast {
@@ -292,11 +292,7 @@ std::string ZoneReleasesText(const v1::ClusterView& view) {
                       "changes: install the same tzdata on all nodes and restart them\n");
 }
 
-bool IsOnLoopback(const v1::Member& member) {
-  const std::string& address = member.address();
-  return absl::StartsWith(address, "127.") || absl::StartsWith(address, "localhost:") ||
-         absl::StartsWith(address, "[::1]:");
-}
+bool IsOnLoopback(const v1::Member& member) { return IsLocalEndpoint(member.address()); }
 
 // Members that those on other machines cannot reach.
 std::string LoopbackText(const v1::ClusterView& view) {

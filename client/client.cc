@@ -4,12 +4,14 @@
 
 #include <algorithm>
 #include <array>
+#include <cstdio>
 #include <random>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/synchronization/notification.h"
 #include "base/grpc_deadline.h"
+#include "base/printable.h"
 #include "client/endpoint_list.h"
 #include "client/hook.h"
 #include "client/joint_calls.h"
@@ -31,11 +33,21 @@ ChannelOptions ChannelOptionsOf(const Client::Options& options) {
   return {.message_bytes_max = options.message_bytes_max, .credentials = options.credentials};
 }
 
+bool HasPlaintextToken(const ClientCredentials& credentials) {
+  return !UsesTls(credentials) &&
+         (!credentials.token.empty() || credentials.token_source != nullptr);
+}
+
 // A token in plaintext goes only where the user has sent it.
 bool FollowsLeaders(const Client::Options& options) {
-  const ClientCredentials& credentials = options.credentials;
-  const bool has_token = !credentials.token.empty() || credentials.token_source != nullptr;
-  return options.follow_leaders && (UsesTls(credentials) || !has_token);
+  return options.follow_leaders && !HasPlaintextToken(options.credentials);
+}
+
+void WarnIfNotLocal(const std::vector<std::string>& endpoints) {
+  const auto remote = std::find_if_not(endpoints.begin(), endpoints.end(), IsLocalEndpoint);
+  if (remote == endpoints.end()) return;
+  std::fprintf(stderr, "holdfast: warning: TLS is off, so the token travels to %s in plain text\n",
+               Printable(*remote).c_str());
 }
 
 // A token source may give each thread another token. A shared Reserve gets up to 3 MiB of bodies.
@@ -83,7 +95,9 @@ Client::Client(const Options& options, const absl::StatusOr<std::vector<std::str
       nodes_(endpoints_, ChannelOptionsOf(options)),
       routes_(FollowsLeaders(options) ? std::make_unique<Routes>(ChannelOptionsOf(options))
                                       : nullptr),
-      joint_(SharesCalls(options) ? std::make_shared<JointCalls>(this) : nullptr) {}
+      joint_(SharesCalls(options) ? std::make_shared<JointCalls>(this) : nullptr) {
+  if (status_.ok() && HasPlaintextToken(options.credentials)) WarnIfNotLocal(endpoints_);
+}
 
 absl::StatusOr<v1::NodeInfo> Client::GetNodeInfo() {
   v1::NodeInfo info;

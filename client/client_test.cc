@@ -108,6 +108,21 @@ class ClientTest : public testing::Test {
   v1::EnqueueRequest request_;
 };
 
+// A client connects only for a call, so nothing is sent here.
+TEST(PlaintextToken, CausesAWarningUnlessAllNodesAreLocal) {
+  const auto warning = [](const std::string& endpoint, const ClientCredentials& credentials) {
+    ::testing::internal::CaptureStderr();
+    const Client client({.endpoint = endpoint, .credentials = credentials});
+    return ::testing::internal::GetCapturedStderr();
+  };
+  EXPECT_EQ(
+      warning("127.0.0.1:1,node.invalid:1", {.token = "secret"}),
+      "holdfast: warning: TLS is off, so the token travels to node.invalid:1 in plain text\n");
+  EXPECT_EQ(warning("127.0.0.1:1", {.token = "secret"}), "");
+  EXPECT_EQ(warning("node.invalid:1", {}), "");
+  EXPECT_EQ(warning("node.invalid:1", {.tls = true, .token = "secret"}), "");
+}
+
 TEST_F(ClientTest, RepeatsACallUnderOneRequestIdThatOutlivesItsRetries) {
   const auto response = client_->Call(&v1::Holdfast::Stub::Enqueue, request_);
   ASSERT_TRUE(response.ok()) << response.status();

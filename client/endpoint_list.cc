@@ -154,6 +154,18 @@ absl::StatusOr<std::vector<std::string>> ParseEndpoints(const std::string& text)
   return endpoints;
 }
 
+bool IsLocalEndpoint(const std::string& endpoint) {
+  if (IsGrpcTarget(endpoint)) {
+    if (absl::StartsWith(endpoint, "unix")) return true;
+    const size_t slash = endpoint.rfind('/');
+    const absl::StatusOr<std::string> address = ParseEndpoint(
+        endpoint.substr((slash == std::string::npos ? endpoint.find(':') : slash) + 1));
+    return address.ok() && IsLocalEndpoint(*address);
+  }
+  const std::string host = absl::AsciiStrToLower(endpoint.substr(0, endpoint.rfind(':')));
+  return host == "localhost" || host == "[::1]" || (IsIpv4(host) && absl::StartsWith(host, "127."));
+}
+
 std::string GrpcTarget(const std::string& endpoint) {
   return IsGrpcTarget(endpoint) ? endpoint : absl::StrCat("dns:///", Escaped(endpoint));
 }

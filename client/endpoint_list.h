@@ -24,6 +24,10 @@ inline constexpr size_t kEndpointsMax = 100;
 // INVALID_ARGUMENT: the message says what to write instead.
 absl::StatusOr<std::vector<std::string>> ParseEndpoints(const std::string& text);
 
+// Whether an endpoint of ParseEndpoints is a loopback address or a unix socket. It looks up no
+// name.
+bool IsLocalEndpoint(const std::string& endpoint);
+
 // What gRPC calls an endpoint of ParseEndpoints.
 std::string GrpcTarget(const std::string& endpoint);
 

@@ -14,6 +14,17 @@ std::string Parsed(const std::string& text) {
   return absl::StrJoin(*endpoints, " ");
 }
 
+TEST(IsLocalEndpoint, AcceptsOnlyLoopbackAndUnixSockets) {
+  for (const char* local : {"127.0.0.1:7400", "127.8.0.2:1", "LocalHost:7400", "[::1]:7400",
+                            "unix:/run/holdfast.sock", "dns:///localhost", "ipv4:127.0.0.1:7400"}) {
+    EXPECT_TRUE(IsLocalEndpoint(local)) << local;
+  }
+  for (const char* remote : {"10.0.0.1:7400", "127.example.com:7400", "localhost.example:7400",
+                             "[::2]:7400", "unix:7400", "dns://127.0.0.1/node-1:7400", "dns:///"}) {
+    EXPECT_FALSE(IsLocalEndpoint(remote)) << remote;
+  }
+}
+
 TEST(ParseEndpoints, TakesWhatPeopleWrite) {
   const struct {
     const char* text;
