@@ -19,6 +19,7 @@ holdfast_package(
         "main.cc",
         "missing_lines.*",
         "output_pipe.*",
+        "process_group.*",
         "typed_time.*",
     ],
     private = [
@@ -66,6 +67,7 @@ holdfast_library(
         "line_jobs.cc",
         "missing_lines.cc",
         "output_pipe.cc",
+        "process_group.cc",
         "typed_time.cc",
     ],
     hdrs = [
@@ -75,6 +77,7 @@ holdfast_library(
         "line_jobs.h",
         "missing_lines.h",
         "output_pipe.h",
+        "process_group.h",
         "typed_time.h",
     ],
     unit = "daemon",

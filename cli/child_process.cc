@@ -19,6 +19,7 @@
 #include "absl/time/time.h"
 #include "base/monotonic_time.h"
 #include "cli/output_pipe.h"
+#include "cli/process_group.h"
 #include "client/job_result.h"
 
 extern char** environ;
@@ -126,23 +127,38 @@ void Feed(int* fd, std::string_view* input) {
   }
 }
 
-// The command's children may outlive it, and would go on with a job that is handed out again.
-void EndGroup(pid_t group, MonotonicTime kill_at) {
-  while (kill(-group, 0) == 0) {
-    if (MonotonicTime::Now() >= kill_at) {
-      kill(-group, SIGKILL);
-      return;
+// Ends a group once `should_end` says so: with SIGTERM, and after kKillAfter with SIGKILL.
+class GroupEnder {
+ public:
+  GroupEnder(const ProcessGroup* group, const std::function<bool()>* should_end)
+      : group_(group), should_end_(should_end) {}
+
+  void Poll() {
+    if (!has_begun() && (*should_end_)()) {
+      group_->Signal(SIGTERM);
+      kill_at_ = MonotonicTime::Now() + kKillAfter;
+    } else if (MonotonicTime::Now() >= kill_at_) {
+      group_->Signal(SIGKILL);
+      has_killed_ = true;
     }
-    poll(nullptr, 0, kLookEveryMs);
   }
-}
+  bool has_begun() const { return kill_at_ != MonotonicTime::InfiniteFuture(); }
+  bool has_killed() const { return has_killed_; }
+
+ private:
+  const ProcessGroup* const group_;
+  const std::function<bool()>* const should_end_;
+  MonotonicTime kill_at_ = MonotonicTime::InfiniteFuture();
+  bool has_killed_ = false;
+};
 
 }  // namespace
 
 absl::StatusOr<ChildResult> RunChild(
     const std::vector<std::string>& command, std::string_view input,
     const std::vector<std::pair<std::string, std::string>>& environment,
-    const std::function<bool()>& should_end, ChildErrors errors, ChildOutput output) {
+    const std::function<bool()>& should_end, ChildErrors errors, ChildOutput output,
+    Background background) {
   OutputPipe output_pipe;
   OutputPipe error_pipe;
   int input_ends[2];
@@ -163,35 +179,35 @@ absl::StatusOr<ChildResult> RunChild(
   fcntl(input_fd, F_SETFL, O_NONBLOCK);
   // A look every so often stands in for the descriptor where there is none.
   const int ended_fd = static_cast<int>(syscall(SYS_pidfd_open, *pid, 0));
-  ChildResult result;
-  MonotonicTime kill_at = MonotonicTime::InfiniteFuture();
-  int status = 0;
-  pid_t ended = 0;
-  while ((ended = waitpid(*pid, &status, WNOHANG)) == 0) {
-    if (!result.killed && should_end()) {
-      result.killed = true;
-      kill(-*pid, SIGTERM);
-      kill_at = MonotonicTime::Now() + kKillAfter;
-    } else if (MonotonicTime::Now() >= kill_at) {
-      kill(-*pid, SIGKILL);
-    }
+  ProcessGroup group(*pid);
+  GroupEnder ender(&group, &should_end);
+  const auto look = [&](int wake_fd) {
+    ender.Poll();
     Feed(&input_fd, &input);
-    pollfd fds[] = {{ended_fd, POLLIN, 0},
+    pollfd fds[] = {{wake_fd, POLLIN, 0},
                     {input_fd, POLLOUT, 0},
                     {output_pipe.read_end(), POLLIN, 0},
                     {error_pipe.read_end(), POLLIN, 0}};
     poll(fds, 4, kLookEveryMs);
     output_pipe.Copy();
     error_pipe.Copy();
-  }
-  if (result.killed) EndGroup(*pid, kill_at);
+  };
+  int status = 0;
+  pid_t ended = 0;
+  while ((ended = waitpid(*pid, &status, WNOHANG)) == 0) look(ended_fd);
+  const int wait_error = errno;
+  // The children of an ended command would go on with a job that is handed out again.
+  const bool awaits = background == Background::kAwait || ender.has_begun();
+  while (awaits && !ender.has_killed() && group.IsRunning()) look(-1);
   if (input_fd >= 0) close(input_fd);
   if (ended_fd >= 0) close(ended_fd);
   if (ended < 0) {
     return absl::InternalError(
-        absl::StrCat("could not tell how '", command[0], "' ended: ", std::strerror(errno)));
+        absl::StrCat("could not tell how '", command[0], "' ended: ", std::strerror(wait_error)));
   }
+  ChildResult result = {.killed = ender.has_begun()};
   FinishPipes(should_end, &output_pipe, &error_pipe, &result);
+  result.left_running = !awaits && group.IsRunning();
   if (WIFSIGNALED(status)) {
     result.signal = WTERMSIG(status);
   } else {

@@ -19,6 +19,8 @@ struct ChildResult {
   int exit_code = 0;    // of a process that ended by itself
   int signal = 0;       // that ended it; 0: none
   bool killed = false;  // `should_end` said so. The command may still exit with 0
+  // With Background::kLeave: processes of its group were still running at the end.
+  bool left_running = false;
   // With ChildErrors::kCopy: the last kChildErrorBytesMax bytes of its standard error.
   std::string errors = {};
   // With ChildOutput::kCopy: the end of its standard output, at most the size of a job's result.
@@ -31,6 +33,9 @@ struct ChildResult {
 // that hold the pipe, a `cat` in the background takes the copying over.
 enum class ChildErrors : uint8_t { kInherit, kCopy };
 enum class ChildOutput : uint8_t { kInherit, kCopy };
+// What happens to processes that are still in the command's group when it exits. kAwait: they
+// count as part of the command, except that their exit codes are unknown.
+enum class Background : uint8_t { kLeave, kAwait };
 inline constexpr size_t kChildErrorBytesMax = 8000;
 
 // Runs `command` (looked up in PATH) with `input` on its standard input, `environment` added to
@@ -47,7 +52,7 @@ absl::StatusOr<ChildResult> RunChild(
     const std::vector<std::string>& command, std::string_view input,
     const std::vector<std::pair<std::string, std::string>>& environment,
     const std::function<bool()>& should_end, ChildErrors errors = ChildErrors::kInherit,
-    ChildOutput output = ChildOutput::kInherit);
+    ChildOutput output = ChildOutput::kInherit, Background background = Background::kLeave);
 
 }  // namespace holdfast
 

@@ -36,6 +36,7 @@ struct WorkArguments {
   uint64_t max_jobs = 0;
   bool quiet = false;
   bool record_stderr = false;
+  bool wait_for_children = false;
 };
 
 std::atomic<Worker*> running_worker{nullptr};
@@ -183,6 +184,15 @@ void WarnOfNoFollowUpFile() {
                "is empty and commands cannot add follow-ups. Set TMPDIR to a writable folder\n");
 }
 
+void WarnOfChildren(const v1::Job& job) {
+  static std::atomic<bool> warned{false};
+  if (warned.exchange(true)) return;
+  std::fprintf(stderr,
+               "holdfast work: the command of job %llu exited while its children still ran. "
+               "If they do part of the work, add --wait-for-children\n",
+               static_cast<unsigned long long>(job.id()));
+}
+
 Verdict DoneWithFollowUps(const v1::Job& job, const FollowUpFile& file, RecentBackoffs* backoffs,
                           CliContext* context) {
   absl::StatusOr<std::vector<v1::FollowUp>> follow_ups = file.Read();
@@ -216,7 +226,8 @@ Verdict Handle(const WorkArguments& arguments, const WorkItem& item, RecentBacko
       context->command(), job.body(), EnvironmentOf(job, follow_ups, context->endpoint()),
       [&item] { return item.cancelled() || hurry.load(); },
       arguments.record_stderr ? ChildErrors::kCopy : ChildErrors::kInherit,
-      WantsResult(job) ? ChildOutput::kCopy : ChildOutput::kInherit);
+      WantsResult(job) ? ChildOutput::kCopy : ChildOutput::kInherit,
+      arguments.wait_for_children ? Background::kAwait : Background::kLeave);
   if (!result.ok()) {
     std::fprintf(stderr, "holdfast work: %s\n",
                  Printable(std::string(result.status().message())).c_str());
@@ -224,6 +235,7 @@ Verdict Handle(const WorkArguments& arguments, const WorkItem& item, RecentBacko
     if (Worker* worker = running_worker.load()) worker->Stop();
     return Verdict::Returned();  // the job is not to blame
   }
+  if (result->left_running && !arguments.quiet) WarnOfChildren(job);
   // A command that traps SIGTERM may exit with 0 in the middle of its work.
   const bool interrupted = result->killed || item.timed_out();
   if (!interrupted && result->exit_code == 0 && result->signal == 0) {
@@ -327,6 +339,8 @@ void AddWorkCommand(CLI::App* app, CliContext* context) {
               "Exit if the server cannot be reached for this long; default 60s");
   command->add_flag("--record-stderr", arguments->record_stderr,
                     "Keep the end of a failed command's standard error with the job");
+  command->add_flag("--wait-for-children", arguments->wait_for_children,
+                    "Keep a job until the processes that its command left running have ended");
   command->add_flag("--quiet", arguments->quiet, "Do not print failures and counts");
   command->callback([context, arguments] { RunWorkCommand(context, *arguments); });
 }

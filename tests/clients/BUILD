@@ -81,7 +81,10 @@ holdfast_python_test(
     size = "medium",
     srcs = [":suite"],
     args = ["$(rootpath //server:holdfast)"],
-    data = ["//server:holdfast"],
+    data = [
+        "endings_command.sh",
+        "//server:holdfast",
+    ],
     main = "commands_test.py",
 )
 

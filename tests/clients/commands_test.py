@@ -8,6 +8,7 @@ import subprocess
 import sys
 import unittest
 
+from tests.clients import handler_endings
 from tests.clients.cluster import Cluster
 
 HOLDFAST = os.path.abspath(sys.argv.pop(1))
@@ -83,6 +84,26 @@ class Work(CommandTest):
             # The output ends only when the child, which shares it, has ended too.
             self.assertEqual(worker.communicate(timeout=PATIENCE_S)[0], "started\n")
         self.assertEqual(self.counts()["buried"], 1)
+
+    def test_agrees_with_the_table_of_endings(self):
+        command = ["bash", "tests/clients/endings_command.sh", HOLDFAST]
+        handler_endings.check(HOLDFAST, handler_endings.Subject("work", command, stop_signals=2))
+
+    def test_children_that_are_left_running_cause_one_warning(self):
+        child = "(while kill -0 $PPID; do sleep 0.1; done) >/dev/null 2>&1 &"
+        self.enqueue("--lines", "-", lines=["true", child, child])
+        with self.work("--max-jobs", "3", "--", "sh") as worker:
+            errors = worker.communicate(timeout=PATIENCE_S)[1]
+        self.assertEqual(errors.count("--wait-for-children"), 1, errors)
+        self.assertIn("3 done", errors)
+
+    def test_awaited_children_add_to_the_result_and_daemons_are_not_awaited(self):
+        daemon = "setsid sh -c \"while kill -0 $PPID; do sleep 0.1; done\" >/dev/null 2>&1 &"
+        job = self.enqueue(f"{daemon} (sleep 1; echo late) &", "--keep-finished", "1h").stdout
+        with self.work("--wait-for-children", "--max-jobs", "1", "--", "sh") as worker:
+            self.assertEqual(worker.wait(PATIENCE_S), 0)
+        waited = self.cluster[0].cli("jobs", "wait", job.strip())
+        self.assertEqual(waited.stdout, "late\n")
 
     def test_stop_signals_work_again_and_nohup_still_covers_commands(self):
         self.enqueue("x")

@@ -1,0 +1,37 @@
+// The processes that a command has started, including those that outlive it.
+//
+// A process leaves the group with setsid(), as a daemon does.
+//
+// Thread-safety: thread-compatible.
+
+#ifndef HOLDFAST_CLI_PROCESS_GROUP_H_
+#define HOLDFAST_CLI_PROCESS_GROUP_H_
+
+#include <sys/types.h>
+
+#include <string>
+
+namespace holdfast {
+
+class ProcessGroup {
+ public:
+  // `id` is the pid of the group's first process.
+  explicit ProcessGroup(pid_t id) : id_(id) {}
+
+  void Signal(int number) const;
+
+  // Whether a process of the group still runs. Zombies do not count, because the first process of
+  // a container may never reap them. Without /proc, they do.
+  bool IsRunning();
+
+ private:
+  // `folder` is a process's folder in /proc.
+  bool IsRunningMember(const std::string& folder) const;
+
+  const pid_t id_;
+  std::string last_member_;  // Checking it first saves a scan of all processes.
+};
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_CLI_PROCESS_GROUP_H_
