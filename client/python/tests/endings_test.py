@@ -96,13 +96,16 @@ class MiddlewareLimitTest(unittest.TestCase):
                 with self.subTest(limit=limit.__name__, rescued=bool(outer), then=then):
                     self.assertEqual(ending(swallows(then), *outer, limit), expected)
 
-    def test_inner_middleware_sees_a_failure(self) -> None:
+    def test_inner_middleware_of_a_cancelled_task_sees_a_failure(self) -> None:
         commits = []
 
         async def transaction(job: Job, run: Run) -> None:
             commits.append(await run())
 
-        self.assertEqual(ending(swallows(), wait_for, transaction), ("delayed", "HandlerCancelled"))
+        async def in_task(job: Job, run: Run) -> None:
+            await asyncio.wait_for(asyncio.create_task(run()), 0.01)
+
+        self.assertEqual(ending(swallows(), in_task, transaction), ("delayed", "HandlerCancelled"))
         self.assertEqual(commits, [])
 
     def test_a_second_run_that_is_not_cancelled_succeeds(self) -> None:
