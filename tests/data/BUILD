@@ -6,12 +6,16 @@ holdfast_python_test(
     size = "medium",
     srcs = [
         "beanstalk.py",
+        "json_node.py",
+        "receiver.py",
         "recording.py",
         "//tests/api/contract:helpers",
     ],
     args = ["$(rootpath //server:holdfast)"],
     data = ["//server:holdfast"] + glob(["level*/**"]),
     main = "recorded_test.py",
+    # The nodes run with libfaketime.
+    tags = ["no-tsan"],
 )
 
 holdfast_python_test(
@@ -20,14 +24,15 @@ holdfast_python_test(
     srcs = [
         "beanstalk.py",
         "json_node.py",
-        "record_features.py",
+        "placed.py",
+        "receiver.py",
         "recording.py",
         "//tests/api/contract:helpers",
-    ],
+    ] + glob(["features/*.py"]),
     args = ["$(rootpath //server:holdfast)"],
     data = ["//server:holdfast"] + glob(["level*/**"]),
     main = "features_test.py",
-    # The node runs with libfaketime.
+    # The nodes run with libfaketime.
     tags = ["no-tsan"],
 )
 

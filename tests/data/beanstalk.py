@@ -49,12 +49,13 @@ class Beanstalk:
 
 
 @contextlib.contextmanager
-def drop_in(binary: str, folder: pathlib.Path) -> Iterator[Beanstalk]:
+def drop_in(binary: str, folder: pathlib.Path,
+            env: dict[str, str] | None = None) -> Iterator[Beanstalk]:
     """Yields a connection to a server on `folder`. Kills the server before the connection ends."""
     folder.mkdir(exist_ok=True)
     address = ports.reserve_address()
     host, port = ports.split_address(address)
-    with Process([binary, "beanstalkd", "-l", host, "-p", port, "-b", folder]) as server:
+    with Process([binary, "beanstalkd", "-l", host, "-p", port, "-b", folder], env=env) as server:
         client = server.wait_until(lambda: Beanstalk(address), ignore=ConnectionError)
         with contextlib.closing(client):
             yield client

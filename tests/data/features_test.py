@@ -5,6 +5,8 @@
 The node's clock is set to the time of the recording, so that even leases and holds are still there.
 """
 
+import concurrent.futures
+import contextlib
 import json
 import os
 import pathlib
@@ -12,14 +14,17 @@ import sys
 import unittest
 from unittest import mock
 
+from tests.data import placed
+from tests.data.features.basics import Basics
+from tests.data.features.table import FEATURES
 from tests.data.json_node import JsonNode, Refused, clock_at
-from tests.data.record_features import job
+from tests.data.receiver import receiving
 from tests.data.recording import unpack
 from tests.harness.process import run, temporary_folder
 
 BINARY = str(pathlib.Path(sys.argv.pop(1)).resolve())
-LEVELS = sorted(path.parent for path in pathlib.Path("tests/data").glob("level*/features.json"))
-STOPPED = ("rate", "hold", "paused", "paused-for")
+DATA = pathlib.Path("tests/data")
+CHECKS_AT_ONCE = 16
 
 
 def differences(was, now, path=""):
@@ -34,6 +39,13 @@ def differences(was, now, path=""):
     return [] if was == now else [f"{path} was {was!r}, and is {now!r}"]
 
 
+def without_busy(contents):
+    """Leaves out the jobs that a node pushes as soon as it starts. pushes.py checks them."""
+    return contents | {
+        part: {name: value for name, value in contents[part].items() if ".busy-" not in name}
+        for part in ("queues", "jobs", "statuses") if part in contents}
+
+
 def end_leases(contents):
     """A restore makes reserved jobs ready, in their old places."""
     for name, jobs in contents["jobs"].items():
@@ -41,7 +53,8 @@ def end_leases(contents):
         for one in jobs:
             if one["state"] == "JOB_STATE_RESERVED":
                 one["state"] = "JOB_STATE_READY"
-                for field in ("lease", "lease_duration", "lease_expire_time"):
+                for field in ("holder", "lease", "lease_duration", "lease_expire_time",
+                              "start_time"):
                     one.pop(field, None)
                 for count, change in (("reserved", -1), ("ready", 1),
                                       ("urgent", one["priority"] < 1024)):
@@ -49,15 +62,27 @@ def end_leases(contents):
         ready = [one for one in jobs if one["state"] == "JOB_STATE_READY"]
         ready.sort(key=lambda one: (one["priority"], int(one["id"])))
         jobs[:] = ready + [one for one in jobs if one not in ready]
+        groups = contents.get("groups", {}).get(name, [])
+        for i, group in enumerate(groups):
+            if group["reserved"] != "0":
+                groups[i] = {"name": group["name"], "wait": "GROUP_WAIT_UNSPECIFIED",
+                             "ready": str(int(group["ready"]) + int(group["reserved"]))}
+                counts["waiting_groups"] = str(int(counts["waiting_groups"]) - 1)
 
 
 class Features(unittest.TestCase):
     maxDiff = None
 
+    def setUp(self):
+        self.stack = self.enterContext(contextlib.ExitStack())
+
     def for_each_level(self, name, check):
-        self.assertTrue(LEVELS)
-        for level in LEVELS:
-            with self.subTest(level=level.name), temporary_folder() as folder:
+        levels = sorted(path.parent for path in DATA.glob(f"level*/{name}.json"))
+        self.assertTrue(levels)
+        for level in levels:
+            with (self.subTest(level=level.name), temporary_folder() as folder,
+                  receiving() as self.receiver, contextlib.ExitStack() as self.stack):
+                self.receiver.recover()
                 unpack(level / f"{name}.tar.xz", pathlib.Path(folder))
                 known = json.loads((level / f"{name}.json").read_text(encoding="utf-8"))
                 check(pathlib.Path(folder), known)
@@ -65,52 +90,50 @@ class Features(unittest.TestCase):
     def start(self, data, known, later_s=2):
         # On the machine of the recording, the node would know the real time from this file.
         (data / "clock.json").unlink(missing_ok=True)
-        node = self.enterContext(JsonNode(BINARY, data, clock_at(known["time"] + later_s)))
+        node = self.stack.enter_context(JsonNode(BINARY, data, clock_at(known["time"] + later_s)))
         node.admin_token = known["admin_token"]
         return node
 
     def assert_contents(self, node, contents):
-        self.assertEqual(differences(contents, node.contents()), [])
+        self.assertEqual(differences(without_busy(contents), without_busy(node.contents())), [])
 
-    def assert_rules_still_apply(self, node, prefix, part):
-        """Checks the stored state that no list shows."""
-        def enqueue(one, **request):
-            return node.call("Enqueue", queue=f"{prefix}.keys", jobs=[one], **request)
-
-        for key in ("window", "waiting", "done"):
-            [result] = enqueue(job("again", dedup_key=key))["results"]
-            self.assertTrue(result["deduplicated"], key)
-        self.assertTrue(enqueue(job("once"), request_id=f"{prefix}.once")["replayed"])
-        for queue in STOPPED:
-            self.assertEqual(node.call("Reserve", queues=[f"{prefix}.{queue}"])["jobs"], [], queue)
-
-        worker, revoked = part["secrets"]["worker"], part["secrets"]["revoked"]
-        self.assertTrue(node.call("GetQueue", name=f"{prefix}.keys", token=worker))
-        with self.assertRaisesRegex(Refused, "NOT_PERMITTED"):
-            node.call("Tokens/ListTokens", token=worker)
-        with self.assertRaisesRegex(Refused, "NOT_AUTHENTICATED"):
-            node.call("GetQueue", name=f"{prefix}.keys", token=revoked)
-
-        # The task that waits for room continues.
-        node.call("PurgeQueue", queue=f"{prefix}.full")
-        [moved] = node.wait_until(lambda: node.call("Reserve", queues=[f"{prefix}.full"])["jobs"])
-        self.assertEqual(moved["body"], job("moved")["body"])
-
-    def settle(self, node, part):
-        """Deletes the jobs that were reserved. Returns the error codes."""
-        results = node.call("Delete", leases=part["leases"])["results"]
-        return {result.get("error", {}).get("code", 0) for result in results}
+    def check_features(self, node, known, method="check", restored=False):
+        """Checks the stored state that no list shows, and that the work goes on."""
+        checks = {}
+        # Each has its own queues, and mostly waits for the node's next try.
+        with concurrent.futures.ThreadPoolExecutor(CHECKS_AT_ONCE) as pool:
+            for prefix, part in known["parts"].items():
+                later = {FEATURES[name]: notes for name, notes in part.get("features", {}).items()}
+                for feature, notes in ({Basics: part} | later).items():
+                    check = getattr(feature(node, prefix, self.receiver, restored=restored), method)
+                    checks[f"{prefix} {feature.__name__}"] = pool.submit(check, notes)
+        for name, check in checks.items():
+            with self.subTest(name):
+                check.result()
 
     def test_data_directory_has_everything(self):
         def check(folder, known):
             node = self.start(folder / "node", known)
             self.assert_contents(node, known["contents"])
             self.assertEqual(known["parts"].keys(), {"stored", "logged"})
-            for prefix, part in known["parts"].items():
-                self.assert_rules_still_apply(node, prefix, part)
-                self.assertEqual(self.settle(node, part), {0})
+            self.check_features(node, known)
 
         self.for_each_level("features", check)
+
+    def test_placed_cluster_has_everything(self):
+        def check(folder, known):
+            for clock in folder.glob("*/clock.json"):
+                clock.unlink()
+            nodes = placed.start(self.stack, BINARY, folder, clock_at(known["time"] + 10))
+            # The drained node has no data, so it forwards every call.
+            node = nodes[placed.DRAINED - 1]
+            node.admin_token = known["admin_token"]
+            self.assertEqual(placed.settled(node), known["placement"])
+            self.assert_contents(node, known["contents"])
+            placed.check_a_shard_can_return(node)
+            self.check_features(node, known)
+
+        self.for_each_level("placed", check)
 
     def test_backup_restores_everything(self):
         def check(folder, known):
@@ -118,17 +141,16 @@ class Features(unittest.TestCase):
                 shown = run(BINARY, "backup", command, folder / "backup", "--format", "json").stdout
                 self.assertEqual(differences(known["summary"], json.loads(shown)), [])
             run(BINARY, "backup", "restore", folder / "backup", "--data-dir", folder / "node",
-                env=clock_at(known["time"] + 2))
+                "--resume-pushing", env=clock_at(known["time"] + 2))
             node = self.start(folder / "node", known, later_s=10)
             end_leases(known["contents"])
             self.assert_contents(node, known["contents"])
-            self.assert_rules_still_apply(node, "stored", known["parts"]["stored"])
-            self.assertNotIn(0, self.settle(node, known["parts"]["stored"]))
+            self.check_features(node, known, restored=True)
 
         self.for_each_level("backup", check)
 
     def test_groups_need_level_6(self):
-        level = pathlib.Path("tests/data/level5")
+        level = DATA / "level5"
         known = json.loads((level / "features.json").read_text(encoding="utf-8"))
         folder = pathlib.Path(self.enterContext(temporary_folder()))
         unpack(level / "features.tar.xz", folder)
@@ -155,7 +177,7 @@ class Features(unittest.TestCase):
         self.assertEqual(node.call("ListGroups", queue="q")["groups"][0]["name"], "a")
 
     def test_extended_cron_needs_level_6_and_survives_a_restore(self):
-        level = pathlib.Path("tests/data/level5")
+        level = DATA / "level5"
         known = json.loads((level / "features.json").read_text(encoding="utf-8"))
         folder = pathlib.Path(self.enterContext(temporary_folder()))
         unpack(level / "features.tar.xz", folder)
@@ -180,18 +202,7 @@ class Features(unittest.TestCase):
     def test_deadlines_pass_and_schedules_tick_a_year_later(self):
         def check(folder, known):
             node = self.start(folder / "node", known, later_s=366 * 86400)
-
-            def take(queue):
-                return node.call("Reserve", queues=[queue], wait="60s")["jobs"]
-
-            for prefix, part in known["parts"].items():
-                for queue in ("rate", "hold", "paused-for", "max-reserved", "retry"):
-                    self.assertTrue(take(f"{prefix}.{queue}"), queue)
-                self.assertTrue(node.call("GetQueue", name=f"{prefix}.paused")["paused"])
-                node.wait_until(lambda prefix=prefix: node.call(
-                    "Schedules/GetSchedule", queue=f"{prefix}.schedules", name="yearly",
-                )["schedule"]["run_count"] == "1")
-                self.assertNotIn(0, self.settle(node, part))
+            self.check_features(node, known, "check_a_year_later")
 
         self.for_each_level("features", check)
 

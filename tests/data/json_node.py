@@ -4,18 +4,21 @@ import glob
 import hashlib
 import http.client
 import json
+import pathlib
 import time
 from typing import Any
 
+from tests.data import receiver
 from tests.harness import ports
 from tests.harness.node import Node
-from tests.harness.process import StrPath
 from tests.harness.wait import PATIENCE_S
 
-_STATES = ("READY", "DELAYED", "RESERVED", "BURIED")
+_STATES = ("READY", "DELAYED", "RESERVED", "BURIED", "FINISHED")
 # A node derives these from the time of the call, or from its own observations.
 _NOT_STORED = ("activity", "last_use_time", "lease_remaining", "oldest_ready_age")
 _BODY_CHARS_MAX = 100
+# The recorded SQS keys are derived from it.
+_SQS_KEY = bytes(range(32)).hex()
 
 
 class Refused(Exception):
@@ -23,24 +26,38 @@ class Refused(Exception):
 
 
 class JsonNode(Node):
-    def __init__(self, binary: str, data: StrPath, env: dict[str, str] | None = None) -> None:
-        self.admin_token = ""
-        super().__init__(binary, env=env, data_dir=data, shards=2, max_body_bytes="8MiB",
-                         listen_http=ports.ANY_PORT, listen_beanstalk=ports.ANY_PORT)
+    """It keeps its data in `data`, and writes its SQS key beside that folder."""
 
-    def fetch(self, path: str, body: str | None = None, token: str = "") -> str:
-        connection = http.client.HTTPConnection(self.ports()["http"], timeout=PATIENCE_S)
+    def __init__(self, binary: str, data: pathlib.Path, env: dict[str, str] | None = None,
+                 **settings: Any) -> None:
+        self.admin_token = ""
+        key_file = data.with_name(f"{data.name}.key")
+        key_file.write_text(_SQS_KEY + "\n")
+        super().__init__(binary, env=env, data_dir=data, max_body_bytes="8MiB",
+                         listen_http=ports.ANY_PORT, listen_beanstalk=ports.ANY_PORT,
+                         listen_sqs=ports.ANY_PORT, sqs_key_file=key_file,
+                         push_allow=f"only,{receiver.HOST}", **settings)
+
+    def now(self) -> float:
+        """Returns the time of the node's wall clock."""
+        return time.time() + int(self.env.get("FAKETIME", 0))
+
+    def send(self, port: str, method: str, path: str, body: str | None,
+             headers: dict[str, str]) -> str:
+        connection = http.client.HTTPConnection(self.ports()[port], timeout=PATIENCE_S)
         try:
-            connection.request("GET" if body is None else "POST", path, body, {
-                "Content-Type": "application/json",
-                "Authorization": f"Bearer {token or self.admin_token}"})
+            connection.request(method, path, body, {"Content-Type": "application/json"} | headers)
             response = connection.getresponse()
             text = response.read().decode()
         finally:
             connection.close()
-        if response.status != 200:
-            raise Refused(f"{path}: {text}")
+        if response.status not in (200, 201):
+            raise Refused(f"{path}: {response.status} {text}")
         return text
+
+    def fetch(self, path: str, body: str | None = None, token: str = "") -> str:
+        return self.send("http", "GET" if body is None else "POST", path, body,
+                         {"Authorization": f"Bearer {token or self.admin_token}"})
 
     def call(self, method: str, /, *, token: str = "", **request: Any) -> Any:
         """`method` is SERVICE/METHOD, or a method of the service Holdfast."""
@@ -49,12 +66,23 @@ class JsonNode(Node):
 
     def contents(self) -> dict[str, Any]:
         """Returns everything that the API shows of the stored state. Jobs are in their order."""
-        queues = self._list("ListQueues", "queues")
+        queues = {queue["name"]: queue for queue in self._list("ListQueues", "queues")}
+        jobs = {name: self._jobs(name) for name in queues}
+        pushing = [name for name, queue in queues.items() if queue["pushes"]]
+        schedules = self._list("Schedules/ListSchedules", "schedules")
         contents = {
             "defaults": self.call("GetQueueDefaults"),
-            "queues": {queue["name"]: queue for queue in queues},
-            "jobs": {queue["name"]: self._jobs(queue["name"]) for queue in queues},
-            "schedules": self._list("Schedules/ListSchedules", "schedules"),
+            "queues": queues,
+            "jobs": jobs,
+            "groups": {name: self._list("ListGroups", "groups", queue=name)
+                       for name, queue in queues.items() if queue["counts"]["groups"] != "0"},
+            "batches": self._list("ListBatches", "batches"),
+            "pushes": {name: self.call("Push/GetPush", queue=name, show_secrets=True)
+                       for name in pushing},
+            "statuses": {name: [self.call("Push/GetPushStatus", job_id=job["id"])
+                                for job in jobs[name]] for name in pushing},
+            "schedules": [self.call("Schedules/GetSchedule", queue=schedule["queue"],
+                                    name=schedule["name"])["schedule"] for schedule in schedules],
             "tasks": self._list("Manage/ListTasks", "tasks"),
             "tokens": self._list("Tokens/ListTokens", "tokens"),
         }

@@ -7,6 +7,7 @@ tools/record-data builds the release and runs this.
 
 import functools
 import pathlib
+import shutil
 import signal
 import sys
 import tempfile
@@ -17,7 +18,7 @@ import grpc
 
 from tests.api.contract.stubs import v1
 from tests.data.beanstalk import drop_in
-from tests.data.record_features import record_features
+from tests.data.record_features import record_features, record_placed
 from tests.data.recording import (
     CALL_S,
     Node,
@@ -234,13 +235,15 @@ def main() -> None:
     if len(sys.argv) != 3:
         sys.exit(__doc__)
     binary, out = sys.argv[1], pathlib.Path(sys.argv[2])
-    out.mkdir(parents=True, exist_ok=True)
-    records = [record_cluster, record_killed, record_beanstalkd]
-    # The first release has no HTTP API, backups, schedules or tokens.
-    for record in records if out.name == "level1" else [*records, record_features]:
-        with tempfile.TemporaryDirectory(prefix="holdfast-record-") as data:
-            record(binary, pathlib.Path(data), out)
-            print(record.__name__, "done", flush=True)
+    if out.exists():
+        sys.exit(f"{out} exists, and the recording of a released level never changes")
+    records = record_features, record_placed, record_cluster, record_killed, record_beanstalkd
+    with tempfile.TemporaryDirectory(prefix="holdfast-recording-") as recording:
+        for record in records:
+            with tempfile.TemporaryDirectory(prefix="holdfast-record-") as data:
+                record(binary, pathlib.Path(data), pathlib.Path(recording))
+                print(record.__name__, "done", flush=True)
+        shutil.copytree(recording, out)
 
 
 if __name__ == "__main__":

@@ -1,228 +1,66 @@
-"""Records a node that uses every feature, and a backup of it.
+"""Records a node and a cluster that use every feature, and a backup.
 
 The node gets everything twice. The queues `stored.*` are flushed, so they are rows of the state
 store and are in the backup. The queues `logged.*` come after that flush and before a SIGKILL, so
-they exist only as commands in the log.
+they exist only as commands in the log. The cluster is placed, and is stopped cleanly.
 """
 
-import base64
+import contextlib
 import pathlib
 import re
 import time
 from typing import Any
 
-from tests.data.beanstalk import Beanstalk
+from tests.data import completeness, placed
+from tests.data.features.basics import Basics
+from tests.data.features.table import FEATURES
 from tests.data.json_node import JsonNode
+from tests.data.receiver import Receiver, receiving
 from tests.data.recording import pack, write_json
-
-DAY = "86400s"
-MONTH = f"{30 * 86400}s"
-YEARS = f"{3000 * 86400}s"
-# Larger than one entry of the log, so it is logged in parts.
-LARGE_BODY = "0123456789abcdef" * (5 << 16)
-FAILURE = {"type": "Timeout", "message": "no answer in 5 s ✗", "stack": "a.py:1\nb.py:2",
-           "worker": "worker-1"}
-
-
-def job(body: str, **fields: Any) -> dict[str, Any]:
-    return {"body": base64.b64encode(body.encode()).decode(), **fields}
-
-
-class Filler:
-    """Uses every feature in queues whose names begin with `prefix`."""
-
-    def __init__(self, node: JsonNode, prefix: str) -> None:
-        self._node = node
-        self._prefix = prefix
-        self.secrets: dict[str, str] = {}
-        self.leases: list[Any] = []  # that are still valid
-
-    def fill(self) -> None:
-        self._tokens()
-        self._options()
-        self._states()
-        self._failures()
-        self._keys()
-        self._stops()
-        self._schedules()
-        self._tasks()
-        self._node.cli("enqueue", self._name("large"), "-", stdin=LARGE_BODY)
-
-    def _name(self, name: str) -> str:
-        return f"{self._prefix}.{name}"
-
-    def _set(self, queue: str, **options: Any) -> None:
-        self._node.call("UpdateQueue", queue={"name": self._name(queue), **options},
-                        update_mask=",".join(options))
-
-    def _enqueue(self, queue: str, *jobs: Any, **request: Any) -> list[str]:
-        response = self._node.call("Enqueue", queue=self._name(queue), jobs=jobs, **request)
-        return [result["job_id"] for result in response["results"]]
-
-    def _reserve(self, queue: str, lease: str = MONTH) -> Any:
-        response = self._node.call("Reserve", queues=[self._name(queue)], lease=lease, wait="30s")
-        return response["jobs"][0]["lease"]
-
-    def _settle(self, method: str, lease: Any, /, **request: Any) -> None:
-        [result] = self._node.call(method, leases=[lease], **request)["results"]
-        assert not result.get("error"), result
-
-    def _wait_for(self, job_id: str, state: str) -> None:
-        self._node.wait_until(
-            lambda: self._node.call("Peek", job_id=job_id)["job"]["state"] == f"JOB_STATE_{state}")
-
-    def _tokens(self) -> None:
-        limits = {"connections": 50, "calls_per_second": 1000, "bytes_per_second": 1 << 20,
-                  "stored_jobs": 5000, "stored_bytes": 1 << 30, "waiting_workers": 20}
-        allow = [f"{verb}:{self._prefix}.*" for verb in ("enqueue", "work", "inspect", "manage")]
-        for name in ("worker", "revoked"):
-            self.secrets[name] = self._node.call("Tokens/CreateToken", name=self._name(name),
-                                                 allow=allow, limits=limits,
-                                                 lifetime=YEARS)["secret"]
-        self._node.call("Tokens/RevokeToken", name=self._name("revoked"))
-        self._node.call("Tokens/CreateToken", name=self._name("certificate"), allow=["monitor"],
-                        certificate_name=self._name("client"))
-
-    def _options(self) -> None:
-        policy = {"max_attempts": 3 + len(self._node.contents()["tokens"]), "backoff_min": "3600s",
-                  "backoff_max": DAY, "multiplier_percent": 150}
-        self._node.call("UpdateQueueDefaults", retry_policy=policy)
-        self._set("options", default_lease="90s", retry_policy=policy | {"max_attempts": 2},
-                  ttl=YEARS, expiry_action="EXPIRY_ACTION_DELETE", max_jobs=5000, max_bytes=1 << 30,
-                  max_reserved=50, dedup_window=MONTH, alert_age=DAY,
-                  max_rate={"jobs": 500, "period": "3600s", "burst": 20})
-        self._enqueue("options", job("has the queue's lease and ttl"))
-        self._set("empty", max_jobs=1)
-
-    def _states(self) -> None:
-        self._enqueue("states", *(job(f"job {i}", priority=i) for i in range(6)))
-        deleted, released, buried, kicked, cancelled, held = (
-            self._reserve("states") for _ in range(6))
-        # A token with limited permissions confines the command to its queues.
-        self._settle("Delete", deleted, token=self.secrets["worker"], request_id=self._name("del"))
-        self._settle("Release", released, delay=YEARS, priority=7)
-        self._settle("Bury", buried, priority=8)
-        self._settle("Bury", kicked)
-        self._node.call("KickJobs", job_ids=[kicked["job_id"]])
-        self._node.call("DeleteJobs", job_ids=[cancelled["job_id"]], cancel_reserved=True)
-        self._settle("Touch", held, lease=DAY)
-        self.leases.append(held)
-        self._enqueue("states", job(""), job("delayed", delay=YEARS), job("buried", buried=True),
-                      job("urgent", priority=0, lease="5s", ttl=YEARS,
-                          attributes={"Kind": "héllo", "empty": ""}))
-        self._wait_for(self._enqueue("states", job("expired", ttl="0.001s"))[0], "BURIED")
-        for queue in ("purged", "deleted"):
-            self._enqueue(queue, job("gone"), job("gone", dedup_key="gone", delay=YEARS))
-        self._node.call("PurgeQueue", queue=self._name("purged"))
-        self._node.call("DeleteQueue", name=self._name("deleted"))
-        self._enqueue("purged", job("after the purge", delay=YEARS))
-        self._node.call("Kick", queue=self._name("purged"), max_jobs=1)
-
-    def _failures(self) -> None:
-        """One job gets a record of each cause, and another waits for its retry."""
-        self._set("failures", retry_policy={"max_attempts": 3})
-        [job_id] = self._enqueue("failures", job("fails"))
-        self._settle("Release", self._reserve("failures"), mode="RELEASE_MODE_FAIL",
-                     failure=FAILURE)
-        self._settle("Bury", self._reserve("failures"), failure=FAILURE)
-        self._node.call("KickJobs", job_ids=[job_id])
-        self._reserve("failures", lease="0.001s")
-        self._wait_for(job_id, "READY")
-        lost = Beanstalk(self._node.ports()["beanstalk"])
-        lost.ask_body(f"reserve-job {job_id}")
-        lost.close()
-        self._wait_for(job_id, "READY")
-        self._settle("Release", self._reserve("failures"), mode="RELEASE_MODE_FAIL")
-        self._wait_for(job_id, "BURIED")
-        self._enqueue("retry", job("waits for the default backoff"))
-        self._settle("Release", self._reserve("retry"), mode="RELEASE_MODE_FAIL", failure=FAILURE)
-
-    def _keys(self) -> None:
-        self._enqueue("keys", job("window", dedup_key="window", dedup_window=MONTH))
-        self._settle("Delete", self._reserve("keys"))
-        self._enqueue("keys", job("done", dedup_key="done", dedup_scope="DEDUP_SCOPE_DONE"))
-        self.leases.append(self._reserve("keys"))
-        for body in ("replaced", "waiting"):
-            self._enqueue("keys", job(body, dedup_key="waiting", dedup_scope="DEDUP_SCOPE_WAITING",
-                                      on_repeat="ON_REPEAT_REPLACE"))
-        self._enqueue("keys", job("once"), request_id=self._name("once"),
-                      request_id_lifetime="300s")
-
-    def _stops(self) -> None:
-        """Queues that have a ready job, but do not hand it out."""
-        for queue in ("rate", "hold", "paused", "paused-for", "max-reserved"):
-            self._enqueue(queue, job("first"), job("second"))
-        self._set("rate", max_rate={"jobs": 1, "period": DAY})
-        self._settle("Delete", self._reserve("rate"))
-        self._settle("Release", self._reserve("hold"), hold_queue="3600s")
-        self._node.call("PauseQueue", queue=self._name("paused"), reason="a migration")
-        self._node.call("PauseQueue", queue=self._name("paused-for"), duration=DAY)
-        self._set("max-reserved", max_reserved=1)
-        self.leases.append(self._reserve("max-reserved"))
-
-    def _schedules(self) -> None:
-        def call(method: str, name: str, **request: Any) -> Any:
-            return self._node.call(f"Schedules/{method}Schedule", queue=self._name("schedules"),
-                                   name=name, **request)
-
-        far_month = (time.gmtime().tm_mon + 5) % 12 + 1
-        call("Put", "yearly", timing={"cron": f"0 3 1 {far_month} *", "time_zone": "Europe/Berlin"},
-             missed="MISSED_TICKS_ALL", grace=DAY,
-             job=job("yearly", priority=5, delay="1s", lease="7s", ttl=YEARS,
-                     attributes={"kind": "report"}))
-        call("Run", "yearly")
-        call("Put", "ticked", timing={"every": "1s"}, missed="MISSED_TICKS_NONE", no_overlap=True,
-             job=job("ticked"))
-        self._node.wait_until(lambda: int(call("Get", "ticked")["schedule"]["skipped_count"]))
-        call("Pause", "ticked")
-        call("Put", "deleted", timing={"cron": f"0 0 1 {far_month} *"})
-        call("Delete", "deleted")
-
-    def _tasks(self) -> None:
-        """A task that is done, one that was cancelled, and one that waits for room."""
-        def start(action: str, until: str, **spec: Any) -> str:
-            spec |= {"action": action, "queue": self._name("tasks"), "state": "JOB_STATE_BURIED"}
-            task = self._node.call("Manage/StartTask", spec=spec)["id"]
-            self._node.wait_until(lambda: self._node.call("Manage/GetTask", id=task).get(until))
-            return str(task)
-
-        def move_to_full_queue(job_id: str, queue: str) -> str:
-            self._set(queue, max_jobs=1)
-            self._enqueue(queue, job("fills the queue"))
-            return start("TASK_ACTION_MOVE", "error", job_ids=[job_id],
-                         target_queue=self._name(queue), jobs_per_second=100)
-
-        _, cancelled, moved = self._enqueue(
-            "tasks", *(job(body, buried=True) for body in ("retried", "cancelled", "moved")))
-        start("TASK_ACTION_RETRY", "end_time", filter={"body_prefix": job("retr")["body"]})
-        self._node.call("Manage/CancelTask", id=move_to_full_queue(cancelled, "also-full"))
-        move_to_full_queue(moved, "full")
 
 
 def flushes(node: JsonNode) -> list[str]:
     return re.findall(r"^holdfast_flushes_total .*", node.fetch("/metrics"), re.MULTILINE)
 
 
-def fill(node: JsonNode, prefix: str, parts: dict[str, Any]) -> dict[str, Any]:
+def create_admin(node: JsonNode) -> None:
+    created = node.cli("token", "create", "admin", "--allow", "admin", "--data-dir", node.data)
+    node.admin_token = created.stdout.strip()
+
+
+def fill(node: JsonNode, receiver: Receiver, prefix: str, parts: dict[str, Any]) -> dict[str, Any]:
     """Adds the part `prefix`, and returns what a test needs to know of the node."""
-    filler = Filler(node, prefix)
-    filler.fill()
-    parts = parts | {prefix: {"secrets": filler.secrets, "leases": filler.leases}}
-    return {"parts": parts, "admin_token": node.admin_token, "contents": node.contents(),
-            "time": time.time()}
+    part = Basics(node, prefix, receiver).fill() | {"features": {
+        name: feature(node, prefix, receiver).fill() for name, feature in FEATURES.items()}}
+    return {"parts": parts | {prefix: part}, "admin_token": node.admin_token,
+            "contents": node.contents(), "time": time.time()}
 
 
 def record_features(binary: str, data: pathlib.Path, out: pathlib.Path) -> None:
-    with JsonNode(binary, data / "node") as node:
-        created = node.cli("token", "create", "admin", "--allow", "admin", "--data-dir", node.data)
-        node.admin_token = created.stdout.strip()
-        known = fill(node, "stored", {})
+    with (receiving() as receiver,
+          JsonNode(binary, data / "node", shards=2, unflushed_bytes="64MiB") as node):
+        create_admin(node)
+        known = fill(node, receiver, "stored", {})
+        completeness.check_gates()
+        completeness.check_fields(node, known["contents"])
         node.cli("backup", "create", data / "backup")
         write_json(out / "backup.json",
                    known | {"summary": node.ask("backup", "show", data / "backup")})
         before = flushes(node)
-        write_json(out / "features.json", fill(node, "logged", known["parts"]))
+        write_json(out / "features.json", fill(node, receiver, "logged", known["parts"]))
         if flushes(node) != before:
             raise RuntimeError("the node flushed the queues logged.*; record on a quieter machine")
+    completeness.check_commands(data / "node/log")
     pack(data, ["node"], out / "features.tar.xz")
     pack(data, ["backup"], out / "backup.tar.xz")
+
+
+def record_placed(binary: str, data: pathlib.Path, out: pathlib.Path) -> None:
+    with receiving() as receiver, contextlib.ExitStack() as stack:
+        nodes = placed.start(stack, binary, data, {}, shards=4, initial_cluster=placed.MEMBERS)
+        create_admin(nodes[0])
+        placement = placed.arrange(nodes[0])
+        known = fill(nodes[0], receiver, "placed", {})
+        write_json(out / "placed.json", known | {"placement": placement})
+        placed.stop(nodes)
+    pack(data, [node.data.name for node in nodes], out / "placed.tar.xz")

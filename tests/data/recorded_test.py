@@ -1,6 +1,8 @@
 """Opens the recorded data directories of every released feature level with this build.
 
     tests/data/recorded_test.py HOLDFAST
+
+The clocks are set to a year after each recording, because its longest delays last only eight years.
 """
 
 import contextlib
@@ -15,6 +17,7 @@ from typing import Any
 
 from tests.api.contract.stubs import v1
 from tests.data.beanstalk import drop_in
+from tests.data.json_node import clock_at
 from tests.data.recording import (
     CALL_S,
     Node,
@@ -29,6 +32,7 @@ from tests.harness.wait import wait_until
 
 BINARY = str(pathlib.Path(sys.argv.pop(1)).resolve()) if len(sys.argv) > 1 else ""
 LEVELS = sorted(pathlib.Path("tests/data").glob("level*"))
+YEAR_S = 366 * 86400
 
 # What a job may have become while its directory lay around: leases and short delays end.
 LATER = {
@@ -60,10 +64,12 @@ class Recorded(unittest.TestCase):
             with self.subTest(level=level.name):
                 data = self.data / level.name
                 unpack(level / f"{name}.tar.xz", data)
+                recorded = next(data.glob("**/identity.json")).stat().st_mtime
+                self.clock = clock_at(recorded + YEAR_S)
                 yield data, json.loads((level / f"{name}.json").read_text(encoding="utf-8"))
 
     def start(self, data: pathlib.Path, numbers: tuple[int, ...]) -> list[Node]:
-        nodes = [Node(BINARY, data, number) for number in numbers]
+        nodes = [Node(BINARY, data, number, env=self.clock) for number in numbers]
         for node in nodes:
             self.addCleanup(node.close)
         for node in nodes:
@@ -118,7 +124,7 @@ class Recorded(unittest.TestCase):
 
     def test_metrics_show_the_recorded_level_until_an_upgrade(self) -> None:
         for data, _ in self.each_level("killed"):
-            with Node(BINARY, data, 1, "--listen-http", ANY_PORT) as node:
+            with Node(BINARY, data, 1, "--listen-http", ANY_PORT, env=self.clock) as node:
                 level, newest = feature_levels(node)
                 self.assertEqual(f"level{level}", data.name)
                 self.assertEqual(newest, node.ask("cluster", "status")["members"][0]["status"][
@@ -128,7 +134,7 @@ class Recorded(unittest.TestCase):
 
     def test_a_beanstalkd_has_its_jobs(self) -> None:
         for data, known in self.each_level("beanstalkd"):
-            with drop_in(BINARY, data / "binlog") as client:
+            with drop_in(BINARY, data / "binlog", self.clock) as client:
                 for state, job in known.items():
                     _, body = client.ask_body(f"peek {job}")
                     self.assertEqual(body, state.encode())

@@ -7,6 +7,7 @@ nobody else is likely to use these.
 import dataclasses
 import hashlib
 import json
+import lzma
 import pathlib
 import subprocess
 from typing import Any, Self
@@ -28,20 +29,26 @@ def address_of(node: int) -> str:
 class Node(nodes.Node):
     """A node on the directory `folder`/`number`, and its clients."""
 
-    def __init__(self, binary: str, folder: pathlib.Path, number: int, *flags: str) -> None:
+    def __init__(self, binary: str, folder: pathlib.Path, number: int, *flags: str,
+                 env: dict[str, str] | None = None) -> None:
         self.number = number
         super().__init__(binary, *flags, folder=folder / f"output-{number}", node_id=number,
-                         data_dir=folder / str(number), listen=address_of(number))
+                         data_dir=folder / str(number), listen=address_of(number), env=env)
         self.jobs, self.admin, self.cluster = self.stubs
 
 
 def pack(data: pathlib.Path, names: list[str], archive: pathlib.Path) -> None:
-    # Nothing of the machine that made it; segments are mostly holes.
+    # Segments are mostly zeros. As holes, they cost neither time nor disk space in a test.
+    for segment in data.glob("**/log/*.log"):
+        subprocess.run(["fallocate", "--dig-holes", segment], check=True)
+    # Nothing of the machine that made it: RocksDB's LOG names folders.
     subprocess.run(
         ["tar", "-C", str(data), "--sparse", "--sort=name", "--owner=0", "--group=0"]
-        + ["--numeric-owner", "-cJf", str(archive), *names],
+        + ["--numeric-owner", "--exclude=LOG", "-cJf", str(archive), *names],
         check=True,
     )
+    if str(data).encode() in lzma.decompress(archive.read_bytes()):
+        raise RuntimeError(f"{archive.name} names the folder {data}")
 
 
 def unpack(archive: pathlib.Path, data: pathlib.Path) -> None:
@@ -124,5 +131,11 @@ def options_of(node: Node) -> dict[str, dict[str, str]]:
 
 
 def write_json(path: pathlib.Path, value: Any) -> None:
-    text = json.dumps(value, default=dataclasses.asdict, indent=1, sort_keys=True)
-    path.write_text(text + "\n", encoding="utf-8")
+    """Writes one line for each queue, or for all its jobs, which keeps the file small."""
+    def text(item: Any, depth: int) -> str:
+        if depth and isinstance(item, dict):
+            lines = (f'"{key}":{text(item[key], depth - 1)}' for key in sorted(item))
+            return "{\n" + ",\n".join(lines) + "\n}"
+        return json.dumps(item, default=dataclasses.asdict, separators=(",", ":"), sort_keys=True)
+
+    path.write_text(text(value, 3) + "\n", encoding="utf-8")

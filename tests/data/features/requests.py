@@ -1,0 +1,154 @@
+"""What a shard remembers of requests and hand-outs, and the conditions that a request can have."""
+
+import contextlib
+import threading
+from collections.abc import Iterator
+from typing import Any
+
+import grpc
+
+from tests.api.contract.stubs import v1
+from tests.data.features.feature import (
+    DAY,
+    HOUR,
+    MONTH,
+    Feature,
+    Notes,
+    bodies,
+    encoded,
+    expect,
+    expect_refusal,
+    job,
+)
+from tests.harness.wait import PATIENCE_S
+
+# Two of them do not fit into one response.
+HALF_A_RESPONSE = "0123456789abcdef" * 100_000
+
+
+class Series(Feature):
+    GATES = ("RequestSeries",)
+
+    def fill(self) -> Notes:
+        self._send(1)
+        return {"job": self._send(7)["results"][0]["job_id"]}
+
+    def _send(self, sequence: int) -> Any:
+        return self._node.call(
+            "Enqueue", queue=self._name("series"), jobs=[job(f"number {sequence}")],
+            request_id="relay", request_sequence=sequence, request_id_lifetime=MONTH)
+
+    def check(self, notes: Notes) -> None:
+        repeat = self._send(7)
+        expect((repeat["replayed"], repeat["results"][0]["job_id"]), (True, notes["job"]))
+        expect_refusal("OUTCOME_FORGOTTEN", lambda: self._send(1))
+        self._send(8)
+        expect(bodies(self._take("series")), ["number 1", "number 7", "number 8"])
+
+    def check_a_year_later(self, notes: Notes) -> None:
+        self._node.wait_until(lambda: not self._send(7)["replayed"], "the series to expire")
+
+
+class Conditions(Feature):
+    GATES = ("Conditions", "ForgottenKeys", "Labels", "Revisions", "TypedPayloads")
+
+    TYPED = [{"name": "price", "type": "Number", "value": encoded("1.50")},
+             {"name": "logo", "type": "Binary.png", "value": encoded("\x00\x7f")}]
+
+    def fill(self) -> Notes:
+        old = self._set("labelled", labels={"team": "old"})["revision"]
+        labels = {"team": "büro", "empty": ""}
+        revision = self._node.call(
+            "UpdateQueue", queue={"name": self._name("labelled"), "labels": labels},
+            update_mask="labels", expected_revision=old)["revision"]
+        typed = job("typed", typed_attributes=self.TYPED, attributes={"plain": "text"},
+                    envelope={"trace_header": "Root=1-2-3", "dedup_id": "order-17"})
+        self._enqueue("labelled", typed, must_exist=True, expected_revision=revision)
+        self._settle("Release", self._next("labelled", expected_revision=revision)["lease"])
+
+        self._enqueue("forgets", job("purged", dedup_key="forgotten", dedup_window=MONTH))
+        self._node.call("PurgeQueue", queue=self._name("forgets"), forget_dedup_keys=True)
+        self._enqueue("forgets", job("kept", dedup_key="kept", dedup_window=MONTH))
+        return {"old": old, "revision": revision}
+
+    def check(self, notes: Notes) -> None:
+        expect_refusal("QUEUE_CHANGED",
+                       lambda: self._take("labelled", expected_revision=notes["old"]))
+        typed = self._next("labelled", expected_revision=notes["revision"])
+        expect(typed["typed_attributes"], self.TYPED)
+        self._enqueue("forgets", *(job(f"{key} again", dedup_key=key)
+                                   for key in ("forgotten", "kept")))
+        expect(bodies(self._take("forgets")), ["kept", "forgotten again"])
+
+
+class HandOuts(Feature):
+    GATES = ("ExactReturns", "LateLeases", "LeftHolders", "ReserveBytes")
+
+    def fill(self) -> Notes:
+        self._set("late", retry_policy={"max_attempts": 9, "backoff_min": HOUR})
+        for method in ("Delete", "Release", "Touch"):
+            self._settle(method, self._expired_lease(), allow_late=True,
+                         **{"Release": {"delay": DAY}, "Touch": {"lease": DAY}}.get(method, {}))
+
+        self._set("undelivered", max_rate={"jobs": 1, "period": DAY})
+        self._enqueue("undelivered", self._unique("undelivered"))
+        self._next("undelivered", request_id="returned")
+        self._take("undelivered", request_id="returned", give_back=True)
+        self._next("undelivered", request_id="open")
+
+        # Replaying this reserve must lease one job again.
+        self._enqueue("bytes", job(HALF_A_RESPONSE), job(HALF_A_RESPONSE))
+        [only] = self._take("bytes")
+        self._settle("Delete", only["lease"])
+
+        self._set("left", retry_policy={"max_attempts": 1})
+        self._enqueue("left", job("last try 1"), job("last try 2"))
+        self._work_and_leave("left", 2)
+        return {"late": self._expired_lease()}
+
+    def _unique(self, body: str) -> Any:
+        return job(body, dedup_key="key", dedup_scope="DEDUP_SCOPE_WAITING")
+
+    def _expired_lease(self) -> Any:
+        self._enqueue("late", job("late"))
+        lease = self._next("late", lease="0.001s", note_start=True)["lease"]
+        self._wait_for(lease["job_id"], "DELAYED")
+        return lease
+
+    def _work_and_leave(self, queue: str, count: int) -> None:
+        """Takes jobs on a Work stream whose leases outlast it, and breaks the stream."""
+        request = v1.WorkRequest(subscribe=v1.Subscribe(queues=[self._name(queue)], credits=count))
+        request.subscribe.lease.FromJsonString(DAY)
+        left = threading.Event()
+
+        def requests() -> Iterator[Any]:
+            yield request
+            left.wait(PATIENCE_S)
+
+        with contextlib.closing(grpc.insecure_channel(self._node.address)) as channel:
+            stream = v1.HoldfastStub(channel).Work(requests(), timeout=PATIENCE_S)
+            while count:
+                count -= len(next(stream).jobs)
+            stream.cancel()
+            left.set()
+        self._node.wait_until(lambda: self._node.call(
+            "Manage/ListWorkers", queue=self._name(queue))["workers"][0]["state"]
+            != "WORKER_STATE_ACTIVE", "the worker to leave")
+
+    def check(self, notes: Notes) -> None:
+        [late] = self._node.call("Delete", leases=[notes["late"]], allow_late=True)["results"]
+        expect("error" in late, self._restored)
+        if not self._restored:
+            # The job gets its key back, and the queue its only rate token.
+            self._take("undelivered", request_id="open", give_back=True)
+            self._enqueue("undelivered", self._unique("repeat"))
+            expect(self._node.call("GetQueue", name=self._name("undelivered"))["counts"]["ready"],
+                   "1")
+            expect(bodies(self._take("undelivered")), ["undelivered"])
+
+    def check_a_year_later(self, notes: Notes) -> None:
+        def counts() -> Any:
+            return self._node.call("GetQueue", name=self._name("left"))["counts"]
+
+        self._node.wait_until(lambda: counts()["total_timeouts"] == "2", "the leases to expire")
+        expect(counts()["buried"], "0")
