@@ -1,0 +1,153 @@
+#!/usr/bin/python3
+"""Prints each released public signature that a checkout no longer has, and then exits with 1.
+
+With --write, it records the checkout's signatures instead. Generated protobuf code is left out:
+proto/testdata has its contract.
+"""
+
+import argparse
+import collections
+import pathlib
+import re
+import sys
+import tempfile
+from collections.abc import Iterable, Iterator
+
+HERE = pathlib.Path(__file__).resolve().parent
+sys.path.insert(0, str(HERE))
+
+import builds  # noqa: E402
+from readers import cpp  # noqa: E402
+
+LANGUAGES = ("python", "node", "go", "java", "cpp")
+# The other headers are installed only because these include them.
+CPP_HEADERS = ("channel", "client", "credentials", "duration", "endpoint_list", "enqueue_options",
+               "failure_reason", "job_handle", "job_result", "status", "verdict", "worker",
+               "tracing/open_telemetry")
+_OPTIONAL = re.compile(r"\w+(=|\?:)|.* = ")
+_STAR = re.compile(r"\*$|\*\*?\w+:")
+
+
+def read_python(interpreter: pathlib.Path) -> list[str]:
+    return builds.run(interpreter, "-P", HERE / "readers/python.py").splitlines()
+
+
+def read_node(package: pathlib.Path) -> list[str]:
+    return builds.run("node", HERE / "readers/node.mjs", package).splitlines()
+
+
+def read_go(checkout: pathlib.Path, folder: pathlib.Path) -> list[str]:
+    module = checkout / "client/go"
+    packages = [path for path in builds.go("list", "./...", cwd=module).split()
+                if not re.search(r"/(api|cmd|internal)(/|$)", path)]
+    (folder / "exports").write_text(builds.go(
+        "list", "-export", "-deps", "-f", "{{.ImportPath}} {{.Export}}", *packages, cwd=module))
+    return builds.go("run", HERE / "readers/signatures.go", folder / "exports", *packages,
+                     cwd=module).splitlines()
+
+
+def read_java(target: pathlib.Path) -> Iterator[str]:
+    files = sorted((target / "classes/io/holdfast").glob("*.class"))
+    text = builds.run("javap", "-protected", "-constants", *files)
+    text = re.sub(r"\b(java\.lang|java\.util|java\.time|io\.holdfast)\.(?=[A-Z])", "", text)
+    classes = {name: (head, body) for head, name, body in re.findall(
+        r"(?m)^(public [a-z ]*(?:class|interface) ([\w$]+).*) \{\n((?:  .*\n)*)\}", text)}
+    for name, (head, body) in classes.items():
+        if name.partition("$")[0] not in classes:
+            continue
+        members = [re.sub(r"^\s*(public )?(synchronized )?|;$", "", line)
+                   for line in body.splitlines()]
+        yield f"{name}: {head.removeprefix('public ')}"
+        yield from (f"{name}: {member}" for member in members)
+        if " interface " in head:
+            # A further abstract method breaks the implementations.
+            yield f"{name}: abstract methods: {sum('abstract ' in one for one in members)}"
+
+
+def read_cpp(checkout: pathlib.Path) -> Iterator[str]:
+    for name in CPP_HEADERS:
+        header = checkout / f"client/{name}.h"
+        if header.exists():
+            yield f"#include client/{name}.h"
+            yield from cpp.declarations(header.read_text(encoding="utf-8"))
+    # Worker::Counts is another name for this struct.
+    settlements = cpp.declarations((checkout / "client/settlements.h").read_text(encoding="utf-8"))
+    yield from (line for line in settlements if line.startswith("holdfast::SettlementCounts:"))
+
+
+def read(language: str, checkout: pathlib.Path, folder: pathlib.Path) -> Iterable[str]:
+    readers = {
+        "python": lambda: read_python(builds.python(checkout, folder)),
+        "node": lambda: read_node(builds.node(checkout, folder)),
+        "go": lambda: read_go(checkout, folder),
+        "java": lambda: read_java(builds.java(checkout, folder)),
+        "cpp": lambda: read_cpp(checkout),
+    }
+    return list(readers[language]())
+
+
+def _split(line: str) -> tuple[str, list[str], str]:
+    """Returns the text before the first parameter list, its parameters, and the text after it."""
+    parameters, depth, begin = [], 0, line.find("(")
+    start = begin + 1
+    for token in re.finditer(r"[-=]>|[][(){}<>,]", line[start:] if begin >= 0 else ""):
+        place = begin + 1 + token.start()
+        if depth == 0 and token[0] in ",)":
+            parameters.append(line[start:place].strip())
+            start = place + 1
+            if token[0] == ")":
+                return line[:begin], list(filter(None, parameters)), line[start:]
+        depth += (token[0] in tuple("([{<")) - (token[0] in tuple(")]}>"))
+    return line, [], ""
+
+
+def accepts_the_same_calls(released: str, current: str) -> bool:
+    """Whether `current` differs only by further optional parameters."""
+    (head, old, tail), (new_head, new, new_tail) = _split(released), _split(current)
+    # In Python, the parameters after a star have no order.
+    ordered = next((n for n, one in enumerate(old) if _STAR.match(one)), len(old))
+    added = collections.Counter(new) - collections.Counter(old)
+    return ((head, tail, old[:ordered]) == (new_head, new_tail, new[:ordered])
+            and set(old) <= set(new)
+            and all(_OPTIONAL.match(one) or _STAR.match(one) for one in added))
+
+
+def missing(released: Iterable[str], current: Iterable[str]) -> list[str]:
+    now = set(current)
+    added = now.difference(released)
+    return [line for line in released
+            if line not in now and not any(accepts_the_same_calls(line, new) for new in added)]
+
+
+def compare(language: str, current: Iterable[str]) -> bool:
+    """Prints what is missing from any release. Returns whether everything is still there."""
+    current = list(current)
+    files = sorted(HERE.glob(f"*/{language}.txt"))
+    assert files, f"no release has {language}.txt"
+    lost = [f"{file.relative_to(HERE)}: {line}" for file in files
+            for line in missing(file.read_text(encoding="utf-8").splitlines(), current)]
+    print("\n".join(lost) or f"{language}: all released signatures are there", flush=True)
+    return not lost
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--checkout", type=pathlib.Path, default=builds.ROOT)
+    parser.add_argument("--only", choices=LANGUAGES, action="append")
+    parser.add_argument("--write", type=pathlib.Path, metavar="FOLDER")
+    options = parser.parse_args()
+    complete = True
+    for language in options.only or LANGUAGES:
+        with tempfile.TemporaryDirectory(prefix="holdfast-signatures-") as folder:
+            lines = read(language, options.checkout.resolve(), pathlib.Path(folder))
+        if options.write:
+            options.write.mkdir(exist_ok=True)
+            text = "".join(f"{line}\n" for line in sorted(set(lines)))
+            (options.write / f"{language}.txt").write_text(text, encoding="utf-8")
+        else:
+            complete &= compare(language, lines)
+    sys.exit(not complete)
+
+
+if __name__ == "__main__":
+    main()
