@@ -125,7 +125,7 @@ public class HoldfastException extends RuntimeException {
 
   /** For jars that do not fit together. No retry can help. */
   static HoldfastException clash(Error cause) {
-    var error = new HoldfastException(Status.Code.UNIMPLEMENTED, "INTERNAL_ERROR",
+    var error = new HoldfastException(Status.Code.INTERNAL, "INTERNAL_ERROR",
         "gRPC failed with " + cause + ": " + GrpcTransport.advice());
     error.initCause(cause);
     return error.withOutcomeKnown(false);
@@ -203,7 +203,7 @@ public class HoldfastException extends RuntimeException {
   }
 
   boolean isLasting() {
-    return !retryable && LASTING.contains(code);
+    return !retryable && (LASTING.contains(code) || getCause() instanceof LinkageError);
   }
 
   boolean isLeaseEnd() {
