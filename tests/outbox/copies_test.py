@@ -1,4 +1,4 @@
-"""Copies of a database that relay to the same cluster, and standbys that replace it."""
+"""Copies of a database that relay to the same cluster, and restarts and failovers."""
 
 import atexit
 import contextlib
@@ -67,6 +67,42 @@ class Copies(GateCase):
         self.expect(1, 2, 3)
         self.assertEqual(self.refusals(), [])
         self.assertIn("the database is a copy", self.last_relay.log_tail())
+
+    def series(self):
+        return self.column("SELECT series FROM holdfast_outbox_claims WHERE queue = %s",
+                           self.queue)[0]
+
+    def test_frequent_restarts_take_few_series_and_still_notice_copies(self):
+        used = set()
+        for n in range(2, 16, 2):
+            self.add(n)
+            self.crash_after_call()
+            self.add(n + 1)
+            small_server().restart()
+            self.use_database(self.original)
+            self.expect(*range(1, n + 2))
+            used.add(self.series())
+        self.assertEqual((len(used), self.refusals()), (5, []))
+
+        self.hf.delete_queue(self.queue)
+        self.add(1)
+        self.expect(1)
+        self.check_copy(self.copy_files)
+        self.assertIn(self.series(), used)
+
+        # A copy that shares the series overtakes one call. Then the original leaves the series.
+        self.add(5)
+        _, gate, request = self.hold_call()
+        self.hf.call("Enqueue", queue=self.queue, request_id=request.request_id,
+                     request_sequence=request.request_sequence + 1,
+                     request_id_lifetime={"seconds": 3600})
+        gate.open()
+        self.drain()
+        self.add(6)
+        self.drain()
+        self.assertEqual(self.data(), [1, 2, 4, 3, 6])
+        self.assertRegex(*self.refusals(), "^OUTCOME_UNKNOWN")
+        self.assertNotIn(self.series(), used)
 
     def promote(self, standby):
         """Waits until the standby has all commits, and makes it a primary."""

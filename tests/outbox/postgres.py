@@ -97,6 +97,11 @@ class Postgres:
 
         wait_until(connect, "PostgreSQL to start", ignore=psycopg.OperationalError).close()
 
+    def restart(self) -> None:
+        self._server.signal(signal.SIGINT)
+        self._server.wait()
+        self.start()
+
     def kill(self) -> None:
         """Kills the children too, so that nothing flushes the WAL's buffers."""
         pid = self._server.pid

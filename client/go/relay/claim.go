@@ -94,12 +94,17 @@ func (s store) open(ctx context.Context, idle claim, rows []row) (*claim, error)
 // confirmLostRace follows an update of an idle claim that changed no row. It fails unless another
 // relay was the cause.
 func (s store) confirmLostRace(ctx context.Context, idle claim) error {
-	found, err := query[struct{}](ctx, s, repeatable,
-		`SELECT FROM holdfast_outbox_claims WHERE `+isIdle, idle.Queue, idle.Series, idle.Sequence)
-	if len(found) > 0 {
+	unchanged, err := s.isStillIdle(ctx, idle)
+	if unchanged {
 		return errClaimBlocked
 	}
 	return err
+}
+
+func (s store) isStillIdle(ctx context.Context, idle claim) (bool, error) {
+	found, err := query[struct{}](ctx, s, repeatable,
+		`SELECT FROM holdfast_outbox_claims WHERE `+isIdle, idle.Queue, idle.Series, idle.Sequence)
+	return len(found) > 0, err
 }
 
 // postpone records why a queue waits, and leaves its claim open or idle.

@@ -43,7 +43,7 @@ func (r *relay) step(ctx context.Context, p *pass) (time.Duration, error) {
 		p.end()
 		return r.takeOver(ctx, p, c)
 	}
-	if _, crowded := r.crowded.Load(c.Queue); c.isInherited() && !crowded {
+	if keptAt, _ := r.kept.Load(c.Queue); c.isInherited() && keptAt != c.home {
 		return r.adopt(ctx, p, c)
 	}
 	rows, err := r.read(ctx, p, c.RowsMax, callBytesMax)
@@ -123,6 +123,9 @@ func (r *relay) record(ctx context.Context, p *pass, c claim, o outcome) (time.D
 	if current, err := r.settle(ctx, c, o); !current {
 		p.end()
 		return 0, err
+	}
+	if o.newSeries {
+		r.kept.Delete(c.Queue) // A copy may be using the series, so adopt has to ask again.
 	}
 	if len(o.refused) > 0 {
 		r.logRefusal(c.Queue, o.refused, o.reasons[0])

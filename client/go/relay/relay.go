@@ -56,7 +56,7 @@ type relay struct {
 	calls    chan struct{} // a semaphore of callsMax
 	largeRow sync.Mutex    // held while a row above callBytesMax is in memory
 	active   sync.Map      // the names of the queues with a pass
-	crowded  sync.Map      // the names of the queues that had no room for a new series this hour
+	kept     sync.Map      // by queue, the home in which it keeps an inherited series this hour
 	running  sync.WaitGroup
 }
 
@@ -187,7 +187,7 @@ func (r *relay) pruneHourly(ctx context.Context) {
 	for ctx.Err() == nil {
 		pruning.note(ctx, r.prune(ctx))
 		pause(ctx, time.Hour)
-		r.crowded.Clear()
+		r.kept.Clear()
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -11,6 +12,13 @@ import (
 // A copy of a database inherits its claims. If both used one series, each call would erase the
 // response that the other may still need. So a series ends in a tag of its home, and a relay that
 // finds another tag moves the queue to a new series. See ADR 0026.
+//
+// Each move takes a place in the cluster for 30 days, and a restart looks like a copy. So moves
+// without proof of a copy have a budget: movesInRowMax at once, and then one a day.
+const (
+	movesInRowMax = 5
+	hoursPerMove  = 24
+)
 
 const homeColumns = `
 	(SELECT oid FROM pg_database WHERE datname = current_database())
@@ -31,18 +39,39 @@ func digest(parts ...any) string {
 func (h home) tableTag() string { return digest(h.Table)[:6] }
 func (h home) tag() string      { return h.tableTag() + digest(h.Start)[:6] }
 
-// newSeries returns a UUID of version 8, which is as hard to guess as the seed.
-func (h home) newSeries(seed ...any) string {
-	s := digest(h, seed)
-	return fmt.Sprintf("%s-%s-8%s-8%s-%s", s[:8], s[8:12], s[12:15], s[15:18], h.tag())
+// hour is the time of the claim's last call, in hours since 1970. All relays read the same value.
+func (c claim) hour() int64 { return c.Sequence / int64(time.Hour) }
+
+// isTagged is false for the random series of new claims and earlier relays, which have version 4.
+func (c claim) isTagged() bool { return c.Series[14] == '8' }
+
+// refilledAt is the hour at which the budget would be full again after one more move.
+func (c claim) refilledAt() int64 {
+	var stored int64
+	if c.isTagged() {
+		stored, _ = strconv.ParseInt(c.Series[:6], 16, 64) // A UUID has only hex digits here.
+	}
+	return max(stored, c.hour()) + hoursPerMove
+}
+
+func (c claim) budgetEnd() int64 { return c.hour() + movesInRowMax*hoursPerMove }
+
+// mayMove reports whether the budget allows a move.
+func (c claim) mayMove() bool { return c.refilledAt() <= c.budgetEnd() }
+
+// nextSeries returns a UUID of version 8: the budget, a hash of the present series, and the tag.
+// All relays and all tries choose the same one, so it takes only one place in the cluster.
+func (c claim) nextSeries() string {
+	s := digest(c.home, c.Series)
+	return fmt.Sprintf("%06x%s-%s-8%s-8%s-%s",
+		min(c.refilledAt(), c.budgetEnd()), s[:2], s[2:6], s[6:9], s[9:12], c.tag())
 }
 
 // isInherited is false on a standby, whose claims belong to its primary.
 func (c claim) isInherited() bool { return !c.Standby && !strings.HasSuffix(c.Series, c.tag()) }
 
-// isFromOtherTable is false for the random series of earlier relays, which have version 4.
 func (c claim) isFromOtherTable() bool {
-	return c.Series[14] == '8' && !strings.HasPrefix(c.Series[24:], c.tableTag())
+	return c.isTagged() && !strings.HasPrefix(c.Series[24:], c.tableTag())
 }
 
 // seriesAfter keeps an inherited series, because adopt still has to ask the cluster about it.
@@ -50,29 +79,38 @@ func (c claim) seriesAfter(o outcome) string {
 	if !o.newSeries || c.isInherited() {
 		return c.Series
 	}
-	return c.newSeries(c.Series, c.Sequence)
+	return c.nextSeries()
 }
 
-// adopt moves an idle, inherited claim to a new series. An open claim is settled in its old series
-// first, so a restart or a failover repeats no job.
+// adopt moves an idle, inherited claim to a new series, or notes in r.kept that it stays. An open
+// claim is settled in its old series first, so a restart or a failover repeats no job.
 func (r *relay) adopt(ctx context.Context, p *pass, c claim) (time.Duration, error) {
 	overtaken, err := r.isOvertaken(ctx, c)
 	if err != nil {
 		return r.stall(ctx, c, err)
 	}
 	if overtaken {
+		// The later call may be that of another relay on this table.
+		if idle, err := r.isStillIdle(ctx, c); !idle {
+			p.end()
+			return 0, err
+		}
 		if more, err := r.setAsideCopiedRows(ctx, c); more || err != nil {
 			return 0, err
 		}
 	}
-	// All relays and all tries choose the same series, so it takes only one place in the cluster.
-	// This call takes the place, while the claim can still stay in the old series.
+	isCopy := overtaken || c.isFromOtherTable()
+	if !isCopy && !c.mayMove() {
+		r.kept.Store(c.Queue, c.home)
+		return 0, nil
+	}
+	// This call takes a place in the cluster, while the claim can still stay in the old series.
 	next := c
-	next.Series = c.newSeries(c.Series)
+	next.Series = c.nextSeries()
 	if _, err := r.isOvertaken(ctx, next); detailsOf(err).Reason == "REQUEST_TABLE_FULL" {
 		r.log.Warn("the queue keeps its series, which a copy of the database may also use",
 			"queue", c.Queue, "reason", describe(err))
-		r.crowded.Store(c.Queue, true)
+		r.kept.Store(c.Queue, c.home)
 		return 0, nil
 	} else if err != nil {
 		return r.stall(ctx, c, err)
@@ -87,7 +125,7 @@ func (r *relay) adopt(ctx context.Context, p *pass, c claim) (time.Duration, err
 		p.end()
 		return 0, r.confirmLostRace(ctx, c)
 	}
-	if overtaken || c.isFromOtherTable() {
+	if isCopy {
 		r.log.Warn("the database is a copy or was restored; rows that it shares with its "+
 			"original may be enqueued twice", "queue", c.Queue)
 	}
