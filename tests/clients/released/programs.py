@@ -94,6 +94,10 @@ def django(holdfast: str, folder: pathlib.Path) -> None:
     manage = [interpreter, STARTERS / "django/manage.py"]
     steps = (STARTERS / "django/NEXT_STEPS").read_text(encoding="utf-8").splitlines()
     check_starter(holdfast, "django", *([*manage, *shlex.split(step)[2:]] for step in steps[-2:]))
+    # This assertion back-dates an internal row, which now stays while its job has a record.
+    test = RELEASE / "tests/clients/django_project/outbox_test.py"
+    test.write_text(test.read_text().replace("Receipt.objects.get().token, failed.id",
+                                             "Receipt.objects.get(pk=failed.id).token, failed.id"))
     run(interpreter, "tests/clients/django_project/main.py", holdfast)
     passed("django: the project")
 
