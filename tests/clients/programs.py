@@ -1,5 +1,6 @@
 """Runs a language's conformance program and keeps what it prints, with the time of each line."""
 
+import contextlib
 import json
 import pathlib
 import re
@@ -24,8 +25,9 @@ class Program:
         self._reader.start()
 
     def _read(self):
-        for line in self._process.stdout:
-            self.events.append({**json.loads(line), "at": time.monotonic()})
+        with self._process.stdout as lines:
+            for line in lines:
+                self.events.append({**json.loads(line), "at": time.monotonic()})
 
     def write(self, value):
         self._process.stdin.write(json.dumps(value) + "\n")
@@ -65,6 +67,8 @@ class Program:
             self._process.wait()
             code = None
         self._reader.join(5)
+        with contextlib.suppress(BrokenPipeError):
+            self._process.stdin.close()
         # A JVM reports SIGTERM even if its shutdown hooks have run to their end.
         if code == 128 + signal.SIGTERM and self._was_asked_to_stop:
             return 0
