@@ -234,12 +234,44 @@ class ThroughOutboxTest(DirectTest):
         self.hf.cancel_job(self.job_in(self.own, "ready").id)
         others = self.hf.enqueue_many(self.own, [{"token": result.id}] * 25)
         self.hf.delete_jobs(others)
+        self.enterContext(mock.patch.multiple(_search, _NEWEST_JOBS=1, _REST_FACTOR=0))
         with mock.patch.object(_search, "_JOBS_PER_PAGE", 2):
             self.expect(result, "READY", [], [])
         with mock.patch.object(_search, "_JOBS_PER_PAGE", 3):
             self.expect(result, "FAILED", [JOB_FAILED], [], "cancelled")
+        _search._answers.clear()
         with mock.patch.object(_search, "_PAGES_MAX", 0):  # The receipt now has the job's id.
             self.expect(result, "FAILED", [JOB_FAILED], [], "cancelled")
+
+    def test_polls_do_not_read_a_backlog_again_and_again(self) -> None:
+        """Each poll in a transaction, as with ATOMIC_REQUESTS, used to read the whole queue."""
+        def add(state: str, after: Any = None) -> Any:
+            result = self.add(tasks.echo.using(run_after=after), queue="own")
+            self.job_in(self.own, state)
+            return result
+
+        def poll(result: Any) -> list[int]:
+            """For each call to the cluster, how many jobs it may examine."""
+            with (mock.patch.object(self.hf, "call", wraps=self.hf.call) as call,
+                  transaction.atomic()):
+                result.refresh()
+            self.assertEqual(result.status, "READY")
+            return [one.kwargs.get("scan_limit", 1) for one in call.call_args_list]
+
+        self.enterContext(mock.patch.object(_search, "_REST_FACTOR", 1e9))
+        self.enterContext(mock.patch.object(_search._rest, "until", 0))
+        first, second = add("ready"), add("ready")
+        self.hf.enqueue_many(self.own, [0] * 150)
+        newest = add("delayed", timezone.now() + timedelta(hours=1))
+        self.assertEqual(poll(newest), [100, 100])
+        self.assertEqual(poll(first), [100] * 5 + [10_000])
+        self.assertEqual([poll(first), poll(newest), poll(second)], [[1], [1], [100] * 5])
+
+        self.hf.purge_queue(self.own)
+        self.hf.enqueue_many(self.own, [0] * 150)
+        _search._rest.until = 0
+        for _ in range(2):  # The second answer comes from memory.
+            self.assertRaises(Missing, second.refresh)
 
     def test_timed_out_and_stopped(self) -> None:
         """endings_test.py has the same endings without an outbox."""

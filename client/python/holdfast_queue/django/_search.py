@@ -1,11 +1,19 @@
-"""Finds the job of a task in the cluster, also if its id is unknown or has changed."""
+"""Finds the job of a task in the cluster, also if its id is unknown or has changed.
+
+The cluster has no index of tokens, so a search makes it read bodies, and programs poll results.
+A search therefore starts with the newest jobs, long searches are rationed, and answers are kept.
+"""
 
 from __future__ import annotations
 
 import contextlib
 import dataclasses
-from collections.abc import Collection
+import functools
+import time
+from collections import OrderedDict
+from collections.abc import Collection, Iterator
 from datetime import datetime, timedelta, timezone
+from types import SimpleNamespace
 from typing import Any
 
 from .._client import Client
@@ -16,11 +24,20 @@ from .._protocol import VIEW_FULL
 from .._queue_commands import STATES
 from ._message import Message
 
-# A search examines the newest 100,000 jobs of each state.
+# A search examines the newest 100 jobs of each state, and a long one the newest 100,000.
+_NEWEST_JOBS = 100
 _PAGES_MAX, _JOBS_PER_PAGE = 10, 10_000
+# After a long search, the process starts no other for this many times its duration.
+_REST_FACTOR = 20
+_ANSWERS_MAX = 10_000
 _MOVES_MAX = 8
 # Between two queues, a job is in neither.
 _TRANSIT = timedelta(minutes=1)
+
+# By queue and token: the job's id, or 0 if a long search has found none. These two need no lock,
+# because a race costs only an extra search.
+_answers: OrderedDict[tuple[str, str], int] = OrderedDict()
+_rest = SimpleNamespace(until=0.0)
 
 
 class NotLocated(Exception):
@@ -53,31 +70,62 @@ def read_job(
 
 def search(client: Client, queue: str, token: str, skip: Collection[int] = ()) -> JobInfo | None:
     """Finds a job or a record whose id is not in `skip`. Raises NotLocated or a HoldfastError."""
+    known = _answers.get((queue, token))
+    if known and known not in skip and (job := read_job(client, known, token)):
+        return job
+    scan = functools.partial(_scan, client, queue, token, skip=skip)
     try:
         # A job that changes its state can slip through one pass.
-        return _scan(client, queue, token, skip) or _scan(client, queue, token, skip)
-    except HoldfastError as error:
-        if error.reason != "QUEUE_NOT_FOUND":
+        job = scan(1, _NEWEST_JOBS) or scan(1, _NEWEST_JOBS)
+        if job is None:
+            return None
+    except NotLocated:
+        if time.monotonic() < _rest.until:
+            if known == 0:
+                return None
             raise
-        return None
+        with _then_rest():
+            job = scan(_PAGES_MAX, _JOBS_PER_PAGE) or scan(_PAGES_MAX, _JOBS_PER_PAGE)
+    _answers[queue, token] = job.id if job else 0
+    if len(_answers) > _ANSWERS_MAX:
+        _answers.popitem(last=False)
+    return job
 
 
-def _scan(client: Client, queue: str, token: str, skip: Collection[int]) -> JobInfo | None:
+@contextlib.contextmanager
+def _then_rest() -> Iterator[None]:
+    start = time.monotonic()
+    _rest.until = start + 60  # Keeps other threads out, but not a forked child forever.
+    try:
+        yield
+    finally:
+        end = time.monotonic()
+        _rest.until = end + (end - start) * _REST_FACTOR
+
+
+def _scan(
+    client: Client, queue: str, token: str, pages: int, jobs_per_page: int, *, skip: Collection[int]
+) -> JobInfo | None:
     """The states take turns, so that one large backlog does not delay every search."""
     next_pages = dict.fromkeys(STATES.values(), "")
-    for _ in range(_PAGES_MAX):
+    for _ in range(pages):
         for state in list(next_pages):
-            page = client.call(
-                "ListJobs",
-                queue=queue,
-                state=state,
-                view=VIEW_FULL,
-                filter={"body_contains": Message.mark(token)},
-                newest_first=True,
-                page_size=1,
-                scan_limit=_JOBS_PER_PAGE,
-                page_token=next_pages.pop(state),
-            )
+            try:
+                page = client.call(
+                    "ListJobs",
+                    queue=queue,
+                    state=state,
+                    view=VIEW_FULL,
+                    filter={"body_contains": Message.mark(token)},
+                    newest_first=True,
+                    page_size=1,
+                    scan_limit=jobs_per_page,
+                    page_token=next_pages.pop(state),
+                )
+            except HoldfastError as error:
+                if error.reason != "QUEUE_NOT_FOUND":
+                    raise
+                return None
             for job in page.jobs:
                 if job.id not in skip and (found := _job_of(client, job, token)):
                     return found

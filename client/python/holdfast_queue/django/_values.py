@@ -14,15 +14,17 @@ from ._framework import normalize_json
 
 def to_json(value: Any) -> Any:
     """Converts as Django does, but raises a TypeError or ValueError rather than lose contents."""
+    if value is None or isinstance(value, (str, int)):
+        return value
     kind = type(value).__name__
     if isinstance(value, float) and not math.isfinite(value):
         raise ValueError(f"JSON cannot represent the {kind} {value}")
-    if isinstance(value, (str, bytes)) or not isinstance(value, (Mapping, Sequence)):
+    if isinstance(value, bytes) or not isinstance(value, (Mapping, Sequence)):
         return normalize_json(value)
     try:
         if isinstance(value, Mapping):
             _check_keys(value)
-            return {normalize_json(key): to_json(part) for key, part in value.items()}
+            return {to_json(key): to_json(part) for key, part in value.items()}
         return [to_json(part) for part in value]
     except RecursionError:
         raise ValueError(f"a {kind} contains itself, or is nested too deeply") from None

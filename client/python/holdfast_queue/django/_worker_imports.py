@@ -3,6 +3,7 @@
 A worker runs django.setup() and the system checks, which load the URLconf. Then it imports the
 apps' `tasks` and MODULES. A task in any other module runs only if one of these imports it, so this
 follows their import statements. A producer's sys.modules cannot tell: it has the module anyway.
+When in doubt, a task is accepted, because a wrong rejection breaks a project that works.
 """
 
 from __future__ import annotations
@@ -12,7 +13,10 @@ import importlib.machinery
 import importlib.util
 import logging
 import modulefinder
+import pkgutil
 import sys
+import threading
+import traceback
 from collections.abc import Iterable, Iterator
 from types import CodeType
 from typing import Any
@@ -25,13 +29,31 @@ log = logging.getLogger("holdfast_queue")
 _NAMES_MAX = 1_000_000
 _DYNAMIC_IMPORTS = {"import_module", "import_string", "autodiscover_modules", "__import__"}
 
-_loaded_by_setup: set[str] = set()
+# Stands for what workers have run: django.setup(), the system checks and their tasks.
+_WORKER = "<worker>"
+
+# By module with tasks: the modules whose import has loaded it in this process.
+_importers: dict[str, set[str]] = {}
+_is_worker = threading.Event()
+
+
+def note_worker() -> None:
+    """A task can import a module when it runs, and then enqueue a task of that module."""
+    _is_worker.set()
 
 
 def note_declaration(module: str) -> None:
-    """An app's ready() can import a module in ways that no import statement shows."""
-    if apps.loading and not apps.ready:
-        _loaded_by_setup.add(module)
+    """The stack shows imports that no statement shows, such as those of a plugin registry."""
+    if module in _importers:
+        return
+    names = {_WORKER} if _is_worker.is_set() or not apps.ready else set()
+    for frame, _ in traceback.walk_stack(sys._getframe()):
+        name = frame.f_globals.get("__name__", "")
+        if name == "django.core.checks.registry":
+            names.add(_WORKER)
+        elif frame.f_code.co_name == "<module>" and name not in ("", "__main__"):
+            names.add(name)
+    _importers[module] = names
 
 
 def task_packages(modules: Iterable[str]) -> tuple[str, ...]:
@@ -45,8 +67,8 @@ def is_inside(module: str, packages: Iterable[str]) -> bool:
 
 @functools.lru_cache(maxsize=1000)
 def may_load(module: str, packages: tuple[str, ...], middleware: tuple[str, ...]) -> bool:
-    """Also True if it cannot tell, so that a task that would run is not rejected."""
-    if is_inside(module, packages) or module in _loaded_by_setup:
+    """Also True if it cannot tell. Reads the project's code once for each module."""
+    if is_inside(module, packages):
         return True
     try:
         return _is_reachable(module, packages, [*_roots(packages), *middleware])
@@ -56,7 +78,7 @@ def may_load(module: str, packages: tuple[str, ...], middleware: tuple[str, ...]
 
 
 def _roots(packages: tuple[str, ...]) -> Iterator[str]:
-    yield from (*packages, getattr(settings, "ROOT_URLCONF", ""), *settings.MIDDLEWARE)
+    yield from (_WORKER, *packages, getattr(settings, "ROOT_URLCONF", ""), *settings.MIDDLEWARE)
     yield from (name for name in list(sys.modules) if is_inside(name, packages))
     for app in apps.get_app_configs():
         yield from (type(app).__module__, f"{app.name}.models")
@@ -64,6 +86,9 @@ def _roots(packages: tuple[str, ...]) -> Iterator[str]:
             yield f"{app.name}.urls"  # A URLconf may compute the names that it includes.
         if apps.is_installed("django.contrib.admin"):
             yield f"{app.name}.admin"
+        if settings.TEMPLATES:  # The system checks load all libraries of tags.
+            tags = pkgutil.iter_modules([f"{app.path}/templatetags"], f"{app.name}.templatetags.")
+            yield from (library.name for library in tags)
         if ready := getattr(app.ready, "__code__", None):
             yield from _names_in(ready, app.ready.__module__.rpartition(".")[0])
 
@@ -71,10 +96,13 @@ def _roots(packages: tuple[str, ...]) -> Iterator[str]:
 def _is_reachable(module: str, packages: tuple[str, ...], waiting: list[str]) -> bool:
     # Other installed packages cannot import the project, and they can be huge.
     own = {name.partition(".")[0] for name in (module, *waiting)} - {"django", "holdfast_queue"}
+    goals = {module, *_importers.get(module, ())}
+    if not goals.isdisjoint(waiting):
+        return True
     seen = {""}
     while waiting:
         name = waiting.pop()
-        if name == module or len(seen) > _NAMES_MAX:
+        if name in goals or len(seen) > _NAMES_MAX:
             return True
         if name in seen or not all(part.isidentifier() for part in name.split(".")):
             continue
@@ -84,10 +112,20 @@ def _is_reachable(module: str, packages: tuple[str, ...], waiting: list[str]) ->
         spec: Any = _find(name) if top in own or _is_in_project(top) else None
         code = spec.loader.get_code(name) if spec and spec.has_location else None
         if code is not None:
-            if is_inside(name, packages) and _DYNAMIC_IMPORTS.intersection(code.co_names):
+            # Workers call the functions of a module with tasks, but not views, for example.
+            has_tasks = is_inside(name, packages)
+            if has_tasks and _DYNAMIC_IMPORTS.intersection(code.co_names):
                 return True
-            waiting += _names_in(code, spec.parent)
+            for part in _with_functions(code) if has_tasks else [code]:
+                waiting += _names_in(part, spec.parent)
     return False
+
+
+def _with_functions(code: CodeType) -> Iterator[CodeType]:
+    yield code
+    for constant in code.co_consts:
+        if isinstance(constant, CodeType):
+            yield from _with_functions(constant)
 
 
 def _is_in_project(package: str) -> bool:
@@ -118,5 +156,6 @@ def _names_in(code: CodeType, package: str) -> Iterator[str]:
             if package or not level:
                 name = importlib.util.resolve_name("." * level + name, package)
                 yield from (name, *(f"{name}.{part}" for part in parts or ()))
-    if "include" in code.co_names:  # A URLconf names other modules in strings.
-        yield from (one for one in code.co_consts if isinstance(one, str))
+    for text in code.co_consts:  # URLconfs and routers name modules in strings.
+        if isinstance(text, str) and ("." in text or "include" in code.co_names):
+            yield text

@@ -19,6 +19,7 @@ from holdfast_queue.django._backend import HoldfastBackend
 from holdfast_queue.django._execution import run_job
 from holdfast_queue.django._framework import task_backends
 from holdfast_queue.django._isolation import around_middleware
+from holdfast_queue.django._worker_imports import note_worker
 
 _WORKER_OPTIONS = ("concurrency", "processes", "timeout", "stop_timeout", "lease", "name")
 
@@ -72,6 +73,7 @@ class Command(BaseCommand):
         if alias not in task_backends or not isinstance(task_backends[alias], HoldfastBackend):
             raise CommandError(f"TASKS[{alias!r}] is not a HoldfastBackend")
         backend = task_backends[alias]
+        note_worker()
         autodiscover_modules("tasks")
         for module in backend.settings.modules:
             importlib.import_module(module)
