@@ -38,6 +38,7 @@ class TlsTest(unittest.TestCase):
                          {"ENDPOINTS": "127.0.0.1:7400", "TOKEN": None, "TLS": False})
         for text, tls in (("1", True), ("true", True), ("", False), ("0", False), ("Off", False)):
             self.assertIs(starter_options({"HOLDFAST_USE_TLS": text})["TLS"], tls)
+        self.assertEqual(list(starter_options({"HOLDFAST_CERT": __file__})["TLS"]), ["cert"])
 
     def test_tls_never_falls_back_to_plain_text(self) -> None:
         plain = os.environ["HOLDFAST_ENDPOINT"]
