@@ -8,13 +8,17 @@ import { isPlainObject, tagOf } from './values';
 interface Shape {
   /** It has private fields or getters. */
   hasState: boolean;
-  /** A getter or a method exposes a private field, so that field is data. */
-  exposesPrivate: boolean;
+  /** The getters and methods that expose a private field, which shows that the field is data. */
+  accessors: string[];
 }
 
 /** Also as TypeScript, Babel and esbuild compile it for older targets. */
 const PRIVATE_USE = /\.#[\p{L}_$]|_(classPrivateField|private)(Get|Set|Init|Add)/u;
 const PRIVATE_FIELD = /[{};\n]\s*#[\p{L}_$][\p{L}\d_$]*\s*[=;}\n]/u;
+/** Not the call of a private method. */
+const READS_PRIVATE =
+  /this\.#[\p{L}\d_$]+(?![\p{L}\d_$(])|_(classPrivateField|private)Get\w*\((?![^)]*"m"\))/u;
+const WRITES_PRIVATE = /\.#[\p{L}\d_$]+\s*(\?\?|\|\|)?=(?!=)|_(classPrivateField|private)Set/u;
 const RETURNS_PRIVATE = /\(\)\s*\{\s*return this\.#[\p{L}\d_$]+;?\s*\}$/u;
 const BUILT_IN_HOLDERS = [
   isError,
@@ -35,8 +39,13 @@ function sourceOf(value: unknown): string {
   return typeof value === 'function' ? Function.prototype.toString.call(value) : '';
 }
 
+/** A getter that also writes a private field only caches what it computes. */
+function getsPrivate(source: string): boolean {
+  return READS_PRIVATE.test(source) && !WRITES_PRIVATE.test(source);
+}
+
 function readShape(first: object): Shape {
-  const shape = { hasState: false, exposesPrivate: false };
+  const shape: Shape = { hasState: false, accessors: [] };
   let prototype: unknown = first;
   for (let classes = 0; prototype !== null && classes < CLASSES_MAX; ++classes) {
     const properties: Record<string, { get?: unknown; value?: unknown }> =
@@ -45,7 +54,7 @@ function readShape(first: object): Shape {
       if (name === '__proto__') continue;
       const source = sourceOf(get ?? value);
       shape.hasState ||= Boolean(get) || PRIVATE_USE.test(source) || PRIVATE_FIELD.test(source);
-      shape.exposesPrivate ||= (get ? PRIVATE_USE : RETURNS_PRIVATE).test(source);
+      if (get ? getsPrivate(source) : RETURNS_PRIVATE.test(source)) shape.accessors.push(name);
     }
     prototype = Object.getPrototypeOf(prototype);
   }
@@ -82,7 +91,7 @@ export function hidesContents(value: object, keys: readonly string[]): boolean {
   if ('then' in value && typeof value.then === 'function') return true;
   if (BUILT_IN_HOLDERS.some((holds) => holds(value)) || isGoogleProtobuf(value)) return true;
   // Beside public fields, a private one that stays inside its class is hidden on purpose.
-  if (!isEmpty) return shapeOf(value).exposesPrivate;
+  if (!isEmpty) return shapeOf(value).accessors.some((name) => !keys.includes(name));
   if (tagOf(value) !== 'Object' || Reflect.ownKeys(value).length > 0) return true;
   return shapeOf(value).hasState || inheritsData(value);
 }

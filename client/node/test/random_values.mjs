@@ -34,6 +34,28 @@ class Account {
     return this.#owner;
   }
 }
+/** Its getters only derive values from the public field. */
+class Cart {
+  prices = [1, 2];
+  #total;
+  get total() {
+    return (this.#total ??= this.#sum());
+  }
+  get label() {
+    return `${this.#sum()} EUR`;
+  }
+  #sum() {
+    return this.prices[0] + this.prices[1];
+  }
+}
+/** Makes its getter enumerable, so that JSON gets the private field. */
+class Published extends Price {
+  constructor() {
+    super();
+    const { get } = Object.getOwnPropertyDescriptor(Price.prototype, 'cents');
+    Object.defineProperty(this, 'cents', { get, enumerable: true });
+  }
+}
 class Decimal {
   #text = '9.90';
   toJSON() {
@@ -91,6 +113,8 @@ const LEAVES = [
     return typed ? same(message) : rejected(message, 'Uint8Array');
   },
   () => becomes(new Point(), { x: 1 }),
+  () => becomes(new Cart(), { prices: [1, 2] }),
+  () => becomes(new Published(), { currency: 'EUR', cents: 5 }),
   () => becomes(new Decimal(), '9.90'),
   () => becomes(new URL('http://a/b'), 'http://a/b'),
   () => becomes(runInNewContext('({ a: [{}] })'), { a: [{}] }),
