@@ -149,7 +149,7 @@ func (a *attempt) settle(verdict Verdict) Verdict {
 
 // complete returns Done or Lost, or else a verdict that the caller must still send.
 func (a *attempt) complete(verdict Verdict, output output) Verdict {
-	if output.refusal != nil && !verdict.isExplicit() {
+	if output.refusal != nil {
 		return Retry(fmt.Errorf("the handler ignored an error of FollowUp: %w", output.refusal))
 	}
 	job, unfinished := a.lease.job, inspect.Unfinished(output.result)
@@ -161,8 +161,8 @@ func (a *attempt) complete(verdict Verdict, output output) Verdict {
 	// A user's codec may run an iterator to its end, and then nothing is unfinished.
 	isLost := result.GetFormat() == pb.ResultFormat_RESULT_FORMAT_LOST
 	if unfinished != nil && isLost && !verdict.isExplicit() {
-		return Retry(fmt.Errorf("the result holds a %v, whose work may not have ended; "+
-			"wait for it in the handler, and pass its values to SetResult", unfinished))
+		const advice = "wait for it in the handler, and pass its values to SetResult"
+		return Retry(fmt.Errorf("the result %w; %s", unfinished, advice))
 	}
 	verdict = a.w.settler.complete(a.w.working, job, result, output.followUps)
 	if verdict.outcome == Done && output.rejection != nil {

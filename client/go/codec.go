@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"reflect"
 
 	"holdfast.example/holdfast/internal/inspect"
 )
@@ -21,8 +20,9 @@ type Codec interface {
 // JSON is the default codec. It leaves a []byte unchanged, and uses encoding/json for all else.
 type JSON struct{}
 
-// Encode implements [Codec]. It rejects a struct whose fields are all unexported, also inside
-// another value, because encoding/json would write it as {}.
+// Encode implements [Codec]. It rejects a value from which encoding/json would silently drop
+// contents: a struct whose fields are all unexported, fields with the same JSON name, and fields
+// beside an embedded type that has a Marshal method, such as time.Time.
 func (JSON) Encode(value any) ([]byte, error) {
 	if raw, ok := value.([]byte); ok {
 		return bytes.Clone(raw), nil
@@ -31,12 +31,13 @@ func (JSON) Encode(value any) ([]byte, error) {
 	if wrong, ok := errors.AsType[*json.UnsupportedValueError](err); ok && wrong.Value.IsValid() {
 		return nil, fmt.Errorf("%w (type %v)", err, wrong.Value.Type())
 	}
-	if bytes.Contains(body, []byte("{}")) {
-		if hidden := inspect.Hidden(value); hidden != nil {
-			return nil, errHidden(hidden)
-		}
+	if err == nil {
+		err = inspect.Loss(value)
 	}
-	return body, err
+	if err != nil {
+		return nil, err
+	}
+	return body, nil
 }
 
 // Decode implements [Codec]. The empty struct accepts any body.
@@ -49,12 +50,4 @@ func (JSON) Decode(body []byte, target any) error {
 		return nil
 	}
 	return json.Unmarshal(body, target)
-}
-
-func errHidden(t reflect.Type) error {
-	advice := ""
-	if reflect.PointerTo(t).Implements(reflect.TypeFor[json.Marshaler]()) {
-		advice = "; use a pointer to it, which has the method MarshalJSON"
-	}
-	return fmt.Errorf("%v has no exported fields, so its contents would be lost%s", t, advice)
 }

@@ -68,6 +68,8 @@ func randomLeaf(r *rand.Rand) sample {
 			same(url.URL{Host: "h", User: url.User("anna")}, "url.Userinfo"),
 			same(struct{ Err error }{errors.New("x")}, "errors.errorString"),
 			same([]any{1, secret{1}}, "holdfast.secret"), same(map[bool]int{true: 1}, "map[bool]int"),
+			same(dated{time.Unix(1, 0), "a"}, "holdfast.dated"),
+			same(twoIDs{order{1}, user{2}}, "holdfast.twoIDs"),
 			same(math.NaN(), "float64"), same(float32(math.Inf(1)), "float32"), same(1i, "complex128"),
 			same(make(chan int), "chan int"), same(slices.Values([]int{1}), "iter.Seq[int]"))
 	}

@@ -156,7 +156,7 @@ func TestWorkersOwnCancellationAddsNoErrorForMiddleware(t *testing.T) {
 	is(t, cause, holdfast.ErrJobTimeout)
 }
 
-func TestChannelOrFunctionInTheResultFailsTheJob(t *testing.T) {
+func TestChannelOrIteratorInTheResultFailsTheJob(t *testing.T) {
 	f := start(t)
 	run := func(queue string, result any, returns error) (holdfast.Outcome, error) {
 		return f.outcome(queue, 1, holdfast.WorkerOptions{}, func(_ context.Context, j *intJob) error {
@@ -184,6 +184,8 @@ func TestChannelOrFunctionInTheResultFailsTheJob(t *testing.T) {
 		equal(t, strings.Contains(fmt.Sprint(cause), "holds a "+c.kind), true)
 	}
 	got, _ := run("finished", []any{cycle, export{Cancel: func() {}, done: make(chan int)}}, nil)
+	equal(t, got, holdfast.Done)
+	got, _ = run("callback", struct{ OnClose func() }{func() {}}, nil)
 	equal(t, got, holdfast.Done)
 	got, _ = run("skipped", make(chan error), holdfast.Skip())
 	equal(t, got, holdfast.Done)

@@ -2,11 +2,13 @@ package holdfast
 
 import (
 	"context"
+	"errors"
 	"strings"
 
 	"google.golang.org/protobuf/proto"
 
 	pb "holdfast.example/holdfast/api/holdfastv1"
+	"holdfast.example/holdfast/internal/inspect"
 	"holdfast.example/holdfast/internal/jobspec"
 )
 
@@ -15,12 +17,13 @@ const followUpsMax = 100
 // FollowUp names a job that is added exactly once if this attempt succeeds. It does not block. It
 // returns [ErrInvalid] for a queue name, data or options that no server accepts, beyond 100
 // follow-ups, and after the job's end. So call it before any work that must not be repeated.
-// If no server would accept the follow-up, the job fails even if the handler then returns nil.
+// If no server would accept the follow-up, or [JSON] would lose some of its data, the job fails
+// even if the handler then returns nil or [Skip].
 func (j *RawJob) FollowUp(ctx context.Context, queue string, data any, options ...JobOption) error {
 	// A job from NewJob has no queue, and its handler may use that empty name or add a suffix.
 	isDerived := j.Queue == "" && (queue == "" || strings.HasPrefix(queue, "-"))
 	if violation := jobspec.CheckQueue(queue); violation != nil && !isDerived {
-		return j.refuse(violation)
+		return j.refuse(violated(violation))
 	}
 	return j.noteRejection(j.add(ctx, &pb.FollowUp{Queue: queue}, data, options))
 }
@@ -32,11 +35,13 @@ func (j *RawJob) FollowUpInBatch(ctx context.Context, data any, options ...JobOp
 
 func (j *RawJob) add(ctx context.Context, f *pb.FollowUp, data any, options []JobOption) error {
 	var err error
-	if f.Job, err = j.client.JobSpec(ctx, data, options...); err != nil {
+	if f.Job, err = j.client.JobSpec(ctx, data, options...); errors.Is(err, inspect.ErrLoss) {
+		return j.refuse(err)
+	} else if err != nil {
 		return err
 	}
 	if violation := jobspec.Check(f.Job); violation != nil {
-		return j.refuse(violation)
+		return j.refuse(violated(violation))
 	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -55,12 +60,12 @@ func (j *RawJob) add(ctx context.Context, f *pb.FollowUp, data any, options []Jo
 	return nil
 }
 
-// refuse stands in for the server, which would fail the job. So an ignored error loses nothing.
-func (j *RawJob) refuse(violation *jobspec.Violation) error {
+// refuse makes the job fail, so that an ignored error loses no follow-up.
+func (j *RawJob) refuse(err error) error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.output.refusal = violated(violation)
-	return j.output.refusal
+	j.output.refusal = err
+	return err
 }
 
 func (j *RawJob) noteRejection(err error) error {

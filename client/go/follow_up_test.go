@@ -98,6 +98,17 @@ func TestIgnoredRefusalOfAFollowUpFailsTheJob(t *testing.T) {
 	})
 	equal(t, got, holdfast.Failed)
 	is(t, err, holdfast.ErrInvalid, "ignored")
+
+	got, _ = f.outcome("skipped", 1, options, func(ctx context.Context, j *intJob) error {
+		is(t, j.FollowUp(ctx, "bad name", 1), holdfast.ErrInvalid, "queue")
+		return holdfast.Skip()
+	})
+	equal(t, got, holdfast.Failed)
+	got, _ = f.outcome("lossy", 1, options, func(ctx context.Context, j *intJob) error {
+		is(t, j.FollowUp(ctx, "next", []error{errors.New("x")}), holdfast.ErrInvalid, "lost")
+		return nil
+	})
+	equal(t, got, holdfast.Failed)
 }
 
 func TestIgnoredErrorOfTheCodecInAFollowUpIsLogged(t *testing.T) {

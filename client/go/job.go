@@ -57,7 +57,7 @@ type output struct {
 	followUps     []*pb.FollowUp
 	followUpBytes int
 	rejection     error // Of the last follow-up that could not be added.
-	refusal       error // Of the last one that no server would accept. It fails the job.
+	refusal       error // Of the last one that was invalid or would lose data. It fails the job.
 }
 
 func newRawJob(c *Client, l *lease) *RawJob {
@@ -74,7 +74,7 @@ func newRawJob(c *Client, l *lease) *RawJob {
 
 // SetResult sets the value that [Wait] returns if the job succeeds. The value is encoded after the
 // handler has returned. If that fails or gives more than 256 KiB, the job is still done, and its
-// record says why the result is lost. But a channel or a function in the value stands for
+// record says why the result is lost. But a channel or an iterator in the value stands for
 // unfinished work, so it fails the job.
 func (j *RawJob) SetResult(value any) {
 	j.mu.Lock()

@@ -2,8 +2,8 @@
 package inspect
 
 import (
-	"encoding"
-	"encoding/json"
+	"errors"
+	"fmt"
 	"reflect"
 	"sync"
 
@@ -13,23 +13,49 @@ import (
 // depthMax is also the depth at which encoding/json stops decoding.
 const depthMax = 10_000
 
-// Hidden returns the type of a struct in value that would be written as {} although it has
-// contents, or nil.
-func Hidden(value any) reflect.Type {
-	top := reflect.TypeOf(value)
-	if top != nil && top.Kind() == reflect.Pointer {
-		top = top.Elem()
-	}
-	return find(value, func(v reflect.Value, s *shape) bool {
-		return s.hidesFields && (v.Type() == top || hasContents(v))
-	})
+// ErrLoss is in each error of [Loss].
+var ErrLoss = errors.New("its contents would be lost")
+
+// Loss returns an error if encoding/json would silently leave out contents of value. The unexported
+// fields of a struct that also has exported ones do not count. The value must have passed
+// json.Marshal, which rejects cycles.
+func Loss(value any) error { return search{check: lossIn}.find(value) }
+
+// Unfinished returns an error if value holds a channel or an iterator.
+func Unfinished(value any) error {
+	return search{check: unfinishedIn, mayHaveCycles: true}.find(value)
 }
 
-// Unfinished returns the type of a channel or function in value, or nil.
-func Unfinished(value any) reflect.Type {
-	return find(value, func(v reflect.Value, _ *shape) bool {
-		return (v.Kind() == reflect.Chan || v.Kind() == reflect.Func) && !v.IsNil()
-	})
+func unfinishedIn(v reflect.Value, _ *shape) error {
+	isIterator := v.Kind() == reflect.Func && (v.Type().CanSeq() || v.Type().CanSeq2())
+	if (isIterator || v.Kind() == reflect.Chan) && !v.IsNil() {
+		return fmt.Errorf("holds a %v, whose work may not have ended", v.Type())
+	}
+	return nil
+}
+
+func lossIn(v reflect.Value, s *shape) error {
+	if s.usesMethod(v) {
+		return lossOfFields(v, s.bypassed, "is skipped by the Marshal method of an embedded type")
+	}
+	if s.hidesFields && hasContents(v) {
+		advice := ""
+		if s.pointerMarshals {
+			advice = "; use a pointer to it, which has a Marshal method"
+		}
+		return fmt.Errorf("%v has no exported fields, so %w%s", v.Type(), ErrLoss, advice)
+	}
+	return lossOfFields(v, s.clashing, "shares its JSON name or its Marshal method with another")
+}
+
+func lossOfFields(v reflect.Value, indexes [][]int, problem string) error {
+	for _, index := range indexes {
+		if field, err := v.FieldByIndexErr(index); err == nil && hasContents(field) {
+			name := v.Type().FieldByIndex(index).Name
+			return fmt.Errorf("the field %s of %v %s, so %w", name, v.Type(), problem, ErrLoss)
+		}
+	}
+	return nil
 }
 
 // hasContents does not count the state of a lock, or the caches of an empty protobuf message.
@@ -46,11 +72,12 @@ func hasContents(v reflect.Value) bool {
 	return true
 }
 
-// search visits the values that encoding/json would visit, and each pointer, map and slice once.
+// search visits the values that encoding/json would visit.
 type search struct {
-	matches func(reflect.Value, *shape) bool
-	seen    map[reference]bool
-	found   reflect.Type
+	check         func(reflect.Value, *shape) error
+	mayHaveCycles bool // If so, it visits each pointer, map and slice once.
+	seen          map[reference]bool
+	found         error
 }
 
 type reference struct {
@@ -59,35 +86,34 @@ type reference struct {
 	length  int
 }
 
-func find(value any, matches func(reflect.Value, *shape) bool) reflect.Type {
-	s := search{matches: matches}
+func (s search) find(value any) error {
 	s.visit(reflect.ValueOf(value), 0)
 	return s.found
 }
 
 func (s *search) visit(v reflect.Value, depth int) {
+	if v.Kind() == reflect.Interface {
+		v = v.Elem()
+	}
 	if s.found != nil || isScalar(v.Kind()) || depth > depthMax {
 		return
 	}
 	shape := shapeOf(v.Type())
-	if shape.marshals || shape.pointerMarshals && v.CanAddr() {
+	if shape.plain {
 		return
 	}
-	if s.matches(v, shape) {
-		s.found = v.Type()
+	if s.found = s.check(v, shape); s.found != nil || shape.usesMethod(v) {
 		return
 	}
 	switch v.Kind() {
-	case reflect.Interface:
-		s.visit(v.Elem(), depth)
 	case reflect.Struct:
-		for _, index := range shape.fields {
+		for _, index := range shape.written {
 			if field, err := v.FieldByIndexErr(index); err == nil { // Else behind a nil pointer.
 				s.visit(field, depth+1)
 			}
 		}
 	case reflect.Pointer, reflect.Slice, reflect.Array, reflect.Map:
-		if !isScalar(v.Type().Elem().Kind()) && s.isNew(v) {
+		if s.isNew(v) {
 			s.visitElements(v, depth+1)
 		}
 	}
@@ -98,6 +124,12 @@ func (s *search) visitElements(v reflect.Value, depth int) {
 	case reflect.Pointer:
 		s.visit(v.Elem(), depth)
 	case reflect.Map:
+		if v.Type() == reflect.TypeFor[map[string]any]() && v.CanInterface() { // Copies no values.
+			for _, value := range v.Interface().(map[string]any) {
+				s.visit(reflect.ValueOf(value), depth)
+			}
+			return
+		}
 		for entry := v.MapRange(); entry.Next(); {
 			s.visit(entry.Value(), depth)
 		}
@@ -109,7 +141,7 @@ func (s *search) visitElements(v reflect.Value, depth int) {
 }
 
 func (s *search) isNew(v reflect.Value) bool {
-	if v.Kind() == reflect.Array {
+	if !s.mayHaveCycles || v.Kind() == reflect.Array {
 		return true
 	}
 	key := reference{kind: v.Type(), address: v.Pointer()}
@@ -127,59 +159,4 @@ func (s *search) isNew(v reflect.Value) bool {
 // isScalar includes the kind of nil.
 func isScalar(kind reflect.Kind) bool {
 	return kind <= reflect.Complex128 || kind == reflect.String
-}
-
-// shape is how encoding/json treats a type.
-type shape struct {
-	marshals, pointerMarshals bool
-	fields                    [][]int // Those that it writes, also from embedded structs.
-	hidesFields               bool    // The type is a struct with only unexported fields.
-}
-
-var shapes sync.Map // From reflect.Type to *shape.
-
-func shapeOf(t reflect.Type) *shape {
-	if known, ok := shapes.Load(t); ok {
-		return known.(*shape)
-	}
-	s := &shape{marshals: marshals(t), pointerMarshals: marshals(reflect.PointerTo(t))}
-	if t.Kind() == reflect.Struct {
-		exported, unexported := s.addFields(t, nil, map[reflect.Type]bool{t: true})
-		s.hidesFields = unexported > 0 && exported == 0
-	}
-	shapes.Store(t, s)
-	return s
-}
-
-func marshals(t reflect.Type) bool {
-	return t.Implements(reflect.TypeFor[json.Marshaler]()) ||
-		t.Implements(reflect.TypeFor[encoding.TextMarshaler]())
-}
-
-// addFields counts a field with the tag "-" as exported, because its author has left it out.
-func (s *shape) addFields(
-	t reflect.Type, path []int, embedded map[reflect.Type]bool,
-) (exported, unexported int) {
-	for i := range t.NumField() {
-		field, index := t.Field(i), append(path[:len(path):len(path)], i)
-		inner, tag := field.Type, field.Tag.Get("json")
-		if inner.Kind() == reflect.Pointer {
-			inner = inner.Elem()
-		}
-		isEmbeddedStruct := field.Anonymous && inner.Kind() == reflect.Struct
-		switch {
-		case !field.IsExported() && !isEmbeddedStruct:
-			unexported++
-		case tag == "-":
-			exported++
-		case !isEmbeddedStruct || tag != "" && tag[0] != ',':
-			exported++
-			s.fields = append(s.fields, index)
-		case !embedded[inner]:
-			embedded[inner] = true
-			shown, hidden := s.addFields(inner, index, embedded)
-			exported, unexported = exported+shown, unexported+hidden
-		}
-	}
-	return exported, unexported
 }
