@@ -61,13 +61,15 @@ func wantsTLS() bool {
 // Connect takes "HOST:PORT,HOST:PORT" and a token, which may be empty.
 // For TLS, pass grpc.WithTransportCredentials.
 func Connect(endpoints, token string, options ...grpc.DialOption) (*Client, error) {
-	if token != "" && len(options) == 0 && wantsTLS() {
-		return nil, errors.New("HOLDFAST_USE_TLS or HOLDFAST_CA asks for TLS: pass credentials to Connect")
+	if token == "" || !wantsTLS() { // Otherwise gRPC rejects options that have no credentials.
+		plain := grpc.WithTransportCredentials(insecure.NewCredentials())
+		options = append([]grpc.DialOption{plain}, options...)
+	} else if len(options) == 0 {
+		return nil, errors.New("HOLDFAST_USE_TLS or HOLDFAST_CA asks for TLS: pass credentials")
 	}
 	reconnect := backoff.DefaultConfig
 	reconnect.MaxDelay = time.Second
 	options = append([]grpc.DialOption{
-		grpc.WithTransportCredentials(insecure.NewCredentials()),
 		grpc.WithConnectParams(grpc.ConnectParams{Backoff: reconnect, MinConnectTimeout: attemptTimeout}),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(128 << 20)),
 		grpc.WithNoProxy(),
