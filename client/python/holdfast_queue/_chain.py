@@ -162,16 +162,16 @@ class Chain:
     def _inner(self, index: int) -> Callable[[], Any]:
         """The run() of the middleware before this step."""
 
-        async def awaited(caller: asyncio.Task[Any] | None) -> Any:
+        async def awaited() -> Any:
             try:
-                return await self._interruptions.watch(index, self._call_async(index), caller)
+                return await self._call_async(index)
             finally:
                 self._open.remove(index)
 
         def run() -> Any:
             self._open.append(index)
             if threading.get_ident() == self._loop_thread:
-                return awaited(asyncio.current_task())
+                return awaited()
             try:
                 return self._call(index)
             finally:
@@ -270,11 +270,10 @@ class Chain:
 
     # --- On the event loop.
 
-    def _enter_loop(self) -> Loop:
+    def _enter_loop(self) -> None:
         self._loop_thread = threading.get_ident()
         if self.loop is None:
             self.loop = Loop(asyncio.get_running_loop())
-        return self.loop
 
     async def _call_async(self, index: int) -> Any:
         self._enter_loop()
@@ -290,14 +289,10 @@ class Chain:
             self._raise(index, error, follow_ups_before)
 
     async def _finish(self, index: int, work: ReturnedWork) -> None:
-        loop = self._enter_loop()
-        try:
+        self._enter_loop()
+        with self._interruptions.watch(index):
             # The job may have gone to another worker while the loop was busy.
             await work.finish(self._cancelled or index in self._interruptions)
-        finally:
-            self._interruptions.end(index)
-            if loop.is_cancelling_all():
-                self._interruptions.add(0)
 
     async def _invoke_on_thread(self, index: int) -> Any:
         """A thread cannot be cancelled, so this waits for it in any case."""

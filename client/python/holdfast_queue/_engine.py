@@ -9,6 +9,7 @@ A job that must follow another one of its group waits in Runs first.
 
 from __future__ import annotations
 
+import asyncio
 import logging
 import threading
 import time
@@ -27,7 +28,7 @@ from ._identity import identity
 from ._job import Job, from_message
 from ._leases import Leases
 from ._options import OUTCOMES, Options, WorkerStatus
-from ._outcomes import Bury, JobTimeout, Outcome, Verdict, verdict_of
+from ._outcomes import Bury, HandlerCancelled, JobTimeout, Outcome, Verdict, verdict_of
 from ._processes import Processes
 from ._protocol import DISCONNECT_RELEASE
 from ._runner import Runner
@@ -182,6 +183,9 @@ class Engine:
                 if not self._waiting or len(self._running) >= self.slots:
                     return
                 run = _Run(self._waiting.popleft())
+                if run.job.cancelled.is_set():  # Its renewal was overdue, so it cannot succeed.
+                    self._settle(run.job, Verdict("returned", 0.0))
+                    continue
                 self._running[run.job.key] = run
             attempts_max = self._options.backoff.max_attempts
             if attempts_max and run.job.failures >= attempts_max:
@@ -286,7 +290,10 @@ class Engine:
             return verdict_of(error, stopping=False)
         if run.why == "timeout":
             return verdict_of(JobTimeout(self._handlers.of(job).timeout), stopping=False)
-        return verdict_of(error, stopping=run.why == "stop" or self._leases.was_overdue(job))
+        # A job does not pay for an overdue renewal, but it does for an error in its handler.
+        gave_up = isinstance(error, (HandlerCancelled, asyncio.CancelledError))
+        is_blameless = run.why == "stop" or (gave_up and self._leases.was_overdue(job))
+        return verdict_of(error, stopping=is_blameless)
 
     def _settle(self, job: Job, verdict: Verdict) -> None:
         job._ended = True

@@ -23,13 +23,9 @@ class Loop:
     """Thread-safe. Survives whatever its coroutines raise."""
 
     def __init__(
-        self,
-        loop: asyncio.AbstractEventLoop | None,
-        tell: Callable[[Event], None] | None = None,
-        owner: asyncio.Task[Any] | None = None,
+        self, loop: asyncio.AbstractEventLoop | None, tell: Callable[[Event], None] | None = None
     ) -> None:
-        """loop: the program's. None: creates one, on a daemon thread. owner: runs the worker."""
-        self._owner, self._owner_requests = owner, cancel_requests(owner)
+        """loop: the program's. None: creates one, on a daemon thread."""
         self.is_own = loop is None
         self._loop = loop or asyncio.new_event_loop()
         self._tell = tell
@@ -50,11 +46,6 @@ class Loop:
             work.close()
             on_result(None, closed)
         return task
-
-    def is_cancelling_all(self) -> bool:
-        """Whether the worker's task and the current one are cancelled, as when asyncio.run ends."""
-        is_ending = cancel_requests(self._owner) > self._owner_requests
-        return is_ending and cancel_requests(asyncio.current_task()) > 0
 
     def close(self) -> None:
         """Ends a loop that it has created, once its tasks have ended."""
@@ -138,11 +129,6 @@ class Task:
             self._loop.call_soon(self.task.cancel)
 
 
-def cancel_requests(task: asyncio.Task[Any] | None) -> int:
-    """Always 0 before Python 3.11."""
-    return int(getattr(task, "cancelling", int)())
-
-
 def start_task(work: Coroutine[Any, Any, Any]) -> asyncio.Task[Any]:
     """Starts a task that cannot stop the running loop. Read its end with outcome_of."""
     task = asyncio.get_running_loop().create_task(_without_exit(work))
@@ -157,7 +143,7 @@ def outcome_of(task: asyncio.Task[Any]) -> tuple[Any, BaseException | None]:
     return task.result() if task.exception() is None else (None, task.exception())
 
 
-async def outlast(futures: Collection[asyncio.Future[Any]], on_cancel: Callable[[], None]) -> bool:
+async def outlast(futures: Collection[asyncio.Future[Any]], on_cancel: Callable[[], Any]) -> bool:
     """Waits for all futures, even if this task is cancelled. Returns whether it was."""
     cancelled = False
     while not all(future.done() for future in futures):
@@ -169,17 +155,10 @@ async def outlast(futures: Collection[asyncio.Future[Any]], on_cancel: Callable[
     return cancelled
 
 
-async def in_own_task(
-    work: Coroutine[Any, Any, Any], on_cancel: Callable[[], None] = lambda: None
-) -> Any:
+async def in_own_task(work: Coroutine[Any, Any, Any]) -> Any:
     """Awaits `work` in a new task, with a copy of the context. Passes each cancellation on."""
     task = start_task(work)
-
-    def cancel() -> None:
-        on_cancel()
-        task.cancel()
-
-    await outlast([task], cancel)
+    await outlast([task], task.cancel)
     result, error = outcome_of(task)
     if error is not None:
         raise error

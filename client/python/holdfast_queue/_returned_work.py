@@ -15,7 +15,7 @@ import logging
 from collections import deque
 from collections.abc import Generator
 from dataclasses import dataclass
-from types import MappingProxyType, MethodType
+from types import FunctionType, MappingProxyType, MethodType
 from typing import Any
 
 from ._loop import outcome_of, outlast, start_task
@@ -60,8 +60,9 @@ def is_pending(value: object) -> bool:
     return inspect.isawaitable(value) or isinstance(value, concurrent.futures.Future)
 
 
-def _remedy_if_lazy(value: object) -> str:
-    if inspect.isfunction(value) or isinstance(value, (MethodType, functools.partial)):
+def _remedy_if_lazy(value: object, is_part: bool) -> str:
+    """is_part: it is inside a container, where a function is ordinary data."""
+    if not is_part and isinstance(value, (FunctionType, MethodType, functools.partial)):
         return "call it, or check that each decorator has the parentheses that it needs"
     if isinstance(
         value, (contextlib.AbstractContextManager, contextlib.AbstractAsyncContextManager)
@@ -105,24 +106,26 @@ class ReturnedWork:
         self._search(value)
 
     def _search(self, value: Any) -> None:
-        stack = [value]
+        stack, plain = [value], set(_PLAIN)
         while stack:
             part = stack.pop()
-            if type(part) in _PLAIN or id(part) in self._seen:
+            if type(part) in plain or id(part) in self._seen:
                 continue
             if isinstance(part, _CONTAINERS):
                 parts = _parts(part)
-                if not _PLAIN.issuperset(map(type, parts)):
+                if not plain.issuperset(map(type, parts)):
                     self._seen[id(part)] = part
                     stack += reversed(parts)
             elif is_pending(part):
                 self._seen[id(part)] = part
                 self.pending.append(part)
-            elif self.lazy is None and (remedy := _remedy_if_lazy(part)):
+            elif self.lazy is None and (remedy := _remedy_if_lazy(part, part is not value)):
                 self.lazy = TypeError(
                     f"a handler or middleware returned a {type(part).__name__}, whose code has "
                     f"not run; {remedy}"
                 )
+            elif part.__class__ is type(part):  # One proxy says nothing about the next.
+                plain.add(type(part))  # The checks above are too slow for each date in a table.
 
     async def finish(self, cancelled: bool) -> None:
         """Waits for all pending work, even after a failure, and puts its values into `value`.

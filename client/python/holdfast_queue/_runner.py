@@ -31,7 +31,7 @@ class Runner:
         self._tell = tell
         self._lock = threading.Lock()
         self._threads = Threads()
-        self._loop = None if loop is None else Loop(loop, tell, asyncio.current_task(loop))
+        self._loop = None if loop is None else Loop(loop, tell)
         self._chains: dict[Job, Chain] = {}
 
     def chain(self, job: Job) -> Chain:

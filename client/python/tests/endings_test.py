@@ -16,7 +16,7 @@ from unittest import mock
 from node_case import PATIENCE_S, NodeTest, main, wait_until
 
 from holdfast_queue import Bury, FakeHoldfast, Job, Retry, Return, Skip, Unavailable, Worker
-from holdfast_queue._protocol import METHODS
+from holdfast_queue._leases import Leases
 
 Run = Callable[[], Any]
 MARK = contextvars.ContextVar("mark", default="clean")
@@ -80,7 +80,35 @@ async def timeout(job: Job, run: Run) -> Any:
         return await run()
 
 
-LIMITS = [wait_for, *([wait_for_wrapper, timeout] if sys.version_info >= (3, 11) else [])]
+async def timer(job: Job, run: Run) -> Any:
+    task = asyncio.ensure_future(run())
+    asyncio.get_running_loop().call_later(0.01, task.cancel)
+    return await task
+
+
+async def own_scopes() -> None:
+    """Cancels the current task in the ways of common libraries, and survives."""
+    task: Any = asyncio.current_task()
+
+    async def interrupted(context: contextvars.Context) -> None:
+        asyncio.get_running_loop().call_soon(task.cancel, context=context)
+        with contextlib.suppress(asyncio.CancelledError):
+            await asyncio.sleep(PATIENCE_S)
+
+    if sys.version_info >= (3, 11):
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(0):
+                await asyncio.sleep(PATIENCE_S)
+        # Before Python 3.13, this leaves Task.cancelling() raised.
+        with contextlib.suppress(Exception):
+            async with asyncio.TaskGroup() as group:
+                group.create_task(give(KeyError()))
+        await interrupted(contextvars.Context())  # An unrelated task ends an anyio scope.
+        task.uncancel()
+    await interrupted(contextvars.copy_context())  # async_timeout 4.0.2 never calls uncancel.
+
+
+LIMITS = [wait_for, wait_for_wrapper, *([timeout, timer] if sys.version_info >= (3, 11) else [])]
 
 
 class MiddlewareLimitTest(unittest.TestCase):
@@ -96,17 +124,38 @@ class MiddlewareLimitTest(unittest.TestCase):
                 with self.subTest(limit=limit.__name__, rescued=bool(outer), then=then):
                     self.assertEqual(ending(swallows(then), *outer, limit), expected)
 
-    def test_inner_middleware_of_a_cancelled_task_sees_a_failure(self) -> None:
+    def test_inner_middleware_sees_a_failure_after_a_cancellation(self) -> None:
         commits = []
 
         async def transaction(job: Job, run: Run) -> None:
             commits.append(await run())
 
-        async def in_task(job: Job, run: Run) -> None:
-            await asyncio.wait_for(asyncio.create_task(run()), 0.01)
+        for limit in LIMITS:
+            result = ending(swallows(), limit, transaction)
+            self.assertEqual((result, commits), (("delayed", "HandlerCancelled"), []), limit)
 
-        self.assertEqual(ending(swallows(), in_task, transaction), ("delayed", "HandlerCancelled"))
-        self.assertEqual(commits, [])
+    @needs_3_11
+    def test_a_handler_cannot_withdraw_the_cancellation_of_its_middleware(self) -> None:
+        async def handler(job: Job) -> None:
+            await swallows()(job)
+            asyncio.current_task().uncancel()
+
+        for limit in (wait_for, wait_for_wrapper, timeout):
+            self.assertEqual(ending(handler, limit), ("delayed", "HandlerCancelled"), limit)
+
+    def test_the_cancellations_inside_a_handler_do_not_hide_one_from_outside(self) -> None:
+        async def handler(job: Job) -> None:
+            await own_scopes()
+            cancel.pop()()
+            await swallows()(job)
+
+        async def middleware(job: Job, run: Run) -> None:
+            task, context = asyncio.current_task(), contextvars.copy_context()
+            cancel.append(lambda: context.run(task.cancel))
+            await run()
+
+        cancel: list[Run] = []
+        self.assertEqual(ending(handler, middleware), ("delayed", "HandlerCancelled"))
 
     def test_a_second_run_that_is_not_cancelled_succeeds(self) -> None:
         for limit in LIMITS:
@@ -124,16 +173,9 @@ class MiddlewareLimitTest(unittest.TestCase):
             with self.subTest(limit.__name__):
                 self.assertEqual(ending(handler, twice), ("done", "whole"))
 
-    @needs_3_11
     def test_the_cancellations_inside_a_handler_do_not_count(self) -> None:
         async def handler(job: Job) -> str:
-            with contextlib.suppress(TimeoutError):
-                async with asyncio.timeout(0):
-                    await asyncio.sleep(PATIENCE_S)
-            # Before Python 3.13, this leaves Task.cancelling() at 1.
-            with contextlib.suppress(Exception):
-                async with asyncio.TaskGroup() as group:
-                    group.create_task(give(KeyError()))
+            await own_scopes()
             return "whole"
 
         async def patient(job: Job, run: Run) -> Any:
@@ -143,8 +185,17 @@ class MiddlewareLimitTest(unittest.TestCase):
             async with asyncio.timeout(PATIENCE_S):
                 return await run()
 
-        for middleware in ([], [patient], [patient_block], [rescue, patient_block, patient]):
-            self.assertEqual(ending(handler, *middleware), ("done", "whole"))
+        async def in_new_task(job: Job, run: Run) -> Any:
+            async def wrapper() -> Any:
+                return await run()
+
+            return await asyncio.create_task(wrapper())
+
+        chains = [[], [patient], [in_new_task], [rescue, in_new_task, patient]]
+        if sys.version_info >= (3, 11):
+            chains += [[patient_block], [rescue, patient_block, patient]]
+        for middleware in chains:
+            self.assertEqual(ending(handler, *middleware), ("done", "whole"), middleware)
 
     def test_a_handler_shares_the_task_and_the_context_of_its_middleware(self) -> None:
         async def outer(job: Job, run: Run) -> bool:
@@ -220,11 +271,16 @@ class ContainerTest(unittest.TestCase):
         for make in (
             lambda: {"rows": (n for n in "ab")},
             lambda: [[map(print, "ab")]],
-            lambda: [give([lambda: None]), give(Skip())],
+            lambda: [give([map(print, "ab")]), give(Skip())],
+            lambda: completed(lambda: None),
         ):
             self.assertEqual(
                 ending(lambda job, make=make: make(), rescue), ("delayed", "TypeError")
             )
+
+    def test_a_function_inside_a_container_is_data(self) -> None:
+        result = ending(lambda job: {"then": lambda: 7}, lambda job, run: run()["then"]())
+        self.assertEqual(result, ("done", 7))
 
     def test_cycles_and_depth_do_no_harm(self) -> None:
         for inner, state in ((1, "done"), (KeyError(), "delayed")):
@@ -302,27 +358,47 @@ class WorkerTest(NodeTest):
             wait_until(lambda: len(seen) == 6)
         self.assertEqual(seen, ["clean"] * 6)
 
-    def test_a_job_whose_lease_could_not_be_renewed_goes_back_without_a_failure(self) -> None:
-        call = self.hf._calls.call
+    def run_with_overdue_renewals(self, first: Run, jobs: int) -> list[tuple[int, int]]:
+        """Calls `first` once the worker's leases seem over, although the server holds them.
+
+        Returns the attempt and the failures that each run of the handler saw.
+        """
+        call, runs = self.hf._calls.call, []
 
         def unreliable(name: str, *arguments: Any, **options: Any) -> Any:
             if name == "Touch":
+                wait_until(lambda: runs)
                 raise Unavailable("no node answers", retryable=True)
             return call(name, *arguments, **options)
 
         def handler(job: Job) -> None:
-            if job.attempt == 1:
-                lease = {"job_id": job.id, "token": job.token}
-                request = METHODS["Touch"].request(leases=[lease], lease={"seconds": 3600})
-                call("Touch", request, PATIENCE_S)  # The worker does not know of this renewal.
-                job.cancelled.wait(PATIENCE_S)
+            runs.append((job.attempt, job.failures))
+            if len(runs) == 1:
+                wait_until(lambda: sum(one.cancelled.is_set() for one in held) == jobs)
+                first()
 
-        job_id = self.hf.enqueue(self.queue, 0, lease=2, keep_finished="1h")
-        with mock.patch.object(self.hf._calls, "call", unreliable):
-            self.work(handler, concurrency=1)
-            wait_until(lambda: len(self.kinds()) == 2)
-        self.assertEqual(self.kinds(), ["returned", "done"])
-        self.assertEqual(self.hf.get_job(job_id, with_finished=True).failures, 0)
+        def add(leases: Leases, job: Job, message: Any, add: Any = Leases.add) -> None:
+            if job.attempt == 1:
+                message.lease_remaining.FromMilliseconds(1)
+                held.append(job)
+            add(leases, job, message)
+
+        held: list[Job] = []
+        self.hf.enqueue_many(self.queue, range(jobs), lease="1h")
+        short_leases = mock.patch.object(Leases, "add", add)
+        with short_leases, mock.patch.object(self.hf._calls, "call", unreliable):
+            self.work(handler, concurrency=1, prefetch=1, backoff=0.001)
+            wait_until(lambda: self.kinds().count("done") == jobs)
+        return runs
+
+    def test_a_return_after_an_overdue_renewal_counts_no_failure(self) -> None:
+        self.assertEqual(self.run_with_overdue_renewals(lambda: None, 1), [(1, 0), (2, 0)])
+
+    def test_an_error_after_an_overdue_renewal_is_a_failure(self) -> None:
+        self.assertEqual(self.run_with_overdue_renewals(lambda: 1 / 0, 1), [(1, 0), (2, 1)])
+
+    def test_a_waiting_job_with_an_overdue_renewal_goes_back_unstarted(self) -> None:
+        self.assertEqual(self.run_with_overdue_renewals(lambda: None, 2), [(1, 0), (2, 0), (2, 0)])
 
     @needs_3_11
     def test_the_end_of_asyncio_run_does_not_finish_a_job(self) -> None:
@@ -341,6 +417,22 @@ class WorkerTest(NodeTest):
         self.hf.enqueue(self.queue, 0)
         asyncio.run(program())
         self.assertEqual(self.kinds(), ["failed"])
+
+    def test_a_handler_with_its_own_scopes_finishes_while_run_async_is_cancelled(self) -> None:
+        async def program() -> None:
+            worker = self.worker(backoff="1h")
+
+            @worker.job(self.queue)
+            async def handler(job: Job) -> None:
+                running.cancel()
+                await own_scopes()
+
+            running = asyncio.create_task(worker.run_async())
+            await asyncio.wait([running])
+
+        self.hf.enqueue(self.queue, 0)
+        asyncio.run(program())
+        self.assertEqual(self.kinds(), ["done"])
 
 
 if __name__ == "__main__":
