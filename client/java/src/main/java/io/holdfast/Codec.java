@@ -18,7 +18,7 @@ public interface Codec {
    *
    * <p>It rejects NaN, infinities, a number such as 1.5 or 1.0 for an integer, and objects whose
    * contents Jackson cannot see. A fraction without a declared type arrives as a Double, or as a
-   * BigDecimal if a Double would round it.
+   * BigDecimal if it has more digits than a Double holds.
    */
   static Codec json() {
     return json(JsonCodec.defaultMapper());

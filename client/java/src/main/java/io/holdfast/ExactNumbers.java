@@ -6,10 +6,12 @@ import com.fasterxml.jackson.core.io.NumberOutput;
 import com.fasterxml.jackson.core.util.JsonParserDelegate;
 import java.io.IOException;
 import java.math.BigDecimal;
+import java.math.MathContext;
+import java.math.RoundingMode;
 
 /**
  * Reads a fraction whose Java type is open, such as a value of a map, without rounding it. It is a
- * Double if that prints as the same number, and otherwise a BigDecimal.
+ * Double if a program may have printed it from one, and otherwise a BigDecimal.
  */
 final class ExactNumbers extends JsonParserDelegate {
   private static final int DIGITS_OF_DOUBLE = 15;
@@ -48,11 +50,24 @@ final class ExactNumbers extends JsonParserDelegate {
     if (text.length() <= DIGITS_OF_DOUBLE && text.indexOf('e') < 0 && text.indexOf('E') < 0) {
       return false;
     }
-    var exact = new BigDecimal(text);
-    double rounded = Double.parseDouble(text);
-    // Java 17 prints some doubles with more digits than the shortest form of other languages.
-    return Double.isInfinite(rounded)
-        || exact.compareTo(new BigDecimal(NumberOutput.toString(rounded, true))) != 0
-            && exact.compareTo(BigDecimal.valueOf(rounded)) != 0;
+    double nearest = Double.parseDouble(text);
+    return Double.isInfinite(nearest) || !isPrintOf(nearest, text);
+  }
+
+  /** Programs print the shortest form, that of Java 17, or a fixed number of digits (%.17g). */
+  private static boolean isPrintOf(double value, String text) {
+    String shortest = NumberOutput.toString(value, true);
+    if (text.equals(shortest)) {
+      return true;
+    }
+    var number = new BigDecimal(text);
+    return number.compareTo(new BigDecimal(shortest)) == 0
+        || number.compareTo(BigDecimal.valueOf(value)) == 0
+        || roundsTo(value, number, RoundingMode.HALF_UP)
+        || roundsTo(value, number, RoundingMode.HALF_DOWN);
+  }
+
+  private static boolean roundsTo(double value, BigDecimal number, RoundingMode ties) {
+    return number.compareTo(new BigDecimal(value, new MathContext(number.precision(), ties))) == 0;
   }
 }

@@ -87,7 +87,11 @@ final class GrpcTransport {
 
     @Override
     protected boolean isAvailable() {
-      return chosen != null && InternalManagedChannelProvider.isAvailable(chosen);
+      try {
+        return chosen != null && InternalManagedChannelProvider.isAvailable(chosen);
+      } catch (LinkageError changed) { // That API is internal. An error here would stop all gRPC.
+        return false;
+      }
     }
 
     @Override

@@ -95,6 +95,11 @@ final class Jackson3Annotations extends SimpleModule {
         DeserializationConfig config, BeanDescription bean, BeanDeserializerBuilder builder) {
       if (PROBLEMS.get(bean.getBeanClass()).isPresent()) {
         builder.setIgnoreUnknownProperties(false);
+        // A Java producer also writes what a getter computes.
+        bean.findProperties().stream()
+            .filter(property -> !property.couldDeserialize() && property.hasGetter())
+            .filter(property -> builder.findProperty(property.getFullName()) == null)
+            .forEach(property -> builder.addIgnorable(property.getName()));
       }
       return builder;
     }

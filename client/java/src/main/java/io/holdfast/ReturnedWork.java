@@ -61,8 +61,8 @@ final class ReturnedWork {
       }
       return switch (shape) {
         case VERDICT -> throw (Verdict) value;
-        case LAZY -> throw new IllegalStateException(
-            "the handler returned work that has not run: " + value);
+        case OTHER_WORK -> throw new IllegalStateException(
+            "the handler returned work that has not run, or that is no Future: " + value);
         case FUTURE -> resolve(get(value), depth + 1);
         default -> resolveParts(shape, value, depth + 1);
       };

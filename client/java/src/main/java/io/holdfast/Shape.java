@@ -18,13 +18,18 @@ import java.util.stream.Stream;
 
 /** What a value that a handler returns means for its job, and how to look inside it. */
 enum Shape {
-  PLAIN, FUTURE, VERDICT, LAZY, COLLECTION, ARRAY, MAP, ENTRY, OPTIONAL, RECORD;
+  PLAIN, FUTURE, VERDICT, OTHER_WORK, COLLECTION, ARRAY, MAP, ENTRY, OPTIONAL, RECORD;
 
-  // These do nothing until someone subscribes. Reactor's Mono and Flux are publishers.
-  private static final Set<String> REACTIVE = Set.of(
+  // These do nothing until someone subscribes, or are no Future. A Mono or Flux is a publisher.
+  private static final Set<String> FOREIGN_WORK = Set.of(
+      "java.lang.Process",
       "java.util.concurrent.Flow$Publisher",
       "org.reactivestreams.Publisher",
-      "io.smallrye.mutiny.Uni");
+      "io.smallrye.mutiny.Uni",
+      "io.vertx.core.Future",
+      "kotlinx.coroutines.Job",
+      "kotlinx.coroutines.flow.Flow",
+      "scala.concurrent.Future");
   private static final ClassValue<Shape> SHAPES = new ClassValue<>() {
     @Override
     protected Shape computeValue(Class<?> type) {
@@ -101,9 +106,9 @@ enum Shape {
       return FUTURE;
     } else if (type == Verdict.class) {
       return VERDICT;
-    } else if (is(type, Runnable.class, Callable.class, BaseStream.class) || isReactive(type)
+    } else if (is(type, Runnable.class, Callable.class, BaseStream.class) || isForeign(type)
         || type.isHidden() && type.isSynthetic()) { // a lambda
-      return LAZY;
+      return OTHER_WORK;
     } else if (is(type, Collection.class)) {
       return COLLECTION;
     } else if (is(type, Object[].class)) {
@@ -120,10 +125,10 @@ enum Shape {
     return Stream.of(bases).anyMatch(base -> base.isAssignableFrom(type));
   }
 
-  private static boolean isReactive(Class<?> type) {
+  private static boolean isForeign(Class<?> type) {
     return type != null
-        && (REACTIVE.contains(type.getName()) || type.getName().startsWith("io.reactivex.")
-            || isReactive(type.getSuperclass())
-            || Stream.of(type.getInterfaces()).anyMatch(Shape::isReactive));
+        && (FOREIGN_WORK.contains(type.getName()) || type.getName().startsWith("io.reactivex.")
+            || isForeign(type.getSuperclass())
+            || Stream.of(type.getInterfaces()).anyMatch(Shape::isForeign));
   }
 }

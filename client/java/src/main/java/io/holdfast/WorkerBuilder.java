@@ -77,7 +77,9 @@ public final class WorkerBuilder {
    * done when the handler returns. The compiler chooses the other overload for any other lambda.
    */
   public <T> WorkerBuilder on(String queue, Class<T> type, Handler<T> handler) {
-    Checks.present(handler, "handler");
+    if (Checks.present(handler, "handler") instanceof ReturningHandler<T> returning) {
+      return on(queue, type, returning);
+    }
     return handleWithResult(queue, type, job -> {
       handler.handle(job);
       return null;

@@ -45,6 +45,19 @@ class EndingsTest extends WithNode {
   }
 
   @Test
+  void widenedHandlerKeepsItsResult() {
+    Handler<String> widened = (ReturningHandler<String>) Job::data;
+    Worker.builder(hf).on(queue, String.class, widened).build().start();
+    assertEquals("x", call("x"));
+  }
+
+  @Test
+  void workThatIsNoFutureFailsTheJob() {
+    worker(job -> new ProcessBuilder("true").start()).maxAttempts(1).build().start();
+    expectFailure("x", "is no Future");
+  }
+
+  @Test
   @SuppressWarnings("deprecation")
   void handleStillWorksAsReleased() {
     Worker.builder(hf).handle(queue, String.class, job -> job.data()).build().start();

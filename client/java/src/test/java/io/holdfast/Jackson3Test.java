@@ -34,7 +34,11 @@ class Jackson3Test {
   }
 
   @JsonNaming(SnakeCaseStrategy.class)
-  record Internal(long userId) {}
+  record Internal(long userId) {
+    public boolean isGuest() {
+      return userId == 0;
+    }
+  }
 
   @JsonNaming(SnakeCaseStrategy.class)
   @com.fasterxml.jackson.databind.annotation.JsonNaming(

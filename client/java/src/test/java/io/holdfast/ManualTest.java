@@ -13,6 +13,7 @@ import io.opentelemetry.context.Scope;
 import io.opentelemetry.sdk.testing.junit5.OpenTelemetryExtension;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
@@ -65,7 +66,7 @@ class ManualTest extends WithNode {
   @Test
   void asynchronousHandler() {
     Worker.builder(hf)
-        .on("news", String[].class, job -> Stream.of(job.data()).map(this::sendAsync).toList())
+        .on("news", String[].class, job -> Arrays.stream(job.data()).map(this::sendAsync).toList())
         .build()
         .start();
 

@@ -1,6 +1,7 @@
 package io.holdfast;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 
 import io.grpc.Grpc;
 import io.grpc.InsecureServerCredentials;
@@ -11,7 +12,12 @@ import io.grpc.stub.StreamObserver;
 import io.holdfast.v1.GetQueueRequest;
 import io.holdfast.v1.HoldfastGrpc;
 import io.holdfast.v1.Queue;
+import java.io.File;
 import java.io.IOException;
+import java.lang.reflect.Method;
+import java.net.URL;
+import java.net.URLClassLoader;
+import java.util.ArrayList;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
@@ -41,6 +47,30 @@ class OwnGrpcTest extends WithNode {
     } finally {
       channel.shutdownNow();
       server.shutdownNow();
+    }
+  }
+
+  // gRPC asks every provider, and one error would leave the application without any channel.
+  @Test
+  void providerStepsAsideWithoutTheInternalApi() throws IOException, ReflectiveOperationException {
+    var jars = new ArrayList<URL>();
+    for (String path : System.getProperty("java.class.path").split(File.pathSeparator)) {
+      jars.add(new File(path).toURI().toURL());
+    }
+    try (var loader = new URLClassLoader(
+        jars.toArray(URL[]::new), ClassLoader.getPlatformClassLoader()) {
+      @Override
+      protected Class<?> findClass(String name) throws ClassNotFoundException {
+        if (name.equals("io.grpc.InternalManagedChannelProvider")) {
+          throw new ClassNotFoundException(name);
+        }
+        return super.findClass(name);
+      }
+    }) {
+      Class<?> provider = loader.loadClass(GrpcTransport.Channels.class.getName());
+      Method isAvailable = provider.getDeclaredMethod("isAvailable");
+      isAvailable.setAccessible(true);
+      assertFalse((boolean) isAvailable.invoke(provider.getConstructor().newInstance()));
     }
   }
 

@@ -66,15 +66,27 @@ class RoundTripTest {
 
   @Test
   void fractionIsDoubleUnlessThatWouldRoundIt() {
-    var text = ByteString.copyFromUtf8("[9.90, 1e23, 2e23, 0.10000000000000000001, 1e400]");
-    List<Object> numbers = List.of(
-        9.9, 1e23, 2e23, new BigDecimal("0.10000000000000000001"), new BigDecimal("1e400"));
+    var text = ByteString.copyFromUtf8("[9.90, 1e23, 2e23, 0.10000000000000000001, 1e400, 1e-400]");
+    List<Object> numbers = List.of(9.9, 1e23, 2e23, new BigDecimal("0.10000000000000000001"),
+        new BigDecimal("1e400"), new BigDecimal("1e-400"));
     assertEquals(numbers, json.decode(text, Object.class));
     assertEquals(numbers, typed.decode(text, Object.class));
     // Jackson buffers whatever comes before the type's name.
     var late = "{\"details\": {\"all\": " + text.toStringUtf8() + "}, \"kind\": \"paid\"}";
     assertEquals(
         new Paid(Map.of("all", numbers)), json.decode(ByteString.copyFromUtf8(late), Event.class));
+  }
+
+  // Programs cast these to Double. Python, Node and Go print the first four, and C the others.
+  @Test
+  void doubleFromAnotherLanguageStaysDouble() {
+    for (String text : List.of("5e-324", "1e-323", "5.684341886080802e-14", "0.30000000000000004",
+        "0.10000000000000001", "2.9802322387695313e-08", "0.10000000000000000555")) {
+      for (Payloads payloads : List.of(json, typed)) {
+        Object number = payloads.decode(ByteString.copyFromUtf8(text), Object.class);
+        assertEquals(Double.valueOf(text), number, text);
+      }
+    }
   }
 
   @Test
