@@ -2,6 +2,7 @@
 
 #include <signal.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <filesystem>
 #include <fstream>
@@ -16,19 +17,25 @@ void ProcessGroup::Signal(int number) const { kill(-id_, number); }
 
 bool ProcessGroup::IsRunning() {
   if (kill(-id_, 0) != 0 && errno == ESRCH) return false;
-  if (!last_member_.empty() && IsRunningMember(last_member_)) return true;
-  std::error_code error;
-  if (!std::filesystem::exists("/proc/self", error)) return true;
-  for (std::filesystem::directory_iterator entry("/proc", error), end; !error && entry != end;
-       entry.increment(error)) {
-    if (!absl::ascii_isdigit(entry->path().filename().native().front())) continue;
-    last_member_ = entry->path();
-    if (IsRunningMember(last_member_)) return true;
-  }
-  return static_cast<bool>(error);
+  if (!last_member_.empty() && MemberAt(last_member_) == Found::kRunning) return true;
+  // A scan misses hidden members, and the child of one that forks and exits meanwhile.
+  if (Scan() != Found::kZombies) return true;
+  return Scan() != Found::kZombies;
 }
 
-bool ProcessGroup::IsRunningMember(const std::string& folder) const {
+ProcessGroup::Found ProcessGroup::Scan() {
+  Found found = Found::kNothing;
+  std::error_code error;
+  for (std::filesystem::directory_iterator entry("/proc", error), end;
+       !error && entry != end && found != Found::kRunning; entry.increment(error)) {
+    if (!absl::ascii_isdigit(entry->path().filename().native().front())) continue;
+    last_member_ = entry->path();
+    found = std::max(found, MemberAt(last_member_));
+  }
+  return found;
+}
+
+ProcessGroup::Found ProcessGroup::MemberAt(const std::string& folder) const {
   // The file begins with "PID (NAME) STATE PARENT GROUP", and NAME may contain any character.
   std::string stat;
   std::getline(std::ifstream(folder + "/stat"), stat, '\0');
@@ -36,7 +43,8 @@ bool ProcessGroup::IsRunningMember(const std::string& folder) const {
   char state = 0;
   pid_t parent = 0;
   pid_t group = 0;
-  return fields >> state >> parent >> group && group == id_ && state != 'Z';
+  if (!(fields >> state >> parent >> group) || group != id_) return Found::kNothing;
+  return state == 'Z' ? Found::kZombies : Found::kRunning;
 }
 
 }  // namespace holdfast

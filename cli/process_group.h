@@ -9,6 +9,7 @@
 
 #include <sys/types.h>
 
+#include <cstdint>
 #include <string>
 
 namespace holdfast {
@@ -25,8 +26,11 @@ class ProcessGroup {
   bool IsRunning();
 
  private:
+  enum class Found : uint8_t { kNothing, kZombies, kRunning };
+
   // `folder` is a process's folder in /proc.
-  bool IsRunningMember(const std::string& folder) const;
+  Found MemberAt(const std::string& folder) const;
+  Found Scan();
 
   const pid_t id_;
   std::string last_member_;  // Checking it first saves a scan of all processes.
