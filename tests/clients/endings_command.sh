@@ -9,7 +9,8 @@ if (($# > 0)); then
     --job-timeout "${ENDINGS_TIMEOUT_S}s" --wait-for-children -- bash "$0" 3>&1 >/dev/null
 fi
 
-job=$(cat)
+trap 'cancelled=1' TERM
+read -r job
 field() { [[ $job =~ \"$1\":\ *\"?([^\",\}]*) ]] && echo "${BASH_REMATCH[1]}"; }
 n=$(field n) handler=$(field handler) gate=$(field gate)
 say() { echo "{\"event\": \"$1\", \"n\": $n, \"token\": \"$HOLDFAST_JOB_TOKEN\"}" >&3; }
@@ -19,7 +20,6 @@ await_gate() {
   until [[ -e $gate ]]; do sleep 0.05; done
 }
 
-trap 'cancelled=1' TERM
 [[ $(field follow_up) == good ]] && follow_up next
 say work
 if [[ $(field cancel) != - && $handler != *future* ]]; then

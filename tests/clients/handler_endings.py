@@ -5,6 +5,7 @@
 
 import dataclasses
 import fnmatch
+import math
 import pathlib
 import re
 import sys
@@ -19,9 +20,11 @@ from tests.harness.wait import wait_until
 
 TABLE = pathlib.Path(__file__).with_name("handler_endings.txt")
 SUBJECTS = ("cpp", "django", "go", "java", "node", "python", "work")
-TIMEOUT_S = 2
-# A wrong library settles a job within this time. A right one passes however slow the machine is.
+TIMEOUT_S = 4
+# A wrong library settles a job with running futures within this time.
 WATCH_S = 1
+# After a timeout, every library keeps the lease for longer than this, unless it kills the handler.
+GRACE_S = 3
 # Each queue has one worker, with these variables.
 WORKERS = {
     "patient": {"ENDINGS_SLOTS": 100, "ENDINGS_TIMEOUT_S": 3600},
@@ -54,6 +57,19 @@ class Ending:
     def has_futures(self) -> bool:
         return "future" in self.handler
 
+    @property
+    def is_taken_away(self) -> bool:
+        return self.cancel in ("operator", "lease")
+
+    @property
+    def runs(self) -> tuple[int, ...]:
+        """How often the handler may reach its work."""
+        if self.middleware in ("forget", "skip") or self.outcome == "refused":
+            return (0,)
+        if self.middleware == "detach":
+            return (0, 1)
+        return (2,) if self.middleware == "repeat" or self.handler == "leave_state" else (1,)
+
 
 @dataclasses.dataclass(frozen=True)
 class Subject:
@@ -83,15 +99,17 @@ def read_table(subject: str | None = None) -> list[Ending]:
     return endings
 
 
-def outcome_of(job: Json, has_worked: bool) -> str:
+def outcome_of(job: Json) -> str:
     """Names the state of a settled job with a word of the table's last column."""
     if "end" in job:
         return job["end"]["outcome"].removeprefix("JOB_OUTCOME_").lower()
     if job["state"] == "JOB_STATE_BURIED":
         return "buried"
     is_later = job["state"] == "JOB_STATE_DELAYED" and is_in(HOUR_S, job["ready_time"])
+    if not job["failures"] and job["state"] == "JOB_STATE_READY":
+        return "returned"
     if not job["failures"]:
-        return "snoozed" if is_later else "returned"
+        return "snoozed" if is_later else "delayed"
     if is_later:
         return "retried_later"
     record = job["failure_records"][-1]
@@ -99,7 +117,7 @@ def outcome_of(job: Json, has_worked: bool) -> str:
         return record["cause"].removeprefix("FAILURE_CAUSE_").lower()
     if re.search(TIMEOUT, f"{record['type']} {record['message']}"):
         return "timed_out"
-    return "failed" if has_worked else "refused"
+    return "failed"
 
 
 class Run:
@@ -118,16 +136,18 @@ class Run:
                                              "keep_finished": f"{HOUR_S}s"})
             self.workers[queue] = stage.start("endings", queue, variables)
 
+    def add_job(self, n: int, **options: object) -> None:
+        row = self.rows[n]
+        data = {**dataclasses.asdict(row), "n": n, "gate": str(self.gate)}
+        del data["outcome"]
+        jobs = [self.subject.spec(data) | options] * (2 if row.handler == "leave_state" else 1)
+        added = self.stage.call("Enqueue", queue=row.queue, jobs=jobs)
+        self.ids[n] = int(added["results"][-1]["job_id"])
+
     def add_jobs(self) -> None:
         for n, row in self.rows.items():
-            data = {**dataclasses.asdict(row), "n": n, "gate": str(self.gate)}
-            del data["outcome"]
-            spec = self.subject.spec(data)
-            if row.cancel in ("operator", "lease"):
-                spec["lease"] = "6s"  # The worker notices at its next renewal.
-            jobs = [spec, spec] if row.handler == "leave_state" else [spec]
-            added = self.stage.call("Enqueue", queue=row.queue, jobs=jobs)
-            self.ids[n] = int(added["results"][-1]["job_id"])
+            if not row.is_taken_away:
+                self.add_job(n)
 
     def await_event(self, name: str, n: int) -> Json:
         worker = self.workers[self.rows[n].queue]
@@ -135,29 +155,33 @@ class Run:
                                         if event["n"] == n), None), f"{name}: {self.rows[n]}")
 
     def take_jobs_away(self) -> None:
-        taken = {n: row for n, row in self.rows.items() if row.cancel in ("operator", "lease")}
-        for n, row in taken.items():
+        for n, row in self.rows.items():
+            if not row.is_taken_away:
+                continue
+            self.add_job(n, lease="9s")  # The worker notices at its next renewal, or sooner.
             lease = {"job_id": self.ids[n], "token": self.await_event("work", n)["token"]}
             if row.cancel == "operator":
                 self.stage.call("DeleteJobs", job_ids=[self.ids[n]], cancel_reserved=True)
             else:
                 self.stage.call("Release", leases=[lease], mode="RETURN", delay=f"{HOUR_S}s")
-        for n in taken:
-            self.await_event("cancelled", n)
+        for n, row in self.rows.items():
+            if row.is_taken_away:
+                self.await_event("cancelled", n)
 
     def open_gate(self) -> None:
         """Notes the jobs that were settled while their futures still waited at the gate."""
         began = {n: self.await_event("work", n)["at"]
                  for n, row in self.rows.items() if row.has_futures}
-        while began:
-            for n in list(began):
-                state = self.stage.job(self.ids[n])["state"]
-                # Much later, the grace after a timeout may be over.
-                if time.monotonic() > began[n] + TIMEOUT_S + WATCH_S:
-                    del began[n]
-                elif state != "JOB_STATE_RESERVED":
-                    self.too_early.add(n)
+        detached = [self.ids[n] for n, row in self.rows.items() if row.middleware == "detach"]
+        wait_until(lambda: all(self.stage.job(one)["counters"]["reserves"] for one in detached))
+        timeouts = {n: at + TIMEOUT_S for n, at in began.items() if self.rows[n].cancel != "-"}
+        end = max([time.monotonic(), *timeouts.values()]) + WATCH_S
+        while time.monotonic() < end:
             time.sleep(0.2)
+            for n in began:
+                is_settled = self.stage.job(self.ids[n])["state"] != "JOB_STATE_RESERVED"
+                if is_settled and time.monotonic() < timeouts.get(n, math.inf) + GRACE_S:
+                    self.too_early.add(n)
         self.gate.touch()
 
     def stop_workers(self) -> None:
@@ -172,16 +196,18 @@ class Run:
             assert worker.end(60) == 0, f"the worker of {queue} did not exit with 0"
 
     def outcomes(self) -> dict[int, str]:
-        worked = {event["n"] for worker in self.workers.values() for event in worker.events
-                  if event["event"] == "work"}
+        runs = [event["n"] for worker in self.workers.values() for event in worker.events
+                if event["event"] == "work"]
         follow_ups = [data_of(job)["n"] for job in self.follow_ups()]
         outcomes = {}
         for n, row in self.rows.items():
-            has_worked = n in worked or row.follow_up == "-"
-            outcome = outcome_of(self.stage.settled(self.ids[n]), has_worked)
+            outcome = outcome_of(self.stage.settled(self.ids[n]))
+            if outcome == "failed" and row.outcome == "refused":
+                outcome = "refused"  # The number of runs tells them apart.
             if (outcome, row.cancel) == ("timed_out", "middleware"):
                 outcome = "failed"  # Middleware words its own errors.
             outcome += f"+{follow_ups.count(n)}" if n in follow_ups else ""
+            outcome += "" if runs.count(n) in row.runs else f", after {runs.count(n)} runs"
             outcomes[n] = outcome + (", before its work had ended" if n in self.too_early else "")
         return outcomes
 
