@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
 from ._checks import text, wrong_type
+from ._mappings import lost_contents
 
 
 class TypedAttribute(NamedTuple):
@@ -25,11 +26,18 @@ class JobEnvelope:
     dedup_id: str = ""
 
 
-def to_attributes(value: object, name: str) -> dict[str, str]:
+def _items(value: object, name: str, expected: str) -> Iterable[tuple[Any, Any]]:
     if not isinstance(value, Mapping):
-        raise wrong_type(name, value, "a dict of strings")
+        raise wrong_type(name, value, expected)
+    if lost := lost_contents(value):
+        raise TypeError(f"{name} is {lost}")
+    return value.items()
+
+
+def to_attributes(value: object, name: str) -> dict[str, str]:
     return {
-        text(key, f"a key of {name}"): text(one, f"{name}[{key!r}]") for key, one in value.items()
+        text(key, f"a key of {name}"): text(one, f"{name}[{key!r}]")
+        for key, one in _items(value, name, "a dict of strings")
     }
 
 
@@ -45,11 +53,9 @@ def _to_typed(pair: object, name: str) -> TypedAttribute:
 
 
 def to_typed_attributes(value: object, name: str) -> dict[str, TypedAttribute]:
-    if not isinstance(value, Mapping):
-        raise wrong_type(name, value, "a dict of (type, value) pairs")
     return {
         text(key, f"a key of {name}"): _to_typed(pair, f"{name}[{key!r}]")
-        for key, pair in value.items()
+        for key, pair in _items(value, name, "a dict of (type, value) pairs")
     }
 
 

@@ -189,9 +189,11 @@ class Chain:
         """Judges the final result of a step."""
         self._end_if_forked(None)
         result = work.value.result if isinstance(work.value, Ended) else work.value
-        if work.lazy is not None:
-            self._fault = work.lazy
+        if work.unfinished is not None:
+            self._fault = work.unfinished
             raise self._fault
+        if work.errors:
+            raise decisive(work.errors)
         if (outcome := as_outcome(result)) is not None:
             if not isinstance(outcome, Skip):
                 raise outcome

@@ -79,6 +79,11 @@ class Client(BatchCommands):
         self.codec = check_codec(codec)
         self.endpoints = parse_endpoints(endpoints)
         self.timeout = seconds(timeout, "timeout")
+        if token and isinstance(tls, (str, bytes, bytearray)) and not tls:
+            raise ValueError(
+                "tls is empty, so the token would travel in plain text; pass True, "
+                "{'ca': ...} or False"
+            )
         self._options = ChannelOptions(tls=tls_credentials(tls), token=token or "", ca=only_ca(tls))
         self._follow_leaders = _checks.flag(follow_leaders, "follow_leaders")
         self._on_event = on_event

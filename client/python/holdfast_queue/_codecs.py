@@ -14,6 +14,7 @@ from typing import Any, Callable, Protocol
 from uuid import UUID
 
 from . import _checks
+from ._mappings import lost_contents
 
 _SAFE_INTEGER_MAX = 2**53 - 1
 _BYTES = (bytes, bytearray, memoryview)
@@ -63,9 +64,8 @@ def _plain(value: Any, special: Callable[[Any], Any] | None) -> Any:
 
 def _plain_parts(value: Any, special: Callable[[Any], Any] | None) -> Any:
     is_dict = isinstance(value, dict)
-    # In the form data of Django and Flask, items() has only one value for each key.
-    if is_dict and type(value) is not dict and hasattr(type(value), "getlist"):
-        _check_single_values(value)
+    if is_dict and type(value) is not dict and (lost := lost_contents(value)):
+        raise _Refused(TypeError, f"is {lost}")
     parts = {}
     for key, part in value.items() if is_dict else enumerate(value):
         name = _key(key, special is None) if is_dict else key
@@ -79,13 +79,6 @@ def _plain_parts(value: Any, special: Callable[[Any], Any] | None) -> Any:
     if not is_dict:
         return list(parts.values())
     return {"$type": "object", "value": parts} if special and "$type" in parts else parts
-
-
-def _check_single_values(form: Any) -> None:
-    for key in form:
-        if len(form.getlist(key)) > 1:
-            why = f"is a {_name(form)} with several values for {key!r}; pass a dict of lists"
-            raise _Refused(TypeError, why)
 
 
 def _key(key: object, converts: bool) -> Any:

@@ -106,32 +106,54 @@ def as_outcome(value: Any) -> Outcome | None:
     return value if isinstance(value, Outcome) else None
 
 
+def _is_group(error: BaseException) -> bool:
+    """Before Python 3.11, the class comes from the package exceptiongroup."""
+    return any(kind.__name__ == "BaseExceptionGroup" for kind in type(error).__mro__)
+
+
+def _tree(error: BaseException) -> list[Any]:
+    """The error, and all groups and exceptions inside it."""
+    found: dict[int, Any] = {}
+    stack: list[Any] = [error]
+    while stack:
+        if id(one := stack.pop()) not in found:
+            found[id(one)] = one
+            if _is_group(one):
+                stack += reversed(one.exceptions)
+    return list(found.values())
+
+
 def leaves(error: BaseException) -> list[BaseException]:
     """The exceptions inside nested exception groups, or else the error itself."""
-    found: list[BaseException] = []
-    stack: list[Any] = [error]
-    seen = set()
-    while stack:
-        if id(one := stack.pop()) in seen:
-            continue
-        seen.add(id(one))
-        # Before Python 3.11, the class comes from the package exceptiongroup.
-        if any(kind.__name__ == "BaseExceptionGroup" for kind in type(one).__mro__):
-            stack += reversed(one.exceptions)
-        else:
-            found.append(one)
-    return found
+    return [one for one in _tree(error) if not _is_group(one)]
+
+
+def _is_from_task_group(error: BaseException) -> bool:
+    """The groups of asyncio, anyio and trio differ from others only in their messages."""
+    messages = (one.message for one in _tree(error) if _is_group(one))
+    return any("TaskGroup" in message or "nursery" in message for message in messages)
 
 
 def decisive(errors: Sequence[BaseException]) -> BaseException:
-    """The first of `errors` that is or holds a real error, or else the strongest outcome."""
+    """The first of `errors` that is or holds a real error, or else the strongest outcome.
+
+    A Skip from a task group becomes an error, because the group has cancelled its other tasks.
+    """
     outcomes = []
     for error in errors:
         parts = leaves(error)
         if not all(isinstance(part, _PRECEDENCE) for part in parts):
             return error
         outcomes += parts
-    return next(one for kind in _PRECEDENCE for one in outcomes if isinstance(one, kind))
+    strongest = next(one for kind in _PRECEDENCE for one in outcomes if isinstance(one, kind))
+    if isinstance(strongest, Skip) and (groups := list(filter(_is_from_task_group, errors))):
+        failure = RuntimeError(
+            "Skip was raised inside a task group, which then cancels its other tasks, so work may "
+            "be unfinished; return from the task instead, or raise Skip outside the group"
+        )
+        failure.__cause__ = groups[0]
+        return failure
+    return strongest
 
 
 @dataclass(frozen=True)

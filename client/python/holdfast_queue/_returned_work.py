@@ -1,7 +1,7 @@
 """Finds the work that a step has left in its return value, and waits for it.
 
-Pending work is a coroutine, a future or another awaitable. Lazy work, such as a generator, runs
-only when its owner asks. Both count at the top of the value and inside the standard containers.
+Pending work is a coroutine, a future or another awaitable. It is awaited at the top of the value
+and inside the standard containers. Dataclasses and iterators are only checked for unfinished work.
 """
 
 from __future__ import annotations
@@ -13,11 +13,12 @@ import functools
 import inspect
 import logging
 from collections import deque
-from collections.abc import Generator
+from collections.abc import Generator, Iterator
 from dataclasses import dataclass
-from types import FunctionType, MappingProxyType, MethodType
+from types import MappingProxyType
 from typing import Any
 
+from . import _unfinished
 from ._loop import outcome_of, outlast, start_task
 from ._outcomes import Outcome, as_outcome, decisive
 from ._steps import Alarm
@@ -60,17 +61,8 @@ def is_pending(value: object) -> bool:
     return inspect.isawaitable(value) or isinstance(value, concurrent.futures.Future)
 
 
-def _remedy_if_lazy(value: object, is_part: bool) -> str:
-    """is_part: it is inside a container, where a function is ordinary data."""
-    if not is_part and isinstance(value, (FunctionType, MethodType, functools.partial)):
-        return "call it, or check that each decorator has the parentheses that it needs"
-    if isinstance(
-        value, (contextlib.AbstractContextManager, contextlib.AbstractAsyncContextManager)
-    ):
-        value = getattr(value, "gen", None)
-    if inspect.isgenerator(value) or inspect.isasyncgen(value):
-        return "write it without `yield`"
-    return "use a `for` loop" if isinstance(value, map) else ""
+def _was_raised(value: object) -> bool:
+    return isinstance(value, BaseException) and value.__traceback__ is not None
 
 
 def _parts(container: Any) -> list[Any]:
@@ -78,6 +70,28 @@ def _parts(container: Any) -> list[Any]:
     if isinstance(container, _MAPPINGS):
         return [*container, *container.values()]
     return list(container)
+
+
+def _walk(stack: list[Any], plain: set[type], seen: dict[int, Any]) -> Iterator[Any]:
+    """Yields what is neither plain nor a container, and the lists that directly hold exceptions.
+
+    The caller may add to all three arguments in the meantime.
+    """
+    while stack:
+        part = stack.pop()
+        if type(part) in plain or id(part) in seen:
+            continue
+        if not isinstance(part, _CONTAINERS):
+            yield part
+            continue
+        parts = _parts(part)
+        if not plain.issuperset(map(type, parts)):
+            seen[id(part)] = part
+            stack += reversed(parts)
+            if isinstance(part, list) and any(
+                issubclass(kind, BaseException) for kind in set(map(type, parts))
+            ):
+                yield parts
 
 
 async def _value_of(pending: Any) -> Any:
@@ -88,44 +102,76 @@ async def _value_of(pending: Any) -> Any:
     await asyncio.wrap_future(ended)
     if pending.cancelled():
         raise asyncio.CancelledError
+    if (error := pending.exception()) is not None:
+        raise error  # result() overlooks an exception that is falsy.
     return pending.result()
 
 
 class ReturnedWork:
     """The return value of one step. It visits each container once, so a cycle does no harm.
 
-    pending: what finish() has to wait for. lazy: an error that describes lazy work, or None.
+    pending: what finish() has to wait for. unfinished: an error that describes other work, or None.
+    errors: the errors and outcomes of the work, and those inside the value.
     """
 
     def __init__(self, value: Any) -> None:
         self.value = value
         self.pending: list[Any] = []
-        self.lazy: TypeError | None = None
+        self.unfinished: TypeError | None = None
+        self.errors: list[BaseException] = []
         self._seen: dict[int, Any] = {}  # It holds the objects, so that their ids stay unique.
         self._values: dict[int, Any] = {}  # by the id of the pending work
         self._search(value)
 
     def _search(self, value: Any) -> None:
-        stack, plain = [value], set(_PLAIN)
-        while stack:
-            part = stack.pop()
-            if type(part) in plain or id(part) in self._seen:
-                continue
-            if isinstance(part, _CONTAINERS):
-                parts = _parts(part)
-                if not plain.issuperset(map(type, parts)):
-                    self._seen[id(part)] = part
-                    stack += reversed(parts)
+        if type(value) in _PLAIN:
+            return
+        self._refuse(value, _unfinished.why_uncalled(value))
+        holders = []
+        plain, records = set(_PLAIN), set[type]()
+        for part in _walk([value], plain, self._seen):
+            if type(part) in records:
+                holders.append(part)
+            elif isinstance(part, list):
+                self.errors += filter(_was_raised, part)  # as from gather(return_exceptions=True)
             elif is_pending(part):
                 self._seen[id(part)] = part
                 self.pending.append(part)
-            elif self.lazy is None and (remedy := _remedy_if_lazy(part, part is not value)):
-                self.lazy = TypeError(
-                    f"a handler or middleware returned a {type(part).__name__}, whose code has "
-                    f"not run; {remedy}"
-                )
-            elif part.__class__ is type(part):  # One proxy says nothing about the next.
-                plain.add(type(part))  # The checks above are too slow for each date in a table.
+            elif part is not value and (outcome := as_outcome(part)) is not None:
+                self.errors.append(outcome)
+            elif self._check(part, part is not value, plain, records):
+                holders.append(part)
+        self._search_holders(holders, plain, records)
+
+    def _search_holders(self, stack: list[Any], plain: set[type], records: set[type]) -> None:
+        """Looks into dataclasses and iterators, where no value can take the place of its work."""
+        seen: dict[int, Any] = {}
+        for part in _walk(stack, plain, seen):
+            if isinstance(part, list) or id(part) in self._seen:
+                continue
+            if type(part) not in records and is_pending(part):
+                self._refuse(part, _unfinished.why_unawaited(part))
+            elif type(part) in records or self._check(part, True, plain, records):
+                seen[id(part)] = part
+                stack += _unfinished.held_by(part)
+
+    def _check(self, part: Any, is_part: bool, plain: set[type], records: set[type]) -> bool:
+        """Refuses unfinished work, and sorts types. Returns whether the part may hold more work."""
+        if hasattr(type(part), "__dataclass_fields__") and not isinstance(part, Ended):
+            records.add(type(part))
+            return True
+        if _unfinished.may_be_work(part):
+            self._refuse(part, _unfinished.why_unfinished(part, is_part))
+            return _unfinished.is_view(part)
+        # One proxy or class says nothing about the next. Lists are searched for exceptions.
+        if part.__class__ is type(part) and not isinstance(part, (type, BaseException)):
+            plain.add(type(part))  # The checks are too slow for each date in a table.
+        return False
+
+    def _refuse(self, part: object, why: str) -> None:
+        if why and self.unfinished is None:
+            kind = type(part).__name__
+            self.unfinished = TypeError(f"a handler or middleware returned a {kind}, {why}")
 
     async def finish(self, cancelled: bool) -> None:
         """Waits for all pending work, even after a failure, and puts its values into `value`.
@@ -133,7 +179,6 @@ class ReturnedWork:
         A cancellation is passed on to the work, and does not end the wait.
         cancelled: the step has been cancelled already, so no coroutine may start.
         """
-        errors: list[BaseException] = []
         for _ in range(_ROUNDS_MAX):
             if not self.pending:
                 break
@@ -144,21 +189,19 @@ class ReturnedWork:
                 self.value = await self.value
                 self._search(self.value)
             else:
-                cancelled = await self._finish_together(pending, cancelled, errors)
+                cancelled = await self._finish_together(pending, cancelled)
         else:
             raise RuntimeError(f"the returned futures are nested more than {_ROUNDS_MAX} deep")
-        error = decisive(errors) if errors else None
+        error = decisive(self.errors) if self.errors else None
         if cancelled and not isinstance(error, Outcome):
             raise asyncio.CancelledError from error
-        if error is not None and self.lazy is None:
+        if error is not None and self.unfinished is None:
             raise error
         if self._values:
             with contextlib.suppress(RecursionError):  # No codec could encode it either.
                 self.value = self._filled(self.value, {})
 
-    async def _finish_together(
-        self, pending: list[Any], cancelled: bool, errors: list[BaseException]
-    ) -> bool:
+    async def _finish_together(self, pending: list[Any], cancelled: bool) -> bool:
         """Adds the work's errors and verdicts to `errors`. Returns whether it was cancelled."""
         tasks = [start_task(_value_of(one)) for one in pending]
 
@@ -176,7 +219,7 @@ class ReturnedWork:
                 one.close()  # It may never have started.
             value, error = outcome_of(task)
             if (error := as_outcome(value) if error is None else error) is not None:
-                errors.append(error)
+                self.errors.append(error)
             elif value is not one:  # The models of some ORMs are awaitable, and return themselves.
                 self._values[id(one)] = value
                 self._search(value)

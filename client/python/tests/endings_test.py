@@ -6,8 +6,15 @@ import asyncio
 import collections
 import contextlib
 import contextvars
+import dataclasses
+import functools
+import io
 import itertools
+import multiprocessing.pool
+import sqlite3
+import subprocess
 import sys
+import threading
 import unittest
 from concurrent.futures import Future
 from typing import Any, Callable
@@ -35,6 +42,20 @@ def ending(handler: Any, *middleware: Any) -> tuple[str, Any]:
     if job.outcome == "done":
         return "done", job.result_lost or job.result
     return job.state, job.failure_records[-1].type if job.failure_records else None
+
+
+def drain(handler: Any) -> None:
+    """Runs one job in the fake, and raises its error."""
+    fake = FakeHoldfast()
+    worker = Worker(fake)
+    worker.job("q")(handler)
+    fake.enqueue("q", 0)
+    fake.drain(worker)
+
+
+@dataclasses.dataclass
+class Box:
+    held: Any
 
 
 async def give(value: Any) -> Any:
@@ -224,6 +245,20 @@ class ExceptionGroupTest(unittest.TestCase):
         ):
             self.assertEqual(ending(lambda job, error=error: give(error)), expected)
 
+    def test_a_skip_that_ends_a_task_group_fails_the_job(self) -> None:
+        async def handler(job: Job, outcome: Exception) -> None:
+            async with asyncio.TaskGroup() as group:
+                group.create_task(asyncio.sleep(PATIENCE_S))
+                group.create_task(give(outcome))
+
+        self.assertEqual(ending(lambda job: handler(job, Bury())), ("buried", "Bury"))
+        self.assertEqual(ending(lambda job: [handler(job, Skip())]), ("delayed", "RuntimeError"))
+        nursery = ExceptionGroup("Exceptions from Trio nursery", [Skip()])  # noqa: F821
+        nested = ExceptionGroup("", [Skip(), nursery])  # noqa: F821
+        for run in (lambda job: handler(job, Skip()), lambda job: give(nested)):
+            with self.assertRaisesRegex(RuntimeError, "Skip .* cancels its other tasks"):
+                drain(run)
+
     def test_middleware_cannot_forgive_a_group_with_an_outcome(self) -> None:
         for parts, expected in (([KeyError(), Bury()], "delayed"), ([KeyError()], "done")):
             error = ExceptionGroup("", parts)  # noqa: F821
@@ -302,6 +337,103 @@ class ContainerTest(unittest.TestCase):
 
         self.assertEqual(ending(lambda job: [Model(a=1)]), ("done", [{"a": 1}]))
         self.assertIn("has the type Row", ending(lambda job: [Row()])[1])
+
+
+class UnfinishedTest(unittest.TestCase):
+    def test_outcomes_and_raised_errors_in_a_list_count_as_in_a_group(self) -> None:
+        for values, expected in (
+            ([1, Retry()], ("delayed", "Retry")),
+            ([Retry(), Bury()], ("buried", "Bury")),
+            ([Skip(), KeyError(), Bury()], ("delayed", "KeyError")),
+            ([1, Skip()], ("done", None)),
+        ):
+
+            async def handler(job: Job, values: Any = values) -> Any:
+                return await asyncio.gather(*map(give, values), return_exceptions=True)
+
+            self.assertEqual(ending(handler), expected)
+        self.assertEqual(ending(lambda job: [None, Retry()]), ("delayed", "Retry"))
+        self.assertEqual(ending(lambda job: {"a": (int, Bury)}), ("buried", "Bury"))
+        self.assertEqual(ending(lambda job: [KeyError("never raised")])[0], "done")
+
+    def test_a_falsy_exception_fails_its_future(self) -> None:
+        class Empty(Exception):
+            def __len__(self) -> int:
+                return 0
+
+        future: Future[None] = Future()
+        future.set_exception(Empty())
+        self.assertEqual(ending(lambda job: future), ("delayed", "Empty"))
+
+    def test_work_that_has_not_begun_fails_the_job(self) -> None:
+        class Pages:
+            __iter__ = __next__ = __call__ = print
+
+        coroutine = give(1)
+        self.addCleanup(coroutine.close)
+        for value in (
+            itertools.starmap(print, [()]),
+            itertools.chain([1], map(print, "a")),
+            [zip("a", "b"), zip("a", enumerate(n for n in "a"))],
+            filter(print, "a"),
+            Pages(),
+            functools.lru_cache(give),
+            [Box(1), Box({"a": Box(coroutine)})],
+        ):
+            with self.subTest(value), self.assertRaisesRegex(TypeError, "has not run"):
+                drain(lambda job, value=value: value)
+
+    def test_views_files_and_cursors_are_data(self) -> None:
+        database = sqlite3.connect(":memory:")
+        self.addCleanup(database.close)
+        used, cycle = (n for n in "a"), Box(None)
+        cycle.held = [cycle, list(used), used, completed(1), print]
+        for value in (
+            iter([1]),
+            reversed(collections.deque([1])),
+            zip({"a": print}.items(), range(2), itertools.count()),
+            itertools.chain("a", [1]),
+            io.StringIO("a"),
+            database.execute("CREATE TABLE done (n)"),
+            mock.MagicMock(),
+            cycle,
+        ):
+            self.assertEqual(ending(lambda job, value=value: value)[0], "done", value)
+
+    def test_work_that_still_runs_fails_the_job(self) -> None:
+        end = threading.Event()
+        thread = threading.Thread(target=end.wait, args=[PATIENCE_S])
+        thread.start()
+        pool = multiprocessing.pool.ThreadPool(2)
+        self.addCleanup(pool.terminate)
+        self.addCleanup(end.set)
+        call, calls = pool.apply_async(end.wait), pool.imap(end.wait, [PATIENCE_S])
+        future: Future[None] = Future()
+        with subprocess.Popen(["cat"], stdin=subprocess.PIPE) as process:
+            values = (thread, call, calls, [process], Box(future))
+            for value in values:
+                with self.subTest(value), self.assertRaisesRegex(TypeError, "wait for it"):
+                    drain(lambda job, value=value: value)
+        end.set()
+        future.set_result(None)
+        thread.join()
+        self.assertEqual((call.get(), list(calls)), (True, [True]))
+        self.assertEqual(ending(lambda job: values)[0], "done")
+
+    def test_an_asyncio_subprocess_must_have_ended(self) -> None:
+        async def handler(job: Job) -> Any:
+            started.append(await asyncio.create_subprocess_exec("cat", stdin=subprocess.PIPE))
+            return started[0]
+
+        async def middleware(job: Job, run: Run) -> Any:
+            with self.assertRaisesRegex(TypeError, "wait for it"):
+                await run()
+            started[0].stdin.close()
+            await started[0].wait()
+
+        started: list[Any] = []
+        self.assertEqual(ending(handler, middleware), ("delayed", "TypeError"))
+        self.assertEqual(ending(lambda job: started)[0], "done")
 
 
 class FakeTest(unittest.TestCase):

@@ -31,6 +31,16 @@ WORKER = """
         print("attempt", job.data)
     worker.run()
 """
+GREENLETS = """
+    import gevent, holdfast_queue
+    fake, ended = holdfast_queue.FakeHoldfast(), gevent.spawn(int)
+    ended.join()
+    worker = Worker(fake, backoff="1h")
+    worker.job("q")(lambda job: [ended if job.data else gevent.spawn(time.sleep, 60)])
+    ids = fake.enqueue_many("q", [False, True], keep_finished="1h")
+    fake.drain(worker, retry=True)
+    print("states:", *(fake.get_job(one, with_finished=True).state for one in ids))
+"""
 WEB = """
     %s
     def app(environ, respond):
@@ -60,6 +70,10 @@ class GeventTest(NodeTest):
         code = "w = Worker(hf, processes=True); w.job(QUEUE)(print); w.run()"
         self.assertEqual(self.program(code, prefix=PATCH).wait(PATIENCE_S), 1)
         self.assertIn("processes=True does not work under gevent", self.output())
+
+    def test_a_returned_greenlet_must_have_ended(self):
+        self.assertEqual(self.program(GREENLETS, prefix=PATCH).wait(PATIENCE_S), 0, self.output())
+        self.assertIn("states: delayed finished", self.output())
 
     def test_eventlet_is_refused(self):
         patcher = mock.Mock(is_monkey_patched=lambda module: module == "thread")

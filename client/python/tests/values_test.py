@@ -8,6 +8,7 @@ import random
 import warnings
 from datetime import date, datetime, timedelta, timezone
 from decimal import Decimal
+from http.cookies import SimpleCookie
 from unittest import mock
 from uuid import UUID
 
@@ -179,8 +180,31 @@ class OptionsTest(NodeTest):
         self.check("token", lambda v: Client(token=v)._options.token, lambda v: v or "")
         self.check("codec", lambda v: Client(codec=v).codec, lambda v: self.fail("accepted"))
 
+    def test_an_empty_tls_is_refused_with_a_token(self):
+        for tls in ("", b""):
+            with self.assertRaisesRegex(ValueError, "tls is empty"):
+                Client(tls=tls, token="secret")
+            self.assertIs(Client(tls=tls)._options.tls, False)
+
 
 class DataTest(NodeTest):
+    def test_mappings_that_would_lose_contents_are_refused(self):
+        class Params(dict):
+            def getall(self, key):
+                return ["1", "2"] if key == "twice" else [self[key]]
+
+        hf = FakeHoldfast()
+        for data, options, message in (
+            (Params(twice="1"), {}, "data is a Params with several values for 'twice'"),
+            (0, {"attributes": Params(twice="1")}, "attributes is a Params with several"),
+            (SimpleCookie("a=1"), {}, "SimpleCookie"),
+        ):
+            with self.assertRaisesRegex(TypeError, message):
+                hf.enqueue("q", data, **options)
+        whole = Params(once="1", twice="1, 2")
+        job = hf.get_job(hf.enqueue("q", whole, attributes=whole))
+        self.assertEqual((job.data, job.attributes), (whole, whole))
+
     def test_data_comes_back_equal_or_is_refused_with_its_path(self):
         rng = random.Random(SEED)
         for hf in (FakeHoldfast(), FakeHoldfast(codec=TypedJson())):

@@ -6,6 +6,7 @@ from worker_case import WorkerTest
 
 DEFAULTS = {"queries": 0, "language": "en-us", "zone": "Asia/Tokyo", "urlconf": None,
             "prefix": "/shop/", "autocommit": True, "transaction": None}
+INSERT, COUNT = "INSERT INTO notes VALUES (1)", "SELECT count(*) FROM notes"
 
 
 class IsolationTest(WorkerTest):
@@ -14,12 +15,8 @@ class IsolationTest(WorkerTest):
         for leave, look in ((state.leave, state.look_async), (state.leave_async, state.look)):
             for how in ("atomic", "autocommit", "raw"):
                 left = leave.using(backend=alias).enqueue(how)
-                if how == "atomic":
-                    (error,) = self.reach(left, "FAILED").errors
-                    self.assertIs(error.exception_class, TransactionManagementError)
-                else:
-                    number = self.reach(left).return_value
-                    self.assertEqual(state.ask(f"SELECT txid_status({number})"), "aborted")
+                (error,) = self.reach(left, "FAILED").errors
+                self.assertIs(error.exception_class, TransactionManagementError)
                 seen = self.reach(look.using(backend=alias).enqueue()).return_value
                 self.assertEqual(seen, DEFAULTS, (leave.name, how))
 
@@ -32,6 +29,29 @@ class IsolationTest(WorkerTest):
 
     def test_async_middleware(self) -> None:
         self.check("async")
+
+    def test_only_uncommitted_changes_fail_a_task(self) -> None:
+        self.work("--concurrency=1")
+        for database in ("default", "lite", "manual"):
+            off = [] if database == "manual" else ["off"]  # Its settings turn autocommit off.
+            state.commit(database, "CREATE TABLE notes (n int)")
+            for steps, status in (
+                ([*off, INSERT], "FAILED"),
+                (["BEGIN", INSERT], "FAILED"),
+                (["BEGIN", "CREATE TABLE lost (n int)"], "FAILED"),
+                (["BEGIN", COUNT], "SUCCESSFUL"),
+                ([*off, INSERT, "ROLLBACK"], "SUCCESSFUL"),
+                ([*off, INSERT, "COMMIT", COUNT], "SUCCESSFUL"),
+            ):
+                with self.subTest(database=database, steps=steps):
+                    self.reach(state.execute.enqueue(database, steps), status)
+            self.assertEqual(state.commit(database, COUNT), 1)
+            state.commit(database, "DROP TABLE notes")
+
+    def test_middleware_can_commit_a_transaction_that_it_has_begun(self) -> None:
+        self.work("--backend", "committing")
+        number = self.reach(state.write.using(backend="committing").enqueue()).return_value
+        self.assertEqual(state.ask(f"SELECT txid_status({number})"), "committed")
 
     def test_a_task_keeps_what_its_middleware_has_set(self) -> None:
         self.work("--backend", "wrapped")

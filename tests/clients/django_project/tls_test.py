@@ -45,7 +45,7 @@ class TlsTest(unittest.TestCase):
         for tls in (True, {}):
             self.assertRaises(HoldfastError, enqueue, TLS=tls, TOKEN="secret", TIMEOUT=0.3)
         for options in ({"TLS": {"ca": None}}, {"TLS": {"ca": ""}}, {"TLS": {"cert": "x"}},
-                        {"TLS": "true"}, {"ENDPOINTS": f"https://{plain}"},
+                        {"TLS": "true"}, {"TLS": b""}, {"ENDPOINTS": f"https://{plain}"},
                         {"ENDPOINTS": f"grpcs://{plain}"}):
             self.assertRaises(ImproperlyConfigured, enqueue, TOKEN="secret", **options)
         self.assertEqual(list(echo.get_backend().client.list_queues("tls.")), [])

@@ -70,11 +70,11 @@ def _start(backend: HoldfastBackend, result: Any, job: Job, worker: str) -> None
     signals.task_started.send_robust(type(backend), task_result=result)
 
 
-def _call(result: Any) -> Any:
+def _call(backend: HoldfastBackend, result: Any) -> Any:
     """Returns a value or a Skip. An async task gets an event loop, and its queries run here."""
     context = [base.TaskContext(task_result=result)] if result.task.takes_context else []
     try:
-        with no_open_transaction():
+        with no_open_transaction(has_middleware=bool(backend.settings.middleware)):
             returned = result.task.call(*context, *result.args, **result.kwargs)
             if (outcome := as_outcome(returned)) is not None:
                 raise outcome
@@ -106,7 +106,7 @@ def _is_final(error: BaseException, job: Job, attempts_max: int) -> bool:
 def _attempt(backend: HoldfastBackend, result: Any, job: Job) -> Any:
     is_done = False
     try:
-        returned = _call(result)
+        returned = _call(backend, result)
         is_skipped = isinstance(returned, Skip)
         if job.cancelled.is_set() and not is_skipped:
             return returned  # The worker does not count this as a success.

@@ -20,6 +20,7 @@ from .._job import Job
 # The thread of the job's innermost scope. Async middleware makes a job use two threads.
 _scope: contextvars.ContextVar[int | None] = contextvars.ContextVar("holdfast_scope", default=None)
 _thread = threading.local()
+_IDLE, _IN_TRANSACTION, _IN_FAILED_TRANSACTION = 0, 2, 3  # psycopg's states
 
 
 @contextlib.contextmanager
@@ -64,25 +65,32 @@ def around_middleware(job: Job, run: Callable[[], Any]) -> Any:
 
 
 @contextlib.contextmanager
-def no_open_transaction() -> Iterator[None]:
+def no_open_transaction(has_middleware: bool) -> Iterator[None]:
     """Rolls back the transactions that the block has begun and not ended.
 
-    Raises a TransactionManagementError if the block ends as usual inside `atomic`.
+    Raises a TransactionManagementError if the block ends as usual inside `atomic`, or with changes
+    that it has not committed.
     """
-    depths = {one.alias: len(one.atomic_blocks) for one in connections.all(initialized_only=True)}
+    before = connections.all(initialized_only=True)
+    depths = {one.alias: len(one.atomic_blocks) for one in before}
+    inherited = {one.alias for one in before if _is_in_transaction(one)}
     unfinished = []
     try:
         yield
     finally:
         for connection in connections.all(initialized_only=True):
+            # Where the settings turn autocommit off, middleware can commit without having begun.
+            is_own = connection.settings_dict["AUTOCOMMIT"] or not has_middleware
             if _leave_atomic_blocks(connection, depths.get(connection.alias, 0)):
                 unfinished.append(connection.alias)
-            elif connection.settings_dict["AUTOCOMMIT"] and not connection.in_atomic_block:
+            elif is_own and connection.alias not in inherited and not connection.in_atomic_block:
+                if _loses_changes(connection):
+                    unfinished.append(connection.alias)
                 _close_if_in_transaction(connection)
     if unfinished:
         raise TransactionManagementError(
-            f"the task returned inside an atomic block of the database {unfinished[0]!r}, so its "
-            "changes were rolled back"
+            "the task returned inside an atomic block or another open transaction of the database "
+            f"{unfinished[0]!r}, so its changes were rolled back"
         )
 
 
@@ -94,14 +102,43 @@ def _leave_atomic_blocks(connection: Any, depth: int) -> bool:
     return bool(blocks)
 
 
-def _close_if_in_transaction(connection: Any) -> None:
+def _postgres_status(driver: Any) -> int:
+    return getattr(getattr(driver, "info", None), "transaction_status", _IDLE)
+
+
+def _is_in_transaction(connection: Any) -> bool:
     """After a BEGIN in raw SQL, only the driver knows of the transaction."""
     driver = connection.connection
-    if driver is not None and (
+    return driver is not None and bool(
         connection.autocommit != connection.settings_dict["AUTOCOMMIT"]
-        or getattr(getattr(driver, "info", None), "transaction_status", 0)  # psycopg; 0 is idle
-        or getattr(driver, "in_transaction", False)  # SQLite
-    ):
+        or _postgres_status(driver) != _IDLE
+        or (connection.vendor == "sqlite" and driver.in_transaction)
+    )
+
+
+def _loses_changes(connection: Any) -> bool:
+    """Whether an open transaction may have written anything. It may roll the transaction back."""
+    driver = connection.connection
+
+    def ask(sql: str) -> Any:
+        with connection.cursor() as cursor:
+            cursor.execute(sql)
+            return cursor.fetchone()[0]
+
+    try:
+        if _postgres_status(driver) in (_IN_TRANSACTION, _IN_FAILED_TRANSACTION):
+            return ask("SELECT txid_current_if_assigned()") is not None
+        if connection.vendor == "sqlite" and driver is not None and driver.in_transaction:
+            schema = ask("PRAGMA schema_version")
+            connection.rollback()
+            return bool(driver.total_changes or schema != ask("PRAGMA schema_version"))
+    except Error:
+        return True
+    return False
+
+
+def _close_if_in_transaction(connection: Any) -> None:
+    if _is_in_transaction(connection):
         with contextlib.suppress(Error):
             connection.close()
 

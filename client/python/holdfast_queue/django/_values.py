@@ -7,8 +7,7 @@ import math
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from django.utils.datastructures import MultiValueDict
-
+from .._mappings import lost_contents
 from ._framework import normalize_json
 
 
@@ -32,6 +31,8 @@ def to_json(value: Any) -> Any:
 
 def _check_keys(mapping: Any) -> None:
     kind = type(mapping).__name__
+    if lost := lost_contents(mapping):
+        raise ValueError(f"JSON cannot represent {lost}")
     names = set()
     for key in mapping:
         if not (key is None or isinstance(key, (str, bytes, int, float))):
@@ -40,6 +41,4 @@ def _check_keys(mapping: Any) -> None:
         name = plain if isinstance(plain, str) else json.dumps(plain)
         if name in names:
             raise ValueError(f"a {kind} has two keys that are both {name!r} in JSON")
-        if isinstance(mapping, MultiValueDict) and len(mapping.getlist(key)) > 1:
-            raise ValueError(f"a {kind} has several values for {name!r}; pass dict(value.lists())")
         names.add(name)

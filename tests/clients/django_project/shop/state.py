@@ -1,20 +1,47 @@
 """Tasks that leave state behind, and tasks that look for it."""
 
+from collections.abc import Callable
 from typing import Any
 
 from asgiref.sync import sync_to_async
 from django import urls
 from django.core.cache import caches
-from django.db import connection, transaction
+from django.db import connection, connections, transaction
 from django.utils import timezone, translation
 
 from shop.tasks import task
 
 
-def ask(sql: str) -> Any:
-    with connection.cursor() as cursor:
+def ask(sql: str, database: str = "default") -> Any:
+    with connections[database].cursor() as cursor:
         cursor.execute(sql)
         return cursor.fetchone()[0] if cursor.description else None
+
+
+def commit(database: str, sql: str) -> Any:
+    answer = ask(sql, database)
+    transaction.commit(database)
+    return answer
+
+
+def commit_by_hand(job: object, run: Callable[[], object]) -> None:
+    transaction.set_autocommit(False)
+    run()
+    transaction.commit()
+
+
+@task
+def write() -> int:
+    return ask("SELECT txid_current()")
+
+
+@task
+def execute(database: str, steps: list[str]) -> None:
+    for step in steps:
+        if step == "off":
+            transaction.set_autocommit(False, database)
+        else:
+            ask(step, database)
 
 
 def change_context() -> None:
@@ -26,7 +53,6 @@ def change_context() -> None:
 
 @task
 def leave(how: str) -> int:
-    """Returns the id of the transaction that it leaves open."""
     change_context()
     caches["default"].was_used = True
     connection.force_debug_cursor = True

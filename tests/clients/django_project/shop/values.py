@@ -6,6 +6,7 @@ import decimal
 import enum
 import random
 import uuid
+from http.cookies import SimpleCookie
 from typing import Any
 
 from django.http import QueryDict
@@ -17,6 +18,13 @@ from shop.tasks import task
 
 class Size(enum.IntEnum):
     LARGE = 3
+
+
+class Params(collections.UserDict):
+    """Like the MultiDict of aiohttp."""
+
+    def getall(self, key: str) -> list[object]:
+        return [self[key], "another"]
 
 
 def circle() -> list[object]:
@@ -35,7 +43,7 @@ ACCEPTED = [(value, value) for value in (None, True, 0, -2**70, 0.1, -0.0, 1e300
 REJECTED = [(value, type(value).__name__) for value in (
     float("nan"), float("inf"), b"\xff", {1}, 1j, decimal.Decimal(1), uuid.UUID(int=1),
     datetime.date(2030, 1, 1), gettext_lazy("text"), iter([1]), object(), QueryDict("a=1&a=2"),
-    {1: "a", "1": "b"}, {b"k": 1, "k": 2},
+    {1: "a", "1": "b"}, {b"k": 1, "k": 2}, Params(a=1), SimpleCookie("a=1"),
 )] + [({(1, 2): 3}, "tuple"), (circle(), "contains itself")]
 CONTAINERS = (list, tuple, collections.deque, dict, collections.OrderedDict)
 
