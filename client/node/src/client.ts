@@ -6,14 +6,13 @@ import { CLIENT_OPTIONS, type ClientOptions, checkTlsNames } from './client_opti
 import { type Codec, PLAIN_JSON, toCodec } from './codec';
 import { Credentials } from './credentials';
 import { fromDuration, toDuration, toMs } from './duration';
-import { type Endpoint, parseEndpoints } from './endpoints';
-import { describeError } from './error_text';
+import { type Endpoint, parseEndpoints, toText as endpointText } from './endpoints';
 import { type HoldfastError, closedError } from './errors';
 import { type Report, guarded } from './events';
 import type { Duration } from './generated/google/protobuf/duration';
 import type { JobSpec } from './generated/holdfast/v1/job';
 import { KEEP_MS } from './history_commands';
-import { encodeItem, toItems } from './item';
+import { encodeItem, encodeItems } from './item';
 import { ENQUEUE_OPTIONS, type EnqueueOptions, refuseJobName } from './job_spec';
 import { Leases } from './leases';
 import type { LoopSetup } from './loop_setup';
@@ -85,6 +84,14 @@ export class Client extends BatchCommands {
     };
     this.report = guarded(optional(toFunction, options.onEvent, 'onEvent'));
     this.waits = new Waits(() => this.watch(), this.codec);
+  }
+
+  /**
+   * For `console.log`. Open streams have the token in their headers.
+   * @internal
+   */
+  [Symbol.for('nodejs.util.inspect.custom')](): string {
+    return `${this.constructor.name} { ${this.endpoints.map(endpointText).join(', ')} }`;
   }
 
   /** @internal */
@@ -252,15 +259,7 @@ export class Client extends BatchCommands {
     producer?: Producer,
   ): Promise<EnqueueResult[]> {
     const shared = ENQUEUE_OPTIONS.read(options);
-    const jobs = toItems(items, shared).map((item, i, all) => {
-      try {
-        return this.prepare(item, shared);
-      } catch (cause) {
-        const message = `item ${i}: ${describeError(cause).message}; no item was added`;
-        const error = new TypeError(message, { cause });
-        throw Object.defineProperty(error, 'results', { value: all.map(() => error) });
-      }
-    });
+    const jobs = encodeItems(items, shared, (item) => this.prepare(item, shared));
     const settled = await Promise.allSettled(jobs.map((job) => this.send(name, job, producer)));
     const added = settled.flatMap((one) => (one.status === 'fulfilled' ? one.value : []));
     if (added.length === jobs.length) return added;

@@ -38,6 +38,23 @@ export interface ClientOptions {
 const ASKS_FOR_TLS =
   /^(secure|(use|enable)(tls|ssl)|(tls|ssl).+|(ca|cert)(file|path|cert)?|rootcerts)$/i;
 
+function asksForTls(option: string, value: unknown): boolean {
+  const name = option.replace(/[-_]/g, '');
+  if (/^(insecure|plaintext)$/i.test(name))
+    return [false, 'false', 0, '0'].some((no) => no === value);
+  if (/^(protocol|scheme)$/i.test(name)) {
+    return typeof value === 'string' && /^(https|grpcs|tls|ssl)\b/i.test(value);
+  }
+  if (/^(channel)?credentials$/i.test(name)) {
+    // Those of gRPC, or certificates. Others may be the program's own settings.
+    const credentials = Object(value) as { _isSecure?: () => boolean };
+    return (
+      credentials._isSecure?.() ?? Object.keys(credentials).some((key) => ASKS_FOR_TLS.test(key))
+    );
+  }
+  return ASKS_FOR_TLS.test(name) && Boolean(value);
+}
+
 /**
  * An ignored option must not leave the connections unencrypted.
  * @internal
@@ -45,7 +62,7 @@ const ASKS_FOR_TLS =
 export function checkTlsNames(options: ClientOptions | null | undefined): void {
   if (!options || options.tls || options.tls === false) return;
   for (const name of CLIENT_OPTIONS.unknown(options)) {
-    if (!ASKS_FOR_TLS.test(name.replace(/[-_]/g, '')) || !Reflect.get(options, name)) continue;
+    if (!asksForTls(name, Reflect.get(options, name))) continue;
     throw new TypeError(`Client has no option '${name}': use 'tls', as true or { ca, cert, key }`);
   }
 }

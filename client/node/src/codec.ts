@@ -1,6 +1,7 @@
 // How the data of a job becomes its body, and back.
 
 import { types } from 'node:util';
+import { checkWholeNumbers } from './json_numbers';
 import { type Extension, toJsonText } from './json_text';
 import { show } from './values';
 
@@ -34,7 +35,12 @@ function toBuffer(bytes: Uint8Array): Buffer {
  */
 export const PLAIN_JSON: Codec = {
   encode: (value) => copyOfBytes(value) ?? Buffer.from(toJsonText(value)),
-  decode: (bytes) => JSON.parse(bytes.toString('utf8')) as unknown,
+  decode(bytes) {
+    const text = bytes.toString('utf8');
+    const value: unknown = JSON.parse(text);
+    checkWholeNumbers(text);
+    return value;
+  },
 };
 
 /** @internal */

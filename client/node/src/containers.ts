@@ -14,14 +14,14 @@ export function isContainer(value: object): boolean {
   return Array.isArray(value) || isPlainObject(value) || types.isMap(value) || types.isSet(value);
 }
 
-/** The objects that a container holds directly. Calls no getter of a plain object. */
+/** The objects and functions that a container holds. Calls no getter of a plain object. */
 export function objectsIn(container: object): object[] {
   let parts: unknown[];
   if (Array.isArray(container)) parts = Object.values(container);
   else if (types.isMap(container)) parts = [...container.keys(), ...container.values()];
   else if (types.isSet(container)) parts = [...container];
   else parts = Object.keys(container).map((key) => fieldOf(container, key));
-  return parts.filter(isObject);
+  return parts.filter((part): part is object => isObject(part) || typeof part === 'function');
 }
 
 function fieldOf(object: object, key: string): unknown {

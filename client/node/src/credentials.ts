@@ -45,7 +45,13 @@ export class Credentials {
     private readonly token: Token | undefined,
   ) {
     if (token !== undefined && typeof token !== 'function') this.fixed = toHeader(token);
+    // Keeps the secrets out of logs. Private fields would fail behind a Proxy.
+    const hidden = { enumerable: false };
+    Object.defineProperties(this, { token: hidden, fixed: hidden, tls: hidden });
     // An empty text comes from an environment variable that is not set.
+    if ((tls as unknown) === '' && (this.changes || this.fixed !== undefined)) {
+      throw new TypeError('tls: it is empty; pass true, or false to send the token in plain text');
+    }
     if (tls === undefined || (tls as unknown) === '') return;
     if (typeof tls !== 'object' && !toFlag(tls, 'tls')) return;
     const { ca, cert, key } = TLS_OPTIONS.read(typeof tls === 'object' ? tls : {});

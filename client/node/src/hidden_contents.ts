@@ -79,6 +79,18 @@ export function isGoogleProtobuf(value: unknown): boolean {
   return typeof serializeBinary === 'function' && typeof toObject === 'function';
 }
 
+/** The check of Luxon, Day.js and Moment. Their `toJSON` returns null for an invalid date. */
+export function isInvalid(value: unknown): boolean {
+  const { isValid } = Object(value) as { isValid?: unknown };
+  return (typeof isValid === 'function' ? isValid.call(value) : isValid) === false;
+}
+
+/** An array that was used as a dictionary. A subclass, such as a driver's rows, may be empty. */
+export function hasOnlyNamedItems(array: readonly unknown[]): boolean {
+  if (array.length > 0 || !Array.isArray(Object.getPrototypeOf(array))) return false;
+  return Object.values(array).some((item) => item !== undefined && typeof item !== 'function');
+}
+
 /** `keys`: the result of `Object.keys`. */
 export function hidesContents(value: object, keys: readonly string[]): boolean {
   const isEmpty = keys.length === 0;

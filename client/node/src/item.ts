@@ -1,6 +1,7 @@
 // The items of a bulk enqueue, and their own options.
 
 import type { Codec } from './codec';
+import { describeError } from './error_text';
 import type { JobSpec } from './generated/holdfast/v1/job';
 import { ENQUEUE_OPTIONS, type EnqueueOptions, toAttributes, toJobSpec } from './job_spec';
 import { warnOnce } from './options';
@@ -65,28 +66,49 @@ export function encodeItem(
 }
 
 /**
- * Refuses what would add other jobs than the caller meant, or none.
+ * Encodes each item before it reads the next, because a generator may reuse one object. Rejects
+ * what would add other jobs than the caller meant, or none.
  * @internal
  */
-export function toItems(items: unknown, shared: EnqueueOptions): unknown[] {
+export function encodeItems<T>(
+  items: unknown,
+  shared: EnqueueOptions,
+  encode: (item: unknown) => T,
+): T[] {
   const isList = typeof items === 'object' && items !== null && Symbol.iterator in items;
   if (!isList || items instanceof Uint8Array) {
     throw new TypeError(`items: ${show(items)} is not an array or another iterable of jobs`);
   }
-  const list = Array.from(items as Iterable<unknown>);
-  const sharesKey = (item: unknown): boolean =>
-    !isItem(item) || ENQUEUE_OPTIONS.read(item.options).dedupKey === undefined;
   // With `replace`, the caller asks for the last item to win.
   const drops = (shared.dedupKey ?? '') !== '' && shared.onRepeat !== 'replace';
-  if (drops && list.filter(sharesKey).length > 1) {
-    throw new TypeError(
-      'dedupKey: one key would turn all items into one job; ' +
-        'give each its own with new Item(data, { dedupKey })',
-    );
+  const encoded: T[] = [];
+  let [count, sharingKey] = [0, 0];
+  let error: TypeError | undefined;
+  for (const item of items as Iterable<unknown>) {
+    if (drops && sharesKey(item) && ++sharingKey > 1) {
+      throw new TypeError(
+        'dedupKey: one key would turn all items into one job; ' +
+          'give each its own with new Item(data, { dedupKey })',
+      );
+    }
+    if (count === 0 && typeof item === 'object' && item && 'data' in item && 'opts' in item) {
+      warnOnce(
+        "enqueueMany stores an item's 'opts' as data; for options, pass new Item(data, opts)",
+      );
+    }
+    try {
+      // After an error the loop only counts, so that `results` has an entry for each item.
+      if (error === undefined) encoded.push(encode(item));
+    } catch (cause) {
+      const message = `item ${count}: ${describeError(cause).message}; no item was added`;
+      error = new TypeError(message, { cause });
+    }
+    count += 1;
   }
-  const [first] = list;
-  if (typeof first === 'object' && first !== null && 'data' in first && 'opts' in first) {
-    warnOnce("enqueueMany stores an item's 'opts' as data; for options, pass new Item(data, opts)");
-  }
-  return list;
+  if (error === undefined) return encoded;
+  throw Object.defineProperty(error, 'results', { value: new Array(count).fill(error) });
+}
+
+function sharesKey(item: unknown): boolean {
+  return !isItem(item) || ENQUEUE_OPTIONS.read(item.options).dedupKey === undefined;
 }

@@ -1,7 +1,7 @@
 // Writes JSON, and refuses the values that JSON.stringify would change or drop without a word.
 
 import { types } from 'node:util';
-import { hidesContents, isGoogleProtobuf } from './hidden_contents';
+import { hasOnlyNamedItems, hidesContents, isGoogleProtobuf, isInvalid } from './hidden_contents';
 import { show, tagOf } from './values';
 
 /**
@@ -23,6 +23,7 @@ const ADVICE: Readonly<Record<string, string>> = {
   ArrayBuffer: WITH_CODEC,
   Map: '; convert it with Object.fromEntries',
   Set: AS_ARRAY,
+  Array: '; it has only named properties, so use an object',
   Object: '; JSON gets only public fields, so pass plain data or add a toJSON method',
   Promise: '; await it first',
   Blob: '; send `await blob.arrayBuffer()`',
@@ -64,6 +65,10 @@ class Converter {
     const toJson = (Object(given) as { toJSON?: unknown }).toJSON;
     let value: unknown = given;
     if (typeof toJson === 'function') value = toJson.call(given, String(this.path.at(-1) ?? ''));
+    if (value === null && isInvalid(given)) {
+      const what = `an invalid date of type ${typeOf(given)}`;
+      throw new TypeError(`${this.where()}: JSON cannot represent ${what}`);
+    }
     if (typeof value === 'object' && types.isBoxedPrimitive(value)) value = value.valueOf();
     if (isScalar(value) || isRawJson?.(value)) return value;
     // A property that is left out reads as undefined again. In an array it would turn into null.
@@ -77,6 +82,7 @@ class Converter {
   }
 
   private items(value: unknown[]): unknown[] {
+    if (hasOnlyNamedItems(value)) throw this.refusal(value);
     const copy = [];
     for (let i = 0; i < value.length; ++i) copy.push(this.below(i, value[i]));
     return copy;

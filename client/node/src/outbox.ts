@@ -2,10 +2,9 @@
 
 import type { ClientOptions } from './client_options';
 import { PLAIN_JSON, toCodec } from './codec';
-import { describeError } from './error_text';
 import { JOB_HINTS } from './foreign_options';
 import type { JobSpec } from './generated/holdfast/v1/job';
-import { type Encoder, encodeItem, toItems } from './item';
+import { type Encoder, encodeItem, encodeItems } from './item';
 import { checkNewJob } from './job_rules';
 import { type EnqueueOptions, JOB_OPTION_NAMES, refuseJobName, sizeOf } from './job_spec';
 import { OptionNames } from './options';
@@ -140,15 +139,10 @@ export class Outbox {
     const shared = JOB_OPTIONS.read(options);
     const name = toText(queue, 'queue');
     checkNewJob(name, {});
-    const specs = toItems(items, shared).map((item, i) => {
-      try {
-        const { spec } = encodeItem(item, shared, this.encoder);
-        checkNewJob(name, spec);
-        return spec;
-      } catch (cause) {
-        const message = `item ${i}: ${describeError(cause).message}; no item was added`;
-        throw new TypeError(message, { cause });
-      }
+    const specs = encodeItems(items, shared, (item) => {
+      const { spec } = encodeItem(item, shared, this.encoder);
+      checkNewJob(name, spec);
+      return spec;
     });
     await this.write(client, name, specs);
   }

@@ -1,42 +1,44 @@
 // Waits for the work in the value that a handler returns, such as `items.map(async ...)`.
 
 import { isContainer, isObject, objectsIn, withValues } from './containers';
+import { isError } from './error_text';
+import { checkFunction, endOf, hasMethod, ifLazyIterator, ifLazyStream } from './other_work';
 import { tagOf } from './values';
-import { Unfinished, verdictIn } from './verdicts';
+import { leavesWork, verdictIn } from './verdicts';
 
 /** The search ends after this many. It goes level by level, so it leaves out the deepest ones. */
 const CONTAINERS_MAX = 1_000_000;
+/** These run no code of the program, and end. */
+const COLLECTION_ITERATORS = ['Array Iterator', 'Map Iterator', 'Set Iterator'];
 
-function hasMethod(value: object, name: string): boolean {
-  // A proxy, such as a mock, may return a function for a name that it does not have.
-  return name in value && typeof (value as Record<string, unknown>)[name] === 'function';
-}
-
-/** The error for a sequence whose code runs only when somebody reads it. */
-function ifLazy(value: object): Unfinished | undefined {
-  if (!hasMethod(value, 'next') || !hasMethod(value, 'return')) return undefined;
-  // By its methods, because compilers turn generators into plain objects.
-  if (hasMethod(value, 'throw')) {
-    return new Unfinished('the handler returned a generator, whose code has not run; remove the *');
-  }
-  if (tagOf(value) !== 'Iterator Helper') return undefined;
-  return new Unfinished('the handler returned an iterator, whose code has not run; add toArray()');
+/**
+ * A verdict, or a group with one. Not a Skip: the job is done without it, and a rejection would
+ * make middleware roll back the other parts.
+ */
+function asksForMore(value: object): boolean {
+  return (isError(value) || verdictIn(value) !== undefined) && leavesWork(value);
 }
 
 class Search {
   readonly containers = new Set<object>();
-  /** By promise. Undefined until it has resolved. */
+  /** By promise or other work: what takes its place. */
   readonly values = new Map<object, unknown>();
   readonly errors = new Set<unknown>();
   private pending = 0;
   private onEnd: (() => void) | undefined;
 
-  /** Subscribes to all promises in the same turn, so that no rejection counts as unhandled. */
-  add(root: object): void {
-    const open = [root];
-    for (const value of open) {
+  /**
+   * Subscribes to all promises in the same turn, so that no rejection counts as unhandled.
+   *
+   * `isDirect`: only arrays and promises lead to it. Objects, Maps and Sets often hold the state of
+   * the program, whose processes, streams and iterators are not work of the job.
+   */
+  add(root: object, isDirect: boolean): void {
+    const open: [object, boolean][] = [[root, isDirect]];
+    for (const [value, direct] of open) {
       try {
-        if (this.enters(value)) for (const part of objectsIn(value)) open.push(part);
+        if (!this.enters(value, direct)) continue;
+        for (const part of objectsIn(value)) open.push([part, direct && Array.isArray(value)]);
       } catch {
         // An object that cannot be read, such as a revoked proxy, shows no work.
       }
@@ -48,28 +50,48 @@ class Search {
   }
 
   /** Notes the work that `value` is. True: it is a new container. */
-  private enters(value: object): boolean {
+  private enters(value: object, isDirect: boolean): boolean {
     if (this.containers.has(value) || this.values.has(value)) return false;
-    const lazy = ifLazy(value);
-    if (lazy !== undefined) {
-      this.errors.add(lazy);
+    if (typeof value === 'function' && !isDirect) return false;
+    const error = asksForMore(value) ? value : ifLazyIterator(value);
+    if (error !== undefined) {
+      this.errors.add(error);
+    } else if (typeof value === 'function') {
+      return false;
     } else if (hasMethod(value, 'then')) {
-      void this.follow(value as PromiseLike<unknown>);
-    } else if (this.containers.size < CONTAINERS_MAX && isContainer(value)) {
+      void this.follow(value, value, isDirect);
+    } else if (isContainer(value)) {
+      if (this.containers.size >= CONTAINERS_MAX) return false;
       this.containers.add(value);
       return true;
+    } else if (isDirect) {
+      this.noteInstance(value);
     }
     return false;
   }
 
-  private async follow(promise: PromiseLike<unknown>): Promise<void> {
-    this.values.set(promise, undefined);
+  private noteInstance(value: object): void {
+    const lazy = ifLazyStream(value);
+    if (lazy !== undefined) {
+      this.errors.add(lazy);
+    } else if (COLLECTION_ITERATORS.includes(tagOf(value))) {
+      const items = Array.from(value as Iterable<unknown>);
+      this.values.set(value, items);
+      this.add(items, true);
+    } else {
+      const end = endOf(value)?.then(() => value);
+      if (end !== undefined) void this.follow(value, end, false);
+    }
+  }
+
+  private async follow(work: object, promise: unknown, isDirect: boolean): Promise<void> {
+    this.values.set(work, undefined);
     this.pending += 1;
     try {
-      const value = await promise;
-      this.values.set(promise, value);
+      const value: unknown = await promise;
+      this.values.set(work, value);
       if (verdictIn(value) !== undefined) this.errors.add(value);
-      else if (isObject(value)) this.add(value);
+      else if (isObject(value)) this.add(value, isDirect);
     } catch (error) {
       this.errors.add(error);
     }
@@ -88,15 +110,17 @@ function together(errors: unknown[]): unknown {
 
 /**
  * Awaits `returned` and every promise inside it, also after one has rejected. Resolves with a value
- * that has their results in their places. Rejects if one of them does or if there is lazy work, and
- * with an AggregateError for several.
+ * that has their results in their places. Rejects if one of them does, or if there is lazy work or
+ * a verdict inside, and with an AggregateError for several.
  * @internal
  */
 export async function awaitWork(returned: unknown): Promise<unknown> {
   const root: unknown = await returned;
+  if (verdictIn(root) !== undefined) return root;
+  if (typeof root === 'function') checkFunction(root);
   if (!isObject(root)) return root;
   const search = new Search();
-  search.add(root);
+  search.add(root, true);
   await search.end();
   if (search.errors.size > 0) throw together([...search.errors]);
   return search.values.size === 0 ? root : withValues(root, search.containers, search.values);

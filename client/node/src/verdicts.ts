@@ -29,8 +29,12 @@ export type Verdict =
 
 /** Found on the objects of every copy of this package. */
 const VERDICT = Symbol.for('holdfast.verdict');
+/** Found on their classes. */
+const VERDICT_CLASS = Symbol.for('holdfast.verdictClass');
 
 abstract class Fate extends Error {
+  /** @internal */
+  static readonly [VERDICT_CLASS] = true;
   /** @internal */
   abstract readonly [VERDICT]: Verdict;
 }
@@ -161,6 +165,10 @@ function singleErrors(value: unknown): unknown[] {
 }
 
 function ownVerdict(value: unknown): Verdict | undefined {
+  // As in `return Retry`.
+  if (typeof value === 'function' && VERDICT_CLASS in value) {
+    return (Reflect.construct(value, []) as Fate)[VERDICT];
+  }
   const isFate = typeof value === 'object' && value !== null && VERDICT in value;
   return isFate ? (value as Fate)[VERDICT] : undefined;
 }
@@ -171,7 +179,7 @@ function ownVerdict(value: unknown): Verdict | undefined {
  * @internal
  */
 export function verdictIn(value: unknown): Verdict | undefined {
-  if (typeof value !== 'object' || value === null) return undefined;
+  if (typeof value !== 'object' && typeof value !== 'function') return undefined;
   try {
     // A proxy, such as a mock, may answer anything or throw.
     if (!isError(value)) return ownVerdict(value);

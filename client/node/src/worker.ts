@@ -1,5 +1,6 @@
 // Runs a handler for each job of some queues.
 
+import { inspect } from 'node:util';
 import { type Backoff, DEFAULT_BACKOFF, DEFAULT_MAX_ATTEMPTS, RetryRules } from './backoff';
 import { ChildPool } from './child_pool';
 import type { Client } from './client';
@@ -206,5 +207,13 @@ export class Worker<T = unknown> {
   private closed(): void {
     this.state = 'closed';
     this.end();
+  }
+
+  /**
+   * For `console.log`. Open streams have the token in their headers.
+   * @internal
+   */
+  [inspect.custom](): string {
+    return `Worker ${inspect(this.status())}`;
   }
 }

@@ -44,6 +44,43 @@ test('what JSON would lose is refused with its path, at any depth and with eithe
   }
 });
 
+test('invalid dates of libraries and arrays with only named items are rejected', async () => {
+  const date = (isValid) => ({ isValid, toJSON: () => null });
+  for (const value of [date(false), date(() => false), Object.assign([], { a: 1 })]) {
+    await assert.rejects(arriving({ value }), /^TypeError: data\.value: JSON cannot/);
+  }
+  const rows = Object.assign(new (class Rows extends Array {})(), { count: 0 });
+  const { data } = await arriving([date(undefined), rows, Object.assign([1], { total: 5 })]);
+  assert.deepEqual(data, [null, [], [1]]);
+});
+
+test('a whole number that would lose digits fails the decoding', async () => {
+  const read = async (text) => (await arriving(Buffer.from(text))).data;
+  const lossy = ['9007199254740993', '{"id": -9223372036854775807}', '["\\\\",9007199254740993]'];
+  for (const text of [...lossy, '9'.repeat(400)]) {
+    await assert.rejects(read(text), /^RangeError: the number 9.*TypedJson/);
+  }
+  const exact = [2n ** 53n, 2n ** 60n, 10n ** 23n].map(String);
+  const others = ['0.9007199254740993', '9007199254740993.5', '9007199254740993e2'];
+  for (const text of [...exact, ...others, '"\\" 9007199254740993"']) {
+    assert.equal(await read(text), JSON.parse(text));
+  }
+  const doubles = [2 ** 60, 1e21, ...Array.from({ length: 999 }, (_, i) => 2 ** 53 * 1.013 ** i)];
+  assert.deepEqual((await arriving(doubles)).data, doubles);
+});
+
+test('a generator may reuse one object for all items', async () => {
+  const hf = new FakeHoldfast();
+  function* reusing() {
+    for (const item = { n: 0 }; item.n < 3; ++item.n) yield item;
+  }
+  await hf.enqueueMany('q', reusing());
+  assert.deepEqual(
+    hf.jobs('q').map((job) => job.data.n),
+    [0, 1, 2],
+  );
+});
+
 test('everything else is written as JSON.stringify writes it', async () => {
   const twice = { n: 1 };
   const values = [

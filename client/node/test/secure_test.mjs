@@ -7,6 +7,8 @@ import { createSecureServer, createServer as createHttp2Server } from 'node:http
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
+import { inspect } from 'node:util';
+import { credentials } from '@grpc/grpc-js';
 import { Client, FakeHoldfast, Return, Worker } from '../dist/index.mjs';
 import { startCluster, until } from './cluster.mjs';
 
@@ -127,6 +129,38 @@ test('a setting that asks for TLS gives TLS or an error', () => {
   for (const scheme of ['https', 'grpcs', 'HTTPS']) {
     assert.throws(() => new Client(`${scheme}://${cluster.endpoints[0]}`), /write HOST:PORT/);
   }
+});
+
+test("other libraries' settings for TLS are errors, and so is an empty one beside a token", (t) => {
+  t.mock.method(console, 'warn', () => {});
+  const create = (options) => new Client(cluster.endpoints, { token: 'secret', ...options });
+  const secure = [credentials.createSsl(), { ca: tls.ca }].map((one) => ({ credentials: one }));
+  for (const options of [...secure, { insecure: false }, { protocol: 'https:' }]) {
+    assert.throws(() => create(options), /use 'tls'/);
+    create({ ...options, tls: false });
+  }
+  create({ credentials: credentials.createInsecure(), insecure: true, protocol: 'http' });
+  create({ credentials: { user: 'anna' } });
+  for (const token of ['secret', () => 'secret']) {
+    assert.throws(() => create({ tls: '', token }), /^TypeError: tls: it is empty/);
+  }
+  create({ tls: '', token: '' });
+});
+
+test('logging a client, a worker or a job does not show the token', async (t) => {
+  const token = 'top-secret';
+  assert.doesNotMatch(JSON.stringify(new Client(cluster.endpoints, { token })), /top-secret/);
+  const plain = await startCluster();
+  const hf = new Client(plain.endpoints, { token });
+  t.after(() => hf.close().then(() => plain.stop()));
+  await hf.enqueue('logged');
+  let logged;
+  const worker = new Worker(hf, 'logged', (job) => {
+    logged = [inspect([hf, worker], { depth: Infinity }), inspect(job)].join();
+  });
+  await until(() => logged !== undefined);
+  assert.match(logged, /Client { 127.*Worker {/s);
+  assert.doesNotMatch(logged, /top-secret/);
 });
 
 test('a token in plain text gets one warning, unless it stays on this machine', (t) => {

@@ -2,7 +2,9 @@
 // the job's data names.
 
 import { AsyncLocalStorage } from 'node:async_hooks';
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { PassThrough, Readable, Writable, pipeline } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { Bury, Retry, Return, Skip } from '../dist/index.mjs';
 
@@ -13,6 +15,25 @@ const failLater = (error) => later().then(() => fail(error));
 const group = (...errors) => fail(new AggregateError(errors));
 const snooze = () => new Return({ delay: '1h' });
 const generator = function* () {};
+const shell = (command) => spawn('sh', ['-c', command]);
+const source = () => Readable.from([1, 2]).map(later);
+const sink = (options) =>
+  new Writable({ objectMode: true, write: (_c, _e, done) => done(), ...options });
+const failsToFlush = () => sink({ final: (done) => void failLater().catch(done) });
+const endless = (destination) => new PassThrough().pipe(destination);
+
+/** Has the methods by which the library recognizes one of RxJS. */
+class Observable {
+  subscribe() {}
+  pipe() {}
+  forEach() {}
+}
+
+async function endedChild() {
+  const child = shell('exit 1');
+  await once(child, 'exit');
+  return child;
+}
 
 async function leaveMark() {
   const found = marks.getStore();
@@ -47,6 +68,41 @@ export const ENDINGS = {
   'bury and error': [() => group(new Bury('no'), new Error('real')), /^failed .*real/],
   'empty group': [() => group(), 'failed '],
   'skip as a cause': [() => fail(new Error('real', { cause: new Skip() })), 'failed real'],
+  'verdicts in an array': [
+    () => Promise.all([1, snooze(), later(new Retry('busy'))]),
+    /^failed .*busy/,
+  ],
+  'snooze in an array': [() => [new Skip(), snooze()], 'delayed'],
+  'settled verdict': [() => Promise.allSettled([fail(), fail(new Bury('no'))]), 'buried no'],
+  'settled group': [
+    () => Promise.allSettled([group(snooze(), new Error('real'))]),
+    /^failed .*real/,
+  ],
+  'settled error': [() => Promise.allSettled([fail()]), 'finished undefined'],
+  'class Retry': [() => Retry, /^failed .*(Retry|retried)/],
+  'class Bury in an array': [() => [1, Bury], /^buried/],
+  'class in an object': [() => ({ Bury }), 'finished undefined'],
+  'async function': [() => async () => {}, /^failed .*a function, whose code has not run/],
+  'plain function': [() => () => {}, 'finished undefined'],
+  Observable: [() => new Observable(), /^failed .*lastValueFrom/],
+  Subject: [() => Object.assign(new Observable(), { next() {} }), 'finished undefined'],
+  'unread stream': [source, /^failed .*a stream, whose code has not run/],
+  'iterator of promises': [() => new Map([[1, later(5)]]).values(), 'finished [5]'],
+  'iterator that fails': [() => new Set([failLater()]).values(), 'failed on purpose'],
+  'child that fails': [
+    () => [shell('exit 3')],
+    'failed the child process sh ended with the exit code 3',
+  ],
+  'child that is missing': [() => later('/nonexistent').then(spawn), /^failed .*ENOENT/],
+  'child with much output': [() => shell('head -c 1000000 /dev/zero'), 'finished undefined'],
+  'child that has ended': [endedChild, 'finished undefined'],
+  'child in an object': [() => ({ child: shell('exit 1') }), 'finished undefined'],
+  pipe: [() => source().pipe(sink()), 'finished undefined'],
+  'pipe that stays open': [() => source().pipe(sink(), { end: false }), 'finished undefined'],
+  'pipe that fails': [() => source().pipe(failsToFlush()), 'failed on purpose'],
+  'pipeline that fails': [() => pipeline(source(), failsToFlush(), () => {}), 'failed on purpose'],
+  'standard output': [() => endless(process.stdout), 'finished undefined'],
+  'idle stream': [() => new PassThrough(), 'finished undefined'],
   'first mark': [leaveMark, 'finished "clean"'],
   'second mark': [leaveMark, 'finished "clean"'],
 };

@@ -7,7 +7,7 @@ import { once } from 'node:events';
 import { after, before, test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { runInNewContext } from 'node:vm';
-import { Client, FakeHoldfast, Return, Worker } from '../dist/index.mjs';
+import { Client, FakeHoldfast, Return, Skip, Worker } from '../dist/index.mjs';
 import { startCluster, until } from './cluster.mjs';
 import handle, { ENDINGS, LATE_ENDINGS } from './unclear_endings.mjs';
 
@@ -136,6 +136,11 @@ test('the job waits for the other promises after one has failed', async () => {
   };
   const { left } = await drainOne(() => [Promise.reject(new Error('first')), slow()]);
   assert.deepEqual([ended, left.failures], [true, 1]);
+});
+
+test('a Skip among the results does not make middleware roll back the others', async () => {
+  const value = [1, new Skip()];
+  assert.deepEqual(await drainOne(() => value), { result: value, left: undefined });
 });
 
 test('values replace their promises in a copy, which keeps cycles and unchanged parts', async () => {
