@@ -11,17 +11,19 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
 var (
 	// The URLs of SQLAlchemy, GeoDjango, JDBC and R2DBC begin differently.
 	driverScheme = regexp.MustCompile(
-		`^(jdbc:|r2dbc:(pool:)?)?(postgres|postgresql|postgis)(\+\w+)?://`)
+		`^(jdbc:|r2dbcs?:(pool:)?)?(postgres|postgresql|postgis)(\+\w+)?://`)
 	// JDBC's form for a database on this machine.
 	shortJDBC = regexp.MustCompile(`^jdbc:postgresql:/?`)
 	// Like libpq, this lets the password contain a question mark.
 	beforeQuery = regexp.MustCompile(`^postgres://([^@/]*@)?[^?]*`)
+	tlsMode     = regexp.MustCompile(`(?i)(^|[&;])sslmode=`)
 	// JDBC's TLS factories that only follow sslmode.
 	plainFactory = regexp.MustCompile(`\.(NonValidating|LibPQ)Factory$`)
 	// JDBC has about a hundred parameters in this style, and PostgreSQL has the three below.
@@ -64,13 +66,18 @@ func parseDatabase(text string) (*pgxpool.Config, error) {
 	if n := len(text); n > 1 && (text[0] == '"' || text[0] == '\'') && text[n-1] == text[0] {
 		text = text[1 : n-1] // Docker's --env-file keeps quotes.
 	}
+	needsTLS := strings.HasPrefix(text, "r2dbcs:")
 	text = driverScheme.ReplaceAllString(text, "postgres://")
 	text = shortJDBC.ReplaceAllString(text, "postgres://localhost/")
 	if text == "" {
 		return nil, errors.New("no database is set; use DATABASE_URL or --database")
 	}
-	if head := beforeQuery.FindString(text); head != "" && head != text {
-		query, err := translateQuery(text[len(head)+1:])
+	if head := beforeQuery.FindString(text); head != "" && (head != text || needsTLS) {
+		query := strings.TrimPrefix(text[len(head):], "?")
+		if needsTLS && !tlsMode.MatchString(query) {
+			query = "sslmode=verify-full&" + query // The default of R2DBC's driver.
+		}
+		query, err := translateQuery(query)
 		if err != nil {
 			return nil, err
 		}
@@ -83,6 +90,10 @@ func parseDatabase(text string) (*pgxpool.Config, error) {
 	if err != nil || isMisread(config.ConnConfig) {
 		return nil, errDatabase
 	}
+	if needsTLS && allowsPlainText(config.ConnConfig) {
+		return nil, errors.New("the scheme r2dbcs asks for TLS, but the database URL allows plain " +
+			"text; remove its sslMode, or use the scheme r2dbc")
+	}
 	if !strings.Contains(text, "pool_max_conns") {
 		config.MaxConns = 4
 	}
@@ -92,6 +103,11 @@ func parseDatabase(text string) (*pgxpool.Config, error) {
 	conn.ConnectTimeout = cmp.Or(conn.ConnectTimeout, 10*time.Second)
 	adaptParams(conn.RuntimeParams)
 	return config, nil
+}
+
+func allowsPlainText(config *pgx.ConnConfig) bool {
+	isPlain := func(other *pgconn.FallbackConfig) bool { return other.TLSConfig == nil }
+	return config.TLSConfig == nil || slices.ContainsFunc(config.Fallbacks, isPlain)
 }
 
 // translateQuery rewrites the query of another driver's URL for pgx.

@@ -100,19 +100,34 @@ func TestURLThatAsksForTLSGetsItOrAnError(t *testing.T) {
 		"ssl=please": "error", "socketFactory=a.B": "error", "ssl=true&sslfactory=a.B": "error",
 		"ssl=false": "optional", "ssl=disable": "optional",
 	} {
-		got := "error"
-		if config, err := parseDatabase("jdbc:postgresql://127.0.0.1/shop?" + query); err == nil {
-			switch conn := config.ConnConfig; {
-			case conn.TLSConfig == nil || len(conn.Fallbacks) > 0:
-				got = "optional"
-			case conn.TLSConfig.InsecureSkipVerify:
-				got = "encrypted"
-			default:
-				got = "verified"
-			}
-		}
-		if got != want {
+		if got := protection("jdbc:postgresql://127.0.0.1/shop?" + query); got != want {
 			t.Errorf("%s gives %s, not %s", query, got, want)
 		}
 	}
+}
+
+func TestSecureSchemeOfR2DBCGetsTLSOrAnError(t *testing.T) {
+	for query, want := range map[string]string{
+		"": "verified", "?maxSize=5": "verified", "?ssl=true": "verified", "?ssl=false": "verified",
+		"?sslMode=require": "encrypted", "?sslMode=disable": "error", "?sslMode=prefer": "error",
+	} {
+		for _, scheme := range []string{"r2dbcs:postgresql", "r2dbcs:pool:postgres"} {
+			if got := protection(scheme + "://app:p@127.0.0.1/shop" + query); got != want {
+				t.Errorf("%s with %q gives %s, not %s", scheme, query, got, want)
+			}
+		}
+	}
+}
+
+func protection(url string) string {
+	config, err := parseDatabase(url)
+	switch {
+	case err != nil:
+		return "error"
+	case config.ConnConfig.TLSConfig == nil || len(config.ConnConfig.Fallbacks) > 0:
+		return "optional"
+	case config.ConnConfig.TLSConfig.InsecureSkipVerify:
+		return "encrypted"
+	}
+	return "verified"
 }
