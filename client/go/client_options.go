@@ -21,6 +21,7 @@ type ClientOption func(*settings) error
 type settings struct {
 	timeout time.Duration
 	tls     *tls.Config
+	nilTLS  bool // WithTLS was called with nil.
 	token   tokenSource
 	codec   Codec
 	logger  *slog.Logger // Nil: the default.
@@ -45,8 +46,12 @@ func WithTimeout(timeout time.Duration) ClientOption {
 }
 
 // WithTLS turns TLS on. An empty config trusts the system's authorities, and nil changes nothing.
+// If nil leaves a token without TLS, [Connect] logs a warning, even for endpoints on this machine.
 func WithTLS(config *tls.Config) ClientOption {
-	return func(s *settings) error { s.tls = cmp.Or(config.Clone(), s.tls); return nil }
+	return func(s *settings) error {
+		s.tls, s.nilTLS = cmp.Or(config.Clone(), s.tls), config == nil
+		return nil
+	}
 }
 
 // WithCAFile turns TLS on, and trusts only the authorities in a PEM file. Put it after [WithTLS].

@@ -17,8 +17,10 @@ const followUpsMax = 100
 // FollowUp names a job that is added exactly once if this attempt succeeds. It does not block. It
 // returns [ErrInvalid] for a queue name, data or options that no server accepts, beyond 100
 // follow-ups, and after the job's end. So call it before any work that must not be repeated.
-// If no server would accept the follow-up, or [JSON] would lose some of its data, the job fails
-// even if the handler then returns nil or [Skip].
+//
+// If the follow-up breaks a rule of the server, or [JSON] would lose some of its data, the job
+// fails even if the handler then returns nil or [Skip]. After any other error, such as one of the
+// codec, the handler may fall back on something else. The job is then done, with a warning.
 func (j *RawJob) FollowUp(ctx context.Context, queue string, data any, options ...JobOption) error {
 	// A job from NewJob has no queue, and its handler may use that empty name or add a suffix.
 	isDerived := j.Queue == "" && (queue == "" || strings.HasPrefix(queue, "-"))

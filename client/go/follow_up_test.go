@@ -3,6 +3,7 @@ package holdfast_test
 import (
 	"context"
 	"errors"
+	"math"
 	"strconv"
 	"strings"
 	"testing"
@@ -121,4 +122,14 @@ func TestIgnoredErrorOfTheCodecInAFollowUpIsLogged(t *testing.T) {
 	})
 	equal(t, got, holdfast.Done)
 	equal(t, log.count("without a follow-up that was rejected"), 1)
+}
+
+func TestHandlerMayReplaceAFollowUpThatItCouldNotAdd(t *testing.T) {
+	f := start(t)
+	got, _ := f.outcome("q", 1, holdfast.WorkerOptions{}, func(ctx context.Context, j *intJob) error {
+		is(t, j.FollowUp(ctx, "next", math.NaN()), holdfast.ErrInvalid, "NaN")
+		is(t, j.FollowUp(ctx, "next", 0, holdfast.TTL(1)), holdfast.ErrInvalid)
+		return j.FollowUp(ctx, "next", 0)
+	})
+	equal(t, got, holdfast.Done)
 }

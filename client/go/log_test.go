@@ -63,6 +63,10 @@ func TestPlainTokenForAnotherMachineLogsOneWarning(t *testing.T) {
 	equal(t, warnings("127.0.0.2,[::1],[::ffff:127.0.0.1],LocalHost", token), 0)
 	equal(t, warnings("node.invalid", holdfast.WithToken("")), 0)
 	equal(t, warnings("node.invalid", token, encrypt), 0)
+	equal(t, warnings("127.0.0.1", token, holdfast.WithTLS(nil)), 1)
+	equal(t, warnings("node.invalid", holdfast.WithTLS(nil), source), 1)
+	equal(t, warnings("127.0.0.1", holdfast.WithTLS(nil)), 0)
+	equal(t, warnings("127.0.0.1", token, encrypt, holdfast.WithTLS(nil)), 0)
 }
 
 func TestRequestForTLSNeverGivesPlainText(t *testing.T) {

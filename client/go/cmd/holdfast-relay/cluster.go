@@ -27,8 +27,13 @@ func (s *settings) connect() (*holdfast.Client, error) {
 		token = holdfast.WithTokenFunc(s.readToken)
 	}
 	// The relay sets a shorter deadline for each call, by its size.
-	return holdfast.Connect(s.endpoint, token, holdfast.WithTLS(encryption),
-		holdfast.WithLogger(s.Logger), holdfast.WithTimeout(2*time.Minute))
+	options := []holdfast.ClientOption{
+		token, holdfast.WithLogger(s.Logger), holdfast.WithTimeout(2 * time.Minute),
+	}
+	if encryption != nil {
+		options = append(options, holdfast.WithTLS(encryption))
+	}
+	return holdfast.Connect(s.endpoint, options...)
 }
 
 // readToken runs for each call, so a token can be replaced without a restart.
