@@ -22,12 +22,16 @@ record JsonCodec(ObjectMapper mapper) implements Codec {
     var own = new SimpleModule("holdfast")
         .setSerializerModifier(new LossChecks())
         .setDeserializerModifier(new NegativeDurations());
+    RelativePaths.addTo(own);
     // An image from jlink may lack this module.
     if (ModuleLayer.boot().findModule("java.sql").isPresent()) {
       SqlTimestamps.addTo(own);
+      SqlDates.addTo(own);
     }
     return new ObjectMapper()
         .registerModules(new JavaTimeModule(), new Jdk8Module(), new Jackson3Annotations(), own)
+        .registerModule(
+            new SimpleModule("holdfast-fields").setDeserializerModifier(new MiscasedFields()))
         .disable(SerializationFeature.WRITE_DATES_AS_TIMESTAMPS)
         .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
         .disable(DeserializationFeature.ADJUST_DATES_TO_CONTEXT_TIME_ZONE)
@@ -56,7 +60,7 @@ record JsonCodec(ObjectMapper mapper) implements Codec {
     } else if (type == ByteString.class) {
       return ByteString.copyFrom(body);
     }
-    try (var parser = new ExactNumbers(mapper.createParser(body))) {
+    try (var parser = new FloatRange(new ExactNumbers(mapper.createParser(body)))) {
       return mapper.readValue(parser, mapper.constructType(type));
     }
   }

@@ -35,7 +35,8 @@ final class LossChecks extends BeanSerializerModifier {
     boolean isBean = chosen instanceof BeanSerializerBase;
     // The module for Optional would also consume streams, which may be endless.
     if (BaseStream.class.isAssignableFrom(type)
-        || isBean && (isOpaque(type) || showsOnlyFlags(config, bean))) {
+        || isBean && (isOpaque(type) || showsOnlyFlags(config, bean)
+            || hidesElements(config, bean))) {
       return new Rejection();
     }
     return chosen;
@@ -63,6 +64,26 @@ final class LossChecks extends BeanSerializerModifier {
             .anyMatch(field -> holdsContents(config, field));
   }
 
+  /** Returns whether an Iterable has objects in a field, and no property that could show them. */
+  private static boolean hidesElements(SerializationConfig config, BeanDescription bean) {
+    if (!Iterable.class.isAssignableFrom(bean.getBeanClass()) || bean.findAnyGetter() != null) {
+      return false;
+    }
+    List<BeanPropertyDefinition> shown =
+        bean.findProperties().stream().filter(BeanPropertyDefinition::couldSerialize).toList();
+    return shown.stream().noneMatch(LossChecks::mayShowElements)
+        && StreamSupport.stream(bean.getClassInfo().fields().spliterator(), false)
+            .filter(field -> !field.getType().isPrimitive() && holdsContents(config, field))
+            .map(AnnotatedField::getName)
+            .anyMatch(name -> shown.stream().noneMatch(one -> one.getInternalName().equals(name)));
+  }
+
+  private static boolean mayShowElements(BeanPropertyDefinition property) {
+    JavaType type = property.getPrimaryType();
+    return type.isContainerType() || type.isTypeOrSubTypeOf(Iterable.class)
+        || !property.hasField() && (property.couldDeserialize() || property.isExplicitlyIncluded());
+  }
+
   private static boolean isReadOnlyFlag(BeanPropertyDefinition property) {
     Class<?> type = property.getRawPrimaryType(); // org.json also shows the class of its map.
     return (type == boolean.class || type == Class.class) && property.hasGetter()
@@ -78,7 +99,7 @@ final class LossChecks extends BeanSerializerModifier {
         && !config.getAnnotationIntrospector().hasIgnoreMarker(field);
   }
 
-  private static final class Rejection extends JsonSerializer<Object> {
+  static final class Rejection extends JsonSerializer<Object> {
     @Override
     public void serialize(Object value, JsonGenerator output, SerializerProvider provider)
         throws IOException {
@@ -87,7 +108,7 @@ final class LossChecks extends BeanSerializerModifier {
     }
   }
 
-  /** Jackson writes a key with toString(), which may show only its class and its hash code. */
+  /** Jackson writes a key with toString(), whose default forms no reader can turn back. */
   private static final class KeyWithText extends JsonSerializer<Object> {
     private final JsonSerializer<Object> byText;
 
@@ -99,8 +120,10 @@ final class LossChecks extends BeanSerializerModifier {
     public void serialize(Object key, JsonGenerator output, SerializerProvider provider)
         throws IOException {
       String name = key.getClass().getName();
-      if (!(key instanceof byte[])
-          && key.toString().equals(name + "@" + Integer.toHexString(key.hashCode()))) {
+      String text = key.toString();
+      if (key instanceof Record && text.startsWith(key.getClass().getSimpleName() + "[")
+          || !(key instanceof byte[])
+              && text.equals(name + "@" + Integer.toHexString(key.hashCode()))) {
         throw JsonMappingException.from(
             output, "JSON would lose the contents of a " + name + " as a key; use text for keys");
       }

@@ -1,7 +1,9 @@
 package io.holdfast;
 
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.IdentityHashMap;
+import java.util.Iterator;
 import java.util.Map;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
@@ -17,6 +19,7 @@ import java.util.concurrent.TimeoutException;
  */
 final class ReturnedWork {
   private static final int DEPTH_MAX = 1000; // as in Jackson
+  private static final int ITERATIONS_MAX = 1_000_000;
 
   private final Duration grace;
   // Each container is opened once, which also ends cycles.
@@ -24,6 +27,7 @@ final class ReturnedWork {
   private Deadline graceEnd;
   private boolean interrupted;
   private Throwable error;
+  private int iterations;
 
   private ReturnedWork(Job<?> job, Duration grace) {
     this.grace = grace;
@@ -73,13 +77,13 @@ final class ReturnedWork {
   }
 
   private Object resolveParts(Shape shape, Object container, int depth)
-      throws IllegalAccessException {
+      throws IllegalAccessException, ExecutionException {
     Object known = replacements.putIfAbsent(container, container);
     if (known != null) {
       return known;
     }
-    Object[] parts = shape.open(container);
-    boolean changed = false;
+    boolean changed = shape == Shape.SEQUENCE;
+    Object[] parts = changed || shape == Shape.ITERABLE ? drain(container) : shape.open(container);
     for (int i = 0; i < parts.length; i++) {
       Object part = resolve(parts[i], depth);
       changed |= part != parts[i];
@@ -91,6 +95,23 @@ final class ReturnedWork {
     Object replacement = shape.refill(container, parts);
     replacements.put(container, replacement);
     return replacement;
+  }
+
+  /** Runs lazy work. After an error, it returns the earlier elements, which may be futures. */
+  private Object[] drain(Object sequence) {
+    var parts = new ArrayList<Object>();
+    try {
+      for (Iterator<?> rest = Shape.iterate(sequence); rest.hasNext(); iterations++) {
+        if (iterations == ITERATIONS_MAX) {
+          throw new IllegalStateException("the handler returned iterators with over 1,000,000 "
+              + "elements, such as a " + sequence.getClass().getName());
+        }
+        parts.add(rest.next());
+      }
+    } catch (Exception | Error thrown) {
+      error = Verdicts.stronger(error, Verdicts.decisive(thrown));
+    }
+    return parts.toArray();
   }
 
   private Object get(Object work) throws ExecutionException, InterruptedException {

@@ -5,6 +5,7 @@ import com.fasterxml.jackson.databind.JavaType;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.JsonSerializer;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.ObjectReader;
 import com.fasterxml.jackson.databind.SerializerProvider;
 import com.fasterxml.jackson.databind.module.SimpleModule;
 import com.fasterxml.jackson.databind.node.ArrayNode;
@@ -44,7 +45,7 @@ final class TypedJsonCodec implements Codec {
   TypedJsonCodec() {
     var module = new SimpleModule("holdfast-typed");
     add(module, Instant.class, "datetime", Instant::toString);
-    add(module, Date.class, "datetime", date -> instantOf(date).toString());
+    add(module, Date.class, "datetime", TypedJsonCodec::textOf);
     add(module, OffsetDateTime.class, "datetime", DateTimeFormatter.ISO_OFFSET_DATE_TIME::format);
     add(module, ZonedDateTime.class, TypedJsonCodec::zoned);
     module.setDeserializerModifier(Regions.READERS);
@@ -69,8 +70,11 @@ final class TypedJsonCodec implements Codec {
       var regions = new Regions();
       JsonNode tree = untag(readTree(body), regions);
       JavaType target = mapper.constructType(type);
-      return target.isTypeOrSubTypeOf(JsonNode.class) ? mapper.treeToValue(tree, target)
-          : mapper.reader().withAttribute(Regions.class, regions).treeToValue(tree, target);
+      if (target.isTypeOrSubTypeOf(JsonNode.class)) {
+        return mapper.treeToValue(tree, target);
+      }
+      ObjectReader reader = mapper.reader().withAttribute(Regions.class, regions);
+      return reader.readValue(new FloatRange(reader.treeAsTokens(tree)), target);
     } catch (NumberFormatException error) {
       throw new IOException("the body has an invalid decimal or bigint", error);
     }
@@ -81,9 +85,12 @@ final class TypedJsonCodec implements Codec {
   }
 
   /** Only a java.sql.Timestamp has more than milliseconds, and its siblings lack toInstant. */
-  private static Instant instantOf(Date date) {
-    return date.getClass().getName().equals("java.sql.Timestamp")
-        ? date.toInstant() : Instant.ofEpochMilli(date.getTime());
+  private static String textOf(Date date) {
+    return switch (date.getClass().getName()) {
+      case "java.sql.Timestamp" -> date.toInstant().toString();
+      case "java.sql.Date" -> SqlDates.withLocalOffset(date);
+      default -> Instant.ofEpochMilli(date.getTime()).toString();
+    };
   }
 
   private static <T> void add(

@@ -4,8 +4,8 @@ import io.holdfast.v1.ReleaseRequest;
 import java.time.Duration;
 
 /**
- * A handler or middleware throws this to decide what happens to its job. Each method returns a
- * copy. Durations are cut to the server's range, so one that lies in the past means now.
+ * A handler or middleware throws or returns this to decide what happens to its job. Each method
+ * returns a copy. Durations are cut to the server's range, so one that lies in the past means now.
  *
  * <p>A verdict also counts after a cancellation, and as the cause of another exception. A real
  * error beside it wins, such as one that it has suppressed. Among several verdicts, the order is
@@ -40,7 +40,10 @@ public final class Verdict extends RuntimeException {
     return new Verdict(Ending.BURIED, reason, null, ReleaseRequest.newBuilder());
   }
 
-  /** Deletes the job as done, without the rest of the work. */
+  /**
+   * Deletes the job as done, without the rest of the work. Return it from a method whose
+   * transaction must commit: throwing it rolls the transaction back, and the job is still done.
+   */
   public static Verdict skip() {
     return new Verdict(Ending.DONE, "skipped", null, ReleaseRequest.newBuilder());
   }

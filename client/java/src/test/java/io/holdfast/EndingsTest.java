@@ -52,6 +52,15 @@ class EndingsTest extends WithNode {
   }
 
   @Test
+  void returnedSkipCountsEvenAfterATimeout() {
+    Worker.builder(hf).on(queue, String.class, job -> {
+      await(job::isCancelled);
+      return Verdict.skip();
+    }).timeout(Duration.ofMillis(300)).maxAttempts(1).build().start();
+    assertNull(call("x"));
+  }
+
+  @Test
   void workThatIsNoFutureFailsTheJob() {
     worker(job -> new ProcessBuilder("true").start()).maxAttempts(1).build().start();
     expectFailure("x", "is no Future");
