@@ -1,7 +1,7 @@
 // How the data of a job becomes its body, and back.
 
 import { types } from 'node:util';
-import { checkWholeNumbers } from './json_numbers';
+import { guardWholeNumbers } from './json_numbers';
 import { type Extension, toJsonText } from './json_text';
 import { show } from './values';
 
@@ -37,9 +37,7 @@ export const PLAIN_JSON: Codec = {
   encode: (value) => copyOfBytes(value) ?? Buffer.from(toJsonText(value)),
   decode(bytes) {
     const text = bytes.toString('utf8');
-    const value: unknown = JSON.parse(text);
-    checkWholeNumbers(text);
-    return value;
+    return guardWholeNumbers(JSON.parse(text), text);
   },
 };
 
@@ -118,7 +116,8 @@ export class TypedJson implements Codec {
   }
 
   static decode(bytes: Uint8Array): unknown {
-    return revive(PLAIN_JSON.decode(toBuffer(bytes)));
+    const text = toBuffer(bytes).toString('utf8');
+    return guardWholeNumbers(revive(JSON.parse(text)), text);
   }
 
   encode(value: unknown): Buffer {

@@ -58,8 +58,13 @@ test('a whole number that would lose digits fails the decoding', async () => {
   const read = async (text) => (await arriving(Buffer.from(text))).data;
   const lossy = ['9007199254740993', '{"id": -9223372036854775807}', '["\\\\",9007199254740993]'];
   for (const text of [...lossy, '9'.repeat(400)]) {
-    await assert.rejects(read(text), /^RangeError: the number 9.*TypedJson/);
+    const readAll = async () => JSON.stringify(await read(text));
+    await assert.rejects(readAll, /^RangeError: the number 9.*TypedJson/);
   }
+  const partly = await read('{"to": "anna", "id": 9007199254740993}');
+  assert.equal(partly.to, 'anna');
+  partly.id = 7;
+  assert.deepEqual(partly, { to: 'anna', id: 7 });
   const exact = [2n ** 53n, 2n ** 60n, 10n ** 23n].map(String);
   const others = ['0.9007199254740993', '9007199254740993.5', '9007199254740993e2'];
   for (const text of [...exact, ...others, '"\\" 9007199254740993"']) {
