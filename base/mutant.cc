@@ -168,6 +168,21 @@ constexpr std::array kNames = std::to_array<std::string_view>({
     "ParcelWithoutTargetLost",
     "ChainForgetsFirstJob",
     "RenewedJobKeepsTtl",
+    "SickLeaderStays",
+    "SickNodeLeadsAgain",
+    "SlowDisksLookSick",
+    "SickNodeReadsItself",
+    "NoDetours",
+    "SilentLinkStays",
+    "BalanceByOwnView",
+    "ReserveAwaitsAllShards",
+    "LeaseTimeStandsStill",
+    "StuckLeaderKeepsCalls",
+    "OwnDiskDropsResults",
+    "TasksNeedFirstShard",
+    "ReadErrorIsHarmless",
+    "DamageForgotten",
+    "RebuildNeedsNoMajority",
 });
 static_assert(kNames.size() == static_cast<size_t>(Mutant::kCount));
 

@@ -187,6 +187,22 @@ enum class Mutant : uint8_t {
   kParcelWithoutTargetLost,  // a parcel whose target is missing is dropped
   kChainForgetsFirstJob,     // a second dead letter names only the first letter
   kRenewedJobKeepsTtl,       // a move that renews a job keeps its ttl
+  // --- faults that never heal
+  kSickLeaderStays,         // a leader with a sick disk keeps its shards
+  kSickNodeLeadsAgain,      // it gets them back while its disk is sick
+  kSlowDisksLookSick,       // a slow disk is not compared with the others
+  kSickNodeReadsItself,     // its clients wait for its own replicas
+  kNoDetours,               // nodes use only their direct links
+  kSilentLinkStays,         // a link that drops packets is left to time out
+  kBalanceByOwnView,        // turns to lead depend on who seems to be up
+  kReserveAwaitsAllShards,  // a stopped shard holds up a reserve of others
+  kLeaseTimeStandsStill,    // a delay on the way does not shorten a lease
+  kStuckLeaderKeepsCalls,   // a leader that cannot commit never responds
+  kOwnDiskDropsResults,     // one full disk costs results
+  kTasksNeedFirstShard,     // all bulk tasks are stored in shard 0
+  kReadErrorIsHarmless,     // a bad sector does not stop the node
+  kDamageForgotten,         // a damaged node serves again after a restart
+  kRebuildNeedsNoMajority,  // damaged data is set aside at once
   kCount,
 };
 

@@ -424,6 +424,7 @@ struct CatalogWrite {
 // rows' new version. Codes: kRecordChanged, kCatalogFull.
 struct PutCatalogCommand {
   std::vector<CatalogWrite> writes;
+  ShardId shard = {};  // only for routing, so it is not encoded
 };
 
 inline constexpr size_t kScheduleNameBytesMax = 200;

@@ -31,7 +31,7 @@ using FeatureLevel = StrongInt<struct FeatureLevelTag, uint32_t>;
 
 inline constexpr FeatureLevel kFirstLevel(1);
 // What this build understands. At most 255: a command has one byte for it.
-inline constexpr FeatureLevel kNewestLevel(6);
+inline constexpr FeatureLevel kNewestLevel(7);
 
 // Replicas compare their states at marked entries (MarkStateCommand).
 inline constexpr FeatureLevel kLevelOfStateMarks(2);
@@ -105,6 +105,8 @@ inline constexpr FeatureLevel kLevelOfLateLeases(6);
 inline constexpr FeatureLevel kLevelOfForgottenKeys(6);
 // Parcels can require their target, dead letters can go on, and a move can renew its jobs.
 inline constexpr FeatureLevel kLevelOfLetterRules(6);
+// A bulk task is stored in the shard of its queue, and not in shard 0.
+inline constexpr FeatureLevel kLevelOfShardedTasks(7);
 
 }  // namespace holdfast
 

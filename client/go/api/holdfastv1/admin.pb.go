@@ -926,7 +926,16 @@ type NodeStatus struct {
 	// is older than this field.
 	TimeZoneRelease string `protobuf:"bytes,10,opt,name=time_zone_release,json=timeZoneRelease,proto3" json:"time_zone_release,omitempty"`
 	// Its zone. Empty: it has none.
-	Zone          string `protobuf:"bytes,11,opt,name=zone,proto3" json:"zone,omitempty"`
+	Zone string `protobuf:"bytes,11,opt,name=zone,proto3" json:"zone,omitempty"`
+	// True if its disk hangs, or is much slower than those of the other nodes. It then hands over its
+	// shards, and its copies do not count as healthy.
+	DiskSick bool `protobuf:"varint,12,opt,name=disk_sick,json=diskSick,proto3" json:"disk_sick,omitempty"`
+	// The nodes that it reaches only through other nodes, because the direct link is broken.
+	// Ascending.
+	BrokenLinks []uint64 `protobuf:"varint,13,rep,packed,name=broken_links,json=brokenLinks,proto3" json:"broken_links,omitempty"`
+	// Damage that it has found in its data, as a sentence. Only a single node still runs then. Empty:
+	// none.
+	Damage        string `protobuf:"bytes,14,opt,name=damage,proto3" json:"damage,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1034,6 +1043,27 @@ func (x *NodeStatus) GetTimeZoneRelease() string {
 func (x *NodeStatus) GetZone() string {
 	if x != nil {
 		return x.Zone
+	}
+	return ""
+}
+
+func (x *NodeStatus) GetDiskSick() bool {
+	if x != nil {
+		return x.DiskSick
+	}
+	return false
+}
+
+func (x *NodeStatus) GetBrokenLinks() []uint64 {
+	if x != nil {
+		return x.BrokenLinks
+	}
+	return nil
+}
+
+func (x *NodeStatus) GetDamage() string {
+	if x != nil {
+		return x.Damage
 	}
 	return ""
 }
@@ -1565,7 +1595,7 @@ const file_holdfast_v1_admin_proto_rawDesc = "" +
 	"\x11clock_uncertainty\x18\n" +
 	" \x01(\v2\x19.google.protobuf.DurationR\x10clockUncertainty\x12\x19\n" +
 	"\bcan_stop\x18\v \x01(\bR\acanStop\x12#\n" +
-	"\rstop_obstacle\x18\f \x01(\tR\fstopObstacle\"\xb0\x03\n" +
+	"\rstop_obstacle\x18\f \x01(\tR\fstopObstacle\"\x88\x04\n" +
 	"\n" +
 	"NodeStatus\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\tR\aversion\x121\n" +
@@ -1581,7 +1611,10 @@ const file_holdfast_v1_admin_proto_rawDesc = "" +
 	"slowSyncMs\x12*\n" +
 	"\x11time_zone_release\x18\n" +
 	" \x01(\tR\x0ftimeZoneRelease\x12\x12\n" +
-	"\x04zone\x18\v \x01(\tR\x04zone\"\xea\x02\n" +
+	"\x04zone\x18\v \x01(\tR\x04zone\x12\x1b\n" +
+	"\tdisk_sick\x18\f \x01(\bR\bdiskSick\x12!\n" +
+	"\fbroken_links\x18\r \x03(\x04R\vbrokenLinks\x12\x16\n" +
+	"\x06damage\x18\x0e \x01(\tR\x06damage\"\xea\x02\n" +
 	"\rReplicaStatus\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\rR\x05shard\x12\x18\n" +
 	"\aleading\x18\x02 \x01(\bR\aleading\x12\x14\n" +

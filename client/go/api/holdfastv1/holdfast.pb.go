@@ -1877,7 +1877,10 @@ type ListQueuesRequest struct {
 	// and pages may overlap. Default: by name, without a sample.
 	Order QueueOrder `protobuf:"varint,5,opt,name=order,proto3,enum=holdfast.v1.QueueOrder" json:"order,omitempty"`
 	// Only queues whose names contain this, ignoring case. 0..200 bytes. Empty: all.
-	Search        string `protobuf:"bytes,6,opt,name=search,proto3" json:"search,omitempty"`
+	Search string `protobuf:"bytes,6,opt,name=search,proto3" json:"search,omitempty"`
+	// True: leaves out the queues of shards that are unavailable, and names those in
+	// missing_shards. Default: false, and the call then fails with UNAVAILABLE.
+	AllowPartial  bool `protobuf:"varint,7,opt,name=allow_partial,json=allowPartial,proto3" json:"allow_partial,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1954,6 +1957,13 @@ func (x *ListQueuesRequest) GetSearch() string {
 	return ""
 }
 
+func (x *ListQueuesRequest) GetAllowPartial() bool {
+	if x != nil {
+		return x.AllowPartial
+	}
+	return false
+}
+
 // From ListQueues.
 type ListQueuesResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1963,8 +1973,10 @@ type ListQueuesResponse struct {
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
 	// With an order or a search: how many queues match, on all pages together. Otherwise 0.
 	MatchingQueues uint64 `protobuf:"varint,3,opt,name=matching_queues,json=matchingQueues,proto3" json:"matching_queues,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// With allow_partial: the shards whose queues are missing here, ascending.
+	MissingShards []uint32 `protobuf:"varint,4,rep,packed,name=missing_shards,json=missingShards,proto3" json:"missing_shards,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListQueuesResponse) Reset() {
@@ -2016,6 +2028,13 @@ func (x *ListQueuesResponse) GetMatchingQueues() uint64 {
 		return x.MatchingQueues
 	}
 	return 0
+}
+
+func (x *ListQueuesResponse) GetMissingShards() []uint32 {
+	if x != nil {
+		return x.MissingShards
+	}
+	return nil
 }
 
 // For DeleteQueue.
@@ -2217,7 +2236,10 @@ type ListBatchesRequest struct {
 	PageToken string `protobuf:"bytes,4,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	// True: the node answers from its own copy without asking the leader, so the answer may be out of
 	// date. Default: false, and the answer includes everything acknowledged before the call.
-	Stale         bool `protobuf:"varint,5,opt,name=stale,proto3" json:"stale,omitempty"`
+	Stale bool `protobuf:"varint,5,opt,name=stale,proto3" json:"stale,omitempty"`
+	// True: leaves out the batches of shards that are unavailable, and names those in
+	// missing_shards. Default: false, and the call then fails with UNAVAILABLE.
+	AllowPartial  bool `protobuf:"varint,6,opt,name=allow_partial,json=allowPartial,proto3" json:"allow_partial,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2287,6 +2309,13 @@ func (x *ListBatchesRequest) GetStale() bool {
 	return false
 }
 
+func (x *ListBatchesRequest) GetAllowPartial() bool {
+	if x != nil {
+		return x.AllowPartial
+	}
+	return false
+}
+
 // From ListBatches.
 type ListBatchesResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2294,6 +2323,8 @@ type ListBatchesResponse struct {
 	Batches []*Batch `protobuf:"bytes,1,rep,name=batches,proto3" json:"batches,omitempty"`
 	// For the next page. Empty: there is none. Opaque.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
+	// With allow_partial: the shards whose batches are missing here, ascending.
+	MissingShards []uint32 `protobuf:"varint,3,rep,packed,name=missing_shards,json=missingShards,proto3" json:"missing_shards,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2340,6 +2371,13 @@ func (x *ListBatchesResponse) GetNextPageToken() string {
 		return x.NextPageToken
 	}
 	return ""
+}
+
+func (x *ListBatchesResponse) GetMissingShards() []uint32 {
+	if x != nil {
+		return x.MissingShards
+	}
+	return nil
 }
 
 // For CancelBatch.
@@ -2516,7 +2554,7 @@ const file_holdfast_v1_holdfast_proto_rawDesc = "" +
 	"\x17GetQueueDefaultsRequest\x12\x14\n" +
 	"\x05stale\x18\x01 \x01(\bR\x05stale\"Y\n" +
 	"\x1aUpdateQueueDefaultsRequest\x12;\n" +
-	"\fretry_policy\x18\x01 \x01(\v2\x18.holdfast.v1.RetryPolicyR\vretryPolicy\"\xc4\x01\n" +
+	"\fretry_policy\x18\x01 \x01(\v2\x18.holdfast.v1.RetryPolicyR\vretryPolicy\"\xe9\x01\n" +
 	"\x11ListQueuesRequest\x12\x1b\n" +
 	"\tpage_size\x18\x01 \x01(\rR\bpageSize\x12\x1d\n" +
 	"\n" +
@@ -2524,11 +2562,13 @@ const file_holdfast_v1_holdfast_proto_rawDesc = "" +
 	"\x06prefix\x18\x03 \x01(\tR\x06prefix\x12\x14\n" +
 	"\x05stale\x18\x04 \x01(\bR\x05stale\x12-\n" +
 	"\x05order\x18\x05 \x01(\x0e2\x17.holdfast.v1.QueueOrderR\x05order\x12\x16\n" +
-	"\x06search\x18\x06 \x01(\tR\x06search\"\x91\x01\n" +
+	"\x06search\x18\x06 \x01(\tR\x06search\x12#\n" +
+	"\rallow_partial\x18\a \x01(\bR\fallowPartial\"\xb8\x01\n" +
 	"\x12ListQueuesResponse\x12*\n" +
 	"\x06queues\x18\x01 \x03(\v2\x12.holdfast.v1.QueueR\x06queues\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12'\n" +
-	"\x0fmatching_queues\x18\x03 \x01(\x04R\x0ematchingQueues\"\x92\x01\n" +
+	"\x0fmatching_queues\x18\x03 \x01(\x04R\x0ematchingQueues\x12%\n" +
+	"\x0emissing_shards\x18\x04 \x03(\rR\rmissingShards\"\x92\x01\n" +
 	"\x12DeleteQueueRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1d\n" +
 	"\n" +
@@ -2540,17 +2580,19 @@ const file_holdfast_v1_holdfast_proto_rawDesc = "" +
 	"\x0fGetBatchRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
-	"\x05stale\x18\x03 \x01(\bR\x05stale\"\x9f\x01\n" +
+	"\x05stale\x18\x03 \x01(\bR\x05stale\"\xc4\x01\n" +
 	"\x12ListBatchesRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12!\n" +
 	"\fonly_running\x18\x02 \x01(\bR\vonlyRunning\x12\x1b\n" +
 	"\tpage_size\x18\x03 \x01(\rR\bpageSize\x12\x1d\n" +
 	"\n" +
 	"page_token\x18\x04 \x01(\tR\tpageToken\x12\x14\n" +
-	"\x05stale\x18\x05 \x01(\bR\x05stale\"k\n" +
+	"\x05stale\x18\x05 \x01(\bR\x05stale\x12#\n" +
+	"\rallow_partial\x18\x06 \x01(\bR\fallowPartial\"\x92\x01\n" +
 	"\x13ListBatchesResponse\x12,\n" +
 	"\abatches\x18\x01 \x03(\v2\x12.holdfast.v1.BatchR\abatches\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\">\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12%\n" +
+	"\x0emissing_shards\x18\x03 \x03(\rR\rmissingShards\">\n" +
 	"\x12CancelBatchRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name*u\n" +

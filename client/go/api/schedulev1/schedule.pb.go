@@ -661,7 +661,10 @@ type ListSchedulesRequest struct {
 	// 1..1000. 0: 100. A page may be shorter, or even empty, although more follow.
 	PageSize uint32 `protobuf:"varint,2,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	// The next_page_token of the previous page. Empty: the first page.
-	PageToken     string `protobuf:"bytes,3,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	PageToken string `protobuf:"bytes,3,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	// True: leaves out the schedules of shards that are unavailable, and names those in
+	// missing_shards. Default: false, and the call then fails with UNAVAILABLE.
+	AllowPartial  bool `protobuf:"varint,4,opt,name=allow_partial,json=allowPartial,proto3" json:"allow_partial,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -717,6 +720,13 @@ func (x *ListSchedulesRequest) GetPageToken() string {
 	return ""
 }
 
+func (x *ListSchedulesRequest) GetAllowPartial() bool {
+	if x != nil {
+		return x.AllowPartial
+	}
+	return false
+}
+
 // From ListSchedules.
 type ListSchedulesResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -724,6 +734,8 @@ type ListSchedulesResponse struct {
 	Schedules []*Schedule `protobuf:"bytes,1,rep,name=schedules,proto3" json:"schedules,omitempty"`
 	// Empty: this is the last page.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
+	// With allow_partial: the shards whose schedules are missing here, ascending.
+	MissingShards []uint32 `protobuf:"varint,3,rep,packed,name=missing_shards,json=missingShards,proto3" json:"missing_shards,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -770,6 +782,13 @@ func (x *ListSchedulesResponse) GetNextPageToken() string {
 		return x.NextPageToken
 	}
 	return ""
+}
+
+func (x *ListSchedulesResponse) GetMissingShards() []uint32 {
+	if x != nil {
+		return x.MissingShards
+	}
+	return nil
 }
 
 // For DeleteSchedule.
@@ -1354,15 +1373,17 @@ const file_holdfast_schedule_v1_schedule_proto_rawDesc = "" +
 	"\x04name\x18\x02 \x01(\tR\x04name\"\x83\x01\n" +
 	"\x13GetScheduleResponse\x12:\n" +
 	"\bschedule\x18\x01 \x01(\v2\x1e.holdfast.schedule.v1.ScheduleR\bschedule\x120\n" +
-	"\x05ticks\x18\x02 \x03(\v2\x1a.holdfast.schedule.v1.TickR\x05ticks\"h\n" +
+	"\x05ticks\x18\x02 \x03(\v2\x1a.holdfast.schedule.v1.TickR\x05ticks\"\x8d\x01\n" +
 	"\x14ListSchedulesRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x1b\n" +
 	"\tpage_size\x18\x02 \x01(\rR\bpageSize\x12\x1d\n" +
 	"\n" +
-	"page_token\x18\x03 \x01(\tR\tpageToken\"}\n" +
+	"page_token\x18\x03 \x01(\tR\tpageToken\x12#\n" +
+	"\rallow_partial\x18\x04 \x01(\bR\fallowPartial\"\xa4\x01\n" +
 	"\x15ListSchedulesResponse\x12<\n" +
 	"\tschedules\x18\x01 \x03(\v2\x1e.holdfast.schedule.v1.ScheduleR\tschedules\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"A\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12%\n" +
+	"\x0emissing_shards\x18\x03 \x03(\rR\rmissingShards\"A\n" +
 	"\x15DeleteScheduleRequest\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\"\x18\n" +
