@@ -20,6 +20,7 @@
 #include "base/utf8.h"
 #include "cli/follow_ups.h"
 #include "cli/job_output.h"
+#include "cli/missing_shards.h"
 #include "cli/progress.h"
 #include "cli/values.h"
 
@@ -93,6 +94,8 @@ void RunBatchList(CliContext* context, const BatchArguments& arguments) {
   request.set_queue(arguments.queue);
   request.set_only_running(arguments.running);
   request.set_stale(arguments.stale);
+  request.set_allow_partial(true);
+  MissingShards missing(context);
   nlohmann::json batches = nlohmann::json::array();
   std::vector<TableRow> rows = {
       {"QUEUE", "BATCH", "STATE", "TOTAL", "PENDING", "DONE", "FAILED", "CANCELLED", "CREATED"}};
@@ -101,6 +104,7 @@ void RunBatchList(CliContext* context, const BatchArguments& arguments) {
     request.set_page_size(std::min(left, uint32_t{1000}));
     const auto page = context->Call(&v1::Holdfast::Stub::ListBatches, request);
     if (!page.has_value()) return;
+    missing.AddFrom(*page);
     for (const v1::Batch& batch : page->batches()) {
       batches.push_back(BatchJson(batch));
       rows.push_back({Printable(batch.queue()), Printable(batch.name()), BatchStateText(batch),

@@ -35,11 +35,17 @@ ClusterHealth HealthOf(const v1::ClusterView& view) {
   int voters = 0;
   std::vector<uint64_t> lost_voters;
   std::vector<uint64_t> missing;
+  std::vector<uint64_t> sick;
+  std::vector<uint64_t> damaged;
+  std::vector<uint64_t> cut_off;
   for (const v1::Member& member : view.members()) {
     const bool is_there = member.connected() && member.has_status();
     if (!is_there && member.state() != v1::MEMBER_STATE_LEAVING) {
       missing.push_back(member.node_id());
     }
+    if (member.status().disk_sick()) sick.push_back(member.node_id());
+    if (!member.status().damage().empty()) damaged.push_back(member.node_id());
+    if (!member.status().broken_links().empty()) cut_off.push_back(member.node_id());
     if (!IsVoter(member)) continue;
     ++voters;
     if (!member.connected()) lost_voters.push_back(member.node_id());
@@ -61,6 +67,10 @@ ClusterHealth HealthOf(const v1::ClusterView& view) {
             .text = absl::StrCat(without, " of ", view.shards_size(),
                                  " shards have no leader right now")};
   }
+  if (!sick.empty()) {
+    return {.exit_code = kExitMemberMissing,
+            .text = absl::StrCat("the cluster serves, but ", NodesAre(sick), " on a sick disk")};
+  }
   if (!missing.empty()) {
     return {.exit_code = kExitMemberMissing,
             .text = absl::StrCat("the cluster serves, but ", NodesAre(missing), " missing")};
@@ -69,6 +79,15 @@ ClusterHealth HealthOf(const v1::ClusterView& view) {
     return {.exit_code = kExitMemberMissing,
             .text = absl::StrCat("the cluster serves, but a member is behind in ", behind, " of ",
                                  view.shards_size(), " shards")};
+  }
+  if (!damaged.empty()) {
+    return {.exit_code = kExitMemberMissing,
+            .text = absl::StrCat(NodesAre(damaged), " running on damaged data")};
+  }
+  if (!cut_off.empty()) {
+    return {.exit_code = kExitMemberMissing,
+            .text = absl::StrCat("the cluster serves, but ", NodesAre(cut_off),
+                                 " using a detour around a broken link")};
   }
   return {};
 }

@@ -84,6 +84,9 @@ nlohmann::json StatusJson(const v1::NodeStatus& status) {
       {"uptime", absl::FormatDuration(FromProto(status.uptime()))},
       {"disk_bytes", status.disk_bytes()},
       {"disk_free_bytes", status.disk_free_bytes()},
+      {"disk_sick", status.disk_sick()},
+      {"broken_links", std::vector(status.broken_links().begin(), status.broken_links().end())},
+      {"damage", status.damage()},
       {"warnings", std::vector<std::string>(status.warnings().begin(), status.warnings().end())},
       {"replicas", std::move(replicas)}};
 }

@@ -60,7 +60,8 @@ Health AskNode(Client* client) {
   if (node->draining()) return {.exit_code = kExitNotReady, .text = name + " is stopping"};
   if (node->ready()) return {.exit_code = kExitOk, .text = name + " serves"};
   return {.exit_code = kExitNotReady,
-          .text = name + " is not ready: it is waiting for leaders or catching up with them"};
+          .text = name +
+                  " is not ready: it is waiting for leaders, is catching up, or has a sick disk"};
 }
 
 Health AskCluster(Client* client) {

@@ -17,6 +17,7 @@
 #include "cli/group_command.h"
 #include "cli/job_output.h"
 #include "cli/label_flags.h"
+#include "cli/missing_shards.h"
 #include "cli/push_flags.h"
 #include "cli/push_output.h"
 #include "cli/values.h"
@@ -162,6 +163,8 @@ void ListQueues(CliContext* context, const QueueArguments& arguments) {
   request.set_search(arguments.search);
   request.set_prefix(arguments.prefix);
   request.set_stale(arguments.stale);
+  request.set_allow_partial(true);
+  MissingShards missing(context);
   nlohmann::json queues = nlohmann::json::array();
   uint32_t left = arguments.limit;
   do {
@@ -169,6 +172,7 @@ void ListQueues(CliContext* context, const QueueArguments& arguments) {
     const bool first = request.page_token().empty();
     const auto response = context->Call(&v1::Holdfast::Stub::ListQueues, request);
     if (!response.has_value()) return;
+    missing.AddFrom(*response);
     // An older node ignores unknown fields, and would list every queue.
     const bool is_ranked = !arguments.order.empty() || !arguments.search.empty();
     if (is_ranked && response->queues_size() > 0 && response->matching_queues() == 0) {

@@ -22,6 +22,7 @@
 #include "base/printable.h"
 #include "base/status_macros.h"
 #include "cli/group_command.h"
+#include "cli/missing_shards.h"
 #include "cli/progress.h"
 #include "proto/holdfast/manage/v1/manage.pb.h"
 
@@ -147,9 +148,12 @@ void CancelTask(CliContext* context, const std::string& id) {
 }
 
 void ListTasks(CliContext* context) {
-  const auto response = CallManage<manage::v1::ListTasksResponse>(context, "ListTasks",
-                                                                  manage::v1::ListTasksRequest());
+  manage::v1::ListTasksRequest request;
+  request.set_allow_partial(true);
+  const auto response = CallManage<manage::v1::ListTasksResponse>(context, "ListTasks", request);
   if (!response.has_value()) return;
+  MissingShards missing(context);
+  missing.AddFrom(*response);
   nlohmann::json tasks = nlohmann::json::array();
   std::vector<TableRow> rows = {{"TASK", "STATE", "CHANGED", "STARTED", "BY", "ACTION"}};
   for (const manage::v1::Task& task : response->tasks()) {

@@ -19,7 +19,7 @@ class HealthService::Watch final : public Observer {
   void Update(Stage stage) {
     if (finished_ || writing_) return;
     HealthCheckResponse response;
-    Report(subject_, stage, &response);
+    health_->Report(subject_, stage, &response);
     if (std::exchange(sent_, response.status()) != response.status()) {
       writing_ = true;
       call_->StartWrite(response.SerializeAsString());
@@ -89,6 +89,11 @@ void HealthService::Advance(Stage stage) {
   for (Watch* const watch : watches_) watch->Update(stage_);
 }
 
+void HealthService::SetUnfit(bool is_unfit) {
+  is_unfit_.store(is_unfit, std::memory_order_relaxed);
+  Advance(Stage::kStarting);  // tells the watches
+}
+
 void HealthService::Check(Call* call, const HealthCheckRequest* request,
                           HealthCheckResponse* response) {
   const Subject subject = SubjectOf(request->service());
@@ -108,9 +113,9 @@ HealthService::Subject HealthService::SubjectOf(const std::string& name) const {
   return name.empty() ? Subject::kReadiness : Subject::kUnknown;
 }
 
-void HealthService::Report(Subject subject, Stage stage, HealthCheckResponse* out) {
+void HealthService::Report(Subject subject, Stage stage, HealthCheckResponse* out) const {
   if (subject == Subject::kUnknown) return out->set_status(HealthCheckResponse::SERVICE_UNKNOWN);
-  const bool serves = subject == Subject::kLiveness || stage == Stage::kServing;
+  const bool serves = subject == Subject::kLiveness || (stage == Stage::kServing && !is_unfit());
   out->set_status(serves ? HealthCheckResponse::SERVING : HealthCheckResponse::NOT_SERVING);
 }
 

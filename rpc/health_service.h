@@ -6,6 +6,7 @@
 #ifndef HOLDFAST_RPC_HEALTH_SERVICE_H_
 #define HOLDFAST_RPC_HEALTH_SERVICE_H_
 
+#include <atomic>
 #include <cstdint>
 #include <set>
 #include <string>
@@ -32,6 +33,10 @@ class HealthService final : public Service {
   // Does nothing if the server is at a later stage already.
   void Advance(Stage stage) ABSL_LOCKS_EXCLUDED(mutex_);
 
+  // Until it is fit again, a server at kServing reports NOT_SERVING.
+  void SetUnfit(bool is_unfit) ABSL_LOCKS_EXCLUDED(mutex_);
+  bool is_unfit() const { return is_unfit_.load(std::memory_order_relaxed); }
+
  private:
   class Watch;
   enum class Subject : uint8_t { kUnknown, kLiveness, kReadiness };
@@ -39,9 +44,10 @@ class HealthService final : public Service {
   void Check(Call* call, const grpc::health::v1::HealthCheckRequest* request,
              grpc::health::v1::HealthCheckResponse* response);
   Subject SubjectOf(const std::string& name) const;
-  static void Report(Subject subject, Stage stage, grpc::health::v1::HealthCheckResponse* out);
+  void Report(Subject subject, Stage stage, grpc::health::v1::HealthCheckResponse* out) const;
 
   const MethodTable* const table_;
+  std::atomic<bool> is_unfit_{false};
   absl::Mutex mutex_;
   Stage stage_ ABSL_GUARDED_BY(mutex_) = Stage::kStarting;
   std::set<Watch*> watches_ ABSL_GUARDED_BY(mutex_);

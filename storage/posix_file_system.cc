@@ -85,7 +85,9 @@ class PosixFile final : public File {
                                 static_cast<off_t>(offset + done));
       if (n < 0) {
         if (errno == EINTR) continue;
-        return FileError("read", path_, errno);
+        const int error = errno;
+        const absl::Status status = FileError("read", path_, error);
+        return error == EIO ? absl::DataLossError(status.message()) : status;
       }
       if (n == 0) break;
       done += static_cast<size_t>(n);

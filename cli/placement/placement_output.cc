@@ -50,21 +50,14 @@ nlohmann::json ShardMoveJson(const plv1::ShardMove& move) {
 }
 
 nlohmann::json PlacedNodeJson(const plv1::NodePlacement& node) {
-  return {{"node_id", node.node_id()},
-          {"zone", node.zone()},
-          {"state", PlacedStateWord(node)},
-          {"up", node.up()},
-          {"draining", node.draining()},
-          {"replicas", node.replicas()},
-          {"copies", node.copies()},
-          {"leaders", node.leaders()},
-          {"bytes", node.bytes()},
-          {"commands_per_second", node.commands_per_second()},
-          {"disk_bytes", node.disk_bytes()},
-          {"disk_free_bytes", node.disk_free_bytes()},
-          {"client_address", node.client_address()},
-          {"can_stop", node.can_stop()},
-          {"stop_obstacle", node.stop_obstacle()}};
+  return {{"node_id", node.node_id()},       {"zone", node.zone()},
+          {"state", PlacedStateWord(node)},  {"up", node.up()},
+          {"draining", node.draining()},     {"replicas", node.replicas()},
+          {"copies", node.copies()},         {"leaders", node.leaders()},
+          {"bytes", node.bytes()},           {"commands_per_second", node.commands_per_second()},
+          {"disk_bytes", node.disk_bytes()}, {"disk_free_bytes", node.disk_free_bytes()},
+          {"disk_sick", node.disk_sick()},   {"client_address", node.client_address()},
+          {"can_stop", node.can_stop()},     {"stop_obstacle", node.stop_obstacle()}};
 }
 
 nlohmann::json PlacedShardJson(const plv1::ShardPlacement& shard) {
@@ -110,7 +103,9 @@ TableRow PlacedNodeRow(const plv1::NodePlacement& node) {
   TableRow row = {node.zone().empty() ? "-" : Printable(node.zone()),
                   absl::StrCat(node.node_id()),
                   state,
-                  node.up() ? "yes" : "no",
+                  !node.up()         ? "no"
+                  : node.disk_sick() ? "sick disk"
+                                     : "yes",
                   absl::StrCat(node.replicas()),
                   absl::StrCat(node.leaders())};
   if (node.up()) {

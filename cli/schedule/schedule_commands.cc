@@ -17,6 +17,7 @@
 #include "base/status_macros.h"
 #include "cli/context.h"
 #include "cli/group_command.h"
+#include "cli/missing_shards.h"
 #include "cli/schedule/schedule_output.h"
 #include "cli/values.h"
 #include "client/duration.h"
@@ -60,16 +61,20 @@ std::optional<Response> CallSchedules(CliContext* context, const char* method,
   return context->Call<Response>(absl::StrCat("/holdfast.schedule.v1.Schedules/", method), request);
 }
 
-// An empty queue or name matches all. nullopt after an error.
+// An empty queue or name matches all. The list is complete unless `missing` is given. nullopt after
+// an error.
 std::optional<std::vector<sv1::Schedule>> FindSchedules(CliContext* context,
-                                                        const ScheduleArguments& arguments) {
+                                                        const ScheduleArguments& arguments,
+                                                        MissingShards* missing = nullptr) {
   std::vector<sv1::Schedule> found;
   sv1::ListSchedulesRequest request;
   request.set_queue(arguments.queue);
   request.set_page_size(1000);
+  request.set_allow_partial(missing != nullptr);
   do {
     auto page = CallSchedules<sv1::ListSchedulesResponse>(context, "ListSchedules", request);
     if (!page.has_value()) return std::nullopt;
+    if (missing != nullptr) missing->AddFrom(*page);
     for (sv1::Schedule& schedule : *page->mutable_schedules()) {
       if (arguments.name.empty() || schedule.name() == arguments.name)
         found.push_back(std::move(schedule));
@@ -204,7 +209,8 @@ void RunSchedulePreview(CliContext* context, const ScheduleArguments& arguments)
 }
 
 void RunScheduleList(CliContext* context, const ScheduleArguments& arguments) {
-  const auto schedules = FindSchedules(context, arguments);
+  MissingShards missing(context);
+  const auto schedules = FindSchedules(context, arguments, &missing);
   if (!schedules.has_value()) return;
   if (context->json()) {
     nlohmann::json list = nlohmann::json::array();

@@ -92,6 +92,22 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'holdfast_member_ailment{member="1",kind="data_damaged"}', values: '1x60'}
+      - {series: 'holdfast_member_ailment{member="2",kind="disk_sick"}', values: '1x60'}
+      - {series: 'holdfast_member_ailment{member="3",kind="link_broken"}', values: '1x60'}
+    promql_expr_test:
+      - expr: sum by (member) (ALERTS{alertname="HoldfastDataDamaged",alertstate="firing"})
+        eval_time: 45m
+        exp_samples: [{labels: '{member="1"}', value: 1}]
+      - expr: sum by (member) (ALERTS{alertname="HoldfastDiskSick",alertstate="firing"})
+        eval_time: 45m
+        exp_samples: [{labels: '{member="2"}', value: 1}]
+      - expr: sum by (member) (ALERTS{alertname="HoldfastLinkBroken",alertstate="firing"})
+        eval_time: 45m
+        exp_samples: [{labels: '{member="3"}', value: 1}]
+
+  - interval: 1m
+    input_series:
       - {series: 'holdfast_log_sync_duration_seconds_bucket{instance="bad",le="0.1"}', values: '0+50x60'}
       - {series: 'holdfast_log_sync_duration_seconds_bucket{instance="good",le="0.1"}', values: '0+100x60'}
       - {series: 'holdfast_log_sync_duration_seconds_bucket{instance="bad",le="1"}', values: '0+100x60'}

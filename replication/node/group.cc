@@ -16,6 +16,8 @@ using raft::Role;
 
 // Clocks heard of within so many heartbeats count.
 constexpr int64_t kFreshHeartbeats = 10;
+constexpr int64_t kReluctantForMicros = 3'000'000;
+constexpr int64_t kLacksRoomForMicros = 3'000'000;
 
 // The groups of a node may tick together. By default replicas tick at different moments.
 int64_t NextTick(const Group::Options& options, int64_t now) {
@@ -152,6 +154,11 @@ bool Group::is_changing() const {
          (core_ != nullptr && core_->GetStatus().has_pending_change);
 }
 
+bool Group::lacks_room() const {
+  return disk_full_at_micros_.has_value() &&
+         executor_->MonotonicMicros() - *disk_full_at_micros_ < kLacksRoomForMicros;
+}
+
 void Group::CheckInvariants() const {
   CHECK_LE(applied_.value(), delivered_.index.value());
   if (core_ == nullptr) return;
@@ -181,6 +188,11 @@ void Group::Process() {
 
 void Group::Handle(raft::Ready ready) {
   clock_.SetLeading(core_->role() == Role::kLeader);
+  if (HoldsBackCampaign()) {
+    std::erase_if(ready.messages, [](const raft::Message& message) {
+      return message.type == raft::MessageType::kPreVote;
+    });
+  }
   peers_.Send(std::move(ready.messages), core_.get());
   reads_.Answer(ready.read_states, core_.get());
   if (ready.snapshot != nullptr) return Install(std::move(ready));
@@ -313,6 +325,12 @@ void Group::ReportView() {
                           ? options_.initial_voters.empty() || tombstone_.has_value() || view.vacant
                           : !configuration_.IsAlone();
   }
+  // On a full disk, each append halts the core again. The node's clients still need the leader.
+  if (view.leader == ReplicaId() && reported_view_.leader != options_.self && lacks_room() &&
+      drop_ == DropStep::kNone) {
+    view.term = reported_view_.term;
+    view.leader = reported_view_.leader;
+  }
   if (view == reported_view_) return;
   reported_view_ = view;
   io_->OnView(view);
@@ -347,7 +365,27 @@ void Group::Tick() {
     ScheduleElection(EarlyElections::Cause::kLostLeader);
   }
   reads_.Expire(core_.get());
+  WatchProgress();
   Process();
+}
+
+void Group::WatchProgress() {
+  const int64_t tick = options_.tick_micros;
+  leaderless_micros_ = core_->leader() == ReplicaId() ? leaderless_micros_ + tick : 0;
+  const bool has_moved = std::exchange(applied_at_tick_, applied_) != applied_;
+  const bool waits = leading() && !has_moved && applied_ < core_->last_index();
+  stuck_micros_ = waits ? stuck_micros_ + tick : 0;
+  if (stuck_micros_ < options_.stuck_micros || MutantIs(Mutant::kStuckLeaderKeepsCalls)) return;
+  leadership_.Suspend(core_->last_index(),
+                      absl::UnknownError(absl::StrCat(
+                          "shard ", options_.shard.value(), " has committed nothing for ",
+                          options_.stuck_micros / 1'000'000, " s: check the disks of its nodes")));
+}
+
+// A candidate whose vote never reaches its disk would depose leaders, and never win.
+bool Group::HoldsBackCampaign() const {
+  return ambition_ == Ambition::kReluctant &&
+         (leaderless_micros_ < kReluctantForMicros || !writes_.empty());
 }
 
 void Group::ScheduleElection(EarlyElections::Cause cause) {

@@ -33,6 +33,9 @@
 // A drop halts the replica in the same way. It then takes the steps of group_drop.cc, also after a
 // crash, and starts again as a vacant replica.
 //
+// A leader that has applied none of its entries for Options::stuck_micros keeps its term, but stops
+// proposing until it has caught up. So its callers get an answer, and no election is held.
+//
 // Bounds: entries in memory: those in flight, Options::tail_bytes_max of later ones, and a few
 // chunks read back. Thread-safety: loop-bound to the executor. Ownership: what it is given outlives
 // it; the executor must have run, or dropped, all its tasks before it is destroyed.
@@ -110,6 +113,7 @@ class Group final : public ReplicatedLog {
     int64_t retry_micros = 100'000;           // the pause after a full disk
     int64_t read_retry_micros = 300'000;      // a question to the leader may be lost
     int64_t read_timeout_micros = 5'000'000;  // then a read barrier is given up
+    int64_t stuck_micros = 10'000'000;
   };
 
   // `clock`: the node's, of all its groups.
@@ -143,6 +147,10 @@ class Group final : public ReplicatedLog {
   // Hands leadership over if this replica leads; given up after Options::transfer_micros, or when
   // the connection breaks.
   void TransferLeadership(ReplicaId to);
+  // A reluctant replica refuses a transfer of leadership. It campaigns only if the others have not
+  // elected a leader for some seconds, and only while its disk has nothing left to write.
+  enum class Ambition : uint8_t { kUsual, kReluctant };
+  void SetAmbition(Ambition ambition) { ambition_ = ambition; }
 
   // --- From the placement. A replica is *vacant* while it has neither state nor entries.
   // Whether a vacant replica listens to other replicas. At first it does. One that does not listen
@@ -174,6 +182,8 @@ class Group final : public ReplicatedLog {
   // Whether this replica leads, and had to cut entries that a follower needed after its snapshot
   // (Options::catch_up_bytes). It ends when the follower has caught up or is removed.
   bool is_stalled() const { return core_ != nullptr && peers_.HasStalled(core_->GetStatus()); }
+  // Whether a write has found the disk full within the last few seconds.
+  bool lacks_room() const;
   // CHECKs what must hold at any time. For tests.
   void CheckInvariants() const;
 
@@ -231,10 +241,13 @@ class Group final : public ReplicatedLog {
   void FetchForCore();
   // Tells io_ who leads, if that has changed.
   void ReportView();
+  void Overhear(const raft::Message& said);
 
   // --- Timers.
   void KeepTicking();
   void Tick();
+  void WatchProgress();
+  bool HoldsBackCampaign() const;
   void ScheduleElection(EarlyElections::Cause cause);
 
   const Options options_;
@@ -247,6 +260,12 @@ class Group final : public ReplicatedLog {
   std::unique_ptr<raft::Core> core_;  // nullptr unless kRunning or kFailed
   bool processing_ = false;           // Process() is on the stack
   bool ticking_ = false;              // a tick is scheduled
+
+  Ambition ambition_ = Ambition::kUsual;
+  int64_t leaderless_micros_ = 0;  // counted in ticks, as the next one
+  int64_t stuck_micros_ = 0;
+  LogIndex applied_at_tick_;
+  std::optional<int64_t> disk_full_at_micros_;
 
   bool started_ = false;
   bool is_welcome_ = true;

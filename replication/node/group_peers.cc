@@ -7,6 +7,7 @@
 #include "replication/node/group.h"
 #include "replication/raft/config_changer.h"
 #include "replication/raft/generation.h"
+#include "replication/raft/message_kind.h"
 
 namespace holdfast {
 namespace {
@@ -35,6 +36,9 @@ bool IsPeerMessage(MessageType type) {
       return false;
   }
 }
+
+// A disk that hangs must not let responses pile up. The leader repeats what is dropped.
+constexpr size_t kWaitingWritesMax = 1024;
 
 // Terms and indexes from here on are nobody's; below it, sums of them do not wrap.
 constexpr uint64_t kPositionEnd = uint64_t{1} << 62;
@@ -74,12 +78,27 @@ bool IsOfEarlierGeneration(const Message& said, Term own, const raft::Configurat
 
 }  // namespace
 
+// On a full disk, the core halts whenever it hears of a new term. The node's clients still need to
+// know the leader.
+void Group::Overhear(const Message& said) {
+  const bool is_news = said.type == MessageType::kHeartbeat && IsSound(said) &&
+                       said.term >= reported_view_.term && said.from != reported_view_.leader;
+  if (!is_news || !lacks_room() || phase_ == Phase::kFailed || drop_ != DropStep::kNone) return;
+  reported_view_.term = said.term;
+  reported_view_.leader = said.from;
+  io_->OnView(reported_view_);
+}
+
 void Group::Step(PeerMessage message) {
   CHECK(executor_->IsCurrent());
   const Message& said = message.message;
-  if (phase_ != Phase::kRunning || said.to != options_.self || said.from == options_.self) return;
+  if (said.to != options_.self || said.from == options_.self) return;
+  if (phase_ != Phase::kRunning) return Overhear(said);
   if (!is_listening() || !IsPeerMessage(said.type) || !IsSound(said)) return;
   if (IsOfEarlierGeneration(said, core_->term(), configuration_.get())) return;
+  if (said.type == MessageType::kTimeoutNow && ambition_ == Ambition::kReluctant) return;
+  const bool needs_disk = said.type == MessageType::kAppend || raft::IsVoteRequest(said.type);
+  if (needs_disk && writes_.size() >= kWaitingWritesMax) return;
   peers_.Hear(said);
   // A leader tells a replica no more than what that replica has acknowledged, perhaps before a
   // drop.

@@ -23,6 +23,13 @@ void Leadership::Stop(const absl::Status& why) {
   if (std::exchange(state_, State::kFollowing) == State::kLeading) machine_->OnLeaderStop(why);
 }
 
+void Leadership::Suspend(LogIndex until, const absl::Status& why) {
+  CHECK(leading());
+  Stop(why);
+  state_ = State::kCatchingUp;
+  from_.index = until;
+}
+
 void Leadership::CheckInvariants(LogIndex applied) const {
   if (leading()) CHECK_LE(from_.index.value(), applied.value());
 }

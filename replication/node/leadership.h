@@ -37,6 +37,8 @@ class Leadership {
   void Update(const raft::Core& core, LogIndex applied);
   // Refuses proposals with `why` from now on, and tells the state machine if this replica led.
   void Stop(const absl::Status& why);
+  // As Stop, but it leads again in the same term once `until` is applied. REQUIRES: leading().
+  void Suspend(LogIndex until, const absl::Status& why);
 
   bool leading() const { return state_ == State::kLeading; }
   // Why proposals are refused. REQUIRES: !leading().
@@ -49,7 +51,7 @@ class Leadership {
 
   StateMachine* const machine_;
   State state_ = State::kFollowing;
-  raft::EntryId from_;  // not kFollowing: the first delivered entry of the leader's own term
+  raft::EntryId from_;  // not kFollowing: the entry of its own term that must be applied
   absl::Status refusal_ = absl::UnavailableError("the shard is starting");
 };
 

@@ -5,6 +5,7 @@
 #ifndef HOLDFAST_REPLICATION_NODE_PENDING_WRITES_H_
 #define HOLDFAST_REPLICATION_NODE_PENDING_WRITES_H_
 
+#include <cstddef>
 #include <deque>
 #include <optional>
 #include <vector>
@@ -36,6 +37,7 @@ class PendingWrites {
   // Whether the oldest write has no records, and so is done with the write before it.
   bool IsNextDone() const { return !writes_.empty() && writes_.front().records.empty(); }
   bool empty() const { return writes_.empty(); }
+  size_t size() const { return writes_.size(); }
   // Forgets the commit index that was kept: the core is started again from what is on disk.
   void DropHardState() { unwritten_hard_state_.reset(); }
 

@@ -17,7 +17,6 @@ holdfast_package(
         "inflights.h",
         "leadership.h",
         "membership.h",
-        "message_kind.h",
         "peer.h",
         "pending_messages.h",
         "quorum.h",

@@ -192,6 +192,15 @@ void OutboundLink::Hurry() {
   EndWaitLocked();
 }
 
+void OutboundLink::HangUp(const std::string& why) {
+  DialNumber dial;
+  {
+    absl::MutexLock lock(&mutex_);
+    if (phase_ == Phase::kUp) dial = dial_;
+  }
+  Break(dial, why);
+}
+
 void OutboundLink::EndWaitLocked() {
   if (phase_ != Phase::kWaiting) return;
   ++waits_;

@@ -98,6 +98,8 @@ class OutboundLink final : public ClientStream::Listener,
   void Connect(const PeerPlace& place);
   // The other node is there: what waits to dial again does it now.
   void Hurry();
+  // Ends the present dial, if it is up, and plans the next.
+  void HangUp(const std::string& why);
   // Hangs up for good. OnLinkDown comes, if it was not idle, before this returns.
   void Stop(const std::string& why);
 

@@ -90,6 +90,10 @@ void Peer::Hurry() {
   for (const auto& link : links_) link->Hurry();
 }
 
+void Peer::HangUp(const std::string& why) {
+  for (const auto& link : links_) link->HangUp(why);
+}
+
 void Peer::Stop(const std::string& why) {
   for (const auto& link : links_) link->Stop(why);
 }

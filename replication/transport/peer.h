@@ -36,6 +36,8 @@ class Peer final : public LinkOwner, public std::enable_shared_from_this<Peer> {
   void Connect(const PeerPlace& place);
   // It has dialed this node, so it is there: it is dialed back at once.
   void Hurry();
+  // As PeerLinks::HangUp.
+  void HangUp(const std::string& why);
   void Stop(const std::string& why);
 
   // As PeerTransport's.

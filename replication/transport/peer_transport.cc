@@ -69,6 +69,10 @@ void PeerTransport::AnswerSnapshot(NodeId to, ShardId shard, std::string answer)
   stream->Send(std::move(record));
 }
 
+void PeerTransport::HangUp(NodeId to, const std::string& why) {
+  if (const auto peer = core_->Find(to)) peer->HangUp(why);
+}
+
 std::vector<PeerStatus> PeerTransport::Status() const { return core_->Status(); }
 
 }  // namespace holdfast

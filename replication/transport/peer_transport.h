@@ -111,6 +111,29 @@ struct TransportLoop {
   PeerHandler* handler = nullptr;
 };
 
+// The ways to the other nodes. Thread-safety: as the implementation says.
+class PeerLinks {
+ public:
+  using ForwardDone = absl::AnyInvocable<void(ForwardResult) &&>;
+
+  virtual ~PeerLinks() = default;
+
+  // Sends the messages, in order within a shard. Never blocks; may lose them. `to` need not be a
+  // peer. REQUIRES: their types travel (message_codec.h), shards < S. Best called once for all
+  // messages of one turn of a loop: they travel in one frame.
+  virtual void Send(NodeId to, std::vector<PeerEnvelope> messages) = 0;
+  // Passes a request to the node; `done` is called exactly once, on the shard's executor.
+  virtual void Forward(NodeId to, ShardId shard, std::shared_ptr<const std::string> request,
+                       ForwardDone done) = 0;
+  // Queues a part. Parts of a shard arrive in order, unless the stream breaks.
+  virtual SnapshotSend SendSnapshot(NodeId to, SnapshotPart part) = 0;
+  // Answers parts of `to`: at most 1 MiB. Lost if the stream broke, or if it has
+  // snapshot_bytes_max of answers waiting.
+  virtual void AnswerSnapshot(NodeId to, ShardId shard, std::string answer) = 0;
+  // Breaks the connections that this node has dialed to `to`, and dials again.
+  virtual void HangUp(NodeId to, const std::string& why) = 0;
+};
+
 struct TransportOptions {
   PeerIdentity self;                  // its address is told to Start
   std::vector<TransportLoop> loops;   // not empty
@@ -164,13 +187,13 @@ struct TransportOptions {
   int64_t keepalive_timeout_micros = 2'000'000;
 };
 
-class PeerTransport {
+class PeerTransport final : public PeerLinks {
  public:
   // REQUIRES: options make sense (CHECKed). The loops' executors and handlers must outlive this
   // object, and every task that it has posted.
   explicit PeerTransport(TransportOptions options);
   // Stops if that was not done.
-  ~PeerTransport();
+  ~PeerTransport() override;
   PeerTransport(const PeerTransport&) = delete;
   PeerTransport& operator=(const PeerTransport&) = delete;
 
@@ -191,21 +214,13 @@ class PeerTransport {
   // Blocks until all streams are gone. Not on a loop or a thread of gRPC.
   void Stop();
 
-  // Sends the messages, in order within a shard. Never blocks; may lose them. `to` need not be a
-  // peer. REQUIRES: their types travel (message_codec.h), shards < S. Best called once for all
-  // messages of one turn of a loop: they travel in one frame.
-  void Send(NodeId to, std::vector<PeerEnvelope> messages);
-
-  // Passes a request to the node; `done` is called exactly once, on the shard's executor.
-  using ForwardDone = absl::AnyInvocable<void(ForwardResult) &&>;
+  // --- PeerLinks.
+  void Send(NodeId to, std::vector<PeerEnvelope> messages) override;
   void Forward(NodeId to, ShardId shard, std::shared_ptr<const std::string> request,
-               ForwardDone done);
-
-  // Queues a part. Parts of a shard arrive in order, unless the stream breaks.
-  SnapshotSend SendSnapshot(NodeId to, SnapshotPart part);
-  // Answers parts of `to`: at most 1 MiB. Lost if the stream broke, or if it has
-  // snapshot_bytes_max of answers waiting.
-  void AnswerSnapshot(NodeId to, ShardId shard, std::string answer);
+               ForwardDone done) override;
+  SnapshotSend SendSnapshot(NodeId to, SnapshotPart part) override;
+  void AnswerSnapshot(NodeId to, ShardId shard, std::string answer) override;
+  void HangUp(NodeId to, const std::string& why) override;
 
   // All peers, ascending.
   std::vector<PeerStatus> Status() const;

@@ -84,6 +84,7 @@ struct PeerChange {
   NodeId node;
   ReplicaId replica;  // the disk it greeted with last; 0: it never did
   std::string why;    // kDown, kRefused, kUnreached
+  NodeId via = {};    // kUp: it is reached through that node. 0: directly
 };
 
 // One other node, for showing.

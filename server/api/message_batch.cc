@@ -109,6 +109,7 @@ Violation ToBatchQuery(const v1::ListBatchesRequest& request, BatchListQuery* ou
   out->queue = request.queue();
   out->only_running = request.only_running();
   out->stale = request.stale();
+  out->partial = request.allow_partial();
   if (request.page_token().empty()) return nullptr;
   std::string last;  // "QUEUE NAME"
   const bool is_token =
@@ -139,6 +140,7 @@ void FillBatch(const BatchRow& batch, LogDuration shift, v1::Batch* out) {
 void FillBatches(const v1::ListBatchesRequest& request, const QueryResult& result,
                  LogDuration shift, v1::ListBatchesResponse* out) {
   for (const BatchRow& batch : result.batches) FillBatch(batch, shift, out->add_batches());
+  for (const ShardId shard : result.missing_shards) out->add_missing_shards(shard.value());
   if (!result.more || result.batches.empty()) return;
   const BatchRow& last = result.batches.back();
   out->set_next_page_token(

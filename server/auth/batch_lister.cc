@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -18,6 +19,7 @@ struct MatchingBatches {
   BatchListQuery query = {};
   std::deque<QueuePattern> ranges = {};
   std::vector<BatchRow> found = {};
+  std::set<ShardId> missing = {};
   QueryDone done = {};
 };
 
@@ -33,6 +35,7 @@ void ListNextBatchRange(const std::shared_ptr<MatchingBatches>& list) {
     if (!result.status.ok()) return std::move(list->done)(std::move(result));
     const QueuePattern range = std::move(list->ranges.front());
     list->ranges.pop_front();
+    list->missing.insert(result.missing_shards.begin(), result.missing_shards.end());
     for (BatchRow& batch : result.batches) {
       const bool is_in_range = range.Matches(batch.queue);
       if (!is_in_range || list->found.size() == list->query.limit) {
@@ -43,6 +46,7 @@ void ListNextBatchRange(const std::shared_ptr<MatchingBatches>& list) {
     }
     if (!result.more && !list->ranges.empty()) return ListNextBatchRange(list);
     result.batches = std::move(list->found);
+    result.missing_shards.assign(list->missing.begin(), list->missing.end());
     std::move(list->done)(std::move(result));
   });
 }

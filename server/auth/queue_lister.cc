@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <set>
 #include <utility>
 
 namespace holdfast::auth {
@@ -13,6 +14,7 @@ struct MatchingQueues {
   QueueListQuery query;
   std::deque<QueuePattern> ranges;
   std::vector<QueueRecord> found;
+  std::set<ShardId> missing;
   QueryDone done;
 };
 
@@ -26,6 +28,7 @@ void ListNextQueueRange(const std::shared_ptr<MatchingQueues>& list) {
     if (!result.status.ok()) return std::move(list->done)(std::move(result));
     const QueuePattern range = std::move(list->ranges.front());
     list->ranges.pop_front();
+    list->missing.insert(result.missing_shards.begin(), result.missing_shards.end());
     result.more = result.more && range.is_prefix;
     for (QueueRecord& queue : result.queues) {
       if (!range.Matches(queue.name)) continue;
@@ -37,6 +40,7 @@ void ListNextQueueRange(const std::shared_ptr<MatchingQueues>& list) {
     }
     if (!result.more && !list->ranges.empty()) return ListNextQueueRange(list);
     result.queues = std::move(list->found);
+    result.missing_shards.assign(list->missing.begin(), list->missing.end());
     std::move(list->done)(std::move(result));
   });
 }

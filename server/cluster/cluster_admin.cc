@@ -8,11 +8,13 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "base/mutant.h"
 #include "base/status_macros.h"
 #include "server/cluster/members/members_codec.h"
 #include "server/cluster/placement/placement_table.h"
 #include "server/cluster/placement/placement_words.h"
 #include "server/config/address.h"
+#include "server/engine/hand_out.h"
 
 namespace holdfast {
 namespace {
@@ -49,6 +51,44 @@ void ClusterAdmin::Change(const MemberChange& change, Done done) {
   Try(own, kTries, std::move(done));
 }
 
+bool ClusterAdmin::HasSickDisk(NodeId node) const {
+  const std::shared_ptr<const ClusterFacts> facts = parts_.cluster->placement()->facts();
+  const auto heard = facts->find(node);
+  return heard != facts->end() && heard->second.ailments.has_sick_disk;
+}
+
+void ClusterAdmin::ReplaceDamaged(NodeId node, DiskId disk, ReplacedDone done) {
+  const Membership::View view = parts_.membership->Get();
+  const ClusterMember* const member = view->Find(node);
+  if (member == nullptr || member->state == MemberState::kLeaving ||
+      (member->disk != DiskId() && member->disk != disk)) {
+    return std::move(done)(absl::FailedPreconditionError(
+        absl::StrCat("the cluster no longer has ", NodeInWords(node), " with this disk")));
+  }
+  if (MutantIs(Mutant::kRebuildNeedsNoMajority)) return std::move(done)(true);
+  const uint32_t count = parts_.engine->Info().shards;
+  const std::shared_ptr<const PlacementTable> table = parts_.cluster->placement()->table();
+  std::vector<ShardId> shards;
+  for (uint32_t shard = 0; shard < count; ++shard) {
+    if (!table->is_placed() || table->rows[shard].Names(node)) shards.emplace_back(shard);
+  }
+  // The damaged node is down. So a shard that commits has all its entries on a majority of others.
+  auto committed = [this, node, disk, was_replaced = member->disk == DiskId(),
+                    done = std::move(done)](const ExecuteResult& result) mutable {
+    if (!result.status.ok()) {
+      return std::move(done)(absl::UnavailableError(
+          absl::StrCat("not all shards of ", NodeInWords(node),
+                       " have a healthy majority without it: ", result.status.message())));
+    }
+    if (was_replaced) return std::move(done)(true);
+    Change({.kind = MemberChange::Kind::kReplace, .node = node, .disk = disk},
+           [done = std::move(done)](const absl::StatusOr<MembersView>& members) mutable {
+             std::move(done)(members.ok() ? absl::StatusOr<bool>(false) : members.status());
+           });
+  };
+  parts_.engine->Execute(IdleCommand(shards, count), std::move(committed), kNoClient);
+}
+
 absl::StatusOr<MembersView> ClusterAdmin::Present(const ClusterRecordRow& record) const {
   const Membership::View known = parts_.membership->Get();
   // Until the first change the members are those of the start.
@@ -78,7 +118,9 @@ absl::StatusOr<MembersView> ClusterAdmin::Next(MembersView now, const MemberChan
         absl::StrCat("other nodes cannot reach this one at ", me->second.address,
                      ": restart it with --advertise HOST:PORT, then add them"));
   }
-  const std::set<NodeId> up = parts_.cluster->NodesUp();
+  std::set<NodeId> up = parts_.cluster->NodesUp();
+  // No majority may be left to depend on a sick disk.
+  std::erase_if(up, [&](NodeId node) { return node != change.node && HasSickDisk(node); });
   ASSIGN_OR_RETURN(MembersView next, Changed(now, change, up));
   if (change.kind == MemberChange::Kind::kReplace && now.ReplicaOf(change.node) != ReplicaId()) {
     RETURN_IF_ERROR(CheckShardsSpareDisk(*parts_.cluster->placement()->table(), change.node, up));
@@ -128,6 +170,10 @@ absl::Status ClusterAdmin::Transfer(const std::vector<ShardId>& shards, NodeId t
   if (!parts_.cluster->NodesUp().contains(to)) {
     return absl::FailedPreconditionError(
         absl::StrCat("node ", to.value(), " cannot be reached, so it cannot lead"));
+  }
+  if (HasSickDisk(to)) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("node ", to.value(), " has a sick disk, so it cannot lead"));
   }
   for (const ShardId shard : shards) parts_.cluster->TransferLeadership(shard, to);
   return absl::OkStatus();

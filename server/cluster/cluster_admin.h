@@ -41,6 +41,11 @@ class ClusterAdmin {
   // or within the call. Errors: those of Changed (member_change.h) and of the engine; ABORTED:
   // others changed it too often meanwhile.
   void Change(const MemberChange& change, Done done);
+  // Takes the next step for a node that has found its disk damaged, and is down. True: the disk is
+  // replaced, and each of the node's shards has committed an entry since. False: ask again. Errors:
+  // those of Change; UNAVAILABLE: one of its shards cannot commit without it.
+  using ReplacedDone = absl::AnyInvocable<void(absl::StatusOr<bool>) &&>;
+  void ReplaceDamaged(NodeId node, DiskId disk, ReplacedDone done);
 
   const Membership& membership() const { return *parts_.membership; }
   const ClusterNode& cluster() const { return *parts_.cluster; }
@@ -50,6 +55,7 @@ class ClusterAdmin {
   absl::Status Transfer(const std::vector<ShardId>& shards, NodeId to);
 
  private:
+  bool HasSickDisk(NodeId node) const;
   void Try(const MemberChange& change, int tries_left, Done done);
   absl::StatusOr<MembersView> Present(const ClusterRecordRow& record) const;
   absl::StatusOr<MembersView> Next(MembersView now, const MemberChange& change) const;

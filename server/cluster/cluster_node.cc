@@ -8,24 +8,13 @@
 #include "replication/node/group.h"
 #include "server/cluster/members/members_codec.h"
 #include "server/cluster/moves/table_holder.h"
+#include "server/engine/routing/forward/request_kind.h"
 
 namespace holdfast {
 namespace {
 
 // How often a handing over that came to nothing is tried again.
 constexpr absl::Duration kHandOverEvery = absl::Milliseconds(100);
-
-Forwarder::Result ResultOf(ForwardOutcome outcome) {
-  switch (outcome) {
-    case ForwardOutcome::kReplied:
-      return Forwarder::Result::kReplied;
-    case ForwardOutcome::kNotSent:
-      return Forwarder::Result::kNotSent;
-    case ForwardOutcome::kUnknown:
-      break;
-  }
-  return Forwarder::Result::kUnknown;
-}
 
 }  // namespace
 
@@ -46,9 +35,11 @@ ClusterNode::ClusterNode(Options options, NodeEngine* engine, Membership* member
     loop.send.incarnation = engine->options().incarnation;
     loop.send.bytes_per_second = options_.snapshot_bytes_per_second;  // the copies share one pace
     loops_.push_back(std::make_unique<PeerLoop>(loop, LoopParts(i)));
+    detours_.push_back(std::make_unique<Detours>(DetoursParts(i)));
+    loops_[i]->Attach(detours_[i].get());
   }
   transport_ = std::make_unique<PeerTransport>(MakeTransportOptions());
-  for (const auto& loop : loops_) loop->Attach(transport_.get());
+  for (const auto& detours : detours_) detours->Attach(transport_.get());
   engine->leaders()->Observe(
       [this](ShardId, const LeaderTable::Leader&) { absl::MutexLock lock(&leaders_mutex_); });
 }
@@ -101,6 +92,10 @@ PeerLoop::Parts ClusterNode::LoopParts(size_t index) {
   if (parts.executor == executor()) {
     parts.on_node_request = [this](NodeId from, std::shared_ptr<const std::string> request,
                                    ForwardServer::Reply reply) {
+      if (options_.hooks.on_report_request &&
+          IsRequestOfKind(*request, RequestKind::kReport, RequestKind::kReport)) {
+        return options_.hooks.on_report_request(*request, std::move(reply));
+      }
       placement_->Handle(from, std::move(request), std::move(reply));
     };
   }
@@ -113,8 +108,22 @@ PeerLoop::Parts ClusterNode::LoopParts(size_t index) {
   return parts;
 }
 
+Detours::Parts ClusterNode::DetoursParts(size_t index) {
+  Detours::Parts parts = {.self = engine_->options().node,
+                          .shard = ShardsOf(index).front(),
+                          .executor = engine_->loop(index),
+                          .handler = loops_[index].get()};
+  if (parts.executor != executor()) return parts;
+  parts.on_broken_link = [this](NodeId node, NodeId via) {
+    placement_->OnBrokenLink(node, via);
+    if (options_.hooks.on_broken_link) options_.hooks.on_broken_link(node, via);
+  };
+  return parts;
+}
+
 LeaderDuties::Parts ClusterNode::DutiesParts(size_t index) {
   LeaderDuties::Parts parts;
+  parts.on_round = [this, index] { detours_[index]->Tick(); };
   parts.executor = engine_->loop(index);
   parts.peers = peers_[index].get();
   parts.leaders = engine_->leaders();
@@ -159,7 +168,7 @@ TransportOptions ClusterNode::MakeTransportOptions() const {
   std::vector<EventLoop*> loops;
   for (size_t i = 0; i < loops_.size(); ++i) {
     loops.push_back(engine_->loop(i));
-    options.loops.push_back({.executor = loops[i], .handler = loops_[i].get()});
+    options.loops.push_back({.executor = loops[i], .handler = detours_[i].get()});
   }
   options.dialer = NewHttp2Dialer(std::move(loops), options_.new_tls_session);
   for (uint32_t shard = 0; shard < engine.shards; ++shard) {
@@ -184,10 +193,12 @@ void ClusterNode::Start(const std::string& address) {
 void ClusterNode::SetMembers(const Membership::View& view) {
   // The loops first: what comes from a new member is understood.
   for (size_t i = 0; i < loops_.size(); ++i) {
-    engine_->loop(i)->Post([loop = loops_[i].get(), duties = duties_[i].get(), view] {
-      loop->SetMembers(view);
-      duties->SetMembers(view);
-    });
+    engine_->loop(i)->Post(
+        [loop = loops_[i].get(), detours = detours_[i].get(), duties = duties_[i].get(), view] {
+          loop->SetMembers(view);
+          detours->SetMembers(*view);
+          duties->SetMembers(view);
+        });
   }
   transport_->SetPeers(view->Places());
 }
@@ -236,10 +247,7 @@ void ClusterNode::Send(ShardId shard, PeerMessage message,
 
 void ClusterNode::Forward(ReplicaId to, ShardId shard, std::shared_ptr<const std::string> request,
                           Done done) {
-  transport_->Forward(NodeOf(to), shard, std::move(request),
-                      [done = std::move(done)](ForwardResult result) mutable {
-                        std::move(done)(ResultOf(result.outcome), std::move(result.reply));
-                      });
+  loops_[engine_->LoopIndexOf(shard)]->Forward(to, shard, std::move(request), std::move(done));
 }
 
 NodeId ClusterNode::NodeOf(ReplicaId replica) const { return membership_->Get()->NodeOf(replica); }
@@ -297,9 +305,16 @@ void ClusterNode::AskReplicas(absl::AnyInvocable<void(std::vector<ReplicaProgres
   }
 }
 
+std::vector<PeerStatus> ClusterNode::PeersStatus() const {
+  std::vector<PeerStatus> peers = transport_->Status();
+  const Ailments own = OwnAilments();
+  for (PeerStatus& peer : peers) peer.up |= std::ranges::binary_search(own.broken_links, peer.node);
+  return peers;
+}
+
 std::set<NodeId> ClusterNode::NodesUp() const {
   std::set<NodeId> up = {engine_->options().node};
-  for (const PeerStatus& peer : transport_->Status()) {
+  for (const PeerStatus& peer : PeersStatus()) {
     if (peer.up) up.insert(peer.node);
   }
   return up;

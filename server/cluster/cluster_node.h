@@ -1,6 +1,6 @@
 // A node's place in its cluster: connects the engine's groups to those of the other nodes.
 //
-//   NodeEngine ◀──▶ PeerLoop, one for each loop ◀──▶ PeerTransport ◀──▶ the other nodes
+//   NodeEngine ◀──▶ PeerLoop and Detours, for each loop ◀──▶ PeerTransport ◀──▶ the other nodes
 //       ▲                      ▲
 //       └── LeaderDuties ── Membership, PlacementAgent
 //
@@ -30,6 +30,7 @@
 #include "base/monotonic_time.h"
 #include "base/types.h"
 #include "replication/transport/peer_transport.h"
+#include "server/cluster/detours/detours.h"
 #include "server/cluster/leader_duties.h"
 #include "server/cluster/members/full_disks.h"
 #include "server/cluster/members/member_reconciler.h"
@@ -55,6 +56,10 @@ struct PeerHooks {
   MemberReconciler::OnLeft on_left;
   // Shard 0 has no quorum any more, or has it back; on its loop.
   QuorumReporter::OnQuorum on_quorum;
+  // As Detours::Parts::on_broken_link, on the loop of shard 0.
+  std::function<void(NodeId node, NodeId via)> on_broken_link;
+  // Another node asks for this one's report by a detour; on the loop of shard 0.
+  std::function<void(const std::string& request, ForwardServer::Reply)> on_report_request;
 };
 
 class ClusterNode final : public NodePeers {
@@ -110,10 +115,12 @@ class ClusterNode final : public NodePeers {
   // The caller keeps it up to date, and leaders avoid the nodes that are full. Thread-safe.
   FullDisks* full_disks() { return &full_disks_; }
 
-  // The nodes that are connected, and this one. Thread-safe.
+  // What is wrong with this node, as far as the others need to know. Thread-safe.
+  Ailments OwnAilments() const { return placement_->facts()->at(engine_->options().node).ailments; }
+  // The nodes that are connected, directly or by a detour, and this one. Thread-safe.
   std::set<NodeId> NodesUp() const;
   // All other members. Thread-safe.
-  std::vector<PeerStatus> PeersStatus() const { return transport_->Status(); }
+  std::vector<PeerStatus> PeersStatus() const;
   // Why there is no quorum, as QuorumText says it; "": there is one. Thread-safe.
   std::string QuorumLoss() const;
   // The forced recoveries of shard 0, as far as this node knows. Thread-safe.
@@ -131,6 +138,7 @@ class ClusterNode final : public NodePeers {
   void MakePlacementAgent();
   void OnPeerChange(size_t loop, const PeerChange& change);
   PeerLoop::Parts LoopParts(size_t index);
+  Detours::Parts DetoursParts(size_t index);
   LeaderDuties::Parts DutiesParts(size_t index);
   std::vector<ShardId> ShardsOf(size_t loop) const;
   TransportOptions MakeTransportOptions() const;
@@ -148,6 +156,7 @@ class ClusterNode final : public NodePeers {
   // One for each of the engine's loops.
   std::vector<std::unique_ptr<PeerLiveness>> peers_;
   std::vector<std::unique_ptr<PeerLoop>> loops_;
+  std::vector<std::unique_ptr<Detours>> detours_;
   std::vector<std::unique_ptr<LeaderDuties>> duties_;
   std::unique_ptr<PeerTransport> transport_;
   absl::Mutex leaders_mutex_;  // OthersLead may have changed when it is released

@@ -6,8 +6,15 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/mutant.h"
 
 namespace holdfast {
+namespace {
+
+// A follower responds to five heartbeats a second.
+constexpr int64_t kFollowerStumblesMicros = 750'000;
+
+}  // namespace
 
 LeaderDuties::LeaderDuties(const Options& options, Parts parts)
     : options_(options),
@@ -34,15 +41,48 @@ void LeaderDuties::Run() {
   const int64_t now = parts_.executor->MonotonicMicros();
   parts_.executor->RunAt(now + options_.balance_every_micros, [this] { Run(); });
   parts_.peers->Tick(now);
+  if (parts_.on_round) parts_.on_round();
   const std::shared_ptr<const ClusterFacts> facts = parts_.placement->facts();  // before the table
   table_ = parts_.placement->table();
   mover_.Observe(*table_, *facts);
+  NoteDisks(*facts);
   for (const auto& [shard, parts] : parts_.shards) RunFor(shard, parts, now);
   if (!table_->is_placed()) return reconciler_.ReportLeft(groups_, *members_, now);
   for (const auto& [node, member] : members_->members) {
     if (node != options_.self) parts_.peers->Expect(node);  // it pings
   }
   ReportEmptied(now);
+}
+
+void LeaderDuties::NoteDisks(const ClusterFacts& facts) {
+  failing_.clear();
+  for (const auto& [node, heard] : facts) {
+    if (heard.ailments.has_sick_disk) failing_.insert(node);
+  }
+  is_sick_ = failing_.contains(options_.self);
+  std::set<NodeId> avoided = failing_;
+  if (MutantIs(Mutant::kSickLeaderStays)) avoided.erase(options_.self);
+  placement_.SetSickNodes(std::move(avoided));
+  for (const auto& [node, heard] : facts) {
+    if (node != options_.self && heard.disk.is_full()) failing_.insert(node);
+  }
+}
+
+void LeaderDuties::AvoidFailingDisks(ShardId shard, const ShardParts& parts, int64_t now) {
+  if (parts.group->lacks_room()) {
+    std::set<NodeId> with_self = failing_;
+    with_self.insert(options_.self);
+    parts.leader_client->SetFailingNodes(with_self);
+  } else {
+    parts.leader_client->SetFailingNodes(failing_);
+  }
+  const bool is_reluctant = is_sick_ && !MutantIs(Mutant::kSickNodeLeadsAgain);
+  parts.group->SetAmbition(is_reluctant ? Group::Ambition::kReluctant : Group::Ambition::kUsual);
+  if (!is_sick_ || MutantIs(Mutant::kSickLeaderStays)) return;
+  // It may have won its election without ever applying its first entry.
+  const std::optional<raft::Status> status = parts.group->GetStatus();
+  if (!status.has_value() || status->soft_state.role != raft::Role::kLeader) return;
+  placement_.Evacuate(shard, parts.group, *status, *members_, now);
 }
 
 // The leader of shard 0 reports for the whole cluster.
@@ -60,6 +100,7 @@ void LeaderDuties::RunFor(ShardId shard, const ShardParts& parts, int64_t now) {
   const PlacementRow* const row = table_->is_placed() ? &table_->rows[shard.value()] : nullptr;
   quorums_.Observe(shard, parts.group, parts.leader_client, leader != NodeId(), *members_, row,
                    now);
+  AvoidFailingDisks(shard, parts, now);
   if (!parts.group->leading()) {
     if (leader != NodeId() && leader != options_.self) parts_.peers->Expect(leader);
     placement_.Forget(shard);
@@ -67,7 +108,7 @@ void LeaderDuties::RunFor(ShardId shard, const ShardParts& parts, int64_t now) {
     return;
   }
   const std::optional<raft::Status> status = parts.group->GetStatus();
-  if (status.has_value()) ExpectFollowers(*status);
+  if (status.has_value()) ExpectFollowers(*status, now);
   ExpireDeadNodes(shard, parts.shard);
   if (!status.has_value()) return;
   if (mover_.is_outdated()) {
@@ -88,10 +129,13 @@ void LeaderDuties::RunFor(ShardId shard, const ShardParts& parts, int64_t now) {
   placement_.Balance(shard, parts.group, *status, *members_, planned, now);
 }
 
-void LeaderDuties::ExpectFollowers(const raft::Status& status) {
+void LeaderDuties::ExpectFollowers(const raft::Status& status, int64_t now) {
   for (const auto& [replica, progress] : status.progress) {
     const NodeId node = members_->NodeOf(replica);
-    if (node != NodeId() && node != options_.self) parts_.peers->Expect(node);
+    if (node == NodeId() || node == options_.self) continue;
+    PeerLiveness* const peers = parts_.peers;
+    peers->Expect(node);
+    if (peers->SilentFor(node, peers->now()) >= kFollowerStumblesMicros) peers->Stumbled(node, now);
   }
 }
 

@@ -2,6 +2,7 @@
 // nodes, keeps the groups' members as the table says, and lets the right node lead.
 //
 //   every 0.25 s ─▶ for each shard ─▶ QuorumReporter            is there a quorum?
+//                         ├─────────▶ Group, LeaderClient       whose disk is failing?
 //                         │ leads here
 //                         ├─────────▶ Shard::ExpireDeadNodes    which nodes are dead?
 //                         ├─────────▶ MemberReconciler          which nodes are members?
@@ -17,8 +18,10 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
+#include <set>
 
 #include "base/executor.h"
 #include "base/types.h"
@@ -68,6 +71,7 @@ class LeaderDuties {
     std::atomic<int64_t>* next_balance_micros = nullptr;  // see LeaderPlacement
     MemberReconciler::OnLeft on_left;
     QuorumReporter::OnQuorum on_quorum;
+    std::function<void()> on_round;  // may be empty
   };
 
   LeaderDuties(const Options& options, Parts parts);
@@ -84,8 +88,10 @@ class LeaderDuties {
 
   void Run();
   void RunFor(ShardId shard, const ShardParts& parts, int64_t now);
+  void NoteDisks(const ClusterFacts& facts);
+  void AvoidFailingDisks(ShardId shard, const ShardParts& parts, int64_t now);
   void ReportEmptied(int64_t now);
-  void ExpectFollowers(const raft::Status& status);
+  void ExpectFollowers(const raft::Status& status, int64_t now);
   void ExpireDeadNodes(ShardId id, Shard* shard);
 
   const Options options_;
@@ -93,6 +99,8 @@ class LeaderDuties {
   std::map<ShardId, const Group*> groups_;  // of parts_
   Membership::View members_;
   std::shared_ptr<const PlacementTable> table_;  // of the present round
+  bool is_sick_ = false;
+  std::set<NodeId> failing_;  // the nodes with a sick disk, and other nodes with a full one
   int64_t next_report_micros_ = 0;
   Phase phase_ = Phase::kIdle;
   std::map<ShardId, int64_t> listens_since_;  // shards that are led here; as PeerLiveness::now()

@@ -2,6 +2,9 @@
 
 #include <optional>
 #include <utility>
+
+#include "base/mutant.h"
+
 namespace holdfast {
 namespace {
 
@@ -9,9 +12,9 @@ namespace {
 constexpr int64_t kBalanceApartMicros = 300'000;
 // A node that has been connected for so long has started all of its shards.
 constexpr int64_t kSettledAfterMicros = 1'000'000;
-// Between two attempts to move one shard away from a full disk. The shard accepts nothing during a
-// transfer.
-constexpr int64_t kMoveToRoomApartMicros = 1'000'000;
+// Between two attempts to move one shard away from a full or sick disk. The shard accepts nothing
+// during a transfer.
+constexpr int64_t kUrgentMovesApartMicros = 1'000'000;
 
 }  // namespace
 
@@ -27,7 +30,12 @@ std::vector<Candidate> LeaderPlacement::Candidates(const raft::Status& status,
         return stays ? member->node : NodeId();
       },
       [&](NodeId node) { return peers_->IsConnectedFor(node, up_for_micros, now_micros); });
-  for (Candidate& candidate : candidates) candidate.full = disks_->IsFull(candidate.node);
+  for (Candidate& candidate : candidates) {
+    candidate.full = disks_->IsFull(candidate.node);
+    const bool is_self = candidate.replica == status.id;
+    if (is_self || !MutantIs(Mutant::kSickNodeLeadsAgain))
+      candidate.up &= !sick_.contains(candidate.node);
+  }
   return candidates;
 }
 
@@ -36,12 +44,26 @@ bool LeaderPlacement::MoveToRoom(ShardId shard, Group* group, const raft::Status
   const ReplicaId to =
       LeaderWithRoom(shard, Candidates(status, members, kSettledAfterMicros, now_micros));
   if (to == ReplicaId() || to == status.id) return false;
-  int64_t& next_micros = next_move_to_room_micros_[shard];
-  if (now_micros >= next_micros) {
-    next_micros = now_micros + kMoveToRoomApartMicros;
-    group->TransferLeadership(to);
-  }
+  MoveUrgently(shard, group, to, now_micros);
   return true;
+}
+
+void LeaderPlacement::MoveUrgently(ShardId shard, Group* group, ReplicaId to, int64_t now_micros) {
+  int64_t& next_micros = next_urgent_move_micros_[shard];
+  if (now_micros < next_micros) return;
+  next_micros = now_micros + kUrgentMovesApartMicros;
+  group->TransferLeadership(to);
+}
+
+void LeaderPlacement::Evacuate(ShardId shard, Group* group, const raft::Status& status,
+                               const MembersView& members, int64_t now_micros) {
+  if (status.transferee != ReplicaId() || MoveToRoom(shard, group, status, members, now_micros))
+    return;
+  // A move that is stuck in its joint step can end only under another leader.
+  raft::Status plain = status;
+  plain.configuration.voters_outgoing.clear();
+  const ReplicaId to = Successor(status.id, Candidates(plain, members, 0, now_micros));
+  if (to != ReplicaId()) MoveUrgently(shard, group, to, now_micros);
 }
 
 void LeaderPlacement::Balance(ShardId shard, Group* group, const raft::Status& status,

@@ -1,5 +1,5 @@
 // Decides which node leads each shard that this node leads now: spreads the leaders over the
-// cluster, and hands all of them over when this node leaves or its disk is nearly full.
+// cluster, and hands all of them over when this node leaves or its disk is sick or nearly full.
 //
 // leader_balancer.h has the rules. This class adds when and how often leadership may move.
 //
@@ -12,6 +12,8 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
+#include <utility>
 #include <vector>
 
 #include "base/types.h"
@@ -35,6 +37,11 @@ class LeaderPlacement {
         disks_(disks),
         next_balance_micros_(next_balance_micros) {}
 
+  // No shard is handed to these nodes.
+  void SetSickNodes(std::set<NodeId> nodes) { sick_ = std::move(nodes); }
+  // Hands the shard to any node that can take over, because this node's disk is sick.
+  void Evacuate(ShardId shard, Group* group, const raft::Status& status, const MembersView& members,
+                int64_t now_micros);
   // Hands the shard to the node whose turn it is, if it is another's, and without delay if this
   // node's disk is nearly full. `status`: of `group`, which leads. Times are monotonic.
   // `planned`: as PlacementTable::LeaderForBalance.
@@ -51,6 +58,7 @@ class LeaderPlacement {
   // False if no other node with room can take the shard now.
   bool MoveToRoom(ShardId shard, Group* group, const raft::Status& status,
                   const MembersView& members, int64_t now_micros);
+  void MoveUrgently(ShardId shard, Group* group, ReplicaId to, int64_t now_micros);
   std::vector<Candidate> Candidates(const raft::Status& status, const MembersView& members,
                                     int64_t up_for_micros, int64_t now_micros) const;
 
@@ -60,7 +68,8 @@ class LeaderPlacement {
   std::atomic<int64_t>* const next_balance_micros_;
   // When this node was first seen to lead the shard, or last tried to hand it over.
   std::map<ShardId, int64_t> leads_since_;
-  std::map<ShardId, int64_t> next_move_to_room_micros_;
+  std::map<ShardId, int64_t> next_urgent_move_micros_;
+  std::set<NodeId> sick_;
   std::map<ShardId, ReplicaId> successors_;  // that HandOver asked last; 0: none was left
 };
 

@@ -7,6 +7,7 @@
 #include "base/disk_space.h"
 #include "google/protobuf/util/time_util.h"
 #include "server/cluster/members/members_codec.h"
+#include "server/engine/routing/forward/request_kind.h"
 
 namespace holdfast {
 namespace {
@@ -60,6 +61,10 @@ void NodeReporter::Collect(Done done) {
     status->set_disk_reserve_bytes(options_.disk_reserve_bytes());
   }
   if (options_.slow_sync_ms) status->set_slow_sync_ms(options_.slow_sync_ms());
+  if (options_.damage) status->set_damage(options_.damage());
+  const Ailments ailments = cluster_->OwnAilments();
+  status->set_disk_sick(ailments.has_sick_disk);
+  for (const NodeId node : ailments.broken_links) status->add_broken_links(node.value());
   if (options_.warnings) {
     for (const std::string& warning : options_.warnings()) status->add_warnings(warning);
   }
@@ -81,26 +86,43 @@ void NodeReporter::ServeClients(FillClientsFn fill) {
 
 void NodeReporter::GetReport(rpc::Call* call, const peer::v1::GetReportRequest* request,
                              peer::v1::NodeReport* response) {
-  loop_.Post([this, call, request, response] { Answer(call, request, response); });
+  loop_.Post([this, call, request, response] {
+    Answer(*request, [call, response](peer::v1::NodeReport report) {
+      *response = std::move(report);
+      call->Finish(grpc::Status::OK);
+    });
+  });
 }
 
-void NodeReporter::Answer(rpc::Call* call, const peer::v1::GetReportRequest* request,
-                          peer::v1::NodeReport* response) {
-  const uint32_t level = request->prepare_level();
+std::string NodeReporter::EncodeDetourRequest(const peer::v1::GetReportRequest& request) {
+  return static_cast<char>(RequestKind::kReport) + request.SerializeAsString();
+}
+
+void NodeReporter::GetReportByDetour(const std::string& request, ForwardServer::Reply reply) {
+  peer::v1::GetReportRequest parsed;
+  if (!parsed.ParseFromString(request.substr(1))) return;
+  loop_.Post([this, parsed, reply = std::move(reply)]() mutable {
+    Answer(parsed, [reply = std::move(reply)](const peer::v1::NodeReport& report) mutable {
+      std::move(reply)(std::make_shared<const std::string>(report.SerializeAsString()));
+    });
+  });
+}
+
+void NodeReporter::Answer(const peer::v1::GetReportRequest& request, Done done) {
+  const uint32_t level = request.prepare_level();
   const bool prepared =
       level > 0 && level <= kNewestLevel.value() && options_.prepare(FeatureLevel(level)).ok();
-  Collect([this, call, response, known = request->members_version(),
-           with_clients = request->with_clients(),
-           level = prepared ? level : 0](peer::v1::NodeReport report) {
-    *response = std::move(report);
-    response->set_prepared_level(level);
+  Collect([this, done = std::move(done), known = request.members_version(),
+           with_clients = request.with_clients(),
+           level = prepared ? level : 0](peer::v1::NodeReport report) mutable {
+    report.set_prepared_level(level);
     if (with_clients) {
       absl::MutexLock lock(&mutex_);
-      if (fill_clients_) fill_clients_(response->mutable_clients());
+      if (fill_clients_) fill_clients_(report.mutable_clients());
     }
     const Membership::View members = membership_->Get();
-    if (members->version > known) response->set_members(EncodeMembers(*members));
-    call->Finish(grpc::Status::OK);
+    if (members->version > known) report.set_members(EncodeMembers(*members));
+    std::move(done)(std::move(report));
   });
 }
 

@@ -45,6 +45,7 @@ class NodeReporter final : public rpc::Service {
     std::function<std::vector<std::string>()> warnings = nullptr;
     std::function<uint64_t()> slow_sync_ms = nullptr;  // may be empty
     std::string zone = {};
+    std::function<std::string()> damage = nullptr;  // for NodeStatus. May be empty
   };
   NodeReporter(Options options, ClusterNode* cluster, const Membership* membership);
 
@@ -63,12 +64,14 @@ class NodeReporter final : public rpc::Service {
 
   void GetReport(rpc::Call* call, const peer::v1::GetReportRequest* request,
                  peer::v1::NodeReport* response);
+  // The same by a detour. The request is a kind and a GetReportRequest, and the reply a NodeReport.
+  static std::string EncodeDetourRequest(const peer::v1::GetReportRequest& request);
+  void GetReportByDetour(const std::string& request, ForwardServer::Reply reply);
 
  private:
   // These two may wait for the disk, so they run on loop_.
   void Collect(Done done);
-  void Answer(rpc::Call* call, const peer::v1::GetReportRequest* request,
-              peer::v1::NodeReport* response);
+  void Answer(const peer::v1::GetReportRequest& request, Done done);
 
   const Options options_;
   ClusterNode* const cluster_;

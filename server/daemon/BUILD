@@ -28,6 +28,7 @@ holdfast_package(
         "//server/engine",
         "//server/engine/codec",
         "//server/engine/node",
+        "//server/engine/routing/forward",
         "//server/engine/shard/pacing",
         "//server/frontend/beanstalk",
         "//server/frontend/beanstalk/binlog",

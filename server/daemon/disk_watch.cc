@@ -9,6 +9,7 @@
 #include "base/disk_full.h"
 #include "base/disk_space.h"
 #include "base/logging.h"
+#include "base/mutant.h"
 #include "base/types.h"
 #include "server/engine/shard/pacing/enqueue_gate.h"
 
@@ -100,6 +101,9 @@ void DiskWatch::Decide() {
   refuses_alone_ = shortage_.empty() && (is_exhausted || flush_is_blocked_);
 
   EnqueueGate* const gate = parts_.engine->enqueue_gate();
+  const bool others_help = parts_.membership->Get()->members.size() > 1 && !all_lack_room &&
+                           !MutantIs(Mutant::kOwnDiskDropsResults);
+  gate->SetOthers(others_help ? EnqueueGate::Others::kHaveRoom : EnqueueGate::Others::kNoHelp);
   gate->Set(EnqueueGate::Keeper::kReserve,
             is_exhausted || (reserve_.is_full() && all_lack_room)
                 ? DiskFullError("this node's disk is nearly full: " + reserve_.text())

@@ -37,6 +37,8 @@
 #include "server/daemon/disk_watch.h"
 #include "server/daemon/exhaustion.h"
 #include "server/daemon/memory_trimmer.h"
+#include "server/daemon/serve_ailments.h"
+#include "server/daemon/serve_damage.h"
 #include "server/daemon/serve_data.h"
 #include "server/daemon/serve_http.h"
 #include "server/daemon/serve_memory.h"
@@ -108,7 +110,7 @@ NodeEngine::Options EngineOptions(const ServeConfig& config, const Identity& ide
 }
 
 void LogPeerChange(size_t loop, const PeerChange& change) {
-  if (loop != 0) return;
+  if (loop != 0 || change.via != NodeId()) return;
   const uint64_t node = change.node.value();
   const std::vector<LogField> fields = {{"member", node}};
   switch (change.kind) {
@@ -220,6 +222,12 @@ void WatchDisk(ServedNode* node) {
   });
 }
 
+std::vector<std::string> NodeWarnings(const ServedNode& node) {
+  std::vector<std::string> warnings = SecurityWarnings(node);
+  if (std::string rebuilt = RebuildWarning(node); !rebuilt.empty()) warnings.push_back(rebuilt);
+  return warnings;
+}
+
 std::unique_ptr<NodeReporter> MakeReporter(const ServeConfig& config, ServedNode* node) {
   const Identity& identity = node->data->identity();
   return std::make_unique<NodeReporter>(
@@ -233,15 +241,17 @@ std::unique_ptr<NodeReporter> MakeReporter(const ServeConfig& config, ServedNode
           .disk_reserve_bytes = [node] { return node->disk_watch->FullBelowBytes(); },
           .prepare = [data =
                           node->data.get()](FeatureLevel level) { return data->RaiseLevel(level); },
-          .warnings = [node] { return SecurityWarnings(*node); },
+          .warnings = [node] { return NodeWarnings(*node); },
           .slow_sync_ms = [node] { return node->log->RecentSlowSyncMillis(); },
-          .zone = config.zone},
+          .zone = config.zone,
+          .damage = [node] { return DamageReport(*node); }},
       node->cluster.get(), node->membership.get());
 }
 
 absl::Status ConnectToOthers(const ServeConfig& config, StopReasons* reasons, ServedNode* node) {
   ClusterNode::Options options;
   RETURN_IF_ERROR(PreparePlacement(config, node, &options));
+  PrepareAilments(node, &options);
   options.snapshot_bytes_per_second = config.snapshot_bytes_per_second;
   options.transport.append_bytes_max = node->memory.peer_send_bytes;
   options.transport.queued_bytes_max = node->memory.all_peers_send_bytes;
@@ -291,7 +301,8 @@ void WatchOthers(const ServeConfig& config, StopReasons* reasons, ServedNode* no
                                     node->disk_watch->OnRound(reports);
                                     MeasureMembers(reports, node);
                                   },
-                              .routine_nodes = [node] { return NodesToWatch(*node); }},
+                              .routine_nodes = [node] { return NodesToWatch(*node); },
+                              .ask_by_detour = std::bind_front(AskByDetour, std::cref(*node))},
       node->cluster->executor(), node->membership.get());
   node->disk_watch =
       std::make_unique<DiskWatch>(DiskWatch::Parts{.data_path = node->data->path(),
@@ -323,6 +334,8 @@ void ServeCluster(const ServeConfig& config, ServedNode* node) {
         TakeIn(admin, id, disk, where, level, std::move(done));
       },
       /*origin=*/"", [node] { return node->cluster->placement()->table()->settings.replicas; });
+  node->bootstrap->ServeReplacements(
+      std::bind_front(&ClusterAdmin::ReplaceDamaged, node->admin.get()));
   node->upgrade = std::make_unique<FeatureUpgrade>(
       FeatureUpgrade::Parts{.admin = node->admin.get(),
                             .monitor = node->monitor.get(),
@@ -521,6 +534,8 @@ int Serve(const ServeConfig& config) {
       spdlog::shutdown();
       _exit(0);
     }
+    // A lone node has nothing to be rebuilt from, and finds the same damage at its next start.
+    if (node->membership != nullptr && node->has_others()) RememberDamage(config.data_dir, status);
     spdlog::critical("holdfast cannot start: {}",
                      status.ToString(absl::StatusToStringMode::kWithNoExtraData));
     spdlog::shutdown();
@@ -542,6 +557,7 @@ int Serve(const ServeConfig& config) {
   if (failure.ok()) {
     spdlog::info("stopped");
   } else {
+    RememberDamage(config.data_dir, failure);
     spdlog::critical("holdfast exits: {}", failure.ToString());
   }
   spdlog::shutdown();

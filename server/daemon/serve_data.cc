@@ -17,6 +17,7 @@
 #include "server/config/address.h"
 #include "server/daemon/cluster_entry.h"
 #include "server/daemon/removed_directory.h"
+#include "server/daemon/serve_damage.h"
 #include "server/services/backup/restored_founder.h"
 
 namespace holdfast {
@@ -101,12 +102,30 @@ absl::Status CheckIsAmong(const MembersView& members, const DataDir& data) {
   return CheckStillMember(members, data.identity().node, data.identity().disk);
 }
 
+// The same, for a directory that may be damaged or in the middle of a rebuild.
+absl::StatusOr<MembersView> OpenUndamaged(const ServeConfig& config, StopReasons* reasons,
+                                          ServedNode* node) {
+  ASSIGN_OR_RETURN(std::optional<RebuildAddresses> rebuild, ResumeRebuild(config.data_dir));
+  if (!rebuild.has_value()) {
+    ASSIGN_OR_RETURN(MembersView members, OpenWithCluster(config, reasons, node));
+    if (!CheckIsAmong(members, *node->data).ok()) return members;
+    ASSIGN_OR_RETURN(const bool is_aside, HandleDamage(config, members, reasons, node));
+    if (!is_aside) return members;
+    node->data.reset();
+    ASSIGN_OR_RETURN(rebuild, ResumeRebuild(config.data_dir));
+  }
+  ASSIGN_OR_RETURN(MembersView members,
+                   OpenWithCluster(ConfigToRebuild(config, rebuild.value()), reasons, node));
+  RETURN_IF_ERROR(EndRebuild(config.data_dir));
+  return members;
+}
+
 }  // namespace
 
 absl::Status OpenDataDir(const ServeConfig& config, StopReasons* reasons, ServedNode* node) {
   node->names = std::make_unique<AddressBook>(std::make_unique<DnsResolver>(),
                                               AddressBook::Options{.dialer = node->tls->dialer()});
-  ASSIGN_OR_RETURN(MembersView members, OpenWithCluster(config, reasons, node));
+  ASSIGN_OR_RETURN(MembersView members, OpenUndamaged(config, reasons, node));
   // --existing forbids the empty directory that would follow.
   if (config.rejoin && !config.existing && IsNoLongerMember(CheckIsAmong(members, *node->data))) {
     RETURN_IF_ERROR(SetDirectoryAside(config.data_dir));

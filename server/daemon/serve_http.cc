@@ -21,6 +21,7 @@
 #include "server/auth/gatekeeper.h"
 #include "server/auth/host_guard.h"
 #include "server/cluster/data_dir/disk_reserve.h"
+#include "server/cluster/status/cluster_status.h"
 #include "server/config/address.h"
 #include "server/daemon/serve_iron.h"
 #include "server/daemon/serve_placement.h"
@@ -182,6 +183,7 @@ std::string WhyNotReady(const ServedNode& node) {
   if (std::string loss = node.cluster->QuorumLoss(); !loss.empty() && !ServesOtherShards(node)) {
     return loss;
   }
+  if (node.grpc->is_unfit()) return "the disk is sick: it hangs or crawls";
   if (node.disk_watch->RefusesAlone()) return "the disk is full, but other nodes accept jobs";
   return info.ready() ? "" : "the node is looking for leaders or catching up";
 }
@@ -279,6 +281,7 @@ void MeasureMembers(const ClusterMonitor::Reports& reports, ServedNode* node) {
     round[other] = {.answered = heard.status.ok(),
                     .status = heard.report.status(),
                     .clock_offset_micros = heard.clock.micros};
+    if (!heard.status.ok()) *round[other].status.mutable_damage() = DamageOf(heard.status);
   }
   node->reporter->Tell([node, round = std::move(round)](const peer::v1::NodeReport& own) mutable {
     round[NodeId(own.node_id())] = {.answered = true, .status = own.status()};

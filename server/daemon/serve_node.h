@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "rpc/service.h"
@@ -23,6 +24,7 @@
 #include "server/cluster/status/cluster_monitor.h"
 #include "server/config/memory_budget.h"
 #include "server/daemon/clock_keeper.h"
+#include "server/daemon/disk_probe.h"
 #include "server/daemon/disk_watch.h"
 #include "server/engine/node/node_engine.h"
 #include "server/frontend/beanstalk/beanstalk_server.h"
@@ -56,6 +58,8 @@ struct ServedNode {
   std::unique_ptr<auth::Auth> auth;
   std::unique_ptr<AddressBook> names;  // of the other nodes
   std::unique_ptr<DataDir> data;
+  std::string damage;  // that a lone node found before this start
+  std::unique_ptr<DiskProbe> probe;
   std::unique_ptr<ClockKeeper> clock;
   bool is_new_alone = false;    // this start made the data directory, and a cluster of this node
   bool founds_cluster = false;  // this start made the cluster, alone or with others

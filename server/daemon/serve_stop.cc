@@ -8,6 +8,7 @@
 
 #include "absl/time/time.h"
 #include "base/monotonic_time.h"
+#include "server/daemon/serve_damage.h"
 #include "server/daemon/serve_http.h"
 #include "server/daemon/serve_push.h"
 #include "server/daemon/stop_limit.h"
@@ -100,6 +101,7 @@ void StopInOrder(std::unique_ptr<ServedNode> node) {
   node->grpc->Stop(std::max(answered_by, MonotonicTime::Now()));
   node->reporter->Stop();
   limit.WaitFor("its threads and the last flush");
+  node->probe->Stop();
   node->auth->Stop();
   node->engine->Stop(MonotonicTime::Now() < deadline ? Flusher::LastFlush::kDo
                                                      : Flusher::LastFlush::kSkip);
@@ -118,6 +120,8 @@ void EndFailed(ServedNode* node, const absl::Status& failure, int exit_code) {
   node->cluster->Stop();
   // Without this, calls would wait for a disk or for nodes that never answer.
   node->engine->Abandon();
+  limit.WaitFor("the disk, to record the damage");
+  RememberDamage(node->data->path(), failure);
   limit.WaitFor("calls and streams of clients");
   StopHttp(node, MonotonicTime::Now() + kLastRepliesWithin);
   node->grpc->Stop(MonotonicTime::Now() + kFailWithin);

@@ -123,6 +123,7 @@ inline RequestIdentity DeliveryOf(const RequestIdentity& reserve) {
 using ReserveId = StrongInt<struct ReserveIdTag, uint64_t>;
 
 // `stale`, in each query: answered from this node's replica as it is, whoever leads.
+// `partial`, in lists over all shards: an unavailable shard is left out, and named in the result.
 
 // A job by its id.
 struct JobQuery {
@@ -178,6 +179,7 @@ struct QueueListQuery {
   std::string prefix;
   uint32_t limit = 100;  // [1, 1000]
   bool stale = false;
+  bool partial = false;
 };
 // Counts over all shards.
 struct TotalsQuery {
@@ -199,6 +201,7 @@ struct CatalogQuery {
   std::string after = {};  // exclusive
   uint32_t limit = 1000;   // [0, 1000]; 0: only the stamp
   bool stale = false;
+  ShardId shard = {};  // each has its own catalog
 };
 // One schedule, or kScheduleNotFound.
 struct ScheduleQuery {
@@ -212,6 +215,7 @@ struct ScheduleListQuery {
   ScheduleKey after = {};  // exclusive
   uint32_t limit = 100;    // [1, 1000]
   bool stale = false;
+  bool partial = false;
 };
 // Batches in order of (queue, name).
 struct BatchListQuery {
@@ -222,6 +226,7 @@ struct BatchListQuery {
   bool only_running = false;  // open or closed
   uint32_t limit = 100;       // [1, 1000]
   bool stale = false;
+  bool partial = false;
 };
 // The outbox's lanes that have parcels, those that have waited longest first.
 struct LaneListQuery {
@@ -331,6 +336,7 @@ struct QueryResult {
   // Lanes of one source: all jobs that have left it so far departed no later than this. Those of a
   // lane have arrived once it is not listed, or its `arrived` is no earlier.
   LogTime last_departure = {};
+  std::vector<ShardId> missing_shards = {};  // that a partial list leaves out, ascending
 };
 using QueryDone = absl::AnyInvocable<void(QueryResult) &&>;
 
@@ -379,7 +385,8 @@ class Engine {
   // The jobs granted are leased when `done` runs: smallest priority first, then the one that was
   // enqueued first. Each shard grants only what fits the ReserveBudget, and so do all together
   // unless their jobs change meanwhile. A caller that can no longer deliver them says so with a
-  // ReturnUndeliveredCommand of the identity DeliveryOf(request.request).
+  // ReturnUndeliveredCommand of the identity DeliveryOf(request.request). A lease that has ended on
+  // the way is left out. If that leaves none, the status is UNAVAILABLE (routing/late_grants.h).
   virtual ReserveId Reserve(ReserveRequest request, ExecuteDone done) = 0;
   // Ends a waiting reserve: `done` is (or was) called with kNothingReady or with jobs granted in
   // the meantime; the latter the engine returns itself, without showing them to `done`, if the

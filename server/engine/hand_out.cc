@@ -123,6 +123,15 @@ void HandOut::SubmitReturn() {
   gate->Pass(command);
 }
 
+// It gives back jobs whose ids no shard will ever reach.
+Command IdleCommand(absl::Span<const ShardId> shards, uint32_t count) {
+  const uint64_t first = (kJobIdEnd / count - 1) * count;
+  LeaseRefs leases;
+  for (const ShardId shard : shards)
+    leases.push_back({JobId(first + shard.value()), LeaseToken(1)});
+  return CommandToReturn(std::move(leases), {});
+}
+
 Command ReturnCommand(absl::Span<const Grant> grants, const RequestIdentity& reserve) {
   LeaseRefs leases;
   AppendGrantedLeases(grants, &leases);

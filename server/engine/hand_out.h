@@ -91,6 +91,18 @@ class HandOut {
 // or wait for its outcome; all others use a HandOut.
 Command ReturnCommand(absl::Span<const Grant> grants, const RequestIdentity& reserve = {});
 
+inline LogTime LeaseStartOf(const Job& job) {
+  return LogTime::FromMicros(job.due.micros() - static_cast<uint64_t>(job.current_lease.micros()));
+}
+// Whether a granted lease has ended by `now`. A very short lease may end before it is committed,
+// and would then never be delivered, so every lease counts as lasting a second at least.
+inline bool IsTooLateToDeliver(const Job& job, LogTime now) {
+  return job.due <= now && LeaseStartOf(job) + LogDuration::Seconds(1) <= now;
+}
+
+// A command that each of these shards commits, and that changes nothing. `count`: of all shards.
+Command IdleCommand(absl::Span<const ShardId> shards, uint32_t count);
+
 }  // namespace holdfast
 
 #endif  // HOLDFAST_SERVER_ENGINE_HAND_OUT_H_

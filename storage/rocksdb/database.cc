@@ -1,8 +1,10 @@
 #include "storage/rocksdb/database.h"
 
 #include <algorithm>
+#include <cerrno>
 #include <cstdarg>
 #include <cstdio>
+#include <cstring>
 #include <filesystem>
 #include <fstream>
 #include <system_error>
@@ -91,7 +93,8 @@ absl::Status DamageNamed(const rocksdb::Status& status, const std::string& what,
   if (plain.code() != absl::StatusCode::kDataLoss) return plain;
   // A missing table is looked for under a second name, which is the one that RocksDB tells.
   std::string message = absl::StrReplaceAll(std::string(plain.message()), {{".ldb", ".sst"}});
-  if (!GivesPlace(message)) absl::StrAppend(&message, DamagedTables(directory));
+  const bool is_unreadable = status.IsIOError() && absl::StrContains(message, std::strerror(EIO));
+  if (!GivesPlace(message) && !is_unreadable) absl::StrAppend(&message, DamagedTables(directory));
   return absl::DataLossError(message);
 }
 

@@ -7,6 +7,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "base/disk_full.h"
+#include "base/mutant.h"
 
 namespace holdfast {
 namespace {
@@ -24,6 +25,11 @@ absl::StatusCode CodeOf(const rocksdb::Status& status) {
       Says(status, ENOENT)) {
     return absl::StatusCode::kDataLoss;
   }
+  // RocksDB's text says which call failed. A failed write or sync damages nothing.
+  const bool is_unreadable =
+      Says(status, EIO) && (absl::StrContains(status.ToString(), "While pread") ||
+                            absl::StrContains(status.ToString(), "While reading"));
+  if (is_unreadable && !MutantIs(Mutant::kReadErrorIsHarmless)) return absl::StatusCode::kDataLoss;
   if (Says(status, EROFS)) return absl::StatusCode::kUnavailable;
   if (status.IsIOError() && absl::StrContains(status.ToString(), "lock")) {
     return absl::StatusCode::kFailedPrecondition;

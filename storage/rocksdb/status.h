@@ -14,6 +14,7 @@ namespace holdfast {
 // keeps RocksDB's text, which names the damaged file. OK stays OK.
 //
 //   Corruption, a missing file          kDataLoss
+//   EIO from a read                     kDataLoss
 //   no space, quota                     kResourceExhausted
 //   read-only file system               kUnavailable
 //   another process has the store open  kFailedPrecondition

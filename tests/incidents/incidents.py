@@ -112,7 +112,8 @@ class FillingDisk(Incident):
 class SlowNode(Incident):
     """Each sync of one node in three takes 1.5 s longer."""
 
-    signals = Signals("Sync latency, p99", "> 1", ("HoldfastSlowDisk",), ("slow_sync",))
+    signals = Signals("Sync latency, p99", "> 1", ("HoldfastSlowDisk", "HoldfastDiskSick"),
+                      ("slow_sync", "disk_sick"))
 
     def start_nodes(self) -> list[Node]:
         return [self.node(**settings) for settings in member_settings(3)]

@@ -10,6 +10,7 @@ import { go, href, hrefWith } from '../lib/route.js';
 import { time } from '../lib/time.js';
 import { batchLink, batchProgress, batchState } from '../parts/batch_progress.js';
 import { banner, card, facts, groupName, heading, link, queueLink } from '../parts/elements.js';
+import { missingShards } from '../parts/missing_shards.js';
 import { pager, table } from '../parts/table.js';
 
 /** @import { Params } from '../lib/route.js' */
@@ -32,7 +33,8 @@ const COLUMNS = [
 
 /** @param {Params} params */
 async function drawBatches({ queue, running, page }) {
-  const { batches, next_page_token } = await call('Holdfast/ListBatches', {
+  const { batches, next_page_token, missing_shards } = await call('Holdfast/ListBatches', {
+    allow_partial: true,
     queue,
     only_running: Boolean(running),
     page_size: PAGE_SIZE,
@@ -51,6 +53,7 @@ async function drawBatches({ queue, running, page }) {
     ? 'No match among the batches examined so far.'
     : `No ${running ? 'running ' : ''}batches found.`;
   return [
+    missingShards(missing_shards),
     table(columns, batches, { key: (batch) => `${batch.queue} ${batch.name}`, empty }),
     pager(plural(batches.length, 'batch', 'batches'), next_page_token, {
       label: batches.length < PAGE_SIZE ? 'Search further' : undefined,

@@ -23,6 +23,13 @@ export function disk({ disk_bytes, disk_free_bytes }) {
   ];
 }
 
+/** @param {Api.NodeStatus} status */
+function healthBadge({ damage, disk_sick, broken_links }) {
+  if (damage) return badge('damaged', 'bad');
+  if (disk_sick) return badge('sick disk', 'bad');
+  return broken_links.length > 0 ? badge('broken link', 'warning') : badge('up', 'good');
+}
+
 /** @type {Column<Api.Member>[]} */
 const MEMBER_COLUMNS = [
   {
@@ -37,7 +44,7 @@ const MEMBER_COLUMNS = [
     title: 'Status',
     kind: 'text',
     cell: ({ status, problem, since }) =>
-      status ? badge('up', 'good') : [badge('unreachable', 'bad'), ' ', time(since), note(problem)],
+      status ? healthBadge(status) : [badge('unreachable', 'bad'), ' ', time(since), note(problem)],
   },
   {
     title: 'Shards led',

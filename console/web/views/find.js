@@ -19,6 +19,7 @@ import {
 } from '../parts/elements.js';
 import { attributesPreview, bodyPreview } from '../parts/job_body.js';
 import { stateBadge } from '../parts/job_state.js';
+import { missingShards } from '../parts/missing_shards.js';
 import { table } from '../parts/table.js';
 import { PREVIEWS } from './job_list.js';
 import { queueTable } from './queues.js';
@@ -60,6 +61,8 @@ class JobSearch {
   jobs = [];
   scanned = 0;
   lastQueue = '';
+  /** @type {Set<number>} */
+  missingShards = new Set();
   /** @type {List[]} */
   #lists = [];
   /** @type {List[]} */
@@ -103,9 +106,11 @@ class JobSearch {
   }
 
   async #readQueues() {
-    const { queues, next_page_token } = await call('Holdfast/ListQueues', {
+    const { queues, next_page_token, missing_shards } = await call('Holdfast/ListQueues', {
+      allow_partial: true,
       page_token: this.#queuePage,
     });
+    for (const shard of missing_shards) this.missingShards.add(shard);
     this.#queuePage = next_page_token || undefined;
     this.#lists = queues.flatMap(({ name, counts }) =>
       STATES.filter((state) => Number(counts?.[state])).map((state) => ({
@@ -146,6 +151,7 @@ async function drawResults(search) {
       : `, up to queue ${search.lastQueue}.`;
     show(
       element,
+      missingShards([...search.missingShards]),
       box(
         'spread',
         note(`Examined ${plural(search.scanned, 'job')}${progress}`),

@@ -23,9 +23,10 @@ const TONES = { SAFETY_SAFE: 'good', SAFETY_DEGRADED: 'warning' };
 const WORST_FIRST = ['SAFETY_UNREACHABLE', 'SAFETY_ENDANGERED', 'SAFETY_DEGRADED'];
 
 /** @param {Api.NodePlacement} node */
-function status({ joined, up, draining, replicas, copies }) {
+function status({ joined, up, draining, replicas, copies, disk_sick }) {
   return [
     up ? badge('up', 'good') : joined ? badge('down', 'bad') : badge('invited', 'muted'),
+    disk_sick && [' ', badge('sick disk', 'bad')],
     draining && [' ', badge(replicas + copies > 0 ? 'draining' : 'drained', 'accent')],
   ];
 }

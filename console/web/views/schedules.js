@@ -29,6 +29,7 @@ import {
   subheading,
 } from '../parts/elements.js';
 import { bodyBlock } from '../parts/job_body.js';
+import { missingShards } from '../parts/missing_shards.js';
 import { pager, table } from '../parts/table.js';
 
 /** @import { Params } from '../lib/route.js' */
@@ -80,11 +81,13 @@ export function schedulesView({ queue, page }) {
       button('New schedule', () => editSchedule({ queue }), 'primary'),
     ),
     live(async () => {
-      const { schedules, next_page_token } = await call('Schedules/ListSchedules', {
+      const { schedules, next_page_token, missing_shards } = await call('Schedules/ListSchedules', {
+        allow_partial: true,
         queue,
         page_token: page,
       });
       return [
+        missingShards(missing_shards),
         table(COLUMNS, schedules, {
           key: (each) => `${each.queue} ${each.name}`,
           empty: 'No schedules found. A schedule enqueues a job at fixed times.',

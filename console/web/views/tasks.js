@@ -5,6 +5,7 @@ import { live } from '../lib/live.js';
 import { href } from '../lib/route.js';
 import { time } from '../lib/time.js';
 import { badge, groupName, heading, link, note } from '../parts/elements.js';
+import { missingShards } from '../parts/missing_shards.js';
 import { table } from '../parts/table.js';
 import { cancelButton, taskProgress, taskTitle } from '../parts/task_progress.js';
 
@@ -69,10 +70,12 @@ const COLUMNS = [
 
 export function tasksView() {
   const empty = 'No tasks yet. Retrying, moving or deleting many jobs starts one.';
-  const draw = async () =>
-    table(COLUMNS, (await call('Manage/ListTasks', { stale: true })).tasks, {
-      key: ({ id }) => id,
-      empty,
+  async function draw() {
+    const { tasks, missing_shards } = await call('Manage/ListTasks', {
+      stale: true,
+      allow_partial: true,
     });
+    return [missingShards(missing_shards), table(COLUMNS, tasks, { key: ({ id }) => id, empty })];
+  }
   return [heading('Tasks'), live(draw, INTERVAL_MS)];
 }

@@ -25,7 +25,9 @@
 #include "base/errno_status.h"
 #include "base/private_files.h"
 #include "base/status_macros.h"
+#include "server/cluster/data_dir/damage_files.h"
 #include "server/cluster/data_dir/restoring.h"
+#include "server/cluster/data_dir/small_files.h"
 #include "xxhash.h"
 
 namespace holdfast {
@@ -41,56 +43,6 @@ constexpr uint32_t kShardsDefault = 16;
 constexpr uint32_t kShardsMax = 4096;
 
 absl::Status FromErrno(const std::string& what) { return ErrnoStatus(errno, what); }
-
-absl::Status SyncDirectory(const std::string& path) {
-  const int fd = open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (fd < 0) return FromErrno(absl::StrCat("open directory ", path));
-  const int result = fsync(fd);
-  const absl::Status status =
-      result == 0 ? absl::OkStatus() : FromErrno(absl::StrCat("fsync directory ", path));
-  close(fd);
-  return status;
-}
-
-enum class Durability { kNone, kSynced };
-
-// Replaces `path` by `content` in one step: a crash leaves the old file or the new one.
-absl::Status ReplaceFile(const std::string& directory, const std::string& name,
-                         const std::string& content, Durability durability) {
-  const std::string path = directory + "/" + name;
-  const std::string temporary = path + ".new";
-  const int fd = open(temporary.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
-  if (fd < 0) return FromErrno(absl::StrCat("create ", temporary));
-  absl::Status status;
-  for (size_t done = 0; done < content.size() && status.ok();) {
-    const ssize_t n = write(fd, content.data() + done, content.size() - done);
-    if (n < 0 && errno == EINTR) continue;
-    if (n < 0) status = FromErrno(absl::StrCat("write ", temporary));
-    done += n > 0 ? static_cast<size_t>(n) : 0;
-  }
-  if (status.ok() && durability == Durability::kSynced && fsync(fd) != 0) {
-    status = FromErrno(absl::StrCat("fsync ", temporary));
-  }
-  close(fd);
-  RETURN_IF_ERROR(status);
-  if (rename(temporary.c_str(), path.c_str()) != 0) {
-    return FromErrno(absl::StrCat("rename ", temporary, " to ", path));
-  }
-  return durability == Durability::kSynced ? SyncDirectory(directory) : absl::OkStatus();
-}
-
-// "": there is no such file.
-absl::StatusOr<std::string> ReadIfThere(const std::string& path) {
-  std::ifstream in(path, std::ios::binary);
-  if (!in.is_open()) {
-    if (errno == ENOENT) return std::string();
-    return FromErrno(absl::StrCat("open ", path));
-  }
-  std::ostringstream text;
-  text << in.rdbuf();
-  if (in.bad() || text.bad()) return FromErrno(absl::StrCat("read ", path));
-  return text.str();
-}
 
 std::string Hex(uint64_t v) { return absl::StrFormat("%016x", v); }
 
@@ -322,7 +274,7 @@ absl::Status DataDir::LoadOrCreate(const Wanted& wanted) {
       return absl::FailedPreconditionError(absl::StrCat(
           "the restore into ", path_, " did not finish: run holdfast backup restore again"));
     }
-    if (HoldsFiles(path_)) {
+    if (HoldsFiles(path_) && !IsBeingRebuilt(path_)) {
       return absl::FailedPreconditionError(
           absl::StrCat(path_,
                        " has files but no identity.json, so it is damaged or not a Holdfast data "

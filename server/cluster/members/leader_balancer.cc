@@ -2,22 +2,26 @@
 
 #include <cstddef>
 
+#include "base/mutant.h"
+
 namespace holdfast {
 
 ReplicaId PreferredLeader(ShardId shard, std::vector<Candidate> candidates) {
-  std::erase_if(candidates, [](const Candidate& candidate) { return !candidate.up; });
+  if (MutantIs(Mutant::kBalanceByOwnView))
+    std::erase_if(candidates, [](const Candidate& one) { return !one.up; });
   if (candidates.empty()) return ReplicaId();
-  std::sort(candidates.begin(), candidates.end(),
-            [](const Candidate& a, const Candidate& b) { return a.node < b.node; });
+  std::ranges::sort(candidates, {}, &Candidate::node);
   const size_t nodes = candidates.size();
-  Candidate preferred = candidates[shard.value() % nodes];
-  // Only the full node's shards move. A node that does not know of the full disk yet agrees about
-  // all the others.
-  if (preferred.full) {
-    std::erase_if(candidates, [](const Candidate& candidate) { return candidate.full; });
-    if (!candidates.empty()) preferred = candidates[shard.value() / nodes % candidates.size()];
-  }
-  return preferred.caught_up ? preferred.replica : ReplicaId();
+  const auto at = [&candidates](size_t place) {
+    return candidates.begin() + static_cast<ptrdiff_t>(place);
+  };
+  std::rotate(at(0), at(shard.value() % nodes), candidates.end());
+  // The shards of one node have different deputies.
+  if (nodes > 2) std::rotate(at(1), at(1 + shard.value() / nodes % (nodes - 1)), candidates.end());
+  auto preferred =
+      std::ranges::find_if(candidates, [](const Candidate& one) { return one.up && !one.full; });
+  if (preferred == candidates.end()) preferred = std::ranges::find_if(candidates, &Candidate::up);
+  return preferred != candidates.end() && preferred->caught_up ? preferred->replica : ReplicaId();
 }
 
 ReplicaId Successor(ReplicaId self, const std::vector<Candidate>& candidates) {

@@ -55,9 +55,10 @@ std::vector<Candidate> CandidatesOf(const raft::Status& status, const NodeOf& no
   return candidates;
 }
 
-// Of those that are up, by node id, the one in the shard's turn. The turns of a full node go to
-// the nodes with room, if any is up. ReplicaId(): it is not caught up yet, so that leadership
-// should stay where it is, or nobody is up.
+// The first one that is up and has room, in an order that depends only on the shard and its voters.
+// So a leader hands over only to a node before it, and nodes that disagree about who is up cannot
+// pass a shard round in circles. If all are full, the first one that is up. ReplicaId(): it is not
+// caught up yet, so that leadership should stay where it is, or nobody is up.
 ReplicaId PreferredLeader(ShardId shard, std::vector<Candidate> candidates);
 
 // The best replica to take over from `self`. It is up, and then in this order: has room, is caught

@@ -144,7 +144,8 @@ class Changer {
       RETURN_IF_ERROR(CheckNewAddress(next_, change_));
       member_->address = change_.address;
     }
-    if (member_->disk == DiskId()) return absl::OkStatus();
+    const bool is_other_disk = change_.disk != DiskId() && change_.disk != member_->disk;
+    if (member_->disk == DiskId() || is_other_disk) return absl::OkStatus();
     if (up_.contains(change_.node)) {
       return RefuseChange(
           absl::StrCat(NameOfNode(change_.node),

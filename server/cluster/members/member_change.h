@@ -33,7 +33,7 @@ struct MemberChange {
   Kind kind = Kind::kAdd;
   NodeId node = {};
   std::string address = {};              // kAdd, kMove, kJoin; kReplace: "" as it was
-  DiskId disk = {};                      // kJoin, kForget
+  DiskId disk = {};                      // kJoin, kForget; kReplace: 0, or only this one
   MemberState as = MemberState::kVoter;  // kAdd: kVoter or kLearner
   FeatureLevel level = kFirstLevel;      // kLevel; kJoin: the highest that the node supports
   // The shards have placement rows. Then a majority of all members means nothing, and each shard's

@@ -16,6 +16,7 @@ holdfast_package(
         "//queue",
         "//replication/node",
         "//replication/raft",
+        "//server/cluster/ailments",
         "//server/cluster/members",
         "//server/cluster/placement",
         "//server/engine",

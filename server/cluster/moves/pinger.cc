@@ -277,8 +277,18 @@ bool Pinger::Judge(NodeId node, Peer* peer) {
   return true;
 }
 
+void Pinger::SetAilments(NodeId node, const Ailments& ailments) {
+  const auto facts = facts_.find(node);
+  if (facts == facts_.end() || facts->second.ailments == ailments) return;
+  if (facts->second.is_up && facts->second.ailments.has_sick_disk != ailments.has_sick_disk) {
+    (node == options_.self ? own_changed_at_ : peers_.at(node).changed_at) = awake_micros_;
+  }
+  facts->second.ailments = ailments;
+  parts_.on_change(node);
+}
+
 const ClusterFacts& Pinger::Facts() {
-  facts_.at(options_.self).for_micros = awake_micros_;
+  facts_.at(options_.self).for_micros = awake_micros_ - own_changed_at_;
   for (const auto& [node, peer] : peers_) {
     facts_.at(node).for_micros = awake_micros_ - peer.changed_at;
   }

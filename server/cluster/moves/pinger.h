@@ -94,6 +94,8 @@ class Pinger {
   std::shared_ptr<const std::string> ReplyTo(NodeId node, Occasion occasion);
 
   // --- What is known.
+  // Of any member, this one included.
+  void SetAilments(NodeId node, const Ailments& ailments);
   // With the replicas as they were last reported. The reference stays valid.
   const ClusterFacts& Facts();
   // nullptr: the node is not up, or it is this one.
@@ -143,6 +145,7 @@ class Pinger {
 
   int64_t ticked_at_ = 0;
   int64_t awake_micros_ = 0;
+  int64_t own_changed_at_ = 0;              // as Peer::changed_at
   std::map<NodeId, int64_t> connected_at_;  // by awake_micros_
   std::map<NodeId, Peer> peers_;            // the other members that have joined
   ClusterFacts facts_;                      // of peers_ and this node

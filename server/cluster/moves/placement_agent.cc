@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "queue/catalog.h"
 #include "queue/feature_level.h"
+#include "server/cluster/ailments/ailment_notices.h"
 #include "server/cluster/moves/node_replicas.h"
 #include "server/cluster/moves/paced_task.h"
 #include "server/cluster/moves/ping_codec.h"
@@ -20,6 +21,7 @@
 #include "server/cluster/moves/table_exchange.h"
 #include "server/cluster/moves/table_holder.h"
 #include "server/cluster/placement/placement_codec.h"
+#include "server/engine/routing/forward/request_kind.h"
 
 namespace holdfast {
 namespace {
@@ -51,6 +53,7 @@ class PlacementAgent::Impl {
     pinger_.OnConnected(node);
   }
   void OnDisconnected(NodeId node) { pinger_.OnDisconnected(node); }
+  void OnBrokenLink(NodeId node, NodeId via);
   void OnLeadersChanged();
   void Ask(Surveyed done);
   void Change(PlacementChange change, Effect effect, Surveyed done);
@@ -84,6 +87,8 @@ class PlacementAgent::Impl {
   bool NeedsLooks() const;
   std::optional<PlannerDriver::Lead> LeadOfFirstShard() const;
   void Tick();
+  void CheckDisk();
+  void OnAilments(NodeId node, const Ailments& ailments);
   void FollowMembers();
   void OnPeerChange(NodeId node);
   void PassClaims(NodeId node);
@@ -112,6 +117,8 @@ class PlacementAgent::Impl {
   NodeReplicas replicas_;
   Surveyor surveyor_;
   PacedTask publish_;
+  AilmentNotices notices_;
+  DiskCheck disk_check_;
   // From Start on.
   std::unique_ptr<PlacementCatalog> catalog_;
   std::unique_ptr<PlannerDriver> driver_;
@@ -145,6 +152,14 @@ PlacementAgent::Impl::Impl(Options options, Parts parts)
       replicas_(self_, ReplicasParts()),
       surveyor_({loop_, self_, &pinger_, &replicas_, &exchange_}),
       publish_(loop_, [this] { Publish(); }),
+      notices_({.self = self_,
+                .forwarder = parts_.forwarder,
+                .peers_up = [this] { return pinger_.PeersUp(); },
+                .on_news = [this](NodeId node, const Ailments& now) { OnAilments(node, now); }}),
+      disk_check_({.loop = loop_,
+                   .forwarder = parts_.forwarder,
+                   .disk = parts_.checked_disk,
+                   .peers_up = [this] { return pinger_.PeersUp(); }}),
       was_placed_(holder_.adopted()->is_placed()) {
   pinger_.SetPlacementVersion(holder_.adopted()->version);
   replicas_.SetVersion(holder_.adopted()->version);
@@ -256,6 +271,32 @@ void PlacementAgent::Impl::Tick() {
   }
   pinger_.Tick();
   exchange_.Tick();
+  CheckDisk();
+  notices_.Tick();
+}
+
+// With fewer than three nodes, a majority needs every disk.
+void PlacementAgent::Impl::CheckDisk() {
+  const bool has_rivals = IsActive() && members_->members.size() >= 3;
+  if (has_rivals) disk_check_.Tick();
+  notices_.SetOwn({.has_sick_disk = has_rivals && disk_check_.is_sick(),
+                   .broken_links = notices_.own().broken_links});
+}
+
+void PlacementAgent::Impl::OnBrokenLink(NodeId node, NodeId via) {
+  Ailments own = notices_.own();
+  std::erase(own.broken_links, node);
+  if (via != NodeId())
+    own.broken_links.insert(std::ranges::upper_bound(own.broken_links, node), node);
+  if (phase_ == Phase::kRunning) notices_.SetOwn(std::move(own));
+}
+
+void PlacementAgent::Impl::OnAilments(NodeId node, const Ailments& ailments) {
+  const auto before = pinger_.Facts().find(node);
+  const bool is_news = before != pinger_.Facts().end() &&
+                       before->second.ailments.has_sick_disk != ailments.has_sick_disk;
+  pinger_.SetAilments(node, ailments);
+  if (is_news && parts_.on_sick_disks) parts_.on_sick_disks(node, pinger_.Facts());
 }
 
 void PlacementAgent::Impl::FollowMembers() {
@@ -276,6 +317,16 @@ void PlacementAgent::Impl::Handle(NodeId from, const std::string& request, Reply
   FollowMembers();
   if (const std::optional<TablesRequest> tables = DecodeTablesRequest(request)) {
     return std::move(reply)(std::make_shared<const std::string>(exchange_.Serve(*tables)));
+  }
+  if (const std::optional<Ailments> ailments = DecodeAilments(request)) {
+    notices_.OnNotice(from, *ailments);
+    return std::move(reply)(std::make_shared<const std::string>());
+  }
+  if (IsRequestOfKind(request, RequestKind::kSyncDisk, RequestKind::kSyncDisk)) {
+    return disk_check_.AfterSync([reply = std::move(reply)]() mutable {
+      std::move(reply)(
+          std::make_shared<const std::string>(1, static_cast<char>(RequestKind::kSyncDisk)));
+    });
   }
   std::optional<Ping> ping = DecodePing(request, shards_);
   if (!ping.has_value()) return std::move(reply)(std::make_shared<const std::string>());
@@ -380,7 +431,8 @@ void PlacementAgent::Impl::Publish() {
                                   .zone = known.zone,
                                   .client_address = known.client_address,
                                   .disk = known.disk,
-                                  .placement_version = known.placement_version});
+                                  .placement_version = known.placement_version,
+                                  .ailments = known.ailments});
   }
   absl::MutexLock lock(&mutex_);
   table_ = holder_.adopted();
@@ -492,6 +544,8 @@ void PlacementAgent::Handle(NodeId from, std::shared_ptr<const std::string> requ
 void PlacementAgent::OnConnected(NodeId node) { impl_->OnConnected(node); }
 
 void PlacementAgent::OnDisconnected(NodeId node) { impl_->OnDisconnected(node); }
+
+void PlacementAgent::OnBrokenLink(NodeId node, NodeId via) { impl_->OnBrokenLink(node, via); }
 
 void PlacementAgent::OnLeadersChanged() {
   impl_->loop()->Post([impl = impl_.get()] { impl->OnLeadersChanged(); });

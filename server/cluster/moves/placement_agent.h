@@ -3,6 +3,7 @@
 //   pings ──▶ who is up, who leads ──▶ LeaderFinder, PeerLiveness
 //     │  └──▶ a newer table ──stored──▶ each shard's role; replicas that are dropped
 //     └─────▶ reports ──▶ the planner, if this node leads shard 0 ──▶ the catalog
+//   DiskCheck, broken links ──▶ AilmentNotices ──▶ the facts of every node
 //
 // It begins nothing below kLevelOfPlacement, or while the node is the only member and has no table.
 //
@@ -25,6 +26,7 @@
 #include "base/executor.h"
 #include "base/types.h"
 #include "replication/node/group.h"
+#include "server/cluster/ailments/disk_check.h"
 #include "server/cluster/members/membership.h"
 #include "server/cluster/moves/local_replica.h"
 #include "server/cluster/placement/cluster_facts.h"
@@ -56,10 +58,13 @@ class PlacementAgent {
     // Stores an encoded table durably, and then calls back on any thread. One call at a time.
     std::function<void(std::string, Saved)> save = nullptr;
     std::function<DiskFacts()> disk = nullptr;
+    DiskCheck::Disk checked_disk = {};
 
     // For logs and checkers. Each may be empty.
     std::function<void(const PlacementTable&)> on_adopted = nullptr;  // it is stored and followed
     std::function<void(ShardId)> on_drop = nullptr;  // on the shard's loop, after Group::Drop
+    // This node's disk has fallen sick or has recovered, or another node's has.
+    std::function<void(NodeId, const ClusterFacts&)> on_sick_disks = nullptr;
     // A table could not be stored, read or written. Repeats are left out for a minute.
     std::function<void(const absl::Status&)> on_problem = nullptr;
   };
@@ -91,6 +96,8 @@ class PlacementAgent {
   void Handle(NodeId from, std::shared_ptr<const std::string> request, Reply reply);
   void OnConnected(NodeId node);
   void OnDisconnected(NodeId node);
+  // As Detours::Parts::on_broken_link.
+  void OnBrokenLink(NodeId node, NodeId via);
   // This node has begun or ceased to lead a shard. From any thread.
   void OnLeadersChanged();
 

@@ -293,7 +293,7 @@ void BootstrapService::Join(rpc::Call* call, const peer::v1::JoinRequest* reques
         absl::StrCat("node ", request->node_id(), " uses the certificate of node ", proven);
     return call->Finish(FailureOf(absl::FailedPreconditionError(why)).ToGrpc());
   }
-  if (join_ == nullptr) {
+  if (join_ == nullptr || (request->is_damaged() && replace_ == nullptr)) {
     call->Finish(
         FailureOf(absl::UnavailableError("this node does not belong to a cluster yet")).ToGrpc());
     return;
@@ -302,6 +302,16 @@ void BootstrapService::Join(rpc::Call* call, const peer::v1::JoinRequest* reques
     const std::string why = absl::StrCat("it has ", self_.cluster().shards(), " shards, not ",
                                          request->shards(), ": start this node without --shards");
     return call->Finish(FailureOf(absl::FailedPreconditionError(why)).ToGrpc());
+  }
+  if (request->is_damaged()) {
+    return replace_(NodeId(request->node_id()), DiskId(request->disk_id()),
+                    [this, call, response](const absl::StatusOr<bool>& is_replaced) {
+                      if (!is_replaced.ok())
+                        return call->Finish(FailureOf(is_replaced.status()).ToGrpc());
+                      response->set_cluster_id(self_.cluster().cluster_id());
+                      response->set_is_replaced(*is_replaced);
+                      call->Finish(grpc::Status::OK);
+                    });
   }
   if (replicas_ != nullptr) response->set_replicas(replicas_());
   join_(NodeId(request->node_id()), DiskId(request->disk_id()), request->address(),

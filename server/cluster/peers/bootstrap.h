@@ -17,6 +17,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
@@ -48,6 +49,12 @@ class BootstrapService final : public rpc::Service {
                    JoinFn join = nullptr, const std::string& origin = "",
                    std::function<uint32_t()> replicas = nullptr);
 
+  // Handles a node that asks for its damaged disk to be replaced: see ClusterAdmin::ReplaceDamaged.
+  // Before the service is served.
+  using ReplaceFn =
+      std::function<void(NodeId, DiskId, absl::AnyInvocable<void(absl::StatusOr<bool>) &&>)>;
+  void ServeReplacements(ReplaceFn replace) { replace_ = std::move(replace); }
+
   void Describe(rpc::Call* call, const peer::v1::DescribeRequest* request,
                 peer::v1::DescribeResponse* response);
   void Join(rpc::Call* call, const peer::v1::JoinRequest* request,
@@ -56,6 +63,7 @@ class BootstrapService final : public rpc::Service {
  private:
   peer::v1::DescribeResponse self_;
   const JoinFn join_;
+  ReplaceFn replace_;
   const std::function<uint32_t()> replicas_;
 };
 

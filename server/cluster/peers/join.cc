@@ -100,6 +100,23 @@ class Joiner {
     if (!not_admitted.empty()) silent_ = {not_admitted};
     return std::nullopt;
   }
+  // Empty: the disk is replaced. Otherwise each member's reason why not.
+  std::vector<std::string> AskForReplacement(const std::string& cluster_id) {
+    request_.set_is_damaged(true);
+    // An older member takes the request for a join, and must refuse it.
+    request_.clear_feature_level_max();
+    std::vector<std::string> reasons;
+    for (NodeLine& line : lines_) {
+      peer::v1::JoinResponse response;
+      const grpc::Status status = AskOne(&line, &response);
+      if (response.is_replaced() && response.cluster_id() == cluster_id) return {};
+      reasons.push_back(absl::StrCat(
+          line.address(), " (",
+          status.ok() ? "it has not confirmed the replacement" : status.error_message(), ")"));
+      if (options_.pause(absl::ZeroDuration())) break;
+    }
+    return reasons;
+  }
   // The members that did not answer in the last round, each with why.
   const std::vector<std::string>& silent() const { return silent_; }
 
@@ -135,6 +152,19 @@ absl::Status Join(const JoinOptions& options, DataDir* data) {
     if (answer.has_value()) return TakeOver(answer->response, answer->member, options, data);
     notice.WaitFor(absl::StrCat("waiting for ", absl::StrJoin(asker.silent(), ", ")));
     if (options.pause(kJoinEvery)) return Cancelled();
+  }
+}
+
+absl::Status AwaitReplacement(const JoinOptions& options, const Identity& self) {
+  CHECK(!options.members.empty());
+  Joiner asker(options, self);
+  WaitNotice notice(options.on_waiting);
+  for (;;) {
+    const std::vector<std::string> reasons = asker.AskForReplacement(self.cluster.cluster_id);
+    if (reasons.empty()) return absl::OkStatus();
+    notice.WaitFor(absl::StrCat("waiting for ", absl::StrJoin(reasons, ", ")));
+    if (options.pause(kJoinEvery))
+      return absl::CancelledError("asked to stop while its data is damaged");
   }
 }
 

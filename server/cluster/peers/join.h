@@ -39,6 +39,13 @@ struct JoinOptions {
 // !data->identity().has_cluster().
 absl::Status Join(const JoinOptions& options, DataDir* data);
 
+// For a member that has found its disk damaged: asks the others to replace the disk, until one says
+// that the node's shards no longer need it. Errors: CANCELLED: `pause` said so.
+absl::Status AwaitReplacement(const JoinOptions& options, const Identity& self);
+
+// Such a node refuses all calls with a message that begins like this.
+inline constexpr char kNodeIsDamaged[] = "this node's data is damaged";
+
 }  // namespace holdfast
 
 #endif  // HOLDFAST_SERVER_CLUSTER_PEERS_JOIN_H_

@@ -29,6 +29,10 @@ class PeerLiveness {
   // --- Connections. `now_micros`: monotonic.
   void Connected(NodeId node, int64_t now_micros) { connected_at_[node] = now_micros; }
   void Disconnected(NodeId node) { connected_at_.erase(node); }
+  // The node has been silent for a while, so it counts as newly connected.
+  void Stumbled(NodeId node, int64_t now_micros) {
+    if (IsConnected(node)) Connected(node, now_micros);
+  }
   bool IsConnected(NodeId node) const { return connected_at_.contains(node); }
   // True if the node has been connected for at least `micros`.
   bool IsConnectedFor(NodeId node, int64_t micros, int64_t now_micros) const {

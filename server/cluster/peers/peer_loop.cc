@@ -13,6 +13,18 @@ using raft::MessageType;
 // A message that may wait for another one waits so long.
 constexpr int64_t kMayWaitMicros = 5'000;
 
+Forwarder::Result ResultOf(ForwardOutcome outcome) {
+  switch (outcome) {
+    case ForwardOutcome::kReplied:
+      return Forwarder::Result::kReplied;
+    case ForwardOutcome::kNotSent:
+      return Forwarder::Result::kNotSent;
+    case ForwardOutcome::kUnknown:
+      break;
+  }
+  return Forwarder::Result::kUnknown;
+}
+
 }  // namespace
 
 PeerLoop::PeerLoop(const Options& options, Parts parts)
@@ -22,14 +34,13 @@ PeerLoop::PeerLoop(const Options& options, Parts parts)
       receiver_(options.receive, ReceiverParts()) {}
 
 SnapshotSender::Parts PeerLoop::SenderParts() {
-  return {
-      .executor = parts_.executor,
-      .send = [this](NodeId to,
-                     SnapshotPart part) { return transport_->SendSnapshot(to, std::move(part)); },
-      .report =
-          [this](ShardId shard, ReplicaId replica, raft::Core::SnapshotResult result) {
-            parts_.shards.at(shard).group->ReportSnapshot(replica, result);
-          }};
+  return {.executor = parts_.executor,
+          .send = [this](NodeId to,
+                         SnapshotPart part) { return links_->SendSnapshot(to, std::move(part)); },
+          .report =
+              [this](ShardId shard, ReplicaId replica, raft::Core::SnapshotResult result) {
+                parts_.shards.at(shard).group->ReportSnapshot(replica, result);
+              }};
 }
 
 SnapshotReceiver::Parts PeerLoop::ReceiverParts() {
@@ -45,7 +56,7 @@ SnapshotReceiver::Parts PeerLoop::ReceiverParts() {
               },
           .answer =
               [this](NodeId to, ShardId shard, std::string answer) {
-                transport_->AnswerSnapshot(to, shard, std::move(answer));
+                links_->AnswerSnapshot(to, shard, std::move(answer));
               },
           .is_wanted =
               [this](ShardId shard) {
@@ -81,7 +92,7 @@ void PeerLoop::Send(ShardId shard, PeerMessage message, std::shared_ptr<const Pi
     return sender_.Start(to, shard, std::move(message), std::move(state),
                          parts_.shards.at(shard).reader);
   }
-  if (to == NodeId() || transport_ == nullptr) return;
+  if (to == NodeId() || links_ == nullptr) return;
   const bool urgent = outbox_.Add(
       to,
       {.shard = shard, .wall_micros = message.wall_micros, .message = std::move(message.message)});
@@ -99,9 +110,18 @@ void PeerLoop::Send(ShardId shard, PeerMessage message, std::shared_ptr<const Pi
   }
 }
 
+void PeerLoop::Forward(ReplicaId to, ShardId shard, std::shared_ptr<const std::string> request,
+                       Forwarder::Done done) {
+  CHECK(parts_.executor->IsCurrent());
+  links_->Forward(members_->NodeOf(to), shard, std::move(request),
+                  [done = std::move(done)](ForwardResult result) mutable {
+                    std::move(done)(ResultOf(result.outcome), std::move(result.reply));
+                  });
+}
+
 void PeerLoop::Flush(PeerOutbox::Which which) {
   outbox_.Take(which, [this](NodeId to, std::vector<PeerEnvelope> messages) {
-    transport_->Send(to, std::move(messages));
+    links_->Send(to, std::move(messages));
   });
 }
 
@@ -119,8 +139,13 @@ void PeerLoop::OnMessages(NodeId from, std::vector<PeerEnvelope> messages) {
     if (!IsSender(from, envelope.message)) continue;
     // The sender did not know yet that this node leaves. It will ask another one.
     if (refuses_leadership_ && envelope.message.type == MessageType::kTimeoutNow) continue;
-    parts_.shards.at(envelope.shard)
-        .group->Step({.message = std::move(envelope.message), .wall_micros = envelope.wall_micros});
+    PeerMessage message = {.message = std::move(envelope.message),
+                           .wall_micros = envelope.wall_micros};
+    if (parts_.step) {
+      parts_.step(envelope.shard, std::move(message));
+    } else {
+      parts_.shards.at(envelope.shard).group->Step(std::move(message));
+    }
   }
 }
 

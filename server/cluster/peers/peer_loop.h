@@ -1,9 +1,9 @@
 // One loop's messages to and from the other nodes, for all shards of that loop. It only passes them
 // on: leader_duties.h decides.
 //
-//   Group ──Send──▶ PeerOutbox ──once a turn──▶ PeerTransport::Send
-//         ──SendSnapshot──▶ SnapshotSender ──parts──▶ PeerTransport::SendSnapshot
-//   PeerTransport ──OnMessages──▶ Group::Step, if the sender is who the stream says
+//   Group ──Send──▶ PeerOutbox ──once a turn──▶ PeerLinks::Send
+//         ──SendSnapshot──▶ SnapshotSender ──parts──▶ PeerLinks::SendSnapshot
+//   the links     ──OnMessages──▶ Group::Step, if the sender is who the stream says
 //                 ──OnSnapshotPart──▶ SnapshotReceiver ──▶ Group::StepSnapshot
 //                 ──OnForward──▶ ForwardServer
 //                 ──OnPeerChange──▶ Group::ReportBroken, PeerLiveness
@@ -31,6 +31,7 @@
 #include "server/cluster/peers/snapshot_receiver.h"
 #include "server/cluster/peers/snapshot_sender.h"
 #include "server/engine/routing/forward/forward_server.h"
+#include "server/engine/routing/forward/forwarder.h"
 #include "server/engine/shard/shard.h"
 
 namespace holdfast {
@@ -58,16 +59,22 @@ class PeerLoop final : public PeerHandler {
         on_node_request;
     // While it is true, a vacant replica refuses the state of its shard. May be empty.
     std::function<bool()> lacks_room = nullptr;
+    // For checkers: takes each message in the place of its group. May be empty.
+    std::function<void(ShardId, PeerMessage)> step = nullptr;
   };
 
   PeerLoop(const Options& options, Parts parts);
 
   // Before anything else that sends.
-  void Attach(PeerTransport* transport) { transport_ = transport; }
+  void Attach(PeerLinks* links) { links_ = links; }
   void SetMembers(Membership::View members);
 
   // --- From the groups.
   void Send(ShardId shard, PeerMessage message, std::shared_ptr<const PinnedState> state);
+
+  // As Forwarder::Forward.
+  void Forward(ReplicaId to, ShardId shard, std::shared_ptr<const std::string> request,
+               Forwarder::Done done);
 
   // This node leaves: from now on it refuses leadership, even if another node offers it.
   void RefuseLeadership();
@@ -89,7 +96,7 @@ class PeerLoop final : public PeerHandler {
   void Flush(PeerOutbox::Which which);
 
   const Parts parts_;
-  PeerTransport* transport_ = nullptr;
+  PeerLinks* links_ = nullptr;
   Membership::View members_;
   PeerOutbox outbox_;
   bool flush_posted_ = false;

@@ -46,10 +46,18 @@ struct DiskFacts {
   bool operator==(const DiskFacts&) const = default;
 };
 
+// What is wrong with a node that is up, as it says itself.
+struct Ailments {
+  bool has_sick_disk = false;
+  std::vector<NodeId> broken_links = {};  // the nodes that it reaches only by a detour, ascending
+
+  bool operator==(const Ailments&) const = default;
+};
+
 // While the node is down, the rest is as it was last heard.
 struct NodeFacts {
   bool is_up = false;
-  int64_t for_micros = 0;  // how long it has been up or down, at least
+  int64_t for_micros = 0;  // how long it has been up, down or sick, at least
   bool was_heard = false;  // in this run. False: nothing below is known
   std::string zone = {};
   std::string client_address = {};  // empty: it advertises none
@@ -58,6 +66,7 @@ struct NodeFacts {
   // Ascending. Only the planner's node and a survey get these.
   std::vector<ReplicaFacts> replicas = {};
   uint64_t replicas_version = 0;  // its placement_version before it looked at `replicas`
+  Ailments ailments = {};
 
   bool operator==(const NodeFacts&) const = default;
 };

@@ -27,8 +27,9 @@ DraftNode DescribeDraftNode(const PlacementCase& now, NodeId id, bool is_named) 
     return node;
   }
   node.facts = &facts->second;
-  node.is_up = node.has_disk && node.facts->is_up && node.facts->was_heard;
-  node.for_micros = node.is_up == node.facts->is_up ? node.facts->for_micros : 0;
+  const bool is_fit = node.facts->is_up && !node.facts->ailments.has_sick_disk;
+  node.is_up = node.has_disk && is_fit && node.facts->was_heard;
+  node.for_micros = node.is_up == is_fit ? node.facts->for_micros : 0;
   node.disk = node.facts->disk;
   return node;
 }

@@ -31,7 +31,7 @@ struct DraftNode {
   bool is_leaving = false;
   bool has_disk = false;  // false while its disk is being replaced
   bool drains = false;
-  bool is_up = false;
+  bool is_up = false;      // a node with a sick disk counts as down
   int64_t for_micros = 0;  // up or down
   bool is_lost = false;    // its replicas are to be rebuilt elsewhere
   DiskFacts disk = {};     // less the bytes that are on their way to it

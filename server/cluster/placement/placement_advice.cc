@@ -66,6 +66,29 @@ bool MajorityNeedsNode(const PlacementDraft& draft, ShardId shard, NodeId node) 
          needs(NodesWith(NodesWithout(row.voters, row.incoming), row.outgoing));
 }
 
+bool HaveWholeLink(const ClusterFacts& facts, NodeId one, NodeId other) {
+  return !HasNode(facts.at(one).ailments.broken_links, other) &&
+         !HasNode(facts.at(other).ailments.broken_links, one);
+}
+
+// Empty unless the node is the only one between the two ends of a broken link.
+std::string DetourObstacle(const ClusterFacts& facts, NodeId node) {
+  for (const auto& [from, of_from] : facts) {
+    for (const NodeId to : of_from.ailments.broken_links) {
+      if (from == node || to == node || !facts.contains(to)) continue;
+      const auto is_other_way = [&facts, node, one = from, to](const auto& relay) {
+        const NodeId via = relay.first;
+        return relay.second.is_up && via != node && via != one && via != to &&
+               HaveWholeLink(facts, one, via) && HaveWholeLink(facts, via, to);
+      };
+      if (std::ranges::any_of(facts, is_other_way)) continue;
+      return absl::StrCat(NodeInWords(from), " has a broken link to ", NodeInWords(to),
+                          ", and may need this node to reach it");
+    }
+  }
+  return "";
+}
+
 void WarnOfOutages(const PlacementDraft& draft, AdviceLines* lines) {
   if (!draft.table().is_placed()) return;
   for (const DraftZone& zone : draft.nodes().zones()) {
@@ -181,7 +204,11 @@ std::vector<ShardSafety> JudgeShards(const PlacementCase& now) {
 
 std::string StopObstacle(const PlacementCase& now, NodeId node) {
   const PlacementDraft draft(now, PlacementDraft::Mode::kPlan);
-  if (!IsUpForAdvice(draft, node)) return "";
+  // A shard may depend even on a crawling disk.
+  const auto facts = now.facts.find(node);
+  const bool is_sick =
+      facts != now.facts.end() && facts->second.is_up && facts->second.ailments.has_sick_disk;
+  if (!IsUpForAdvice(draft, node) && !is_sick) return "";
   std::vector<ShardId> needing;
   std::vector<ShardId> leaderless;
   for (const ShardId shard : draft.AllShards()) {
@@ -195,7 +222,7 @@ std::string StopObstacle(const PlacementCase& now, NodeId node) {
     return absl::StrCat(ShardsInWords(needing), " would lose ",
                         OneOrMany(needing.size(), "its", "their"), " majority");
   }
-  if (leaderless.empty()) return "";
+  if (leaderless.empty()) return DetourObstacle(now.facts, node);
   return absl::StrCat(ShardsInWords(leaderless), OneOrMany(leaderless.size(), " has", " have"),
                       " no leader, and may need this node to elect one");
 }

@@ -90,13 +90,14 @@ void ClusterMonitor::Send(NodeId node, const PeerPlace& place, uint64_t members_
   call->request.set_prepare_level(prepare_.value());
   call->context.set_deadline(GrpcDeadline(options_.patience));
   Add();
+  call->sent_wall_micros = executor_->WallMicros();
+  call->sent_micros = executor_->MonotonicMicros();
+  if (SendByDetour(call)) return;
   const auto channel = line.Channel();
   if (!channel.ok()) {
     call->status = {grpc::StatusCode::UNAVAILABLE, std::string(channel.status().message())};
     return executor_->Post([this, call] { OnAnswer(call); });
   }
-  call->sent_wall_micros = executor_->WallMicros();
-  call->sent_micros = executor_->MonotonicMicros();
   call->stub = peer::v1::Report::NewStub(*channel);
   call->stub->async()->GetReport(&call->context, &call->request, &call->report,
                                  [this, call](grpc::Status status) {
@@ -104,6 +105,26 @@ void ClusterMonitor::Send(NodeId node, const PeerPlace& place, uint64_t members_
                                    call->status = std::move(status);
                                    executor_->Post([this, call] { OnAnswer(call); });
                                  });
+}
+
+bool ClusterMonitor::SendByDetour(Call* call) {
+  if (!options_.ask_by_detour) return false;
+  // The reply or the timeout, whichever comes first. The other may come after Stop.
+  const auto end = [this, open = std::make_shared<Call*>(call)](
+                       const std::shared_ptr<const std::string>& reply) {
+    Call* const ended = std::exchange(*open, nullptr);
+    if (ended == nullptr) return;
+    ended->came_micros = executor_->MonotonicMicros();
+    if (reply == nullptr || reply->empty() || !ended->report.ParseFromString(*reply)) {
+      ended->status = {grpc::StatusCode::UNAVAILABLE,
+                       "its link is broken, and no report came through another node"};
+    }
+    OnAnswer(ended);
+  };
+  if (!options_.ask_by_detour(call->node, call->request, end)) return false;
+  executor_->RunAt(call->sent_micros + absl::ToInt64Microseconds(options_.patience),
+                   [end] { end(nullptr); });
+  return true;
 }
 
 void ClusterMonitor::OnAnswer(Call* call) {

@@ -67,6 +67,10 @@ class ClusterMonitor {
     std::function<void(const Reports&)> on_round = nullptr;
     // Whom a round asks that nobody waits for. Empty, or nullopt: all.
     std::function<std::optional<std::set<NodeId>>()> routine_nodes = nullptr;
+    // Asks a node that is reached only by a detour, and returns false for any other. It calls back
+    // on the executor, perhaps with nullptr. May be empty.
+    using Replied = absl::AnyInvocable<void(std::shared_ptr<const std::string>) &&>;
+    std::function<bool(NodeId, const peer::v1::GetReportRequest&, Replied)> ask_by_detour = nullptr;
   };
   using Done = absl::AnyInvocable<void(const Reports&) &&>;
 
@@ -99,6 +103,7 @@ class ClusterMonitor {
   void Tick();
   void BeginRound(const std::optional<std::set<NodeId>>& only = std::nullopt);
   void Send(NodeId node, const PeerPlace& place, uint64_t members_version);
+  bool SendByDetour(Call* call);
   void OnAnswer(Call* call);
   void EndRound();
   Heard Judge(Call* call);

@@ -11,8 +11,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "absl/strings/str_join.h"
 #include "google/protobuf/util/time_util.h"
 #include "server/cluster/data_dir/disk_reserve.h"
+#include "server/cluster/peers/join.h"
 #include "server/cluster/placement/placement_advice.h"
 
 namespace holdfast {
@@ -62,7 +64,8 @@ std::vector<bool> Follow(const std::vector<v1::ShardStatus>& shards, v1::Member*
     const uint64_t commit = shards[replica.shard()].commit_index();
     replica.set_lag(commit - std::min(commit, replica.applied_index()));
     const bool as_wanted = replica.votes() || member->state() == v1::MEMBER_STATE_LEARNER;
-    keeps_up[replica.shard()] = as_wanted && replica.lag() <= kKeepsUpEntries;
+    keeps_up[replica.shard()] =
+        as_wanted && replica.lag() <= kKeepsUpEntries && !member->status().disk_sick();
   }
   return keeps_up;
 }
@@ -148,7 +151,37 @@ void FillStatus(const peer::v1::NodeReport& own, const ClusterMonitor::Reports& 
   for (const v1::Member& member : view->members()) {
     std::string warning = DiskWarning(member, *view);
     if (!warning.empty()) view->add_warnings(std::move(warning));
+    for (const AilmentText& ailment : DescribeAilments(member.status())) {
+      view->add_warnings(absl::StrCat("node ", member.node_id(), " ", ailment.text));
+    }
   }
+}
+
+std::string DamageOf(const absl::Status& refusal) {
+  const std::string text(refusal.message());
+  const std::string opening = absl::StrCat(kNodeIsDamaged, ": ");
+  const size_t at = text.find(opening);
+  return at == std::string::npos ? "" : text.substr(at + opening.size());
+}
+
+std::vector<AilmentText> DescribeAilments(const v1::NodeStatus& status) {
+  std::vector<AilmentText> texts;
+  if (!status.damage().empty()) {
+    texts.push_back({AilmentText::Kind::kDamage, "has damaged data: " + status.damage()});
+  }
+  if (status.disk_sick()) {
+    texts.push_back({AilmentText::Kind::kSickDisk,
+                     "has a sick disk, which hangs or is far slower than the others. The node "
+                     "hands over its shards until the disk recovers"});
+  }
+  if (!status.broken_links().empty()) {
+    texts.push_back(
+        {AilmentText::Kind::kBrokenLink,
+         absl::StrCat("cannot reach ", status.broken_links_size() == 1 ? "node " : "nodes ",
+                      absl::StrJoin(status.broken_links(), ", "),
+                      " directly, and goes through other nodes. Check the network")});
+  }
+  return texts;
 }
 
 void FillAdvice(const PlacementCase& now, v1::ClusterView* view) {

@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "proto/holdfast/peer/v1/peer.pb.h"
 #include "proto/holdfast/v1/admin.pb.h"
@@ -29,6 +30,15 @@ void FillStatus(const peer::v1::NodeReport& own, const ClusterMonitor::Reports& 
 // Adds which members can stop, and the warnings about a placed cluster. REQUIRES: the facts have
 // the nodes' replicas.
 void FillAdvice(const PlacementCase& now, v1::ClusterView* view);
+
+struct AilmentText {
+  enum class Kind : uint8_t { kDamage, kSickDisk, kBrokenLink };
+  Kind kind = Kind::kDamage;
+  std::string text = {};  // continues "node 2 "
+};
+std::vector<AilmentText> DescribeAilments(const v1::NodeStatus& status);
+// What a node that is down because of damage says in its refusal. "": it has another reason.
+std::string DamageOf(const absl::Status& refusal);
 
 // For people: "the clock of node 2 is 1.204 s ahead".
 std::string ClockText(NodeId node, const ClockOffset& clock);

@@ -9,6 +9,7 @@
 #include "server/engine/codec/command_codec.h"
 #include "server/engine/failed_result.h"
 #include "server/engine/routing/forward/forward_codec.h"
+#include "server/engine/routing/late_grants.h"
 #include "server/engine/shard/answers.h"
 
 namespace holdfast {
@@ -30,6 +31,7 @@ LeaderClient::LeaderClient(const Options& options, const Parts& parts)
     : options_(options),
       parts_(parts),
       return_path_([this](const Command& command) { SubmitReturn(command); }),
+      stalls_(parts.executor, [this](StallWatch::ProbeDone done) { Probe(std::move(done)); }),
       reader_({.shard = options.shard, .self = options.self},
               {.executor = parts.executor, .shard = parts.shard, .forwarder = parts.forwarder}),
       watcher_({.shard = options.shard,
@@ -65,6 +67,11 @@ void LeaderClient::Return(Submission submission) {
 }
 
 void LeaderClient::Begin(Submission submission) {
+  if (stalls_.IsStalledUnderLeaderFor(options_.wait_micros)) {
+    return std::move(submission.done)(FailedResult(absl::UnavailableError(
+        absl::StrCat("shard ", options_.shard.value(), " has stopped committing commands",
+                     obstacle_.empty() ? "" : ": ", obstacle_))));
+  }
   Keep(std::move(submission));
   Pump();
 }
@@ -95,6 +102,7 @@ void LeaderClient::OnLeader(ReplicaId leader) {
     chains_ = Chains::kUsed;
     interrupted_ = true;
     paused_ = false;
+    if (leader != ReplicaId()) stalls_.OnNewLeader();
   }
   FollowLeader(was_remote);
   if (leader == ReplicaId()) return;
@@ -127,11 +135,45 @@ void LeaderClient::SetObstacle(const std::string& why) {
 }
 
 void LeaderClient::SetRole(const ShardRole& role) {
+  given_role_ = role;
+  FollowRole();
+}
+
+void LeaderClient::SetFailingNodes(const std::set<NodeId>& nodes) {
+  if (nodes.empty() && failing_.empty()) return;
+  failing_ = nodes;
+  FollowRole();
+  if (failing_.contains(parts_.holders->node()) && IsRemote()) parts_.shard->EndWaitsForDisk();
+}
+
+void LeaderClient::FollowRole() {
+  ShardRole role = given_role_;
+  if (failing_.contains(parts_.holders->node()) && level() >= kLevelOfPlacement &&
+      !MutantIs(Mutant::kSickNodeReadsItself)) {
+    role.is_placed = true;
+    role.has_copy = false;
+  }
+  if (role == role_) return;
   const bool was_remote = IsRemote();
-  role_ = role;
-  if (role.is_placed) parts_.holders->ExpectRepeats();
-  reader_.SetRole(role);
+  role_ = std::move(role);
+  if (role_.is_placed) parts_.holders->ExpectRepeats();
+  reader_.SetRole(role_);
   FollowLeader(was_remote);
+}
+
+// A reserve needs both a commit and a read.
+void LeaderClient::Probe(StallWatch::ProbeDone done) {
+  Submission submission;
+  submission.command = EncodeCommand(IdleCommand({options_.shard}, parts_.shard->shard_count()));
+  submission.done = [this, done = std::move(done)](const ExecuteResult& result) mutable {
+    if (!result.status.ok()) return std::move(done)(result.status);
+    reader_.AskProspect({.queues = {"probe"}},
+                        [done = std::move(done)](const absl::StatusOr<Prospect>& prospect) mutable {
+                          std::move(done)(prospect.status());
+                        });
+  };
+  Keep(std::move(submission));
+  Pump();
 }
 
 // After a change of the leader or the role. A waiter moves by an offer: it asks the leader again,
@@ -151,7 +193,8 @@ void LeaderClient::OnLeading() {
 }
 
 void LeaderClient::OnLeaseEnded(const EndedLease& lease) {
-  if (!role_.is_placed || lease.holder.none() || parts_.forwarder == nullptr) return;
+  if (lease.holder.none() || parts_.forwarder == nullptr) return;
+  if (!role_.is_placed && !failing_.contains(lease.holder.node)) return;
   notifier_.Add(lease, parts_.shard->machine().LostIncarnation(lease.holder.node));
 }
 
@@ -238,6 +281,8 @@ bool LeaderClient::Send(Calls::iterator it) {
   ++in_flight_;
   call->is_sent = true;
   call->sent_to = leader_;
+  call->sent_micros = parts_.executor->MonotonicMicros();
+  if (call->attempt == 0) call->first_sent_micros = call->sent_micros;
   if (!here && call->attempt == 0) forwarded_.store(forwarded() + 1, std::memory_order_relaxed);
   const NodeId asker = role_.is_placed ? parts_.holders->node() : NodeId();
   SendTo(EncodeForwardRequest(call->maybe_executed, call->command, identity, NextLink(), asker),
@@ -345,6 +390,12 @@ void LeaderClient::Answered(uint64_t number, uint64_t attempt, ExecuteResult res
   if (result.status.ok() && !session_ended && !no_room) {
     if (call.session != 0) session_used_micros_ = parts_.executor->MonotonicMicros();
     if (is_latest && chains_ == Chains::kMissing) chains_ = Chains::kMissingReady;
+    // The reply of another node tells the time only in a placed cluster.
+    if (result.now == LogTime()) result.now = parts_.shard->TimeNow();
+    if (!result.outcome.grants.empty()) {
+      const int64_t sent = is_latest ? call.sent_micros : call.first_sent_micros;
+      AllowForTravel(LogDuration::Micros(parts_.executor->MonotonicMicros() - sent), &result);
+    }
     return Finish(it, std::move(result));
   }
   // What does not answer it counts only from the latest attempt.
@@ -390,8 +441,6 @@ void LeaderClient::Finish(Calls::iterator it, ExecuteResult result) {
   unsent_.erase(it->first);
   calls_.erase(it);
   LeaveSession(&call);
-  // The reply of another node tells it only in a placed cluster.
-  if (result.status.ok() && result.now == LogTime()) result.now = parts_.shard->TimeNow();
   std::move(call.done)(std::move(result));
   Pump();
 }
@@ -431,6 +480,7 @@ void LeaderClient::WatchDeadlines() {
       const auto it = calls_.find(number);
       if (it != calls_.end()) Finish(it, FailedResult(Undecided(it->second)));
     }
+    if (!late.empty()) stalls_.Report();
     WatchDeadlines();
   });
 }
@@ -446,6 +496,7 @@ void LeaderClient::Stop() {
   stopped_ = true;
   draining_ = true;
   leader_ = ReplicaId();
+  stalls_.Stop();
   reader_.Stop();
   watcher_.Stop();
   facts_.OnLeader(ReplicaId());
@@ -586,7 +637,7 @@ void LeaderClient::OfferCame(ReserveId id, ExecuteResult result) {
 void LeaderClient::CancelReserve(ReserveId id) {
   CHECK(parts_.executor->IsCurrent());
   if (const auto it = reserves_.find(id); it != reserves_.end()) it->second->cancelled = true;
-  if (IsRemote() && watcher_.Cancel(id)) return;
+  if (stalls_.Cancel(id) || (IsRemote() && watcher_.Cancel(id))) return;
   parts_.shard->CancelReserve(id);
 }
 

@@ -22,7 +22,9 @@
 //
 // In a placed cluster the local replica may be vacant or behind, and counts only while it leads.
 // Offers then come from QueueWatcher, the shard's level and this node's loss from LeaderFacts, and
-// ended leases from the leader's LeaseNotifier.
+// ended leases from the leader's LeaseNotifier. The same goes for a replica on a failing disk.
+//
+// A shard that has stalled (stall_watch.h) for as long as a command would wait gets no new ones.
 //
 // Bounds: Options. What waits is further bounded by its permits (Admission).
 // Thread-safety: loop-bound with its shard. Ownership: Parts outlive it.
@@ -35,6 +37,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -53,6 +56,7 @@
 #include "server/engine/routing/queue_watcher.h"
 #include "server/engine/routing/shard_reader.h"
 #include "server/engine/routing/shard_role.h"
+#include "server/engine/routing/stall_watch.h"
 #include "server/engine/shard/command_source.h"
 #include "server/engine/shard/holder_registry.h"
 #include "server/engine/shard/shard.h"
@@ -85,12 +89,16 @@ class LeaderClient final : public CommandSource {
   // The shard's feature level, as far as this node knows.
   FeatureLevel level() const;
   ShardReader* reader() { return &reader_; }
+  StallWatch* stalls() { return &stalls_; }
   // How many reserves of this node wait for the queue. At the leader, a watch counts as one.
   size_t WaitersFor(std::string_view queue);
 
   // What this node has of the shard. Told when it changes.
   void SetRole(const ShardRole& role);
-  const ShardRole& role() const { return role_; }
+  const ShardRole& role() const { return given_role_; }
+  // The nodes whose replicas may be far behind because of their disks. If this node is among them,
+  // it serves as if it had no replica. To be called regularly while there are any.
+  void SetFailingNodes(const std::set<NodeId>& nodes);
   // Whether reserves wait for offers in the QueueWatcher, and not in the shard.
   bool IsRemote() const { return role_.is_placed && leader_ != options_.self; }
 
@@ -135,13 +143,17 @@ class LeaderClient final : public CommandSource {
     uint64_t session = 0;  // which of this client's sessions; 0: none (yet)
     uint64_t sequence = 0;
     uint64_t attempt = 0;
+    int64_t sent_micros = 0;  // of the latest attempt
+    int64_t first_sent_micros = 0;
     ReplicaId sent_to;
     bool is_sent = false;         // the latest attempt is under way
     bool maybe_executed = false;  // by an earlier one
   };
   using Calls = std::map<uint64_t, Call>;
 
+  void FollowRole();
   void FollowLeader(bool was_remote);
+  void Probe(StallWatch::ProbeDone done);
 
   void Begin(Submission submission);
   void Keep(Submission submission);
@@ -174,7 +186,9 @@ class LeaderClient final : public CommandSource {
 
   const Options options_;
   const Parts parts_;
-  ShardRole role_;
+  ShardRole given_role_;
+  std::set<NodeId> failing_;
+  ShardRole role_;  // as it is used
   ReplicaId leader_;
   std::string obstacle_;
   bool draining_ = false;
@@ -214,6 +228,7 @@ class LeaderClient final : public CommandSource {
   std::atomic<int> returns_in_flight_{0};
   std::atomic<uint64_t> forwarded_{0};
 
+  StallWatch stalls_;
   ShardReader reader_;
   QueueWatcher watcher_;
   LeaderFacts facts_;

@@ -3,15 +3,26 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "base/mutant.h"
 #include "server/engine/codec/command_codec.h"
 #include "server/engine/failed_result.h"
 #include "server/engine/hand_out.h"
+#include "server/engine/routing/late_grants.h"
 #include "server/engine/routing/multi_reserve_answers.h"
 #include "server/engine/shard/answers.h"
 
 namespace holdfast {
 namespace {
+
+// As long as a read waits for a leader.
+constexpr int64_t kLongStallMicros = 5'000'000;
+
+absl::Status NoResponseFrom(const MultiReserve::Part& part) {
+  return absl::UnavailableError(
+      absl::StrCat("the shard of queue '", part.queues.front(), "' does not respond"));
+}
 
 // A waiter of one part, waiting for grants or for an offer.
 WaiterPtr MakeWaiter(ReserveId id, ReserveRequest request, int64_t deadline_micros,
@@ -23,8 +34,6 @@ WaiterPtr MakeWaiter(ReserveId id, ReserveRequest request, int64_t deadline_micr
   waiter->done = std::move(done);
   return waiter;
 }
-
-bool IsUndecided(const ExecuteResult& answer) { return absl::IsUnknown(answer.status); }
 
 bool HasFailed(const ExecuteResult& answer) {
   const OutcomeCode code = answer.outcome.code;
@@ -48,11 +57,17 @@ MultiReserve::MultiReserve(ReserveId id, ReserveRequest request, std::vector<Par
       parts_(std::move(parts)),
       give_back_(std::move(give_back)),
       home_(parts_.front().at.loop),
-      done_(std::move(done)) {}
+      done_(std::move(done)),
+      progress_(parts_.size()) {}
 
 template <class Step>
 void MultiReserve::OnHome(Step step) {
   home_->Post([self = shared_from_this(), step = std::move(step)]() mutable { step(self.get()); });
+}
+
+template <class Test>
+size_t MultiReserve::Count(Test test) const {
+  return static_cast<size_t>(std::ranges::count_if(progress_, test));
 }
 
 void MultiReserve::Start() {
@@ -61,7 +76,7 @@ void MultiReserve::Start() {
     self->deadline_micros_ = self->home_->MonotonicMicros() + absl::ToInt64Microseconds(wait);
     // One shard looks for what it remembers itself.
     const bool at_once = self->parts_.size() == 1 && !self->request_.give_back;
-    at_once ? self->ReserveFromOne() : self->Ask();
+    at_once ? self->ReserveFromOne() : self->Ask(Patience::kShort);
   });
 }
 
@@ -72,55 +87,117 @@ void MultiReserve::Cancel() {
   });
 }
 
-// --- What there is.
+// --- Steps, and shards that take too long.
 
-void MultiReserve::Ask() {
-  left_ = parts_.size();
-  status_ = absl::OkStatus();
-  passed_over_ = 0;
-  why_passed_over_ = absl::OkStatus();
-  prospects_.assign(parts_.size(), Prospect());
+void MultiReserve::BeginStep(Phase phase) {
+  phase_ = phase;
+  ++step_;
+  is_late_ = false;
+  if (timer_ != 0) parts_.front().at.leader_client->stalls()->StopTimer(std::exchange(timer_, 0));
+}
+
+void MultiReserve::StartTimer() {
+  if (parts_.size() == 1 || request_.give_back || MutantIs(Mutant::kReserveAwaitsAllShards)) return;
+  timer_ = parts_.front().at.leader_client->stalls()->StartTimer(
+      [self = shared_from_this()] { self->OnLate(); });
+}
+
+void MultiReserve::OnLate() {
+  timer_ = 0;
+  is_late_ = true;
   for (size_t i = 0; i < parts_.size(); ++i) {
-    parts_[i].at.loop->Post([self = shared_from_this(), i] {
-      const Part& part = self->parts_[i];
-      const bool is_remote = part.at.leader_client->IsRemote();
-      part.at.leader_client->reader()->AskProspect(
-          {.queues = part.queues, .max = self->request_.max, .request = self->request_.request},
-          [self, i, is_remote](absl::StatusOr<Prospect> prospect) {
-            self->OnHome(
-                [i, is_remote, prospect = std::move(prospect)](MultiReserve* on_home) mutable {
-                  on_home->ProspectCame(i, is_remote, std::move(prospect));
-                });
-          });
-    });
+    if (progress_[i].is_asked || progress_[i].is_reserving) ReportStall(i);
+  }
+  if (phase_ == Phase::kAsking) return PassOverLateProspects();
+  // A repeat gets all the jobs of its first call, or fails.
+  if (Count([](const Progress& part) { return part.prospect.remembers; }) > 0) {
+    is_late_ = false;
+  } else if (Count([](const Progress& part) { return HasGrants(part.answer); }) > 0) {
+    Reserved();
+  } else if (!request_.request.has_digest() && !cancelled_) {
+    Ask(Patience::kShort);
   }
 }
 
-// Only a remote shard is passed over. A local replica that cannot answer could still offer its
-// jobs, and the reserve would go round in circles.
-void MultiReserve::ProspectCame(size_t part, bool is_remote, absl::StatusOr<Prospect> prospect) {
+void MultiReserve::ReportStall(size_t part) {
+  const LeaderClientOnLoop& at = parts_[part].at;
+  at.loop->Post([stalls = at.leader_client->stalls()] { stalls->Report(); });
+}
+
+// --- What there is.
+
+void MultiReserve::Ask(Patience patience) {
+  BeginStep(Phase::kAsking);
+  patience_ = request_.request.has_digest() ? Patience::kLong : patience;
+  status_ = why_passed_over_ = absl::OkStatus();
+  const bool may_skip =
+      parts_.size() > 1 && !request_.give_back && !MutantIs(Mutant::kReserveAwaitsAllShards);
+  const int64_t skip_after = !may_skip                      ? INT64_MAX
+                             : patience_ == Patience::kLong ? kLongStallMicros
+                                                            : 0;
+  for (size_t i = 0; i < parts_.size(); ++i) {
+    const bool is_reserving = progress_[i].is_reserving;
+    progress_[i] = {.is_asked = !is_reserving, .is_reserving = is_reserving};
+    if (is_reserving) continue;
+    parts_[i].at.loop->Post([self = shared_from_this(), i, step = step_, skip_after] {
+      const auto done = [self, i, step](absl::StatusOr<Prospect> prospect) {
+        self->OnHome([i, step, prospect = std::move(prospect)](MultiReserve* on_home) mutable {
+          if (step == on_home->step_) on_home->ProspectCame(i, std::move(prospect));
+        });
+      };
+      const Part& part = self->parts_[i];
+      LeaderClient* const shard = part.at.leader_client;
+      if (shard->stalls()->IsStalledFor(skip_after)) return done(NoResponseFrom(part));
+      shard->reader()->AskProspect(
+          {.queues = part.queues, .max = self->request_.max, .request = self->request_.request},
+          done);
+    });
+  }
+  Count(&Progress::is_asked) > 0 ? StartTimer() : Asked();
+}
+
+void MultiReserve::ProspectCame(size_t part, absl::StatusOr<Prospect> prospect) {
+  progress_[part].is_asked = false;
   if (prospect.ok()) {
-    prospects_[part] = *std::move(prospect);
-  } else if (is_remote && absl::IsUnavailable(prospect.status()) &&
-             !request_.request.has_digest()) {
-    ++passed_over_;
+    progress_[part].prospect = *std::move(prospect);
+  } else if (absl::IsUnavailable(prospect.status()) && !request_.give_back) {
+    progress_[part].is_passed_over = true;
     why_passed_over_.Update(prospect.status());
+    ReportStall(part);
   } else {
     status_.Update(prospect.status());
   }
-  if (--left_ == 0) Asked();
+  if (Count(&Progress::is_asked) == 0) return Asked();
+  if (is_late_) PassOverLateProspects();
+}
+
+// Only if another shard has answered, or there would be nothing to do instead.
+void MultiReserve::PassOverLateProspects() {
+  const size_t answered = Count([](const Progress& part) {
+    return !part.is_asked && !part.is_passed_over && !part.is_reserving;
+  });
+  if (patience_ == Patience::kLong || answered == 0) return;
+  for (size_t i = 0; i < parts_.size(); ++i) {
+    if (!std::exchange(progress_[i].is_asked, false)) continue;
+    progress_[i].is_passed_over = true;
+    why_passed_over_.Update(NoResponseFrom(parts_[i]));
+  }
+  Asked();
 }
 
 void MultiReserve::Asked() {
   if (cancelled_) return Finish(NothingReady());
   if (!status_.ok()) return Finish(FailedResult(status_));
-  if (passed_over_ == parts_.size()) return Finish(FailedResult(why_passed_over_));
   const std::vector<uint32_t> shares = Shares();
   const bool any = std::any_of(shares.begin(), shares.end(), [](uint32_t n) { return n > 0; });
   if (any) return Reserve(shares);
   if (request_.give_back) return Finish(NothingReady());
-  if (home_->MonotonicMicros() >= deadline_micros_) {
-    return Finish(passed_over_ == 0 ? NothingReady() : FailedResult(why_passed_over_));
+  if (Count(&Progress::is_reserving) > 0) return WaitForOffers();
+  const size_t passed_over = Count(&Progress::is_passed_over);
+  if (passed_over == parts_.size() || home_->MonotonicMicros() >= deadline_micros_) {
+    if (passed_over == 0) return Finish(NothingReady());
+    if (patience_ == Patience::kShort) return Ask(Patience::kLong);
+    return Finish(FailedResult(why_passed_over_));
   }
   if (parts_.size() == 1) return ReserveFromOne();
   WaitForOffers();
@@ -128,10 +205,9 @@ void MultiReserve::Asked() {
 
 std::vector<uint32_t> MultiReserve::Shares() const {
   std::vector<uint32_t> shares(parts_.size());
-  const auto remembers = [](const Prospect& prospect) { return prospect.remembers; };
-  if (std::any_of(prospects_.begin(), prospects_.end(), remembers)) {
+  if (Count([](const Progress& part) { return part.prospect.remembers; }) > 0) {
     for (size_t i = 0; i < parts_.size(); ++i) {
-      if (prospects_[i].remembers) shares[i] = request_.max;
+      if (progress_[i].prospect.remembers) shares[i] = request_.max;
     }
     return shares;
   }
@@ -143,7 +219,7 @@ std::vector<uint32_t> MultiReserve::Shares() const {
   };
   std::vector<Head> heads;
   for (size_t i = 0; i < parts_.size(); ++i) {
-    for (const Offer::Head& head : prospects_[i].offer.heads) heads.push_back({head, i});
+    for (const Offer::Head& head : progress_[i].prospect.offer.heads) heads.push_back({head, i});
   }
   std::sort(heads.begin(), heads.end());
   if (heads.size() > request_.max) heads.resize(request_.max);
@@ -158,46 +234,57 @@ std::vector<uint32_t> MultiReserve::Shares() const {
 // --- Waiting.
 
 void MultiReserve::ReserveFromOne() {
+  BeginStep(Phase::kReserving);
   waiting_ = request_.wait > absl::ZeroDuration();
-  answers_.assign(1, ExecuteResult());
-  left_ = 1;
   ReserveFrom(0, request_.max, request_.wait);
 }
 
+// While a late reserve is in flight, this goes on past the deadline.
 void MultiReserve::WaitForOffers() {
-  const uint64_t round = ++round_;
-  waiting_ = true;
+  BeginStep(Phase::kWaiting);
   refusal_ = ExecuteResult();
-  left_ = parts_.size();
-  for (const Part& part : parts_) {
+  const size_t reserving = Count(&Progress::is_reserving);
+  left_ = is_draining_ ? 0 : parts_.size() - reserving;
+  waiting_ = left_ > 0;
+  const int64_t now = home_->MonotonicMicros();
+  waits_until_micros_ = std::max(deadline_micros_, reserving > 0 ? now + kLongStallMicros : 0);
+  for (size_t i = 0; i < parts_.size() && waiting_; ++i) {
+    if (progress_[i].is_reserving) continue;
     ReserveRequest request = request_;
-    request.queues = part.queues;
-    part.at.loop->Post([self = shared_from_this(), to = part.at.leader_client, round,
-                        request = std::move(request)]() mutable {
-      WaiterPtr waiter =
-          MakeWaiter(self->id_, std::move(request), self->deadline_micros_,
-                     [self, round](ExecuteResult result) {
-                       self->OnHome([round, result = std::move(result)](MultiReserve* on_home) {
-                         on_home->OfferCame(round, result);
-                       });
+    request.queues = parts_[i].queues;
+    request.wait = std::max(request.wait, absl::Microseconds(waits_until_micros_ - now));
+    WaiterPtr waiter =
+        MakeWaiter(id_, std::move(request), waits_until_micros_,
+                   [self = shared_from_this(), step = step_](ExecuteResult result) {
+                     self->OnHome([step, result = std::move(result)](MultiReserve* on_home) {
+                       if (step == on_home->step_) on_home->OfferCame(result);
                      });
-      waiter->offer_only = true;
-      to->WaitForOffer(std::move(waiter));
+                   });
+    waiter->offer_only = true;
+    // A stalled shard may offer jobs that it cannot lease.
+    parts_[i].at.loop->Post([to = parts_[i].at.leader_client, waiter = std::move(waiter),
+                             is_stalled = progress_[i].is_passed_over]() mutable {
+      if (!is_stalled) return to->WaitForOffer(std::move(waiter));
+      to->stalls()->AwaitRecovery(waiter->id, [done = std::move(waiter->done)]() mutable {
+        std::move(done)(ExecuteResult());
+      });
     });
   }
 }
 
 // Every part answers each round exactly once; the first one ends the waiting of the others.
-void MultiReserve::OfferCame(uint64_t round, const ExecuteResult& result) {
-  if (round != round_) return;
+void MultiReserve::OfferCame(const ExecuteResult& result) {
   if (refusal_.status.ok() && !result.status.ok()) refusal_ = result;
   if (waiting_) {
-    if (result.outcome.code == OutcomeCode::kNothingReady) WaitNoMore();
+    if (result.outcome.code == OutcomeCode::kNothingReady) {
+      is_draining_ = home_->MonotonicMicros() < waits_until_micros_;
+      WaitNoMore();
+    }
     EndWaiting();
   }
   if (--left_ > 0) return;
   if (!refusal_.status.ok()) return Finish(std::move(refusal_));
-  Ask();  // which finds something, or that the deadline has passed
+  Ask(Patience::kShort);  // which finds something, or that the deadline has passed
 }
 
 // A wait has ended by itself: the deadline has come, or the node drains.
@@ -205,25 +292,27 @@ void MultiReserve::WaitNoMore() {
   deadline_micros_ = std::min(deadline_micros_, home_->MonotonicMicros());
 }
 
+// A late reserve goes on, unless nobody wants its jobs.
 void MultiReserve::EndWaiting() {
   waiting_ = false;
-  for (const Part& part : parts_) {
-    part.at.loop->Post([self = shared_from_this(), leader_client = part.at.leader_client] {
-      leader_client->CancelReserve(self->id_);
-    });
+  for (size_t i = 0; i < parts_.size(); ++i) {
+    if (progress_[i].is_reserving && !cancelled_) continue;
+    const LeaderClientOnLoop& at = parts_[i].at;
+    at.loop->Post([id = id_, to = at.leader_client] { to->CancelReserve(id); });
   }
 }
 
 // --- Reserving.
 
+// Asking and reserving share one timer, or a slow shard could use up two.
 void MultiReserve::Reserve(const std::vector<uint32_t>& shares) {
-  status_ = absl::OkStatus();
-  answers_.assign(parts_.size(), ExecuteResult());
-  left_ = static_cast<size_t>(
-      std::count_if(shares.begin(), shares.end(), [](uint32_t n) { return n > 0; }));
+  const uint64_t running = std::exchange(timer_, 0);
+  BeginStep(Phase::kReserving);
+  timer_ = running;
   for (size_t i = 0; i < parts_.size(); ++i) {
     if (shares[i] > 0) ReserveFrom(i, shares[i], absl::ZeroDuration());
   }
+  if (timer_ == 0) StartTimer();
 }
 
 void MultiReserve::ReserveFrom(size_t part, uint32_t max, absl::Duration wait) {
@@ -231,44 +320,82 @@ void MultiReserve::ReserveFrom(size_t part, uint32_t max, absl::Duration wait) {
   request.queues = parts_[part].queues;
   request.max = max;
   request.wait = wait;
+  progress_[part].is_reserving = true;
+  progress_[part].reserved_in = step_;
   parts_[part].at.loop->Post([self = shared_from_this(), part,
                               request = std::move(request)]() mutable {
     self->parts_[part].at.leader_client->Reserve(MakeWaiter(
         self->id_, std::move(request), self->deadline_micros_, [self, part](ExecuteResult result) {
-          self->OnHome([part, result = std::move(result)](MultiReserve* on_home) mutable {
-            on_home->answers_[part] = std::move(result);
-            if (--on_home->left_ == 0) on_home->Reserved();
+          self->OnHome([part, result = std::move(result),
+                        now = self->home_->MonotonicMicros()](MultiReserve* on_home) mutable {
+            on_home->AnswerCame(part, std::move(result), now);
           });
         }));
   });
 }
 
+void MultiReserve::AnswerCame(size_t part, ExecuteResult answer, int64_t at_micros) {
+  Progress& progress = progress_[part];
+  progress.is_reserving = false;
+  if (phase_ > Phase::kReserving) {
+    if (HasGrants(answer) && !IsReplay(answer)) give_back_(answer.outcome);
+    return;
+  }
+  const bool is_awaited = progress.reserved_in == step_;
+  if (!is_awaited && HasEndedLease(answer) && !IsReplay(answer)) {
+    Outcome ended;
+    ended.grants = TakeEndedLeases(&answer);
+    give_back_(ended);
+  }
+  const bool has_grants = HasGrants(answer);
+  const absl::Status status = answer.status;
+  if (is_awaited || has_grants) {
+    progress.answer = std::move(answer);
+    progress.answered_micros = at_micros;
+  }
+  const size_t awaited =
+      Count([this](const Progress& one) { return one.is_reserving && one.reserved_in == step_; });
+  if (is_awaited) {
+    if (awaited == 0 || (is_late_ && has_grants)) Reserved();
+    return;
+  }
+  // The reserve has gone on without this part.
+  if (waiting_) EndWaiting();
+  if (has_grants) return Reserved();
+  progress.is_passed_over = true;
+  why_passed_over_.Update(status.ok() ? NoResponseFrom(parts_[part]) : status);
+  if (phase_ == Phase::kWaiting && left_ == 0) Ask(Patience::kShort);
+}
+
 void MultiReserve::Reserved() {
   if (std::exchange(waiting_, false)) WaitNoMore();
-  const bool repeated = std::any_of(answers_.begin(), answers_.end(),
-                                    [this](const ExecuteResult& a) { return IsReplay(a); });
-  for (ExecuteResult& answer : answers_) {
-    // Nobody wants them, or the request was given others before.
-    const bool unwanted = cancelled_ || request_.give_back || repeated;
-    if (HasGrants(answer) && !IsReplay(answer) && unwanted) {
-      give_back_(answer.outcome);
-      answer = ExecuteResult();
+  const bool repeated = Count([this](const Progress& part) { return IsReplay(part.answer); }) > 0;
+  size_t granted = 0;
+  for (Progress& part : progress_) {
+    if (!HasGrants(part.answer) || IsReplay(part.answer)) continue;
+    // Nobody wants them, the request was given others before, or a late part has filled it.
+    const size_t more = part.answer.outcome.grants.size();
+    if (cancelled_ || request_.give_back || repeated ||
+        (granted > 0 && granted + more > request_.max)) {
+      give_back_(std::exchange(part.answer, {}).outcome);
+    } else {
+      granted += more;
     }
   }
   if (cancelled_) return Finish(NothingReady());
-  if (std::any_of(answers_.begin(), answers_.end(), HasGrants)) {
-    return repeated ? Confirm() : Finish(MergeGrants(std::move(answers_)));
+  if (Count([](const Progress& part) { return HasGrants(part.answer); }) > 0) {
+    return repeated ? Confirm() : Finish(TakeGrants());
   }
   // That a shard may have leased jobs counts more than that another has not.
-  auto failure = std::find_if(answers_.begin(), answers_.end(), IsUndecided);
-  if (failure == answers_.end()) {
-    failure = std::find_if(answers_.begin(), answers_.end(), HasFailed);
-  }
-  if (failure != answers_.end()) return Finish(std::move(*failure));
+  auto failed = std::ranges::find_if(
+      progress_, [](const Progress& part) { return absl::IsUnknown(part.answer.status); });
+  if (failed == progress_.end())
+    failed = std::ranges::find_if(progress_, HasFailed, &Progress::answer);
+  if (failed != progress_.end()) return Finish(std::move(failed->answer));
   if (repeated) return FinishReplayed();
   // A wait may have been for nothing because an earlier call with this id got the job.
   if (parts_.size() == 1 && request_.wait == absl::ZeroDuration()) return Finish(NothingReady());
-  Ask();  // others were faster, or the wait is over
+  Ask(Patience::kShort);  // others were faster, or the wait is over
 }
 
 // --- Repeating.
@@ -281,11 +408,12 @@ bool MultiReserve::IsReplay(const ExecuteResult& answer) const {
 // identity of that return either comes first, and then the jobs stay, or tells that they went.
 // A caller that gives them back itself wants none of them, whoever asked meanwhile.
 void MultiReserve::Confirm() {
+  BeginStep(Phase::kConfirming);
   refusal_ = ExecuteResult();
-  left_ = static_cast<size_t>(std::count_if(answers_.begin(), answers_.end(), HasGrants));
+  left_ = Count([](const Progress& part) { return HasGrants(part.answer); });
   for (size_t i = 0; i < parts_.size(); ++i) {
-    if (!HasGrants(answers_[i])) continue;
-    const std::vector<Grant>& grants = answers_[i].outcome.grants;
+    if (!HasGrants(progress_[i].answer)) continue;
+    const std::vector<Grant>& grants = progress_[i].answer.outcome.grants;
     SendConfirmation(
         i, request_.give_back ? ReturnCommand(grants) : ConfirmingTouch(grants, request_.request));
   }
@@ -300,7 +428,8 @@ void MultiReserve::SendConfirmation(size_t part, const Command& command) {
       if (!is_once || !result.outcome.replayed) return on_home->Confirmed(part, std::move(result));
       // An earlier repeat or the return came first, so this touch renewed nothing. That race is
       // decided now, and a touch without an identity finds exactly the leases that stayed.
-      on_home->SendConfirmation(part, ConfirmingTouch(on_home->answers_[part].outcome.grants, {}));
+      on_home->SendConfirmation(
+          part, ConfirmingTouch(on_home->progress_[part].answer.outcome.grants, {}));
     });
   };
   parts_[part].at.loop->Post([leader_client = parts_[part].at.leader_client,
@@ -312,7 +441,8 @@ void MultiReserve::SendConfirmation(size_t part, const Command& command) {
 void MultiReserve::Confirmed(size_t part, ExecuteResult confirmation) {
   const bool known = confirmation.status.ok() && !confirmation.outcome.items.empty();
   if (known) {
-    KeepConfirmed(confirmation, &answers_[part]);
+    KeepConfirmed(confirmation, &progress_[part].answer);
+    progress_[part].answered_micros = home_->MonotonicMicros();
   } else if (refusal_.status.ok() && refusal_.outcome.code == OutcomeCode::kOk) {
     refusal_ = std::move(confirmation);
   }
@@ -322,12 +452,30 @@ void MultiReserve::Confirmed(size_t part, ExecuteResult confirmation) {
   FinishReplayed();
 }
 
+ExecuteResult MultiReserve::TakeGrants() {
+  const int64_t now = home_->MonotonicMicros();
+  std::vector<ExecuteResult> answers;
+  for (Progress& part : progress_) {
+    if (!HasGrants(part.answer)) continue;
+    if (!MutantIs(Mutant::kLeaseTimeStandsStill)) {
+      part.answer.now = part.answer.now + LogDuration::Micros(now - part.answered_micros);
+    }
+    answers.push_back(std::move(part.answer));
+  }
+  return MergeGrants(std::move(answers));
+}
+
 void MultiReserve::FinishReplayed() {
-  ExecuteResult all = MergeGrants(std::move(answers_));
+  ExecuteResult all = TakeGrants();
   all.outcome.replayed = true;
   Finish(std::move(all));
 }
 
-void MultiReserve::Finish(ExecuteResult result) { std::move(done_)(std::move(result)); }
+void MultiReserve::Finish(ExecuteResult result) {
+  BeginStep(Phase::kDone);
+  cancelled_ = true;
+  if (Count(&Progress::is_reserving) > 0) EndWaiting();
+  std::move(done_)(std::move(result));
+}
 
 }  // namespace holdfast

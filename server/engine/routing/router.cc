@@ -16,6 +16,7 @@
 #include "server/engine/codec/command_codec.h"
 #include "server/engine/failed_result.h"
 #include "server/engine/hand_out.h"
+#include "server/engine/routing/late_grants.h"
 #include "server/engine/routing/router_gathering.h"
 #include "server/engine/routing/schedule_pages.h"
 #include "server/engine/routing/short_notes.h"
@@ -77,6 +78,15 @@ bool IsEarlierBatch(const BatchRow& a, const BatchRow& b) {
 
 bool IsOlderLane(const LaneView& a, const LaneView& b) {
   return std::tie(b.waited, a.target, a.source) < std::tie(a.waited, b.target, b.source);
+}
+
+bool MayBePartial(const Query& query) {
+  return std::visit(
+      [](const auto& list) {
+        if constexpr (requires { list.partial; }) return list.partial;
+        return false;
+      },
+      query);
 }
 
 // An enqueue counts for its queue and for its client. Other commands count apart from enqueues, so
@@ -151,9 +161,9 @@ void Router::SubmitAdding(uint32_t shard, const Command& command, std::string_vi
                           ExecuteDone done, ClientKey client) {
   Submission submission;
   if (const uint32_t jobs = JobsAddedBy(command.body).count; jobs > 0) {
-    if (absl::Status full = gate_->Check(ShardId(shard)); !full.ok()) {
-      return std::move(done)(FailedResult(full));
-    }
+    const absl::Status full =
+        queue.empty() ? gate_->CheckStartedWork(ShardId(shard)) : gate_->Check(ShardId(shard));
+    if (!full.ok()) return std::move(done)(FailedResult(full));
     submission.jobs = jobs;
   }
   submission.queue = std::string(queue);
@@ -214,7 +224,7 @@ void Router::ToShardsOf(const Command& command, const Body& body, Refs Body::*re
 template <class Body>
 bool Router::IsAnyShardFull(const Body& body) const {
   const auto is_full = [this](const LeaseRef& lease) {
-    return !gate_->Check(ShardId(ShardOf(lease))).ok();
+    return !gate_->CheckStartedWork(ShardId(ShardOf(lease))).ok();
   };
   if constexpr (kTraitsOf<Body>.route == CommandRoute::kByHeld) {
     return is_full(body.held);
@@ -262,6 +272,9 @@ void Router::Execute(const Command& command, ExecuteDone done, ClientKey client)
             std::move(done)(FailedResult(
                 absl::InvalidArgumentError(absl::StrCat("there is no shard ", body.to.value()))));
           }
+        } else if constexpr (std::is_same_v<Body, PutCatalogCommand>) {
+          CHECK_LT(body.shard.value(), shards_.size());
+          Submit(body.shard.value(), EncodeCommand(command), std::move(done));
         } else if constexpr (kRoute == CommandRoute::kFirstShard) {
           Submit(0, EncodeCommand(command), std::move(done));
         } else if constexpr (kRoute == CommandRoute::kAllShards) {
@@ -285,7 +298,11 @@ ReserveId Router::Reserve(ReserveRequest request, ExecuteDone done) {
   CHECK(!request.queues.empty());
   const uint64_t n = ++reserves_;
   const uint32_t first = ShardOfQueue(request.queues.front());
-  done = Leasing(request.holder, first, std::move(done));
+  done =
+      Leasing(request.holder, first, [this, done = std::move(done)](ExecuteResult result) mutable {
+        if (HasEndedLease(result)) GiveBack(TakeEndedLeases(&result), {});
+        std::move(done)(std::move(result));
+      });
   const bool in_one =
       std::all_of(request.queues.begin() + 1, request.queues.end(),
                   [&](const std::string& queue) { return ShardOfQueue(queue) == first; });
@@ -328,10 +345,7 @@ void Router::ReserveInSteps(ReserveId id, ReserveRequest request, ExecuteDone do
   const RequestIdentity reserve = request.request;
   auto multi = std::make_shared<MultiReserve>(
       id, std::move(request), std::move(list),
-      [this, reserve](const Outcome& outcome) {
-        Execute(
-            ReturnCommand(outcome.grants, reserve), [](ExecuteResult) {}, kNoClient);
-      },
+      [this, reserve](const Outcome& outcome) { GiveBack(outcome.grants, reserve); },
       [this, id, done = std::move(done)](ExecuteResult result) mutable {
         {
           absl::MutexLock lock(&mutex_);
@@ -344,6 +358,11 @@ void Router::ReserveInSteps(ReserveId id, ReserveRequest request, ExecuteDone do
     multi_reserves_.emplace(id, multi);
   }
   multi->Start();
+}
+
+void Router::GiveBack(const std::vector<Grant>& grants, const RequestIdentity& reserve) {
+  Execute(
+      ReturnCommand(grants, reserve), [](ExecuteResult) {}, kNoClient);
 }
 
 void Router::CancelReserve(ReserveId id) {
@@ -384,8 +403,10 @@ void Router::Ask(Query query, QueryDone done) {
   } else if (const auto* lanes = std::get_if<LaneListQuery>(&query)) {
     if (lanes->source.empty()) return AskAllShards(query, lanes->limit, std::move(done));
     shard = ShardOfQueue(lanes->source);
-  } else if (std::holds_alternative<ClusterRecordQuery>(query) ||
-             std::holds_alternative<CatalogQuery>(query)) {
+  } else if (const auto* catalog = std::get_if<CatalogQuery>(&query)) {
+    shard = catalog->shard.value();
+    CHECK_LT(shard, shards_.size());
+  } else if (std::holds_alternative<ClusterRecordQuery>(query)) {
     shard = 0;
   } else if (const auto* queues = std::get_if<QueueListQuery>(&query)) {
     QueueListQuery share = *queues;
@@ -442,21 +463,27 @@ void Router::AskAllShards(const Query& query, uint32_t limit, QueryDone done) {
     absl::MutexLock lock(&lists->mutex);
     lists->left = shards_.size();
   }
-  for (const LeaderClientOnLoop& at : shards_) {
-    at.loop->Post([this, to = at.leader_client->reader(), query, limit, lists] {
-      to->Ask(query, [this, query, lists, limit](QueryResult part) {
+  for (uint32_t shard = 0; shard < shards_.size(); ++shard) {
+    const LeaderClientOnLoop& at = shards_[shard];
+    at.loop->Post([this, to = at.leader_client->reader(), query, limit, lists, shard] {
+      to->Ask(query, [this, query, lists, limit, shard](QueryResult part) {
         absl::MutexLock lock(&lists->mutex);
         QueryResult& all = lists->result;
-        all.status.Update(part.status);
+        // A list without any shard is a failure.
+        const bool is_left_out = absl::IsUnavailable(part.status) && MayBePartial(query) &&
+                                 all.missing_shards.size() + 1 < shards_.size();
+        is_left_out ? all.missing_shards.push_back(ShardId(shard)) : all.status.Update(part.status);
         if (!part.schedules.empty()) MergeSchedulePage(&part, limit, &all);
         MergeShardPage(&part.batches, limit, IsEarlierBatch, &all.batches, &all.more);
         MergeShardPage(&part.lanes, limit, IsOlderLane, &all.lanes, &all.more);
         all.more |= part.more;
         all.now = std::max(all.now, part.now);
         all.totals += part.totals;
-        const bool is_first = !std::exchange(lists->has_part, true);
-        all.defaults_differ |= !is_first && part.default_retry != all.default_retry;
-        all.default_retry = part.default_retry;
+        if (!is_left_out) {
+          const bool is_first = !std::exchange(lists->has_part, true);
+          all.defaults_differ |= !is_first && part.default_retry != all.default_retry;
+          all.default_retry = part.default_retry;
+        }
         if (part.more && !part.queues.empty()) {
           const std::string& last = part.queues.back().name;
           if (!lists->horizon.has_value() || last < *lists->horizon) lists->horizon = last;
@@ -466,6 +493,7 @@ void Router::AskAllShards(const Query& query, uint32_t limit, QueryDone done) {
         if (--lists->left > 0) return;
         std::sort(all.replicas.begin(), all.replicas.end(),
                   [](const ReplicaView& a, const ReplicaView& b) { return a.shard < b.shard; });
+        std::ranges::sort(all.missing_shards);
         KeepFirstQueues(limit, &all);
         if (all.status.ok() && lists->horizon.has_value() &&
             (all.queues.size() < limit || all.queues.back().name > *lists->horizon)) {

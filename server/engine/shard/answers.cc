@@ -75,13 +75,16 @@ void Answers::DeliverCold() {
     }
   }
   // The places that `wanted` points to stay where they are when the vector moves.
-  payloads_->Read(
-      std::move(wanted), [answers = std::move(answers)](const absl::Status& status) mutable {
-        for (ColdAnswer& answer : answers) {
-          if (answer.result.outcome.replayed) DropGoneJobs(&answer.result);
-          std::move(answer.done)(status.ok() ? std::move(answer.result) : FailedResult(status));
-        }
-      });
+  payloads_->Read(std::move(wanted), [answers = std::move(answers), clock = executor_,
+                                      began = executor_->MonotonicMicros()](
+                                         const absl::Status& status) mutable {
+    const LogDuration took = LogDuration::Micros(clock->MonotonicMicros() - began);
+    for (ColdAnswer& answer : answers) {
+      answer.result.now = answer.result.now + took;
+      if (answer.result.outcome.replayed) DropGoneJobs(&answer.result);
+      std::move(answer.done)(status.ok() ? std::move(answer.result) : FailedResult(status));
+    }
+  });
 }
 
 }  // namespace holdfast

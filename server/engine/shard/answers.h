@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "base/executor.h"
 #include "base/types.h"
 #include "queue/machine.h"
 #include "queue/outcome.h"
@@ -27,8 +28,8 @@ ExecuteResult NothingReady(LogIndex as_of = LogIndex());
 
 class Answers {
  public:
-  Answers(const Machine* machine, PayloadReader* payloads)
-      : machine_(machine), payloads_(payloads) {}
+  Answers(const Executor* executor, const Machine* machine, PayloadReader* payloads)
+      : executor_(executor), machine_(machine), payloads_(payloads) {}
 
   // Calls `done` at once if `result` has all its payloads, else after DeliverCold. An empty payload
   // stands for one that is in the store.
@@ -42,6 +43,7 @@ class Answers {
     ExecuteDone done;
   };
 
+  const Executor* const executor_;
   const Machine* const machine_;
   PayloadReader* const payloads_;
   std::vector<ColdAnswer> cold_;

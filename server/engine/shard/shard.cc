@@ -85,7 +85,7 @@ Shard::Shard(const Options& options, Parts parts)
       }),
       payloads_(options.shard, {.small = parts_.reader, .large = parts_.large_reader}, &applier_,
                 parts_.on_fatal),
-      answers_(&*machine_, &payloads_),
+      answers_(parts_.executor, &*machine_, &payloads_),
       barriers_(parts_.executor, &applier_, &leadership_),
       queries_({.shard = options.shard,
                 .shards = options.machine.shards,
@@ -456,6 +456,14 @@ void Shard::Stop() {
   Refuse(proposer_.TakeInFlight(LogIndex()),
          absl::UnknownError("the outcome is unknown: the node is stopping"));
   job_waits_.Stop();
+  barriers_.Stop(why);
+}
+
+void Shard::EndWaitsForDisk() {
+  if (leading()) return;
+  const absl::Status why = absl::UnavailableError("this node's disk does not keep up");
+  Refuse(proposer_.TakeInFlight(LogIndex()),
+         absl::UnknownError(absl::StrCat("the outcome is unknown: ", why.message())));
   barriers_.Stop(why);
 }
 

@@ -159,6 +159,10 @@ class Shard final : public StateMachine {
   // The node ends: answers everything, what is not known with UNKNOWN, now and from now on.
   void Stop();
 
+  // This replica may never apply another entry, because of its disk: answers all that waits for
+  // one. Does nothing while it leads.
+  void EndWaitsForDisk();
+
   // --- Flushing.
   // As ShardFlush::Freeze.
   void Freeze(ShardFlush::FreezeDone done) { flush_.Freeze(std::move(done)); }
@@ -182,6 +186,7 @@ class Shard final : public StateMachine {
   bool leading() const { return leadership_.leading(); }
   // Whether a command of the source was proposed here, and the log has not decided it yet.
   bool HasTicketInFlight() const { return proposer_.HasTicketInFlight(); }
+  uint32_t shard_count() const { return options_.machine.shards; }
   const Machine& machine() const { return *machine_; }
   const Applier& applier() const { return applier_; }
   const AppliedRow& applied() const { return applier_.applied(); }

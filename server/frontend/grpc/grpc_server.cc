@@ -136,7 +136,7 @@ v1::NodeInfo GrpcServer::Info() const {
   info.set_message_bytes_max(options_.message_bytes_max);
   info.set_sync(options_.sync);
   info.set_draining(calls_.draining());
-  info.set_ready(ready_.load(std::memory_order_relaxed) && !calls_.draining());
+  info.set_ready(ready_.load(std::memory_order_relaxed) && !calls_.draining() && !is_unfit());
   return info;
 }
 

@@ -88,6 +88,9 @@ class GrpcServer {
   // Health tells SERVING from now on, until Drain: calls are taken before, too, but cannot yet
   // count on being answered. Any thread.
   void SetReady();
+  // Health tells NOT_SERVING while the node is unfit, but calls go on. Any thread.
+  void SetUnfit(bool is_unfit) { health_.SetUnfit(is_unfit); }
+  bool is_unfit() const { return health_.is_unfit(); }
   // Workers are told that their streams end at `deadline`. Only the first call counts. REQUIRES:
   // the engine lets reserves wait, so that they end with the reason.
   void Drain(MonotonicTime deadline);

@@ -63,6 +63,11 @@ void PushBudget::LetGo(const LeaseRef& lease) {
   if (it != leases_.end() && it->second.token == lease.token) leases_.erase(it);
 }
 
+void PushBudget::Refund(const LeaseRef& lease) {
+  LetGo(lease);
+  if (!knows_leases()) AddCredits(1);
+}
+
 void PushBudget::Renew(const LeaseRef& lease, absl::Duration remaining, MonotonicTime now) {
   const auto it = leases_.find(lease.job);
   if (it == leases_.end() || it->second.token != lease.token) return;

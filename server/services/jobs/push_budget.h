@@ -57,6 +57,8 @@ class PushBudget {
   void Hold(const Job& job, MonotonicTime now);
   // The worker does not hold it (any more).
   void LetGo(const LeaseRef& lease);
+  // As LetGo, for a job that was never sent, so its credit is free again.
+  void Refund(const LeaseRef& lease);
   // It still holds it, for so much longer.
   void Renew(const LeaseRef& lease, absl::Duration remaining, MonotonicTime now);
   // At most `max` leases whose ends may have been missed. Empty with credits.

@@ -180,6 +180,7 @@ void HoldfastService::ListQueues(rpc::Call* call, const v1::ListQueuesRequest* r
   QueueListQuery query;
   query.prefix = request->prefix();
   query.stale = request->stale();
+  query.partial = request->allow_partial();
   Violation violation = CheckAtMost("prefix", request->prefix().size(), kQueueNameBytesMax);
   if (violation == nullptr) violation = CheckPageSize(request->page_size(), &query.limit);
   if (violation == nullptr) {
@@ -192,6 +193,7 @@ void HoldfastService::ListQueues(rpc::Call* call, const v1::ListQueuesRequest* r
       call->Finish(failure->ToGrpc());
       return;
     }
+    for (const ShardId shard : result.missing_shards) response->add_missing_shards(shard.value());
     for (size_t i = 0, bytes = 0; i < result.queues.size(); ++i) {
       if (bytes > kQueuePageBytesMax) {
         result.queues.resize(i);

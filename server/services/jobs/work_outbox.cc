@@ -1,5 +1,6 @@
 #include "server/services/jobs/work_outbox.h"
 
+#include <algorithm>
 #include <iterator>
 #include <utility>
 
@@ -20,6 +21,13 @@ void MoveWhile(std::vector<T>* from, std::vector<T>* to, More more) {
   }
   to->insert(to->end(), std::make_move_iterator(from->begin()), std::make_move_iterator(end));
   from->erase(from->begin(), end);
+}
+
+HandOut TakeJob(size_t place, WorkOutbox* outbox) {
+  HandOut taken = outbox->hand_out.SplitOff(place);
+  outbox->hand_out.Append(taken.SplitOff(1));
+  outbox->jobs.erase(outbox->jobs.begin() + static_cast<ptrdiff_t>(place));
+  return taken;
 }
 
 void FillResult(const WorkOutbox::Settled& settled, LogDuration shift, v1::SettlementResult* out) {
@@ -46,6 +54,26 @@ void FillCancelled(const WorkOutbox::CancelledLease& lease, v1::CancelledLease* 
 bool WorkOutbox::empty() const {
   return !settlements_max && !pushing_stopped && !drain && jobs.empty() && settled.empty() &&
          cancelled.empty();
+}
+
+bool WorkOutbox::Withdraw(const LeaseRef& lease) {
+  const auto found = std::ranges::find_if(jobs, [&lease](const GrantedJob& one) {
+    return one.grant.job.id == lease.job && one.grant.job.token == lease.token;
+  });
+  if (found == jobs.end()) return false;
+  TakeJob(static_cast<size_t>(found - jobs.begin()), this).MarkDelivered();  // nothing to give back
+  return true;
+}
+
+HandOut WorkOutbox::TakeEnded(MonotonicTime now) {
+  HandOut ended;
+  for (size_t i = jobs.size(); i-- > 0;) {
+    GrantedJob& job = jobs[i];
+    const absl::Duration passed = now - std::exchange(job.at, now);
+    job.now = job.now + LogDuration::Micros(absl::ToInt64Microseconds(passed));
+    if (IsTooLateToDeliver(job.grant.job, job.now)) ended.Append(TakeJob(i, this));
+  }
+  return ended;
 }
 
 void WorkOutbox::MoveMessageTo(WorkOutbox* message) {

@@ -16,6 +16,7 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
+#include "base/monotonic_time.h"
 #include "base/types.h"
 #include "proto/holdfast/v1/work.pb.h"
 #include "queue/command.h"
@@ -48,12 +49,13 @@ struct WorkOutbox {
   struct GrantedJob {
     GrantedJob() = default;
     // So that it can be built in its place: a grant is large.
-    GrantedJob(Grant&& its_grant, PayloadRef&& its_payload, LogTime its_now)
-        : grant(std::move(its_grant)), payload(std::move(its_payload)), now(its_now) {}
+    GrantedJob(Grant&& its_grant, PayloadRef&& its_payload, LogTime its_now, MonotonicTime its_at)
+        : grant(std::move(its_grant)), payload(std::move(its_payload)), now(its_now), at(its_at) {}
 
     Grant grant;
     PayloadRef payload;
-    LogTime now;  // when the engine granted it
+    LogTime now;  // in its shard, at the moment `at`
+    MonotonicTime at;
   };
   struct CancelledLease {
     JobId job;
@@ -62,6 +64,11 @@ struct WorkOutbox {
   };
 
   bool empty() const;
+
+  // Removes the job with this lease, if it still waits here.
+  bool Withdraw(const LeaseRef& lease);
+  // Brings the jobs' times up to date, and returns those whose leases have ended meanwhile.
+  HandOut TakeEnded(MonotonicTime now);
 
   // Moves what fits into one message to `message`, whose jobs, results and cancelled leases are
   // dropped.

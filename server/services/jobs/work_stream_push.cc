@@ -115,8 +115,8 @@ void WorkStreamCall::TakeGrants(ExecuteResult result, Next* next) {
   for (size_t i = 0; i < grants.size(); ++i) {
     budget_.Hold(grants[i].job, now);
     if (grants[i].job.started != LogTime()) has_recorded_jobs_ = true;
-    outbox_.jobs.emplace_back(std::move(grants[i]), std::move(result.payloads[i]),
-                              result.TimeOf(i));
+    outbox_.jobs.emplace_back(std::move(grants[i]), std::move(result.payloads[i]), result.TimeOf(i),
+                              now);
   }
 }
 
@@ -139,9 +139,14 @@ void WorkStreamCall::LeaseEnded(const EndedLease& lease) {
   {
     absl::MutexLock lock(&mutex_);
     ++acting_;
-    budget_.LetGo({lease.job, lease.token});
-    if (!broken_ && lease.why != EndedLease::Why::kSettled) {
-      outbox_.cancelled.push_back({lease.job, lease.token, ReasonOf(lease.why)});
+    const LeaseRef ended = {lease.job, lease.token};
+    const bool is_news = !broken_ && lease.why != EndedLease::Why::kSettled;
+    // TakeEnded judges an expiry, because a very short lease is delivered even so.
+    if (is_news && lease.why != EndedLease::Why::kExpired && outbox_.Withdraw(ended)) {
+      budget_.Refund(ended);
+    } else {
+      budget_.LetGo(ended);
+      if (is_news) outbox_.cancelled.push_back({lease.job, lease.token, ReasonOf(lease.why)});
     }
     Decide(&next);
   }

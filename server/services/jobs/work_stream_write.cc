@@ -8,10 +8,14 @@
 namespace holdfast {
 
 void WorkStreamCall::Write() {
+  HandOut ended;
   {
     absl::MutexLock lock(&mutex_);
+    if (!outbox_.jobs.empty()) ended = outbox_.TakeEnded(MonotonicTime::Now());
+    for (const LeaseRef& lease : ended.leases()) budget_.Refund(lease);
     outbox_.MoveMessageTo(&writing_outbox_);
   }
+  ended.GiveBack();
   auto* response = google::protobuf::Arena::CreateMessage<v1::WorkResponse>(&write_arena_);
   HandOut left_out;
   const absl::Status status =

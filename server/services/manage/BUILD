@@ -39,6 +39,7 @@ holdfast_package(
         "//server/engine/codec",
         "//server/engine/node",
         "//server/engine/routing",
+        "//server/engine/shard",
         "//server/net",
         "//server/services/metrics",
         "//server/services/schedule:ticking",

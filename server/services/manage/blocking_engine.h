@@ -29,6 +29,7 @@ class BlockingEngine {
   std::vector<QueryResult> AskAll(std::vector<Query> queries);
   ExecuteResult Execute(const Command& command);
   ExecuteResult Enqueue(std::string_view queue, EnqueueEncoder command);
+  uint32_t shards() const { return engine_->Info().shards; }
   LogDuration wall_shift() const { return engine_->Info().wall_shift.Now(); }
 
   // Makes calls give up soon, now and from now on.

@@ -82,9 +82,7 @@ class ManageService final : public rpc::Service, public Inspector {
                              [this](const ClusterQueues::Requests& requests) {
                                return node_queues_.Ask(requests);
                              }}),
-        runner_(&engine_, [node = options.node] {
-          return node->leaders()->NodeOf(ShardId(0)) == node->options().node;
-        }) {
+        runner_(&engine_, options.membership) {
     Serve("GetOverview", &ManageService::GetOverview);
     Serve("ListWorkers", &ManageService::ListWorkers);
     Serve("GroupFailures", &ManageService::GroupFailures);
@@ -100,7 +98,7 @@ class ManageService final : public rpc::Service, public Inspector {
   MoveTasks* move_tasks() { return &moves_; }
 
   void Start() {
-    runner_.Start();
+    for (const ShardId shard : AllShards()) runner_.Watch(shard, node_->shard(shard)->works());
     collector_->CountAlso([this] {
       ProblemFinder& finder = collector_->Latest().is_placed() ? own_finder_ : finder_;
       const ProblemFinder::Problems found = finder.Find(kScrapeWaitsForFinder);
@@ -238,8 +236,7 @@ class ManageService final : public rpc::Service, public Inspector {
   void ListTasks(rpc::Call* call, const manage::v1::ListTasksRequest* request,
                  manage::v1::ListTasksResponse* response) {
     (request->stale() ? view_lane_ : task_lane_).Answer(call, [=, this] {
-      const auto read = request->stale() ? TaskStore::Read::kStale : TaskStore::Read::kLatest;
-      return tasks_.List(auth::CallerOf(call), read, response);
+      return tasks_.List(auth::CallerOf(call), *request, response);
     });
   }
 
@@ -264,7 +261,7 @@ class ManageService final : public rpc::Service, public Inspector {
   ProblemFinder own_finder_{ShardsToSearch([this] { return collector_->Latest().OwnShards(); }),
                             [this] { return workers_.StuckHere(); }};
   TaskRunner runner_;
-  TaskCalls tasks_{&engine_, membership_, &runner_};
+  TaskCalls tasks_{&engine_, membership_};
   CallLane view_lane_{"overview"};
   CallLane scan_lane_{"scans"};
   CallLane task_lane_{"task-calls"};

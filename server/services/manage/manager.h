@@ -1,7 +1,7 @@
 // Everything in this folder that a node runs: the Manage service, the slow reads and bulk tasks.
 //
 // Thread-safety: Start and Stop from one thread. Ownership: the objects in Options run until Stop
-// has returned. It outlives the servers that use its services.
+// has returned. It outlives the servers that use its services, and the tasks of the engine.
 
 #ifndef HOLDFAST_SERVER_SERVICES_MANAGE_MANAGER_H_
 #define HOLDFAST_SERVER_SERVICES_MANAGE_MANAGER_H_

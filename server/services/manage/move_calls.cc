@@ -3,6 +3,7 @@
 #include <functional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "server/api/message_filter.h"
 #include "server/api/outcome_table.h"
@@ -93,9 +94,9 @@ void MoveCalls::List(Requester requester, std::string source, Done done) {
     const QueryResult found = engine_->Ask(QueueQuery{source});
     if (!found.status.ok()) return {.failure = FailureOf(found.status)};
     if (found.queues.empty()) return {.failure = FailureOf(OutcomeCode::kQueueNotFound)};
-    manage::v1::ListTasksResponse all;
-    Reply reply = {.failure = tasks_->List(*caller, TaskStore::Read::kLatest, &all)};
-    for (const manage::v1::Task& task : all.tasks()) {
+    std::vector<manage::v1::Task> all;
+    Reply reply = {.failure = tasks_->ListAround(source, &all)};
+    for (const manage::v1::Task& task : all) {
       if (IsMoveOutOf(found.queues.front(), task.spec())) reply.tasks.push_back(ToMoveTask(task));
     }
     return reply;

@@ -7,7 +7,6 @@
 #include <utility>
 #include <vector>
 
-#include "absl/strings/str_cat.h"
 #include "base/monotonic_time.h"
 #include "server/api/request_identity.h"
 #include "server/cluster/members/membership.h"
@@ -36,16 +35,14 @@ bool MaySeeTask(const auth::Caller& caller, const manage::v1::Task& task) {
 }
 
 // A request id determines the task's id, so a repeat finds the first task on any node.
-Violation ChooseTaskId(const std::string& caller, const manage::v1::StartTaskRequest& request,
-                       std::string* id) {
+Violation ChooseTaskNumber(const std::string& caller, const manage::v1::StartTaskRequest& request,
+                           uint64_t* number) {
   RequestIdentity identity;
   if (auto violation =
           ReadRequestIdentity("StartTask " + caller, request.spec().queue(), request, &identity))
     return violation;
   std::random_device random;
-  const uint64_t number =
-      identity.has_digest() ? identity.digest_low : uint64_t{random()} << 32 | random();
-  *id = absl::StrCat(absl::Hex(number, absl::kZeroPad16));
+  *number = identity.has_digest() ? identity.digest_low : uint64_t{random()} << 32 | random();
   return nullptr;
 }
 
@@ -58,10 +55,12 @@ std::optional<Failure> TaskCalls::Start(const auth::Caller& caller, const std::s
                                         const manage::v1::StartTaskRequest& request, Task* task) {
   if (auto violation = CheckTaskSpec(request.spec())) return FailureOf(*violation);
   if (auto failure = CheckMayStart(caller, request.spec())) return failure;
-  if (auto violation = ChooseTaskId(caller.name(), request, task->mutable_id()))
+  uint64_t number = 0;
+  if (auto violation = ChooseTaskNumber(caller.name(), request, &number))
     return FailureOf(*violation);
+  task->set_id(store_.IdFor(number, request.spec().queue()));
   // A repeat must succeed even if the first task has emptied the queue and it is gone.
-  std::optional<Failure> failure = store_.Get(task->id(), task);
+  std::optional<Failure> failure = store_.FindEarlier(number, request.spec().queue(), task);
   if (failure.has_value() && failure->answer == TaskNotFound().answer)
     failure = Create(caller, peer, request.spec(), task);
   HideOriginScope(task);
@@ -81,24 +80,33 @@ std::optional<Failure> TaskCalls::Create(const auth::Caller& caller, const std::
   if (auto failure = PlanTask(engine_, membership_->Get()->level, task)) return failure;
   const size_t share =
       caller.MayAll(auth::Permission::kManage) ? SIZE_MAX : kRunningTasksPerTenantMax;
-  if (auto failure = store_.Create(share, task)) return failure;
-  runner_->Wake();
-  return std::nullopt;
+  return store_.Create(share, task);
 }
 
 std::optional<Failure> TaskCalls::Get(const auth::Caller& caller, const std::string& id,
                                       Task* task) {
+  ShardId shard;
+  return Find(caller, id, task, &shard);
+}
+
+std::optional<Failure> TaskCalls::Find(const auth::Caller& caller, const std::string& id,
+                                       Task* task, ShardId* shard) {
   if (id.size() != 16) return FailureOf(FieldError{"id", "must have 16 hexadecimal digits"});
-  if (auto failure = store_.Get(id, task)) return failure;
+  if (auto failure = store_.Find(id, task, shard)) return failure;
   HideOriginScope(task);
   if (MaySeeTask(caller, *task)) return std::nullopt;
   return TaskNotFound();
 }
 
-std::optional<Failure> TaskCalls::List(const auth::Caller& caller, TaskStore::Read read,
+std::optional<Failure> TaskCalls::List(const auth::Caller& caller,
+                                       const manage::v1::ListTasksRequest& request,
                                        manage::v1::ListTasksResponse* response) {
   std::vector<Task> tasks;
-  if (auto failure = store_.List(read, &tasks)) return failure;
+  std::vector<ShardId> missing;
+  const auto read = request.stale() ? TaskStore::Read::kStale : TaskStore::Read::kLatest;
+  if (auto failure = store_.List(read, &tasks, request.allow_partial() ? &missing : nullptr))
+    return failure;
+  for (const ShardId shard : missing) response->add_missing_shards(shard.value());
   for (Task& task : tasks) {
     HideOriginScope(&task);
     if (MaySeeTask(caller, task)) *response->add_tasks() = std::move(task);
@@ -108,7 +116,8 @@ std::optional<Failure> TaskCalls::List(const auth::Caller& caller, TaskStore::Re
 
 std::optional<Failure> TaskCalls::Cancel(const auth::Caller& caller, const std::string& id,
                                          Task* task) {
-  if (auto failure = Get(caller, id, task)) return failure;
+  ShardId shard;
+  if (auto failure = Find(caller, id, task, &shard)) return failure;
   if (auto failure = caller.Check(auth::Permission::kManage, task->spec().queue())) return failure;
   const auto cancel = [](Task* stored) {
     if (!IsTaskRunning(*stored)) return;
@@ -116,7 +125,7 @@ std::optional<Failure> TaskCalls::Cancel(const auth::Caller& caller, const std::
     if (SendsThroughOutbox(*stored))
       stored->set_warning("Jobs that have already left the queue still arrive in their target.");
   };
-  std::optional<Failure> failure = store_.Update(id, cancel, task);
+  std::optional<Failure> failure = store_.Update(shard, id, cancel, task);
   HideOriginScope(task);
   return failure;
 }

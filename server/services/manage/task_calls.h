@@ -8,40 +8,44 @@
 
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "proto/holdfast/manage/v1/manage.pb.h"
 #include "server/api/failure.h"
 #include "server/auth/caller.h"
 #include "server/services/manage/blocking_engine.h"
-#include "server/services/manage/task_runner.h"
 #include "server/services/manage/task_store.h"
 
 namespace holdfast {
-
-class Membership;
 
 class TaskCalls {
  public:
   using Task = manage::v1::Task;
 
-  TaskCalls(BlockingEngine* engine, const Membership* membership, TaskRunner* runner)
-      : engine_(engine), membership_(membership), runner_(runner), store_(engine) {}
+  TaskCalls(BlockingEngine* engine, const Membership* membership)
+      : engine_(engine), membership_(membership), store_(engine, membership) {}
 
   // `peer` names the creator if the caller is anonymous.
   std::optional<Failure> Start(const auth::Caller& caller, const std::string& peer,
                                const manage::v1::StartTaskRequest& request, Task* task);
   std::optional<Failure> Get(const auth::Caller& caller, const std::string& id, Task* task);
-  std::optional<Failure> List(const auth::Caller& caller, TaskStore::Read read,
+  std::optional<Failure> List(const auth::Caller& caller,
+                              const manage::v1::ListTasksRequest& request,
                               manage::v1::ListTasksResponse* response);
+  // As TaskStore::ListAround. The caller has checked the permission for the queue.
+  std::optional<Failure> ListAround(const std::string& queue, std::vector<Task>* tasks) {
+    return store_.ListAround(queue, tasks);
+  }
   std::optional<Failure> Cancel(const auth::Caller& caller, const std::string& id, Task* task);
 
  private:
+  std::optional<Failure> Find(const auth::Caller& caller, const std::string& id, Task* task,
+                              ShardId* shard);
   std::optional<Failure> Create(const auth::Caller& caller, const std::string& peer,
                                 const manage::v1::TaskSpec& spec, Task* task);
 
   BlockingEngine* const engine_;
   const Membership* const membership_;
-  TaskRunner* const runner_;
   TaskStore store_;
 };
 

@@ -1,24 +1,26 @@
-// Runs the cluster's bulk tasks while this node leads shard 0, which holds the catalog.
+// Runs the bulk tasks that are stored in the shards that this node leads.
 //
 //   read the task ──▶ run a batch ──▶ store its progress ──▶ rest, to keep to its rate ─┐
 //         ▲                                                                             │
 //         └─────────────────────────────────────────────────────────────────────────────┘
 //
-// A former leader may finish one batch while the new one repeats it. Batches allow that.
+// A former leader may finish one batch while the new one repeats it. Batches allow that. A task
+// whose batch has failed retries on a second thread, so it cannot hold up the others.
 //
-// Bounds: one batch at a time. A task examines at most 100,000 jobs per second.
-// Thread-safety: thread-safe.
+// Bounds: one batch at a time on each thread. A task examines at most 100,000 jobs per second.
+// Thread-safety: thread-safe, but Watch and Stop from one thread.
 
 #ifndef HOLDFAST_SERVER_SERVICES_MANAGE_TASK_RUNNER_H_
 #define HOLDFAST_SERVER_SERVICES_MANAGE_TASK_RUNNER_H_
 
-#include <cstdint>
-#include <functional>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
-#include <utility>
+#include <vector>
 
+#include "absl/base/thread_annotations.h"
+#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "server/net/event_loop.h"
 #include "server/services/manage/blocking_engine.h"
@@ -26,32 +28,38 @@
 
 namespace holdfast {
 
+class LeaderWorkHost;
+
 class TaskRunner {
  public:
-  // `leads`: whether this node leads shard 0. Called on the runner's thread.
-  TaskRunner(BlockingEngine* engine, std::function<bool()> leads)
-      : engine_(engine), store_(engine), leads_(std::move(leads)) {}
+  TaskRunner(BlockingEngine* engine, const Membership* membership);
+  ~TaskRunner();
 
-  void Start();
-  // Looks for new tasks now, instead of within half a second.
-  void Wake();
-  // Waits for the batch in flight. Cancel the engine first, so that it cannot take long.
-  void Stop() { loop_.Stop(); }
+  // Once for each shard. REQUIRES: the runner outlives the tasks of the host's loop.
+  void Watch(ShardId shard, LeaderWorkHost* host);
+  // Waits for the batches in flight. Cancel the engine first, so that it cannot take long.
+  void Stop();
 
  private:
-  void Poll();
-  void AdoptTasks();
-  void Step(const std::string& id);
-  // Returns the time from this batch's start to the next. nullopt: the task has ended.
-  std::optional<absl::Duration> Advance(const std::string& id);
+  class ShardWatch;
+  struct Pause {
+    absl::Duration period;  // from this batch's start to the next
+    bool has_failed = false;
+  };
+
+  void AdoptTasks(ShardWatch* watch);
+  void Step(ShardWatch* watch, const std::string& id);
+  // nullopt: the task has ended.
+  std::optional<Pause> Advance(ShardId shard, const std::string& id);
 
   BlockingEngine* const engine_;
   TaskStore store_;
-  const std::function<bool()> leads_;
+  std::vector<std::unique_ptr<ShardWatch>> watches_;
 
-  // On the loop.
-  uint64_t stamp_ = 0;
-  std::set<std::string> adopted_;  // each has one Step scheduled
+  absl::Mutex mutex_;
+  bool is_stopped_ ABSL_GUARDED_BY(mutex_) = false;
+  std::set<std::string> adopted_ ABSL_GUARDED_BY(mutex_);          // each has one Step scheduled
+  std::unique_ptr<EventLoop> retry_loop_ ABSL_GUARDED_BY(mutex_);  // from the first failure on
 
   EventLoop loop_{"tasks"};
 };

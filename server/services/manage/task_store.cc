@@ -3,21 +3,27 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <cstdlib>
+#include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
 #include "base/monotonic_time.h"
+#include "base/mutant.h"
+#include "queue/feature_level.h"
 #include "server/api/outcome_table.h"
+#include "server/cluster/members/membership.h"
 #include "server/services/manage/wall_time.h"
 
 namespace holdfast {
 namespace {
 
-constexpr char kTaskKeyPrefix[] = "task/";
 constexpr char kExclusiveTaskKey[] = "exclusive-task";
 constexpr size_t kTasksKeptMax = 100;
 constexpr size_t kTasksRunningMax = 32;
@@ -41,6 +47,32 @@ std::optional<Failure> CheckRoomForTask(const manage::v1::Task& task,
   return Failure{.answer = &AnswerFor(Trouble::kTooManyTasks)};
 }
 
+std::string TaskIdText(uint64_t number) {
+  return absl::StrCat(absl::Hex(number, absl::kZeroPad16));
+}
+
+bool IsTaskMissing(const std::optional<Failure>& failure) {
+  return failure.has_value() && failure->answer == TaskNotFound().answer;
+}
+
+void SortNewestFirst(std::vector<manage::v1::Task>* tasks) {
+  std::ranges::sort(*tasks, std::greater(), [](const manage::v1::Task& task) {
+    return std::pair(task.create_time().seconds(), task.create_time().nanos());
+  });
+}
+
+// Sorts them, and takes out the oldest that have ended until `count` are left. Returns their ids.
+std::set<std::string> TrimTasks(size_t count, std::vector<manage::v1::Task>* tasks) {
+  SortNewestFirst(tasks);
+  std::set<std::string> ids;
+  for (auto old = tasks->rbegin(); old != tasks->rend() && tasks->size() - ids.size() > count;
+       ++old) {
+    if (!IsTaskRunning(*old)) ids.insert(old->id());
+  }
+  std::erase_if(*tasks, [&ids](const manage::v1::Task& task) { return ids.contains(task.id()); });
+  return ids;
+}
+
 }  // namespace
 
 void EndTask(manage::v1::TaskState state, manage::v1::Task* task) {
@@ -50,50 +82,85 @@ void EndTask(manage::v1::TaskState state, manage::v1::Task* task) {
 
 Failure TaskNotFound() { return {.answer = &AnswerFor(Trouble::kTaskNotFound)}; }
 
+bool TaskStore::IsSharded() const {
+  return membership_->Get()->level >= kLevelOfShardedTasks &&
+         !MutantIs(Mutant::kTasksNeedFirstShard);
+}
+
+ShardId TaskStore::ShardOfId(const std::string& id) const {
+  if (!IsSharded()) return ShardId(0);
+  return ShardId(static_cast<uint32_t>(std::strtoull(id.c_str(), nullptr, 16) % engine_->shards()));
+}
+
+std::string TaskStore::IdFor(uint64_t number, const std::string& queue) const {
+  if (!IsSharded()) return TaskIdText(number);
+  const uint32_t shards = engine_->shards();
+  return TaskIdText(number % (UINT64_MAX / shards) * shards + ShardOfQueue(queue, shards).value());
+}
+
+std::optional<Failure> TaskStore::FindEarlier(uint64_t number, const std::string& queue,
+                                              Task* task) {
+  const std::string id = IdFor(number, queue);
+  std::optional<Failure> failure = Get(ShardOfId(id), id, task);
+  if (!IsTaskMissing(failure) || !IsSharded()) return failure;
+  // The first request may have come before the upgrade.
+  uint64_t version = 0;
+  if (GetRow(ShardId(0), Read::kStale, TaskIdText(number), task, &version)) return failure;
+  return std::nullopt;
+}
+
 std::optional<Failure> TaskStore::Create(size_t running_per_creator_max, Task* task) {
+  const ShardId shard = ShardOfId(task->id());
+  std::vector<Task> elsewhere;
+  AddTasks(Read::kStale, shard, &elsewhere);
   for (int i = 0; i < kTaskUpdateTries; ++i) {
     uint64_t exclusive_version = 0;
     if (task->spec().exclusive()) {
-      const QueryResult found = engine_->Ask(CatalogQuery{.prefix = kExclusiveTaskKey, .limit = 1});
+      const QueryResult found =
+          engine_->Ask(CatalogQuery{.prefix = kExclusiveTaskKey, .limit = 1, .shard = shard});
       if (!found.status.ok()) return FailureOf(found.status);
       if (!found.catalog.empty()) exclusive_version = found.catalog.front().version;
     }
-    std::vector<Task> tasks;
-    if (auto failure = List(Read::kLatest, &tasks)) return failure;
-    for (const Task& other : tasks) {
-      if (other.id() == task->id()) return Get(other.id(), task);
+    std::vector<Task> here;
+    if (auto failure = ListIn(shard, Read::kLatest, &here)) return failure;
+    for (const Task& other : here) {
+      if (other.id() == task->id()) return Get(shard, other.id(), task);
     }
-    if (auto failure = CheckRoomForTask(*task, tasks, running_per_creator_max)) return failure;
-    const ExecuteResult result = Insert(*task, tasks, exclusive_version);
+    std::vector<Task> all = elsewhere;
+    all.insert(all.end(), here.begin(), here.end());
+    if (auto failure = CheckRoomForTask(*task, all, running_per_creator_max)) return failure;
+    const std::set<std::string> too_old = TrimTasks(kTasksKeptMax - 1, &all);
+    std::vector<std::string> dropped;
+    for (const Task& other : here) {
+      if (too_old.contains(other.id()) && dropped.size() + 2 < kCatalogWritesMax)
+        dropped.push_back(kTaskKeyPrefix + other.id());
+    }
+    const ExecuteResult result = Insert(*task, dropped, exclusive_version);
     if (!result.status.ok() || result.outcome.code != OutcomeCode::kRecordChanged)
       return WholeFailure(result, 0);
   }
   return FailureOf(absl::UnavailableError("Other tasks kept starting; nothing was done."));
 }
 
-ExecuteResult TaskStore::Insert(const Task& task, const std::vector<Task>& tasks,
+ExecuteResult TaskStore::Insert(const Task& task, const std::vector<std::string>& dropped,
                                 uint64_t exclusive_version) {
-  std::vector<std::string> dropped;
-  for (auto old = tasks.rbegin(); old != tasks.rend(); ++old) {
-    if (tasks.size() - dropped.size() < kTasksKeptMax || dropped.size() + 2 == kCatalogWritesMax)
-      break;
-    if (!IsTaskRunning(*old)) dropped.push_back(kTaskKeyPrefix + old->id());
-  }
   const std::string key = kTaskKeyPrefix + task.id();
   const std::string value = task.SerializeAsString();
-  Command command;
-  auto& writes = command.body.emplace<PutCatalogCommand>().writes;
-  writes.push_back({.key = key, .value = value, .version = 0});
-  for (const std::string& old : dropped) writes.push_back({.key = old});
+  PutCatalogCommand put = {.writes = {{.key = key, .value = value, .version = 0}},
+                           .shard = ShardOfId(task.id())};
+  for (const std::string& old : dropped) put.writes.push_back({.key = old});
   if (task.spec().exclusive()) {
-    writes.push_back({.key = kExclusiveTaskKey, .value = task.id(), .version = exclusive_version});
+    put.writes.push_back(
+        {.key = kExclusiveTaskKey, .value = task.id(), .version = exclusive_version});
   }
-  return engine_->Execute(command);
+  return engine_->Execute({.request = {}, .body = std::move(put)});
 }
 
-std::optional<Failure> TaskStore::GetRow(const std::string& id, Task* task, uint64_t* version) {
+std::optional<Failure> TaskStore::GetRow(ShardId shard, Read read, const std::string& id,
+                                         Task* task, uint64_t* version) {
   const std::string key = kTaskKeyPrefix + id;
-  const QueryResult result = engine_->Ask(CatalogQuery{.prefix = key, .limit = 1});
+  const QueryResult result = engine_->Ask(
+      CatalogQuery{.prefix = key, .limit = 1, .stale = read == Read::kStale, .shard = shard});
   if (!result.status.ok()) return FailureOf(result.status);
   if (result.catalog.empty()) return TaskNotFound();
   const CatalogEntry& row = result.catalog.front();
@@ -102,52 +169,92 @@ std::optional<Failure> TaskStore::GetRow(const std::string& id, Task* task, uint
   return std::nullopt;
 }
 
-std::optional<Failure> TaskStore::Get(const std::string& id, Task* task) {
+std::optional<Failure> TaskStore::Get(ShardId shard, const std::string& id, Task* task) {
   uint64_t version = 0;
-  return GetRow(id, task, &version);
+  return GetRow(shard, Read::kLatest, id, task, &version);
 }
 
-std::optional<Failure> TaskStore::List(Read read, std::vector<Task>* tasks) {
-  CatalogQuery query = {.prefix = kTaskKeyPrefix, .stale = read == Read::kStale};
-  for (bool more = true; more;) {
-    const QueryResult page = engine_->Ask(query);
-    if (!page.status.ok()) return FailureOf(page.status);
+std::optional<Failure> TaskStore::Find(const std::string& id, Task* task, ShardId* shard) {
+  *shard = ShardOfId(id);
+  std::optional<Failure> failure = Get(*shard, id, task);
+  if (!failure.has_value() || *shard == ShardId(0)) return failure;
+  *shard = ShardId(0);
+  std::optional<Failure> in_first = Get(*shard, id, task);
+  return IsTaskMissing(in_first) ? failure : in_first;
+}
+
+absl::Status TaskStore::AddPages(CatalogQuery query, QueryResult page, std::vector<Task>* tasks) {
+  for (;; page = engine_->Ask(query)) {
     for (const CatalogEntry& row : page.catalog) {
       if (!tasks->emplace_back().ParseFromString(row.value)) tasks->pop_back();
       query.after = row.key;
     }
-    more = page.more;
+    if (!page.status.ok() || !page.more) return page.status;
   }
-  const auto time = [](const Task& task) {
-    return std::pair(task.create_time().seconds(), task.create_time().nanos());
-  };
-  std::sort(tasks->begin(), tasks->end(),
-            [&](const Task& a, const Task& b) { return time(a) > time(b); });
+}
+
+std::optional<Failure> TaskStore::ListIn(ShardId shard, Read read, std::vector<Task>* tasks) {
+  const CatalogQuery query = {
+      .prefix = kTaskKeyPrefix, .stale = read == Read::kStale, .shard = shard};
+  const absl::Status status = AddPages(query, engine_->Ask(query), tasks);
+  return status.ok() ? std::nullopt : std::optional(FailureOf(status));
+}
+
+std::map<ShardId, absl::Status> TaskStore::AddTasks(Read read, std::optional<ShardId> except,
+                                                    std::vector<Task>* tasks) {
+  std::vector<Query> queries;
+  for (uint32_t shard = 0, end = IsSharded() ? engine_->shards() : 1; shard < end; ++shard) {
+    if (ShardId(shard) == except) continue;
+    queries.emplace_back(CatalogQuery{
+        .prefix = kTaskKeyPrefix, .stale = read == Read::kStale, .shard = ShardId(shard)});
+  }
+  std::vector<QueryResult> pages = engine_->AskAll(queries);
+  std::map<ShardId, absl::Status> failures;
+  for (size_t i = 0; i < pages.size(); ++i) {
+    const auto& query = std::get<CatalogQuery>(queries[i]);
+    const absl::Status status = AddPages(query, std::move(pages[i]), tasks);
+    if (!status.ok()) failures.emplace(query.shard, status);
+  }
+  return failures;
+}
+
+std::optional<Failure> TaskStore::List(Read read, std::vector<Task>* tasks,
+                                       std::vector<ShardId>* missing) {
+  const std::map<ShardId, absl::Status> failures = AddTasks(read, std::nullopt, tasks);
+  const bool has_some = failures.size() < (IsSharded() ? engine_->shards() : 1);
+  for (const auto& [shard, status] : failures) {
+    if (missing == nullptr || !has_some || !absl::IsUnavailable(status)) return FailureOf(status);
+    missing->push_back(shard);
+  }
+  TrimTasks(kTasksKeptMax, tasks);
   return std::nullopt;
 }
 
-std::optional<Failure> TaskStore::Update(const std::string& id,
+std::optional<Failure> TaskStore::ListAround(const std::string& queue, std::vector<Task>* tasks) {
+  const ShardId shard = ShardOfId(IdFor(0, queue));
+  if (auto failure = ListIn(shard, Read::kLatest, tasks)) return failure;
+  if (shard != ShardId(0)) ListIn(ShardId(0), Read::kStale, tasks);
+  SortNewestFirst(tasks);
+  return std::nullopt;
+}
+
+std::optional<Failure> TaskStore::Update(ShardId shard, const std::string& id,
                                          absl::FunctionRef<void(Task*)> change, Task* task) {
   const std::string key = kTaskKeyPrefix + id;
   for (int i = 0; i < kTaskUpdateTries; ++i) {
     uint64_t version = 0;
-    if (auto failure = GetRow(id, task, &version)) return failure;
+    if (auto failure = GetRow(shard, Read::kLatest, id, task, &version)) return failure;
     const std::string before = task->SerializeAsString();
     change(task);
     const std::string value = task->SerializeAsString();
     if (value == before) return std::nullopt;
-    Command command;
-    command.body.emplace<PutCatalogCommand>().writes.push_back({key, value, version});
-    const ExecuteResult result = engine_->Execute(command);
+    const ExecuteResult result = engine_->Execute(
+        {.request = {},
+         .body = PutCatalogCommand{.writes = {{key, value, version}}, .shard = shard}});
     if (!result.status.ok() || result.outcome.code != OutcomeCode::kRecordChanged)
       return WholeFailure(result, 0);
   }
   return FailureOf(absl::UnavailableError("The task kept changing; nothing was done."));
-}
-
-uint64_t TaskStore::Stamp() {
-  return engine_->Ask(CatalogQuery{.prefix = kTaskKeyPrefix, .limit = 0, .stale = true})
-      .catalog_stamp;
 }
 
 }  // namespace holdfast

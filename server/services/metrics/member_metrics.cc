@@ -14,6 +14,7 @@
 #include "base/monotonic_time.h"
 #include "server/cluster/data_dir/disk_reserve.h"
 #include "server/cluster/status/clock_offset.h"
+#include "server/cluster/status/cluster_status.h"
 
 namespace holdfast {
 namespace {
@@ -34,6 +35,21 @@ uint64_t EntriesBehind(std::map<uint32_t, uint64_t> committed,
   uint64_t entries = 0;
   for (const auto& shard : committed) entries += shard.second;
   return entries;
+}
+
+std::vector<NodeProblem> AilmentsOf(NodeId node, const MemberMetrics::Report& report) {
+  std::vector<NodeProblem> problems;
+  for (const AilmentText& ailment : DescribeAilments(report.status)) {
+    using Kind = AilmentText::Kind;
+    if (!report.answered && ailment.kind != Kind::kDamage) continue;
+    const ProblemKind kind = ailment.kind == Kind::kDamage     ? ProblemKind::kDataDamaged
+                             : ailment.kind == Kind::kSickDisk ? ProblemKind::kDiskSick
+                                                               : ProblemKind::kLinkBroken;
+    problems.push_back({.kind = kind,
+                        .node = node.value(),
+                        .message = absl::StrCat("node ", node.value(), " ", ailment.text)});
+  }
+  return problems;
 }
 
 void LogLag(NodeId node, uint64_t entries) {
@@ -65,7 +81,8 @@ void MemberMetrics::Observe(const Round& round, MonotonicTime now) {
                       .slow_sync_ms = report.status.slow_sync_ms(),
                       .disk_free_bytes = report.status.disk_free_bytes(),
                       .disk_reserve_bytes = report.status.disk_reserve_bytes(),
-                      .clock_offset_micros = report.clock_offset_micros};
+                      .clock_offset_micros = report.clock_offset_micros,
+                      .ailments = AilmentsOf(node, report)};
   }
   committed_.clear();  // a forced recovery may set a shard back
   for (const auto& member : round) {
@@ -84,8 +101,9 @@ std::vector<NodeProblem> MemberMetrics::Problems() const {
       problems.push_back(
           {.kind = kind, .node = id, .message = absl::StrCat("node ", id, " ", text)});
     };
+    problems.insert(problems.end(), member.ailments.begin(), member.ailments.end());
     if (!member.up) {
-      add(ProblemKind::kMemberLost, "does not answer");
+      if (member.ailments.empty()) add(ProblemKind::kMemberLost, "does not answer");
       continue;
     }
     const std::string disk =
@@ -116,6 +134,13 @@ void MemberMetrics::WriteMetrics(MetricsText* text) const {
   absl::MutexLock lock(&mutex_);
   text->Gauge("holdfast_member_up", "1 if the member answered this node's last status request.");
   for (const auto& [node, member] : members_) text->Value(member.up ? 1 : 0, label(node));
+  text->Gauge("holdfast_member_ailment",
+              "1 if the member has damaged data, a sick disk or a broken link.");
+  for (const auto& [node, member] : members_) {
+    for (const NodeProblem& ailment : member.ailments) {
+      text->Value(1, label(node) + "," + MetricLabel("kind", TypeOfProblem(ailment.kind).name));
+    }
+  }
   text->Gauge("holdfast_member_lag_entries",
               "Entries that the member has not applied several seconds after their commit.");
   for (const auto& [node, member] : members_) {

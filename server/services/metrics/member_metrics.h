@@ -29,7 +29,7 @@ class MemberMetrics {
  public:
   struct Report {
     bool answered = false;
-    v1::NodeStatus status;
+    v1::NodeStatus status;  // Of a member that has not answered, only `damage` counts.
     int64_t clock_offset_micros = 0;
     // The shards of which it must have a complete replica. nullopt: all.
     std::optional<std::set<uint32_t>> shards = std::nullopt;
@@ -51,6 +51,7 @@ class MemberMetrics {
     uint64_t disk_free_bytes = 0;
     uint64_t disk_reserve_bytes = 0;
     int64_t clock_offset_micros = 0;
+    std::vector<NodeProblem> ailments = {};
   };
 
   mutable absl::Mutex mutex_;

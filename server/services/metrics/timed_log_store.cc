@@ -29,12 +29,13 @@ absl::Status TimedLogStore::Timed(absl::FunctionRef<absl::Status()> sync) {
   }
   absl::Status status = sync();
   absl::MutexLock lock(&mutex_);
-  const absl::Duration took = Pending();
+  last_ended_ = MonotonicTime::Now();
+  const absl::Duration took = last_ = last_ended_ - began_.value_or(last_ended_);
   began_.reset();
   slowest_ = std::max(slowest_, took);
   if (took >= kSlowSync) {
     last_slow_ = took;
-    last_slow_ended_ = MonotonicTime::Now();
+    last_slow_ended_ = last_ended_;
   }
   syncs_.Add(kLatencyBounds, absl::ToInt64Microseconds(took));
   return status;
@@ -54,6 +55,12 @@ uint64_t TimedLogStore::RecentSlowSyncMillis() const {
   absl::Duration slow = Pending();
   if (MonotonicTime::Now() - last_slow_ended_ < absl::Minutes(1)) slow = std::max(slow, last_slow_);
   return slow < kSlowSync ? 0 : static_cast<uint64_t>(absl::ToInt64Milliseconds(slow));
+}
+
+absl::Duration TimedLogStore::LatestSync() const {
+  absl::MutexLock lock(&mutex_);
+  const bool is_recent = MonotonicTime::Now() - last_ended_ < absl::Milliseconds(500);
+  return std::max(Pending(), is_recent ? last_ : absl::ZeroDuration());
 }
 
 void TimedLogStore::WriteMetrics(MetricsText* text) const {

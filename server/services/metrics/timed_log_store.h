@@ -33,6 +33,8 @@ class TimedLogStore final : public LogStore {
   absl::Duration TakeSlowestSync();
   // For NodeStatus.slow_sync_ms, including a sync that has not returned yet.
   uint64_t RecentSlowSyncMillis() const;
+  // How long the sync in flight has taken so far, or a longer one that has just ended.
+  absl::Duration LatestSync() const;
   void WriteMetrics(MetricsText* text) const;
 
   absl::Status Write(const LogBatch& batch, SyncMode sync) override;
@@ -59,6 +61,8 @@ class TimedLogStore final : public LogStore {
   mutable absl::Mutex mutex_;
   std::optional<MonotonicTime> began_ ABSL_GUARDED_BY(mutex_);  // the sync in flight
   absl::Duration slowest_ ABSL_GUARDED_BY(mutex_);
+  absl::Duration last_ ABSL_GUARDED_BY(mutex_);
+  MonotonicTime last_ended_ ABSL_GUARDED_BY(mutex_);
   absl::Duration last_slow_ ABSL_GUARDED_BY(mutex_);
   MonotonicTime last_slow_ended_ ABSL_GUARDED_BY(mutex_);
   DurationHistogram syncs_ ABSL_GUARDED_BY(mutex_);

@@ -119,6 +119,7 @@ void FillPlacedNode(const PlacementCase& now, const ClusterMember& member,
   node->set_disk_free_bytes(facts.disk.free_bytes);
   node->set_up(facts.is_up);
   if (!facts.is_up) return;
+  node->set_disk_sick(facts.ailments.has_sick_disk);
   node->set_copies(static_cast<uint32_t>(facts.replicas.size()));
   for (const ReplicaFacts& replica : facts.replicas) {
     node->set_bytes(node->bytes() + replica.bytes);

@@ -1,5 +1,6 @@
 #include "server/services/schedule/schedule_service.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -48,6 +49,7 @@ Violation CheckScheduleKey(const Request& request) {
 // A page token is "QUEUE:NAME" of the last schedule on the previous page.
 Violation CheckScheduleList(const sv1::ListSchedulesRequest& request, ScheduleListQuery* query) {
   query->queue = request.queue();
+  query->partial = request.allow_partial();
   if (!query->queue.empty()) {
     if (Violation violation = CheckQueueName("queue", query->queue)) return violation;
   }
@@ -118,6 +120,11 @@ class ScheduleService final : public rpc::Service {
       absl::Status status = result.status;
       const LogDuration shift = Shift();
       const ScheduleKey* last = nullptr;
+      auto& missing = *response->mutable_missing_shards();
+      for (const ShardId shard : result.missing_shards) {
+        if (std::ranges::count(missing, shard.value()) == 0) missing.Add(shard.value());
+      }
+      std::sort(missing.begin(), missing.end());
       for (const ScheduleView& view : result.schedules) {
         if (!auth::CallerOf(call).May(auth::Permission::kInspect, view.key.queue)) continue;
         status.Update(FillSchedule(view, ScheduleParts::kWithoutJob, shift,

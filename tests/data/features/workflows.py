@@ -142,7 +142,7 @@ class DeadLetters(Feature):
 class Moves(Feature):
     """Bulk tasks that wait for room in their target, and some that have ended."""
 
-    GATES = ("LetterRules", "Outbox")
+    GATES = ("LetterRules", "Outbox", "ShardedTasks")
 
     def fill(self) -> Notes:
         self._set("origin", dead_letter_queue=self._name("sent-back"))

@@ -38,6 +38,26 @@ groups:
         annotations:
           summary: "Node {{ $labels.member }} is not keeping up."
 
+      - alert: HoldfastDataDamaged
+        expr: max by (job, member) (holdfast_member_ailment{kind="data_damaged"}) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "Node {{ $labels.member }} has found its data damaged."
+
+      - alert: HoldfastDiskSick
+        expr: max by (job, member) (holdfast_member_ailment{kind="disk_sick"}) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The disk of node {{ $labels.member }} hangs or crawls."
+
+      - alert: HoldfastLinkBroken
+        expr: max by (job, member) (holdfast_member_ailment{kind="link_broken"}) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Node {{ $labels.member }} reaches another member only by a detour."
+
       - alert: HoldfastShardsEndangered
         expr: max by (job) (max_over_time(holdfast_placement_shards{safety="endangered"}[1m])) > 0
         for: 30m

@@ -1,7 +1,8 @@
 // The fields of each struct that read_codec.h carries, in their order on the wire.
 //
 // One function serves the writer and the reader. It names the members in a structured binding, so
-// it stops compiling when the struct gets another one. Then see FORMAT.md, "Changing it".
+// it stops compiling when the struct gets another one. Then see FORMAT.md, "Changing it". Members
+// that only the router uses do not travel.
 
 #ifndef HOLDFAST_SERVER_ENGINE_ROUTING_FORWARD_READ_FIELDS_H_
 #define HOLDFAST_SERVER_ENGINE_ROUTING_FORWARD_READ_FIELDS_H_
@@ -58,7 +59,7 @@ void Fields(auto& io, Is<QueueQuery> auto& value) {
 }
 
 void Fields(auto& io, Is<QueueListQuery> auto& value) {
-  auto& [after, prefix, limit, stale] = value;
+  auto& [after, prefix, limit, stale, partial] = value;
   io(after, prefix, limit, stale);
   io.Require(IsPageLimit(limit));
 }
@@ -76,7 +77,7 @@ void Fields(auto& io, Is<ClusterRecordQuery> auto& value) {
 }
 
 void Fields(auto& io, Is<CatalogQuery> auto& value) {
-  auto& [prefix, after, limit, stale] = value;
+  auto& [prefix, after, limit, stale, shard] = value;
   io(prefix, after, limit, stale);
   io.Require(limit == 0 || IsPageLimit(limit));
 }
@@ -92,7 +93,7 @@ void Fields(auto& io, Is<ScheduleKey> auto& value) {
 }
 
 void Fields(auto& io, Is<ScheduleListQuery> auto& value) {
-  auto& [queue, after, limit, stale] = value;
+  auto& [queue, after, limit, stale, partial] = value;
   io(queue, after, limit, stale);
   io.Require(IsPageLimit(limit));
 }
@@ -104,7 +105,7 @@ void Fields(auto& io, Is<GroupListQuery> auto& value) {
 }
 
 void Fields(auto& io, Is<BatchListQuery> auto& value) {
-  auto& [queue, name, after_queue, after_name, only_running, limit, stale] = value;
+  auto& [queue, name, after_queue, after_name, only_running, limit, stale, partial] = value;
   io(queue, name, after_queue, after_name, only_running, limit, stale);
   io.Require(IsPageLimit(limit));
 }
@@ -274,7 +275,7 @@ void Fields(auto& io, Is<LaneView> auto& value) {
 void Fields(auto& io, Is<QueryResult> auto& value) {
   auto& [status, code, jobs, queues, more, last, totals, replicas, cluster_record, default_retry,
          defaults_differ, now, last_job, applied_time, schedules, catalog, catalog_stamp, groups,
-         last_group, batches, lanes, last_departure] = value;
+         last_group, batches, lanes, last_departure, missing_shards] = value;
   io(code, jobs, queues, more, last, totals, replicas, cluster_record, default_retry,
      defaults_differ, now, last_job, applied_time, schedules, catalog, catalog_stamp, groups,
      last_group, batches, lanes, last_departure);

@@ -8,8 +8,8 @@
 
 namespace holdfast {
 
-// Below kQuery, the byte is the version of a forwarded command. The others are sent only from
-// kLevelOfPlacement on.
+// Below kQuery, the byte is the version of a forwarded command. A node refuses a kind that it
+// does not know as a command of an unknown version.
 enum class RequestKind : uint8_t {
   kQuery = 16,
   kProspect = 17,  // what a reserve could get now
@@ -18,8 +18,12 @@ enum class RequestKind : uint8_t {
   kWatch = 24,
   kCancelWatch = 25,
   kNotices = 26,  // from the leader to a holder's node
+  kDetour = 31,   // for another node, or from one that has no direct link
   kPing = 32,     // from here on, for the node and not for a shard
   kTables = 33,
+  kAilments = 34,
+  kSyncDisk = 35,
+  kReport = 36,
 };
 
 inline bool IsRequestOfKind(std::string_view request, RequestKind first, RequestKind last) {
@@ -28,7 +32,7 @@ inline bool IsRequestOfKind(std::string_view request, RequestKind first, Request
   return kind >= first && kind <= last;
 }
 inline bool IsNodeRequest(std::string_view request) {
-  return IsRequestOfKind(request, RequestKind::kPing, RequestKind::kTables);
+  return IsRequestOfKind(request, RequestKind::kPing, RequestKind::kReport);
 }
 
 }  // namespace holdfast

@@ -37,6 +37,13 @@ class EnqueueGate {
     NoteChange();
   }
 
+  // Whether a quorum of other nodes can store what this node has no room for.
+  enum class Others : uint8_t { kNoHelp, kHaveRoom };
+  void SetOthers(Others others) {
+    absl::MutexLock lock(&mutex_);
+    others_ = others;
+  }
+
   // OK, or why enqueues are refused for all shards.
   absl::Status Check() const {
     if (is_open_.load(std::memory_order_relaxed)) return absl::OkStatus();
@@ -50,6 +57,16 @@ class EnqueueGate {
     absl::MutexLock lock(&mutex_);
     const auto own = shard_reasons_.find(shard);
     return own == shard_reasons_.end() ? Reason() : own->second;
+  }
+
+  // The same for what started work brings, such as a result or a follow-up. It passes a full disk
+  // here if the shard has room, because a worker cannot simply go elsewhere.
+  absl::Status CheckStartedWork(ShardId shard) const {
+    if (is_open_.load(std::memory_order_relaxed)) return absl::OkStatus();
+    absl::MutexLock lock(&mutex_);
+    if (const auto own = shard_reasons_.find(shard); own != shard_reasons_.end())
+      return own->second;
+    return others_ == Others::kHaveRoom ? absl::OkStatus() : Reason();
   }
 
  private:
@@ -66,6 +83,7 @@ class EnqueueGate {
   std::atomic<bool> is_open_{true};
   mutable absl::Mutex mutex_;
   std::array<absl::Status, 3> reasons_ ABSL_GUARDED_BY(mutex_);  // by Keeper
+  Others others_ ABSL_GUARDED_BY(mutex_) = Others::kNoHelp;
   std::map<ShardId, absl::Status> shard_reasons_ ABSL_GUARDED_BY(mutex_);
 };
 

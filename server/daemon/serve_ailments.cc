@@ -1,0 +1,74 @@
+#include "server/daemon/serve_ailments.h"
+
+#include <algorithm>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "base/logging.h"
+
+namespace holdfast {
+namespace {
+
+void LogBrokenLink(NodeId other, NodeId via) {
+  if (via == NodeId()) {
+    return LogEvent(Severity::kInfo, "detour_ended",
+                    absl::StrCat("the detour to node ", other.value(), " has ended"),
+                    {{"member", other.value()}});
+  }
+  LogEvent(Severity::kWarning, "link_broken",
+           absl::StrCat("node ", other.value(), " is up but cannot be reached directly. ",
+                        "Messages go through node ", via.value(), ": check the network"),
+           {{"member", other.value()}, {"via", via.value()}});
+}
+
+void OnSickDisks(ServedNode* node, NodeId changed, const ClusterFacts& facts) {
+  const auto is_sick = [&facts](NodeId member) {
+    const auto heard = facts.find(member);
+    return heard != facts.end() && heard->second.ailments.has_sick_disk;
+  };
+  LogEvent(is_sick(changed) ? Severity::kError : Severity::kInfo,
+           is_sick(changed) ? "disk_sick" : "disk_well",
+           absl::StrCat("the disk of node ", changed.value(),
+                        is_sick(changed) ? " hangs or crawls, so that node hands over its shards"
+                                         : " is well again"),
+           {{"member", changed.value()}});
+  // A load balancer must never lose most nodes this way.
+  const auto sick = static_cast<size_t>(
+      std::ranges::count_if(facts, [&](const auto& heard) { return is_sick(heard.first); }));
+  node->grpc->SetUnfit(is_sick(node->data->identity().node) && 2 * sick < facts.size());
+}
+
+}  // namespace
+
+void PrepareAilments(ServedNode* node, ClusterNode::Options* options) {
+  node->probe = std::make_unique<DiskProbe>(node->data->path());
+  options->placement_parts.checked_disk = {
+      .sync = [node](Task done) { node->probe->Sync(std::move(done)); },
+      .log_sync_micros = [node] { return absl::ToInt64Microseconds(node->log->LatestSync()); }};
+  options->placement_parts.on_sick_disks = [node](NodeId changed, const ClusterFacts& facts) {
+    OnSickDisks(node, changed, facts);
+  };
+  options->hooks.on_broken_link = LogBrokenLink;
+  options->hooks.on_report_request = [node](const std::string& request,
+                                            ForwardServer::Reply reply) {
+    node->reporter->GetReportByDetour(request, std::move(reply));
+  };
+}
+
+bool AskByDetour(const ServedNode& node, NodeId other, const peer::v1::GetReportRequest& request,
+                 ClusterMonitor::Options::Replied replied) {
+  if (!std::ranges::binary_search(node.cluster->OwnAilments().broken_links, other)) return false;
+  node.cluster->Forward(
+      node.membership->Get()->ReplicaOf(other), ShardId(0),
+      std::make_shared<const std::string>(NodeReporter::EncodeDetourRequest(request)),
+      [replied = std::move(replied)](Forwarder::Result,
+                                     std::shared_ptr<const std::string> reply) mutable {
+        std::move(replied)(std::move(reply));
+      });
+  return true;
+}
+
+}  // namespace holdfast

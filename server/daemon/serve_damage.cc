@@ -1,0 +1,128 @@
+#include "server/daemon/serve_damage.h"
+
+#include <spdlog/spdlog.h>
+#include <unistd.h>
+
+#include <filesystem>
+#include <memory>
+#include <system_error>
+
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "base/logging.h"
+#include "base/mutant.h"
+#include "base/printable.h"
+#include "base/status_macros.h"
+#include "server/cluster/peers/bootstrap.h"
+#include "server/cluster/peers/early_server.h"
+#include "server/cluster/peers/join.h"
+#include "server/daemon/cluster_entry.h"
+#include "server/daemon/serve_notify.h"
+
+namespace holdfast {
+namespace {
+
+RebuildAddresses AddressesAround(NodeId self, const MembersView& members) {
+  RebuildAddresses addresses;
+  for (const auto& [node, member] : members.members) {
+    if (node == self) addresses.own = member.address;
+    if (node != self && !member.address.empty()) addresses.others.push_back(member.address);
+  }
+  return addresses;
+}
+
+// What the operator must do first. "": nothing.
+std::string RebuildObstacle(const ServeConfig& config, const DataDir& data) {
+  if (config.existing) return "start it once without --existing";
+  // The address would go away with the identity.
+  const std::string listen = ListenAddress(config, data.identity());
+  if (listen != ListenAddress(config, Identity())) return "start it with --listen " + listen;
+  for (const std::string& path : {data.log_path(), data.state_path()}) {
+    std::error_code ignored;
+    if (std::filesystem::is_symlink(path, ignored))
+      return absl::StrCat("replace its disk by hand, since ", path, " is a link");
+  }
+  return "";
+}
+
+// The node counts as started, or its service manager would end it again and again.
+void ReportWaitWithDamage(const std::string& what) {
+  spdlog::warn("damaged data: {}", what);
+  NotifyServiceManager("READY=1\nSTATUS=damaged data: " + Printable(what));
+}
+
+}  // namespace
+
+void RememberDamage(const std::string& data_dir, const absl::Status& failure) {
+  if (!absl::IsDataLoss(failure) || MutantIs(Mutant::kDamageForgotten)) return;
+  if (const absl::Status status = MarkDamaged(data_dir, std::string(failure.message()));
+      !status.ok()) {
+    spdlog::error("could not record the damage: {}", std::string(status.message()));
+  }
+}
+
+absl::StatusOr<bool> HandleDamage(const ServeConfig& config, const MembersView& members,
+                                  StopReasons* reasons, ServedNode* node) {
+  const DataDir& data = *node->data;
+  ASSIGN_OR_RETURN(const std::string found, ReadDamage(data.path()));
+  if (found.empty()) return false;
+  const std::string damage = Printable(found);
+  const RebuildAddresses addresses = AddressesAround(data.identity().node, members);
+  if (addresses.own.empty() || addresses.others.empty()) {
+    node->damage = absl::StrCat(damage, ". Restore a backup, or delete ", DamageMarkOf(data.path()),
+                                " if the damage is repaired");
+    LogEvent(Severity::kError, "data_damaged", absl::StrCat(kNodeIsDamaged, ": ", node->damage));
+    return false;
+  }
+  const std::string obstacle = RebuildObstacle(config, data);
+  const std::string outlook = obstacle.empty() ? "It is rebuilt once all its shards work without it"
+                                               : "To rebuild it from the other nodes, " + obstacle;
+  const std::string state = absl::StrCat(kNodeIsDamaged, ": ", damage, ". ", outlook);
+  LogEvent(Severity::kError, "data_damaged",
+           absl::StrCat(state, ". To use the data anyway, delete ", DamageMarkOf(data.path()),
+                        " and start the node again"));
+  const BootstrapService service(data.identity(), /*nodes=*/{});
+  ASSIGN_OR_RETURN(const std::unique_ptr<EarlyServer> server,
+                   EarlyServer::Start(ListenAddress(config, data.identity()), &service, state,
+                                      node->tls->acceptor(kGrpcTls)));
+  if (!obstacle.empty()) {
+    ReportWaitWithDamage(outlook);
+    reasons->Wait([] {}).IgnoreError();
+    return absl::CancelledError("asked to stop while its data is damaged");
+  }
+  RETURN_IF_ERROR(AwaitReplacement(
+      {.members = addresses.others,
+       .names = node->names.get(),
+       .address = addresses.own,
+       .pause = [reasons](absl::Duration pause) { return reasons->WaitFor(pause); },
+       .on_waiting = ReportWaitWithDamage},
+      data.identity()));
+  RETURN_IF_ERROR(SetDamageAside(data.path(), addresses));
+  LogEvent(Severity::kWarning, "data_rebuilding",
+           absl::StrCat("the other nodes rebuild this node's data. The damaged data is now in ",
+                        DamagedDataOf(data.path())));
+  return true;
+}
+
+ServeConfig ConfigToRebuild(ServeConfig config, const RebuildAddresses& addresses) {
+  config.listen = ListenAddress(config, Identity());
+  config.listen_is_explicit = true;
+  config.initial_cluster.clear();
+  config.advertise = addresses.own;
+  config.join.insert(config.join.end(), addresses.others.begin(), addresses.others.end());
+  config.rejoin = true;
+  return config;
+}
+
+std::string DamageReport(const ServedNode& node) {
+  if (node.damage.empty() || access(DamageMarkOf(node.data->path()).c_str(), F_OK) != 0) return "";
+  return node.damage;
+}
+
+std::string RebuildWarning(const ServedNode& node) {
+  const std::string aside = DamagedDataOf(node.data->path());
+  if (access(aside.c_str(), F_OK) != 0) return "";
+  return absl::StrCat("its data was rebuilt after damage: check the disk, and then delete ", aside);
+}
+
+}  // namespace holdfast
