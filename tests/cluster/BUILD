@@ -179,6 +179,29 @@ holdfast_python_test(
     tags = ["no-tsan"],
 )
 
+[holdfast_python_test(
+    name = name,
+    size = "large",
+    srcs = [
+        "faulty_nodes.py",
+        "//tests/api/http:node",
+        "//tests/api/manage:managed_node.py",
+    ],
+    args = [
+        "$(rootpath //server:holdfast)",
+        "$(rootpath //tests/support/powercut:libfaults.so)",
+    ],
+    data = [
+        "//server:holdfast",
+        "//tests/support/powercut:libfaults.so",
+    ],
+    main = name + ".py",
+    tags = ["no-tsan"],
+) for name in [
+    "lasting_faults_test",
+    "rebuild_test",
+]]
+
 holdfast_python_test(
     name = "placement_commands_test",
     size = "large",

@@ -95,7 +95,19 @@ def _run_chaos(row: Row, binaries: pathlib.Path) -> tuple[bool, str]:
     return False, f"chaos {row.what}: not within {row.seeds} seeds"
 
 
-RUNNERS = {"sim": _run_sim, "script": _run_script, "chaos": _run_chaos}
+def _run_test(row: Row, binaries: pathlib.Path) -> tuple[bool, str]:
+    """(caught, how) of a row whose mutant must fail a test of tests/cluster/faulty_nodes.py."""
+    module, _, pattern = row.what.partition("/")
+    run = subprocess.run(
+        [sys.executable, "-m", f"tests.cluster.{module}", binaries.absolute() / "server/holdfast",
+         binaries.absolute() / "tests/support/powercut/libfaults.so", "-k", pattern],
+        cwd=_HERE.parent.parent, env={**os.environ, "HOLDFAST_MUTANT": row.mutant},
+        capture_output=True, text=True, check=False)
+    failed = re.search(r"^(?:FAIL|ERROR): (test\w+)", run.stderr, re.MULTILINE)
+    return bool(failed), f"{module}: {failed.group(1) if failed else 'no test fails'}"
+
+
+RUNNERS = {"sim": _run_sim, "script": _run_script, "chaos": _run_chaos, "test": _run_test}
 
 
 def run_row(row, binaries):

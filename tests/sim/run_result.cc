@@ -88,6 +88,9 @@ constexpr Column kColumns[] = {
     {"nodes declared lost", &RunStats::lost_nodes},
     {"calls in calm", &RunStats::calm_calls},
     {"ended leases heard", &RunStats::lease_notices},
+    {"nodes sick for good", &RunStats::sick_nodes},
+    {"shards stopped for good", &RunStats::stopped_shards},
+    {"batches, ticks and pushes beside them", &RunStats::chores},
 };
 
 std::string WithCommas(uint64_t n) {

@@ -89,6 +89,9 @@ struct RunStats {
   uint64_t lost_nodes = 0;
   uint64_t calm_calls = 0;
   uint64_t lease_notices = 0;
+  uint64_t sick_nodes = 0;
+  uint64_t stopped_shards = 0;
+  uint64_t chores = 0;
   uint64_t heal_micros = 0;      // the sum, and the longest, of the time from healing to progress
   uint64_t heal_micros_max = 0;  // of one run
 

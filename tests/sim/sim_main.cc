@@ -19,6 +19,7 @@
 #include "tests/sim/profile.h"
 #include "tests/sim/run.h"
 #include "tests/sim/scale/hundred_run.h"
+#include "tests/sim/scale/lasting_run.h"
 #include "tests/sim/scale/placement_run.h"
 #include "tests/sim/seed_pool.h"
 #include "tests/sim/shrink.h"
@@ -95,6 +96,9 @@ std::vector<Choice> Choices() {
   };
   choices.push_back({"placement", "shards move between 5 to 12 nodes, under faults", placement,
                      ShrinkAndReplayPlacement});
+  choices.push_back({.name = "lasting",
+                     .what = "faults that never heal, beside a healthy majority",
+                     .run = scale::RunLasting});
   const auto hundred = [](uint64_t seed, std::FILE* trace) {
     ChildProcess::BeforeRun(10);
     return scale::RunHundred(seed, trace);

@@ -25,6 +25,7 @@ holdfast_package(
         "//proto/holdfast/push/v1:push",
         "//proto/holdfast/schedule/v1:schedule",
         "//proto/holdfast/v1",
+        "//queue",
         "//tests/cluster",
         "//tests/harness",
         "//tests/support",

@@ -52,10 +52,15 @@ void AddFlags(CLI::App* app, ChaosOptions* options) {
                   "clients that reserve and delete over beanstalkd's protocol");
   app->add_option("--binary", options->binary, "the holdfast binary")->required();
   app->add_option("--preload", options->preload, "libpowercut.so, for power cuts");
+  app->add_option("--lasting", options->faults_library, "libfaults.so: only faults that last")
+      ->excludes(control, profile, "--one-attempt", "--rolling-restarts");
 }
 
 // Empty: the flags fit together.
 std::string ConflictIn(const ChaosOptions& options) {
+  if (!options.faults_library.empty()) {
+    return options.replicas > options.nodes ? "--replicas needs as many nodes" : "";
+  }
   if (options.replicas > 0 && options.nodes < 2 * holdfast::testing::Cluster::kZones) {
     return "--replicas needs at least 6 nodes, so that a drain leaves every zone a node";
   }
@@ -82,7 +87,7 @@ int main(int argc, char** argv) {
   options.small_disk_bytes = 768 << 20;
   options.clock_library = holdfast::testing::kClockLibrary;
   double minutes = 10;
-  double cluster_minutes = 4;
+  double cluster_minutes = 0;
   std::string directory;
   CLI::App app("Does everything to clusters of Holdfast nodes that a cluster must survive.");
   app.add_option("--minutes", minutes, "how long; 0: until each fault has come once");
@@ -97,6 +102,8 @@ int main(int argc, char** argv) {
   // The target of a move must keep six disk reserves of 128 MiB free.
   if (options.replicas > 0) options.small_disk_bytes = 1280 << 20;
   options.length = absl::Minutes(minutes);
+  // A cluster must live through all lasting faults.
+  if (cluster_minutes == 0) cluster_minutes = options.faults_library.empty() ? 4 : 8;
   options.cluster_length = absl::Minutes(cluster_minutes);
   if (const absl::Status entered = holdfast::testing::EnterSandbox(); !entered.ok()) {
     std::cout << "SKIPPED: partitions, clock steps and full disks: " << entered << std::endl;

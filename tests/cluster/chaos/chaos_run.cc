@@ -21,6 +21,7 @@
 #include "tests/cluster/chaos/faults.h"
 #include "tests/cluster/chaos/feature_load.h"
 #include "tests/cluster/chaos/group_load.h"
+#include "tests/cluster/chaos/lasting_faults.h"
 #include "tests/cluster/chaos/library_workers.h"
 #include "tests/cluster/chaos/push_load.h"
 #include "tests/cluster/chaos/result_load.h"
@@ -335,6 +336,7 @@ class Life {
     verdict.repeated = shared_.repeated.load();
     verdict.enqueued = shared_.enqueued.load();
     verdict.deleted = shared_.deleted.load();
+    verdict.pauses = cluster_->timeline()->pauses();
     verdict.writes_cut = cluster_->writes_cut();
     verdict.states_compared = cluster_->states_compared();
     verdict.moves_completed = cluster_->placer()->moves_completed();
@@ -372,6 +374,11 @@ class Life {
 
 // Fills in what the kind of run implies.
 ChaosOptions Completed(ChaosOptions options) {
+  if (!options.faults_library.empty()) {
+    options.kinds = {kLastingKind};
+    options.preload.clear();
+    options.clock_library.clear();
+  }
   if (options.rolling_restarts > 0) {
     options.one_attempt = true;
     options.length = absl::ZeroDuration();
@@ -402,6 +409,7 @@ absl::StatusOr<Verdict> RunChaos(const ChaosOptions& given) {
     ClusterOptions cluster;
     cluster.binary = options.binary;
     cluster.preload = options.preload;
+    cluster.faults_library = options.faults_library;
     cluster.directory = absl::StrCat(options.directory, "/cluster", all.clusters);
     cluster.arguments = push_arguments;
     cluster.serves_sqs = has_sqs;
@@ -412,7 +420,8 @@ absl::StatusOr<Verdict> RunChaos(const ChaosOptions& given) {
     cluster.clock_library = options.clock_library;
     cluster.fault_length_max = options.fault_length_max;
     cluster.syncs = options.control ? Syncs::kIgnored : Syncs::kKept;
-    if (all.clusters % 2 == 1 || options.length == absl::ZeroDuration()) {
+    if (all.clusters % 2 == 1 || options.length == absl::ZeroDuration() ||
+        !options.faults_library.empty()) {
       cluster.small_disk_bytes = options.small_disk_bytes;
     }
     std::filesystem::create_directories(cluster.directory);

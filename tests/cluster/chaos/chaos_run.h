@@ -47,6 +47,8 @@ struct ChaosOptions {
   bool one_attempt = false;
   // More than 0: the run is this many rolling restarts of one cluster, without pauses between them.
   int rolling_restarts = 0;
+  // libfaults.so. With it, only the faults of lasting_faults.h come, and any size may be placed.
+  std::string faults_library;
 };
 
 // Faults come in a random order, each once before any comes again. Prints what happens.

@@ -165,6 +165,11 @@ void Cluster::NoteMajority() { timeline_.SetMajority(HasMajority(), NowMicros())
 std::map<std::string, std::string> Cluster::EnvironmentOf(const Node& node) const {
   std::map<std::string, std::string> environment;
   if (node.disk != nullptr) environment = node.disk->Environment();
+  if (!options_.faults_library.empty()) {
+    std::filesystem::create_directories(FaultsFolder(node));
+    environment = {{"LD_PRELOAD", options_.faults_library},
+                   {"HOLDFAST_FAULTS", FaultsFolder(node)}};
+  }
   if (options_.clock_library.empty()) return environment;
   std::string& preload = environment["LD_PRELOAD"];
   absl::StrAppend(&preload, preload.empty() ? "" : ":", options_.clock_library);

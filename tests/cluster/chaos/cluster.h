@@ -51,6 +51,7 @@ struct ClusterOptions {
   std::string clock_library = {};
   int first_clock_seconds = 0;  // how far the first node's wall clock is ahead at the start
   bool serves_sqs = false;
+  std::string faults_library = {};  // libfaults.so. REQUIRES: no `preload`.
 };
 
 // Whether this version's `holdfast serve` has the flag. Errors: of running it.
@@ -112,6 +113,7 @@ class Cluster {
   absl::Status SetClock(int node, int seconds);
   // The node is no part of this any more: it may end by itself, and is not started again.
   void Retire(int node) { retired_.insert(node); }
+  void Reinstate(int node) { retired_.erase(node); }
   bool Retired(int node) const { return retired_.count(node) > 0; }
 
   // `holdfast cluster COMMAND NODE ARGUMENTS`, at any other node, until it is done.
@@ -149,6 +151,8 @@ class Cluster {
   bool Running(int node) const { return nodes_[static_cast<size_t>(node)].process != nullptr; }
   Process* process(int node) { return nodes_[static_cast<size_t>(node)].process.get(); }
   std::string DataDirectory(int node) const;
+  // The folder in which files switch on the faults of its library.
+  std::string FaultsOf(int node) const { return FaultsFolder(nodes_[static_cast<size_t>(node)]); }
 
   // Lets the nodes run. INTERNAL, with what it said last, when one ended by itself.
   absl::Status Rest(absl::Duration duration);
@@ -166,7 +170,8 @@ class Cluster {
   // The node that leads most shards, as the nodes tell.
   absl::StatusOr<int> Leader();
 
-  // Of each pair of replicas that were seen to have applied the same entry and are not equal.
+  void Report(Violation violation) { violations_.push_back(std::move(violation)); }
+  // Those reported, and each pair of replicas that had applied the same entry and differed.
   const std::vector<Violation>& violations() const { return violations_; }
   // Unsynced writes that power cuts have taken away.
   uint64_t writes_cut() const { return writes_cut_; }
@@ -186,6 +191,7 @@ class Cluster {
 
   Cluster(const ClusterOptions& options, std::unique_ptr<Network> network);
   absl::Status MountSmallDisk();
+  static std::string FaultsFolder(const Node& node) { return node.directory + "-faults"; }
   // Where its tracked disk is.
   std::string DiskOf(const Node& node) const;
   // An empty disk, in place of the one before if there was one.

@@ -10,6 +10,7 @@
 #include "base/status_macros.h"
 #include "base/testing/flip_bit.h"
 #include "tests/cluster/chaos/clock_steps.h"
+#include "tests/cluster/chaos/lasting_faults.h"
 #include "tests/cluster/chaos/placement_faults.h"
 #include "tests/cluster/chaos/shard_placer.h"
 #include "tests/cluster/connection.h"
@@ -392,7 +393,7 @@ std::vector<std::string> GentleFaultKinds() {
 std::vector<Fault> FaultsFor(const std::vector<std::string>& kinds, const ClusterOptions& options) {
   const bool loopback = options.network == NetworkKind::kLoopback;
   std::vector<Fault> faults;
-  for (const Fault& fault : AllFaults()) {
+  for (const Fault& fault : options.faults_library.empty() ? AllFaults() : LastingFaults()) {
     if (!kinds.empty() && std::find(kinds.begin(), kinds.end(), fault.kind) == kinds.end()) {
       continue;
     }

@@ -43,6 +43,7 @@ std::vector<std::string> FaultKinds();
 std::vector<std::string> GentleFaultKinds();
 
 // Those of these kinds (all, if none is named) that can be done to a cluster with these options.
+// With a library of faults, these are the lasting ones.
 std::vector<Fault> FaultsFor(const std::vector<std::string>& kinds, const ClusterOptions& options);
 
 // Those that cannot be done only because the network cannot be cut.

@@ -4,7 +4,9 @@
 #ifndef HOLDFAST_TESTS_CLUSTER_CHAOS_TIMELINE_H_
 #define HOLDFAST_TESTS_CLUSTER_CHAOS_TIMELINE_H_
 
+#include <algorithm>
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -29,6 +31,16 @@ class Timeline {
   // `majority`: some node runs and reaches, in both directions, enough others that run.
   void SetMajority(bool majority, int64_t now_micros);
 
+  // The last fault that had begun then.
+  std::string FaultAt(int64_t micros) const;
+  // A queue with a healthy majority took no job for so long, during the latest fault.
+  void NotePause(absl::Duration length) {
+    absl::Duration& longest = pauses_[faults_.back().name];
+    longest = std::max(longest, length);
+  }
+  // The longest, by fault.
+  const std::map<std::string, absl::Duration>& pauses() const { return pauses_; }
+
   struct Gaps {
     Gap with_majority;     // longest of those during which there was a majority all the time
     Gap without_majority;  // longest of the others
@@ -50,8 +62,8 @@ class Timeline {
     bool majority;
   };
   bool MajorityThroughout(int64_t begin_micros, int64_t end_micros) const;
-  std::string FaultAt(int64_t micros) const;
 
+  std::map<std::string, absl::Duration> pauses_;
   std::vector<Fault> faults_;
   std::vector<Change> changes_;  // in turn; there is a majority before the first
 };

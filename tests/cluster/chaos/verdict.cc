@@ -142,6 +142,7 @@ void Verdict::Add(const Verdict& other) {
   faults_during_moves += other.faults_during_moves;
   gaps.TakeLonger(other.gaps);
   idle.TakeLonger(other.idle);
+  for (const auto& [name, pause] : other.pauses) pauses[name] = std::max(pauses[name], pause);
   durations.Add(other.durations);
   for (const auto& [name, count] : other.checked) checked[name] += count;
   violations.insert(violations.end(), other.violations.begin(), other.violations.end());
@@ -179,6 +180,10 @@ std::string Verdict::Table() const {
   row("longest pause of a worker beside jobs");
   row("  with a majority", Told(idle.with_majority));
   row("  without", Told(idle.without_majority));
+  if (!pauses.empty()) row("longest pause of a healthy queue");
+  for (const auto& [name, pause] : pauses) {
+    row("  " + name, absl::StrFormat("%.2f s", absl::ToDoubleSeconds(pause)));
+  }
   if (!one_attempt) return table;
   const auto restarts = faults.find("rolling restart");
   absl::StrAppend(&table, restarts == faults.end() ? 0 : restarts->second, " rolling restarts, ",

@@ -39,7 +39,8 @@ struct Verdict {
   uint64_t moves_back = 0;           // of these, to a node that had kept the shard before
   uint64_t faults_during_moves = 0;  // a move was in progress just before they began
   Timeline::Gaps gaps;
-  Timeline::Gaps idle;  // longest pauses of a worker beside ready jobs
+  Timeline::Gaps idle;                           // longest pauses of a worker beside ready jobs
+  std::map<std::string, absl::Duration> pauses;  // as Timeline::pauses
   DurationErrors durations;
   std::map<std::string, uint64_t> checked;  // cases that feature_checkers.h saw, by kind
   std::vector<Violation> violations;

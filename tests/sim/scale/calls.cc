@@ -24,7 +24,8 @@ bool Calls::End(uint64_t number, const absl::Status& status) {
   if (cluster_->IsCalmAt(call.node, call.began)) {
     ++world.stats().calm_calls;
     const int64_t took = world.now() - call.began;
-    if (!status.ok() || took > call.wait + kSecond) {
+    const bool is_excused = call.may_fail && took >= call.wait;
+    if (!is_excused && (!status.ok() || took > call.wait + kSecond)) {
       world.Fail("no call fails in calm",
                  absl::StrCat("call ", number, ", ", call.what, " at node ", call.node.value(),
                               ", after ", took / kMillisecond, " ms: ", status.ToString()));

@@ -24,6 +24,7 @@ class Calls {
     const char* what = "";
     int64_t wait = 0;                         // that it asks for
     std::function<void()> on_lost = nullptr;  // its node has ended, or it has failed
+    bool may_fail = false;  // once it has waited, because it names a stopped shard
     int64_t began = 0;
   };
 
@@ -33,6 +34,7 @@ class Calls {
   uint64_t Begin(Call call);
   // False: it has failed, and `on_lost` will run after a pause.
   bool End(uint64_t number, const absl::Status& status);
+  bool IsOpen(uint64_t number) const { return calls_.contains(number); }
   void OnExit(NodeId node);
   // nullptr: none is in flight.
   const Call* Oldest() const { return calls_.empty() ? nullptr : &calls_.begin()->second; }

@@ -20,6 +20,8 @@ constexpr int64_t kPromptly = 1'200 * kMillisecond;
 constexpr int64_t kReserveWait = 8 * kSecond;
 constexpr int64_t kJobWait = 5 * kSecond;
 constexpr int64_t kShortLease = 2 * kSecond;
+// A new leader's log time may be late by as long as a message travels.
+constexpr int64_t kLeaseTruth = 700 * kMillisecond;
 constexpr int64_t kHeldFor = kLostAfter + 1'500 * kMillisecond;
 
 // Spaces pad it, so that some states take several chunks.
@@ -50,14 +52,16 @@ Clients::Clients(Cluster* cluster)
 }
 
 void Clients::BeginEpisode(uint64_t seed, const Script& script) {
-  Episode* const episode =
-      &episodes_.emplace_back(Episode{.random = Prng(seed), .habit = script.habit});
+  Episode* const episode = &episodes_.emplace_back(
+      Episode{.random = Prng(seed), .habit = script.habit, .idle_queue = script.idle_queue});
   Prng& random = episode->random;
   const Shape& shape = cluster_->shape();
   const bool is_plain = script.habit.has_value();
   for (uint64_t i = is_plain || random.Chance(3, 5) ? 1 : random.Between(2, 3); i > 0; --i) {
-    const ShardId shard =
-        script.shard.value_or(ShardId(static_cast<uint32_t>(random.Below(shape.shards))));
+    ShardId shard;
+    do {
+      shard = script.shard.value_or(ShardId(static_cast<uint32_t>(random.Below(shape.shards))));
+    } while (cluster_->IsGivenUp(shard));
     episode->queues.push_back(
         QueueIn(shard, shape.shards, absl::StrCat("e", episodes_.size(), "q", i)));
     world_.Trace("  queue ", episode->queues.back(), " is in shard ", shard.value());
@@ -169,9 +173,9 @@ void Clients::Await(Episode* episode, size_t key) {
 // --- Workers.
 
 Engine* Clients::EngineOf(const Worker& worker) const {
-  Process* const process =
-      worker.node == NodeId() ? nullptr : cluster_->node(worker.node).process();
-  const bool is_same = process != nullptr && process->incarnation() == worker.incarnation;
+  if (worker.node == NodeId() || !cluster_->Serves(worker.node)) return nullptr;
+  Process* const process = cluster_->node(worker.node).process();
+  const bool is_same = process->incarnation() == worker.incarnation;
   return is_same ? &process->engine() : nullptr;
 }
 
@@ -180,8 +184,7 @@ void Clients::Reserve(Worker* worker) {
   if (worker->has_left) return;
   Episode& episode = *worker->episode;
   if (EngineOf(*worker) == nullptr) {
-    const bool is_placed =
-        worker->node != NodeId() && cluster_->node(worker->node).process() != nullptr;
+    const bool is_placed = worker->node != NodeId() && cluster_->Serves(worker->node);
     const Node* const node =
         is_placed ? &cluster_->node(worker->node) : cluster_->AnyRunning(episode.random);
     if (node == nullptr) return world_.After(kSecond, [this, worker] { Reserve(worker); });
@@ -196,18 +199,41 @@ void Clients::Reserve(Worker* worker) {
   const Habit habit = episode.habit.value_or(kHabits[episode.random.Below(std::size(kHabits))]);
   ReserveRequest request;
   request.queues = episode.queues;
+  const bool names_stopped_shard = !episode.idle_queue.empty();
+  if (names_stopped_shard) {
+    request.queues.push_back(episode.idle_queue);
+    request.max = static_cast<uint32_t>(episode.random.Between(1, 30));
+  }
   request.wait = absl::Microseconds(kReserveWait);
   request.holder = worker->holder;
   request.lease = LogDuration::Micros(kShortLease + (habit == Habit::kHold ? kHeldFor : 0));
   worker->asked_at = world_.now();
   worker->beside_since = -1;
-  const uint64_t call =
-      calls_.Begin({worker->node, "reserve", kReserveWait, [this, worker] { Reserve(worker); }});
+  const uint64_t call = calls_.Begin({worker->node, "reserve", kReserveWait,
+                                      [this, worker] { Reserve(worker); }, names_stopped_shard});
   worker->reserve = EngineOf(*worker)->Reserve(
       std::move(request), [this, worker, habit, call](const ExecuteResult& result) {
+        JudgeLeases(result);
+        // The worker may have left this node, and wait at another one.
+        if (!calls_.IsOpen(call)) return;
         if (calls_.End(call, result.status)) OnReserved(worker, habit, result);
         worker->asked_at = -1;
       });
+}
+
+void Clients::JudgeLeases(const ExecuteResult& result) {
+  for (size_t i = 0; i < result.outcome.grants.size(); ++i) {
+    const Grant& grant = result.outcome.grants[i];
+    Replica* const leader =
+        cluster_->judge(ShardOfQueue(grant.queue, cluster_->shape().shards)).Leader();
+    if (leader == nullptr) continue;
+    const int64_t unseen = (leader->shard().TimeNow() - result.TimeOf(i)).micros();
+    if (unseen < kLeaseTruth && grant.job.due > result.TimeOf(i)) continue;
+    world_.Fail("a lease is true when it is sent",
+                absl::StrCat("job ", grant.job.id.value(), " seems to have ",
+                             (grant.job.due - result.TimeOf(i)).micros() / kMillisecond,
+                             " ms left, which is ", unseen / kMillisecond, " ms too many"));
+  }
 }
 
 void Clients::OnReserved(Worker* worker, Habit habit, const ExecuteResult& result) {
@@ -219,17 +245,24 @@ void Clients::OnReserved(Worker* worker, Habit habit, const ExecuteResult& resul
   }
   const bool is_empty = result.outcome.grants.empty();
   world_.After(is_empty ? 300 * kMillisecond : 1, [this, worker] { Reserve(worker); });
-  if (is_empty) return;
-  HeldLease lease = {
-      .job = result.outcome.grants[0].job, .node = worker->node, .asked_at = worker->asked_at};
-  const std::string body(DecodePayload(result.payloads[0].bytes).value().body);
+  for (size_t i = 0; i < result.outcome.grants.size(); ++i) {
+    const Grant& grant = result.outcome.grants[i];
+    if (grant.queue != worker->episode->idle_queue)
+      OnGranted(worker, habit, grant, result.payloads[i]);
+  }
+}
+
+void Clients::OnGranted(Worker* worker, Habit habit, const Grant& grant,
+                        const PayloadRef& payload) {
+  HeldLease lease = {.job = grant.job, .node = worker->node, .asked_at = worker->asked_at};
+  const std::string body(DecodePayload(payload.bytes).value().body);
   if (!absl::SimpleAtoi(body, &lease.key) || lease.key >= jobs_.size() ||
       body != BodyOfKey(lease.key)) {
     return world_.Fail("each job exists once",
                        absl::StrCat("nobody made job ", lease.job.id.value()));
   }
   world_.Trace("  node ", lease.node.value(), " leases job ", lease.job.id.value(), " of queue ",
-               result.outcome.grants[0].queue, " with habit ", static_cast<int>(habit));
+               grant.queue, " with habit ", static_cast<int>(habit));
   const bool is_first = jobs_.story(lease.key).leases.empty();
   jobs_.OnLeased(lease);
   Work(worker, is_first ? habit : Habit::kDelete, lease);

@@ -10,6 +10,10 @@
 //   holders hear of ended leases    within kPromptly, unless the leader changes
 //   waiters hear of their job       within kPromptly, and wait as long as they asked for
 //
+// And at all times:
+//
+//   a lease is true when it is sent   it has not ended, and lasts about as long as the reply says
+//
 // Thread-safety: thread-compatible. Ownership: it outlives the cluster's last step.
 
 #ifndef HOLDFAST_TESTS_SIM_SCALE_CLIENTS_H_
@@ -49,6 +53,7 @@ class Clients {
     NodeId worker = {};
     std::optional<ShardId> shard = std::nullopt;
     std::optional<Habit> habit = std::nullopt;  // if set, there is one job, which comes at once
+    std::string idle_queue = {};                // of a stopped shard. The workers wait on it, too
   };
 
   explicit Clients(Cluster* cluster);
@@ -65,6 +70,7 @@ class Clients {
     std::vector<std::string> queues = {};
     std::vector<size_t> keys = {};
     std::optional<Habit> habit = std::nullopt;
+    std::string idle_queue = {};
   };
   struct Worker {
     Episode* episode = nullptr;
@@ -90,7 +96,9 @@ class Clients {
   // nullptr: the worker has no holder at a running node.
   Engine* EngineOf(const Worker& worker) const;
   void Reserve(Worker* worker);
+  void JudgeLeases(const ExecuteResult& result);
   void OnReserved(Worker* worker, Habit habit, const ExecuteResult& result);
+  void OnGranted(Worker* worker, Habit habit, const Grant& grant, const PayloadRef& payload);
   void Work(Worker* worker, Habit habit, const HeldLease& lease);
   void Settle(Episode* episode, const HeldLease& lease, std::optional<size_t> follow_up,
               const RequestIdentity& request);

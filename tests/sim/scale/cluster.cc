@@ -84,7 +84,7 @@ Node* Cluster::AnyRunning(Prng& random) const {
   const uint64_t first = random.Below(nodes_.size());
   for (size_t i = 0; i < nodes_.size(); ++i) {
     Node& one = *nodes_[(first + i) % nodes_.size()];
-    if (one.process() == nullptr || one.fate() != Node::Fate::kMember) continue;
+    if (!Serves(one.id()) || one.fate() != Node::Fate::kMember) continue;
     if (one.started_at() + kSettlingIn <= world_->now()) return &one;
     if (found == nullptr) found = &one;
   }
@@ -97,8 +97,13 @@ void Cluster::Disturb(int64_t span) {
 
 bool Cluster::IsCalmAt(NodeId id, int64_t since) const {
   const Node& at = node(id);
-  return IsCalm(since) && at.process() != nullptr && at.fate() == Node::Fate::kMember &&
+  return IsCalm(since) && Serves(id) && at.fate() == Node::Fate::kMember &&
          at.started_at() + kSettlingIn <= since;
+}
+
+void Cluster::Desert(NodeId id) {
+  deserted_.insert(id);
+  OnExit(id);
 }
 
 void Cluster::ChangeMembers(Process* at, MemberChange change,

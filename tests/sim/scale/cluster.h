@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <set>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -65,6 +66,12 @@ class Cluster {
   // Also, the node has been a running member for long enough.
   bool IsCalmAt(NodeId id, int64_t since) const;
   int64_t calm_from() const { return calm_from_; }
+  // The node's clients leave it for good, although it may run.
+  void Desert(NodeId id);
+  bool Serves(NodeId id) const { return node(id).process() != nullptr && !deserted_.contains(id); }
+  // The shard loses its healthy majority for good, so no job is expected of it.
+  void GiveUp(ShardId shard) { given_up_.insert(shard); }
+  bool IsGivenUp(ShardId shard) const { return given_up_.contains(shard); }
 
   // As ClusterAdmin, with one try. `done` is not called if the process ends first.
   void ChangeMembers(Process* at, MemberChange change,
@@ -88,6 +95,8 @@ class Cluster {
   PlacementTable first_table_;
   MembersView members_;
   int64_t calm_from_ = 0;
+  std::set<NodeId> deserted_;
+  std::set<ShardId> given_up_;
 };
 
 }  // namespace holdfast::sim::scale

@@ -77,7 +77,8 @@ bool Links::SendRaft(NodeId from, NodeId to, std::vector<PeerEnvelope> messages)
   }
   Carry(connection, Stream::kRaft, shard,
         [this, from, to, shard, messages = std::move(messages)]() mutable {
-          cluster_->node(to).process()->PortOf(shard).OnMessages(from, std::move(messages));
+          cluster_->node(to).process()->PortOf(shard).detours().OnMessages(from,
+                                                                           std::move(messages));
         });
   return true;
 }
@@ -108,7 +109,7 @@ void Links::DeliverLate(NodeId to, Past past, int64_t span) {
     Process* const process = cluster_->node(to).process();
     if (process == nullptr) return;
     process->LoopOf(past.envelope.shard).Post([process, past] {
-      process->PortOf(past.envelope.shard).OnMessages(past.from, {past.envelope});
+      process->PortOf(past.envelope.shard).peers().OnMessages(past.from, {past.envelope});
     });
   });
 }
@@ -148,7 +149,7 @@ bool Links::Greet(NodeId from, NodeId to) {
   const Node& caller = cluster_->node(from);
   const Node& called = cluster_->node(to);
   if (!caller.is_awake() || !called.is_awake()) return false;
-  if (At(from, to).cut_until > cluster_->world().now()) return false;
+  if (At(from, to).is_refused || At(from, to).cut_until > cluster_->world().now()) return false;
   if (Expects(caller, called) && Expects(called, caller)) return true;
   // After a refusal, the daemon asks the others for their members.
   caller.process()->Learn(called.process()->members());
@@ -170,6 +171,11 @@ void Links::Break(NodeId from, NodeId to) {
   if (process == nullptr) return;
   process->OnPeerChange(to, PeerChange::Kind::kDown);
   Dial(from, to, kRedialMin);
+}
+
+void Links::Refuse(NodeId from, NodeId to) {
+  At(from, to).is_refused = true;
+  Break(from, to);
 }
 
 void Links::OnExit(NodeId node, Exit exit) {

@@ -40,6 +40,7 @@ class Links {
     int64_t loss_until = 0;
     int64_t delay_until = 0;
     int64_t echo_until = 0;
+    bool has_old_nodes = false;  // they know neither detours nor checks of disks
   };
 
   explicit Links(Cluster* cluster);
@@ -60,6 +61,8 @@ class Links {
   // Nothing passes between the two for `span`.
   void Cut(NodeId one, NodeId other, int64_t span);
   void Break(NodeId from, NodeId to);
+  // Breaks the connection, and lets every later dial fail.
+  void Refuse(NodeId from, NodeId to);
   Weather& weather() { return weather_; }
 
   // Whether the two could talk at all times from `since` on.
@@ -73,6 +76,7 @@ class Links {
     bool is_dialing = false;
     bool is_orphan = false;  // the other end is gone, and has not said so
     bool is_doomed = false;  // a timeout is running
+    bool is_refused = false;
     int64_t cut_until = 0;
     int64_t sound_since = 0;
     std::array<int64_t, 5> busy_until = {};  // by Stream

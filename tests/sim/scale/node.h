@@ -43,6 +43,7 @@ class Node {
   struct Ailments {
     int64_t paused_until = 0;
     int64_t slow_until = 0;
+    int64_t slow_by = 0;       // each operation, besides a random time
     int64_t scarce_until = 0;  // it reports little free space
     int64_t full_until = 0;    // writes fail
   };

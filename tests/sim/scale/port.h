@@ -1,5 +1,5 @@
-// One loop's way to the other nodes. It does what PeerLoop does, with Links in place of the
-// transport, and has the daemon's outbox, snapshot sender and snapshot receiver.
+// One loop's way to the other nodes: the daemon's PeerLoop and Detours, over Links in place of the
+// transport.
 //
 // Thread-safety: loop-bound. Ownership: its process owns it.
 
@@ -14,14 +14,11 @@
 #include <vector>
 
 #include "base/types.h"
-#include "replication/node/group_io.h"
-#include "replication/transport/peer_types.h"
+#include "replication/transport/peer_transport.h"
+#include "server/cluster/detours/detours.h"
 #include "server/cluster/members/membership.h"
 #include "server/cluster/peers/peer_liveness.h"
-#include "server/cluster/peers/pending_messages.h"
-#include "server/cluster/peers/snapshot_receiver.h"
-#include "server/cluster/peers/snapshot_sender.h"
-#include "server/engine/routing/forward/forwarder.h"
+#include "server/cluster/peers/peer_loop.h"
 #include "tests/sim/scale/links.h"
 #include "tests/sim/scale/world.h"
 
@@ -29,48 +26,46 @@ namespace holdfast::sim::scale {
 
 class Process;
 
-class Port {
+class Port final : private PeerLinks {
  public:
   using Bytes = std::shared_ptr<const std::string>;
 
-  Port(Cluster* cluster, Process* process, Loop* loop);
+  // REQUIRES: the process has its replicas, and `first_shard` is the lowest one of the loop.
+  Port(Cluster* cluster, Process* process, ShardId first_shard);
 
   PeerLiveness* liveness() { return &liveness_; }
-  void SetMembers(Membership::View members) { members_ = std::move(members); }
+  PeerLoop& peers() { return peers_; }
+  Detours& detours() { return detours_; }
+  void SetMembers(const Membership::View& members);
 
-  // `state`: only with a snapshot.
-  void Send(ShardId shard, PeerMessage message, std::shared_ptr<const PinnedState> state);
-  void Forward(NodeId to, ShardId shard, Bytes request, Forwarder::Done done);
-
-  void OnMessages(NodeId from, std::vector<PeerEnvelope> messages);
   void OnConnected(const Connection& connection);
   void OnDisconnected(NodeId node);
 
  private:
-  class Reply;
   struct Asked {
     Connection connection;
-    Forwarder::Done done;
+    ForwardDone done;
   };
 
-  SnapshotSender::Parts SenderParts();
-  SnapshotReceiver::Parts ReceiverParts();
-  void Flush(PeerOutbox::Which which);
-  void OnForward(NodeId from, ShardId shard, Bytes request, Reply reply);
+  PeerLoop::Parts PeersParts(ShardId first_shard);
+  Detours::Parts DetoursParts(ShardId first_shard);
+  void OnForward(const Connection& connection, ShardId shard, uint64_t number, Bytes request);
   void OnReply(uint64_t number, Bytes reply);
+
+  void Send(NodeId to, std::vector<PeerEnvelope> messages) override;
+  void Forward(NodeId to, ShardId shard, Bytes request, ForwardDone done) override;
+  SnapshotSend SendSnapshot(NodeId to, SnapshotPart part) override;
+  void AnswerSnapshot(NodeId to, ShardId shard, std::string answer) override;
+  void HangUp(NodeId to, const std::string& why) override;
 
   Cluster* const cluster_;
   Process* const process_;
   Loop* const loop_;
-  Membership::View members_;
   PeerLiveness liveness_;
-  PeerOutbox outbox_;
-  bool is_flush_posted_ = false;
-  bool is_flush_timed_ = false;
-  SnapshotSender sender_;
-  SnapshotReceiver receiver_;
+  PeerLoop peers_;
+  Detours detours_;
   // The connections that this loop was told of, and the replicas behind them.
-  std::map<NodeId, std::pair<Connection, ReplicaId>> peers_;
+  std::map<NodeId, std::pair<Connection, ReplicaId>> connections_;
   std::map<uint64_t, Asked> asked_;  // by number
   uint64_t requests_ = 0;
 };

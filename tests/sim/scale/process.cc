@@ -31,13 +31,15 @@ Process::Process(Cluster* cluster, Node* node, uint64_t incarnation)
   const Shape& shape = cluster->shape();
   for (uint32_t i = 0; i < shape.loops; ++i) {
     loops_.push_back(std::make_unique<Loop>(&cluster->world(), 0, 0));
-    ports_.push_back(std::make_unique<Port>(cluster, this, loops_.back().get()));
   }
   std::vector<LeaderClientOnLoop> clients;
   const int64_t tick_phase = DrawUpTo(random_, Replica::kTick - 1);
   for (uint32_t i = 0; i < shape.shards; ++i) {
     replicas_.push_back(std::make_unique<Replica>(cluster, this, ShardId(i), tick_phase));
     clients.push_back({&LoopOf(ShardId(i)), &replicas_.back()->client()});
+  }
+  for (uint32_t i = 0; i < shape.loops; ++i) {
+    ports_.push_back(std::make_unique<Port>(cluster, this, ShardId(i)));
   }
   MakeAgent();
   for (size_t i = 0; i < loops_.size(); ++i) MakeDuties(i);
@@ -125,6 +127,14 @@ void Process::MakeAgent() {
     Save(std::move(bytes), std::move(saved));
   };
   parts.disk = [this] { return LookAtDisk(); };
+  parts.checked_disk = {
+      .sync = [this](Task done) { OnDisk(cluster_->shape().write_max, std::move(done)); },
+      .log_sync_micros =
+          [this] { return writes_.empty() ? 0 : cluster_->world().now() - writing_since_; }};
+  parts.on_sick_disks = [this](NodeId node, const ClusterFacts& facts) {
+    cluster_->world().Trace("node ", id().value(), ": the disk of node ", node.value(), " is ",
+                            facts.at(node).ailments.has_sick_disk ? "sick" : "well");
+  };
   agent_ = std::make_unique<PlacementAgent>(PlacementAgent::Options{.self = id(),
                                                                     .incarnation = incarnation_,
                                                                     .zone = node_->zone(),
@@ -141,6 +151,7 @@ void Process::MakeDuties(size_t loop) {
   parts.in_use = &in_use_;
   parts.next_balance_micros = &next_balance_micros_;
   parts.placement = agent_.get();
+  parts.on_round = [this, loop] { ports_[loop]->detours().Tick(); };
   parts.on_left = [this](const ClusterMember& member) {
     cluster_->ChangeMembers(
         this, {.kind = MemberChange::Kind::kForget, .node = member.node, .disk = member.disk},
@@ -181,15 +192,13 @@ void Process::OnPeerChange(NodeId peer, PeerChange::Kind kind) {
   for (size_t i = 0; i < loops_.size(); ++i) {
     loops_[i]->Post([this, i, connection, is_up = kind == PeerChange::Kind::kUp] {
       is_up ? ports_[i]->OnConnected(connection) : ports_[i]->OnDisconnected(connection.to);
-      if (i > 0) return;
-      is_up ? agent_->OnConnected(connection.to) : agent_->OnDisconnected(connection.to);
     });
   }
 }
 
 void Process::Forward(ReplicaId to, ShardId shard, std::shared_ptr<const std::string> request,
                       Done done) {
-  PortOf(shard).Forward(NodeOfReplica(*members_, to), shard, std::move(request), std::move(done));
+  PortOf(shard).peers().Forward(to, shard, std::move(request), std::move(done));
 }
 
 void Process::Pause(int64_t span) {
@@ -200,9 +209,19 @@ void Process::Pause(int64_t span) {
 
 // --- The disk.
 
+void Process::HangDisk(int64_t span) {
+  reader_.Stall(span);
+  disk_.Stall(span);
+}
+
 void Process::OnDisk(int64_t span, Task task) {
-  if (cluster_->world().now() < node_->ailments().slow_until) span += 600 * kMillisecond;
-  disk_.PostAfter(1 + DrawUpTo(random_, span), std::move(task));
+  const Node::Ailments& ailments = node_->ailments();
+  int64_t at_least = 1;
+  if (cluster_->world().now() < ailments.slow_until) {
+    at_least += ailments.slow_by;
+    span += ailments.slow_by > 0 ? ailments.slow_by / 2 : 600 * kMillisecond;
+  }
+  disk_.PostAfter(at_least + DrawUpTo(random_, span), std::move(task));
 }
 
 DiskFacts Process::LookAtDisk() {
@@ -212,7 +231,11 @@ DiskFacts Process::LookAtDisk() {
   const uint64_t reserves = now < ailments.full_until ? 0 : now < ailments.scarce_until ? 2 : 50;
   const DiskFacts own = {100 * kReserve, reserves * kReserve, kReserve};
   // As DiskWatch, which lets leaders avoid full nodes.
-  full_disks_.Observe(id(), own.is_full() ? FullDisks::Room::kNone : FullDisks::Room::kEnough, now);
+  const std::shared_ptr<const ClusterFacts> facts = agent_->facts();
+  for (const auto& [node, heard] : *facts) {
+    const bool is_full = (node == id() ? own : heard.disk).is_full();
+    full_disks_.Observe(node, is_full ? FullDisks::Room::kNone : FullDisks::Room::kEnough, now);
+  }
   return own;
 }
 
@@ -232,7 +255,10 @@ void Process::Save(std::string bytes, PlacementAgent::Saved saved) {
 }
 
 void Process::Write(ShardId shard, std::optional<LogWrite> write, GroupIo::Done done) {
-  if (writes_.empty()) OnDisk(cluster_->shape().write_max, [this] { EndWrites(); });
+  if (writes_.empty()) {
+    writing_since_ = cluster_->world().now();
+    OnDisk(cluster_->shape().write_max, [this] { EndWrites(); });
+  }
   writes_.push_back({shard, std::move(write), std::move(done)});
 }
 

@@ -83,6 +83,8 @@ class Process final : public Forwarder {
   void OnPeerChange(NodeId peer, PeerChange::Kind kind);
   // The whole process runs nothing for `span`.
   void Pause(int64_t span);
+  // No read or write ends for `span`.
+  void HangDisk(int64_t span);
   // nullopt: GroupIo::Resume.
   void Write(ShardId shard, std::optional<LogWrite> write, GroupIo::Done done);
 
@@ -131,6 +133,7 @@ class Process final : public Forwarder {
   std::vector<std::unique_ptr<LeaderDuties>> duties_;
 
   std::deque<QueuedWrite> writes_;
+  int64_t writing_since_ = 0;
   bool is_dirty_ = false;
   bool wants_flush_ = false;
   bool is_flushing_ = false;

@@ -76,7 +76,10 @@ void Replica::Start() {
   const absl::Status status = group_.Start(*applied);
   if (!status.ok()) return OnFatal(status);
   shard_.RaiseTo(kNewestLevel);
-  courier_.emplace(shard_.works(), &process_->engine()).Start();
+  const EnqueueGate* const gate = &process_->shared().gate;
+  outbox_.emplace(shard_.works(), &process_->engine(), gate).Start();
+  ticker_.emplace(shard_.works(), gate, WallShift(), nullptr).Start();
+  pusher_.emplace(shard_.works(), &process_->engine(), static_cast<PushSender*>(this)).Start();
   if (process_->incarnation() > 1) AnnounceLoss();
 }
 
@@ -167,11 +170,16 @@ void Replica::Step(PeerMessage message) {
 
 void Replica::Send(PeerMessage message) {
   judge_->OnSent(self_, message.message);
-  process_->PortOf(id_).Send(id_, std::move(message), nullptr);
+  process_->PortOf(id_).peers().Send(id_, std::move(message), nullptr);
 }
 
 void Replica::SendSnapshot(PeerMessage message, std::shared_ptr<const PinnedState> state) {
-  process_->PortOf(id_).Send(id_, std::move(message), std::move(state));
+  process_->PortOf(id_).peers().Send(id_, std::move(message), std::move(state));
+}
+
+void Replica::Send(PushAttempt, PushAnswered done) {
+  loop_->PostAfter(kMillisecond,
+                   [done = std::move(done)]() mutable { std::move(done)({.status_code = 200}); });
 }
 
 // --- The state.

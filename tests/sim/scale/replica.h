@@ -1,5 +1,6 @@
 // One shard in one process: the daemon's Shard, Group, LeaderClient, ForwardServer, LeaderFinder
-// and Courier. The shard's judge sees what passes between them, the disk and the network.
+// and leader works. The shard's judge sees what passes between them, the disk and the network.
+// Every push succeeds.
 //
 // Thread-safety: loop-bound, except for Store. Ownership: its process owns it.
 
@@ -19,7 +20,10 @@
 #include "server/engine/routing/leader_client.h"
 #include "server/engine/routing/leader_finder.h"
 #include "server/engine/shard/shard.h"
-#include "server/services/outbox/courier.h"
+#include "server/services/outbox/outbox_works.h"
+#include "server/services/push/push_sender.h"
+#include "server/services/push/pusher.h"
+#include "server/services/schedule/ticker.h"
 #include "tests/sim/scale/shard_judge.h"
 #include "tests/sim/scale/world.h"
 
@@ -27,7 +31,7 @@ namespace holdfast::sim::scale {
 
 class Process;
 
-class Replica final : public GroupIo, private StateMachine {
+class Replica final : public GroupIo, private StateMachine, private PushSender {
  public:
   static constexpr int64_t kTick = 200 * kMillisecond;  // as in the daemon
 
@@ -72,6 +76,9 @@ class Replica final : public GroupIo, private StateMachine {
   void Install(const raft::SnapshotDescriptor& snapshot, std::shared_ptr<StagedState> staged,
                absl::AnyInvocable<void(const absl::Status&) &&> done) override;
 
+  // --- PushSender.
+  void Send(PushAttempt attempt, PushAnswered done) override;
+
   Group::Options GroupOptions(int64_t tick_phase) const;
   // Shows the judges what the shard has applied by now.
   void ShowState();
@@ -87,9 +94,12 @@ class Replica final : public GroupIo, private StateMachine {
   LeaderClient client_;
   ForwardServer server_;
   LeaderFinder finder_;
-  std::optional<Courier> courier_;  // needs the router, which is made later
-  bool is_full_ = false;            // a write has failed, and Resume has not come
-  bool has_entries_ = false;        // as of the last view
+  // These need the router, which is made later.
+  std::optional<OutboxWorks> outbox_;
+  std::optional<Ticker> ticker_;
+  std::optional<Pusher> pusher_;
+  bool is_full_ = false;      // a write has failed, and Resume has not come
+  bool has_entries_ = false;  // as of the last view
 };
 
 }  // namespace holdfast::sim::scale

@@ -100,3 +100,15 @@ cc_test(
         "@gtest//:gtest_main",
     ],
 )
+
+# Also preloaded: disks and links that fail on request.
+cc_binary(
+    name = "libfaults.so",
+    srcs = ["faults.cc"],
+    copts = [
+        "-O2",
+        "-fno-sanitize=all",
+    ],
+    linkopts = ["-fno-sanitize=all"],
+    linkshared = True,
+)

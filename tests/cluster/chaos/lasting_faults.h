@@ -1,0 +1,22 @@
+// Faults that do not heal until every kind of work has been seen to go on beside them.
+//
+// Each lasts longer than all timeouts of the nodes. Meanwhile, probes use every shard that has a
+// healthy majority, and the command line runs the other kinds of work.
+
+#ifndef HOLDFAST_TESTS_CLUSTER_CHAOS_LASTING_FAULTS_H_
+#define HOLDFAST_TESTS_CLUSTER_CHAOS_LASTING_FAULTS_H_
+
+#include <vector>
+
+#include "tests/cluster/chaos/faults.h"
+
+namespace holdfast::testing {
+
+inline constexpr char kLastingKind[] = "lasting";
+
+// REQUIRES, to run them: the cluster has a library of faults, and none for power cuts.
+std::vector<Fault> LastingFaults();
+
+}  // namespace holdfast::testing
+
+#endif  // HOLDFAST_TESTS_CLUSTER_CHAOS_LASTING_FAULTS_H_

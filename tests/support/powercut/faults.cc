@@ -1,0 +1,90 @@
+// A preloaded library that makes a disk or a link fail while a file exists in $HOLDFAST_FAULTS.
+//
+//   hang        no sync returns
+//   crawl       each sync takes 1.5 s longer
+//   fail        each sync fails with EIO
+//   bad-INODE   reads of that file fail with EIO
+//   cut-PORT    new connections to that port fail. With $HOLDFAST_CUTS, open ones also break
+
+#include <netinet/in.h>
+#include <pthread.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstdio>
+#include <cstdlib>
+
+namespace {
+
+constexpr int kWatchedDescriptors = 256;
+
+bool HasFault(const char* name, unsigned long long number = 0) {
+  static const char* const kFolder = secure_getenv("HOLDFAST_FAULTS");
+  if (kFolder == nullptr) return false;
+  char path[1024];
+  std::snprintf(path, sizeof(path), "%s/%s%.0llu", kFolder, name, number);
+  const int error = errno;
+  const bool exists = access(path, F_OK) == 0;
+  errno = error;
+  return exists;
+}
+
+int FailWith(int error) {
+  errno = error;
+  return -1;
+}
+
+int SyncWithFaults(long call, int fd) {
+  while (HasFault("hang")) usleep(50'000);
+  if (HasFault("crawl")) usleep(1'500'000);
+  return HasFault("fail") ? FailWith(EIO) : static_cast<int>(syscall(call, fd));
+}
+
+bool IsCut(const sockaddr* address) {
+  if (address->sa_family != AF_INET && address->sa_family != AF_INET6) return false;
+  return HasFault("cut-", ntohs(reinterpret_cast<const sockaddr_in*>(address)->sin_port));
+}
+
+void* BreakConnections(void*) {
+  for (;; usleep(200'000)) {
+    for (int fd = 0; fd < kWatchedDescriptors; ++fd) {
+      sockaddr_storage peer = {};
+      socklen_t size = sizeof(peer);
+      auto* const address = reinterpret_cast<sockaddr*>(&peer);
+      if (getpeername(fd, address, &size) == 0 && IsCut(address)) shutdown(fd, SHUT_RDWR);
+    }
+  }
+}
+
+}  // namespace
+
+// NOLINTBEGIN(readability-identifier-naming, readability-inconsistent-declaration-parameter-name)
+extern "C" {
+
+int fsync(int fd) { return SyncWithFaults(SYS_fsync, fd); }
+int fdatasync(int fd) { return SyncWithFaults(SYS_fdatasync, fd); }
+
+ssize_t pread(int fd, void* to, size_t size, off_t offset) {
+  struct stat file = {};
+  if (fstat(fd, &file) == 0 && HasFault("bad-", file.st_ino)) return FailWith(EIO);
+  return syscall(SYS_pread64, fd, to, size, offset);
+}
+ssize_t pread64(int fd, void* to, size_t size, off64_t offset) {
+  return pread(fd, to, size, offset);
+}
+
+int connect(int fd, const sockaddr* address, socklen_t size) {
+  // Not in a constructor: the thread must inherit the server's blocked signals.
+  static pthread_t thread;
+  [[maybe_unused]] static const bool kWatches =
+      secure_getenv("HOLDFAST_CUTS") != nullptr &&
+      pthread_create(&thread, nullptr, BreakConnections, nullptr) == 0;
+  if (IsCut(address)) return FailWith(EHOSTUNREACH);
+  return static_cast<int>(syscall(SYS_connect, fd, address, size));
+}
+
+}  // extern "C"
+// NOLINTEND(readability-identifier-naming, readability-inconsistent-declaration-parameter-name)
