@@ -38,6 +38,12 @@ absl::Status CheckShardsSpareDisk(const PlacementTable& table, NodeId node,
       "holdfast cluster recover --unsafe --shard"));
 }
 
+absl::Status NoMajorityWithout(NodeId node, const absl::Status& cause) {
+  return absl::UnavailableError(
+      absl::StrCat("not all shards of ", NodeInWords(node),
+                   " have a healthy majority without it: ", cause.message()));
+}
+
 }  // namespace
 
 void ClusterAdmin::Start(const std::string& address) {
@@ -66,20 +72,27 @@ void ClusterAdmin::ReplaceDamaged(NodeId node, DiskId disk, ReplacedDone done) {
         absl::StrCat("the cluster no longer has ", NodeInWords(node), " with this disk")));
   }
   if (MutantIs(Mutant::kRebuildNeedsNoMajority)) return std::move(done)(true);
+  // The table that this node follows may be old, for example if its disk hangs.
+  catalog_.Read([this, member = *member, disk, done = std::move(done)](
+                    const absl::StatusOr<PlacementCatalog::Entry>& read) mutable {
+    if (!read.ok()) return std::move(done)(NoMajorityWithout(member.node, read.status()));
+    const std::shared_ptr<const PlacementTable> own = parts_.cluster->placement()->table();
+    const PlacementTable& table = own->version > read->table.version ? *own : read->table;
+    ReplaceIfSpare(member, disk, table, std::move(done));
+  });
+}
+
+// The damaged node is down. So a shard that commits has all its entries on a majority of others.
+void ClusterAdmin::ReplaceIfSpare(const ClusterMember& member, DiskId disk,
+                                  const PlacementTable& table, ReplacedDone done) {
   const uint32_t count = parts_.engine->Info().shards;
-  const std::shared_ptr<const PlacementTable> table = parts_.cluster->placement()->table();
   std::vector<ShardId> shards;
   for (uint32_t shard = 0; shard < count; ++shard) {
-    if (!table->is_placed() || table->rows[shard].Names(node)) shards.emplace_back(shard);
+    if (!table.is_placed() || table.rows[shard].Names(member.node)) shards.emplace_back(shard);
   }
-  // The damaged node is down. So a shard that commits has all its entries on a majority of others.
-  auto committed = [this, node, disk, was_replaced = member->disk == DiskId(),
+  auto committed = [this, node = member.node, disk, was_replaced = member.disk == DiskId(),
                     done = std::move(done)](const ExecuteResult& result) mutable {
-    if (!result.status.ok()) {
-      return std::move(done)(absl::UnavailableError(
-          absl::StrCat("not all shards of ", NodeInWords(node),
-                       " have a healthy majority without it: ", result.status.message())));
-    }
+    if (!result.status.ok()) return std::move(done)(NoMajorityWithout(node, result.status));
     if (was_replaced) return std::move(done)(true);
     Change({.kind = MemberChange::Kind::kReplace, .node = node, .disk = disk},
            [done = std::move(done)](const absl::StatusOr<MembersView>& members) mutable {

@@ -18,6 +18,7 @@
 #include "server/cluster/cluster_node.h"
 #include "server/cluster/members/member_change.h"
 #include "server/cluster/members/membership.h"
+#include "server/cluster/moves/placement_catalog.h"
 #include "server/engine/engine.h"
 
 namespace holdfast {
@@ -56,11 +57,14 @@ class ClusterAdmin {
 
  private:
   bool HasSickDisk(NodeId node) const;
+  void ReplaceIfSpare(const ClusterMember& member, DiskId disk, const PlacementTable& table,
+                      ReplacedDone done);
   void Try(const MemberChange& change, int tries_left, Done done);
   absl::StatusOr<MembersView> Present(const ClusterRecordRow& record) const;
   absl::StatusOr<MembersView> Next(MembersView now, const MemberChange& change) const;
 
   const Parts parts_;
+  const PlacementCatalog catalog_{parts_.cluster->executor(), parts_.engine};
   mutable absl::Mutex mutex_;
   std::string address_ ABSL_GUARDED_BY(mutex_);
 };

@@ -23,6 +23,7 @@
 #include "base/status_macros.h"
 #include "replication/node/group.h"
 #include "replication/raft/config_changer.h"
+#include "server/cluster/data_dir/damage_files.h"
 #include "server/cluster/data_dir/data_dir.h"
 #include "server/cluster/data_dir/restoring.h"
 #include "server/cluster/members/known_members.h"
@@ -201,6 +202,7 @@ absl::Status MakeAlone(StoppedNode* node) {
   // The next write syncs the directory.
   RETURN_IF_ERROR(RemoveForRecovery(node->data->path() + "/placement"));
   RETURN_IF_ERROR(node->data->WriteMembers(EncodeMembers(members)));
+  RETURN_IF_ERROR(ForgetDamage(node->data->path()));
   return node->data->EndRecovery();
 }
 
@@ -257,6 +259,8 @@ absl::StatusOr<RecoveredShard> RecoverShardOf(const RecoverConfig& config, Shard
   absl::StatusOr<RecoveredShard> recovered = RecoverInScratch(recovery, node, folder);
   const absl::Status removed = RemoveForRecovery(folder);
   if (recovered.ok() && !removed.ok()) return removed;
+  // The shard now depends on this data. The node must not wait for others to rebuild it.
+  if (recovered.ok()) RETURN_IF_ERROR(ForgetDamage(node->data->path()));
   return recovered;
 }
 

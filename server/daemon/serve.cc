@@ -205,9 +205,7 @@ void CompareStates(const ClusterMonitor::Reports& reports, StopReasons* reasons,
     if (difference.empty()) return;
     reasons->Fail(absl::DataLossError(
         absl::StrCat("this node's data differs from what the majority has: ", difference,
-                     ". Keep the data directory for a bug report, then give the node an empty one "
-                     "(holdfast cluster replace ",
-                     own.node_id(), ")")));
+                     ". Keep its data for a bug report")));
   });
 }
 
@@ -359,7 +357,7 @@ void ServeCluster(const ServeConfig& config, ServedNode* node) {
                            .disk_free_bytes_min = config.disk_free_bytes_min,
                            .names = node->names.get(),
                            .table = [node] { return node->cluster->placement()->table(); },
-                           .nodes_up = [node] { return node->cluster->NodesUp(); }});
+                           .nodes_up = [node] { return SoundNodes(*node); }});
 }
 
 absl::Status OpenNodeStores(StopReasons* reasons, ServedNode* node) {

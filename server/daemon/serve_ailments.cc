@@ -58,6 +58,17 @@ void PrepareAilments(ServedNode* node, ClusterNode::Options* options) {
   };
 }
 
+std::set<NodeId> SoundNodes(const ServedNode& node) {
+  std::set<NodeId> nodes = node.cluster->NodesUp();
+  const std::shared_ptr<const ClusterFacts> facts = node.cluster->placement()->facts();
+  for (const auto& [member, heard] : *facts) {
+    if (heard.ailments.has_sick_disk) nodes.erase(member);
+  }
+  const Ailments own = node.cluster->OwnAilments();
+  for (const NodeId cut_off : own.broken_links) nodes.erase(cut_off);
+  return nodes;
+}
+
 bool AskByDetour(const ServedNode& node, NodeId other, const peer::v1::GetReportRequest& request,
                  ClusterMonitor::Options::Replied replied) {
   if (!std::ranges::binary_search(node.cluster->OwnAilments().broken_links, other)) return false;

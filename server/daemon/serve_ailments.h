@@ -3,6 +3,8 @@
 #ifndef HOLDFAST_SERVER_DAEMON_SERVE_AILMENTS_H_
 #define HOLDFAST_SERVER_DAEMON_SERVE_AILMENTS_H_
 
+#include <set>
+
 #include "base/types.h"
 #include "proto/holdfast/peer/v1/peer.pb.h"
 #include "server/cluster/cluster_node.h"
@@ -13,6 +15,9 @@ namespace holdfast {
 
 // REQUIRES: the node has its data directory and its log.
 void PrepareAilments(ServedNode* node, ClusterNode::Options* options);
+
+// The nodes that this one reaches directly, and itself, without those that have a sick disk.
+std::set<NodeId> SoundNodes(const ServedNode& node);
 
 // As ClusterMonitor::Options::ask_by_detour.
 bool AskByDetour(const ServedNode& node, NodeId other, const peer::v1::GetReportRequest& request,

@@ -1,11 +1,12 @@
 #include "server/daemon/serve_damage.h"
 
+#include <fcntl.h>
 #include <spdlog/spdlog.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
-#include <filesystem>
+#include <algorithm>
 #include <memory>
-#include <system_error>
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
@@ -31,6 +32,19 @@ RebuildAddresses AddressesAround(NodeId self, const MembersView& members) {
   return addresses;
 }
 
+bool HasOtherVoter(NodeId self, const MembersView& members) {
+  return std::ranges::any_of(members.members, [self](const auto& other) {
+    return other.first != self && other.second.state == MemberState::kVoter &&
+           other.second.disk != DiskId();
+  });
+}
+
+bool IsElsewhere(const std::string& path) {
+  struct statx info = {};
+  if (statx(AT_FDCWD, path.c_str(), AT_SYMLINK_NOFOLLOW, STATX_TYPE, &info) != 0) return false;
+  return S_ISLNK(info.stx_mode) || (info.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
+}
+
 // What the operator must do first. "": nothing.
 std::string RebuildObstacle(const ServeConfig& config, const DataDir& data) {
   if (config.existing) return "start it once without --existing";
@@ -38,11 +52,13 @@ std::string RebuildObstacle(const ServeConfig& config, const DataDir& data) {
   const std::string listen = ListenAddress(config, data.identity());
   if (listen != ListenAddress(config, Identity())) return "start it with --listen " + listen;
   for (const std::string& path : {data.log_path(), data.state_path()}) {
-    std::error_code ignored;
-    if (std::filesystem::is_symlink(path, ignored))
-      return absl::StrCat("replace its disk by hand, since ", path, " is a link");
+    if (IsElsewhere(path))
+      return absl::StrCat("replace its disk by hand, since ", path, " is a link or a mount point");
   }
-  return "";
+  // This also keeps a node on a bad disk from being rebuilt again and again.
+  const std::string earlier = DamagedDataOf(data.path());
+  if (access(earlier.c_str(), F_OK) != 0) return "";
+  return absl::StrCat("check the disk, delete ", earlier, " and start the node again");
 }
 
 // The node counts as started, or its service manager would end it again and again.
@@ -68,7 +84,8 @@ absl::StatusOr<bool> HandleDamage(const ServeConfig& config, const MembersView& 
   if (found.empty()) return false;
   const std::string damage = Printable(found);
   const RebuildAddresses addresses = AddressesAround(data.identity().node, members);
-  if (addresses.own.empty() || addresses.others.empty()) {
+  if (addresses.own.empty() || addresses.others.empty() ||
+      !HasOtherVoter(data.identity().node, members)) {
     node->damage = absl::StrCat(damage, ". Restore a backup, or delete ", DamageMarkOf(data.path()),
                                 " if the damage is repaired");
     LogEvent(Severity::kError, "data_damaged", absl::StrCat(kNodeIsDamaged, ": ", node->damage));

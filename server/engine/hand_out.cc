@@ -124,6 +124,11 @@ void HandOut::SubmitReturn() {
 }
 
 // It gives back jobs whose ids no shard will ever reach.
+absl::Status LeasesEndedError() {
+  return absl::UnavailableError(
+      "the node was so slow that the jobs' leases ended before it could deliver them");
+}
+
 Command IdleCommand(absl::Span<const ShardId> shards, uint32_t count) {
   const uint64_t first = (kJobIdEnd / count - 1) * count;
   LeaseRefs leases;

@@ -100,6 +100,9 @@ inline bool IsTooLateToDeliver(const Job& job, LogTime now) {
   return job.due <= now && LeaseStartOf(job) + LogDuration::Seconds(1) <= now;
 }
 
+// The status of a reserve whose leases have all ended on their way. It may simply try again.
+absl::Status LeasesEndedError();
+
 // A command that each of these shards commits, and that changes nothing. `count`: of all shards.
 Command IdleCommand(absl::Span<const ShardId> shards, uint32_t count);
 

@@ -14,18 +14,18 @@ from tests.harness.wait import wait_until
 class Rebuild(unittest.TestCase):
     def break_sector(self, node):
         """Stores a job whose body this node cannot read, and lets the node find that out."""
-        body = os.urandom(200_000)
+        body = base64.b64encode(os.urandom(200_000))
         self.body = base64.b64encode(body).decode()
-        self.job = node.call("Enqueue", queue="q", jobs=[{"body": self.body, "delay": "3600s"}],
-                             )["results"][0]["job_id"]
-        node.cli("peek", self.job)
+        jobs = [{"body": self.body, "delay": "3600s"}]
+        self.job = node.call("Enqueue", queue="q", jobs=jobs)["results"][0]["job_id"]
+        node.cli("jobs", "show", self.job)
         node.stop()
         (file,) = [path for path in (node.data / "state").iterdir()
                    if path.is_file() and body[:64] in path.read_bytes()]
         node.afflict(f"bad-{file.stat().st_ino}")
         node.start()
-        wait_until(lambda: node.cli("peek", self.job, "--stale", "--timeout", "1s", codes=ANY_CODE)
-                   and not node.running())
+        wait_until(lambda: node.cli("jobs", "show", self.job, "--stale", "--timeout", "1s",
+                                    codes=ANY_CODE) and not node.running())
         self.assertEqual(node.wait(), 1)
         self.assertIn(file.name, (node.data / "damaged").read_text())
 

@@ -92,17 +92,18 @@ absl::StatusOr<std::string> ReadDamage(const std::string& data_dir) {
   if (!PathExists(DamageMarkOf(data_dir))) return std::string();
   ASSIGN_OR_RETURN(std::string what, ReadIfThere(DamageMarkOf(data_dir)));
   if (WasPassingReadError(data_dir, what)) {
-    RETURN_IF_ERROR(DeleteDurably(data_dir, kDamageMark));
+    RETURN_IF_ERROR(ForgetDamage(data_dir));
     return std::string();
   }
   absl::StripAsciiWhitespace(&what);
   return what.empty() ? "no reason was recorded" : what.substr(0, kDamageTextBytesMax);
 }
 
+absl::Status ForgetDamage(const std::string& data_dir) {
+  return DeleteDurably(data_dir, kDamageMark);
+}
+
 absl::Status SetDamageAside(const std::string& data_dir, const RebuildAddresses& addresses) {
-  std::error_code error;
-  std::filesystem::remove_all(DamagedDataOf(data_dir), error);
-  if (error) return ErrnoStatus(error.value(), "delete " + DamagedDataOf(data_dir));
   const std::string lines =
       absl::StrCat(addresses.own, "\n", absl::StrJoin(addresses.others, "\n"), "\n");
   RETURN_IF_ERROR(ReplaceFile(data_dir, kRebuildFile, lines, Durability::kSynced));

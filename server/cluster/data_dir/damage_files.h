@@ -29,11 +29,13 @@ absl::Status MarkDamaged(const std::string& data_dir, const std::string& what);
 // again, since the volume may only have been detached.
 absl::StatusOr<std::string> ReadDamage(const std::string& data_dir);
 
+absl::Status ForgetDamage(const std::string& data_dir);
+
 struct RebuildAddresses {
   std::string own = {};
   std::vector<std::string> others = {};  // not empty
 };
-// Moves the node's data to DamagedDataOf, in place of earlier data there. Other files stay.
+// Moves the node's data to DamagedDataOf. Other files stay. REQUIRES: that does not exist.
 absl::Status SetDamageAside(const std::string& data_dir, const RebuildAddresses& addresses);
 bool IsBeingRebuilt(const std::string& data_dir);
 // nullopt: no rebuild has begun. Another error: DATA_LOSS, the file has too few addresses.

@@ -103,7 +103,7 @@ class Joiner {
   // Empty: the disk is replaced. Otherwise each member's reason why not.
   std::vector<std::string> AskForReplacement(const std::string& cluster_id) {
     request_.set_is_damaged(true);
-    // An older member takes the request for a join, and must refuse it.
+    // An older member takes the request for a join. From level 2 on, this makes it refuse.
     request_.clear_feature_level_max();
     std::vector<std::string> reasons;
     for (NodeLine& line : lines_) {

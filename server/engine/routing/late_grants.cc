@@ -4,7 +4,6 @@
 #include <cstddef>
 #include <utility>
 
-#include "absl/status/status.h"
 #include "base/mutant.h"
 #include "server/engine/failed_result.h"
 #include "server/engine/hand_out.h"
@@ -46,10 +45,7 @@ std::vector<Grant> TakeEndedLeases(ExecuteResult* result) {
     result->payloads.push_back(std::move(payloads[i]));
   }
   result->times = std::move(times);
-  if (result->outcome.grants.empty()) {
-    *result = FailedResult(absl::UnavailableError(
-        "the node was so slow that the jobs' leases ended before it could deliver them"));
-  }
+  if (result->outcome.grants.empty()) *result = FailedResult(LeasesEndedError());
   return ended;
 }
 

@@ -67,7 +67,7 @@ void LeaderClient::Return(Submission submission) {
 }
 
 void LeaderClient::Begin(Submission submission) {
-  if (stalls_.IsStalledUnderLeaderFor(options_.wait_micros)) {
+  if (stalls_.CommitsNothingFor(options_.wait_micros)) {
     return std::move(submission.done)(FailedResult(absl::UnavailableError(
         absl::StrCat("shard ", options_.shard.value(), " has stopped committing commands",
                      obstacle_.empty() ? "" : ": ", obstacle_))));
@@ -166,6 +166,7 @@ void LeaderClient::Probe(StallWatch::ProbeDone done) {
   Submission submission;
   submission.command = EncodeCommand(IdleCommand({options_.shard}, parts_.shard->shard_count()));
   submission.done = [this, done = std::move(done)](const ExecuteResult& result) mutable {
+    stalls_.NoteCommit(result.status);
     if (!result.status.ok()) return std::move(done)(result.status);
     reader_.AskProspect({.queues = {"probe"}},
                         [done = std::move(done)](const absl::StatusOr<Prospect>& prospect) mutable {

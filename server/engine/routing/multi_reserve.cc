@@ -420,6 +420,8 @@ void MultiReserve::Confirm() {
 }
 
 void MultiReserve::SendConfirmation(size_t part, const Command& command) {
+  // The leader's time in the reply is no earlier than this.
+  progress_[part].answered_micros = home_->MonotonicMicros();
   Submission submission;
   submission.command = EncodeCommand(command);
   submission.done = [self = shared_from_this(), part,
@@ -442,7 +444,6 @@ void MultiReserve::Confirmed(size_t part, ExecuteResult confirmation) {
   const bool known = confirmation.status.ok() && !confirmation.outcome.items.empty();
   if (known) {
     KeepConfirmed(confirmation, &progress_[part].answer);
-    progress_[part].answered_micros = home_->MonotonicMicros();
   } else if (refusal_.status.ok() && refusal_.outcome.code == OutcomeCode::kOk) {
     refusal_ = std::move(confirmation);
   }

@@ -256,7 +256,7 @@ void Router::Execute(const Command& command, ExecuteDone done, ClientKey client)
           Submit(
               ShardOf(body.job),
               EncodeCommand({.request = request, .body = std::move(now), .scope = command.scope}),
-              Leasing(body.holder, ShardOf(body.job), std::move(done)), client);
+              Leasing(body.holder, ShardOf(body.job), WithoutEndedLeases(std::move(done))), client);
         } else if constexpr (kRoute == CommandRoute::kByQueue) {
           if constexpr (kTraitsOf<Body>.adds == CommandAdds::kJobs) {
             SubmitAdding(ShardOfQueue(body.queue), command, body.queue, std::move(done), client);
@@ -298,11 +298,7 @@ ReserveId Router::Reserve(ReserveRequest request, ExecuteDone done) {
   CHECK(!request.queues.empty());
   const uint64_t n = ++reserves_;
   const uint32_t first = ShardOfQueue(request.queues.front());
-  done =
-      Leasing(request.holder, first, [this, done = std::move(done)](ExecuteResult result) mutable {
-        if (HasEndedLease(result)) GiveBack(TakeEndedLeases(&result), {});
-        std::move(done)(std::move(result));
-      });
+  done = Leasing(request.holder, first, WithoutEndedLeases(std::move(done)));
   const bool in_one =
       std::all_of(request.queues.begin() + 1, request.queues.end(),
                   [&](const std::string& queue) { return ShardOfQueue(queue) == first; });
@@ -363,6 +359,13 @@ void Router::ReserveInSteps(ReserveId id, ReserveRequest request, ExecuteDone do
 void Router::GiveBack(const std::vector<Grant>& grants, const RequestIdentity& reserve) {
   Execute(
       ReturnCommand(grants, reserve), [](ExecuteResult) {}, kNoClient);
+}
+
+ExecuteDone Router::WithoutEndedLeases(ExecuteDone done) {
+  return [this, done = std::move(done)](ExecuteResult result) mutable {
+    if (HasEndedLease(result)) GiveBack(TakeEndedLeases(&result), {});
+    std::move(done)(std::move(result));
+  };
 }
 
 void Router::CancelReserve(ReserveId id) {

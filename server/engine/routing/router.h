@@ -86,8 +86,9 @@ class Router final : public Engine {
   // Tells the shard that the holder has closed, at most `tries` times: nobody else would retry, and
   // the jobs would be back only when their leases expire. Doing it again changes nothing.
   void ReleaseLeases(uint32_t shard, Holder holder, LeasesAtClose leases, int tries);
-  // A reserve over several shards, or with a request id.
   void GiveBack(const std::vector<Grant>& grants, const RequestIdentity& reserve);
+  ExecuteDone WithoutEndedLeases(ExecuteDone done);
+  // A reserve over several shards, or with a request id.
   void ReserveInSteps(ReserveId id, ReserveRequest request, ExecuteDone done);
   // The lists, totals and replicas of all shards; of a list the first `limit`. The
   // query's own limit is for each shard, and is raised if it proves too low.

@@ -12,6 +12,7 @@ constexpr int64_t kProbeAgainMicros = 200'000;
 void StallWatch::Report() {
   if (is_stopped_ || since_micros_.has_value()) return;
   since_micros_ = executor_->MonotonicMicros();
+  commits_ = false;
   executor_->Post([this] { Probe(); });
 }
 
@@ -39,8 +40,9 @@ bool StallWatch::IsStalledFor(int64_t micros) const {
   return since_micros_.has_value() && executor_->MonotonicMicros() - *since_micros_ >= micros;
 }
 
-bool StallWatch::IsStalledUnderLeaderFor(int64_t micros) const {
-  return IsStalledFor(micros) && executor_->MonotonicMicros() - elected_micros_ >= micros;
+bool StallWatch::CommitsNothingFor(int64_t micros) const {
+  return IsStalledFor(micros) && !commits_ &&
+         executor_->MonotonicMicros() - elected_micros_ >= micros;
 }
 
 void StallWatch::AwaitRecovery(ReserveId id, Task wake) {

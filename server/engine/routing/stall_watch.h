@@ -37,12 +37,14 @@ class StallWatch {
   // The shard has not responded in time.
   void Report();
   void OnNewLeader();
+  // A probe has committed its command, or has failed to. Its read may still be behind.
+  void NoteCommit(const absl::Status& status) { commits_ = status.ok(); }
   // Wakes the waiters, and probes no more.
   void Stop();
 
   bool IsStalledFor(int64_t micros) const;
-  // The same, but the time before its latest election does not count.
-  bool IsStalledUnderLeaderFor(int64_t micros) const;
+  // The same for its commits. The time before its latest election does not count.
+  bool CommitsNothingFor(int64_t micros) const;
 
   // Calls `wake` once: when the shard moves again, at once if it does now, or on Cancel.
   void AwaitRecovery(ReserveId id, Task wake);
@@ -68,6 +70,7 @@ class StallWatch {
   bool is_stopped_ = false;
   std::optional<int64_t> since_micros_;  // nullopt: it moves
   int64_t elected_micros_ = 0;
+  bool commits_ = false;  // while it is stalled
   std::map<ReserveId, Task> waiters_;
 
   std::map<uint64_t, Timer> timers_;  // by number, and so by time

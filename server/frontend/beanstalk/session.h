@@ -179,7 +179,7 @@ class Session final : public std::enable_shared_from_this<Session>, private Stre
   void AnswerReserves(uint32_t count, absl::FunctionRef<void(Place)> answer);
   void ReserveJob(JobId job, Place place);
   // Answers RESERVED, or gives the job back if its payload is damaged.
-  void AnswerJob(const Grant& grant, const PayloadRef& ref, Place place);
+  void AnswerJob(const ExecuteResult& result, size_t index, Place place);
   // The holder of this connection's leases. The first reserve opens it.
   Holder MyHolder();
 

@@ -119,7 +119,7 @@ void Session::OnReserved(const ExecuteResult& result) {
   if (!grants.empty()) {
     return AnswerReserves(static_cast<uint32_t>(grants.size()), [&](Place first) {
       for (size_t i = 0; i < grants.size(); ++i) {
-        AnswerJob(grants[i], result.payloads[i], first + i);
+        AnswerJob(result, i, first + i);
       }
     });
   }
@@ -158,12 +158,14 @@ void Session::ReserveJob(JobId job, Place place) {
       return self->AnswerWord(place, AnswerFor(result.outcome.code).beanstalkd);
     }
     self->counts_.BecomeWorker();
-    self->AnswerJob(result.outcome.grants.front(), result.payloads.front(), place);
+    self->AnswerJob(result, 0, place);
   };
   access_.EngineFor(command.body)->Execute(command, BackWithJobs(answer), kNoClient);
 }
 
-void Session::AnswerJob(const Grant& grant, const PayloadRef& ref, Place place) {
+void Session::AnswerJob(const ExecuteResult& result, size_t index, Place place) {
+  const Grant& grant = result.outcome.grants[index];
+  const PayloadRef& ref = result.payloads[index];
   HandOut hand_out(node_->returns, {&grant, 1});
   const absl::StatusOr<PayloadView> payload = DecodePayload(ref.bytes);
   if (!payload.ok()) {
@@ -175,9 +177,10 @@ void Session::AnswerJob(const Grant& grant, const PayloadRef& ref, Place place) 
   const Job& job = grant.job;
   if (job.started != LogTime() && worker_.empty()) worker_ = ToWorkerName(stream_->peer());
   const int64_t length = job.current_lease.micros();
-  jobs_.Add(job.id, {.token = job.token,
-                     .length_micros = length,
-                     .due_micros = loop_->MonotonicMicros() + length});
+  const int64_t left = std::min(length, (job.due - result.TimeOf(index)).micros());
+  jobs_.Add(
+      job.id,
+      {.token = job.token, .length_micros = length, .due_micros = loop_->MonotonicMicros() + left});
   if (replies_.IsNext(place) && IsWorthSharing(ref, payload->body)) {
     AppendJobLine(replies_.At(place), "RESERVED", job.id.value(), payload->body);
     stream_->WriteShared(ref.owner, payload->body);

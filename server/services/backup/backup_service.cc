@@ -307,6 +307,8 @@ absl::Status BackupService::Record(const backup::v1::Header& header) {
 }
 
 void BackupService::SaveLastBackup() {
+  // A sick disk would hold up this thread, and so every later backup.
+  if (parts_.nodes_up != nullptr && !parts_.nodes_up().contains(self_)) return;
   if (parts_.membership->Get()->level >= LastBackup::kSavedFromLevel) last_.Save();
 }
 

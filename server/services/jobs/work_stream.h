@@ -182,6 +182,8 @@ class WorkStreamCall final : private rpc::Observer, private LastingCall {
   bool plenty_ ABSL_GUARDED_BY(mutex_) = false;  // the last reserve got all it asked for
   uint64_t next_number_ ABSL_GUARDED_BY(mutex_) = 1;
   std::vector<Waiting> waiting_ ABSL_GUARDED_BY(mutex_);
+  // Leases that were cancelled while reserves were in flight. A late reply may still have them.
+  std::vector<LeaseRef> early_ends_ ABSL_GUARDED_BY(mutex_);
   Timer pause_ ABSL_GUARDED_BY(mutex_);         // no reserve until then
   Timer look_ ABSL_GUARDED_BY(mutex_);          // for leases whose ends were missed
   size_t looking_ ABSL_GUARDED_BY(mutex_) = 0;  // LookAt that are not answered

@@ -12,6 +12,7 @@
 namespace holdfast {
 namespace {
 
+constexpr size_t kEarlyEndsMax = 256;
 // A reserve waits for long and is then sent again.
 constexpr absl::Duration kReserveWait = absl::Hours(1);
 // Between a reserve that ended with nothing by itself and the next.
@@ -101,7 +102,8 @@ void WorkStreamCall::TakeGrants(ExecuteResult result, Next* next) {
   HandOut granted(returns_, grants);
   if (MutantIs(Mutant::kStopStrandsHandOuts) && draining_) granted.MarkDelivered();
   if (!pushing_) return next->give_back.Append(std::move(granted));
-  if (absl::IsResourceExhausted(result.status)) {
+  if (absl::IsResourceExhausted(result.status) ||
+      (!result.status.ok() && result.status == LeasesEndedError())) {
     Set(&pause_, std::max(result.retry_after, kReservePause));
   } else if (!result.status.ok()) {
     End(FailureOf(result.status, result.retry_after).ToGrpc(), next);
@@ -118,6 +120,10 @@ void WorkStreamCall::TakeGrants(ExecuteResult result, Next* next) {
     outbox_.jobs.emplace_back(std::move(grants[i]), std::move(result.payloads[i]), result.TimeOf(i),
                               now);
   }
+  for (const LeaseRef& lease : early_ends_) {
+    if (outbox_.Withdraw(lease)) budget_.Refund(lease);
+  }
+  if (waiting_.empty()) early_ends_.clear();
 }
 
 void WorkStreamCall::StopPushing(Next* next) {
@@ -147,6 +153,10 @@ void WorkStreamCall::LeaseEnded(const EndedLease& lease) {
     } else {
       budget_.LetGo(ended);
       if (is_news) outbox_.cancelled.push_back({lease.job, lease.token, ReasonOf(lease.why)});
+      if (is_news && lease.why != EndedLease::Why::kExpired && !waiting_.empty()) {
+        if (early_ends_.size() == kEarlyEndsMax) early_ends_.erase(early_ends_.begin());
+        early_ends_.push_back(ended);
+      }
     }
     Decide(&next);
   }

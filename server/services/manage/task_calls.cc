@@ -60,7 +60,9 @@ std::optional<Failure> TaskCalls::Start(const auth::Caller& caller, const std::s
     return FailureOf(*violation);
   task->set_id(store_.IdFor(number, request.spec().queue()));
   // A repeat must succeed even if the first task has emptied the queue and it is gone.
-  std::optional<Failure> failure = store_.FindEarlier(number, request.spec().queue(), task);
+  std::optional<Failure> failure = TaskNotFound();
+  if (!request.request_id().empty())
+    failure = store_.FindEarlier(number, request.spec().queue(), task);
   if (failure.has_value() && failure->answer == TaskNotFound().answer)
     failure = Create(caller, peer, request.spec(), task);
   HideOriginScope(task);

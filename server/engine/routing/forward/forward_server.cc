@@ -153,9 +153,9 @@ void ForwardServer::Execute(const ForwardRequest& request, ExecuteDone done) {
   const bool has_follow_up =
       enqueue != nullptr && enqueue->batch && enqueue->batch->has_follow_up();
   if (options_.gate != nullptr && (added_jobs > 0 || has_follow_up)) {
-    if (absl::Status full = options_.gate->Check(options_.shard); !full.ok()) {
-      return std::move(done)(FailedResult(std::move(full)));
-    }
+    absl::Status full = enqueue != nullptr ? options_.gate->Check(options_.shard)
+                                           : options_.gate->CheckStartedWork(options_.shard);
+    if (!full.ok()) return std::move(done)(FailedResult(std::move(full)));
   }
   // After the refusals above, which need no turn: a full node answers a whole pipeline at once.
   if (turn == Turn::kOutOfTurn || (turn == Turn::kInTurnUnlessEnqueue && enqueue != nullptr)) {
