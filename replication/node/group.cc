@@ -156,7 +156,8 @@ bool Group::is_changing() const {
 
 bool Group::lacks_room() const {
   return disk_full_at_micros_.has_value() &&
-         executor_->MonotonicMicros() - *disk_full_at_micros_ < kLacksRoomForMicros;
+         (!has_written_since_full_ ||
+          executor_->MonotonicMicros() - *disk_full_at_micros_ < kLacksRoomForMicros);
 }
 
 void Group::CheckInvariants() const {
@@ -216,6 +217,7 @@ void Group::Store(raft::Ready* ready) {
 void Group::OnWritten(const absl::Status& status) {
   CHECK(executor_->IsCurrent());
   if (!status.ok() && !MutantIs(Mutant::kMemoryAheadOfFailedAppend)) return OnWriteFailed(status);
+  has_written_since_full_ = true;
   do {
     PendingWrites::Write write = writes_.Pop();
     if (core_ != nullptr) Finish(std::move(write), &log_, &peers_, core_.get());

@@ -182,7 +182,7 @@ class Group final : public ReplicatedLog {
   // Whether this replica leads, and had to cut entries that a follower needed after its snapshot
   // (Options::catch_up_bytes). It ends when the follower has caught up or is removed.
   bool is_stalled() const { return core_ != nullptr && peers_.HasStalled(core_->GetStatus()); }
-  // Whether a write has found the disk full within the last few seconds.
+  // Whether the last write has found the disk full, or another one within the last few seconds.
   bool lacks_room() const;
   // CHECKs what must hold at any time. For tests.
   void CheckInvariants() const;
@@ -266,6 +266,7 @@ class Group final : public ReplicatedLog {
   int64_t stuck_micros_ = 0;
   LogIndex applied_at_tick_;
   std::optional<int64_t> disk_full_at_micros_;
+  bool has_written_since_full_ = false;
 
   bool started_ = false;
   bool is_welcome_ = true;

@@ -198,6 +198,7 @@ void Group::OnWriteFailed(const absl::Status& status) {
     writes_.DropHardState();
     const bool disk_full = absl::IsResourceExhausted(status);
     if (disk_full) disk_full_at_micros_ = executor_->MonotonicMicros();
+    has_written_since_full_ = false;
     // Peers may have what was not written here. Only without peers is it certainly nowhere.
     const bool certain = disk_full && configuration_.IsAlone();
     // A full disk passes. After any other failure, nothing more will be known here.

@@ -64,7 +64,10 @@ void LeaderDuties::NoteDisks(const ClusterFacts& facts) {
   if (MutantIs(Mutant::kSickLeaderStays)) avoided.erase(options_.self);
   placement_.SetSickNodes(std::move(avoided));
   for (const auto& [node, heard] : facts) {
-    if (node != options_.self && heard.disk.is_full()) failing_.insert(node);
+    if (node == options_.self) continue;
+    if (heard.disk.is_full()) failing_.insert(node);
+    // Its groups may wait for the disk, so that only its pings show that it lives.
+    if (heard.is_up && failing_.contains(node)) parts_.peers->Heard(node);
   }
 }
 

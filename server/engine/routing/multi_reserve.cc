@@ -176,7 +176,12 @@ void MultiReserve::PassOverLateProspects() {
   const size_t answered = Count([](const Progress& part) {
     return !part.is_asked && !part.is_passed_over && !part.is_reserving;
   });
-  if (patience_ == Patience::kLong || answered == 0) return;
+  const bool can_go_on =
+      !request_.request.has_digest() &&
+      (patience_ == Patience::kShort || home_->MonotonicMicros() < deadline_micros_ ||
+       Count([](const Progress& part) { return !part.prospect.offer.heads.empty(); }) > 0);
+  if (answered == 0 || !can_go_on) return;
+  patience_ = Patience::kShort;
   for (size_t i = 0; i < parts_.size(); ++i) {
     if (!std::exchange(progress_[i].is_asked, false)) continue;
     progress_[i].is_passed_over = true;

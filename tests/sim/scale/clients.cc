@@ -10,6 +10,7 @@
 #include "server/engine/codec/addressed_job_codec.h"
 #include "server/engine/codec/command_codec.h"
 #include "server/engine/codec/payload_codec.h"
+#include "server/engine/routing/stall_watch.h"
 #include "tests/sim/scale/process.h"
 #include "tests/sim/scale/replica.h"
 
@@ -379,7 +380,10 @@ void Clients::WatchWorkers() {
                            cluster_->IsCalmAt(worker.node, world_.now()) &&
                            HasReadyJob(*worker.episode);
     if (!is_beside || worker.beside_since < 0) worker.beside_since = is_beside ? world_.now() : -1;
-    if (!is_beside || world_.now() <= worker.beside_since + kPromptly) continue;
+    // A shard without a healthy majority may respond just in time, both before and after the offer.
+    const int64_t allowed =
+        kPromptly + (worker.episode->idle_queue.empty() ? 0 : StallWatch::kPatienceMicros);
+    if (!is_beside || world_.now() <= worker.beside_since + allowed) continue;
     world_.Fail("no worker waits beside a job",
                 absl::StrCat("at node ", worker.node.value(), " for ", worker.episode->queues[0],
                              ", since ", worker.asked_at / kMillisecond, " ms"));

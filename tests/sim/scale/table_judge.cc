@@ -123,7 +123,7 @@ void TableJudge::CheckThrottle(uint32_t shard, const PlacementTable& table) {
   for (uint32_t other = 0; other < table.rows.size(); ++other) {
     const PlacementRow& row = table.rows[other];
     if (row.cause == MoveCause::kCancel || row.incoming.empty() || sender_of(other) == NodeId() ||
-        !std::ranges::all_of(row.incoming, runs)) {
+        !runs(sender_of(other)) || !std::ranges::all_of(row.incoming, runs)) {
       continue;
     }
     for (const NodeId node : row.incoming) ++receives[node];
