@@ -62,8 +62,26 @@ async function operatorPlacesShards() {
   assert.deepEqual(user.errors, []);
 }
 
+async function listsNameAStoppedShard() {
+  const nodes = await startServers(4, () => ['--shards=2', '--replicas=3']);
+  after(() => Promise.all(nodes.map((node) => node.kill())));
+  nodes.sort((a, b) => a.id - b.id);
+  await nodes[0].cli('cluster', 'place', '0', '1,2,4', '--wait');
+  await nodes[0].cli('cluster', 'place', '1', '2,3,4', '--wait');
+  await Promise.all([nodes[1].kill(), nodes[2].kill()]);
+  const user = await Visitor.arrive(browser, nodes[0].url);
+  await user.sees('no leader for 1 of 2 shards');
+  for (const view of ['schedules', 'batches']) {
+    await user.open('overview');
+    await user.open(view);
+    await user.sees('This list is incomplete, because shard 1 is unavailable');
+  }
+  assert.deepEqual(user.errors, []);
+}
+
 describe('the placement view', () => {
   after(() => Promise.all([browser.close(), ...servers.map((server) => server.kill())]));
 
   it('previews and changes settings, pins and drains, and shows a risk', operatorPlacesShards);
+  it('says which shard a list leaves out', listsNameAStoppedShard);
 });

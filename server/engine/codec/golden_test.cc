@@ -145,6 +145,7 @@ Lines Commands() {
       {"put_settings", {{}, PutSettingsCommand{{1, 2, 3, 4, LogDuration::Seconds(60)}}}},
       {"put_cluster_record", {{}, PutClusterRecordCommand{300, "members"}}},
       {"raise_level", {{}, RaiseLevelCommand{FeatureLevel(2)}}},
+      {"raise_level_to_7", {{}, RaiseLevelCommand{FeatureLevel(7)}}},
       {"raise_level_of_new_cluster", {{}, RaiseLevelCommand{FeatureLevel(3), options.retry}}},
       {"mark_state", {{}, MarkStateCommand{}}},
       {"put_default_retry", {{}, PutDefaultRetryCommand{options.retry}}},
