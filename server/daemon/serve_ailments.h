@@ -6,7 +6,6 @@
 #include <set>
 
 #include "base/types.h"
-#include "proto/holdfast/peer/v1/peer.pb.h"
 #include "server/cluster/cluster_node.h"
 #include "server/cluster/status/cluster_monitor.h"
 #include "server/daemon/serve_node.h"

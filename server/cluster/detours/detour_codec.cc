@@ -58,7 +58,7 @@ std::optional<DetourRequest> DecodeDetourRequest(std::string_view bytes) {
                         ReadDetourId(&in, &request.from_replica) &&
                         ReadDetourId(&in, &request.to) && ReadDetourId(&in, &request.to_replica) &&
                         in.Fixed8(&request.detours_left) &&
-                        ReadDetourEnum(&in, Cargo::kSnapshotAnswer, &request.cargo) &&
+                        ReadDetourEnum(&in, DetourCargo::kSnapshotAnswer, &request.cargo) &&
                         in.Skip(in.remaining(), &request.bytes);
   return is_whole ? std::optional(request) : std::nullopt;
 }

@@ -18,7 +18,7 @@
 namespace holdfast {
 
 // The numbers are on the wire.
-enum class Cargo : uint8_t {
+enum class DetourCargo : uint8_t {
   kProbe = 0,
   kMessages = 1,
   kRequest = 2,
@@ -32,7 +32,7 @@ struct DetourRequest {
   NodeId to = {};
   ReplicaId to_replica = {};
   uint8_t detours_left = 0;  // how many more nodes may pass it on through yet another one
-  Cargo cargo = Cargo::kProbe;
+  DetourCargo cargo = DetourCargo::kProbe;
   std::string_view bytes = {};
 
   bool operator==(const DetourRequest&) const = default;

@@ -88,7 +88,7 @@ void Detours::Heard(Route* route) {
 void Detours::WatchDirect(Route* route) {
   if (route->silent_ticks < 0 || MutantIs(Mutant::kSilentLinkStays)) return;
   if (++route->silent_ticks == kProbeSilenceAfterTicks) {
-    direct_->Forward(route->node, parts_.shard, Wrap(*route, Cargo::kProbe, {}),
+    direct_->Forward(route->node, parts_.shard, Wrap(*route, DetourCargo::kProbe, {}),
                      [this, route](const ForwardResult& result) {
                        // A broken link is reported next, and the relay then takes over.
                        if (result.outcome != ForwardOutcome::kUnknown) Heard(route);
@@ -112,7 +112,7 @@ void Detours::WatchDetour(Route* route) {
   }
   if (route->via_ticks % kProbeDetourEveryTicks != 0) return;
   route->probe_ticks = 0;
-  Carry(route, parts_.shard, Wrap(*route, Cargo::kProbe, {}),
+  Carry(route, parts_.shard, Wrap(*route, DetourCargo::kProbe, {}),
         [this, route, via = route->via](const ForwardResult& result) {
           if (!route->is_detour() || route->via != via) return;
           route->probe_ticks = -1;
@@ -149,7 +149,7 @@ void Detours::TryRelay(Route* route, NodeId via) {
                          : route->via == NodeId() || route->probe_ticks >= kSlowRelayTicks;
     if (is_wanted && RouteTo(via).is_direct) Reroute(route, via);
   };
-  direct_->Forward(via, parts_.shard, Wrap(*route, Cargo::kProbe, {}), answered);
+  direct_->Forward(via, parts_.shard, Wrap(*route, DetourCargo::kProbe, {}), answered);
 }
 
 // `via`: 0 to give up the detour.
@@ -199,7 +199,7 @@ void Detours::OnPeerChange(const PeerChange& change) {
 
 // --- Sending.
 
-std::shared_ptr<const std::string> Detours::Wrap(const Route& route, Cargo cargo,
+std::shared_ptr<const std::string> Detours::Wrap(const Route& route, DetourCargo cargo,
                                                  std::string_view bytes) const {
   return std::make_shared<const std::string>(EncodeDetourRequest(
       {parts_.self, own_replica_, route.node, route.replica, kDetoursOfRelaysMax, cargo, bytes}));
@@ -249,7 +249,7 @@ void Detours::SendByDetour(Route* route, const std::vector<PeerEnvelope>& messag
     }
   }
   for (const auto& [of_shard, bytes] : cargo) {
-    Carry(route, of_shard, Wrap(*route, Cargo::kMessages, bytes),
+    Carry(route, of_shard, Wrap(*route, DetourCargo::kMessages, bytes),
           [this, route, shard = of_shard, size = bytes.size()](const ForwardResult& result) {
             route->message_bytes -= size;
             if (result.outcome != ForwardOutcome::kReplied) OnUnreachable(shard, route->replica);
@@ -261,7 +261,7 @@ void Detours::Forward(NodeId to, ShardId shard, std::shared_ptr<const std::strin
                       ForwardDone done) {
   Route* const route = &RouteTo(to);
   if (route->is_detour())
-    return Carry(route, shard, Wrap(*route, Cargo::kRequest, *request), std::move(done));
+    return Carry(route, shard, Wrap(*route, DetourCargo::kRequest, *request), std::move(done));
   route->silent_ticks = std::max(route->silent_ticks, 0);
   direct_->Forward(to, shard, std::move(request),
                    [this, route, done = std::move(done)](ForwardResult result) mutable {
@@ -274,7 +274,7 @@ void Detours::Forward(NodeId to, ShardId shard, std::shared_ptr<const std::strin
 SnapshotSend Detours::SendSnapshot(NodeId to, SnapshotPart part) {
   Route* const route = &RouteTo(to);
   if (!route->is_detour()) return direct_->SendSnapshot(to, std::move(part));
-  Carry(route, part.shard, Wrap(*route, Cargo::kSnapshotPart, EncodeRelayedPart(part)),
+  Carry(route, part.shard, Wrap(*route, DetourCargo::kSnapshotPart, EncodeRelayedPart(part)),
         [this, to](const ForwardResult& result) {
           if (result.outcome != ForwardOutcome::kReplied)
             parts_.handler->OnSnapshotStream(to, SnapshotStream::kBroken);
@@ -285,7 +285,8 @@ SnapshotSend Detours::SendSnapshot(NodeId to, SnapshotPart part) {
 void Detours::AnswerSnapshot(NodeId to, ShardId shard, std::string answer) {
   Route* const route = &RouteTo(to);
   if (!route->sends_parts_by_detour) return direct_->AnswerSnapshot(to, shard, std::move(answer));
-  Carry(route, shard, Wrap(*route, Cargo::kSnapshotAnswer, answer), [](const ForwardResult&) {});
+  Carry(route, shard, Wrap(*route, DetourCargo::kSnapshotAnswer, answer),
+        [](const ForwardResult&) {});
 }
 
 // --- Receiving.
@@ -315,7 +316,7 @@ void Detours::OnForward(NodeId from, ShardId shard, std::shared_ptr<const std::s
     Relay(*decoded, shard, std::move(request), std::move(reply));
   } else {
     Route* const back = &sender->second;
-    if (!back->is_direct && back->via == NodeId() && decoded->cargo == Cargo::kProbe &&
+    if (!back->is_direct && back->via == NodeId() && decoded->cargo == DetourCargo::kProbe &&
         back->rest_ticks > 0) {
       back->searches = back->rest_ticks = 0;
     }
@@ -343,7 +344,7 @@ void Detours::Relay(DetourRequest request, ShardId shard,
 
 void Detours::Unload(const DetourRequest& request, ShardId shard, ForwardReply reply) {
   PeerHandler* const handler = parts_.handler;
-  if (request.cargo == Cargo::kRequest) {
+  if (request.cargo == DetourCargo::kRequest) {
     const auto bytes = std::make_shared<const std::string>(request.bytes);
     return handler->OnForward(
         request.from, shard, bytes,
@@ -355,14 +356,14 @@ void Detours::Unload(const DetourRequest& request, ShardId shard, ForwardReply r
             }));
   }
   AnswerDetour(std::move(reply), {.outcome = ForwardOutcome::kReplied, .reply = nullptr});
-  if (request.cargo == Cargo::kMessages) {
+  if (request.cargo == DetourCargo::kMessages) {
     if (auto messages = DecodeRelayedMessages(shard, request.bytes))
       handler->OnMessages(request.from, *std::move(messages));
-  } else if (request.cargo == Cargo::kSnapshotPart) {
+  } else if (request.cargo == DetourCargo::kSnapshotPart) {
     RouteTo(request.from).sends_parts_by_detour = true;
     if (auto part = DecodeRelayedPart(shard, request.bytes))
       handler->OnSnapshotPart(request.from, *std::move(part), nullptr);
-  } else if (request.cargo == Cargo::kSnapshotAnswer) {
+  } else if (request.cargo == DetourCargo::kSnapshotAnswer) {
     handler->OnSnapshotAnswer(request.from, shard, std::string(request.bytes));
   }
 }

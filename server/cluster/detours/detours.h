@@ -106,7 +106,7 @@ class Detours final : public PeerLinks, public PeerHandler {
   void Search(Route* route);
   void TryRelay(Route* route, NodeId via);
 
-  std::shared_ptr<const std::string> Wrap(const Route& route, Cargo cargo,
+  std::shared_ptr<const std::string> Wrap(const Route& route, DetourCargo cargo,
                                           std::string_view bytes) const;
   // Sends it by the present route. The result is the target's.
   void Carry(Route* route, ShardId shard, std::shared_ptr<const std::string> wrapped,

@@ -164,7 +164,8 @@ void LeaderClient::FollowRole() {
 // A reserve needs both a commit and a read.
 void LeaderClient::Probe(StallWatch::ProbeDone done) {
   Submission submission;
-  submission.command = EncodeCommand(IdleCommand({options_.shard}, parts_.shard->shard_count()));
+  submission.command =
+      EncodeCommand(IdleCommand({options_.shard}, parts_.shard->queries()->shard_count()));
   submission.done = [this, done = std::move(done)](const ExecuteResult& result) mutable {
     stalls_.NoteCommit(result.status);
     if (!result.status.ok()) return std::move(done)(result.status);
@@ -392,7 +393,7 @@ void LeaderClient::Answered(uint64_t number, uint64_t attempt, ExecuteResult res
     if (call.session != 0) session_used_micros_ = parts_.executor->MonotonicMicros();
     if (is_latest && chains_ == Chains::kMissing) chains_ = Chains::kMissingReady;
     // The reply of another node tells the time only in a placed cluster.
-    if (result.now == LogTime()) result.now = parts_.shard->TimeNow();
+    if (result.now == LogTime()) result.now = parts_.shard->queries()->TimeNow();
     if (!result.outcome.grants.empty()) {
       const int64_t sent = is_latest ? call.sent_micros : call.first_sent_micros;
       AllowForTravel(LogDuration::Micros(parts_.executor->MonotonicMicros() - sent), &result);

@@ -217,8 +217,8 @@ TEST(JobWaits, OutlastsAnElectionButNotALongerLackOfLeaders) {
   const std::vector<std::string> commands = {
       EncodeCommand({.request = {}, .body = DeleteJobCommand{.jobs = {job}}})};
   node.OnLoop([&] {
-    node.log().Replace(raft::EntryType::kCommands,
-                       *BuildEntry(node.shard().TimeNow(), absl::MakeConstSpan(commands)));
+    node.log().Replace(raft::EntryType::kCommands, *BuildEntry(node.shard().queries()->TimeNow(),
+                                                               absl::MakeConstSpan(commands)));
   });
   node.Commit();
   node.events().RunUntilIdle();

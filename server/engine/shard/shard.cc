@@ -334,7 +334,7 @@ void Shard::OnApplied(Applier::Applied applied) {
   for (Proposer::InFlight& entry : lost) {
     GiveBack(source_, std::move(entry), absl::UnavailableError("another leader took over"));
   }
-  const LogTime now = slots.empty() ? LogTime() : TimeNow();
+  const LogTime now = slots.empty() ? LogTime() : leadership_.Now();
   if (!slots.empty()) {
     CHECK_EQ(slots.size(), applied.outcomes.size());
     auto payload = std::make_move_iterator(applied.payloads.begin());

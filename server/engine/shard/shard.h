@@ -150,8 +150,6 @@ class Shard final : public StateMachine {
   ShardQueries* queries() { return &queries_; }
   JobWaits* job_waits() { return &job_waits_; }
   ApplyBarriers* barriers() { return &barriers_; }
-  // Log time now. Where the shard does not lead, an estimate: the clock that its leader follows.
-  LogTime TimeNow() { return leadership_.Now(); }
 
   // Ends all waiting reserves with kNothingReady, and waits for jobs with UNAVAILABLE, and lets no
   // more wait.
@@ -186,7 +184,6 @@ class Shard final : public StateMachine {
   bool leading() const { return leadership_.leading(); }
   // Whether a command of the source was proposed here, and the log has not decided it yet.
   bool HasTicketInFlight() const { return proposer_.HasTicketInFlight(); }
-  uint32_t shard_count() const { return options_.machine.shards; }
   const Machine& machine() const { return *machine_; }
   const Applier& applier() const { return applier_; }
   const AppliedRow& applied() const { return applier_.applied(); }

@@ -66,6 +66,10 @@ class ShardQueries {
                 .overlay = parts.overlay,
                 .applier = parts.applier}) {}
 
+  // Log time now. Where the shard does not lead, an estimate: the clock that its leader follows.
+  LogTime TimeNow() const { return parts_.leadership->Now(); }
+  uint32_t shard_count() const { return parts_.shards; }
+
   // Linearizable, unless the query may be stale. Errors: of ApplyBarriers::AfterBarrier.
   void Ask(Query query, QueryDone done);
   // As Ask, for a placed cluster: UNAVAILABLE if the replica is vacant, or is dropped meanwhile.

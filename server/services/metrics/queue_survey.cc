@@ -73,7 +73,7 @@ QueueSurvey::Slice QueueSurvey::ReadSlice(NodeEngine* engine, ShardId id,
   Slice slice = {.now = {}, .rows = {}, .role = client->role()};
   slice.is_covered = !slice.role.is_placed || slice.role.has_copy || leads;
   if (!slice.is_covered) return slice;
-  slice.now = shard->TimeNow();
+  slice.now = shard->queries()->TimeNow();
   const Machine& machine = shard->machine();
   const HistoryQueries histories(machine);
   for (std::string& name : machine.ListQueues(after, kQueuesPerSlice)) {

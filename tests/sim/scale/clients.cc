@@ -228,7 +228,7 @@ void Clients::JudgeLeases(const ExecuteResult& result) {
     Replica* const leader =
         cluster_->judge(ShardOfQueue(grant.queue, cluster_->shape().shards)).Leader();
     if (leader == nullptr) continue;
-    const int64_t unseen = (leader->shard().TimeNow() - result.TimeOf(i)).micros();
+    const int64_t unseen = (leader->shard().queries()->TimeNow() - result.TimeOf(i)).micros();
     if (unseen < kLeaseTruth && grant.job.due > result.TimeOf(i)) continue;
     world_.Fail("a lease is true when it is sent",
                 absl::StrCat("job ", grant.job.id.value(), " seems to have ",
@@ -307,7 +307,7 @@ void Clients::Settle(Episode* episode, const HeldLease& lease, std::optional<siz
       // may be far behind.
       const ShardId shard = ShardOfQueue(jobs_.story(lease.key).queue, cluster_->shape().shards);
       Replica* const leader = cluster_->judge(shard).Leader();
-      const LogTime now = leader == nullptr ? result.now : leader->shard().TimeNow();
+      const LogTime now = leader == nullptr ? result.now : leader->shard().queries()->TimeNow();
       jobs_.OnSettled(lease, code, std::max(now, result.now));
       if (episode->random.Chance(1, 3)) world_.After(1, [=, this] { LookUp(episode, lease.key); });
       if (!follow_up.has_value()) return;

@@ -7,6 +7,7 @@
 //   cut-PORT    new connections to that port fail. With $HOLDFAST_CUTS, open ones also break
 
 #include <netinet/in.h>
+#include <poll.h>
 #include <pthread.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -32,14 +33,17 @@ bool HasFault(const char* name, unsigned long long number = 0) {
   return exists;
 }
 
+// This is the fault itself, and no wait for something to happen.
+void TakeTime(int milliseconds) { poll(nullptr, 0, milliseconds); }
+
 int FailWith(int error) {
   errno = error;
   return -1;
 }
 
 int SyncWithFaults(long call, int fd) {
-  while (HasFault("hang")) usleep(50'000);
-  if (HasFault("crawl")) usleep(1'500'000);
+  while (HasFault("hang")) TakeTime(50);
+  if (HasFault("crawl")) TakeTime(1500);
   return HasFault("fail") ? FailWith(EIO) : static_cast<int>(syscall(call, fd));
 }
 
@@ -49,7 +53,7 @@ bool IsCut(const sockaddr* address) {
 }
 
 void* BreakConnections(void*) {
-  for (;; usleep(200'000)) {
+  for (;; TakeTime(200)) {
     for (int fd = 0; fd < kWatchedDescriptors; ++fd) {
       sockaddr_storage peer = {};
       socklen_t size = sizeof(peer);

@@ -1878,8 +1878,7 @@ type ListQueuesRequest struct {
 	Order QueueOrder `protobuf:"varint,5,opt,name=order,proto3,enum=holdfast.v1.QueueOrder" json:"order,omitempty"`
 	// Only queues whose names contain this, ignoring case. 0..200 bytes. Empty: all.
 	Search string `protobuf:"bytes,6,opt,name=search,proto3" json:"search,omitempty"`
-	// True: leaves out the queues of shards that are unavailable, and names those in
-	// missing_shards. Default: false, and the call then fails with UNAVAILABLE.
+	// True: leaves out the queues of shards that are unavailable. Default: false, and the call fails.
 	AllowPartial  bool `protobuf:"varint,7,opt,name=allow_partial,json=allowPartial,proto3" json:"allow_partial,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2237,8 +2236,7 @@ type ListBatchesRequest struct {
 	// True: the node answers from its own copy without asking the leader, so the answer may be out of
 	// date. Default: false, and the answer includes everything acknowledged before the call.
 	Stale bool `protobuf:"varint,5,opt,name=stale,proto3" json:"stale,omitempty"`
-	// True: leaves out the batches of shards that are unavailable, and names those in
-	// missing_shards. Default: false, and the call then fails with UNAVAILABLE.
+	// True: leaves out the batches of unavailable shards. Default: false, and the call then fails.
 	AllowPartial  bool `protobuf:"varint,6,opt,name=allow_partial,json=allowPartial,proto3" json:"allow_partial,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -116,7 +116,7 @@ void ForwardServer::HandlePlaced(const ForwardRequest& request, Reply reply) {
       if (!result.status.ok()) {
         chains_.Failed(link, result.status);
       } else if (result.now == LogTime()) {
-        result.now = shard_->TimeNow();
+        result.now = shard_->queries()->TimeNow();
       }
     }
     Answer(std::move(result), std::move(reply), facts);

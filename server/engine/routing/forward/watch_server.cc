@@ -98,7 +98,7 @@ void WatchServer::Woken(NodeId node, const std::string& queue, ReserveId id,
   if (absl::IsResourceExhausted(result.status)) {
     watcher.offers[queue] = 0;
   } else if (result.status.ok() && result.outcome.code == OutcomeCode::kOk && shard_->leading()) {
-    const uint64_t jobs = AvailableJobs(shard_->machine(), queue, shard_->TimeNow());
+    const uint64_t jobs = AvailableJobs(shard_->machine(), queue, shard_->queries()->TimeNow());
     watcher.offers[queue] = static_cast<uint32_t>(std::clamp<uint64_t>(jobs, 1, UINT32_MAX));
   } else {
     // The shard leads no more, drains or stops.
