@@ -69,7 +69,8 @@ ClusterHealth HealthOf(const v1::ClusterView& view) {
   }
   if (!sick.empty()) {
     return {.exit_code = kExitMemberMissing,
-            .text = absl::StrCat("the cluster serves, but ", NodesAre(sick), " on a sick disk")};
+            .text = absl::StrCat("the cluster serves, but ", NodesAre(sick),
+                                 " running on a sick disk")};
   }
   if (!missing.empty()) {
     return {.exit_code = kExitMemberMissing,

@@ -11,6 +11,7 @@
 #include "base/printable.h"
 #include "cli/context.h"
 #include "cli/job_output.h"
+#include "cli/missing_shards.h"
 #include "cli/task_commands.h"
 #include "proto/holdfast/manage/v1/manage.pb.h"
 
@@ -135,6 +136,15 @@ void ShowFailures(CliContext* context, const MonitorArguments& arguments) {
     NoteOmission(
         absl::StrCat(response->omitted_queues(), " more queues have failures: use --queue"));
   }
+  if (!arguments.queue.empty()) return;
+  // The node knows of no failures in a shard that it cannot read.
+  v1::ListQueuesRequest shards;
+  shards.set_page_size(1);
+  shards.set_stale(true);
+  shards.set_allow_partial(true);
+  const auto listed = context->client().Call(&v1::Holdfast::Stub::ListQueues, shards);
+  if (listed.ok()) MissingShards(context).AddFrom(*listed);
+  if (absl::IsUnavailable(listed.status())) context->Fail(listed.status());
 }
 
 }  // namespace

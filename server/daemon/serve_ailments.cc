@@ -33,7 +33,7 @@ void OnSickDisks(ServedNode* node, NodeId changed, const ClusterFacts& facts) {
            is_sick(changed) ? "disk_sick" : "disk_well",
            absl::StrCat("the disk of node ", changed.value(),
                         is_sick(changed) ? " hangs or crawls, so that node hands over its shards"
-                                         : " is well again"),
+                                         : " is no longer reported as sick"),
            {{"member", changed.value()}});
   // A load balancer must never lose most nodes this way.
   const auto sick = static_cast<size_t>(

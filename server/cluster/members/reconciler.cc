@@ -33,6 +33,11 @@ class Planner {
   }
 
   GroupStep Plan() const {
+    // Beside the voter of a lost disk, a new one would only raise the quorum.
+    for (const ReplicaId replica : voters_) {
+      if (replica == status_.id || table_.NodeOf(replica) != NodeId()) continue;
+      return IsLive(Without(replica)) ? Change(ConfigStep::Kind::kRemove, replica) : GroupStep();
+    }
     for (const auto& [node, member] : table_.members) {
       const ReplicaId replica = table_.ReplicaOf(node);
       if (replica == ReplicaId() || member.state == MemberState::kLeaving) continue;

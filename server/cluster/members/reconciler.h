@@ -4,7 +4,8 @@
 //
 // Declarative: each step follows from the table and the group as they are, so that another leader
 // goes on where the last one ended. A step is taken only if a majority of the voters that there
-// will be is up; additions come before removals. A leader that is to go hands over first.
+// will be is up; additions come before removals, except that of a lost disk. A leader that is to go
+// hands over first.
 //
 // Pure. Thread-safety: functions without state.
 

@@ -98,6 +98,8 @@ TEST(Reconciler, AReplacedDiskLeavesBeforeTheNewOneVotes) {
   table.members[NodeId(3)].disk = DiskId();
   EXPECT_EQ(NextStep(Leader({1, 2, 3}), table, Up({1, 2})), Step(Kind::kRemove, 3));
   table.members[NodeId(3)].disk = DiskId(900);
+  // Also if the new disk has joined before the leader has looked.
+  EXPECT_EQ(NextStep(Leader({1, 2, 3}), table, Up({1, 2, 3})), Step(Kind::kRemove, 3));
   const GroupStep step = NextStep(Leader({1, 2}), table, Up({1, 2, 3}));
   ASSERT_TRUE(step.change.has_value());
   EXPECT_EQ(*step.change, (raft::ConfigStep{Kind::kAddLearner, ReplicaId(900)}));

@@ -211,7 +211,9 @@ class Life {
       const Timeline::Gaps idle = cluster_->timeline()->LongestGaps(
           handled, absl::ToUnixMicros(traffic_begin_), NowMicros());
       verdict_.idle.TakeLonger(idle);
-      if (idle.with_majority.length <= LibraryWorkers::kIdleMax) continue;
+      const bool lasts = !options_.faults_library.empty();
+      if (idle.with_majority.length <= (lasts ? kLastingPauseMax : LibraryWorkers::kIdleMax))
+        continue;
       broken(absl::StrCat("one had no job for ", absl::FormatDuration(idle.with_majority.length),
                           " (", idle.with_majority.fault, ")"));
     }

@@ -25,8 +25,6 @@ constexpr char kProgressRule[] = "work goes on beside a fault";
 constexpr absl::Duration kLastsAtLeast = absl::Seconds(30);
 constexpr absl::Duration kChoresBeginAfter = absl::Seconds(12);
 constexpr absl::Duration kChoreWithin = absl::Seconds(60);
-// Far above the goals, so that a busy machine passes. The table shows what was measured.
-constexpr absl::Duration kLastingPauseMax = absl::Seconds(20);
 
 struct Affliction {
   std::set<int> sick = {};  // Clients avoid them, and they count for no majority.
@@ -54,7 +52,7 @@ std::vector<std::string> RunChores(const ClusterOptions& cluster,
                                    const std::vector<std::string>& addresses,
                                    const std::set<uint32_t>& healthy) {
   const auto shards = static_cast<uint32_t>(cluster.shards);
-  const std::string kind = absl::StrCat("chore", NowMicros());
+  const std::string kind = absl::StrCat(kChorePrefix, NowMicros());
   const std::string first = QueueInShard(kind + "a", *healthy.begin(), shards);
   const std::string last = QueueInShard(kind + "b", *healthy.rbegin(), shards);
   const std::string backup = absl::StrCat(cluster.directory, "/", kind);

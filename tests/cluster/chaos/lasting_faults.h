@@ -13,6 +13,11 @@
 namespace holdfast::testing {
 
 inline constexpr char kLastingKind[] = "lasting";
+// The names of the queues and batches that the command line uses begin with this.
+inline constexpr char kChorePrefix[] = "chore";
+// Far above the goals, so that a busy machine passes. The table shows what was measured. It also
+// applies to a worker at a very slow node, which may answer a ping just before it stops again.
+inline constexpr absl::Duration kLastingPauseMax = absl::Seconds(20);
 
 // REQUIRES, to run them: the cluster has a library of faults, and none for power cuts.
 std::vector<Fault> LastingFaults();

@@ -11,6 +11,7 @@
 #include "base/status_macros.h"
 #include "proto/holdfast/manage/v1/manage.pb.h"
 #include "proto/holdfast/v1/holdfast.grpc.pb.h"
+#include "tests/cluster/chaos/lasting_faults.h"
 #include "tests/cluster/chaos/patient_client.h"
 #include "tests/cluster/chaos/travel_log.h"
 #include "tests/cluster/workload.h"
@@ -64,6 +65,7 @@ absl::StatusOr<TravelCensus> TakeTravelCensus(PatientClient* client) {
   do {
     ASSIGN_OR_RETURN(const auto page, client->Call(&v1::Holdfast::Stub::ListBatches, request));
     for (const v1::Batch& batch : page.batches()) {
+      if (batch.name().starts_with(kChorePrefix)) continue;
       census.batches[batch.name()] = {batch.state() == v1::BATCH_STATE_ENDED,
                                       MemberCountsOf(batch)};
     }
