@@ -70,6 +70,7 @@ async function listsNameAStoppedShard() {
   await nodes[0].cli('cluster', 'place', '1', '2,3,4', '--wait');
   await Promise.all([nodes[1].kill(), nodes[2].kill()]);
   const user = await Visitor.arrive(browser, nodes[0].url);
+  await user.open('overview');
   await user.sees('no leader for 1 of 2 shards');
   for (const view of ['schedules', 'batches']) {
     await user.open('overview');

@@ -31,9 +31,10 @@ TEST(LeaderBalancer, ShardsTakeTurnsByNode) {
 TEST(LeaderBalancer, ShardsOfANodeThatIsDownAreSpreadOverTheOthers) {
   std::vector<Candidate> candidates = Three();
   candidates[1].up = false;
+  // The other nodes keep their own shards.
   EXPECT_EQ(PreferredLeader(ShardId(0), candidates), ReplicaId(30));
-  EXPECT_EQ(PreferredLeader(ShardId(1), candidates), ReplicaId(10));
-  EXPECT_EQ(PreferredLeader(ShardId(2), candidates), ReplicaId(30));
+  EXPECT_EQ(PreferredLeader(ShardId(1), candidates), ReplicaId(30));
+  EXPECT_EQ(PreferredLeader(ShardId(2), candidates), ReplicaId(10));
   EXPECT_EQ(PreferredLeader(ShardId(3), candidates), ReplicaId(10));
   for (Candidate& candidate : candidates) candidate.up = false;
   EXPECT_EQ(PreferredLeader(ShardId(0), candidates), ReplicaId());

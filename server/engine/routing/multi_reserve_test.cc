@@ -94,6 +94,7 @@ TEST_F(ReserveInSteps, ServesTheOtherShardsWhileOneIsStopped) {
   const auto until_back = node_.Reserve(WaitingAt({0, 1}));
   node_.events().RunFor(kSecond);
   node_.OnLoop([&] { node_.log(0).Lead(); });
+  node_.events().RunFor(kSecond);  // until the next probe
   EXPECT_EQ(JobsOf(node_.Await(until_back)), std::vector{stranded});
 }
 
@@ -109,13 +110,13 @@ TEST_F(ReserveInSteps, ClaimsNothingAboutAStoppedShard) {
   node_.events().RunFor(4 * kSecond);
   EXPECT_FALSE(waiting.has_value());
   node_.events().RunFor(2 * kSecond);
-  EXPECT_EQ(waiting->status, stopped);
+  EXPECT_EQ(waiting->status.code(), absl::StatusCode::kUnavailable);
 
-  // The stopped shard may have given jobs to an earlier call with this id.
-  Put(1);
+  // A request id does not tie the other shards to the stopped one either.
+  const JobId ready = Put(1);
   ReserveRequest repeatable = From({0, 1}, 1);
   repeatable.request.digest_high = 1;
-  EXPECT_EQ(node_.Await(node_.Reserve(repeatable)).status, stopped);
+  EXPECT_EQ(JobsOf(node_.Await(node_.Reserve(repeatable))), std::vector{ready});
 }
 
 // They came shard by shard.

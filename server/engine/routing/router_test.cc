@@ -322,6 +322,9 @@ TEST_F(Routing, ReserveOverShardsWaitsWhileOneHasNoLeader) {
 TEST_F(Routing, ReserveOverShardsFailsWithAShardThatCannotBeRead) {
   node_.OnLoop([&] { node_.log(1).StopLeading(absl::UnavailableError("cut off")); });
   const auto answer = node_.Reserve(From({0, 1, 2}, 1, absl::Seconds(5)));
+  node_.events().RunFor(4'000'000);
+  EXPECT_FALSE(answer.has_value()) << "the other shards may still get a job";
+  node_.events().RunFor(2'000'000);
   EXPECT_EQ(node_.Await(answer).status.code(), absl::StatusCode::kUnavailable);
 }
 

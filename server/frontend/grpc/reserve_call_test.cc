@@ -181,7 +181,9 @@ TEST_F(ReserveCallTest, WorkTellsItToo) {
   engine_.AnswerReserve("a", Granted(Before(42)));
   v1::WorkResponse response;
   while (response.jobs_size() == 0) ASSERT_TRUE(stream->Read(&response));
-  EXPECT_EQ(response.jobs(0).lease_remaining().seconds(), 42);
+  // The time until the write is taken off.
+  EXPECT_GT(response.jobs(0).lease_remaining().seconds(), 30);
+  EXPECT_LE(response.jobs(0).lease_remaining().seconds(), 42);
   stream->WritesDone();
   while (stream->Read(&response)) {
   }

@@ -125,6 +125,7 @@ void TestCluster::Start(NodeId id) {
 void TestCluster::TellMembers() {
   MembersView view;
   view.version = ++members_version_;
+  view.level = options_.members_level;
   for (const Node& node : nodes_) {
     view.members[node.id] = {.node = node.id, .disk = DiskOf(node.id), .address = node.address};
   }
