@@ -109,9 +109,9 @@ class LastingFaults(unittest.TestCase):
 
     def test_a_full_disk_keeps_results(self):
         full, second, _ = start_faulty(self, 3, shards=1)
-        full.settings["min_free_bytes"] = "500TiB"
-        full.restart()
-        wait_until(lambda: full.events("disk_full") and second.status()["leaders"][0] > 1)
+        full.afflict("full")
+        wait_until(lambda: "disk is full" in full.request("GET", "/readyz")[1])
+        wait_until(lambda: second.status()["leaders"][0] > 1)
         job = second.cli("enqueue", "reports", "x", "--keep-finished", "1h").stdout.strip()
         lease = second.call("Reserve", queues=["reports"])["jobs"][0]["lease"]
         result = {"value": encode("r" * 1000), "format": "RESULT_FORMAT_BYTES"}

@@ -365,6 +365,7 @@ void MultiReserve::AnswerCame(size_t part, ExecuteResult answer, int64_t at_micr
     return;
   }
   // The reserve has gone on without this part.
+  if (absl::IsUnknown(status)) undecided_ = status;
   if (waiting_) EndWaiting();
   if (has_grants) return Reserved();
   progress.is_passed_over = true;
@@ -479,6 +480,8 @@ void MultiReserve::FinishReplayed() {
 
 void MultiReserve::Finish(ExecuteResult result) {
   BeginStep(Phase::kDone);
+  // Any other error would promise that nothing was leased.
+  if (!result.status.ok() && !undecided_.ok()) result = FailedResult(undecided_);
   cancelled_ = true;
   if (Count(&Progress::is_reserving) > 0) EndWaiting();
   std::move(done_)(std::move(result));

@@ -131,6 +131,7 @@ class MultiReserve : public std::enable_shared_from_this<MultiReserve> {
   size_t left_ = 0;               // offers or confirmations that are still to come
   absl::Status status_;           // the first failure to ask
   absl::Status why_passed_over_;  // the first reason, which status_ leaves out
+  absl::Status undecided_;        // UNKNOWN: a shard that was passed over may have leased jobs
   ExecuteResult refusal_;         // the first refusal to wait or to confirm
 };
 

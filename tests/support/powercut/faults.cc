@@ -3,14 +3,17 @@
 //   hang        no sync returns
 //   crawl       each sync takes 1.5 s longer
 //   fail        each sync fails with EIO
+//   full        the disk seems to have only 30 MiB free
 //   bad-INODE   reads of that file fail with EIO
 //   cut-PORT    new connections to that port fail. With $HOLDFAST_CUTS, open ones also break
 
+#include <dlfcn.h>
 #include <netinet/in.h>
 #include <poll.h>
 #include <pthread.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -78,6 +81,13 @@ ssize_t pread(int fd, void* to, size_t size, off_t offset) {
 }
 ssize_t pread64(int fd, void* to, size_t size, off64_t offset) {
   return pread(fd, to, size, offset);
+}
+
+int statvfs(const char* path, struct statvfs* space) noexcept {
+  static const auto kReal = reinterpret_cast<decltype(&statvfs)>(dlsym(RTLD_NEXT, "statvfs"));
+  const int result = kReal(path, space);
+  if (result == 0 && HasFault("full")) space->f_bavail = (30 << 20) / space->f_frsize;
+  return result;
 }
 
 int connect(int fd, const sockaddr* address, socklen_t size) {
