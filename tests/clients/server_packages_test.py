@@ -110,6 +110,10 @@ class PackagesTest(unittest.TestCase):
 
     def test_pip_explains_when_no_wheel_fits(self):
         wheel.build(self.static_program(OTHER_ARCH), None, self.out, version="1.0", arch=OTHER_ARCH)
+        # pip once took the npm packages in the same folder for source packages.
+        npm.merge(npm.build(SHELL, None, self.out, version="1.0", arch=ARCH), self.out,
+                  version="1.0")
+        self.assertIn("(from versions: none)", self.pip("download", code=1))
         wheel.build_notice(self.out, version="1.0")
         self.assertRegex(self.pip("download", code=1), "container.*WSL")
 
@@ -135,14 +139,23 @@ class PackagesTest(unittest.TestCase):
                          "cannot run on Darwin arm64.*container.*WSL")
         other = self.pretend(f"Linux {OTHER_MACHINE}")
         self.assertRegex(self.call(commands / "holdfast", code=1, PATH=other),
-                         f"no program for Linux {OTHER_MACHINE}. Install holdfast-server-1.2.0-rc")
+                         f"no program for Linux {OTHER_MACHINE}. Install npm-holdfast-server-1.2.0")
+
+        (self.folder / "uname").unlink()
+        self.call("cp", "-rL", "node_modules", "copy")
+        self.check_commands(self.folder / "copy/.bin")
+        self.call("rm", "-r", "copy/holdfast-server")
+        self.assertRegex(self.call("copy/.bin/holdfast", code=1),
+                         "no program in .*/copy/holdfast-server. This launcher needs the rest")
 
     def test_merged_package_picks_the_machines_program(self):
         foreign = self.static_program(OTHER_ARCH)
-        parts = [*npm.build(SHELL, ECHO, self.out, version="1.0", arch=ARCH),
-                 *npm.build(foreign, foreign, self.out, version="1.0", arch=OTHER_ARCH)]
+        parts = [*npm.build(SHELL, ECHO, self.out, version="1.0", arch=ARCH, licences=b"terms"),
+                 *npm.build(foreign, foreign, self.out, version="1.0", arch=OTHER_ARCH,
+                            licences=b"terms")]
         self.call("tar", "-xf", npm.merge(parts, self.out, version="1.0"))
         self.check_commands(self.folder / "package/bin")
+        self.assertEqual((self.folder / "package/THIRD-PARTY-NOTICES.txt").read_text(), "terms")
         (program,) = (path for path in self.folder.glob("package/linux-*/holdfast")
                       if path.read_bytes() == foreign.read_bytes())
         program.write_text("#!/bin/sh\necho the other\n")

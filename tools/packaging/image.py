@@ -10,7 +10,7 @@ import tempfile
 import time
 from typing import Any
 
-from tools.packaging import elf
+from tools.packaging import elf, notices
 from tools.packaging.archives import write_tar
 from tools.packaging.layout import ROOT, Programs, build_time, put
 
@@ -66,7 +66,7 @@ def configuration(containerfile: str) -> dict[str, Any]:
 
 
 def container_root(programs: Programs, out: pathlib.Path, *, cas: bytes) -> pathlib.Path:
-    """A root filesystem: the programs, the PEM bundle `cas`, and an empty data directory.
+    """A root filesystem: the programs, their notices, the PEM bundle `cas`, and a data directory.
 
     A dynamic binary also gets the libraries that it loads on this machine.
     """
@@ -81,6 +81,7 @@ def container_root(programs: Programs, out: pathlib.Path, *, cas: bytes) -> path
         root = pathlib.Path(scratch)
         for name, file in files.items():
             put(root / name, file.read_bytes(), 0o755)
+        put(root / "usr/share/doc/holdfast" / notices.NAME, programs.notices)
         if cas:
             put(root / CA_BUNDLE.relative_to("/"), cas)
         (root / _DATA).mkdir(mode=0o700, parents=True)

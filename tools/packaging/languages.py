@@ -12,7 +12,7 @@ import subprocess
 import sys
 import tempfile
 
-from tools.packaging import layout, npm, server_package, versions, wheel
+from tools.packaging import layout, npm, versions, wheel
 
 _BUILD_TIMEOUT_S = 1800
 # Leftovers of earlier builds would end up in the packages.
@@ -51,7 +51,7 @@ def complete(out: pathlib.Path, *, version: str) -> list[pathlib.Path]:
     Raises ValueError if `out` has no npm package of that version, and SubprocessError or OSError
     if a library does not build.
     """
-    parts = sorted(out.glob(f"{server_package.NAME}-{versions.for_npm(version)}-linux-*.tgz"))
+    parts = sorted(out.glob(f"{npm.FILE_STEM}-{versions.for_npm(version)}-linux-*.tgz"))
     return [npm.merge(parts, out, version=version), wheel.build_notice(out, version=version),
             *build_libraries(out)]
 

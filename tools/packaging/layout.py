@@ -9,7 +9,7 @@ import pathlib
 import time
 from typing import Any
 
-from tools.packaging import completion, elf, manual, relay
+from tools.packaging import completion, elf, manual, notices, relay
 from tools.packaging.commands import Command, read_commands
 
 ROOT = pathlib.Path(__file__).absolute().parent.parent.parent
@@ -59,6 +59,11 @@ class Programs:
             bill["components"] += relay.components(self.relay)
         return bill
 
+    @functools.cached_property
+    def notices(self) -> bytes:
+        """The licence texts of the libraries in the bill of materials."""
+        return notices.collect(self.bill_of_materials["components"])
+
 
 def _manual_pages(programs: Programs) -> dict[str, bytes]:
     version = version_of(programs.binary)
@@ -82,6 +87,7 @@ def install(programs: Programs, folder: pathlib.Path, prefix: pathlib.Path) -> N
         "share/bash-completion/completions/holdfast": completion.bash(commands).encode(),
         "share/doc/holdfast/holdfast.cdx.json":
             json.dumps(programs.bill_of_materials, indent=2).encode() + b"\n",
+        f"share/doc/holdfast/{notices.NAME}": programs.notices,
         "share/fish/vendor_completions.d/holdfast.fish": completion.fish(commands).encode(),
         "share/holdfast/holdfast.conf": (TEMPLATES / "holdfast.conf").read_bytes(),
         **_manual_pages(programs),

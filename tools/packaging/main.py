@@ -115,7 +115,8 @@ def _package(options: argparse.Namespace) -> None:
     ]
     for name, build in {"wheel": wheel.build, "npm package": npm.build}.items():
         try:
-            files += build(programs.binary, programs.relay, out, version=version, arch=arch)
+            files += build(programs.binary, programs.relay, out, version=version, arch=arch,
+                           licences=programs.notices)
         except ValueError as error:
             _warn(f"there is no {name}: {error}")
     _put_checksums(out, files)

@@ -12,7 +12,7 @@ import stat
 import time
 import zipfile
 
-from tools.packaging import elf, layout, server_package, versions
+from tools.packaging import elf, layout, notices, server_package, versions
 
 _STEM = server_package.NAME.replace("-", "_")
 # A static program needs no C library. These are the oldest tags that both architectures have.
@@ -60,9 +60,10 @@ def _zip(files: dict[str, bytes]) -> bytes:
 
 
 def build(
-    binary: pathlib.Path, relay: pathlib.Path | None, out: pathlib.Path, *, version: str, arch: str
+    binary: pathlib.Path, relay: pathlib.Path | None, out: pathlib.Path, *, version: str, arch: str,
+    licences: bytes = b"",
 ) -> list[pathlib.Path]:
-    """Writes the wheel for `arch` into `out`, and returns it.
+    """Writes the wheel for `arch` into `out`, and returns it. `licences` is the notices file.
 
     If a program is dynamic, the wheel gets the plain tag `linux`, which promises nothing about
     other systems. Raises ValueError for a program of another architecture.
@@ -75,6 +76,7 @@ def build(
     stem = f"{_STEM}-{version}"
     files = {f"{stem}.data/scripts/{name}": file.read_bytes() for name, file in programs.items()}
     files[f"{stem}.dist-info/METADATA"] = _metadata(version)
+    files[f"{stem}.dist-info/{notices.NAME}"] = licences
     files[f"{stem}.dist-info/WHEEL"] = (
         "Wheel-Version: 1.0\nGenerator: holdfast\nRoot-Is-Purelib: false\n"
         + "".join(f"Tag: py3-none-{platform}\n" for platform in platforms)).encode()

@@ -22,14 +22,14 @@ def _files_for(arch: str, version: str) -> dict[str, str]:
         f"holdfast-rootfs{suffix}.tar": f"the image's filesystem, {arch}",
         # Only a static binary gets this platform.
         f"holdfast_server-{version}-*musllinux*_{machine}.whl": f"server for pip, {arch}",
-        f"holdfast-server-{version}-linux-{cpu}.tgz": f"server for npm, {arch}",
+        f"npm-holdfast-server-{version}-linux-{cpu}.tgz": f"server for npm, {arch}",
     }
 
 
 def _shared_files(version: str) -> dict[str, str]:
     """The same for tools/releasing/libraries."""
     return {
-        f"holdfast-server-{version}.tgz": "server for npm, both architectures",
+        f"npm-holdfast-server-{version}.tgz": "server for npm, both architectures",
         f"holdfast_server-{version}.tar.gz": "pip's error message for macOS and Windows",
         f"holdfast_queue-{version}-py3-none-any.whl": "library for Python and Django",
         f"holdfast-{version}.tgz": "library for Node.js",

@@ -39,10 +39,11 @@ echo '{"components": [{"name": "openssl", "version": "3-'$arch'"}]}' \\
 cd "$out" && tar -czf holdfast-$v-linux-$machine.tar.gz -C "$files" top
 touch SHA256SUMS holdfast_${v}_$arch.deb holdfast-$v-$arch.oci.tar holdfast-rootfs$suffix.tar \\
   holdfast_server-$v-py3-none-${PLATFORM:-musllinux_1_1}_$machine.whl \\
-  holdfast-server-$v-linux-$cpu.tgz $EXTRA
+  npm-holdfast-server-$v-linux-$cpu.tgz $EXTRA
 """
 LIBRARIES = """#!/bin/bash
-cd "$2" && touch holdfast{,-server,-chart}-$1.tgz holdfast{_server,-go}-$1.tar.gz \\
+cd "$2" && touch holdfast{,-chart}-$1.tgz holdfast{_server,-go}-$1.tar.gz \\
+  npm-holdfast-server-$1.tgz \\
   holdfast_queue-$1-py3-none-any.whl holdfast-client-$1.{jar,pom} holdfast-$1-source.tar.gz
 """
 
@@ -116,6 +117,14 @@ class ReleaseTest(unittest.TestCase):
             self.assertIn(text, notes)
         self.assertNotRegex(notes, "Old|skipped|UNCHECKED")
         self.assertIn("exists", self.run_tool([], {}).stderr)
+
+    def test_release_has_the_file_that_each_starter_installs(self):
+        folder = self.release("--quick")
+        starters = list(REPOSITORY.glob("cli/init/starters/*/NEXT_STEPS"))
+        self.assertTrue(starters)
+        for steps in starters:
+            (name,) = re.findall(r"RELEASE/(\S+)", steps.read_text())
+            self.assertTrue((folder / name.replace("@VERSION@", VERSION)).exists(), name)
 
     def test_each_shortcut_marks_the_folder_and_the_notes(self):
         (self.scratch / "mine").write_text("given")

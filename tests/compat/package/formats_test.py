@@ -7,6 +7,7 @@ import os
 import pathlib
 import tarfile
 import unittest
+import zipfile
 
 from tests.harness.process import run, temporary_folder
 from tools.packaging import elf, image
@@ -28,6 +29,7 @@ ARCHIVES = {"amd64": "holdfast-1.2.3-linux-x86_64.tar.gz",
             "arm64": "holdfast-1.2.3-linux-aarch64.tar.gz"}
 ROOTS = {"amd64": "holdfast-rootfs.tar", "arm64": "holdfast-rootfs-arm64.tar"}
 BUNDLE = "etc/ssl/certs/ca-certificates.crt"
+NOTICES = "THIRD-PARTY-NOTICES.txt"
 
 
 def contents(archive):
@@ -92,8 +94,21 @@ class Formats(unittest.TestCase):
             self.assertEqual(fields, ["Version: 1.2.3", f"Architecture: {arch}",
                                       "Depends: ca-certificates, passwd",
                                       "Static-Built-Using: zlib (= 1)"])
-            self.assertCountEqual(contents(rootfs),
-                                  [BUNDLE, "usr/bin/holdfast", "usr/bin/holdfast-relay"])
+            self.assertCountEqual(contents(rootfs), [BUNDLE, "usr/bin/holdfast",
+                                  "usr/bin/holdfast-relay", f"usr/share/doc/holdfast/{NOTICES}"])
+
+    def test_each_package_has_the_notices_of_the_linked_libraries(self):
+        deb, archive, rootfs, _, wheel, npm = self.printed["arm64"]
+        path = f"share/doc/holdfast/{NOTICES}"
+        text = contents(rootfs)[f"usr/{path}"]
+        self.assertIn(pathlib.Path("/usr/share/doc/zlib1g/copyright").read_bytes(), text)
+        self.assertIn(b"not included. See the source of pkg:golang/github.com/jackc/pgx", text)
+        run("dpkg-deb", "--extract", deb, self.folder / "notices")
+        with zipfile.ZipFile(wheel) as files:
+            self.assertEqual(files.read(f"holdfast_server-1.2.3.dist-info/{NOTICES}"), text)
+        self.assertEqual((self.folder / "notices/usr" / path).read_bytes(), text)
+        self.assertEqual(contents(archive)[f"holdfast-1.2.3/{path}"], text)
+        self.assertEqual(contents(npm)[f"package/{NOTICES}"], text)
 
     def test_bill_of_materials_includes_the_relays_modules(self):
         files = contents(self.out / ARCHIVES["arm64"])

@@ -12,6 +12,7 @@ import tempfile
 import unittest
 
 HOLDFAST = os.path.abspath(sys.argv.pop(1))
+NOTICES = "THIRD-PARTY-NOTICES.txt"
 
 
 def output(*command, code=0, **options):
@@ -85,6 +86,13 @@ class PackageTest(unittest.TestCase):
         listed = output(self.binary, "version", "--libraries").splitlines()[1:]
         self.assertEqual(dict(map(str.split, listed)), versions)
 
+    def test_notices_have_every_library_and_the_licences_that_they_cite(self):
+        text = (self.share / "doc/holdfast" / NOTICES).read_text(encoding="utf-8")
+        self.assertFalse("The text is not included" in text)
+        for file in ("doc/libc6/copyright", "doc/libssl-dev/copyright", "common-licenses/LGPL-2.1",
+                     "common-licenses/Apache-2.0"):
+            self.assertTrue(pathlib.Path("/usr/share", file).read_text("utf-8") in text, file)
+
     def test_installed_unit_is_valid_and_hardened(self):
         output("tools/install", "--binary", self.binary, "--no-relay", "~/my 100% prefix/")
         unit = self.folder / "my 100% prefix/lib/systemd/system/holdfast.service"
@@ -146,7 +154,7 @@ class PackageTest(unittest.TestCase):
         libraries = re.findall(r"NEEDED +(\S+)", output("objdump", "-p", self.binary))
         with tarfile.open(self.rootfs) as tar:
             self.assertCountEqual([os.path.basename(entry.name) for entry in tar if entry.isfile()],
-                                  ["holdfast", "ca-certificates.crt", *libraries])
+                                  ["holdfast", "ca-certificates.crt", NOTICES, *libraries])
             owner = tar.getmember("var/lib/holdfast").uid
         self.assertIn(f"USER {owner}:", pathlib.Path("deploy/container/Containerfile").read_text())
         root = self.folder / "container"
