@@ -13,6 +13,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "base/printable.h"
 #include "cli/init/starters.h"
 
@@ -38,6 +39,16 @@ absl::Status CreateStarterFile(const std::filesystem::path& path, const char* te
   return StarterError(path, error);
 }
 
+// `text` has three paragraphs: the install from packages, the install from a clone, and the run.
+void PrintNextSteps(const char* text) {
+  const std::vector<std::string> steps = absl::StrSplit(text, "\n\n");
+  std::printf(
+      "In the project's folder, install the library from RELEASE, the folder of a Holdfast "
+      "release:\n\n%s\n\nOr install it from CLONE, a clone of Holdfast:\n\n%s\n\n"
+      "Start a node with `holdfast serve`, unless one is running. Then run:\n\n%s",
+      steps.at(0).c_str(), steps.at(1).c_str(), steps.at(2).c_str());
+}
+
 // Writes all files or none.
 absl::Status WriteStarter(std::string_view language, const std::filesystem::path& folder) {
   std::vector<std::string> written;
@@ -54,10 +65,8 @@ absl::Status WriteStarter(std::string_view language, const std::filesystem::path
       return status;
     }
   }
-  std::printf(
-      "Wrote %s.\n\nStart a cluster with CLONE/tools/run, where CLONE is your clone of "
-      "Holdfast.\nThen run these commands in the project's folder:\n\n%s",
-      Printable(absl::StrJoin(written, ", ")).c_str(), next_steps);
+  std::printf("Wrote %s.\n\n", Printable(absl::StrJoin(written, ", ")).c_str());
+  PrintNextSteps(next_steps);
   return absl::OkStatus();
 }
 

@@ -26,6 +26,12 @@ def commands(text: str) -> list[str]:
     return [textwrap.dedent(block) for block in re.findall(r"\n\n((?: {4}.*\n)+)", prose)]
 
 
+def starter_steps(printed: str) -> list[str]:
+    """The commands that `holdfast init` prints for a clone: the install, and then the run."""
+    _, from_clone, run = re.findall(r"(?m)(?:^  .+\n?)+", printed)
+    return textwrap.dedent(from_clone + run).splitlines()
+
+
 def shell(script: str, folder: pathlib.Path, environment: Mapping[str, str] | None = None) -> None:
     """Runs a block of commands, and shows their output only if one fails."""
     done = subprocess.run(

@@ -2,6 +2,7 @@
 
 import os
 import pathlib
+import re
 import subprocess
 
 from tests.clients.cluster import Cluster
@@ -11,7 +12,8 @@ from tests.clients.pages import PATIENCE_S, expect_mail
 def check_starter(holdfast: str, language: str, interpreter: str, folder: pathlib.Path) -> None:
     """`folder` must not exist, and programs in it must find the package."""
     init = [holdfast, "init", language, "--dir", str(folder)]
-    subprocess.run(init, check=True)
+    printed = subprocess.check_output(init, text=True)
+    assert re.search(r"(?s)RELEASE/holdfast\w*-\d.*CLONE/.*holdfast serve", printed), printed
     producer, worker = sorted(folder.iterdir())
     with Cluster(holdfast, nodes=1) as cluster:
         environment = {**os.environ, "HOLDFAST_ENDPOINT": cluster.endpoints}
