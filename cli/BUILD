@@ -16,6 +16,7 @@ holdfast_package(
         "batch_enqueuer.*",
         "child_process.*",
         "credential_flags.*",
+        "default_roots.*",
         "job_line.*",
         "line_jobs.*",
         "main.cc",
@@ -93,6 +94,7 @@ holdfast_library(
         "//base:pure",
         "//client",
         "//proto/holdfast/v1",
+        "//server/services/schedule:time_zones",
         "@absl",
         "@nlohmann_json//:json",
     ],
@@ -101,14 +103,20 @@ holdfast_library(
 # Separate, because //cli/bench uses it too.
 holdfast_library(
     name = "credential_flags",
-    srcs = ["credential_flags.cc"],
+    srcs = [
+        "credential_flags.cc",
+        "default_roots.cc",
+        "default_roots.h",
+    ],
     hdrs = ["credential_flags.h"],
     unit = "cold",
     deps = [
         "//base",
         "//client",
+        "//server/net/tls:system_roots",
         "@absl",
         "@cli11",
+        "@grpc//:grpc++",
     ],
 )
 

@@ -2,7 +2,9 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdlib>
 #include <ctime>
+#include <fstream>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -16,6 +18,7 @@
 #include "absl/time/time.h"
 #include "base/printable.h"
 #include "base/status_macros.h"
+#include "server/services/schedule/time_zones.h"
 
 namespace holdfast {
 namespace {
@@ -71,8 +74,33 @@ absl::StatusOr<absl::Time> TimeOfUnixNumber(double seconds) {
   return absl::UnixEpoch() + absl::Trunc(absl::Seconds(seconds), absl::Microseconds(1));
 }
 
-// Uses mktime, because Abseil takes a rule in TZ, such as "JST-9", for UTC.
-absl::StatusOr<absl::Time> TimeOfLocalClock(absl::CivilSecond civil) {
+// Whether TZ names a file that the C library can read.
+bool IsZoneFile(const std::string& zone) {
+  const char* const folder = std::getenv("TZDIR");
+  const std::string prefix = folder == nullptr || *folder == '\0' ? "/usr/share/zoneinfo" : folder;
+  std::string magic(4, '\0');
+  std::ifstream(zone.starts_with('/') ? zone : prefix + "/" + zone).read(magic.data(), 4);
+  return magic == "TZif";
+}
+
+// Whether TZ begins like a POSIX rule: a name and an offset, such as "JST-9" or "<+03>-3".
+bool IsZoneRule(std::string_view zone) {
+  const size_t name_size =
+      zone.starts_with('<')
+          ? zone.find('>') + 1
+          : static_cast<size_t>(std::ranges::find_if_not(zone, absl::ascii_isalpha) - zone.begin());
+  TimeScanner offset(zone.substr(name_size));
+  if (!offset.Take("+")) offset.Take("-");
+  return name_size >= 3 && offset.AtDigit();
+}
+
+absl::Status SkippedLocalTime() {
+  return absl::InvalidArgumentError(
+      "the local clocks skip it when they go forward; give another time, or add an offset");
+}
+
+// Uses mktime, because Abseil takes a rule in TZ for UTC.
+absl::StatusOr<absl::Time> TimeOfSystemClock(absl::CivilSecond civil) {
   std::optional<std::time_t> first;
   for (const int is_dst : {-1, 0, 1}) {
     std::tm fields = absl::ToTM(absl::FromCivil(civil, absl::UTCTimeZone()), absl::UTCTimeZone());
@@ -84,8 +112,24 @@ absl::StatusOr<absl::Time> TimeOfLocalClock(absl::CivilSecond civil) {
     if (shown == civil) first = std::min(first.value_or(time), time);
   }
   if (first.has_value()) return absl::FromTimeT(*first);
-  return absl::InvalidArgumentError(
-      "the local clocks skip it when they go forward; give another time, or add an offset");
+  return SkippedLocalTime();
+}
+
+// The C library silently takes a zone that it cannot find for UTC, so it gets only those it knows.
+absl::StatusOr<absl::Time> TimeOfLocalClock(absl::CivilSecond civil) {
+  const char* const variable = std::getenv("TZ");
+  std::string zone = variable == nullptr ? "" : variable;
+  if (zone.starts_with(':')) zone.erase(0, 1);
+  // A machine without /etc/localtime uses UTC.
+  if (zone.empty() || zone == "/etc/localtime" || IsZoneFile(zone)) return TimeOfSystemClock(civil);
+  if (const std::optional<NamedTimeZone> built_in = FindTimeZone(zone)) {
+    const absl::TimeZone::TimeInfo time = built_in->rules.At(civil);
+    if (time.kind == absl::TimeZone::TimeInfo::SKIPPED) return SkippedLocalTime();
+    return time.pre;
+  }
+  if (IsZoneRule(zone)) return TimeOfSystemClock(civil);
+  return absl::InvalidArgumentError("TZ names the unknown time zone '" + Printable(zone) +
+                                    "'; set it to one such as Europe/Berlin, or add an offset");
 }
 
 absl::StatusOr<absl::Duration> TakeUtcOffset(TimeScanner* scanner) {

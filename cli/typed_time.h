@@ -6,7 +6,8 @@
 //   1806136200, @1806136200       Unix seconds
 //   now
 //
-// A local time that occurs twice, when the clocks go back, means the first.
+// A local time that occurs twice, when the clocks go back, means the first. If the machine has no
+// file for the zone in TZ, the built-in rules apply. An unknown zone is an error.
 //
 // Thread-safety: functions without state.
 

@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <cstdio>
+#include <cstdlib>
 #include <random>
 #include <string>
 #include <utility>
@@ -43,6 +44,43 @@ TEST(TypedTime, ErrorNamesTheCause) {
   for (const auto& [text, cause] : cases) {
     const std::string message(ParseTypedTime(text).status().message());
     EXPECT_NE(message.find(cause), std::string::npos) << text << ": " << message;
+  }
+}
+
+// The C library took such zones for UTC, without an error.
+class TypedTimeWithoutZoneFiles : public testing::Test {
+ protected:
+  void SetUp() override { setenv("TZDIR", "/nonexistent", /*replace=*/1); }
+  void TearDown() override {
+    unsetenv("TZDIR");
+    unsetenv("TZ");
+  }
+  // The time in UTC, or the error.
+  static std::string InZone(const char* zone, const std::string& text) {
+    setenv("TZ", zone, /*replace=*/1);
+    const absl::StatusOr<absl::Time> time = ParseTypedTime(text);
+    return time.ok() ? absl::FormatTime("%H:%M", *time, absl::UTCTimeZone())
+                     : std::string(time.status().message());
+  }
+};
+
+TEST_F(TypedTimeWithoutZoneFiles, NamesAndRulesApply) {
+  for (const char* zone : {"Europe/Berlin", ":Europe/Berlin", "CET-1CEST,M3.5.0,M10.5.0/3"}) {
+    EXPECT_EQ(InZone(zone, "2027-07-01 09:30"), "07:30") << zone;
+    EXPECT_EQ(InZone(zone, "2027-10-31 02:30"), "00:30") << zone;
+    EXPECT_NE(InZone(zone, "2027-03-28 02:30").find("skip"), std::string::npos) << zone;
+  }
+  EXPECT_EQ(InZone("<+03>-3", "2027-07-01 09:30"), "06:30");
+  for (const char* zone : {"", "UTC", ":UTC", "UTC0"}) {
+    EXPECT_EQ(InZone(zone, "2027-07-01 09:30"), "09:30") << zone;
+  }
+}
+
+TEST_F(TypedTimeWithoutZoneFiles, UnknownZoneFailsOnlyLocalTimes) {
+  for (const std::string zone : {"Europe/Berln", "JST", "+02:00", "<+03", "/nonexistent/zone"}) {
+    const std::string message = InZone(zone.c_str(), "2027-07-01 09:30");
+    EXPECT_NE(message.find("unknown time zone '" + zone + "'"), std::string::npos) << message;
+    EXPECT_EQ(InZone(zone.c_str(), "2027-07-01 09:30+01:00"), "08:30") << zone;
   }
 }
 

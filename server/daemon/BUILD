@@ -55,6 +55,7 @@ holdfast_package(
         "//server/services/push/rpc",
         "//server/services/schedule",
         "//server/services/schedule:ticking",
+        "//server/services/schedule:time_zones",
         "//server/services/support",
         "//storage",
         "//storage/log",

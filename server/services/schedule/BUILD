@@ -25,6 +25,7 @@ holdfast_package(
     unit = "services",
     deps = [
         ":ticking",
+        ":time_zones",
         "//base",
         "//base:pure",
         "//proto/holdfast/schedule/v1:schedule",
@@ -48,10 +49,8 @@ holdfast_library(
         "cron_field.cc",
         "doubtful_schedules.cc",
         "schedule_spec.cc",
-        "system_zones.cc",
         "tick_plan.cc",
         "ticker.cc",
-        "time_zones.cc",
         "timetable.cc",
     ],
     hdrs = [
@@ -60,15 +59,13 @@ holdfast_library(
         "cron_field.h",
         "doubtful_schedules.h",
         "schedule_spec.h",
-        "system_zones.h",
         "tick_plan.h",
         "ticker.h",
-        "time_zones.h",
         "timetable.h",
     ],
     unit = "services",
     deps = [
-        ":zone_data",
+        ":time_zones",
         "//base",
         "//base:pure",
         "//queue",
@@ -76,6 +73,25 @@ holdfast_library(
         "//server/engine/codec",
         "//server/engine/shard",
         "//server/engine/shard/pacing",
+        "@absl",
+    ],
+)
+
+# Separate, because the command line uses it too.
+holdfast_library(
+    name = "time_zones",
+    srcs = [
+        "system_zones.cc",
+        "time_zones.cc",
+    ],
+    hdrs = [
+        "system_zones.h",
+        "time_zones.h",
+    ],
+    unit = "services",
+    deps = [
+        ":zone_data",
+        "//base",
         "@absl",
     ],
 )
@@ -103,6 +119,7 @@ holdfast_fuzz_test(
     corpus = "testdata/corpus",
     deps = [
         ":ticking",
+        ":time_zones",
         "//base:pure",
     ],
 )

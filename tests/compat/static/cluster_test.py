@@ -8,17 +8,25 @@ import subprocess
 import unittest
 from typing import Any
 
+from tests.api.push.receiver import Authority, Receiver
 from tests.compat.static.root import Root
 from tests.harness.name_server import NameServer
+from tests.harness.ports import HOST
 from tests.harness.process import Process, ProcessFailed, run
 
 HOSTS = {1: "one", 2: "two", 3: "three"}
 CA_BUNDLES = {
-    "Debian and Alpine": "/etc/ssl/certs/ca-certificates.crt",
+    "Debian": "/etc/ssl/certs/ca-certificates.crt",
     "Fedora and RHEL": "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem",
+    "older RHEL": "/etc/pki/tls/certs/ca-bundle.crt",
     "SUSE": "/etc/ssl/ca-bundle.pem",
+    "Alpine": "/etc/ssl/cert.pem",
 }
 KATHMANDU = datetime.timezone(datetime.timedelta(hours=5, minutes=45))
+
+
+def has_received(receiver: Receiver, body: str) -> bool:
+    return any(push.body.decode() == body for push in receiver.pushes)
 
 
 class EmptyRoot(unittest.TestCase):
@@ -35,13 +43,13 @@ class EmptyRoot(unittest.TestCase):
     def ask(self, host: str, *arguments: object, **options: Any) -> Any:
         return self.holdfast(*arguments, f"--endpoint={host}:7400", "--ca=/tls/ca.pem", **options)
 
-    def start_nodes(self, hosts: dict[int, str]) -> list[Process]:
-        self.holdfast("cert", "create", "--dir=/tls",
+    def start_nodes(self, hosts: dict[int, str], *flags: str) -> list[Process]:
+        self.holdfast("cert", "create", "--dir=/tls", "--replace",
                       *(f"--node={node}={host}" for node, host in hosts.items()))
         members = ",".join(f"{node}={host}:7400" for node, host in hosts.items())
         nodes = [self.root.start(
             "serve", f"--listen={host}:7400", f"--data-dir=/{host}", "--tls-dir=/tls", "--shards=1",
-            "--listen-beanstalk=none", "--listen-http=none",
+            "--listen-beanstalk=none", "--listen-http=none", *flags,
             *([f"--node-id={node}", f"--initial-cluster={members}"] if len(hosts) > 1 else []))
             for node, host in hosts.items()]
         for node, host in zip(nodes, hosts.values(), strict=True):
@@ -96,9 +104,43 @@ class EmptyRoot(unittest.TestCase):
     def test_commands_find_the_ca_bundle_of_each_distribution(self) -> None:
         self.start_nodes({1: "one"})
         health = ("health", "--endpoint=one:7400", "--tls")
-        self.assertNotEqual(self.holdfast(*health, "--timeout=1s", codes=range(128)).returncode, 0)
+        self.assertRegex(self.holdfast(*health, codes=[2]).stderr,
+                         r"\Aholdfast: .* no CA certificates in /etc/ssl/certs.*--ca FILE.*\n\Z")
         for system, bundle in CA_BUNDLES.items():
             with self.subTest(system):
                 self.root.write(bundle, (self.root.path / "tls/ca.pem").read_text())
                 self.holdfast(*health)
                 (self.root.path / bundle.lstrip("/")).unlink()
+
+    def test_commands_take_cas_from_the_environment(self) -> None:
+        self.start_nodes({1: "one"})
+        ours = (self.root.path / "tls/ca.pem").read_text()
+        other = Authority(self.root.path, "other").file.read_text()
+
+        def health(variable: str, code: int = 0) -> None:
+            command = self.root.command("/holdfast", "health", "--endpoint=one:7400", "--tls",
+                                        *(["--timeout=1s"] if code else []))
+            run(*command[:2], variable, *command[2:], codes=[code])
+
+        self.root.write("/cas/ours.crt", ours)
+        self.root.write(CA_BUNDLES["Debian"], other)
+        health("SSL_CERT_FILE=/other.pem", code=4)
+        health("SSL_CERT_FILE=/cas/ours.crt")
+        health("SSL_CERT_DIR=/missing:/cas")
+        health("GRPC_DEFAULT_SSL_ROOTS_FILE_PATH=/cas/ours.crt")
+        # OpenSSL's variable adds to the system's CAs, and gRPC's replaces them.
+        self.root.write(CA_BUNDLES["Debian"], ours)
+        health("SSL_CERT_FILE=/other.pem")
+        health("GRPC_DEFAULT_SSL_ROOTS_FILE_PATH=/other.pem", code=4)
+
+    def test_pushes_find_the_ca_bundle_of_each_distribution(self) -> None:
+        authority = Authority(self.root.path, "public")
+        receiver = Receiver(self, certificate=authority.issue(HOST))
+        for number, (system, bundle) in enumerate(CA_BUNDLES.items()):
+            self.root.write(bundle, authority.file.read_text())
+            (node,) = self.start_nodes({1: "one"}, f"--push-allow={HOST}")
+            self.ask("one", "queue", "set", f"q{number}", f"--push={receiver.url()}")
+            self.ask("one", "enqueue", f"q{number}", system)
+            node.wait_until(functools.partial(has_received, receiver, system), f"{system}'s push")
+            node.stop()
+            (self.root.path / bundle.lstrip("/")).unlink()

@@ -23,6 +23,7 @@ holdfast_package(
         "//server/engine/codec",
         "//server/net",
         "//server/net/tls",
+        "//server/net/tls:system_roots",
         "//server/services/push",
         "@absl",
         "@curl",

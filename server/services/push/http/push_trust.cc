@@ -5,35 +5,17 @@
 #include <openssl/x509v3.h>
 
 #include <cstddef>
-#include <cstdlib>
 
 #include "base/check.h"
+#include "server/net/tls/system_roots.h"
 
 namespace holdfast {
 namespace {
 
-// OpenSSL is linked statically, and knows only Debian's place.
-constexpr const char* kSystemRootFiles[] = {
-    "/etc/ssl/certs/ca-certificates.crt",                 // Debian, Ubuntu, Arch, Alpine
-    "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem",  // Fedora, RHEL, Amazon Linux
-    "/etc/pki/tls/certs/ca-bundle.crt",                   // their older versions
-    "/etc/ssl/ca-bundle.pem",                             // SUSE
-    "/etc/ssl/cert.pem",
-};
-
 void TrustSystemRoots(X509_STORE* roots) {
-  const char* const folder = std::getenv("SSL_CERT_DIR");
-  const char* const file = std::getenv("SSL_CERT_FILE");
-  const bool has_folder = folder != nullptr && *folder != '\0';
-  if (has_folder) X509_STORE_load_path(roots, folder);
-  if (file != nullptr && *file != '\0') {
-    X509_STORE_load_file(roots, file);
-    return;
-  }
-  for (const char* const path : kSystemRootFiles) {
-    if (X509_STORE_load_file(roots, path) == 1) return;
-  }
-  if (!has_folder) X509_STORE_load_path(roots, "/etc/ssl/certs");
+  const SystemRootPaths paths = FindSystemRoots();
+  if (!paths.folders.empty()) X509_STORE_load_path(roots, paths.folders.c_str());
+  if (!paths.file.empty()) X509_STORE_load_file(roots, paths.file.c_str());
 }
 
 int VerifyAndNote(X509_STORE_CTX* chain, void* findings) {

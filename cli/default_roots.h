@@ -1,0 +1,18 @@
+// The CAs that commands trust without --ca: the system's, and also those in SSL_CERT_FILE and
+// SSL_CERT_DIR. gRPC's own variables, such as GRPC_DEFAULT_SSL_ROOTS_FILE_PATH, replace them all.
+//
+// Thread-safety: call it before any thread opens a channel with TLS.
+
+#ifndef HOLDFAST_CLI_DEFAULT_ROOTS_H_
+#define HOLDFAST_CLI_DEFAULT_ROOTS_H_
+
+#include "absl/status/status.h"
+
+namespace holdfast {
+
+// Makes them gRPC's default for this process. INVALID_ARGUMENT: there are none.
+absl::Status InstallDefaultRoots();
+
+}  // namespace holdfast
+
+#endif  // HOLDFAST_CLI_DEFAULT_ROOTS_H_
