@@ -115,7 +115,7 @@ absl::StatusOr<ClientCredentials> CredentialFlags::Load() const {
   RETURN_IF_ERROR(ReadCredential("--key", key_file_, &credentials.key_pem));
   RETURN_IF_ERROR(ReadCredential("--token-file", token_file_, &credentials.token));
   RETURN_IF_ERROR(CheckCredentials(credentials));
-  if (UsesTls(credentials) && credentials.ca_pem.empty()) RETURN_IF_ERROR(InstallDefaultRoots());
+  if (UsesTls(credentials) && credentials.ca_pem.empty()) InstallDefaultRoots();
   // Only for JWTs, because a client with a token source shares no calls. A pipe can be read once.
   std::error_code ignored;
   if (credentials.token.starts_with("eyJ") &&

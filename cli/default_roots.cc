@@ -7,12 +7,12 @@
 #include <cstddef>
 #include <cstdlib>
 #include <filesystem>
+#include <iostream>
 #include <set>
 #include <string>
 #include <system_error>
 #include <vector>
 
-#include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
@@ -72,21 +72,20 @@ const std::string& DefaultRootsPem() {
 
 }  // namespace
 
-absl::Status InstallDefaultRoots() {
-  if (HasGrpcRootSetting()) return absl::OkStatus();
+void InstallDefaultRoots() {
+  if (HasGrpcRootSetting()) return;
   if (DefaultRootsPem().empty()) {
     const SystemRootPaths paths = FindSystemRoots();
-    return absl::InvalidArgumentError(
-        absl::StrCat("could not verify the server: found no CA certificates in ", paths.file,
-                     paths.file.empty() || paths.folders.empty() ? "" : " or ", paths.folders,
-                     ". Pass --ca FILE, set SSL_CERT_FILE, or install ca-certificates"));
+    std::cerr << "holdfast: cannot verify the server: found no CA certificates in " << paths.file
+              << (paths.file.empty() || paths.folders.empty() ? "" : " or ") << paths.folders
+              << ". Pass --ca FILE, set SSL_CERT_FILE, or install ca-certificates\n";
+    return;
   }
   // gRPC parses its default roots once, but the roots in a channel's credentials each time.
   grpc_set_ssl_roots_override_callback([](char** pem) {
     *pem = gpr_strdup(DefaultRootsPem().c_str());
     return GRPC_SSL_ROOTS_OVERRIDE_OK;
   });
-  return absl::OkStatus();
 }
 
 }  // namespace holdfast

@@ -6,12 +6,11 @@
 #ifndef HOLDFAST_CLI_DEFAULT_ROOTS_H_
 #define HOLDFAST_CLI_DEFAULT_ROOTS_H_
 
-#include "absl/status/status.h"
-
 namespace holdfast {
 
-// Makes them gRPC's default for this process. INVALID_ARGUMENT: there are none.
-absl::Status InstallDefaultRoots();
+// Makes them gRPC's default for this process. If there are none, it says so on standard error, and
+// the call then fails like any other that gets no response.
+void InstallDefaultRoots();
 
 }  // namespace holdfast
 

@@ -104,8 +104,8 @@ class EmptyRoot(unittest.TestCase):
     def test_commands_find_the_ca_bundle_of_each_distribution(self) -> None:
         self.start_nodes({1: "one"})
         health = ("health", "--endpoint=one:7400", "--tls")
-        self.assertRegex(self.holdfast(*health, codes=[2]).stderr,
-                         r"\Aholdfast: .* no CA certificates in /etc/ssl/certs.*--ca FILE.*\n\Z")
+        self.assertRegex(self.holdfast(*health, "--timeout=1s", codes=[4]).stderr,
+                         r"\Aholdfast: .* no CA certificates in /etc/ssl/certs.*--ca FILE")
         for system, bundle in CA_BUNDLES.items():
             with self.subTest(system):
                 self.root.write(bundle, (self.root.path / "tls/ca.pem").read_text())
