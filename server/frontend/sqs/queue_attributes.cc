@@ -224,7 +224,7 @@ QueueSettings SettingsOf(const QueueRecord& queue) {
   };
   return {.revision = RevisionOf(queue),
           .visibility_seconds = VisibilitySecondsOf(queue.options),
-          .delay_seconds = number("DelaySeconds"),
+          .delay_seconds = SqsDelaySecondsOf(queue.options),
           .wait_seconds = number("ReceiveMessageWaitTimeSeconds"),
           .retention = queue.options.ttl,
           .message_bytes_max = static_cast<size_t>(number("MaximumMessageSize")),

@@ -24,6 +24,7 @@
 #include "base/types.h"
 #include "queue/command.h"
 #include "queue/records.h"
+#include "server/api/sqs_delay.h"
 #include "server/api/visibility_timeout.h"
 #include "server/frontend/sqs/wire/errors.h"
 
@@ -31,7 +32,7 @@ namespace holdfast::sqs {
 
 // A delay above SQS's limit is a long one. It needs a node's flag.
 inline constexpr int64_t kSendDelaySecondsMax = 900;
-inline constexpr int64_t kLongDelaySecondsMax = 315'360'000;
+inline constexpr int64_t kLongDelaySecondsMax = kSqsDelaySecondsMax;
 inline constexpr int64_t kPollSecondsMax = 20;
 inline constexpr size_t kMessageBytesMax = 1 << 20;
 

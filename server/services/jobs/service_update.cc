@@ -1,9 +1,7 @@
 // HoldfastService: changing a queue's options.
 
-#include <charconv>
 #include <cstdint>
 #include <optional>
-#include <string_view>
 #include <utility>
 #include <variant>
 
@@ -13,6 +11,7 @@
 #include "server/api/message_job.h"
 #include "server/api/message_options.h"
 #include "server/api/message_queue.h"
+#include "server/api/sqs_delay.h"
 #include "server/api/visibility_timeout.h"
 #include "server/services/jobs/service.h"
 #include "server/services/jobs/unary.h"
@@ -22,16 +21,6 @@ namespace {
 
 constexpr int kLabelConflictsMax = 16;
 constexpr uint32_t kFieldLabels = kFieldOf<&QueueOptions::labels>;
-
-// The DelaySeconds that the SQS port gives to new messages. It ignores an invalid label.
-LogDuration SqsDelayOf(const QueueOptions& options) {
-  constexpr int64_t kSecondsMax = 315'360'000;
-  const std::string_view label = options.labels.Find("holdfast:sqs:DelaySeconds").value_or("");
-  const char* const end = label.data() + label.size();
-  int64_t seconds = 0;
-  const bool is_number = std::from_chars(label.data(), end, seconds).ptr == end;
-  return LogDuration::Seconds(is_number && seconds >= 0 && seconds <= kSecondsMax ? seconds : 0);
-}
 
 // One UpdateQueue. Each step passes a copy to the next. The pointers last until the call ends.
 struct QueueUpdateCall {
@@ -63,7 +52,8 @@ struct QueueUpdateCall {
                                            const QueueOptions& after) const {
     if (!may_change_delay || !SetsFifoLabels() || !before.group_runs || !after.group_runs)
       return std::nullopt;
-    const DelayChange change = {.before = SqsDelayOf(before), .after = SqsDelayOf(after)};
+    const DelayChange change = {.before = LogDuration::Seconds(SqsDelaySecondsOf(before)),
+                                .after = LogDuration::Seconds(SqsDelaySecondsOf(after))};
     return change.before == change.after ? std::nullopt : std::optional(change);
   }
 
