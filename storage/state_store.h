@@ -47,6 +47,10 @@ struct ScanRange {
   uint64_t rows_max = 1024;
   uint64_t bytes_max = 1 << 20;
   bool backward = false;  // from the last row to the first
+  // Stepping over a million deleted rows takes seconds. If true, the scan may stop among deleted
+  // rows, before any limit and with no row visited. `next` is then as if the last of them had been
+  // visited.
+  bool may_stop_early = false;
 };
 
 // How far a read may go.

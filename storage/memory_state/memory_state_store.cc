@@ -100,6 +100,12 @@ class MemoryStateStore::Rows {
     while (begin != end) {
       const auto it = range.backward ? --end : begin++;
       const Version* version = VisibleAt(it->second, flush);
+      if (version == nullptr && range.may_stop_early) {
+        // Deleted rows are rare here. Stopping at the first one lets tests exercise the callers.
+        copied.end.reached_end = false;
+        copied.end.next = range.backward ? it->first : it->first + '\0';
+        break;
+      }
       if (version == nullptr) continue;
       const uint64_t bytes = copied.end.bytes + it->first.size() + version->value.size();
       if (copied.end.rows > 0 && (copied.end.rows >= range.rows_max || bytes > range.bytes_max)) {

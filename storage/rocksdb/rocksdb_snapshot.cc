@@ -14,6 +14,8 @@ namespace {
 
 // RocksDB looks keys up in groups of 32; more at once only pins more blocks.
 constexpr size_t kKeysAtOnce = 128;
+// For ScanRange::may_stop_early: a few milliseconds of work.
+constexpr uint64_t kSkippedRowsMax = 8192;
 
 }  // namespace
 
@@ -107,17 +109,20 @@ absl::StatusOr<bool> RocksDbSnapshot::ScanSegment(
   rocksdb::ReadOptions read = Read();
   read.iterate_lower_bound = &lower;
   read.iterate_upper_bound = &upper;
+  if (range.may_stop_early) read.max_skippable_internal_keys = kSkippedRowsMax;
   std::unique_ptr<rocksdb::Iterator> it(
       database_->db()->NewIterator(read, database_->family(table)));
   std::string logical = segment.logical;
-  range.backward ? it->SeekToLast() : it->Seek(lower);
-  for (; it->Valid(); range.backward ? it->Prev() : it->Next()) {
-    std::string_view key = ViewOf(it->key());
-    if (!segment.logical.empty()) {
-      logical.replace(kShardPrefixSize, std::string::npos, key.substr(kShardPrefixSize));
-      key = logical;
-    }
-    const std::string_view value = ViewOf(it->value());
+  const auto logical_key = [&](std::string_view key) -> std::string_view {
+    if (segment.logical.empty()) return key;
+    return logical.replace(kShardPrefixSize, std::string::npos, key.substr(kShardPrefixSize));
+  };
+  const auto stop_after = [&](std::string_view key) {
+    end->next.assign(key);
+    if (!range.backward) end->next.push_back('\0');  // The first key after this one.
+    return false;
+  };
+  const auto take = [&](std::string_view key, std::string_view value) {
     const uint64_t bytes = end->bytes + key.size() + value.size();
     if (end->rows > 0 && (end->rows >= range.rows_max || bytes > range.bytes_max)) {
       end->next.assign(key);
@@ -126,14 +131,22 @@ absl::StatusOr<bool> RocksDbSnapshot::ScanSegment(
     }
     ++end->rows;
     end->bytes = bytes;
-    if (!visit(key, value)) {
-      end->next.assign(key);
-      if (!range.backward) end->next.push_back('\0');  // The first key after this one.
-      return false;
-    }
+    return visit(key, value) || stop_after(key);
+  };
+  range.backward ? it->SeekToLast() : it->Seek(lower);
+  for (; it->Valid(); range.backward ? it->Prev() : it->Next()) {
+    if (!take(logical_key(ViewOf(it->key())), ViewOf(it->value()))) return false;
   }
-  if (!it->status().ok()) return database_->ReadError(it->status(), table);
-  return true;
+  if (it->status().ok()) return true;
+  std::string reached;
+  if (!range.may_stop_early || !it->status().IsIncomplete() ||
+      !it->GetProperty("rocksdb.iterator.internal-key", &reached).ok()) {
+    return database_->ReadError(it->status(), table);
+  }
+  // The iterator gave up on this key, perhaps before it found the key's current row.
+  const std::string_view key = logical_key(reached);
+  ASSIGN_OR_RETURN(const std::optional<std::string> value, Get(table, key));
+  return (!value.has_value() || take(key, *value)) && stop_after(key);
 }
 
 absl::StatusOr<ScanEnd> RocksDbSnapshot::Scan(

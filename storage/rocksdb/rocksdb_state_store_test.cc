@@ -601,6 +601,38 @@ TEST(RocksDbStateStore, RepeatedFillAndDrainLeavesNoGarbage) {
   }
 }
 
+TEST(RocksDbStateStore, AScanMayStopAmongDeletedRowsAndMissesNone) {
+  ScratchDirectory directory;
+  auto store = Open(directory.path() + "/state");
+  ASSERT_TRUE(store.ok());
+  constexpr uint64_t kRows = 40'000;
+  ASSERT_TRUE((*store)->Flush(BatchOf(0, kRows)).ok());
+  const auto keeps_deleted_rows = (*store)->Snapshot();
+  ASSERT_TRUE((*store)->Flush(DeletesOf(0, kRows / 2)).ok());
+  ASSERT_TRUE((*store)->Flush(DeletesOf(kRows / 2 + 1, kRows)).ok());
+  for (const bool backward : {false, true}) {
+    SCOPED_TRACE(backward);
+    std::string begin = Key(0, 0);
+    std::string end = Key(0, kRows);
+    std::vector<std::string> visited;
+    int scans = 0;
+    for (bool more = true; more && scans < 100; ++scans) {
+      const auto stop = (*store)->Snapshot()->Scan(
+          Table::kIndex, {.begin = begin, .end = end, .backward = backward, .may_stop_early = true},
+          [&](std::string_view key, std::string_view) {
+            visited.emplace_back(key);
+            return true;
+          });
+      ASSERT_TRUE(stop.ok()) << stop.status();
+      more = !stop->reached_end;
+      (backward ? end : begin) = stop->next;
+    }
+    EXPECT_EQ(visited, std::vector<std::string>{Key(0, kRows / 2)});
+    EXPECT_GE(scans, 4);
+    EXPECT_LT(scans, 100);
+  }
+}
+
 class RocksDbStateStoreBacklog : public testing::Test {
  protected:
   static constexpr uint64_t kFlushes = 30;

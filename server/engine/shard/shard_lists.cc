@@ -179,7 +179,7 @@ void ShardLists::FindJobs(JobPage page, QueryDone done) {
   needs.scans = scans;
   ReadStored(
       [shard = parts_.shard, needs = std::move(needs)](const StateSnapshot& snapshot) {
-        return FetchNeeds(snapshot, shard, needs);
+        return FetchNeeds(snapshot, shard, needs, Gaps::kMayStop);
       },
       [this, page = std::move(page), asked = std::move(scans), done = std::move(done)](
           absl::StatusOr<Loaded> stored, bool is_current) mutable {
@@ -215,7 +215,7 @@ void ShardLists::MergeJobs(JobPage page, const std::vector<Needs::Scan>& scans, 
   }
   std::erase_if(jobs,
                 [&](const Job& job) { return end && ComesBefore(*end, ListKeyOf(job), order); });
-  if (jobs.empty() && end) {  // every member that was read has gone since
+  if (jobs.empty() && end) {  // the read ended among deleted rows, or its members have gone since
     page.after = *end;
     page.rows = std::min(4 * scans[0].limit, kListedRowsMax);
     return FindJobs(std::move(page), std::move(done));
@@ -240,7 +240,7 @@ void ShardLists::FindGroups(GroupPage page, GroupsDone done) {
   page.scan.queue = queue->id;
   page.scan.from = std::max(page.scan.from, page.scan.prefix);
   if (GroupQueries(*parts_.machine).AreAllHot(queue->id)) {
-    return MergeGroups(page, {.groups = {}, .exhausted = true}, std::move(done));
+    return MergeGroups(page, {.exhausted = true}, std::move(done));
   }
   const auto read = [shard = parts_.shard, scan = page.scan](const StateSnapshot& snapshot) {
     return ScanGroupsByName(snapshot, shard, scan);
@@ -259,7 +259,7 @@ void ShardLists::MergeGroups(const GroupPage& page, StoredGroups stored, GroupsD
   const GroupQueries memory(*parts_.machine);
   QueryResult result;
   result.more = !stored.exhausted;
-  if (result.more) result.last_group = stored.groups.back().name;
+  if (result.more) result.last_group = std::move(stored.last);
   std::vector<GroupRecord> groups = memory.HotGroups(scan.queue, scan.from, scan.limit + 1);
   std::erase_if(groups, [&](const GroupRecord& group) {
     return !group.name.starts_with(scan.prefix) || (result.more && group.name > result.last_group);

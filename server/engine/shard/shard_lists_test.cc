@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
@@ -74,6 +75,7 @@ class GroupLists : public testing::Test {
       ReserveTheJobInTurn();
     } else if (kind < 99) {
       node_.Flush();
+      if (keeps_deleted_rows_) snapshots_.push_back(node_.store().Snapshot());
       if (kind < 96) return;
       node_.Crash();
       node_.Start();
@@ -184,11 +186,18 @@ class GroupLists : public testing::Test {
   Prng prng_{0};
   std::map<JobId, ModelJob> jobs_;
   int turns_ = 0;
+  bool keeps_deleted_rows_ = false;  // the store's scans then stop early
+  std::vector<std::shared_ptr<const StateSnapshot>> snapshots_;
 };
 
 TEST_F(GroupLists, AreThoseOfTheModelSeed1) { Run(1); }
 TEST_F(GroupLists, AreThoseOfTheModelSeed2) { Run(2); }
 TEST_F(GroupLists, AreThoseOfTheModelSeed3) { Run(3); }
+
+TEST_F(GroupLists, AreThoseOfTheModelAmongDeletedRows) {
+  keeps_deleted_rows_ = true;
+  Run(4);
+}
 
 TEST_F(GroupLists, MissingQueueIsNotFound) {
   EXPECT_EQ(Ask(GroupListQuery{.queue = "other"}).code, OutcomeCode::kQueueNotFound);

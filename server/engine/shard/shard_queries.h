@@ -38,7 +38,7 @@ struct ProspectQuery {
 struct Prospect {
   Offer offer = {};
   bool remembers = false;    // the outcome of the request
-  bool takes_turns = false;  // a queue has groups, and the shard has kLevelOfQueueTurns
+  bool takes_turns = false;  // a queue has groups, or its next job has gone to the back
 };
 using ProspectDone = absl::AnyInvocable<void(absl::StatusOr<Prospect>) &&>;
 

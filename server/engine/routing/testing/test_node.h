@@ -99,6 +99,7 @@ class TestNode {
   SimulatedExecutor& reader() { return *reader_; }
   SimulatedExecutor& large_reader() { return *large_reader_; }
   FaultyStateDisk& disk() { return disk_; }
+  const StateStore& store() const { return *store_; }
   Router& router() { return *router_; }
   EnqueueGate& enqueue_gate() { return enqueue_gate_; }
   HolderRegistry& holders() { return *holders_; }

@@ -82,8 +82,8 @@ absl::Status FetchDedup(const StateSnapshot& snapshot, ShardId shard, const Need
 // The places of at most `limit` members of the set, and for kDedup the members themselves. Adds
 // the members of other sets to `groups` or `jobs`.
 absl::StatusOr<std::vector<SetKey>> ScanPlaces(const StateSnapshot& snapshot, ShardId shard,
-                                               const Needs::Scan& need, Loaded::Scan* out,
-                                               std::vector<GroupId>* groups,
+                                               const Needs::Scan& need, Gaps gaps,
+                                               Loaded::Scan* out, std::vector<GroupId>* groups,
                                                std::vector<JobId>* jobs) {
   const bool backward = need.order == SetOrder::kDescending;
   KeyRange range = SetRange(shard, need.set, need.from);
@@ -97,7 +97,8 @@ absl::StatusOr<std::vector<SetKey>> ScanPlaces(const StateSnapshot& snapshot, Sh
         .end = range.end,
         .rows_max = std::min<uint64_t>(need.limit - places.size(), kRowsPerScan),
         .bytes_max = kScanBytesMax,
-        .backward = backward};
+        .backward = backward,
+        .may_stop_early = gaps == Gaps::kMayStop};
     const auto visit = [&](std::string_view key, std::string_view value) {
       absl::StatusOr<SetKey> place = ParseIndexKey(shard, need.set, key);
       if (place.ok() && need.set.kind == SetKind::kDedup) {
@@ -124,19 +125,24 @@ absl::StatusOr<std::vector<SetKey>> ScanPlaces(const StateSnapshot& snapshot, Sh
     ASSIGN_OR_RETURN(ScanEnd end, snapshot.Scan(Table::kIndex, rows, visit));
     RETURN_IF_ERROR(error);
     out->exhausted = end.reached_end;
+    if (!places.empty()) out->last = places.back();
+    if (!end.reached_end && end.rows < rows.rows_max) {
+      if (!backward) end.next.pop_back();
+      ASSIGN_OR_RETURN(out->last, ParseIndexKey(shard, need.set, end.next));
+      break;
+    }
     (backward ? range.end : range.begin) = std::move(end.next);
   }
   return places;
 }
 
 absl::Status FetchScan(const StateSnapshot& snapshot, ShardId shard, const Needs::Scan& need,
-                       Loaded* loaded, std::vector<GroupId>* groups) {
+                       Gaps gaps, Loaded* loaded, std::vector<GroupId>* groups) {
   Loaded::Scan scan = {
       .set = need.set, .from = need.from, .jobs = {}, .dedups = {}, .exhausted = false, .last = {}};
   std::vector<JobId> ids;
   ASSIGN_OR_RETURN(const std::vector<SetKey> places,
-                   ScanPlaces(snapshot, shard, need, &scan, groups, &ids));
-  if (!places.empty()) scan.last = places.back();
+                   ScanPlaces(snapshot, shard, need, gaps, &scan, groups, &ids));
   if (need.set.kind != SetKind::kDedup && !HasGroups(need.set.kind)) {
     ASSIGN_OR_RETURN(const std::vector<std::optional<Job>> jobs, ReadJobs(snapshot, shard, ids));
     scan.jobs.reserve(jobs.size());
@@ -215,8 +221,8 @@ absl::Status PayloadError(JobId job, const std::string& what) {
 
 }  // namespace
 
-absl::StatusOr<Loaded> FetchNeeds(const StateSnapshot& snapshot, ShardId shard,
-                                  const Needs& needs) {
+absl::StatusOr<Loaded> FetchNeeds(const StateSnapshot& snapshot, ShardId shard, const Needs& needs,
+                                  Gaps gaps) {
   Loaded loaded;
   RETURN_IF_ERROR(FetchJobs(snapshot, shard, needs, &loaded));
   RETURN_IF_ERROR(FetchJobKeys(snapshot, shard, loaded.jobs, &loaded.job_keys));
@@ -225,7 +231,7 @@ absl::StatusOr<Loaded> FetchNeeds(const StateSnapshot& snapshot, ShardId shard,
   }
   std::vector<GroupId> groups;
   for (const Needs::Scan& need : needs.scans) {
-    RETURN_IF_ERROR(FetchScan(snapshot, shard, need, &loaded, &groups));
+    RETURN_IF_ERROR(FetchScan(snapshot, shard, need, gaps, &loaded, &groups));
     RETURN_IF_ERROR(FetchJobKeys(snapshot, shard, loaded.scans.back().jobs, &loaded.job_keys));
   }
   RETURN_IF_ERROR(FetchGroups(snapshot, shard, needs.groups, std::move(groups), &loaded));

@@ -102,7 +102,7 @@ absl::Status FetchGroups(const StateSnapshot& snapshot, ShardId shard,
 absl::StatusOr<StoredGroups> ScanGroupsByName(const StateSnapshot& snapshot, ShardId shard,
                                               const GroupNameScan& scan) {
   const KeyRange range = GroupNameRange(shard, scan.queue, scan.prefix, scan.from);
-  if (range.begin >= range.end) return StoredGroups{.groups = {}, .exhausted = true};
+  if (range.begin >= range.end) return StoredGroups{.exhausted = true};
   std::vector<GroupId> ids;
   absl::Status error;
   const auto visit = [&](std::string_view key, std::string_view value) {
@@ -114,14 +114,22 @@ absl::StatusOr<StoredGroups> ScanGroupsByName(const StateSnapshot& snapshot, Sha
     }
     return id.ok();
   };
-  const ScanRange rows = {
-      .begin = range.begin, .end = range.end, .rows_max = scan.limit, .bytes_max = UINT64_MAX};
+  const ScanRange rows = {.begin = range.begin,
+                          .end = range.end,
+                          .rows_max = scan.limit,
+                          .bytes_max = UINT64_MAX,
+                          .may_stop_early = true};
   ASSIGN_OR_RETURN(const ScanEnd end, snapshot.Scan(Table::kMeta, rows, visit));
   RETURN_IF_ERROR(error);
-  StoredGroups stored = {.groups = {}, .exhausted = end.reached_end || ids.empty()};
+  StoredGroups stored = {.exhausted = end.reached_end};
   RETURN_IF_ERROR(ReadGroupRows(snapshot, shard, std::move(ids), {}, &stored.groups));
   std::sort(stored.groups.begin(), stored.groups.end(),
             [](const GroupRecord& a, const GroupRecord& b) { return a.name < b.name; });
+  if (!stored.groups.empty()) stored.last = stored.groups.back().name;
+  if (!end.reached_end && end.rows < scan.limit) {
+    const size_t name_begin = GroupNameKey(shard, scan.queue, "").size();
+    stored.last = end.next.substr(name_begin, end.next.size() - name_begin - 1);
+  }
   return stored;
 }
 

@@ -33,8 +33,9 @@ struct GroupNameScan {
   size_t limit = 0;
 };
 struct StoredGroups {
-  std::vector<GroupRecord> groups;  // by name
-  bool exhausted = false;           // there are none beyond them
+  std::vector<GroupRecord> groups = {};  // by name
+  bool exhausted = false;                // there are none beyond them
+  std::string last = {};                 // where the scan stopped, perhaps at a deleted group
 };
 absl::StatusOr<StoredGroups> ScanGroupsByName(const StateSnapshot& snapshot, ShardId shard,
                                               const GroupNameScan& scan);
