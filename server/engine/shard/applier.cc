@@ -298,7 +298,9 @@ void Applier::Fetch(Needs needs, Purpose purpose) {
   const uint64_t releases = parts_.overlay->releases();
   parts_.reader->Post([this, needs = std::move(needs), run = run_, releases, purpose,
                        snapshot = snapshot_]() mutable {
-    absl::StatusOr<Loaded> loaded = FetchNeeds(*snapshot, parts_.shard, needs);
+    bool stopped_early = false;
+    absl::StatusOr<Loaded> loaded = FetchNeeds(
+        *snapshot, parts_.shard, needs, purpose == Purpose::kRefill ? &stopped_early : nullptr);
     snapshot.reset();
     parts_.executor->Post([this, loaded = std::move(loaded), needs = std::move(needs), run,
                            releases, purpose]() mutable {
@@ -344,23 +346,25 @@ void Applier::Refill() {
   Fetch(std::move(needs), Purpose::kRefill);
 }
 
-void Applier::Load(Needs needs, absl::AnyInvocable<void() &&> done) {
+void Applier::Load(Needs needs, LoadDone done) {
   parts_.reader->Post([this, needs = std::move(needs), run = run_, done = std::move(done),
                        releases = parts_.overlay->releases(), snapshot = snapshot_]() mutable {
-    absl::StatusOr<Loaded> loaded = FetchNeeds(*snapshot, parts_.shard, needs);
+    bool stopped_early = false;
+    absl::StatusOr<Loaded> loaded = FetchNeeds(*snapshot, parts_.shard, needs, &stopped_early);
     snapshot.reset();
-    parts_.executor->Post(
-        [this, loaded = std::move(loaded), run, releases, done = std::move(done)]() mutable {
-          if (!failed_ && run == run_) {
-            Drain();
-            if (!loaded.ok()) {
-              Fail(loaded.status());
-            } else if (auto current = FilterLoaded(*std::move(loaded), releases, *parts_.overlay)) {
-              parts_.machine->Load(*std::move(current));
-            }
-          }
-          std::move(done)();
-        });
+    parts_.executor->Post([this, loaded = std::move(loaded), run, releases, stopped_early,
+                           done = std::move(done)]() mutable {
+      const bool is_running = !failed_ && run == run_;
+      if (is_running) {
+        Drain();
+        if (!loaded.ok()) {
+          Fail(loaded.status());
+        } else if (auto current = FilterLoaded(*std::move(loaded), releases, *parts_.overlay)) {
+          parts_.machine->Load(*std::move(current));
+        }
+      }
+      std::move(done)(is_running && stopped_early ? LoadEnd::kAmongDeletedRows : LoadEnd::kWhole);
+    });
   });
 }
 

@@ -115,9 +115,12 @@ class Applier {
   void Refill();
   // True while that fetches jobs for the next steps of an expiry, a kick or a purge.
   bool refills_backlog() const { return refills_backlog_; }
-  // Fetches rows that a query wants in memory. `done` is always called; the rows may be missing
-  // then, if they have changed meanwhile or nothing is applied any more.
-  void Load(Needs needs, absl::AnyInvocable<void() &&> done);
+  // Fetches rows that a query or a future command wants in memory. `done` is always called; the
+  // rows may be missing then, if they have changed meanwhile or nothing is applied any more. After
+  // kAmongDeletedRows, the next load continues where this one stopped.
+  enum class LoadEnd : uint8_t { kWhole, kAmongDeletedRows };
+  using LoadDone = absl::AnyInvocable<void(LoadEnd) &&>;
+  void Load(Needs needs, LoadDone done);
   // The store shows what was frozen before; fetches under way start again.
   void SnapshotChanged();
   std::shared_ptr<const StateSnapshot> snapshot() const { return snapshot_; }

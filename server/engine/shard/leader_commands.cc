@@ -1,6 +1,7 @@
 #include "server/engine/shard/leader_commands.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "server/engine/codec/command_codec.h"
@@ -14,6 +15,10 @@ namespace {
 constexpr int64_t kExpireStepMin = 128;
 constexpr int64_t kExpireStepMax = 1000;
 constexpr int64_t kCommitMicrosPerExpiredJob = 4;
+// Other commands may evict what was loaded for an Expire. So it waits for at most 4 loads, or for
+// 1,024 short ones that step over deleted rows.
+constexpr int kLoadEffortMax = 1024;
+constexpr int kEffortOfWholeLoad = 256;
 // How often replicas note the hash of their state, unless the shard is idle.
 constexpr int64_t kMarkEveryMicros = 30'000'000;
 
@@ -44,15 +49,34 @@ bool LeaderCommands::MayExpire() const {
 void LeaderCommands::AddExpire(LogTime now) {
   if (!MayExpire()) return;
   if (machine_->NextDeadline() > now && !machine_->HasGarbage()) return;
-  expiry_ = Expiry::kQueued;
-  expire_began_micros_ = executor_->MonotonicMicros();
+  if (load_effort_ == 0) expire_began_micros_ = executor_->MonotonicMicros();
   const auto step = static_cast<uint32_t>(
       std::clamp(expire_took_micros_ / kCommitMicrosPerExpiredJob, kExpireStepMin, kExpireStepMax));
   // In a backlog, every second step serves the queues that have come due since it began.
   const bool turns = has_backlog_ && machine_->level() >= kLevelOfDueOrder;
-  expire_order_ = turns && expire_order_ == DueOrder::kOldestFirst ? DueOrder::kNewestFirst
-                                                                   : DueOrder::kOldestFirst;
-  proposer_->SubmitInternal({.request = {}, .body = ExpireCommand{step, expire_order_}});
+  const DueOrder order = turns && expire_order_ == DueOrder::kOldestFirst ? DueOrder::kNewestFirst
+                                                                          : DueOrder::kOldestFirst;
+  const Command expire = {.request = {}, .body = ExpireCommand{step, order}};
+  if (has_backlog_ && LoadAhead(expire, now)) return;
+  expiry_ = Expiry::kQueued;
+  expire_order_ = order;
+  load_effort_ = 0;
+  proposer_->SubmitInternal(expire);
+}
+
+// Once the command is in the log, every later one would wait for its rows.
+bool LeaderCommands::LoadAhead(const Command& expire, LogTime now) {
+  if (load_effort_ >= kLoadEffortMax) return false;
+  Needs needs = machine_->NeedsOf(expire, now);
+  if (needs.empty()) return false;
+  expiry_ = Expiry::kLoading;
+  applier_->Load(std::move(needs), [this](Applier::LoadEnd end) {
+    if (expiry_ != Expiry::kLoading) return;
+    expiry_ = Expiry::kIdle;
+    load_effort_ += end == Applier::LoadEnd::kWhole ? kEffortOfWholeLoad : 1;
+    on_loaded_();
+  });
+  return true;
 }
 
 // Marks only go beside other commands, so that an idle shard logs nothing.

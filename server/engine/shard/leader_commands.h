@@ -7,7 +7,9 @@
 #define HOLDFAST_SERVER_ENGINE_SHARD_LEADER_COMMANDS_H_
 
 #include <cstdint>
+#include <functional>
 #include <string_view>
+#include <utility>
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
@@ -15,6 +17,7 @@
 #include "base/types.h"
 #include "queue/machine.h"
 #include "replication/replicated_log.h"
+#include "server/engine/shard/applier.h"
 #include "server/engine/shard/proposer.h"
 
 namespace holdfast {
@@ -22,15 +25,22 @@ namespace holdfast {
 class LeaderCommands {
  public:
   // `new_default_retry`: what a shard of a new cluster begins with (RaiseLevelCommand).
-  LeaderCommands(const Executor* executor, const Machine* machine, Proposer* proposer,
-                 const RetryPolicy& new_default_retry)
+  // `on_loaded`: AddDue has more to do.
+  LeaderCommands(const Executor* executor, const Machine* machine, Applier* applier,
+                 Proposer* proposer, const RetryPolicy& new_default_retry,
+                 std::function<void()> on_loaded)
       : executor_(executor),
         machine_(machine),
+        applier_(applier),
         proposer_(proposer),
-        new_default_retry_(new_default_retry) {}
+        new_default_retry_(new_default_retry),
+        on_loaded_(std::move(on_loaded)) {}
 
   void BeginTerm() { proposed_level_ = kFirstLevel; }
-  void EndTerm() { expiry_ = Expiry::kIdle; }
+  void EndTerm() {
+    expiry_ = Expiry::kIdle;
+    load_effort_ = 0;
+  }
 
   // Adds what is due at `now` to the next entry. REQUIRES: the shard leads.
   void AddDue(LogTime now);
@@ -53,17 +63,22 @@ class LeaderCommands {
 
  private:
   // Of the one Expire command that may be under way.
-  enum class Expiry : uint8_t { kIdle, kQueued, kProposed };
+  enum class Expiry : uint8_t { kIdle, kLoading, kQueued, kProposed };
 
   bool MayExpire() const;
   void AddLevel();
   void AddExpire(LogTime now);
+  // True if it has begun to load rows for the command, which must then wait.
+  bool LoadAhead(const Command& expire, LogTime now);
   void AddMark();
 
   const Executor* const executor_;
   const Machine* const machine_;
+  Applier* const applier_;
   Proposer* const proposer_;
   const RetryPolicy new_default_retry_;
+  const std::function<void()> on_loaded_;
+  int load_effort_ = 0;  // for the next Expire command
   Expiry expiry_ = Expiry::kIdle;
   DueOrder expire_order_ = DueOrder::kOldestFirst;  // of the last one
   bool has_backlog_ = false;                        // the last one left work undone

@@ -179,7 +179,8 @@ void ShardLists::FindJobs(JobPage page, QueryDone done) {
   needs.scans = scans;
   ReadStored(
       [shard = parts_.shard, needs = std::move(needs)](const StateSnapshot& snapshot) {
-        return FetchNeeds(snapshot, shard, needs, Gaps::kMayStop);
+        bool stopped_early = false;  // MergeJobs sees that from the scans
+        return FetchNeeds(snapshot, shard, needs, &stopped_early);
       },
       [this, page = std::move(page), asked = std::move(scans), done = std::move(done)](
           absl::StatusOr<Loaded> stored, bool is_current) mutable {

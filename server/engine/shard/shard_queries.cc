@@ -188,11 +188,15 @@ void ShardQueries::LoadOffer(std::vector<std::string> queues, uint32_t max, int 
   };
   const bool more =
       loads_left > 1 && std::any_of(needs.scans.begin(), needs.scans.end(), is_of_groups);
-  parts_.applier->Load(std::move(needs), [this, queues = std::move(queues), max, now, more,
-                                          loads_left, done = std::move(done)]() mutable {
-    if (more) return LoadOffer(std::move(queues), max, loads_left - 1, std::move(done));
-    std::move(done)(OfferNow(*machine_, queues, max, now));
-  });
+  parts_.applier->Load(
+      std::move(needs), [this, queues = std::move(queues), max, now, more, loads_left,
+                         done = std::move(done)](Applier::LoadEnd end) mutable {
+        if (end == Applier::LoadEnd::kAmongDeletedRows) {
+          return LoadOffer(std::move(queues), max, loads_left, std::move(done));
+        }
+        if (more) return LoadOffer(std::move(queues), max, loads_left - 1, std::move(done));
+        std::move(done)(OfferNow(*machine_, queues, max, now));
+      });
 }
 
 void ShardQueries::Answer(const JobQuery& query, QueryDone done) {
@@ -253,11 +257,12 @@ void ShardQueries::AnswerInTurn(JobListQuery query, int loads_left, QueryDone do
   }
   GroupQueries::NextJobs next = GroupQueries(*machine_).NextInTurn(queue->id, 1, machine_->now());
   if (!next.missing.empty() && loads_left > 0) {
-    return parts_.applier->Load(
-        std::move(next.missing),
-        [this, query = std::move(query), loads_left, done = std::move(done)]() mutable {
-          AnswerInTurn(std::move(query), loads_left - 1, std::move(done));
-        });
+    return parts_.applier->Load(std::move(next.missing),
+                                [this, query = std::move(query), loads_left,
+                                 done = std::move(done)](Applier::LoadEnd end) mutable {
+                                  if (end == Applier::LoadEnd::kWhole) --loads_left;
+                                  AnswerInTurn(std::move(query), loads_left, std::move(done));
+                                });
   }
   if (next.jobs.empty() || !next.missing.empty()) return Answer(query, std::move(done));
   QueryResult result;

@@ -6,6 +6,8 @@
 
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
+#include "queue/option_table.h"
+#include "queue/retiming.h"
 #include "server/engine/routing/testing/test_node.h"
 #include "server/engine/shard/pacing/bulk_pace.h"
 #include "server/engine/shard/payload_reader.h"
@@ -119,6 +121,39 @@ TEST(BulkPace, ClientsOfAnotherShardCount) {
   busy.Applied({.client_jobs = 1}, kSecond);
   mass.Applied({.bulk_jobs = kMassJobs}, kSecond);
   EXPECT_EQ(mass.rests_until_micros(), kSecond + BulkPace::kRestMicrosMax);
+}
+
+TEST(NewRetention, WaitsForItsRowsOutsideTheLog) {
+  TestNode::Options options = {.overlay_bytes_max = UINT64_MAX};
+  options.machine.window_jobs_max = 64;
+  options.machine.window_jobs_low = 32;
+  TestNode node(options);
+  node.Start();
+  node.OnLoop([&] { node.shard().RaiseTo(kNewestLevel); });
+  for (int64_t i = 0; i < kMassJobs; ++i) node.Enqueue("mass", "x");
+  node.events().RunUntilIdle();
+  node.Flush();
+  const auto neighbour_is_served = [&] {
+    const auto enqueue = node.Enqueue("neighbour", "x");
+    node.events().RunFor(10'000);
+    return enqueue.has_value();
+  };
+  const auto is_retiming = [&] { return IsRetiming(*node.shard().machine().FindQueue("mass")); };
+  ASSERT_TRUE(neighbour_is_served());
+  ConfigureQueueCommand configure = {.queue = "mass", .fields = kFieldOf<&QueueOptions::ttl>};
+  configure.options.ttl = LogDuration::Seconds(3600);
+  configure.retimes_ttl = true;
+  node.Execute(configure);
+  for (int i = 0; i < 3; ++i) ASSERT_TRUE(neighbour_is_served());
+
+  node.reader().Pause();
+  for (int64_t micros = 0; micros < 2 * kPacedMicros; micros += 10'000) {
+    ASSERT_TRUE(neighbour_is_served()) << micros;
+  }
+  EXPECT_TRUE(is_retiming());
+  node.reader().Resume();
+  node.events().RunFor(10 * kSecond);
+  EXPECT_FALSE(is_retiming());
 }
 
 TEST(LargeJob, ReadFromTheStoreDoesNotHoldUpASmallOne) {

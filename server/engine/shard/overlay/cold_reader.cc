@@ -82,7 +82,7 @@ absl::Status FetchDedup(const StateSnapshot& snapshot, ShardId shard, const Need
 // The places of at most `limit` members of the set, and for kDedup the members themselves. Adds
 // the members of other sets to `groups` or `jobs`.
 absl::StatusOr<std::vector<SetKey>> ScanPlaces(const StateSnapshot& snapshot, ShardId shard,
-                                               const Needs::Scan& need, Gaps gaps,
+                                               const Needs::Scan& need, bool* stopped_early,
                                                Loaded::Scan* out, std::vector<GroupId>* groups,
                                                std::vector<JobId>* jobs) {
   const bool backward = need.order == SetOrder::kDescending;
@@ -98,7 +98,7 @@ absl::StatusOr<std::vector<SetKey>> ScanPlaces(const StateSnapshot& snapshot, Sh
         .rows_max = std::min<uint64_t>(need.limit - places.size(), kRowsPerScan),
         .bytes_max = kScanBytesMax,
         .backward = backward,
-        .may_stop_early = gaps == Gaps::kMayStop};
+        .may_stop_early = stopped_early != nullptr};
     const auto visit = [&](std::string_view key, std::string_view value) {
       absl::StatusOr<SetKey> place = ParseIndexKey(shard, need.set, key);
       if (place.ok() && need.set.kind == SetKind::kDedup) {
@@ -126,7 +126,8 @@ absl::StatusOr<std::vector<SetKey>> ScanPlaces(const StateSnapshot& snapshot, Sh
     RETURN_IF_ERROR(error);
     out->exhausted = end.reached_end;
     if (!places.empty()) out->last = places.back();
-    if (!end.reached_end && end.rows < rows.rows_max) {
+    if (stopped_early != nullptr && !end.reached_end && end.rows < rows.rows_max) {
+      *stopped_early = true;
       if (!backward) end.next.pop_back();
       ASSIGN_OR_RETURN(out->last, ParseIndexKey(shard, need.set, end.next));
       break;
@@ -137,12 +138,12 @@ absl::StatusOr<std::vector<SetKey>> ScanPlaces(const StateSnapshot& snapshot, Sh
 }
 
 absl::Status FetchScan(const StateSnapshot& snapshot, ShardId shard, const Needs::Scan& need,
-                       Gaps gaps, Loaded* loaded, std::vector<GroupId>* groups) {
+                       bool* stopped_early, Loaded* loaded, std::vector<GroupId>* groups) {
   Loaded::Scan scan = {
       .set = need.set, .from = need.from, .jobs = {}, .dedups = {}, .exhausted = false, .last = {}};
   std::vector<JobId> ids;
   ASSIGN_OR_RETURN(const std::vector<SetKey> places,
-                   ScanPlaces(snapshot, shard, need, gaps, &scan, groups, &ids));
+                   ScanPlaces(snapshot, shard, need, stopped_early, &scan, groups, &ids));
   if (need.set.kind != SetKind::kDedup && !HasGroups(need.set.kind)) {
     ASSIGN_OR_RETURN(const std::vector<std::optional<Job>> jobs, ReadJobs(snapshot, shard, ids));
     scan.jobs.reserve(jobs.size());
@@ -222,7 +223,7 @@ absl::Status PayloadError(JobId job, const std::string& what) {
 }  // namespace
 
 absl::StatusOr<Loaded> FetchNeeds(const StateSnapshot& snapshot, ShardId shard, const Needs& needs,
-                                  Gaps gaps) {
+                                  bool* stopped_early) {
   Loaded loaded;
   RETURN_IF_ERROR(FetchJobs(snapshot, shard, needs, &loaded));
   RETURN_IF_ERROR(FetchJobKeys(snapshot, shard, loaded.jobs, &loaded.job_keys));
@@ -231,7 +232,7 @@ absl::StatusOr<Loaded> FetchNeeds(const StateSnapshot& snapshot, ShardId shard, 
   }
   std::vector<GroupId> groups;
   for (const Needs::Scan& need : needs.scans) {
-    RETURN_IF_ERROR(FetchScan(snapshot, shard, need, gaps, &loaded, &groups));
+    RETURN_IF_ERROR(FetchScan(snapshot, shard, need, stopped_early, &loaded, &groups));
     RETURN_IF_ERROR(FetchJobKeys(snapshot, shard, loaded.scans.back().jobs, &loaded.job_keys));
   }
   RETURN_IF_ERROR(FetchGroups(snapshot, shard, needs.groups, std::move(groups), &loaded));

@@ -42,13 +42,13 @@
 
 namespace holdfast {
 
-// What a scan does at a long run of deleted rows. Lists stop there and continue in another read,
-// because commands wait for the same thread. The scan's `last` is then a deleted member's place.
-enum class Gaps : uint8_t { kCross, kMayStop };
-
 // All of `needs`, as the snapshot has it. A scan visits at most its `limit` durable members.
+//
+// With `stopped_early`, a scan may stop in a long run of deleted rows, which sets the flag. Its
+// `last` is then a deleted member's place. Reads that no command waits for must allow this, because
+// commands need the same thread.
 absl::StatusOr<Loaded> FetchNeeds(const StateSnapshot& snapshot, ShardId shard, const Needs& needs,
-                                  Gaps gaps = Gaps::kCross);
+                                  bool* stopped_early = nullptr);
 
 // `loaded` without the jobs, groups and dedup entries that are dirty in `overlay`; those that are
 // asked for by name and deleted in `overlay` become absent ones. nullopt if a generation was
