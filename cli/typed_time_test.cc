@@ -48,6 +48,7 @@ TEST(TypedTime, ErrorNamesTheCause) {
 }
 
 // The C library took such zones for UTC, without an error.
+// NOLINTBEGIN(concurrency-mt-unsafe): the test has one thread
 class TypedTimeWithoutZoneFiles : public testing::Test {
  protected:
   void SetUp() override { setenv("TZDIR", "/nonexistent", /*replace=*/1); }
@@ -63,6 +64,7 @@ class TypedTimeWithoutZoneFiles : public testing::Test {
                      : std::string(time.status().message());
   }
 };
+// NOLINTEND(concurrency-mt-unsafe)
 
 TEST_F(TypedTimeWithoutZoneFiles, NamesAndRulesApply) {
   for (const char* zone : {"Europe/Berlin", ":Europe/Berlin", "CET-1CEST,M3.5.0,M10.5.0/3"}) {
